@@ -112,7 +112,7 @@ def a_switchover_outlives_the_leader(stage: Stage) -> None:
     stage.expect_writes(counted.lost == 0 and counted.split_brain == 0, f"{primary} is the primary, {counted.acknowledged} writes acknowledged, {counted.lost} lost")
 
 
-@scenario(restarts=True, rejoins=True)
+@scenario(restarts=True, rejoins=True, timing={"local_grace": "60s"})  # for its restart
 def a_primary_whose_archive_hangs_is_brought_back_when_a_switchover_is_undone(stage: Stage) -> None:
     """It has written everything, and would wait for its archive before it could start again."""
     lab, server = stage.lab, stage.lab.server("site-a")
