@@ -11,7 +11,7 @@ mount -t overlay host -o lowerdir=/,upperdir=/mnt/upper,workdir=/mnt/work /mnt/r
 cd /mnt/root
 for place in etc/postgresql var/lib/postgresql run tmp; do mount -t tmpfs "$place" "$place"; done
 chmod 1777 tmp
-mkdir srv/coord
+mkdir -p srv/coord
 install -d -o postgres -g postgres -m 2775 run/postgresql
 install -d -o postgres -g postgres var/lib/postgresql etc/postgresql
 mount --bind "$log" var/log
