@@ -11,7 +11,7 @@ if(TARGET coord_api)
     add_dependencies(${name} coordctl)
   endforeach()
   foreach(name test_api_judge test_api_plan test_api_primary)
-    coord_test(${name} unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/${name}.c ${CMAKE_CURRENT_LIST_DIR}/core_fixture.c LINKS coord_api)
+    coord_test(${name} unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/${name}.c LINKS core_fixture coord_api)
   endforeach()
 endif()
 
