@@ -1,6 +1,7 @@
 """Builds a preset of the project, with one progress line where somebody looks."""
 from __future__ import annotations
 
+import fcntl
 import os
 import subprocess
 import sys
@@ -29,7 +30,9 @@ def build(source: Path, preset: str, targets: tuple[str, ...] = (), *, directory
                 os.chown(path, owner["user"], owner["group"])
     log = directory / "build.log"
     started = time.monotonic()
-    with open(log, "w", encoding="utf-8") as output:
+    with open(log, "a", encoding="utf-8") as output:
+        fcntl.flock(output, fcntl.LOCK_EX)  # two builds in one directory would ruin each other
+        output.truncate(0)
         only = ["--target", *targets] if targets else []
         for command in (["cmake", "--preset", preset, "-B", str(directory), *options], ["cmake", "--build", str(directory), *only]):
             with subprocess.Popen(command, cwd=source, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,

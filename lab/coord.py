@@ -165,9 +165,10 @@ class CoordNode:
     def get(self, path: str) -> tuple[int, str]:
         """The code and the body of a GET on the node's socket."""
         link = http.client.HTTPConnection("localhost")
-        link.sock = socket.socket(socket.AF_UNIX)
-        link.sock.connect(str(self.socket))
-        return self._read(link, path)
+        with socket.socket(socket.AF_UNIX) as link.sock:
+            link.sock.settimeout(20)
+            link.sock.connect(str(self.socket))
+            return self._read(link, path)
 
     @staticmethod
     def _read(link: http.client.HTTPConnection, path: str) -> tuple[int, str]:
@@ -182,8 +183,18 @@ class CoordNode:
         """The same as a health checker asks: on its own port, in the open, without a certificate."""
         return self._read(http.client.HTTPConnection(self.checks, timeout=2), path)
 
+    def status(self) -> dict:
+        """What `coordctl status --json` prints, without a process for each of twenty looks a second."""
+        try:
+            code, body = self.get("/v1/status")
+        except (OSError, http.client.HTTPException) as error:
+            raise LabError(f"{self.name} gives no status: {error!r}; see {self.log}") from error
+        if code != 200:
+            raise LabError(f"{self.name} gives no status: {code} {body}")
+        return json.loads(body)
+
     def service(self, name: str = "app") -> dict:
-        for service in self.ctl("status")["services"]:
+        for service in self.status()["services"]:
             if service["name"] == name:
                 return service
         raise LabError(f"{self.name} does not know a service {name}")
@@ -191,7 +202,7 @@ class CoordNode:
     def leader(self) -> str | None:
         """The leader's name as this node knows it; None while it knows none or does not answer."""
         try:
-            cluster = self.ctl("status")["cluster"]
+            cluster = self.status()["cluster"]
             return cluster["leader"] if cluster["nodes"] else None  # without its first entry a cluster takes no other
         except LabError:
             return None

@@ -106,11 +106,10 @@ class PostgresSite:
         host = str(self.run_dir) if local else self.address
         return f"host={host} port={PORT} user={user} dbname={dbname} sslmode=disable"
 
-    def create_primary(self) -> None:
+    def create_primary(self, template: Path | None = None) -> None:
         """initdb, roles and tables; ends with a server that runs without the guard and, until it is started again, without fsync."""
         self._make_dirs()
-        self.processes.run([str(BIN / "initdb"), "-D", str(self.data_dir), "-A", "trust", "-E", "UTF8", "--locale=C.UTF-8", "-k", "-N"],
-                           user=USER)
+        self._initdb(template)
         self._write_config()
         self._write_access()
         self.start_without_waiting("-F", "-c", f"max_connections={CONNECTIONS_BEFORE}")
@@ -240,6 +239,18 @@ class PostgresSite:
             if time.monotonic() > deadline:
                 raise LabError(f"{standby.site} does not reach {position} within {timeout_s:g} s; see {standby.log}")
             time.sleep(0.005)
+
+    def _initdb(self, template: Path | None) -> None:
+        """`template`: an archive that the first lab makes of its empty database and the others unpack. They share its system identifier."""
+        if template is not None and template.exists() and template.stat().st_mtime > (BIN / "initdb").stat().st_ctime:
+            self.processes.run(["tar", "-xf", str(template), "-C", str(self.data_dir)])
+            return
+        self.processes.run([str(BIN / "initdb"), "-D", str(self.data_dir), "-A", "trust", "-E", "UTF8", "--locale=C.UTF-8", "-k", "-N"],
+                           user=USER)
+        if template is not None:
+            own = template.with_suffix(f".{self.directory.parent.name}")
+            self.processes.run(["tar", "-cf", str(own), "-C", str(self.data_dir), "."])
+            own.rename(template)
 
     def _make_dirs(self) -> None:
         for path in (self.data_dir, self.run_dir):

@@ -140,14 +140,14 @@ class Lab:
     def library(self) -> Path:
         return self.work / "lib"
 
-    def start_databases(self) -> None:
+    def start_databases(self, template: Path | None = None) -> None:
         """Everything but the coordinators: the state in which a customer's pair is before coord comes to it."""
         self._prepare()
         self.network.start()
         self._make_sites()
         primary, *standbys = (self.server(site) for site in self.databases)
         self.say(f"PostgreSQL primary at {primary.site}")
-        primary.create_primary()
+        primary.create_primary(template)
         for standby in standbys:
             self.say(f"streaming standby at {standby.site}")
             standby.create_standby_of(primary)
@@ -299,7 +299,7 @@ class Lab:
             path.mkdir(exist_ok=True)
             path.chmod(0o755)
         # Copies, so that the user postgres reads them wherever the source tree lies.
-        shutil.copytree(self.source / "lab", self.library / "lab", ignore=shutil.ignore_patterns("__pycache__"), dirs_exist_ok=True)
+        shutil.copytree(self.source / "lab", self.library / "lab", dirs_exist_ok=True)
         if self.build is not None:
             for program in PROGRAMS:
                 shutil.copy2(self.build / program, self.work / "bin")

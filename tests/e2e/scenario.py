@@ -68,11 +68,11 @@ class Stage:
 
     def open(self) -> None:
         lab = self.lab
-        lab.start_databases()
+        lab.start_databases(template=lab.build.absolute() / "initdb.tar")
         lab.start_coordinators()
         lab.await_ready(serving=False)
         lab.a.appctl("start")
-        self.client = lab.http_writer(threads=4)
+        self.client = lab.http_writer(threads=3, pause_ms=30)
         self.direct = {site: lab.sql_writer(site, threads=1) for site in ("site-a", "site-b")}
         self.client.await_acks(30, lab.a.address)
         lab.await_ready()
