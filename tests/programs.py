@@ -1,15 +1,19 @@
-"""The C tests: runs the programs of one kind through ctest, and counts the tests inside them."""
+"""The tests that CMake knows: runs the programs of one kind side by side, and counts the tests inside them."""
 from __future__ import annotations
 
+import json
 import re
 import subprocess
-import xml.etree.ElementTree as ElementTree
+import time
 from pathlib import Path
 
+from tests import side_by_side
 from tests.result import Result
 
 ONCE_ONLY = ("lease_guard", "test_raft")  # what they find may be a write that nobody should have acknowledged
-OUTPUT_BYTES_MAX = 20_000_000
+ON_DISK = ("test_raft", "test_kept", "coordd_disk")  # their subject is what a file system keeps
+LONGEST = ("dns_plan", "rejoin", "coordd_flood", "coordd_sigterm", "test_raft_cluster", "test_coordctl")  # they begin first
+TIMEOUT_S = 1200
 PASSED = re.compile(r"^\[\s+OK \] ", re.MULTILINE)
 SKIPPED = re.compile(r"^\[\s+SKIPPED \] (\S+)$", re.MULTILINE)
 # The same of Python's unittest, for the tests that drive a server.
@@ -19,48 +23,47 @@ RAN_FAILED = re.compile(r"^(?:FAIL|ERROR): (\S+)", re.MULTILINE)
 FAILED = re.compile(r"^\[\s+(?:FAILED|ERROR)\s+\] (\S+)$", re.MULTILINE)
 
 
+class Program(side_by_side.Job):
+    def run(self) -> Result:
+        started = time.monotonic()
+        done = self.execute()
+        result = self.count(done.returncode, done.stdout)
+        said = f"- {self.title}: {result.line()} in {time.monotonic() - started:.0f} s\n"
+        if result.failed:
+            self.logs.mkdir(parents=True, exist_ok=True)
+            (self.logs / "output").write_text(done.stdout, encoding="utf-8")
+            said += f"  FAILED with {done.returncode}; the end of {self.logs}/output:\n" + "".join(done.stdout.splitlines(keepends=True)[-40:])
+        print(said, end="", flush=True)
+        return result
+
+    def count(self, code: int, output: str) -> Result:
+        """A program that tells no numbers counts as one test; one that dies half-way has failed whatever its lines say."""
+        passed, skipped = len(PASSED.findall(output)), len(set(SKIPPED.findall(output)))
+        failed = sorted(set(FAILED.findall(output)) | set(RAN_FAILED.findall(output)))
+        if RAN.search(output):
+            skipped += sum(map(int, RAN_SKIPPED.findall(output)))
+            passed += sum(map(int, RAN.findall(output))) - skipped - len(failed)
+        if code == 0:
+            return Result(passed=passed or (0 if skipped else 1), skipped=skipped)
+        names = [f"{self.name}: {test}" for test in failed] or [self.name]
+        return Result(passed, skipped, names, {} if self.name.startswith(ONCE_ONLY) else dict.fromkeys(names, self.command))
+
+
 def run_kind(directory: Path, kind: str) -> Result:
     return run(directory, kind, "-L", f"^{kind}$")
 
 
 def run(directory: Path, name: str, *selection: str) -> Result:
     """Those that ctest selects; `name` is for the reader."""
-    junit = directory / f"{name}.xml"
-    junit.unlink(missing_ok=True)
-    command = ["ctest", "--test-dir", str(directory), *selection, "-j", "2", "--timeout", "600", "--output-junit", str(junit),
-               "--test-output-size-passed", str(OUTPUT_BYTES_MAX), "--test-output-size-failed", str(OUTPUT_BYTES_MAX), "--no-tests=error"]
-    with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as running:
-        assert running.stdout is not None
-        for line in running.stdout:
-            if re.match(r"\s*\d+/\d+ ", line):
-                print(line.rstrip(), flush=True)
-    cases = list(ElementTree.parse(junit).getroot().iter("testcase")) if junit.exists() else []
-    if not cases:
+    command = ["ctest", "--test-dir", str(directory), *selection, "--show-only=json-v1"]
+    tests = json.loads(subprocess.run(command, stdout=subprocess.PIPE, check=True).stdout)["tests"]
+    if not tests:
         return Result(failed=[f"{name}: ctest found no tests (`{' '.join(command)}`)"])
-    result = Result()
-    for case in cases:
-        result.add(_count(case, directory / "logs"))
-    return result
+    return side_by_side.run(sorted(map(_program, tests), key=lambda job: job.name not in LONGEST))
 
 
-def _count(case: ElementTree.Element, logs: Path) -> Result:
-    """A program that tells no numbers counts as one test; one that dies half-way has failed whatever its lines say."""
-    name, output = case.get("name", "?"), case.findtext("system-out") or ""
-    passed, skipped = len(PASSED.findall(output)), len(set(SKIPPED.findall(output)))
-    failed = sorted(set(FAILED.findall(output)) | set(RAN_FAILED.findall(output)))
-    if RAN.search(output):
-        skipped += sum(map(int, RAN_SKIPPED.findall(output)))
-        passed += sum(map(int, RAN.findall(output))) - skipped - len(failed)
-    status = case.get("status")
-    if status == "run":
-        return Result(passed=passed or (0 if skipped else 1), skipped=skipped)
-    if status in ("disabled", "notrun") and case.find("skipped") is not None:
-        return Result(skipped=1)
-    logs.mkdir(exist_ok=True)
-    log = logs / f"{name}.log"
-    log.write_text(output, encoding="utf-8")
-    print(f"--- {name} failed; the end of its output (all of it: {log})")
-    print("\n".join(output.splitlines()[-40:]), flush=True)
-    names = [f"{name}: {test}" for test in failed] or [name]
-    again = ("ctest", "--test-dir", str(logs.parent), "-R", f"^{name}$", "--timeout", "600", "--output-on-failure", "--no-tests=error")
-    return Result(passed, skipped, names, {} if name.startswith(ONCE_ONLY) else dict.fromkeys(names, again))
+def _program(test: dict) -> Program:
+    name, its = test["name"], {one["name"]: one["value"] for one in test["properties"]}
+    argv = ["timeout", "--verbose", "--foreground", "--signal=KILL", str(its.get("TIMEOUT", TIMEOUT_S)),
+            "env", "-C", its["WORKING_DIRECTORY"], *its.get("ENVIRONMENT", []), *test.get("command", [f"{name} (not built)"])]
+    return Program(name, name, argv, on_disk=name.startswith(ON_DISK))

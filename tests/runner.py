@@ -2,12 +2,15 @@
 from __future__ import annotations
 
 import argparse
+import compileall
 import json
 import os
 import shutil
+import signal
 import subprocess
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Callable
 from unittest import mock
@@ -19,7 +22,7 @@ from lab.quickstart import EMULATOR
 from tests import programs, side_by_side, tidy, versions
 from tests.e2e import __main__ as scenarios
 from tests.fuzz import fuzzing
-from tests.integration import real_kubernetes
+from tests.integration import emulators, real_kubernetes
 from tests.model import check as model
 from tests.result import Result
 from tests.sim import mutants, seeds
@@ -45,32 +48,32 @@ def soak_command(built: Path, minutes: float, seed: int | None) -> list[str]:
 
 
 def run_e2e() -> Result:
-    """The quickstart has the machine for itself; then everything else, the longest first."""
-    result = run_quickstart()
+    """The longest first."""
     built = build(SOURCE, "release", (*PROGRAMS, "coordd_next", "lab_relay", "faultfs"))
     installed(EMULATOR)  # first: the network of its own that a job gets cannot fetch packages
-    long = [side_by_side.Job("e2e: quickstart route53", "the quickstart at an emulator of Route 53", [str(SOURCE / "quickstart"), "--dns", "route53"]),
-            side_by_side.Job("e2e: soak", f"a soak of {SOAK_CUT[0]} minute", soak_command(built, *SOAK_CUT)),
+    long = [Quickstart("e2e: quickstart", "the quickstart does what it says", [str(SOURCE / "quickstart"), "--json"], on_disk=True),
+            side_by_side.Job("e2e: quickstart route53", "the quickstart at an emulator of Route 53", [str(SOURCE / "quickstart"), "--dns", "route53"]),
+            side_by_side.Job("e2e: soak", f"a soak of {SOAK_CUT[0]} minute", soak_command(built, *SOAK_CUT), on_disk=True),
             side_by_side.Job("e2e: pages", "what the pages for administrators say, typed word by word",
                              [PYTHON, "-m", "tests.pages", "--build", str(built)])]
-    return result.plus(side_by_side.run(long + scenarios.jobs("e2e", built, [])))
+    return side_by_side.run(long + scenarios.jobs("e2e", built, []))
 
 
-def run_quickstart() -> Result:
-    """The main job, as a person starts it."""
-    print("- the quickstart does what it says", flush=True)
-    done = subprocess.run([str(SOURCE / "quickstart"), "--json"], cwd=SOURCE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
-                          check=False)
-    try:
-        answer = json.loads(done.stdout)
-        good = done.returncode == 0 and answer["ok"] and answer["writes"]["lost"] == 0 and answer["writes"]["split_brain"] == 0
-    except (ValueError, KeyError, TypeError):
-        good = False
-    if good:
-        print(f"  ok {answer['elapsed_s']:.1f} s, the service was back after {answer['phases_ms']['total'] / 1000:.2f} s", flush=True)
-        return Result(passed=1)
-    print(f"  FAILED with {done.returncode}\n{done.stderr[-4000:]}{done.stdout}", flush=True)
-    return Result(failed=["e2e: quickstart"])
+class Quickstart(side_by_side.Job):
+    """The main job, as a person starts it. It has no second chance."""
+
+    def run(self) -> Result:
+        done = self.execute(stderr=subprocess.PIPE)
+        try:
+            answer = json.loads(done.stdout)
+            good = done.returncode == 0 and answer["ok"] and answer["writes"]["lost"] == 0 and answer["writes"]["split_brain"] == 0
+        except (ValueError, KeyError, TypeError):
+            good = False
+        if good:
+            print(f"- {self.title}\n  ok {answer['elapsed_s']:.1f} s, the service was back after {answer['phases_ms']['total'] / 1000:.2f} s", flush=True)
+            return Result(passed=1)
+        print(f"- {self.title}\n  FAILED with {done.returncode}\n{done.stderr[-4000:]}{done.stdout}", flush=True)
+        return Result(failed=[self.name])
 
 
 def run_hostile_member(seconds: int) -> Result:
@@ -111,6 +114,11 @@ def run_programs(kind: str) -> Result:
     return programs.run_kind(build(SOURCE, "debug"), kind)
 
 
+def run_integration() -> Result:
+    emulators.environment()  # first: the network of its own that a test gets cannot fetch packages
+    return run_programs("integration").plus(versions.run_short())
+
+
 def run_sim(count: int) -> Result:
     return run_programs("sim").plus(seeds.run(count))
 
@@ -128,7 +136,7 @@ KINDS: dict[str, Callable[[], Result]] = {
     "unit": lambda: run_programs("unit"),
     "sim": lambda: run_sim(seeds.SEEDS),
     "mutants": mutants.run,
-    "integration": lambda: run_programs("integration").plus(versions.run_short()),
+    "integration": run_integration,
     "e2e": run_e2e,
     "tidy": run_tidy,
     "model": model.run,
@@ -139,7 +147,31 @@ KINDS: dict[str, Callable[[], Result]] = {
     "fuzz": lambda: fuzzing.run(FUZZ_S).plus(run_hostile_member(FUZZ_S)),
     "fuzz-short": lambda: fuzzing.run(FUZZ_SHORT_S),
 }
-DEFAULT = ("unit", "sim", "integration", "e2e", "tidy")
+DEFAULT = ("e2e", "integration", "unit", "sim", "tidy")  # e2e first: the build with the sanitizers is made beside it
+COMPUTING = ("sim", "tidy")  # they read no clock, so they can take the time that the others spend waiting
+
+
+def run_kinds(kinds: dict[str, Callable[[], Result]]) -> Result:
+    total = Result()
+    for kind, run in kinds.items():
+        started = time.monotonic()
+        print(f"=== {kind}", flush=True)
+        try:
+            result = run()
+        except (BuildFailed, LabError) as error:
+            print(error, file=sys.stderr)
+            result = Result(failed=[f"{kind}: the build"])
+        print(f"{kind}: {result.line()} in {time.monotonic() - started:.0f} s", flush=True)
+        total.add(result)
+    return total
+
+
+def run_all(kinds: dict[str, Callable[[], Result]]) -> Result:
+    """Beside a benchmark nothing runs."""
+    beside = {kind: run for kind, run in kinds.items() if kind in COMPUTING and "bench" not in kinds}
+    with ThreadPoolExecutor(1, initializer=os.nice, initargs=(side_by_side.LAST_IN_LINE,)) as pool:  # on Linux each thread has its own niceness
+        computed = pool.submit(run_kinds, beside)
+        return run_kinds({kind: run for kind, run in kinds.items() if kind not in beside}).plus(computed.result())
 
 
 def main() -> int:
@@ -155,17 +187,10 @@ def main() -> int:
     wrong = [kind for kind in options.kinds if kind not in kinds]
     if wrong:
         parser.error(f"unknown kind {wrong[0]!r}; expected one of {', '.join(kinds)}")
-    total = Result()
-    for kind in options.kinds or DEFAULT:
-        started = time.monotonic()
-        print(f"=== {kind}", flush=True)
-        try:
-            result = kinds[kind]()
-        except (BuildFailed, LabError) as error:
-            print(error, file=sys.stderr)
-            result = Result(failed=[f"{kind}: the build"])
-        print(f"{kind}: {result.line()} in {time.monotonic() - started:.0f} s", flush=True)
-        total.add(result)
+    signal.signal(signal.SIGINT, signal.SIG_DFL)  # no thread begins another test; those that run end with us
+    for folder in ("lab", "tests"):  # once, not in each of some hundred processes that may not write here
+        compileall.compile_dir(SOURCE / folder, maxlevels=1, quiet=1)
+    total = run_all({kind: kinds[kind] for kind in options.kinds or DEFAULT})
     if options.again:
         total = run_again(total)
     for name in total.failed:

@@ -1,7 +1,8 @@
-"""Runs programs that mostly wait side by side, each in network and process namespaces of its own, and prints what each has said when it ends."""
+"""Runs programs that mostly wait side by side, each in namespaces of its own, and prints what each has said when it ends."""
 from __future__ import annotations
 
 import os
+import re
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
@@ -12,9 +13,14 @@ from tests.result import Result
 SOURCE = Path(__file__).resolve().parent.parent
 SKIPPED = 77  # the exit codes
 BREACH = 3  # a write is lost, or there was a second primary: never a matter of time
-# Whatever a program has started ends with it, and it ends with us.
-OWN_NAMESPACES = ["setpriv", "--pdeathsig", "KILL", "unshare", "--net", "--pid", "--fork", "--kill-child", "--mount-proc",
-                  "sh", "-c", 'ip link set lo up && exec "$@"', "-"]
+AT_ONCE = 2 * (os.cpu_count() or 1) + 1
+LAST_IN_LINE = 19  # the niceness of what only computes
+
+
+def in_own_namespaces(argv: list[str], logs: Path | None = None) -> list[str]:
+    """Whatever the program starts ends with it, and it ends with us. `logs`: see tests/own_machine."""
+    return ["setpriv", "--pdeathsig", "KILL", "unshare", "--net", "--ipc", "--pid", "--fork", "--kill-child", "--mount-proc",
+            str(SOURCE / "tests/own_machine"), str(logs or ""), *argv]
 
 
 @dataclass
@@ -22,24 +28,35 @@ class Job:
     name: str  # of the result
     title: str
     argv: list[str]
+    on_disk: bool = False  # otherwise its /tmp is in memory
 
+    @property
+    def logs(self) -> Path:
+        return SOURCE / "build/logs" / re.sub(r"\W+", "_", self.name)
 
-def run_one(job: Job) -> Result:
-    argv = OWN_NAMESPACES + job.argv
-    done = subprocess.run(argv, cwd=SOURCE, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                          text=True, errors="replace", check=False)
-    print(f"- {job.title}\n{done.stdout}", end="", flush=True)
-    if done.returncode == SKIPPED:
-        return Result(skipped=1)
-    if done.returncode == 0:
-        return Result(passed=1)
-    return Result(failed=[job.name], alone={} if done.returncode == BREACH else {job.name: tuple(argv)})
+    @property
+    def command(self) -> tuple[str, ...]:
+        return tuple(in_own_namespaces(self.argv, None if self.on_disk else self.logs))
+
+    def execute(self, stderr: int = subprocess.STDOUT) -> subprocess.CompletedProcess:
+        # Linux shares the processors among sessions first, so what is last in line must not get a session of its own.
+        return subprocess.run(self.command, cwd=SOURCE, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=stderr,
+                              text=True, errors="replace", check=False, start_new_session=os.nice(0) < LAST_IN_LINE)
+
+    def run(self) -> Result:
+        done = self.execute()
+        print(f"- {self.title}\n{done.stdout}", end="", flush=True)
+        if done.returncode == SKIPPED:
+            return Result(skipped=1)
+        if done.returncode == 0:
+            return Result(passed=1)
+        return Result(failed=[self.name], alone={} if done.returncode == BREACH else {self.name: self.command})
 
 
 def run(jobs: list[Job]) -> Result:
-    """One more at a time than there are cores; the first in the list begin first."""
+    """The first in the list begin first."""
     total = Result()
-    with ThreadPoolExecutor((os.cpu_count() or 1) + 1) as pool:
-        for result in pool.map(run_one, jobs):
+    with ThreadPoolExecutor(AT_ONCE) as pool:
+        for result in pool.map(lambda job: job.run(), jobs):
             total.add(result)
     return total
