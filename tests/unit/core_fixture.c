@@ -40,12 +40,22 @@ static void expect_whole_events(const struct state *s, uint64_t since)
     }
 }
 
+/* Without the slots that no service has, which are nearly all of its 16 MiB. */
+static void copy_state(struct state *to, const struct state *from)
+{
+    uint32_t used = from->service_end > to->service_end ? from->service_end : to->service_end;
+    size_t rest = offsetof(struct state, services) + sizeof from->services;
+
+    memcpy(to, from, offsetof(struct state, services) + used * sizeof from->services[0]);
+    memcpy((char *)to + rest, (const char *)from + rest, sizeof *from - rest);
+}
+
 bool core_apply(struct core *k)
 {
     struct error err = ERROR_NONE;
     size_t before, after;
 
-    memcpy(&k->before, &k->state, sizeof k->state);
+    copy_state(&k->before, &k->state);
     k->command.at_ms = k->now_ms;
     fsm_apply(&k->state, k->state.applied_index + 1, &k->command, &k->outcome);
     if (state_check(&k->state, &err) != STATUS_OK)
@@ -180,7 +190,7 @@ struct core *core_create(void)
     struct service_config config;
 
     assert_non_null(k);
-    state_init(&k->state);
+    state_init_zeroed(&k->state);
     k->now_ms = 1000000;
     k->holding = (struct holding){ .system = 7, .timeline = 1, .lsn = 0x1000 };
     initialise(k);
