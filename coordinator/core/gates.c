@@ -247,7 +247,9 @@ static void ready_reason(const struct state *s, const struct service *svc, site_
         text_set(out, capacity_bytes, "wait until %s is within %s of the primary: it streams and lags", to, allowed);
     else
         text_set(out, capacity_bytes,
-                 "make %s stream from the primary: it was not within %s of it when it was last measured", to, allowed);
+                 "make %s stream from the primary: it was not within %s of it when it was last measured, or has "
+                 "branched off",
+                 to, allowed);
 }
 
 static void standby_reason(const struct state *s, const struct service *svc, site_id target, char *out,

@@ -19,6 +19,11 @@ enum obstacle mark_objection(const struct mark *mark, const struct holding *has,
     return has->timeline == mark->timeline && has->lsn >= mark->lsn ? OBSTACLE_NONE : OBSTACLE_LACKS;
 }
 
+bool mark_branched(const struct mark *mark, uint32_t timeline)
+{
+    return mark->lsn != 0 && timeline > mark->timeline;
+}
+
 static uint32_t greater(uint32_t a, uint32_t b)
 {
     return a > b ? a : b;

@@ -29,6 +29,8 @@ struct mark {
 
 /* OBSTACLE_NONE, OBSTACLE_DATABASE or OBSTACLE_LACKS. */
 enum obstacle mark_objection(const struct mark *mark, const struct holding *has, instance_id instance);
+/* A standby on this timeline has left the primary's history: somebody has promoted it by hand, or it follows one that was given up. */
+bool mark_branched(const struct mark *mark, uint32_t timeline);
 /* This server leads: what it has acknowledged counts. */
 void mark_follow(struct mark *mark, const struct holding *has, instance_id instance);
 /* Some server of the service is on this timeline, whoever has begun it. */

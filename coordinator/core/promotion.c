@@ -52,6 +52,14 @@ static bool was_ready(const struct state *s, const struct service *svc, site_id 
     return standby_ready(svc, site, state_member_slot(s, svc->views[site].executor));
 }
 
+/* Its timeline only looks newer. A person may still take it, as he may take any standby that is not ready. */
+static bool has_branched(const struct service *svc, const struct operation *op, const struct step_run *run)
+{
+    bool forced = run->site == op->to && ((op->overrides >> GATE_READY) & 1u) != 0;
+
+    return run->state == RUN_DONE && mark_branched(&svc->mark, run->position.timeline) && !forced;
+}
+
 /* What became of a standby's chance to be the candidate. */
 enum chance { CHANCE_OPEN, CHANCE_GONE, CHANCE_TAKEN };
 
@@ -70,6 +78,11 @@ static enum chance chance_of(const struct state *s, const struct operation *op, 
         heard && own->word != OPINION_FAILED && own->obstacle == OBSTACLE_NONE && (own->role != ROLE_PRIMARY || forced);
     bool tried = run->state == RUN_PENDING && run->attempt >= SEVER_TRIES;
 
+    if (fit && has_branched(&s->services[op->service], op, run)) {
+        text_set(why, capacity_bytes, "%s has branched off: the primary was never on its timeline %" PRIu32,
+                 state_site_name(s, run->site), run->position.timeline);
+        return operation_by_hand(op) && run->site == op->to ? CHANCE_OPEN : CHANCE_GONE;
+    }
     if (fit && run->state == RUN_DONE && run->position.known)
         return CHANCE_TAKEN;
     if (!heard)

@@ -185,6 +185,7 @@ static void look_for_obstacle(struct holder_service *hs, const struct service *s
     hs->silences = guard == NULL ? hs->silences + 1 : 0;
     if (guard == NULL && hs->silences < SILENCES)
         return;
+    hs->timeline = guard != NULL ? guard->holding.timeline : 0;
     if (guard == NULL)
         hs->obstacle = OBSTACLE_SILENT;
     else if (guard->obstacle != OBSTACLE_NONE)

@@ -73,6 +73,7 @@ struct holder_sample { /* one transmission: in memory only */
 struct holder_service {
     int64_t due_us;     /* the next sample */
     epoch_t seen_epoch; /* a new one is renewed at once */
+    uint32_t timeline;  /* of the server, as its guard said last; 0: not known */
     bool local;         /* this host has a server of the service */
     unsigned next_sample;
     unsigned unanswered; /* renewals since the log has last answered one */

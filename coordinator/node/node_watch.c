@@ -44,8 +44,11 @@ void node_look_changed(struct node *n, service_id service, site_id site)
         return;
     if (!now.measured && now.opinion.word != OPINION_FAILED)
         now.opinion.ready = view->opinions[slot].ready; /* the primary may be dead: what was true before stands */
-    if (site == state_site(n->state, n->config.site))
+    if (site == state_site(n->state, n->config.site)) {
         now.opinion.obstacle = node_rejoin_obstacle(n, service, holder_obstacle(&n->holder, service));
+        if (mark_branched(&n->state->services[service].mark, n->holder.services[service].timeline))
+            now.opinion.ready = false;
+    }
     if (now.opinion.obstacle == OBSTACLE_UNKNOWN)
         now.opinion.obstacle = view->opinions[slot].obstacle; /* likewise */
     if (!view_lacks(view, (unsigned)slot, &now.opinion, now.config_version))

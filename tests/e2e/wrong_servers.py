@@ -84,11 +84,15 @@ def a_standby_that_does_not_let_its_coordinator_in_is_not_ready(stage: Stage) ->
 def a_standby_that_has_branched_off_is_not_ready(stage: Stage) -> None:
     """Somebody has promoted it by hand and made it a standby again: its timeline is not in the primary's history."""
     standby, c = stage.lab.server("site-b"), stage.lab.node("site-c")
+    file = stage.lab.services_file
+    file.write_text(file.read_text(encoding="utf-8").replace("max_lag_seconds: 10", "max_lag_seconds: 600"), encoding="utf-8")  # lag does not tell
+    c.ctl_text("apply", "-f", str(file))
     standby.execute("SELECT pg_promote()")
     standby.stop()
     (standby.data_dir / "standby.signal").touch()
     standby.start()
-    stage.lab.until(lambda: "it has received nothing for" in c.service()["summary"], 60, "site-b is not ready")
+    stage.lab.until(lambda: "branched off" in c.service()["summary"], 60, "site-b is not ready")
+    time.sleep(3)  # in which its lag would be measured anew, and found small
     stage.expect("make site-b stream" in stage.ctl_refused("site-c", "promote", "site-b"), "the refusal names the repair")
     stage.nothing_moved()
 

@@ -276,14 +276,16 @@ static void the_greatest_position_is_the_candidate(void **state)
     assert_int_equal(candidate(k), C);
 }
 
-static void the_timeline_comes_before_the_position(void **state)
+static void the_primarys_timeline_comes_before_the_position(void **state)
 {
     struct core *k = *state;
 
     begin_three(k);
-    sever_at(k, B, 2, 100);
-    sever_at(k, C, 1, 999);
-    assert_int_equal(candidate(k), B);
+    sever_at(k, B, 1, 999);
+    sever_at(k, C, 2, 100);
+    assert_int_equal(candidate(k), B); /* the primary was never on timeline 2 */
+    core_app(k)->mark.timeline = 2;
+    assert_int_equal(candidate(k), C);
 }
 
 static void the_target_wins_among_equals(void **state)
@@ -562,7 +564,7 @@ int main(void)
         TEST(a_fence_is_the_holders),
         TEST(there_is_no_candidate_before_all_in_contact_are_severed),
         TEST(the_greatest_position_is_the_candidate),
-        TEST(the_timeline_comes_before_the_position),
+        TEST(the_primarys_timeline_comes_before_the_position),
         TEST(the_target_wins_among_equals),
         TEST(a_silent_candidate_is_none),
         TEST(a_candidate_whose_own_node_says_that_it_is_dead_is_none),
