@@ -133,6 +133,10 @@ class CloneTest(unittest.TestCase):
             self.clone("drop")
             self.assert_nothing_left()
 
+    def test_no_function_of_the_databases_owner_is_called(self):
+        self.primary.sql("CREATE FUNCTION public.pg_is_in_recovery() RETURNS bool RETURN true; ALTER DATABASE postgres SET search_path = public, pg_catalog")
+        self.refuses("make", "is no standby", source=self.primary)
+
     def test_the_next_one_begins_anew(self):
         self.clone("make")
         self.ask("DELETE FROM orders")

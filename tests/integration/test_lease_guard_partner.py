@@ -3,6 +3,7 @@ import select
 import unittest
 
 import psycopg2
+import psycopg2.extras
 
 from test_lease_guard_support import NO_PARTNER, RawClient, Server, execute, wait_until
 
@@ -108,6 +109,17 @@ class PartnerTest(unittest.TestCase):
         self.unanswered(first)
         self.renew()
         self.assertEqual(second.read_until_ready(), "CZ")
+
+    def test_a_partner_confirms_no_more_than_it_was_sent(self):
+        self.standby.stop()
+        wait_until(lambda: self.primary.sql("SELECT active FROM pg_replication_slots") == [(False,)], "the slot is free")
+        connection = psycopg2.connect(self.primary.dsn(), connection_factory=psycopg2.extras.PhysicalReplicationConnection)
+        self.addCleanup(connection.close)
+        stream, far = connection.cursor(), 1 << 40
+        stream.start_replication(slot_name="site_b", start_lsn=self.primary.sql("SELECT pg_current_wal_flush_lsn()")[0][0])
+        stream.send_feedback(write_lsn=far, flush_lsn=far, force=True)
+        wait_until(lambda: self.renew()["confirmed"] != "0", "it counts")
+        self.assertLess(int(self.primary.status()["confirmed"]), far)
 
     def test_only_a_newer_order_lets_commits_go_on_alone(self):
         self.standby.stop()

@@ -186,6 +186,19 @@ static void a_primary_is_not_severed(void **state)
     (void)wait_for(&o, STATUS_REFUSED);
 }
 
+static void a_standby_with_another_slot_is_not_severed_as_the_partner(void **state)
+{
+    struct sever_request request = {
+        .conninfo = standby.socket_conninfo, .saved_path = saved_path, .slot = "site_z", .timeout_ms = PATIENCE_MS
+    };
+    struct outcome o = { .ended = false };
+
+    (void)state;
+    (void)sever_begin(&loop, &request, on_state, &o);
+    (void)wait_for(&o, STATUS_FAILED);
+    assert_string_not_equal(pg_server_sql(&standby, "SHOW primary_conninfo"), "");
+}
+
 static void a_canceled_operation_still_ends_once(void **state)
 {
     struct outcome o = { .ended = false };
@@ -301,6 +314,7 @@ int main(void)
         cmocka_unit_test(positions_of_a_pair_agree),
         cmocka_unit_test(a_severed_standby_stays_where_it_is_until_it_is_reversed),
         cmocka_unit_test(a_primary_is_not_severed),
+        cmocka_unit_test(a_standby_with_another_slot_is_not_severed_as_the_partner),
         cmocka_unit_test(a_canceled_operation_still_ends_once),
         cmocka_unit_test(a_promotion_right_after_the_primary_died_does_not_wait),
         cmocka_unit_test(a_promotion_without_a_sever_does_not_wait_either),

@@ -75,6 +75,18 @@ static void an_older_copy_in_the_partners_place_proves_nothing(void **state)
     assert_false(certificate_any(&core_app(k)->proof, &core_app(k)->lease, NULL));
 }
 
+static void a_position_on_an_older_timeline_proves_nothing(void **state)
+{
+    struct core *k = *state;
+    const struct partner *partner;
+
+    k->holding.timeline = 2;
+    partner = in_sync(k, REPLICATION_SYNC);
+    fail_over(k);
+    assert_accepted(core_severed(k, B, 1, partner->confirmed_lsn + 1), k);
+    assert_false(certificate_any(&core_app(k)->proof, &core_app(k)->lease, NULL));
+}
+
 static void only_a_person_promotes_what_may_lack_a_write(void **state)
 {
     struct core *k = *state;
@@ -167,6 +179,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(the_severed_partner_is_proof_while_the_lease_still_runs),
         TEST(an_older_copy_in_the_partners_place_proves_nothing),
+        TEST(a_position_on_an_older_timeline_proves_nothing),
         TEST(only_a_person_promotes_what_may_lack_a_write),
         TEST(a_guard_that_does_not_wait_is_not_renewed),
         TEST(a_degradable_service_lets_go_of_a_silent_partner),
