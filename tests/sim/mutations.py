@@ -18,6 +18,11 @@ BY_SEEDS = {
         (
             ('coordinator/core/promotion.c', 'if (!certificate_any(&svc->proof, &svc->lease, kind)) {', '*kind = CERT_AGENT; if (0) {'),
         )),
+    'guard_opens_without_its_partner': Mutant(
+        'a guard that does not wait for the partner is renewed',
+        (
+            ('coordinator/core/partner.c', 'return report->enforcing && partner_required(svc) &&', 'return false && partner_required(svc) &&'),
+        )),
     'in_sync_without_a_confirmation': Mutant(
         'the partner counts as soon as the guard waits for it',
         (

@@ -78,9 +78,10 @@ struct world_service {
     struct holding told;   /* the most that a server that led has held, as the log was told */
     bool glass_broken;     /* somebody broke it, once */
     unsigned glass_grants; /* since the last time */
-    bool lossless; /* it is strictly synchronous, or status has said that a standby holds every acknowledged write */
-    bool enforced; /* as the last renewal of the lease says */
-    bool proven;   /* a certificate that is no person's word counts: nobody may acknowledge before the next grant */
+    bool in_sync;          /* status has said that a standby holds every acknowledged write */
+    bool lossless;         /* it is strictly synchronous, or in_sync */
+    bool enforced;         /* as the last renewal of the lease says */
+    bool proven; /* a certificate that is no person's word counts: nobody may acknowledge before the next grant */
     bool
         changed; /* since it was last checked: something that lets a server acknowledge, or the log's word about who may */
 };

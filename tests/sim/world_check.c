@@ -89,6 +89,9 @@ static void check_service(struct world_service *ws)
         if (!server_passes(s) || overridden(s) || s->guard.partner.required)
             continue; /* what such a one acknowledges is checked write by write */
         passing++;
+        if (ws->in_sync && !s->guard.bypass && !s->break_glass)
+            sim_fail(sim, "site %u would acknowledge alone, and the log says that its partner is in sync (service %u)",
+                     i, ws->number);
         if (ws->proven)
             sim_fail(sim,
                      "site %u would acknowledge although its end is proven (service %u, guard epoch %" PRIu64
@@ -276,6 +279,7 @@ static void follow_service(struct world_service *ws, const struct state *s, uint
         proven = proven || (certificate_rows[k].giver != GIVER_PERSON &&
                             certificate_counts(&svc->proof, (enum certificate_kind)k, &svc->lease));
     ws->enforced = svc->lease.enforcement.enforcing;
+    ws->in_sync = svc->partner.in_sync;
     ws->lossless = svc->partner.in_sync || (service_enforced(svc) && svc->config.replication == REPLICATION_SYNC);
     if (proven && !ws->proven)
         world_changed(ws);
