@@ -213,9 +213,9 @@ static void a_healed_partition_is_noticed_by_us_before_tcp_would(void **state)
           host, host);
     for (unsigned i = 0; i < 50; i++)
         cluster_put(&cluster, leader, i);
-    assert_false(cluster_applied_within(&cluster, cut, 1, 14000)); /* it is cut off, and TCP's next try is 12 s away */
+    assert_false(cluster_applied_within(&cluster, cut, 1, 27000)); /* it is cut off, and TCP's next try is 24 s away */
     shell("nft flush ruleset");
-    assert_true(cluster_applied_within(&cluster, cut, 50, 8000));
+    assert_true(cluster_applied_within(&cluster, cut, 50, 18000));
     cluster_put(&cluster, cut, 50); /* messages are connected again, too */
     cluster_expect_all(&cluster, 51);
 }
