@@ -132,6 +132,8 @@ static void judge_lost(const struct state *s, service_id service, site_id target
     bool silence = verdict_is_silence(&svc->views[svc->primary]);
     uint32_t no = target != SITE_NONE ? standing_gates(s, service, target, now_ms) : 1u << GATE_TARGET;
     int64_t left_ms = gate_hold_down_left_ms(svc, now_ms);
+    /* After a pause, for example: nobody knows whether the lost site has learned of it and opened its server. */
+    const char *then = svc->lease.enforcement.enforcing ? "" : ", and may need your word that the old server is off";
     char span[TEXT_SPAN_MAX_BYTES];
 
     if (silence)
@@ -146,6 +148,7 @@ static void judge_lost(const struct state *s, service_id service, site_id target
         text_add(out->summary, sizeof out->summary, "; if it stays so, a failover to %s %s %s%s", to,
                  svc->config.mode == MODE_PROPOSE ? "is proposed" : "starts", left_ms > 0 ? "in " : "now",
                  left_ms > 0 ? text_span(span, left_ms) : "");
+        text_add(out->summary, sizeof out->summary, "%s", then);
         text_add(out->way_out, sizeof out->way_out,
                  "wait; at once: coordctl promote %s -s %s; not at all: coordctl pause %s", to, svc->config.name,
                  svc->config.name);
@@ -155,7 +158,8 @@ static void judge_lost(const struct state *s, service_id service, site_id target
     if ((no & ((1u << GATE_STANDBY) | (1u << GATE_TARGET) | (1u << GATE_ABLE))) != 0)
         text_set(out->way_out, sizeof out->way_out, "start %scoordd at %s", silence ? "" : "PostgreSQL and ", primary);
     else if (svc->paused || only_lockout(s, service, now_ms))
-        text_add(out->way_out, sizeof out->way_out, "coordctl resume %s: then the failover starts", svc->config.name);
+        text_add(out->way_out, sizeof out->way_out, "coordctl resume %s: then the failover starts%s", svc->config.name,
+                 then);
     else
         text_add(out->way_out, sizeof out->way_out, "coordctl promote %s -s %s", to, svc->config.name);
 }

@@ -259,8 +259,8 @@ static void standby_reason(const struct state *s, const struct service *svc, sit
     const char *to = state_site_name(s, target);
 
     if (is_old_primary(s, svc, target))
-        text_set(out, capacity_bytes, "%s still runs as an old primary; to make it a standby again: docs/rejoin.md",
-                 to);
+        text_set(out, capacity_bytes, "%s %s an old primary; to make it a standby again: docs/rejoin.md", to,
+                 in_contact(s, target) ? "still runs as" : "was last seen as");
     else
         text_set(out, capacity_bytes, "no standby answers at %s (%s, %s): start PostgreSQL there as a standby", to,
                  role_word(at_target ? at_target->role : ROLE_UNKNOWN),

@@ -213,7 +213,7 @@ bool node_knows_leader(const struct node *n);
 int64_t node_wall_ms(const struct node *n);
 /* What it has promised of the service, or may have, still holds. */
 bool node_promises_hold(const struct node *n, service_id service);
-/* For people: who must promise (`askees`), or the other coordinators, for whoever is to bring the quorum back. */
+/* For people: who must promise (`askees`), or all other coordinators, for whoever is to bring the quorum back. */
 void node_promise_names(const struct node *n, service_id service, bool askees, char *out, size_t capacity);
 struct serving_seen node_serving_seen(const struct node *n, service_id service);
 /* Hands leadership to another voter, whoever is best; false when there is nothing to hand over or nobody to take it. */

@@ -91,7 +91,7 @@ void node_promise_names(const struct node *n, service_id service, bool askees, c
 
         for (unsigned j = 0; j < count; j++)
             is_asked = is_asked || asked[j] == m->id;
-        if (m->id != 0 && m->id != n->config.self && is_asked == askees)
+        if (m->id != 0 && m->id != n->config.self && (is_asked || !askees))
             text_add(out, capacity, "%s%s", out[0] != '\0' ? ", " : "", m->name);
     }
 }
