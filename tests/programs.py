@@ -12,8 +12,9 @@ from tests.result import Result
 
 ONCE_ONLY = ("lease_guard", "test_raft")  # what they find may be a write that nobody should have acknowledged
 ON_DISK = ("test_raft", "test_kept", "coordd_disk")  # their subject is what a file system keeps
+OUTSIDE = ("test_fence_container",)  # it compares what is seen outside of all namespaces with what is seen in one
 LONGEST = ("dns_plan", "rejoin", "coordd_flood", "coordd_sigterm", "test_raft_cluster", "test_coordctl")  # they begin first
-TIMEOUT_S = 1200
+TIMEOUT_S = 1800
 PASSED = re.compile(r"^\[\s+OK \] ", re.MULTILINE)
 SKIPPED = re.compile(r"^\[\s+SKIPPED \] (\S+)$", re.MULTILINE)
 # The same of Python's unittest, for the tests that drive a server.
@@ -24,6 +25,10 @@ FAILED = re.compile(r"^\[\s+(?:FAILED|ERROR)\s+\] (\S+)$", re.MULTILINE)
 
 
 class Program(side_by_side.Job):
+    @property
+    def command(self) -> tuple[str, ...]:
+        return tuple(self.argv) if self.name in OUTSIDE else super().command
+
     def run(self) -> Result:
         started = time.monotonic()
         done = self.execute()
@@ -59,7 +64,7 @@ def run(directory: Path, name: str, *selection: str) -> Result:
     tests = json.loads(subprocess.run(command, stdout=subprocess.PIPE, check=True).stdout)["tests"]
     if not tests:
         return Result(failed=[f"{name}: ctest found no tests (`{' '.join(command)}`)"])
-    return side_by_side.run(sorted(map(_program, tests), key=lambda job: job.name not in LONGEST))
+    return side_by_side.run(sorted(map(_program, tests), key=lambda job: job.name not in LONGEST), per_core=3)
 
 
 def _program(test: dict) -> Program:

@@ -104,8 +104,8 @@ def run_tidy() -> Result:
 def run_bench() -> Result:
     built = build(SOURCE, "release", PROGRAMS)
     result = Result()
-    for name in ("failover", "switchover"):
-        ended = subprocess.run([str(SOURCE / "tests/bench" / name), "--build", str(built)], cwd=SOURCE, check=False).returncode
+    for name, *words in (("failover",), ("switchover",), ("disasters", "postmaster killed")):
+        ended = subprocess.run([str(SOURCE / "tests/bench" / name), "--build", str(built), *words], cwd=SOURCE, check=False).returncode
         result.add(Result(passed=1) if ended == 0 else Result(failed=[f"bench: {name}"]))
     return result
 
@@ -144,6 +144,7 @@ KINDS: dict[str, Callable[[], Result]] = {
     "bench": run_bench,
     "kube": run_kube,
     "network": lambda: run_scenarios("network"),
+    "on-call": lambda: run_scenarios("on-call"),
     "fuzz": lambda: fuzzing.run(FUZZ_S).plus(run_hostile_member(FUZZ_S)),
     "fuzz-short": lambda: fuzzing.run(FUZZ_SHORT_S),
 }
@@ -155,7 +156,7 @@ def run_kinds(kinds: dict[str, Callable[[], Result]]) -> Result:
     total = Result()
     for kind, run in kinds.items():
         started = time.monotonic()
-        print(f"=== {kind}", flush=True)
+        print(f"=== {kind}\n", end="", flush=True)
         try:
             result = run()
         except (BuildFailed, LabError) as error:

@@ -13,8 +13,7 @@ from tests.result import Result
 SOURCE = Path(__file__).resolve().parent.parent
 SKIPPED = 77  # the exit codes
 BREACH = 3  # a write is lost, or there was a second primary: never a matter of time
-AT_ONCE = 2 * (os.cpu_count() or 1) + 1
-LAST_IN_LINE = 19  # the niceness of what only computes
+LAST_IN_LINE = 5  # the niceness of what only computes; with 19 it would never end on a machine that is busy with other things
 
 
 def in_own_namespaces(argv: list[str], logs: Path | None = None) -> list[str]:
@@ -53,10 +52,10 @@ class Job:
         return Result(failed=[self.name], alone={} if done.returncode == BREACH else {self.name: self.command})
 
 
-def run(jobs: list[Job]) -> Result:
-    """The first in the list begin first."""
+def run(jobs: list[Job], per_core: int = 2) -> Result:
+    """The first in the list begin first. A lab of three sites takes a third of a core even while it waits."""
     total = Result()
-    with ThreadPoolExecutor(AT_ONCE) as pool:
+    with ThreadPoolExecutor(per_core * (os.cpu_count() or 1)) as pool:
         for result in pool.map(lambda job: job.run(), jobs):
             total.add(result)
     return total

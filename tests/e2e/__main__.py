@@ -1,4 +1,4 @@
-"""Runs scenarios on real parts: `/usr/bin/python3 -m tests.e2e --build build/release [--set e2e|network|kube] [WORD...]`.
+"""Runs scenarios on real parts: `/usr/bin/python3 -m tests.e2e --build build/release [--set e2e|network|on-call|kube] [WORD...]`.
 
 A WORD picks the scenarios whose name contains it. Several run side by side, each in namespaces of its own. A scenario that fails shows the end of each log
 and keeps its work directory.
@@ -17,7 +17,7 @@ from lab.nameserver import NameServer
 from lab.processes import leave_on_signals
 from lab.sites import Lab
 from tests import side_by_side
-from tests.e2e import by_hand, clients, coordinators, data_center, databases, disks, drills, failsafe, gray, isolated_drills, machines, members, network, rejoins, restarts, runbooks, signs, site_loss, stalls, switchovers, synchronous, traffic, upgrade, wrong_servers  # noqa: F401  (they register their scenarios)
+from tests.e2e import by_hand, clients, coordinators, data_center, databases, disks, drills, failsafe, gray, isolated_drills, machines, members, network, on_call, rejoins, restarts, runbooks, signs, site_loss, stalls, switchovers, synchronous, traffic, upgrade, wrong_servers  # noqa: F401  (they register their scenarios)
 from tests.e2e.scenario import ALL, Breach, Scenario, Skipped, Stage
 from tests.integration import emulators
 
@@ -79,6 +79,7 @@ def tails(work: Path) -> str:
 
 def jobs(suite: str, build: Path, words: list[str]) -> list[side_by_side.Job]:
     wanted = [found for found in ALL if found.suite == suite and all(word in found.name for word in words)]
+    wanted.sort(key=lambda found: found.dns is NameServer)  # those with an emulator take longest
     if any(found.dns is not NameServer for found in wanted):
         emulators.environment()  # first: the network of its own that a scenario gets cannot fetch packages
     return [side_by_side.Job(f"{suite}: {found.name}", found.name.replace("_", " "),
@@ -88,7 +89,7 @@ def jobs(suite: str, build: Path, words: list[str]) -> list[side_by_side.Job]:
 def main() -> int:
     parser = argparse.ArgumentParser(prog="tests.e2e", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--build", type=Path, default=SOURCE / "build/release")
-    parser.add_argument("--set", default="e2e", choices=("e2e", "network", "kube"))
+    parser.add_argument("--set", default="e2e", choices=("e2e", "network", "on-call", "kube"))
     parser.add_argument("--alone", metavar="NAME", help="this scenario, here, without namespaces of its own")
     parser.add_argument("words", nargs="*", metavar="WORD")
     options = parser.parse_args()
