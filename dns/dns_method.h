@@ -18,6 +18,7 @@ struct dns_publish {
     const char *address; /* numeric: a v4 address becomes an A record, a v6 address AAAA */
     uint32_t ttl_s;
     bool sentinel_only; /* to prove the right to write: the sentinel is written as it stands, or made */
+    bool remove;        /* address and sentinel are deleted; without a sentinel nothing is */
     epoch_t epoch;
     const char *service;
     const char *site;

@@ -52,7 +52,7 @@ struct rfc2136 {
     int rounds, silences;
     bool updated; /* this server has taken an update of ours, or may have: it has not said */
     bool unknown; /* an update went out and its fate was not heard */
-    bool sentinel_seen, sentinel_ours, sentinel_only;
+    bool sentinel_seen, sentinel_ours, sentinel_only, remove;
     char seen[DNS_WIRE_VALUE_MAX];
     struct dns_published result;
     struct error server_err; /* of the last server that failed, for the text */
@@ -200,7 +200,10 @@ static void on_sentinel(struct rfc2136 *r, const struct dns_reply *reply)
         return;
     }
     if (reply->record_count == 0) {
-        step(r, PHASE_UPDATE);
+        if (r->remove)
+            succeed(r);
+        else
+            step(r, PHASE_UPDATE);
         return;
     }
     r->sentinel_seen = true;
@@ -208,7 +211,7 @@ static void on_sentinel(struct rfc2136 *r, const struct dns_reply *reply)
     if (sentinel_judge(r->seen, &r->wanted, &r->sentinel_ours, &why) != STATUS_OK)
         refuse(r, why.text);
     else
-        step(r, r->sentinel_ours && !r->sentinel_only ? PHASE_ADDRESS : PHASE_UPDATE);
+        step(r, r->sentinel_ours && !r->sentinel_only && !r->remove ? PHASE_ADDRESS : PHASE_UPDATE);
 }
 
 static void on_address(struct rfc2136 *r, const struct dns_reply *reply)
@@ -319,7 +322,8 @@ static enum status update_build(const struct rfc2136 *r, struct dns_message *out
                                  .prerequisite = r->sentinel_seen ? DNS_RRSET_EQUALS : DNS_RRSET_ABSENT,
                                  .expected = &expected,
                                  .records = r->sentinel_only ? &records[1] : records,
-                                 .record_count = r->sentinel_only ? 1 : 2 };
+                                 .record_count = r->sentinel_only ? 1 : 2,
+                                 .delete_only = r->remove };
 
     (void)text_copy(records[0].name, sizeof records[0].name, r->name);
     (void)text_copy(records[0].value, sizeof records[0].value, r->address);
@@ -448,6 +452,7 @@ static enum status request_take(struct rfc2136 *r, const struct dns_publish *req
     (void)address_text(&address, false, r->address, sizeof r->address);
     r->ttl_s = request->ttl_s;
     r->sentinel_only = request->sentinel_only;
+    r->remove = request->remove;
     r->t0_us = request->t0_us;
     r->deadline_ms = request->deadline_ms;
     return sentinel_set(&r->wanted, request->epoch, request->service, request->site, &r->err);

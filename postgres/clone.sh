@@ -2,6 +2,7 @@
 # The server of an isolated drill: `coord-clone make DIRECTORY DATA_DIR BIN_DIR LOCAL RATE` copies the standby of this host into a new directory, promotes the copy and
 # writes to it; `coord-clone drop DIRECTORY` removes it. LOCAL is how the standby is reached, RATE how many kB/s are read of it. coordd runs both as PostgreSQL's account; a person may, too.
 # `coord-clone run DIRECTORY PROGRAM...` runs a program in the copy's network, where it finds the copy at 127.0.0.1:5432 and nothing else.
+# With ADDRESS:PORT and ROLE behind RATE, pods may log in there. `coord-clone admit|clear DIRECTORY KUBECTL NAMESPACE [--kustomize=FOLDER]` prepares and empties their namespace.
 #
 #   room for it -> the mark -> pg_basebackup from the standby, with its WAL -> settings of its own -> it starts without a network -> pg_promote -> a first write
 #
@@ -67,7 +68,8 @@ prepare() {
     library=$(at_standby "SELECT trim(both ' \"' from name) FROM unnest(string_to_array(current_setting('shared_preload_libraries'), ',')) name WHERE name ~ 'lease_guard' LIMIT 1")
     [ -n "$library" ] || fail "the standby does not load lease_guard, without which a copy could be taken for it"
     command -v ip >/dev/null || fail "the program ip is missing: install iproute2"
-    own_network true 2>/dev/null || fail "this host lets $account make no network namespace (sysctl user.max_user_namespaces, kernel.unprivileged_userns_clone), and a copy may reach none that others use"
+    own_network true 2>/dev/null || fail "the clone needs a user namespace: see sysctl user.max_user_namespaces and kernel.unprivileged_userns_clone"
+    [ -z "$listen" ] || prepare_for_pods
     needs=$(du -sk --exclude=pg_wal "$data" | cut -f1) has=$(room "$home")
     [ "$has" -gt "$needs" ] || fail "there is no room in $home: the copy needs $needs kB, and $has kB may be used"
 }
@@ -121,6 +123,94 @@ END
     touch "$copy/pg_ident.conf" "$copy/standby.signal"
 }
 
+# --- pods (docs/decisions/0054) ---
+
+prepare_for_pods() {
+    hash socat openssl 2>/dev/null || fail "drill_listen needs the programs socat and openssl: install them"
+    [[ $listen != 0.0.0.0:* && $listen != '[::]:'* ]] || fail "drill_listen must be the address that pods connect to, not $listen"
+    [[ $role =~ ^[A-Za-z0-9_.-]+$ ]] && [ "$(at_standby "SELECT rolcanlogin AND NOT rolsuper FROM pg_roles WHERE rolname = '$role'")" = t ] ||
+        fail "drill_user must name a role that may log in and is no superuser, not '$role'"
+}
+
+# Connections from outside arrive from 127.0.0.2, which is not trusted.
+configure_for_pods() {
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=drill -keyout "$copy/drill.key" -out "$copy/drill.crt" 2>/dev/null
+    printf '%s\n' "ssl = on" "ssl_key_file = 'drill.key'" "ssl_cert_file = 'drill.crt'" >>"$copy/postgresql.conf"
+    echo "hostssl all \"$role\" 127.0.0.2/32 scram-sha-256" >>"$copy/pg_hba.conf"
+}
+
+# The password is replaced before the port opens. The relays work in $copy, so `drop` ends them.
+open_for_pods() {
+    local password host=${listen%:*} port=${listen##*:} family=4 bits=32
+    [[ $host != '['* ]] || family=6 bits=128 host=${host:1:-1}
+    password=$(openssl rand -hex 24)
+    echo "ALTER ROLE \"$role\" PASSWORD '$password'" | ask -v ON_ERROR_STOP=1 -d "host=$run user=$account dbname=$database" 2>/dev/null || fail "$role cannot be given a password"
+    (
+        cd "$copy"
+        setsid -f socat "TCP$family-LISTEN:$port,bind=${listen%:*},reuseaddr,nodelay,fork,backlog=128,max-children=500" UNIX-CONNECT:../run/pods
+        run_inside setsid -f socat UNIX-LISTEN:../run/pods,fork,backlog=128 TCP4:127.0.0.1:5432,bind=127.0.0.2,nodelay
+    ) </dev/null >>"$log" 2>&1 9<&-
+    SECONDS=0
+    until [ -S "$run/pods" ] && ss -Hltnp "src $listen" | grep '"socat"' >/dev/null; do
+        [ $SECONDS -lt 20 ] || fail "the clone cannot listen at $listen (drill_listen): is the port free, and the address this host's?"
+        sleep 0.1
+    done
+    cat >"$run/pods.yaml" <<END
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: { name: coord-clone }
+spec:
+  podSelector: {}
+  policyTypes: [ Ingress, Egress ]
+  ingress: [ { from: [ { podSelector: {} } ] } ]
+  egress:
+    - { to: [ { ipBlock: { cidr: "$host/$bits" } } ], ports: [ { port: $port } ] }
+    - { to: [ { podSelector: {} } ] }
+    - to: [ { namespaceSelector: { matchLabels: { kubernetes.io/metadata.name: kube-system } } } ]
+      ports: [ { port: 53, protocol: UDP }, { port: 53, protocol: TCP } ]
+---
+apiVersion: v1
+kind: Secret
+metadata: { name: coord-clone }
+stringData: { PGHOST: "$host", PGPORT: "$port", PGUSER: "$role", PGPASSWORD: "$password", PGSSLMODE: require }
+END
+}
+
+kube() { "$kubectl" "--namespace=$space" --request-timeout=30s "$@"; }
+
+# Of the lines that $traits prints, the first object that reaches beyond the namespace. Policies add up, so any other rule for egress is a way out.
+traits='{.kind}/{.metadata.name}|{.metadata.namespace}|{.spec.egress}|{..hostNetwork}{"\n"}'
+leak() {
+    awk -F'|' -v space="$space" '!why && NF {
+        why = $2 != space ? "is outside " space : length($3) > 2 ? "has egress rules" : $4 ~ /true/ ? "has hostNetwork" : ""
+        if (why) print $1, why }'
+}
+leak_in_manifests() { [ -z "$manifests" ] || kube create --dry-run=client --validate=false "$manifests" -o "jsonpath=$traits" | leak; }
+
+admit_pods() {
+    local found
+    [ -e "$run/pods.yaml" ] || fail "pods cannot reach the clone: set drill_listen and drill_user"
+    found=$(leak_in_manifests)
+    [ -n "$found" ] || found=$(kube get networkpolicies -o "jsonpath={range .items[*]}$traits{end}" | sed '\,^NetworkPolicy/coord-clone|,d' | leak)
+    [ -z "$found" ] || fail "$found: a drill must do without"
+    kube apply --server-side --force-conflicts "--filename=$run/pods.yaml"
+}
+
+# Manifests with a leak were never applied, and what they name may be production's. The policy goes after the last pod, which has COORD_PODS_END_S seconds to end.
+clear_pods() {
+    local found
+    found=$(leak_in_manifests)
+    [ -z "$manifests" ] || [ -n "$found" ] || kube delete --ignore-not-found "$manifests"
+    SECONDS=0
+    while true; do
+        found=$(kube get pods,persistentvolumeclaims -o name)
+        [ -n "$found" ] || break
+        [ $SECONDS -lt "${COORD_PODS_END_S:-120}" ] || fail "$(wc -l <<<"$found") left in $space, first ${found%%$'\n'*}"
+        sleep 1
+    done
+    kube delete --ignore-not-found networkpolicy/coord-clone secret/coord-clone
+}
+
 ends() { # CODE
     [ "$1" != 0 ] || return 0
     [ -z "$copier" ] || kill -- "-$copier" 2>/dev/null || true
@@ -134,14 +224,22 @@ make() {
     copy_standby
     size=$(du -sm "$copy" | cut -f1)
     configure
+    [ -z "$listen" ] || configure_for_pods
     own_network "$bin/pg_ctl" start -w -t 86400 -D "$copy" -l "$log" -o '-c lease_guard.drill=on' >/dev/null 9<&- ||
         fail "the copy does not start: $(grep -m1 'FATAL\|PANIC' "$log" || tail -1 "$log")"
     [ "$(at_copy 'SELECT pg_promote(true, 3600)')" = t ] || fail "the copy cannot be promoted: $(tail -1 "$log")"
     at_copy 'CREATE SCHEMA coord_drill' || fail "the copy takes no writes"
+    [ -z "$listen" ] || open_for_pods
     as_of=$(at_copy "SELECT coalesce(to_char(pg_last_xact_replay_timestamp() AT TIME ZONE 'UTC', 'HH24:MI:SS'), 'an unknown time')")
     echo "$size MB as of $as_of UTC, promoted, takes writes: host=$run"
 }
 
+if [ "$order" = admit ] || [ "$order" = clear ]; then
+    kubectl=$3 space=$4 manifests=${5:-}
+    [[ $space = drill-* ]] || fail "the namespace of a drill begins with drill-"
+    "${order}_pods"
+    exit
+fi
 [[ $home = /* ]] && [ -d "${home%/*}" ] || fail "there is no directory ${home%/*}"
 [ "$order" != run ] || run_inside "${@:3}"
 [ "$order" = make ] || [ -d "$home" ] || { echo "nothing is left of it"; exit; }
@@ -153,7 +251,7 @@ exec 9<"$home" # one at a time
 flock -n 9 || fail "another coord-clone is at work in $home"
 case $order in
 make)
-    data=$3 bin=$4 account=$(id -un) rate=$6
+    data=$3 bin=$4 account=$(id -un) rate=$6 listen=${7:-} role=${8:-}
     standby="$5 user=$account"
     database=$(at_standby 'SELECT current_database()') || fail "the standby does not let $account in"
     drop # what an earlier drill has left
@@ -168,5 +266,5 @@ drop)
     [ -z "$left" ] || fail "this is left: $left"
     echo "nothing is left of it"
     ;;
-*) fail "say make, run or drop" ;;
+*) fail "say make, run, admit, clear or drop" ;;
 esac

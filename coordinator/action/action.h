@@ -28,6 +28,7 @@ struct action {
      * action/checks runs it from time to time. NULL: there is none. */
     void (*check)(struct attempt *a);
     bool writes_sentinel; /* `method` knows step_sentinel_only() */
+    bool removes;         /* `method` knows step_removes() */
     struct step_method method;
 };
 

@@ -95,8 +95,9 @@ struct cloudflare_step {
     struct json_t *deletes;  /* the records that go */
     char kept[ID_MAX_BYTES]; /* the one that gets the address; "": none stands there */
     bool proxied;
-    bool wrong; /* another address stands there, or more than one */
-    bool ours;  /* the sentinel is this epoch's */
+    bool wrong;  /* another address stands there, or more than one */
+    bool marked; /* a sentinel of the service stands there */
+    bool ours;   /* the sentinel is this epoch's */
 };
 
 static const char *token_from(const struct cloudflare_keys *keys, const struct allowed *allowed,
@@ -159,7 +160,7 @@ static void see_address(struct cloudflare_step *c, const struct json_t *found)
 {
     const char *type = json_look_text(found, "type");
 
-    if (text_is(type, c->type) && c->kept[0] == '\0') {
+    if (text_is(type, c->type) && c->kept[0] == '\0' && !step_removes(c->a)) {
         text_set(c->kept, sizeof c->kept, "%s", json_look_text(found, "id"));
         c->proxied = json_look_bool(found, "proxied");
         c->wrong = c->wrong || !text_is(json_look_text(found, "content"), c->address) ||
@@ -184,6 +185,7 @@ static enum status see_mark(struct cloudflare_step *c, const struct json_t *foun
         return STATUS_OK;
     if (sentinel_judge(text, &c->wanted, &c->ours, why) != STATUS_OK)
         return why->status;
+    c->marked = true;
     return step_sentinel_only(c->a) ? sentinel_parse(&c->wanted, text) : STATUS_OK;
 }
 
@@ -221,14 +223,13 @@ static struct json_t *new_record(const char *name, const char *type, uint32_t tt
     return one;
 }
 
-/* Gives: free() it. Deletes come first there, whatever the order here. */
-static char *write_batch(struct cloudflare_step *c)
+static void put_records(const struct cloudflare_step *c, struct json_t *batch)
 {
-    struct json_t *batch = json_make_object(), *posts = json_make_array(), *patches = json_make_array();
+    struct json_t *posts = json_make_array(), *patches = json_make_array();
     struct json_t *address = new_record(c->name, c->type, c->proxied ? AUTOMATIC : c->keys->ttl_s);
     struct json_t *mark = new_record(c->mark_name, "TXT", c->keys->ttl_s);
     struct json_t *always = new_record(c->mark_name, "TXT", c->keys->ttl_s);
-    char text[SENTINEL_TEXT_MAX], *body;
+    char text[SENTINEL_TEXT_MAX];
 
     json_put_text(address, "content", c->address);
     json_put_bool(address, "proxied", c->proxied);
@@ -243,9 +244,19 @@ static char *write_batch(struct cloudflare_step *c)
     json_append(posts, mark);
     json_put_text(always, "content", "\"" ALWAYS "\"");
     json_append(posts, always);
-    json_put(batch, "deletes", c->deletes);
     json_put(batch, "patches", patches);
     json_put(batch, "posts", posts);
+}
+
+/* Gives: free() it. Deletes come first there, whatever the order here. */
+static char *write_batch(struct cloudflare_step *c)
+{
+    struct json_t *batch = json_make_object();
+    char *body;
+
+    json_put(batch, "deletes", c->deletes);
+    if (!step_removes(c->a))
+        put_records(c, batch);
     c->deletes = NULL;
     body = json_print(batch);
     json_free(batch);
@@ -293,7 +304,9 @@ static bool go_on(struct cloudflare_step *c, const struct json_t *answer)
     struct error why = ERROR_NONE;
 
     if (c->phase == CHANGE) {
-        if (step_sentinel_only(c->a))
+        if (step_removes(c->a))
+            step_ok(c->a, STEP_NAME_REMOVED, c->name);
+        else if (step_sentinel_only(c->a))
             step_ok(c->a, STEP_SENTINEL_WRITTEN, c->name);
         else
             step_ok(c->a, "%.60s is %.40s at Cloudflare, epoch %" PRIu64, c->name, c->address, c->wanted.epoch);
@@ -301,6 +314,10 @@ static bool go_on(struct cloudflare_step *c, const struct json_t *answer)
     }
     if (take_list(c, answer, &why) != STATUS_OK) {
         step_failed(c->a, "%.80s: %s", c->phase == READ_MARK ? c->mark_name : c->name, why.text);
+        return false;
+    }
+    if (c->phase == READ_MARK && step_removes(c->a) && !c->marked) {
+        step_ok(c->a, STEP_NAME_REMOVED, c->name);
         return false;
     }
     if (c->phase == READ_MARK && c->ours && c->kept[0] != '\0' && !c->wrong) {
@@ -390,6 +407,7 @@ const struct action action_cloudflare = {
     .patience_ms = 15000,
     .ready = ready,
     .writes_sentinel = true,
+    .removes = true,
     .by_hand = by_hand,
     .method = { .begin = begin, .cancel = cancel },
 };

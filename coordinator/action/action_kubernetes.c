@@ -195,11 +195,28 @@ static void words_for_check(const struct kubernetes_keys *keys, const struct all
         deploy_word(out, "%s", keys->workload_count > 0 ? keys->workloads[0] : keys->wait);
 }
 
+/* coord-clone shuts the namespace of an isolated drill in before anything is applied there, and clears it afterwards. */
+static void words_for_drill(const struct kubernetes_keys *keys, const struct allowed_kubernetes *cluster,
+                            const struct attempt *a, struct allowed_program *out)
+{
+    step_clone_program(a, out->run[out->word_count++], ALLOWED_WORD_MAX_BYTES);
+    deploy_word(out, "%s", step_removes(a) ? "clear" : "admit");
+    deploy_word(out, "%s", a->local != NULL ? a->local->drill_dir : "");
+    deploy_word(out, "%s", cluster->kubectl);
+    deploy_word(out, "%s", keys->name_space);
+    if (manifests_of(keys)[0] != '\0')
+        word_for_manifests(keys, cluster, out);
+}
+
 /* The command in that place: apply or delete, scale, restart, and the waits. `a` NULL: for a person. False: there are no more. */
 static bool command_at(const struct kubernetes_keys *keys, const struct allowed_kubernetes *cluster,
                        const struct attempt *a, unsigned place, struct allowed_program *out)
 {
     out->word_count = 0;
+    if (a != NULL && (step_removes(a) || (a->part == PART_ISOLATED && place-- == 0))) {
+        words_for_drill(keys, cluster, a, out);
+        return !step_removes(a) || place == 0;
+    }
     deploy_word(out, "%s", cluster->kubectl);
     if (keys->name_space[0] != '\0')
         deploy_word(out, "--namespace=%s", keys->name_space);
@@ -312,6 +329,9 @@ static void on_ended(void *ctx, const struct error *err)
         return; /* on_ended continues */
     if (err != NULL || k->cancelled)
         step_failed(a, "%s", err != NULL ? err->text : "canceled");
+    else if (step_removes(a))
+        step_ok(a, "its objects are deleted, and %s has no pods",
+                ((const struct kubernetes_keys *)a->with)->name_space);
     else if (k->checks)
         step_ok(a, "the cluster answers");
     else
@@ -362,6 +382,7 @@ const struct action action_kubernetes = {
             "Also stops, restarts and deletes.",
     .ready = ready,
     .check = check,
+    .removes = true,
     .by_hand = by_hand,
     .method = { .begin = begin, .cancel = cancel }
 };

@@ -80,6 +80,8 @@ static void on_published(void *ctx, const struct dns_published *result, const st
 
     if (err != NULL)
         step_failed(a, "%s", err->text);
+    else if (step_removes(a))
+        step_ok(a, STEP_NAME_REMOVED, d->keys->name);
     else if (step_sentinel_only(a))
         step_ok(a, STEP_SENTINEL_WRITTEN, d->keys->name);
     else
@@ -139,6 +141,7 @@ static void begin(struct attempt *a)
                                     .service = a->config.name,
                                     .site = step_sentinel_site(a),
                                     .sentinel_only = step_sentinel_only(a),
+                                    .remove = step_removes(a),
                                     .t0_us = clock_now_us(),
                                     .deadline_ms = step_left_ms(a) };
     step_waits(a, "an authority of %.64s to take the update to %s", d->keys->name, d->address);
@@ -172,6 +175,7 @@ const struct action action_rfc2136 = {
     .patience_ms = 10000,
     .ready = ready,
     .writes_sentinel = true,
+    .removes = true,
     .by_hand = by_hand,
     .method = { .begin = begin, .cancel = cancel },
 };

@@ -133,6 +133,7 @@ const struct action action_route53 = {
     .patience_ms = 15000,
     .ready = ready,
     .writes_sentinel = true,
+    .removes = true,
     .by_hand = by_hand,
     .check = route53_step_check,
     .method = { .begin = route53_step_begin, .cancel = route53_step_cancel },

@@ -41,6 +41,8 @@ static void begin_action(struct attempt *a, bool check)
     a->with = action_keys(action, step, &err);
     if (a->with == NULL)
         step_end_failed(a, "%s: %s", step->action, err.text);
+    else if (step_removes(a) && !action->removes)
+        step_end_ok(a, "coord has nothing to remove for action %s", step->action);
     else if (check)
         action->check(a);
     else
@@ -71,7 +73,7 @@ void exec_begin(struct exec *e, struct attempt *a)
     for (unsigned i = 0; i < e->local_count; i++)
         if (text_equal(e->locals[i].service, a->config.name))
             a->local = &e->locals[i];
-    if (a->step == STEP_TAKEOVER)
+    if (a->step == STEP_TAKEOVER || step_removes(a))
         begin_action(a, false);
     else if (a->step == STEP_CHECK_STEP)
         begin_check(a);
@@ -96,7 +98,7 @@ bool exec_change_spreads(const struct exec *e, service_id service)
 void exec_cancel(struct exec *e, struct attempt *a)
 {
     (void)e;
-    if (a->step == STEP_TAKEOVER || a->step == STEP_CHECK_STEP)
+    if (a->step == STEP_TAKEOVER || a->step == STEP_CHECK_STEP || step_removes(a))
         action_named(service_config_step(&a->config, a->takeover)->action)->method.cancel(a);
     else
         steps[a->step]->cancel(a);
@@ -138,6 +140,8 @@ struct exec *exec_create(const struct exec_config *config)
                                             .guard_socket = copy_text(config->locals[i].guard_socket),
                                             .drill_dir = copy_text(config->locals[i].drill_dir),
                                             .drill_rate_bytes = config->locals[i].drill_rate_bytes,
+                                            .drill_listen = copy_text(config->locals[i].drill_listen),
+                                            .drill_user = copy_text(config->locals[i].drill_user),
                                             .follows = config->locals[i].follows };
     return e;
 }
@@ -156,6 +160,8 @@ void exec_destroy(struct exec *e)
         free_text(e->locals[i].conninfo);
         free_text(e->locals[i].guard_socket);
         free_text(e->locals[i].drill_dir);
+        free_text(e->locals[i].drill_listen);
+        free_text(e->locals[i].drill_user);
     }
     free(e->locals);
     free_text(e->env.state_dir);

@@ -45,6 +45,7 @@ struct route53_step {
     struct route53_look look;                            /* at the name, then at its sentinel */
     struct sentinel wanted;
     struct route53_batch batch;
+    size_t deletes_before; /* the length of batch.deletes before this name was read */
     struct step_pause pause;
     const char *from; /* of the keys */
     struct aws_keys aws;
@@ -109,7 +110,9 @@ static void end_ok(struct route53_step *r, const char *how)
 
     if (r->keys->also_count > 0)
         text_set(more, sizeof more, " and %u more", (unsigned)r->keys->also_count);
-    if (step_sentinel_only(r->a))
+    if (step_removes(r->a))
+        step_ok(r->a, STEP_NAME_REMOVED "%s", r->keys->name, more);
+    else if (step_sentinel_only(r->a))
         step_ok(r->a, STEP_SENTINEL_WRITTEN, r->keys->name);
     else
         step_ok(r->a, "%.60s%s %s %s at Route 53, epoch %" PRIu64 ", %s", r->keys->name, more,
@@ -171,6 +174,7 @@ static void next_name(struct route53_step *r)
     r->look = (struct route53_look){ .name = r->escaped,
                                      .kind = r->address != NULL ? ROUTE53_ADDRESS : ROUTE53_SETS,
                                      .site = r->a->site_name };
+    r->deletes_before = strlen(r->batch.deletes);
     shape_domain_escaped(name, r->escaped, sizeof r->escaped);
     text_set(r->mark_name, sizeof r->mark_name, SENTINEL_LABEL "%.240s", r->escaped);
     if (step_sentinel_only(r->a))
@@ -202,6 +206,15 @@ static void on_name(struct route53_step *r)
     ask(r->a);
 }
 
+/* A removal creates nothing, and spares a name without a sentinel. */
+static void keep_only_deletes(struct route53_step *r)
+{
+    r->batch.creates[0] = '\0';
+    if (r->look.count == 0)
+        r->batch.deletes[r->deletes_before] = '\0';
+    r->right = r->batch.deletes[0] == '\0' && !r->batch.full;
+}
+
 /* Is the name ours to change? */
 static void on_mark(struct route53_step *r)
 {
@@ -223,6 +236,8 @@ static void on_mark(struct route53_step *r)
     if (step_sentinel_only(r->a) && r->look.count > 0)
         (void)sentinel_parse(&written, seen); /* it was judged above */
     route53_create_mark(&r->batch, r->mark_name, &written);
+    if (step_removes(r->a))
+        keep_only_deletes(r);
     r->name++;
     if (is_change(r) && r->checking && !r->batch.full) {
         step_ok(r->a, "nothing is in the way");
@@ -253,7 +268,7 @@ static void on_changed(struct route53_step *r, const struct http_response *respo
     char id[80], change[100];
 
     if (route53_read_change(response->body, response->body_bytes, id, sizeof id)) {
-        if (kept != NULL) {
+        if (kept != NULL && !step_is_isolated(r->a)) { /* no check asks after the change of a drill */
             *kept = (struct step_change){ .service = r->a->service,
                                           .takeover = r->a->takeover,
                                           .taken_us = clock_now_us() };

@@ -23,7 +23,8 @@ struct exec_local {
     const char *guard_socket; /* "" or NULL: no lease_guard */
     const char *drill_dir;    /* "" or NULL: no clone is made here */
     uint64_t drill_rate_bytes;
-    bool follows; /* this node starts it again, and makes a standby of it */
+    const char *drill_listen, *drill_user; /* "" or NULL: no pod reaches the clone */
+    bool follows;                          /* this node starts it again, and makes a standby of it */
 };
 
 struct http_client;
@@ -106,6 +107,12 @@ static inline const char *step_sentinel_site(const struct attempt *a)
     return step_sentinel_only(a) ? a->primary_name : a->site_name;
 }
 #define STEP_SENTINEL_WRITTEN "this host could write the sentinel of %.100s"
+/* The teardown of a drill removes what the step has made. A DNS step deletes nothing at a name without a sentinel of the service. */
+static inline bool step_removes(const struct attempt *a)
+{
+    return a->step == STEP_REMOVE;
+}
+#define STEP_NAME_REMOVED "no record of the drill is left at %.100s"
 /* For `ready` of an action that points DNS at a site. */
 bool step_address_ready(const struct site_config *here, struct allowed_lack *lack);
 /* Memory for the step, or a crash: a node without memory for one step is of no use, and its peers go on without it. */

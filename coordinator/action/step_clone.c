@@ -47,8 +47,8 @@ static void run(struct attempt *a)
     const struct exec_local *local = a->local;
     const struct child_config config = { .supervise_path = a->env->child.supervise_path };
     char program[PATH_MAX], rate[24];
-    const char *make[] = { program, "make", local->drill_dir, local->data_dir, local->bin_dir, local->conninfo,
-                           rate,    NULL };
+    const char *make[] = { program,         "make", local->drill_dir,    local->data_dir,   local->bin_dir,
+                           local->conninfo, rate,   local->drill_listen, local->drill_user, NULL };
     const char *drop[] = { program, "drop", local->drill_dir, NULL };
     const struct child_request request = { .argv = a->step == STEP_MAKE_CLONE ? make : drop,
                                            .t0_us = clock_now_us(),

@@ -230,24 +230,11 @@ static bool belongs_to_drill(const struct event *event, const void *of)
             (event->service == svc->operation.service || event->service == SERVICE_NONE));
 }
 
-/* No action deletes DNS records: the report of an isolated drill lists those that it has written. */
-static void list_names(struct json_t *names, const struct service_config *config, const struct operation *op)
-{
-    for (const struct step_run *run = op->runs; op->kind == OPERATION_RUNBOOK && run < op->runs + op->run_count;
-         run++) {
-        const struct action *action = action_named(service_config_step(config, run->takeover)->action);
-
-        if (run->step == STEP_TAKEOVER && run->state == RUN_DONE && action != NULL &&
-            record_field(action->with, "zone") != NULL)
-            json_append_text(names, run->detail);
-    }
-}
-
 static struct json_t *drill_record(const struct api *api, service_id service, const char *previous)
 {
     const struct state *s = api_state(api);
     const struct service *svc = &s->services[service];
-    struct json_t *o = begin_record(api, service, previous), *moves = json_make_array(), *names = json_make_array();
+    struct json_t *o = begin_record(api, service, previous), *moves = json_make_array();
     uint32_t kept = s->incident_count < INCIDENTS_MAX ? s->incident_count : INCIDENTS_MAX;
 
     for (uint32_t back = kept; back > 0; back--) {
@@ -259,11 +246,9 @@ static struct json_t *drill_record(const struct api *api, service_id service, co
         move = json_make_object();
         put_move(move, s, op);
         json_append(moves, move);
-        list_names(names, &svc->config, op);
     }
     json_put(o, "drill", api_view_drill(s, service, api_now_ms(api)));
     json_put(o, "moves", moves);
-    json_put(o, "names_kept", names);
     put_lines(o, s, belongs_to_drill, svc);
     return o;
 }

@@ -76,6 +76,12 @@ static const struct field local_fields[] = {
                   "removes the directory. Left out: this host makes no clone."),
     FIELD(config_local, drill_rate_bytes, "drill_rate", SIZE, .min = 32768, .max = 1073741824, .fallback = "32MiB",
           .help = "How much of the standby is copied for a clone in a second."),
+    FIELD(config_local, drill_listen, "drill_listen", TEXT, .shape = &shape_address, .example = "10.1.0.5:5439",
+          .help = "An address of this host where the Kubernetes pods of an isolated drill reach the clone. Needs socat "
+                  "and openssl. Left out: no other host reaches the clone."),
+    FIELD(config_local, drill_user, "drill_user", TEXT, .example = "app",
+          .help = "The one role that may log in at `drill_listen`, with a password that is made for each clone. It "
+                  "must not be a superuser."),
 };
 static const struct record local_record = RECORD("local", local_fields);
 

@@ -39,6 +39,8 @@ struct config_local {
     char rejoin[CONFIG_CONNINFO_MAX_BYTES]; /* how it streams from another primary; "": a person makes it a standby */
     char drill_dir[CONFIG_DRILL_DIR_MAX_BYTES]; /* "": no isolated drill here */
     uint64_t drill_rate_bytes;                  /* in a second */
+    char drill_listen[ADDRESS_MAX_BYTES];       /* "": no pod reaches the clone */
+    char drill_user[NAME_MAX_BYTES * 2];
 };
 
 /* What this node shows to the others, and whom it believes. */

@@ -73,6 +73,23 @@ static void compare(const struct takeover_step *drill, const struct takeover_ste
     json_free(theirs);
 }
 
+/* The teardown must be able to remove what a step of drill-isolated makes. */
+static void check_removable(const struct takeover_step *step, const char *service, struct yaml *y, const char *path)
+{
+    struct json_t *keys = json_read(step->with, strlen(step->with), NULL);
+    const char *space = json_look_text(keys, "namespace");
+
+    if (text_equal(step->action, "route53_sets"))
+        yaml_error(y, path,
+                   "step '%s' changes records that the teardown cannot put back: a drill needs `action: route53`",
+                   step->name);
+    if (text_equal(step->action, "kubernetes") &&
+        (space == NULL || strncmp(space, "drill-", 6) != 0 || !text_equal(space + 6, service)))
+        yaml_error(y, path, "step '%s' needs `namespace: drill-%s`: the drill cuts all pods of its namespace off",
+                   step->name, service);
+    json_free(keys);
+}
+
 void services_check_drills(const struct services_config *config, uint32_t service, struct yaml *y)
 {
     const struct service_config *c = &config->services[service];
@@ -87,6 +104,8 @@ void services_check_drills(const struct services_config *config, uint32_t servic
                  other++)
                 for (unsigned k = 0; k < other->takeover_count; k++)
                     compare(&runbook->steps[i], &other->takeover[k], other->name, y, path);
+            if (drill_part_of(runbook->name) == PART_ISOLATED)
+                check_removable(&runbook->steps[i], c->name, y, path);
         }
     }
 }

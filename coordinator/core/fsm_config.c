@@ -37,6 +37,16 @@ static bool mends_steps(const struct service *svc, const struct service_config *
     return record_equal(&service_record, &rest, now);
 }
 
+/* The teardown knows from the steps of drill-isolated what it has to remove. */
+static bool misleads_teardown(const struct service *svc, const struct service_config *next)
+{
+    const struct runbook *was = service_config_runbook(&svc->config, drill_part_word(PART_ISOLATED));
+    const struct runbook *is = service_config_runbook(next, drill_part_word(PART_ISOLATED));
+
+    return svc->drill.owes_teardown && was != NULL && service_config_site(next, svc->drill.away) != NULL &&
+           (is == NULL || !record_equal(record_field(&service_record, "runbooks")->record, was, is));
+}
+
 /* NULL when what there is may be replaced by `next` (NULL: removed) now. */
 static const char *change_refused(const struct service *svc, const struct service_config *next)
 {
@@ -50,6 +60,8 @@ static const char *change_refused(const struct service *svc, const struct servic
                : fsm_promises_may_run(svc)
                    ? "its primary may go on by promises: a coordinator at another of its sites must be heard first"
                    : NULL;
+    if (misleads_teardown(svc, next))
+        return "drill-isolated cannot change before its drill is torn down (coordctl drill status)";
     if (svc->primary != SITE_NONE && service_config_site(next, svc->primary) == NULL)
         return "its primary's site is missing under sites";
     for (unsigned i = 0; i < svc->config.site_count && fsm_promises_may_run(svc); i++)

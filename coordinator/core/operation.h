@@ -27,7 +27,7 @@ _Static_assert(RUNS_MAX >= 2 * (SITES_MAX - 1) + 2 + TAKEOVER_MAX,
                "steps may be early");
 _Static_assert(RUNS_MAX >= SITES_MAX + 1 + 3 + TAKEOVER_MAX,
                "and three steps lead to the first write, which others follow");
-_Static_assert(RUNS_MAX >= 2 + 2 * TAKEOVER_MAX, "drill-check has room beside two hosts and the takeover");
+_Static_assert(RUNS_MAX >= 2 + 2 * TAKEOVER_MAX, "drill-check and drill-teardown have two lists of steps each");
 
 #define OPERATION_KIND_LIST(X)                                                                                         \
     X(OPERATION_FAILOVER, "failover") /* started by the leader on a verdict */                                         \
@@ -66,6 +66,7 @@ _Static_assert(RUNS_MAX >= 2 + 2 * TAKEOVER_MAX, "drill-check has room beside tw
     X(STEP_PREPARE, "prepare")       /* the old primary can be ended in no time: it has made a checkpoint */           \
     X(STEP_MAKE_CLONE, "make_clone") /* a drill's copy of the standby is promoted beside it */                         \
     X(STEP_DROP_CLONE, "drop_clone") /* the copy and its processes are gone */                                         \
+    X(STEP_REMOVE, "remove_step")    /* what a step of an isolated drill has made outside the clone is gone */         \
     X(STEP_CHECK_HOST, "check_host") /* a host has what a failover and a rejoin need */                                \
     X(STEP_CHECK_STEP, "check_step") /* a step of the takeover could be done; it is not done */                        \
     X(STEP_RECEIVE, "receive")       /* the target holds all that the old primary wrote until it ended */

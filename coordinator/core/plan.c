@@ -86,6 +86,13 @@ static const struct plan_step steps[STEP_COUNT] = {
                           .what = "the clone to be removed",
                           .way = PLAN_WAY_SKIP,
                           .by_hand = "coord-clone drop DRILL_DIR there" },
+    [STEP_REMOVE] = { .needs = BIT(STEP_TAKEOVER),
+                      .after_promote = true,
+                      .deadline_ms = 600000,
+                      .retry_ms = 5000,
+                      .what = "the removal of what a step of the drill has made",
+                      .way = PLAN_WAY_SKIP,
+                      .by_hand = "remove it by hand" },
     [STEP_CHECK_HOST] = { .after_promote = true,
                           .deadline_ms = 10000,
                           .retry_ms = 1000,
@@ -193,6 +200,25 @@ static void add_checks(const struct service *svc, struct operation *op)
     }
 }
 
+static uint8_t first_place(const struct service_config *config, const struct runbook *runbook)
+{
+    return (uint8_t)(TAKEOVER_MAX * (1 + (runbook - config->runbooks)));
+}
+
+/* For every step of the test: one that has failed may have had its effect, too. */
+static void add_removals(const struct service_config *config, struct operation *op)
+{
+    const struct runbook *test = service_config_runbook(config, drill_part_word(PART_ISOLATED));
+
+    for (uint8_t i = 0; test != NULL && i < test->step_count; i++) {
+        struct step_run *run = operation_add_run(op, STEP_REMOVE, op->to);
+
+        run->takeover = (uint8_t)(first_place(config, test) + i);
+        text_set(run->name, sizeof run->name, "remove_%s", test->steps[i].name);
+    }
+    (void)operation_add_run(op, STEP_DROP_CLONE, op->to);
+}
+
 void plan_runbook(const struct state *s, struct operation *op, const char *name)
 {
     const struct service_config *config = &s->services[op->service].config;
@@ -205,9 +231,9 @@ void plan_runbook(const struct state *s, struct operation *op, const char *name)
     if (part == PART_ISOLATED)
         (void)operation_add_run(op, STEP_MAKE_CLONE, op->to);
     if (runbook != NULL)
-        add_steps(config, op, (uint8_t)(TAKEOVER_MAX * (1 + (runbook - config->runbooks))), runbook->step_count);
+        add_steps(config, op, first_place(config, runbook), runbook->step_count);
     if (part == PART_TEARDOWN)
-        (void)operation_add_run(op, STEP_DROP_CLONE, op->to);
+        add_removals(config, op);
 }
 
 void plan_promoted(const struct state *s, struct operation *op)

@@ -137,7 +137,7 @@ static void say_objectives(struct ctl_page *page, const struct json_t *record)
 /* Each step of the teardown that was not done may have left something. */
 static void say_left(struct ctl_page *page, const struct json_t *record)
 {
-    const struct json_t *moves = json_look(record, "moves"), *names = json_look(record, "names_kept");
+    const struct json_t *moves = json_look(record, "moves");
     char text[SENTENCE_MAX_BYTES] = "";
 
     for (size_t i = 0; i < json_item_count(moves); i++) {
@@ -147,17 +147,12 @@ static void say_left(struct ctl_page *page, const struct json_t *record)
         for (size_t k = 0; drill_part_of(ctl_word(operation, "runbook")) == PART_TEARDOWN && k < json_item_count(steps);
              k++)
             if (strcmp(ctl_word(json_item(steps, k), "state"), "done") != 0)
-                text_add(text, sizeof text, "%swhat step %s should have removed", text[0] != '\0' ? "; " : "",
-                         ctl_word(json_item(steps, k), "step"));
+                text_add(text, sizeof text, "%swhat step %s should have removed (%s)", text[0] != '\0' ? "; " : "",
+                         ctl_word(json_item(steps, k), "step"), ctl_word(json_item(steps, k), "detail"));
     }
     if (json_look_bool(drill_of(record), "owes_teardown"))
         text_set(text, sizeof text, "the clone and what uses it: the teardown has not ended yet");
-    ctl_page_fact(page, "left behind",
-                  text[0] != '\0'              ? text
-                  : json_item_count(names) > 0 ? "only the drill's DNS records"
-                                               : "nothing");
-    for (size_t i = 0; i < json_item_count(names); i++)
-        ctl_page_fact(page, "DNS", json_item_text(names, i) != NULL ? json_item_text(names, i) : "?");
+    ctl_page_fact(page, "left behind", text[0] != '\0' ? text : "nothing");
 }
 
 static void say_isolated(struct ctl_page *page, const struct json_t *record)

@@ -397,6 +397,8 @@ struct exec_local daemon_exec_local(const struct config_local *local)
                                 .guard_socket = local->guard_socket,
                                 .drill_dir = local->drill_dir,
                                 .drill_rate_bytes = local->drill_rate_bytes,
+                                .drill_listen = local->drill_listen,
+                                .drill_user = local->drill_user,
                                 .follows = local->rejoin[0] != '\0' };
 }
 

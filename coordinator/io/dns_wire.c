@@ -212,7 +212,7 @@ static enum status update_lists(ldns_rr_list *conditions, ldns_rr_list *changes,
     for (size_t i = 0; i < update->record_count && status == STATUS_OK; i++) {
         const struct dns_record *record = &update->records[i];
         status = rr_add(changes, record, LDNS_RR_CLASS_ANY, false, 0, err);
-        if (status == STATUS_OK)
+        if (status == STATUS_OK && !update->delete_only)
             status = rr_add(changes, record, LDNS_RR_CLASS_IN, true, record->ttl_s, err);
     }
     return status;

@@ -40,6 +40,7 @@ struct dns_update {
     const struct dns_record *expected; /* name and type for both kinds, the value for DNS_RRSET_EQUALS */
     const struct dns_record *records;  /* one per RRset: delete what is there, add this */
     size_t record_count;
+    bool delete_only;
 };
 
 struct dns_message {

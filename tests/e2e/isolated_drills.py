@@ -2,11 +2,12 @@
 from __future__ import annotations
 
 import json
+import re
+import subprocess
 import time
 from pathlib import Path
 from statistics import median
 
-from lab.dns_query import query
 from lab.nameserver import SERVICE_NAME, ZONE
 from tests.e2e.drills import PATIENCE_S, await_phase, begin, configure
 from tests.e2e.scenario import Stage, scenario
@@ -74,12 +75,13 @@ def an_isolated_drill_touches_nothing_and_leaves_nothing(stage: Stage) -> None:
     counted = lab.count(old="site-b", new="site-a")
     stage.expect_writes(counted.lost == 0 and counted.at_old == 0, f"{counted.acknowledged} writes, {counted.lost} lost, {counted.at_old} by site-b")
     stage.expect(lab.server("site-a").execute(senders) == before, "the standby streams on the same connection")
-    stage.expect(lab.dns.addresses() == [lab.a.address] and query((lab.dns.address, lab.dns.port), DRILL_NAME) == [lab.b.address],
-                 "only the drill's name points at site-b")
+    left = subprocess.run(["dig", "+short", f"@{lab.dns.address}", "-p", str(lab.dns.port), DRILL_NAME, "A", f"_coord.{DRILL_NAME}", "TXT"], capture_output=True, check=True).stdout
+    stage.expect(lab.dns.addresses() == [lab.a.address] and not left, "the service's name is as it was, and the drill's records are gone")
     nothing_is_left(stage)
     application = Path("/proc", (lab.b.directory / "test-app.pid").read_text(encoding="utf-8").strip(), "cwd")
     stage.expect(not application.exists(), "the drill's application has ended")
-    stage.expect("only the drill's DNS records" in lab.node("site-b").ctl_text("report", str(drill["id"])), "the report lists what stays")
+    report = lab.node("site-b").ctl_text("report", str(drill["id"]))
+    stage.expect(f"{DRILL_NAME} is {lab.b.address}" in report and bool(re.search(r"left behind\W+nothing", report)), "the report has the drill's name, and nothing left behind")
 
 
 @scenario()

@@ -24,7 +24,7 @@ OPENAPI = b'\x0a\x032.0\x12\x06\x0a\x01x\x12\x011\x42\x00'
 
 def resources(group: str, **kinds: str) -> dict:
     return {"kind": "APIResourceList", "groupVersion": group,
-            "resources": [{"name": name.replace("_", "/"), "singularName": "", "namespaced": True, "kind": kind, **(SCALE if kind == "Scale" else {}),
+            "resources": [{"name": name.replace("_", "/"), "singularName": "", "namespaced": kind != "Namespace", "kind": kind, **(SCALE if kind == "Scale" else {}),
                            "verbs": ["create", "delete", "get", "list", "patch", "update", "watch"]} for name, kind in kinds.items()]}
 
 
@@ -35,7 +35,8 @@ GETS = {
               "groups": [{"name": name, "versions": [{"groupVersion": f"{name}/v1", "version": "v1"}], "preferredVersion": {"groupVersion": f"{name}/v1", "version": "v1"}}
                          for name in ("apps", "networking.k8s.io")]},
     "/apis/networking.k8s.io/v1": resources("networking.k8s.io/v1", networkpolicies="NetworkPolicy"),
-    "/api/v1": resources("v1", services="Service", configmaps="ConfigMap", secrets="Secret"),
+    "/api/v1": resources("v1", services="Service", configmaps="ConfigMap", secrets="Secret", pods="Pod", persistentvolumeclaims="PersistentVolumeClaim",
+                         namespaces="Namespace"),
     "/apis/apps/v1": resources("apps/v1", deployments="Deployment", deployments_scale="Scale", statefulsets="StatefulSet", statefulsets_scale="Scale"),
 }
 

@@ -51,6 +51,12 @@ static void start(struct exec *exec, struct runner *runner, char **argv, const s
         a->step = STEP_CHECK_STEP;
         text(a->primary_name, sizeof a->primary_name, getenv("CHECK_WITH_PRIMARY"));
     }
+    if (getenv("DRILL_DIR") != NULL)
+        a->part = PART_ISOLATED;
+    if (getenv("DRILL_TEARDOWN") != NULL) {
+        a->part = PART_TEARDOWN;
+        a->step = STEP_REMOVE;
+    }
     free(with);
     if (getenv("RUN_ACTION_BY_HAND") != NULL) {
         char command[1000];
@@ -91,7 +97,10 @@ int main(int argc, char **argv)
 {
     static struct runner runner = { .ops = { .wake = wake } };
     static struct allowed allowed = { .file = "node.yaml", .secret_count = 1 };
+    const struct exec_local local = { .service = "app", .drill_dir = getenv("DRILL_DIR") };
     struct exec_config config = { .allowed = &allowed,
+                                  .locals = &local,
+                                  .local_count = 1,
                                   .state_dir = "",
                                   .child = { .supervise_path = SUPERVISE_PATH, .grace_ms = 100 } };
     bool done[STEPS_MAX] = { false }, all = false;

@@ -3,11 +3,13 @@ import os
 import random
 import shutil
 import signal
+import socket
 import subprocess
 import time
 import unittest
 
 import psycopg2
+import yaml
 from test_lease_guard_support import BIN, GuardSocket, Server, fields, run_as_account, wait_until
 
 CLONE = os.environ["COORD_CLONE"]
@@ -33,9 +35,9 @@ class CloneTest(unittest.TestCase):
         end = self.primary.sql("SELECT pg_current_wal_lsn()")[0][0]
         wait_until(lambda: self.standby.sql("SELECT pg_last_wal_replay_lsn() >= %s", end)[0][0], "the standby has everything")
 
-    def command(self, order, *, source=None, rate="1048576"):
+    def command(self, order, *, source=None, rate="1048576", pods=()):
         source = source or self.standby
-        return [CLONE, order, self.home, *([source.data, BIN, source.dsn(), rate] if order == "make" else [])]
+        return [CLONE, order, self.home, *([source.data, BIN, source.dsn(), rate, *pods] if order == "make" else [])]
 
     def clone(self, order, *, check=True, environment=None, **changed):
         return run_as_account(*self.command(order, **changed), check=check, environment=environment)
@@ -108,6 +110,25 @@ class CloneTest(unittest.TestCase):
         self.assertEqual(self.target(f"/proc/{said[2]}/cwd"), "/")
         self.clone("drop")
         wait_until(lambda: self.target(f"/proc/{said[2]}/cwd") == "", "the program has ended")
+
+    def test_from_outside_one_role_logs_in_and_with_no_password_of_production(self):
+        self.primary.sql("CREATE ROLE shop LOGIN PASSWORD 'real'; CREATE ROLE boss LOGIN SUPERUSER PASSWORD 'real'")
+        self.follow()
+        with socket.create_server(("127.0.0.9", 0)) as free:
+            listen = "%s:%d" % free.getsockname()
+        self.refuses("make", "no superuser", pods=(listen, "boss"))
+        self.clone("make", pods=(listen, "shop"))
+        with open(os.path.join(self.home, "run/pods.yaml"), encoding="utf-8") as file:
+            _, secret = yaml.safe_load_all(file)
+        login = {"dbname": "postgres", **{key[2:].lower(): value for key, value in secret["stringData"].items()}}
+        with psycopg2.connect(**login).cursor() as cursor:
+            cursor.execute("SHOW cluster_name")
+            self.assertEqual(cursor.fetchall(), [("drill",)])
+        for wrong in ({"password": "real"}, {"user": "boss", "password": "real"}, {"sslmode": "disable"}):
+            self.assertRaisesRegex(psycopg2.OperationalError, "FATAL", psycopg2.connect, **{**login, **wrong})
+        self.clone("drop")
+        self.assertRaisesRegex(psycopg2.OperationalError, "refused", psycopg2.connect, **login)
+        self.assert_nothing_left()
 
     def test_its_shared_memory_ends_with_its_processes(self):
         self.clone("make")

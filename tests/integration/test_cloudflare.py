@@ -64,6 +64,19 @@ class Cloudflare(unittest.TestCase):
     def assert_published(self, site: str, epoch: int, said: object = None) -> None:
         self.assertEqual(self.there(), ([ADDRESSES[site]], [f'"epoch={epoch} service=app site={site}"']), said)
 
+    def test_a_teardown_removes_only_what_a_drill_has_written(self) -> None:
+        teardown = mock.patch.dict(os.environ, DRILL_TEARDOWN="1")
+        self.make(type="A", content="192.0.2.9")
+        with teardown:
+            self.assertTrue(self.point_at("site-b", 5)[0])
+        self.assertEqual(self.there(), (["192.0.2.9"], []))
+        self.assertTrue(self.point_at("site-b", 5)[0])
+        with teardown:
+            self.assertFalse(self.point_at("site-b", 4)[0])
+            for _ in range(2):
+                self.assertEqual(self.point_at("site-b", 5), (True, "no record of the drill is left at app.example.org"))
+        self.assertEqual(self.there(), ([], []))
+
     def test_a_check_writes_the_sentinel_alone(self) -> None:
         self.assertTrue(self.point_at("site-a", 4)[0])
         with mock.patch.dict(os.environ, CHECK_WITH_PRIMARY="site-a"):

@@ -26,6 +26,8 @@ spec:
   selector: { matchLabels: { app: api } }
   template: { metadata: { labels: { app: api } }, spec: { containers: [ { name: api, image: "api:1" } ] } }
 """
+POLICY = "apiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {{ name: {} }}\nspec: {{ podSelector: {{}}, egress: [ {{}} ] }}\n"
+POD = "apiVersion: v1\nkind: Pod\nmetadata: { name: stray }\nspec: { containers: [ { name: api, image: api } ] }\n"
 API, WORKER = ("finaiflow", "deployments", "api"), ("finaiflow", "deployments", "worker")
 
 
@@ -113,6 +115,34 @@ class Kubernetes(unittest.TestCase):
         config = self.host / "config"
         config.write_text(config.read_text(encoding="utf-8").replace(TOKEN, "another"), encoding="utf-8")
         self.assertFalse(self.do(workloads=["deployment/api"])[0])
+
+    def in_drill(self, manifest: str, **variables: str) -> tuple[bool, str]:
+        (self.host / "run").mkdir(exist_ok=True)
+        (self.host / "run/pods.yaml").write_text(POLICY.format("coord-clone"), encoding="utf-8")
+        (self.host / "manifests/drill.yaml").write_text(manifest, encoding="utf-8")
+        with mock.patch.dict(os.environ, DRILL_DIR=str(self.host), **variables):
+            return self.do(namespace="drill-app", apply="drill.yaml")
+
+    def test_a_drill_is_shut_in_until_its_last_pod_is_gone(self) -> None:
+        policy = ("drill-app", "networkpolicies", "coord-clone")
+        for _ in range(2):
+            self.assertRegex(self.in_drill(POD)[1], "^drill.yaml applied")
+        said = subprocess.run([BUILD / "coordinator/coord-clone", "clear", self.host, self.host / "kubectl", "drill-app"], capture_output=True, text=True, check=False,
+                              env={**os.environ, "HOME": str(self.host), "KUBECONFIG": str(self.host / "config"), "COORD_PODS_END_S": "0"}).stderr
+        self.assertIn("1 left in drill-app, first pod/stray", said)
+        self.assertIsNotNone(self.cluster.get(*policy))
+        self.assertEqual(self.in_drill(POD, DRILL_TEARDOWN="1"), (True, "its objects are deleted, and drill-app has no pods"))
+        self.assertEqual([self.cluster.get(*policy), self.cluster.get("drill-app", "pods", "stray")], [None, None])
+
+    def test_a_drill_applies_and_deletes_nothing_that_reaches_beyond_its_namespace(self) -> None:
+        shared = MANIFEST + "---\napiVersion: v1\nkind: Namespace\nmetadata: { name: finaiflow }\n"
+        self.assertIn("Namespace/finaiflow is outside drill-app", self.in_drill(shared)[1])
+        self.assertTrue(self.in_drill(shared, DRILL_TEARDOWN="1")[0])  # neither server lets this account delete a namespace
+        self.assertIn("Deployment/api has hostNetwork", self.in_drill(MANIFEST.replace("containers:", "hostNetwork: true, containers:"))[1])
+        self.assertIn("NetworkPolicy/open has egress", self.in_drill(POLICY.format("open"))[1])
+        self.assertTrue(self.do(namespace="drill-app", apply="drill.yaml")[0])
+        self.assertIn("NetworkPolicy/open has egress", self.in_drill(MANIFEST)[1])
+        self.assertIsNone(self.cluster.get("drill-app", "deployments", "api"))
 
     def test_what_kubectl_says_is_the_reason(self) -> None:
         done, said = self.do(workloads=["deployment/api"], replicas=1)

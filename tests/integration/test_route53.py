@@ -145,6 +145,19 @@ class Route53(Amazon):
         self.sdk.change_resource_record_sets(HostedZoneId=self.zone, ChangeBatch={"Changes": [
             {"Action": "CREATE", "ResourceRecordSet": {"Name": NAME, "Type": "A", **record}}]})
 
+    def test_a_teardown_removes_only_what_a_drill_has_written(self) -> None:
+        teardown = mock.patch.dict(os.environ, DRILL_TEARDOWN="1")
+        self.make(TTL=60, ResourceRecords=[{"Value": "192.0.2.9"}])
+        with teardown:
+            self.assertTrue(self.point_at("site-b", 5)[0])
+        self.assertEqual(self.there(), (["192.0.2.9"], []))
+        self.assertTrue(self.point_at("site-b", 5)[0])
+        with teardown:
+            self.assertFalse(self.point_at("site-b", 4)[0])
+            for _ in range(2):
+                self.assertEqual(self.point_at("site-b", 5), (True, "no record of the drill is left at app.example.org"))
+        self.assertEqual(self.there(), ([], []))
+
     def test_a_check_writes_the_sentinel_alone(self) -> None:
         self.assertTrue(self.point_at("site-a", 4)[0])
         with mock.patch.dict(os.environ, CHECK_WITH_PRIMARY="site-a"):

@@ -195,6 +195,7 @@ static void do_effect(struct server *s, struct effect *e)
     case STEP_CHECK_STEP:
     case STEP_MAKE_CLONE:
     case STEP_DROP_CLONE:
+    case STEP_REMOVE:
         e->result.ok = true;
         return;
     case STEP_SWITCH_OFF: /* at another site's server: simnode_begin */

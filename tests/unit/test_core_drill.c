@@ -377,11 +377,19 @@ static void an_isolated_drill_passes_when_its_clone_is_gone(void **state)
 static void a_failed_test_is_torn_down_and_what_is_left_is_told(void **state)
 {
     struct core *k = *state;
+    struct service_config config = core_app(k)->config;
 
+    config.runbooks[0] = (struct runbook){ .name = "drill-isolated", .step_count = 1, .steps = { config.takeover[0] } };
+    config.runbook_count = 1;
+    assert_accepted(core_configure(k, &config), k);
     isolate(k);
     fail_for_good(k, STEP_MAKE_CLONE);
+    text_set(config.runbooks[0].steps[0].with, WITH_MAX_BYTES, "{\"name\":\"another\"}");
+    assert_refused(core_configure(k, &config), k);
     teardown_begins(k);
-    fail_for_good(k, STEP_DROP_CLONE);
+    fail_for_good(k, STEP_REMOVE);
+    finish(k);
+    assert_accepted(core_configure(k, &config), k);
     assert_int_equal(drill(k)->phase, DRILL_FAILED);
     assert_non_null(strstr(drill(k)->detail, "step make_clone failed"));
     assert_true(core_event_says(k, EVENT_ALARM, "may have left something at site-b"));

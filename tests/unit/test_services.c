@@ -376,7 +376,11 @@ static void expect_of_drill(const char *runbook, const char *step, const char *m
 static void a_drill_may_not_name_what_any_service_uses(void **state)
 {
     (void)state;
-    expect_of_drill("drill-isolated", "action: route53_sets, with: { zone: Z1, name: drill.example.test }", "");
+    expect_of_drill("drill-isolated", "action: route53_sets, with: { zone: Z1, name: drill.example.test }",
+                    "cannot put back");
+    expect_of_drill("drill-isolated", "action: kubernetes, with: { cluster: c, namespace: drill-other, apply: a }", "");
+    expect_of_drill("drill-isolated", "action: kubernetes, with: { cluster: c, namespace: drill-app, apply: a }",
+                    "needs `namespace: drill-other`");
     expect_of_drill("drill-isolated", "action: route53_sets, with: { zone: Z1, name: d.shop.test }",
                     "is a name of service 'other'");
     expect_of_drill("restore", "action: route53_sets, with: { zone: Z1, name: drill.example.test }",
