@@ -170,6 +170,10 @@ static void check_runbooks(const struct reading *r, const struct service_config 
     (void)snprintf(path, sizeof path, "/services/%" PRIu32 "/on_abort", service);
     if (c->on_abort[0] != '\0' && service_config_runbook(c, c->on_abort) == NULL)
         yaml_error(r->y, path, "no runbook '%s' stands under `runbooks`", c->on_abort);
+    (void)snprintf(path, sizeof path, "/services/%" PRIu32 "/runbooks/0/runbook", service);
+    if (service_config_runbook_steps(c) > RUNBOOK_STEPS_MAX)
+        yaml_error(r->y, path, "the runbooks have %u steps together, and %d fit: join some in a program",
+                   service_config_runbook_steps(c), RUNBOOK_STEPS_MAX);
     for (uint8_t i = 0; i < c->runbook_count; i++) {
         (void)snprintf(path, sizeof path, "/services/%" PRIu32 "/runbooks/%u/runbook", service, i);
         if (service_config_runbook(c, c->runbooks[i].name) != &c->runbooks[i])

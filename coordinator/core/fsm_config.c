@@ -117,7 +117,8 @@ static bool config_sound(const struct state *s, const struct service_config *con
             fsm_refuse(o, "service %s: no file can say that of a step", config->name);
             return false;
         }
-    wrong = record_wrong(&service_record, config);
+    wrong = service_config_runbook_steps(config) > RUNBOOK_STEPS_MAX ? record_field(&service_record, "runbooks")
+                                                                     : record_wrong(&service_record, config);
     if (wrong != NULL)
         fsm_refuse(o, "service %s: no file can say that of '%s'", config->name, wrong->key);
     return wrong == NULL;

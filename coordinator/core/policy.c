@@ -115,6 +115,15 @@ bool service_config_has_step(const struct service_config *config, uint8_t place)
                      : book <= config->runbook_count && at < config->runbooks[book - 1].step_count;
 }
 
+unsigned service_config_runbook_steps(const struct service_config *config)
+{
+    unsigned count = 0;
+
+    for (unsigned i = 0; i < config->runbook_count; i++)
+        count += config->runbooks[i].step_count;
+    return count;
+}
+
 enum status receiver_check(const struct receiver *receiver, struct error *err)
 {
     if ((receiver->recipient_count > 0) != (receiver->from[0] != '\0'))

@@ -23,7 +23,8 @@
 #define SWITCH_OFF_ELSE_MAX 2 /* the outlets that feed one machine */
 #define TAKEOVER_MAX 10       /* steps that follow the first write */
 #define TAKEOVER_AFTER_MAX 4  /* others that one of them waits for */
-#define RUNBOOKS_MAX 4
+#define RUNBOOKS_MAX 8
+#define RUNBOOK_STEPS_MAX 40                            /* of all runbooks together: a service must fit one log entry */
 #define STEP_PLACES (TAKEOVER_MAX * (1 + RUNBOOKS_MAX)) /* of service_config_step */
 #define WITH_MAX_BYTES 600
 #define TAKEOVER_ATTEMPTS 3u
@@ -198,6 +199,7 @@ const struct site_config *service_config_site(const struct service_config *confi
 /* The step in that place, below STEP_PLACES: those of `takeover` come first, then TAKEOVER_MAX places for each runbook. */
 const struct takeover_step *service_config_step(const struct service_config *config, uint8_t place);
 bool service_config_has_step(const struct service_config *config, uint8_t place);
+unsigned service_config_runbook_steps(const struct service_config *config);
 /* The place in `notify` of the receiver of that name; -1: there is none. */
 int service_config_receiver(const struct service_config *config, const char *to);
 /* NULL: it has no runbook of that name. */

@@ -235,7 +235,7 @@ static const struct field service_fields[] = {
     FIELD_LIST(service_config, runbooks, runbook_count, "runbooks", RECORDS, .record = &runbook_record, .min = -1,
                .help =
                    "Other plans of yours, for what is no move: to restore a backup, to lock intruders out. `coordctl "
-                   "run` begins one."),
+                   "run` begins one. All together have at most 40 steps."),
     FIELD(service_config, on_abort, "on_abort", TEXT, .shape = &shape_name,
           .help = "The runbook that undoes the early steps at a site that has not become the primary. It never runs at "
                   "the primary's site."),

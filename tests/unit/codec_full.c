@@ -58,8 +58,10 @@ void full_config(struct service_config *c)
     c->runbook_count = RUNBOOKS_MAX;
     for (unsigned i = 0; i < RUNBOOKS_MAX; i++) {
         END(c->runbooks[i].name);
-        c->runbooks[i].step_count = TAKEOVER_MAX;
+        c->runbooks[i].step_count = RUNBOOK_STEPS_MAX / RUNBOOKS_MAX;
         full_steps(c->runbooks[i].steps);
+        for (unsigned k = c->runbooks[i].step_count; k < TAKEOVER_MAX; k++)
+            memset(&c->runbooks[i].steps[k], 0, sizeof(struct takeover_step));
     }
     END(c->on_abort);
     c->notify_count = NOTIFY_MAX;

@@ -19,7 +19,7 @@
 #define PADDING_NOTIFY 3
 #define PADDING_OUTAGE 6
 #define PADDING_CONFIG                                                                                                 \
-    (6 + 3 + 3 + 3 + 3 + NOTIFY_MAX * PADDING_NOTIFY + STEP_PLACES * PADDING_TAKEOVER +                                \
+    (6 + 3 + 3 + 3 + 3 + NOTIFY_MAX * PADDING_NOTIFY + (TAKEOVER_MAX + RUNBOOK_STEPS_MAX) * PADDING_TAKEOVER +         \
      RUNBOOKS_MAX * PADDING_RUNBOOK + SITES_MAX * PADDING_SITE_CONFIG)
 #define PADDING_VIEW 1
 #define PADDING_DRILL (2 + 6 + 7) /* with the schedule */

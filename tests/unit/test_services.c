@@ -1,5 +1,6 @@
 /* The services file: what may be written, where a mistake is, and that it is printed as it was read. */
 #include "action/action.h"
+#include "base/text.h"
 #include "config/reference.h"
 #include "config/services.h"
 
@@ -311,6 +312,21 @@ static void a_runbook_has_a_name_and_steps_like_those_of_a_takeover(void **state
                     "16:9: missing required key 'steps': a list of mappings (each begins with '- ')\n");
 }
 
+static void all_runbooks_together_must_fit_a_log_entry(void **state)
+{
+    char text[6000] = "services:\n" PAIR "      - { step: health, action: http }\n    runbooks:\n";
+
+    (void)state;
+    for (unsigned i = 0; i < RUNBOOK_STEPS_MAX; i++) {
+        if (i % (RUNBOOK_STEPS_MAX / RUNBOOKS_MAX) == 0)
+            text_add(text, sizeof text, "      - runbook: r%u\n        steps:\n", i);
+        text_add(text, sizeof text, "          - { step: s%u, action: http }\n", i);
+    }
+    expect_services(text, "");
+    text_add(text, sizeof text, "          - { step: more, action: http }\n");
+    expect_services(text, "16:18: the runbooks have 41 steps together, and 40 fit: join some in a program\n");
+}
+
 /* What it runs, and where a secret is, stands on the host: whoever writes it here is told where it belongs. */
 static void the_services_file_names_programs_and_secrets_and_never_holds_one(void **state)
 {
@@ -413,6 +429,7 @@ int main(void)
         cmocka_unit_test(no_services_is_a_configuration_too),
         cmocka_unit_test(the_sample_lacks_a_second_site_and_nothing_else),
         cmocka_unit_test(a_drill_may_not_name_what_any_service_uses),
+        cmocka_unit_test(all_runbooks_together_must_fit_a_log_entry),
     };
     int failed;
 
