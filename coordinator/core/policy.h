@@ -137,9 +137,13 @@ struct runbook {
 enum period { PERIOD_LIST(ENUM_NAME) PERIOD_COUNT };
 extern const char *const period_words[PERIOD_COUNT + 1]; /* NULL at the end */
 
+enum weekday { DAY_NEVER, DAY_MONDAY, DAY_SUNDAY = 7 };
+
 struct drills_config { /* core/schedule.h */
     enum period check, isolated, switchover, loss;
-    uint64_t threshold; /* of the check's score */
+    enum weekday move_day; /* the cluster begins a drill that moves the service on this day */
+    uint32_t move_hour;    /* UTC */
+    uint64_t threshold;    /* of the check's score */
 };
 
 enum receiver_kind { RECEIVER_PLAIN, RECEIVER_WEBHOOK, RECEIVER_PAGERDUTY, RECEIVER_STATUSPAGE, RECEIVER_KIND_COUNT };

@@ -131,6 +131,9 @@ static const struct record runbook_record = RECORD("runbooks", runbook_fields);
 
 const char *const period_words[PERIOD_COUNT + 1] = { PERIOD_LIST(ENUM_WORD) };
 
+static const char *const day_words[] = { "never",  "monday",   "tuesday", "wednesday", "thursday",
+                                         "friday", "saturday", "sunday",  NULL };
+
 static const struct field drills_fields[] = {
     FIELD(drills_config, check, "check", ENUM, .words = period_words, .fallback = "never",
           .help = "How often the cluster checks the hosts and the steps."),
@@ -140,9 +143,14 @@ static const struct field drills_fields[] = {
     FIELD(drills_config, isolated, "isolated", ENUM, .words = period_words, .fallback = "never",
           .help = "How often the cluster begins an isolated drill."),
     FIELD(drills_config, switchover, "switchover", ENUM, .words = period_words, .fallback = "never",
-          .help = "How often a person must begin a switchover drill; an alarm says when it is overdue."),
+          .help = "How often a switchover drill is due; an alarm says when it is overdue."),
     FIELD(drills_config, loss, "simulated_loss", ENUM, .words = period_words, .fallback = "never",
           .help = "The same for a simulated loss."),
+    FIELD(drills_config, move_day, "move_day", ENUM, .words = day_words, .fallback = "never",
+          .help = "The day on which the cluster begins these two by itself, in mode auto. They stop writes. never: a "
+                  "person begins them."),
+    FIELD(drills_config, move_hour, "move_hour", INT, .max = 23, .fallback = "3",
+          .help = "The hour of that day, in UTC."),
 };
 static const struct record drills_record = RECORD("drills", drills_fields);
 

@@ -9,6 +9,9 @@
 #include "core/verdict.h"
 
 #define FINDING_POINTS 10u
+#define HOUR_MS INT64_C(3600000)
+#define WEEK_MS (7 * SCHEDULE_DAY_MS)
+#define SOAK_MS 600000u
 
 static enum period period_of(const struct drills_config *config, unsigned row)
 {
@@ -20,6 +23,28 @@ static enum period period_of(const struct drills_config *config, unsigned row)
     return periods[row];
 }
 
+/* The move is wanted at a fixed hour, and needs nobody to approve it or to switch a machine on again. */
+static bool moves_unattended(const struct service *svc, unsigned row)
+{
+    const struct service_config *c = &svc->config;
+
+    if (c->drills.move_day == DAY_NEVER || c->mode != MODE_AUTO)
+        return false;
+    for (unsigned i = 0; i < c->takeover_count; i++)
+        if (c->takeover[i].approve)
+            return false;
+    return row == DRILL_SWITCHOVER ||
+           (row == DRILL_LOSS && (c->accept_vm_pause || !service_switches_off(svc, svc->primary)));
+}
+
+/* The first start of the configured hour at or after `from_ms`. Time 0 is a Thursday, the fourth day. */
+static int64_t next_hour(const struct drills_config *config, int64_t from_ms)
+{
+    int64_t in_week_ms = ((int64_t)config->move_day - 4) * SCHEDULE_DAY_MS + config->move_hour * HOUR_MS;
+
+    return from_ms + ((in_week_ms - from_ms) % WEEK_MS + WEEK_MS) % WEEK_MS;
+}
+
 struct schedule_row schedule_row(const struct service *svc, unsigned row, int64_t now_ms)
 {
     static const int64_t days[PERIOD_COUNT] = {
@@ -28,7 +53,7 @@ struct schedule_row schedule_row(const struct service *svc, unsigned row, int64_
     bool check = row == SCHEDULE_CHECK;
     struct schedule_row r = { .mode = check ? "check" : drill_mode_word((enum drill_mode)row),
                               .period = period_of(&svc->config.drills, row),
-                              .automatic = check || row == DRILL_ISOLATED,
+                              .automatic = check || row == DRILL_ISOLATED || moves_unattended(svc, row),
                               .last_ms = check ? svc->schedule.checked_ms : svc->drill_passed_ms[row] };
 
     if (r.period == PERIOD_NEVER)
@@ -36,6 +61,8 @@ struct schedule_row schedule_row(const struct service *svc, unsigned row, int64_
     r.due_ms = r.last_ms != 0 ? r.last_ms : svc->schedule.since_ms[row];
     if (!check || r.last_ms != 0) /* the first check is due at once */
         r.due_ms += days[r.period] * SCHEDULE_DAY_MS;
+    if (moves_unattended(svc, row)) /* up to half a day early, or the length of a weekly drill would cost it a week */
+        r.due_ms = next_hour(&svc->config.drills, r.due_ms - SCHEDULE_DAY_MS / 2);
     r.overdue = now_ms > r.due_ms + (r.automatic ? SCHEDULE_DAY_MS : 0);
     return r;
 }
@@ -87,24 +114,37 @@ static bool is_due(const struct service *svc, unsigned row, int64_t now_ms)
     return period_of(&svc->config.drills, row) != PERIOD_NEVER && now_ms >= schedule_row(svc, row, now_ms).due_ms;
 }
 
+/* A move has one hour and one attempt. After that it is overdue until a person has done it. */
+static bool move_is_due(const struct service *svc, enum drill_mode mode, int64_t now_ms)
+{
+    int64_t due_ms = schedule_row(svc, mode, now_ms).due_ms;
+
+    return moves_unattended(svc, mode) && is_due(svc, mode, now_ms) && now_ms < due_ms + HOUR_MS &&
+           svc->schedule.low_since_ms == 0 && (svc->drill.ended_ms < due_ms || svc->drill.phase == DRILL_PASSED);
+}
+
 bool schedule_next(const struct state *s, service_id service, int64_t now_ms, struct command *out)
 {
     const struct service *svc = &s->services[service];
     bool check = is_due(svc, SCHEDULE_CHECK, now_ms) || svc->schedule.low_since_ms != 0;
     bool isolated = is_due(svc, DRILL_ISOLATED, now_ms) && now_ms - svc->drill.ended_ms >= SCHEDULE_DAY_MS;
+    enum drill_mode mode = move_is_due(svc, DRILL_SWITCHOVER, now_ms) ? DRILL_SWITCHOVER
+                           : move_is_due(svc, DRILL_LOSS, now_ms)     ? DRILL_LOSS
+                                                                      : DRILL_ISOLATED;
+    bool moves = mode != DRILL_ISOLATED;
     char why[GATE_TEXT_MAX_BYTES];
 
-    if (!(check || isolated) || svc->paused || !in_contact(s, svc, svc->primary) ||
+    if (!(check || isolated || moves) || svc->paused || !in_contact(s, svc, svc->primary) ||
         svc->views[svc->primary].verdict != VERDICT_UP ||
         (svc->operation.id != 0 && now_ms - svc->operation.ended_ms < SCHEDULE_QUIET_MS))
         return false;
     for (unsigned i = 0; i < svc->config.site_count; i++) {
         site_id to = svc->config.sites[i].site;
 
-        if (isolated && !drill_refused(s, service, DRILL_ISOLATED, to, why, sizeof why)) {
+        if ((isolated || moves) && !drill_refused(s, service, mode, to, why, sizeof why)) {
             command_clear(out, COMMAND_DRILL_START);
             out->drill_start = (struct command_drill_start){
-                .service = service, .mode = DRILL_ISOLATED, .to = to, .reason = "the schedule"
+                .service = service, .mode = mode, .to = to, .soak_ms = moves ? SOAK_MS : 0, .reason = "the schedule"
             };
             return true;
         }

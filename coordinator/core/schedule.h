@@ -1,5 +1,5 @@
 /* When drills are due, and what the last check has found. The cluster begins a check and an isolated drill by itself; a drill that clients notice is begun by
- * a person, whom an alarm reminds. */
+ * a person, whom an alarm reminds, unless the configuration names an hour of the week for it. */
 #ifndef COORD_CORE_SCHEDULE_H
 #define COORD_CORE_SCHEDULE_H
 

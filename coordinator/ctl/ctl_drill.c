@@ -169,7 +169,8 @@ static bool drill_moved_within_a_year(const struct survey *d)
     const struct json_t *rows = json_look(json_look(service_in(d, d->first), "schedule"), "drills");
 
     for (size_t i = 0; i < json_item_count(rows); i++)
-        if (!json_look_bool(json_item(rows, i), "automatic") &&
+        if ((text_equal(ctl_word(json_item(rows, i), "mode"), "switchover") ||
+             text_equal(ctl_word(json_item(rows, i), "mode"), "simulated-loss")) &&
             ctl_number(json_item(rows, i), "last_ms", -YEAR_MS) > ctl_number(d->first, "now_ms", 0) - YEAR_MS)
             return true;
     return false;

@@ -518,6 +518,31 @@ static void an_isolated_drill_begins_by_itself_and_a_move_only_alarms(void **sta
     assert_int_equal(drill(k)->mode, DRILL_ISOLATED);
 }
 
+static void a_move_begins_by_itself_in_its_hour_and_once(void **state)
+{
+    struct core *k = *state;
+    struct service *svc = core_app(k);
+    int64_t due_ms;
+
+    plan_drills(k, (struct drills_config){ .loss = PERIOD_MONTHLY, .move_day = DAY_SUNDAY, .move_hour = 3 });
+    due_ms = schedule_row(svc, DRILL_LOSS, k->now_ms).due_ms;
+    assert_int_equal((due_ms - INT64_C(1767495600000)) % (7 * SCHEDULE_DAY_MS), 0); /* Sunday, 2026-01-04 03:00 */
+    serve(k, due_ms - k->now_ms);
+    assert_false(schedule_next(&k->state, APP, due_ms - 1, &next));
+    assert_false(schedule_next(&k->state, APP, due_ms + 3600000, &next));
+    svc->config.mode = MODE_PROPOSE;
+    assert_false(schedule_row(svc, DRILL_LOSS, due_ms).automatic);
+    svc->config.mode = MODE_AUTO;
+    svc->config.takeover[0].approve = true;
+    assert_false(schedule_row(svc, DRILL_LOSS, due_ms).automatic);
+    svc->config.takeover[0].approve = false;
+    assert_true(leader_does(k, COMMAND_DRILL_START));
+    assert_int_equal(drill(k)->mode, DRILL_LOSS);
+    assert_accepted(stop(k), k);
+    serve(k, SCHEDULE_QUIET_MS);
+    assert_false(leader_does(k, COMMAND_DRILL_START));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -552,6 +577,7 @@ int main(void)
                                         core_teardown),
         cmocka_unit_test_setup_teardown(an_isolated_drill_begins_by_itself_and_a_move_only_alarms, leader_setup,
                                         core_teardown),
+        cmocka_unit_test_setup_teardown(a_move_begins_by_itself_in_its_hour_and_once, leader_setup, core_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
