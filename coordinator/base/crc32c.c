@@ -1,5 +1,7 @@
 #include "base/crc32c.h"
 
+#include <string.h>
+
 /* Reflected polynomial 0x82F63B78, four bytes at a time: by_place[k][n] is what the half byte n at place k of four bytes makes of the checksum,
  * so the eight look-ups do not wait for each other. A snapshot has some hundred KiB. */
 static const uint32_t by_place[8][16] = {
@@ -27,11 +29,32 @@ static uint32_t half(uint32_t crc)
     return (crc >> 4) ^ by_place[7][crc & 15u];
 }
 
+#ifdef __x86_64__
+/* The processor has an instruction for this polynomial. A node that catches up checks each entry as often as the leader repeats it. */
+__attribute__((target("sse4.2"))) static uint32_t by_instruction(uint32_t crc, const uint8_t *bytes, size_t words)
+{
+    for (size_t i = 0; i < words; i++) {
+        uint64_t word;
+
+        memcpy(&word, bytes + 8 * i, sizeof word);
+        crc = (uint32_t)__builtin_ia32_crc32di(crc, word);
+    }
+    return crc;
+}
+#endif
+
 uint32_t crc32c(uint32_t previous, const void *data, size_t length_bytes)
 {
     const uint8_t *bytes = data;
     uint32_t crc = ~previous;
 
+#ifdef __x86_64__
+    if (__builtin_cpu_supports("sse4.2")) {
+        crc = by_instruction(crc, bytes, length_bytes / 8);
+        bytes += length_bytes / 8 * 8;
+        length_bytes %= 8;
+    }
+#endif
     for (; length_bytes >= 4; bytes += 4, length_bytes -= 4) {
         uint32_t x =
             crc ^ ((uint32_t)bytes[0] | (uint32_t)bytes[1] << 8 | (uint32_t)bytes[2] << 16 | (uint32_t)bytes[3] << 24);
