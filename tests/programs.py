@@ -20,7 +20,7 @@ SKIPPED = re.compile(r"^\[\s+SKIPPED \] (\S+)$", re.MULTILINE)
 # The same of Python's unittest, for the tests that drive a server.
 RAN = re.compile(r"^Ran (\d+) tests? in ", re.MULTILINE)
 RAN_SKIPPED = re.compile(r"^(?:OK|FAILED) \(.*?skipped=(\d+)", re.MULTILINE)
-RAN_FAILED = re.compile(r"^(?:FAIL|ERROR): (\S+)", re.MULTILINE)
+RAN_FAILED = re.compile(r"^(?:FAIL|ERROR): (\S+) \(", re.MULTILINE)
 FAILED = re.compile(r"^\[\s+(?:FAILED|ERROR)\s+\] (\S+)$", re.MULTILINE)
 
 

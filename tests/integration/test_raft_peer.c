@@ -170,13 +170,16 @@ static bool burst_one(struct peer *p, uint32_t number)
 
 static void burst_go(struct peer *p)
 {
-    for (uint32_t n = 0; n < p->burst_next && p->burst_open < BURST_WINDOW; n++)
+    /* On a busy machine a megabyte under way takes longer than an election, and is then proposed again and again. */
+    uint32_t window = p->burst_bytes > 10000 ? 1 : BURST_WINDOW;
+
+    for (uint32_t n = 0; n < p->burst_next && p->burst_open < window; n++)
         if (p->burst_again[n / 8] & (1u << n % 8)) {
             if (!burst_one(p, n))
                 return;
             p->burst_again[n / 8] = (uint8_t)(p->burst_again[n / 8] & ~(1u << n % 8));
         }
-    while (p->burst_next < p->burst_end && p->burst_open < BURST_WINDOW) {
+    while (p->burst_next < p->burst_end && p->burst_open < window) {
         if (!burst_one(p, p->burst_next))
             return;
         p->burst_next++;

@@ -282,15 +282,15 @@ static void a_full_disk_ends_the_node_and_space_brings_it_back(void **state)
     for (unsigned n = 0; n < 20; n++)
         cluster_put(&cluster, 2, n);
     shell("dd if=/dev/zero of=%s/fill bs=1M count=400 status=none 2>/dev/null || true", dir);
-    cluster_tell(&cluster, 2, "burst 20 600 60000"); /* 36 MB: more than its three reserved segments */
+    cluster_tell(&cluster, 2, "burst 20 440 60000"); /* 26.4 MB: more than its three reserved segments */
     assert_int_equal(cluster_ended(&cluster, 1), 42);
     cluster_hear(&cluster, 2, "burst ", text, sizeof text); /* the others go on */
-    assert_int_equal(atoi(text), 600);
+    assert_int_equal(atoi(text), 440);
     assert_int_equal(cluster_start_refused(&cluster, 1, text, sizeof text), 1);
     assert_non_null(strstr(text, "MiB free"));
     shell("rm %s/fill && mount -o remount,size=400m %s", dir, dir);
     cluster_start(&cluster, 1);
-    cluster_expect_all(&cluster, 620);
+    cluster_expect_all(&cluster, 460);
 }
 
 /* ---- strangers ---- */
