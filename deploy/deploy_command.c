@@ -23,6 +23,7 @@ struct deploy_command {
     uint32_t grace_ms;
     struct allowed_program program;
     struct child *running;
+    bool hides_output;
     deploy_cb done;
     void *ctx;
 };
@@ -72,7 +73,10 @@ static void on_child(void *ctx, const struct child_result *result, const struct 
         error_set(&failed, STATUS_FAILED, "%.80s: exit code %d", d->program.run[0], result->exit_code);
     if (failed.status != STATUS_OK) {
         child_last_words(result, said, sizeof said - strlen(failed.text) - strlen(between));
-        text_add(failed.text, sizeof failed.text, "%s%s", said[0] != '\0' ? between : silent, said);
+        if (d->hides_output && said[0] != '\0')
+            text_add(failed.text, sizeof failed.text, "; to see its output, run it by hand or set show_output");
+        else
+            text_add(failed.text, sizeof failed.text, "%s%s", said[0] != '\0' ? between : silent, said);
     }
     d->done(d->ctx, error_or_null(&failed));
 }
@@ -102,6 +106,7 @@ static void deploy_begin(void *self, const struct deploy_request *request, deplo
     (void)snprintf(epoch, sizeof epoch, "COORD_EPOCH=%" PRIu64, request->epoch);
     (void)snprintf(operation, sizeof operation, "COORD_OPERATION=%" PRIu64, request->operation);
     (void)snprintf(argument, sizeof argument, "COORD_ARGUMENT=%s", request->argument != NULL ? request->argument : "");
+    d->hides_output = request->hides_output;
     d->done = done;
     d->ctx = ctx;
     d->running = child_begin(d->loop, &config, &run, on_child, d);

@@ -3,6 +3,7 @@
 #ifndef DEPLOY_DEPLOY_METHOD_H
 #define DEPLOY_DEPLOY_METHOD_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/ids.h"
@@ -16,6 +17,7 @@ struct deploy_request {
     const char *argument; /* what a person told the runbook; NULL: nothing */
     int64_t t0_us;        /* clock_now_us() from which the deadline counts */
     uint32_t deadline_ms;
+    bool hides_output; /* it may hold a secret: an error does not repeat it */
     char *
         output; /* NULL, or OUTPUT_MAX_BYTES that are borrowed until `done`: the last line of a program with show_output */
 };

@@ -38,7 +38,8 @@ static void on_ended(void *ctx, const struct error *err)
     if (err != NULL)
         step_end_failed(a, "%s", err->text);
     else
-        step_end_ok(a, "%s ended well after %" PRId64 " ms", keys->program, (clock_now_us() - a->t0_us) / 1000);
+        step_end_ok(a, "%s ended well after %" PRId64 " ms%s%s", keys->program, (clock_now_us() - a->t0_us) / 1000,
+                    a->output[0] != '\0' ? ": " : "", a->output);
 }
 
 /* `program` as it runs in the network of the drill's clone. False: the attempt has ended. */
@@ -77,6 +78,7 @@ static void begin(struct attempt *a)
         return;
     a->self = deploy_command_create(a->env->loop, &a->env->child, a->part == PART_ISOLATED ? &inside : program);
     request = step_request(a);
+    request.hides_output = !program->show_output;
     step_waits(a, "%.100s to end", program->run[0]);
     deploy_command_method.begin(a->self, &request, on_ended, a);
 }

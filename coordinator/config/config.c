@@ -96,9 +96,11 @@ static const struct field program_fields[] = {
                .help = "Variables for it, beside COORD_SERVICE, COORD_SITE, COORD_EPOCH, COORD_OPERATION, "
                        "COORD_ARGUMENT (of a runbook) and coordd's "
                        "PATH, HOME, LANG and LC_ALL. It is given no others."),
-    FIELD(allowed_program, show_output, "show_output", BOOL, .fallback = "false",
-          .help = "true: while a step runs it, `coordctl status` shows its last line. That line enters the replicated "
-                  "log, so the program must print no secret."),
+    FIELD(
+        allowed_program, show_output, "show_output", BOOL, .fallback = "false",
+        .help =
+            "true: `coordctl status` shows its last line while a step runs it, and the step's result keeps the end of "
+            "its output. Both enter the replicated log, reports and messages, so the program must print no secret."),
 };
 static const struct record program_record = RECORD("programs", program_fields);
 

@@ -26,7 +26,7 @@ programs:                      # what the cluster may run on this host, and noth
     show_output: true          # `coordctl status` shows how far it is
     environment: [ "AWS_DEFAULT_REGION=eu-west-1" ]
   - { name: register-webhooks, run: [ "/srv/app/scripts/register-webhooks" ] }
-  - { name: integration-tests, run: [ "/srv/app/scripts/health-check/integration-tests.sh" ] }
+  - { name: integration-tests, run: [ "/srv/app/scripts/health-check/integration-tests.sh" ], show_output: true }
   - name: restore-fetch
     run: [ "/srv/app/scripts/restore", "fetch", "/var/lib/postgresql/restore" ]
     environment: [ "PGBACKREST_STANZA=app", "PGDATABASE=app", "PGBIN=/usr/lib/postgresql/15/bin" ]

@@ -316,7 +316,7 @@ static void run_starts_the_program_that_this_host_lists(void **state)
     takeover("run", "{\"program\": \"good\"}");
     assert_says(must_succeed(node_b, STEP_TAKEOVER, SITE_B), "good ended well after ");
     takeover("run", "{\"program\": \"bad\"}");
-    must_fail(node_b, STEP_TAKEOVER, SITE_B, "/bin/sh: exit code 3: no room");
+    must_fail(node_b, STEP_TAKEOVER, SITE_B, "/bin/sh: exit code 3; to see its output");
     takeover("run", "{\"program\": \"hanging\"}");
     must_fail(node_b_hasty, STEP_TAKEOVER, SITE_B, "sleep");
     takeover("run", "{\"program\": \"other\"}");
