@@ -252,9 +252,12 @@ static bool next_step(const struct leader *l, const struct state *s, service_id 
 {
     const struct operation *op = &s->services[service].operation;
 
-    for (unsigned r = 0; r < op->run_count; r++) {
+    for (unsigned k = 0; k < 2u * op->run_count; k++) {
+        const unsigned r = k % op->run_count;
         const struct step_run *run = &op->runs[r];
 
+        if ((run->step == STEP_TAKEOVER) != (k >= op->run_count))
+            continue; /* the database's steps come first, however often early steps fail */
         if (overdue(l, s, service, r)) {
             command_clear(out, COMMAND_STEP_RESULT);
             out->step_result = (struct command_step_result){

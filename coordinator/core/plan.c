@@ -149,7 +149,7 @@ void plan_begin(const struct state *s, struct operation *op)
         service_switches_off(&s->services[op->service], op->from))
         (void)operation_add_run(op, STEP_SWITCH_OFF, op->from);
     if (op->kind != OPERATION_SWITCHOVER)
-        plan_early(s, op); /* last: the leader assigns in this order */
+        plan_early(s, op);
 }
 
 static void add_step(const struct service_config *config, struct operation *op, uint8_t place)

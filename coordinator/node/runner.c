@@ -224,7 +224,13 @@ static void begin(struct runner *r, const struct state *s, const struct service 
     r->ops.begin(r->ops.ctx, a);
 }
 
-/* It is under way, or must wait: two steps of one service would get into each other's way if the first is still being cancelled. */
+static bool runs_action(enum step step)
+{
+    return step == STEP_TAKEOVER || step == STEP_CHECK_STEP;
+}
+
+/* It is under way, or must wait: two steps of one service would get into each other's way if the first is still being cancelled. But the database's
+ * move does not wait for a program of the services file that is slow to die. */
 static bool must_wait(const struct runner *r, service_id service, const struct operation *op, uint8_t index)
 {
     const struct step_run *run = &op->runs[index];
@@ -232,7 +238,8 @@ static bool must_wait(const struct runner *r, service_id service, const struct o
     for (const struct attempt *a = r->attempts; a != NULL; a = a->next) {
         if (a->service != service)
             continue;
-        if (a->stale && !a->ended)
+        if (a->stale && !a->ended &&
+            (runs_action(run->step) || !runs_action(a->step) || op->state == OPERATION_WORKING))
             return true;
         if (!a->stale && a->operation == op->id && a->run == index && a->number == run->attempt && a->step == run->step)
             return true;

@@ -53,6 +53,16 @@ static void a_failover_goes_on_beside_an_early_step(void **state)
     assert_int_equal(core_app(k)->undo_owed, 0);
 }
 
+static void the_promotion_is_assigned_before_an_early_step(void **state)
+{
+    struct core *k = configured(state);
+
+    core_ready_to_promote(k);
+    assert_accepted(core_promote(k, B), k);
+    assert_true(leader_proposes(k, COMMAND_STEP_ASSIGN));
+    assert_int_equal(next.step_assign.run, core_run(k, STEP_PROMOTE, B));
+}
+
 static void no_step_aborts_a_failover(void **state)
 {
     struct core *k = configured(state);
@@ -121,6 +131,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_switchover_waits_for_early_steps_while_the_primary_serves),
         TEST(a_failover_goes_on_beside_an_early_step),
+        TEST(the_promotion_is_assigned_before_an_early_step),
         TEST(no_step_aborts_a_failover),
         TEST(an_abort_is_followed_once_by_the_runbook_and_never_at_the_primary),
         TEST(an_undoing_that_a_failover_interrupts_is_still_owed),

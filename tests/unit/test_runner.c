@@ -352,6 +352,22 @@ static void a_reconnect_waits_for_the_end_of_the_cancelled_sever(void **state)
     assert_int_equal(w->begun[1]->step, STEP_RECONNECT);
 }
 
+static void a_failover_does_not_wait_for_a_cancelled_program(void **state)
+{
+    struct step_run *run = add_run(0, STEP_TAKEOVER, 1, SELF, RUN_ASSIGNED);
+
+    (void)state;
+    w->end_on_cancel = false;
+    follow();
+    run->attempt = 2;
+    add_run(0, STEP_SEVER, 1, SELF, RUN_ASSIGNED);
+    follow();
+    assert_int_equal(w->begun_count, 2);
+    assert_int_equal(w->begun[1]->step, STEP_SEVER);
+    w->end_on_cancel = true;
+    end(w->begun[0], false, "canceled");
+}
+
 static void each_way_of_losing_an_assignment_cancels(void **state)
 {
     struct service *svc = &w->state.services[0];
@@ -526,6 +542,7 @@ int main(void)
         TEST(a_result_is_submitted_again_while_the_state_lacks_it),
         TEST(a_superseded_attempt_is_cancelled_at_once_and_the_next_waits_for_its_end),
         TEST(a_reconnect_waits_for_the_end_of_the_cancelled_sever),
+        TEST(a_failover_does_not_wait_for_a_cancelled_program),
         TEST(each_way_of_losing_an_assignment_cancels),
         TEST(a_late_attempt_is_cancelled_and_says_what_it_waited_for),
         TEST(what_succeeded_although_late_is_a_success),
