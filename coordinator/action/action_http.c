@@ -1,4 +1,5 @@
 /* http: a page answers as it should, asked again until it does: the application may still be starting. With another method than GET it tells somebody. */
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -7,7 +8,7 @@
 #include "io/http_client.h"
 
 #define PAUSE_MS 100
-#define LOOK_TIMEOUT_MS 2000
+#define LOOK_TIMEOUT_MS 9000
 
 enum method { METHOD_GET, METHOD_HEAD, METHOD_POST, METHOD_PUT, METHOD_PATCH, METHOD_DELETE, METHOD_COUNT };
 static const char *const methods[METHOD_COUNT + 1] = { "GET", "HEAD", "POST", "PUT", "PATCH", "DELETE" };
@@ -35,7 +36,8 @@ static const struct field fields[] = {
               "The page. Left out: `health` of the new site, or nothing to do where it has none. It stands in the "
               "log: a hook whose address is a secret belongs to `action: notify`, or into a program (`action: run`)."),
     FIELD(http_keys, method, "method", ENUM, .words = methods, .fallback = "GET",
-          .help = "How it is asked. Any other than GET and HEAD is sent once in each attempt."),
+          .help = "How it is asked. Any other than GET and HEAD is sent once in each attempt, always with the same "
+                  "header Idempotency-Key."),
     FIELD(http_keys, body, "body", TEXT, .help = "What is sent with it. No secret: it stands in the log."),
     FIELD(http_keys, status, "status", TEXT, .shape = &shape_status, .fallback = "2xx",
           .help = "The status that is expected."),
@@ -113,18 +115,21 @@ static void on_answer(void *ctx, const struct http_response *response, const str
 
 static void ask(struct attempt *a)
 {
-    static const char *const json[] = { "Content-Type: application/json", NULL };
     struct http_step *h = a->self;
+    char key[160];
+    const char *const headers[] = { key, h->keys->body[0] == '{' ? "Content-Type: application/json" : NULL, NULL };
     struct http_request request = { .method = methods[h->keys->method],
                                     .url = h->url,
                                     .at = h->at,
-                                    .headers = h->keys->body[0] == '{' ? json : NULL,
+                                    .headers = headers,
                                     .body = h->keys->body[0] != '\0' ? h->keys->body : NULL,
                                     .body_bytes = strlen(h->keys->body),
                                     .timeout_ms = h->keys->faster_than_ms,
                                     .response_bytes_max = 65536,
                                     .fresh_connection = true };
 
+    text_set(key, sizeof key, "Idempotency-Key: \"%s.%" PRIu64 ".%s.%s\"", a->config.name, a->operation, a->name,
+             a->site_name);
     h->http = http_begin(a->env->http, &request, on_answer, h);
 }
 

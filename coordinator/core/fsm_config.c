@@ -202,6 +202,17 @@ static service_id place_for(const struct state *s, const char *name)
     return service;
 }
 
+/* Only DNS and http are told a site's address or health page. A flush or a restore must not run again because one of those was corrected. */
+static bool reads_site(const struct takeover_step *step)
+{
+    static const char key[] = "\"zone\":";
+
+    for (size_t i = 0; i + sizeof key <= sizeof step->with && step->with[i] != '\0'; i++)
+        if (memcmp(step->with + i, key, sizeof key - 1) == 0)
+            return true;
+    return text_equal(step->action, "http");
+}
+
 /* What was mended begins anew, also where it had succeeded with the wrong keys. An attempt that is under way is given up: its node sees that. */
 static void begin_mended_steps(struct state *s, struct service *svc, const struct service_config *next)
 {
@@ -215,7 +226,8 @@ static void begin_mended_steps(struct state *s, struct service *svc, const struc
         const struct takeover_step *a = service_config_step(now, run->takeover);
         const struct takeover_step *b = service_config_step(next, run->takeover);
 
-        if (run->step != STEP_TAKEOVER || (!moved && text_equal(a->action, b->action) && text_equal(a->with, b->with)))
+        if (run->step != STEP_TAKEOVER ||
+            (!(moved && reads_site(b)) && text_equal(a->action, b->action) && text_equal(a->with, b->with)))
             continue;
         run_begin_anew(run, b->approve);
         if (b->approve)

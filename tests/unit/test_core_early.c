@@ -63,6 +63,22 @@ static void the_promotion_is_assigned_before_an_early_step(void **state)
     assert_int_equal(next.step_assign.run, core_run(k, STEP_PROMOTE, B));
 }
 
+static void a_corrected_address_repeats_the_step_that_points_dns(void **state)
+{
+    struct core *k = *state;
+    struct service_config config;
+
+    config = core_app(k)->config;
+    text_set(config.takeover[0].with, WITH_MAX_BYTES, "{\"zone\":\"Z1\"}");
+    assert_accepted(core_configure(k, &config), k);
+    assert_accepted(core_start(k, OPERATION_TAKEOVER, A, 0), k);
+    assert_accepted(core_assign(k, STEP_DNS, A), k);
+    assert_accepted(core_done(k, STEP_DNS, A), k);
+    text_set(config.sites[0].publish_address, ADDRESS_MAX_BYTES, "192.0.2.7");
+    assert_accepted(core_configure(k, &config), k);
+    assert_accepted(core_assign(k, STEP_DNS, A), k);
+}
+
 static void no_step_aborts_a_failover(void **state)
 {
     struct core *k = configured(state);
@@ -132,6 +148,7 @@ int main(void)
         TEST(a_switchover_waits_for_early_steps_while_the_primary_serves),
         TEST(a_failover_goes_on_beside_an_early_step),
         TEST(the_promotion_is_assigned_before_an_early_step),
+        TEST(a_corrected_address_repeats_the_step_that_points_dns),
         TEST(no_step_aborts_a_failover),
         TEST(an_abort_is_followed_once_by_the_runbook_and_never_at_the_primary),
         TEST(an_undoing_that_a_failover_interrupts_is_still_owed),

@@ -241,7 +241,7 @@ static void what_follows_a_promotion_is_mended_while_it_runs(void **state)
     assert_accepted(core_assign(k, STEP_APP, B), k);
     assert_accepted(core_configure(k, &config), k);
     assert_int_equal(core_operation(k)->runs[core_run(k, STEP_DNS, B)].state, RUN_PENDING);
-    assert_int_equal(core_operation(k)->runs[core_run(k, STEP_APP, B)].state, RUN_PENDING); /* the address is another */
+    assert_int_equal(core_operation(k)->runs[core_run(k, STEP_APP, B)].state, RUN_ASSIGNED); /* it has no address */
     assert_int_equal(core_operation(k)->runs[core_run(k, STEP_CANARY, B)].state, RUN_DONE);
     assert_string_equal(core_app(k)->config.takeover[0].with, "{\"program\": \"other\"}");
     config.tier++;
