@@ -202,6 +202,7 @@ static void send_mail(struct message_sending *m)
              "\nSubject: %s\nMessage-ID: <%s.%s>\nMIME-Version: 1.0\nContent-Type: text/plain; "
              "charset=utf-8\nContent-Transfer-Encoding: 8bit\nAuto-Submitted: auto-generated\n\n%s\n",
              m->message.subject, m->message.id, r->from, m->message.text);
+    text_clean(body, strlen(body), true); /* some servers take CR . CR for the end of the mail */
     request.body = body;
     request.body_bytes = strlen(body);
     m->http = http_begin(m->client, &request, on_answer, m);

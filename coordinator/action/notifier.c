@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "action/message.h"
 #include "action/step.h"
@@ -66,6 +67,9 @@ static void write_message(const struct notifier *n, const struct line *line, int
 
     text_set(cause, sizeof cause, "the database at %s was not available", state_site_name(s, svc->outage.site));
     n->config.say_status(n->config.ctx, line->news.service, status, sizeof status);
+    for (char *c = status;
+         (c = strpbrk(c, "<>")) != NULL;) /* a program's output must not become a link or <!channel> in a chat */
+        *c = *c == '<' ? '(' : ')';
     *out = (struct message){ .receiver = config->receiver, .resolves = over };
     (void)text_fill(text[0] != '\0' ? text
                     : over          ? OWN_RESOLVED

@@ -12,6 +12,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/shape.h"
 #include "io/clock.h"
 
 struct socket_watch {
@@ -395,7 +396,7 @@ static size_t on_mail_wanted(char *out, size_t size, size_t count, void *ctx)
 
 static void mail_set(struct http *h, const struct http_request *request)
 {
-    bool local = strcmp(h->host, "localhost") == 0 || strncmp(h->host, "127.", 4) == 0;
+    bool local = strcmp(h->host, "localhost") == 0 || (strncmp(h->host, "127.", 4) == 0 && shape_is_ip(h->host));
 
     h->request_body = malloc(2 * request->body_bytes);
     ASSERT(h->request_body != NULL);

@@ -141,6 +141,7 @@ class Plan:
         services["services"][0]["takeover"] = [yaml.safe_load(lab.dns.step) if step["step"] == "dns" else step for step in steps]
         for step in services["services"][0]["takeover"] if every_step_asks else []:
             step["approve"] = True
+        steps[-1].update(on_failure="ask", retry="100ms")
         self.names = [step["step"] for step in steps]
         lab.services_file.write_text(yaml.safe_dump(services), encoding="utf-8")
         lab.until(lambda: lab.node("site-c").ctl_text("apply", "-f", str(lab.services_file)), 20, "the plan applied")
@@ -205,6 +206,7 @@ def a_customers_plan_for_a_lost_data_center_is_carried_out(stage: Stage) -> None
     plan = begin(stage, False)
     try:
         plan.receivers.pagerduty_is_down = True
+        plan.write_program("integration-tests", "echo '<!channel>' && test -e mended")
         lost_us = stage.lab.with_nothing_under_way(stage.lab.a.kill)
         stage.lab.until(lambda: plan.states()["canary"] == "done" and "pager was not told" in stage.lab.node("site-c").ctl_text("events"), 60, "an alarm")
         stage.expect(not plan.receivers.alerts, "the database has moved while PagerDuty is down, and an alarm says that nobody was paged")
@@ -219,6 +221,10 @@ def a_customers_plan_for_a_lost_data_center_is_carried_out(stage: Stage) -> None
         stage.lab.until(lambda: len(plan.mails("disruption")) > 1 and plan.receivers.alerts, 90, "the first mail, an update, and the page")
         stage.expect(not plan.mails("restored"), "nobody is told that it is over while a step is open")
         stage.lab.node("site-c").ctl_text("approve", plan.operation, "providers")
+        stage.lab.until(lambda: f"coordctl retry {plan.operation} tests" in plan.receivers.chat[-1], 60, "the chat is told of the failed tests")
+        stage.expect("(!channel)" in plan.receivers.chat[-1], "their output cannot steer the chat")
+        (plan.place / "mended").touch()
+        stage.lab.node("site-c").ctl_text("retry", plan.operation, "tests")
         stage.lab.until(lambda: plan.mails("restored"), 60, "the mail")
         stage.say(f"  {(time.monotonic_ns() // 1000 - lost_us) / 1e6:.0f} s after the loss the customers are told that it is over")
         plan.is_as_planned()

@@ -131,6 +131,8 @@ class Notify(unittest.TestCase):
         self.assertEqual(box.got[0][2]["Message-ID"], box.got[1][2]["Message-ID"])
         self.assertIn("denied", self.do(url.replace("top", "no"), **MAIL)[1])
         self.assertEqual(len(box.got), 2)
+        self.assertTrue(self.do(url, text="a\r.\rRSET", **MAIL)[0])
+        self.assertEqual(box.got[2][2].get_payload(), "a . RSET\r\n")
 
     def test_what_the_mail_server_says_is_the_reason(self) -> None:
         _, port = self.mail_server()
