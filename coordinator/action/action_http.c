@@ -20,6 +20,7 @@ struct http_keys {
     char status[4];
     char contains[100];
     bool at_site;
+    bool unchecked;
     uint32_t faster_than_ms;
 };
 
@@ -44,6 +45,8 @@ static const struct field fields[] = {
     FIELD(http_keys, contains, "contains", TEXT, .help = "A text that the first 64 KiB of the answer must hold."),
     FIELD(http_keys, at_site, "at_site", BOOL, .fallback = "false",
           .help = "true: asks at the `address` of the new site, also while resolvers still name the old one."),
+    FIELD(http_keys, unchecked, "unchecked", BOOL,
+          .help = "true: its server or its name exists only after a move, so no check asks it before (docs/steps.md)."),
     FIELD(http_keys, faster_than_ms, "faster_than", DURATION, .min = 1, .max = LOOK_TIMEOUT_MS, .fallback = "2s",
           .help = "An answer that takes as long is none."),
 };
@@ -83,6 +86,20 @@ static bool status_fits(const char *expected, int status)
     return expected[0] - '0' == status / 100 && (expected[1] == 'x' || atoi(expected) == status);
 }
 
+/* A page that the step waits for is usually down before the move. A name that is unknown, or a bad certificate, would stay so. */
+static void judge_greeting(struct http_step *h, const struct error *err)
+{
+    bool starts_later = h->keys->method <= METHOD_HEAD || h->keys->at_site;
+
+    if (err == NULL)
+        step_ok(h->a, "the server answers; the page was not asked");
+    else if (starts_later && (err->status == STATUS_UNREACHABLE || err->status == STATUS_TIMED_OUT))
+        step_ok(h->a, "the server does not answer yet; the step would wait for it");
+    else
+        step_failed(h->a, "%s", err->text);
+    step_pause_close(&h->pause, on_closed);
+}
+
 static void on_answer(void *ctx, const struct http_response *response, const struct error *err)
 {
     struct http_step *h = ctx;
@@ -92,6 +109,10 @@ static void on_answer(void *ctx, const struct http_response *response, const str
     if (h->cancelled) {
         step_failed(a, "canceled");
         step_pause_close(&h->pause, on_closed);
+        return;
+    }
+    if (a->checks) {
+        judge_greeting(h, err);
         return;
     }
     if (err != NULL) {
@@ -118,7 +139,8 @@ static void ask(struct attempt *a)
     struct http_step *h = a->self;
     char key[160];
     const char *const headers[] = { key, h->keys->body[0] == '{' ? "Content-Type: application/json" : NULL, NULL };
-    struct http_request request = { .method = methods[h->keys->method],
+    struct http_request request = { .method = methods[a->checks ? METHOD_HEAD : h->keys->method],
+                                    .only_greets = a->checks,
                                     .url = h->url,
                                     .at = h->at,
                                     .headers = headers,
@@ -143,6 +165,11 @@ static void begin(struct attempt *a)
         return;
     if (keys->url[0] == '\0' && site->health_url[0] == '\0') {
         step_end_ok(a, "%s has no health page configured", a->site_name);
+        return;
+    }
+    if (a->checks && (keys->unchecked || keys->url[0] == '\0')) {
+        step_end_ok(a, "%s",
+                    keys->unchecked ? "the step is `unchecked`" : "the probes ask the health page all the time");
         return;
     }
     h = step_memory(sizeof *h);
@@ -170,5 +197,6 @@ static void cancel(struct attempt *a)
 const struct action action_http = { .with = &record,
                                     .with_bytes = sizeof(struct http_keys),
                                     .patience_ms = 10000,
+                                    .check = begin,
                                     .help = "Asks a page until it answers as expected; or tells somebody of the move.",
                                     .method = { .begin = begin, .cancel = cancel } };

@@ -71,13 +71,14 @@ static void on_sent(void *ctx, const struct error *err)
     if (err != NULL)
         step_end_failed(a, "%s does not take the message: %s", keys->receiver.to, err->text);
     else
-        step_end_ok(a, "%s has taken the message", keys->receiver.to);
+        step_end_ok(a, "%s %s", keys->receiver.to,
+                    a->checks ? "answers; no message was sent" : "has taken the message");
 }
 
 static void begin(struct attempt *a)
 {
     const struct notify_keys *keys = a->with;
-    struct message message = { .receiver = keys->receiver, .resolves = keys->resolves };
+    struct message message = { .receiver = keys->receiver, .resolves = keys->resolves, .only_checks = a->checks };
     char operation[24], epoch[24], time[MESSAGE_TIME_MAX_BYTES];
     const char *const values[] = { a->config.name, a->site_name, operation, epoch,
                                    message_time(time, clock_wall_ms()) };
@@ -108,5 +109,6 @@ const struct action action_notify = {
     .help = "Sends one message: to a chat, by mail, to a web hook, PagerDuty or Statuspage.",
     .patience_ms = 30000,
     .ready = ready,
+    .check = begin,
     .method = { .begin = begin, .cancel = cancel }
 };

@@ -2,11 +2,14 @@
 #include <inttypes.h>
 
 #include "action/action.h"
+#include "base/check.h"
+#include "base/text.h"
 #include "deploy/deploy_command.h"
 #include "io/clock.h"
 
 struct run_keys {
     char program[NAME_MAX_BYTES];
+    char check[NAME_MAX_BYTES];
 };
 
 static const struct field fields[] = {
@@ -18,14 +21,32 @@ static const struct field fields[] = {
         .help =
             "The name of a program that the file of each node there lists under `programs`. It must tolerate being run "
             "twice."),
+    FIELD(run_keys, check, "check", TEXT, .shape = &shape_program,
+          .help =
+              "Another listed program that changes nothing, and fails if `program` would: a dry run. Every site runs "
+              "it every ten minutes, for at most 15 s. Left out: the check is that `program` can be executed."),
 };
-static const struct record record = RECORD("run", fields);
+
+static enum status sound(const void *at, struct error *err)
+{
+    const struct run_keys *keys = at;
+
+    if (text_equal(keys->check, keys->program))
+        return error_set(err, STATUS_INVALID, "`check` must change nothing: name another program than the step's");
+    return STATUS_OK;
+}
+static const struct record record = {
+    .name = "run", .fields = fields, .field_count = sizeof fields / sizeof fields[0], .sound = sound
+};
 
 static bool ready(const void *with, const struct site_config *here, const struct allowed *allowed,
                   struct allowed_lack *lack)
 {
+    const struct run_keys *keys = with;
+
     (void)here;
-    return allowed_program(allowed, ((const struct run_keys *)with)->program, lack) != NULL;
+    return allowed_program(allowed, keys->program, lack) != NULL &&
+           (keys->check[0] == '\0' || allowed_program(allowed, keys->check, lack) != NULL);
 }
 
 static void on_ended(void *ctx, const struct error *err)
@@ -35,7 +56,11 @@ static void on_ended(void *ctx, const struct error *err)
 
     deploy_command_destroy(a->self);
     a->self = NULL;
-    if (err != NULL)
+    if (a->checks && keys->check[0] == '\0' && err == NULL)
+        step_end_ok(a, "%s can be executed; it was not run", keys->program);
+    else if (a->checks && keys->check[0] == '\0')
+        step_end_failed(a, "program %s cannot be executed: correct its path or its mode on this host", keys->program);
+    else if (err != NULL)
         step_end_failed(a, "%s", err->text);
     else
         step_end_ok(a, "%s ended well after %" PRId64 " ms%s%s", keys->program, (clock_now_us() - a->t0_us) / 1000,
@@ -83,6 +108,26 @@ static void begin(struct attempt *a)
     deploy_command_method.begin(a->self, &request, on_ended, a);
 }
 
+/* test(1) looks at the file, since it may lie on a mount that hangs. */
+static void check(struct attempt *a)
+{
+    struct run_keys *keys = a->with; /* the attempt's own copy */
+    struct allowed_lack lack;
+    const struct allowed_program *program = allowed_program(a->env->allowed, keys->program, &lack);
+    struct allowed_program test = { .word_count = 2, .run = { "/usr/bin/test", "-x" } };
+    const struct deploy_request request = step_request(a);
+
+    ASSERT(program != NULL); /* only a step that is ready is checked */
+    if (keys->check[0] != '\0') {
+        text_set(keys->program, sizeof keys->program, "%s", keys->check);
+        begin(a);
+        return;
+    }
+    deploy_word(&test, "%s", program->run[0]);
+    a->self = deploy_command_create(a->env->loop, &a->env->child, &test);
+    deploy_command_method.begin(a->self, &request, on_ended, a);
+}
+
 static void cancel(struct attempt *a)
 {
     deploy_command_method.cancel(a->self);
@@ -92,4 +137,5 @@ const struct action action_run = { .with = &record,
                                    .with_bytes = sizeof(struct run_keys),
                                    .help = "Runs a program at the new site, by the node that leads the takeover there.",
                                    .ready = ready,
+                                   .check = check,
                                    .method = { .begin = begin, .cancel = cancel } };

@@ -1,9 +1,10 @@
-/* The services take turns. One whose time has come is copied into the attempt, and its steps are checked until one fails or none is left. */
+/* The services take turns. One whose time has come is copied into the attempt, and its steps and receivers are checked until one fails or none is left. */
 #include "action/checks.h"
 
 #include <stdlib.h>
 #include <string.h>
 
+#include "action/message.h"
 #include "base/check.h"
 #include "base/text.h"
 #include "io/clock.h"
@@ -20,7 +21,8 @@ struct checked {
     uint64_t config_version;
     epoch_t epoch;
     int64_t ended_us;
-    char why[NAME_MAX_BYTES + DETAIL_MAX_BYTES + 20]; /* "": nothing is known to be wrong */
+    bool of_dns;                                      /* `why` is about a step that points DNS */
+    char why[NAME_MAX_BYTES + DETAIL_MAX_BYTES + 24]; /* "": nothing is known to be wrong */
 };
 
 struct checks {
@@ -28,8 +30,9 @@ struct checks {
     uv_timer_t timer;
     struct runner runner; /* for attempt_end() alone */
     struct attempt attempt;
-    bool begun;                /* the attempt */
-    void (*closed)(void *ctx); /* NULL: it lives */
+    struct message_sending *greeting; /* NULL, or the attempt is the check of a receiver */
+    bool begun;                       /* the attempt */
+    void (*closed)(void *ctx);        /* NULL: it lives */
     void *closed_ctx;
     struct checked services[SERVICES_MAX];
 };
@@ -54,8 +57,45 @@ static void conclude(struct checks *c, const char *why)
         log_event(LOG_LEVEL_WARNING, "check_failed", "service=%s step=%s reason=%s", a->config.name, a->name, why);
     last->why[0] = '\0';
     if (why != NULL)
-        text_set(last->why, sizeof last->why, "check of step %s: %s", a->name, why);
+        text_set(last->why, sizeof last->why, "check of %s %s: %s",
+                 a->takeover < a->config.takeover_count ? "step" : "receiver", a->name, why);
+    last->of_dns = why != NULL && a->takeover < a->config.takeover_count &&
+                   action_named(a->config.takeover[a->takeover].action)->writes_sentinel;
     last->ended_us = clock_now_us();
+}
+
+static void on_greeted(void *ctx, const struct error *err)
+{
+    struct checks *c = ctx;
+
+    c->greeting = NULL;
+    if (err != NULL)
+        step_end_failed(&c->attempt, "%s", err->text);
+    else
+        step_end_ok(&c->attempt, "it answers");
+}
+
+/* Statuspage allows one request a second: only the first service that names a receiver checks it, and none during its outage. */
+static bool greets(const struct checks *c, const char *to)
+{
+    const struct state *s = c->config.state(c->config.ctx);
+
+    for (unsigned i = 0; i < c->attempt.service; i++)
+        if (s->services[i].present && service_config_receiver(&s->services[i].config, to) >= 0)
+            return false;
+    return !s->services[c->attempt.service].outage.lasts;
+}
+
+static void open_attempt(struct checks *c, unsigned place, const char *name)
+{
+    struct attempt *a = &c->attempt;
+
+    text_set(a->name, sizeof a->name, "%s", name);
+    a->takeover = (uint8_t)place;
+    a->t0_us = clock_now_us();
+    a->deadline_ms = CHECK_MS;
+    a->ended = false;
+    c->begun = true;
 }
 
 /* Begins the first check from that place on, or concludes. What the host's file does not list is told by actions_lack(). */
@@ -71,13 +111,20 @@ static void begin_step(struct checks *c, unsigned place)
 
         if (action == NULL || action->check == NULL || !action_ready(here, step, c->config.allowed, &lack))
             continue;
-        text_set(a->name, sizeof a->name, "%s", step->name);
-        a->takeover = (uint8_t)place;
-        a->t0_us = clock_now_us();
-        a->deadline_ms = CHECK_MS;
-        a->ended = false;
-        c->begun = true;
+        open_attempt(c, place, step->name);
         exec_check(c->config.exec, a);
+        return; /* on_ended continues */
+    }
+    for (unsigned i = 0; i < a->config.notify_count; i++) { /* their places follow those of the steps */
+        const struct message message = { .receiver = a->config.notify[i].receiver, .only_checks = true };
+        struct error err = ERROR_NONE;
+
+        if (a->config.takeover_count + i < place || !greets(c, message.receiver.to))
+            continue;
+        open_attempt(c, a->config.takeover_count + i, message.receiver.to);
+        c->greeting = message_begin(c->config.http, c->config.allowed, &message, CHECK_MS, on_greeted, c, &err);
+        if (c->greeting == NULL)
+            on_greeted(c, &err);
         return; /* on_ended continues */
     }
     conclude(c, NULL);
@@ -143,14 +190,13 @@ static void on_ended(void *ctx)
     ASSERT(uv_timer_start(&((struct checks *)ctx)->timer, on_turn, 1, TURN_MS) == 0);
 }
 
-void checks_lack(const struct checks *c, action_lack emit, void *ctx)
+void checks_lack(const struct checks *c, bool only_dns, action_lack emit, void *ctx)
 {
     const struct state *s = c->config.state(c->config.ctx);
-    struct allowed_lack lack = { .fix =
-                                     "mend what it names (for DNS: docs/dns.md): it is checked again within a minute" };
+    struct allowed_lack lack = { .fix = "mend what it names (docs/steps.md): it is checked again within a minute" };
 
     for (unsigned i = 0; i < s->service_end; i++)
-        if (s->services[i].present && c->services[i].why[0] != '\0') {
+        if (s->services[i].present && c->services[i].why[0] != '\0' && (!only_dns || c->services[i].of_dns)) {
             text_set(lack.what, sizeof lack.what, "%s", c->services[i].why);
             emit(ctx, &s->services[i].config, &lack);
         }
@@ -172,7 +218,9 @@ void checks_close(struct checks *c, void (*closed)(void *ctx), void *ctx)
 {
     c->closed = closed;
     c->closed_ctx = ctx;
-    if (c->begun && !c->attempt.ended)
+    if (c->greeting != NULL)
+        message_cancel(c->greeting);
+    else if (c->begun && !c->attempt.ended)
         exec_cancel(c->config.exec, &c->attempt); /* on_ended continues */
     else
         on_ended(c);

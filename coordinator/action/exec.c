@@ -38,6 +38,7 @@ static void begin_action(struct attempt *a, bool check)
     }
     if (action->patience_ms > 0 && a->deadline_ms > action->patience_ms)
         a->deadline_ms = action->patience_ms;
+    a->checks = check;
     a->with = action_keys(action, step, &err);
     if (a->with == NULL)
         step_end_failed(a, "%s: %s", step->action, err.text);
@@ -64,7 +65,7 @@ static void begin_check(struct attempt *a)
     else if (action_named(step->action)->check != NULL)
         begin_action(a, true);
     else
-        step_end_ok(a, "node %s lists what the step needs; it was not run", a->node_name);
+        step_end_ok(a, "there is nothing to check");
 }
 
 void exec_begin(struct exec *e, struct attempt *a)

@@ -49,6 +49,14 @@ static void destroy(struct message_sending *m)
     free(m);
 }
 
+/* For a check any answer is enough, except that Statuspage refuses the key or does not know the page. */
+static bool is_refusal(const struct message *message, int code)
+{
+    if (message->only_checks)
+        return message->receiver.kind == RECEIVER_STATUSPAGE && code >= 401 && code <= 404;
+    return code / 100 != 2;
+}
+
 /* The body of a refusal is not passed on: it may repeat the key. */
 static void on_answer(void *ctx, const struct http_response *response, const struct error *err)
 {
@@ -57,7 +65,7 @@ static void on_answer(void *ctx, const struct http_response *response, const str
     message_cb done = m->done;
     void *done_ctx = m->ctx;
 
-    if (err == NULL && response->status_code / 100 != 2)
+    if (err == NULL && is_refusal(&m->message, response->status_code))
         error_set(&refused, STATUS_REFUSED, "status %d", response->status_code);
     destroy(m);
     done(done_ctx, err != NULL ? err : error_or_null(&refused));
@@ -72,6 +80,7 @@ static void ask(struct message_sending *m, const char *method, const char *path,
     const struct http_request request = { .method = method,
                                           .url = url,
                                           .secret_path = true,
+                                          .only_greets = text_equal(method, "HEAD"),
                                           .headers = headers,
                                           .body = body,
                                           .body_bytes = body != NULL ? strlen(body) : 0,
@@ -81,7 +90,7 @@ static void ask(struct message_sending *m, const char *method, const char *path,
     text_set(url, sizeof url, "%s%s", m->url, path);
     if (m->message.receiver.kind == RECEIVER_STATUSPAGE)
         text_set(proof, sizeof proof, "Authorization: OAuth %s", m->key);
-    if (m->message.receiver.kind == RECEIVER_WEBHOOK) {
+    if (m->message.receiver.kind == RECEIVER_WEBHOOK && body != NULL) {
         sigv4_hmac(m->key, body, hmac);
         text_set(proof, sizeof proof, "X-Coord-Signature-256: sha256=%s", hmac);
     }
@@ -187,6 +196,7 @@ static void send_mail(struct message_sending *m)
                                     .url = m->url,
                                     .secret_path = true,
                                     .mail = &mail,
+                                    .only_greets = m->message.only_checks,
                                     .fresh_connection = true,
                                     .timeout_ms = m->timeout_ms };
     char body[2 * sizeof m->message.text], date[MESSAGE_TIME_MAX_BYTES];
@@ -243,7 +253,9 @@ struct message_sending *message_begin(struct http_client *http, const struct all
         return NULL;
     }
     if (message->receiver.kind == RECEIVER_STATUSPAGE)
-        ask(m, "GET", "/incidents/unresolved", NULL, on_unresolved);
+        ask(m, "GET", "/incidents/unresolved", NULL, message->only_checks ? on_answer : on_unresolved);
+    else if (message->only_checks && message->receiver.recipient_count == 0)
+        ask(m, "HEAD", "", NULL, on_answer);
     else if (message->receiver.kind == RECEIVER_PAGERDUTY)
         send_to_pagerduty(m);
     else if (message->receiver.recipient_count > 0)

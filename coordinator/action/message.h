@@ -15,6 +15,7 @@ struct message {
     char id[120];       /* the same when the message is sent again */
     char incident[200]; /* its title: messages with the same one belong to one incident, until one resolves it */
     bool resolves;
+    bool only_checks;  /* nothing is sent: the receiver is reached, and a mail server or Statuspage takes the login */
     char subject[200]; /* of a mail */
     char text[4000];
 };

@@ -1,6 +1,7 @@
 /* Drills: what one is doing, and the requests that begin and stop one. */
 #include "api/api_internal.h"
 
+#include "action/checks.h"
 #include "base/text.h"
 #include "core/gates.h"
 #include "io/clock.h"
@@ -106,6 +107,10 @@ void api_host_finding(const struct api *api, const char *service, char *out, siz
     api_judge_certificates(&node, clock_wall_ms(), &found);
     if (found.health == API_OK)
         api_judge_disk(&node, &found);
+    /* The drill checks each step anew, so an older result must not count a second time. Of DNS it tries only the sentinel. */
+    if (node.checks != NULL)
+        checks_lack(node.checks, true, on_lack, &(struct search){ service, &found });
+    node.checks = NULL;
     api_lacks(api_state(api), &node, on_lack, &(struct search){ service, &found });
     for (unsigned i = 0; found.health == API_OK && node.aws != NULL && aws_look(node.aws, i, &look); i++)
         api_judge_identity(&look, clock_wall_ms() / 1000, &found);

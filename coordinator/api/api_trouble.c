@@ -14,7 +14,7 @@ void api_lacks(const struct state *s, const struct api_node *node, action_lack e
     if (node->machines != NULL)
         machines_lack(node->machines, emit, ctx);
     if (node->checks != NULL)
-        checks_lack(node->checks, emit, ctx);
+        checks_lack(node->checks, false, emit, ctx);
 }
 
 struct gathering {

@@ -114,6 +114,7 @@ void daemon_watch_open(struct daemon *d, const struct child_config *child)
                                               .ctx = d };
     const struct checks_config checks = { .loop = &d->loop,
                                           .exec = d->exec,
+                                          .http = d->http,
                                           .allowed = &d->config.allowed,
                                           .own = own_site,
                                           .state = applied_state,

@@ -355,6 +355,10 @@ static enum status url_read(struct http *h, const struct http_request *request)
     failed = curl_url_set(h->url, CURLUPART_URL, request->url, 0);
     if (failed != CURLUE_OK)
         return error_set(&h->err, STATUS_INVALID, "the URL is not usable: %s", curl_url_strerror(failed));
+    if (request->only_greets && request->mail == NULL) {
+        ASSERT(curl_url_set(h->url, CURLUPART_PATH, "/", 0) == CURLUE_OK);
+        ASSERT(curl_url_set(h->url, CURLUPART_QUERY, NULL, 0) == CURLUE_OK);
+    }
     if (curl_url_get(h->url, CURLUPART_SCHEME, &scheme, 0) != CURLUE_OK ||
         curl_url_get(h->url, CURLUPART_HOST, &host, 0) != CURLUE_OK ||
         curl_url_get(h->url, CURLUPART_PORT, &port, CURLU_DEFAULT_PORT) != CURLUE_OK ||
@@ -398,6 +402,12 @@ static void mail_set(struct http *h, const struct http_request *request)
 {
     bool local = strcmp(h->host, "localhost") == 0 || (strncmp(h->host, "127.", 4) == 0 && shape_is_ip(h->host));
 
+    (void)curl_easy_setopt(h->easy, CURLOPT_USE_SSL, (long)(local ? CURLUSESSL_NONE : CURLUSESSL_ALL));
+    if (request->only_greets) {
+        (void)curl_easy_setopt(h->easy, CURLOPT_CUSTOMREQUEST, "NOOP");
+        (void)curl_easy_setopt(h->easy, CURLOPT_NOBODY, 1L);
+        return;
+    }
     h->request_body = malloc(2 * request->body_bytes);
     ASSERT(h->request_body != NULL);
     for (size_t i = 0; i < request->body_bytes; i++) {
@@ -411,7 +421,6 @@ static void mail_set(struct http *h, const struct http_request *request)
     }
     (void)curl_easy_setopt(h->easy, CURLOPT_MAIL_FROM, request->mail->from);
     (void)curl_easy_setopt(h->easy, CURLOPT_MAIL_RCPT, h->recipients);
-    (void)curl_easy_setopt(h->easy, CURLOPT_USE_SSL, (long)(local ? CURLUSESSL_NONE : CURLUSESSL_ALL));
     (void)curl_easy_setopt(h->easy, CURLOPT_UPLOAD, 1L);
     (void)curl_easy_setopt(h->easy, CURLOPT_READFUNCTION, on_mail_wanted);
     (void)curl_easy_setopt(h->easy, CURLOPT_READDATA, h);
@@ -423,7 +432,7 @@ static void method_set(struct http *h, const struct http_request *request)
         mail_set(h, request);
         return;
     }
-    if (strcmp(request->method, "HEAD") == 0) {
+    if (request->only_greets || strcmp(request->method, "HEAD") == 0) {
         (void)curl_easy_setopt(h->easy, CURLOPT_NOBODY, 1L);
         return;
     }

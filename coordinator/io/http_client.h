@@ -29,6 +29,7 @@ struct http_request {
     const char *method;         /* "GET", "POST", "HEAD", "PUT", "DELETE" */
     const char *url;            /* http or https; with `mail` smtp or smtps, with user and password if there are any */
     bool secret_path;           /* errors do not say more than the host */
+    bool only_greets;           /* no effect: `HEAD /` at the URL's server, or with `mail` the login and NOOP */
     const char *const *headers; /* NULL, or NULL-terminated "Name: value" */
     const char *body;           /* NULL: none */
     size_t body_bytes;

@@ -13,6 +13,7 @@ enum attempt_phase { ATTEMPT_RUNNING, ATTEMPT_REPORTING };
 /* What it needs of the applied state is copied when it begins: the state moves on under it. */
 struct attempt {
     enum step step;
+    bool checks;               /* it is the `check` of an action */
     char name[NAME_MAX_BYTES]; /* of the step, for people */
     uint8_t takeover;          /* its place in config.takeover */
     service_id service;

@@ -16,6 +16,7 @@ class Receivers(ThreadingHTTPServer):
 
     def __init__(self) -> None:
         super().__init__(("127.0.0.1", 0), Handler)
+        self.requests: list[tuple[str, str | None]] = []  # each with its Idempotency-Key
         self.chat: list[str] = []
         self.signed: list[dict] = []
         self.alerts: dict[str, str] = {}  # the last action for each key
@@ -38,13 +39,14 @@ class Handler(BaseHTTPRequestHandler):
         pass
 
     def do_GET(self) -> None:
+        self.server.requests.append((f"{self.command} {self.path}", self.headers["Idempotency-Key"]))
         raw = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         code, answer = self.take(raw, json.loads(raw or "{}"))
         self.send_response(code)
         self.end_headers()
-        self.wfile.write(json.dumps(answer).encode())
+        self.wfile.write(b"" if self.command == "HEAD" else json.dumps(answer).encode())
 
-    do_POST = do_PATCH = do_GET
+    do_HEAD = do_POST = do_PATCH = do_GET
 
     def take(self, raw: bytes, body: dict) -> tuple[int, object]:
         if self.path == PATHS["plain"]:

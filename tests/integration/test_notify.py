@@ -11,6 +11,7 @@ import unittest
 import warnings
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
+from unittest import mock
 
 from aiosmtpd.controller import Controller
 from aiosmtpd.smtp import AuthResult
@@ -59,11 +60,12 @@ class Notify(unittest.TestCase):
         self.directory = tempfile.TemporaryDirectory(prefix="coord-notify-")
         self.addCleanup(self.directory.cleanup)
 
-    def do(self, url: str, **keys: object) -> tuple[bool, str]:
+    def do(self, url: str, action: str = "notify", **keys: object) -> tuple[bool, str]:
         secret = Path(self.directory.name) / "url"
         secret.write_text(url + "\n", encoding="utf-8")
         secret.chmod(0o600)
-        done = subprocess.run([str(BUILD / "tests/run_action"), "notify", json.dumps({"to": "there", "text": TEXT, **keys}), "site-b", "192.0.2.2", "5", "there",
+        keys = {"to": "there", "text": TEXT, **keys} if action == "notify" else {"url": url, **keys}
+        done = subprocess.run([str(BUILD / "tests/run_action"), action, json.dumps(keys), "site-b", "192.0.2.2", "5", "there",
                                f"file:{secret}"], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, timeout=60, check=False)
         self.assertNotIn("secret", done.stdout)
         return done.returncode == 0, done.stdout.strip()
@@ -133,6 +135,26 @@ class Notify(unittest.TestCase):
         self.assertEqual(len(box.got), 2)
         self.assertTrue(self.do(url, text="a\r.\rRSET", **MAIL)[0])
         self.assertEqual(box.got[2][2].get_payload(), "a . RSET\r\n")
+
+    @mock.patch.dict(os.environ, CHECK_WITH_PRIMARY="site-a")
+    def test_a_check_reaches_the_receiver_and_sends_nothing(self) -> None:
+        there, nobody = self.receivers(), f"http://127.0.0.1:{free_port()}/hook"
+        box, port = self.mail_server(auth_require_tls=False, authenticator=lambda *one: AuthResult(success=one[-1].password == b"right", handled=False))
+        for kind in ("plain", "webhook", "pagerduty", "statuspage"):
+            self.assertEqual(self.do(there.secret(kind), kind=kind), (True, "there answers; no message was sent"))
+        self.assertTrue(self.do(there.secret("plain") + "?now", "http", method="POST", body='{"text": "x"}')[0])
+        self.assertEqual({line for line, _ in there.requests}, {"HEAD /", "GET /v1/pages/p1/incidents/unresolved"})
+        self.assertEqual([self.do(f"smtp://coord:{word}@127.0.0.1:{port}", **MAIL)[0] for word in ("right", "wrong")], [True, False])
+        self.assertEqual(box.got, [])
+        self.assertFalse(self.do(there.secret("statuspage") + "x", kind="statuspage")[0])
+        self.assertFalse(self.do(nobody)[0])
+        self.assertEqual([self.do(nobody, "http", **keys)[0] for keys in ({}, {"method": "POST"}, {"method": "POST", "unchecked": True})], [True, False, True])
+
+    def test_a_request_that_is_repeated_has_the_same_key(self) -> None:
+        there = self.receivers()
+        for _ in range(2):
+            self.do(there.secret("plain"), "http", method="POST", body='{"text": "x"}')
+        self.assertEqual(there.requests, [("POST /chat", '"app.0..site-b"')] * 2)
 
     def test_what_the_mail_server_says_is_the_reason(self) -> None:
         _, port = self.mail_server()

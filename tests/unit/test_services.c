@@ -218,7 +218,7 @@ static void each_action_has_keys_of_its_own(void **state)
     expect_services("services:\n" PAIR "      - { step: b, action: run, with: { program: start-app, force: 9 } }\n"
                     "      - step: c\n        action: rfc2136\n        with: { zone: a.org, name: x.b.org, servers: [ "
                     "\"10.0.0.1:53\" ], key: tsig }\n",
-                    "14:61: unknown key 'force'; expected one of program\n"
+                    "14:61: unknown key 'force'; expected one of program, check\n"
                     "17:15: name x.b.org is not in zone a.org\n");
     expect_services("services:\n" PAIR
                     "      - step: k\n        action: kubernetes\n        with: { cluster: dr, replicas: 2 }\n"
