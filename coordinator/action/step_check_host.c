@@ -10,7 +10,10 @@ static const char question[] =
     "WHEN current_setting('wal_log_hints') = 'off' AND current_setting('data_checksums') = 'off' "
     "THEN 'the server could not be rewound after a failover: set wal_log_hints = on, and restart it' "
     "WHEN current_setting('full_page_writes') = 'off' "
-    "THEN 'no server could be rewound from this one: set full_page_writes = on' END";
+    "THEN 'no server could be rewound from this one: set full_page_writes = on' "
+    "WHEN (SELECT NOT pg_is_in_recovery() AND current_setting('archive_mode') <> 'off' AND "
+    "last_failed_time > coalesce(last_archived_time, '-infinity') FROM pg_catalog.pg_stat_archiver) "
+    "THEN 'WAL does not reach the backups: mend archive_command, whose error is in the log of the server' END";
 
 static void on_closed(void *ctx)
 {

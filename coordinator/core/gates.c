@@ -307,7 +307,7 @@ static void vm_pause_reason(const struct state *s, const struct service *svc, ch
 static void check_reason(const struct service *svc, char *out, size_t capacity_bytes)
 {
     text_set(out, capacity_bytes,
-             "the last check scores %u, below the threshold of %" PRIu64
+             "the last check scores %u, below the threshold of %" PRIu32
              ": mend what it found, then coordctl drill start %s --mode check",
              schedule_score(svc->schedule.finding_count), svc->config.drills.threshold, svc->config.name);
 }

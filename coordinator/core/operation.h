@@ -21,13 +21,13 @@ _Static_assert(PERSON_MAX_BYTES + sizeof " via " + NAME_MAX_BYTES <= WHO_MAX_BYT
                "no person's name hides the node's");
 #define ARGUMENT_MAX_BYTES 96 /* what a person tells the steps of a runbook: until when to restore, for example */
 #define RUN_HELD_MS INT64_MAX /* step_run.retry_after_ms: it waits for a person */
-#define RUNS_MAX 22
+#define RUNS_MAX 23
 _Static_assert(RUNS_MAX >= 2 * (SITES_MAX - 1) + 2 + TAKEOVER_MAX,
                "each candidate is severed or reconnected, and the old site prepared or switched off, and fenced; all "
                "steps may be early");
 _Static_assert(RUNS_MAX >= SITES_MAX + 1 + 3 + TAKEOVER_MAX,
                "and three steps lead to the first write, which others follow");
-_Static_assert(RUNS_MAX >= 2 + 2 * TAKEOVER_MAX, "drill-check and drill-teardown have two lists of steps each");
+_Static_assert(RUNS_MAX >= 3 + 2 * TAKEOVER_MAX, "drill-check and drill-teardown have two lists of steps each");
 
 #define OPERATION_KIND_LIST(X)                                                                                         \
     X(OPERATION_FAILOVER, "failover") /* started by the leader on a verdict */                                         \
@@ -67,9 +67,10 @@ _Static_assert(RUNS_MAX >= 2 + 2 * TAKEOVER_MAX, "drill-check and drill-teardown
     X(STEP_MAKE_CLONE, "make_clone") /* a drill's copy of the standby is promoted beside it */                         \
     X(STEP_DROP_CLONE, "drop_clone") /* the copy and its processes are gone */                                         \
     X(STEP_REMOVE, "remove_step")    /* what a step of an isolated drill has made outside the clone is gone */         \
-    X(STEP_CHECK_HOST, "check_host") /* a host has what a failover and a rejoin need */                                \
-    X(STEP_CHECK_STEP, "check_step") /* a step of the takeover could be done; it is not done */                        \
-    X(STEP_RECEIVE, "receive")       /* the target holds all that the old primary wrote until it ended */
+    X(STEP_CHECK_BACKUP, "check_backup") /* the newest backup is young enough */                                       \
+    X(STEP_CHECK_HOST, "check_host")     /* a host has what a failover and a rejoin need */                            \
+    X(STEP_CHECK_STEP, "check_step")     /* a step of the takeover could be done; it is not done */                    \
+    X(STEP_RECEIVE, "receive")           /* the target holds all that the old primary wrote until it ended */
 #define RUN_STATE_LIST(X)                                                                                              \
     X(RUN_PENDING, "pending")                                                                                          \
     X(RUN_ASSIGNED, "assigned")                                                                                        \

@@ -98,6 +98,11 @@ static const struct plan_step steps[STEP_COUNT] = {
                           .retry_ms = 1000,
                           .what = "the check of a host",
                           .way = PLAN_WAY_ABORT },
+    [STEP_CHECK_BACKUP] = { .after_promote = true,
+                            .deadline_ms = 60000,
+                            .retry_ms = 1000,
+                            .what = "the time of the newest backup",
+                            .way = PLAN_WAY_ABORT },
     [STEP_CHECK_STEP] = { .after_promote = true,
                           .deadline_ms = 30000,
                           .retry_ms = 1000,
@@ -192,6 +197,8 @@ static void add_checks(const struct service *svc, struct operation *op)
     if (svc->primary != SITE_NONE && svc->primary != op->to)
         (void)operation_add_run(op, STEP_CHECK_HOST, svc->primary);
     (void)operation_add_run(op, STEP_CHECK_HOST, op->to);
+    if (svc->config.drills.backup_program[0] != '\0')
+        (void)operation_add_run(op, STEP_CHECK_BACKUP, op->to);
     for (uint8_t place = 0; svc->primary != SITE_NONE && place < svc->config.takeover_count; place++) {
         struct step_run *run = operation_add_run(op, STEP_CHECK_STEP, op->to);
 

@@ -143,7 +143,9 @@ struct drills_config { /* core/schedule.h */
     enum period check, isolated, switchover, loss;
     enum weekday move_day; /* the cluster begins a drill that moves the service on this day */
     uint32_t move_hour;    /* UTC */
-    uint64_t threshold;    /* of the check's score */
+    uint32_t threshold;    /* of the check's score */
+    uint32_t backup_age_ms;
+    char backup_program[NAME_MAX_BYTES];
 };
 
 enum receiver_kind { RECEIVER_PLAIN, RECEIVER_WEBHOOK, RECEIVER_PAGERDUTY, RECEIVER_STATUSPAGE, RECEIVER_KIND_COUNT };

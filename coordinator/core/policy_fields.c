@@ -140,6 +140,11 @@ static const struct field drills_fields[] = {
     FIELD(drills_config, threshold, "threshold", INT, .max = 100, .fallback = "0",
           .help =
               "While the last check has a lower score, no failover starts by itself. Each finding costs 10 of 100."),
+    FIELD(drills_config, backup_program, "backup_program", TEXT, .shape = &shape_program,
+          .help = "A program that the database hosts list. Its last line says when the newest backup ended, in seconds "
+                  "since 1970. Left out: the check does not look at backups."),
+    FIELD(drills_config, backup_age_ms, "backup_age", DURATION, .max = 14 * 86400000, .fallback = "26h",
+          .help = "The newest backup may be this old."),
     FIELD(drills_config, isolated, "isolated", ENUM, .words = period_words, .fallback = "never",
           .help = "How often the cluster begins an isolated drill."),
     FIELD(drills_config, switchover, "switchover", ENUM, .words = period_words, .fallback = "never",

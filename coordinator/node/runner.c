@@ -226,7 +226,7 @@ static void begin(struct runner *r, const struct state *s, const struct service 
 
 static bool runs_action(enum step step)
 {
-    return step == STEP_TAKEOVER || step == STEP_CHECK_STEP;
+    return step == STEP_TAKEOVER || step == STEP_CHECK_STEP || step == STEP_CHECK_BACKUP || step == STEP_REMOVE;
 }
 
 /* It is under way, or must wait: two steps of one service would get into each other's way if the first is still being cancelled. But the database's

@@ -25,6 +25,7 @@ programs:                      # what the cluster may run on this host, and noth
     run: [ "/usr/bin/aws", "s3", "sync", "s3://app-files-backup/", "/var/lib/app/files/" ]
     show_output: true          # `coordctl status` shows how far it is
     environment: [ "AWS_DEFAULT_REGION=eu-west-1" ]
+  - { name: newest-backup, run: [ "/srv/app/scripts/newest-backup" ], environment: [ "PGBACKREST_STANZA=app" ], show_output: true }
   - { name: register-webhooks, run: [ "/srv/app/scripts/register-webhooks" ] }
   - { name: integration-tests, run: [ "/srv/app/scripts/health-check/integration-tests.sh" ], show_output: true }
   - name: restore-fetch

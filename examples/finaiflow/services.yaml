@@ -8,6 +8,7 @@ services:
     objective: 30m             # what the plan promises for critical services
     max_lag: 1GiB              # and the 15 minutes of data that it would give up for them
     max_lag_seconds: 900
+    drills: { check: daily, backup_program: newest-backup, backup_age: 5h, switchover: annually }   # the plan makes a backup every 4 hours
     sites:
       - site: site-a
         postgres: { host: 10.1.0.5, password: postgres }

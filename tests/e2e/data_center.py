@@ -74,6 +74,7 @@ class Plan:
         for name, text in MANIFESTS.items():
             (self.place / "k8s" / name).write_text(text, encoding="utf-8")
         shutil.copy(lab.source / PLAN / "restore", self.place)
+        shutil.copy(lab.source / PLAN / "newest-backup", self.place)
         self.write_program("register-webhooks", 'echo "$COORD_SITE" >webhooks')
         self.write_program("integration-tests", f"curl -sf http://{lab.b.address}:{APPLICATION_PORT}/count")
         subprocess.run(["chown", "-R", postgres.USER, str(self.place)], check=True)
@@ -107,7 +108,7 @@ class Plan:
         example = yaml.safe_load((lab.source / PLAN / f"node-{node.name}.yaml").read_text(encoding="utf-8"))
         programs = {"restore-files": [str(environment() / "aws"), "s3", "sync", "s3://app-files-backup/", f"{self.place}/files"],
                     **{f"restore-{word}": [str(self.place / "restore"), word, f"{self.place}/restored"] for word in ("fetch", "load")},
-                    **{name: [str(self.place / name)] for name in ("register-webhooks", "integration-tests")}}
+                    **{name: [str(self.place / name)] for name in ("register-webhooks", "integration-tests", "newest-backup")}}
         secrets = {"redis": f"redis://{lab.b.address}:{REDIS_PORT}/0", "app-database": lab.server("site-b").conninfo("app", "app"),
                    "mail": f"smtp://127.0.0.1:{self.mail.port}", "chat": self.receivers.secret("plain"), "pager": self.receivers.secret("pagerduty"),
                    "status-page": self.receivers.secret("statuspage")}

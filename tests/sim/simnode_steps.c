@@ -192,6 +192,7 @@ static void do_effect(struct server *s, struct effect *e)
         return;
     case STEP_CHECKPOINT:
     case STEP_CHECK_HOST:
+    case STEP_CHECK_BACKUP:
     case STEP_CHECK_STEP:
     case STEP_MAKE_CLONE:
     case STEP_DROP_CLONE:

@@ -53,6 +53,7 @@ void full_config(struct service_config *c)
     c->replication = REPLICATION_COUNT - 1;
     c->drills.check = c->drills.isolated = c->drills.switchover = c->drills.loss = PERIOD_ANNUALLY;
     c->drills.move_day = DAY_SUNDAY;
+    END(c->drills.backup_program);
     c->primary = SITES_MAX - 1;
     c->takeover_count = TAKEOVER_MAX;
     full_steps(c->takeover);

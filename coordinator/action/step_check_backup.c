@@ -1,0 +1,54 @@
+/* check_backup: the site that would have to restore asks for the time of the newest backup, by a program of its host. */
+#include <stdlib.h>
+
+#include "action/steps.h"
+#include "base/text.h"
+#include "deploy/deploy_command.h"
+#include "io/clock.h"
+
+#define AHEAD_S 300 /* the clock of the host that made the backup may be ahead */
+
+static void on_ended(void *ctx, const struct error *err)
+{
+    struct attempt *a = ctx;
+    char age[TEXT_SPAN_MAX_BYTES], *end;
+    int64_t at_s = strtoll(a->output, &end, 10), now_s = clock_wall_ms() / 1000;
+
+    deploy_command_destroy(a->self);
+    if (err != NULL)
+        step_end_failed(a, "%s", err->text);
+    else if (*end != '\0' || at_s <= 0 || at_s > now_s + AHEAD_S)
+        step_end_failed(a, "%s names no backup: make one, and let the program print its time in seconds since 1970",
+                        a->config.drills.backup_program);
+    else if ((now_s - at_s) * 1000 > a->config.drills.backup_age_ms)
+        step_end_failed(a,
+                        "the newest backup is %s old, more than backup_age: make one, and mend the job that makes them",
+                        text_span(age, (now_s - at_s) * 1000));
+    else
+        step_end_ok(a, "the newest backup is %s old", text_span(age, (now_s - at_s) * 1000));
+}
+
+static void begin(struct attempt *a)
+{
+    struct allowed_lack lack;
+    const struct allowed_program *listed = allowed_program(a->env->allowed, a->config.drills.backup_program, &lack);
+    struct deploy_request request = step_request(a);
+    struct allowed_program program;
+
+    if (listed == NULL) {
+        step_end_failed(a, "%s: %s", lack.what, lack.fix);
+        return;
+    }
+    program = *listed;
+    program.show_output = true; /* for on_ended: the runner submits the output of actions only */
+    request.hides_output = !listed->show_output;
+    a->self = deploy_command_create(a->env->loop, &a->env->child, &program);
+    deploy_command_method.begin(a->self, &request, on_ended, a);
+}
+
+static void cancel(struct attempt *a)
+{
+    deploy_command_method.cancel(a->self);
+}
+
+const struct step_method step_check_backup = { .begin = begin, .cancel = cancel };
