@@ -367,6 +367,7 @@ class Lab:
         off = ", ".join(f'"{word}"' for word in switched_off_by(self.work / "machine"))
         start = f'"{postgres.BIN}/pg_ctl", "start", "-w", "-D", "{site.postgres.data_dir}", "-l", "{site.directory}/restarts.log"'
         return (f'programs:\n  - {{ name: start-app, run: [ "{site.directory}/appctl", "start" ], show_output: true }}\n'
+                f'  - {{ name: backup-time, run: [ /bin/cat, "{self.work}/backup-time" ] }}\n'
                 f'  - {{ name: start-postgres, run: [ {start} ] }}\n'
                 f'  - {{ name: off-site-a, run: [ {off} ] }}\n'
                 f'secrets:\n  - {self.dns.allowed}\n')

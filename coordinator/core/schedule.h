@@ -9,7 +9,7 @@
 #define SCHEDULE_ROWS (SCHEDULE_CHECK + 1)
 #define SCHEDULE_DAY_MS INT64_C(86400000)
 #define SCHEDULE_QUIET_MS INT64_C(900000) /* nothing begins by itself sooner after an operation */
-#define FINDINGS_KEPT 4
+#define FINDINGS_KEPT 9                   /* more do not lower the score */
 #define FINDING_MAX_BYTES 240
 
 struct schedule {

@@ -96,6 +96,12 @@ static void look_at_gates(struct survey *d, const struct json_t *why)
             add(d, true, NULL, ctl_word(json_item(gates, i), "reason"), NULL);
 }
 
+/* `drill start --mode check` has just checked the hosts. */
+static bool follows_a_check(const struct survey *d)
+{
+    return d->ctl->mode != NULL && text_equal(d->ctl->mode, "check");
+}
+
 static bool was_asked(const struct survey *d, const char *name)
 {
     for (size_t i = 0; i < json_item_count(d->asked); i++)
@@ -121,7 +127,7 @@ static void look_at_members(struct survey *d)
         else if (!was_asked(d, name))
             text_add(unasked, sizeof unasked, "%s%s", unasked[0] != '\0' ? ", " : "", name);
     }
-    if (unasked[0] == '\0')
+    if (unasked[0] == '\0' || follows_a_check(d))
         return;
     text_add(unasked, sizeof unasked, ": not asked for certificates, disk, programs and secrets");
     add(d, false, NULL, unasked, "name the API of every node: --server HOST:PORT,... --pki DIR");
@@ -254,7 +260,7 @@ static void look_at_cluster(struct survey *d, const struct ctl *ctl)
     last = last_move(d, json_look(answer, "incidents"));
     json_free(answer);
     if (last == 0) {
-        if (strcmp(d->ctl->operands[0], "start") != 0 && !drill_moved_within_a_year(d))
+        if ((strcmp(d->ctl->operands[0], "start") != 0 || follows_a_check(d)) && !drill_moved_within_a_year(d))
             miss_a_drill(d);
         return;
     }

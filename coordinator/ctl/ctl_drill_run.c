@@ -150,8 +150,8 @@ static void say_rows(const struct ctl *ctl, const struct json_t *rows)
     ctl_table_print(table, ctl, 0);
 }
 
-/* The last check, and `with_rows` what is due. A finding or an overdue drill is exit code 1. */
-static int schedule(const struct ctl *ctl, const struct ctl_service *service, bool with_rows)
+/* The last check, and what is due. A finding or an overdue drill is exit code 1. */
+static int schedule(const struct ctl *ctl, const struct ctl_service *service)
 {
     int exit_code;
     struct json_t *answer = ask(ctl, service, &exit_code);
@@ -164,14 +164,14 @@ static int schedule(const struct ctl *ctl, const struct ctl_service *service, bo
         return exit_code;
     if (ctl->json && all != NULL)
         ctl_print_json(ctl, all);
-    else if (with_rows)
+    else
         say_rows(ctl, rows);
     if (!ctl->json && score >= 0)
         (void)fprintf(ctl->out, "the last check scores %" PRId64 " of 100; the threshold is %" PRId64 "%s\n", score,
                       threshold, score < threshold ? ": automatic failover is off" : "");
     for (size_t i = 0; !ctl->json && json_item_text(findings, i) != NULL; i++)
         (void)fprintf(ctl->out, "  %s\n", json_item_text(findings, i));
-    for (size_t i = 0; with_rows && i < json_item_count(rows); i++)
+    for (size_t i = 0; i < json_item_count(rows); i++)
         well = well && !json_look_bool(json_item(rows, i), "overdue");
     json_free(answer);
     return well ? CTL_OK : CTL_FAILED;
@@ -182,6 +182,7 @@ static int check(const struct ctl *ctl, const struct ctl_service *service)
 {
     struct json_t *body = json_make_object(), *answer;
     char target[200];
+    size_t count = 0;
     int exit_code;
 
     json_put_text(body, "site", ctl->site != NULL ? ctl->site : "");
@@ -197,7 +198,9 @@ static int check(const struct ctl *ctl, const struct ctl_service *service)
     else
         (void)fprintf(ctl->out, "the check has begun; its result: coordctl drill schedule %s\n", service->name);
     json_free(answer);
-    return exit_code != CTL_OK || ctl->no_wait || ctl->json ? exit_code : schedule(ctl, service, false);
+    if (exit_code == CTL_OK && !ctl->no_wait && !ctl->json)
+        exit_code = ctl_drill_look(ctl, service, &count);
+    return count > 0 ? CTL_FAILED : exit_code;
 }
 
 static int start(const struct ctl *ctl, const struct ctl_service *service)
@@ -281,7 +284,7 @@ int ctl_drill_run(const struct ctl *ctl)
     if (!ctl_choose_service(ctl, ctl->operand_count > 1 ? ctl->operands[1] : ctl->service, &service, &exit_code))
         return exit_code;
     if (strcmp(action, "schedule") == 0)
-        return schedule(ctl, &service, true);
+        return schedule(ctl, &service);
     return strcmp(action, "start") == 0    ? start(ctl, &service)
            : strcmp(action, "status") == 0 ? status(ctl, &service)
                                            : stop(ctl, &service);

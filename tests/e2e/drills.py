@@ -1,6 +1,8 @@
 """A drill: the service leaves its site, serves at the other one for a while, and comes home, by itself."""
 from __future__ import annotations
 
+import subprocess
+import time
 from itertools import groupby
 
 from tests.e2e.rejoins import await_whole
@@ -96,18 +98,40 @@ def a_simulated_loss_meets_the_objective_and_comes_home(stage: Stage) -> None:
     report_is_evidence(stage, report)
 
 
+def check(stage: Stage, score: int, *findings: str) -> None:
+    node = stage.lab.node("site-c")
+    said = subprocess.run(node.ctl_argv("drill", "start", "app", "--mode", "check"), capture_output=True, text=True, timeout=PATIENCE_S, check=False).stdout
+    said = said[said.rindex("\napp: "):]
+    stage.expect(node.service()["schedule"]["score"] == score and all(text in said for text in findings), f"the check scores {score}, and finds {findings}:{said}")
+
+
+def each_item_is_found(stage: Stage) -> None:
+    lab, backup, appctl = stage.lab, stage.lab.work / "backup-time", stage.lab.b.directory / "appctl"
+    backup.write_text(f"{int(time.time()) - 30 * 3600}\n", encoding="utf-8")
+    appctl.chmod(0o644)
+    lab.server("site-b").execute("ALTER SYSTEM SET full_page_writes = off")
+    lab.server("site-b").execute("SELECT pg_reload_conf()")
+    check(stage, 70, "BLOCKS", "the newest backup is 30 h", "start-app cannot be executed", "set full_page_writes = on")
+    backup.write_text(f"{int(time.time())}\n", encoding="utf-8")
+    appctl.chmod(0o755)
+    lab.server("site-b").execute("ALTER SYSTEM SET full_page_writes = on")
+    lab.server("site-b").execute("SELECT pg_reload_conf()")
+    check(stage, 100, "was seen to work within a year")
+
+
 @scenario()
 def a_scheduled_check_finds_a_wrong_dns_key_and_moves_nothing(stage: Stage) -> None:
     lab, node = stage.lab, stage.lab.node("site-c")
     key = lab.dns.key_file.read_text(encoding="utf-8")
     lab.dns.key_file.write_text(key.replace(lab.dns.secret, "A" * 43 + "="), encoding="utf-8")
-    configure(stage, "    drills: { check: daily, threshold: 100, switchover: annually }\n")
+    (lab.work / "backup-time").write_text(f"{int(time.time())}\n", encoding="utf-8")
+    configure(stage, "    drills: { check: daily, backup_program: backup-time, threshold: 100, switchover: annually }\n")
     lab.until(lambda: "below the threshold" in node.service()["summary"], PATIENCE_S, "the status says that automation is off")
     said = stage.ctl_refused("site-c", "drill", "schedule", "app")
     stage.expect("scores 90" in said and "step dns at site-b" in said and "annually" in said, "the schedule names the step")
     stage.expect("step dns at site-b" in stage.ctl_refused("site-c", "drill", "check", "app"), "so does drill check")
     lab.dns.key_file.write_text(key, encoding="utf-8")
-    stage.say(node.ctl_text("drill", "start", "app", "--mode", "check", timeout_s=PATIENCE_S) + node.ctl_text("drill", "schedule", "app"))
+    each_item_is_found(stage)
     lab.await_ready()
     stage.nothing_moved()
     stage.expect(not (lab.b.directory / "app.pid").exists(), "the application was not started at site-b")
