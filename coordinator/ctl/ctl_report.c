@@ -183,24 +183,84 @@ static int say_verified(const struct ctl *ctl, const char *path, const struct tl
     return CTL_OK;
 }
 
-int ctl_report_verify(const struct ctl *ctl)
+/* One link of the cluster's chain of operations (`node` is ""), or of the chain of the files that a node keeps. */
+struct link {
+    const char *path;
+    char node[NAME_MAX_BYTES];
+    int64_t place; /* the operation's number, or when the file was made */
+    char previous[TLS_DIGEST_BYTES], digest[TLS_DIGEST_BYTES];
+};
+
+struct links {
+    struct link *all;
+    size_t count;
+};
+
+static void add_link(struct links *links, struct link link, const char *previous, const char *text)
 {
-    const char *path = ctl->operand_count == 2 ? ctl->operands[1] : NULL;
-    bool anew = ctl->format != NULL && strcmp(ctl->format, "html") == 0;
-    char authority[PATH_MAX_BYTES], *file, *pem;
+    text_set(link.previous, sizeof link.previous, "%.64s", previous);
+    tls_signed_digest(text, link.digest);
+    links->all = realloc(links->all, (links->count + 1) * sizeof link);
+    ASSERT(links->all != NULL);
+    links->all[links->count++] = link;
+}
+
+/* The digest before it is read from the text that is hashed. An operation that has not ended is no link. */
+static void add_links(struct links *links, const char *path, const struct json_t *record, const char *pem)
+{
+    static const char lead[] = "previous=";
+    const struct json_t *moves = json_look(record, "moves");
+    struct link file = { .path = path, .place = ctl_number(record, "made_ms", 0) };
+
+    for (size_t i = 0; i <= json_item_count(moves); i++) {
+        const struct json_t *move = i == 0 ? record : json_item(moves, i - 1);
+        const char *text = ctl_word(json_look(move, "chain"), "text");
+
+        if (strncmp(text, lead, sizeof lead - 1) == 0)
+            add_link(links, (struct link){ .path = path, .place = ctl_number(move, "number", 0) },
+                     text + sizeof lead - 1, text);
+    }
+    text_set(file.node, sizeof file.node, "%s", ctl_word(record, "made_by"));
+    if (json_look_text(record, "previous") != NULL)
+        add_link(links, file, ctl_word(record, "previous"), pem);
+}
+
+/* Each link but the oldest of its chain must find the one before it. */
+static int check_link(const struct ctl *ctl, const struct links *links, const struct link *link)
+{
+    static const char fix[] = "compare with the files in node/reports of the other nodes";
+    const struct link *before = NULL;
+    bool found = false, of_files = link->node[0] != '\0';
+
+    for (const struct link *other = links->all; other < links->all + links->count; other++) {
+        if (!text_equal(other->node, link->node))
+            continue;
+        if (!of_files && other->place == link->place && !text_equal(other->digest, link->digest))
+            return ctl_fail(ctl, STATUS_REFUSED, fix, "the chain is broken: %s and %s differ about number %" PRId64,
+                            link->path, other->path, link->place);
+        found = found || text_equal(other->digest, link->previous);
+        if (other->place < link->place && (before == NULL || other->place > before->place))
+            before = other;
+    }
+    if (found || before == NULL)
+        return CTL_OK;
+    if (!of_files && before->place + 1 < link->place)
+        return ctl_fail(ctl, STATUS_REFUSED, "name the reports between them, too",
+                        "the chain has a gap: number %" PRId64 " is missing between %s and %s", before->place + 1,
+                        before->path, link->path);
+    return ctl_fail(ctl, STATUS_REFUSED, fix, "the chain is broken: %s does not follow %s%s", link->path, before->path,
+                    of_files ? " among the files that its node has kept" : "");
+}
+
+static int verify_file(const struct ctl *ctl, const char *path, const char *authority, struct links *links)
+{
+    bool anew = ctl->format != NULL;
+    char *file, *pem;
     struct tls_signed seen = { .text = NULL };
     struct json_t *record = NULL;
     struct error err = ERROR_NONE;
     int exit_code = CTL_OK;
 
-    if (path == NULL)
-        return ctl_usage(ctl, "report verify: name one file");
-    if (ctl->format != NULL && !anew)
-        return ctl_usage(ctl, "report verify: --format: expected html, got '%s'", ctl->format);
-    if (ctl->authority == NULL && ctl->pki == NULL)
-        return ctl_usage(ctl, "report verify: --authority FILE: the certificate of the cluster's authority");
-    text_set(authority, sizeof authority, "%s%s", ctl->authority != NULL ? ctl->authority : ctl->pki,
-             ctl->authority != NULL ? "" : "/authority.crt");
     file = ctl_read_file(ctl, path, FILE_MAX_BYTES, &exit_code);
     if (file == NULL)
         return exit_code;
@@ -213,9 +273,36 @@ int ctl_report_verify(const struct ctl *ctl)
         exit_code = compare(ctl, path, file, record, pem);
     if (exit_code == CTL_OK && !anew)
         exit_code = say_verified(ctl, path, &seen, record);
+    if (exit_code == CTL_OK)
+        add_links(links, path, record, pem);
     json_free(record);
     free(seen.text);
     free(pem);
     free(file);
+    return exit_code;
+}
+
+int ctl_report_verify(const struct ctl *ctl)
+{
+    bool anew = ctl->format != NULL && strcmp(ctl->format, "html") == 0, several = ctl->operand_count > 2;
+    char authority[PATH_MAX_BYTES];
+    struct links links = { .all = NULL };
+    int exit_code = CTL_OK;
+
+    if (ctl->operand_count < 2 || (anew && several))
+        return ctl_usage(ctl, "report verify: name one file");
+    if (ctl->format != NULL && !anew)
+        return ctl_usage(ctl, "report verify: --format: expected html, got '%s'", ctl->format);
+    if (ctl->authority == NULL && ctl->pki == NULL)
+        return ctl_usage(ctl, "report verify: --authority FILE: the certificate of the cluster's authority");
+    text_set(authority, sizeof authority, "%s%s", ctl->authority != NULL ? ctl->authority : ctl->pki,
+             ctl->authority != NULL ? "" : "/authority.crt");
+    for (size_t i = 1; i < ctl->operand_count && exit_code == CTL_OK; i++)
+        exit_code = verify_file(ctl, ctl->operands[i], authority, &links);
+    for (size_t i = 0; several && i < links.count && exit_code == CTL_OK; i++)
+        exit_code = check_link(ctl, &links, &links.all[i]);
+    if (several && exit_code == CTL_OK && !ctl->json)
+        (void)fprintf(ctl->out, "the chain is whole: no operation that ended between these is missing\n");
+    free(links.all);
     return exit_code;
 }

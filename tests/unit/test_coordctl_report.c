@@ -199,6 +199,58 @@ static void our_sha256_is_that_of_openssl_at_every_length(void **state)
     }
 }
 
+static int verify_two(const char *one, const char *other)
+{
+    char first[512], second[512];
+
+    (void)snprintf(first, sizeof first, "%s", tls_fixture_path(one, "html"));
+    (void)snprintf(second, sizeof second, "%s", tls_fixture_path(other, "html"));
+    return run("report", "verify", first, second, "--authority", tls_fixture_path("ca", "crt"));
+}
+
+/* The second history is signed with the same key, as a thief of it could. */
+static void several_reports_are_held_against_each_other(void **state)
+{
+    (void)state;
+    for (char name[] = "a1"; name[0] <= 'b'; name[0]++) {
+        promote("node");
+        for (name[1] = '1'; name[1] <= '3'; name[1]++) {
+            assert_int_equal(run("report", id, "--format", "html"), 0);
+            write_file(name, out);
+            assert_int_equal(run("takeover", "app", "--reason", name), 0);
+            assert_int_equal(sscanf(out, "operation %20[0-9]", id), 1);
+        }
+        api_fixture_end(&fixture);
+    }
+    assert_int_equal(verify_two("a2", "a1"), 0);
+    assert_int_equal(verify_two("a1", "a3"), 1);
+    assert_says(err, "number 2 is missing");
+    assert_int_equal(verify_two("b2", "a3"), 1);
+    assert_says(err, "a3.html does not follow ");
+    assert_int_equal(verify_two("a2", "b2"), 1);
+    assert_says(err, "differ about number 2");
+}
+
+static void a_kept_file_that_was_taken_out_is_missed(void **state)
+{
+    char digest[TLS_DIGEST_BYTES] = "0", record[200];
+    (void)state;
+    for (char name[] = "k1"; name[1] <= '3'; name[1]++) {
+        (void)snprintf(record, sizeof record, "{\"made_by\":\"c1\",\"made_ms\":%c,\"previous\":\"%s\"}", name[1],
+                       digest);
+        assert_int_equal(program_run("openssl", record,
+                                     (const char *const[]){ "cms", "-sign", "-nodetach", "-outform", "PEM", "-signer",
+                                                            tls_fixture_path("node", "crt"), "-inkey",
+                                                            tls_fixture_path("node", "key"), NULL }),
+                         0);
+        tls_signed_digest(out, digest);
+        write_file(name, out);
+    }
+    assert_int_equal(verify_two("k1", "k2"), 0);
+    assert_int_equal(verify_two("k1", "k3"), 1);
+    assert_says(err, "among the files that its node has kept");
+}
+
 static void each_operation_is_chained_to_the_one_before(void **state)
 {
     char digest[TLS_DIGEST_BYTES] = "", first_line[100];
@@ -235,6 +287,8 @@ int main(void)
         cmocka_unit_test(the_loss_is_told_first),
         cmocka_unit_test(an_operation_that_still_runs_says_what_it_waits_for),
         cmocka_unit_test(our_sha256_is_that_of_openssl_at_every_length),
+        cmocka_unit_test(several_reports_are_held_against_each_other),
+        cmocka_unit_test(a_kept_file_that_was_taken_out_is_missed),
         cmocka_unit_test(each_operation_is_chained_to_the_one_before),
     };
     return cmocka_run_group_tests(tests, open_all, close_all);
