@@ -1,13 +1,18 @@
 #include "ctl/ctl.h"
 
+#include "base/check.h"
 #include "base/text.h"
+#include "io/clock.h"
 #include "io/http_call.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #define WATCH_MS 1000
+#define WRAP_INDENT 6
 #define WHY_LINES 20 /* so that the answer, which stands above them, stays on the screen */
 
 /* Only when there is something to do. */
@@ -185,17 +190,19 @@ static void print_what_is_left(const struct ctl *ctl, const struct json_t *opera
                       people ? ", plus the time that people take" : "");
 }
 
-/* The steps alone: what it waits for stands in the service's summary. */
+/* The steps alone: what it waits for stands in the service's summary. Whoever watches gets only those that are open, in fewer columns. */
 static void print_operation(const struct ctl *ctl, const struct json_t *operation)
 {
     static const char *const headings[] = { "STEP", "SITE", "STATE", "NODE", "ATTEMPT", "TIME", "EXPECTED", "DETAIL" };
     const struct json_t *steps = json_look(operation, "steps");
-    struct ctl_table *table = ctl_table_create(headings, 8);
+    static const char *const few[] = { "STEP", "STATE", "TRY", "TIME", "EXPECTED", "DETAIL" };
+    struct ctl_table *table = ctl->watch ? ctl_table_create(few, 6) : ctl_table_create(headings, 8);
 
     for (size_t i = 0; i < json_item_count(steps); i++) {
         const struct json_t *step = json_item(steps, i), *progress = json_look(step, "progress");
         int64_t started = json_look_int(step, "started_ms", 0), ended = json_look_int(step, "ended_ms", 0);
         bool runs = !json_look_null(progress, "running_ms");
+        bool failed = !runs && ctl_word(step, "detail")[0] != '\0'; /* if it is open */
         char time[CTL_TIME_MAX_BYTES] = "-", expected[CTL_TIME_MAX_BYTES] = "-", attempt[16], detail[200];
         const char *cells[] = { json_look_text(step, "step"),
                                 json_look_text(step, "site"),
@@ -214,10 +221,14 @@ static void print_operation(const struct ctl *ctl, const struct json_t *operatio
         if (!json_look_null(progress, "last_time_ms"))
             ctl_span(ctl_number(progress, "last_time_ms", 0), expected);
         say_detail(step, detail, sizeof detail);
-        ctl_table_row(table, cells);
+        if (!ctl->watch)
+            ctl_table_row(table, cells);
+        else if (progress != NULL)
+            ctl_table_row(table, (const char *const[]){ cells[0], failed ? "failed" : cells[2], attempt, time, expected,
+                                                        detail });
     }
-    ctl_table_print(table, ctl, 2);
     print_what_is_left(ctl, operation);
+    ctl_table_print(table, ctl, 2);
     ctl_by_hand(ctl, operation);
 }
 
@@ -240,6 +251,8 @@ static void print_service(const struct ctl *ctl, const struct json_t *service, b
     (void)fprintf(ctl->out, "\n  %s\n", ctl_word(service, "summary"));
     if (way_out != NULL)
         (void)fprintf(ctl->out, "  way out: %s\n", way_out);
+    if (!json_look_null(service, "operation"))
+        print_operation(ctl, json_look(service, "operation"));
     if (json_look_text(service, "names") != NULL &&
         strcmp(ctl_word(service, "names"), ctl_word(service, "summary")) != 0)
         (void)fprintf(ctl->out, "  DNS: %s\n", ctl_word(service, "names"));
@@ -247,8 +260,6 @@ static void print_service(const struct ctl *ctl, const struct json_t *service, b
         (void)fprintf(ctl->out, "  requests: %s\n", ctl_word(service, "requests"));
     print_replication(ctl, json_look(service, "replication"));
     print_sites(ctl, service);
-    if (!json_look_null(service, "operation"))
-        print_operation(ctl, json_look(service, "operation"));
 }
 
 /* Prints one look; `only` NULL: every service. */
@@ -272,31 +283,84 @@ static int print_status(const struct ctl *ctl, const struct json_t *status, cons
     print_head(ctl, status);
     if (json_item_count(services) == 0 && led)
         (void)fprintf(ctl->out, "\nno service is configured\n  way out: coordctl apply -f services.yaml\n");
-    for (size_t i = 0; i < json_item_count(services); i++)
-        if (only == NULL || strcmp(ctl_word(json_item(services, i), "name"), only) == 0)
-            print_service(ctl, json_item(services, i), led);
+    for (int pass = 0; pass < 2; pass++) /* a screen may end before the list does */
+        for (size_t i = 0; i < json_item_count(services); i++) {
+            const struct json_t *service = json_item(services, i);
+            bool urgent = ctl->watch && (text_equal(ctl_word(service, "health"), "critical") ||
+                                         !json_look_null(service, "operation"));
+
+            if (urgent == (pass == 0) && (only == NULL || text_equal(ctl_word(service, "name"), only)))
+                print_service(ctl, service, led);
+        }
     return CTL_OK;
+}
+
+static int look(const struct ctl *ctl)
+{
+    int exit_code;
+    struct json_t *status = ctl_call(ctl, "GET", "/v1/status", NULL, &exit_code);
+
+    if (status != NULL)
+        exit_code = print_status(ctl, status, ctl->operand_count > 0 ? ctl->operands[0] : ctl->service);
+    json_free(status);
+    return exit_code;
+}
+
+/* The bytes of its first line that fit into so many columns, in whole words where that is possible. Colors take no room. */
+static size_t fitting_bytes(const char *text, int columns)
+{
+    size_t at = 0, blank = 0;
+
+    for (bool in_color = false; text[at] != '\0' && text[at] != '\n'; at++) {
+        blank = text[at] == ' ' ? at : blank;
+        if (in_color || text[at] == '\033')
+            in_color = text[at] != 'm';
+        else if ((text[at] & 0xc0) != 0x80 && columns-- == 0)
+            return blank > 0 ? blank : at;
+    }
+    return at;
+}
+
+/* Nothing scrolls, since what matters most stands at the top. The time shows when a node that hangs has answered last. */
+static void draw(const struct ctl *ctl, const struct winsize *size)
+{
+    struct ctl to_memory = *ctl;
+    char *text = NULL, now[CTL_TIME_MAX_BYTES];
+    const char *rest;
+    size_t length = 0;
+
+    to_memory.out = to_memory.err = open_memstream(&text, &length);
+    ASSERT(to_memory.out != NULL);
+    (void)look(&to_memory);
+    ASSERT(fclose(to_memory.out) == 0);
+    (void)fputs("\033[H", ctl->out);
+    rest = text;
+    for (int row = 1, indent = 0; row < size->ws_row && *rest != '\0'; row++) {
+        length = fitting_bytes(rest, size->ws_col - indent);
+        (void)fprintf(ctl->out, "\033[K%*s%.*s\n", indent, "", (int)length, rest);
+        rest += length + strspn(rest + length, " ");
+        indent = *rest == '\n' ? 0 : WRAP_INDENT;
+        rest += *rest == '\n' ? 1 : 0;
+    }
+    ctl_time(clock_wall_ms(), false, now);
+    (void)fprintf(ctl->out, "\033[J%sas of %.8s%s ", ctl_color_off(ctl), now,
+                  *rest != '\0' ? "; more: coordctl status" : "");
+    free(text);
 }
 
 int ctl_status(const struct ctl *ctl)
 {
-    const char *only = ctl->operand_count > 0 ? ctl->operands[0] : ctl->service;
+    while (ctl->watch) {
+        struct winsize size;
 
-    for (;;) {
-        int exit_code;
-        struct json_t *status = ctl_call(ctl, "GET", "/v1/status", NULL, &exit_code);
-
-        if (status != NULL) {
-            if (ctl->watch && ctl->color)
-                (void)fprintf(ctl->out, "\033[H\033[2J");
-            exit_code = print_status(ctl, status, only);
-            json_free(status);
-        }
-        if (!ctl->watch)
-            return exit_code;
-        (void)fflush(ctl->out); /* a node that is restarted answers again: keep watching */
+        if (!ctl->json && ioctl(fileno(ctl->out), TIOCGWINSZ, &size) == 0 && size.ws_col > WRAP_INDENT)
+            draw(ctl, &size);
+        else
+            (void)look(ctl); /* a node that is restarted answers again: keep watching */
+        (void)fflush(ctl->out);
         (void)usleep(WATCH_MS * 1000);
     }
+    return look(ctl);
 }
 
 /* Hold-down passes by itself when its time has come: until then it blocks nothing. */
