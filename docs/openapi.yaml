@@ -841,6 +841,7 @@ components:
               started_ms: { type: [ integer, "null" ] }
               ended_ms: { type: [ integer, "null" ] }
               detail: { type: string, description: "what the executor said; empty while there is nothing to say" }
+              waited_for: { type: [ string, "null" ], description: "of a step of the services file: the step that it follows, by the present configuration, and that ended last" }
               progress:
                 type: object
                 description: only while the step has not ended

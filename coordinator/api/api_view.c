@@ -95,6 +95,21 @@ static struct json_t *view_progress(const struct state *s, const struct operatio
     return o;
 }
 
+/* Of the steps that it had to wait for, the one that ended last. NULL: none, or the configuration has other steps by now. */
+static const char *waited_for(const struct service_config *config, const struct operation *op,
+                              const struct step_run *run)
+{
+    const struct step_run *last = NULL;
+
+    if (run->step != STEP_TAKEOVER || !text_equal(service_config_step(config, run->takeover)->name, run->name))
+        return NULL;
+    for (const struct step_run *other = op->runs; other < run; other++)
+        if (run_ended(other) && other->ended_ms <= run->assigned_ms && plan_run_follows(config, run, other) &&
+            (last == NULL || other->ended_ms >= last->ended_ms))
+            last = other;
+    return last != NULL ? last->name : NULL;
+}
+
 static struct json_t *view_run(const struct state *s, const struct operation *op, const struct step_run *run)
 {
     struct json_t *o = json_make_object();
@@ -108,6 +123,7 @@ static struct json_t *view_run(const struct state *s, const struct operation *op
     put_ms(o, "started_ms", run->assigned_ms);
     put_ms(o, "ended_ms", run_ended(run) ? run->ended_ms : 0);
     json_put_text(o, "detail", run->detail);
+    json_put_text(o, "waited_for", waited_for(&s->services[op->service].config, op, run));
     if (operation_active(op) && !run_ended(run))
         json_put(o, "progress", view_progress(s, op, run));
     say_by_hand(s, op, run, by_hand, sizeof by_hand);

@@ -16,6 +16,7 @@ struct row {
     char name[80];
     const char *color;
     int64_t from_ms, to_ms;
+    int64_t due_ms; /* it could have begun then */
 };
 
 struct picture {
@@ -32,13 +33,21 @@ static void add(struct picture *p, const char *name, const char *color, int64_t 
         return;
     text_set(row->name, sizeof row->name, "%s", name);
     row->color = color;
-    row->from_ms = from_ms;
+    row->from_ms = row->due_ms = from_ms;
     row->to_ms = to_ms;
     if (from_ms < p->from_ms)
         p->from_ms = from_ms;
     if (to_ms > p->to_ms)
         p->to_ms = to_ms;
     p->row_count++;
+}
+
+const struct json_t *ctl_step_before(const struct json_t *steps, const struct json_t *step)
+{
+    for (size_t i = 0; i < json_item_count(steps) && json_item(steps, i) != step; i++)
+        if (text_equal(ctl_word(json_item(steps, i), "step"), ctl_word(step, "waited_for")))
+            return json_item(steps, i);
+    return NULL;
 }
 
 static void collect(struct picture *p, const struct json_t *record)
@@ -58,10 +67,13 @@ static void collect(struct picture *p, const struct json_t *record)
     for (size_t i = 0; i < json_item_count(steps); i++) {
         const struct json_t *step = json_item(steps, i);
         int64_t from_ms = ctl_number(step, "started_ms", 0);
+        unsigned row = p->row_count;
         char name[80];
 
         text_set(name, sizeof name, "%s at %s", ctl_word(step, "step"), ctl_word(step, "site"));
         add(p, name, from_ms < promoted_ms ? "#3f74b5" : "#3b8f5c", from_ms, ctl_number(step, "ended_ms", made_ms));
+        if (row < p->row_count)
+            p->rows[row].due_ms = ctl_number(ctl_step_before(steps, step), "ended_ms", from_ms);
     }
 }
 
@@ -101,6 +113,8 @@ static void draw_row(FILE *out, const struct picture *p, unsigned i)
     char took[CTL_TIME_MAX_BYTES];
 
     ctl_span(row->to_ms - row->from_ms, took);
+    (void)fprintf(out, "<path d=\"M%.1f %dH%.1f\" stroke=\"#d9a032\" stroke-width=\"6\"/>", x_of(p, row->due_ms),
+                  top + 10, from);
     (void)fprintf(out, "<text x=\"%d\" y=\"%d\" text-anchor=\"end\">", LEFT_PX - 12, top + 15);
     ctl_page_escape(out, row->name);
     (void)fprintf(out,
@@ -123,12 +137,13 @@ void ctl_picture(FILE *out, const struct json_t *record)
     (void)fprintf(out, "<svg viewBox=\"0 0 %d %d\" role=\"img\" aria-label=\"when each step ran\">\n", WIDTH_PX,
                   bottom_px + 22);
     draw_scale(out, &picture, bottom_px);
-    for (unsigned i = 0; i < picture.row_count; i++)
-        draw_row(out, &picture, i);
     if (promoted_ms >= picture.from_ms && promoted_ms <= picture.to_ms)
         (void)fprintf(out,
                       "<path d=\"M%.1f 20V%d\" stroke=\"#1c2024\" stroke-dasharray=\"3 3\"/><text x=\"%.1f\" y=\"%d\" "
                       "text-anchor=\"middle\">point of no return</text>\n",
                       x_of(&picture, promoted_ms), bottom_px + 4, x_of(&picture, promoted_ms), bottom_px + 18);
-    (void)fprintf(out, "</svg>\n");
+    for (unsigned i = 0; i < picture.row_count; i++)
+        draw_row(out, &picture, i);
+    (void)fprintf(out, "</svg>\n<p><small>Blue: began before the point of no return. Green: after it. Yellow: waited "
+                       "for its turn or a person, or attempts failed.</small></p>\n");
 }

@@ -11,6 +11,8 @@ void ctl_report_page(const struct ctl *ctl, bool html, const struct json_t *reco
 /* The moment from which a report counts: the last sign of life of a primary that was lost, else the start. */
 int64_t ctl_report_zero_ms(const struct json_t *record);
 
+/* A sentence: the database may take writes long before the application serves. */
+void ctl_report_recovery(struct ctl_page *page, const struct json_t *record);
 /* Two sections that each move has. */
 void ctl_report_phases(struct ctl_page *page, const char *heading, const struct json_t *record);
 void ctl_report_steps(struct ctl_page *page, const char *heading, const struct json_t *record);
@@ -22,5 +24,7 @@ void ctl_report_drill(struct ctl_page *page, const struct json_t *record);
 
 /* ctl_picture.c: when each step ran, as SVG. */
 void ctl_picture(FILE *out, const struct json_t *record);
+/* The step that this one waited for; NULL: none. */
+const struct json_t *ctl_step_before(const struct json_t *steps, const struct json_t *step);
 
 #endif

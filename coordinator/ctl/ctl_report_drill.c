@@ -71,6 +71,8 @@ static void say_result(struct ctl_page *page, const struct json_t *record)
     if (longest_ms >= 0 && wanted_ms > 0)
         text_add(text, sizeof text, " The objective of %s was %s.", span, longest_ms <= wanted_ms ? "met" : "missed");
     ctl_page_text(page, text);
+    for (size_t i = 0; i < json_item_count(moves); i++)
+        ctl_report_recovery(page, json_item(moves, i));
     if (json_look_bool(drill, "active"))
         text_set(text, sizeof text, "It is not at its end: it waits for %s.",
                  json_look_text(drill, "waits_for") != NULL ? ctl_word(drill, "waits_for") : "its present operation");

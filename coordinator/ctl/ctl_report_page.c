@@ -104,11 +104,11 @@ static void say_objectives(struct ctl_page *page, const struct json_t *record)
         return;
     ctl_span(closed_ms, span);
     ctl_report_size(ctl_number(objective, "lost_bytes", 0), size);
-    text_set(text, sizeof text, "to lose at most %s of WAL, and to write again ", size);
+    text_set(text, sizeof text, "to lose at most %s of WAL", size);
     if (closed_ms > 0)
-        text_add(text, sizeof text, "within %s", span);
+        text_add(text, sizeof text, ", and to write again within %s", span);
     else
-        text_add(text, sizeof text, "at a time that nobody has set (the service's key `objective`)");
+        text_add(text, sizeof text, "; no recovery time objective is set");
     ctl_page_fact(page, "objectives", text);
 }
 
@@ -147,6 +147,18 @@ static void say_lost(struct ctl_page *page, const struct json_t *record)
     ctl_page_text(page, text);
 }
 
+void ctl_report_recovery(struct ctl_page *page, const struct json_t *record)
+{
+    int64_t closed_ms = ctl_number(record, "closed_ms", -1), steps_ms = phase_ms(record, "takeover_ms");
+    char text[SENTENCE_MAX_BYTES], span[CTL_TIME_MAX_BYTES];
+
+    ctl_span(closed_ms + steps_ms, span);
+    text_set(text, sizeof text, "With the steps that follow the database, the whole move to %s took %s.",
+             ctl_word(operation_of(record), "to"), span);
+    if (closed_ms >= 0 && steps_ms >= 0 && text_equal(ctl_word(operation_of(record), "state"), "done"))
+        ctl_page_text(page, text);
+}
+
 static void say_result(struct ctl_page *page, const struct json_t *record)
 {
     const struct json_t *o = operation_of(record);
@@ -155,6 +167,7 @@ static void say_result(struct ctl_page *page, const struct json_t *record)
     if (moved(record)) {
         say_closed(page, record);
         say_lost(page, record);
+        ctl_report_recovery(page, record);
     } else if (!is_kind(record, "takeover") && !is_kind(record, "runbook")) {
         ctl_page_text(page, json_look_text(o, "waits_for") != NULL ? "Nothing is promoted yet."
                                                                    : "Nothing was promoted, and no data was lost.");
@@ -170,6 +183,7 @@ static void say_result(struct ctl_page *page, const struct json_t *record)
 static void say_facts(struct ctl_page *page, const struct json_t *record)
 {
     const struct json_t *o = operation_of(record);
+    const struct json_t *lines = json_look(record, "lines");
     int64_t number = ctl_number(record, "number", 0);
     char text[SENTENCE_MAX_BYTES], at[CTL_TIME_MAX_BYTES];
 
@@ -185,6 +199,10 @@ static void say_facts(struct ctl_page *page, const struct json_t *record)
                  ctl_word(record, "cluster"));
     ctl_page_fact(page, "operation", text);
     ctl_report_proofs(page, record);
+    for (size_t i = 0; i < json_item_count(lines); i++)
+        if (text_equal(ctl_word(json_item(lines, i), "fact"), "names_moved") &&
+            ctl_number(json_item(lines, i), "at_ms", 0) > ctl_number(o, "promoted_ms", INT64_MAX))
+            ctl_page_fact(page, "DNS", ctl_word(json_item(lines, i), "text"));
 }
 
 void ctl_report_proofs(struct ctl_page *page, const struct json_t *record)
@@ -223,31 +241,36 @@ static const char *fence_advice(const struct json_t *record)
                                          : "a PostgreSQL that stops faster";
 }
 
-/* The longest of the steps that follow the first write. */
-static void takeover_advice(const struct json_t *record, char *out, size_t capacity_bytes)
+/* From the step that ended last, back through what each has waited for. Only a step on this path shortens the whole. Both have SENTENCE_MAX_BYTES. */
+static void critical_path(const struct json_t *record, char *path, char *advice)
 {
-    const struct json_t *steps = json_look(operation_of(record), "steps");
-    int64_t written_ms = ctl_number(record, "closed_since_ms", 0) + ctl_number(record, "closed_ms", 0);
+    const struct json_t *steps = json_look(operation_of(record), "steps"), *step = NULL;
     int64_t longest_ms = -1;
-    char span[CTL_TIME_MAX_BYTES];
+    char span[CTL_TIME_MAX_BYTES], rest[SENTENCE_MAX_BYTES];
 
-    out[0] = '\0';
-    for (size_t i = 0; i < json_item_count(steps); i++) {
-        const struct json_t *step = json_item(steps, i);
-        int64_t ms = ctl_number(step, "ended_ms", 0) - ctl_number(step, "started_ms", 0);
+    path[0] = advice[0] = '\0';
+    for (size_t i = 0; i < json_item_count(steps); i++)
+        if (!text_equal(ctl_word(json_item(steps, i), "step"), "checkpoint") &&
+            ctl_number(json_item(steps, i), "ended_ms", 0) >= ctl_number(step, "ended_ms", 1))
+            step = json_item(steps, i);
+    for (; step != NULL && !text_equal(ctl_word(step, "step"), "canary"); step = ctl_step_before(steps, step)) {
+        int64_t to_ms = ctl_number(step, "ended_ms", 0), from_ms = ctl_number(step, "started_ms", to_ms);
+        int64_t ms = to_ms - ctl_number(ctl_step_before(steps, step), "ended_ms", from_ms);
 
-        if (ctl_number(step, "started_ms", 0) < written_ms || ms <= longest_ms)
-            continue;
-        longest_ms = ms;
         ctl_span(ms, span);
-        text_set(out, capacity_bytes, "a faster step %s, which took %s", ctl_word(step, "step"), span);
+        text_set(rest, sizeof rest, "%s", path);
+        text_set(path, SENTENCE_MAX_BYTES, "%s (%s)%s%s", ctl_word(step, "step"), span,
+                 rest[0] != '\0' ? ", then " : "", rest);
+        if (ms > longest_ms)
+            text_set(advice, SENTENCE_MAX_BYTES, "a faster step %s, which took %s", ctl_word(step, "step"), span);
+        longest_ms = ms > longest_ms ? ms : longest_ms;
     }
 }
 
 void ctl_report_phases(struct ctl_page *page, const char *heading, const struct json_t *record)
 {
     static const char *const headings[] = { "PHASE", "FROM", "TO", "TOOK", "SHORTER WITH" };
-    char takeover[SENTENCE_MAX_BYTES], text[SENTENCE_MAX_BYTES], at[CTL_TIME_MAX_BYTES];
+    char takeover[SENTENCE_MAX_BYTES], path[SENTENCE_MAX_BYTES], text[SENTENCE_MAX_BYTES], at[CTL_TIME_MAX_BYTES];
     const char *called = is_kind(record, "failover") ? "verdict" : "order";
     int64_t longest_ms = 0;
     const struct {
@@ -264,7 +287,7 @@ void ctl_report_phases(struct ctl_page *page, const char *heading, const struct 
         { "total_ms", "total", phase_ms(record, "detection_ms") > 0 ? "last renewal" : called, "end", "" },
     };
 
-    takeover_advice(record, takeover, sizeof takeover);
+    critical_path(record, path, takeover);
     for (size_t i = 0; i < sizeof phases / sizeof phases[0]; i++)
         longest_ms = phase_ms(record, phases[i].key) > longest_ms ? phase_ms(record, phases[i].key) : longest_ms;
     ctl_page_heading(page, heading);
@@ -274,6 +297,9 @@ void ctl_report_phases(struct ctl_page *page, const char *heading, const struct 
     ctl_page_text(page, text);
     if (page->html)
         ctl_picture(page->ctl->out, record);
+    text_set(text, sizeof text, "The critical path through the steps: %s.", path);
+    if (path[0] != '\0' && text_equal(ctl_word(operation_of(record), "state"), "done"))
+        ctl_page_text(page, text);
     if (page->html && is_kind(record, "runbook"))
         return; /* it has no phases beside its steps */
     ctl_page_table(page, headings, 5);

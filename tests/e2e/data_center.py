@@ -246,6 +246,8 @@ def a_customers_plan_for_a_lost_data_center_is_carried_out(stage: Stage) -> None
         stage.lab.until(lambda: plan.mails("restored"), 60, "the mail")
         stage.say(f"  {(time.monotonic_ns() // 1000 - lost_us) / 1e6:.0f} s after the loss the customers are told that it is over")
         plan.is_as_planned()
+        path = re.search("critical path.*", stage.lab.node("site-c").ctl_text("report", plan.operation))[0]
+        stage.expect(re.findall(r"(\w+) \(", path)[-2:] == ["health", "tests"] and "tenants" not in path, f"the report names the {path}")
     finally:
         plan.close()
 
