@@ -221,6 +221,8 @@ def by_route53(*place: object) -> Route53:
 def a_customers_plan_for_a_lost_data_center_is_carried_out(stage: Stage) -> None:
     plan = begin(stage, False)
     try:
+        stage.lab.until(lambda: plan.receivers.requests.count(("GET /v1/pages/p1/incidents/unresolved", None)) >= 3, 90, "each node has checked the receivers")
+        stage.expect(not (plan.receivers.chat or plan.box.mails or (plan.place / "webhooks").exists()), "the checks have sent and run nothing")
         plan.receivers.pagerduty_is_down = True
         plan.write_program("integration-tests", "echo '<!channel>' && test -e mended")
         lost_us = stage.lab.with_nothing_under_way(stage.lab.a.kill)
