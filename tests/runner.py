@@ -5,7 +5,6 @@ import argparse
 import compileall
 import json
 import os
-import shutil
 import signal
 import subprocess
 import sys
@@ -85,13 +84,12 @@ def run_hostile_member(seconds: int) -> Result:
 
 
 def run_kube() -> Result:
-    """What otherwise meets a stand-in for Kubernetes meets the real one. Debian has no package of its servers; conda-forge has."""
-    folder = Path(os.environ.get(real_kubernetes.PROGRAMS, SOURCE / "build/kubernetes/bin"))
-    if real_kubernetes.PROGRAMS not in os.environ and not folder.exists() and shutil.which("micromamba"):
-        subprocess.run(["micromamba", "create", "-qy", "-p", str(folder.parent), "-c", "conda-forge", "kubernetes-server=1.34", "etcd"], check=False)
-    if not (folder / "kube-apiserver").exists():
-        raise LabError(f"{folder} has no kube-apiserver. Install micromamba, which fetches it; or set {real_kubernetes.PROGRAMS} to a folder with etcd, "
-                       "kube-apiserver, kube-controller-manager and kube-scheduler")
+    """What otherwise meets a stand-in for Kubernetes meets the real one."""
+    subprocess.run([str(SOURCE / "packaging/install-deps"), "kube"], check=True)
+    real_kubernetes.fetch()
+    folder = real_kubernetes.folder()
+    if real_kubernetes.missing():
+        raise LabError(f"{folder} lacks {', '.join(real_kubernetes.missing())}. Install micromamba and Go, which fetch them; or set {real_kubernetes.PROGRAMS} to their folder")
     built = build(SOURCE, "release", (*PROGRAMS, "run_action"))
     with mock.patch.dict(os.environ, {real_kubernetes.PROGRAMS: str(folder)}):
         return programs.run(built, "kube", "-R", "^kubernetes$").plus(side_by_side.run(scenarios.jobs("kube", built, []) + scenarios.jobs("e2e", built, ["a_customers_"])))
@@ -148,7 +146,7 @@ KINDS: dict[str, Callable[[], Result]] = {
     "fuzz": lambda: fuzzing.run(FUZZ_S).plus(run_hostile_member(FUZZ_S)),
     "fuzz-short": lambda: fuzzing.run(FUZZ_SHORT_S),
 }
-DEFAULT = ("e2e", "integration", "unit", "sim", "tidy")  # e2e first: the build with the sanitizers is made beside it
+DEFAULT = ("e2e", "integration", "unit", "sim", "tidy", *(() if real_kubernetes.missing() else ("kube",)))  # e2e first: the build with the sanitizers is made beside it
 COMPUTING = ("sim", "tidy")  # they read no clock, so they can take the time that the others spend waiting
 
 

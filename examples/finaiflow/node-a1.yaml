@@ -19,6 +19,9 @@ local:
     guard_socket: /run/postgresql/lease_guard.sock
     start: start-postgres
     rejoin: "host=10.2.0.5 user=replicator passfile=/var/lib/postgresql/.pgpass"
+    drill_dir: /var/lib/postgresql/drill-app
+    drill_listen: "10.1.0.5:5439"   # where the pods of an isolated drill reach its clone
+    drill_user: app
 programs:                      # what the cluster may run on this host, and nothing else
   - { name: start-postgres, run: [ "/usr/bin/sudo", "-n", "/usr/bin/systemctl", "start", "postgresql@15-main" ] }
   - name: restore-files        # the host's own role may read the bucket

@@ -8,7 +8,7 @@ services:
     objective: 30m             # what the plan promises for critical services
     max_lag: 1GiB              # and the 15 minutes of data that it would give up for them
     max_lag_seconds: 900
-    drills: { check: daily, backup_program: newest-backup, backup_age: 5h, switchover: annually }   # the plan makes a backup every 4 hours
+    drills: { check: daily, backup_program: newest-backup, backup_age: 5h, isolated: monthly, simulated_loss: quarterly, switchover: annually }   # the plan makes a backup every 4 hours
     sites:
       - site: site-a
         postgres: { host: 10.1.0.5, password: postgres }
@@ -99,6 +99,20 @@ services:
             action: kubernetes
             with: { cluster: production, apply: security/secrets.yaml, workloads: [ deployment/api, deployment/celery-worker ], restart: true }
             after: [ assess ]
+      - runbook: drill-isolated   # on a clone of the standby; coord removes the name and the overlay afterwards
+        steps:
+          - { step: dns, action: route53, with: { zone: Z2FDTNDATAQYW2, name: drill.example.org, ttl: 30 } }
+          - step: tenants
+            action: sql
+            with: { login: app-database, statement: "SELECT count(*) FROM public.users WHERE tenant_id IS NULL", expect: "0" }
+          - step: application  # its pods take their login from the secret coord-clone
+            action: kubernetes
+            with: { cluster: production, namespace: drill-app, apply: overlays/drill, workloads: [ deployment/api, deployment/celery-worker ] }
+            within: 15m
+          - step: tests
+            action: kubernetes
+            with: { cluster: production, namespace: drill-app, apply: drill-tests.yaml, wait: job/tests, condition: Complete }
+            after: [ dns, application ]
     notify:                    # at the start, every 30 minutes, and when all steps above have ended: docs/notify.md
       - to: chat
       - to: pager

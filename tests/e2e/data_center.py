@@ -1,11 +1,12 @@
 """examples/finaiflow: a customer's written plan for the loss of a data center, from the loss to the mail that all is well. What it names runs here as it does
-there: PostgreSQL, Redis, Amazon's own client, kubectl. Behind it stand emulators of Amazon and of Kubernetes; under `tests/run kube`, Kubernetes itself."""
+there: PostgreSQL, Redis, Amazon's own client, kubectl. Behind it stand emulators of Amazon and of Kubernetes; under `tests/run kube`, Kubernetes itself, and Celery."""
 from __future__ import annotations
 
 import os
 import re
 import shutil
 import subprocess
+import sys
 import termios
 import threading
 import time
@@ -16,12 +17,14 @@ import yaml
 from aiosmtpd.controller import Controller
 
 from lab import postgres
+from lab.nameserver import SERVICE_NAME
 from lab.network import APPLICATION_PORT
 from lab.route53 import Route53
+from tests.e2e.isolated_drills import DRILL_NAME
 from tests.e2e.scenario import Skipped, Stage, scenario
 from tests.integration.emulators import environment, free_port
 from tests.integration.fake_receivers import Receivers
-from tests.integration.real_kubernetes import cluster
+from tests.integration.real_kubernetes import Real, cluster
 
 PLAN = "examples/finaiflow"
 REDIS_PORT = 16379
@@ -29,7 +32,15 @@ DEPLOYMENT = "{{ apiVersion: apps/v1, kind: Deployment, metadata: {{ name: {0} }
              "template: {{ metadata: {{ labels: {{ app: {0} }} }}, spec: {{ containers: [ {{ name: {0}, image: {0} }} ] }} }} }} }}\n"
 MANIFESTS = {"pull-images.yaml": "---\n" + DEPLOYMENT.format("pull-images"),
              "security/emergency-block.yaml": "apiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: { name: block }\nspec: { podSelector: {} }\n",
+             "drill-tests.yaml": "apiVersion: batch/v1\nkind: Job\nmetadata: { name: tests }\n"
+                                 "spec: { template: { spec: { restartPolicy: Never, containers: [ { name: tests, image: tests } ] } } }\n",
              "security/secrets.yaml": "apiVersion: v1\nkind: Secret\nmetadata: { name: app }\ndata: { key: bmV3 }\n"}
+TASKS = """import celery, pathlib, sys
+app = celery.Celery(broker=sys.argv[1])
+@app.task(name="bill")
+def bill(file): pathlib.Path(file).touch()
+app.start(sys.argv[2:])
+"""
 
 
 class Mailbox:
@@ -48,6 +59,7 @@ class Plan:
         self.stage, self.lab = stage, stage.lab
         self.place = stage.lab.work / "plan"
         self.box = Mailbox()
+        self.has_task = False
         self.receivers = Receivers()
         self.pods_may_start = threading.Event()
         for folder in (self.place, self.place / "k8s/overlays/production", self.place / "k8s/security"):
@@ -74,6 +86,7 @@ class Plan:
         for name in ("api", "celery-worker"):
             (production / f"{name}.yaml").write_text(DEPLOYMENT.format(name), encoding="utf-8")
         (production / "kustomization.yaml").write_text("resources: [ api.yaml, celery-worker.yaml ]\n", encoding="utf-8")
+        shutil.copytree(production, production.with_name("drill"))
         for name, text in MANIFESTS.items():
             (self.place / "k8s" / name).write_text(text, encoding="utf-8")
         shutil.copy(lab.source / PLAN / "restore", self.place)
@@ -96,6 +109,14 @@ class Plan:
 
     def redis(self, site: str, *words: str) -> str:
         return subprocess.run(["redis-cli", "-h", self.lab.sites[site].address, "-p", str(REDIS_PORT), *words], capture_output=True, text=True, check=False).stdout.strip()
+
+    def celery(self, site: str, *words: str) -> list[str]:
+        return [sys.executable, "-c", TASKS, f"redis://{self.lab.sites[site].address}:{REDIS_PORT}/1", *words]
+
+    def queue_task(self) -> None:
+        subprocess.run(self.celery("site-a", "call", "bill", f'--args=["{self.place}/billed"]'), check=True, stdout=subprocess.DEVNULL)
+        self.lab.until(lambda: self.redis("site-b", "-n", "1", "LLEN", "celery") == "1", 30, "the task at both sites")
+        self.has_task = True
 
     def run_pods(self) -> None:
         """What Kubernetes does with the deployment: it runs the application."""
@@ -121,6 +142,7 @@ class Plan:
         if "programs" in example:
             config["programs"] += [{**one, "run": programs[one["name"]], "environment": [line for line in one.get("environment", []) if "PGBIN" not in line] + ours}
                                    for one in example["programs"] if one["name"] != "start-postgres"]
+            config["local"][0].update(drill_listen=f"{lab.sites[site].address}:15439", drill_user=example["local"][0]["drill_user"])
             config["kubernetes"] = [{**one, "config": f"{self.place}/config", "manifests": f"{self.place}/k8s"} for one in example["kubernetes"]]
         for one in example["secrets"]:
             if one["name"] in secrets:
@@ -140,6 +162,8 @@ class Plan:
         services = yaml.safe_load(lab.services_file.read_text(encoding="utf-8"))
         example = yaml.safe_load((lab.source / PLAN / "services.yaml").read_text(encoding="utf-8"))["services"][0]
         steps = example["takeover"]
+        for book in example["runbooks"]:
+            book["steps"] = [yaml.safe_load(lab.dns.step.replace(SERVICE_NAME, DRILL_NAME)) if step["step"] == "dns" else step for step in book["steps"]]
         services["services"][0].update(on_abort=example["on_abort"], runbooks=example["runbooks"])
         services["services"][0]["notify"] = [{**one, "after": "0s", "every": "2s" if one["to"] == "mail" else "30m"} for one in example["notify"]]
         services["services"][0]["takeover"] = [yaml.safe_load(lab.dns.step) if step["step"] == "dns" else step for step in steps]
@@ -192,6 +216,10 @@ class Plan:
         stage.expect((self.place / "webhooks").read_text(encoding="utf-8") == "site-b\n", "webhooks lead to site-b")
         deployed = {name: self.kubernetes.get("finaiflow", "deployments", name)["spec"]["replicas"] for name in ("api", "celery-worker")}
         stage.expect(deployed == {"api": 2, "celery-worker": 2}, "API and workers run in the Kubernetes cluster of site-b")
+        if self.has_task:
+            lab.processes.start("site-b.celery", self.celery("site-b", "worker", "--pool=solo"), lab.work / "log/celery.log", site="site-b")  # in place of its pod
+            lab.until((self.place / "billed").exists, 120, "the task done")
+            stage.say("  Celery at site-b has done the task that was queued at site-a")
         there = self.receivers
         lab.until(lambda: self.mails("restored") and there.alerts == {"Service disruption: app": "resolve"} and "is served from site-b" in there.chat[-1] and
                   {one["status"] for one in there.incidents} == {"resolved"}, 120, "mail, chat, PagerDuty and the status page know that it is over")
@@ -223,6 +251,8 @@ def a_customers_plan_for_a_lost_data_center_is_carried_out(stage: Stage) -> None
     try:
         stage.lab.until(lambda: plan.receivers.requests.count(("GET /v1/pages/p1/incidents/unresolved", None)) >= 3, 90, "each node has checked the receivers")
         stage.expect(not (plan.receivers.chat or plan.box.mails or (plan.place / "webhooks").exists()), "the checks have sent and run nothing")
+        if isinstance(plan.kubernetes, Real):
+            plan.queue_task()
         plan.receivers.pagerduty_is_down = True
         plan.write_program("integration-tests", "echo '<!channel>' && test -e mended")
         lost_us = stage.lab.with_nothing_under_way(stage.lab.a.kill)

@@ -1,9 +1,13 @@
-"""The rest of examples/finaiflow: an early step and its undoing, and the runbooks on real pgBackRest and Redis. Part of `tests/run kube`."""
+"""The rest of examples/finaiflow: its isolated drill, an early step and its undoing, and the runbooks on real pgBackRest and Redis. Part of `tests/run kube`."""
 from __future__ import annotations
 
+from base64 import b64decode
 from concurrent.futures import Future, ThreadPoolExecutor
 
+import psycopg2
+
 from lab import postgres
+from tests.e2e import drills, isolated_drills
 from tests.e2e.data_center import Plan, begin, by_route53
 from tests.e2e.scenario import Stage, scenario
 
@@ -35,6 +39,26 @@ def approve(plan: Plan, step: str) -> None:
 
 def deployment(plan: Plan, name: str) -> dict | None:
     return plan.kubernetes.get("finaiflow", "deployments", name)
+
+
+def isolated_drill(stage: Stage, plan: Plan) -> None:
+    """kwok runs no container, so the test logs in as a pod would."""
+    lab, there, records = stage.lab, plan.kubernetes, stage.lab.dns.look().records
+    drills.begin(stage, "--mode", "isolated")
+    lab.until(lambda: there.get("drill-app", "deployments", "api") and lab.dns.look().named(isolated_drills.DRILL_NAME, "A"), PATIENCE_S, "the overlay and its name")
+    login = {key[2:].lower(): b64decode(value).decode() for key, value in there.get("drill-app", "secrets", "coord-clone")["data"].items()}
+    with psycopg2.connect(dbname="app", **login) as connection, connection.cursor() as cursor:
+        cursor.execute("SELECT current_setting('cluster_name'), pg_is_in_recovery(), count(*) > 0 FROM ledger")
+        stage.expect(cursor.fetchone() == ("drill", False, True), "the pods' secret leads to the promoted clone")
+    way_out = there.get("drill-app", "networkpolicies", "coord-clone")["spec"]["egress"][0]
+    stage.expect(way_out == {"to": [{"ipBlock": {"cidr": f"{lab.b.address}/32"}}], "ports": [{"port": int(login["port"]), "protocol": "TCP"}]}, "the policy opens that port alone")
+    there.start = True
+    drill = drills.await_phase(stage, "passed", "failed", "stopped")
+    stage.say(lab.node("site-c").ctl_text("report", str(drill["id"])))
+    left = [kind for kind in ("deployments", "jobs", "pods", "secrets", "networkpolicies") if there.get("drill-app", kind, "")["items"]]
+    stage.expect(drill["phase"] == "passed" and not left and lab.dns.look().records == records, "the drill has passed, and namespace and zone are as before")
+    isolated_drills.nothing_is_left(stage)
+    there.start = False
 
 
 def abort_and_then_move(stage: Stage, plan: Plan) -> None:
@@ -106,6 +130,7 @@ def a_customers_early_steps_and_runbooks_do_what_the_example_says(stage: Stage) 
         stage.lab.server("site-a").await_streaming(server)
         stage.lab.processes.run([*pgbackrest, "--no-online", "stanza-create"], user=postgres.USER)
         stage.lab.await_ready(PATIENCE_S)
+        isolated_drill(stage, plan)
         abort_and_then_move(stage, plan)
         for writer in (stage.client, *stage.direct.values()):
             writer.stop()
