@@ -15,7 +15,7 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
-from tests.model.variants import BROKEN, FIRES, HOLDS, HOLDS_DEEP, NOT_MODELLED, PARTNER_BROKEN, PARTNER_GOAL, REACHABLE, Bounds
+from tests.model.variants import BROKEN, DEVICE_BROKEN, DEVICE_GOAL, FIRES, HOLDS, HOLDS_DEEP, NOT_MODELLED, PARTNER_BROKEN, PARTNER_GOAL, REACHABLE, Bounds
 from tests.result import Result
 
 MODEL = Path(__file__).resolve().parent / "lease.pml"
@@ -193,18 +193,18 @@ def run_broken(report: Report) -> None:
                     [f"no counterexample in {found.figures()}"])
 
 
-def run_partner(report: Report) -> None:
-    """partner.pml, which has its bounds in itself."""
-    def partner(broken: str = "", goal: str = "0") -> Search:
-        defines = [f"-DGOAL={goal}", *(f"-DBROKEN_{name}={int(name == broken)}" for name in PARTNER_BROKEN)]
-        return search(defines, Bounds(), first_way=False, model=MODEL.with_name("partner.pml"))
+def run_small(report: Report, model: str, rules: dict[str, str], far_goal: str) -> None:
+    """A model that has its bounds in itself."""
+    def small(broken: str = "", goal: str = "0") -> Search:
+        defines = [f"-DGOAL={goal}", *(f"-DBROKEN_{name}={int(name == broken)}" for name in rules)]
+        return search(defines, Bounds(), first_way=False, model=MODEL.with_name(model))
 
-    ways = {f"broken: {name}: {rule}": partner(broken=name) for name, rule in PARTNER_BROKEN.items()}
-    ways["reachable: ACK_FENCE after a restart and a new order"] = partner(goal=PARTNER_GOAL)
+    ways = {f"broken: {name}: {rule}": small(broken=name) for name, rule in rules.items()}
+    ways[f"reachable: {far_goal}"] = small(goal=far_goal)
     for name, found in ways.items():
         report.tell(bool(found.violated), name, found.trouble or f"{len(found.way)} steps", ["no way leads there"])
-    found = partner()
-    report.tell(not found.trouble and not found.violated, "holds: synchronous replication", found.trouble or found.figures(), found.way[-60:])
+    found = small()
+    report.tell(not found.trouble and not found.violated, f"holds: {model}", found.trouble or found.figures(), found.way[-60:])
 
 
 def run(deep: bool = False) -> Result:
@@ -218,7 +218,8 @@ def run(deep: bool = False) -> Result:
             report.tell(not wrong, name, "", wrong)
         run_reachable(report)
         run_broken(report)
-        run_partner(report)
+        run_small(report, "partner.pml", PARTNER_BROKEN, PARTNER_GOAL)
+        run_small(report, "device.pml", DEVICE_BROKEN, DEVICE_GOAL)
         run_holds(report, {**HOLDS, **HOLDS_DEEP} if deep else HOLDS)
     except ModelError as error:
         print(error, file=sys.stderr)

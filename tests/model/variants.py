@@ -168,6 +168,21 @@ PARTNER_BROKEN = {
 }
 PARTNER_GOAL = "promoted && open && acknowledged == 2 && order == 2 && life == 2"
 
+# device.pml: with each of these the old primary is open while DEVICE counts.
+DEVICE_BROKEN = {
+    "NO_READ_BACK": "an order, a watchdog's timeout or a pod that is not found is no reading",
+    "EARLY_READING": "the device is read after the lease was revoked",
+    "OLD_READING": "a reading counts for its own operation",
+    "ANY_MACHINE": "the device names the machine that the holder has reported",
+    "MOVE_UNSEEN": "a lease that was used on two machines gets no DEVICE",
+    "GRANT_FORGETS": "nor does the lease that follows it without a proven end",
+    "ANY_GUARD": "the guard was reported to enforce",
+    "ANY_LIFE": "a renewal opens only the life of the server that it was sampled in",
+    "LATE_RENEWAL": "nothing extends a revoked lease",
+    "PROMISE_TO_ANY": "promises open only the life that the log knows",
+}
+DEVICE_GOAL = "certified && epoch == 2 && life[known_machine] == 3 && tx[0].accepted"
+
 # Commands that move no right to be primary, or that only stop something: the model has no transition for them.
 NOT_MODELLED: dict[str, str] = {
     "fsm_cluster_init": "once, before everything",
