@@ -734,6 +734,7 @@ components:
             ttl_ms: { type: integer }
             renewed_index: { type: integer }
             enforcement: { type: string, enum: [ none, lease_guard ], description: "as the last renewal reported" }
+            machine_known: { type: boolean, description: "a fence agent that reads the holder's machine as off would prove its end" }
         replication:
           type: object
           properties:
@@ -744,7 +745,7 @@ components:
           type: [ object, "null" ]
           description: the strongest proof that counts now that the old primary of that epoch cannot acknowledge
           properties:
-            kind: { type: string, enum: [ AGENT, ACK_FENCE, EXPIRED, OPERATOR ] }
+            kind: { type: string, enum: [ AGENT, DEVICE, ACK_FENCE, EXPIRED, OPERATOR ] }
             site: { type: string }
             epoch: { type: integer }
         promises:

@@ -12,6 +12,7 @@ from typing import Callable
 from lab.processes import Processes
 
 PORT = 16230
+GUID = "a123456789abcdefa123456789abcdef"
 USER, PASSWORD = "coord", "not-so-secret"
 
 # The simulator asks it for the state and gives it the orders: `chassis 0x20 get power`, `chassis 0x20 set power 0`. The lab does what `off` asks for.
@@ -29,18 +30,21 @@ set_working_mc 0x20
     addr 127.0.0.1 {PORT}
     priv_limit admin
     allowed_auths_admin none md5 straight
-    guid a123456789abcdefa123456789abcdef
+    guid {GUID}
   endlan
   chassis_control "%s/chassis 0x20"
   user 2 true "{USER}" "{PASSWORD}" admin 10 none md5 straight
 """
 BOARD = "mc_setbmc 0x20\nmc_add 0x20 0 no-device-sdrs 0x23 9 8 0x9f 0x1291 0xf02 persist_sdr\nsel_enable 0x20 1000 0x0a\nmc_enable 0x20\n"
+# As docs/switch-off.md has it: the controller says which machine it belongs to.
+IDENTIFY = f"ipmitool -I lanplus -C 3 -H 127.0.0.1 -p {PORT} -U {USER} -f %s/secret raw 6 0x37 | tr -d ' '"
+AGENT = f'#!/bin/sh\necho "Machine: $({IDENTIFY})"\nexec /usr/sbin/fence_ipmilan\n'
 
 
-def switched_off_by(directory: Path) -> list[str]:
-    """How the nodes of other sites reach it: a program and its arguments. No secret is among them."""
-    return ["/usr/sbin/fence_ipmilan", "--ip=127.0.0.1", f"--ipport={PORT}", f"--username={USER}", f"--password-script={directory}/password",
-            "--lanplus", "--cipher=3"]
+def switched_off_by(directory: Path) -> str:
+    """How the nodes of other sites reach it: the keys of a program. No secret is among them."""
+    return (f'run: [ "{directory}/agent" ], options: [ ip=127.0.0.1, ipport={PORT}, username={USER}, "password_script={directory}/password", '
+            "lanplus=1, cipher=3 ]")
 
 
 class Machine:
@@ -49,6 +53,7 @@ class Machine:
         directory.mkdir(exist_ok=True)
         directory.chmod(0o755)
         for name, text, mode in (("chassis", CHASSIS, 0o755), ("password", f"#!/bin/sh\necho '{PASSWORD}'\n", 0o755),
+                                 ("agent", AGENT % directory, 0o755), ("secret", PASSWORD, 0o644), ("id", GUID, 0o644),
                                  ("lan.conf", 'name "site"\n' + CONTROLLER % directory, 0o644), ("board", BOARD, 0o644)):
             path = directory / name
             path.write_text(text, encoding="utf-8")

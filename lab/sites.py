@@ -364,12 +364,12 @@ class Lab:
         """What the host of a node lets the cluster use there."""
         if site.postgres is None:
             return ""
-        off = ", ".join(f'"{word}"' for word in switched_off_by(self.work / "machine"))
+        off = switched_off_by(self.work / "machine")
         start = f'"{postgres.BIN}/pg_ctl", "start", "-w", "-D", "{site.postgres.data_dir}", "-l", "{site.directory}/restarts.log"'
         return (f'programs:\n  - {{ name: start-app, run: [ "{site.directory}/appctl", "start" ], show_output: true }}\n'
                 f'  - {{ name: backup-time, run: [ /bin/cat, "{self.work}/backup-time" ] }}\n'
                 f'  - {{ name: start-postgres, run: [ {start} ] }}\n'
-                f'  - {{ name: off-site-a, run: [ {off} ] }}\n'
+                f'  - {{ name: off-site-a, {off} }}\n'
                 f'secrets:\n  - {self.dns.allowed}\n')
 
     def _services(self) -> str:

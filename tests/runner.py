@@ -92,7 +92,7 @@ def run_kube() -> Result:
         raise LabError(f"{folder} lacks {', '.join(real_kubernetes.missing())}. Install micromamba and Go, which fetch them; or set {real_kubernetes.PROGRAMS} to their folder")
     built = build(SOURCE, "release", (*PROGRAMS, "run_action"))
     with mock.patch.dict(os.environ, {real_kubernetes.PROGRAMS: str(folder)}):
-        return programs.run(built, "kube", "-R", "^kubernetes$").plus(side_by_side.run(scenarios.jobs("kube", built, []) + scenarios.jobs("e2e", built, ["a_customers_"])))
+        return programs.run(built, "kube", "-R", "^(kubernetes|fence_scripts)$").plus(side_by_side.run(scenarios.jobs("kube", built, []) + scenarios.jobs("e2e", built, ["a_customers_"])))
 
 
 def run_tidy() -> Result:

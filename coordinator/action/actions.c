@@ -100,6 +100,9 @@ void actions_lack(const struct service_config *service, site_id own, const struc
     for (uint8_t i = 0; here != NULL && i < service->site_count; i++)
         if (service->sites[i].site != own && !fence_programs_listed(&service->sites[i], allowed, &lack))
             emit(ctx, service, &lack);
+    if (here != NULL && here->watchdog_program[0] != '\0' &&
+        allowed_program(allowed, here->watchdog_program, &lack) == NULL)
+        emit(ctx, service, &lack);
     for (uint8_t i = 0; i < service->notify_count; i++) /* any node may lead */
         if (allowed_secret(allowed, service->notify[i].receiver.to, NULL, &lack) == NULL)
             emit(ctx, service, &lack);

@@ -13,19 +13,13 @@
 
 /* By enum step; what the configuration wants to follow is found by its action's name. */
 static const struct step_method *const steps[STEP_COUNT] = {
-    [STEP_SEVER] = &step_sever,
-    [STEP_FENCE] = &step_fence,
-    [STEP_SWITCH_OFF] = &step_switch_off,
-    [STEP_PROMOTE] = &step_promote,
-    [STEP_CHECKPOINT] = &step_checkpoint,
-    [STEP_CANARY] = &step_canary,
-    [STEP_RECONNECT] = &step_reconnect,
-    [STEP_PREPARE] = &step_prepare,
-    [STEP_RECEIVE] = &step_receive,
-    [STEP_CHECK_HOST] = &step_check_host,
-    [STEP_MAKE_CLONE] = &step_clone,
-    [STEP_DROP_CLONE] = &step_clone,
-    [STEP_CHECK_BACKUP] = &step_check_backup,
+    [STEP_SEVER] = &step_sever,           [STEP_FENCE] = &step_fence,
+    [STEP_SWITCH_OFF] = &step_switch_off, [STEP_WATCHDOG] = &step_switch_off,
+    [STEP_PROMOTE] = &step_promote,       [STEP_CHECKPOINT] = &step_checkpoint,
+    [STEP_CANARY] = &step_canary,         [STEP_RECONNECT] = &step_reconnect,
+    [STEP_PREPARE] = &step_prepare,       [STEP_RECEIVE] = &step_receive,
+    [STEP_CHECK_HOST] = &step_check_host, [STEP_MAKE_CLONE] = &step_clone,
+    [STEP_DROP_CLONE] = &step_clone,      [STEP_CHECK_BACKUP] = &step_check_backup,
 };
 
 struct exec {

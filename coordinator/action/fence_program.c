@@ -1,22 +1,34 @@
 #include "action/fence_program.h"
 
+#include <ctype.h>
+#include <stdio.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "io/clock.h"
+#include "io/log.h"
+
+#define MACHINE_MIN_BYTES 16 /* an outlet's number or a short host name may exist twice */
 
 struct child *fence_program_ask(uv_loop_t *loop, const struct child_config *config,
                                 const struct allowed_program *program, const char *order, uint32_t deadline_ms,
                                 child_cb done, void *ctx)
 {
     const char *argv[ALLOWED_WORDS_MAX + 3] = { NULL }, *env[ALLOWED_WORDS_MAX + 1] = { NULL };
+    char input[(ALLOWED_WORDS_MAX + 1) * ALLOWED_WORD_MAX_BYTES];
     const struct child_request request = {
-        .argv = argv, .env = env, .t0_us = clock_now_us(), .deadline_ms = deadline_ms
+        .argv = argv, .stdin_text = input, .env = env, .t0_us = clock_now_us(), .deadline_ms = deadline_ms
     };
 
     for (unsigned i = 0; i < program->word_count; i++)
         argv[i] = program->run[i];
-    argv[program->word_count] = "-o";
-    argv[program->word_count + 1] = order;
+    if (program->word_count > 1) {
+        argv[program->word_count] = "-o";
+        argv[program->word_count + 1] = order;
+    }
+    text_set(input, sizeof input, "action=%s\n", order);
+    for (unsigned i = 0; i < program->option_count; i++)
+        text_add(input, sizeof input, "%s\n", program->options[i]);
     for (unsigned i = 0; i < program->variable_count; i++)
         env[i] = program->environment[i];
     return child_begin(loop, config, &request, done, ctx);
@@ -27,6 +39,44 @@ enum power fence_program_reads(const struct child_result *result)
     if (result->exit_code == 2 && strstr(result->output, "Status: OFF") != NULL)
         return POWER_OFF;
     return result->exit_code == 0 && strstr(result->output, "Status: ON") != NULL ? POWER_ON : POWER_UNKNOWN;
+}
+
+/* FNV-1a of the line, in lower case. A line with spaces is a placeholder, such as "To Be Filled By O.E.M.". */
+static machine_id machine_named(const char *line)
+{
+    size_t length = strcspn(line, "\r\n");
+    uint64_t hash = UINT64_C(0xcbf29ce484222325);
+
+    for (size_t i = 0; i < length; i++)
+        hash = (hash ^ (uint64_t)tolower((unsigned char)line[i])) * UINT64_C(0x100000001b3);
+    return length >= MACHINE_MIN_BYTES && memchr(line, ' ', length) == NULL ? hash : 0;
+}
+
+machine_id fence_program_machine(const struct allowed_program *program, const struct child_result *result)
+{
+    const char *said = strstr(result->output, "Machine: ");
+
+    if (said != NULL)
+        return machine_named(said + strlen("Machine: "));
+    for (unsigned i = program->option_count; i-- > 0;) /* an agent takes the last, and knows it by two names */
+        if (strncmp(program->options[i], "plug=", 5) == 0 || strncmp(program->options[i], "port=", 5) == 0)
+            return machine_named(program->options[i] + 5);
+    return 0;
+}
+
+machine_id fence_program_own_machine(const char *path)
+{
+    FILE *file = fopen(path, "re");
+    char line[ALLOWED_WORD_MAX_BYTES];
+    machine_id machine = file != NULL && fgets(line, sizeof line, file) != NULL ? machine_named(line) : 0;
+
+    if (file != NULL)
+        (void)fclose(file);
+    if (machine == 0 && path[0] != '\0')
+        log_event(
+            LOG_LEVEL_WARNING, "machine_unknown", "path=%s fix=%s", path,
+            "a failover will wait for the lease: let coordd read an id of 16 characters or more there, and restart it");
+    return machine;
 }
 
 bool fence_program_of(const struct site_config *site, const char *program)

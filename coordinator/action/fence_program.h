@@ -1,4 +1,5 @@
-/* A fence agent: a program of the ClusterLabs project, or one that speaks like it, which this host's file lists. It is given `-o off` or `-o status`. */
+/* A fence agent: a program of the ClusterLabs project, or one that speaks like it, which this host's file lists. It reads `action=off` or `action=status`
+ * and its options on standard input. One that is listed with arguments gets `-o off` or `-o status`, too: a ClusterLabs agent then ignores its input, and would reboot. */
 #ifndef COORD_ACTION_FENCE_PROGRAM_H
 #define COORD_ACTION_FENCE_PROGRAM_H
 
@@ -12,8 +13,18 @@ enum power { POWER_UNKNOWN, POWER_ON, POWER_OFF };
 struct child *fence_program_ask(uv_loop_t *loop, const struct child_config *config,
                                 const struct allowed_program *program, const char *order, uint32_t deadline_ms,
                                 child_cb done, void *ctx);
-/* What `-o status` has read. An exit code alone is no answer: 2 means "off", and also that the agent did not understand its arguments. */
+/* What `status` has read. An exit code alone is no answer: 2 means "off", and also that the agent did not understand its arguments. */
 enum power fence_program_reads(const struct child_result *result);
+
+/* The machine that a `status` speaks of: its line "Machine: ID", else the option `plug`. */
+machine_id fence_program_machine(const struct allowed_program *program, const struct child_result *result);
+/* The machine that the file's first line names. Blocks: for the start of the process. */
+machine_id fence_program_own_machine(const char *path);
+
+static inline bool machines_differ(machine_id a, machine_id b)
+{
+    return a != 0 && b != 0 && a != b;
+}
 
 /* The site names it, on either level. */
 bool fence_program_of(const struct site_config *site, const char *program);

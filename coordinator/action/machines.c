@@ -21,15 +21,16 @@ struct machines {
     unsigned place;                                /* of the next one in config.allowed->programs */
     bool found, failing;                           /* in this round */
     char why[ALLOWED_PROGRAMS_MAX][WHY_MAX_BYTES]; /* it is of no use; "": it is, as far as is known */
+    machine_id named[ALLOWED_PROGRAMS_MAX];        /* by its last answer */
     void (*closed)(void *ctx);                     /* NULL: it lives */
     void *closed_ctx;
 };
 
-/* The one that switches this site's machine off is for the others. Only who has a server of the service may have to take over. */
-static bool is_ours(const struct service *svc, site_id own, const struct site_config *at)
+/* The one that switches this site's machine off is for the others; its watchdog is ours. Only who has a server of the service may have to take over. */
+static bool is_ours(const struct service *svc, site_id own, const struct site_config *at, const char *program)
 {
-    return svc->present && at->site != own && service_config_site(&svc->config, own) != NULL &&
-           at->switch_off_program[0] != '\0';
+    return svc->present && service_config_site(&svc->config, own) != NULL &&
+           (at->site == own ? strcmp(at->watchdog_program, program) == 0 : fence_program_of(at, program));
 }
 
 static bool is_needed(const struct machines *m, const char *program)
@@ -39,8 +40,7 @@ static bool is_needed(const struct machines *m, const char *program)
 
     for (unsigned i = 0; i < s->service_end; i++)
         for (unsigned k = 0; k < s->services[i].config.site_count; k++)
-            if (is_ours(&s->services[i], own, &s->services[i].config.sites[k]) &&
-                fence_program_of(&s->services[i].config.sites[k], program))
+            if (is_ours(&s->services[i], own, &s->services[i].config.sites[k], program))
                 return true;
     return false;
 }
@@ -55,6 +55,7 @@ static void on_status(void *ctx, const struct child_result *result, const struct
     bool was_well = why[0] == '\0';
 
     m->child = NULL;
+    m->named[m->place - 1] = fence_program_machine(program, result);
     child_last_words(result, said, sizeof said);
     text_set(why, WHY_MAX_BYTES, "%s",
              err != NULL                                    ? err->text
@@ -64,7 +65,7 @@ static void on_status(void *ctx, const struct child_result *result, const struct
     m->failing = m->failing || why[0] != '\0';
     if (was_well && why[0] != '\0' && m->closed == NULL)
         log_event(LOG_LEVEL_WARNING, "fence_agent_fails", "program=%s reason=%s fix=%s", program->name, why,
-                  "type it here with -o status, as coordd's account (docs/switch-off.md)");
+                  "ask it for the status here, as coordd's account (docs/switch-off.md)");
     go_on(m);
 }
 
@@ -117,12 +118,15 @@ void machines_lack(const struct machines *m, action_lack emit, void *ctx)
             for (unsigned p = 0; p < m->config.allowed->program_count; p++) {
                 const struct site_config *at = &s->services[i].config.sites[k];
                 const struct allowed_program *program = &m->config.allowed->programs[p];
+                const struct lease *lease = &s->services[i].lease;
+                bool astray = lease->site == at->site && machines_differ(m->named[p], lease->enforcement.machine);
 
-                if (m->why[p][0] == '\0' || !is_ours(&s->services[i], own, at) || !fence_program_of(at, program->name))
+                if ((m->why[p][0] == '\0' && !astray) || !is_ours(&s->services[i], own, at, program->name))
                     continue;
                 text_set(lack.what, sizeof lack.what, "a failover could not switch %s off: %s",
-                         state_site_name(s, at->site), m->why[p]);
-                text_set(lack.fix, sizeof lack.fix, "mend %s: type it here with -o status (docs/switch-off.md)",
+                         state_site_name(s, at->site),
+                         astray ? "its agent points at another machine than the primary's machine_id" : m->why[p]);
+                text_set(lack.fix, sizeof lack.fix, "mend %s: ask it for the status here (docs/switch-off.md)",
                          program->run[0]);
                 emit(ctx, &s->services[i].config, &lack);
             }

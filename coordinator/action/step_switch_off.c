@@ -1,5 +1,8 @@
-/* The machine of the old primary is switched off by fence agents: `-o off`, then `-o status`, which must read off. An order that was accepted proves nothing.
- * Attempts take the site's two levels in turns. The agents of one level run at once, and each must read off: a machine runs on any one of its power supplies. */
+/* The machine of the old primary is switched off by fence agents. Check: `status` must not name another machine than the holder has reported. Fence: `off`.
+ * Verify: `status` must read off; an order that was accepted proves nothing.
+ * Attempts take the site's two levels in turns. The agents of one level run at once. The first that reads the holder's machine as off ends the level; else each
+ * must read off, since a machine runs on any one of its power supplies.
+ * The step `watchdog` only gives the order, at the machine itself: nobody there can read the reset back. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,21 +14,25 @@
 
 #define SAID_MAX_BYTES 100
 
+enum phase { PHASE_CHECK, PHASE_FENCE, PHASE_VERIFY, PHASE_DONE };
+static const char *const orders[PHASE_DONE] = { "status", "off", "status" };
+
 struct device {
     struct switch_off *level;
     const struct allowed_program *program;
-    const char *order;   /* that is under way */
+    enum phase phase;
     struct child *child; /* NULL: it has ended */
 };
 
 struct switch_off {
     struct attempt *a;
     struct device devices[SWITCH_OFF_ELSE_MAX];
-    unsigned count, ended_count, off_count;
-    bool cancelled;
+    unsigned count, ended_count, done_count;
+    bool proven, cancelled;
 };
 
-static void ask(struct device *d, const char *order);
+static void ask(struct device *d, enum phase phase);
+static void cancel(struct attempt *a);
 
 static void end(struct switch_off *o)
 {
@@ -33,44 +40,63 @@ static void end(struct switch_off *o)
     char names[DETAIL_MAX_BYTES] = "";
 
     for (unsigned i = 0; i < o->count; i++)
-        text_add(names, sizeof names, "%s%s", i > 0 ? " and " : "", o->devices[i].program->name);
-    if (o->off_count == o->count)
-        step_ok(a, "the machine of %s is off, %s %s, after %" PRId64 " ms", a->site_name, o->count > 1 ? "say" : "says",
-                names, (clock_now_us() - a->t0_us) / 1000);
+        if (o->devices[i].phase == PHASE_DONE)
+            text_add(names, sizeof names, "%s%s", names[0] != '\0' ? " and " : "", o->devices[i].program->name);
+    if (a->step == STEP_WATCHDOG && o->done_count > 0)
+        step_ok(a, "%s will reset the machine of %s; its node fences the server when it is back", names, a->site_name);
+    else if (o->proven || o->done_count == o->count)
+        step_ok(a, "the machine of %s is off, %s %s, after %" PRId64 " ms", a->site_name,
+                o->done_count > 1 ? "say" : "says", names, (clock_now_us() - a->t0_us) / 1000);
+    a->result.machine = o->proven ? a->machine : 0;
     free(o);
     attempt_end(a);
+}
+
+static bool succeeded(enum phase phase, const struct child_result *result)
+{
+    if (phase == PHASE_FENCE)
+        return result->exit_code == 0;
+    return fence_program_reads(result) == POWER_OFF ||
+           (phase == PHASE_CHECK && fence_program_reads(result) == POWER_ON);
 }
 
 static void on_ended(void *ctx, const struct child_result *result, const struct error *err)
 {
     struct device *d = ctx;
     struct switch_off *o = d->level;
-    bool ordered = strcmp(d->order, "off") == 0;
+    machine_id named = d->phase == PHASE_FENCE ? 0 : fence_program_machine(d->program, result);
     char said[SAID_MAX_BYTES];
 
     d->child = NULL;
     if (err != NULL) {
         step_failed(o->a, "%s", err->text);
-    } else if (ordered && result->exit_code == 0 && !o->cancelled) {
-        ask(d, "status");
-        return; /* on_ended continues */
-    } else if (!ordered && fence_program_reads(result) == POWER_OFF) {
-        o->off_count++;
-    } else {
+    } else if (!succeeded(d->phase, result)) {
         child_last_words(result, said, sizeof said);
-        step_failed(o->a, "%s -o %s ended with %d: %s", d->program->name, d->order, result->exit_code, said);
+        step_failed(o->a, "%s %s ended with %d: %s", d->program->name, orders[d->phase], result->exit_code, said);
+    } else if (machines_differ(named, o->a->machine)) {
+        step_failed(o->a, "%s points at another machine than the machine_id of %s", d->program->name, o->a->site_name);
+    } else if (d->phase == (o->a->step == STEP_WATCHDOG ? PHASE_FENCE : PHASE_VERIFY)) {
+        d->phase = PHASE_DONE;
+        o->done_count++;
+        if (named != 0 && named == o->a->machine) {
+            o->proven = true;
+            cancel(o->a);
+        }
+    } else if (!o->cancelled) {
+        ask(d, d->phase == PHASE_CHECK ? PHASE_FENCE : PHASE_VERIFY);
+        return; /* on_ended continues */
     }
     if (++o->ended_count == o->count)
         end(o);
 }
 
-static void ask(struct device *d, const char *order)
+static void ask(struct device *d, enum phase phase)
 {
     struct attempt *a = d->level->a;
 
-    d->order = order;
-    step_waits(a, "%s -o %s", d->program->name, order);
-    d->child = fence_program_ask(a->env->loop, &a->env->child, d->program, order, step_left_ms(a), on_ended, d);
+    d->phase = phase;
+    step_waits(a, "%s %s", d->program->name, orders[phase]);
+    d->child = fence_program_ask(a->env->loop, &a->env->child, d->program, orders[phase], step_left_ms(a), on_ended, d);
 }
 
 static void begin(struct attempt *a)
@@ -82,11 +108,13 @@ static void begin(struct attempt *a)
 
     if (old == NULL)
         return;
-    second = old->switch_off_else_count > 0 && a->number % 2 == 0;
+    second = a->step == STEP_SWITCH_OFF && old->switch_off_else_count > 0 && a->number % 2 == 0;
     o = step_memory(sizeof *o);
     *o = (struct switch_off){ .a = a, .count = second ? old->switch_off_else_count : 1u };
     for (unsigned i = 0; i < o->count; i++) {
-        const char *name = second ? old->switch_off_else[i] : old->switch_off_program;
+        const char *name = a->step == STEP_WATCHDOG ? old->watchdog_program
+                           : second                 ? old->switch_off_else[i]
+                                                    : old->switch_off_program;
 
         o->devices[i] = (struct device){ .level = o, .program = allowed_program(a->env->allowed, name, &lack) };
         if (o->devices[i].program == NULL) {
@@ -97,7 +125,7 @@ static void begin(struct attempt *a)
     }
     a->self = o;
     for (unsigned i = 0; i < o->count; i++)
-        ask(&o->devices[i], "off");
+        ask(&o->devices[i], a->machine != 0 ? PHASE_CHECK : PHASE_FENCE);
 }
 
 static void cancel(struct attempt *a)

@@ -22,7 +22,7 @@ struct view {
 /* The promotion waits for all that stands before the point of no return. */
 static bool waits_for(enum step step, enum step other)
 {
-    return step == STEP_PROMOTE ? !plan_step_of(other)->after_promote
+    return step == STEP_PROMOTE ? !plan_step_of(other)->after_promote && other != STEP_WATCHDOG
                                 : (plan_step_of(step)->needs >> (unsigned)other & 1u) != 0;
 }
 
@@ -55,6 +55,8 @@ static const char *lack_of(const struct view *v, const struct step_run *run, nod
         ready = action_ready(at, service_config_step(v->config, run->takeover), v->self->allowed, lack);
     if (run->step == STEP_SWITCH_OFF)
         ready = fence_programs_listed(at, v->self->allowed, lack);
+    if (run->step == STEP_WATCHDOG)
+        ready = allowed_program(v->self->allowed, at->watchdog_program, lack) != NULL;
     return ready ? "" : lack->what;
 }
 
@@ -68,6 +70,8 @@ static struct json_t *view_step(const struct view *v, const struct step_run *run
 
     if (run->step == STEP_SWITCH_OFF) /* nobody does it before a standby could be promoted */
         node = v->s->services[v->op.service].views[v->op.to].executor;
+    if (run->step == STEP_WATCHDOG)
+        node = v->s->services[v->op.service].lease.holder;
     if (own != NULL)
         action_by_hand(v->config, own, run->site, state_site_name(v->s, run->site), by_hand, sizeof by_hand);
     else

@@ -328,6 +328,7 @@ static struct json_t *view_lease(const struct state *s, const struct lease *leas
     json_put_int(o, "ttl_ms", lease->ttl_ms);
     json_put_int(o, "renewed_index", (int64_t)lease->renewed_index);
     json_put_text(o, "enforcement", lease->enforcement.enforcing ? "lease_guard" : "none");
+    json_put_bool(o, "machine_known", certificate_machine(lease) != 0);
     return o;
 }
 

@@ -96,6 +96,9 @@ static const struct field program_fields[] = {
                .help = "Variables for it, beside COORD_SERVICE, COORD_SITE, COORD_EPOCH, COORD_OPERATION, "
                        "COORD_ARGUMENT (of a runbook) and coordd's "
                        "PATH, HOME, LANG and LC_ALL. It is given no others."),
+    FIELD_LIST(allowed_program, options, option_count, "options", TEXTS, .shape = &shape_variable,
+               .help = "Of a fence agent: the lines key=value that it reads on standard input, after `action=off` or "
+                       "`action=status` (docs/switch-off.md). `run` is then its path alone."),
     FIELD(
         allowed_program, show_output, "show_output", BOOL, .fallback = "false",
         .help =
@@ -175,6 +178,10 @@ static const struct field fields[] = {
           .help = "Where Route 53's health checkers ask this node which site has a service: "
                   "HTTP in the open, for the Internet, and the pages alone that need no certificate. Left out: "
                   "nowhere."),
+    FIELD(node_config, machine_id, "machine_id", TEXT, .shape = &shape_path,
+          .help = "A file in which the hardware or the platform names this machine: its instance id or UUID. With it a "
+                  "failover does not wait for the lease once a fence agent has read this machine back as off "
+                  "(docs/switch-off.md)."),
     FIELD(node_config, timing, "timing", ENUM, .words = timing_profile_words, .fallback = "region",
           .help = "Raft's heartbeat and election: metro 60 ms and 300 ms, region 250 ms and 1 s, cautious 500 ms and 3 "
                   "s. The same at every node."),
@@ -297,6 +304,13 @@ static void check_start(const struct node_config *c, uint32_t i, struct yaml *y)
                    "name guard_socket");
 }
 
+/* An `action` of the file's would replace "status" in each check. */
+static bool option_is_forbidden(const char *option)
+{
+    return strncmp(option, "action=", 7) == 0 || strncmp(option, "password=", 9) == 0 ||
+           strncmp(option, "passwd=", 7) == 0 || strpbrk(option, "\r\n") != NULL;
+}
+
 static bool lies_in(const char *path, const char *directory)
 {
     size_t length = strlen(directory);
@@ -394,6 +408,13 @@ static void check_allowed(const struct node_config *c, struct yaml *y)
         (void)snprintf(path, sizeof path, "/programs/%" PRIu32 "/run", i);
         if (program->run[0][0] != '/')
             yaml_error(y, path, "key 'run': the program is an absolute path, got '%.60s'", program->run[0]);
+        if (program->option_count > 0 && program->word_count > 1)
+            yaml_error(y, path, "key 'run': a fence agent that has arguments ignores `options`; move them there");
+        for (unsigned k = 0; k < program->option_count; k++)
+            if (option_is_forbidden(program->options[k]))
+                yaml_error(y, path,
+                           "key 'options': each is one line; coordd gives the `action`, and a password comes from "
+                           "`password_script`");
     }
     check_names(y, "programs", "program", a->programs, sizeof a->programs[0], a->program_count);
     for (uint32_t i = 0; i < a->secret_count; i++) {

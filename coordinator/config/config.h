@@ -56,6 +56,7 @@ struct node_config {
     char site[NAME_MAX_BYTES];
     char data_dir[CONFIG_PATH_MAX_BYTES];
     char socket[CONFIG_SOCKET_MAX_BYTES];
+    char machine_id[CONFIG_PATH_MAX_BYTES]; /* "": "off" is no proof of this machine's end */
     char listen[ADDRESS_MAX_BYTES];
     char api[ADDRESS_MAX_BYTES];    /* "": the socket alone */
     char checks[ADDRESS_MAX_BYTES]; /* "": none */

@@ -8,6 +8,12 @@ const struct certificate_row certificate_rows[CERTIFICATE_KIND_COUNT] = {
                      .why = "its own coordinator had fenced it",
                      .giver = GIVER_HOLDER,
                      .covers_promises = true },
+    /* Anybody may switch the machine on again: then only its guard keeps the server closed. */
+    [CERT_DEVICE] = { .word = "DEVICE",
+                      .why = "its machine was read back as off",
+                      .giver = GIVER_LOG,
+                      .covers_promises = true,
+                      .needs_guard = true },
     [CERT_ACK_FENCE] = { .word = "ACK_FENCE",
                          .why = "each write needed the standby, which no longer confirmed any",
                          .giver = GIVER_LOG,
@@ -51,6 +57,11 @@ bool certificate_expiry_is_proof(const struct lease *lease)
     return lease->state == LEASE_EXPIRED && lease->enforcement.enforcing && lease->promises_ended_index != 0;
 }
 
+machine_id certificate_machine(const struct lease *lease)
+{
+    return lease->enforcement.enforcing && !lease->moved ? lease->enforcement.machine : 0;
+}
+
 bool certificate_counts(const struct proof *proof, enum certificate_kind kind, const struct lease *lease)
 {
     const struct certificate *c = &proof->kinds[kind];
@@ -83,7 +94,8 @@ bool certificate_any(const struct proof *proof, const struct lease *lease, enum 
 bool certificate_rests_on_clocks(const struct proof *proof, const struct lease *lease)
 {
     return certificate_counts(proof, CERT_EXPIRED, lease) && !certificate_counts(proof, CERT_AGENT, lease) &&
-           !certificate_counts(proof, CERT_ACK_FENCE, lease) && !certificate_counts(proof, CERT_OPERATOR, lease);
+           !certificate_counts(proof, CERT_DEVICE, lease) && !certificate_counts(proof, CERT_ACK_FENCE, lease) &&
+           !certificate_counts(proof, CERT_OPERATOR, lease);
 }
 
 bool certificate_covers_promises(const struct proof *proof, const struct lease *lease)

@@ -1,5 +1,5 @@
 /* Recorded proof that the old primary of an epoch can no longer acknowledge a write. Decides when a proof counts; how it is obtained is
- * the business of fencing/ (AGENT), of core/partner (ACK_FENCE), of core/lease (EXPIRED) and of a person (OPERATOR). docs/safety.md, Certificates. */
+ * the business of fencing/ (AGENT), of a fence agent (DEVICE), of core/partner (ACK_FENCE), of core/lease (EXPIRED) and of a person (OPERATOR). docs/safety.md, Certificates. */
 #ifndef COORD_CORE_CERTIFICATE_H
 #define COORD_CORE_CERTIFICATE_H
 
@@ -10,7 +10,7 @@
 #include <stdint.h>
 
 /* The strongest first. */
-enum certificate_kind { CERT_AGENT, CERT_ACK_FENCE, CERT_EXPIRED, CERT_OPERATOR, CERTIFICATE_KIND_COUNT };
+enum certificate_kind { CERT_AGENT, CERT_DEVICE, CERT_ACK_FENCE, CERT_EXPIRED, CERT_OPERATOR, CERTIFICATE_KIND_COUNT };
 
 enum certificate_giver {
     GIVER_HOLDER, /* the node that held the lease: it alone opened the servers of the epoch, and must name each */
@@ -55,6 +55,9 @@ void certificate_void_guarded(struct proof *proof);
 
 /* EXPIRED may be given for this lease: it expired, what enforces its end needs no contact, and no promise extends it. */
 bool certificate_expiry_is_proof(const struct lease *lease);
+
+/* The machine whose end would give DEVICE: all that this lease may have opened runs there, and starts closed. 0: there is none. */
+machine_id certificate_machine(const struct lease *lease);
 
 /* Counts now: given for the lease's epoch, the lease can no longer be extended, and no later sighting speaks against it. */
 bool certificate_counts(const struct proof *proof, enum certificate_kind kind, const struct lease *lease);

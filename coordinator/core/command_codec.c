@@ -203,6 +203,7 @@ static void visit_step_result(struct codec *c, struct command *m)
     codec_bool(c, &result->ok);
     codec_text(c, result->detail, sizeof(result->detail));
     codec_position(c, &result->position);
+    codec_u64(c, &result->machine);
     codec_instances(c, &result->instance_count, result->instances);
 }
 

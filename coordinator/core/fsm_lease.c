@@ -218,6 +218,15 @@ void fsm_certify_expiry(struct state *s, struct service *svc)
         fsm_certify(s, svc, CERT_EXPIRED, "its lease ran out, lease_guard was enforcing it, and no promise extends it");
 }
 
+/* A holder that is heard has started again, or the device or the reporting node lies: the holder can give AGENT instead. */
+void fsm_certify_machine(struct state *s, struct service *svc, machine_id off, const char *how)
+{
+    int holder = state_member_slot(s, svc->lease.holder);
+
+    if (off != 0 && off == certificate_machine(&svc->lease) && (holder < 0 || !s->members[holder].heard))
+        fsm_certify(s, svc, CERT_DEVICE, how);
+}
+
 void fsm_lease_expired(struct state *s, const struct command *c, struct outcome *o)
 {
     const struct command_lease_expired *in = &c->lease_expired;

@@ -300,9 +300,9 @@ void fsm_operation_approve(struct state *s, const struct command *c, struct outc
 static void tell_of_machines(struct state *s, const struct operation *op)
 {
     for (unsigned i = 0; i < op->run_count; i++)
-        if (op->runs[i].step == STEP_SWITCH_OFF && op->runs[i].attempt > 0)
+        if ((op->runs[i].step == STEP_SWITCH_OFF || op->runs[i].step == STEP_WATCHDOG) && op->runs[i].attempt > 0)
             event_add(s, FACT_MACHINE_OFF, op->service, op->runs[i].site, op->id, "%s",
-                      op->runs[i].state == RUN_DONE ? "is" : "may be");
+                      op->runs[i].step == STEP_SWITCH_OFF && op->runs[i].state == RUN_DONE ? "is" : "may be");
 }
 
 const char *fsm_abort(struct state *s, struct service *svc, const char *who, const char *reason)
@@ -509,6 +509,8 @@ void fsm_step_result(struct state *s, const struct command *c, struct outcome *o
     proof = plan_step_of(run->step)->proof;
     if (proof != NULL)
         fsm_certify(s, svc, (enum certificate_kind)(proof - certificate_rows), run->detail);
+    if (run->step == STEP_SWITCH_OFF)
+        fsm_certify_machine(s, svc, in->result.machine, run->detail);
     if (partner_is_severed_by(svc, run))
         fsm_certify(s, svc, CERT_ACK_FENCE, "each write needs the standby, and that is severed");
     fsm_ask_after(s, svc, run);

@@ -83,17 +83,28 @@ static uint32_t longer(uint32_t a_ms, uint32_t b_ms)
     return a_ms > b_ms ? a_ms : b_ms;
 }
 
+/* One life of a server has one machine, whatever its node calls that. */
+static bool has_moved(const struct lease *l, const struct enforcement *next)
+{
+    const struct enforcement *last = &l->enforcement;
+
+    return l->moved || (last->instance != 0 && next->instance != last->instance && next->machine != last->machine);
+}
+
 const char *lease_grant(struct lease *l, site_id site, node_id holder, epoch_t epoch, uint64_t index, uint32_t ttl_ms,
                         struct enforcement enforcement)
 {
     const char *why = refusal(l, LEASE_EV_GRANT);
+    bool moved = false;
 
     if (why != NULL)
         return why;
     if (epoch <= l->epoch)
         return "the epoch does not rise";
-    if (l->site == site && !(l->state == LEASE_EXPIRED && l->promises_ended_index != 0))
+    if (l->site == site && !(l->state == LEASE_EXPIRED && l->promises_ended_index != 0)) {
         ttl_ms = longer(ttl_ms, l->ttl_ms);
+        moved = has_moved(l, &enforcement);
+    }
     enforcement.known_index = index; /* its holder acts on it from this entry on */
     *l = (struct lease){ .state = LEASE_LIVE,
                          .site = site,
@@ -101,6 +112,7 @@ const char *lease_grant(struct lease *l, site_id site, node_id holder, epoch_t e
                          .epoch = epoch,
                          .renewed_index = index,
                          .ttl_ms = ttl_ms,
+                         .moved = moved,
                          .enforcement = enforcement };
     (void)remember_instance(l, enforcement.instance); /* the list is empty: it fits */
     return NULL;
@@ -133,6 +145,7 @@ const char *lease_renew(struct lease *l, node_id holder, epoch_t epoch, uint64_t
         return why;
     l->renewed_index = index;
     l->ttl_ms = longer(ttl_ms, l->ttl_ms);
+    l->moved = has_moved(l, &enforcement);
     l->enforcement = enforcement;
     return NULL;
 }

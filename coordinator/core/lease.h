@@ -45,6 +45,7 @@ struct enforcement {
     uint64_t known_index;
     struct holding holding;
     struct partner_report partner;
+    machine_id machine; /* that the server runs on */
 };
 
 struct lease {
@@ -57,6 +58,7 @@ struct lease {
     uint64_t promises_ended_index; /* of the entry that says that no promise extends it any more; 0: none says so yet */
     uint32_t ttl_ms; /* the longest that it was renewed with: a lower one counts from the next expiry or promotion on */
     struct enforcement enforcement; /* as reported by that renewal, or by the grant */
+    bool moved;                     /* a server on another machine than the one reported last may still be open */
     uint8_t instance_count;
     instance_id instances[INSTANCES_MAX]; /* every server life that may have been opened in this epoch */
 };

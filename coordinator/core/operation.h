@@ -22,10 +22,10 @@ _Static_assert(PERSON_MAX_BYTES + sizeof " via " + NAME_MAX_BYTES <= WHO_MAX_BYT
 #define ARGUMENT_MAX_BYTES 96 /* what a person tells the steps of a runbook: until when to restore, for example */
 #define RUN_HELD_MS INT64_MAX /* step_run.retry_after_ms: it waits for a person */
 #define RUNS_MAX 23
-_Static_assert(RUNS_MAX >= 2 * (SITES_MAX - 1) + 2 + TAKEOVER_MAX,
+_Static_assert(RUNS_MAX >= 2 * (SITES_MAX - 1) + 3 + TAKEOVER_MAX,
                "each candidate is severed or reconnected, and the old site prepared or switched off, and fenced; all "
                "steps may be early");
-_Static_assert(RUNS_MAX >= SITES_MAX + 1 + 3 + TAKEOVER_MAX,
+_Static_assert(RUNS_MAX >= SITES_MAX + 2 + 3 + TAKEOVER_MAX,
                "and three steps lead to the first write, which others follow");
 _Static_assert(RUNS_MAX >= 3 + 2 * TAKEOVER_MAX, "drill-check and drill-teardown have two lists of steps each");
 
@@ -57,6 +57,7 @@ _Static_assert(RUNS_MAX >= 3 + 2 * TAKEOVER_MAX, "drill-check and drill-teardown
 #define STEP_LIST(X)                                                                                                   \
     X(STEP_SEVER, "sever")           /* a candidate's WAL receiver ends and stays off; its position is read */         \
     X(STEP_FENCE, "fence")           /* the old site's executor proves every server of the epoch stopped or closed */  \
+    X(STEP_WATCHDOG, "watchdog")     /* the old primary's node lets its machine be reset; proves nothing */            \
     X(STEP_SWITCH_OFF, "switch_off") /* the machine of the old primary is off, read back by another site's node */     \
     X(STEP_PROMOTE, "promote")       /* pg_promote at the target, behind its closed guard */                           \
     X(STEP_CHECKPOINT, "checkpoint") /* makes the new timeline durable: a later pg_rewind needs it */                  \
@@ -109,6 +110,7 @@ struct step_result {
     bool ok;
     char detail[DETAIL_MAX_BYTES]; /* one line for a person */
     struct position position;      /* sever */
+    machine_id machine;            /* switch_off: the one that was read back as off */
     uint8_t instance_count;        /* fence: the servers that are proven stopped or closed for the epoch */
     instance_id instances[INSTANCES_MAX];
 };

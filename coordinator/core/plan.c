@@ -6,11 +6,13 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "core/early.h"
+#include "core/gates.h"
 #include "core/partner.h"
 #include "core/promotion.h"
 #include "core/verdict.h"
 
 #define BIT(step) (1u << (step))
+#define FENCE_TRIES 3u /* before the watchdog */
 
 /* CHECKPOINT runs beside the way to the first write: only a later rewind needs it, and on a large database it takes minutes. */
 static const struct plan_step steps[STEP_COUNT] = {
@@ -28,6 +30,10 @@ static const struct plan_step steps[STEP_COUNT] = {
                      .what = "the old site's node to prove its servers stopped or closed (or the lease to expire)",
                      .way = PLAN_WAY_FENCED,
                      .by_hand = "switch the old primary off" },
+    [STEP_WATCHDOG] = { .deadline_ms = 10000,
+                        .retry_ms = 1000,
+                        .what = "the watchdog of the old primary's machine to be armed",
+                        .way = PLAN_WAY_SKIP },
     [STEP_SWITCH_OFF] = { .needs = 0,
                           .safety = true,
                           .deadline_ms = 60000,
@@ -142,6 +148,7 @@ void plan_prepare(struct operation *op)
 void plan_begin(const struct state *s, struct operation *op)
 {
     const struct service_config *config = &s->services[op->service].config;
+    const struct site_config *old = service_config_site(config, op->from);
 
     for (unsigned i = 0; op->kind != OPERATION_SWITCHOVER && i < config->site_count; i++)
         if (config->sites[i].site != op->from)
@@ -150,9 +157,11 @@ void plan_begin(const struct state *s, struct operation *op)
         (void)operation_add_run(op, STEP_FENCE, op->from);
     if (op->kind == OPERATION_SWITCHOVER)
         (void)operation_add_run(op, STEP_RECEIVE, op->to);
-    if (op->kind == OPERATION_FAILOVER && !config->accept_vm_pause &&
+    if (op->kind == OPERATION_FAILOVER && (!config->accept_vm_pause || service_off_proves(&s->services[op->service])) &&
         service_switches_off(&s->services[op->service], op->from))
         (void)operation_add_run(op, STEP_SWITCH_OFF, op->from);
+    if (op->kind == OPERATION_FAILOVER && old != NULL && old->watchdog_program[0] != '\0')
+        (void)operation_add_run(op, STEP_WATCHDOG, op->from);
     if (op->kind != OPERATION_SWITCHOVER)
         plan_early(s, op);
 }
@@ -295,6 +304,28 @@ bool plan_run_follows(const struct service_config *config, const struct step_run
     return false;
 }
 
+/* The machine stays on where its own node or the partner can fence the old primary, or has done so. */
+static bool switch_off_is_due(const struct service *svc)
+{
+    const struct site_view *old = &svc->views[svc->operation.from];
+
+    if (certificate_any(&svc->proof, &svc->lease, NULL))
+        return !svc->config.accept_vm_pause && certificate_rests_on_clocks(&svc->proof, &svc->lease);
+    return service_off_proves(svc) && !partner_fences(svc) && old->verdict == VERDICT_DOWN &&
+           evidence_has(old->evidence, KIND_NODE);
+}
+
+/* The last level before a person: waiting has proven nothing, and the old primary's node has failed to fence it. One attempt only, so that a reset which
+ * swallows the result is not repeated. */
+static bool watchdog_is_due(const struct service *svc, const struct step_run *run)
+{
+    const struct step_run *fence = operation_run(&svc->operation, STEP_FENCE, run->site);
+
+    return run->attempt == 0 && service_enforced(svc) && svc->lease.state == LEASE_EXPIRED &&
+           svc->lease.promises_ended_index != 0 && !certificate_any(&svc->proof, &svc->lease, NULL) && fence != NULL &&
+           fence->attempt > FENCE_TRIES;
+}
+
 bool plan_run_due(const struct service *svc, const struct operation *op, const struct step_run *run, int64_t now_ms)
 {
     const struct plan_step *step = plan_step_of(run->step);
@@ -306,17 +337,18 @@ bool plan_run_due(const struct service *svc, const struct operation *op, const s
         return false;
     if (partner_is_severed_by(svc, run))
         return true; /* nothing is acknowledged that it has not received */
-    /* By hand the old primary may be alive: the standby receives until nothing more is acknowledged there. In a failover it is cut off from
-     * whatever the old primary may still send, and beside the proof, since time counts. */
-    if (run->step == STEP_SEVER && op->kind == OPERATION_PROMOTE && op->certified_ms == 0)
+    /* By hand, or in a failover that has not waited for the lease, the old primary may be alive: the standby receives until nothing more is acknowledged there.
+     * Else it is cut off from whatever the old primary may still send, and beside the proof, since time counts. */
+    if (run->step == STEP_SEVER && (op->kind == OPERATION_PROMOTE || service_off_proves(svc)) && op->certified_ms == 0)
         return false;
     /* While promises may keep the old primary open, the standby goes on receiving what is acknowledged there. */
     if (run->step == STEP_SEVER && svc->lease.promises_ended_index == 0 && op->certified_ms == 0)
         return false;
     if (run->step == STEP_FENCE && drill_simulates_loss(svc)) /* a lost site gives no proof */
         return false;
-    /* Where the old primary's own node can still fence it, or has done so, the machine stays on. */
-    if (run->step == STEP_SWITCH_OFF && !certificate_rests_on_clocks(&svc->proof, &svc->lease))
+    if (run->step == STEP_WATCHDOG && !watchdog_is_due(svc, run))
+        return false;
+    if (run->step == STEP_SWITCH_OFF && !switch_off_is_due(svc))
         return false;
     for (unsigned i = 0; i < op->run_count; i++)
         if (!run_ended(&op->runs[i]) && plan_run_follows(&svc->config, run, &op->runs[i]))
@@ -347,18 +379,29 @@ static node_id heard_at(const struct state *s, const struct service *svc, site_i
     return slot >= 0 && s->members[slot].heard ? s->members[slot].id : 0;
 }
 
+/* Before the proof no standby need be severed yet: then the target must still pass its gates. */
+static bool can_take_over(const struct state *s, const struct operation *op)
+{
+    const uint32_t of_target = BIT(GATE_TARGET) | BIT(GATE_STANDBY) | BIT(GATE_ABLE) | BIT(GATE_READY) | BIT(GATE_GAP);
+    const struct step_run *sever = operation_run(op, STEP_SEVER, op->to);
+    char why[DETAIL_MAX_BYTES];
+
+    if (op->certified_ms == 0 && sever != NULL && sever->attempt == 0)
+        return (gates_check(s, op->service, op->to, op->kind, 0, s->now_ms) & of_target) == 0;
+    return promotion_candidate(s, op, why, sizeof why) != SITE_NONE;
+}
+
 /* A node of another site than the old primary's, of the target's first. 0: none is heard, or the machine has to stay on; also while nobody can take over, since
  * the old primary may come back, and is all that there is. */
 static node_id switches_off(const struct state *s, const struct operation *op)
 {
     const struct service *svc = &s->services[op->service];
     node_id node = heard_at(s, svc, op->to);
-    char why[DETAIL_MAX_BYTES];
 
     for (unsigned i = 0; node == 0 && i < svc->config.site_count; i++)
         if (svc->config.sites[i].site != op->from)
             node = heard_at(s, svc, svc->config.sites[i].site);
-    return serves_others(s, svc) || promotion_candidate(s, op, why, sizeof why) == SITE_NONE ? 0 : node;
+    return serves_others(s, svc) || !can_take_over(s, op) ? 0 : node;
 }
 
 node_id plan_run_node(const struct state *s, const struct operation *op, const struct step_run *run)
@@ -369,6 +412,8 @@ node_id plan_run_node(const struct state *s, const struct operation *op, const s
 
     if (run->step == STEP_SWITCH_OFF)
         return switches_off(s, op);
+    if (run->step == STEP_WATCHDOG)
+        return switches_off(s, op) != 0 ? svc->lease.holder : 0;
     if (proof != NULL && proof->giver == GIVER_HOLDER && svc->lease.site == run->site && svc->lease.holder != 0)
         return svc->lease.holder;
     return executor != 0 ? executor : state_site_node(s, run->site);

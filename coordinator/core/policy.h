@@ -99,6 +99,7 @@ struct site_config { /* one eligible site of one service */
     char switch_off_program[NAME_MAX_BYTES]; /* how the nodes of the other sites do; may be empty */
     char switch_off_else[SWITCH_OFF_ELSE_MAX][NAME_MAX_BYTES]; /* when that fails: all of these */
     uint8_t switch_off_else_count;
+    char watchdog_program[NAME_MAX_BYTES]; /* how its own node has the machine reset; may be empty */
 };
 
 /* A step is tried until it succeeds; or TAKEOVER_ATTEMPTS times, and then it waits for a person, is skipped, or aborts its operation. */

@@ -52,14 +52,18 @@ static const struct field site_fields[] = {
     FIELD(site_config, switch_off_program, "switch_off_program", TEXT, .shape = &shape_program, .example = "off-a1",
           .hint =
               "what it runs stands in the file of each node of the other sites, under programs: - { name: off-a1, run: "
-              "[ \"/usr/sbin/fence_ipmilan\", \"--ip=10.0.0.9\" ] }; here write switch_off_program: off-a1",
+              "[ /usr/sbin/fence_ipmilan ], options: [ ip=10.0.0.9 ] }; here write switch_off_program: off-a1",
           .help =
               "A fence agent that the files of the nodes at the other sites list under `programs`: it switches the "
               "machine of the PostgreSQL server here off. Where a service does not say `accept_vm_pause`, a failover "
-              "waits for it."),
+              "waits for it. Where the node here has a `machine_id`, \"off\" ends the wait for the lease."),
     FIELD_LIST(site_config, switch_off_else, switch_off_else_count, "switch_off_else", TEXTS, .shape = &shape_program,
                .help = "Fence agents that are tried when `switch_off_program` fails, all at once: those of the outlets "
-                       "that feed the machine. Each must read off."),
+                       "that feed the machine. Each must read off, unless one proves the end of the whole machine."),
+    FIELD(site_config, watchdog_program, "watchdog_program", TEXT, .shape = &shape_program,
+          .help =
+              "A fence agent that the file of the node here lists, such as coord-fence-watchdog. It resets the machine "
+              "when a failover has no proof and this node cannot stop its server. The reset itself proves nothing."),
 };
 static const struct record site_record = RECORD("sites", site_fields);
 

@@ -14,7 +14,8 @@ static bool waits_for_the_machine(const struct service *svc, const struct operat
 {
     const struct step_run *off = operation_run(op, STEP_SWITCH_OFF, SITE_NONE);
 
-    return off != NULL && off->state != RUN_DONE && certificate_rests_on_clocks(&svc->proof, &svc->lease);
+    return !svc->config.accept_vm_pause && off != NULL && off->state != RUN_DONE &&
+           certificate_rests_on_clocks(&svc->proof, &svc->lease);
 }
 
 bool promotion_allowed(const struct state *s, const struct operation *op, epoch_t old_epoch, site_id site,

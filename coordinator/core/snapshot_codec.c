@@ -25,6 +25,7 @@ static void visit_lease(struct codec *c, struct lease *l)
     codec_u64(c, &l->promises_ended_index);
     codec_u32(c, &l->ttl_ms);
     codec_enforcement(c, &l->enforcement);
+    codec_bool(c, &l->moved);
     codec_instances(c, &l->instance_count, l->instances);
 }
 

@@ -176,6 +176,13 @@ static inline bool service_switches_off(const struct service *svc, site_id site)
     return at != NULL && at->switch_off_program[0] != '\0';
 }
 
+/* To switch the primary's machine off would prove its end, without waiting for the lease. */
+static inline bool service_off_proves(const struct service *svc)
+{
+    return service_switches_off(svc, svc->primary) && certificate_machine(&svc->lease) != 0 &&
+           svc->proof.veto.epoch != svc->lease.epoch;
+}
+
 /* No node has ever had an answer where the primary is looked at, while the node beside it finds its server alive and renews its lease: the
  * configuration is wrong, not the server. A server that did answer there and no longer does is lost to its clients, too, and that is a failure. */
 static inline bool service_misplaced(const struct service *svc)

@@ -101,8 +101,10 @@ enum verdict verdict_of(const struct state *s, service_id service, site_id site,
     if (t.inside_failing > 0 && majority_outside(&t))
         return t.gray == t.failing ? VERDICT_GRAY : VERDICT_FAILED;
     /* Nobody there speaks for it, or what it says is not that it fails. Its right to be primary must have ended first; only a
- * synchronous service, whose move loses nothing, does not wait for that when the whole site is silent. */
-    if (svc->primary == site && (svc->lease.state == LEASE_EXPIRED || (svc->partner.in_sync && t.inside_heard == 0)) &&
+     * service with a faster proof (ACK_FENCE, DEVICE) does not wait for that when the whole site is silent. */
+    if (svc->primary == site &&
+        (svc->lease.state == LEASE_EXPIRED ||
+         ((svc->partner.in_sync || service_off_proves(svc)) && t.inside_heard == 0)) &&
         majority_outside(&t) && t.up == 0 && kind_count(t.kinds) >= 2)
         return VERDICT_DOWN;
     if (svc->primary == site && svc->lease.state == LEASE_EXPIRED && drill_simulates_loss(svc))

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "action/action.h"
+#include "action/fence_program.h"
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/text.h"
@@ -421,6 +422,7 @@ static void init_node(struct daemon *d)
 {
     const struct storage_generation *generation = node_uv_generation(d->raft);
     struct node_setup setup = { .self = d->config.id,
+                                .machine = fence_program_own_machine(d->config.machine_id),
                                 .tick_ms = raft_timing_of(d->config.timing).heartbeat_ms / 2,
                                 .beat_ms = timing_of(d->config.timing).probe_interval_ms,
                                 .first = &d->first,

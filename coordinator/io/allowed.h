@@ -23,7 +23,9 @@ struct allowed_program {
     char run[ALLOWED_WORDS_MAX][ALLOWED_WORD_MAX_BYTES]; /* an absolute path and its arguments; never a shell line */
     uint8_t variable_count;
     char environment[ALLOWED_WORDS_MAX][ALLOWED_WORD_MAX_BYTES]; /* "NAME=value" */
-    bool show_output; /* what it writes holds no secret, and may enter the log */
+    uint8_t option_count;
+    char options[ALLOWED_WORDS_MAX][ALLOWED_WORD_MAX_BYTES]; /* "key=value": a fence agent's standard input */
+    bool show_output;                                        /* what it writes holds no secret, and may enter the log */
 };
 
 struct allowed_secret {

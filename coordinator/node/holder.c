@@ -231,6 +231,7 @@ void holder_on_guard(struct holder *h, const struct state *s, service_id service
     report = (struct enforcement){ .enforcing = guard->enforcing && !guard->bypass,
                                    .instance = guard->instance,
                                    .known_index = sample->known_index,
+                                   .machine = h->machine,
                                    .holding = guard->holding,
                                    .partner = guard->partner };
     sample->instance = guard->instance;

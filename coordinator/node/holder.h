@@ -86,6 +86,7 @@ struct holder_service {
 
 struct holder {
     node_id self;
+    machine_id machine; /* that this process runs on */
     uint64_t last_token;
     uint64_t acts_from; /* log index; 0: not known yet */
     struct holder_ops ops;

@@ -82,6 +82,7 @@ struct node_ports {
 
 struct node_setup {
     node_id self;
+    machine_id machine;
     char name[NAME_MAX_BYTES], site[NAME_MAX_BYTES];
     uint32_t tick_ms, beat_ms;                /* node_tick() and node_beat() are called this often */
     uint64_t first_token;                     /* random */

@@ -94,6 +94,7 @@ void node_lease_init(struct node *n)
                                     .ask = node_promise_ask };
 
     holder_init(&n->holder, n->config.self, n->config.first_token, &ops);
+    n->holder.machine = n->config.machine;
 }
 
 /* --- its life, for the log --- */

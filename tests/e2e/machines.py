@@ -1,14 +1,21 @@
-"""Where nobody has accepted that a paused guest may wake with its clock behind, a failover waits until the machine of the old primary is off."""
+"""Where nobody has accepted that a paused guest may wake with its clock behind, a failover waits until the machine of the old primary is off,
+and no longer: its lease still runs."""
 from __future__ import annotations
 
 from lab.machine import Machine
 from tests.e2e.scenario import Stage, scenario
 
 
-@scenario()
+@scenario(timing={"ttl": "120s"})
 def a_machine_that_stands_still_is_switched_off_before_the_other_site_takes_over(stage: Stage) -> None:
     lab = stage.lab
     machine = Machine(lab.processes, lab.a.kill, lab.work / "machine", lab.work / "log/machine.log")
+    a1 = lab.node("site-a")
+    a1.kill()
+    a1.config_file.write_text(f"machine_id: {machine.directory}/id\n" + a1.config_file.read_text(encoding="utf-8"), encoding="utf-8")
+    a1.start()
+    lab.until(lambda: lab.node("site-c").service()["lease"]["machine_known"], 60, "a renewal that names the machine")
+    lab.until(lambda: lab.node("site-c").service()["health"] == "ok", 60, "a service that is well again")
     text = lab.services_file.read_text(encoding="utf-8")
     text = text.replace("    accept_vm_pause: true\n", "").replace("      - site: site-a\n", "      - site: site-a\n        switch_off_program: off-site-a\n")
     lab.services_file.write_text(text, encoding="utf-8")
@@ -17,7 +24,9 @@ def a_machine_that_stands_still_is_switched_off_before_the_other_site_takes_over
     lab.with_nothing_under_way(lab.a.freeze)
     stage.moved(60)
     stage.expect(machine.is_off(), "the machine of site-a is off")
-    steps = {step["step"]: step for step in lab.node("site-b").ctl("report", str(stage.operations()[0]["id"]))["operation"]["steps"]}
+    operation = lab.node("site-b").ctl("report", str(stage.operations()[0]["id"]))["operation"]
+    stage.expect(operation["certificate"] == "DEVICE", "that is the proof")
+    steps = {step["step"]: step for step in operation["steps"]}
     stage.say(f"  {steps['switch_off']['detail']}")
     stage.expect(steps["switch_off"]["state"] == "done" and steps["switch_off"]["node"] == "b1", "the node of site-b has read that back")
     stage.counts(lost=0)

@@ -1,5 +1,5 @@
 if(TARGET coord_action AND TARGET lease_guard)
-  coord_test(test_exec_steps integration SOURCES ${CMAKE_SOURCE_DIR}/tests/integration/test_exec_steps.c
+  coord_test(test_exec_steps integration SOURCES ${CMAKE_SOURCE_DIR}/tests/integration/test_exec_steps.c ${CMAKE_SOURCE_DIR}/tests/integration/exec_fences.c
              ${CMAKE_SOURCE_DIR}/tests/integration/exec_rig.c
              ${CMAKE_SOURCE_DIR}/tests/integration/dns_servers.c ${CMAKE_SOURCE_DIR}/tests/integration/script_server.c
              LINKS coord_action coord_pg_fixture)
@@ -25,6 +25,7 @@ if(TARGET coord_action)
   coordd_test(redis 120)
   coordd_test(notify 120)
   coordd_test(fence_aws 120)
+  coordd_test(fence_scripts 600)
   add_executable(aws_tool ${CMAKE_CURRENT_LIST_DIR}/aws_tool.c)
   target_link_libraries(aws_tool PRIVATE coord_io_aws)
   add_dependencies(aws_tool coord-supervise)

@@ -55,4 +55,8 @@ void bypass_guard(const char *path, bool on, epoch_t epoch);
 bool write_is_acknowledged(const struct pg_server *s, const char *sql);
 void text(char *out, size_t capacity_bytes, const char *value);
 
+/* exec_fences.c */
+void a_machine_is_off_when_its_fence_agent_reads_that_back(void **state);
+void only_the_holders_own_machine_is_a_proof(void **state);
+
 #endif

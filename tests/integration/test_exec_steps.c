@@ -325,58 +325,6 @@ static void run_starts_the_program_that_this_host_lists(void **state)
               "/etc/coord/node.yaml, and restart coordd");
 }
 
-static void switches_off(const char *program)
-{
-    text(state_now.services[0].config.sites[SITE_A].switch_off_program, NAME_MAX_BYTES, program);
-}
-
-static void a_machine_is_off_when_its_fence_agent_reads_that_back(void **state)
-{
-    static const struct allowed_program listed[] = {
-        /* each is given -o off, then -o status */
-        { .name = "good",
-          .word_count = 3,
-          .run = { "/bin/sh", "-c", "[ $1 = off ] || { echo Status: OFF; exit 2; }" } },
-        { .name = "dummy", .word_count = 3, .run = { "/usr/sbin/fence_dummy", "--type=file", "--status-file=/none" } },
-        { .name = "stays-on", .word_count = 3, .run = { "/bin/sh", "-c", "echo Status: ON" } },
-        { .name = "wrong-use",
-          .word_count = 3,
-          .run = { "/bin/sh", "-c", "[ $1 = off ] || { echo usage >&2; exit 2; }" } },
-        { .name = "no-answer", .word_count = 3, .run = { "/bin/sh", "-c", "echo Connection timed out >&2; exit 1" } },
-        { .name = "hanging", .word_count = 2, .run = { "/usr/bin/tail", "-f" } },
-    };
-    struct site_config *site = &state_now.services[0].config.sites[SITE_A];
-
-    (void)state;
-    memcpy(allowed_here.programs, listed, sizeof listed);
-    allowed_here.program_count = sizeof listed / sizeof listed[0];
-    switches_off("good");
-    assert_says(must_succeed(node_b, STEP_SWITCH_OFF, SITE_A), "the machine of site-a is off, says good, after ");
-    switches_off("dummy");
-    assert_says(must_succeed(node_b, STEP_SWITCH_OFF, SITE_A), "the machine of site-a is off, says dummy, after ");
-    switches_off("stays-on");
-    must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "stays-on -o status ended with 0: Status: ON");
-    switches_off("wrong-use");
-    must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "wrong-use -o status ended with 2: usage");
-    switches_off("no-answer");
-    must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "no-answer -o off ended with 1: Connection timed out");
-    switches_off("hanging");
-    must_fail(node_b_hasty, STEP_SWITCH_OFF, SITE_A, "hanging -o off");
-    switches_off("other");
-    must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "this host lists no program other");
-    site->switch_off_else_count = 2;
-    for (int wrong = 0; wrong < 2; wrong++) {
-        if (last.attempt % 2 == 0) /* the first level's turn */
-            must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "this host lists no program other");
-        text(site->switch_off_else[0], NAME_MAX_BYTES, wrong ? "stays-on" : "good");
-        text(site->switch_off_else[1], NAME_MAX_BYTES, "dummy");
-        if (wrong)
-            must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "stays-on -o status");
-        else
-            assert_says(must_succeed(node_b, STEP_SWITCH_OFF, SITE_A), "is off, say good and dummy");
-    }
-}
-
 static void sql_runs_a_statement_at_the_new_primary_and_compares_its_answer(void **state)
 {
     const char *login = login_at(&standby);
@@ -585,6 +533,7 @@ int main(void)
         cmocka_unit_test(rfc2136_points_a_name_at_the_new_site),
         cmocka_unit_test(run_starts_the_program_that_this_host_lists),
         cmocka_unit_test(a_machine_is_off_when_its_fence_agent_reads_that_back),
+        cmocka_unit_test(only_the_holders_own_machine_is_a_proof),
         cmocka_unit_test(sql_runs_a_statement_at_the_new_primary_and_compares_its_answer),
         cmocka_unit_test(sql_says_nothing_of_a_secret_that_is_no_login),
         cmocka_unit_test(kubernetes_is_a_cluster_that_this_host_lists),

@@ -24,7 +24,7 @@ class FenceAws(emulators.Amazon):
     def agent(self, order: str) -> tuple[int, str]:
         environment = {"PATH": os.environ["PATH"], "AWS_ENDPOINT_URL": self.endpoint,
                        "AWS_ACCESS_KEY_ID": self.OWNER["aws_access_key_id"], "AWS_SECRET_ACCESS_KEY": self.OWNER["aws_secret_access_key"]}
-        done = subprocess.run([sys.executable, *AGENT, "--region=us-east-1", f"--plug={self.instance}", "-o", order], env=environment,
+        done = subprocess.run([sys.executable, *AGENT], input=f"action={order}\nregion=us-east-1\nplug={self.instance}\n", env=environment,
                               stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True, timeout=60, check=False)
         return done.returncode, done.stdout.strip()
 

@@ -25,7 +25,7 @@ REPORTS = ("AddressSanitizer", "LeakSanitizer", "runtime error:", "event=invaria
 ORDERS = ("service_put", "service_remove", "service_set", "operation_start", "operation_approve", "operation_abort", "operator_certificate", "step_skip", "member_add",
           "member_remove", "member_set", "lead", "rejoin", "step_begin", "drill_start", "drill_stop")
 BODIES = {  # of core/command_codec.c: service, Place, Node, Truth, and numbers as in struct
-    "node_heard": "NT", "quorum_back": "Q", "node_started": "NB", "cluster_version": "B", "executor_set": "sPN", "grant": "sPNQTQQQITQTQTQ", "renew": "sQNITQQQITQTQTQ",
+    "node_heard": "NT", "quorum_back": "Q", "node_started": "NB", "cluster_version": "B", "executor_set": "sPN", "grant": "sPNQTQQQQITQTQTQ", "renew": "sQNITQQQQITQTQTQ",
     "lease_expired": "sQQ", "sighting": "sPQNQ", "gates_noted": "sPI", "step_assign": "QBIN", "promote": "QQP", "promises_ended": "sQN"}
 FAR = 1 << 25  # above what a node believes of a term (raft/recv_check.h)
 HUGE = (1 << 63, (1 << 64) - 1, (1 << 64) - 2, 1 << 32)

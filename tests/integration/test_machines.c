@@ -18,15 +18,17 @@ static uv_loop_t loop;
 static struct state *applied;
 static char lacks[1000];
 
-static struct allowed allowed = { .program_count = 4,
-                                  .programs = { { .name = "own", .word_count = 1, .run = { "/bin/false" } },
-                                                { .name = "off-a",
-                                                  .word_count = 3,
-                                                  .run = { "/bin/sh", "-c", "echo Connection timed out >&2; exit 1" } },
-                                                { .name = "off-c",
-                                                  .word_count = 3,
-                                                  .run = { "/bin/sh", "-c", "[ $1 = status ] && echo Status: ON" } },
-                                                { .name = "start-app", .word_count = 1, .run = { "/bin/false" } } } };
+static struct allowed allowed = {
+    .program_count = 4,
+    .programs = { { .name = "own", .word_count = 1, .run = { "/bin/false" } },
+                  { .name = "off-a",
+                    .word_count = 3,
+                    .run = { "/bin/sh", "-c", "echo Connection timed out >&2; exit 1" } },
+                  { .name = "off-c",
+                    .word_count = 3,
+                    .run = { "/bin/sh", "-c", "[ $1 = status ] && echo Status: ON Machine: i-0123456789abcdef0" } },
+                  { .name = "reset", .word_count = 1, .run = { "/bin/false" } } }
+};
 
 static const struct state *state_now(void *ctx)
 {
@@ -73,13 +75,19 @@ static void one_that_does_not_answer_is_told_before_it_is_needed(void **state)
         text_set(applied->sites[i].name, NAME_MAX_BYTES, "site-%c", 'a' + (int)i);
         text_set(svc->config.sites[i].switch_off_program, NAME_MAX_BYTES, "%s", programs[i]);
     }
+    text_set(svc->config.sites[B].watchdog_program, NAME_MAX_BYTES, "reset");
     while (lacks[0] == '\0') {
         (void)uv_run(&loop, UV_RUN_ONCE);
         machines_lack(m, on_lack, NULL);
     }
-    assert_string_equal(lacks,
-                        "app: a failover could not switch site-a off: Connection timed out; mend /bin/sh: type it here "
-                        "with -o status (docs/switch-off.md)\n");
+    assert_string_equal(lacks, "app: a failover could not switch site-a off: Connection timed out; mend /bin/sh: ask "
+                               "it for the status here (docs/switch-off.md)\n");
+    svc->lease = (struct lease){ .site = C, .enforcement.machine = 7 };
+    while (strstr(lacks, "site-c off: its agent points at another machine") == NULL) {
+        lacks[0] = '\0';
+        (void)uv_run(&loop, UV_RUN_ONCE);
+        machines_lack(m, on_lack, NULL);
+    }
     machines_close(m, on_closed, &closed); /* while the next one is asked */
     while (!closed)
         (void)uv_run(&loop, UV_RUN_ONCE);

@@ -34,6 +34,11 @@ BY_SEEDS = {
         (
             ('coordinator/core/partner.c', 'return svc->partner.in_sync && op->state', 'return op->state'),
         )),
+    'any_machine_that_is_off': Mutant(
+        '"off" is proof whichever machine the device points at',
+        (
+            ('coordinator/core/fsm_lease.c', 'off == certificate_machine(&svc->lease)', 'certificate_machine(&svc->lease) != 0'),
+        )),
     'expiry_after_half_a_ttl': Mutant(
         'the leader counts only half of the ttl',
         (

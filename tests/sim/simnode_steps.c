@@ -199,7 +199,8 @@ static void do_effect(struct server *s, struct effect *e)
     case STEP_REMOVE:
         e->result.ok = true;
         return;
-    case STEP_SWITCH_OFF: /* at another site's server: simnode_begin */
+    case STEP_SWITCH_OFF: /* no server does these: switch_off */
+    case STEP_WATCHDOG:
     case STEP_COUNT:
         break;
     }
@@ -398,6 +399,25 @@ static struct effect effect_of(struct simnode *n, const struct attempt *a, unsig
     return e;
 }
 
+/* The old primary's node survives with all that it has under way, and anybody may start the server again at once. A device may point at a stranger's
+ * machine, and a watchdog may never bite. */
+static void switch_off(struct simnode *n, struct effect_slot *slot)
+{
+    struct attempt *a = slot->attempt;
+    struct world *w = n->world;
+    struct server *old = &w->services[a->service].servers[a->site];
+    bool misses = w->options.ladder && sim_chance(w->sim, 300000);
+
+    if (old->running && !misses)
+        server_kill(old);
+    if (w->options.ladder && a->step == STEP_SWITCH_OFF) {
+        a->result.machine = misses ? UINT64_MAX : old->host + 1;
+        if (!misses && !old->host_dead && !old->switched_off && !old->half_written && sim_chance(w->sim, 500000))
+            server_start(old);
+    }
+    slot_end(n, slot, true, misses ? "nothing has happened to the machine" : "the machine is off");
+}
+
 void simnode_begin(void *ctx, struct attempt *a)
 {
     struct simnode *n = ctx;
@@ -416,12 +436,8 @@ void simnode_begin(void *ctx, struct attempt *a)
     e = effect_of(n, a, index);
     if (server == NULL || sim_chance(s, n->world->options.step_fails_ppm)) {
         slot_end(n, slot, false, "failed for a reason of its own");
-    } else if (a->step == STEP_SWITCH_OFF) { /* anybody may switch it on again at once */
-        struct server *old = &n->world->services[a->service].servers[a->site];
-
-        if (old->running)
-            server_kill(old);
-        slot_end(n, slot, true, "the machine is off");
+    } else if (a->step == STEP_SWITCH_OFF || a->step == STEP_WATCHDOG) {
+        switch_off(n, slot);
     } else if (!server->running && a->step == STEP_FENCE) {
         do_fence(server, &e);
         a->result = e.result;

@@ -340,7 +340,9 @@ static void fill_config(struct world *w, unsigned service, struct service_config
     for (unsigned i = 0; i < w->server_count; i++) {
         c->sites[i].site = (site_id)i;
         c->sites[i].port = i == 0 ? w->options.first_port : SERVER_PORT;
-        text_set(c->sites[i].switch_off_program, NAME_MAX_BYTES, "%s", w->options.switch_off ? "off" : "");
+        text_set(c->sites[i].switch_off_program, NAME_MAX_BYTES, "%s",
+                 w->options.switch_off || w->options.ladder ? "off" : "");
+        text_set(c->sites[i].watchdog_program, NAME_MAX_BYTES, "%s", w->options.ladder ? "reset" : "");
         text_set(c->sites[i].host, sizeof c->sites[i].host, "host-%u", i);
         text_set(c->sites[i].health_url, sizeof c->sites[i].health_url, "http://host-%u/health", i);
     }

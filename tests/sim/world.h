@@ -36,6 +36,7 @@ struct world_options {
     uint32_t step_fails_ppm;   /* for a reason of its own */
     bool ask;                  /* the application is started when a person says so */
     bool early;                /* the application is started with the move, and a runbook follows an abort */
+    bool ladder;               /* nodes know their machines, so that "off" is a proof; and they have watchdogs */
     bool switch_off;           /* a failover waits until the machine of the old primary is off */
     uint16_t first_port;       /* of the servers of site 0, as the configuration names it */
     bool leaders_only;         /* no fault but in who leads: nothing may move */

@@ -84,6 +84,7 @@ void full_config(struct service_config *c)
         END(s->publish_address);
         END(s->switch_off);
         END(s->switch_off_program);
+        END(s->watchdog_program);
         s->switch_off_else_count = SWITCH_OFF_ELSE_MAX;
         for (unsigned k = 0; k < SWITCH_OFF_ELSE_MAX; k++)
             END(s->switch_off_else[k]);

@@ -303,7 +303,7 @@ bool core_grant(struct core *k, site_id site, bool enforcing)
                                        .node = svc->views[site].executor,
                                        .last_epoch = svc->lease.epoch,
                                        .enforcement = { enforcing, INSTANCE, k->state.applied_index, k->holding,
-                                                        k->partner } };
+                                                        k->partner, k->machine } };
     return core_apply(k);
 }
 
@@ -318,8 +318,12 @@ static bool renew(struct core *k, node_id node, epoch_t epoch, uint32_t ttl_ms, 
 bool core_renew(struct core *k, bool enforcing)
 {
     const struct service *svc = core_app(k);
-    struct enforcement report = { enforcing, svc->lease.instance_count ? svc->lease.instances[0] : INSTANCE,
-                                  k->state.applied_index, k->holding, k->partner };
+    struct enforcement report = { enforcing,
+                                  svc->lease.instance_count ? svc->lease.instances[0] : INSTANCE,
+                                  k->state.applied_index,
+                                  k->holding,
+                                  k->partner,
+                                  k->machine };
 
     return renew(k, svc->lease.holder, svc->lease.epoch, svc->config.timing.ttl_ms, report);
 }
@@ -327,7 +331,7 @@ bool core_renew(struct core *k, bool enforcing)
 bool core_renew_as(struct core *k, node_id node, epoch_t epoch, instance_id instance, uint32_t ttl_ms)
 {
     return renew(k, node, epoch, ttl_ms,
-                 (struct enforcement){ true, instance, k->state.applied_index, k->holding, k->partner });
+                 (struct enforcement){ true, instance, k->state.applied_index, k->holding, k->partner, k->machine });
 }
 
 bool core_promises_ended(struct core *k, node_id node)
@@ -493,6 +497,7 @@ bool core_done_at(struct core *k, enum step step, site_id site, uint64_t lsn)
     r->result.ok = true;
     if (lsn != 0)
         r->result.position = (struct position){ .known = true, .timeline = 1, .lsn = lsn };
+    r->result.machine = k->machine;
     if (step == STEP_FENCE) {
         r->result.instance_count = lease->instance_count;
         memcpy(r->result.instances, lease->instances, sizeof lease->instances);

@@ -32,6 +32,7 @@ struct core {
     int64_t now_ms;                /* stamped into the next entry */
     struct holding holding;        /* of the server that asks for the lease */
     struct partner_report partner; /* likewise */
+    machine_id machine;            /* likewise; and the one that a step reads as off */
     uint8_t bytes[2][1024 * 1024];
 };
 

@@ -52,7 +52,7 @@ static void a_grant_needs_the_sites_executor(void **state)
                                        A,
                                        NODE_B,
                                        core_app(k)->lease.epoch,
-                                       { true, INSTANCE, core_app(k)->enforced_index, k->holding, k->partner } };
+                                       { true, INSTANCE, core_app(k)->enforced_index, k->holding, k->partner, 0 } };
     assert_refused(core_apply(k), k);
     core_expect_reason(k, "not the site's executor");
     c->grant.node = 0;
@@ -74,7 +74,7 @@ static void a_late_duplicate_of_a_grant_is_refused(void **state)
     assert_accepted(core_expire(k), k);
     c = core_command(k, COMMAND_GRANT);
     c->grant = (struct command_grant){
-        APP, A, NODE_A, epoch - 1, { true, INSTANCE, core_app(k)->enforced_index, k->holding, k->partner }
+        APP, A, NODE_A, epoch - 1, { true, INSTANCE, core_app(k)->enforced_index, k->holding, k->partner, 0 }
     };
     assert_refused(core_apply(k), k);
     core_expect_reason(k, "the log has moved on");
@@ -182,11 +182,12 @@ static void a_report_of_an_old_setting_confesses_nothing(void **state)
 
     assert_accepted(core_expire(k), k);
     c = core_command(k, COMMAND_GRANT);
-    c->grant = (struct command_grant){ APP,
-                                       A,
-                                       NODE_A,
-                                       core_app(k)->lease.epoch,
-                                       { false, INSTANCE, core_app(k)->enforced_index - 1, k->holding, k->partner } };
+    c->grant =
+        (struct command_grant){ APP,
+                                A,
+                                NODE_A,
+                                core_app(k)->lease.epoch,
+                                { false, INSTANCE, core_app(k)->enforced_index - 1, k->holding, k->partner, 0 } };
     assert_refused(core_apply(k), k);
     assert_true(proven(k));
 }
@@ -244,7 +245,7 @@ static void a_report_from_before_a_pause_says_nothing_after_it(void **state)
     assert_accepted(core_set(k, SERVICE_RESUME), k);
     c = core_command(k, COMMAND_RENEW);
     c->renew = (struct command_renew){
-        APP, core_app(k)->lease.epoch, NODE_A, 2000, { true, INSTANCE, before, k->holding, k->partner }
+        APP, core_app(k)->lease.epoch, NODE_A, 2000, { true, INSTANCE, before, k->holding, k->partner, 0 }
     }; /* "enforcing", and delayed */
     assert_accepted(core_apply(k), k);
     assert_false(core_app(k)->lease.enforcement.enforcing);

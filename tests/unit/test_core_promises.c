@@ -94,7 +94,7 @@ static void a_renewal_that_knows_the_future_is_refused(void **state)
                                        core_app(k)->lease.epoch,
                                        NODE_A,
                                        2000,
-                                       { true, INSTANCE, k->state.applied_index + 1, k->holding, k->partner } };
+                                       { true, INSTANCE, k->state.applied_index + 1, k->holding, k->partner, 0 } };
     assert_refused(core_apply(k), k);
     core_expect_reason(k, "which is not before this one");
 }

@@ -1,4 +1,4 @@
-/* A service that does not accept that its primary's guest may be paused: a failover waits until the machine is off. */
+/* The fence ladder: when the old primary's machine is switched off or reset, and what that proves. */
 #include "base/text.h"
 #include "core/plan.h"
 #include "core_fixture.h"
@@ -113,6 +113,148 @@ static void a_machine_that_was_not_told_is_no_news(void **state)
     assert_false(core_event_says(k, EVENT_ALARM, "the machine of site-a"));
 }
 
+/* The holder has told its machine, and falls silent while its lease is live. */
+static void lose_a_known_machine(struct core *k, bool enforcing)
+{
+    text_set(core_app(k)->config.sites[A].switch_off_program, NAME_MAX_BYTES, "off-a1");
+    k->machine = 7;
+    assert_accepted(core_renew(k, enforcing), k);
+    assert_accepted(core_heard(k, NODE_A, false), k);
+    assert_accepted(core_opinion(k, NODE_B, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
+    assert_accepted(core_opinion(k, NODE_C, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
+}
+
+static void race_the_lease(struct core *k)
+{
+    lose_a_known_machine(k, true);
+    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    assert_accepted(core_promises_ended(k, NODE_B), k);
+    assert_accepted(core_assign(k, STEP_SWITCH_OFF, A), k);
+}
+
+static bool proven(struct core *k)
+{
+    return certificate_any(&core_app(k)->proof, &core_app(k)->lease, NULL);
+}
+
+static void promote_by(struct core *k, enum certificate_kind kind)
+{
+    assert_accepted(core_assign(k, STEP_SEVER, B), k);
+    assert_accepted(core_done(k, STEP_SEVER, B), k);
+    assert_accepted(core_promote(k, B), k);
+    assert_int_equal(core_operation(k)->certificate, kind);
+}
+
+static void a_known_machine_that_is_off_ends_the_wait_for_the_lease(void **state)
+{
+    struct core *k = *state;
+
+    race_the_lease(k);
+    assert_refused(core_assign(k, STEP_SEVER, B), k); /* the old primary may still acknowledge */
+    assert_accepted(core_done(k, STEP_SWITCH_OFF, A), k);
+    assert_int_equal(core_app(k)->lease.state, LEASE_REVOKED);
+    promote_by(k, CERT_DEVICE);
+}
+
+static void a_lease_that_ends_first_does_not_wait_for_the_device(void **state)
+{
+    struct core *k = *state;
+
+    race_the_lease(k);
+    assert_accepted(core_expire_alone(k), k);
+    promote_by(k, CERT_EXPIRED);
+}
+
+static void another_machine_that_is_off_proves_nothing(void **state)
+{
+    struct core *k = *state;
+
+    race_the_lease(k);
+    k->machine = 8;
+    assert_accepted(core_done(k, STEP_SWITCH_OFF, A), k);
+    assert_false(proven(k));
+}
+
+static void nobody_is_believed_that_a_holder_who_is_heard_is_off(void **state)
+{
+    struct core *k = *state;
+
+    race_the_lease(k);
+    assert_accepted(core_heard(k, NODE_A, true), k);
+    assert_accepted(core_done(k, STEP_SWITCH_OFF, A), k);
+    assert_false(proven(k));
+}
+
+static void a_machine_that_would_start_open_gives_no_proof(void **state)
+{
+    struct core *k = *state;
+
+    lose_a_known_machine(k, false);
+    assert_refused(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    core_app(k)->config.accept_vm_pause = false;
+    assert_accepted(core_expire(k), k);
+    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    assert_refused(core_assign(k, STEP_SWITCH_OFF, A), k);
+}
+
+static void a_machine_that_comes_back_with_broken_glass_voids_the_proof(void **state)
+{
+    struct core *k = *state;
+
+    race_the_lease(k);
+    assert_accepted(core_done(k, STEP_SWITCH_OFF, A), k);
+    assert_accepted(core_grant(k, A, false), k);
+    assert_false(proven(k));
+}
+
+static void a_known_machine_stays_on_while_the_target_is_lost(void **state)
+{
+    struct core *k = *state;
+
+    lose_a_known_machine(k, true);
+    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    assert_accepted(core_opinion(k, NODE_B, B, OPINION_FAILED, ROLE_STANDBY, 1u << KIND_DATABASE), k);
+    assert_refused(core_assign(k, STEP_SWITCH_OFF, A), k);
+}
+
+static void a_lease_that_was_used_on_two_machines_has_to_run_out(void **state)
+{
+    struct core *k = *state;
+    struct lease *lease = &core_app(k)->lease;
+
+    k->machine = 8;
+    assert_accepted(core_renew_as(k, NODE_A, lease->epoch, INSTANCE + 1, lease->ttl_ms), k);
+    assert_int_equal(certificate_machine(lease), 0);
+    assert_accepted(core_expire_alone(k), k); /* promises may keep the first machine open */
+    assert_accepted(core_grant(k, A, true), k);
+    assert_int_equal(certificate_machine(lease), 0);
+    assert_accepted(core_expire(k), k);
+    assert_accepted(core_grant(k, A, true), k);
+    assert_int_equal(certificate_machine(lease), 8);
+}
+
+static void the_watchdog_is_the_last_level_and_proves_nothing(void **state)
+{
+    struct core *k = *state;
+
+    text_set(core_app(k)->config.sites[A].watchdog_program, NAME_MAX_BYTES, "reset");
+    assert_accepted(core_renew(k, false), k);
+    core_ready_to_promote(k);
+    for (int i = 0; i < 4; i++) {
+        assert_refused(core_assign(k, STEP_WATCHDOG, A), k);
+        assert_accepted(core_assign(k, STEP_FENCE, A), k);
+        assert_accepted(core_failed(k, STEP_FENCE, A), k);
+        core_pass(k, 1000);
+    }
+    assert_accepted(core_assign(k, STEP_WATCHDOG, A), k);
+    assert_int_equal(core_operation(k)->runs[core_run(k, STEP_WATCHDOG, A)].node, NODE_A);
+    assert_accepted(core_done(k, STEP_WATCHDOG, A), k);
+    assert_refused(core_promote(k, B), k);
+    assert_accepted(core_assign(k, STEP_FENCE, A), k);
+    assert_accepted(core_done(k, STEP_FENCE, A), k);
+    assert_accepted(core_promote(k, B), k);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, core_setup, core_teardown)
 
 int main(void)
@@ -125,6 +267,15 @@ int main(void)
         TEST(the_machine_stays_on_for_a_paused_service_that_answers),
         TEST(whoever_undoes_a_failover_hears_of_the_machine),
         TEST(a_machine_that_was_not_told_is_no_news),
+        TEST(a_known_machine_that_is_off_ends_the_wait_for_the_lease),
+        TEST(a_lease_that_ends_first_does_not_wait_for_the_device),
+        TEST(another_machine_that_is_off_proves_nothing),
+        TEST(nobody_is_believed_that_a_holder_who_is_heard_is_off),
+        TEST(a_machine_that_would_start_open_gives_no_proof),
+        TEST(a_machine_that_comes_back_with_broken_glass_voids_the_proof),
+        TEST(a_known_machine_stays_on_while_the_target_is_lost),
+        TEST(a_lease_that_was_used_on_two_machines_has_to_run_out),
+        TEST(the_watchdog_is_the_last_level_and_proves_nothing),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

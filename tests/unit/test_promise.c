@@ -224,9 +224,10 @@ static void a_question_survives_and_nothing_else_is_read_as_one(void **state)
     size_t length = 0;
 
     (void)state;
-    ask = (struct promise_ask){ UINT64_MAX,
-                                UINT64_MAX - 1,
-                                { SERVICES_MAX - 1, 3, 4, 5, { true, 6, 7, { 8, 9, true, 10 }, { 11, true, 12 } } } };
+    ask =
+        (struct promise_ask){ UINT64_MAX,
+                              UINT64_MAX - 1,
+                              { SERVICES_MAX - 1, 3, 4, 5, { true, 6, 7, { 8, 9, true, 10 }, { 11, true, 12 }, 13 } } };
     assert_int_equal(promise_ask_encode(&ask, bytes, PROMISE_MESSAGE_MAX_BYTES, &length), STATUS_OK);
     assert_int_equal(promise_ask_decode(&read, bytes, length), STATUS_OK);
     assert_int_equal(read.token, ask.token);

@@ -1,0 +1,89 @@
+/* The part of test_exec_steps that runs fence agents. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "action/fence_program.h"
+#include "tests/integration/exec_rig.h"
+
+static void switches_off(const char *program)
+{
+    text(state_now.services[0].config.sites[SITE_A].switch_off_program, NAME_MAX_BYTES, program);
+}
+
+void a_machine_is_off_when_its_fence_agent_reads_that_back(void **state)
+{
+    static const struct allowed_program listed[] = {
+        /* one with arguments is given -o off, then -o status */
+        { .name = "good",
+          .word_count = 3,
+          .run = { "/bin/sh", "-c", "[ $1 = off ] || { echo Status: OFF; exit 2; }" } },
+        { .name = "dummy",
+          .word_count = 1,
+          .run = { "/usr/sbin/fence_dummy" },
+          .option_count = 2,
+          .options = { "status_file=/none", "plug=I-0123456789ABCDEF0" } },
+        { .name = "mute", .word_count = 3, .run = { "/bin/sh", "-c", "sleep 600" } },
+        { .name = "stays-on", .word_count = 3, .run = { "/bin/sh", "-c", "echo Status: ON" } },
+        { .name = "wrong-use",
+          .word_count = 3,
+          .run = { "/bin/sh", "-c", "[ $1 = off ] || { echo usage >&2; exit 2; }" } },
+        { .name = "no-answer", .word_count = 3, .run = { "/bin/sh", "-c", "echo Connection timed out >&2; exit 1" } },
+        { .name = "hanging", .word_count = 2, .run = { "/usr/bin/tail", "-f" } },
+    };
+    struct site_config *site = &state_now.services[0].config.sites[SITE_A];
+
+    (void)state;
+    memcpy(allowed_here.programs, listed, sizeof listed);
+    allowed_here.program_count = sizeof listed / sizeof listed[0];
+    switches_off("good");
+    assert_says(must_succeed(node_b, STEP_SWITCH_OFF, SITE_A), "the machine of site-a is off, says good, after ");
+    switches_off("dummy");
+    assert_says(must_succeed(node_b, STEP_SWITCH_OFF, SITE_A), "the machine of site-a is off, says dummy, after ");
+    switches_off("stays-on");
+    must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "stays-on status ended with 0: Status: ON");
+    switches_off("wrong-use");
+    must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "wrong-use status ended with 2: usage");
+    switches_off("no-answer");
+    must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "no-answer off ended with 1: Connection timed out");
+    switches_off("hanging");
+    must_fail(node_b_hasty, STEP_SWITCH_OFF, SITE_A, "hanging off");
+    switches_off("other");
+    must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "this host lists no program other");
+    site->switch_off_else_count = 2;
+    for (int wrong = 0; wrong < 2; wrong++) {
+        if (last.attempt % 2 == 0) /* the first level's turn */
+            must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "this host lists no program other");
+        text(site->switch_off_else[0], NAME_MAX_BYTES, wrong ? "stays-on" : "good");
+        text(site->switch_off_else[1], NAME_MAX_BYTES, "dummy");
+        if (wrong)
+            must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "stays-on status");
+        else
+            assert_says(must_succeed(node_b, STEP_SWITCH_OFF, SITE_A), "is off, say good and dummy");
+    }
+}
+
+void only_the_holders_own_machine_is_a_proof(void **state)
+{
+    struct site_config *site = &state_now.services[0].config.sites[SITE_A];
+    struct lease *lease = &state_now.services[0].lease, before = *lease;
+
+    (void)state;
+    lease->epoch = state_now.services[0].operation.old_epoch;
+    lease->enforcement.machine =
+        fence_program_machine(NULL, &(struct child_result){ .output = "Machine: i-0123456789abcdef0\n" });
+    text(site->switch_off_else[0], NAME_MAX_BYTES, "mute");
+    switches_off("good");
+    assert_int_equal(must_succeed(node_b, STEP_SWITCH_OFF, SITE_A)->machine, 0); /* it names none */
+    assert_int_equal(must_succeed(node_b, STEP_SWITCH_OFF, SITE_A)->machine, lease->enforcement.machine);
+    lease->enforcement.machine++;
+    switches_off("dummy");
+    must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "dummy points at another machine");
+    text(site->watchdog_program, NAME_MAX_BYTES, "stays-on");
+    assert_says(must_succeed(node_a, STEP_WATCHDOG, SITE_A), "stays-on will reset the machine of site-a");
+    *lease = before;
+}

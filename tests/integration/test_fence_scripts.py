@@ -1,0 +1,101 @@
+"""coord's own fence agents. The watchdog is a named pipe: no test arms a real one. Kubernetes is the real API server, under `tests/run kube`; the test
+writes the reports of the kubelet."""
+from __future__ import annotations
+
+import os
+import re
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+import yaml
+
+SOURCE = Path(__file__).resolve().parents[2]
+sys.path.insert(0, str(SOURCE))
+from tests.integration.real_kubernetes import PROGRAMS, RBAC, Real  # noqa: E402
+
+PODS = "/api/v1/namespaces/other/pods"
+
+
+class Agent(unittest.TestCase):
+    def setUp(self) -> None:
+        self.host = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="coord-fence-")))
+
+    def ask(self, script: str, **options: object) -> tuple[int, str]:
+        done = subprocess.run([SOURCE / "fencing" / script], input="".join(f"{key}={value}\n" for key, value in options.items()), text=True,
+                              capture_output=True, timeout=120, check=False, env={**os.environ, "HOME": str(self.host)})
+        return done.returncode, done.stderr if done.returncode == 1 else done.stdout
+
+
+class Watchdog(Agent):
+    def test_only_the_order_arms_it_and_that_is_read_back(self) -> None:
+        device, state = self.host / "dog0", self.host / "sys/dog0/state"
+
+        def agent(action: str) -> tuple[int, str]:
+            return self.ask("watchdog.sh", action=action, device=device, sysfs=self.host / "sys")
+
+        state.parent.mkdir(parents=True)
+        state.write_bytes(b"inactive\n")
+        self.assertIn("expected device=", agent("status")[1])
+        device.write_bytes(b"never opened")
+        self.assertEqual((agent("status"), device.read_bytes()), ((0, "Status: ON\n"), b"never opened"))
+        self.assertIn("has stopped when it was closed", agent("off")[1])
+        state.write_bytes(b"active\n")
+        self.assertIn("another program uses it", agent("status")[1])
+        for path in (device, state):
+            path.unlink()
+            os.mkfifo(path)
+        driver = self.enterContext(subprocess.Popen(["sh", "-c", 'echo inactive >$1; read -r fed <$0; echo active >$1; echo "$fed"', device, state], stdout=subprocess.PIPE))
+        self.addCleanup(driver.kill)
+        self.assertEqual((agent("off"), driver.communicate(timeout=60)[0]), ((0, ""), b"1\n"))
+
+
+class ApiAlone(Real):
+    """kwok would report for a node that this test wants cut off."""
+
+    def run(self, program: str, *options: str) -> None:
+        if program in ("etcd", "kube-apiserver"):
+            super().run(program, *options)
+
+
+class Pod(Agent):
+    def agent(self, action: str) -> tuple[int, str]:
+        return self.ask("kubernetes.sh", action=action, kubeconfig=self.host / "config", namespace="other", pod="db-0", power_timeout=0)
+
+    def test_a_pod_is_off_only_by_the_word_of_its_kubelet(self) -> None:
+        cluster = ApiAlone(self.host)
+        self.addCleanup(cluster.close)
+
+        def report(phase: str, ends: tuple[str, str], ready: str = "True") -> None:
+            states = [{"name": name, "state": {"terminated": {"reason": end, "exitCode": 137}} if end else {"running": {}}} for name, end in zip("ab", ends)]
+            cluster.ask("PATCH", f"{PODS}/db-0/status", {"status": {"phase": phase, "containerStatuses": states}})
+            cluster.ask("PATCH", "/api/v1/nodes/db/status", {"status": {"conditions": [{"type": "Ready", "status": ready}]}})
+
+        rules = yaml.safe_load(re.search(r"```yaml\n(rules:.*?)```", (SOURCE / "docs/switch-off.md").read_text(encoding="utf-8"), re.DOTALL)[1])["rules"]
+        cluster.ask("PATCH", f"{RBAC}/clusterroles/coord", {"rules": [{**rule, "verbs": ["get"]} for rule in rules]})
+        cluster.ask("POST", "/api/v1/nodes", {"metadata": {"name": "db"}})
+        cluster.ask("POST", PODS, {"metadata": {"name": "db-0"}, "spec": {"nodeName": "db", "containers": [{"name": name, "image": "db"} for name in "ab"]}})
+        machine = f"Machine: {cluster.get('other', 'pods', 'db-0')['metadata']['uid']}\n"
+        report("Running", ("", ""))
+        self.assertIn("may not patch pod db-0", self.agent("status")[1])
+        cluster.ask("PATCH", f"{RBAC}/clusterroles/coord", {"rules": rules})
+        self.assertEqual(self.agent("status"), (0, machine + "Status: ON\n"))
+        self.assertIn("the kubelet of db has not reported the end", self.agent("off")[1])
+        self.assertIn("deletionTimestamp", cluster.get("other", "pods", "db-0")["metadata"])
+        cluster.ask("DELETE", f"{PODS}/db-0", {"gracePeriodSeconds": 0})
+        for may_run in (("Running", ("Error", "Error")), ("Failed", ("Error", "")), ("Failed", ("Error", "ContainerStatusUnknown")),
+                        ("Failed", ("Error", "Error"), "Unknown")):
+            report(*may_run)
+            self.assertEqual(self.agent("status"), (0, machine + "Status: ON\n"), may_run)
+        report("Failed", ("Error", "Completed"))
+        self.assertEqual(self.agent("off")[0], 0)
+        self.assertEqual(self.agent("status"), (2, machine + "Status: OFF\n"))
+        self.assertEqual(self.agent("on")[0], 0)
+        code, said = self.agent("status")
+        self.assertEqual((code, "not found" in said), (1, True))
+
+
+if __name__ == "__main__":
+    unittest.main(defaultTest=None if PROGRAMS in os.environ else "Watchdog")
