@@ -82,6 +82,7 @@ class Processes:
 
     children: list[Child] = field(default_factory=list)
     marker: str = ""
+    homes: dict[str, Path] = field(default_factory=dict)  # the directory of each site
 
     def __post_init__(self) -> None:
         self.marker = f"lab{os.getpid()}."
@@ -138,7 +139,11 @@ class Processes:
         parents, states = _process_table()
         found = {pid for pid in parents if _environment_mark(pid) == wanted}
         found |= {c.pid for c in self.children if c.name.startswith(site + ".") and c.alive()}
-        return _with_descendants(found, parents, states)
+        return _with_descendants(found | self._adopted(site, parents), parents, states)
+
+    def _adopted(self, site: str, parents: dict[int, int]) -> set[int]:
+        """A server that coordd has started has no mark, and outlives its starter. It stands in its site's directory."""
+        return {pid for pid, parent in parents.items() if parent == os.getpid() and self.homes.get(site) in _directory_of(pid).parents}
 
     def tree(self, pid: int) -> list[int]:
         """A process and all its descendants that still live."""
@@ -182,6 +187,7 @@ class Processes:
                 if mark is not None and mark.startswith(self.marker.encode()):
                     pids.add(pid)
             pids |= {c.pid for c in self.children if c.alive()}
+            pids = pids.union(*(self._adopted(site, parents) for site in self.homes))
             everything = _with_descendants(pids, parents, states)
             if not everything:
                 break
@@ -260,6 +266,13 @@ def _process_table() -> tuple[dict[int, int], dict[int, str]]:
         threads = int(fields[17])
         states[int(entry)] = "ending" if fields[0] == "Z" and threads > 1 else fields[0]
     return parents, states
+
+
+def _directory_of(pid: int) -> Path:
+    try:
+        return Path(f"/proc/{pid}/cwd").readlink()
+    except OSError:  # it has ended
+        return Path("/")
 
 
 def _environment_mark(pid: int) -> bytes | None:

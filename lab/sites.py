@@ -332,6 +332,7 @@ class Lab:
                                          self._server_certificate(site), site.namespace)
             self._write_application(site)
         self.sites[name] = site
+        self.processes.homes[name] = site.directory.resolve()
 
     def _server_certificate(self, site: Site) -> Path | None:
         """On loopback addresses coord needs none."""

@@ -50,7 +50,8 @@ def run_e2e() -> Result:
     """The longest first."""
     built = build(SOURCE, "release", (*PROGRAMS, "coordd_next", "lab_relay", "faultfs"))
     installed(EMULATOR)  # first: the network of its own that a job gets cannot fetch packages
-    long = [Quickstart("e2e: quickstart", "the quickstart does what it says", [str(SOURCE / "quickstart"), "--json"], on_disk=True),
+    long = [Quickstart("e2e: quickstart", "the quickstart does what it says, and leaves no server running",
+                       ["sh", "-c", "./quickstart --json && ! grep -sqx postgres /proc/[0-9]*/comm"], on_disk=True),
             side_by_side.Job("e2e: quickstart route53", "the quickstart at an emulator of Route 53", [str(SOURCE / "quickstart"), "--dns", "route53"]),
             side_by_side.Job("e2e: soak", f"a soak of {SOAK_CUT[0]} minute", soak_command(built, *SOAK_CUT), on_disk=True),
             side_by_side.Job("e2e: pages", "what the pages for administrators say, typed word by word",
