@@ -10,6 +10,19 @@
 
 #define MACHINE_MIN_BYTES 16 /* an outlet's number or a short host name may exist twice */
 
+static const char *file_name(const struct allowed_program *program)
+{
+    const char *slash = strrchr(program->run[0], '/');
+
+    return slash != NULL ? slash + 1 : program->run[0];
+}
+
+/* Other agents take a `plug` and ignore it (fence_ipmilan), or mean a name by it that another machine may have tomorrow. */
+static bool plug_is_machine(const struct allowed_program *program)
+{
+    return text_equal(file_name(program), "fence_aws");
+}
+
 struct child *fence_program_ask(uv_loop_t *loop, const struct child_config *config,
                                 const struct allowed_program *program, const char *order, uint32_t deadline_ms,
                                 child_cb done, void *ctx)
@@ -22,7 +35,7 @@ struct child *fence_program_ask(uv_loop_t *loop, const struct child_config *conf
 
     for (unsigned i = 0; i < program->word_count; i++)
         argv[i] = program->run[i];
-    if (program->word_count > 1) {
+    if (program->option_count == 0 || strncmp(file_name(program), "fence_", 6) != 0) {
         argv[program->word_count] = "-o";
         argv[program->word_count + 1] = order;
     }
@@ -58,10 +71,22 @@ machine_id fence_program_machine(const struct allowed_program *program, const st
 
     if (said != NULL)
         return machine_named(said + strlen("Machine: "));
+    if (!plug_is_machine(program))
+        return 0;
     for (unsigned i = program->option_count; i-- > 0;) /* an agent takes the last, and knows it by two names */
         if (strncmp(program->options[i], "plug=", 5) == 0 || strncmp(program->options[i], "port=", 5) == 0)
             return machine_named(program->options[i] + 5);
     return 0;
+}
+
+const char *fence_program_astray(const struct allowed_program *program, machine_id named, machine_id reported)
+{
+    if (named == 0 || named == reported)
+        return NULL;
+    if (reported != 0)
+        return "points at another machine than the primary's machine_id";
+    /* It has looked the machine up, a pod by its name for example, and may have found the primary's successor. */
+    return plug_is_machine(program) ? NULL : "names a machine, and the file of the primary's node has no machine_id";
 }
 
 machine_id fence_program_own_machine(const char *path)

@@ -119,13 +119,15 @@ void machines_lack(const struct machines *m, action_lack emit, void *ctx)
                 const struct site_config *at = &s->services[i].config.sites[k];
                 const struct allowed_program *program = &m->config.allowed->programs[p];
                 const struct lease *lease = &s->services[i].lease;
-                bool astray = lease->site == at->site && machines_differ(m->named[p], lease->enforcement.machine);
+                bool reported = lease->site == at->site && lease->enforcement.instance != 0;
+                const char *astray =
+                    reported ? fence_program_astray(program, m->named[p], lease->enforcement.machine) : NULL;
 
-                if ((m->why[p][0] == '\0' && !astray) || !is_ours(&s->services[i], own, at, program->name))
+                if ((m->why[p][0] == '\0' && astray == NULL) || !is_ours(&s->services[i], own, at, program->name))
                     continue;
-                text_set(lack.what, sizeof lack.what, "a failover could not switch %s off: %s",
-                         state_site_name(s, at->site),
-                         astray ? "its agent points at another machine than the primary's machine_id" : m->why[p]);
+                text_set(lack.what, sizeof lack.what, "a failover could not switch %s off: %s%s",
+                         state_site_name(s, at->site), astray != NULL ? "its agent " : "",
+                         astray != NULL ? astray : m->why[p]);
                 text_set(lack.fix, sizeof lack.fix, "mend %s: ask it for the status here (docs/switch-off.md)",
                          program->run[0]);
                 emit(ctx, &s->services[i].config, &lack);

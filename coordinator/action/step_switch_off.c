@@ -65,6 +65,7 @@ static void on_ended(void *ctx, const struct child_result *result, const struct 
     struct device *d = ctx;
     struct switch_off *o = d->level;
     machine_id named = d->phase == PHASE_FENCE ? 0 : fence_program_machine(d->program, result);
+    const char *astray = fence_program_astray(d->program, named, o->a->machine);
     char said[SAID_MAX_BYTES];
 
     d->child = NULL;
@@ -73,8 +74,8 @@ static void on_ended(void *ctx, const struct child_result *result, const struct 
     } else if (!succeeded(d->phase, result)) {
         child_last_words(result, said, sizeof said);
         step_failed(o->a, "%s %s ended with %d: %s", d->program->name, orders[d->phase], result->exit_code, said);
-    } else if (machines_differ(named, o->a->machine)) {
-        step_failed(o->a, "%s points at another machine than the machine_id of %s", d->program->name, o->a->site_name);
+    } else if (astray != NULL) {
+        step_failed(o->a, "%s %s", d->program->name, astray);
     } else if (d->phase == (o->a->step == STEP_WATCHDOG ? PHASE_FENCE : PHASE_VERIFY)) {
         d->phase = PHASE_DONE;
         o->done_count++;
@@ -125,7 +126,7 @@ static void begin(struct attempt *a)
     }
     a->self = o;
     for (unsigned i = 0; i < o->count; i++)
-        ask(&o->devices[i], a->machine != 0 ? PHASE_CHECK : PHASE_FENCE);
+        ask(&o->devices[i], PHASE_CHECK);
 }
 
 static void cancel(struct attempt *a)

@@ -304,11 +304,11 @@ static void check_start(const struct node_config *c, uint32_t i, struct yaml *y)
                    "name guard_socket");
 }
 
-/* An `action` of the file's would replace "status" in each check. */
+/* An `action` of the file's would replace "status" in each check; with `missing_as_off` a wrong name would read as off. */
 static bool option_is_forbidden(const char *option)
 {
     return strncmp(option, "action=", 7) == 0 || strncmp(option, "password=", 9) == 0 ||
-           strncmp(option, "passwd=", 7) == 0 || strpbrk(option, "\r\n") != NULL;
+           strncmp(option, "passwd=", 7) == 0 || strncmp(option, "missing", 7) == 0 || strpbrk(option, "\r\n") != NULL;
 }
 
 static bool lies_in(const char *path, const char *directory)
@@ -413,8 +413,8 @@ static void check_allowed(const struct node_config *c, struct yaml *y)
         for (unsigned k = 0; k < program->option_count; k++)
             if (option_is_forbidden(program->options[k]))
                 yaml_error(y, path,
-                           "key 'options': each is one line; coordd gives the `action`, and a password comes from "
-                           "`password_script`");
+                           "key 'options': each is one line; coordd gives the `action`, a password comes from "
+                           "`password_script`, and a machine that is missing is not off");
     }
     check_names(y, "programs", "program", a->programs, sizeof a->programs[0], a->program_count);
     for (uint32_t i = 0; i < a->secret_count; i++) {

@@ -200,12 +200,22 @@ void fsm_renew(struct state *s, const struct command *c, struct outcome *o)
                   in->service, svc->lease.site, 0, "");
 }
 
+/* The old primary's node is back, and its machine may hold the only complete copy: an agent that still waits for its device must not go on. */
+static void withdraw_switch_off(struct operation *op)
+{
+    for (unsigned i = 0; i < op->run_count; i++)
+        if (op->runs[i].step == STEP_SWITCH_OFF && op->runs[i].state == RUN_ASSIGNED)
+            (void)run_move(&op->runs[i], RUN_EV_FAILED);
+}
+
 void fsm_certify(struct state *s, struct service *svc, enum certificate_kind kind, const char *how)
 {
     service_id service = (service_id)(svc - s->services);
     bool first = !certificate_any(&svc->proof, &svc->lease, NULL);
 
     certificate_give(&svc->proof, kind, svc->lease.epoch, s->applied_index);
+    if (kind == CERT_AGENT)
+        withdraw_switch_off(&svc->operation);
     if (first && svc->operation.state == OPERATION_RUNNING)
         svc->operation.certified_ms = s->now_ms;
     event_add(s, FACT_CERTIFICATE, service, svc->lease.site, operation_active(&svc->operation) ? svc->operation.id : 0,

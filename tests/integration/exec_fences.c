@@ -27,6 +27,10 @@ void a_machine_is_off_when_its_fence_agent_reads_that_back(void **state)
           .run = { "/usr/sbin/fence_dummy" },
           .option_count = 2,
           .options = { "status_file=/none", "plug=I-0123456789ABCDEF0" } },
+        { .name = "naming",
+          .word_count = 3,
+          .run = { "/bin/sh", "-c", "[ $1 = off ] || { echo Status: OFF Machine: I-0123456789ABCDEF0; exit 2; }" } },
+        { .name = "wrapper", .word_count = 1, .run = { "/bin/echo" }, .option_count = 1, .options = { "ip=x" } },
         { .name = "mute", .word_count = 3, .run = { "/bin/sh", "-c", "sleep 600" } },
         { .name = "stays-on", .word_count = 3, .run = { "/bin/sh", "-c", "echo Status: ON" } },
         { .name = "wrong-use",
@@ -49,9 +53,14 @@ void a_machine_is_off_when_its_fence_agent_reads_that_back(void **state)
     switches_off("wrong-use");
     must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "wrong-use status ended with 2: usage");
     switches_off("no-answer");
-    must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "no-answer off ended with 1: Connection timed out");
+    must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "no-answer status ended with 1: Connection timed out");
     switches_off("hanging");
-    must_fail(node_b_hasty, STEP_SWITCH_OFF, SITE_A, "hanging off");
+    must_fail(node_b_hasty, STEP_SWITCH_OFF, SITE_A, "hanging status");
+    switches_off("wrapper");
+    must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "wrapper status ended with 0: -o status");
+    switches_off("naming");
+    must_fail(node_b, STEP_SWITCH_OFF, SITE_A,
+              "naming names a machine, and the file of the primary's node has no machine_id");
     switches_off("other");
     must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "this host lists no program other");
     site->switch_off_else_count = 2;
@@ -71,18 +80,21 @@ void only_the_holders_own_machine_is_a_proof(void **state)
 {
     struct site_config *site = &state_now.services[0].config.sites[SITE_A];
     struct lease *lease = &state_now.services[0].lease, before = *lease;
+    static const struct allowed_program aws = { .run = { "/usr/sbin/fence_aws" },
+                                                .option_count = 1,
+                                                .options = { "plug=i-0123456789abcdef0" } };
 
     (void)state;
     lease->epoch = state_now.services[0].operation.old_epoch;
-    lease->enforcement.machine =
-        fence_program_machine(NULL, &(struct child_result){ .output = "Machine: i-0123456789abcdef0\n" });
+    lease->enforcement.machine = fence_program_machine(&aws, &(struct child_result){ .output = "" });
     text(site->switch_off_else[0], NAME_MAX_BYTES, "mute");
-    switches_off("good");
-    assert_int_equal(must_succeed(node_b, STEP_SWITCH_OFF, SITE_A)->machine, 0); /* it names none */
+    text(site->switch_off_else[1], NAME_MAX_BYTES, "naming");
+    switches_off("dummy");
+    assert_int_equal(must_succeed(node_b, STEP_SWITCH_OFF, SITE_A)->machine, 0); /* it ignores its plug */
     assert_int_equal(must_succeed(node_b, STEP_SWITCH_OFF, SITE_A)->machine, lease->enforcement.machine);
     lease->enforcement.machine++;
-    switches_off("dummy");
-    must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "dummy points at another machine");
+    switches_off("naming");
+    must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "naming points at another machine");
     text(site->watchdog_program, NAME_MAX_BYTES, "stays-on");
     assert_says(must_succeed(node_a, STEP_WATCHDOG, SITE_A), "stays-on will reset the machine of site-a");
     *lease = before;

@@ -82,7 +82,7 @@ static void one_that_does_not_answer_is_told_before_it_is_needed(void **state)
     }
     assert_string_equal(lacks, "app: a failover could not switch site-a off: Connection timed out; mend /bin/sh: ask "
                                "it for the status here (docs/switch-off.md)\n");
-    svc->lease = (struct lease){ .site = C, .enforcement.machine = 7 };
+    svc->lease = (struct lease){ .site = C, .enforcement = { .instance = 1, .machine = 7 } };
     while (strstr(lacks, "site-c off: its agent points at another machine") == NULL) {
         lacks[0] = '\0';
         (void)uv_run(&loop, UV_RUN_ONCE);

@@ -165,6 +165,19 @@ static void a_lease_that_ends_first_does_not_wait_for_the_device(void **state)
     promote_by(k, CERT_EXPIRED);
 }
 
+static void an_order_under_way_is_withdrawn_when_the_node_fences_by_itself(void **state)
+{
+    struct core *k = *state;
+
+    race_the_lease(k);
+    assert_accepted(core_heard(k, NODE_A, true), k);
+    assert_accepted(core_assign(k, STEP_FENCE, A), k);
+    assert_accepted(core_done(k, STEP_FENCE, A), k);
+    assert_int_equal(operation_run(core_operation(k), STEP_SWITCH_OFF, A)->state, RUN_PENDING);
+    assert_refused(core_assign(k, STEP_SWITCH_OFF, A), k);
+    promote_by(k, CERT_AGENT);
+}
+
 static void another_machine_that_is_off_proves_nothing(void **state)
 {
     struct core *k = *state;
@@ -270,6 +283,7 @@ int main(void)
         TEST(a_known_machine_that_is_off_ends_the_wait_for_the_lease),
         TEST(a_lease_that_ends_first_does_not_wait_for_the_device),
         TEST(another_machine_that_is_off_proves_nothing),
+        TEST(an_order_under_way_is_withdrawn_when_the_node_fences_by_itself),
         TEST(nobody_is_believed_that_a_holder_who_is_heard_is_off),
         TEST(a_machine_that_would_start_open_gives_no_proof),
         TEST(a_machine_that_comes_back_with_broken_glass_voids_the_proof),
