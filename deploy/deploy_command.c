@@ -20,7 +20,7 @@ _Static_assert(CHILD_ENV_MAX >= VARIABLES_OF_OURS + ALLOWED_WORDS_MAX, "every va
 struct deploy_command {
     uv_loop_t *loop;
     char supervise_path[PATH_MAX];
-    uint32_t grace_ms;
+    struct child_config config;
     struct allowed_program program;
     struct child *running;
     bool hides_output;
@@ -36,7 +36,8 @@ struct deploy_command *deploy_command_create(uv_loop_t *loop, const struct child
     ASSERT(d != NULL);
     ASSERT(text_copy(d->supervise_path, sizeof d->supervise_path, config->supervise_path));
     d->loop = loop;
-    d->grace_ms = config->grace_ms;
+    d->config = *config;
+    d->config.supervise_path = d->supervise_path;
     d->program = *program;
     return d;
 }
@@ -88,7 +89,6 @@ static void deploy_begin(void *self, const struct deploy_request *request, deplo
     char service[128], site[128], epoch[48], operation[48], argument[160];
     const char *argv[ALLOWED_WORDS_MAX + 1] = { NULL };
     const char *env[VARIABLES_OF_OURS + ALLOWED_WORDS_MAX + 1] = { service, site, epoch, operation, argument };
-    struct child_config config = { .supervise_path = d->supervise_path, .grace_ms = d->grace_ms };
     struct child_request run = { .argv = argv,
                                  .env = env,
                                  .t0_us = request->t0_us,
@@ -109,7 +109,7 @@ static void deploy_begin(void *self, const struct deploy_request *request, deplo
     d->hides_output = request->hides_output;
     d->done = done;
     d->ctx = ctx;
-    d->running = child_begin(d->loop, &config, &run, on_child, d);
+    d->running = child_begin(d->loop, &d->config, &run, on_child, d);
 }
 
 static void deploy_cancel(void *self)

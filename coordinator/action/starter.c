@@ -38,6 +38,8 @@ struct starter *starter_create(const struct starter_config *config)
 
     ASSERT(s != NULL);
     s->config = *config;
+    /* The server may serve, or be deep in its recovery, before the program ends. A restart of coordd must not end it. */
+    s->config.child.spares_daemons = true;
     return s;
 }
 

@@ -302,8 +302,8 @@ static void env_build(const char *const *variables, char *env[CHILD_ENV_MAX + IN
 
 static int spawn(struct child *c, const struct child_config *config, const struct child_request *request)
 {
-    char deadline[32], grace[16];
-    char *args[CHILD_ARGS_MAX + 4] = { c->supervise_path, deadline, grace };
+    char deadline[32], grace[16], spare[] = "--spare-daemons";
+    char *args[CHILD_ARGS_MAX + 5] = { c->supervise_path }, **next = args + 1;
     char *env[CHILD_ENV_MAX + INHERITED_MAX + 1] = { NULL };
     uv_stdio_container_t stdio[4] = { 0 };
     uv_process_options_t options = {
@@ -312,9 +312,13 @@ static int spawn(struct child *c, const struct child_config *config, const struc
 
     (void)snprintf(deadline, sizeof deadline, "%" PRId64, request->t0_us + (int64_t)request->deadline_ms * 1000);
     (void)snprintf(grace, sizeof grace, "%" PRIu32, config->grace_ms);
+    if (config->spares_daemons)
+        *next++ = spare;
+    *next++ = deadline;
+    *next++ = grace;
     for (size_t i = 0; request->argv[i] != NULL; i++)
-        args[3 + i] = (char *)(uintptr_t)request->argv[i]; /* uv_spawn only reads them */
-    options.flags = UV_PROCESS_DETACHED;                   /* a Ctrl-C at coordd's terminal is coordd's to handle */
+        *next++ = (char *)(uintptr_t)request->argv[i]; /* uv_spawn only reads them */
+    options.flags = UV_PROCESS_DETACHED;               /* a Ctrl-C at coordd's terminal is coordd's to handle */
     stdio[0].flags = UV_IGNORE;
     if (c->stdin_text != NULL)
         stdio[0].flags = (uv_stdio_flags)(UV_CREATE_PIPE | UV_READABLE_PIPE);

@@ -25,6 +25,7 @@
 struct child_config {
     const char *supervise_path; /* the coord-supervise executable */
     uint32_t grace_ms;          /* between SIGTERM and SIGKILL; 0 = SIGKILL at once */
+    bool spares_daemons;        /* only the group is ever killed: a server that the program has started lives on */
 };
 
 struct child_request {

@@ -1,4 +1,4 @@
-/* coord-supervise DEADLINE_US GRACE_MS PROGRAM [ARGUMENT...]
+/* coord-supervise [--spare-daemons] DEADLINE_US GRACE_MS PROGRAM [ARGUMENT...]
  *
  * Runs one program for coordd and sees to it that it ends: at the deadline (clock_now_us() of this machine), when coordd asks for it
  * (a byte on descriptor 3, or SIGTERM), and when coordd is gone (end of file there). libc only: it must work while everything around it hangs.
@@ -44,7 +44,8 @@ struct supervisor {
     enum phase phase;
     int64_t deadline_us; /* of the program; later of the grace, then of the kill */
     uint32_t grace_ms;
-    int exit_code; /* after a kill */
+    bool spares_daemons; /* descendants that have left its group */
+    int exit_code;       /* after a kill */
 };
 
 struct process {
@@ -113,7 +114,7 @@ static bool is_ours(size_t count, pid_t pid)
 }
 
 /* Sends `signal_number` to every living descendant. Returns how many there were; not 0 when that cannot be known. */
-static size_t descendants_signal(int signal_number)
+static size_t descendants_signal(const struct supervisor *s, int signal_number)
 {
     size_t count = processes_list(), found = 0;
     bool changed;
@@ -124,15 +125,15 @@ static size_t descendants_signal(int signal_number)
     do {
         changed = false;
         for (size_t i = 0; i < count; i++) {
-            if (!processes[i].ours && processes[i].pid != getpid() && is_ours(count, processes[i].parent)) {
+            if (!processes[i].ours && processes[i].pid != getpid() && is_ours(count, processes[i].parent))
                 processes[i].ours = changed = true;
-                found++;
-            }
         }
     } while (changed);
     for (size_t i = 0; i < count; i++)
-        if (processes[i].ours)
+        if (processes[i].ours && (!s->spares_daemons || getpgid(processes[i].pid) == s->program)) {
             (void)kill(processes[i].pid, signal_number); /* it may have ended meanwhile */
+            found++;
+        }
     return found;
 }
 
@@ -140,7 +141,7 @@ static size_t descendants_signal(int signal_number)
 static size_t group_signal(const struct supervisor *s, int signal_number)
 {
     (void)kill(-s->program, signal_number);
-    return descendants_signal(signal_number);
+    return descendants_signal(s, signal_number);
 }
 
 /* Only now is reaped: what is left as a zombie would burden an init that does not expect it. */
@@ -320,13 +321,18 @@ int main(int argc, char **argv)
     struct supervisor s = { .exec_fd = -1 };
     char *deadline_end = NULL, *grace_end = NULL;
 
+    if (argc > 1 && strcmp(argv[1], "--spare-daemons") == 0) {
+        s.spares_daemons = true;
+        argc--;
+        argv++;
+    }
     if (argc >= 4) {
         s.deadline_us = strtoll(argv[1], &deadline_end, 10);
         s.grace_ms = (uint32_t)strtoul(argv[2], &grace_end, 10);
     }
     if (argc < 4 || *deadline_end != '\0' || *grace_end != '\0' || fcntl(CONTROL_FD, F_SETFD, FD_CLOEXEC) != 0) {
-        (void)fprintf(stderr, "usage: coord-supervise DEADLINE_US GRACE_MS PROGRAM [ARGUMENT...], with descriptor 3 "
-                              "open to its parent\n");
+        (void)fprintf(stderr, "usage: coord-supervise [--spare-daemons] DEADLINE_US GRACE_MS PROGRAM [ARGUMENT...], "
+                              "with descriptor 3 open to its parent\n");
         return EXIT_USAGE;
     }
     /* Whatever a library of coordd's forgot to mark: neither the program nor this process, which may live as long, holds it open. */

@@ -36,6 +36,20 @@ def silence_s(stage: Stage, since_us: int) -> float:
 
 
 @scenario(profile="region", restarts=True)
+def a_server_outlives_the_coordinator_that_is_still_starting_it(stage: Stage) -> None:
+    lab, node, server = stage.lab, stage.lab.node("site-a"), stage.lab.server("site-a")
+    node.kill()
+    lingering = f'"/bin/sh", "-c", "$@ && sleep 600", "-", "{BIN}/pg_ctl"'
+    node.config_file.write_text(node.config_file.read_text(encoding="utf-8").replace(f'"{BIN}/pg_ctl"', lingering), encoding="utf-8")
+    node.start()
+    kill_postmaster(server)
+    lab.until(lambda: lab.try_write("site-a"), 60, "a write at the server that was started again")
+    started = server.execute("SELECT pg_postmaster_start_time()")
+    lab.processes.end(node.child, patience_s=60)
+    stage.expect(server.execute("SELECT pg_postmaster_start_time()") == started, "the server runs on")
+
+
+@scenario(profile="region", restarts=True)
 def a_crashed_primary_writes_again_at_its_site(stage: Stage) -> None:
     lab = stage.lab
     killed_us = kill_postmaster(lab.server("site-a"))
