@@ -2,7 +2,7 @@
  * then there is a step for each, all at once. SECRET is the name under which this host lists FROM; for kubernetes, that is a folder with kubectl, config and manifests. Prints what each attempt says; another one follows a failure, as
  * in coordd. Ends with 0 when all is done, 1 when something has failed ATTEMPTS times (1).
  * With RUN_ACTION_BY_HAND in the environment it prints what a person would type, and does nothing. With RUN_ACTION_CHECK=ADDRESS:PORT it runs the
- * action's check, and that is its resolver. */
+ * action's check, and that is its resolver. RESOLVER=ADDRESS:PORT sets the resolver alone. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -129,7 +129,8 @@ int main(int argc, char **argv)
     text_set(allowed.kubernetes[0].manifests, ALLOWED_FOLDER_MAX_BYTES, "%s/manifests", argv[7]);
     ASSERT(uv_loop_init(&loop) == 0);
     config.loop = &loop;
-    config.resolver = resolver_create(&loop, getenv("RUN_ACTION_CHECK"), &err);
+    config.resolver =
+        resolver_create(&loop, getenv(getenv("RESOLVER") != NULL ? "RESOLVER" : "RUN_ACTION_CHECK"), &err);
     config.http = http_client_create(&loop, config.resolver, &err);
     config.aws = aws_create(&loop, config.http, &config.child);
     exec = exec_create(&config);

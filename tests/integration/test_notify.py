@@ -11,6 +11,7 @@ import unittest
 import warnings
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
+from socketserver import BaseRequestHandler, UDPServer
 from unittest import mock
 
 from aiosmtpd.controller import Controller
@@ -38,6 +39,15 @@ class Hook(BaseHTTPRequestHandler):
 
     def log_message(self, *_: object) -> None:
         pass
+
+
+class EveryNameIsHere(BaseRequestHandler):
+    def handle(self) -> None:
+        query, line = self.request
+        question = query[12:query.index(0, 12) + 5]
+        count = int(question[-3] == 1)  # of type A
+        answer = bytes.fromhex("c00c 0001 0001 00000001 0004 7f000001")
+        line.sendto(query[:2] + bytes.fromhex(f"8180 0001 000{count} 0000 0000") + question + count * answer, self.client_address)
 
 
 class Mailbox:
@@ -163,9 +173,14 @@ class Notify(unittest.TestCase):
 
     def test_beyond_this_host_nothing_is_said_without_tls(self) -> None:
         box, port = self.mail_server()
-        done, said = self.do(f"smtp://coord:top%20secret@0.0.0.0:{port}", **MAIL)  # leads here, and nobody could tell
-        self.assertFalse(done)
-        self.assertRegex(said, "STARTTLS|SSL")
+        names = self.enterContext(UDPServer(("127.0.0.1", 0), EveryNameIsHere))
+        threading.Thread(target=names.serve_forever, daemon=True).start()
+        self.addCleanup(names.shutdown)
+        self.enterContext(mock.patch.dict(os.environ, RESOLVER=f"127.0.0.1:{names.server_address[1]}"))
+        for host in ("0.0.0.0", "127.mail.test"):  # both lead here, and nobody could tell
+            done, said = self.do(f"smtp://coord:top%20secret@{host}:{port}", **MAIL)
+            self.assertFalse(done)
+            self.assertRegex(said, "STARTTLS|SSL")
         self.assertEqual(box.got, [])
 
 
