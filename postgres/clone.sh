@@ -1,7 +1,7 @@
 #!/bin/bash
 # The server of an isolated drill: `coord-clone make DIRECTORY DATA_DIR BIN_DIR LOCAL RATE` copies the standby of this host into a new directory, promotes the copy and
 # writes to it; `coord-clone drop DIRECTORY` removes it. LOCAL is how the standby is reached, RATE how many kB/s are read of it. coordd runs both as PostgreSQL's account; a person may, too.
-# `coord-clone run DIRECTORY PROGRAM...` runs a program in the copy's network, where it finds the copy at 127.0.0.1:5432 and nothing else.
+# `coord-clone run DIRECTORY PROGRAM...` runs a program in the copy's network, where it finds the copy at 127.0.0.1:5432 and no other host.
 # With ADDRESS:PORT and ROLE behind RATE, pods may log in there. `coord-clone admit|clear DIRECTORY KUBECTL NAMESPACE [--kustomize=FOLDER]` prepares and empties their namespace.
 #
 #   room for it -> the mark -> pg_basebackup from the standby, with its WAL -> settings of its own -> it starts without a network -> pg_promote -> a first write
@@ -46,9 +46,24 @@ ask() { PGOPTIONS='-c search_path=pg_catalog,pg_temp' "$bin/psql" -XAtq "$@"; }
 at_standby() { ask -d "$standby" -c "$1"; }
 at_copy() { ask -d "host=$run user=$account dbname=$database" -c "$1"; }
 
-# No program in it reaches another host, nor leaves shared memory behind.
+# A copied foreign server may name a Unix socket of this host. A directory that holds something the copy needs stays, and only the sockets in it are covered.
+sockets_to_hide() {
+    local place
+    { echo /run/postgresql; at_standby "SELECT trim(both ' \"' from name) FROM unnest(string_to_array(current_setting('unix_socket_directories'), ',')) name"; } |
+        while read -r place; do
+            place=$(cd "$data" && realpath -qe -- "$place") || continue
+            if [[ $home/ = "$place"/* || $bin/ = "$place"/* || $library = "$place"/* ]]; then find "$place" -maxdepth 1 -type s; else echo "$place"; fi
+        done
+}
+
+# No program in it reaches another host or what $hidden lists, nor leaves shared memory behind.
 own_network() {
-    unshare --user --map-current-user --net --ipc --keep-caps sh -c 'ip link set lo up && exec setpriv --inh-caps=-all --ambient-caps=-all "$@"' sh "$@"
+    unshare --user --map-current-user --net --ipc --mount --propagation slave --keep-caps bash -ec '
+        while read -r place; do
+            if [ -d "$place" ]; then mount -n -t tmpfs -o ro none "$place"; elif [ -S "$place" ]; then mount -n --bind /dev/null "$place"; fi
+        done <<<"$1"
+        ip link set lo up
+        exec setpriv --inh-caps=-all --ambient-caps=-all "${@:2}"' bash "$hidden" "$@"
 }
 
 # nsenter refuses a server that somebody has started outside a namespace.
@@ -68,7 +83,8 @@ prepare() {
     library=$(at_standby "SELECT trim(both ' \"' from name) FROM unnest(string_to_array(current_setting('shared_preload_libraries'), ',')) name WHERE name ~ 'lease_guard' LIMIT 1")
     [ -n "$library" ] || fail "the standby does not load lease_guard, without which a copy could be taken for it"
     command -v ip >/dev/null || fail "the program ip is missing: install iproute2"
-    own_network true 2>/dev/null || fail "the clone needs a user namespace: see sysctl user.max_user_namespaces and kernel.unprivileged_userns_clone"
+    hidden=$(sockets_to_hide)
+    own_network true 2>/dev/null || fail "the clone needs a user namespace in which it may mount: see sysctl user.max_user_namespaces and kernel.unprivileged_userns_clone"
     [ -z "$listen" ] || prepare_for_pods
     needs=$(du -sk --exclude=pg_wal "$data" | cut -f1) has=$(room "$home")
     [ "$has" -gt "$needs" ] || fail "there is no room in $home: the copy needs $needs kB, and $has kB may be used"
@@ -128,8 +144,10 @@ END
 prepare_for_pods() {
     hash socat openssl 2>/dev/null || fail "drill_listen needs the programs socat and openssl: install them"
     [[ $listen != 0.0.0.0:* && $listen != '[::]:'* ]] || fail "drill_listen must be the address that pods connect to, not $listen"
-    [[ $role =~ ^[A-Za-z0-9_.-]+$ ]] && [ "$(at_standby "SELECT rolcanlogin AND NOT rolsuper FROM pg_roles WHERE rolname = '$role'")" = t ] ||
-        fail "drill_user must name a role that may log in and is no superuser, not '$role'"
+    [[ $role =~ ^[A-Za-z0-9_.-]+$ ]] && [ "$(at_standby "SELECT rolcanlogin AND NOT EXISTS (SELECT FROM pg_roles r WHERE pg_has_role(own.oid, r.oid, 'MEMBER') AND
+        (r.rolsuper OR r.rolcreaterole OR r.rolreplication OR r.rolname IN ('pg_execute_server_program', 'pg_read_server_files', 'pg_write_server_files')))
+        FROM pg_roles own WHERE rolname = '$role'")" = t ] ||
+        fail "drill_user '$role' needs LOGIN, and no superuser, CREATEROLE, REPLICATION or server file or program rights, even by membership"
 }
 
 # Connections from outside arrive from 127.0.0.2, which is not trusted.

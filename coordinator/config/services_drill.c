@@ -106,6 +106,11 @@ void services_check_drills(const struct services_config *config, uint32_t servic
                     compare(&runbook->steps[i], &other->takeover[k], other->name, y, path);
             if (drill_part_of(runbook->name) == PART_ISOLATED)
                 check_removable(&runbook->steps[i], c->name, y, path);
+            if (drill_part_of(runbook->name) == PART_TEARDOWN && text_equal(runbook->steps[i].action, "kubernetes"))
+                yaml_error(y, path,
+                           "step '%s' could delete production's objects: leave it out, since the teardown deletes what "
+                           "drill-isolated has applied",
+                           runbook->steps[i].name);
         }
     }
 }

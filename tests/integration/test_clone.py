@@ -100,6 +100,19 @@ class CloneTest(unittest.TestCase):
             cursor.execute("CREATE TEMP TABLE devices (line text); COPY devices FROM PROGRAM 'tail -n +3 /proc/net/dev'; SELECT line FROM devices")
             self.assertEqual([line.split(":")[0].strip() for line, in cursor.fetchall()], ["lo"])
 
+    def test_it_reaches_no_socket_of_the_standby(self):
+        apart = os.path.join(self.standby.directory, "sockets")
+        run_as_account("mkdir", apart)
+        self.standby.stop("fast")
+        self.standby.configure({"unix_socket_directories": f"'{self.standby.directory}, {apart}'"})
+        self.standby.start()
+        self.clone("make")
+        self.ask("CREATE EXTENSION dblink")
+        self.ask(f"SELECT dblink_connect('{self.standby.dsn(host=self.home + '/run')}')")
+        for place in (self.standby.directory, apart):  # the first one holds the clone, too
+            psycopg2.connect(self.standby.dsn(host=place)).close()
+            self.assertRaisesRegex(psycopg2.Error, "could not establish", self.ask, f"SELECT dblink_connect('{self.standby.dsn(host=place)}')")
+
     def test_a_program_runs_in_its_network_and_ends_with_it(self):
         self.refuses("run", "no copy runs")
         self.clone("make")
@@ -117,6 +130,11 @@ class CloneTest(unittest.TestCase):
         with socket.create_server(("127.0.0.9", 0)) as free:
             listen = "%s:%d" % free.getsockname()
         self.refuses("make", "no superuser", pods=(listen, "boss"))
+        for number, right in enumerate(("IN ROLE boss", "CREATEROLE", "REPLICATION", "IN ROLE mighty1", "IN ROLE pg_execute_server_program",
+                                        "IN ROLE pg_read_server_files", "IN ROLE pg_write_server_files")):
+            self.primary.sql(f"CREATE ROLE mighty{number} LOGIN NOINHERIT {right}")
+            self.follow()
+            self.refuses("make", "no superuser", pods=(listen, f"mighty{number}"))
         self.clone("make", pods=(listen, "shop"))
         with open(os.path.join(self.home, "run/pods.yaml"), encoding="utf-8") as file:
             _, secret = yaml.safe_load_all(file)

@@ -405,10 +405,15 @@ static void a_drill_may_not_name_what_any_service_uses(void **state)
                     "action: route53_sets, with: { zone: Z1, name: d.example.test, also: [ app.example.test. ] }",
                     "is a name of service 'app'");
     expect_of_drill("drill-isolated", "action: run, with: { program: start-app }", "a `program` of its own");
-    expect_of_drill("drill-teardown", "action: kubernetes, with: { cluster: c, namespace: test, apply: a }", "");
-    expect_of_drill("drill-teardown", "action: kubernetes, with: { cluster: c, namespace: shop, apply: a }",
+    expect_of_drill("drill-teardown", "action: kubernetes, with: { cluster: c, namespace: drill-other, delete: a }",
+                    "could delete production's objects");
+    expect_of_drill("drill-teardown", "action: route53_sets, with: { zone: Z1, name: drill.example.test }",
+                    "points DNS at a site");
+    expect_of_drill("drill-teardown", "action: run, with: { program: start-app }", "a `program` of its own");
+    expect_of_drill("drill-check", "action: kubernetes, with: { cluster: c, namespace: test, apply: a }", "");
+    expect_of_drill("drill-check", "action: kubernetes, with: { cluster: c, namespace: shop, apply: a }",
                     "a `namespace` of its own");
-    expect_of_drill("drill-teardown", "action: kubernetes, with: { cluster: c, apply: a }", "a `namespace` of its own");
+    expect_of_drill("drill-check", "action: kubernetes, with: { cluster: c, apply: a }", "a `namespace` of its own");
 }
 
 int main(void)
