@@ -150,6 +150,10 @@ void api_judge_drill(const struct state *s, service_id service, struct api_judge
                  state_site_name(s, svc->primary), real.summary);
         if (!operation_active(&svc->operation))
             text_set(out->way_out, sizeof out->way_out, "wait, or coordctl drill stop %s", svc->config.name);
+    } else if (out->health == API_OK && svc->drill.phase == DRILL_AWAY && svc->drill.scheduled && svc->drill.by_hand) {
+        out->health = API_WARNING;
+        text_add(out->summary, sizeof out->summary, "; a scheduled drill has not come home");
+        text_set(out->way_out, sizeof out->way_out, "coordctl failback %s", svc->config.name);
     } else if (out->health == API_OK) {
         judge_schedule(svc, s->now_ms, out);
     }

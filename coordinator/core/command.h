@@ -84,6 +84,7 @@ struct command_drill_start {
     site_id to;
     uint32_t soak_ms; /* at most DRILL_SOAK_MS_MAX */
     bool by_hand;
+    bool scheduled;
     char reason[DETAIL_MAX_BYTES];
 };
 struct command_drill_stop {

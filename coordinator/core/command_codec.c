@@ -68,6 +68,7 @@ static void visit_drill_start(struct codec *c, struct command *m)
     codec_site(c, &m->drill_start.to);
     codec_u32(c, &m->drill_start.soak_ms);
     codec_bool(c, &m->drill_start.by_hand);
+    codec_bool(c, &m->drill_start.scheduled);
     codec_text(c, m->drill_start.reason, sizeof(m->drill_start.reason));
 }
 

@@ -30,6 +30,13 @@ bool drill_simulates_loss(const struct service *svc)
     return svc->drill.mode == DRILL_LOSS && svc->drill.phase == DRILL_LEAVES && svc->primary == svc->drill.home;
 }
 
+/* Counted from the drill's start, since the way out may have hung, too. */
+bool drill_is_late(const struct drill *d, int64_t now_ms)
+{
+    return d->scheduled && !d->by_hand && d->mode != DRILL_ISOLATED && d->phase == DRILL_AWAY &&
+           now_ms - d->started_ms > d->soak_ms + DRILL_LATE_MS;
+}
+
 bool drill_expects(const struct drill *d, enum operation_kind kind, site_id from, site_id to)
 {
     if (d->operation != 0 || d->mode == DRILL_ISOLATED)
@@ -52,6 +59,25 @@ static bool gate_stands(const struct state *s, service_id service, site_id to, u
     return false;
 }
 
+/* One service fails over at a time, so a simulated loss beside another move would stop the writes and then fail. A drill that has begun waits only for a
+ * simulated loss, which ends by itself. */
+static bool other_drill_moves(const struct state *s, service_id service, char *why, size_t capacity_bytes)
+{
+    const struct service *svc = &s->services[service];
+
+    for (const struct service *other = s->services; other < s->services + s->service_end; other++) {
+        const struct drill *d = &other->drill;
+        bool moves = d->mode != DRILL_ISOLATED && (d->phase == DRILL_LEAVES || d->phase == DRILL_RETURNS);
+
+        if (other != svc && other->present && (drill_active(&svc->drill) ? drill_simulates_loss(other) : moves)) {
+            text_set(why, capacity_bytes, "a drill is moving %s (coordctl drill stop %s ends it)", other->config.name,
+                     other->config.name);
+            return true;
+        }
+    }
+    return false;
+}
+
 /* A move of the primary's service by hand is refused now, and `why` says why. */
 static bool move_refused(const struct state *s, service_id service, site_id to, int64_t now_ms, char *why,
                          size_t capacity_bytes)
@@ -64,7 +90,7 @@ static bool move_refused(const struct state *s, service_id service, site_id to, 
     objection = switchover_objection(s, service);
     if (objection != NULL)
         text_set(why, capacity_bytes, "%s", objection);
-    return objection != NULL;
+    return objection != NULL || other_drill_moves(s, service, why, capacity_bytes);
 }
 
 /* No failover would follow a real loss of the primary's site now. The site's nodes keep their votes in a drill, so the majority is counted without them. */
@@ -237,7 +263,8 @@ bool drill_next(const struct state *s, service_id service, int64_t now_ms, struc
 
     if (d->mode == DRILL_ISOLATED)
         return next_isolated(s, service, now_ms, out);
-    if (!drill_active(d) || d->operation != 0 || now_ms < d->due_ms || drill_simulates_loss(svc))
+    if (!drill_active(d) || d->operation != 0 || now_ms < d->due_ms || drill_simulates_loss(svc) ||
+        drill_is_late(d, now_ms))
         return false;
     if (move_refused(s, service, to, now_ms, why, sizeof why)) /* home it goes as soon as that is ready */
         return d->phase == DRILL_LEAVES && now_ms - d->phase_ms > DRILL_BEGIN_MS && give_up(d, why, out);

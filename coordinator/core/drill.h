@@ -36,6 +36,7 @@ enum drill_part { DRILL_PART_LIST(ENUM_NAME) DRILL_PART_COUNT };
 #define DRILL_AGAIN_MS INT64_C(10000)  /* after a way home that was undone, the next one begins no sooner */
 #define DRILL_SETTLE_MS INT64_C(60000) /* after a move, a teardown waits until clients were seen to follow */
 #define DRILL_LOSS_MS INT64_C(120000)  /* a simulated loss ends this long after ttl and hold_down at the latest */
+#define DRILL_LATE_MS INT64_C(3600000) /* a scheduled drill goes home by itself at most this late */
 #define DRILL_BY_HAND_MS INT64_MAX     /* drill.due_ms: a person brings it home, by coordctl failback */
 
 struct drill {
@@ -45,6 +46,7 @@ struct drill {
     site_id home, away;
     uint32_t soak_ms;       /* it serves away for so long */
     bool by_hand;           /* and until a person brings it home */
+    bool scheduled;         /* the schedule began it, so nobody may be watching */
     bool owes_teardown;     /* a clone may exist at `away`; this outlives the end of the drill */
     operation_id operation; /* the one that is under way for it; 0: none */
     int64_t started_ms, phase_ms, ended_ms;
@@ -71,6 +73,9 @@ static inline bool drill_active(const struct drill *d)
 
 /* The primary's site is treated as lost: its node asks for no lease and fences nothing. This only withholds; no proof rests on it. */
 bool drill_simulates_loss(const struct service *svc);
+
+/* A scheduled drill has missed the time for its way home. */
+bool drill_is_late(const struct drill *d, int64_t now_ms);
 
 /* An operation of this kind from there to there is the drill's next one. */
 bool drill_expects(const struct drill *d, enum operation_kind kind, site_id from, site_id to);

@@ -108,6 +108,7 @@ void fsm_apply(struct state *s, uint64_t index, const struct command *c, struct 
         if (s->services[i].present) {
             update_verdicts(s, (service_id)i);
             standby_follow(s, (service_id)i);
+            fsm_drill_follow(s, &s->services[i]);
             schedule_follow(s, (service_id)i);
             outage_follow(&s->services[i], index, s->now_ms);
         }

@@ -45,6 +45,7 @@ void fsm_drill_start(struct state *s, const struct command *c, struct outcome *o
                                  .away = in->to,
                                  .soak_ms = in->soak_ms < DRILL_SOAK_MS_MAX ? in->soak_ms : DRILL_SOAK_MS_MAX,
                                  .by_hand = in->by_hand && in->mode != DRILL_ISOLATED,
+                                 .scheduled = in->scheduled,
                                  .started_ms = s->now_ms };
     enter(s, &svc->drill, DRILL_LEAVES); /* the leader begins the first operation */
     (void)text_copy(svc->drill.who, sizeof svc->drill.who, c->who);
@@ -194,7 +195,20 @@ static void part_ended(struct state *s, struct service *svc)
     }
 }
 
-/* A way home that was undone is tried again: whoever has undone it has the time to stop the drill. */
+static void wait_for_person(struct state *s, struct service *svc, const char *why)
+{
+    svc->drill.by_hand = true;
+    svc->drill.due_ms = DRILL_BY_HAND_MS;
+    event_add(s, FACT_DRILL_STAYS, (service_id)(svc - s->services), svc->primary, svc->drill.id, "%s", why);
+}
+
+void fsm_drill_follow(struct state *s, struct service *svc)
+{
+    if (drill_is_late(&svc->drill, s->now_ms))
+        wait_for_person(s, svc, "its way home is more than an hour late");
+}
+
+/* In a drill that a person began, a way home that was undone is tried again: whoever has undone it has the time to stop the drill. */
 void fsm_drill_operation_ended(struct state *s, struct service *svc)
 {
     const struct operation *op = &svc->operation;
@@ -213,6 +227,9 @@ void fsm_drill_operation_ended(struct state *s, struct service *svc)
     if (d->phase == DRILL_RETURNS && done) {
         text_set(detail, sizeof detail, "%s is the primary again", state_site_name(s, svc->primary));
         complete(s, svc, detail);
+    } else if (d->phase == DRILL_RETURNS && d->scheduled) {
+        enter(s, d, DRILL_AWAY);
+        wait_for_person(s, svc, "its way home was undone");
     } else if (done || d->phase == DRILL_RETURNS) {
         enter(s, d, DRILL_AWAY);
         d->away = svc->primary;

@@ -83,6 +83,7 @@ void fsm_drill_part_began(struct state *s, struct service *svc);
 /* A step of a drill's runbook has used up its attempts. Nobody is asked: a drill may run while nobody watches. */
 void fsm_drill_step_failed(struct service *svc, struct step_run *run);
 /* An operation has begun, or ended. */
+void fsm_drill_follow(struct state *s, struct service *svc); /* after each entry */
 void fsm_drill_operation_began(struct state *s, struct service *svc);
 void fsm_drill_operation_ended(struct state *s, struct service *svc);
 

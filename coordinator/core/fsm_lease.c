@@ -380,6 +380,8 @@ void fsm_promote(struct state *s, const struct command *c, struct outcome *o)
     plan_promoted(s, op);
     if (op->kind == OPERATION_FAILOVER && op->drill == 0) /* a drill must not lock a real failover out */
         svc->last_failover_ms = op->started_ms;
+    if (op->kind != OPERATION_SWITCHOVER && op->drill == 0)
+        svc->schedule.failover_ms = s->now_ms;
     o->value = op->new_epoch;
     event_add(s, FACT_PROMOTED, op->service, op->to, op->id, "%" PRIu64 "\t%s\t%" PRIu32 "\t0x%" PRIx64, op->new_epoch,
               certificate_kind_word(kind), operation_candidate(op, op->to)->position.timeline,

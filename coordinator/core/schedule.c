@@ -119,6 +119,8 @@ static bool move_is_due(const struct service *svc, enum drill_mode mode, int64_t
 {
     int64_t due_ms = schedule_row(svc, mode, now_ms).due_ms;
 
+    if (svc->schedule.failover_ms != 0 && now_ms - svc->schedule.failover_ms < SCHEDULE_DAY_MS)
+        return false;
     return moves_unattended(svc, mode) && is_due(svc, mode, now_ms) && now_ms < due_ms + HOUR_MS &&
            svc->schedule.low_since_ms == 0 && (svc->drill.ended_ms < due_ms || svc->drill.phase == DRILL_PASSED);
 }
@@ -143,9 +145,12 @@ bool schedule_next(const struct state *s, service_id service, int64_t now_ms, st
 
         if ((isolated || moves) && !drill_refused(s, service, mode, to, why, sizeof why)) {
             command_clear(out, COMMAND_DRILL_START);
-            out->drill_start = (struct command_drill_start){
-                .service = service, .mode = mode, .to = to, .soak_ms = moves ? SOAK_MS : 0, .reason = "the schedule"
-            };
+            out->drill_start = (struct command_drill_start){ .service = service,
+                                                             .mode = mode,
+                                                             .to = to,
+                                                             .soak_ms = moves ? SOAK_MS : 0,
+                                                             .scheduled = true,
+                                                             .reason = "the schedule" };
             return true;
         }
         if (check && to != svc->primary && in_contact(s, svc, to) && !drill_simulates_loss(svc)) {

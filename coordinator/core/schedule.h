@@ -15,6 +15,7 @@
 struct schedule {
     int64_t since_ms[SCHEDULE_ROWS]; /* since when the row has a period; 0: it has none */
     int64_t alarmed_ms;              /* of the last alarm about what is overdue */
+    int64_t failover_ms;             /* of the last promotion after a real failure; `resume` leaves it. 0: none */
     int64_t checked_ms;              /* when the last check came to its end; 0: none has */
     int64_t low_since_ms;            /* since when the score is below the threshold; 0: it is not */
     uint8_t finding_count;

@@ -155,6 +155,7 @@ static void visit_drill(struct codec *c, struct drill *d)
     codec_site(c, &d->away);
     codec_u32(c, &d->soak_ms);
     codec_bool(c, &d->by_hand);
+    codec_bool(c, &d->scheduled);
     codec_bool(c, &d->owes_teardown);
     codec_u64(c, &d->operation);
     codec_i64(c, &d->started_ms);
@@ -179,6 +180,7 @@ static void visit_schedule(struct codec *c, struct schedule *schedule)
     for (unsigned i = 0; i < SCHEDULE_ROWS; i++)
         visit_time(c, &schedule->since_ms[i]);
     visit_time(c, &schedule->alarmed_ms);
+    visit_time(c, &schedule->failover_ms);
     visit_time(c, &schedule->checked_ms);
     visit_time(c, &schedule->low_since_ms);
     codec_count(c, &schedule->finding_count, RUNS_MAX);

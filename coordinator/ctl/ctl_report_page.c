@@ -346,9 +346,9 @@ void ctl_report_steps(struct ctl_page *page, const char *heading, const struct j
 
 static bool is_deviation(const struct json_t *event)
 {
-    static const char *const facts[] = { "approved",     "aborted",       "vouched",   "step_failed",
-                                         "step_skipped", "action_failed", "sighting",  "may_write",
-                                         "step_begun",   "drill_ended",   "drill_left" };
+    static const char *const facts[] = { "approved",     "aborted",       "vouched",    "step_failed",
+                                         "step_skipped", "action_failed", "sighting",   "may_write",
+                                         "step_begun",   "drill_ended",   "drill_left", "drill_stays" };
     const char *fact = ctl_word(event, "fact");
 
     for (size_t i = 0; i < sizeof facts / sizeof facts[0]; i++)

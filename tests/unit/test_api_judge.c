@@ -19,6 +19,9 @@ static void a_ready_pair_is_ok_and_needs_no_way_out(void **state)
 
     assert_int_equal(judge(k)->health, API_OK);
     assert_string_equal(judge(k)->way_out, "");
+    core_app(k)->drill = (struct drill){ .phase = DRILL_AWAY, .scheduled = true, .by_hand = true };
+    assert_int_equal(judge(k)->health, API_WARNING);
+    assert_string_equal(judge(k)->way_out, "coordctl failback app");
 }
 
 static void a_synchronous_service_without_its_partner_is_not_ok(void **state)

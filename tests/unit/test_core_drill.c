@@ -1,106 +1,5 @@
 /* A drill is driven by the operations that there are anyway: away, a while there, and home. Whatever else moves the service ends it. */
-#include "core_leader_fixture.h"
-
-#include "core/drill.h"
-
-#define SOAK_MS 30000u
-#define END 0x1000 /* of the old primary's WAL */
-
-static struct drill *drill(struct core *k)
-{
-    return &core_app(k)->drill;
-}
-
-static bool start_as(struct core *k, enum drill_mode mode, site_id to, bool by_hand)
-{
-    struct command *c = core_command(k, COMMAND_DRILL_START);
-
-    c->drill_start =
-        (struct command_drill_start){ .service = APP, .mode = mode, .to = to, .soak_ms = SOAK_MS, .by_hand = by_hand };
-    text_set(c->drill_start.reason, DETAIL_MAX_BYTES, "annual test");
-    return core_apply(k);
-}
-
-static bool start(struct core *k)
-{
-    return start_as(k, DRILL_SWITCHOVER, B, false);
-}
-
-static bool stop(struct core *k)
-{
-    struct command *c = core_command(k, COMMAND_DRILL_STOP);
-
-    c->drill_stop.drill = drill(k)->id;
-    text_set(c->drill_stop.reason, DETAIL_MAX_BYTES, "lunch");
-    return core_apply(k);
-}
-
-/* What the leader proposes next is done. */
-static bool leader_does(struct core *k, enum command_kind kind)
-{
-    leader_applied(&leader, &k->state);
-    if (!leader_proposes(k, kind))
-        return false;
-    *core_command(k, kind) = next;
-    return core_apply(k);
-}
-
-/* All steps that are left succeed. */
-static void finish(struct core *k)
-{
-    for (unsigned i = 0; i < core_operation(k)->run_count; i++)
-        if (core_operation(k)->runs[i].state == RUN_PENDING) {
-            struct command *c = core_command(k, COMMAND_STEP_ASSIGN);
-
-            c->step_assign = (struct command_step_assign){ core_operation(k)->id, (uint8_t)i, 1,
-                                                           plan_run_node(&k->state, core_operation(k),
-                                                                         &core_operation(k)->runs[i]) };
-            assert_accepted(core_apply(k), k);
-            c = core_command(k, COMMAND_STEP_RESULT);
-            c->step_result = (struct command_step_result){ .operation = core_operation(k)->id,
-                                                           .run = (uint8_t)i,
-                                                           .attempt = 1,
-                                                           .epoch = core_operation(k)->runs[i].epoch,
-                                                           .node = core_operation(k)->runs[i].node,
-                                                           .result.ok = true };
-            assert_accepted(core_apply(k), k);
-        }
-    assert_int_equal(core_operation(k)->state, OPERATION_DONE);
-    assert_accepted(core_renew(k, true), k);
-}
-
-/* The present switchover, to its end. */
-static void move(struct core *k, site_id from, site_id to)
-{
-    assert_accepted(core_assign(k, STEP_PREPARE, from), k);
-    assert_accepted(core_done(k, STEP_PREPARE, from), k);
-    assert_accepted(core_assign(k, STEP_FENCE, from), k);
-    assert_accepted(core_done_at(k, STEP_FENCE, from, END), k);
-    assert_accepted(core_assign(k, STEP_RECEIVE, to), k);
-    assert_accepted(core_done_at(k, STEP_RECEIVE, to, END), k);
-    assert_accepted(core_promote(k, to), k);
-    finish(k);
-}
-
-/* The old primary follows, and everybody sees the new one write. */
-static void follow(struct core *k, site_id primary, site_id standby)
-{
-    static const node_id nodes[] = { NODE_A, NODE_B, NODE_C };
-
-    for (unsigned i = 0; i < 3; i++) {
-        assert_accepted(core_opinion(k, nodes[i], primary, OPINION_UP, ROLE_PRIMARY, 0), k);
-        assert_accepted(core_opinion(k, nodes[i], standby, OPINION_UP, ROLE_STANDBY, 0), k);
-    }
-    assert_accepted(core_ready(k, standby, true), k);
-}
-
-static void go_away(struct core *k)
-{
-    assert_accepted(start(k), k);
-    assert_true(leader_does(k, COMMAND_OPERATION_START));
-    move(k, A, B);
-    follow(k, B, A);
-}
+#include "core_drill_fixture.h"
 
 static void it_goes_away_stays_for_a_while_and_comes_home(void **state)
 {
@@ -248,13 +147,6 @@ static void fail_over(struct core *k)
     follow(k, B, A);
 }
 
-static void come_home(struct core *k)
-{
-    core_pass(k, SOAK_MS);
-    assert_true(leader_does(k, COMMAND_OPERATION_START));
-    move(k, B, A);
-}
-
 static void a_simulated_loss_gets_no_help_from_the_site_and_locks_nothing_out(void **state)
 {
     struct core *k = *state;
@@ -345,15 +237,6 @@ static void teardown_begins(struct core *k)
     assert_string_equal(core_operation(k)->runbook, "drill-teardown");
 }
 
-static void fail_for_good(struct core *k, enum step step)
-{
-    for (unsigned i = 0; i < TAKEOVER_ATTEMPTS; i++) {
-        core_pass(k, 10000);
-        assert_accepted(core_assign(k, step, B), k);
-        assert_accepted(core_failed(k, step, B), k);
-    }
-}
-
 static void an_isolated_drill_passes_when_its_clone_is_gone(void **state)
 {
     struct core *k = *state;
@@ -428,156 +311,26 @@ static void a_teardown_that_a_move_interrupts_is_done_again(void **state)
 
 /* ---- the schedule ---- */
 
-static void plan_drills(struct core *k, struct drills_config drills)
-{
-    static struct service_config config;
-
-    config = core_app(k)->config;
-    config.drills = drills;
-    assert_accepted(core_configure(k, &config), k);
-}
-
-static void serve(struct core *k, int64_t span_ms)
-{
-    core_pass(k, span_ms);
-    assert_accepted(core_renew(k, true), k);
-}
-
-static void score_low(struct core *k)
-{
-    plan_drills(k, (struct drills_config){ .check = PERIOD_DAILY, .threshold = 100 });
-    assert_true(leader_does(k, COMMAND_OPERATION_START));
-    fail_for_good(k, STEP_CHECK_HOST);
-    finish(k);
-    assert_true(core_event_says(k, EVENT_ALARM, "automatic failover is off: the check scores 90"));
-}
-
-static void a_low_score_stops_the_automatic_failover_and_no_person(void **state)
-{
-    struct core *k = *state;
-
-    score_low(k);
-    serve(k, 60000);
-    core_lose_a(k);
-    assert_refused(core_start(k, OPERATION_FAILOVER, B, 0), k);
-    core_expect_reason(k, "below the threshold");
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
-}
-
-static void a_check_that_the_disaster_has_spoiled_stops_nothing(void **state)
-{
-    struct core *k = *state;
-
-    score_low(k);
-    serve(k, 1000);
-    core_lose_a(k);
-    core_pass(k, 60000);
-    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
-}
-
-static void a_low_score_is_checked_again_soon_and_a_good_one_on_schedule(void **state)
-{
-    struct core *k = *state;
-
-    score_low(k);
-    assert_false(leader_does(k, COMMAND_OPERATION_START));
-    serve(k, SCHEDULE_QUIET_MS);
-    assert_true(leader_does(k, COMMAND_OPERATION_START));
-    finish(k);
-    assert_false(schedule_disarms(core_app(k)));
-    assert_int_equal(k->state.incident_count, 0);
-    serve(k, SCHEDULE_QUIET_MS);
-    assert_false(leader_does(k, COMMAND_OPERATION_START));
-    serve(k, SCHEDULE_DAY_MS);
-    assert_true(leader_does(k, COMMAND_OPERATION_START));
-    assert_accepted(core_heard(k, NODE_B, false), k);
-    assert_true(leader_does(k, COMMAND_OPERATION_ABORT));
-    assert_int_equal(core_app(k)->schedule.finding_count, 0);
-}
-
-static void an_isolated_drill_begins_by_itself_and_a_move_only_alarms(void **state)
-{
-    struct core *k = *state;
-    uint64_t events;
-
-    plan_drills(k, (struct drills_config){ .isolated = PERIOD_MONTHLY, .switchover = PERIOD_WEEKLY });
-    serve(k, 6 * SCHEDULE_DAY_MS);
-    assert_false(core_event_says(k, EVENT_ALARM, "overdue"));
-    serve(k, 2 * SCHEDULE_DAY_MS);
-    assert_true(core_event_says(k, EVENT_ALARM, "overdue: coordctl drill start app --mode switchover"));
-    assert_false(leader_does(k, COMMAND_DRILL_START));
-    events = k->state.events.last_number;
-    serve(k, 1000);
-    assert_int_equal(k->state.events.last_number, events); /* once a day */
-    go_away(k);
-    come_home(k);
-    follow(k, A, B);
-    assert_false(schedule_row(core_app(k), DRILL_SWITCHOVER, k->now_ms).overdue);
-    serve(k, 22 * SCHEDULE_DAY_MS);
-    assert_true(leader_does(k, COMMAND_DRILL_START));
-    assert_int_equal(drill(k)->mode, DRILL_ISOLATED);
-}
-
-static void a_move_begins_by_itself_in_its_hour_and_once(void **state)
-{
-    struct core *k = *state;
-    struct service *svc = core_app(k);
-    int64_t due_ms;
-
-    plan_drills(k, (struct drills_config){ .loss = PERIOD_MONTHLY, .move_day = DAY_SUNDAY, .move_hour = 3 });
-    due_ms = schedule_row(svc, DRILL_LOSS, k->now_ms).due_ms;
-    assert_int_equal((due_ms - INT64_C(1767495600000)) % (7 * SCHEDULE_DAY_MS), 0); /* Sunday, 2026-01-04 03:00 */
-    serve(k, due_ms - k->now_ms);
-    assert_false(schedule_next(&k->state, APP, due_ms - 1, &next));
-    assert_false(schedule_next(&k->state, APP, due_ms + 3600000, &next));
-    svc->config.mode = MODE_PROPOSE;
-    assert_false(schedule_row(svc, DRILL_LOSS, due_ms).automatic);
-    svc->config.mode = MODE_AUTO;
-    svc->config.takeover[0].approve = true;
-    assert_false(schedule_row(svc, DRILL_LOSS, due_ms).automatic);
-    svc->config.takeover[0].approve = false;
-    assert_true(leader_does(k, COMMAND_DRILL_START));
-    assert_int_equal(drill(k)->mode, DRILL_LOSS);
-    assert_accepted(stop(k), k);
-    serve(k, SCHEDULE_QUIET_MS);
-    assert_false(leader_does(k, COMMAND_DRILL_START));
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(it_goes_away_stays_for_a_while_and_comes_home, leader_setup, core_teardown),
-        cmocka_unit_test_setup_teardown(home_it_goes_when_that_is_ready, leader_setup, core_teardown),
-        cmocka_unit_test_setup_teardown(a_person_may_bring_it_home, leader_setup, core_teardown),
-        cmocka_unit_test_setup_teardown(what_is_real_goes_on_and_ends_it, leader_setup, core_teardown),
-        cmocka_unit_test_setup_teardown(a_way_out_that_is_undone_fails_it_and_a_way_home_is_tried_again, leader_setup,
-                                        core_teardown),
-        cmocka_unit_test_setup_teardown(one_that_is_stopped_undoes_what_can_be_undone, leader_setup, core_teardown),
-        cmocka_unit_test_setup_teardown(one_that_cannot_begin_is_refused_or_given_up, leader_setup, core_teardown),
-        cmocka_unit_test_setup_teardown(a_simulated_loss_gets_no_help_from_the_site_and_locks_nothing_out, leader_setup,
-                                        core_teardown),
-        cmocka_unit_test_setup_teardown(a_drill_that_misses_the_objective_comes_home_and_fails, leader_setup,
-                                        core_teardown),
-        cmocka_unit_test_setup_teardown(a_loss_is_simulated_only_while_a_failover_can_follow, leader_setup,
-                                        core_teardown),
-        cmocka_unit_test_setup_teardown(a_simulated_loss_that_hangs_lets_the_site_help, leader_setup, core_teardown),
-        cmocka_unit_test_setup_teardown(the_failover_goes_on_when_the_loss_becomes_real, leader_setup, core_teardown),
-        cmocka_unit_test_setup_teardown(a_stopped_simulation_delays_no_real_failover, leader_setup, core_teardown),
-        cmocka_unit_test_setup_teardown(an_isolated_drill_passes_when_its_clone_is_gone, leader_setup, core_teardown),
-        cmocka_unit_test_setup_teardown(a_failed_test_is_torn_down_and_what_is_left_is_told, leader_setup,
-                                        core_teardown),
-        cmocka_unit_test_setup_teardown(a_failover_does_not_wait_for_a_clone_and_the_teardown_follows, leader_setup,
-                                        core_teardown),
-        cmocka_unit_test_setup_teardown(a_teardown_that_a_move_interrupts_is_done_again, leader_setup, core_teardown),
-        cmocka_unit_test_setup_teardown(a_low_score_stops_the_automatic_failover_and_no_person, leader_setup,
-                                        core_teardown),
-        cmocka_unit_test_setup_teardown(a_check_that_the_disaster_has_spoiled_stops_nothing, leader_setup,
-                                        core_teardown),
-        cmocka_unit_test_setup_teardown(a_low_score_is_checked_again_soon_and_a_good_one_on_schedule, leader_setup,
-                                        core_teardown),
-        cmocka_unit_test_setup_teardown(an_isolated_drill_begins_by_itself_and_a_move_only_alarms, leader_setup,
-                                        core_teardown),
-        cmocka_unit_test_setup_teardown(a_move_begins_by_itself_in_its_hour_and_once, leader_setup, core_teardown),
+        TEST(it_goes_away_stays_for_a_while_and_comes_home),
+        TEST(home_it_goes_when_that_is_ready),
+        TEST(a_person_may_bring_it_home),
+        TEST(what_is_real_goes_on_and_ends_it),
+        TEST(a_way_out_that_is_undone_fails_it_and_a_way_home_is_tried_again),
+        TEST(one_that_is_stopped_undoes_what_can_be_undone),
+        TEST(one_that_cannot_begin_is_refused_or_given_up),
+        TEST(a_simulated_loss_gets_no_help_from_the_site_and_locks_nothing_out),
+        TEST(a_drill_that_misses_the_objective_comes_home_and_fails),
+        TEST(a_loss_is_simulated_only_while_a_failover_can_follow),
+        TEST(a_simulated_loss_that_hangs_lets_the_site_help),
+        TEST(the_failover_goes_on_when_the_loss_becomes_real),
+        TEST(a_stopped_simulation_delays_no_real_failover),
+        TEST(an_isolated_drill_passes_when_its_clone_is_gone),
+        TEST(a_failed_test_is_torn_down_and_what_is_left_is_told),
+        TEST(a_failover_does_not_wait_for_a_clone_and_the_teardown_follows),
+        TEST(a_teardown_that_a_move_interrupts_is_done_again),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,228 @@
+/* What the cluster begins by itself, when it does, and when it waits for a person. */
+#include "core_drill_fixture.h"
+
+static void plan_drills(struct core *k, struct drills_config drills)
+{
+    static struct service_config config;
+
+    config = core_app(k)->config;
+    config.drills = drills;
+    assert_accepted(core_configure(k, &config), k);
+}
+
+static void serve(struct core *k, int64_t span_ms)
+{
+    core_pass(k, span_ms);
+    assert_accepted(core_renew(k, true), k);
+}
+
+static void score_low(struct core *k)
+{
+    plan_drills(k, (struct drills_config){ .check = PERIOD_DAILY, .threshold = 100 });
+    assert_true(leader_does(k, COMMAND_OPERATION_START));
+    fail_for_good(k, STEP_CHECK_HOST);
+    finish(k);
+    assert_true(core_event_says(k, EVENT_ALARM, "automatic failover is off: the check scores 90"));
+}
+
+static void a_low_score_stops_the_automatic_failover_and_no_person(void **state)
+{
+    struct core *k = *state;
+
+    score_low(k);
+    serve(k, 60000);
+    core_lose_a(k);
+    assert_refused(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    core_expect_reason(k, "below the threshold");
+    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+}
+
+static void a_check_that_the_disaster_has_spoiled_stops_nothing(void **state)
+{
+    struct core *k = *state;
+
+    score_low(k);
+    serve(k, 1000);
+    core_lose_a(k);
+    core_pass(k, 60000);
+    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+}
+
+static void a_low_score_is_checked_again_soon_and_a_good_one_on_schedule(void **state)
+{
+    struct core *k = *state;
+
+    score_low(k);
+    assert_false(leader_does(k, COMMAND_OPERATION_START));
+    serve(k, SCHEDULE_QUIET_MS);
+    assert_true(leader_does(k, COMMAND_OPERATION_START));
+    finish(k);
+    assert_false(schedule_disarms(core_app(k)));
+    assert_int_equal(k->state.incident_count, 0);
+    serve(k, SCHEDULE_QUIET_MS);
+    assert_false(leader_does(k, COMMAND_OPERATION_START));
+    serve(k, SCHEDULE_DAY_MS);
+    assert_true(leader_does(k, COMMAND_OPERATION_START));
+    assert_accepted(core_heard(k, NODE_B, false), k);
+    assert_true(leader_does(k, COMMAND_OPERATION_ABORT));
+    assert_int_equal(core_app(k)->schedule.finding_count, 0);
+}
+
+static void an_isolated_drill_begins_by_itself_and_a_move_only_alarms(void **state)
+{
+    struct core *k = *state;
+    uint64_t events;
+
+    plan_drills(k, (struct drills_config){ .isolated = PERIOD_MONTHLY, .switchover = PERIOD_WEEKLY });
+    serve(k, 6 * SCHEDULE_DAY_MS);
+    assert_false(core_event_says(k, EVENT_ALARM, "overdue"));
+    serve(k, 2 * SCHEDULE_DAY_MS);
+    assert_true(core_event_says(k, EVENT_ALARM, "overdue: coordctl drill start app --mode switchover"));
+    assert_false(leader_does(k, COMMAND_DRILL_START));
+    events = k->state.events.last_number;
+    serve(k, 1000);
+    assert_int_equal(k->state.events.last_number, events); /* once a day */
+    go_away(k);
+    come_home(k);
+    follow(k, A, B);
+    assert_false(schedule_row(core_app(k), DRILL_SWITCHOVER, k->now_ms).overdue);
+    serve(k, 22 * SCHEDULE_DAY_MS);
+    assert_true(leader_does(k, COMMAND_DRILL_START));
+    assert_int_equal(drill(k)->mode, DRILL_ISOLATED);
+}
+
+static void a_move_begins_by_itself_in_its_hour_and_once(void **state)
+{
+    struct core *k = *state;
+    struct service *svc = core_app(k);
+    int64_t due_ms;
+
+    plan_drills(k, (struct drills_config){ .loss = PERIOD_MONTHLY, .move_day = DAY_SUNDAY, .move_hour = 3 });
+    due_ms = schedule_row(svc, DRILL_LOSS, k->now_ms).due_ms;
+    assert_int_equal((due_ms - INT64_C(1767495600000)) % (7 * SCHEDULE_DAY_MS), 0); /* Sunday, 2026-01-04 03:00 */
+    serve(k, due_ms - k->now_ms);
+    assert_false(schedule_next(&k->state, APP, due_ms - 1, &next));
+    assert_false(schedule_next(&k->state, APP, due_ms + 3600000, &next));
+    svc->config.mode = MODE_PROPOSE;
+    assert_false(schedule_row(svc, DRILL_LOSS, due_ms).automatic);
+    svc->config.mode = MODE_AUTO;
+    svc->config.takeover[0].approve = true;
+    assert_false(schedule_row(svc, DRILL_LOSS, due_ms).automatic);
+    svc->config.takeover[0].approve = false;
+    assert_true(leader_does(k, COMMAND_DRILL_START));
+    assert_int_equal(drill(k)->mode, DRILL_LOSS);
+    assert_accepted(stop(k), k);
+    serve(k, SCHEDULE_QUIET_MS);
+    assert_false(leader_does(k, COMMAND_DRILL_START));
+}
+
+/* The time at which the first scheduled switchover is due. */
+static int64_t plan_move(struct core *k)
+{
+    plan_drills(k, (struct drills_config){ .switchover = PERIOD_MONTHLY, .move_day = DAY_SUNDAY });
+    return schedule_row(core_app(k), DRILL_SWITCHOVER, k->now_ms).due_ms;
+}
+
+/* A scheduled drill has left, and its way home is due. */
+static void leave_on_schedule(struct core *k)
+{
+    int64_t due_ms = plan_move(k);
+
+    serve(k, due_ms - k->now_ms);
+    assert_true(leader_does(k, COMMAND_DRILL_START));
+    assert_true(leader_does(k, COMMAND_OPERATION_START));
+    move(k, A, B);
+    follow(k, B, A);
+    serve(k, drill(k)->soak_ms);
+}
+
+static void only_a_person_brings_it_home(struct core *k, const char *alarm)
+{
+    assert_true(core_event_says(k, EVENT_ALARM, alarm));
+    assert_int_equal(drill(k)->due_ms, DRILL_BY_HAND_MS);
+    serve(k, drill(k)->soak_ms);
+    assert_false(leader_does(k, COMMAND_OPERATION_START));
+    assert_accepted(core_start(k, OPERATION_SWITCHOVER, A, 0), k);
+    move(k, B, A);
+    assert_false(drill_active(drill(k)));
+}
+
+static void a_way_home_that_was_undone_waits_for_a_person(void **state)
+{
+    struct core *k = *state;
+
+    leave_on_schedule(k);
+    assert_true(leader_does(k, COMMAND_OPERATION_START));
+    assert_accepted(core_abort(k), k);
+    only_a_person_brings_it_home(k, "was undone: coordctl failback app");
+}
+
+static void a_way_home_that_is_late_waits_for_a_person(void **state)
+{
+    struct core *k = *state;
+
+    leave_on_schedule(k);
+    assert_true(drill_next(&k->state, APP, k->now_ms + DRILL_LATE_MS - 60000, &next));
+    assert_false(drill_next(&k->state, APP, k->now_ms + DRILL_LATE_MS + 1, &next)); /* before any entry says so */
+    serve(k, DRILL_LATE_MS + 1);
+    only_a_person_brings_it_home(k, "an hour late: coordctl failback app");
+}
+
+static void one_service_moves_at_a_time(void **state)
+{
+    static struct service_config config;
+    struct core *k = *state;
+    struct service *other = &k->state.services[1];
+    int64_t due_ms = plan_move(k);
+
+    core_config(&config);
+    text_set(config.name, sizeof config.name, "other");
+    assert_accepted(core_configure(k, &config), k);
+    serve(k, due_ms - k->now_ms);
+    other->drill = (struct drill){ .id = 1, .mode = DRILL_SWITCHOVER, .phase = DRILL_LEAVES, .home = A, .away = B };
+    assert_refused(start_as(k, DRILL_LOSS, B, false), k);
+    core_expect_reason(k, "a drill is moving other");
+    other->drill.phase = DRILL_RETURNS;
+    assert_false(schedule_next(&k->state, APP, k->now_ms, &next));
+    other->drill.phase = DRILL_AWAY;
+    assert_true(schedule_next(&k->state, APP, k->now_ms, &next));
+    other->drill = (struct drill){ 0 };
+    leave_on_schedule(k);
+    assert_true(drill_next(&k->state, APP, k->now_ms, &next));
+    other->drill = (struct drill){ .id = 1, .mode = DRILL_LOSS, .phase = DRILL_LEAVES, .home = other->primary };
+    assert_false(drill_next(&k->state, APP, k->now_ms, &next));
+}
+
+static void no_move_begins_within_a_day_after_a_real_failover(void **state)
+{
+    struct core *k = *state;
+    int64_t due_ms = plan_move(k);
+
+    serve(k, due_ms - k->now_ms - SCHEDULE_DAY_MS + SCHEDULE_QUIET_MS);
+    core_ready_to_follow(k);
+    assert_accepted(core_heard(k, NODE_A, true), k);
+    finish(k);
+    follow(k, B, A);
+    assert_accepted(core_set(k, SERVICE_RESUME), k);
+    assert_int_equal(core_app(k)->last_failover_ms, 0);
+    serve(k, due_ms - k->now_ms);
+    assert_false(leader_does(k, COMMAND_DRILL_START));
+    serve(k, 2 * SCHEDULE_QUIET_MS);
+    assert_true(leader_does(k, COMMAND_DRILL_START));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_low_score_stops_the_automatic_failover_and_no_person),
+        TEST(a_check_that_the_disaster_has_spoiled_stops_nothing),
+        TEST(a_low_score_is_checked_again_soon_and_a_good_one_on_schedule),
+        TEST(an_isolated_drill_begins_by_itself_and_a_move_only_alarms),
+        TEST(a_move_begins_by_itself_in_its_hour_and_once),
+        TEST(a_way_home_that_was_undone_waits_for_a_person),
+        TEST(a_way_home_that_is_late_waits_for_a_person),
+        TEST(one_service_moves_at_a_time),
+        TEST(no_move_begins_within_a_day_after_a_real_failover),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
