@@ -63,9 +63,11 @@ def a_switchover_loses_nothing_and_the_old_primary_follows_without_a_rewind(stag
 def a_switchover_waits_for_no_backup_that_hangs(stage: Stage) -> None:
     """The old primary cannot end before its receivers do; it is closed, and that is enough."""
     lab, server = stage.lab, stage.lab.server("site-a")
+    server.execute("ALTER SYSTEM SET wal_sender_timeout = '60s'", "postgres")  # PostgreSQL's default; with the lab's it may give the backup up first
+    server.execute("SELECT pg_reload_conf()", "postgres")
     backup = lab.processes.start("backup", [str(BIN / "pg_receivewal"), "-D", str(server.directory), "-d", server.conninfo("replicator", "postgres")],
                                  lab.work / "log/backup.log", user=USER)
-    lab.until(lambda: server.execute("SELECT count(*) FROM pg_stat_replication", "postgres") == [(2,)], PATIENCE_S, "a second receiver")
+    lab.until(lambda: server.execute("SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'", "postgres") == [(2,)], PATIENCE_S, "a second receiver")
     send(signal.SIGSTOP, [backup.pid])
     lab.node("site-c").ctl_text("switchover", "site-b", timeout_s=2 * PATIENCE_S)
     stage.moved()

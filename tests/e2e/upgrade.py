@@ -49,7 +49,7 @@ def version(stage: Stage) -> int:
     return stage.lab.node("site-a").ctl("status")["cluster"]["version"]
 
 
-@scenario()
+@scenario(timing={"ttl": "7s"})  # the default: on a busy machine a restart takes longer than a lease of metro
 def the_nodes_are_upgraded_one_by_one_and_an_older_one_stops(stage: Stage) -> None:
     lab = stage.lab
     shutil.copy2(lab.build / "tests" / NEXT, lab.work / "bin" / NEXT)
@@ -64,7 +64,7 @@ def the_nodes_are_upgraded_one_by_one_and_an_older_one_stops(stage: Stage) -> No
             stage.expect(operator.done > 0 and not operator.failed,
                          f"{operator.done} commands of an operator meanwhile, none failed {operator.failed[:1]}")
     lab.until(lambda: version(stage) == 2, 10, "cluster version 2")
-    stage.expect(True, "the cluster version is 2 when every node knows it")
+    stage.say("  the cluster version is 2 when every node knows it")
     logged = replace(stage, "site-b", "coordd")
     lab.node("site-b").await_log("cluster version 2, and this coordd reads up to 1", logged)
     lab.until(lambda: not lab.node("site-b").alive(), 10, "the older coordd has ended")
