@@ -192,6 +192,8 @@ NOT_MODELLED: dict[str, str] = {
     "fsm_opinion": "evidence",
     "fsm_gates_noted": "for people",
     "fsm_followed": "for people",
+    "fsm_step_output": "for people",
+    "fsm_notified": "for people",
     "fsm_rejoin": "it only hastens what a standby's node does by itself",
     "fsm_sighting": "the veto only refuses a promotion",
     "fsm_member_remove": "a holder that is removed only stops renewing",
