@@ -79,7 +79,8 @@ static const struct record record = {
     .name = "cloudflare", .fields = fields, .field_count = sizeof fields / sizeof fields[0], .needs_address = true
 };
 
-enum phase { READ_ADDRESS, READ_MARK, CHANGE };
+/* The sentinel is read first: it protects only what is read after it. */
+enum phase { READ_MARK, READ_ADDRESS, CHANGE };
 
 struct cloudflare_step {
     struct attempt *a;
@@ -320,12 +321,12 @@ static bool go_on(struct cloudflare_step *c, const struct json_t *answer)
         step_ok(c->a, STEP_NAME_REMOVED, c->name);
         return false;
     }
-    if (c->phase == READ_MARK && c->ours && c->kept[0] != '\0' && !c->wrong) {
+    if (c->phase == READ_ADDRESS && c->ours && c->kept[0] != '\0' && !c->wrong) {
         step_ok(c->a, "%.60s is %.40s at Cloudflare, epoch %" PRIu64 " (it was so already)", c->name, c->address,
                 c->wanted.epoch);
         return false;
     }
-    next(c, c->phase == READ_ADDRESS ? READ_MARK : CHANGE);
+    next(c, c->phase == READ_MARK && !step_sentinel_only(c->a) ? READ_ADDRESS : CHANGE);
     return true;
 }
 
@@ -382,7 +383,7 @@ static void begin(struct attempt *a)
         return;
     }
     a->self = c;
-    next(c, step_sentinel_only(a) ? READ_MARK : READ_ADDRESS);
+    next(c, READ_MARK);
 }
 
 static void cancel(struct attempt *a)

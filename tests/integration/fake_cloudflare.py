@@ -30,6 +30,7 @@ class Zone:
         self.batches: list[dict[str, object]] = []
         self.swallow = False  # the answer to the next batch
         self.before_batch = lambda: None  # another writer that is quicker
+        self.after_list = lambda: None
 
     def find(self, id: object) -> dict[str, object]:
         if id not in self.records:
@@ -114,6 +115,7 @@ class Handler(BaseHTTPRequestHandler):
                     result = zone.post(json.loads(body))
             else:
                 result = self.list(zone, parse_qs(where.query))
+                zone.after_list()
             answer = {"success": True, "errors": [], "messages": [], "result": result}
             if isinstance(result, list):
                 answer["result_info"] = {"page": 1, "per_page": 100, "count": len(result), "total_count": len(result), "total_pages": 1}

@@ -160,6 +160,18 @@ class Cloudflare(unittest.TestCase):
         self.assertEqual(self.late(), (False, "Cloudflare answers 404: 81044 Record does not exist."))
         self.assert_published("site-b", 5)
 
+    def test_a_change_between_its_two_reads_leaves_no_second_address(self) -> None:
+        def overtaken() -> None:
+            self.zone.after_list = lambda: None
+            self.point_at("site-a", 4)
+
+        self.zone.after_list = overtaken
+        done, said = self.point_at("site-b", 5)
+        self.assert_published("site-a", 4, said)
+        self.assertFalse(done)
+        self.assertTrue(self.point_at("site-b", 5)[0])
+        self.assert_published("site-b", 5)
+
     def test_of_two_writers_at_once_the_newer_one_wins(self) -> None:
         refused = 0
         for epoch in range(2, 2 + 2 * ROUNDS, 2):
