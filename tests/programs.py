@@ -10,7 +10,7 @@ from pathlib import Path
 from tests import side_by_side
 from tests.result import Result
 
-ONCE_ONLY = ("lease_guard", "test_raft")  # what they find may be a write that nobody should have acknowledged
+ONCE_ONLY = ("lease_guard", "test_raft", "cloudflare")  # what they find may be a race: a write that nobody should have acknowledged, a name with two sites
 ON_DISK = ("test_raft", "test_kept", "coordd_disk")  # their subject is what a file system keeps
 OUTSIDE = ("test_fence_container",)  # it compares what is seen outside of all namespaces with what is seen in one
 LONGEST = ("dns_plan", "rejoin", "coordd_flood", "coordd_sigterm", "test_raft_cluster", "test_coordctl")  # they begin first
