@@ -25,7 +25,7 @@ def build(source: Path, preset: str, targets: tuple[str, ...] = (), *, directory
         owner = {"user": source.stat().st_uid, "group": source.stat().st_gid}
     for path in (directory.parent, directory):
         if not path.exists():
-            path.mkdir()
+            path.mkdir(exist_ok=True)  # a build of another preset may begin at the same moment
             if owner:
                 os.chown(path, owner["user"], owner["group"])
     log = directory / "build.log"
