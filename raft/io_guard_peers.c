@@ -39,6 +39,9 @@ static void note_answer(struct io_guard *g, struct io_guard_peer *peer, const st
 {
     if ((int)raft_state(g->config.raft) != RAFT_LEADER || answer->term != g->config.raft->current_term)
         return;
+    /* While libraft writes a snapshot from its leader, it answers that it has stored nothing. A node that was wiped rejects instead. */
+    if (answer->rejected == 0 && answer->last_log_index == 0)
+        return;
     if (peer->acked_term != answer->term) {
         peer->acked_term = answer->term;
         peer->acked_index = 0;

@@ -362,6 +362,12 @@ static void a_member_that_has_less_than_it_acknowledged_is_heard_no_more(void **
     assert_int_equal(r->messages, before + 1);
 }
 
+static void answer_for_a_second(struct rig *r, raft_index rejected, raft_index last)
+{
+    for (int i = 0; i < 5; i++, r->now_us += 200 * 1000)
+        answer(r, 2, rejected, last);
+}
+
 static void another_term_and_a_snapshot_begin_anew(void **state)
 {
     struct rig *r = *state;
@@ -371,15 +377,15 @@ static void another_term_and_a_snapshot_begin_anew(void **state)
     r->raft.current_term = 4;
     answer(r, 2, 0, 100);
     r->raft.current_term = 5;
-    for (int i = 0; i < 5; i++)
-        answer(r, 2, 120, 80);
+    answer_for_a_second(r, 120, 80);
     answer(r, 2, 0, 100);
     memset(&m, 0, sizeof m);
     m.type = RAFT_INSTALL_SNAPSHOT;
     m.server_id = 2;
     assert_int_equal(rig_outer(r)->send(rig_outer(r), &req, &m, NULL), 0);
-    for (int i = 0; i < 5; i++)
-        answer(r, 2, 120, 80);
+    answer_for_a_second(r, 120, 80);
+    answer(r, 2, 0, 110);         /* it was under way when the snapshot left */
+    answer_for_a_second(r, 0, 0); /* a slow disk takes the snapshot */
     assert_int_equal(r->forgot, 0);
 }
 
