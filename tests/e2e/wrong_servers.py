@@ -56,6 +56,7 @@ def a_standby_without_lease_guard_is_not_ready(stage: Stage) -> None:
     standby._write_config()  # pylint: disable=protected-access  # a configuration tool that does not know of the guard
     standby.start()
     await_obstacle(stage, "site-b", "lease_guard does not answer")
+    stage.lab.until(lambda: "lease_guard in" in stage.ctl_refused("site-c", "promote", "site-b", "-s", "app"), 30, "its node sees the server again")
     nobody_moves_it(stage, "start PostgreSQL with lease_guard in shared_preload_libraries")
     standby.stop()
     standby.enable_guard()
