@@ -42,10 +42,9 @@ struct route53_step {
     unsigned name; /* that is read, counted from 0; behind the last one: the change */
     bool right;    /* all that was read is as it should be */
     char escaped[DNS_NAME_MAX], mark_name[DNS_NAME_MAX]; /* of the name that is read */
-    struct route53_look look;                            /* at the name, then at its sentinel */
+    struct route53_look look;                            /* at the sentinel, then at the name */
     struct sentinel wanted;
     struct route53_batch batch;
-    size_t deletes_before; /* the length of batch.deletes before this name was read */
     struct step_pause pause;
     const char *from; /* of the keys */
     struct aws_keys aws;
@@ -167,18 +166,14 @@ static void on_delegation(void *ctx, const struct resolve_result *result, const 
         ask(r->a);
 }
 
+/* The sentinel is read first. The change deletes it as it was read, and so fails if another writer came at any time since. */
 static void next_name(struct route53_step *r)
 {
     const char *name = name_at(r->keys, r->name);
 
-    r->look = (struct route53_look){ .name = r->escaped,
-                                     .kind = r->address != NULL ? ROUTE53_ADDRESS : ROUTE53_SETS,
-                                     .site = r->a->site_name };
-    r->deletes_before = strlen(r->batch.deletes);
     shape_domain_escaped(name, r->escaped, sizeof r->escaped);
     text_set(r->mark_name, sizeof r->mark_name, SENTINEL_LABEL "%.240s", r->escaped);
-    if (step_sentinel_only(r->a))
-        r->look = (struct route53_look){ .name = r->mark_name, .kind = ROUTE53_MARK };
+    r->look = (struct route53_look){ .name = r->mark_name, .kind = ROUTE53_MARK };
     if (r->checking && !route53_zone_holds(&r->zone, r->escaped))
         end_failed(r, "zone %s is %s, and %s is not in it", r->keys->zone, r->zone.name, r->escaped);
     else if (r->checking && !r->zone.is_private && r->keys->server_count == 0)
@@ -186,6 +181,25 @@ static void next_name(struct route53_step *r)
                                              on_delegation, r);
     else
         ask(r->a);
+}
+
+static void end_name(struct route53_step *r)
+{
+    if (step_removes(r->a)) {
+        r->batch.creates[0] = '\0';
+        r->right = r->batch.deletes[0] == '\0' && !r->batch.full;
+    }
+    r->name++;
+    if (is_change(r) && r->checking && !r->batch.full) {
+        step_ok(r->a, "nothing is in the way");
+        end(r);
+    } else if (is_change(r) && r->right && !r->checking) {
+        end_ok(r, "it was so already");
+    } else if (is_change(r)) {
+        ask(r->a);
+    } else {
+        next_name(r);
+    }
 }
 
 static void on_name(struct route53_step *r)
@@ -202,17 +216,7 @@ static void on_name(struct route53_step *r)
     } else {
         r->right = r->right && seen->count == 0;
     }
-    r->look = (struct route53_look){ .name = r->mark_name, .kind = ROUTE53_MARK };
-    ask(r->a);
-}
-
-/* A removal creates nothing, and spares a name without a sentinel. */
-static void keep_only_deletes(struct route53_step *r)
-{
-    r->batch.creates[0] = '\0';
-    if (r->look.count == 0)
-        r->batch.deletes[r->deletes_before] = '\0';
-    r->right = r->batch.deletes[0] == '\0' && !r->batch.full;
+    end_name(r);
 }
 
 /* Is the name ours to change? */
@@ -236,19 +240,15 @@ static void on_mark(struct route53_step *r)
     if (step_sentinel_only(r->a) && r->look.count > 0)
         (void)sentinel_parse(&written, seen); /* it was judged above */
     route53_create_mark(&r->batch, r->mark_name, &written);
-    if (step_removes(r->a))
-        keep_only_deletes(r);
-    r->name++;
-    if (is_change(r) && r->checking && !r->batch.full) {
-        step_ok(r->a, "nothing is in the way");
-        end(r);
-    } else if (is_change(r) && r->right && !r->checking) {
-        end_ok(r, "it was so already");
-    } else if (is_change(r)) {
-        ask(r->a);
-    } else {
-        next_name(r);
+    if (step_sentinel_only(r->a) ||
+        (step_removes(r->a) && r->look.count == 0)) { /* a removal spares a name without one */
+        end_name(r);
+        return;
     }
+    r->look = (struct route53_look){ .name = r->escaped,
+                                     .kind = r->address != NULL ? ROUTE53_ADDRESS : ROUTE53_SETS,
+                                     .site = r->a->site_name };
+    ask(r->a);
 }
 
 /* Keys that are refused are fetched anew, and a time that is refused is corrected: the next attempt is signed with them. */

@@ -14,6 +14,7 @@ import time
 import unittest
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
+from typing import Callable
 from unittest import mock
 
 from emulators import Amazon, free_port, inside
@@ -41,7 +42,7 @@ def known(policy: dict) -> dict:
 class Between(BaseHTTPRequestHandler):
     """Stands between coord and the emulator, and does to each request what the next word in `trouble` says."""
 
-    trouble: list[str] = []
+    trouble: list[str | Callable[[], object]] = []  # a function: another writer comes first
     target = 0
     changes = 0  # under way
     most_changes = 0
@@ -56,6 +57,8 @@ class Between(BaseHTTPRequestHandler):
             trouble = Between.trouble.pop(0) if Between.trouble else ""
             Between.changes += change
             Between.most_changes = max(Between.most_changes, Between.changes)
+        if callable(trouble):
+            trouble()
         if change:
             time.sleep(Between.pause_s)
         answers = {"throttled": (400, ERROR.format("Throttling", "Rate exceeded")), "busy": (400, ERROR.format("PriorRequestNotComplete", "Wait")),
@@ -283,6 +286,13 @@ class Route53(Amazon):
         self.assertCountEqual(*rest)
         self.assertIn("it was so already", self.point_at("site-b", 2, action="route53_sets")[1])
         self.assertIn("epoch 2 of site-b is published", self.point_at("site-a", 1, action="route53_sets")[1])
+
+    def test_an_older_writer_between_its_two_reads_does_not_win(self) -> None:
+        for site, weight in ("site-a", 0), ("site-b", 1):
+            self.make(SetIdentifier=site, Weight=weight, TTL=30, ResourceRecords=[{"Value": "192.0.2.1"}])
+        Between.trouble = ["", lambda: self.point_at("site-a", 4, action="route53_sets")]
+        done, said = self.point_at("site-b", 5, action="route53_sets", endpoint=f"http://127.0.0.1:{self.between.server_address[1]}", attempts=2)
+        self.assertEqual((done, len(said.splitlines()), self.roles("Weight")), (True, 2, {"site-a A": 0, "site-b A": 1}), said)
 
     def test_the_roles_of_a_pair_for_failover_are_exchanged(self) -> None:
         check = self.health_check()
