@@ -13,6 +13,10 @@ void fsm_refuse(struct outcome *o, const char *format, ...) __attribute__((forma
 struct service *fsm_service(struct state *s, service_id service, struct outcome *o);
 /* Whether the deadline is enforced has changed: what was reported before no longer proves anything. */
 void fsm_enforcement_switched(struct state *s, struct service *svc);
+/* From here on the old epoch ends: nothing extends its lease, and the steps that prove its end begin. */
+void fsm_begin_fencing(struct state *s, struct service *svc);
+/* Ends an operation that has nothing left to run. */
+void fsm_settle(struct state *s, struct service *svc);
 /* The operation has just ended: it is kept among the incidents. */
 void fsm_archive(struct state *s, struct service *svc);
 /* The service whose active operation has this id, or NULL with the refusal filled in. */

@@ -1,4 +1,4 @@
-/* Commands that start, undo and carry on an operation. */
+/* Commands that start and undo an operation. */
 #include "core/fsm_internal.h"
 
 #include <inttypes.h>
@@ -8,13 +8,9 @@
 #include "core/chain.h"
 #include "core/early.h"
 #include "core/gates.h"
-#include "core/partner.h"
 #include "core/plan.h"
 #include "core/switchover.h"
 #include "core/verdict.h"
-
-#define RETRY_SAME_PAUSE 10u /* attempts with the plan's own pause; then it grows */
-#define RETRY_MS_MAX 15000
 
 struct service *fsm_operation(struct state *s, operation_id id, struct outcome *o)
 {
@@ -43,8 +39,7 @@ void fsm_archive(struct state *s, struct service *svc)
     fsm_drill_operation_ended(s, svc);
 }
 
-/* An operation that has nothing left to run ends. */
-static void settle(struct state *s, struct service *svc)
+void fsm_settle(struct state *s, struct service *svc)
 {
     struct operation *op = &svc->operation;
 
@@ -58,8 +53,7 @@ static void settle(struct state *s, struct service *svc)
         fsm_archive(s, svc);
 }
 
-/* From here on the old epoch ends: nothing extends its lease, and the steps that prove its end begin. */
-static void run_begins(struct state *s, struct service *svc)
+void fsm_begin_fencing(struct state *s, struct service *svc)
 {
     struct operation *op = &svc->operation;
 
@@ -135,7 +129,7 @@ static void supersede(struct state *s, struct service *svc)
             (void)run_move(&op->runs[i], RUN_EV_SKIP);
             text_set(op->runs[i].detail, sizeof op->runs[i].detail, "given up: another promotion follows");
         }
-    settle(s, svc);
+    fsm_settle(s, svc);
 }
 
 static void begin_operation(struct state *s, struct service *svc, const struct command *c)
@@ -268,7 +262,7 @@ void fsm_operation_start(struct state *s, const struct command *c, struct outcom
         return; /* the end of that step continues */
     }
     (void)operation_move(&svc->operation, OPERATION_EV_START);
-    run_begins(s, svc);
+    fsm_begin_fencing(s, svc);
 }
 
 void fsm_operation_approve(struct state *s, const struct command *c, struct outcome *o)
@@ -293,7 +287,7 @@ void fsm_operation_approve(struct state *s, const struct command *c, struct outc
     svc->operation.started_ms = s->now_ms;
     event_add(s, FACT_APPROVED, svc->operation.service, svc->operation.to, svc->operation.id, "%s\t%.70s", c->who,
               c->operation_approve.reason);
-    run_begins(s, svc);
+    fsm_begin_fencing(s, svc);
 }
 
 /* The fence agent that is under way is ended; but its order may have arrived. Nobody else would say why a machine is off that nothing has replaced. */
@@ -319,7 +313,7 @@ const char *fsm_abort(struct state *s, struct service *svc, const char *who, con
     certificate_void_all(&svc->proof); /* first this entry, then the world is touched */
     tell_of_machines(s, &svc->operation);
     plan_undo(&svc->operation);
-    settle(s, svc);
+    fsm_settle(s, svc);
     return NULL;
 }
 
@@ -333,244 +327,6 @@ void fsm_operation_abort(struct state *s, const struct command *c, struct outcom
     why = fsm_abort(s, svc, c->who, c->operation_abort.reason);
     if (why != NULL)
         fsm_refuse(o, "operation %" PRIu64 ": %s", svc->operation.id, why);
-}
-
-/* The run that a step command speaks of, or NULL with the refusal filled in. */
-static struct step_run *run_of(struct service *svc, uint8_t index, struct outcome *o)
-{
-    if (index >= svc->operation.run_count) {
-        fsm_refuse(o, "operation %" PRIu64 " has no run %u", svc->operation.id, index);
-        return NULL;
-    }
-    return &svc->operation.runs[index];
-}
-
-void fsm_step_assign(struct state *s, const struct command *c, struct outcome *o)
-{
-    const struct command_step_assign *in = &c->step_assign;
-    struct service *svc = fsm_operation(s, in->operation, o);
-    struct step_run *run = svc == NULL ? NULL : run_of(svc, in->run, o);
-
-    if (run == NULL)
-        return;
-    if (in->attempt != run->attempt + 1 || !plan_run_due(svc, &svc->operation, run, s->now_ms)) {
-        fsm_refuse(o, "step %s is not due, or another attempt was first", run->name);
-        return;
-    }
-    if (in->node == 0 || in->node != plan_run_node(s, &svc->operation, run)) {
-        fsm_refuse(o, "node %" PRIu64 " is not the executor of %s", in->node, state_site_name(s, run->site));
-        return;
-    }
-    (void)run_move(run, RUN_EV_ASSIGN); /* due means pending */
-    run->attempt = in->attempt;
-    run->node = in->node;
-    run->epoch = svc->lease.epoch;
-    run->assigned_ms = s->now_ms;
-    run->ended_ms = 0;
-    run->output[0] = '\0';
-    if (early_run(&svc->config, run) && run->site != svc->primary)
-        early_owe_undo(svc, run->site, true);
-}
-
-void fsm_step_output(struct state *s, const struct command *c, struct outcome *o)
-{
-    const struct command_step_output *in = &c->step_output;
-    struct service *svc = fsm_operation(s, in->operation, o);
-    struct step_run *run = svc == NULL ? NULL : run_of(svc, in->run, o);
-
-    if (run != NULL && run->state == RUN_ASSIGNED && run->attempt == in->attempt && run->node == in->node)
-        (void)text_copy(run->output, sizeof run->output, in->line);
-    else if (run != NULL)
-        fsm_refuse(o, "stale: attempt %" PRIu32 " of step %s is not open", in->attempt, run->name);
-}
-
-/* Every server that the epoch may have opened is among those that are proven stopped or closed. */
-static bool covers_instances(const struct lease *lease, const struct step_result *result)
-{
-    for (unsigned i = 0; i < lease->instance_count; i++) {
-        bool found = false;
-
-        for (unsigned j = 0; j < result->instance_count; j++)
-            found = found || result->instances[j] == lease->instances[i];
-        if (!found)
-            return false;
-    }
-    return true;
-}
-
-/* May this node give this proof, and does it cover all that the epoch may have opened? NULL when it does. */
-static const char *proof_refused(const struct certificate_row *proof, const struct lease *lease, node_id giver,
-                                 const struct step_result *result)
-{
-    if (!lease_ended(lease))
-        return "the lease can still be extended";
-    switch (proof->giver) {
-    case GIVER_HOLDER:
-        if (giver != lease->holder)
-            return "another node than the lease's holder cannot prove the end of what the holder has opened";
-        return covers_instances(lease, result) ? NULL
-                                               : "it does not speak of every server that was opened in this epoch";
-    case GIVER_LOG:
-    case GIVER_PERSON:
-        break;
-    }
-    return "no step gives this proof";
-}
-
-/* What must hold of a success beyond the word; NULL when it does. */
-static const char *success_refused(const struct service *svc, const struct step_run *run,
-                                   const struct step_result *result)
-{
-    const struct certificate_row *proof = plan_step_of(run->step)->proof;
-    bool ends_a_switchover = run->step == STEP_FENCE && svc->operation.kind == OPERATION_SWITCHOVER;
-
-    if ((run->step == STEP_SEVER || run->step == STEP_RECEIVE || ends_a_switchover) && !result->position.known)
-        return "it brought no position";
-    if (partner_is_severed_by(svc, run) &&
-        (result->position.timeline < svc->mark.timeline || result->position.lsn < svc->partner.confirmed_lsn))
-        return "it holds less than it has confirmed: it still replays, or an older copy was put there";
-    return proof != NULL ? proof_refused(proof, &svc->lease, run->node, result) : NULL;
-}
-
-/* The configuration may want no further attempt. */
-static void give_up(struct state *s, struct service *svc, struct step_run *run)
-{
-    enum on_failure then = service_config_step(&svc->config, run->takeover)->on_failure;
-
-    if (drill_part_of(svc->operation.runbook) != PART_NONE && run_tries(run) >= TAKEOVER_ATTEMPTS) {
-        fsm_drill_step_failed(svc, run);
-        settle(s, svc);
-        return;
-    }
-    if (run->step != STEP_TAKEOVER || run_tries(run) < TAKEOVER_ATTEMPTS || then == ON_FAILURE_RETRY)
-        return;
-    if (then == ON_FAILURE_ABORT &&
-        (svc->operation.state == OPERATION_WORKING || svc->operation.state == OPERATION_PREPARING)) {
-        (void)run_move(run, RUN_EV_SKIP); /* so that it keeps its reason */
-        (void)fsm_abort(s, svc, run->name, "the step has failed, and on_failure is `abort`");
-        return;
-    }
-    if (then != ON_FAILURE_CONTINUE) {
-        run->retry_after_ms = RUN_HELD_MS;
-        fsm_ask_for(s, svc, run);
-        return;
-    }
-    (void)run_move(run, RUN_EV_SKIP);
-    event_add(s, FACT_STEP_SKIPPED, svc->operation.service, run->site, svc->operation.id, "%s\t%s", run->name,
-              "is skipped: on_failure is `continue`");
-    fsm_ask_after(s, svc, run);
-    settle(s, svc);
-}
-
-/* A step that fails for hours must not push everything else out of the events and the log: the pause grows, and only news is recorded. */
-static void attempt_failed(struct state *s, struct service *svc, struct step_run *run, const char *why)
-{
-    const struct plan_step *step = plan_step_of(run->step);
-    int64_t first_ms = plan_retry_ms(&svc->config, run), most_ms = first_ms > RETRY_MS_MAX ? first_ms : RETRY_MS_MAX;
-    int64_t pause_ms = first_ms * (1 + run->attempt / RETRY_SAME_PAUSE);
-    bool news = !text_equal(run->detail, why);
-
-    run->retry_after_ms = s->now_ms + (pause_ms < most_ms ? pause_ms : most_ms);
-    (void)text_copy(run->detail, sizeof run->detail, why);
-    if (!news && (run->attempt & (run->attempt - 1)) != 0)
-        return; /* the same again: recorded at attempts 1, 2, 4, 8 ... */
-    event_add(s, step->on_failure == PLAN_ALERT ? FACT_ACTION_FAILED : FACT_STEP_FAILED, svc->operation.service,
-              run->site, svc->operation.id, "%s\t%" PRIu32 "\t%.120s", run->name, run->attempt, run->detail);
-}
-
-void fsm_step_result(struct state *s, const struct command *c, struct outcome *o)
-{
-    const struct command_step_result *in = &c->step_result;
-    struct service *svc = fsm_operation(s, in->operation, o);
-    struct step_run *run = svc == NULL ? NULL : run_of(svc, in->run, o);
-    const struct certificate_row *proof;
-    const char *why;
-
-    if (run == NULL)
-        return;
-    if (run->state != RUN_ASSIGNED || in->attempt != run->attempt || in->epoch != run->epoch ||
-        (in->node != run->node && (in->node != 0 || in->result.ok))) {
-        fsm_refuse(o, "stale: attempt %" PRIu32 " of step %s in epoch %" PRIu64 " is not open", in->attempt, run->name,
-                   in->epoch);
-        return;
-    }
-    why = in->result.ok ? success_refused(svc, run, &in->result) : in->result.detail;
-    (void)run_move(run, why == NULL ? RUN_EV_OK : RUN_EV_FAILED); /* assigned lets both through */
-    run->ended_ms = s->now_ms;
-    if (why != NULL) {
-        attempt_failed(s, svc, run, why);
-        give_up(s, svc, run);
-        return;
-    }
-    (void)text_copy(run->detail, sizeof run->detail, in->result.detail);
-    run->position = in->result.position;
-    event_add(s, FACT_STEP_DONE, svc->operation.service, run->site, svc->operation.id, "%s\t%" PRId64 "\t%.120s",
-              run->name, run->ended_ms - run->assigned_ms, run->detail);
-    proof = plan_step_of(run->step)->proof;
-    if (proof != NULL)
-        fsm_certify(s, svc, (enum certificate_kind)(proof - certificate_rows), run->detail);
-    if (run->step == STEP_SWITCH_OFF)
-        fsm_certify_machine(s, svc, in->result.machine, run->detail);
-    if (partner_is_severed_by(svc, run))
-        fsm_certify(s, svc, CERT_ACK_FENCE, "each write needs the standby, and that is severed");
-    fsm_ask_after(s, svc, run);
-    if (run->step == STEP_PREPARE) {
-        (void)operation_move(&svc->operation, OPERATION_EV_START);
-        svc->operation.old_epoch = svc->lease.epoch; /* it may have had a new one meanwhile */
-        run_begins(s, svc);
-    }
-    settle(s, svc);
-}
-
-void fsm_step_skip(struct state *s, const struct command *c, struct outcome *o)
-{
-    const struct command_step_word *in = &c->step_skip;
-    struct service *svc = fsm_operation(s, in->operation, o);
-    bool found = false;
-
-    if (svc == NULL)
-        return;
-    for (unsigned i = 0; i < svc->operation.run_count; i++) {
-        struct step_run *run = &svc->operation.runs[i];
-
-        if (!text_equal(run->name, in->step) || run_ended(run))
-            continue;
-        if (plan_step_of(run->step)->safety) {
-            fsm_refuse(o, "step %s is a safety step: it can't be skipped", run->name);
-            return;
-        }
-        (void)run_move(run, RUN_EV_SKIP);
-        run->ended_ms = s->now_ms;
-        text_set(run->detail, sizeof run->detail, "skipped by %.40s: %.90s", c->who, in->reason);
-        event_add(s, FACT_STEP_SKIPPED, svc->operation.service, run->site, svc->operation.id, "%s\t%.120s", run->name,
-                  run->detail);
-        fsm_ask_after(s, svc, run);
-        found = true;
-    }
-    if (!found)
-        fsm_refuse(o, "no run of step %s is open", in->step);
-    else
-        settle(s, svc);
-}
-
-void fsm_step_begin(struct state *s, const struct command *c, struct outcome *o)
-{
-    const struct command_step_word *in = &c->step_begin;
-    struct service *svc = fsm_operation(s, in->operation, o);
-    bool found = false;
-
-    for (unsigned i = 0; svc != NULL && i < svc->operation.run_count; i++) {
-        struct step_run *run = &svc->operation.runs[i];
-
-        if (run->state != RUN_PENDING || !text_equal(run->name, in->step))
-            continue;
-        run->retry_after_ms = 0;
-        event_add(s, FACT_STEP_BEGUN, svc->operation.service, run->site, svc->operation.id, "%s\t%s\t%.70s", run->name,
-                  c->who, in->reason);
-        found = true;
-    }
-    if (svc != NULL && !found)
-        fsm_refuse(o, "no run of step %s waits", in->step);
 }
 
 /* Mostly after the operation has ended: then it is kept among the incidents, too. */

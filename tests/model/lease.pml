@@ -429,7 +429,7 @@ inline expiry_comes_to_nothing()
 /* --- operations ------------------------------------------------------------------------------------------------------------------------- */
 
 /* A verdict, or a person, starts one: the old epoch ends here.
- * c: coordinator/core/fsm_operation.c fsm_operation_start fsm_operation_approve run_begins;
+ * c: coordinator/core/fsm_operation.c fsm_operation_start fsm_operation_approve fsm_begin_fencing;
  * coordinator/core/lease.c lease_revoke; coordinator/core/leader.c next_decision */
 inline start()
 {
@@ -461,7 +461,7 @@ inline abort()
 }
 
 /* The old site's node has applied the assignment; every server of the epoch is stopped or its guard closed for it. A server that is stopped is one
- * that restarts later. c: coordinator/core/leader.c next_step; coordinator/core/fsm_operation.c fsm_step_assign; coordinator/node/runner.c begin_assigned;
+ * that restarts later. c: coordinator/core/leader.c next_step; coordinator/core/fsm_step.c fsm_step_assign; coordinator/node/runner.c begin_assigned;
  * coordinator/action/step_fence.c begin on_fenced; fencing/fence_agent.c guard_is_closed prove_all; fencing/lease_guard/guard_state.c guard_close */
 inline fence_runs()
 {
@@ -478,7 +478,7 @@ inline fence_runs()
     fence = NAMES_NEWEST
 }
 
-/* c: coordinator/core/fsm_operation.c fsm_step_result success_refused proof_refused covers_instances; coordinator/core/fsm_lease.c fsm_certify */
+/* c: coordinator/core/fsm_step.c fsm_step_result success_refused proof_refused covers_instances; coordinator/core/fsm_lease.c fsm_certify */
 inline apply_fence_result()
 {
 #ifdef BROKEN_STALE_RESULT_COUNTS
@@ -492,7 +492,7 @@ inline apply_fence_result()
     fence = NOTHING
 }
 
-/* Lost, or refused as stale. c: coordinator/core/fsm_operation.c fsm_step_result */
+/* Lost, or refused as stale. c: coordinator/core/fsm_step.c fsm_step_result */
 inline fence_result_comes_to_nothing()
 {
     fence != NOTHING ->

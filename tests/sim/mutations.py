@@ -76,7 +76,7 @@ BY_SEEDS = {
     'agent_vouches_for_instances_it_did_not_see': Mutant(
         "a fence counts that says nothing of the lease's servers",
         (
-            ('coordinator/core/fsm_operation.c', 'return covers_instances(lease, result) ? NULL', 'return true ? NULL'),
+            ('coordinator/core/fsm_step.c', 'return covers_instances(lease, result) ? NULL', 'return true ? NULL'),
         )),
     'close_is_not_sticky': Mutant(
         'a closed guard opens again for the same epoch',
@@ -120,7 +120,7 @@ BY_SEEDS = {
         "a step's result counts whichever operation, attempt and epoch it is of",
         (
             ('coordinator/core/fsm_operation.c', 'svc->present && svc->operation.id == id && operation_active(&svc->operation)', 'svc->present && operation_active(&svc->operation)'),
-            ('coordinator/core/fsm_operation.c', 'if (run->state != RUN_ASSIGNED || in->attempt != run->attempt || in->epoch != run->epoch ||', 'if (run->state != RUN_ASSIGNED ||'),
+            ('coordinator/core/fsm_step.c', 'if (run->state != RUN_ASSIGNED || in->attempt != run->attempt || in->epoch != run->epoch ||', 'if (run->state != RUN_ASSIGNED ||'),
         )),
     'veto_ignored': Mutant(
         'a write that was seen after the expiry does not speak against the expiry',
