@@ -145,6 +145,7 @@ void fsm_node_started(struct state *s, const struct command *c, struct outcome *
     s->members[slot].version = c->node_started.version;
     o->value = s->applied_index;
     event_add(s, FACT_NODE_STARTED, SERVICE_NONE, s->members[slot].site, 0, "%s", s->members[slot].name);
+    fsm_steps_interrupted(s, c->node_started.node);
 }
 
 void fsm_cluster_version(struct state *s, const struct command *c, struct outcome *o)

@@ -229,9 +229,8 @@ static void begin_mended_steps(struct state *s, struct service *svc, const struc
         if (run->step != STEP_TAKEOVER ||
             (!(moved && reads_site(b)) && text_equal(a->action, b->action) && text_equal(a->with, b->with)))
             continue;
-        run_begin_anew(run, b->approve);
-        if (b->approve)
-            fsm_ask_for(s, svc, run);
+        run_begin_anew(run, b);
+        fsm_ask_for(s, svc, run);
     }
 }
 

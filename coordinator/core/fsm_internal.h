@@ -65,6 +65,8 @@ void fsm_operation_abort(struct state *s, const struct command *c, struct outcom
 void fsm_step_assign(struct state *s, const struct command *c, struct outcome *o);
 void fsm_step_output(struct state *s, const struct command *c, struct outcome *o);
 void fsm_step_result(struct state *s, const struct command *c, struct outcome *o);
+/* The node has started again, and would repeat its open attempts. Those of steps with `once` fail instead. */
+void fsm_steps_interrupted(struct state *s, node_id node);
 void fsm_notified(struct state *s, const struct command *c, struct outcome *o);
 void fsm_followed(struct state *s, const struct command *c, struct outcome *o);
 /* Tells people of the steps that wait for them. */

@@ -113,13 +113,14 @@ static const char *success_refused(const struct service *svc, const struct step_
 static void give_up(struct state *s, struct service *svc, struct step_run *run)
 {
     enum on_failure then = service_config_step(&svc->config, run->takeover)->on_failure;
+    bool once = plan_run_once(&svc->config, run), used_up = once || run_tries(run) >= TAKEOVER_ATTEMPTS;
 
-    if (drill_part_of(svc->operation.runbook) != PART_NONE && run_tries(run) >= TAKEOVER_ATTEMPTS) {
+    if (drill_part_of(svc->operation.runbook) != PART_NONE && used_up) {
         fsm_drill_step_failed(svc, run);
         fsm_settle(s, svc);
         return;
     }
-    if (run->step != STEP_TAKEOVER || run_tries(run) < TAKEOVER_ATTEMPTS || then == ON_FAILURE_RETRY)
+    if (run->step != STEP_TAKEOVER || !used_up || (then == ON_FAILURE_RETRY && !once))
         return;
     if (then == ON_FAILURE_ABORT &&
         (svc->operation.state == OPERATION_WORKING || svc->operation.state == OPERATION_PREPARING)) {
@@ -153,6 +154,21 @@ static void attempt_failed(struct state *s, struct service *svc, struct step_run
         return; /* the same again: recorded at attempts 1, 2, 4, 8 ... */
     event_add(s, step->on_failure == PLAN_ALERT ? FACT_ACTION_FAILED : FACT_STEP_FAILED, svc->operation.service,
               run->site, svc->operation.id, "%s\t%" PRIu32 "\t%.120s", run->name, run->attempt, run->detail);
+}
+
+void fsm_steps_interrupted(struct state *s, node_id node)
+{
+    for (struct service *svc = s->services; svc < s->services + s->service_end; svc++)
+        for (unsigned i = 0; svc->present && operation_active(&svc->operation) && i < svc->operation.run_count; i++) {
+            struct step_run *run = &svc->operation.runs[i];
+
+            if (run->state != RUN_ASSIGNED || run->node != node || !plan_run_once(&svc->config, run))
+                continue;
+            (void)run_move(run, RUN_EV_FAILED);
+            run->ended_ms = s->now_ms;
+            attempt_failed(s, svc, run, "coordd was restarted during the step: look whether the step had its effect");
+            give_up(s, svc, run);
+        }
 }
 
 void fsm_step_result(struct state *s, const struct command *c, struct outcome *o)

@@ -173,8 +173,10 @@ const char *run_move(struct step_run *run, enum run_event event)
     return NULL;
 }
 
-void run_begin_anew(struct step_run *run, bool held)
+void run_begin_anew(struct step_run *run, const struct takeover_step *step)
 {
+    bool held = step->approve || (step->once && (run->attempt > 0 || run_held(run)));
+
     (void)run_move(run, RUN_EV_MENDED);
     run->ended_ms = 0;
     run->retry_after_ms = held ? RUN_HELD_MS : 0;

@@ -193,8 +193,8 @@ static inline bool run_held(const struct step_run *run)
 /* Moves by its table; NULL when it moved or stayed, else the reason of the refusal. */
 const char *operation_move(struct operation *op, enum operation_event event);
 const char *run_move(struct step_run *run, enum run_event event);
-/* What it has done counts no longer. `held`: it waits for a person. */
-void run_begin_anew(struct step_run *run, bool held);
+/* What it has done counts no longer. It waits for a person if `step` has `approve`, or has `once` and was begun. */
+void run_begin_anew(struct step_run *run, const struct takeover_step *step);
 
 /* The run of `step` at `site` (SITE_NONE: at any), or NULL. */
 const struct step_run *operation_run(const struct operation *op, enum step step, site_id site);

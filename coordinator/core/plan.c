@@ -172,7 +172,7 @@ static void add_step(const struct service_config *config, struct operation *op, 
     struct step_run *run = operation_add_run(op, STEP_TAKEOVER, op->to);
 
     run->takeover = place;
-    run->retry_after_ms = step->approve ? RUN_HELD_MS : 0;
+    run->retry_after_ms = step->approve || (step->once && op->kind == OPERATION_TAKEOVER) ? RUN_HELD_MS : 0;
     (void)text_copy(run->name, sizeof run->name, step->name);
 }
 
@@ -261,7 +261,7 @@ void plan_promoted(const struct state *s, struct operation *op)
         struct step_run *run = &op->runs[i];
 
         if (run->step == STEP_TAKEOVER && run->site != op->to) { /* an early one, and another standby was ahead */
-            run_begin_anew(run, service_config_step(config, run->takeover)->approve);
+            run_begin_anew(run, service_config_step(config, run->takeover));
             run->site = op->to;
         } else if (run->step != STEP_TAKEOVER && !run_ended(run)) {
             (void)run_move(run, RUN_EV_SKIP);

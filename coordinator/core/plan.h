@@ -37,6 +37,12 @@ uint32_t plan_retry_ms(const struct service_config *config, const struct step_ru
 
 /* Adds the steps of the configuration that begin with the move. plan_begin() does it for all but a switchover. */
 void plan_early(const struct state *s, struct operation *op);
+
+static inline bool plan_run_once(const struct service_config *config, const struct step_run *run)
+{
+    return run->step == STEP_TAKEOVER && service_config_step(config, run->takeover)->once;
+}
+
 /* Adds what a switchover does before writes are refused: prepare at the old site. */
 void plan_prepare(struct operation *op);
 /* Adds the runs that end the old epoch: fence at the old site, and sever at every other one; a switchover severs nobody, and its target receives. */

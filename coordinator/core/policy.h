@@ -119,6 +119,7 @@ struct takeover_step {
     enum on_failure on_failure;
     bool approve; /* it begins when a person says so */
     bool early;   /* it begins with the move, before the point of no return (core/early.h) */
+    bool once;    /* only a person begins it a second time */
 };
 
 /* The same kind of list under a name of its own, for `coordctl run`. */

@@ -117,6 +117,9 @@ static const struct field takeover_fields[] = {
           .help = "retry: it is tried until it succeeds or a person skips it. After three attempts that failed: ask "
                   "waits for `coordctl retry`, continue skips it, and abort ends a runbook, or a switchover at an "
                   "early step. A failover is never aborted by a step: it asks."),
+    FIELD(takeover_step, once, "once", BOOL, .fallback = "false",
+          .help = "true: coord never begins it a second time by itself. After an attempt that failed, or whose node "
+                  "died, `on_failure` applies at once, and `retry` asks a person."),
     FIELD(takeover_step, approve, "approve", BOOL, .fallback = "false",
           .help = "true: it begins when a person says so, with `coordctl approve ID STEP`."),
     FIELD(takeover_step, early, "early", BOOL, .fallback = "false",

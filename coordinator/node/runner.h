@@ -4,8 +4,8 @@
  * Happy path: runner_follow() finds a run that is assigned to this node with an attempt that is not under way, begins its step, and when the step has
  * ended submits COMMAND_STEP_RESULT until the applied state no longer shows that attempt assigned.
  * When it fails: a step past its deadline is cancelled and reported as failed, with what it waited for; an attempt that the state no longer shows
- * (superseded, aborted, reassigned) is cancelled at once and not reported; after a restart an assigned attempt begins anew, since every step is
- * idempotent. A new attempt of a run waits until the cancelled one has ended. */
+ * (superseded, aborted, reassigned) is cancelled at once and not reported; after a restart an assigned attempt begins anew, unless its step has
+ * `once`: the entry that announces the start ends that attempt. A new attempt of a run waits until the cancelled one has ended. */
 #ifndef COORD_NODE_RUNNER_H
 #define COORD_NODE_RUNNER_H
 

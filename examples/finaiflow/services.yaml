@@ -45,6 +45,7 @@ services:
       - step: webhooks
         action: run
         with: { program: register-webhooks }
+        once: true             # a second run would register them twice: after a failure a person decides
         after: [ dns ]
       - step: providers
         action: person

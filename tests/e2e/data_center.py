@@ -91,7 +91,7 @@ class Plan:
             (self.place / "k8s" / name).write_text(text, encoding="utf-8")
         shutil.copy(lab.source / PLAN / "restore", self.place)
         shutil.copy(lab.source / PLAN / "newest-backup", self.place)
-        self.write_program("register-webhooks", 'echo "$COORD_SITE" >webhooks')
+        self.write_program("register-webhooks", 'echo "$COORD_SITE" >>webhooks')
         self.write_program("integration-tests", f"curl -sf http://{lab.b.address}:{APPLICATION_PORT}/count")
         subprocess.run(["chown", "-R", postgres.USER, str(self.place)], check=True)
         threading.Thread(target=self.run_pods, daemon=True).start()
@@ -203,17 +203,17 @@ class Plan:
             watch.kill()
         return re.sub(r"\033\[\d*\w|\r", "", drawn.decode())
 
-    def is_as_planned(self) -> None:
+    def is_as_planned(self, vouched_for: str = "") -> None:
         """The one end that there is, whoever died on the way."""
         stage, lab = self.stage, self.lab
         stage.moved(60)
         states = self.states()
-        stage.expect(all(states[name] == "done" for name in self.names), f"all {len(self.names)} steps of the plan are done")
+        stage.expect(all(states[name] == ("skipped" if name == vouched_for else "done") for name in self.names), f"all {len(self.names)} steps of the plan have ended")
         stage.expect(len(stage.operations()) == 1, "in one operation")
         stage.expect(lab.dns.addresses() == [lab.b.address], "the name leads to site-b")
         stage.expect(self.redis("site-b", "GET", "session") == "alice" and self.redis("site-b", "SET", "session", "bob") == "OK", "sessions are there, and Redis takes writes")
         stage.expect((self.place / "files/tenant-1/contract.txt").read_text(encoding="utf-8") == "contract\n", "the files are there")
-        stage.expect((self.place / "webhooks").read_text(encoding="utf-8") == "site-b\n", "webhooks lead to site-b")
+        stage.expect((self.place / "webhooks").read_text(encoding="utf-8") == "site-b\n", "the webhooks were registered once, for site-b")
         deployed = {name: self.kubernetes.get("finaiflow", "deployments", name)["spec"]["replicas"] for name in ("api", "celery-worker")}
         stage.expect(deployed == {"api": 2, "celery-worker": 2}, "API and workers run in the Kubernetes cluster of site-b")
         if self.has_task:
@@ -290,10 +290,13 @@ def a_customers_plan_ends_the_same_when_the_leader_dies_at_each_of_its_steps(sta
     lab, killed = stage.lab, []
     plan = begin(stage, True)
     try:
+        plan.write_program("register-webhooks", 'echo "$COORD_SITE" >>webhooks && sleep 600')
         lab.with_nothing_under_way(lab.a.kill)
         for name in plan.names:
             plan.kubernetes.start = name != "application"
             lab.until(lambda: lab.node("site-c").ctl_text("approve", plan.operation, name), 60, f"step {name} waits for approval")
+            if name == "webhooks":
+                lab.until((plan.place / "webhooks").exists, 60, "its effect")
             leader = lab.node(lab.await_leader())
             leader.kill()
             leader.start()
@@ -303,9 +306,14 @@ def a_customers_plan_ends_the_same_when_the_leader_dies_at_each_of_its_steps(sta
                 lab.node("site-b").kill()
                 lab.node("site-b").start()
                 plan.pods_may_start.set()
-            lab.until(lambda: plan.states()[name] == "done", 90, f"step {name} done")
+            if name == "webhooks":  # its node dies between the effect and the log's entry
+                lab.node("site-b").kill()
+                lab.node("site-b").start()
+                plan.await_status(f"coordctl retry {lab.until(lambda: plan.operation, 60, 'a leader')} webhooks")
+                lab.until(lambda: lab.node("site-c").ctl_text("skip", plan.operation, name, "--reason", "they are registered"), 60, "the step skipped")
+            lab.until(lambda: plan.states()[name] in ("done", "skipped"), 90, f"step {name} done")
         stage.expect(plan.kubernetes.get("finaiflow", "deployments", "api")["metadata"]["generation"] == 1, "the node that was killed in the rollout has deployed once")
         stage.expect(len(killed) == len(plan.names), f"the leader was killed {len(killed)} times: {' '.join(killed)}")
-        plan.is_as_planned()
+        plan.is_as_planned(vouched_for="webhooks")
     finally:
         plan.close()

@@ -140,6 +140,42 @@ static void early_steps_begin_anew_where_another_standby_is_promoted(void **stat
     assert_int_equal(core_app(k)->undo_owed, 1u << B);
 }
 
+static void restart(struct core *k, node_id node)
+{
+    core_command(k, COMMAND_NODE_STARTED)->node_started =
+        (struct command_node_started){ node, k->state.cluster_version };
+    assert_accepted(core_apply(k), k);
+}
+
+static void only_a_person_begins_it(struct core *k)
+{
+    core_pass(k, 60000);
+    assert_refused(core_assign(k, STEP_APP, A), k);
+    assert_accepted(core_begin(k, "app"), k);
+    assert_accepted(core_assign(k, STEP_APP, A), k);
+}
+
+static void only_a_person_repeats_a_step_with_once(void **state)
+{
+    struct core *k = *state;
+    struct service_config config = core_app(k)->config;
+
+    config.takeover[1].once = true;
+    assert_accepted(core_configure(k, &config), k);
+    assert_accepted(core_start(k, OPERATION_TAKEOVER, A, 0), k);
+    only_a_person_begins_it(k);
+    restart(k, NODE_B);
+    assert_accepted(core_failed(k, STEP_APP, A), k);
+    only_a_person_begins_it(k);
+    assert_accepted(core_assign(k, STEP_DNS, A), k);
+    restart(k, NODE_A);
+    assert_accepted(core_done(k, STEP_DNS, A), k);
+    only_a_person_begins_it(k);
+    text_set(config.takeover[1].with, WITH_MAX_BYTES, "{\"program\":\"other\"}");
+    assert_accepted(core_configure(k, &config), k);
+    only_a_person_begins_it(k);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, leader_setup, core_teardown)
 
 int main(void)
@@ -150,6 +186,7 @@ int main(void)
         TEST(the_promotion_is_assigned_before_an_early_step),
         TEST(a_corrected_address_repeats_the_step_that_points_dns),
         TEST(no_step_aborts_a_failover),
+        TEST(only_a_person_repeats_a_step_with_once),
         TEST(an_abort_is_followed_once_by_the_runbook_and_never_at_the_primary),
         TEST(an_undoing_that_a_failover_interrupts_is_still_owed),
         TEST(early_steps_begin_anew_where_another_standby_is_promoted),
