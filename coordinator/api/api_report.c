@@ -130,7 +130,7 @@ static struct json_t *view_objective(const struct service_config *config)
 {
     struct json_t *o = json_make_object();
 
-    json_put_int(o, "closed_ms", config->objective_ms);
+    json_put_int(o, "recovery_ms", config->objective_ms);
     json_put_int(o, "lost_bytes", (int64_t)config->max_lag_bytes);
     return o;
 }
@@ -192,6 +192,7 @@ static void put_move(struct json_t *o, const struct state *s, const struct opera
     json_put_text(o, "proof", op->new_epoch != 0 ? certificate_rows[op->certificate].why : NULL);
     put_span(o, "lost_bytes", lost_bytes(op, &bytes) ? (int64_t)bytes : -1);
     json_put_int(o, "closed_since_ms", op->new_epoch != 0 ? operation_closed_since(op) : 0);
+    put_span(o, "recovery_ms", operation_recovery_ms(op));
     put_span(o, "closed_ms", span(operation_closed_since(op), written_ms));
     json_put(o, "phases", view_phases(op));
 }

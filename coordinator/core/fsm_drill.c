@@ -115,13 +115,12 @@ void fsm_drill_operation_began(struct state *s, struct service *svc)
 static void judge_move(const struct state *s, struct service *svc)
 {
     const struct operation *op = &svc->operation;
-    const struct step_run *canary = operation_run(op, STEP_CANARY, SITE_NONE);
-    int64_t closed_ms = canary != NULL ? canary->ended_ms - operation_closed_since(op) : 0;
+    int64_t recovery_ms = operation_recovery_ms(op);
 
-    if (svc->config.objective_ms != 0 && closed_ms > svc->config.objective_ms)
+    if (svc->config.objective_ms != 0 && recovery_ms > svc->config.objective_ms)
         text_set(svc->drill.detail, sizeof svc->drill.detail,
-                 "the move to %s missed the objective: no writes for %" PRId64 " ms, and %" PRIu32 " ms are allowed",
-                 state_site_name(s, op->to), closed_ms, svc->config.objective_ms);
+                 "the move to %s missed the objective: it took %" PRId64 " ms, and %" PRIu32 " ms are allowed",
+                 state_site_name(s, op->to), recovery_ms, svc->config.objective_ms);
 }
 
 /* The drill has done all its work. It passes unless something was found on the way. */

@@ -127,6 +127,7 @@ static void supersede(struct state *s, struct service *svc)
         if (!run_ended(&op->runs[i])) {
             svc->takeover_owed = svc->takeover_owed || op->runs[i].step == STEP_TAKEOVER;
             (void)run_move(&op->runs[i], RUN_EV_SKIP);
+            op->runs[i].ended_ms = 0; /* it was that of a failed attempt */
             text_set(op->runs[i].detail, sizeof op->runs[i].detail, "given up: another promotion follows");
         }
     fsm_settle(s, svc);

@@ -236,3 +236,17 @@ int64_t operation_closed_since(const struct operation *op)
         return op->renewed_ms != 0 && op->renewed_ms < op->detected_ms ? op->renewed_ms : op->detected_ms;
     return fence != NULL && fence->state == RUN_DONE ? fence->assigned_ms : op->renewed_ms;
 }
+
+int64_t operation_recovery_ms(const struct operation *op)
+{
+    int64_t since_ms = operation_closed_since(op), ended_ms = since_ms;
+
+    for (const struct step_run *run = op->runs; run < op->runs + op->run_count; run++) {
+        if (run->step != STEP_CANARY && run->step != STEP_TAKEOVER)
+            continue;
+        if (!run_ended(run) || run->ended_ms == 0) /* 0: the next promotion has given it up */
+            return -1;
+        ended_ms = run->ended_ms > ended_ms ? run->ended_ms : ended_ms;
+    }
+    return op->new_epoch != 0 && since_ms != 0 ? ended_ms - since_ms : -1;
+}

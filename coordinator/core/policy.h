@@ -184,8 +184,7 @@ struct service_config {
     uint64_t max_lag_bytes; /* the standby may lack this much acknowledged WAL and still be promoted */
     struct drills_config drills;
     uint32_t max_lag_ms;
-    uint32_t
-        objective_ms; /* clients shall be able to write again within this time: reports compare; 0: nobody has said */
+    uint32_t objective_ms; /* for operation_recovery_ms; 0: nobody has said */
     struct timing timing;
     uint8_t site_count;
     struct site_config sites[SITES_MAX];

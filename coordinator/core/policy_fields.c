@@ -240,8 +240,9 @@ static const struct field service_fields[] = {
     FIELD(service_config, max_lag_ms, "max_lag_seconds", INT, .scale = 1000, .unit = "seconds", .min = 1, .max = 86400,
           .fallback = "10", .help = "The same in time, by the canary row."),
     FIELD(service_config, objective_ms, "objective", DURATION, .max = 7 * 86400000, .fallback = "0s",
-          .help = "The recovery time objective: clients shall be able to write again within this time. Reports say "
-                  "whether they were. 0s: none."),
+          .help =
+              "The recovery time objective: from the last write to the end of the last step of `takeover`. Reports say "
+              "whether it was met. 0s: none."),
     FIELD(service_config, timing, "timing", RECORD, .prepare = timing_of_profile, .record = &timing_record,
           .help = "Single numbers in place of the profile's."),
     FIELD(service_config, drills, "drills", RECORD, .record = &drills_record,

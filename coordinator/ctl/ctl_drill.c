@@ -213,16 +213,16 @@ static void miss_a_drill(struct survey *d)
 
 static void look_at_objective(struct survey *d, const struct json_t *report, int64_t id)
 {
-    int64_t closed_ms = ctl_number(report, "closed_ms", 0);
-    int64_t wanted_ms = ctl_number(json_look(report, "objective"), "closed_ms", 0);
+    int64_t recovery_ms = ctl_number(report, "recovery_ms", 0);
+    int64_t wanted_ms = ctl_number(json_look(report, "objective"), "recovery_ms", 0);
     char what[TEXT_MAX_BYTES], way_out[TEXT_MAX_BYTES], took[CTL_TIME_MAX_BYTES], wanted[CTL_TIME_MAX_BYTES];
 
-    if (wanted_ms <= 0 || closed_ms <= wanted_ms)
+    if (wanted_ms <= 0 || recovery_ms <= wanted_ms)
         return;
-    ctl_span(closed_ms, took);
+    ctl_span(recovery_ms, took);
     ctl_span(wanted_ms, wanted);
-    text_set(what, sizeof what, "when %s moved last, clients could not write for %s; the objective is %s",
-             d->service.name, took, wanted);
+    text_set(what, sizeof what, "when %s moved last, the recovery took %s; the objective is %s", d->service.name, took,
+             wanted);
     text_set(way_out, sizeof way_out, "coordctl report %" PRId64 " says what would shorten it", id);
     add(d, false, NULL, what, way_out);
 }

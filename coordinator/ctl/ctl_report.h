@@ -12,7 +12,7 @@ void ctl_report_page(const struct ctl *ctl, bool html, const struct json_t *reco
 int64_t ctl_report_zero_ms(const struct json_t *record);
 
 /* A sentence: the database may take writes long before the application serves. */
-void ctl_report_recovery(struct ctl_page *page, const struct json_t *record);
+void ctl_report_recovery(struct ctl_page *page, const struct json_t *move, const struct json_t *objective);
 /* Two sections that each move has. */
 void ctl_report_phases(struct ctl_page *page, const char *heading, const struct json_t *record);
 void ctl_report_steps(struct ctl_page *page, const char *heading, const struct json_t *record);

@@ -19,14 +19,14 @@ static bool is_done(const struct json_t *move)
     return strcmp(ctl_word(json_look(move, "operation"), "state"), "done") == 0;
 }
 
-/* For how long clients could not write, as text; "-": nothing moved. */
-static void closed_text(const struct json_t *move, char out[CTL_TIME_MAX_BYTES])
+/* "-": nothing moved. */
+static void recovery_text(const struct json_t *move, char out[CTL_TIME_MAX_BYTES])
 {
-    int64_t closed_ms = ctl_number(move, "closed_ms", -1);
+    int64_t recovery_ms = ctl_number(move, "recovery_ms", -1);
 
     text_set(out, CTL_TIME_MAX_BYTES, "-");
-    if (is_done(move) && closed_ms >= 0)
-        ctl_span(closed_ms, out);
+    if (is_done(move) && recovery_ms >= 0)
+        ctl_span(recovery_ms, out);
 }
 
 static void lost_text(const struct json_t *move, char out[FIELD_VALUE_MAX_BYTES])
@@ -49,11 +49,11 @@ static void lost_text(const struct json_t *move, char out[FIELD_VALUE_MAX_BYTES]
 static void say_result(struct ctl_page *page, const struct json_t *record)
 {
     const struct json_t *moves = json_look(record, "moves"), *drill = drill_of(record);
-    int64_t wanted_ms = ctl_number(json_look(record, "objective"), "closed_ms", 0), longest_ms = -1;
+    size_t count = 0;
     char text[SENTENCE_MAX_BYTES], span[CTL_TIME_MAX_BYTES];
 
     text_set(text, sizeof text, "Clients could not write");
-    for (size_t i = 0, count = 0; i < json_item_count(moves); i++) {
+    for (size_t i = 0; i < json_item_count(moves); i++) {
         const struct json_t *move = json_item(moves, i);
         int64_t closed_ms = ctl_number(move, "closed_ms", -1);
 
@@ -62,17 +62,13 @@ static void say_result(struct ctl_page *page, const struct json_t *record)
         ctl_span(closed_ms, span);
         text_add(text, sizeof text, "%s for %s on the way to %s", count++ > 0 ? ", and" : "", span,
                  ctl_word(json_look(move, "operation"), "to"));
-        longest_ms = closed_ms > longest_ms ? closed_ms : longest_ms;
     }
-    if (longest_ms < 0)
+    if (count == 0)
         text_set(text, sizeof text, "The drill has not moved the service");
     text_add(text, sizeof text, ".");
-    ctl_span(wanted_ms, span);
-    if (longest_ms >= 0 && wanted_ms > 0)
-        text_add(text, sizeof text, " The objective of %s was %s.", span, longest_ms <= wanted_ms ? "met" : "missed");
     ctl_page_text(page, text);
     for (size_t i = 0; i < json_item_count(moves); i++)
-        ctl_report_recovery(page, json_item(moves, i));
+        ctl_report_recovery(page, json_item(moves, i), json_look(record, "objective"));
     if (json_look_bool(drill, "active"))
         text_set(text, sizeof text, "It is not at its end: it waits for %s.",
                  json_look_text(drill, "waits_for") != NULL ? ctl_word(drill, "waits_for") : "its present operation");
@@ -110,10 +106,9 @@ static void say_facts(struct ctl_page *page, const struct json_t *record)
 
 static void say_objectives(struct ctl_page *page, const struct json_t *record)
 {
-    static const char *const headings[] = { "WAY",       "BY",   "BEGAN",   "NO WRITES FOR",
-                                            "OBJECTIVE", "LOST", "ALLOWED", "ENDED" };
+    static const char *const headings[] = { "WAY", "BY", "BEGAN", "RECOVERY", "OBJECTIVE", "LOST", "ALLOWED", "ENDED" };
     const struct json_t *moves = json_look(record, "moves"), *objective = json_look(record, "objective");
-    int64_t wanted_ms = ctl_number(objective, "closed_ms", 0);
+    int64_t wanted_ms = ctl_number(objective, "recovery_ms", 0);
     char wanted[CTL_TIME_MAX_BYTES] = "none", allowed[FIELD_VALUE_MAX_BYTES];
 
     if (wanted_ms > 0)
@@ -123,14 +118,13 @@ static void say_objectives(struct ctl_page *page, const struct json_t *record)
     ctl_page_table(page, headings, 8);
     for (size_t i = 0; i < json_item_count(moves); i++) {
         const struct json_t *move = json_item(moves, i), *operation = json_look(move, "operation");
-        char way[2 * NAME_MAX_BYTES + 8], at[CTL_TIME_MAX_BYTES], closed[CTL_TIME_MAX_BYTES],
-            lost[FIELD_VALUE_MAX_BYTES];
+        char way[2 * NAME_MAX_BYTES + 8], at[CTL_TIME_MAX_BYTES], took[CTL_TIME_MAX_BYTES], lost[FIELD_VALUE_MAX_BYTES];
 
         text_set(way, sizeof way, "%s to %s", ctl_word(operation, "from"), ctl_word(operation, "to"));
         ctl_page_time(ctl_number(operation, "started_ms", 0), false, at);
-        closed_text(move, closed);
+        recovery_text(move, took);
         lost_text(move, lost);
-        ctl_page_row(page, (const char *const[]){ way, ctl_word(operation, "kind"), at, closed, wanted, lost, allowed,
+        ctl_page_row(page, (const char *const[]){ way, ctl_word(operation, "kind"), at, took, wanted, lost, allowed,
                                                   ctl_word(operation, "state") });
     }
     ctl_page_table_end(page);

@@ -72,7 +72,6 @@ static void title_of(const struct json_t *record, char *out, size_t capacity_byt
 static void say_closed(struct ctl_page *page, const struct json_t *record)
 {
     int64_t since_ms = ctl_number(record, "closed_since_ms", 0), closed_ms = ctl_number(record, "closed_ms", -1);
-    int64_t wanted_ms = ctl_number(json_look(record, "objective"), "closed_ms", 0);
     char text[SENTENCE_MAX_BYTES], from[CTL_TIME_MAX_BYTES], to[CTL_TIME_MAX_BYTES], span[CTL_TIME_MAX_BYTES];
 
     ctl_page_time(since_ms, false, from);
@@ -84,11 +83,6 @@ static void say_closed(struct ctl_page *page, const struct json_t *record)
         ctl_page_time(since_ms + closed_ms, false, to);
         ctl_span(closed_ms, span);
         text_set(text, sizeof text, "Clients could not write for about %s, from %s to %s UTC.", span, from, to);
-        if (wanted_ms > 0) {
-            ctl_span(wanted_ms, span);
-            text_add(text, sizeof text, " The objective of %s was %s.", span,
-                     closed_ms <= wanted_ms ? "met" : "missed");
-        }
     }
     ctl_page_text(page, text);
 }
@@ -97,16 +91,16 @@ static void say_closed(struct ctl_page *page, const struct json_t *record)
 static void say_objectives(struct ctl_page *page, const struct json_t *record)
 {
     const struct json_t *objective = json_look(record, "objective");
-    int64_t closed_ms = ctl_number(objective, "closed_ms", 0);
+    int64_t wanted_ms = ctl_number(objective, "recovery_ms", 0);
     char text[SENTENCE_MAX_BYTES], span[CTL_TIME_MAX_BYTES], size[FIELD_VALUE_MAX_BYTES];
 
     if (objective == NULL || !moved(record))
         return;
-    ctl_span(closed_ms, span);
+    ctl_span(wanted_ms, span);
     ctl_report_size(ctl_number(objective, "lost_bytes", 0), size);
     text_set(text, sizeof text, "to lose at most %s of WAL", size);
-    if (closed_ms > 0)
-        text_add(text, sizeof text, ", and to write again within %s", span);
+    if (wanted_ms > 0)
+        text_add(text, sizeof text, ", and to recover within %s", span);
     else
         text_add(text, sizeof text, "; no recovery time objective is set");
     ctl_page_fact(page, "objectives", text);
@@ -147,16 +141,20 @@ static void say_lost(struct ctl_page *page, const struct json_t *record)
     ctl_page_text(page, text);
 }
 
-void ctl_report_recovery(struct ctl_page *page, const struct json_t *record)
+void ctl_report_recovery(struct ctl_page *page, const struct json_t *move, const struct json_t *objective)
 {
-    int64_t closed_ms = ctl_number(record, "closed_ms", -1), steps_ms = phase_ms(record, "takeover_ms");
+    int64_t recovery_ms = ctl_number(move, "recovery_ms", -1), wanted_ms = ctl_number(objective, "recovery_ms", 0);
     char text[SENTENCE_MAX_BYTES], span[CTL_TIME_MAX_BYTES];
 
-    ctl_span(closed_ms + steps_ms, span);
+    if (recovery_ms < 0)
+        return;
+    ctl_span(recovery_ms, span);
     text_set(text, sizeof text, "With the steps that follow the database, the whole move to %s took %s.",
-             ctl_word(operation_of(record), "to"), span);
-    if (closed_ms >= 0 && steps_ms >= 0 && text_equal(ctl_word(operation_of(record), "state"), "done"))
-        ctl_page_text(page, text);
+             ctl_word(operation_of(move), "to"), span);
+    ctl_span(wanted_ms, span);
+    if (wanted_ms > 0)
+        text_add(text, sizeof text, " The objective of %s was %s.", span, recovery_ms <= wanted_ms ? "met" : "missed");
+    ctl_page_text(page, text);
 }
 
 static void say_result(struct ctl_page *page, const struct json_t *record)
@@ -167,7 +165,7 @@ static void say_result(struct ctl_page *page, const struct json_t *record)
     if (moved(record)) {
         say_closed(page, record);
         say_lost(page, record);
-        ctl_report_recovery(page, record);
+        ctl_report_recovery(page, record, json_look(record, "objective"));
     } else if (!is_kind(record, "takeover") && !is_kind(record, "runbook")) {
         ctl_page_text(page, json_look_text(o, "waits_for") != NULL ? "Nothing is promoted yet."
                                                                    : "Nothing was promoted, and no data was lost.");

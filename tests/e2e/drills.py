@@ -94,7 +94,7 @@ def a_simulated_loss_meets_the_objective_and_comes_home(stage: Stage) -> None:
     report = stage.lab.node("site-b").ctl("report", str(await_phase(stage, "passed")["id"]))
     away = report["moves"][0]
     stage.expect((away["operation"]["kind"], away["operation"]["certificate"]) == ("failover", "EXPIRED"), "it left by a failover, without the help of site-a")
-    stage.say(f"  no writes for {away['closed_ms']} ms; the objective is {report['objective']['closed_ms']} ms")
+    stage.say(f"  no writes for {away['closed_ms']} ms, recovered after {away['recovery_ms']} ms; the objective is {report['objective']['recovery_ms']} ms")
     report_is_evidence(stage, report)
 
 

@@ -162,9 +162,10 @@ static void the_loss_is_told_first(void **state)
     (void)state;
     promote(NULL);
     assert_int_equal(run("report", id), 0);
-    assert_says(out, " UTC. The objective of 60.0 s was met.\n\nData lost: none. site-b had received all that "
+    assert_says(out, " s. The objective of 60.0 s was met.\n");
+    assert_says(out, " UTC.\n\nData lost: none. site-b had received all that "
                      "site-a wrote.\n");
-    assert_says(out, "objectives   to lose at most 1MiB of WAL, and to write again within 60.0 s\n");
+    assert_says(out, "objectives   to lose at most 1MiB of WAL, and to recover within 60.0 s\n");
     assert_says(out, "proof        site-a took no more writes: its own coordinator had fenced it (AGENT)\n");
     assert_int_equal(run("promote", "site-a", "--force=standby,ready", "--reason", "x", "--confirm", "app"), 0);
     assert_int_equal(sscanf(out, "operation %20[0-9]", id), 1);

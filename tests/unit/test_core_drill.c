@@ -166,8 +166,14 @@ static void a_drill_that_misses_the_objective_comes_home_and_fails(void **state)
 
     core_app(k)->config.objective_ms = 60000;
     simulate_loss(k);
-    core_pass(k, 60001);
-    fail_over(k);
+    assert_accepted(core_assign(k, STEP_SEVER, B), k);
+    assert_accepted(core_done_at(k, STEP_SEVER, B, END), k);
+    assert_accepted(core_promote(k, B), k);
+    assert_accepted(core_assign(k, STEP_PROMOTE, B) && core_done(k, STEP_PROMOTE, B), k);
+    assert_accepted(core_assign(k, STEP_CANARY, B) && core_done(k, STEP_CANARY, B), k);
+    core_pass(k, 60001); /* the database is in time, and the application is not */
+    finish(k);
+    follow(k, B, A);
     come_home(k);
     assert_int_equal(drill(k)->phase, DRILL_FAILED);
     assert_non_null(strstr(drill(k)->detail, "to site-b missed the objective"));
