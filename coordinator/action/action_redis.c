@@ -9,10 +9,14 @@
 #include "io/secret.h"
 #include "io/url.h"
 
-enum redis_command { REDIS_PROMOTE, REDIS_PING, REDIS_FLUSH, REDIS_COMMAND_COUNT };
-static const char *const commands[REDIS_COMMAND_COUNT + 1] = { "promote", "ping", "flush" };
+enum redis_command { REDIS_PROMOTE, REDIS_PING, REDIS_FLUSH, REDIS_FOLLOW, REDIS_CAUGHT_UP, REDIS_COMMAND_COUNT };
+/* REDIS_CAUGHT_UP is the second half of `follow`, and has no word. */
+static const char *const commands[] = { "promote", "ping", "flush", "follow", NULL };
 /* A script ends where the database cannot be selected: redis-cli would go on, and empty database 0. */
 #define FLUSH "redis.call('SELECT', ARGV[1]) return redis.call('FLUSHDB', 'ASYNC')"
+#define CAUGHT_UP                                                                                                      \
+    "return redis.call('INFO', 'replication'):find('master_link_status:up') or "                                       \
+    "redis.error_reply('it has not copied its primary yet: see the log of Redis')"
 static const struct {
     const char *typed;    /* by a person */
     const char *words[4]; /* NULL at the end */
@@ -20,6 +24,8 @@ static const struct {
     [REDIS_PROMOTE] = { "REPLICAOF NO ONE", { "REPLICAOF", "NO", "ONE" } },
     [REDIS_PING] = { "PING", { "PING" } },
     [REDIS_FLUSH] = { "FLUSHDB", { "EVAL", FLUSH, "0" } },
+    [REDIS_FOLLOW] = { "REPLICAOF HOST PORT", { "REPLICAOF" } },
+    [REDIS_CAUGHT_UP] = { "master_link_status:up", { "EVAL", CAUGHT_UP, "0" } },
 };
 
 struct redis_keys {
@@ -31,7 +37,9 @@ static const struct field fields[] = {
     FIELD(redis_keys, command, "command", ENUM, .words = commands, .fallback = "promote",
           .help = "promote: it is no replica any more, and takes writes. ping: it answers, and has loaded its data. "
                   "flush: every key of the URL's database is deleted, once more if the step is tried again: let what "
-                  "writes there begin `after` it."),
+                  "writes there begin `after` it. follow, for `on_leave`: it drops its data and becomes a replica of "
+                  "the Redis at the primary's site, whose URL is in the secret LOGIN-SITE (`redis-site-b`). Attempts "
+                  "fail until it has the copy."),
     FIELD(redis_keys, login, "login", TEXT, .required = true, .shape = &shape_key, .example = "redis",
           .hint = "where it is stands in the file of each node of the service's sites, under secrets: - { name: redis, "
                   "from: \"file:/PATH\" }; here write login: redis",
@@ -56,12 +64,11 @@ static void by_hand(const void *with, const char *address, char *out, size_t cap
              redis_commands[((const struct redis_keys *)with)->command].typed);
 }
 
-static enum status login_read(const struct attempt *a, struct url_login *out, struct error *err)
+static enum status login_read(const struct attempt *a, const char *secret, struct url_login *out, struct error *err)
 {
-    const struct redis_keys *keys = a->with;
     char text[4 * URL_PART_MAX_BYTES];
     struct allowed_lack lack;
-    const char *from = allowed_secret(a->env->allowed, keys->login, NULL, &lack);
+    const char *from = allowed_secret(a->env->allowed, secret, NULL, &lack);
 
     if (from == NULL)
         return error_set(err, STATUS_NOT_FOUND, "%s: %s", lack.what, lack.fix);
@@ -71,7 +78,7 @@ static enum status login_read(const struct attempt *a, struct url_login *out, st
         (!text_equal(out->scheme, "redis") && !text_equal(out->scheme, "rediss")) ||
         out->path[1 + strspn(out->path + 1, "0123456789")] != '\0')
         (void)error_set(err, STATUS_INVALID, "secret %s: expected a URL like redis://USER:PASSWORD@10.2.0.9:6379/0",
-                        keys->login);
+                        secret);
     explicit_bzero(text, sizeof text);
     return err->status;
 }
@@ -84,17 +91,68 @@ static void option(struct allowed_program *program, const char *name, const char
     deploy_word(program, "%s", value);
 }
 
+/* Adds host and port of the Redis at the primary's site. */
+static enum status add_primary(const struct attempt *a, const struct url_login *own, struct allowed_program *program,
+                               struct error *err)
+{
+    char secret[2 * NAME_MAX_BYTES];
+    struct url_login primary;
+
+    if (text_equal(a->site_name, a->primary_name))
+        return error_set(err, STATUS_REFUSED, "%s is the primary's site: its Redis follows no other", a->site_name);
+    text_set(secret, sizeof secret, "%s-%s", ((const struct redis_keys *)a->with)->login, a->primary_name);
+    if (login_read(a, secret, &primary, err) == STATUS_OK) {
+        deploy_word(program, "%s", primary.host);
+        deploy_word(program, "%s", primary.port[0] != '\0' ? primary.port : "6379");
+        if (text_equal(own->host, primary.host) && text_equal(own->port, primary.port))
+            (void)error_set(err, STATUS_INVALID,
+                            "secret %s names the Redis that is to follow it: correct one of the two", secret);
+    }
+    explicit_bzero(&primary, sizeof primary);
+    return err->status;
+}
+
+static enum status program_of(const struct attempt *a, const struct url_login *login, struct allowed_program *program,
+                              struct error *err)
+{
+    const struct redis_keys *keys = a->with;
+
+    deploy_word(program, "redis-cli");
+    deploy_word(program, "-e"); /* an error of the server's is one of the program's */
+    if (text_equal(login->scheme, "rediss"))
+        deploy_word(program, "--tls");
+    option(program, "-h", login->host);
+    option(program, "-p", login->port);
+    option(program, "--user", login->user);
+    for (const char *const *one = redis_commands[keys->command].words; *one != NULL; one++)
+        deploy_word(program, "%s", *one);
+    if (keys->command == REDIS_FLUSH)
+        deploy_word(program, "%s", login->path[1] != '\0' ? login->path + 1 : "0");
+    program->variable_count = login->password[0] != '\0' ? 1 : 0;
+    text_set(program->environment[0], ALLOWED_WORD_MAX_BYTES, "REDISCLI_AUTH=%s", login->password);
+    return keys->command == REDIS_FOLLOW ? add_primary(a, login, program, err) : STATUS_OK;
+}
+
+static void begin(struct attempt *a);
+
 static void on_ended(void *ctx, const struct error *err)
 {
     struct attempt *a = ctx;
+    struct redis_keys *keys = a->with; /* the attempt's own copy */
 
     deploy_command_destroy(a->self);
     a->self = NULL;
-    if (err != NULL)
+    if (err != NULL) {
         step_end_failed(a, "%s", err->text);
-    else
-        step_end_ok(a, "%s after %" PRId64 " ms", redis_commands[((const struct redis_keys *)a->with)->command].typed,
+    } else if (keys->command != REDIS_FOLLOW) {
+        step_end_ok(a, "%s after %" PRId64 " ms", redis_commands[keys->command].typed,
                     (clock_now_us() - a->t0_us) / 1000);
+    } else if (a->cancelled) {
+        step_end_failed(a, "canceled");
+    } else {
+        keys->command = REDIS_CAUGHT_UP;
+        begin(a);
+    }
 }
 
 static void begin(struct attempt *a)
@@ -105,24 +163,12 @@ static void begin(struct attempt *a)
     struct url_login login;
     struct error err = ERROR_NONE;
 
-    if (login_read(a, &login, &err) != STATUS_OK) {
+    if (login_read(a, keys->login, &login, &err) != STATUS_OK || program_of(a, &login, &program, &err) != STATUS_OK) {
+        explicit_bzero(&program, sizeof program);
         explicit_bzero(&login, sizeof login);
         step_end_failed(a, "%s", err.text);
         return;
     }
-    deploy_word(&program, "redis-cli");
-    deploy_word(&program, "-e"); /* an error of the server's is one of the program's */
-    if (text_equal(login.scheme, "rediss"))
-        deploy_word(&program, "--tls");
-    option(&program, "-h", login.host);
-    option(&program, "-p", login.port);
-    option(&program, "--user", login.user);
-    for (const char *const *one = redis_commands[keys->command].words; *one != NULL; one++)
-        deploy_word(&program, "%s", *one);
-    if (keys->command == REDIS_FLUSH)
-        deploy_word(&program, "%s", login.path[1] != '\0' ? login.path + 1 : "0");
-    program.variable_count = login.password[0] != '\0' ? 1 : 0;
-    text_set(program.environment[0], ALLOWED_WORD_MAX_BYTES, "REDISCLI_AUTH=%s", login.password);
     a->self = deploy_command_create(a->env->loop, &a->env->child, &program);
     step_waits(a, "%s at %.80s", redis_commands[keys->command].typed, login.host);
     explicit_bzero(&program, sizeof program);
@@ -141,11 +187,13 @@ static void cancel(struct attempt *a)
     deploy_command_method.cancel(a->self);
 }
 
-const struct action action_redis = { .with = &record,
-                                     .with_bytes = sizeof(struct redis_keys),
-                                     .help = "Makes the new site's Redis a primary; or waits until it answers, or "
-                                             "empties a cache.",
-                                     .ready = ready,
-                                     .check = check,
-                                     .by_hand = by_hand,
-                                     .method = { .begin = begin, .cancel = cancel } };
+const struct action action_redis = {
+    .with = &record,
+    .with_bytes = sizeof(struct redis_keys),
+    .help = "Makes the new site's Redis a primary, or the old site's its replica; or waits until it answers, or "
+            "empties a cache.",
+    .ready = ready,
+    .check = check,
+    .by_hand = by_hand,
+    .method = { .begin = begin, .cancel = cancel }
+};

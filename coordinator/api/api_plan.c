@@ -5,7 +5,6 @@
 #include "action/action.h"
 #include "action/fence_program.h"
 #include "base/text.h"
-#include "core/early.h"
 #include "core/plan.h"
 
 #include <string.h>
@@ -35,7 +34,8 @@ static struct json_t *view_after(const struct view *v, const struct step_run *ru
     for (unsigned i = 0; own != NULL && i < own->after_count; i++)
         json_append_text(list, own->after[i]);
     for (const struct step_run *other = v->op.runs; other != run; other++)
-        if (other->step == STEP_TAKEOVER && !early_run(v->config, other) && plan_run_follows(v->config, run, other))
+        if (other->step == STEP_TAKEOVER && !plan_run_early(v->config, other) &&
+            plan_run_follows(v->config, run, other))
             return list; /* that one waits for the first write already */
     for (const struct step_run *other = v->op.runs; other != run; other++)
         if (waits_for(run->step, other->step) && (other == v->op.runs || other[-1].step != other->step))
@@ -86,7 +86,7 @@ static struct json_t *view_step(const struct view *v, const struct step_run *run
     json_put_int(o, "within_ms", plan_deadline_ms(v->config, run));
     json_put_text(o, "on_failure", on_failure_words[own != NULL ? own->on_failure : ON_FAILURE_RETRY]);
     json_put_bool(o, "approve", run_held(run));
-    json_put_bool(o, "early", early_run(v->config, run));
+    json_put_bool(o, "early", plan_run_early(v->config, run));
     json_put_text(o, "by_hand", by_hand[0] != '\0' ? by_hand : NULL);
     json_put_text(o, "lacks", lack_of(v, run, node, &lack));
     return o;

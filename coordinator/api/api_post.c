@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "core/gates.h"
+#include "core/stand_down.h"
 #include "core/switchover.h"
 
 #include <inttypes.h>
@@ -242,6 +243,10 @@ void api_promote(const struct api_call *c)
         text_set(fix, sizeof fix, "is its primary lost: coordctl promote %s -s %s", in.site, svc->config.name);
         api_refuse(x, STATUS_REFUSED, fix, "a switchover of %s is not possible: %s", svc->config.name,
                    switchover_objection(s, service));
+        return;
+    }
+    if (kind == OPERATION_SWITCHOVER && stand_down_pending(s, service, submission.site, fix, sizeof fix)) {
+        api_refuse(x, STATUS_REFUSED, fix, "%s is not prepared to take %s back", in.site, svc->config.name);
         return;
     }
     if (in.dry_run) {

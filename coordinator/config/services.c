@@ -163,13 +163,24 @@ static void check_takeover(const struct reading *r, struct service_config *c, ui
     check_steps(r, c, service, c->takeover, c->takeover_count, "takeover");
 }
 
+static void check_stand_down(const struct reading *r, const struct service_config *c, uint32_t service, const char *key,
+                             const char *runbook)
+{
+    char path[YAML_PATH_MAX_BYTES];
+
+    (void)snprintf(path, sizeof path, "/services/%" PRIu32 "/%s", service, key);
+    if (runbook[0] != '\0' && service_config_runbook(c, runbook) == NULL)
+        yaml_error(r->y, path, "no runbook '%s' stands under `runbooks`", runbook);
+    else if (drill_part_of(runbook) != PART_NONE)
+        yaml_error(r->y, path, "runbook '%s' is part of a drill: name another one", runbook);
+}
+
 static void check_runbooks(const struct reading *r, const struct service_config *c, uint32_t service)
 {
     char path[YAML_PATH_MAX_BYTES], list[40];
 
-    (void)snprintf(path, sizeof path, "/services/%" PRIu32 "/on_abort", service);
-    if (c->on_abort[0] != '\0' && service_config_runbook(c, c->on_abort) == NULL)
-        yaml_error(r->y, path, "no runbook '%s' stands under `runbooks`", c->on_abort);
+    check_stand_down(r, c, service, "on_abort", c->on_abort);
+    check_stand_down(r, c, service, "on_leave", c->on_leave);
     (void)snprintf(path, sizeof path, "/services/%" PRIu32 "/runbooks/0/runbook", service);
     if (service_config_runbook_steps(c) > RUNBOOK_STEPS_MAX)
         yaml_error(r->y, path, "the runbooks have %u steps together, and %d fit: join some in a program",

@@ -8,6 +8,7 @@
 #include "core/command.h"
 #include "core/gates.h"
 #include "core/membership.h"
+#include "core/stand_down.h"
 #include "core/switchover.h"
 #include "core/verdict.h"
 
@@ -90,7 +91,8 @@ static bool move_refused(const struct state *s, service_id service, site_id to, 
     objection = switchover_objection(s, service);
     if (objection != NULL)
         text_set(why, capacity_bytes, "%s", objection);
-    return objection != NULL || other_drill_moves(s, service, why, capacity_bytes);
+    return objection != NULL || stand_down_pending(s, service, to, why, capacity_bytes) ||
+           other_drill_moves(s, service, why, capacity_bytes);
 }
 
 /* No failover would follow a real loss of the primary's site now. The site's nodes keep their votes in a drill, so the majority is counted without them. */
@@ -249,7 +251,7 @@ static bool next_isolated(const struct state *s, service_id service, int64_t now
     if (!teardown_owed(svc) || (drill_active(d) && now_ms < d->due_ms) || primary_fails(svc) || slot < 0 ||
         !s->members[slot].heard)
         return false;
-    if (svc->operation.kind != OPERATION_RUNBOOK && now_ms - svc->operation.ended_ms < DRILL_SETTLE_MS)
+    if (svc->operation.kind != OPERATION_RUNBOOK && now_ms - svc->operation.ended_ms < SETTLE_MS)
         return false;
     return begin_part(svc, service, PART_TEARDOWN, out);
 }

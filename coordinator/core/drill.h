@@ -34,7 +34,7 @@ enum drill_part { DRILL_PART_LIST(ENUM_NAME) DRILL_PART_COUNT };
 #define DRILL_SOAK_MS_MAX (7 * 86400000u)
 #define DRILL_BEGIN_MS INT64_C(60000)  /* the first operation has begun by then, or the drill has failed */
 #define DRILL_AGAIN_MS INT64_C(10000)  /* after a way home that was undone, the next one begins no sooner */
-#define DRILL_SETTLE_MS INT64_C(60000) /* after a move, a teardown waits until clients were seen to follow */
+#define SETTLE_MS INT64_C(60000)       /* after a move, a teardown and `on_leave` leave clients the time to follow */
 #define DRILL_LOSS_MS INT64_C(120000)  /* a simulated loss ends this long after ttl and hold_down at the latest */
 #define DRILL_LATE_MS INT64_C(3600000) /* a scheduled drill goes home by itself at most this late */
 #define DRILL_BY_HAND_MS INT64_MAX     /* drill.due_ms: a person brings it home, by coordctl failback */

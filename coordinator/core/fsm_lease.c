@@ -4,11 +4,11 @@
 #include <inttypes.h>
 
 #include "base/text.h"
-#include "core/early.h"
 #include "core/gates.h"
 #include "core/partner.h"
 #include "core/plan.h"
 #include "core/promotion.h"
+#include "core/stand_down.h"
 
 /* A report counts under the setting that it was made under, and only while the deadline is meant to be enforced. */
 static struct enforcement believed(const struct service *svc, struct enforcement reported)
@@ -375,7 +375,7 @@ void fsm_promote(struct state *s, const struct command *c, struct outcome *o)
     mark_promoted(&svc->mark, operation_candidate(op, in->site)->position.timeline);
     op->promoted_ms = s->now_ms;
     svc->takeover_owed = false;
-    early_owe_undo(svc, in->site, false);
+    stand_down_moved(svc, op->from, in->site);
     (void)operation_move(op, OPERATION_EV_PROMOTE); /* RUNNING was checked above */
     plan_promoted(s, op);
     if (op->kind == OPERATION_FAILOVER && op->drill == 0) /* a drill must not lock a real failover out */

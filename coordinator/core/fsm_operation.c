@@ -6,9 +6,9 @@
 #include "base/bytes.h"
 #include "base/text.h"
 #include "core/chain.h"
-#include "core/early.h"
 #include "core/gates.h"
 #include "core/plan.h"
+#include "core/stand_down.h"
 #include "core/switchover.h"
 #include "core/verdict.h"
 
@@ -118,8 +118,7 @@ static void supersede(struct state *s, struct service *svc)
     struct operation *op = &svc->operation;
 
     if (op->state == OPERATION_WORKING && operation_move(op, OPERATION_EV_ABORT) == NULL) {
-        if (text_equal(op->runbook, svc->config.on_abort))
-            early_owe_undo(svc, op->to, true);
+        stand_down_owe(svc, op->runbook, op->to, true);
         end_at_once(s, svc, "a failover is first");
         return;
     }
@@ -182,7 +181,6 @@ static void start_runbook(struct state *s, struct service *svc, const struct com
 {
     const struct command_operation_start *in = &c->operation_start;
     const struct runbook *runbook = service_config_runbook(&svc->config, in->runbook);
-    bool undoes = text_equal(in->runbook, svc->config.on_abort);
 
     if (operation_active(&svc->operation))
         fsm_refuse(o, "operation %" PRIu64 " is under way (%s)", svc->operation.id,
@@ -194,10 +192,8 @@ static void start_runbook(struct state *s, struct service *svc, const struct com
                    in->runbook);
     else if (service_config_site(&svc->config, in->to) == NULL)
         fsm_refuse(o, "%s is no site of %s", state_site_name(s, in->to), svc->config.name);
-    else if (undoes && in->to == svc->primary)
-        fsm_refuse(o,
-                   "runbook %s undoes early steps, and would stop the application at the primary: name another site "
-                   "with --site",
+    else if (stand_down_is(&svc->config, in->runbook) && in->to == svc->primary)
+        fsm_refuse(o, "runbook %s would stop the application at the primary: name another site with --site",
                    in->runbook);
     if (o->status != STATUS_OK)
         return;
@@ -205,8 +201,7 @@ static void start_runbook(struct state *s, struct service *svc, const struct com
     (void)operation_move(&svc->operation, OPERATION_EV_WORK);
     plan_runbook(s, &svc->operation, in->runbook);
     fsm_drill_part_began(s, svc);
-    if (undoes)
-        early_owe_undo(svc, in->to, false);
+    stand_down_owe(svc, in->runbook, in->to, false);
     (void)text_copy(svc->operation.argument, sizeof svc->operation.argument, in->argument);
     o->value = s->applied_index;
     event_add(s, FACT_RUNBOOK, in->service, in->to, o->value, "%s\t%s\t%.70s", in->runbook, c->who, in->reason);
@@ -219,6 +214,7 @@ void fsm_operation_start(struct state *s, const struct command *c, struct outcom
     struct service *svc = fsm_service(s, in->service, o);
     bool automatic = in->kind == OPERATION_FAILOVER;
     uint32_t overrides = automatic ? 0 : in->overrides;
+    char pending[DETAIL_MAX_BYTES];
     const char *why;
     uint32_t no;
 
@@ -238,6 +234,8 @@ void fsm_operation_start(struct state *s, const struct command *c, struct outcom
         return;
     }
     why = start_refused(s, in);
+    if (in->kind == OPERATION_SWITCHOVER && stand_down_pending(s, in->service, in->to, pending, sizeof pending))
+        why = pending;
     if (why != NULL) {
         fsm_refuse(o, "%s", why);
         return;

@@ -5,9 +5,9 @@
 
 #include "base/bytes.h"
 #include "base/text.h"
-#include "core/early.h"
 #include "core/partner.h"
 #include "core/plan.h"
+#include "core/stand_down.h"
 
 #define RETRY_SAME_PAUSE 10u /* attempts with the plan's own pause; then it grows */
 #define RETRY_MS_MAX 15000
@@ -45,8 +45,8 @@ void fsm_step_assign(struct state *s, const struct command *c, struct outcome *o
     run->assigned_ms = s->now_ms;
     run->ended_ms = 0;
     run->output[0] = '\0';
-    if (early_run(&svc->config, run) && run->site != svc->primary)
-        early_owe_undo(svc, run->site, true);
+    if (plan_run_early(&svc->config, run) && run->site != svc->primary)
+        stand_down_owe(svc, svc->config.on_abort, run->site, true);
 }
 
 void fsm_step_output(struct state *s, const struct command *c, struct outcome *o)

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "core/partner.h"
+#include "core/stand_down.h"
 #include "core/standby.h"
 #include "core/verdict.h"
 
@@ -122,6 +123,7 @@ static bool gate_says_no(const struct state *s, service_id service, site_id targ
     switch (gate) {
     case GATE_OPERATION: /* DNS that cannot be changed, a step that waits for a person, or a runbook must not leave the service without protection */
         return operation_active(&svc->operation) && !(automatic && operation_only_follows(&svc->operation)) &&
+               !(kind == OPERATION_PROMOTE && stand_down_is(&svc->config, svc->operation.runbook)) &&
                drill_part_of(svc->operation.runbook) == PART_NONE; /* a drill's runbook yields to a person, too */
     case GATE_TARGET:
         return target == svc->primary || service_config_site(&svc->config, target) == NULL || !in_contact(s, target);

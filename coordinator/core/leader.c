@@ -6,10 +6,10 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "core/admission.h"
-#include "core/early.h"
 #include "core/gates.h"
 #include "core/plan.h"
 #include "core/promotion.h"
+#include "core/stand_down.h"
 #include "core/switchover.h"
 #include "core/verdict.h"
 
@@ -511,7 +511,7 @@ static bool next_for_service(const struct leader *l, const struct state *s, serv
         break;
     }
     return next_decision(l, s, service, now_ms, out) || next_takeover(svc, service, out) ||
-           early_next_undo(s, service, out) || drill_next(s, service, now_ms, out) ||
+           stand_down_next(s, service, now_ms, out) || drill_next(s, service, now_ms, out) ||
            schedule_next(s, service, now_ms, out);
 }
 

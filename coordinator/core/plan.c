@@ -5,7 +5,6 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/text.h"
-#include "core/early.h"
 #include "core/gates.h"
 #include "core/partner.h"
 #include "core/promotion.h"
@@ -297,7 +296,7 @@ bool plan_run_follows(const struct service_config *config, const struct step_run
     const struct takeover_step *step = service_config_step(config, run->takeover);
 
     if (run->step != STEP_TAKEOVER || other->step != STEP_TAKEOVER)
-        return !early_run(config, run) && (steps[run->step].needs & BIT(other->step)) != 0;
+        return !plan_run_early(config, run) && (steps[run->step].needs & BIT(other->step)) != 0;
     for (unsigned k = 0; other->takeover < run->takeover && k < step->after_count; k++)
         if (text_equal(other->name, step->after[k]))
             return true;
@@ -332,7 +331,7 @@ bool plan_run_due(const struct service *svc, const struct operation *op, const s
 
     if (run->state != RUN_PENDING || now_ms < run->retry_after_ms)
         return false;
-    if (!early_run(&svc->config, run) &&
+    if (!plan_run_early(&svc->config, run) &&
         step->after_promote != (op->state == OPERATION_PROMOTED || op->state == OPERATION_WORKING))
         return false;
     if (partner_is_severed_by(svc, run))

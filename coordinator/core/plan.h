@@ -38,6 +38,11 @@ uint32_t plan_retry_ms(const struct service_config *config, const struct step_ru
 /* Adds the steps of the configuration that begin with the move. plan_begin() does it for all but a switchover. */
 void plan_early(const struct state *s, struct operation *op);
 
+static inline bool plan_run_early(const struct service_config *config, const struct step_run *run)
+{
+    return run->step == STEP_TAKEOVER && service_config_step(config, run->takeover)->early;
+}
+
 static inline bool plan_run_once(const struct service_config *config, const struct step_run *run)
 {
     return run->step == STEP_TAKEOVER && service_config_step(config, run->takeover)->once;

@@ -118,7 +118,7 @@ struct takeover_step {
     uint32_t retry_ms;                              /* pause after an attempt that failed */
     enum on_failure on_failure;
     bool approve; /* it begins when a person says so */
-    bool early;   /* it begins with the move, before the point of no return (core/early.h) */
+    bool early;   /* it begins with the move, before the point of no return (core/stand_down.h) */
     bool once;    /* only a person begins it a second time */
 };
 
@@ -193,6 +193,7 @@ struct service_config {
     uint8_t runbook_count;
     struct runbook runbooks[RUNBOOKS_MAX];
     char on_abort[NAME_MAX_BYTES]; /* the runbook that undoes early steps; "": none */
+    char on_leave[NAME_MAX_BYTES]; /* the runbook for a site that the service has left; "": none */
     uint8_t notify_count;
     struct notify_config notify[NOTIFY_MAX];
 };

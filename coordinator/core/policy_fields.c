@@ -260,6 +260,9 @@ static const struct field service_fields[] = {
     FIELD(service_config, on_abort, "on_abort", TEXT, .shape = &shape_name,
           .help = "The runbook that undoes the early steps at a site that has not become the primary. It never runs at "
                   "the primary's site."),
+    FIELD(service_config, on_leave, "on_leave", TEXT, .shape = &shape_name,
+          .help = "The runbook for a site that the service has left: stop the application, let Redis follow. It runs "
+                  "there a minute after the move, or when the site is back. A planned move back needs it first."),
     FIELD_LIST(service_config, notify, notify_count, "notify", RECORDS, .record = &notify_record, .min = -1,
                .help = "Who is told when the primary is lost: at the start, while the outage lasts, and when it is "
                        "over. No failover waits for a message."),

@@ -44,6 +44,7 @@ secrets:                       # each file holds one line
   - { name: postgres, from: "file:/etc/coord/postgres.password", for: [ "10.1.0.5", "10.2.0.5" ] }
   - { name: aws, from: "aws:" }                                       # for Route 53: the host's own role
   - { name: redis, from: "file:/etc/coord/redis" }                    # redis://USER:PASSWORD@10.2.0.9:6379/0, this site's own
+  - { name: redis-site-a, from: "file:/etc/coord/redis-site-a" }      # redis://10.1.0.9:6379, which it follows after a move
   - { name: app-database, from: "file:/etc/coord/app-database" }      # host=/run/postgresql dbname=app user=app_check password=...
   - { name: mail, from: "file:/etc/coord/mail" }                      # smtps://USER:PASSWORD@mail.example.org
   - { name: chat, from: "file:/etc/coord/chat" }                      # https://hooks.slack.com/services/...

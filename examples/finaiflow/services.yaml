@@ -60,7 +60,14 @@ services:
         with: { program: integration-tests }
         after: [ health ]
     on_abort: stand-down
+    on_leave: stand-by
     runbooks:
+      - runbook: stand-by      # at the site that the service has left, so that it can come back
+        steps:
+          - step: stop
+            action: kubernetes
+            with: { cluster: production, workloads: [ deployment/api, deployment/celery-worker ], stop: true }
+          - { step: sessions, action: redis, with: { login: redis, command: follow }, retry: 10s, after: [ stop ] }
       - runbook: stand-down
         steps:
           - { step: images, action: kubernetes, with: { cluster: production, delete: pull-images.yaml } }

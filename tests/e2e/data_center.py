@@ -133,7 +133,9 @@ class Plan:
         programs = {"restore-files": [str(environment() / "aws"), "s3", "sync", "s3://app-files-backup/", f"{self.place}/files"],
                     **{f"restore-{word}": [str(self.place / "restore"), word, f"{self.place}/restored"] for word in ("fetch", "load")},
                     **{name: [str(self.place / name)] for name in ("register-webhooks", "integration-tests", "newest-backup")}}
-        secrets = {"redis": f"redis://{lab.b.address}:{REDIS_PORT}/0", "app-database": lab.server("site-b").conninfo("app", "app"),
+        secrets = {f"redis-{other}": f"redis://{lab.sites[other].address}:{REDIS_PORT}" for other in ("site-a", "site-b")}
+        here = "site-a" if site == "site-a" else "site-b"
+        secrets |= {"redis": secrets[f"redis-{here}"], "app-database": lab.server(here).conninfo("app", "app"),
                    "mail": f"smtp://127.0.0.1:{self.mail.port}", "chat": self.receivers.secret("plain"), "pager": self.receivers.secret("pagerduty"),
                    "status-page": self.receivers.secret("statuspage")}
         ours = [f"PGBIN={postgres.BIN}", f"PGHOST={lab.server('site-b').run_dir}", f"PGPORT={postgres.PORT}", f"PGBACKREST_CONFIG={self.place}/pgbackrest.conf",
@@ -146,10 +148,11 @@ class Plan:
             config["kubernetes"] = [{**one, "config": f"{self.place}/config", "manifests": f"{self.place}/k8s"} for one in example["kubernetes"]]
         for one in example["secrets"]:
             if one["name"] in secrets:
-                (self.place / one["name"]).write_text(secrets[one["name"]] + "\n", encoding="utf-8")
-                (self.place / one["name"]).chmod(0o600)
-                subprocess.run(["chown", postgres.USER, str(self.place / one["name"])], check=True)
-                config.setdefault("secrets", []).append({"name": one["name"], "from": f"file:{self.place / one['name']}"})
+                file = self.place / f"{node.name}.{one['name']}"
+                file.write_text(secrets[one["name"]] + "\n", encoding="utf-8")
+                file.chmod(0o600)
+                shutil.chown(file, postgres.USER)
+                config.setdefault("secrets", []).append({"name": one["name"], "from": f"file:{file}"})
         node.config_file.write_text(yaml.safe_dump(config), encoding="utf-8")
         node.kill()
         node.start()
@@ -164,7 +167,7 @@ class Plan:
         steps = example["takeover"]
         for book in example["runbooks"]:
             book["steps"] = [yaml.safe_load(lab.dns.step.replace(SERVICE_NAME, DRILL_NAME)) if step["step"] == "dns" else step for step in book["steps"]]
-        services["services"][0].update(on_abort=example["on_abort"], runbooks=example["runbooks"])
+        services["services"][0].update({key: example[key] for key in ("on_abort", "on_leave", "runbooks")})
         services["services"][0]["notify"] = [{**one, "after": "0s", "every": "2s" if one["to"] == "mail" else "30m"} for one in example["notify"]]
         services["services"][0]["takeover"] = [yaml.safe_load(lab.dns.step) if step["step"] == "dns" else step for step in steps]
         for step in services["services"][0]["takeover"] if every_step_asks else []:

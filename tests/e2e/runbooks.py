@@ -79,6 +79,14 @@ def abort_and_then_move(stage: Stage, plan: Plan) -> None:
     stage.expect(not plan.box.mails and not plan.receivers.alerts, "nobody is alarmed by a planned move")
 
 
+def old_site_stands_by(stage: Stage, plan: Plan) -> None:
+    """The lab's two sites share one Kubernetes cluster, and the restore starts the application again."""
+    plan.redis("site-b", "SET", "session", "bob")
+    stage.lab.until(lambda: [stage.operations()[0][key] for key in ("runbook", "to", "state")] == ["stand-by", "site-a", "done"], PATIENCE_S, "site-a stands by")
+    stage.expect(deployment(plan, "api")["spec"]["replicas"] == 0 and plan.redis("site-a", "GET", "session") == "bob",
+                 "by itself site-a has stopped its application, and has the sessions of site-b")
+
+
 def restore(stage: Stage, plan: Plan, *until: str) -> list[tuple]:
     """The users afterwards."""
     running = type_in(plan, "run", "restore", *until)
@@ -134,6 +142,7 @@ def a_customers_early_steps_and_runbooks_do_what_the_example_says(stage: Stage) 
         abort_and_then_move(stage, plan)
         for writer in (stage.client, *stage.direct.values()):
             writer.stop()
+        old_site_stands_by(stage, plan)
         corrupt_and_restore(stage, plan, pgbackrest)
         breach(stage, plan, "no earlier run tells how long")
         breach(stage, plan, "expected end in about")

@@ -47,6 +47,7 @@ static void start(struct exec *exec, struct runner *runner, char **argv, const s
     text(a->config.takeover[0].action, NAME_MAX_BYTES, argv[1]);
     text(a->config.takeover[0].with, WITH_MAX_BYTES, with);
     text(a->site_name, sizeof a->site_name, argv[3]);
+    text(a->primary_name, sizeof a->primary_name, getenv("PRIMARY_SECRET") != NULL ? "site-a" : argv[3]);
     if (getenv("CHECK_WITH_PRIMARY") != NULL) { /* the step is only checked, while that site is the primary */
         a->step = STEP_CHECK_STEP;
         text(a->primary_name, sizeof a->primary_name, getenv("CHECK_WITH_PRIMARY"));
@@ -122,6 +123,11 @@ int main(int argc, char **argv)
     allowed.secrets[0].host_count = 1;
     text(allowed.secrets[0].hosts[0], ALLOWED_HOST_MAX_BYTES, "127.0.0.1");
     text(allowed.secrets[0].from, sizeof allowed.secrets[0].from, argv[7]);
+    if (getenv("PRIMARY_SECRET") != NULL) {
+        text_set(allowed.secrets[1].name, NAME_MAX_BYTES, "%s-site-a", argv[6]);
+        text(allowed.secrets[1].from, sizeof allowed.secrets[1].from, getenv("PRIMARY_SECRET"));
+        allowed.secret_count++;
+    }
     allowed.kubernetes_count = 1;
     text(allowed.kubernetes[0].name, NAME_MAX_BYTES, argv[6]);
     text_set(allowed.kubernetes[0].kubectl, ALLOWED_FOLDER_MAX_BYTES, "%s/kubectl", argv[7]);

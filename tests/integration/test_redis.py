@@ -73,6 +73,22 @@ user default off\nuser {USER} on ~* &* +@all >{PASSWORD}\nmasteruser {USER}\nmas
             self.assertEqual(self.ask(self.replica, "GET", "who"), "a")
         self.assertEqual(self.ask(self.replica, "SET", "who", "b"), "OK")
 
+    def follow(self, port: int) -> tuple[bool, str]:
+        secret = Path(self.directory.name) / "primary"
+        secret.write_text(f"redis://127.0.0.1:{port}\n", encoding="utf-8")
+        secret.chmod(0o600)
+        with mock.patch.dict(os.environ, PRIMARY_SECRET=f"file:{secret}"):
+            return self.do("follow", self.url(self.primary))
+
+    def test_the_old_primary_has_the_new_ones_data_when_follow_succeeds(self) -> None:
+        self.do("promote", self.url(self.replica))
+        self.assertIn("is the primary's site", self.do("follow", self.url(self.replica))[1])
+        self.assertEqual(self.ask(self.replica, "SET", "who", "b"), "OK")
+        self.assertIn("names the Redis that is to follow it", self.follow(self.primary)[1])
+        self.assertIn("has not copied its primary yet", self.follow(free_port())[1])
+        self.wait(lambda: self.follow(self.replica)[0])
+        self.assertEqual(self.ask(self.primary, "GET", "who"), "b")
+
     def test_flush_empties_the_database_that_the_url_names_and_no_other(self) -> None:
         self.assertEqual(self.ask(self.primary, "-n", "3", "SET", "cached", "x"), "OK")
         self.assertFalse(self.do("flush", self.url(self.primary, "/99"))[0])

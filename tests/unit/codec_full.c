@@ -66,6 +66,7 @@ void full_config(struct service_config *c)
             memset(&c->runbooks[i].steps[k], 0, sizeof(struct takeover_step));
     }
     END(c->on_abort);
+    END(c->on_leave);
     c->notify_count = NOTIFY_MAX;
     for (unsigned i = 0; i < NOTIFY_MAX; i++)
         full_notify(&c->notify[i]);

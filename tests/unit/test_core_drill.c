@@ -160,6 +160,47 @@ static void a_simulated_loss_gets_no_help_from_the_site_and_locks_nothing_out(vo
     assert_int_equal(drill(k)->phase, DRILL_PASSED);
 }
 
+static void leave_and_begin_to_stand_down(struct core *k)
+{
+    struct service_config config = core_app(k)->config;
+
+    config.runbook_count = 1;
+    config.runbooks[0] = (struct runbook){ .name = "leave", .step_count = 1, .steps = { config.takeover[1] } };
+    text_set(config.on_leave, sizeof config.on_leave, "leave");
+    assert_accepted(core_configure(k, &config), k);
+    simulate_loss(k);
+    fail_over(k);
+    core_app(k)->drill.due_ms = 0;
+    assert_false(leader_does(k, COMMAND_OPERATION_START));
+    assert_refused(core_start(k, OPERATION_SWITCHOVER, A, 0), k);
+    core_expect_reason(k, "coordctl run leave --site site-a");
+    core_pass(k, SETTLE_MS);
+    assert_true(leader_does(k, COMMAND_OPERATION_START));
+    assert_string_equal(core_operation(k)->runbook, "leave");
+    assert_int_equal(core_operation(k)->to, A);
+}
+
+static void the_way_home_waits_until_the_old_site_has_stood_down(void **state)
+{
+    struct core *k = *state;
+
+    leave_and_begin_to_stand_down(k);
+    assert_refused(core_start(k, OPERATION_SWITCHOVER, A, 0), k);
+    assert_accepted(core_skip(k, "app"), k);
+    come_home(k);
+    assert_int_equal(drill(k)->phase, DRILL_PASSED);
+    assert_int_equal(core_app(k)->leave_owed, 1u << B);
+}
+
+static void a_promotion_does_not_wait_for_a_site_to_stand_down(void **state)
+{
+    struct core *k = *state;
+
+    leave_and_begin_to_stand_down(k);
+    assert_accepted(core_start(k, OPERATION_PROMOTE, A, 0), k);
+    assert_int_equal(core_app(k)->leave_owed, 1u << A); /* should it be aborted */
+}
+
 static void a_drill_that_misses_the_objective_comes_home_and_fails(void **state)
 {
     struct core *k = *state;
@@ -295,7 +336,7 @@ static void a_failover_does_not_wait_for_a_clone_and_the_teardown_follows(void *
     fail_over(k);
     assert_refused(start_as(k, DRILL_ISOLATED, A, false), k);
     core_expect_reason(k, "is not removed yet");
-    core_pass(k, DRILL_SETTLE_MS);
+    core_pass(k, SETTLE_MS);
     teardown_begins(k);
     finish(k);
     assert_false(drill(k)->owes_teardown);
@@ -311,7 +352,7 @@ static void a_teardown_that_a_move_interrupts_is_done_again(void **state)
     teardown_begins(k);
     assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
     move(k, A, B);
-    core_pass(k, DRILL_SETTLE_MS);
+    core_pass(k, SETTLE_MS);
     teardown_begins(k);
 }
 
@@ -328,6 +369,8 @@ int main(void)
         TEST(one_that_is_stopped_undoes_what_can_be_undone),
         TEST(one_that_cannot_begin_is_refused_or_given_up),
         TEST(a_simulated_loss_gets_no_help_from_the_site_and_locks_nothing_out),
+        TEST(the_way_home_waits_until_the_old_site_has_stood_down),
+        TEST(a_promotion_does_not_wait_for_a_site_to_stand_down),
         TEST(a_drill_that_misses_the_objective_comes_home_and_fails),
         TEST(a_loss_is_simulated_only_while_a_failover_can_follow),
         TEST(a_simulated_loss_that_hangs_lets_the_site_help),

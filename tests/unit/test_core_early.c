@@ -1,7 +1,7 @@
 /* Steps before the point of no return, and their undoing. */
 #include "core_leader_fixture.h"
 
-#include "core/early.h"
+#include "core/stand_down.h"
 
 #define STEP_STOP ((enum step)(STEP_COUNT + TAKEOVER_MAX))
 
@@ -122,7 +122,7 @@ static void an_undoing_that_a_failover_interrupts_is_still_owed(void **state)
     assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
     assert_accepted(core_abort(k), k);
     assert_int_equal(core_app(k)->undo_owed, 1u << B);
-    assert_false(early_next_undo(&k->state, APP, &next)); /* no primary serves */
+    assert_false(stand_down_next(&k->state, APP, k->state.now_ms, &next)); /* no primary serves */
 }
 
 static void early_steps_begin_anew_where_another_standby_is_promoted(void **state)

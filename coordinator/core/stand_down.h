@@ -1,0 +1,18 @@
+/* Decides where and when the steps of `takeover` are undone: by `on_abort` at a site where early steps began and that was not promoted, and by `on_leave` at a site
+ * that the service has left. Both are ordinary runbooks, so neither the primary nor the next failover waits for them. */
+#ifndef COORD_CORE_STAND_DOWN_H
+#define COORD_CORE_STAND_DOWN_H
+
+#include "core/command.h"
+
+/* The runbook is `on_abort` or `on_leave`, and must not run at the primary's site. */
+bool stand_down_is(const struct service_config *config, const char *runbook);
+/* Notes whether the runbook has to run at the site. Ignores all but those two. */
+void stand_down_owe(struct service *svc, const char *runbook, site_id site, bool owed);
+void stand_down_moved(struct service *svc, site_id from, site_id to);
+/* True: a planned move to the site must wait for `on_leave`, and `why` says so. */
+bool stand_down_pending(const struct state *s, service_id service, site_id site, char *why, size_t capacity_bytes);
+/* For a leader, while no operation is active. True: `out` starts one of the two. */
+bool stand_down_next(const struct state *s, service_id service, int64_t now_ms, struct command *out);
+
+#endif
