@@ -943,7 +943,7 @@ components:
         lost_bytes: { type: [ integer, "null" ], description: "WAL that the old primary was seen to have written and the new one lacks; null: not known, or nothing was promoted" }
         closed_since_ms: { type: integer, description: "from about when on clients could not write; 0: nothing was promoted" }
         closed_ms: { type: [ integer, "null" ], description: "for about how long clients could not write; null: no write was seen yet" }
-        recovery_ms: { type: [ integer, "null" ], description: "from the same moment until all steps of `takeover` had ended; null: they have not" }
+        recovery_ms: { type: [ integer, "null" ], description: "from the same moment until all steps of `takeover` had succeeded; null: they have not" }
         objective:
           type: [ object, "null" ]
           description: what the configuration wants now; null, like the last two, when the service was removed

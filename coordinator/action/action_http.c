@@ -126,7 +126,7 @@ static void on_answer(void *ctx, const struct http_response *response, const str
         step_pause_close(&h->pause, on_closed);
         return;
     }
-    if (h->keys->method <= METHOD_HEAD) {
+    if (h->keys->method <= METHOD_HEAD && !service_config_step(&a->config, a->takeover)->once) {
         step_pause_begin(&h->pause, PAUSE_MS, ask);
         return;
     }

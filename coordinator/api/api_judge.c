@@ -6,6 +6,7 @@
 #include "core/gates.h"
 #include "core/membership.h"
 #include "core/plan.h"
+#include "core/stand_down.h"
 #include "core/standby.h"
 #include "core/verdict.h"
 
@@ -427,6 +428,23 @@ static void judge_runbook(const struct state *s, const struct operation *op, str
     text_set(out->way_out, sizeof out->way_out, "%s", wait.way_out);
 }
 
+static void judge_left_sites(const struct state *s, service_id service, struct api_judgement *out)
+{
+    const struct service *svc = &s->services[service];
+
+    for (unsigned i = 0; out->health == API_OK && i < svc->config.site_count; i++) {
+        site_id site = svc->config.sites[i].site;
+
+        if ((svc->leave_due & (1u << site)) != 0 ||
+            !stand_down_pending(s, service, site, out->way_out, sizeof out->way_out))
+            continue;
+        out->health = API_WARNING;
+        text_set(out->summary, sizeof out->summary,
+                 "the application may still run at %s: the move skipped a step, or runbook %s was aborted",
+                 state_site_name(s, site), svc->config.on_leave);
+    }
+}
+
 void api_judge(const struct state *s, service_id service, const struct api_promises *promises, int64_t now_ms,
                struct api_judgement *out)
 {
@@ -437,6 +455,7 @@ void api_judge(const struct state *s, service_id service, const struct api_promi
         judge_runbook(s, &s->services[service].operation, out);
     if (out->health == API_OK)
         api_judge_troubles(s, service, promises->troubles, out);
+    judge_left_sites(s, service, out);
     api_judge_drill(s, service, out);
 }
 

@@ -129,6 +129,19 @@ static void check_early(const struct reading *r, const struct service_config *c,
                            steps[i].name);
 }
 
+/* coord begins these steps again by itself, in a new operation that knows nothing of the last. */
+static void check_once(const struct reading *r, const struct service_config *c, const struct takeover_step *steps,
+                       uint8_t at, const char *path)
+{
+    const struct runbook *undo = service_config_runbook(c, c->on_abort);
+    const struct runbook *teardown = service_config_runbook(c, drill_part_word(PART_TEARDOWN));
+
+    if (steps[at].once &&
+        (steps[at].early || (undo != NULL && steps == undo->steps) || (teardown != NULL && steps == teardown->steps)))
+        yaml_error(r->y, path, "step '%s': early steps, `on_abort` and a teardown may be repeated: leave `once` out",
+                   steps[at].name);
+}
+
 /* Each step has a name of its own, and waits for none that stands below it: so nothing can wait for itself. `list`: "takeover". */
 static void check_steps(const struct reading *r, const struct service_config *c, uint32_t service,
                         const struct takeover_step *steps, uint8_t count, const char *list)
@@ -142,6 +155,7 @@ static void check_steps(const struct reading *r, const struct service_config *c,
         if (is_step_of_the_plan(step->name) || stands_above(steps, i, step->name))
             yaml_error(r->y, path, "another step is called '%s' already", step->name);
         check_early(r, c, steps, i, path);
+        check_once(r, c, steps, i, path);
         for (uint8_t k = 0; k < step->after_count; k++) {
             (void)snprintf(path, sizeof path, "/services/%" PRIu32 "/%s/%u/after/%u", service, list, i, k);
             if (!stands_above(steps, i, step->after[k]))

@@ -117,6 +117,10 @@ static void judge_move(const struct state *s, struct service *svc)
     const struct operation *op = &svc->operation;
     int64_t recovery_ms = operation_recovery_ms(op);
 
+    if (svc->config.objective_ms != 0 && recovery_ms < 0)
+        text_set(svc->drill.detail, sizeof svc->drill.detail,
+                 "the move to %s does not show that the objective is met: a step was skipped",
+                 state_site_name(s, op->to));
     if (svc->config.objective_ms != 0 && recovery_ms > svc->config.objective_ms)
         text_set(svc->drill.detail, sizeof svc->drill.detail,
                  "the move to %s missed the objective: it took %" PRId64 " ms, and %" PRIu32 " ms are allowed",

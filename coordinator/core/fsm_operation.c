@@ -36,6 +36,7 @@ void fsm_archive(struct state *s, struct service *svc)
     chain_add(s, op);
     event_add(s, FACT_OPERATION_ENDED, op->service, op->to, op->id, "%s\t%" PRId64, operation_state_word(op->state),
               op->ended_ms - op->started_ms);
+    stand_down_operation_ended(svc);
     fsm_drill_operation_ended(s, svc);
 }
 
@@ -118,7 +119,8 @@ static void supersede(struct state *s, struct service *svc)
     struct operation *op = &svc->operation;
 
     if (op->state == OPERATION_WORKING && operation_move(op, OPERATION_EV_ABORT) == NULL) {
-        stand_down_owe(svc, op->runbook, op->to, true);
+        if (text_equal(op->runbook, svc->config.on_abort))
+            stand_down_owe_undo(svc, op->to, true);
         end_at_once(s, svc, "a failover is first");
         return;
     }
@@ -126,7 +128,6 @@ static void supersede(struct state *s, struct service *svc)
         if (!run_ended(&op->runs[i])) {
             svc->takeover_owed = svc->takeover_owed || op->runs[i].step == STEP_TAKEOVER;
             (void)run_move(&op->runs[i], RUN_EV_SKIP);
-            op->runs[i].ended_ms = 0; /* it was that of a failed attempt */
             text_set(op->runs[i].detail, sizeof op->runs[i].detail, "given up: another promotion follows");
         }
     fsm_settle(s, svc);
@@ -136,6 +137,7 @@ static void begin_operation(struct state *s, struct service *svc, const struct c
 {
     const struct command_operation_start *in = &c->operation_start;
     bool automatic = in->kind == OPERATION_FAILOVER;
+    bool lost = automatic || (in->kind == OPERATION_PROMOTE && verdict_accuses(svc->views[in->from].verdict));
 
     svc->operation = (struct operation){ .id = s->applied_index,
                                          .kind = in->kind,
@@ -143,7 +145,7 @@ static void begin_operation(struct state *s, struct service *svc, const struct c
                                          .from = in->from,
                                          .to = in->to,
                                          .old_epoch = in->epoch,
-                                         .detected_ms = automatic ? svc->views[in->from].verdict_ms : s->now_ms,
+                                         .detected_ms = lost ? svc->views[in->from].verdict_ms : s->now_ms,
                                          .started_ms = s->now_ms,
                                          .overrides = automatic ? 0 : in->overrides };
     (void)text_copy(svc->operation.who, sizeof svc->operation.who, c->who);
@@ -201,7 +203,8 @@ static void start_runbook(struct state *s, struct service *svc, const struct com
     (void)operation_move(&svc->operation, OPERATION_EV_WORK);
     plan_runbook(s, &svc->operation, in->runbook);
     fsm_drill_part_began(s, svc);
-    stand_down_owe(svc, in->runbook, in->to, false);
+    if (text_equal(in->runbook, svc->config.on_abort))
+        stand_down_owe_undo(svc, in->to, false);
     (void)text_copy(svc->operation.argument, sizeof svc->operation.argument, in->argument);
     o->value = s->applied_index;
     event_add(s, FACT_RUNBOOK, in->service, in->to, o->value, "%s\t%s\t%.70s", in->runbook, c->who, in->reason);

@@ -46,7 +46,7 @@ void fsm_step_assign(struct state *s, const struct command *c, struct outcome *o
     run->ended_ms = 0;
     run->output[0] = '\0';
     if (plan_run_early(&svc->config, run) && run->site != svc->primary)
-        stand_down_owe(svc, svc->config.on_abort, run->site, true);
+        stand_down_owe_undo(svc, run->site, true);
 }
 
 void fsm_step_output(struct state *s, const struct command *c, struct outcome *o)

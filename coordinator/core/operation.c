@@ -232,7 +232,7 @@ int64_t operation_closed_since(const struct operation *op)
 {
     const struct step_run *fence = operation_run(op, STEP_FENCE, SITE_NONE);
 
-    if (op->kind == OPERATION_FAILOVER)
+    if (op->kind == OPERATION_FAILOVER || op->detected_ms < op->started_ms)
         return op->renewed_ms != 0 && op->renewed_ms < op->detected_ms ? op->renewed_ms : op->detected_ms;
     return fence != NULL && fence->state == RUN_DONE ? fence->assigned_ms : op->renewed_ms;
 }
@@ -244,9 +244,17 @@ int64_t operation_recovery_ms(const struct operation *op)
     for (const struct step_run *run = op->runs; run < op->runs + op->run_count; run++) {
         if (run->step != STEP_CANARY && run->step != STEP_TAKEOVER)
             continue;
-        if (!run_ended(run) || run->ended_ms == 0) /* 0: the next promotion has given it up */
+        if (run->state != RUN_DONE)
             return -1;
         ended_ms = run->ended_ms > ended_ms ? run->ended_ms : ended_ms;
     }
     return op->new_epoch != 0 && since_ms != 0 ? ended_ms - since_ms : -1;
+}
+
+const struct step_run *operation_skipped(const struct operation *op)
+{
+    for (unsigned i = 0; i < op->run_count; i++)
+        if (op->runs[i].step == STEP_TAKEOVER && op->runs[i].state == RUN_SKIPPED)
+            return &op->runs[i];
+    return NULL;
 }

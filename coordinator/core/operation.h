@@ -205,10 +205,12 @@ bool operation_binds_executor(const struct operation *op, site_id site);
 /* Whatever leads to the first write is done, and all that is left to do is the configuration's: no next failover waits for it. */
 bool operation_only_follows(const struct operation *op);
 /* From when on clients could not write, as far as the cluster saw. A primary that fails or is lost has served until about its last renewal, and no longer than
- * until it was called so; one that is moved by hand serves until it is fenced. */
+ * until it was called so; a healthy one that is moved by hand serves until it is fenced. */
 int64_t operation_closed_since(const struct operation *op);
-/* From then until the first write and all steps of `takeover` had ended: what `objective` is compared with. -1: not yet, or not known. */
+/* From then until the first write and all steps of `takeover` had ended: what `objective` is compared with. -1: one of them has not succeeded. */
 int64_t operation_recovery_ms(const struct operation *op);
+/* The first step of `takeover` that was skipped, so that nothing shows that the application works. NULL: none. */
+const struct step_run *operation_skipped(const struct operation *op);
 /* Adds a pending run; there is room for all that a plan has. */
 struct step_run *operation_add_run(struct operation *op, enum step step, site_id site);
 

@@ -14,20 +14,29 @@ static uint8_t with_site(uint8_t sites, site_id site, bool is_in)
     return (uint8_t)(is_in ? sites | (1u << site) : sites & ~(1u << site));
 }
 
-void stand_down_owe(struct service *svc, const char *runbook, site_id site, bool owed)
+void stand_down_owe_undo(struct service *svc, site_id site, bool owed)
 {
-    owed = owed && runbook[0] != '\0';
-    if (text_equal(runbook, svc->config.on_abort))
-        svc->undo_owed = with_site(svc->undo_owed, site, owed);
-    if (text_equal(runbook, svc->config.on_leave))
-        svc->leave_owed = with_site(svc->leave_owed, site, owed);
+    svc->undo_owed = with_site(svc->undo_owed, site, owed && svc->config.on_abort[0] != '\0');
 }
 
 void stand_down_moved(struct service *svc, site_id from, site_id to)
 {
-    stand_down_owe(svc, svc->config.on_abort, to, false);
-    stand_down_owe(svc, svc->config.on_leave, to, false);
-    stand_down_owe(svc, svc->config.on_leave, from, true);
+    stand_down_owe_undo(svc, to, false);
+    svc->leave_owed = with_site(with_site(svc->leave_owed, to, false), from, svc->config.on_leave[0] != '\0');
+    svc->leave_due = with_site(svc->leave_due, from, true) & svc->leave_owed;
+}
+
+void stand_down_operation_ended(struct service *svc)
+{
+    const struct operation *op = &svc->operation;
+
+    if (op->new_epoch != 0 && operation_skipped(op) != NULL)
+        svc->leave_due = 0; /* clients may still use the old site's application */
+    if (op->kind != OPERATION_RUNBOOK || !text_equal(op->runbook, svc->config.on_leave))
+        return;
+    svc->leave_due = with_site(svc->leave_due, op->to, false);
+    if (op->state == OPERATION_DONE)
+        svc->leave_owed = with_site(svc->leave_owed, op->to, false);
 }
 
 bool stand_down_pending(const struct state *s, service_id service, site_id site, char *why, size_t capacity_bytes)
@@ -36,8 +45,9 @@ bool stand_down_pending(const struct state *s, service_id service, site_id site,
 
     if ((svc->leave_owed & (1u << site)) == 0 || service_config_runbook(&svc->config, svc->config.on_leave) == NULL)
         return false;
-    text_set(why, capacity_bytes, "`on_leave` has yet to run: wait a minute, or coordctl run %s --site %s -s %s",
-             svc->config.on_leave, state_site_name(s, site), svc->config.name);
+    text_set(why, capacity_bytes, "`on_leave` has yet to run: %scoordctl run %s --site %s -s %s",
+             (svc->leave_due & (1u << site)) != 0 ? "wait a minute, or " : "", svc->config.on_leave,
+             state_site_name(s, site), svc->config.name);
     return true;
 }
 
@@ -76,8 +86,8 @@ bool stand_down_next(const struct state *s, service_id service, int64_t now_ms, 
     if (!in_drill && start_at_one_of(s, service, svc->undo_owed, svc->config.on_abort,
                                      "early steps ran there, and the service has not moved there", out))
         return true;
-    if (svc->paused || now_ms - svc->operation.ended_ms < SETTLE_MS ||
+    if (!service_enforced(svc) || now_ms - svc->operation.ended_ms < SETTLE_MS ||
         (in_drill && (svc->drill.mode == DRILL_ISOLATED || svc->drill.phase != DRILL_AWAY)))
         return false;
-    return start_at_one_of(s, service, svc->leave_owed, svc->config.on_leave, "the service has left that site", out);
+    return start_at_one_of(s, service, svc->leave_due, svc->config.on_leave, "the service has left that site", out);
 }

@@ -7,9 +7,10 @@
 
 /* The runbook is `on_abort` or `on_leave`, and must not run at the primary's site. */
 bool stand_down_is(const struct service_config *config, const char *runbook);
-/* Notes whether the runbook has to run at the site. Ignores all but those two. */
-void stand_down_owe(struct service *svc, const char *runbook, site_id site, bool owed);
+/* Notes whether `on_abort` has to run at the site. */
+void stand_down_owe_undo(struct service *svc, site_id site, bool owed);
 void stand_down_moved(struct service *svc, site_id from, site_id to);
+void stand_down_operation_ended(struct service *svc);
 /* True: a planned move to the site must wait for `on_leave`, and `why` says so. */
 bool stand_down_pending(const struct state *s, service_id service, site_id site, char *why, size_t capacity_bytes);
 /* For a leader, while no operation is active. True: `out` starts one of the two. */

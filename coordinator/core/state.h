@@ -79,8 +79,9 @@ struct service {
     bool takeover_owed; /* a promotion began before all had followed the last one */
     uint8_t
         undo_owed; /* bit per site where early steps have begun, and neither a promotion nor `on_abort` has followed */
-    uint8_t leave_owed;                /* bit per site that the service has left, and where `on_leave` has not begun */
-    int64_t paused_until_ms;           /* it ends by itself then; 0: when a person says so */
+    uint8_t leave_owed;      /* bit per site that the service has left, and where `on_leave` has not run to its end */
+    uint8_t leave_due;       /* those of them where the leader is to begin it; at the others a person must */
+    int64_t paused_until_ms; /* it ends by itself then; 0: when a person says so */
     char paused_why[DETAIL_MAX_BYTES]; /* "by alice via c1: kernel update" */
     uint64_t enforced_index;           /* the entry that last switched service_enforced(); 0: never */
     site_id primary;                   /* SITE_NONE before the first grant */

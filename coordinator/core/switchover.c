@@ -66,11 +66,14 @@ bool switchover_ended_server(const struct state *s, service_id service, site_id 
     return ended;
 }
 
-bool switchover_returns_server(const struct service *svc, site_id site)
+bool switchover_returns_server(const struct state *s, service_id service, site_id site)
 {
+    const struct service *svc = &s->services[service];
+    bool ended = svc->operation.kind == OPERATION_RUNBOOK ? switchover_ended_server(s, service, site)
+                                                          : switchover_ends_server(svc, site);
     const struct step_run *promote = unfinished_promotion(svc);
 
-    return svc->primary != site && switchover_ends_server(svc, site) &&
+    return svc->primary != site && ended &&
            (verdict_accuses(svc->views[svc->primary].verdict) || (promote != NULL && promote->attempt > 1));
 }
 

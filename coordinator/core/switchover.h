@@ -17,7 +17,7 @@ bool switchover_ends_server(const struct service *svc, site_id site);
 bool switchover_ended_server(const struct state *s, service_id service, site_id site);
 
 /* The new primary is lost, or its promotion has failed, perhaps before this server could follow it: a person may want it back, and it must run for that. */
-bool switchover_returns_server(const struct service *svc, site_id site);
+bool switchover_returns_server(const struct state *s, service_id service, site_id site);
 
 /* The node of the target is silent, or says that its server has ended. */
 bool switchover_target_lost(const struct state *s, const struct operation *op);

@@ -146,6 +146,12 @@ void ctl_report_recovery(struct ctl_page *page, const struct json_t *move, const
     int64_t recovery_ms = ctl_number(move, "recovery_ms", -1), wanted_ms = ctl_number(objective, "recovery_ms", 0);
     char text[SENTENCE_MAX_BYTES], span[CTL_TIME_MAX_BYTES];
 
+    if (recovery_ms < 0 && wanted_ms > 0 && moved(move)) {
+        text_set(text, sizeof text,
+                 "The move to %s does not show that the objective is met: not every step has succeeded.",
+                 ctl_word(operation_of(move), "to"));
+        ctl_page_text(page, text);
+    }
     if (recovery_ms < 0)
         return;
     ctl_span(recovery_ms, span);

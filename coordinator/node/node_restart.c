@@ -18,7 +18,7 @@ void node_server_silent(void *node, service_id service)
     if (n->closing || (primary && switchover_ends_server(svc, site)) || !service_enforced(svc) ||
         node_now_us(n) < n->services[service].restart_us || n->services[service].rejoin >= REJOIN_ANNOUNCED)
         return;
-    n->ports.restart(n->ports.ctx, service, primary || switchover_returns_server(svc, site));
+    n->ports.restart(n->ports.ctx, service, primary || switchover_returns_server(n->state, service, site));
 }
 
 /* A postmaster that stands still has a guard that answers: only the looks of this node show it. */

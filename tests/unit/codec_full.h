@@ -24,7 +24,7 @@
 #define PADDING_VIEW 1
 #define PADDING_DRILL (2 + 5 + 7) /* with the schedule */
 #define PADDING_SERVICE                                                                                                \
-    (7 + 3 + 5 + 7 + 4 + PADDING_DRILL + PADDING_OUTAGE + PADDING_CONFIG + PADDING_LEASE + SITES_MAX * PADDING_VIEW +  \
+    (7 + 2 + 5 + 7 + 4 + PADDING_DRILL + PADDING_OUTAGE + PADDING_CONFIG + PADDING_LEASE + SITES_MAX * PADDING_VIEW +  \
      PADDING_OPERATION)
 #define PADDING_EVENT 2
 #define PADDING_STATE                                                                                                  \

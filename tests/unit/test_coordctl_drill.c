@@ -60,7 +60,7 @@ static void a_missed_objective_is_told(void **state)
     (void)snprintf(file, sizeof file, "%.*s%s%s", (int)(at - out), out, missed, at + strlen(met));
     assert_int_equal(program_run(COORDCTL, file, (const char *const[]){ "apply", "-f", "-", NULL }), 0);
     assert_int_equal(run("drill", "check"), 1);
-    assert_says(out, "  warning  when app moved last, clients could not write for ");
+    assert_says(out, "  warning  when app moved last, the recovery took ");
     assert_says(out, "; the objective is 0.00 s\n           way out: coordctl report ");
     api_fixture_end(&fixture);
 }

@@ -160,7 +160,7 @@ static void a_simulated_loss_gets_no_help_from_the_site_and_locks_nothing_out(vo
     assert_int_equal(drill(k)->phase, DRILL_PASSED);
 }
 
-static void leave_and_begin_to_stand_down(struct core *k)
+static void configure_leave(struct core *k)
 {
     struct service_config config = core_app(k)->config;
 
@@ -168,6 +168,11 @@ static void leave_and_begin_to_stand_down(struct core *k)
     config.runbooks[0] = (struct runbook){ .name = "leave", .step_count = 1, .steps = { config.takeover[1] } };
     text_set(config.on_leave, sizeof config.on_leave, "leave");
     assert_accepted(core_configure(k, &config), k);
+}
+
+static void leave_and_begin_to_stand_down(struct core *k)
+{
+    configure_leave(k);
     simulate_loss(k);
     fail_over(k);
     core_app(k)->drill.due_ms = 0;
@@ -190,6 +195,47 @@ static void the_way_home_waits_until_the_old_site_has_stood_down(void **state)
     come_home(k);
     assert_int_equal(drill(k)->phase, DRILL_PASSED);
     assert_int_equal(core_app(k)->leave_owed, 1u << B);
+}
+
+static void only_a_person_lets_it_stand_down(struct core *k)
+{
+    core_pass(k, SETTLE_MS);
+    assert_false(leader_does(k, COMMAND_OPERATION_START));
+    assert_refused(core_start(k, OPERATION_SWITCHOVER, A, 0), k);
+    core_expect_reason(k, "yet to run: coordctl run leave");
+}
+
+static void a_site_whose_runbook_was_aborted_has_not_stood_down(void **state)
+{
+    leave_and_begin_to_stand_down(*state);
+    assert_true(core_abort(*state));
+    only_a_person_lets_it_stand_down(*state);
+}
+
+static void a_skipped_step_spares_the_old_application_and_meets_no_objective(void **state)
+{
+    struct core *k = *state;
+
+    configure_leave(k);
+    core_app(k)->config.objective_ms = 60000;
+    simulate_loss(k);
+    assert_accepted(core_assign(k, STEP_SEVER, B) && core_done_at(k, STEP_SEVER, B, END), k);
+    assert_accepted(core_promote(k, B) && core_skip(k, "dns"), k);
+    finish(k);
+    follow(k, B, A);
+    assert_non_null(strstr(drill(k)->detail, "a step was skipped"));
+    only_a_person_lets_it_stand_down(k);
+}
+
+static void a_late_promotion_by_hand_counts_from_the_loss(void **state)
+{
+    struct core *k = *state;
+
+    core_lose_a(k);
+    core_pass(k, 3600000);
+    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_accepted(core_assign(k, STEP_FENCE, A) && core_done(k, STEP_FENCE, A), k);
+    assert_true(k->state.now_ms - operation_closed_since(core_operation(k)) >= 3600000);
 }
 
 static void a_promotion_does_not_wait_for_a_site_to_stand_down(void **state)
@@ -371,6 +417,9 @@ int main(void)
         TEST(a_simulated_loss_gets_no_help_from_the_site_and_locks_nothing_out),
         TEST(the_way_home_waits_until_the_old_site_has_stood_down),
         TEST(a_promotion_does_not_wait_for_a_site_to_stand_down),
+        TEST(a_site_whose_runbook_was_aborted_has_not_stood_down),
+        TEST(a_skipped_step_spares_the_old_application_and_meets_no_objective),
+        TEST(a_late_promotion_by_hand_counts_from_the_loss),
         TEST(a_drill_that_misses_the_objective_comes_home_and_fails),
         TEST(a_loss_is_simulated_only_while_a_failover_can_follow),
         TEST(a_simulated_loss_that_hangs_lets_the_site_help),

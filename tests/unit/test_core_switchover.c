@@ -193,13 +193,13 @@ static void it_starts_when_the_new_primary_is_lost_before_it_could_follow(void *
     assert_accepted(core_assign(k, STEP_RECEIVE, B), k);
     assert_accepted(core_done_at(k, STEP_RECEIVE, B, END), k);
     assert_accepted(core_promote(k, B), k);
-    assert_false(switchover_returns_server(core_app(k), A));
+    assert_false(switchover_returns_server(&k->state, APP, A));
     assert_accepted(core_heard(k, NODE_B, false), k);
     assert_accepted(core_opinion(k, NODE_A, B, OPINION_FAILED, ROLE_UNKNOWN, kinds), k);
     assert_accepted(core_opinion(k, NODE_C, B, OPINION_FAILED, ROLE_UNKNOWN, kinds), k);
     assert_accepted(core_expire_alone(k), k);
-    assert_true(switchover_returns_server(core_app(k), A));
-    assert_false(switchover_returns_server(core_app(k), B));
+    assert_true(switchover_returns_server(&k->state, APP, A));
+    assert_false(switchover_returns_server(&k->state, APP, B));
 }
 
 /* The target answers as the standby that it still is, so nobody accuses it; and nothing but a person ends that. */
@@ -214,14 +214,14 @@ static void a_promotion_that_fails_leaves_a_way_back(void **state)
     assert_accepted(core_done_at(k, STEP_RECEIVE, B, END), k);
     assert_accepted(core_promote(k, B), k);
     assert_accepted(core_assign(k, STEP_PROMOTE, B), k);
-    assert_false(switchover_returns_server(core_app(k), A));
+    assert_false(switchover_returns_server(&k->state, APP, A));
     assert_accepted(core_failed(k, STEP_PROMOTE, B), k);
     core_pass(k, 1000);
     assert_accepted(core_assign(k, STEP_PROMOTE, B), k);
-    assert_true(switchover_returns_server(core_app(k), A));
+    assert_true(switchover_returns_server(&k->state, APP, A));
     assert_string_equal(switchover_objection(&k->state, APP), "the primary is not promoted yet");
     assert_accepted(core_done(k, STEP_PROMOTE, B), k);
-    assert_false(switchover_returns_server(core_app(k), A));
+    assert_false(switchover_returns_server(&k->state, APP, A));
     assert_null(switchover_objection(&k->state, APP));
 }
 

@@ -409,6 +409,7 @@ static void a_drill_may_not_name_what_any_service_uses(void **state)
                     "could delete production's objects");
     expect_of_drill("drill-teardown", "action: route53_sets, with: { zone: Z1, name: drill.example.test }",
                     "points DNS at a site");
+    expect_of_drill("drill-teardown", "action: run, with: { program: tidy }, once: true", "leave `once` out");
     expect_of_drill("drill-teardown", "action: run, with: { program: start-app }", "a `program` of its own");
     expect_of_drill("drill-check", "action: kubernetes, with: { cluster: c, namespace: test, apply: a }", "");
     expect_of_drill("drill-check", "action: kubernetes, with: { cluster: c, namespace: shop, apply: a }",
