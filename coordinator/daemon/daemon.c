@@ -25,7 +25,7 @@ static void on_fatal(void *ctx, const char *reason)
 {
     struct daemon *d = ctx;
 
-    log_event(LOG_LEVEL_ERROR, "fatal", "node=%s data_dir=%s reason=%s", daemon_name(d), d->config.data_dir, reason);
+    log_event(LOG_LEVEL_ERROR, "fatal", "node=%s data_dir=%s reason=%s", daemon_name(d), d->config->data_dir, reason);
     _exit(DAEMON_EXIT_FATAL); /* never go on after a failed write: what was acknowledged must be on this disk */
 }
 
@@ -198,7 +198,7 @@ static void on_removed(void *ctx, node_id told_by)
         "coordctl members add %s at a node that runs",
         daemon_name(d));
     log_event(LOG_LEVEL_ERROR, "removed", "node=%s id=%" PRIu64 " told_by=%" PRIu64 " data_dir=%s fix=%s",
-              daemon_name(d), d->config.id, told_by, d->config.data_dir, fix);
+              daemon_name(d), d->config->id, told_by, d->config->data_dir, fix);
 }
 
 /* --- closing, in reverse order --- */
@@ -311,7 +311,7 @@ static void on_signal(uv_signal_t *handle, int number)
 /* A node that was removed closes from here, too: it is told while a dial of its own ends, and that must return first. */
 static void end_when_due(struct daemon *d)
 {
-    int64_t election_us = raft_timing_of(d->config.timing).election_ms * INT64_C(1000);
+    int64_t election_us = raft_timing_of(d->config->timing).election_ms * INT64_C(1000);
     bool resigned = d->ending_us != 0 && (!d->node.leader.leading || clock_now_us() - d->ending_us > election_us);
 
     if (resigned || d->removed)
@@ -347,24 +347,24 @@ static void start_timers(struct daemon *d)
 
 static enum status create_rooms(struct daemon *d, const char *supervise_path, struct error *err)
 {
-    const struct config_tls *tls = &d->config.tls;
+    const struct config_tls *tls = &d->config->tls;
     struct exec_local locals[SERVICES_MAX];
     struct exec_config exec = { .loop = &d->loop,
                                 .resolver = d->resolver,
                                 .child = { .supervise_path = supervise_path, .grace_ms = CHILD_GRACE_MS },
-                                .allowed = &d->config.allowed,
-                                .self = d->config.id,
-                                .state_dir = d->config.data_dir,
+                                .allowed = &d->config->allowed,
+                                .self = d->config->id,
+                                .state_dir = d->config->data_dir,
                                 .locals = locals,
-                                .local_count = d->config.local_count,
+                                .local_count = d->config->local_count,
                                 .ctx = d,
                                 .promotion_objection = promotion_objection,
                                 .host_finding = daemon_host_finding,
                                 .last_primary_lsn = last_primary_lsn };
     struct prober_config prober = { .loop = &d->loop,
                                     .resolver = d->resolver,
-                                    .allowed = &d->config.allowed,
-                                    .self = d->config.id,
+                                    .allowed = &d->config->allowed,
+                                    .self = d->config->id,
                                     .postgres_authority =
                                         tls->postgres_authority[0] != '\0' ? tls->postgres_authority : tls->authority,
                                     .ctx = d,
@@ -373,14 +373,14 @@ static enum status create_rooms(struct daemon *d, const char *supervise_path, st
                                     .on_acknowledged = on_acknowledged };
     struct api_hooks hooks = daemon_describe(d);
 
-    for (unsigned i = 0; i < d->config.local_count; i++)
-        locals[i] = daemon_exec_local(&d->config.local[i]);
+    for (unsigned i = 0; i < d->config->local_count; i++)
+        locals[i] = daemon_exec_local(&d->config->local[i]);
     d->http = exec.http = prober.http = http_client_create(&d->loop, d->resolver, err);
     if (d->http == NULL)
         return err->status;
     d->aws = exec.aws = aws_create(&d->loop, d->http, &exec.child);
-    for (unsigned i = 0; i < d->config.allowed.secret_count; i++)
-        aws_keep(d->aws, d->config.allowed.secrets[i].from);
+    for (unsigned i = 0; i < d->config->allowed.secret_count; i++)
+        aws_keep(d->aws, d->config->allowed.secrets[i].from);
     daemon_guards_open(d, &exec.child);
     d->prober = prober_create(&prober);
     d->exec = exec_create(&exec);
@@ -397,9 +397,9 @@ static void fill_first(struct daemon *d)
     struct command_cluster_init *first = &d->first;
     site_id site_count = 0;
 
-    first->election_ms = raft_timing_of(d->config.timing).election_ms;
-    for (unsigned i = 0; i < d->config.cluster_count; i++) {
-        const struct config_member *from = &d->config.cluster[i];
+    first->election_ms = raft_timing_of(d->config->timing).election_ms;
+    for (unsigned i = 0; i < d->config->cluster_count; i++) {
+        const struct config_member *from = &d->config->cluster[i];
         struct member *m = &first->members[i];
         site_id site = 0;
 
@@ -421,12 +421,12 @@ static void fill_first(struct daemon *d)
 static void init_node(struct daemon *d)
 {
     const struct storage_generation *generation = node_uv_generation(d->raft);
-    struct node_setup setup = { .self = d->config.id,
-                                .machine = fence_program_own_machine(d->config.machine_id),
-                                .tick_ms = raft_timing_of(d->config.timing).heartbeat_ms / 2,
-                                .beat_ms = timing_of(d->config.timing).probe_interval_ms,
+    struct node_setup setup = { .self = d->config->id,
+                                .machine = fence_program_own_machine(d->config->machine_id),
+                                .tick_ms = raft_timing_of(d->config->timing).heartbeat_ms / 2,
+                                .beat_ms = timing_of(d->config->timing).probe_interval_ms,
                                 .first = &d->first,
-                                .recovery = { .generation = generation->number, .node = d->config.id } };
+                                .recovery = { .generation = generation->number, .node = d->config->id } };
     struct node_ports ports = { .ctx = d,
                                 .now_us = now_us,
                                 .wall_ms = wall_ms,
@@ -437,8 +437,8 @@ static void init_node(struct daemon *d)
                                 .cancel = cancel_step };
 
     fill_first(d);
-    text_set(setup.name, sizeof setup.name, "%s", d->config.node);
-    text_set(setup.site, sizeof setup.site, "%s", d->config.site);
+    text_set(setup.name, sizeof setup.name, "%s", d->config->node);
+    text_set(setup.site, sizeof setup.site, "%s", d->config->site);
     text_set(setup.recovery.reason, sizeof setup.recovery.reason, "%s", generation->reason);
     text_set(setup.recovered_by, sizeof setup.recovered_by, "%s", generation->who);
     ASSERT(getrandom(&setup.first_token, sizeof setup.first_token, 0) == (ssize_t)sizeof setup.first_token);
@@ -449,12 +449,12 @@ static void init_node(struct daemon *d)
 
 static enum status create_node(struct daemon *d, struct error *err)
 {
-    struct raft_timing raft = raft_timing_of(d->config.timing);
+    struct raft_timing raft = raft_timing_of(d->config->timing);
     struct node_uv_config config = { .loop = &d->loop,
                                      .resolver = d->resolver,
                                      .tls = d->tls,
-                                     .data_dir = d->config.data_dir,
-                                     .listen = d->config.listen,
+                                     .data_dir = d->config->data_dir,
+                                     .listen = d->config->listen,
                                      .timing = { .heartbeat_ms = raft.heartbeat_ms, .election_ms = raft.election_ms },
                                      .fsm = node_fsm(&d->node),
                                      .ctx = d,
@@ -470,11 +470,11 @@ static enum status create_node(struct daemon *d, struct error *err)
         d->directory_lost = err->status == STATUS_CORRUPT || err->status == STATUS_NOT_FOUND;
         return err->status;
     }
-    if (node_uv_id(d->raft) != d->config.id)
+    if (node_uv_id(d->raft) != d->config->id)
         return error_set(err, STATUS_INVALID,
                          "%s was bootstrapped as node %" PRIu64 ", and the configuration says id %" PRIu64
                          ": an id never changes and is never given to another node",
-                         d->config.data_dir, node_uv_id(d->raft), d->config.id);
+                         d->config->data_dir, node_uv_id(d->raft), d->config->id);
     init_node(d);
     return STATUS_OK;
 }
@@ -482,12 +482,12 @@ static enum status create_node(struct daemon *d, struct error *err)
 /* Loads the log and begins. The members stand in it, with their addresses: an edit of the node's file does not change them. */
 static enum status start_node(struct daemon *d, struct error *err)
 {
-    const struct config_member *own = config_own(&d->config);
+    const struct config_member *own = config_own(d->config);
     const char *known;
 
     if (node_uv_start(d->raft, err) != STATUS_OK)
         return err->status;
-    known = rnode_address(node_uv_rnode(d->raft), d->config.id);
+    known = rnode_address(node_uv_rnode(d->raft), d->config->id);
     if (known != NULL && !text_equal(known, own->address))
         return error_set(err, STATUS_INVALID,
                          "the cluster knows this node at %s, and the configuration says %s: nobody would find it",
@@ -501,18 +501,18 @@ static enum status start_api(struct daemon *d, struct error *err)
     char directory[CONFIG_SOCKET_MAX_BYTES];
     char *slash;
 
-    text_set(directory, sizeof directory, "%s", d->config.socket);
+    text_set(directory, sizeof directory, "%s", d->config->socket);
     slash = strrchr(directory, '/');
     ASSERT(slash != NULL); /* config.c: an absolute path */
     slash[slash == directory ? 1 : 0] = '\0';
     if (access(directory, W_OK | X_OK) != 0)
         return error_set(err, STATUS_FAILED, "socket %s: its directory: %s (systemd makes it: RuntimeDirectory=coord)",
-                         d->config.socket, strerror(errno));
-    if (d->config.api[0] != '\0' && api_listen_tcp(d->api, d->config.api, d->tls, err) != STATUS_OK)
+                         d->config->socket, strerror(errno));
+    if (d->config->api[0] != '\0' && api_listen_tcp(d->api, d->config->api, d->tls, err) != STATUS_OK)
         return error_wrap(err, "key `api`");
-    if (d->config.checks[0] != '\0' && api_listen_checks(d->api, d->config.checks, err) != STATUS_OK)
+    if (d->config->checks[0] != '\0' && api_listen_checks(d->api, d->config->checks, err) != STATUS_OK)
         return error_wrap(err, "key `checks`");
-    return api_listen(d->api, d->config.socket, err);
+    return api_listen(d->api, d->config->socket, err);
 }
 
 static struct daemon *daemon_create(const struct node_config *config)
@@ -520,7 +520,7 @@ static struct daemon *daemon_create(const struct node_config *config)
     struct daemon *d = calloc(1, sizeof *d);
 
     ASSERT(d != NULL);
-    d->config = *config;
+    d->config = config;
     daemon_keep_open(d);
     ASSERT(uv_loop_init(&d->loop) == 0);
     return d;
@@ -541,7 +541,7 @@ static void daemon_free(struct daemon *d)
 /* libraft and libuv cannot be unwound half-way: the process ends where it stands, and a supervisor starts it again. */
 static void start_failed(const struct daemon *d, const struct error *err)
 {
-    log_event(LOG_LEVEL_ERROR, "start_failed", "node=%s data_dir=%s error=%s", daemon_name(d), d->config.data_dir,
+    log_event(LOG_LEVEL_ERROR, "start_failed", "node=%s data_dir=%s error=%s", daemon_name(d), d->config->data_dir,
               err->text);
     _exit(d->directory_lost ? DAEMON_EXIT_DIRECTORY : EXIT_FAILURE);
 }
@@ -561,8 +561,8 @@ int daemon_run(const struct node_config *config, const char *supervise_path)
     start_timers(d);
     d->started_us = clock_now_us();
     log_event(LOG_LEVEL_INFO, "started", "node=%s id=%" PRIu64 " site=%s listen=%s socket=%s api=%s timing=%s",
-              daemon_name(d), d->config.id, d->config.site, d->config.listen, d->config.socket,
-              d->config.api[0] != '\0' ? d->config.api : "none", timing_profile_word(d->config.timing));
+              daemon_name(d), d->config->id, d->config->site, d->config->listen, d->config->socket,
+              d->config->api[0] != '\0' ? d->config->api : "none", timing_profile_word(d->config->timing));
     daemon_notify("READY=1");
     (void)uv_run(&d->loop, UV_RUN_DEFAULT); /* returns when the last handle is closed */
     code = d->removed ? DAEMON_EXIT_REMOVED : EXIT_SUCCESS;

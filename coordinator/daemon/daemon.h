@@ -60,7 +60,7 @@ struct daemon_guard { /* one local server's lease_guard, and what the log was to
 #define DAEMON_EXIT_FATAL 42  /* what was acknowledged could be lost: the supervisor starts the node again */
 
 struct daemon {
-    struct node_config config;
+    const struct node_config *config; /* the caller's: a copy would cost megabytes */
     uv_loop_t loop;
     struct node node;
     int64_t started_us;
@@ -148,7 +148,7 @@ void daemon_keep(struct daemon *d);
 
 static inline const char *daemon_name(const struct daemon *d)
 {
-    return d->config.node;
+    return d->config->node;
 }
 
 #endif

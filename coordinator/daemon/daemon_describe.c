@@ -23,19 +23,19 @@ static void describe_node(void *ctx, struct api_node *out)
     if (d->raft != NULL)
         now = rnode_leadership(d->node.rnode);
     *out = (struct api_node){
-        .id = d->config.id, .role = rnode_role_word(now.role), .term = now.term, .leader = now.leader
+        .id = d->config->id, .role = rnode_role_word(now.role), .term = now.term, .leader = now.leader
     };
-    text_set(out->name, sizeof out->name, "%s", d->config.node);
-    text_set(out->site, sizeof out->site, "%s", d->config.site);
+    text_set(out->name, sizeof out->name, "%s", d->config->node);
+    text_set(out->site, sizeof out->site, "%s", d->config->site);
     out->starting = !node_acts(&d->node) && clock_now_us() - d->started_us < STARTING_US;
     out->tls = d->tls != NULL;
     if (d->tls != NULL)
         out->validity = tls_context_validity(d->tls);
     out->signer = d->tls;
     out->tls_error = d->tls_error;
-    out->data_dir = d->config.data_dir;
+    out->data_dir = d->config->data_dir;
     out->refused_commands = d->node.refused_commands;
-    out->allowed = &d->config.allowed;
+    out->allowed = &d->config->allowed;
     out->machines = d->machines;
     out->checks = d->checks;
     out->troubles = d->troubles;

@@ -19,8 +19,8 @@
 /* The service's local guard; NULL when this host has none. */
 struct daemon_guard *daemon_guard_of(struct daemon *d, service_id service)
 {
-    for (unsigned i = 0; i < d->config.local_count; i++)
-        if (text_equal(d->config.local[i].service, d->node.state->services[service].config.name))
+    for (unsigned i = 0; i < d->config->local_count; i++)
+        if (text_equal(d->config->local[i].service, d->node.state->services[service].config.name))
             return d->guards[i].client != NULL ? &d->guards[i] : NULL;
     return NULL;
 }
@@ -88,7 +88,7 @@ static bool keeps_out(const char *sqlstate, const struct error *err)
 static void on_login(void *ctx, const char *sqlstate, const struct error *err)
 {
     struct daemon_guard *guard = ctx;
-    const char *service = guard->daemon->config.local[guard - guard->daemon->guards].service;
+    const char *service = guard->daemon->config->local[guard - guard->daemon->guards].service;
 
     if (err == NULL)
         pg_close(guard->login);
@@ -109,7 +109,7 @@ static void look_at_login(struct daemon_guard *guard)
     if (now_us < guard->login_due_us || pg_is_busy(guard->login))
         return;
     guard->login_due_us = now_us + LOGIN_PERIOD_US;
-    pg_connect_begin(guard->login, guard->daemon->config.local[guard - guard->daemon->guards].conninfo, NULL,
+    pg_connect_begin(guard->login, guard->daemon->config->local[guard - guard->daemon->guards].conninfo, NULL,
                      LOGIN_TIMEOUT_MS, on_login, guard);
 }
 
@@ -184,7 +184,7 @@ static void on_status(void *ctx, const struct guard_answer *answer, const struct
     }
     guard->looks_for = a;
     guard->looking = data_dir_job_begin(&d->loop, &(struct data_dir_order){ DATA_DIR_HOLDS, .pid = answer->peer_pid },
-                                        d->config.local[guard - d->guards].data_dir, on_looked, guard);
+                                        d->config->local[guard - d->guards].data_dir, on_looked, guard);
 }
 
 static void guard_status(void *ctx, service_id service, uint64_t token)
@@ -291,7 +291,7 @@ static void on_started(void *ctx)
 {
     struct daemon_guard *guard = ctx;
     struct daemon *d = guard->daemon;
-    service_id service = state_service(d->node.state, d->config.local[guard - d->guards].service);
+    service_id service = state_service(d->node.state, d->config->local[guard - d->guards].service);
 
     if (service != SERVICE_NONE)
         node_server_started(&d->node, service);
@@ -303,11 +303,11 @@ static struct starter *starter_of(struct daemon *d, const struct config_local *l
     struct starter_config config = { .loop = &d->loop,
                                      .child = *child,
                                      .service = local->service,
-                                     .site = d->config.site,
+                                     .site = d->config->site,
                                      .data_dir = local->data_dir,
                                      .bin_dir = local->bin_dir,
-                                     .program = allowed_program(&d->config.allowed, local->start, &lack),
-                                     .ctx = &d->guards[local - d->config.local],
+                                     .program = allowed_program(&d->config->allowed, local->start, &lack),
+                                     .ctx = &d->guards[local - d->config->local],
                                      .started = on_started };
 
     return config.program != NULL ? starter_create(&config) : NULL;
@@ -334,7 +334,7 @@ static void rejoin(void *ctx, service_id service, const struct site_config *prim
 {
     struct daemon *d = ctx;
     const struct service_config *config = &d->node.state->services[service].config;
-    site_id own = state_site(d->node.state, d->config.site);
+    site_id own = state_site(d->node.state, d->config->site);
     char slots[SITES_MAX * NAME_MAX_BYTES], slot[NAME_MAX_BYTES];
 
     partner_slot(d->node.state, own, slots);
@@ -363,20 +363,20 @@ static void on_rejoined(void *ctx, bool done)
 static struct rejoiner *rejoiner_of(struct daemon *d, const struct config_local *local,
                                     const struct child_config *child)
 {
-    const struct config_tls *tls = &d->config.tls;
+    const struct config_tls *tls = &d->config->tls;
     struct allowed_lack lack;
     struct rejoiner_config config = { .loop = &d->loop,
                                       .child = *child,
                                       .service = local->service,
-                                      .site = d->config.site,
+                                      .site = d->config->site,
                                       .data_dir = local->data_dir,
                                       .bin_dir = local->bin_dir,
                                       .local = local->conninfo,
                                       .stream = local->rejoin,
                                       .authority =
                                           tls->postgres_authority[0] != '\0' ? tls->postgres_authority : tls->authority,
-                                      .start = allowed_program(&d->config.allowed, local->start, &lack),
-                                      .ctx = &d->guards[local - d->config.local],
+                                      .start = allowed_program(&d->config->allowed, local->start, &lack),
+                                      .ctx = &d->guards[local - d->config->local],
                                       .looked = on_looked_for_old,
                                       .rejoined = on_rejoined };
 
@@ -417,23 +417,23 @@ void daemon_guard_ports(struct node_ports *ports)
 
 void daemon_guards_open(struct daemon *d, const struct child_config *child)
 {
-    for (unsigned i = 0; i < d->config.local_count; i++) {
-        if (d->config.local[i].guard_socket[0] == '\0')
+    for (unsigned i = 0; i < d->config->local_count; i++) {
+        if (d->config->local[i].guard_socket[0] == '\0')
             continue;
-        d->guards[i].client = guard_client_create(&d->loop, d->config.local[i].guard_socket);
+        d->guards[i].client = guard_client_create(&d->loop, d->config->local[i].guard_socket);
         ASSERT(d->guards[i].client != NULL); /* config.c bounds the path */
         d->guards[i].daemon = d;
-        d->guards[i].starter = starter_of(d, &d->config.local[i], child);
+        d->guards[i].starter = starter_of(d, &d->config->local[i], child);
         d->guards[i].login = pg_create(&d->loop);
         ASSERT(d->guards[i].login != NULL);
-        d->guards[i].standby_names = standby_names_create(&d->loop, d->config.local[i].conninfo);
-        d->guards[i].rejoiner = rejoiner_of(d, &d->config.local[i], child);
+        d->guards[i].standby_names = standby_names_create(&d->loop, d->config->local[i].conninfo);
+        d->guards[i].rejoiner = rejoiner_of(d, &d->config->local[i], child);
     }
 }
 
 void daemon_guards_close(struct daemon *d, void (*closed)(void *ctx))
 {
-    for (unsigned i = 0; i < d->config.local_count; i++) {
+    for (unsigned i = 0; i < d->config->local_count; i++) {
         if (d->guards[i].client == NULL)
             continue;
         if (d->guards[i].looking != NULL)

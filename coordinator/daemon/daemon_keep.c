@@ -10,16 +10,16 @@ static char *make_report(void *ctx, operation_id id, const char *previous, struc
 
 void daemon_keep_open(struct daemon *d)
 {
-    d->kept = (struct kept_states){ .loop = &d->loop, .data_dir = d->config.data_dir };
+    d->kept = (struct kept_states){ .loop = &d->loop, .data_dir = d->config->data_dir };
     d->reports =
-        (struct kept_reports){ .loop = &d->loop, .data_dir = d->config.data_dir, .make = make_report, .ctx = d };
-    if (d->config.tls_given)
+        (struct kept_reports){ .loop = &d->loop, .data_dir = d->config->data_dir, .make = make_report, .ctx = d };
+    if (d->config->tls_given)
         kept_reports_open(&d->reports);
 }
 
 void daemon_keep(struct daemon *d)
 {
     kept_states_follow(&d->kept, d->node.state, clock_now_us());
-    if (d->config.tls_given && d->api != NULL) /* without a certificate nobody could check them */
+    if (d->config->tls_given && d->api != NULL) /* without a certificate nobody could check them */
         kept_reports_follow(&d->reports, d->node.state);
 }

@@ -89,7 +89,7 @@ void daemon_try_place(void *ctx, node_id by, const struct site_config *place, bo
     codec_ask(&c, &number, &asked, &leads);
     if (d->closing) {
         done(done_ctx, &closing);
-    } else if (by == d->config.id) {
+    } else if (by == d->config->id) {
         prober_try(d->prober, place, leads, done, done_ctx);
     } else if (message_send(d, by, MESSAGE_TRIAL_ASK, &c, bytes)) {
         struct daemon_trial *t = step_memory(sizeof *t);
@@ -193,11 +193,11 @@ static void tell_trouble(struct daemon *d)
     d->troubled = trouble.text[0] != '\0';
     if (!before)
         return;
-    keep_trouble(d, d->config.id, &trouble);
+    keep_trouble(d, d->config->id, &trouble);
     message_begin(d, &c, bytes);
     codec_trouble(&c, &trouble);
     for (unsigned i = 0; i < NODES_MAX; i++)
-        if (s->members[i].id != 0 && s->members[i].id != d->config.id)
+        if (s->members[i].id != 0 && s->members[i].id != d->config->id)
             (void)message_send(d, s->members[i].id, MESSAGE_TROUBLE, &c, bytes);
 }
 

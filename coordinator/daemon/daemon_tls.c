@@ -20,7 +20,7 @@ static void say_expiry(struct daemon *d)
 
     if (expiry != d->tls_expiry_said && expiry != TLS_EXPIRY_FAR)
         log_event(expiry == TLS_EXPIRY_NOW ? LOG_LEVEL_ERROR : LOG_LEVEL_WARNING, "certificate_expires",
-                  "node=%s certificate=%s reason=%s way_out=%s", daemon_name(d), d->config.tls.certificate, summary,
+                  "node=%s certificate=%s reason=%s way_out=%s", daemon_name(d), d->config->tls.certificate, summary,
                   way_out);
     d->tls_expiry_said = expiry;
 }
@@ -31,7 +31,7 @@ static void reload(struct daemon *d, const char *why)
 
     if (tls_context_reload(d->tls, &err) == STATUS_OK)
         log_event(LOG_LEVEL_INFO, "certificates_read", "node=%s because=%s certificate=%s ends_s=%" PRId64,
-                  daemon_name(d), why, d->config.tls.certificate, tls_context_validity(d->tls).certificate_end_s);
+                  daemon_name(d), why, d->config->tls.certificate, tls_context_validity(d->tls).certificate_end_s);
     else
         log_event(LOG_LEVEL_ERROR, "certificates_not_read", "node=%s because=%s error=%s action=%s", daemon_name(d),
                   why, err.text, "those read before stay in force");
@@ -64,15 +64,15 @@ static void on_hangup(uv_signal_t *handle, int number)
 
 enum status daemon_tls_open(struct daemon *d, struct error *err)
 {
-    struct tls_files files = { .certificate = d->config.tls.certificate,
-                               .key = d->config.tls.key,
-                               .authority = d->config.tls.authority };
+    struct tls_files files = { .certificate = d->config->tls.certificate,
+                               .key = d->config->tls.key,
+                               .authority = d->config->tls.authority };
 
     d->tls_look.data = d->hangup.data = d;
     ASSERT(uv_timer_init(&d->loop, &d->tls_look) == 0);
     ASSERT(uv_signal_init(&d->loop, &d->hangup) == 0);
     ASSERT(uv_signal_start(&d->hangup, on_hangup, SIGHUP) == 0);
-    if (!d->config.tls_given)
+    if (!d->config->tls_given)
         return STATUS_OK;
     d->tls = tls_context_create(&files, err);
     if (d->tls == NULL)

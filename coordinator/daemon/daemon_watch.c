@@ -48,7 +48,7 @@ static site_id own_site(void *ctx)
 {
     const struct daemon *d = ctx;
 
-    return state_site(d->node.state, d->config.site);
+    return state_site(d->node.state, d->config->site);
 }
 
 static void on_lack(void *ctx, const struct service_config *service, const struct allowed_lack *lack)
@@ -60,14 +60,14 @@ static void on_lack(void *ctx, const struct service_config *service, const struc
 void daemon_say_missing(struct daemon *d)
 {
     const struct state *s = d->node.state;
-    site_id own = state_site(s, d->config.site);
+    site_id own = state_site(s, d->config->site);
 
     if (d->missing_said == s->config_version || !node_acts(&d->node))
         return;
     d->missing_said = s->config_version;
     for (unsigned i = 0; i < s->service_end; i++)
         if (s->services[i].present)
-            actions_lack(&s->services[i].config, own, &d->config.allowed, on_lack, NULL);
+            actions_lack(&s->services[i].config, own, &d->config->allowed, on_lack, NULL);
 }
 
 /* A node that still applies its old log would tell of outages that are long over. */
@@ -98,8 +98,8 @@ void daemon_watch_open(struct daemon *d, const struct child_config *child)
 {
     const struct names_config names = { .loop = &d->loop,
                                         .resolver = d->resolver,
-                                        .resolver_count = d->config.resolver_count,
-                                        .resolvers = d->config.resolvers,
+                                        .resolver_count = d->config->resolver_count,
+                                        .resolvers = d->config->resolvers,
                                         .ctx = d,
                                         .state = applied_state,
                                         .moved = on_names };
@@ -108,19 +108,19 @@ void daemon_watch_open(struct daemon *d, const struct child_config *child)
     };
     const struct machines_config machines = { .loop = &d->loop,
                                               .child = *child,
-                                              .allowed = &d->config.allowed,
+                                              .allowed = &d->config->allowed,
                                               .own = own_site,
                                               .state = applied_state,
                                               .ctx = d };
     const struct checks_config checks = { .loop = &d->loop,
                                           .exec = d->exec,
                                           .http = d->http,
-                                          .allowed = &d->config.allowed,
+                                          .allowed = &d->config->allowed,
                                           .own = own_site,
                                           .state = applied_state,
                                           .ctx = d };
     const struct notifier_config notifier = { .http = d->http,
-                                              .allowed = &d->config.allowed,
+                                              .allowed = &d->config->allowed,
                                               .ctx = d,
                                               .state = applied_state,
                                               .leads = leads,
