@@ -404,9 +404,11 @@ void cluster_expect_all(struct cluster *c, uint64_t count)
     for (unsigned id = 1; id <= CLUSTER_NODES; id++) {
         if (c->nodes[id].pid == 0)
             continue;
-        if (!cluster_applied_within(c, id, count, WAIT_MS))
+        if (!cluster_applied_within(c, id, count, WAIT_MS)) {
+            shell("tail -n 8 %s/stderr* >&2", c->dir);
             fail_msg("node %u has only %llu of %llu", id, (unsigned long long)applied(c, id, NULL, 0),
                      (unsigned long long)count);
+        }
         assert_int_equal(applied(c, id, hash, sizeof hash), count);
         if (first[0] == '\0')
             strcpy(first, hash);
