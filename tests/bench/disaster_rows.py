@@ -4,6 +4,7 @@ from __future__ import annotations
 import signal
 import time
 from dataclasses import asdict, dataclass
+from pathlib import Path
 from typing import Callable
 
 from lab.disk import LoopDisk
@@ -64,8 +65,8 @@ class DiskLab(Lab):
             self.disk = LoopDisk(self.processes, self.work / "disk-a")
             self.server(name).directory = self.disk.directory
 
-    def start_databases(self) -> None:
-        super().start_databases()
+    def start_databases(self, template: Path | None = None) -> None:
+        super().start_databases(template)
         self.processes.run(["sync", "-f", str(self.server("site-a").directory)])  # the lab makes them without fsync
 
     def end(self) -> None:
