@@ -259,6 +259,20 @@ static void a_name_that_leads_elsewhere_is_told_before_it_is_needed(void **state
     assert_string_not_equal(judge_with(k, &seen)->summary, view.text); /* there is worse news */
 }
 
+static void an_old_site_that_only_a_person_can_stand_down_is_told(void **state)
+{
+    struct core *k = *state;
+    struct service *svc = core_app(k);
+
+    svc->config.runbooks[svc->config.runbook_count++] = (struct runbook){ .name = "leave" };
+    strcpy(svc->config.on_leave, "leave");
+    svc->leave_owed = svc->leave_due = 1u << B;
+    assert_int_equal(judge(k)->health, API_OK);
+    svc->leave_due = 0;
+    assert_int_equal(judge(k)->health, API_WARNING);
+    assert_non_null(strstr(judge(k)->way_out, "coordctl run leave --site site-b -s app"));
+}
+
 static void a_lockout_names_its_end_and_who_ends_it(void **state)
 {
     struct core *k = *state;
@@ -408,6 +422,7 @@ int main(void)
         TEST(a_server_that_refuses_its_lease_is_critical),
         TEST(a_node_that_cannot_log_in_does_not_say_ok),
         TEST(a_name_that_leads_elsewhere_is_told_before_it_is_needed),
+        TEST(an_old_site_that_only_a_person_can_stand_down_is_told),
         TEST(a_lockout_names_its_end_and_who_ends_it),
         TEST(a_standby_whose_node_is_silent_or_has_just_started_is_not_ready),
         TEST(without_a_leader_what_this_node_does_is_the_news),
