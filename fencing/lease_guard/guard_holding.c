@@ -9,6 +9,11 @@
 #include "libpq/auth.h"
 #include "miscadmin.h"
 #include "replication/walsender.h"
+#include "storage/latch.h"
+#include "utils/wait_event.h"
+
+#define FIRST_LEASE_WAIT_MS 5000
+#define FIRST_LEASE_LOOK_MS 50
 
 static ClientAuthentication_hook_type next_authentication = NULL;
 
@@ -78,12 +83,27 @@ struct guard_holding guard_holding_read(const struct guard_status *status)
     return h;
 }
 
+/* A standby that is refused at once comes again after wal_retrieve_retry_interval, with a new process at both ends. At 100 ms, fifteen such pairs on two cores
+ * starved the coordinators that were to give the leases. */
+static bool await_first_lease(void)
+{
+    for (int waited_ms = 0; !guard_status_read().opened; waited_ms += FIRST_LEASE_LOOK_MS) {
+        if (waited_ms >= FIRST_LEASE_WAIT_MS)
+            return false;
+        (void)WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, FIRST_LEASE_LOOK_MS,
+                        PG_WAIT_EXTENSION);
+        ResetLatch(MyLatch);
+        CHECK_FOR_INTERRUPTS();
+    }
+    return true;
+}
+
 /* A standby streams from the beginning of a segment, so it takes WAL that it has already, whatever that says by now. */
 static void on_authenticated(Port *port, int status)
 {
     if (next_authentication)
         next_authentication(port, status);
-    if (status == STATUS_OK && am_walsender && !RecoveryInProgress() && !guard_status_read().opened)
+    if (status == STATUS_OK && am_walsender && !RecoveryInProgress() && !await_first_lease())
         ereport(FATAL, (errcode(ERRCODE_CANNOT_CONNECT_NOW),
                         errmsg("lease_guard: this server has had no lease since it started, so nobody may follow it"),
                         errhint("It may be an older copy, which would ruin its standbys. coordd gives it a lease, or "

@@ -1,5 +1,6 @@
 """What a server says that it holds: the coordinators' log lets nobody lead who lacks what was acknowledged."""
 import os
+import threading
 import unittest
 
 import psycopg2
@@ -73,7 +74,10 @@ class HoldingTest(unittest.TestCase):
         primary = self.server()
         with self.assertRaisesRegex(psycopg2.OperationalError, "so nobody may follow it"):
             psycopg2.connect(primary.dsn(replication="true"))
-        primary.must_open()
+        opening = threading.Timer(0.5, primary.must_open)
+        opening.start()
+        psycopg2.connect(primary.dsn(replication="true")).close()  # it waits for the lease, and need not come again and again
+        opening.join()
         standby = self.server(copy_of=primary)
         primary.let_lease_end()
         end = lsn(primary.sql("SELECT pg_current_wal_lsn()")[0][0])
