@@ -94,8 +94,7 @@ def a_standby_that_has_branched_off_is_not_ready(stage: Stage) -> None:
     standby.start()
     stage.lab.until(lambda: "branched off" in c.service()["summary"], 60, "site-b is not ready")
     time.sleep(3)  # in which its lag would be measured anew, and found small
-    # A look may meet one of its WAL receivers, which start again and again. The refusal then speaks of lag.
-    stage.lab.until(lambda: "make site-b stream" in stage.ctl_refused("site-c", "promote", "site-b"), 30, "the refusal names the repair")
+    stage.expect("make site-b stream" in stage.ctl_refused("site-c", "promote", "site-b"), "the refusal names the repair")
     stage.nothing_moved()
 
 
