@@ -213,7 +213,8 @@ static void miss_a_drill(struct survey *d)
 
 static void look_at_objective(struct survey *d, const struct json_t *report, int64_t id)
 {
-    int64_t recovery_ms = ctl_number(report, "recovery_ms", 0);
+    /* A move that skipped a step has no recovery time, but took at least as long as its database. */
+    int64_t recovery_ms = ctl_number(report, "recovery_ms", ctl_number(report, "closed_ms", 0));
     int64_t wanted_ms = ctl_number(json_look(report, "objective"), "recovery_ms", 0);
     char what[TEXT_MAX_BYTES], way_out[TEXT_MAX_BYTES], took[CTL_TIME_MAX_BYTES], wanted[CTL_TIME_MAX_BYTES];
 
