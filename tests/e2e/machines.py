@@ -2,6 +2,8 @@
 and no longer: its lease still runs."""
 from __future__ import annotations
 
+from pathlib import Path
+
 from lab.machine import Machine
 from tests.e2e.scenario import Stage, scenario
 
@@ -10,22 +12,30 @@ from tests.e2e.scenario import Stage, scenario
 def a_machine_that_stands_still_is_switched_off_before_the_other_site_takes_over(stage: Stage) -> None:
     lab = stage.lab
     machine = Machine(lab.processes, lab.a.kill, lab.work / "machine", lab.work / "log/machine.log")
-    a1 = lab.node("site-a")
+    fence_site_a_by(stage, "off-site-a", machine.directory / "id")
+    lab.with_nothing_under_way(lab.a.freeze)
+    moved_by_device(stage)
+    stage.expect(machine.is_off(), "the machine of site-a is off")
+
+
+def fence_site_a_by(stage: Stage, program: str, machine_id: Path) -> None:
+    lab, a1 = stage.lab, stage.lab.node("site-a")
     a1.kill()
-    a1.config_file.write_text(f"machine_id: {machine.directory}/id\n" + a1.config_file.read_text(encoding="utf-8"), encoding="utf-8")
+    a1.config_file.write_text(f"machine_id: {machine_id}\n" + a1.config_file.read_text(encoding="utf-8"), encoding="utf-8")
     a1.start()
     lab.until(lambda: lab.node("site-c").service()["lease"]["machine_known"], 60, "a renewal that names the machine")
     lab.until(lambda: lab.node("site-c").service()["health"] == "ok", 60, "a service that is well again")
     text = lab.services_file.read_text(encoding="utf-8")
-    text = text.replace("    accept_vm_pause: true\n", "").replace("      - site: site-a\n", "      - site: site-a\n        switch_off_program: off-site-a\n")
+    text = text.replace("    accept_vm_pause: true\n", "").replace("      - site: site-a\n", f"      - site: site-a\n        switch_off_program: {program}\n")
     lab.services_file.write_text(text, encoding="utf-8")
     lab.node("site-c").ctl_text("apply", "-f", str(lab.services_file))
     stage.expect(lab.node("site-c").service()["health"] == "ok", "with a way to switch site-a off the service may move by itself")
-    lab.with_nothing_under_way(lab.a.freeze)
+
+
+def moved_by_device(stage: Stage) -> None:
     stage.moved(60)
-    stage.expect(machine.is_off(), "the machine of site-a is off")
-    operation = lab.node("site-b").ctl("report", str(stage.operations()[0]["id"]))["operation"]
-    stage.expect(operation["certificate"] == "DEVICE", "that is the proof")
+    operation = stage.lab.node("site-b").ctl("report", str(stage.operations()[0]["id"]))["operation"]
+    stage.expect(operation["certificate"] == "DEVICE", "the proof is that the machine is off")
     steps = {step["step"]: step for step in operation["steps"]}
     stage.say(f"  {steps['switch_off']['detail']}")
     stage.expect(steps["switch_off"]["state"] == "done" and steps["switch_off"]["node"] == "b1", "the node of site-b has read that back")
