@@ -2,6 +2,7 @@
 and no longer: its lease still runs."""
 from __future__ import annotations
 
+import shutil
 from pathlib import Path
 
 from lab.machine import Machine
@@ -16,6 +17,27 @@ def a_machine_that_stands_still_is_switched_off_before_the_other_site_takes_over
     lab.with_nothing_under_way(lab.a.freeze)
     moved_by_device(stage)
     stage.expect(machine.is_off(), "the machine of site-a is off")
+
+
+@scenario(timing={"ttl": "120s"})
+def a_new_fence_method_is_one_program_and_one_line_of_a_nodes_file(stage: Stage) -> None:
+    lab, b1 = stage.lab, stage.lab.node("site-b")
+    agent, pids, machine_id = shutil.copy(Path(__file__).with_name("fence_pids"), lab.work), lab.work / "pids", lab.work / "machine-id"
+    machine_id.write_text("the-processes-of-site-a\n", encoding="utf-8")
+    pids.write_text(f"{lab.server('site-a').child.pid}\n", encoding="utf-8")
+    line = f'  - {{ name: kill-site-a, run: [ "{agent}" ], options: [ "pids={pids}", machine=the-processes-of-site-a ] }}\n'
+    b1.kill()
+    b1.config_file.write_text(b1.config_file.read_text(encoding="utf-8").replace("programs:\n", "programs:\n" + line), encoding="utf-8")
+    b1.start()
+    fence_site_a_by(stage, "kill-site-a", machine_id)
+
+    def freeze() -> int:
+        moment = lab.a.freeze()
+        pids.write_text(" ".join(map(str, lab.a.frozen)), encoding="utf-8")
+        return moment
+    lab.with_nothing_under_way(freeze)
+    moved_by_device(stage)
+    stage.expect(not lab.processes.of_site("site-a"), "no process of site-a is left")
 
 
 def fence_site_a_by(stage: Stage, program: str, machine_id: Path) -> None:
