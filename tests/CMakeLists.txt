@@ -1,3 +1,12 @@
+# The tests' own code takes longer to optimize than to run, and each of a hundred programs links most of the product.
+if(COORD_SANITIZE AND NOT COORD_FUZZ)
+  add_compile_options(-O0)
+  find_program(COORD_MOLD mold)
+  if(COORD_MOLD)
+    add_link_options(-fuse-ld=mold)
+  endif()
+endif()
+
 # Every room brings its tests in a file of its own: tests/<kind>/<room>.cmake.
 file(GLOB test_lists CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*/*.cmake)
 foreach(test_list ${test_lists})

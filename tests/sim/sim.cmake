@@ -1,6 +1,7 @@
 # The simulator: the real core, holder and raft room over our own in-memory raft_io, seeded. No libuv, no sockets, no clock.
 function(sim_library name)
   add_library(${name} STATIC ${ARGN})
+  target_compile_options(${name} PRIVATE $<$<CONFIG:Debug>:-O1>) # unlike the other tests, the simulator computes for minutes
   target_compile_options(${name} PRIVATE "SHELL:-iquote ${CMAKE_SOURCE_DIR}" "SHELL:-iquote ${CMAKE_SOURCE_DIR}/coordinator")
 endfunction()
 
