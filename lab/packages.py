@@ -22,8 +22,9 @@ def installed(packages: Path) -> Path:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not made.exists() or made.read_text(encoding="utf-8") != wanted:
             print(f"installs the packages of {packages.name} into {place}", file=sys.stderr, flush=True)
+            # Python compiles the few modules that are used when it first loads them; to compile all of them takes most of a minute.
             for command in ([sys.executable, "-m", "venv", "--clear", str(place)],
-                            [str(place / "bin/pip"), "install", "--quiet", "--requirement", str(packages)]):
+                            [str(place / "bin/pip"), "install", "--quiet", "--no-compile", "--requirement", str(packages)]):
                 if subprocess.run(command, stdout=sys.stderr, check=False).returncode != 0:
                     raise LabError(f"{packages.name} cannot be installed; the lines above say why")
             made.write_text(wanted, encoding="utf-8")

@@ -27,7 +27,7 @@ def inside() -> None:
     if "VIRTUAL_ENV" not in os.environ:
         programs = environment()
         os.environ["VIRTUAL_ENV"] = str(programs.parent)
-        os.execv(programs / "python", [str(programs / "python"), "-B", *sys.argv])
+        os.execv(programs / "python", [str(programs / "python"), *sys.argv])
 
 
 def free_port() -> int:
