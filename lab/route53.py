@@ -29,7 +29,7 @@ from lab.processes import Child, LabError, Processes
 CHECKERS = 16         # who ask each endpoint, one after the other within its interval
 HEALTHY_SHARE = 0.18  # it is healthy when more of them find it so
 CONNECT_S = 4
-COPY_S = 0.2          # between two looks of the name servers at the API
+COPY_S = {"ministack": 0.2, "moto_server": 2}  # between two looks of the name servers at the API; moto computes long for each
 API = "https://route53.amazonaws.com/doc/2013-04-01/"
 NAMESPACE = re.compile(r"^\{.*\}")
 
@@ -204,9 +204,11 @@ class Route53:
         """A script of `aws` commands, by the official client."""
         environment = {"PATH": f"{self.emulator.parent}:/usr/bin:/bin", "AWS_ENDPOINT_URL": f"http://{self.address}:{self.port}", "HOME": str(self.directory),
                        "AWS_ACCESS_KEY_ID": "x", "AWS_SECRET_ACCESS_KEY": "x", "AWS_DEFAULT_REGION": "us-east-1"}
-        done = subprocess.run(["sh"], input=script, env=environment, capture_output=True, text=True, timeout=900, check=False)
+        done = subprocess.run(["python", str(Path(__file__).with_name("aws_script.py")), script], env=environment, stdin=subprocess.DEVNULL,
+                              capture_output=True, text=True, timeout=900, check=False)
         if done.returncode != 0:
             raise LabError(f"the script failed with {done.returncode}:\n{done.stderr}{done.stdout}")
+        self.look()
         return done.stderr + done.stdout
 
     def look(self) -> Copy:
@@ -239,7 +241,7 @@ class Route53:
             return read(ElementTree.fromstring(response.read()))
 
     def _follow(self) -> None:
-        while not self.ended.wait(COPY_S):
+        while not self.ended.wait(COPY_S[self.emulator.name]):
             try:
                 self.look()
             except (OSError, http.client.HTTPException):
