@@ -1,5 +1,5 @@
-# Whom coord wakes: rules for Prometheus (rule_files), read with docs/alerts.md. `page`: somebody gets up; `ticket`: somebody looks in the morning.
-# Every node tells the same of a service, unless it is cut off: so the best word counts where a node without a leader says 0, the worst elsewhere.
+# Alerting rules for Prometheus (rule_files), explained in docs/alerts.md. `page`: somebody gets up; `ticket`: somebody looks in the morning.
+# All nodes report the same about a service, unless one is cut off. So most rules take the best value of all nodes; the one on coord_service_health takes the worst.
 groups:
   - name: coord
     rules:
