@@ -23,18 +23,18 @@ services:
       - step: dns
         action: route53
         with: { zone: Z2FDTNDATAQYW2, name: app.example.org, ttl: 30 }
-      - step: tenants          # the data are whole
+      - step: tenants          # checks that the data are intact
         action: sql
         with: { login: app-database, statement: "SELECT count(*) FROM public.users WHERE tenant_id IS NULL", expect: "0" }
       - step: redis
-        action: redis          # promote: it takes writes
+        action: redis          # promote: Redis at the new site takes writes
         with: { login: redis }
       - step: api
         action: kubernetes
         with: { cluster: production, namespace: app, apply: overlays/production, workloads: [ deployment/api ] }
         after: [ redis ]
         within: 10m            # until the new pods are ready
-      - step: workers          # they stand ready with no replicas
+      - step: workers          # the workers are deployed already, with no replicas
         action: kubernetes
         with: { cluster: production, namespace: app, workloads: [ deployment/worker ], replicas: 3 }
         after: [ api ]

@@ -24,15 +24,15 @@ local:
     bin_dir: /usr/lib/postgresql/15/bin
     conninfo: "host=/run/postgresql port=5432 user=coord_local dbname=postgres"
     guard_socket: /run/postgresql/lease_guard.sock
-    start: start-postgres      # when it is gone: after a crash, an OOM kill, a reboot
-    rejoin: "host=10.1.0.5 user=replicator passfile=/var/lib/postgresql/.pgpass"     # how it follows the other one after a move
+    start: start-postgres      # starts PostgreSQL when it is gone: after a crash, an OOM kill, a reboot
+    rejoin: "host=10.1.0.5 user=replicator passfile=/var/lib/postgresql/.pgpass"     # how this server follows the other one after a move
 
 # What the cluster may run on this host, and nothing else.
 programs:
   - { name: start-postgres, run: [ "/usr/bin/sudo", "-n", "/usr/bin/systemctl", "start", "postgresql@15-main" ] }
   - { name: start-app, run: [ "/usr/local/bin/start-application", "--site", "site-b" ] }
 
-# What this node uses for the cluster, and where it may send it.
+# The secrets that this node uses, and the servers that it may send each one to.
 secrets:
   - { name: postgres, from: "file:/etc/coord/postgres.password", for: [ "10.1.0.5", "10.2.0.5" ] }
-  - { name: tsig, from: "file:/etc/coord/tsig.key" }     # it signs, and is sent nowhere
+  - { name: tsig, from: "file:/etc/coord/tsig.key" }     # signs DNS updates, and is never sent

@@ -17,6 +17,6 @@ cluster:
   - { id: 2, node: b1, site: site-b, address: "10.2.0.5:7400" }
   - { id: 3, node: c1, site: site-c, address: "10.3.0.5:7400", witness: true }
 
-# What this node uses for the cluster, and where it may send it.
+# The secrets that this node uses, and the servers that it may send each one to.
 secrets:
   - { name: postgres, from: "file:/etc/coord/postgres.password", for: [ "10.1.0.5", "10.2.0.5" ] }

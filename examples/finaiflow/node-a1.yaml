@@ -26,7 +26,7 @@ programs:                      # what the cluster may run on this host, and noth
   - { name: start-postgres, run: [ "/usr/bin/sudo", "-n", "/usr/bin/systemctl", "start", "postgresql@15-main" ] }
   - name: restore-files        # the host's own role may read the bucket
     run: [ "/usr/bin/aws", "s3", "sync", "s3://app-files-backup/", "/var/lib/app/files/" ]
-    show_output: true          # `coordctl status` shows how far it is
+    show_output: true          # `coordctl status` shows the program's progress
     environment: [ "AWS_DEFAULT_REGION=eu-central-1" ]
   - { name: newest-backup, run: [ "/srv/app/scripts/newest-backup" ], environment: [ "PGBACKREST_STANZA=app" ], show_output: true }
   - { name: register-webhooks, run: [ "/srv/app/scripts/register-webhooks" ] }
@@ -44,7 +44,7 @@ secrets:                       # each file holds one line
   - { name: postgres, from: "file:/etc/coord/postgres.password", for: [ "10.1.0.5", "10.2.0.5" ] }
   - { name: aws, from: "aws:" }                                       # for Route 53: the host's own role
   - { name: redis, from: "file:/etc/coord/redis" }                    # redis://USER:PASSWORD@10.1.0.9:6379/0, this site's own
-  - { name: redis-site-b, from: "file:/etc/coord/redis-site-b" }      # redis://10.2.0.9:6379, which it follows after a move
+  - { name: redis-site-b, from: "file:/etc/coord/redis-site-b" }      # redis://10.2.0.9:6379, which this site's Redis follows after a move
   - { name: app-database, from: "file:/etc/coord/app-database" }      # host=/run/postgresql dbname=app user=app_check password=...
   - { name: mail, from: "file:/etc/coord/mail" }                      # smtps://USER:PASSWORD@mail.example.org
   - { name: chat, from: "file:/etc/coord/chat" }                      # https://hooks.slack.com/services/...

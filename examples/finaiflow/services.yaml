@@ -6,7 +6,7 @@ services:
     primary: site-a
     accept_vm_pause: true      # docs/safety.md, Limits
     objective: 30m             # what the plan promises for critical services
-    max_lag: 1GiB              # and the 15 minutes of data that it would give up for them
+    max_lag: 1GiB              # for the 15 minutes of data that the plan may lose for them
     max_lag_seconds: 900
     drills: { check: daily, backup_program: newest-backup, backup_age: 5h, isolated: monthly, simulated_loss: quarterly, switchover: annually }   # the plan makes a backup every 4 hours
     sites:
@@ -27,14 +27,14 @@ services:
       - step: dns
         action: route53
         with: { zone: Z2FDTNDATAQYW2, name: api.example.org, ttl: 30 }
-      - step: sessions         # Redis there takes writes
+      - step: sessions         # makes Redis at the new site take writes
         action: redis
         with: { login: redis }
       - step: files
         action: run
         with: { program: restore-files }
         within: 2h
-      - step: tenants          # the data are whole
+      - step: tenants          # checks that the data are intact
         action: sql
         with: { login: app-database, statement: "SELECT count(*) FROM public.users WHERE tenant_id IS NULL", expect: "0" }
       - step: application
@@ -45,7 +45,7 @@ services:
       - step: webhooks
         action: run
         with: { program: register-webhooks }
-        once: true             # a second run would register them twice: after a failure a person decides
+        once: true             # a second run would register the webhooks twice: after a failure a person decides
         after: [ dns ]
       - step: providers
         action: person
@@ -62,7 +62,7 @@ services:
     on_abort: stand-down
     on_leave: stand-by
     runbooks:
-      - runbook: stand-by      # at the site that the service has left, so that it can come back
+      - runbook: stand-by      # runs at the site that the service has left, so that the service can come back
         steps:
           - step: stop
             action: kubernetes
