@@ -36,7 +36,7 @@ void api_answer(struct http_exchange *x, int code, struct json_t *body)
     free(text);
 }
 
-int api_http_code(enum status status)
+static int http_code(enum status status)
 {
     switch (status) {
     case STATUS_OK:
@@ -82,7 +82,7 @@ void api_refuse(struct http_exchange *x, enum status status, const char *fix, co
     va_start(args, format);
     text_set_list(message, sizeof message, format, args);
     va_end(args);
-    api_answer(x, api_http_code(status), api_error(status, fix, message));
+    api_answer(x, http_code(status), api_error(status, fix, message));
 }
 
 static void answer_text(struct http_exchange *x, int code, const char *text)

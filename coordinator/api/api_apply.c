@@ -124,17 +124,10 @@ static struct json_t *answer_body(uint64_t version, bool applied, const char *re
     return body;
 }
 
-static void on_applied(struct api_submission *submission, const struct outcome *outcome)
+static void on_applied(struct api_submission *submission)
 {
-    api_answer(submission->x, 200, answer_body(outcome->value, true, "", submission->extra));
+    api_answer(submission->x, 200, answer_body(submission->outcome.value, true, "", submission->extra));
     submission->extra = NULL;
-}
-
-static bool version_is_visible(const struct state *s, const struct api_submission *submission,
-                               const struct outcome *outcome)
-{
-    (void)submission;
-    return s->config_version >= outcome->value;
 }
 
 static void submit_next(struct applying *a);
@@ -155,11 +148,14 @@ static void on_submitted(void *ctx, enum status status, const struct outcome *ou
     } else if (outcome->status != STATUS_OK) {
         api_refuse(a->x, outcome->status, AGAIN, "%s; %s", outcome->reason, before);
     } else {
-        const struct api_submission submission = {
-            .api = a->api, .x = a->x, .answer = on_applied, .visible = version_is_visible, .extra = a->differences
-        };
+        const struct api_submission submission = { .command.kind = COMMAND_SERVICE_PUT,
+                                                   .done = on_applied,
+                                                   .extra = a->differences,
+                                                   .api = a->api,
+                                                   .x = a->x,
+                                                   .outcome = *outcome };
         a->differences = NULL;
-        api_hold(&submission, outcome);
+        api_hold(&submission);
     }
     applying_free(a);
 }

@@ -7,8 +7,6 @@
 #include "io/clock.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
-#include <string.h>
 
 static void put_ms(struct json_t *o, const char *key, int64_t ms)
 {
@@ -159,143 +157,71 @@ void api_judge_drill(const struct state *s, service_id service, struct api_judge
     }
 }
 
-struct drill_request {
-    uint32_t mode;
-    char site[NAME_MAX_BYTES];
-    int64_t soak_ms;
-    bool stay;
-    char reason[DETAIL_MAX_BYTES];
-};
-
-static const struct field start_fields[] = {
-    FIELD(drill_request, mode, "mode", ENUM, .required = true, .words = drill_mode_words),
-    FIELD(drill_request, site, "site", TEXT),
-    FIELD(drill_request, soak_ms, "soak_ms", INT, .max = DRILL_SOAK_MS_MAX, .unit = "milliseconds"),
-    FIELD(drill_request, stay, "stay", BOOL),
-    FIELD(drill_request, reason, "reason", TEXT),
-};
-static const struct record start_record = RECORD("drill", start_fields);
-static const struct field stop_fields[] = { FIELD(drill_request, reason, "reason", TEXT) };
-static const struct record stop_record = RECORD("drill", stop_fields);
-
-static bool drill_is_visible(const struct state *s, const struct api_submission *submission,
-                             const struct outcome *outcome)
-{
-    (void)submission;
-    return s->applied_index >= outcome->value;
-}
-
-static bool end_is_visible(const struct state *s, const struct api_submission *submission,
-                           const struct outcome *outcome)
-{
-    (void)outcome;
-    return !drill_active(&s->services[submission->service].drill);
-}
-
-static void answer_drill(struct api_submission *submission, const struct outcome *outcome)
+static void on_drill_changed(struct api_submission *submission)
 {
     const struct api *api = submission->api;
 
-    if (outcome->status != STATUS_OK)
-        api_refuse(submission->x, outcome->status, submission->fix[0] != '\0' ? submission->fix : NULL, "%s",
-                   outcome->reason);
-    else
-        api_answer(submission->x, 200, api_view_drill(api_state(api), submission->service, api_now_ms(api)));
+    api_answer(submission->x, 200, api_view_drill(api_state(api), submission->service, api_now_ms(api)));
 }
 
-/* False: the request was refused. */
-static bool choose_site(const struct api_call *c, const char *name, site_id *site)
-{
-    const struct state *s = api_state(c->api);
-    const struct service *svc = &s->services[c->service];
-
-    *site = name[0] != '\0' ? state_site(s, name) : api_likely_target(s, c->service, api_now_ms(c->api));
-    if (*site == SITE_NONE || service_config_site(&svc->config, *site) == NULL) {
-        api_refuse(c->x, STATUS_NOT_FOUND, "coordctl status", "service '%s' has no site '%s' to go to",
-                   svc->config.name, name);
-        return false;
-    }
-    return true;
-}
-
-static void answer_check(struct api_submission *submission, const struct outcome *outcome)
+static void on_check_started(struct api_submission *submission)
 {
     const struct state *s = api_state(submission->api);
 
-    if (outcome->status != STATUS_OK)
-        api_refuse(submission->x, outcome->status, "coordctl status", "%s", outcome->reason);
-    else
-        api_answer(submission->x, 200, api_view_operation(s, &s->services[submission->service].operation, true));
+    api_answer(submission->x, 200, api_view_operation(s, &s->services[submission->service].operation, true));
+}
+
+static bool choose_site(const struct api_call *c, const char *name, site_id *site)
+{
+    return api_choose_site(c, name, api_likely_target(api_state(c->api), c->service, api_now_ms(c->api)), site);
 }
 
 void api_drill_check(const struct api_call *c)
 {
-    static const struct field fields[] = { FIELD(drill_request, site, "site", TEXT),
-                                           FIELD(drill_request, reason, "reason", TEXT) };
-    static const struct record record = RECORD("check", fields);
-    struct api_submission submission = {
-        .api = c->api, .x = c->x, .service = c->service, .answer = answer_check, .visible = drill_is_visible
-    };
-    struct drill_request in = { .site = "" };
-    struct command *command;
+    struct api_submission submission = { .command.kind = COMMAND_OPERATION_START,
+                                         .fix = "coordctl status",
+                                         .done = on_check_started };
+    struct command_operation_start *start = &submission.command.operation_start;
+    struct api_body in;
 
-    if (!api_read_body(c, &record, &in) || !choose_site(c, in.site, &submission.site))
+    *start = (struct command_operation_start){ .service = c->service,
+                                               .kind = OPERATION_RUNBOOK,
+                                               .from = api_state(c->api)->services[c->service].primary };
+    if (!api_read_body(c, "", "site reason", &in) || !choose_site(c, in.site, &start->to))
         return;
-    command = api_new_command(c->request, COMMAND_OPERATION_START);
-    command->operation_start =
-        (struct command_operation_start){ .service = c->service,
-                                          .kind = OPERATION_RUNBOOK,
-                                          .from = api_state(c->api)->services[c->service].primary,
-                                          .to = submission.site };
-    text_set(command->operation_start.runbook, NAME_MAX_BYTES, "%s", drill_part_word(PART_CHECK));
-    text_set(command->operation_start.reason, DETAIL_MAX_BYTES, "%s", in.reason);
-    api_submit(&submission, command);
-    free(command);
+    text_set(start->runbook, sizeof start->runbook, "%s", drill_part_word(PART_CHECK));
+    text_set(start->reason, sizeof start->reason, "%s", in.reason);
+    api_submit(c, &submission);
 }
 
 void api_drill_start(const struct api_call *c)
 {
-    const struct state *s = api_state(c->api);
-    const struct service *svc = &s->services[c->service];
-    struct api_submission submission = {
-        .api = c->api, .x = c->x, .service = c->service, .answer = answer_drill, .visible = drill_is_visible
-    };
-    struct drill_request in;
-    struct command *command;
+    struct api_submission submission = { .command = { .kind = COMMAND_DRILL_START, .drill_start.service = c->service },
+                                         .done = on_drill_changed };
+    struct command_drill_start *start = &submission.command.drill_start;
+    struct api_body in;
 
-    memset(&in, 0, sizeof in);
-    if (!api_read_body(c, &start_record, &in))
+    if (!api_read_body(c, "mode", "site soak_ms stay reason", &in) || !choose_site(c, in.site, &start->to))
         return;
-    if (!choose_site(c, in.site, &submission.site))
-        return;
-    text_set(submission.fix, sizeof submission.fix, "coordctl drill check %s", svc->config.name);
-    command = api_new_command(c->request, COMMAND_DRILL_START);
-    command->drill_start = (struct command_drill_start){ .service = c->service,
-                                                         .mode = (enum drill_mode)in.mode,
-                                                         .to = submission.site,
-                                                         .soak_ms = (uint32_t)in.soak_ms,
-                                                         .by_hand = in.stay };
-    text_set(command->drill_start.reason, sizeof command->drill_start.reason, "%s",
-             in.reason[0] != '\0' ? in.reason : "practice");
-    api_submit(&submission, command);
-    free(command);
+    start->mode = (enum drill_mode)in.mode;
+    start->soak_ms = (uint32_t)in.soak_ms;
+    start->by_hand = in.stay;
+    text_set(start->reason, sizeof start->reason, "%s", in.reason[0] != '\0' ? in.reason : "practice");
+    text_set(submission.fix, sizeof submission.fix, "coordctl drill check %s",
+             api_state(c->api)->services[c->service].config.name);
+    api_submit(c, &submission);
 }
 
 void api_drill_stop(const struct api_call *c)
 {
-    struct api_submission submission = {
-        .api = c->api, .x = c->x, .service = c->service, .answer = answer_drill, .visible = end_is_visible
-    };
-    struct drill_request in;
-    struct command *command;
+    operation_id id = api_state(c->api)->services[c->service].drill.id;
+    struct api_submission submission = { .command = { .kind = COMMAND_DRILL_STOP, .drill_stop.drill = id },
+                                         .done = on_drill_changed };
+    struct api_body in;
 
-    memset(&in, 0, sizeof in);
-    if (!api_read_body(c, &stop_record, &in))
+    if (!api_read_body(c, "", "reason", &in))
         return;
-    command = api_new_command(c->request, COMMAND_DRILL_STOP);
-    command->drill_stop.drill = api_state(c->api)->services[c->service].drill.id;
-    text_set(command->drill_stop.reason, sizeof command->drill_stop.reason, "%s",
+    text_set(submission.command.drill_stop.reason, DETAIL_MAX_BYTES, "%s",
              in.reason[0] != '\0' ? in.reason : "by hand");
-    api_submit(&submission, command);
-    free(command);
+    api_submit(c, &submission);
 }

@@ -13,15 +13,15 @@
 
 struct services_config; /* config/services.h */
 struct follower;
-struct held;
+struct api_submission;
 
 struct api {
     uv_loop_t *loop;
     struct api_hooks hooks;
     struct http_server *http;
-    struct http_server *checks; /* NULL: none */
-    struct follower *followers; /* of the events */
-    struct held *held;          /* submissions that wait for this node to apply them */
+    struct http_server *checks;  /* NULL: none */
+    struct follower *followers;  /* of the events */
+    struct api_submission *held; /* submissions that wait for this node to apply them */
     uv_timer_t hold;
     struct refusals refusals; /* which of them are in the log already */
     uint64_t refused_connections, refused_requests;
@@ -57,7 +57,6 @@ void api_answer(struct http_exchange *x, int code, struct json_t *body);
 void api_refuse(struct http_exchange *x, enum status status, const char *fix, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 struct json_t *api_error(enum status status, const char *fix, const char *message);
-int api_http_code(enum status status);
 
 /* api_routes.c: the handler of the HTTP server; `ctx` is the api. */
 void api_route(void *ctx, struct http_exchange *x, const struct http_request *request);
@@ -74,22 +73,6 @@ const struct operation *api_operation_named(const struct api_call *c);
 int api_primary(const struct api *api, service_id service, const char *site_name, const char **why);
 
 /* api_access.c: who asks, and what they may. */
-/* The body's keys, or the answer that they are wrong and false. An absent body is an empty object. */
-bool api_read_body(const struct api_call *c, const struct record *record, void *out);
-/* What several bodies have: gates that a person overrides. */
-#define API_FORCE_MAX 16
-struct api_override {
-    char force[API_FORCE_MAX][NAME_MAX_BYTES];
-    uint8_t force_count;
-    char reason[DETAIL_MAX_BYTES];
-    char confirm[NAME_MAX_BYTES];
-};
-/* A bit per gate that is named by its word, among those in `overridable`. False: one is no such gate, or the reason or `name` as confirmation is missing
- * (answered then). */
-bool api_overrides(const struct api_call *c, const struct api_override *in, const char *const *words, size_t gate_count,
-                   uint32_t overridable, const char *name, uint32_t *out);
-/* Cleared, and signed by who asks. Gives: free() it. */
-struct command *api_new_command(const struct http_request *request, enum command_kind kind);
 /* "root@", as the kernel says; "alice", as the certificate says. The leader adds this node's name (core/admission). */
 void api_who(const struct http_request *request, char out[WHO_MAX_BYTES]);
 /* False: the request was answered with 403, counted and logged. */
@@ -210,31 +193,61 @@ void api_member_transfer(const struct api_call *c);
 /* What is unwise about who votes where: texts. Gives. */
 struct json_t *api_view_warnings(const struct state *s);
 
-/* One submission that ends in an answer. `answer` fires once, later, with what the log said, and must answer `x`. When the command surely or
- * perhaps did not get into the log, `x` is answered here and `answer` does not fire. */
+/* api_submit.c: from a request's body to a command in the log, and back to an answer. */
+
+#define API_FORCE_MAX 16
+/* The keys that the bodies of most requests choose from. */
+struct api_body {
+    char site[NAME_MAX_BYTES], step[NAME_MAX_BYTES], to[NAME_MAX_BYTES];
+    char reason[DETAIL_MAX_BYTES];
+    char argument[ARGUMENT_MAX_BYTES];
+    char force[API_FORCE_MAX][NAME_MAX_BYTES]; /* the gates that a person overrides */
+    uint8_t force_count;
+    char confirm[NAME_MAX_BYTES];
+    uint32_t mode;
+    int64_t for_ms, soak_ms;
+    bool dry_run, fenced, stay;
+};
+
+/* Each of these four returns false when the request is wrong; the request has been answered then. */
+
+/* An absent body is an empty object. Keys that are absent leave `out` as it was. */
+bool api_read_record(const struct api_call *c, const struct record *record, void *out);
+/* Accepts only the keys named, with blanks between them. Keys that are absent are zero in `out`. */
+bool api_read_body(const struct api_call *c, const char *required, const char *optional, struct api_body *out);
+/* `out` gets a bit for each gate in `force`. Each must be in `overridable`, and needs a reason and `name` as confirmation. */
+bool api_overrides(const struct api_call *c, const struct api_body *in, const char *const *words, size_t gate_count,
+                   uint32_t overridable, const char *name, uint32_t *out);
+/* The site of the path's service that is called `name`; `otherwise` when the name is "". */
+bool api_choose_site(const struct api_call *c, const char *name, site_id otherwise, site_id *out);
+
+/* One command, and how its request is answered. */
 struct api_submission {
+    struct command command;
+    char message[160];               /* of a success */
+    char fix[API_WAY_OUT_MAX_BYTES]; /* of a refusal by the log; "": none */
+    struct json_t *extra;            /* taken; freed at the end unless `done` took it and set it to NULL */
+    /* Exactly one of these fires, later, and must answer `x`. Neither fires when the command may not have entered the log. */
+    void (*done)(struct api_submission *submission); /* NULL: 200 with `message` */
+    void (*refused)(
+        struct api_submission *submission); /* NULL, or a status other than REFUSED: the log's reason with `fix` */
+
+    /* Set by api_submit. */
     struct api *api;
     struct http_exchange *x;
     service_id service;
-    site_id site;
-    uint32_t overrides;
-    operation_id operation;
-    enum command_kind kind;
-    enum service_change change;
-    node_id node; /* of members: whom it is about */
-    bool voter;
-    char fix[API_WAY_OUT_MAX_BYTES]; /* of a refusal; "": none */
-    struct json_t *extra;            /* taken; freed at the end unless `answer` took it and set it to NULL */
-    char message[160];               /* of a success */
-    /* A success shows in what this node has applied: only then is it answered. NULL: at once. */
-    bool (*visible)(const struct state *s, const struct api_submission *submission, const struct outcome *outcome);
-    void (*answer)(struct api_submission *submission, const struct outcome *outcome);
+    struct outcome outcome;
+    int64_t until_us; /* the end of the hold */
+    struct api_submission *next;
 };
+/* Signs the command with the caller's name and submits it. Copies. */
+void api_submit(const struct api_call *c, const struct api_submission *submission);
+/* For a command that was submitted elsewhere, with `api`, `x` and `outcome` set: answers once this node has applied it. Copies. */
+void api_hold(const struct api_submission *submission);
 void api_submissions_look(struct api *api); /* after entries were applied, and at closing */
-void api_submit(const struct api_submission *submission, const struct command *command);
-/* The second half alone, for whoever submits by himself: `answer` fires when the outcome shows here. */
-void api_hold(const struct api_submission *submission, const struct outcome *outcome);
-/* A command did not get into the log, or perhaps did. `done`: "nothing was done", or what was before it. */
+/* {"status":"ok","message":...}. Gives. */
+struct json_t *api_success(const char *message);
+/* Answers that a command did not enter the log, or may not have. `done`: "nothing was done", or what was done before. */
 void api_refuse_submission(struct http_exchange *x, enum status status, const char *done);
 
 /* api_partner.c */

@@ -6,7 +6,6 @@
 #include "core/membership.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define WARNING_MAX_BYTES 300
@@ -85,27 +84,18 @@ void api_members_get(const struct api_call *c)
 /* ---- add ---- */
 
 struct add_request {
-    char name[NAME_MAX_BYTES];
-    char site[NAME_MAX_BYTES];
-    char address[ADDRESS_MAX_BYTES];
-    bool witness;
+    struct command_member_add member;
     bool no_vote;
 };
 
 static const struct field add_fields[] = {
-    FIELD(add_request, name, "name", TEXT, .required = true, .shape = &shape_name),
-    FIELD(add_request, site, "site", TEXT, .required = true, .shape = &shape_name),
-    FIELD(add_request, address, "address", TEXT, .required = true, .shape = &shape_node_address),
-    FIELD(add_request, witness, "witness", BOOL),
+    FIELD(add_request, member.name, "name", TEXT, .required = true, .shape = &shape_name),
+    FIELD(add_request, member.site, "site", TEXT, .required = true, .shape = &shape_name),
+    FIELD(add_request, member.address, "address", TEXT, .required = true, .shape = &shape_node_address),
+    FIELD(add_request, member.witness, "witness", BOOL),
     FIELD(add_request, no_vote, "no_vote", BOOL),
 };
 static const struct record add_record = RECORD("add", add_fields);
-
-static bool id_is_visible(const struct state *s, const struct api_submission *submission, const struct outcome *outcome)
-{
-    (void)submission;
-    return s->next_member_id > outcome->value;
-}
 
 /* What is typed at the new host, in order. */
 static struct json_t *next_steps(const struct api_node *node, const struct member *m, const char *site)
@@ -134,21 +124,17 @@ static struct json_t *next_steps(const struct api_node *node, const struct membe
     return steps;
 }
 
-static void answer_add(struct api_submission *submission, const struct outcome *outcome)
+static void on_added(struct api_submission *submission)
 {
     const struct state *s = api_state(submission->api);
-    int slot = state_member_slot(s, outcome->value);
+    int slot = state_member_slot(s, submission->outcome.value);
     struct api_node node;
     struct json_t *body;
 
-    if (outcome->status != STATUS_OK) {
-        api_refuse(submission->x, outcome->status, "coordctl members list", "%s", outcome->reason);
-        return;
-    }
     submission->api->hooks.node(submission->api->hooks.ctx, &node);
     body = json_make_object();
     json_put_text(body, "status", "ok");
-    json_put_int(body, "id", (int64_t)outcome->value);
+    json_put_int(body, "id", (int64_t)submission->outcome.value);
     json_put_text(body, "message", submission->message);
     if (slot >= 0)
         json_put(body, "next", next_steps(&node, &s->members[slot], state_site_name(s, s->members[slot].site)));
@@ -158,32 +144,20 @@ static void answer_add(struct api_submission *submission, const struct outcome *
 
 void api_member_add(const struct api_call *c)
 {
-    struct api_submission submission = { .api = c->api, .x = c->x, .visible = id_is_visible, .answer = answer_add };
-    struct add_request in;
-    struct command *command;
+    struct api_submission submission = { .command.kind = COMMAND_MEMBER_ADD,
+                                         .fix = "coordctl members list",
+                                         .done = on_added };
+    struct add_request in = { .no_vote = false };
 
-    memset(&in, 0, sizeof in);
-    if (!api_read_body(c, &add_record, &in))
+    if (!api_read_record(c, &add_record, &in))
         return;
-    command = api_new_command(c->request, COMMAND_MEMBER_ADD);
-    text_set(command->member_add.name, NAME_MAX_BYTES, "%s", in.name);
-    text_set(command->member_add.site, NAME_MAX_BYTES, "%s", in.site);
-    text_set(command->member_add.address, ADDRESS_MAX_BYTES, "%s", in.address);
-    command->member_add.witness = in.witness;
-    command->member_add.voter = !in.no_vote;
-    text_set(submission.message, sizeof submission.message, "%s is added to the member list", in.name);
-    api_submit(&submission, command);
-    free(command);
+    in.member.voter = !in.no_vote;
+    submission.command.member_add = in.member;
+    text_set(submission.message, sizeof submission.message, "%s is added to the member list", in.member.name);
+    api_submit(c, &submission);
 }
 
 /* ---- remove, promote, demote ---- */
-
-static const struct field change_fields[] = {
-    FIELD_LIST(api_override, force, force_count, "force", TEXTS),
-    FIELD(api_override, reason, "reason", TEXT),
-    FIELD(api_override, confirm, "confirm", TEXT),
-};
-static const struct record change_record = RECORD("change", change_fields);
 
 /* By name, or by id. */
 static const struct member *member_named(const struct state *s, const char *text)
@@ -198,23 +172,11 @@ static const struct member *member_named(const struct state *s, const char *text
     return NULL;
 }
 
-static void answer_change(struct api_submission *submission, const struct outcome *outcome)
+static void on_changed(struct api_submission *submission)
 {
-    const struct state *s = api_state(submission->api);
-    struct json_t *body;
+    struct json_t *body = api_success(submission->message);
 
-    if (outcome->status == STATUS_REFUSED && submission->fix[0] != '\0') {
-        api_refuse(submission->x, outcome->status, submission->fix, "%s", outcome->reason);
-        return;
-    }
-    if (outcome->status != STATUS_OK) {
-        api_refuse(submission->x, outcome->status, NULL, "%s", outcome->reason);
-        return;
-    }
-    body = json_make_object();
-    json_put_text(body, "status", "ok");
-    json_put_text(body, "message", submission->message);
-    json_put(body, "warnings", api_view_warnings(s));
+    json_put(body, "warnings", api_view_warnings(api_state(submission->api)));
     api_answer(submission->x, 200, body);
 }
 
@@ -242,76 +204,48 @@ static void way_out(const struct state *s, const struct member *m, bool leaves, 
                  force, m->name);
 }
 
-static bool change_is_visible(const struct state *s, const struct api_submission *submission,
-                              const struct outcome *outcome)
-{
-    int slot = state_member_slot(s, submission->node);
-
-    (void)outcome;
-    if (submission->kind == COMMAND_MEMBER_REMOVE)
-        return slot < 0;
-    return slot < 0 || s->members[slot].voter == submission->voter;
-}
-
 static void change(const struct api_call *c, const struct member *m, const char *action)
 {
     bool leaves = strcmp(action, "remove") == 0;
-    struct api_submission submission = { .api = c->api,
-                                         .x = c->x,
-                                         .node = m->id,
-                                         .voter = strcmp(action, "promote") == 0,
-                                         .kind = leaves ? COMMAND_MEMBER_REMOVE : COMMAND_MEMBER_SET,
-                                         .visible = change_is_visible,
-                                         .answer = answer_change };
     static const char *const words[] = { MEMBER_GATE_LIST(ENUM_WORD) };
-    struct api_override in;
-    struct command *command;
+    struct api_submission submission = { .command.kind = leaves ? COMMAND_MEMBER_REMOVE : COMMAND_MEMBER_SET,
+                                         .done = on_changed };
+    struct command_member_change *set = &submission.command.member_set; /* both kinds share their fields */
+    struct api_body in;
 
-    memset(&in, 0, sizeof in);
-    if (!api_read_body(c, &change_record, &in) ||
-        !api_overrides(c, &in, words, MEMBER_GATE_COUNT, MEMBER_GATES_OVERRIDABLE, m->name, &submission.overrides))
+    *set = (struct command_member_change){ .node = m->id, .voter = strcmp(action, "promote") == 0 };
+    if (!api_read_body(c, "", "force reason confirm", &in) ||
+        !api_overrides(c, &in, words, MEMBER_GATE_COUNT, MEMBER_GATES_OVERRIDABLE, m->name, &set->overrides))
         return;
     way_out(api_state(c->api), m, leaves, action, submission.fix, sizeof submission.fix);
-    command = api_new_command(c->request, submission.kind);
-    command->member_set = (struct command_member_change){
-        .node = m->id, .voter = submission.voter, .overrides = submission.overrides
-    }; /* both kinds share their fields */
-    text_set(command->member_set.reason, DETAIL_MAX_BYTES, "%s", in.reason);
+    text_set(set->reason, sizeof set->reason, "%s", in.reason);
     text_set(submission.message, sizeof submission.message, "%s %s", m->name,
-             leaves             ? "is removed; what its host held of the cluster is worth nothing any more"
-             : submission.voter ? "votes as soon as it is heard and has caught up"
-                                : "does not vote any more");
-    api_submit(&submission, command);
-    free(command);
+             leaves       ? "is removed; what its host held of the cluster is worth nothing any more"
+             : set->voter ? "votes as soon as it is heard and has caught up"
+                          : "does not vote any more");
+    api_submit(c, &submission);
 }
 
 /* ---- transfer ---- */
 
-struct transfer_request {
-    char to[NAME_MAX_BYTES];
-};
-
-static void answer_transfer(struct api_submission *submission, const struct outcome *outcome)
+static void on_transferred(struct api_submission *submission)
 {
-    if (outcome->status == STATUS_OK)
-        text_add(submission->message, sizeof submission->message, ", for %" PRIu64 " minutes", outcome->value / 60000);
-    answer_change(submission, outcome);
+    text_add(submission->message, sizeof submission->message, ", for %" PRIu64 " minutes",
+             submission->outcome.value / 60000);
+    on_changed(submission);
 }
 
 void api_member_transfer(const struct api_call *c)
 {
     struct api *api = c->api;
-    static const struct field fields[] = { FIELD(transfer_request, to, "to", TEXT) };
-    static const struct record record = RECORD("body", fields);
     const struct state *s = api_state(api);
-    struct api_submission submission = { .api = api, .x = c->x, .answer = answer_transfer };
-    struct transfer_request in = { .to = "" };
+    struct api_submission submission = { .command.kind = COMMAND_LEAD, .done = on_transferred };
+    struct api_body in;
     const struct member *to;
-    struct command *command;
     struct api_node node;
     int slot;
 
-    if (!api_read_body(c, &record, &in))
+    if (!api_read_body(c, "", "to", &in))
         return;
     api->hooks.node(api->hooks.ctx, &node);
     slot = in.to[0] == '\0' ? state_member_slot(s, member_successor(s, node.leader)) : -1;
@@ -321,11 +255,9 @@ void api_member_transfer(const struct api_call *c)
                    in.to[0] != '\0' ? "there is no member '%s'" : "no other voter is heard%s", in.to);
         return;
     }
-    command = api_new_command(c->request, COMMAND_LEAD);
-    command->lead.node = to->id;
+    submission.command.lead.node = to->id;
     text_set(submission.message, sizeof submission.message, "%s shall lead", to->name);
-    api_submit(&submission, command);
-    free(command);
+    api_submit(c, &submission);
 }
 
 void api_member_change(const struct api_call *c)

@@ -3,20 +3,125 @@
 #include "api/api_internal.h"
 
 #include "base/check.h"
+#include "base/text.h"
 #include "io/clock.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #define NO_LEADER_FIX "coordctl status at each node: more than half of them must run and reach each other"
 #define HOLD_MS 2000 /* longer than a follower in contact ever lags behind */
 #define HOLD_LOOK_MS 100
+#define PAUSE_MS_MAX (30 * INT64_C(86400000))
 
-struct held {
-    struct held *next;
-    struct api_submission submission;
-    struct outcome outcome;
-    int64_t until_us;
+/* ---- the request ---- */
+
+/* A runbook's argument becomes an environment variable of a program. */
+static bool is_argument(const char *text)
+{
+    while (*text >= ' ' && *text <= '~')
+        text++;
+    return *text == '\0';
+}
+static const struct shape shape_argument = { is_argument, "one line of ASCII" };
+
+static const struct field body_fields[] = {
+    FIELD(api_body, site, "site", TEXT),
+    FIELD(api_body, step, "step", TEXT),
+    FIELD(api_body, to, "to", TEXT),
+    FIELD(api_body, reason, "reason", TEXT),
+    FIELD(api_body, argument, "argument", TEXT, .shape = &shape_argument),
+    FIELD_LIST(api_body, force, force_count, "force", TEXTS),
+    FIELD(api_body, confirm, "confirm", TEXT),
+    FIELD(api_body, mode, "mode", ENUM, .words = drill_mode_words),
+    FIELD(api_body, for_ms, "for_ms", INT, .max = PAUSE_MS_MAX, .unit = "milliseconds"),
+    FIELD(api_body, soak_ms, "soak_ms", INT, .max = DRILL_SOAK_MS_MAX, .unit = "milliseconds"),
+    FIELD(api_body, dry_run, "dry_run", BOOL),
+    FIELD(api_body, fenced, "fenced", BOOL),
+    FIELD(api_body, stay, "stay", BOOL),
 };
+#define BODY_FIELD_COUNT (sizeof body_fields / sizeof body_fields[0])
+
+bool api_read_record(const struct api_call *c, const struct record *record, void *out)
+{
+    const char *bytes = c->request->body_bytes > 0 ? c->request->body : "{}";
+    struct error err = ERROR_NONE;
+    struct json_t *body = json_read(bytes, c->request->body_bytes > 0 ? c->request->body_bytes : 2, &err);
+    bool good = body != NULL && json_to_record(body, record, out, &err) == STATUS_OK;
+
+    if (!good)
+        api_refuse(c->x, STATUS_INVALID, NULL, "%s", err.text);
+    json_free(body);
+    return good;
+}
+
+bool api_read_body(const struct api_call *c, const char *required, const char *optional, struct api_body *out)
+{
+    struct field fields[BODY_FIELD_COUNT];
+    struct record record = { .name = "body", .fields = fields };
+
+    for (size_t i = 0; i < BODY_FIELD_COUNT; i++) {
+        struct field field = body_fields[i];
+
+        field.required = text_has_word(required, field.key);
+        if (field.required || text_has_word(optional, field.key))
+            fields[record.field_count++] = field;
+    }
+    memset(out, 0, sizeof *out);
+    return api_read_record(c, &record, out);
+}
+
+bool api_overrides(const struct api_call *c, const struct api_body *in, const char *const *words, size_t gate_count,
+                   uint32_t overridable, const char *name, uint32_t *out)
+{
+    char names[200] = "";
+
+    *out = 0;
+    for (size_t g = 0; g < gate_count; g++)
+        if ((overridable >> g & 1u) != 0)
+            text_add(names, sizeof names, "%s%s", names[0] != '\0' ? ", " : "", words[g]);
+    for (uint32_t i = 0; i < in->force_count; i++) {
+        size_t gate = 0;
+        while (gate < gate_count && ((overridable >> gate & 1u) == 0 || strcmp(words[gate], in->force[i]) != 0))
+            gate++;
+        if (gate == gate_count) {
+            api_refuse(c->x, STATUS_INVALID, NULL, "'%s' is no gate that can be overridden; those are %s", in->force[i],
+                       names);
+            return false;
+        }
+        *out |= 1u << gate;
+    }
+    if (in->force_count == 0 || (in->reason[0] != '\0' && strcmp(in->confirm, name) == 0))
+        return true;
+    api_refuse(c->x, STATUS_INVALID, "add --reason \"WHY\" --confirm NAME; both stand in the events",
+               "an override is typed: it needs a reason, and the name '%s' as confirmation", name);
+    return false;
+}
+
+bool api_choose_site(const struct api_call *c, const char *name, site_id otherwise, site_id *out)
+{
+    const struct service_config *config = &api_state(c->api)->services[c->service].config;
+
+    *out = name[0] != '\0' ? state_site(api_state(c->api), name) : otherwise;
+    if (*out != SITE_NONE && service_config_site(config, *out) != NULL)
+        return true;
+    if (name[0] != '\0')
+        api_refuse(c->x, STATUS_NOT_FOUND, "coordctl status", "service '%s' has no site '%s'", config->name, name);
+    else
+        api_refuse(c->x, STATUS_NOT_FOUND, "coordctl status", "service '%s' has no site to go to", config->name);
+    return false;
+}
+
+/* ---- the answer ---- */
+
+struct json_t *api_success(const char *message)
+{
+    struct json_t *body = json_make_object();
+
+    json_put_text(body, "status", "ok");
+    json_put_text(body, "message", message);
+    return body;
+}
 
 void api_refuse_submission(struct http_exchange *x, enum status status, const char *done)
 {
@@ -32,11 +137,49 @@ void api_refuse_submission(struct http_exchange *x, enum status status, const ch
                    "the leader did not take the command (%s); %s", status_word(status), done);
 }
 
-static void finish(struct held *held)
+static void finish(struct api_submission *held)
 {
-    held->submission.answer(&held->submission, &held->outcome);
-    json_free(held->submission.extra);
+    if (held->outcome.status == STATUS_REFUSED && held->refused != NULL)
+        held->refused(held);
+    else if (held->outcome.status != STATUS_OK)
+        api_refuse(held->x, held->outcome.status, held->fix[0] != '\0' ? held->fix : NULL, "%s", held->outcome.reason);
+    else if (held->done != NULL)
+        held->done(held);
+    else
+        api_answer(held->x, 200, api_success(held->message));
+    json_free(held->extra);
     free(held);
+}
+
+/* Whether this node's state shows what the command did. The answer to a kind that is not named here is not held. */
+static bool is_visible(const struct state *s, const struct api_submission *held)
+{
+    const struct command *c = &held->command;
+
+    if (c->kind == COMMAND_OPERATION_START || c->kind == COMMAND_DRILL_START)
+        return s->applied_index >= held->outcome.value; /* each is numbered by the entry that started it */
+    if (c->kind == COMMAND_SERVICE_PUT)
+        return s->config_version >= held->outcome.value;
+    if (c->kind == COMMAND_MEMBER_ADD)
+        return s->next_member_id > held->outcome.value;
+    if (c->kind == COMMAND_DRILL_STOP)
+        return !drill_active(&s->services[held->service].drill);
+    if (c->kind == COMMAND_SERVICE_SET && c->service_set.change == SERVICE_ARM)
+        return s->services[held->service].armed;
+    if (c->kind == COMMAND_SERVICE_SET)
+        return s->services[held->service].paused == (c->service_set.change == SERVICE_PAUSE);
+    if (c->kind == COMMAND_MEMBER_REMOVE || c->kind == COMMAND_MEMBER_SET) {
+        int slot = state_member_slot(s, c->member_set.node);
+
+        return slot < 0 || (c->kind == COMMAND_MEMBER_SET && s->members[slot].voter == c->member_set.voter);
+    }
+    if (c->kind == COMMAND_OPERATION_APPROVE || c->kind == COMMAND_OPERATION_ABORT) {
+        const struct operation *op = api_find_operation(s, c->operation_approve.operation);
+
+        return op == NULL || (op->state != OPERATION_PROPOSED &&
+                              (c->kind == COMMAND_OPERATION_APPROVE || op->state != OPERATION_RUNNING));
+    }
+    return true;
 }
 
 static void on_hold_timer(uv_timer_t *timer)
@@ -46,12 +189,11 @@ static void on_hold_timer(uv_timer_t *timer)
 
 void api_submissions_look(struct api *api)
 {
-    struct held **link = &api->held, *ready = NULL;
+    struct api_submission **link = &api->held, *ready = NULL;
 
     while (*link != NULL) {
-        struct held *held = *link;
-        if (!api->closing && clock_now_us() < held->until_us &&
-            !held->submission.visible(api_state(api), &held->submission, &held->outcome)) {
+        struct api_submission *held = *link;
+        if (!api->closing && clock_now_us() < held->until_us && !is_visible(api_state(api), held)) {
             link = &held->next;
             continue;
         }
@@ -62,18 +204,17 @@ void api_submissions_look(struct api *api)
     if (api->held == NULL && !api->closing)
         (void)uv_timer_stop(&api->hold);
     while (ready != NULL) {
-        struct held *held = ready;
+        struct api_submission *held = ready;
         ready = held->next;
         finish(held);
     }
 }
 
-static void hold(struct held *held, const struct outcome *outcome)
+static void hold(struct api_submission *held)
 {
-    struct api *api = held->submission.api;
+    struct api *api = held->api;
 
-    held->outcome = *outcome;
-    if (outcome->status != STATUS_OK || held->submission.visible == NULL || api->closing) {
+    if (held->outcome.status != STATUS_OK || api->closing) {
         finish(held);
         return;
     }
@@ -87,34 +228,40 @@ static void hold(struct held *held, const struct outcome *outcome)
 
 static void on_submitted(void *ctx, enum status status, const struct outcome *outcome)
 {
-    struct held *held = ctx;
+    struct api_submission *held = ctx;
 
     if (status == STATUS_OK) {
         ASSERT(outcome != NULL);
-        hold(held, outcome);
+        held->outcome = *outcome;
+        hold(held);
         return;
     }
-    api_refuse_submission(held->submission.x, status, "nothing was done");
-    json_free(held->submission.extra);
+    api_refuse_submission(held->x, status, "nothing was done");
+    json_free(held->extra);
     free(held);
 }
 
-static struct held *held_new(const struct api_submission *submission)
+static struct api_submission *held_new(const struct api_submission *submission)
 {
-    struct held *held = calloc(1, sizeof *held);
+    struct api_submission *held = calloc(1, sizeof *held);
 
     ASSERT(held != NULL);
-    held->submission = *submission;
+    *held = *submission;
     return held;
 }
 
-void api_hold(const struct api_submission *submission, const struct outcome *outcome)
+void api_hold(const struct api_submission *submission)
 {
-    hold(held_new(submission), outcome);
+    hold(held_new(submission));
 }
 
-void api_submit(const struct api_submission *submission, const struct command *command)
+void api_submit(const struct api_call *c, const struct api_submission *submission)
 {
-    submission->api->hooks.submit(submission->api->hooks.ctx, command, API_SUBMIT_DEADLINE_MS, on_submitted,
-                                  held_new(submission));
+    struct api_submission *held = held_new(submission);
+
+    held->api = c->api;
+    held->x = c->x;
+    held->service = c->service;
+    api_who(c->request, held->command.who);
+    c->api->hooks.submit(c->api->hooks.ctx, &held->command, API_SUBMIT_DEADLINE_MS, on_submitted, held);
 }

@@ -52,6 +52,19 @@ bool text_equal(const char *a, const char *b)
     return strcmp(a, b) == 0;
 }
 
+bool text_has_word(const char *list, const char *word)
+{
+    for (const char *begin = list, *at = list;; at++) {
+        if (*at != ' ' && *at != '|' && *at != '\0')
+            continue;
+        if (at > begin && (size_t)(at - begin) == strlen(word) && memcmp(begin, word, (size_t)(at - begin)) == 0)
+            return true;
+        if (*at == '\0')
+            return false;
+        begin = at + 1;
+    }
+}
+
 /* The length of the UTF-8 character that begins here; 0 when none does. */
 static size_t character_bytes(const unsigned char *at, size_t left)
 {

@@ -24,6 +24,8 @@ size_t text_quote(char *out, size_t used, size_t capacity_bytes, const char *tex
 enum status text_fill(const char *text, const char *const *names, const char *const *values, char *out,
                       size_t capacity_bytes, struct error *err);
 bool text_equal(const char *a, const char *b);
+/* `list` holds words with ' ' or '|' between them. */
+bool text_has_word(const char *list, const char *word);
 /* What may steer a terminal becomes blanks: control characters, of one byte and in UTF-8, and those that turn the writing direction round; what is no
  * UTF-8 becomes '?'. With `keep_lines` line ends and tabs stay. `length_bytes` does not change. */
 void text_clean(char *text, size_t length_bytes, bool keep_lines);

@@ -112,20 +112,6 @@ static const struct ctl_command commands[] = {
 };
 #define COMMAND_COUNT (sizeof commands / sizeof commands[0])
 
-/* `list`: words with ' ' or '|' between. */
-static bool has_word(const char *list, const char *word)
-{
-    size_t length = strlen(word);
-
-    while (*list != '\0') {
-        if (strcspn(list, " |") == length && strncmp(list, word, length) == 0)
-            return true;
-        list += strcspn(list, " |");
-        list += strspn(list, " |");
-    }
-    return false;
-}
-
 static void print_entry(const struct ctl *ctl, const char *lead, const struct ctl_command *entry)
 {
     (void)fprintf(ctl->out, "%s%s%s%s%s%s\n        %s\n", lead, entry->name, entry->sub != NULL ? " " : "",
@@ -185,7 +171,7 @@ const struct ctl_command *ctl_command_find(const struct ctl *ctl, const char *na
         names[i] = entry->name;
         if (strcmp(entry->name, name) != 0)
             continue;
-        if (entry->sub != NULL && ctl->operand_count > 0 && has_word(entry->sub, ctl->operands[0]))
+        if (entry->sub != NULL && ctl->operand_count > 0 && text_has_word(entry->sub, ctl->operands[0]))
             return entry;
         if (first == NULL)
             first = entry;
@@ -203,12 +189,12 @@ const struct ctl_command *ctl_command_find(const struct ctl *ctl, const char *na
 
 bool ctl_command_has_sub(const struct ctl_command *command, const char *word)
 {
-    return command->sub != NULL && has_word(command->sub, word);
+    return command->sub != NULL && text_has_word(command->sub, word);
 }
 
 bool ctl_command_takes(const struct ctl_command *command, const char *option)
 {
-    return has_word(EVERYWHERE, option) || has_word(command->options, option);
+    return text_has_word(EVERYWHERE, option) || text_has_word(command->options, option);
 }
 
 static void print_words(const struct ctl *ctl, const char *list)
@@ -251,7 +237,7 @@ int ctl_complete(const struct ctl *ctl)
 
     for (size_t i = 0; i < COMMAND_COUNT; i++) {
         const struct ctl_command *entry = &commands[i];
-        bool chosen = ctl->operand_count > 1 && entry->sub != NULL && has_word(entry->sub, ctl->operands[1]);
+        bool chosen = ctl->operand_count > 1 && entry->sub != NULL && text_has_word(entry->sub, ctl->operands[1]);
 
         if (command && entry->help != NULL && strcmp(entry->name, before) != 0)
             print_words(ctl, entry->name);
