@@ -38,30 +38,13 @@ void api_answer(struct http_exchange *x, int code, struct json_t *body)
 
 static int http_code(enum status status)
 {
-    switch (status) {
-    case STATUS_OK:
-        return 200;
-    case STATUS_INVALID:
-        return 400;
-    case STATUS_NOT_FOUND:
-        return 404;
-    case STATUS_REFUSED:
-        return 409;
-    case STATUS_FULL:
-        return 429;
-    case STATUS_NO_LEADER:
-    case STATUS_UNREACHABLE:
-        return 503;
-    case STATUS_TIMED_OUT:
-    case STATUS_UNKNOWN:
-        return 504;
-    case STATUS_CANCELED:
-    case STATUS_CORRUPT:
-    case STATUS_FAILED:
-    case STATUS_COUNT:
-        break;
-    }
-    return 500;
+    static const int codes[STATUS_COUNT] = {
+        [STATUS_OK] = 200,          [STATUS_INVALID] = 400,   [STATUS_NOT_FOUND] = 404,
+        [STATUS_REFUSED] = 409,     [STATUS_FULL] = 429,      [STATUS_NO_LEADER] = 503,
+        [STATUS_UNREACHABLE] = 503, [STATUS_TIMED_OUT] = 504, [STATUS_UNKNOWN] = 504,
+    };
+
+    return status < STATUS_COUNT && codes[status] != 0 ? codes[status] : 500;
 }
 
 struct json_t *api_error(enum status status, const char *fix, const char *message)
@@ -94,10 +77,7 @@ static void answer_text(struct http_exchange *x, int code, const char *text)
 
 void api_get_healthz(const struct api_call *c)
 {
-    struct api_node node;
-
-    c->api->hooks.node(c->api->hooks.ctx, &node);
-    if (node.leader == 0)
+    if (api_self(c->api).leader == 0)
         answer_text(c->x, 503, "no leader is known: nothing can be changed\n");
     else
         answer_text(c->x, 200, "ok\n");
@@ -106,9 +86,8 @@ void api_get_healthz(const struct api_call *c)
 int api_primary(const struct api *api, service_id service, const char *site_name, const char **why)
 {
     const struct state *s = api_state(api);
-    struct api_promises promises;
+    struct api_promises promises = api_promises_of(api, service);
 
-    api_promises_of(api, service, &promises);
     *why = NULL;
     if (promises.serving == SERVING_NOT_KNOWN)
         *why = "no leader is known here for longer than the lease's ttl: not known to be the primary";
@@ -265,40 +244,44 @@ static void follow_events(struct api *api, struct http_exchange *x, const struct
 }
 
 /* 0 without the parameter; false: it was answered that it is no number. */
-static bool read_number(struct http_exchange *x, const struct http_request *request, const char *name, uint64_t *out)
+static bool read_number(const struct api_call *c, const char *name, uint64_t *out)
 {
-    const char *text = http_parameter(request, name);
+    const char *text = http_parameter(c->request, name);
 
     *out = 0;
     if (text == NULL || number_of(text, out))
         return true;
-    api_refuse(x, STATUS_INVALID, NULL, "%s: expected a whole number", name);
+    api_refuse(c->x, STATUS_INVALID, NULL, "%s: expected a whole number", name);
+    return false;
+}
+
+/* SERVICE_NONE without the parameter. False: there is no such service, and the request was answered. */
+static bool read_service(const struct api_call *c, service_id *out)
+{
+    const char *name = http_parameter(c->request, "service");
+
+    *out = name != NULL ? state_service(api_state(c->api), name) : SERVICE_NONE;
+    if (name == NULL || *out != SERVICE_NONE)
+        return true;
+    api_refuse(c->x, STATUS_NOT_FOUND, "coordctl status", "there is no service '%s'", name);
     return false;
 }
 
 void api_get_events(const struct api_call *c)
 {
-    struct api *api = c->api;
-    struct http_exchange *x = c->x;
-    const struct http_request *request = c->request;
-    const struct state *s = api_state(api);
-    const char *name = http_parameter(request, "service");
-    const char *follow = http_parameter(request, "follow");
-    service_id service = name != NULL ? state_service(s, name) : SERVICE_NONE;
+    const struct state *s = api_state(c->api);
+    const char *follow = http_parameter(c->request, "follow");
+    service_id service;
     uint64_t since, last, span_ms, from;
     struct json_t *body, *list;
 
-    if (!read_number(x, request, "since", &since) || !read_number(x, request, "last", &last) ||
-        !read_number(x, request, "span_ms", &span_ms))
+    if (!read_number(c, "since", &since) || !read_number(c, "last", &last) || !read_number(c, "span_ms", &span_ms) ||
+        !read_service(c, &service))
         return;
-    if (name != NULL && service == SERVICE_NONE) {
-        api_refuse(x, STATUS_NOT_FOUND, "coordctl status", "there is no service '%s'", name);
-        return;
-    }
     from = since_of(s, service, last, span_ms);
     since = from > since ? from : since;
     if (follow != NULL && strcmp(follow, "1") == 0) {
-        follow_events(api, x, request, since, service);
+        follow_events(c->api, c->x, c->request, since, service);
         return;
     }
     body = json_make_object();
@@ -308,7 +291,7 @@ void api_get_events(const struct api_call *c)
             json_append(list, api_view_event(s, event_get(s, n)));
     json_put(body, "events", list);
     json_put_int(body, "next", (int64_t)s->events.last_number);
-    api_answer(x, 200, body);
+    api_answer(c->x, 200, body);
 }
 
 /* ---- incidents and operations ---- */
@@ -316,29 +299,22 @@ void api_get_events(const struct api_call *c)
 void api_get_incidents(const struct api_call *c)
 {
     const struct state *s = api_state(c->api);
-    struct http_exchange *x = c->x;
-    const char *name = http_parameter(c->request, "service");
-    service_id only = name != NULL ? state_service(s, name) : SERVICE_NONE;
+    service_id only;
     struct json_t *body, *list;
-    uint32_t kept = s->incident_count < INCIDENTS_MAX ? s->incident_count : INCIDENTS_MAX;
 
-    if (name != NULL && only == SERVICE_NONE) {
-        api_refuse(x, STATUS_NOT_FOUND, "coordctl status", "there is no service '%s'", name);
+    if (!read_service(c, &only))
         return;
-    }
     body = json_make_object();
     list = json_make_array();
     for (unsigned i = 0; i < s->service_end; i++)
         if (s->services[i].present && operation_active(&s->services[i].operation) &&
             (only == SERVICE_NONE || only == i))
             json_append(list, api_view_operation(s, &s->services[i].operation, false));
-    for (uint32_t back = 1; back <= kept; back++) {
-        const struct operation *op = &s->incidents[(s->incident_count - back) % INCIDENTS_MAX];
-        if (only == SERVICE_NONE || only == op->service)
-            json_append(list, api_view_operation(s, op, false));
-    }
+    for (uint32_t back = 1; api_incident(s, back) != NULL; back++)
+        if (only == SERVICE_NONE || only == api_incident(s, back)->service)
+            json_append(list, api_view_operation(s, api_incident(s, back), false));
     json_put(body, "incidents", list);
-    api_answer(x, 200, body);
+    api_answer(c->x, 200, body);
 }
 
 static bool number_named(const struct api_call *c, uint64_t *id)
@@ -408,10 +384,9 @@ void api_get_report(const struct api_call *c)
 int64_t api_now_ms(const struct api *api)
 {
     const struct state *s = api_state(api);
-    struct api_node node;
+    struct api_node node = api_self(api);
     int64_t now_ms = clock_wall_ms();
 
-    api->hooks.node(api->hooks.ctx, &node);
     if (node.clocks != NULL)
         now_ms += clocks_middle_ms(node.clocks, s);
     return now_ms > s->now_ms ? now_ms : s->now_ms;

@@ -8,14 +8,6 @@
 
 #include <inttypes.h>
 
-static void put_ms(struct json_t *o, const char *key, int64_t ms)
-{
-    if (ms == 0 || ms == DRILL_BY_HAND_MS)
-        json_put(o, key, NULL);
-    else
-        json_put_int(o, key, ms);
-}
-
 struct json_t *api_view_drill(const struct state *s, service_id service, int64_t now_ms)
 {
     const struct drill *d = &s->services[service].drill;
@@ -39,14 +31,11 @@ struct json_t *api_view_drill(const struct state *s, service_id service, int64_t
     json_put_bool(o, "owes_teardown", d->owes_teardown);
     json_put_int(o, "started_ms", d->started_ms);
     json_put_int(o, "phase_ms", d->phase_ms);
-    put_ms(o, "ended_ms", d->ended_ms);
-    put_ms(o, "due_ms", d->due_ms);
-    if (d->operation != 0)
-        json_put_int(o, "operation", (int64_t)d->operation);
-    else
-        json_put(o, "operation", NULL);
+    api_put_number(o, "ended_ms", d->ended_ms);
+    api_put_number(o, "due_ms", d->due_ms != DRILL_BY_HAND_MS ? d->due_ms : 0);
+    api_put_number(o, "operation", (int64_t)d->operation);
     drill_waits(s, service, now_ms, waits, sizeof waits);
-    json_put_text(o, "waits_for", waits[0] != '\0' ? waits : NULL);
+    api_put_text(o, "waits_for", waits);
     json_put_text(o, "detail", d->detail);
     return o;
 }
@@ -62,8 +51,8 @@ struct json_t *api_view_schedule(const struct service *svc, int64_t now_ms)
         json_put_text(one, "mode", row.mode);
         json_put_text(one, "period", period_words[row.period]);
         json_put_bool(one, "automatic", row.automatic);
-        put_ms(one, "last_ms", row.last_ms);
-        put_ms(one, "due_ms", row.due_ms);
+        api_put_number(one, "last_ms", row.last_ms);
+        api_put_number(one, "due_ms", row.due_ms);
         json_put_bool(one, "overdue", row.overdue);
         json_append(rows, one);
     }
@@ -98,10 +87,9 @@ static void on_lack(void *ctx, const struct service_config *service, const struc
 void api_host_finding(const struct api *api, const char *service, char *out, size_t capacity_bytes)
 {
     struct api_judgement found;
-    struct api_node node;
+    struct api_node node = api_self(api);
     struct aws_look look;
 
-    api->hooks.node(api->hooks.ctx, &node);
     api_judge_certificates(&node, clock_wall_ms(), &found);
     if (found.health == API_OK)
         api_judge_disk(&node, &found);

@@ -48,6 +48,14 @@ static inline const struct state *api_state(const struct api *api)
     return api->hooks.state(api->hooks.ctx);
 }
 
+static inline struct api_node api_self(const struct api *api)
+{
+    struct api_node node;
+
+    api->hooks.node(api->hooks.ctx, &node);
+    return node;
+}
+
 /* Now, as the times in the log are meant: by the clock in the middle of all nodes', and never before the last entry. */
 int64_t api_now_ms(const struct api *api);
 
@@ -82,6 +90,8 @@ void api_note_refusal(struct api *api, const struct http_request *request, const
 void api_connection_refused(void *ctx, const char *address, const char *why); /* `ctx` is the api */
 
 /* api_view.c: what is -> JSON. Each gives. */
+void api_put_text(struct json_t *object, const char *key, const char *text); /* "" is null */
+void api_put_number(struct json_t *object, const char *key, int64_t number); /* 0 is null */
 struct json_t *api_view_status(const struct api *api);
 struct json_t *api_view_service(const struct api *api, service_id service, int64_t now_ms);
 struct json_t *api_view_why(const struct api *api, service_id service, int64_t now_ms);
@@ -125,7 +135,7 @@ bool api_no_failover(const struct state *s, service_id service, site_id target, 
                      size_t capacity);
 /* Without that site no majority of the voters would be left that are heard now; `why` says so with the repair. */
 bool api_too_few_left(const struct state *s, site_id lost, char *why, size_t capacity);
-void api_promises_of(const struct api *api, service_id service, struct api_promises *out);
+struct api_promises api_promises_of(const struct api *api, service_id service);
 /* "serving", "closed" or "given"; NULL: no promise is asked for or given. */
 const char *api_promises_word(const struct api_promises *promises);
 /* "heard", which without a leader nobody can say: null. */
@@ -146,7 +156,10 @@ bool api_standby_ready(const struct state *s, service_id service, site_id site);
 /* The site that an automatic failover would go to: the first other one that no gate forbids, else the first other one. SITE_NONE: none. */
 site_id api_likely_target(const struct state *s, service_id service, int64_t now_ms);
 
-/* api_report.c: one operation, ended or active; NULL when it is not kept. */
+/* api_report.c */
+/* The operations that have ended: `back` is 1 for the last one. NULL: it is not kept. */
+const struct operation *api_incident(const struct state *s, uint32_t back);
+/* An operation, ended or active; NULL when it is not kept. */
 const struct operation *api_find_operation(const struct state *s, operation_id id);
 /* Of an operation, or of a service's present or last drill. `previous`: of api_report_signed. Gives; NULL: there is none of this number. */
 struct json_t *api_report(const struct api *api, operation_id id, const char *previous);

@@ -462,10 +462,9 @@ void api_judge(const struct state *s, service_id service, const struct api_promi
 void api_say_status(const struct api *api, service_id service, char *out, size_t capacity_bytes)
 {
     const struct service *svc = &api_state(api)->services[service];
-    struct api_promises promises;
+    struct api_promises promises = api_promises_of(api, service);
     struct api_judgement judgement;
 
-    api_promises_of(api, service, &promises);
     api_judge(api_state(api), service, &promises, api_now_ms(api), &judgement);
     /* A message is read minutes later: it must not advise to abort or skip what was just going well. */
     if ((svc->operation.state == OPERATION_RUNNING || svc->operation.state == OPERATION_PROMOTED) &&

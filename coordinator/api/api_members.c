@@ -65,10 +65,9 @@ void api_members_get(const struct api_call *c)
     const struct state *s = api_state(api);
     struct json_t *body = json_make_object(), *list = json_make_array();
     struct api_seat seats[2 * NODES_MAX];
-    struct api_node node;
+    struct api_node node = api_self(api);
     size_t count = 0;
 
-    api->hooks.node(api->hooks.ctx, &node);
     if (api->hooks.seats != NULL)
         count = api->hooks.seats(api->hooks.ctx, seats, sizeof seats / sizeof seats[0]);
     json_put_format(body, "cluster", "%016" PRIx64, node.cluster);
@@ -128,10 +127,9 @@ static void on_added(struct api_submission *submission)
 {
     const struct state *s = api_state(submission->api);
     int slot = state_member_slot(s, submission->outcome.value);
-    struct api_node node;
+    struct api_node node = api_self(submission->api);
     struct json_t *body;
 
-    submission->api->hooks.node(submission->api->hooks.ctx, &node);
     body = json_make_object();
     json_put_text(body, "status", "ok");
     json_put_int(body, "id", (int64_t)submission->outcome.value);
@@ -237,18 +235,15 @@ static void on_transferred(struct api_submission *submission)
 
 void api_member_transfer(const struct api_call *c)
 {
-    struct api *api = c->api;
-    const struct state *s = api_state(api);
+    const struct state *s = api_state(c->api);
     struct api_submission submission = { .command.kind = COMMAND_LEAD, .done = on_transferred };
     struct api_body in;
     const struct member *to;
-    struct api_node node;
     int slot;
 
     if (!api_read_body(c, "", "to", &in))
         return;
-    api->hooks.node(api->hooks.ctx, &node);
-    slot = in.to[0] == '\0' ? state_member_slot(s, member_successor(s, node.leader)) : -1;
+    slot = in.to[0] == '\0' ? state_member_slot(s, member_successor(s, api_self(c->api).leader)) : -1;
     to = slot >= 0 ? &s->members[slot] : member_named(s, in.to);
     if (to == NULL) {
         api_refuse(c->x, STATUS_NOT_FOUND, "coordctl members list",

@@ -94,7 +94,7 @@ static void health(FILE *out, const struct api *api, const struct api_node *node
     for (unsigned i = 0; i < s->service_end; i++) {
         if (!s->services[i].present)
             continue;
-        api_promises_of(api, (service_id)i, &now);
+        now = api_promises_of(api, (service_id)i);
         api_judge(s, (service_id)i, &now, now_ms, &judgement);
         (void)fprintf(out, "coord_service_health{service=\"%s\"} %d\n", s->services[i].config.name,
                       (int)judgement.health);
@@ -182,7 +182,7 @@ static void promises(FILE *out, const struct api *api, const char *name, const c
     for (unsigned i = 0; i < s->service_end; i++) {
         if (!s->services[i].present)
             continue;
-        api_promises_of(api, (service_id)i, &now);
+        now = api_promises_of(api, (service_id)i);
         word = api_promises_word(&now);
         (void)fprintf(out, "%s{service=\"%s\"} %d\n", name, s->services[i].config.name,
                       word != NULL && text_equal(word, what));
@@ -242,13 +242,12 @@ char *api_metrics(const struct api *api)
 {
     const struct state *s = api_state(api);
     struct api_judgement judgement;
-    struct api_node node;
+    struct api_node node = api_self(api);
     char *text = NULL;
     size_t length = 0;
     FILE *out = open_memstream(&text, &length);
 
     ASSERT(out != NULL);
-    api->hooks.node(api->hooks.ctx, &node);
     one(out, "coord_leader_known", "gauge", "1 while this node knows a leader: without one nothing can be decided.",
         node.leader != 0);
     one(out, "coord_leads", "gauge", "1 at the leader.", node.leader != 0 && node.leader == node.id);

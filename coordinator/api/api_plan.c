@@ -87,7 +87,7 @@ static struct json_t *view_step(const struct view *v, const struct step_run *run
     json_put_text(o, "on_failure", on_failure_words[own != NULL ? own->on_failure : ON_FAILURE_RETRY]);
     json_put_bool(o, "approve", run_held(run));
     json_put_bool(o, "early", plan_run_early(v->config, run));
-    json_put_text(o, "by_hand", by_hand[0] != '\0' ? by_hand : NULL);
+    api_put_text(o, "by_hand", by_hand);
     json_put_text(o, "lacks", lack_of(v, run, node, &lack));
     return o;
 }
@@ -115,7 +115,7 @@ struct json_t *api_view_plan(const struct state *s, service_id service, const st
     json_put_text(o, "primary", state_site_name(s, svc->primary));
     json_put_text(o, "target", state_site_name(s, target));
     json_put_int(o, "hold_down_ms", svc->config.timing.hold_down_ms);
-    json_put_text(o, "waits_for", wait.what[0] != '\0' ? wait.what : NULL);
+    api_put_text(o, "waits_for", wait.what);
     json_put(o, "gates", api_view_obstacles(s, service, target, v.self->leader != 0, now_ms));
     for (unsigned i = 0; i < v.op.run_count; i++)
         json_append(steps, view_step(&v, &v.op.runs[i]));
@@ -162,21 +162,18 @@ struct json_t *api_view_runbook(const struct state *s, service_id service, const
 void api_get_runbook(const struct api_call *c)
 {
     const struct runbook *runbook = api_runbook_named(c);
-    struct api_node self;
+    struct api_node self = api_self(c->api);
 
-    if (runbook == NULL)
-        return;
-    c->api->hooks.node(c->api->hooks.ctx, &self);
-    api_answer(c->x, 200, api_view_runbook(api_state(c->api), c->service, &self, runbook));
+    if (runbook != NULL)
+        api_answer(c->x, 200, api_view_runbook(api_state(c->api), c->service, &self, runbook));
 }
 
 void api_get_plan(const struct api_call *c)
 {
     const struct state *s = api_state(c->api);
-    struct api_node self;
+    struct api_node self = api_self(c->api);
     struct json_t *plan;
 
-    c->api->hooks.node(c->api->hooks.ctx, &self);
     plan = api_view_plan(s, c->service, &self, api_now_ms(c->api));
     if (plan != NULL)
         api_answer(c->x, 200, plan);

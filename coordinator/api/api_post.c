@@ -18,10 +18,7 @@ static struct json_t *started_body(const struct state *s, const struct command_o
     struct json_t *body = json_make_object();
 
     json_put_text(body, "status", "ok");
-    if (operation != 0)
-        json_put_int(body, "operation", (int64_t)operation);
-    else
-        json_put(body, "operation", NULL);
+    api_put_number(body, "operation", (int64_t)operation);
     json_put_text(body, "service", s->services[start->service].config.name);
     json_put_text(body, "site", state_site_name(s, start->to));
     json_put_text(body, "message", message);

@@ -12,19 +12,30 @@
 #include <stdlib.h>
 #include <string.h>
 
+const struct operation *api_incident(const struct state *s, uint32_t back)
+{
+    return back <= s->incident_count && back <= INCIDENTS_MAX
+               ? &s->incidents[(s->incident_count - back) % INCIDENTS_MAX]
+               : NULL;
+}
+
+/* Counts the operations that have ended in this cluster, from 1, so that a missing report shows. 0: it has not ended, or is not kept. */
+static uint32_t number_of(const struct state *s, operation_id id)
+{
+    for (uint32_t back = 1; api_incident(s, back) != NULL; back++)
+        if (api_incident(s, back)->id == id)
+            return s->incident_count - back + 1;
+    return 0;
+}
+
 const struct operation *api_find_operation(const struct state *s, operation_id id)
 {
-    uint32_t kept = s->incident_count < INCIDENTS_MAX ? s->incident_count : INCIDENTS_MAX;
+    uint32_t number = id != 0 ? number_of(s, id) : 0;
 
     for (unsigned i = 0; id != 0 && i < s->service_end; i++)
         if (s->services[i].present && s->services[i].operation.id == id)
             return &s->services[i].operation;
-    for (uint32_t back = 1; id != 0 && back <= kept; back++) {
-        const struct operation *op = &s->incidents[(s->incident_count - back) % INCIDENTS_MAX];
-        if (op->id == id)
-            return op;
-    }
-    return NULL;
+    return number != 0 ? api_incident(s, s->incident_count - number + 1) : NULL;
 }
 
 /* A span, or -1 when one of its ends did not happen. */
@@ -135,15 +146,6 @@ static struct json_t *view_objective(const struct service_config *config)
     return o;
 }
 
-/* The how many-th operation that has ended in this cluster: whoever has all reports sees that none is missing. */
-static uint32_t number_of(const struct state *s, const struct operation *op)
-{
-    for (uint32_t back = 1; back <= s->incident_count && back <= INCIDENTS_MAX; back++)
-        if (s->incidents[(s->incident_count - back) % INCIDENTS_MAX].id == op->id)
-            return s->incident_count - back + 1;
-    return 0;
-}
-
 /* What the record of an operation and that of a drill have in common: who made it, and how the service stands. */
 static struct json_t *begin_record(const struct api *api, service_id service, const char *previous)
 {
@@ -151,11 +153,10 @@ static struct json_t *begin_record(const struct api *api, service_id service, co
     const struct service *svc = service < SERVICES_MAX && s->services[service].present ? &s->services[service] : NULL;
     struct json_t *o = json_make_object();
     int64_t now_ms = api_now_ms(api);
-    struct api_node node;
+    struct api_node node = api_self(api);
 
-    api->hooks.node(api->hooks.ctx, &node);
     json_put_format(o, "cluster", "%016" PRIx64, node.cluster);
-    json_put_text(o, "previous", previous[0] != '\0' ? previous : NULL);
+    api_put_text(o, "previous", previous);
     json_put_int(o, "made_ms", now_ms);
     json_put_text(o, "made_by", node.name);
     json_put_text(o, "made_with", "coordd " COORD_VERSION);
@@ -186,8 +187,8 @@ static void put_move(struct json_t *o, const struct state *s, const struct opera
     int64_t written_ms = step_end(op, STEP_CANARY);
     uint64_t bytes;
 
-    json_put_int(o, "number", number_of(s, op));
-    json_put(o, "chain", view_link(s, number_of(s, op)));
+    json_put_int(o, "number", number_of(s, op->id));
+    json_put(o, "chain", view_link(s, number_of(s, op->id)));
     json_put(o, "operation", api_view_operation(s, op, true));
     json_put_text(o, "proof", op->new_epoch != 0 ? certificate_rows[op->certificate].why : NULL);
     put_span(o, "lost_bytes", lost_bytes(op, &bytes) ? (int64_t)bytes : -1);
@@ -236,13 +237,12 @@ static struct json_t *drill_record(const struct api *api, service_id service, co
     const struct state *s = api_state(api);
     const struct service *svc = &s->services[service];
     struct json_t *o = begin_record(api, service, previous), *moves = json_make_array();
-    uint32_t kept = s->incident_count < INCIDENTS_MAX ? s->incident_count : INCIDENTS_MAX;
 
-    for (uint32_t back = kept; back > 0; back--) {
-        const struct operation *op = &s->incidents[(s->incident_count - back) % INCIDENTS_MAX];
+    for (uint32_t back = INCIDENTS_MAX; back > 0; back--) {
+        const struct operation *op = api_incident(s, back);
         struct json_t *move;
 
-        if (op->drill != svc->drill.id)
+        if (op == NULL || op->drill != svc->drill.id)
             continue;
         move = json_make_object();
         put_move(move, s, op);
@@ -276,11 +276,10 @@ struct json_t *api_report(const struct api *api, operation_id id, const char *pr
 
 char *api_report_signed(const struct api *api, operation_id id, const char *previous, struct error *err)
 {
-    struct api_node node;
+    struct api_node node = api_self(api);
     struct json_t *record;
     char *text, *pem;
 
-    api->hooks.node(api->hooks.ctx, &node);
     if (node.signer == NULL) {
         error_set(err, STATUS_REFUSED, "node %s has no certificate to sign with", node.name);
         return NULL;

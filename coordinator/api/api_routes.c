@@ -134,9 +134,8 @@ static void refuse_method(struct http_exchange *x, const char *methods)
 /* Its state is the last snapshot's, perhaps without the service that is asked for. */
 static bool is_starting(const struct api_call *c)
 {
-    struct api_node node;
+    struct api_node node = api_self(c->api);
 
-    c->api->hooks.node(c->api->hooks.ctx, &node);
     if (node.starting)
         api_refuse(c->x, STATUS_NO_LEADER, "the same again in a moment",
                    "%s has just started, and has not heard yet what the others decided meanwhile", node.name);

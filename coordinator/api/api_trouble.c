@@ -42,16 +42,15 @@ void api_own_trouble(const struct api *api, struct api_trouble *out)
     struct gathering g = { api_state(api), out };
     struct api_judgement judgement;
     struct api_promises now;
-    struct api_node node;
+    struct api_node node = api_self(api);
     struct aws_look look;
 
     memset(out, 0, sizeof *out);
-    api->hooks.node(api->hooks.ctx, &node);
     api_lacks(g.s, &node, on_lack, &g);
     for (unsigned i = 0; i < g.s->service_end; i++) {
         if (!g.s->services[i].present)
             continue;
-        api_promises_of(api, (service_id)i, &now);
+        now = api_promises_of(api, (service_id)i);
         out->services[i] = out->services[i] || now.blind[0] != '\0';
         take(out, now.blind[0] != '\0', now.blind);
         if (api_judge_standby_names(&now, &judgement)) {

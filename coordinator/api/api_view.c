@@ -13,12 +13,24 @@
 
 #define WHY_EVENTS_MAX 60
 
-static void put_ms(struct json_t *object, const char *key, int64_t ms)
+void api_put_text(struct json_t *object, const char *key, const char *text)
 {
-    if (ms == 0)
+    json_put_text(object, key, text[0] != '\0' ? text : NULL);
+}
+
+void api_put_number(struct json_t *object, const char *key, int64_t number)
+{
+    if (number == 0)
         json_put(object, key, NULL);
     else
-        json_put_int(object, key, ms);
+        json_put_int(object, key, number);
+}
+
+static void put_service(struct json_t *object, const struct state *s, service_id service)
+{
+    bool known = service < SERVICES_MAX && s->services[service].present;
+
+    json_put_text(object, "service", known ? s->services[service].config.name : NULL);
 }
 
 static void put_site(struct json_t *object, const char *key, const struct state *s, site_id site)
@@ -45,15 +57,9 @@ struct json_t *api_view_event(const struct state *s, const struct event *event)
     json_put_int(o, "index", (int64_t)event->index);
     json_put_int(o, "at_ms", event->at_ms);
     json_put_text(o, "event", event_kind_word(event_kind(event)));
-    json_put_text(o, "service",
-                  event->service < SERVICES_MAX && s->services[event->service].present
-                      ? s->services[event->service].config.name
-                      : NULL);
+    put_service(o, s, event->service);
     put_site(o, "site", s, event->site);
-    if (event->operation != 0)
-        json_put_int(o, "operation", (int64_t)event->operation);
-    else
-        json_put(o, "operation", NULL);
+    api_put_number(o, "operation", (int64_t)event->operation);
     event_say(s, event, text, put_fact, facts);
     json_put_text(o, "fact", event_fact_word(event));
     json_put(o, "facts", facts);
@@ -90,7 +96,7 @@ static struct json_t *view_progress(const struct state *s, const struct operatio
         json_put_int(o, "last_time_ms", last_ms);
     if (run->state == RUN_ASSIGNED) {
         json_put_int(o, "running_ms", s->now_ms - run->assigned_ms);
-        json_put_text(o, "output", run->output[0] != '\0' ? run->output : NULL);
+        api_put_text(o, "output", run->output);
     }
     return o;
 }
@@ -120,14 +126,14 @@ static struct json_t *view_run(const struct state *s, const struct operation *op
     json_put_text(o, "state", run_state_word(run->state));
     put_node(o, "node", s, run->node);
     json_put_int(o, "attempt", run->attempt);
-    put_ms(o, "started_ms", run->assigned_ms);
-    put_ms(o, "ended_ms", run_ended(run) ? run->ended_ms : 0);
+    api_put_number(o, "started_ms", run->assigned_ms);
+    api_put_number(o, "ended_ms", run_ended(run) ? run->ended_ms : 0);
     json_put_text(o, "detail", run->detail);
     json_put_text(o, "waited_for", waited_for(&s->services[op->service].config, op, run));
     if (operation_active(op) && !run_ended(run))
         json_put(o, "progress", view_progress(s, op, run));
     say_by_hand(s, op, run, by_hand, sizeof by_hand);
-    json_put_text(o, "by_hand", by_hand[0] != '\0' ? by_hand : NULL);
+    api_put_text(o, "by_hand", by_hand);
     if (run->position.known)
         json_put_format(o, "position", "%" PRIX32 "/%" PRIX32 " timeline %" PRIu32, (uint32_t)(run->position.lsn >> 32),
                         (uint32_t)run->position.lsn, run->position.timeline);
@@ -144,9 +150,7 @@ struct json_t *api_view_operation(const struct state *s, const struct operation 
 
     json_put_int(o, "id", (int64_t)op->id);
     json_put_text(o, "kind", operation_kind_word(op->kind));
-    json_put_text(o, "service",
-                  op->service < SERVICES_MAX && s->services[op->service].present ? s->services[op->service].config.name
-                                                                                 : NULL);
+    put_service(o, s, op->service);
     put_site(o, "from", s, op->from);
     put_site(o, "to", s, op->to);
     json_put_text(o, "state", operation_state_word(op->state));
@@ -154,19 +158,16 @@ struct json_t *api_view_operation(const struct state *s, const struct operation 
     json_put_int(o, "old_epoch", (int64_t)op->old_epoch);
     json_put_int(o, "new_epoch", (int64_t)op->new_epoch);
     json_put_text(o, "certificate", op->new_epoch != 0 ? certificate_kind_word(op->certificate) : NULL);
-    if (op->drill != 0)
-        json_put_int(o, "drill", (int64_t)op->drill);
-    else
-        json_put(o, "drill", NULL);
-    put_ms(o, "detected_ms", op->detected_ms);
+    api_put_number(o, "drill", (int64_t)op->drill);
+    api_put_number(o, "detected_ms", op->detected_ms);
     json_put_int(o, "started_ms", op->started_ms);
-    put_ms(o, "certified_ms", op->certified_ms);
-    put_ms(o, "promoted_ms", op->promoted_ms);
-    put_ms(o, "ended_ms", op->ended_ms);
+    api_put_number(o, "certified_ms", op->certified_ms);
+    api_put_number(o, "promoted_ms", op->promoted_ms);
+    api_put_number(o, "ended_ms", op->ended_ms);
     json_put_text(o, "by", op->kind == OPERATION_FAILOVER ? "automatic" : op->who);
     json_put_text(o, "reason", op->reason);
-    json_put_text(o, "runbook", op->runbook[0] != '\0' ? op->runbook : NULL);
-    json_put_text(o, "argument", op->argument[0] != '\0' ? op->argument : NULL);
+    api_put_text(o, "runbook", op->runbook);
+    api_put_text(o, "argument", op->argument);
     for (int g = 0; g < GATE_COUNT; g++)
         if (((op->overrides >> g) & 1u) != 0)
             json_append_text(list, gate_word((enum gate)g));
@@ -176,13 +177,24 @@ struct json_t *api_view_operation(const struct state *s, const struct operation 
         json_put_bool(o, "overdue", end.overdue);
     }
     plan_wait(s, op, &wait);
-    json_put_text(o, "waits_for", wait.what[0] != '\0' ? wait.what : NULL);
-    json_put_text(o, "way_out", wait.way_out[0] != '\0' ? wait.way_out : NULL);
+    api_put_text(o, "waits_for", wait.what);
+    api_put_text(o, "way_out", wait.way_out);
     list = json_make_array();
     for (unsigned i = 0; with_steps && i < op->run_count; i++)
         json_append(list, view_run(s, op, &op->runs[i]));
     json_put(o, "steps", list);
     return o;
+}
+
+static void add_gate(struct json_t *list, const char *name, bool passed, const char *reason, bool overridable)
+{
+    struct json_t *o = json_make_object();
+
+    json_put_text(o, "gate", name);
+    json_put_bool(o, "passed", passed);
+    json_put_text(o, "reason", reason);
+    json_put_bool(o, "override", overridable);
+    json_append(list, o);
 }
 
 struct json_t *api_view_gates(const struct state *s, service_id service, site_id target, enum operation_kind kind,
@@ -193,32 +205,15 @@ struct json_t *api_view_gates(const struct state *s, service_id service, site_id
     char reason[GATE_TEXT_MAX_BYTES];
 
     for (int g = 0; g < GATE_COUNT; g++) {
-        struct json_t *o = json_make_object();
         bool passed = ((no >> g) & 1u) == 0;
 
-        json_put_text(o, "gate", gate_word((enum gate)g));
-        json_put_bool(o, "passed", passed);
         if (passed) /* gate_reason puts a no into words; a yes needs none */
             text_set(reason, sizeof reason, "%s", ((overrides >> g) & 1u) != 0 ? "overridden" : "");
         else
             gate_reason(s, service, target, (enum gate)g, now_ms, reason, sizeof reason);
-        json_put_text(o, "reason", reason);
-        json_put_bool(o, "override", (GATES_OVERRIDABLE >> g & 1) != 0);
-        json_append(list, o);
+        add_gate(list, gate_word((enum gate)g), passed, reason, (GATES_OVERRIDABLE >> g & 1) != 0);
     }
     return list;
-}
-
-/* `why` NULL: it does not block. */
-static void add_obstacle(struct json_t *list, const char *name, const char *why)
-{
-    struct json_t *o = json_make_object();
-
-    json_put_text(o, "gate", name);
-    json_put_bool(o, "passed", why == NULL);
-    json_put_text(o, "reason", why != NULL ? why : "");
-    json_put_bool(o, "override", false);
-    json_append(list, o);
 }
 
 struct json_t *api_view_obstacles(const struct state *s, service_id service, site_id target, bool led, int64_t now_ms)
@@ -226,12 +221,14 @@ struct json_t *api_view_obstacles(const struct state *s, service_id service, sit
     const struct service *svc = &s->services[service];
     struct json_t *list = api_view_gates(s, service, target, OPERATION_FAILOVER, 0, now_ms);
     char why[GATE_TEXT_MAX_BYTES] = "no leader: nothing can be decided";
+    bool majority = led && !api_too_few_left(s, svc->primary, why, sizeof why);
 
-    add_obstacle(list, "majority", !led || api_too_few_left(s, svc->primary, why, sizeof why) ? why : NULL);
+    add_gate(list, "majority", majority, majority ? "" : why, false);
     if (service_enforced(svc) && lease_live(&svc->lease) && !svc->lease.enforcement.enforcing)
-        add_obstacle(list, "guard",
-                     "the primary's PostgreSQL does not enforce the lease, so a person would have to switch it off: "
-                     "see docs/lease_guard.md");
+        add_gate(list, "guard", false,
+                 "the primary's PostgreSQL does not enforce the lease, so a person would have to switch it off: "
+                 "see docs/lease_guard.md",
+                 false);
     return list;
 }
 
@@ -299,11 +296,11 @@ static struct json_t *view_site(const struct api *api, service_id service, const
                       : svc->primary == SITE_NONE ? "unguarded" /* before the first lease */
                                                   : "old");     /* writable, without the right to be */
     json_put_text(o, "verdict", verdict_word(view->verdict));
-    put_ms(o, "verdict_ms", view->verdict_ms);
+    api_put_number(o, "verdict_ms", view->verdict_ms);
     evidence_of(s, view, text, sizeof text);
     json_put_text(o, "evidence", text);
     put_node(o, "executor", s, view->executor);
-    json_put_text(o, "address", config->publish_address[0] != '\0' ? config->publish_address : NULL);
+    api_put_text(o, "address", config->publish_address);
     json_put_format(o, "postgres", "%s:%u", config->host, (unsigned)config->port);
     json_put_bool(o, "ready", api_standby_ready(s, service, config->site));
     json_put_text(o, "obstacle",
@@ -346,10 +343,12 @@ static struct json_t *view_certificate(const struct state *s, const struct servi
     return o;
 }
 
-void api_promises_of(const struct api *api, service_id service, struct api_promises *out)
+struct api_promises api_promises_of(const struct api *api, service_id service)
 {
-    memset(out, 0, sizeof *out);
-    api->hooks.promises(api->hooks.ctx, service, out);
+    struct api_promises promises = { .glass_broken = false };
+
+    api->hooks.promises(api->hooks.ctx, service, &promises);
+    return promises;
 }
 
 const char *api_promises_word(const struct api_promises *promises)
@@ -379,8 +378,8 @@ static struct json_t *view_promises(const struct api_promises *promises)
 static void put_judgement(struct json_t *o, const struct api_judgement *judgement)
 {
     json_put_text(o, "health", api_health_word(judgement->health));
-    json_put_text(o, "summary", judgement->summary[0] != '\0' ? judgement->summary : NULL);
-    json_put_text(o, "way_out", judgement->way_out[0] != '\0' ? judgement->way_out : NULL);
+    api_put_text(o, "summary", judgement->summary);
+    api_put_text(o, "way_out", judgement->way_out);
 }
 
 struct json_t *api_view_service(const struct api *api, service_id service, int64_t now_ms)
@@ -388,7 +387,7 @@ struct json_t *api_view_service(const struct api *api, service_id service, int64
     const struct state *s = api_state(api);
     const struct service *svc = &s->services[service];
     struct json_t *o = json_make_object(), *sites = json_make_array();
-    struct api_promises promises;
+    struct api_promises promises = api_promises_of(api, service);
     struct api_judgement judgement;
 
     json_put_text(o, "name", svc->config.name);
@@ -396,7 +395,7 @@ struct json_t *api_view_service(const struct api *api, service_id service, int64
     json_put_text(o, "profile", timing_profile_word(svc->config.profile));
     json_put_bool(o, "armed", svc->armed);
     json_put_bool(o, "paused", svc->paused);
-    put_ms(o, "paused_until_ms", svc->paused ? svc->paused_until_ms : 0);
+    api_put_number(o, "paused_until_ms", svc->paused ? svc->paused_until_ms : 0);
     json_put_text(o, "paused_why", svc->paused ? svc->paused_why : NULL);
     json_put_int(o, "epoch", (int64_t)svc->lease.epoch);
     put_site(o, "primary", s, svc->primary);
@@ -410,9 +409,8 @@ struct json_t *api_view_service(const struct api *api, service_id service, int64
     json_put(o, "operation", operation_active(&svc->operation) ? api_view_operation(s, &svc->operation, true) : NULL);
     json_put(o, "drill", api_view_drill(s, service, now_ms));
     json_put(o, "schedule", api_view_schedule(svc, now_ms));
-    api_promises_of(api, service, &promises);
     json_put(o, "promises", view_promises(&promises));
-    json_put_text(o, "requests", promises.requests[0] != '\0' ? promises.requests : NULL);
+    api_put_text(o, "requests", promises.requests);
     json_put_text(o, "names", promises.names != NULL && promises.names->text[0] != '\0' ? promises.names->text : NULL);
     api_judge(s, service, &promises, now_ms, &judgement);
     if (judgement.health != API_OK && judgement.way_out[0] == '\0')
@@ -427,17 +425,15 @@ struct json_t *api_view_why(const struct api *api, service_id service, int64_t n
     const struct service *svc = &s->services[service];
     struct json_t *o = json_make_object(), *lines = json_make_array();
     site_id target = api_likely_target(s, service, now_ms);
-    struct api_promises promises;
+    struct api_promises promises = api_promises_of(api, service);
     struct api_judgement judgement;
-    struct api_node node;
+    struct api_node node = api_self(api);
     uint64_t first = 1, found = 0;
 
-    api->hooks.node(api->hooks.ctx, &node);
-    api_promises_of(api, service, &promises);
     api_judge(s, service, &promises, now_ms, &judgement);
     json_put_text(o, "service", svc->config.name);
     json_put_text(o, "summary", judgement.summary);
-    json_put_text(o, "way_out", judgement.way_out[0] != '\0' ? judgement.way_out : NULL);
+    api_put_text(o, "way_out", judgement.way_out);
     put_site(o, "primary", s, svc->primary);
     put_site(o, "target", s, target);
     /* Before the first lease there is no primary to lose: the gates would take the one that is to be it for a standby. */
@@ -552,7 +548,7 @@ static struct json_t *view_identities(const struct api_node *node)
         put_judgement(o, &judgement);
         json_put_text(o, "from", look.from);
         json_put_text(o, "source", look.source);
-        json_put_text(o, "who", look.who[0] != '\0' ? look.who : NULL);
+        api_put_text(o, "who", look.who);
         json_put_int(o, "expires_s", look.expires_s);
         json_append(list, o);
     }
@@ -563,10 +559,9 @@ struct json_t *api_view_status(const struct api *api)
 {
     const struct state *s = api_state(api);
     struct json_t *o = json_make_object(), *self = json_make_object(), *services = json_make_array();
-    struct api_node node;
+    struct api_node node = api_self(api);
     int64_t now_ms = api_now_ms(api);
 
-    api->hooks.node(api->hooks.ctx, &node);
     json_put_int(o, "now_ms", now_ms);
     json_put_int(self, "id", (int64_t)node.id);
     json_put_text(self, "name", node.name);
