@@ -2,6 +2,7 @@
  * that a file is applied whole or not at all, unless the cluster changes under it: then the answer says at which service it ended, and after how many. */
 #include "api/api_internal.h"
 
+#include "action/action.h"
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/text.h"
@@ -54,6 +55,50 @@ static void applying_free(struct applying *a)
     free(a->config);
     free(a->before);
     free(a);
+}
+
+/* ---- what is applied ---- */
+
+static site_id site_of(void *ctx, const char *name)
+{
+    return state_site(ctx, name);
+}
+
+static const char *site_name(void *ctx, site_id site)
+{
+    return state_site_name(ctx, site);
+}
+
+struct site_names api_site_names(const struct state *s)
+{
+    return (struct site_names){ site_of, site_name, (void *)(uintptr_t)s, action_records() };
+}
+
+/* Gives: free() it. */
+static struct services_config *applied_config(const struct state *s)
+{
+    struct services_config *config = calloc(1, sizeof *config);
+
+    ASSERT(config != NULL);
+    for (unsigned i = 0; i < s->service_end; i++)
+        if (s->services[i].present)
+            config->services[config->count++] = s->services[i].config;
+    return config;
+}
+
+void api_config_get(const struct api_call *c)
+{
+    const struct state *s = api_state(c->api);
+    struct services_context context = { api_site_names(s), NULL };
+    struct services_config *config = applied_config(s);
+    struct json_t *body = json_make_object();
+    char *yaml = services_print(config, &context);
+
+    json_put_int(body, "version", (int64_t)s->config_version);
+    json_put_text(body, "yaml", yaml);
+    free(yaml);
+    free(config);
+    api_answer(c->x, 200, body);
 }
 
 /* ---- what differs ---- */
@@ -219,7 +264,7 @@ static void apply(struct applying *a, const struct services_context *context, bo
     uint64_t version = api_state(a->api)->config_version;
     struct outcome refused;
 
-    a->before = api_applied_config(api_state(a->api));
+    a->before = applied_config(api_state(a->api));
     compare(a, context);
     if (!allowed(a, &refused) && !dry_run) {
         api_refuse(a->x, STATUS_REFUSED, NULL, "nothing was applied: %s", refused.reason);

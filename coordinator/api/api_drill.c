@@ -1,10 +1,8 @@
 /* Drills: what one is doing, and the requests that begin and stop one. */
 #include "api/api_internal.h"
 
-#include "action/checks.h"
 #include "base/text.h"
 #include "core/gates.h"
-#include "io/clock.h"
 
 #include <inttypes.h>
 
@@ -68,43 +66,6 @@ struct json_t *api_view_schedule(const struct service *svc, int64_t now_ms)
     return o;
 }
 
-struct search {
-    const char *service;
-    struct api_judgement *found;
-};
-
-static void on_lack(void *ctx, const struct service_config *service, const struct allowed_lack *lack)
-{
-    const struct search *search = ctx;
-
-    if (search->found->health != API_OK || !text_equal(service->name, search->service))
-        return;
-    search->found->health = API_WARNING;
-    text_set(search->found->summary, sizeof search->found->summary, "%s", lack->what);
-    text_set(search->found->way_out, sizeof search->found->way_out, "%s", lack->fix);
-}
-
-void api_host_finding(const struct api *api, const char *service, char *out, size_t capacity_bytes)
-{
-    struct api_judgement found;
-    struct api_node node = api_self(api);
-    struct aws_look look;
-
-    api_judge_certificates(&node, clock_wall_ms(), &found);
-    if (found.health == API_OK)
-        api_judge_disk(&node, &found);
-    /* The drill checks each step anew, so an older result must not count a second time. Of DNS it tries only the sentinel. */
-    if (node.checks != NULL)
-        checks_lack(node.checks, true, on_lack, &(struct search){ service, &found });
-    node.checks = NULL;
-    api_lacks(api_state(api), &node, on_lack, &(struct search){ service, &found });
-    for (unsigned i = 0; found.health == API_OK && node.aws != NULL && aws_look(node.aws, i, &look); i++)
-        api_judge_identity(&look, clock_wall_ms() / 1000, &found);
-    out[0] = '\0';
-    if (found.health != API_OK)
-        text_set(out, capacity_bytes, "%s; %s", found.summary, found.way_out);
-}
-
 static void judge_schedule(const struct service *svc, int64_t now_ms, struct api_judgement *out)
 {
     const char *mode = NULL;
@@ -121,8 +82,8 @@ static void judge_schedule(const struct service *svc, int64_t now_ms, struct api
     if (mode == NULL)
         return;
     out->health = API_WARNING;
-    text_set(out->way_out, sizeof out->way_out, "%scoordctl drill start %s --mode %s",
-             svc->schedule.finding_count > 0 ? "mend it, then " : "", svc->config.name, mode);
+    api_way_out(out, "%scoordctl drill start %s --mode %s", svc->schedule.finding_count > 0 ? "mend it, then " : "",
+                svc->config.name, mode);
 }
 
 void api_judge_drill(const struct state *s, service_id service, struct api_judgement *out)
@@ -131,15 +92,14 @@ void api_judge_drill(const struct state *s, service_id service, struct api_judge
     const struct api_judgement real = *out;
 
     if (drill_simulates_loss(svc)) {
-        out->health = API_CRITICAL;
-        text_set(out->summary, sizeof out->summary, "drill %" PRIu64 " treats %s as lost: %s", svc->drill.id,
-                 state_site_name(s, svc->primary), real.summary);
+        api_say(out, API_CRITICAL, "drill %" PRIu64 " treats %s as lost: %s", svc->drill.id,
+                state_site_name(s, svc->primary), real.summary);
         if (!operation_active(&svc->operation))
-            text_set(out->way_out, sizeof out->way_out, "wait, or coordctl drill stop %s", svc->config.name);
+            api_way_out(out, "wait, or coordctl drill stop %s", svc->config.name);
     } else if (out->health == API_OK && svc->drill.phase == DRILL_AWAY && svc->drill.scheduled && svc->drill.by_hand) {
         out->health = API_WARNING;
         text_add(out->summary, sizeof out->summary, "; a scheduled drill has not come home");
-        text_set(out->way_out, sizeof out->way_out, "coordctl failback %s", svc->config.name);
+        api_way_out(out, "coordctl failback %s", svc->config.name);
     } else if (out->health == API_OK) {
         judge_schedule(svc, s->now_ms, out);
     }

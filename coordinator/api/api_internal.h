@@ -101,6 +101,11 @@ struct json_t *api_view_gates(const struct state *s, service_id service, site_id
 struct json_t *api_view_obstacles(const struct state *s, service_id service, site_id target, bool led, int64_t now_ms);
 struct json_t *api_view_operation(const struct state *s, const struct operation *op, bool with_steps);
 struct json_t *api_view_event(const struct state *s, const struct event *event);
+/* Puts "heard", which is null while no leader is known. */
+void api_put_heard(struct json_t *o, const struct member *m, const struct api_node *node);
+struct api_promises api_promises_of(const struct api *api, service_id service);
+/* "serving", "closed" or "given"; NULL: no promise is asked for or given. */
+const char *api_promises_word(const struct api_promises *promises);
 
 /* api_plan.c: what a failover would do now. Gives; NULL: there is no primary, or no other site. `self` is the node that answers. */
 struct json_t *api_view_plan(const struct state *s, service_id service, const struct api_node *self, int64_t now_ms);
@@ -122,39 +127,32 @@ struct api_judgement {
 };
 void api_judge(const struct state *s, service_id service, const struct api_promises *promises, int64_t now_ms,
                struct api_judgement *out);
-/* api_trouble.c: what one node alone can see. api_lacks: all that would keep a step from working at this host. */
-void api_lacks(const struct state *s, const struct api_node *node, action_lack emit, void *ctx);
-void api_judge_troubles(const struct state *s, service_id service, const struct api_trouble *troubles,
-                        struct api_judgement *out);
-void api_warn_of_troubles(const struct state *s, const struct api_node *node, struct json_t *warnings);
-/* api_signs.c: what this node sees of the primary and the log does not say. False: nothing. */
-bool api_judge_signs(const struct state *s, service_id service, const struct api_promises *promises, int64_t now_ms,
-                     struct api_judgement *out);
-/* True: an automatic failover to `target` (SITE_NONE: there is none) would not start by itself, and `why` says what stands in its way. */
-bool api_no_failover(const struct state *s, service_id service, site_id target, int64_t now_ms, char *why,
-                     size_t capacity);
-/* Without that site no majority of the voters would be left that are heard now; `why` says so with the repair. */
+/* Sets the health and replaces the summary. */
+void api_say(struct api_judgement *out, enum api_health health, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+void api_way_out(struct api_judgement *out, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* True: without site `lost`, the voters that are heard now would be no majority. `why` says so, with the repair. */
 bool api_too_few_left(const struct state *s, site_id lost, char *why, size_t capacity);
-struct api_promises api_promises_of(const struct api *api, service_id service);
-/* "serving", "closed" or "given"; NULL: no promise is asked for or given. */
-const char *api_promises_word(const struct api_promises *promises);
-/* "heard", which without a leader nobody can say: null. */
-void api_put_heard(struct json_t *o, const struct member *m, const struct api_node *node);
-/* How this node's certificates are doing. */
-void api_judge_certificates(const struct api_node *node, int64_t now_ms, struct api_judgement *out);
-/* Whether its disk has room. */
-void api_judge_disk(const struct api_node *node, struct api_judgement *out);
-/* Whether its file lists what the configuration names. Returns how much is missing. */
-unsigned api_judge_missing(const struct state *s, const struct api_node *node, struct api_judgement *out);
-/* How one of this host's identities for Amazon's services is doing. */
-void api_judge_identity(const struct aws_look *look, int64_t now_s, struct api_judgement *out);
-/* Which nodes' clocks are off: texts. */
-void api_warn_of_clocks(const struct state *s, const struct api_node *node, struct json_t *warnings);
-const char *api_health_word(enum api_health health);
-/* The gates that ask how the site is doing would let a failover go there. */
+/* True: the gates that ask how the site is doing would let a failover go there. */
 bool api_standby_ready(const struct state *s, service_id service, site_id site);
 /* The site that an automatic failover would go to: the first other one that no gate forbids, else the first other one. SITE_NONE: none. */
 site_id api_likely_target(const struct state *s, service_id service, int64_t now_ms);
+
+/* api_trouble.c: what only the node itself can see. */
+void api_judge_certificates(const struct api_node *node, int64_t now_ms, struct api_judgement *out);
+void api_judge_disk(const struct api_node *node, struct api_judgement *out);
+/* Judges one of this host's identities for Amazon's services. */
+void api_judge_identity(const struct aws_look *look, int64_t now_s, struct api_judgement *out);
+/* Judges whether the node's file lists what the configuration names. Returns how many things are missing. */
+unsigned api_judge_missing(const struct state *s, const struct api_node *node, struct api_judgement *out);
+/* False: this node has no trouble setting synchronous_standby_names, and `out` is as it was. */
+bool api_judge_standby_names(const struct api_promises *promises, struct api_judgement *out);
+/* Makes `out` a warning when some node has one about the service. */
+void api_judge_troubles(const struct state *s, service_id service, const struct api_trouble *troubles,
+                        struct api_judgement *out);
+/* These append texts: the other nodes' warnings, and which nodes' clocks are off. */
+void api_warn_of_troubles(const struct state *s, const struct api_node *node, struct json_t *warnings);
+void api_warn_of_clocks(const struct state *s, const struct api_node *node, struct json_t *warnings);
 
 /* api_report.c */
 /* The operations that have ended: `back` is 1 for the last one. NULL: it is not kept. */
@@ -167,12 +165,9 @@ struct json_t *api_report(const struct api *api, operation_id id, const char *pr
 /* api_metrics.c: Prometheus text. Gives: free() it. */
 char *api_metrics(const struct api *api);
 
-/* api_config.c */
-void api_config_get(const struct api_call *c);
-struct services_config *api_applied_config(const struct state *s); /* gives: free() it */
-struct site_names api_site_names(const struct state *s);           /* borrows `s` */
-
 /* api_apply.c */
+struct site_names api_site_names(const struct state *s); /* borrows `s` */
+void api_config_get(const struct api_call *c);
 void api_config_apply(const struct api_call *c);
 
 /* api_trial.c: logs in at each place of `config` that differs from what is applied, where the server answers now. `done` fires exactly once, perhaps
@@ -262,13 +257,5 @@ void api_submissions_look(struct api *api); /* after entries were applied, and a
 struct json_t *api_success(const char *message);
 /* Answers that a command did not enter the log, or may not have. `done`: "nothing was done", or what was done before. */
 void api_refuse_submission(struct http_exchange *x, enum status status, const char *done);
-
-/* api_partner.c */
-struct json_t *api_view_replication(const struct state *s, const struct service *svc);
-/* False: this node has no trouble with that setting, and `out` is as it was. */
-bool api_judge_standby_names(const struct api_promises *promises, struct api_judgement *out);
-/* Replaces the judgement in `out` when the service's partner is the worse news. */
-void api_judge_partner(const struct state *s, const struct service *svc, const struct api_promises *promises,
-                       struct api_judgement *out);
 
 #endif

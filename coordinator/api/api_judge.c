@@ -1,20 +1,41 @@
 /* One line about a service for a person in a hurry, worst news first: what is moving or lost, then what would keep it from moving. */
 #include "api/api_internal.h"
 
-#include "action/action.h"
 #include "base/text.h"
 #include "core/gates.h"
 #include "core/membership.h"
+#include "core/partner.h"
 #include "core/plan.h"
 #include "core/stand_down.h"
 #include "core/standby.h"
 #include "core/verdict.h"
 
 #include <inttypes.h>
+#include <stdarg.h>
 #include <string.h>
 
 /* Gates that a failover would pass by itself when the time comes: they say nothing about readiness. */
 #define GATES_OF_THE_MOMENT ((1u << GATE_HOLD_DOWN) | (1u << GATE_OPERATION) | (1u << GATE_PARALLEL))
+#define REFUSED_MS_MIN 3000 /* a lease that was just granted opens its guard a moment later */
+
+void api_say(struct api_judgement *out, enum api_health health, const char *format, ...)
+{
+    va_list args;
+
+    out->health = health;
+    va_start(args, format);
+    text_set_list(out->summary, sizeof out->summary, format, args);
+    va_end(args);
+}
+
+void api_way_out(struct api_judgement *out, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    text_set_list(out->way_out, sizeof out->way_out, format, args);
+    va_end(args);
+}
 
 static uint32_t standing_gates(const struct state *s, service_id service, site_id target, int64_t now_ms)
 {
@@ -58,9 +79,9 @@ static void judge_operation(const struct state *s, const struct operation *op, s
              operation_kind_word(op->kind), state_site_name(s, op->from), state_site_name(s, op->to), op->id,
              operation_state_word(op->state), wait.what[0] != '\0' ? wait.what : "its next step");
     if (wait.way_out[0] != '\0')
-        text_set(out->way_out, sizeof out->way_out, "%s", wait.way_out);
+        api_way_out(out, "%s", wait.way_out);
     else
-        text_set(out->way_out, sizeof out->way_out, "coordctl report %" PRIu64, op->id);
+        api_way_out(out, "coordctl report %" PRIu64, op->id);
 }
 
 /* The first gate that stands, in words. */
@@ -97,8 +118,9 @@ bool api_too_few_left(const struct state *s, site_id lost, char *why, size_t cap
     return 2 * left <= voters;
 }
 
-bool api_no_failover(const struct state *s, service_id service, site_id target, int64_t now_ms, char *why,
-                     size_t capacity)
+/* True: an automatic failover to `target` (SITE_NONE: there is none) would not start by itself, and `why` says what blocks it. */
+static bool no_failover(const struct state *s, service_id service, site_id target, int64_t now_ms, char *why,
+                        size_t capacity)
 {
     if (target != SITE_NONE && standing_gates(s, service, target, now_ms) == 0)
         return api_too_few_left(s, s->services[service].primary, why, capacity);
@@ -138,13 +160,10 @@ static void judge_lost(const struct state *s, service_id service, site_id target
     char span[TEXT_SPAN_MAX_BYTES];
 
     if (silence)
-        text_set(out->summary, sizeof out->summary, "nothing is written: the coordinator of primary %s is silent",
-                 primary);
+        api_say(out, API_CRITICAL, "nothing is written: the coordinator of primary %s is silent", primary);
     else
-        text_set(out->summary, sizeof out->summary, "primary %s is %s", primary,
-                 verdict_word(svc->views[svc->primary].verdict));
-    text_set(out->way_out, sizeof out->way_out, "%s%s%s", silence ? "start coordd at " : "", silence ? primary : "",
-             silence ? "; or " : "");
+        api_say(out, API_CRITICAL, "primary %s is %s", primary, verdict_word(svc->views[svc->primary].verdict));
+    api_way_out(out, "%s%s%s", silence ? "start coordd at " : "", silence ? primary : "", silence ? "; or " : "");
     if (no == 0) {
         text_add(out->summary, sizeof out->summary, "; if it stays so, a failover to %s %s %s%s", to,
                  svc->config.mode == MODE_PROPOSE ? "is proposed" : "starts", left_ms > 0 ? "in " : "now",
@@ -157,7 +176,7 @@ static void judge_lost(const struct state *s, service_id service, site_id target
     }
     text_add(out->summary, sizeof out->summary, ", and the service is not moved: %s", why);
     if ((no & ((1u << GATE_STANDBY) | (1u << GATE_TARGET) | (1u << GATE_ABLE))) != 0)
-        text_set(out->way_out, sizeof out->way_out, "start %scoordd at %s", silence ? "" : "PostgreSQL and ", primary);
+        api_way_out(out, "start %scoordd at %s", silence ? "" : "PostgreSQL and ", primary);
     else if (svc->paused || only_lockout(s, service, now_ms))
         text_add(out->way_out, sizeof out->way_out, "coordctl resume %s: then the failover starts%s", svc->config.name,
                  then);
@@ -177,9 +196,8 @@ static bool judge_server(const struct state *s, const struct service *svc, struc
         view->opinions[slot].word == OPINION_FAILED)
         return false;
     obstacle_text(obstacle, state_site_name(s, svc->primary), text, sizeof text);
-    out->health = API_CRITICAL;
-    text_set(out->summary, sizeof out->summary, "nothing is written: %s", text);
-    text_set(out->way_out, sizeof out->way_out, "coordctl promote SITE -s %s", svc->config.name);
+    api_say(out, API_CRITICAL, "nothing is written: %s", text);
+    api_way_out(out, "coordctl promote SITE -s %s", svc->config.name);
     if (obstacle == OBSTACLE_LACKS || obstacle == OBSTACLE_DATABASE)
         text_add(out->way_out, sizeof out->way_out,
                  "; to go on with what runs there: coordctl pause %s, wait until its lease is live, coordctl resume %s",
@@ -187,70 +205,72 @@ static bool judge_server(const struct state *s, const struct service *svc, struc
     return true;
 }
 
+/* The lease of the primary is not live, and no verdict accuses its site. */
+static void judge_ended_lease(const struct state *s, const struct service *svc, struct api_judgement *out)
+{
+    const struct site_view *view = &svc->views[svc->primary];
+    const char *primary = state_site_name(s, svc->primary);
+
+    if (lease_ended(&svc->lease) && svc->lease.promises_ended_index == 0 && view->executor != svc->lease.holder &&
+        state_promiser_heard(s, svc) == 0 && svc->lease.renewed_index > s->generation_index) {
+        api_say(out, API_CRITICAL,
+                "the lease of %s (epoch %" PRIu64 ") is %s, its holder was replaced, and no node is in contact that "
+                "can say that no promise extends it: nothing is written",
+                primary, svc->lease.epoch, lease_state_word(svc->lease.state));
+        api_way_out(
+            out,
+            "start the coordinator that held it, or switch its server off and coordctl promote SITE -s %s, then "
+            "coordctl approve ID --fenced",
+            svc->config.name);
+    } else if (lease_ended(&svc->lease) && svc->lease.promises_ended_index != 0 &&
+               service_holder_unproven(svc, view->executor)) {
+        api_say(out, API_CRITICAL,
+                "the lease of %s (epoch %" PRIu64 ") is %s, the node that held it was replaced, and nothing proves "
+                "that its server is closed: nothing is written",
+                primary, svc->lease.epoch, lease_state_word(svc->lease.state));
+        api_way_out(
+            out,
+            "make sure that no other server of %s takes writes, then coordctl pause %s, wait until its lease is "
+            "live, and coordctl resume %s",
+            primary, svc->config.name, svc->config.name);
+    } else {
+        api_say(out, API_CRITICAL,
+                "nothing is written: the lease of %s (epoch %" PRIu64 ") is %s, and is not granted again", primary,
+                svc->lease.epoch, lease_state_word(svc->lease.state));
+        api_way_out(out, "see that PostgreSQL and coordd run at %s (journalctl -u coordd)", primary);
+    }
+}
+
 static void judge_primary(const struct state *s, service_id service, int64_t now_ms, struct api_judgement *out)
 {
     const struct service *svc = &s->services[service];
-    const struct site_view *view = &svc->views[svc->primary];
     const char *primary = state_site_name(s, svc->primary);
     site_id target = api_likely_target(s, service, now_ms);
     char why[GATE_TEXT_MAX_BYTES];
 
     gate_in_words(s, service, target, now_ms, why, sizeof why);
-    out->health = API_CRITICAL;
     if (never_promoted(s, svc)) {
-        text_set(out->summary, sizeof out->summary,
-                 "primary %s is still a standby and its lease is %s: nothing is written anywhere", primary,
-                 lease_state_word(svc->lease.state));
-        text_set(out->way_out, sizeof out->way_out,
-                 "pg_ctl promote at %s (its guard stays closed until its lease is granted), or coordctl promote SITE "
-                 "-s %s",
-                 primary, svc->config.name);
-    } else if (verdict_accuses(view->verdict)) {
+        api_say(out, API_CRITICAL, "primary %s is still a standby and its lease is %s: nothing is written anywhere",
+                primary, lease_state_word(svc->lease.state));
+        api_way_out(
+            out,
+            "pg_ctl promote at %s (its guard stays closed until its lease is granted), or coordctl promote SITE "
+            "-s %s",
+            primary, svc->config.name);
+    } else if (verdict_accuses(svc->views[svc->primary].verdict)) {
         judge_lost(s, service, target, now_ms, why, out);
-    } else if (lease_ended(&svc->lease) && svc->lease.promises_ended_index == 0 &&
-               view->executor != svc->lease.holder && state_promiser_heard(s, svc) == 0 &&
-               svc->lease.renewed_index > s->generation_index) {
-        text_set(out->summary, sizeof out->summary,
-                 "the lease of %s (epoch %" PRIu64 ") is %s, its holder was replaced, and no node is in contact that "
-                 "can say that no promise extends it: nothing is written",
-                 primary, svc->lease.epoch, lease_state_word(svc->lease.state));
-        text_set(out->way_out, sizeof out->way_out,
-                 "start the coordinator that held it, or switch its server off and coordctl promote SITE -s %s, then "
-                 "coordctl approve ID --fenced",
-                 svc->config.name);
-    } else if (lease_ended(&svc->lease) && svc->lease.promises_ended_index != 0 &&
-               service_holder_unproven(svc, view->executor)) {
-        text_set(out->summary, sizeof out->summary,
-                 "the lease of %s (epoch %" PRIu64 ") is %s, the node that held it was replaced, and nothing proves "
-                 "that its server is closed: nothing is written",
-                 primary, svc->lease.epoch, lease_state_word(svc->lease.state));
-        text_set(out->way_out, sizeof out->way_out,
-                 "make sure that no other server of %s takes writes, then coordctl pause %s, wait until its lease is "
-                 "live, and coordctl resume %s",
-                 primary, svc->config.name, svc->config.name);
     } else if (!lease_live(&svc->lease)) {
-        text_set(out->summary, sizeof out->summary,
-                 "nothing is written: the lease of %s (epoch %" PRIu64 ") is %s, and is not granted again", primary,
-                 svc->lease.epoch, lease_state_word(svc->lease.state));
-        text_set(out->way_out, sizeof out->way_out, "see that PostgreSQL and coordd run at %s (journalctl -u coordd)",
-                 primary);
-    } else {
-        out->health = API_WARNING;
-        if (service_enforced(svc) && !svc->lease.enforcement.enforcing)
-            text_set(
-                out->summary, sizeof out->summary,
+        judge_ended_lease(s, svc, out);
+    } else if (service_enforced(svc) && !svc->lease.enforcement.enforcing) {
+        api_say(out, API_WARNING,
                 "primary %s; if it is lost, the failover needs a person: its PostgreSQL does not enforce the lease",
                 primary);
-        else if (api_no_failover(s, service, target, now_ms, why, sizeof why))
-            text_set(out->summary, sizeof out->summary, "primary %s; no automatic failover is possible: %s", primary,
-                     why);
-        else {
-            out->health = API_OK;
-            out->way_out[0] = '\0';
-            text_set(out->summary, sizeof out->summary, "primary %s, epoch %" PRIu64 "; %s is ready%s", primary,
-                     svc->lease.epoch, state_site_name(s, target),
-                     svc->config.mode == MODE_PROPOSE ? " (mode propose: a failover waits for approval)" : "");
-        }
+    } else if (no_failover(s, service, target, now_ms, why, sizeof why)) {
+        api_say(out, API_WARNING, "primary %s; no automatic failover is possible: %s", primary, why);
+    } else {
+        api_say(out, API_OK, "primary %s, epoch %" PRIu64 "; %s is ready%s", primary, svc->lease.epoch,
+                state_site_name(s, target),
+                svc->config.mode == MODE_PROPOSE ? " (mode propose: a failover waits for approval)" : "");
     }
 }
 
@@ -274,12 +294,11 @@ static void judge_logins(const struct state *s, const struct service *svc, struc
 {
     if (svc->views[svc->primary].verdict != VERDICT_UP || !fails_for_all(s, svc, KIND_DATABASE))
         return;
-    out->health = API_CRITICAL;
-    text_set(out->summary, sizeof out->summary,
-             "primary %s answers no new client; open sessions still write, so the service is not moved",
-             state_site_name(s, svc->primary));
-    text_set(out->way_out, sizeof out->way_out,
-             "look at its postmaster (stopped? overloaded?); kill -9 ends it, and then it is restarted or replaced");
+    api_say(out, API_CRITICAL,
+            "primary %s answers no new client; open sessions still write, so the service is not moved",
+            state_site_name(s, svc->primary));
+    api_way_out(out,
+                "look at its postmaster (stopped? overloaded?); kill -9 ends it, and then it is restarted or replaced");
 }
 
 /* PostgreSQL serves, and nobody is served: after a reboot for example. The service is not moved for that. */
@@ -287,29 +306,26 @@ static void judge_application(const struct state *s, const struct service *svc, 
 {
     if (!fails_for_all(s, svc, KIND_APPLICATION))
         return;
-    out->health = API_WARNING;
-    text_set(
-        out->summary, sizeof out->summary,
+    api_say(
+        out, API_WARNING,
         "primary %s takes writes, but its application fails its health check, and the service is not moved for that",
         state_site_name(s, svc->primary));
-    text_set(out->way_out, sizeof out->way_out,
-             "start the application there, or coordctl takeover %s: it does what follows a move once more",
-             svc->config.name);
+    api_way_out(out, "start the application there, or coordctl takeover %s: it does what follows a move once more",
+                svc->config.name);
 }
 
 /* The primary lives, and everybody looks for it where it is not. */
 static bool judge_address(const struct state *s, service_id service, int64_t now_ms, struct api_judgement *out)
 {
     const struct service *svc = &s->services[service];
+    char why[sizeof out->summary];
 
     if (!service_misplaced(svc) || !verdict_accuses(svc->views[svc->primary].verdict))
         return false;
-    out->health = API_WARNING;
-    text_set(out->summary, sizeof out->summary, "no automatic failover is possible: ");
-    gate_reason(s, service, svc->primary, GATE_ADDRESS, now_ms, out->summary + strlen(out->summary),
-                sizeof out->summary - strlen(out->summary));
-    text_set(out->way_out, sizeof out->way_out, "correct host and port of %s under sites: of %s, then coordctl apply",
-             state_site_name(s, svc->primary), svc->config.name);
+    gate_reason(s, service, svc->primary, GATE_ADDRESS, now_ms, why, sizeof why);
+    api_say(out, API_WARNING, "no automatic failover is possible: %s", why);
+    api_way_out(out, "correct host and port of %s under sites: of %s, then coordctl apply",
+                state_site_name(s, svc->primary), svc->config.name);
     return true;
 }
 
@@ -321,51 +337,92 @@ static bool judge_promises(const struct state *s, service_id service, const stru
     char span[TEXT_SPAN_MAX_BYTES];
 
     if (promises->glass_broken) {
-        out->health = API_CRITICAL;
-        text_set(
-            out->summary, sizeof out->summary,
+        api_say(
+            out, API_CRITICAL,
             "the glass is broken: this node's PostgreSQL takes writes without a lease, and nothing prevents a second "
             "primary");
-        text_set(
-            out->way_out, sizeof out->way_out,
+        api_way_out(
+            out,
             "when more than half of the coordinators run: remove lease_guard.break_glass from its data directory, and "
             "restart PostgreSQL");
         return true;
     }
-    out->health = API_WARNING;
     if (promises->serving == SERVING_BY_PROMISES) {
-        text_set(out->summary, sizeof out->summary,
-                 "primary %s goes on by the promises of %s, for %" PRId64 " s: no leader answers, and no failover is "
-                 "possible",
-                 primary, promises->nodes, promises->ms / 1000);
+        api_say(out, API_WARNING,
+                "primary %s goes on by the promises of %s, for %" PRId64 " s: no leader answers, and no failover is "
+                "possible",
+                primary, promises->nodes, promises->ms / 1000);
     } else if (promises->serving == SERVING_CLOSED && promises->nodes[0] == '\0') { /* nobody was asked */
-        out->health = API_CRITICAL;
-        text_set(out->summary, sizeof out->summary,
-                 "primary %s has stopped writing, for %" PRId64 " s: its lease was not renewed", primary,
-                 promises->ms / 1000);
-        text_set(out->way_out, sizeof out->way_out, "what coordd there logs as lease_overdue (journalctl -u coordd)");
+        api_say(out, API_CRITICAL, "primary %s has stopped writing, for %" PRId64 " s: its lease was not renewed",
+                primary, promises->ms / 1000);
+        api_way_out(out, "what coordd there logs as lease_overdue (journalctl -u coordd)");
         return true;
     } else if (promises->serving == SERVING_CLOSED) {
-        out->health = API_CRITICAL;
-        text_set(out->summary, sizeof out->summary,
-                 "primary %s has stopped writing, for %" PRId64 " s: no leader answers, and not every other site's "
-                 "node promises not to take over (%s)",
-                 primary, promises->ms / 1000, promises->nodes);
+        api_say(out, API_CRITICAL,
+                "primary %s has stopped writing, for %" PRId64 " s: no leader answers, and not every other site's "
+                "node promises not to take over (%s)",
+                primary, promises->ms / 1000, promises->nodes);
     } else if (promises->given) {
-        text_set(out->summary, sizeof out->summary,
-                 "primary %s; this node has promised %s not to take over for another %s", primary, promises->nodes,
-                 text_span(span, promises->ms));
+        api_say(out, API_WARNING, "primary %s; this node has promised %s not to take over for another %s", primary,
+                promises->nodes, text_span(span, promises->ms));
     } else if (promises->serving == SERVING_NOT_KNOWN) {
-        text_set(out->summary, sizeof out->summary,
-                 "primary %s when this node last knew a leader, longer ago than its lease lasts: it may be another one "
-                 "by now",
-                 primary);
+        api_say(out, API_WARNING,
+                "primary %s when this node last knew a leader, longer ago than its lease lasts: it may be another one "
+                "by now",
+                primary);
     } else {
         return false;
     }
-    text_set(out->way_out, sizeof out->way_out, "start coordinators until a majority runs: %s%s", promises->missing,
-             promises->serving == SERVING_CLOSED ? "; if none can be started: docs/lease_guard.md, Breaking the glass"
-                                                 : "");
+    api_way_out(
+        out, "start coordinators until a majority runs: %s%s", promises->missing,
+        promises->serving == SERVING_CLOSED ? "; if none can be started: docs/lease_guard.md, Breaking the glass" : "");
+    return true;
+}
+
+/* Its lease is live, and nobody can write: the guard does not take it. */
+static bool judge_refusal(const struct state *s, const struct service *svc, const struct api_promises *promises,
+                          struct api_judgement *out)
+{
+    const char *primary = state_site_name(s, svc->primary);
+    bool epoch = text_equal(promises->refused, "epoch") || text_equal(promises->refused, "closed");
+
+    if (!lease_live(&svc->lease) || !service_enforced(svc) ||
+        (promises->refused_ms < REFUSED_MS_MIN && promises->refused[0] == '\0'))
+        return false;
+    if (epoch) {
+        api_say(out, API_CRITICAL,
+                "PostgreSQL of %s refuses all writes: its lease_guard knows a later epoch than %" PRIu64
+                ", from another cluster",
+                primary, svc->lease.epoch);
+        api_way_out(out, "restart PostgreSQL at %s", primary);
+    } else {
+        api_say(out, API_CRITICAL,
+                "PostgreSQL of %s refuses all writes, for %" PRId64 " s, though its lease is live%s%s", primary,
+                promises->refused_ms / 1000, promises->refused[0] != '\0' ? ": lease_guard says " : "",
+                promises->refused);
+        api_way_out(out, "coordctl status at node %s, which knows why; or restart PostgreSQL",
+                    state_node_name(s, svc->lease.holder));
+    }
+    return true;
+}
+
+/* The first sign of a site that is lost, long before anybody may say so. */
+static bool judge_silence(const struct state *s, service_id service, const struct api_promises *promises,
+                          int64_t now_ms, struct api_judgement *out)
+{
+    const struct service *svc = &s->services[service];
+    site_id target = api_likely_target(s, service, now_ms);
+    char why[GATE_TEXT_MAX_BYTES];
+
+    if (promises->unrenewed_ms == 0 || verdict_accuses(svc->views[svc->primary].verdict))
+        return false;
+    api_say(out, API_WARNING,
+            "%s does not answer, for %" PRId64 " s: its site, its PostgreSQL or its coordinator may be lost; ",
+            state_site_name(s, svc->primary), promises->unrenewed_ms / 1000);
+    if (no_failover(s, service, target, now_ms, why, sizeof why))
+        text_add(out->summary, sizeof out->summary, "no automatic failover is possible: %s", why);
+    else
+        text_add(out->summary, sizeof out->summary, "if it stays so, %s takes over", state_site_name(s, target));
     return true;
 }
 
@@ -379,18 +436,17 @@ static void judge_service(const struct state *s, service_id service, const struc
         return;
     }
     if (svc->primary == SITE_NONE) {
-        out->health = API_WARNING;
-        text_set(out->summary, sizeof out->summary,
-                 "not guarded yet: %s gets its first lease when its coordinator runs and its PostgreSQL has loaded "
-                 "lease_guard",
-                 state_site_name(s, svc->config.primary));
-        text_set(out->way_out, sizeof out->way_out,
-                 "shared_preload_libraries = 'lease_guard' there and a restart; journalctl -u coordd says what else is "
+        api_say(out, API_WARNING,
+                "not guarded yet: %s gets its first lease when its coordinator runs and its PostgreSQL has loaded "
+                "lease_guard",
+                state_site_name(s, svc->config.primary));
+        api_way_out(
+            out, "shared_preload_libraries = 'lease_guard' there and a restart; journalctl -u coordd says what else is "
                  "missing");
         return;
     }
-    if (judge_promises(s, service, promises, out) || api_judge_signs(s, service, promises, now_ms, out) ||
-        judge_address(s, service, now_ms, out))
+    if (judge_promises(s, service, promises, out) || judge_refusal(s, svc, promises, out) ||
+        judge_silence(s, service, promises, now_ms, out) || judge_address(s, service, now_ms, out))
         return;
     if (!judge_server(s, svc, out))
         judge_primary(s, service, now_ms, out);
@@ -399,21 +455,54 @@ static void judge_service(const struct state *s, service_id service, const struc
     if (out->health == API_OK)
         judge_application(s, svc, out);
     if (out->health == API_OK && promises->blind[0] != '\0') {
-        out->health = API_WARNING; /* if the others see no more than this node, a loss is not noticed */
-        text_set(out->summary, sizeof out->summary, "%s", promises->blind);
+        /* if the others see no more than this node, a loss is not noticed */
+        api_say(out, API_WARNING, "%s", promises->blind);
     }
     if (out->health == API_OK && promises->names != NULL && promises->names->wrong) {
-        out->health = API_WARNING; /* the database is well, and clients are sent to another place */
-        text_set(out->summary, sizeof out->summary, "%s", promises->names->text);
-        text_set(out->way_out, sizeof out->way_out, "%s", promises->names->fix);
+        /* the database is well, and clients are sent to another place */
+        api_say(out, API_WARNING, "%s", promises->names->text);
+        api_way_out(out, "%s", promises->names->fix);
         return;
     }
     if (out->health == API_WARNING && !svc->armed)
-        text_set(out->way_out, sizeof out->way_out, "coordctl arm %s", svc->config.name);
-    else if (out->health == API_WARNING && svc->paused)
-        text_set(out->way_out, sizeof out->way_out, "coordctl resume %s", svc->config.name);
-    else if (out->health == API_WARNING && only_lockout(s, service, now_ms))
-        text_set(out->way_out, sizeof out->way_out, "coordctl resume %s", svc->config.name);
+        api_way_out(out, "coordctl arm %s", svc->config.name);
+    else if (out->health == API_WARNING && (svc->paused || only_lockout(s, service, now_ms)))
+        api_way_out(out, "coordctl resume %s", svc->config.name);
+}
+
+static void say_what_is_missing(const struct state *s, const struct service *svc, struct api_judgement *out)
+{
+    const char *partner = state_site_name(s, svc->partner.site);
+    char slot[NAME_MAX_BYTES];
+
+    if (svc->partner.site == SITE_NONE) {
+        text_add(out->summary, sizeof out->summary, "no standby follows it");
+        api_way_out(out, "start a standby and its coordd");
+        return;
+    }
+    partner_slot(s, svc->partner.site, slot);
+    text_add(out->summary, sizeof out->summary, "%s does not confirm its writes", partner);
+    api_way_out(out, "see that %s streams from the slot %s (docs/replication.md)", partner, slot);
+}
+
+static void judge_partner(const struct state *s, const struct service *svc, const struct api_promises *promises,
+                          struct api_judgement *out)
+{
+    const char *primary = state_site_name(s, svc->primary);
+
+    if (!lease_live(&svc->lease) || verdict_accuses(svc->views[svc->primary].verdict) ||
+        (out->health == API_CRITICAL && !operation_only_follows(&svc->operation)))
+        return; /* there is worse news */
+    if (partner_blocks(svc)) {
+        api_say(out, API_CRITICAL, "primary %s acknowledges nothing: replication is sync, and ", primary);
+        say_what_is_missing(s, svc, out);
+        text_add(out->way_out, sizeof out->way_out,
+                 "; to write without it: replication: sync_degradable, coordctl apply");
+    } else if (!api_judge_standby_names(promises, out) && out->health == API_OK && partner_wanted(svc) &&
+               !svc->partner.in_sync) {
+        api_say(out, API_WARNING, "primary %s is asynchronous, so a failover may lose writes: ", primary);
+        say_what_is_missing(s, svc, out);
+    }
 }
 
 /* It moves nothing, so whatever else is wrong comes first. */
@@ -422,10 +511,9 @@ static void judge_runbook(const struct state *s, const struct operation *op, str
     struct plan_wait wait;
 
     plan_wait(s, op, &wait);
-    out->health = API_WARNING;
-    text_set(out->summary, sizeof out->summary, "runbook %s (operation %" PRIu64 ") waits for %s", op->runbook, op->id,
-             wait.what[0] != '\0' ? wait.what : "its next step");
-    text_set(out->way_out, sizeof out->way_out, "%s", wait.way_out);
+    api_say(out, API_WARNING, "runbook %s (operation %" PRIu64 ") waits for %s", op->runbook, op->id,
+            wait.what[0] != '\0' ? wait.what : "its next step");
+    api_way_out(out, "%s", wait.way_out);
 }
 
 static void judge_left_sites(const struct state *s, service_id service, struct api_judgement *out)
@@ -438,10 +526,9 @@ static void judge_left_sites(const struct state *s, service_id service, struct a
         if ((svc->leave_due & (1u << site)) != 0 ||
             !stand_down_pending(s, service, site, out->way_out, sizeof out->way_out))
             continue;
-        out->health = API_WARNING;
-        text_set(out->summary, sizeof out->summary,
-                 "the application may still run at %s: the move skipped a step, or runbook %s was aborted",
-                 state_site_name(s, site), svc->config.on_leave);
+        api_say(out, API_WARNING,
+                "the application may still run at %s: the move skipped a step, or runbook %s was aborted",
+                state_site_name(s, site), svc->config.on_leave);
     }
 }
 
@@ -450,7 +537,7 @@ void api_judge(const struct state *s, service_id service, const struct api_promi
 {
     memset(out, 0, sizeof *out);
     judge_service(s, service, promises, now_ms, out);
-    api_judge_partner(s, &s->services[service], promises, out);
+    judge_partner(s, &s->services[service], promises, out);
     if (out->health == API_OK && s->services[service].operation.state == OPERATION_WORKING)
         judge_runbook(s, &s->services[service].operation, out);
     if (out->health == API_OK)
@@ -474,105 +561,4 @@ void api_say_status(const struct api *api, service_id service, char *out, size_t
     else
         text_set(out, capacity_bytes, "%s%s%s", judgement.summary, judgement.way_out[0] != '\0' ? ". Way out: " : "",
                  judgement.way_out);
-}
-
-static void judge_unusable_files(const char *why, struct api_judgement *out)
-{
-    out->health = API_WARNING;
-    text_set(out->summary, sizeof out->summary,
-             "the new certificate cannot be used: the old one is in force, and the next start of coordd would fail: %s",
-             why);
-    text_set(out->way_out, sizeof out->way_out,
-             "put files of coordctl pki node in place: they are read within a minute");
-}
-
-void api_judge_certificates(const struct api_node *node, int64_t now_ms, struct api_judgement *out)
-{
-    char summary[TLS_EXPIRY_TEXT_MAX_BYTES] = "", way_out[TLS_EXPIRY_TEXT_MAX_BYTES] = "";
-    enum tls_expiry expiry = TLS_EXPIRY_FAR;
-
-    memset(out, 0, sizeof *out);
-    if (node->tls)
-        expiry = tls_expiry_say(&node->validity, now_ms / 1000, summary, way_out);
-    out->health = expiry == TLS_EXPIRY_FAR ? API_OK : expiry == TLS_EXPIRY_NOW ? API_CRITICAL : API_WARNING;
-    text_set(out->summary, sizeof out->summary, "%s", node->tls ? summary : "none: the nodes talk in plain TCP");
-    text_set(out->way_out, sizeof out->way_out, "%s", way_out);
-    if (node->tls_error != NULL && node->tls_error[0] != '\0' && out->health != API_CRITICAL)
-        judge_unusable_files(node->tls_error, out);
-}
-
-void api_judge_disk(const struct api_node *node, struct api_judgement *out)
-{
-    uint64_t free_mib = node->space.free_bytes >> 20;
-
-    memset(out, 0, sizeof *out);
-    if (node->space.level == SPACE_ENOUGH)
-        return;
-    out->health = node->space.level == SPACE_SHORT ? API_CRITICAL : API_WARNING;
-    text_set(out->summary, sizeof out->summary, "%" PRIu64 " MiB free on the disk of %s: %s", free_mib, node->data_dir,
-             node->space.level == SPACE_SHORT ? "this node would not start again" : "a full disk ends this node");
-    text_set(out->way_out, sizeof out->way_out, "make room there: at least %llu MiB", SPACE_ALARM_BYTES >> 20);
-}
-
-struct missing {
-    struct api_judgement *out;
-    unsigned count;
-};
-
-static void on_lack(void *ctx, const struct service_config *service, const struct allowed_lack *lack)
-{
-    struct missing *m = ctx;
-
-    if (m->count++ > 0)
-        return;
-    m->out->health = API_WARNING;
-    text_set(m->out->summary, sizeof m->out->summary, "service %s: %s", service->name, lack->what);
-    text_set(m->out->way_out, sizeof m->out->way_out, "%s", lack->fix);
-}
-
-unsigned api_judge_missing(const struct state *s, const struct api_node *node, struct api_judgement *out)
-{
-    struct missing m = { .out = out };
-
-    memset(out, 0, sizeof *out);
-    api_lacks(s, node, on_lack, &m);
-    if (m.count > 1)
-        text_add(out->summary, sizeof out->summary, " (and %u more: event=not_listed in its log)", m.count - 1);
-    return m.count;
-}
-
-void api_judge_identity(const struct aws_look *look, int64_t now_s, struct api_judgement *out)
-{
-    bool none = look->who[0] == '\0', over = look->expires_s != 0 && look->expires_s <= now_s;
-
-    memset(out, 0, sizeof *out);
-    if (look->error[0] == '\0' && !over)
-        return; /* none and no error: they are being fetched for the first time */
-    out->health = API_WARNING;
-    text_set(out->summary, sizeof out->summary, "%s: %s",
-             none   ? "this host has no keys for Amazon's services, so it could not move a name there"
-             : over ? "this host's keys for Amazon's services have ended, and may be refused"
-                    : "this host's keys for Amazon's services cannot be renewed",
-             look->error);
-    text_set(out->way_out, sizeof out->way_out,
-             "mend what it names; it is tried again by itself within 2 minutes (docs/route53.md, The keys)");
-}
-
-void api_warn_of_clocks(const struct state *s, const struct api_node *node, struct json_t *warnings)
-{
-    uint32_t off = node->clocks != NULL ? clocks_off(node->clocks, s) : 0;
-    char text[200];
-
-    for (unsigned i = 0; i < NODES_MAX; i++)
-        if (((off >> i) & 1u) != 0) {
-            clocks_say(node->clocks, s, i, text, sizeof text);
-            json_append_text(warnings, text);
-        }
-}
-
-const char *api_health_word(enum api_health health)
-{
-    static const char *const words[] = { "ok", "warning", "critical" };
-
-    return words[health];
 }

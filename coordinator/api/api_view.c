@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "core/estimate.h"
 #include "core/gates.h"
+#include "core/partner.h"
 #include "core/plan.h"
 #include "io/clock.h"
 
@@ -329,6 +330,16 @@ static struct json_t *view_lease(const struct state *s, const struct lease *leas
     return o;
 }
 
+static struct json_t *view_replication(const struct state *s, const struct service *svc)
+{
+    struct json_t *o = json_make_object();
+
+    json_put_text(o, "mode", replication_words[svc->config.replication]);
+    json_put_text(o, "partner", svc->partner.site != SITE_NONE ? state_site_name(s, svc->partner.site) : NULL);
+    json_put_bool(o, "in_sync", svc->partner.in_sync);
+    return o;
+}
+
 static struct json_t *view_certificate(const struct state *s, const struct service *svc)
 {
     enum certificate_kind kind;
@@ -377,7 +388,9 @@ static struct json_t *view_promises(const struct api_promises *promises)
 
 static void put_judgement(struct json_t *o, const struct api_judgement *judgement)
 {
-    json_put_text(o, "health", api_health_word(judgement->health));
+    static const char *const words[] = { "ok", "warning", "critical" };
+
+    json_put_text(o, "health", words[judgement->health]);
     api_put_text(o, "summary", judgement->summary);
     api_put_text(o, "way_out", judgement->way_out);
 }
@@ -401,7 +414,7 @@ struct json_t *api_view_service(const struct api *api, service_id service, int64
     put_site(o, "primary", s, svc->primary);
     put_site(o, "home", s, svc->config.primary);
     json_put(o, "lease", view_lease(s, &svc->lease));
-    json_put(o, "replication", api_view_replication(s, svc));
+    json_put(o, "replication", view_replication(s, svc));
     json_put(o, "certificate", view_certificate(s, svc));
     for (unsigned i = 0; i < svc->config.site_count; i++)
         json_append(sites, view_site(api, service, &svc->config.sites[i]));
