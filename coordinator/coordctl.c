@@ -1,5 +1,5 @@
 /* coordctl: the operator's hand. Takes the command line apart and calls one command of ctl/ctl_commands.c. */
-#include "ctl/ctl_commands.h"
+#include "ctl/ctl.h"
 
 #include "base/field.h"
 #include "base/text.h"
@@ -65,14 +65,10 @@ static const struct option_entry {
 #define TIME_MS_MAX INT32_MAX /* 24 days */
 #define COMPLETE_MS 1000      /* somebody waits at the keyboard */
 #define ENTRY_COUNT (sizeof entries / sizeof entries[0])
-#define LONG_OPTION 256 /* + the place in `entries`: what getopt_long answers; a letter is below */
+#define GIVEN_MAX_BYTES (ENTRY_COUNT * 20) /* each option once, by name and by letter */
+#define LONG_OPTION 256                    /* + the place in `entries`: what getopt_long answers; a letter is below */
 
-/* What was given, in the words of the table of commands: "-f" is not "--follow" for a command that takes a file behind it. */
-struct given {
-    bool by_name[ENTRY_COUNT], by_letter[ENTRY_COUNT];
-};
-
-static int take_option(struct ctl *ctl, const struct option_entry *entry, const char *argument, const char **command)
+static int take_option(struct ctl *ctl, const struct option_entry *entry, const char *argument)
 {
     char *place = (char *)ctl + entry->offset;
     int64_t *ms;
@@ -85,7 +81,7 @@ static int take_option(struct ctl *ctl, const struct option_entry *entry, const 
         *(bool *)(void *)place = true;
         return CTL_OK;
     case NAMES_COMMAND:
-        *command = entry->name;
+        ctl->command = entry->name;
         return CTL_OK;
     case TAKES_TIME:
         ms = (int64_t *)(void *)place;
@@ -96,8 +92,9 @@ static int take_option(struct ctl *ctl, const struct option_entry *entry, const 
     return ctl_usage(ctl, "--%s: expected a duration (500ms, 30s, 5m), got '%s'", entry->name, argument);
 }
 
-/* Every option, wherever it stands. `command` gets "help" or "version" when one of them asks for that. */
-static int take_options(struct ctl *ctl, int argc, char **argv, struct given *given, const char **command)
+/* Takes every option, wherever it stands; --help and --version become the command. `given` gets the options in the words of the table of commands, where "-f"
+ * is not "--follow": some commands take a file behind it. */
+static int take_options(struct ctl *ctl, int argc, char **argv, char given[GIVEN_MAX_BYTES])
 {
     struct option options[ENTRY_COUNT + 1] = { { NULL, 0, NULL, 0 } };
     char letters[2 * ENTRY_COUNT + 1] = "";
@@ -113,39 +110,19 @@ static int take_options(struct ctl *ctl, int argc, char **argv, struct given *gi
     }
     while ((code = getopt_long(argc, argv, letters, options, NULL)) != -1) {
         size_t i = code >= LONG_OPTION ? (size_t)(code - LONG_OPTION) : 0;
+        struct ctl_text word;
 
         while (code < LONG_OPTION && i < ENTRY_COUNT && entries[i].letter != code)
             i++;
-        if (i == ENTRY_COUNT || take_option(ctl, &entries[i], optarg, command) != CTL_OK)
+        if (i == ENTRY_COUNT || take_option(ctl, &entries[i], optarg) != CTL_OK)
             return CTL_USAGE; /* getopt has said which option there is not */
         if (code < LONG_OPTION || (entries[i].letter != 0 && entries[i].kind == TAKES_TEXT))
-            given->by_letter[i] = true;
+            word = ctl_format("-%c", entries[i].letter);
         else
-            given->by_name[i] = true;
+            word = ctl_format("--%s", entries[i].name);
+        if (!text_has_word(given, word.text))
+            text_add(given, GIVEN_MAX_BYTES, "%s ", word.text);
     }
-    return CTL_OK;
-}
-
-/* Refuses what the command does not take. */
-static int check_command(const struct ctl *ctl, const struct ctl_command *command, const struct given *given)
-{
-    bool with_sub = command->sub != NULL && ctl->operand_count > 0;
-    const char *space = with_sub ? " " : "", *sub = with_sub ? ctl->operands[0] : "";
-
-    if (with_sub && !ctl_command_has_sub(command, sub))
-        return CTL_OK; /* the command itself says which words there are */
-    for (size_t i = 0; i < ENTRY_COUNT; i++) {
-        char letter[] = { '-', entries[i].letter, '\0' }, name[32];
-
-        text_set(name, sizeof name, "--%s", entries[i].name);
-        if (given->by_letter[i] && !ctl_command_takes(command, letter))
-            return ctl_usage(ctl, "%s%s%s: %s is no option of it", command->name, space, sub, letter);
-        if (given->by_name[i] && !ctl_command_takes(command, name))
-            return ctl_usage(ctl, "%s%s%s: %s is no option of it", command->name, space, sub, name);
-    }
-    if (ctl->operand_count + (ctl->service != NULL ? 1 : 0) > command->operands_max && ctl->operand_count > 0)
-        return ctl_usage(ctl, "%s%s%s: '%s' is one too many", command->name, space, sub,
-                         ctl->operands[ctl->operand_count - 1]);
     return CTL_OK;
 }
 
@@ -176,12 +153,12 @@ static int choose_way(struct ctl *ctl)
 /* The words before the one that is being typed. One that is wrong, or an option that waits for its text: nothing is known. */
 static int complete(struct ctl *ctl, int argc, char **argv)
 {
-    struct given given = { .by_name = { false } };
+    char given[GIVEN_MAX_BYTES] = "";
     int code;
 
     opterr = 0;
     ctl->err = fopen("/dev/null", "we");
-    if (ctl->err == NULL || take_options(ctl, argc, argv, &given, &ctl->command) != CTL_OK)
+    if (ctl->err == NULL || take_options(ctl, argc, argv, given) != CTL_OK)
         return CTL_USAGE;
     while (optind < argc && ctl->operand_count < CTL_OPERANDS_MAX)
         ctl->operands[ctl->operand_count++] = argv[optind++];
@@ -196,8 +173,7 @@ static int complete(struct ctl *ctl, int argc, char **argv)
 int main(int argc, char **argv)
 {
     struct ctl ctl = { .out = stdout, .err = stderr };
-    const struct ctl_command *command;
-    struct given given = { .by_name = { false } };
+    char given[GIVEN_MAX_BYTES] = "";
     bool by_option;
     int code;
 
@@ -206,7 +182,7 @@ int main(int argc, char **argv)
     ctl.interactive = isatty(STDIN_FILENO) == 1 && isatty(STDERR_FILENO) == 1;
     if (argc > 1 && strcmp(argv[1], "complete") == 0)
         return complete(&ctl, argc - 1, argv + 1);
-    if (take_options(&ctl, argc, argv, &given, &ctl.command) != CTL_OK)
+    if (take_options(&ctl, argc, argv, given) != CTL_OK)
         return CTL_USAGE;
     by_option = ctl.command != NULL; /* --help and --version may stand in any command line */
     if (!by_option && optind == argc)
@@ -218,12 +194,9 @@ int main(int argc, char **argv)
             return ctl_usage(&ctl, "too many operands; at most %d", CTL_OPERANDS_MAX);
         ctl.operands[ctl.operand_count++] = argv[optind];
     }
-    command = ctl_command_find(&ctl, ctl.command);
-    if (command == NULL || (!by_option && check_command(&ctl, command, &given) != CTL_OK))
-        return CTL_USAGE;
     if (choose_way(&ctl) != CTL_OK)
         return CTL_USAGE;
-    code = command->run(&ctl);
+    code = ctl_dispatch(&ctl, by_option ? NULL : given);
     ctl_remote_destroy(ctl.remote);
     return fflush(stdout) == 0 ? code : CTL_FAILED;
 }

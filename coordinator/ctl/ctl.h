@@ -24,21 +24,28 @@ enum ctl_exit {
     CTL_TIMED_OUT = 4,   /* it may have been done: look again */
 };
 
+/* A text that is returned by value, so that a call can stand among the arguments of another: ctl_span(ms).text. That pointer is valid until the end of the
+ * statement; to keep the text, keep the struct. What is longer is cut. */
+struct ctl_text {
+    char text[800];
+};
+
 struct ctl_remote;
 struct http_call_request;
 struct http_call_answer;
 
 /* The command line, taken apart. Every option may stand anywhere; coordctl.c refuses those that are not the command's own. */
 struct ctl {
-    const char *command; /* its name */
+    const char *command, *sub; /* its name, and its second word; NULL: none was typed */
     const char *socket_path;
     const char *server, *pki, *certificate, *authority, *key; /* how to reach nodes over the network */
     struct ctl_remote *remote;                                /* NULL: the socket */
     bool json;
-    int64_t timeout_ms; /* 0: not given */
-    int64_t for_ms;     /* of pause and drill; likewise */
-    const char *service;
-    const char *file; /* of --file; behind -f it is an operand */
+    int64_t timeout_ms;                                              /* 0: not given */
+    int64_t for_ms;                                                  /* of pause and drill; likewise */
+    const char *service;                                             /* of -s, or the operand [SERVICE]; NULL: none */
+    char chosen[NAME_MAX_BYTES], chosen_encoded[3 * NAME_MAX_BYTES]; /* set by ctl_choose_service; encoded for a path */
+    const char *file;                                                /* of --file; behind -f it is an operand */
     const char *force;
     const char *reason;
     const char *confirm;
@@ -52,7 +59,7 @@ struct ctl {
     const char *mode;    /* of drill */
     bool witness, no_vote, stay;
     bool watch, fenced, no_wait, dry_run, mermaid;
-    const char *operands[CTL_OPERANDS_MAX];
+    const char *operands[CTL_OPERANDS_MAX]; /* behind the second word; their number fits the command */
     size_t operand_count;
     FILE *out, *err;
     bool color, interactive; /* out is a terminal; so are standard input and err */
@@ -60,41 +67,35 @@ struct ctl {
 
 /* ---- ctl_call.c: the request and the error that came of it ---- */
 
-/* The answer of a 2xx, or NULL with everything said (on err, or as JSON on out) and *exit_code set. Free with json_free. `body` is taken; NULL: none. */
-struct json_t *ctl_call(const struct ctl *ctl, const char *method, const char *target, struct json_t *body,
-                        int *exit_code);
-/* A POST that says how it shall be, so that saying it twice does no harm: said again while nobody can tell whether it was done. */
-struct json_t *ctl_call_until_known(const struct ctl *ctl, const char *target, struct json_t *body, int *exit_code);
-/* The same without a word: *code gets the HTTP code (0: none came), `err` what happened. */
-struct json_t *ctl_try(const struct ctl *ctl, const char *method, const char *target, struct json_t *body, int *code,
-                       struct error *err);
-/* What one of them gave: printed as one JSON line or by `print`, and freed. NULL: *exit_code stands. */
-int ctl_show(const struct ctl *ctl, struct json_t *answer, const int *exit_code,
-             void (*print)(const struct ctl *ctl, const struct json_t *answer));
-/* Adds --force, --reason and --confirm to a body, where they were given; `name` in place of a --confirm that was typed at the terminal. */
-void ctl_put_override(const struct ctl *ctl, struct json_t *body, const char *name);
+/* In all of these a request is a GET when `body` is NULL, else a POST. A JSON body is taken. */
+
+/* One request, and nothing is printed. *code gets the HTTP code (0: none came), `err` what happened. */
+struct json_t *ctl_try(const struct ctl *ctl, const char *target, const char *body, int *code, struct error *err);
+/* Gives the answer of a 2xx. NULL: the failure was printed (on err, or as JSON on out), and *exit_code is set. */
+struct json_t *ctl_call(const struct ctl *ctl, const char *target, struct json_t *body, int *exit_code);
+/* Prints the answer, as one JSON line or through `print`, and returns the exit code. */
+typedef void (*ctl_printer)(const struct ctl *ctl, const struct json_t *answer);
+int ctl_show(const struct ctl *ctl, const char *target, struct json_t *body, ctl_printer print);
+/* The same for a POST that does no harm when it is sent twice: it is sent again while nobody can tell whether it was done. */
+int ctl_show_until_known(const struct ctl *ctl, const char *target, struct json_t *body, ctl_printer print);
+/* A body with those of --reason, --site, --dry-run and --force (with its confirmation) that were given. Gives. */
+struct json_t *ctl_body(const struct ctl *ctl);
 /* Says what went wrong and the way out, on err or as JSON on out; returns the exit code that belongs to `status`. */
 int ctl_fail(const struct ctl *ctl, enum status status, const char *fix, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
-/* Says an error body of the API; returns the exit code that belongs to it. */
-int ctl_say_error(const struct ctl *ctl, const struct json_t *body);
-int ctl_say_refusal(const struct ctl *ctl, const struct http_call_answer *answer); /* likewise, as it came */
+/* Prints an error body of the API; returns the exit code that belongs to it. */
+int ctl_say_refusal(const struct ctl *ctl, const struct http_call_answer *answer);
 /* A line about the command line itself; returns CTL_USAGE. */
 int ctl_usage(const struct ctl *ctl, const char *format, ...) __attribute__((format(printf, 2, 3)));
-enum status ctl_status_of(const char *word);
-int ctl_exit_of(enum status status);
 /* Prints `value` as one JSON line on out. */
 void ctl_print_json(const struct ctl *ctl, const struct json_t *value);
 /* A whole text file ("-" is standard input). Gives: free() it. NULL: it was said why, and *exit_code is set. */
 char *ctl_read_file(const struct ctl *ctl, const char *path, size_t max_bytes, int *exit_code);
 
-/* The service that a command is about: the one `given`, else (NULL) the only one that there is. False: it was said why there is none, and
- * *exit_code is set. */
-struct ctl_service {
-    char name[NAME_MAX_BYTES];
-    char encoded[3 * NAME_MAX_BYTES]; /* for a path */
-};
-bool ctl_choose_service(const struct ctl *ctl, const char *given, struct ctl_service *out, int *exit_code);
+/* Sets `service`, when it was not given, to the only service that there is. Any exit code but OK: the reason was printed. */
+int ctl_choose_service(struct ctl *ctl);
+/* "/v1/services/app" + `rest`, for the chosen service. */
+struct ctl_text ctl_service_path(const struct ctl *ctl, const char *rest);
 
 /* ---- ctl_remote.c: the way to the node ---- */
 
@@ -109,6 +110,8 @@ const char *ctl_contact_fix(const struct ctl *ctl, enum status status);
 const char *ctl_contact(const struct ctl *ctl); /* the socket or server that was asked last */
 
 /* ---- ctl_table.c: how it looks ---- */
+
+struct ctl_text ctl_format(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 #define CTL_COLUMNS_MAX 10
 struct ctl_table; /* rows of text, printed aligned */
@@ -137,6 +140,13 @@ void ctl_span(int64_t ms, char out[CTL_TIME_MAX_BYTES]);
 /* For what does not come out of an answer (those were cleaned when they came): through text_clean(). */
 void ctl_print_clean(FILE *out, const char *text);
 
+/* ---- ctl_commands.c: the table of commands ---- */
+
+/* Finds the command, checks its command line against the table, and runs it. `options`: those that were typed, as in "-s --json"; NULL: nothing is checked. */
+int ctl_dispatch(struct ctl *ctl, char *options);
+/* Prints what may follow these operands, one word a line, for the shells' completion (packaging/coordctl.bash). */
+int ctl_complete(const struct ctl *ctl);
+
 /* ---- the commands ---- */
 
 int ctl_status(const struct ctl *ctl);
@@ -147,8 +157,6 @@ int ctl_why(const struct ctl *ctl);
 void ctl_gates(const struct ctl *ctl, const struct json_t *why);
 int ctl_plan(const struct ctl *ctl);
 int ctl_promote(const struct ctl *ctl);
-/* POSTs `body`, which it takes, and follows the operation that came of it to its end. */
-int ctl_start_operation(const struct ctl *ctl, const char *target, struct json_t *body);
 /* Says what an operation does until it has ended. */
 int ctl_follow(const struct ctl *ctl, int64_t operation);
 /* Asks at the terminal for the name, after `what`; false when it was not typed. */
@@ -157,23 +165,34 @@ int ctl_switchover(const struct ctl *ctl); /* and failback */
 int ctl_takeover(const struct ctl *ctl);
 int ctl_run(const struct ctl *ctl);
 int ctl_rejoin(const struct ctl *ctl);
-int ctl_apply(const struct ctl *ctl);
-int ctl_diff(const struct ctl *ctl);
-int ctl_config(const struct ctl *ctl); /* prints the applied services file */
+int ctl_apply(const struct ctl *ctl); /* and diff */
+int ctl_config_show(const struct ctl *ctl);
+int ctl_config_check(const struct ctl *ctl);
+int ctl_config_text(const struct ctl *ctl); /* sample and reference */
+int ctl_iam_policy(const struct ctl *ctl);
 int ctl_events(const struct ctl *ctl);
 int ctl_incidents(const struct ctl *ctl);
 int ctl_report(const struct ctl *ctl);
 int ctl_report_verify(const struct ctl *ctl); /* needs no node */
-int ctl_drill(const struct ctl *ctl);         /* check */
-int ctl_drill_run(const struct ctl *ctl);     /* start, status, stop */
-/* What `drill check` finds is said; `count` gets how much that is. Returns an exit code that is not OK when nobody could be asked. */
-int ctl_drill_look(const struct ctl *ctl, const struct ctl_service *service, size_t *count);
-int ctl_members(const struct ctl *ctl);
+int ctl_drill_check(const struct ctl *ctl);
+int ctl_drill_start(const struct ctl *ctl);
+int ctl_drill_schedule(const struct ctl *ctl);
+int ctl_drill_status(const struct ctl *ctl);
+int ctl_drill_stop(const struct ctl *ctl);
+/* Prints what `drill check` finds; `count` gets the number of findings. The exit code is not OK only when no node could be asked about the service. */
+int ctl_drill_look(const struct ctl *ctl, size_t *count);
+int ctl_members_list(const struct ctl *ctl);
+int ctl_members_add(const struct ctl *ctl);
+int ctl_members_change(const struct ctl *ctl); /* remove, promote, demote */
+int ctl_members_transfer(const struct ctl *ctl);
+int ctl_members_recover(const struct ctl *ctl);
 /* What `answer` lists under "warnings", one line each. */
 void ctl_say_warnings(const struct ctl *ctl, const struct json_t *answer);
 int ctl_dns(const struct ctl *ctl);
 int ctl_service_action(const struct ctl *ctl);   /* the command's name is the action */
 int ctl_operation_action(const struct ctl *ctl); /* likewise */
-int ctl_pki(const struct ctl *ctl);              /* needs no node */
+int ctl_pki_init(const struct ctl *ctl);
+int ctl_pki_issue(const struct ctl *ctl); /* node, server, client */
+int ctl_pki_show(const struct ctl *ctl);
 
 #endif

@@ -14,36 +14,23 @@
 #define PATIENCE_US INT64_C(4000000) /* until a leader is there */
 #define TRY_AGAIN_US 200000u
 
-enum status ctl_status_of(const char *word)
+static enum status status_of(const struct json_t *answer)
 {
+    const char *word = json_look_text(answer, "status");
+
     for (int i = 0; word != NULL && i < STATUS_COUNT; i++)
         if (strcmp(status_word((enum status)i), word) == 0)
             return (enum status)i;
     return STATUS_FAILED;
 }
 
-int ctl_exit_of(enum status status)
+static int exit_of(enum status status)
 {
-    switch (status) {
-    case STATUS_OK:
-        return CTL_OK;
-    case STATUS_NO_LEADER:
-    case STATUS_UNREACHABLE:
+    if (status == STATUS_NO_LEADER || status == STATUS_UNREACHABLE)
         return CTL_UNREACHABLE;
-    case STATUS_TIMED_OUT:
-    case STATUS_UNKNOWN:
+    if (status == STATUS_TIMED_OUT || status == STATUS_UNKNOWN)
         return CTL_TIMED_OUT;
-    case STATUS_REFUSED:
-    case STATUS_INVALID:
-    case STATUS_NOT_FOUND:
-    case STATUS_CANCELED:
-    case STATUS_CORRUPT:
-    case STATUS_FULL:
-    case STATUS_FAILED:
-    case STATUS_COUNT:
-        break;
-    }
-    return CTL_FAILED;
+    return status == STATUS_OK ? CTL_OK : CTL_FAILED;
 }
 
 void ctl_print_json(const struct ctl *ctl, const struct json_t *value)
@@ -86,7 +73,7 @@ int ctl_fail(const struct ctl *ctl, enum status status, const char *fix, const c
     } else {
         say(ctl, status_word(status), message, fix);
     }
-    return ctl_exit_of(status);
+    return exit_of(status);
 }
 
 int ctl_usage(const struct ctl *ctl, const char *format, ...)
@@ -121,7 +108,7 @@ static void say_gates(const struct ctl *ctl, const char *word, const char *messa
     }
 }
 
-int ctl_say_error(const struct ctl *ctl, const struct json_t *body)
+static int say_error(const struct ctl *ctl, const struct json_t *body)
 {
     const char *word = json_look_text(body, "status"), *message = json_look_text(body, "message");
     const char *fix = json_look_text(body, "fix");
@@ -140,7 +127,7 @@ int ctl_say_error(const struct ctl *ctl, const struct json_t *body)
     } else {
         say(ctl, word != NULL ? word : "failed", message != NULL ? message : "no reason was given", fix);
     }
-    return ctl_exit_of(ctl_status_of(word));
+    return exit_of(status_of(body));
 }
 
 int ctl_say_refusal(const struct ctl *ctl, const struct http_call_answer *answer)
@@ -150,16 +137,14 @@ int ctl_say_refusal(const struct ctl *ctl, const struct http_call_answer *answer
     int exit_code;
 
     json_clean(body, false);
-    exit_code = body != NULL ? ctl_say_error(ctl, body) : ctl_fail(ctl, err.status, NULL, "%s", err.text);
+    exit_code = body != NULL ? say_error(ctl, body) : ctl_fail(ctl, err.status, NULL, "%s", err.text);
     json_free(body);
     return exit_code;
 }
 
-struct json_t *ctl_try(const struct ctl *ctl, const char *method, const char *target, struct json_t *body, int *code,
-                       struct error *err)
+struct json_t *ctl_try(const struct ctl *ctl, const char *target, const char *body, int *code, struct error *err)
 {
-    char *text = body != NULL ? json_print(body) : NULL;
-    struct http_call_request request = { .method = method, .target = target, .body = text };
+    struct http_call_request request = { .method = body != NULL ? "POST" : "GET", .target = target, .body = body };
     struct http_call_answer answer;
     struct json_t *result = NULL;
 
@@ -174,8 +159,6 @@ struct json_t *ctl_try(const struct ctl *ctl, const char *method, const char *ta
                                    json_look(result, "configuration") != NULL);
     }
     http_call_answer_free(&answer);
-    free(text);
-    json_free(body);
     return result;
 }
 
@@ -189,21 +172,19 @@ static struct json_t *judge(const struct ctl *ctl, struct json_t *answer, int co
     }
     if (code / 100 == 2)
         return answer;
-    *exit_code = ctl_say_error(ctl, answer);
+    *exit_code = say_error(ctl, answer);
     json_free(answer);
     return NULL;
 }
 
 /* Said again while no leader is there, since then nothing was done: an election and a node that has just started take a moment. `text` NULL: no body. */
-static struct json_t *try_led(const struct ctl *ctl, const char *method, const char *target, const char *text,
-                              int64_t until_us, int *code, struct error *err)
+static struct json_t *try_led(const struct ctl *ctl, const char *target, const char *text, int64_t until_us, int *code,
+                              struct error *err)
 {
     for (bool said = ctl->json;; said = true) {
-        struct json_t *answer =
-            ctl_try(ctl, method, target, text != NULL ? json_read(text, strlen(text), err) : NULL, code, err);
+        struct json_t *answer = ctl_try(ctl, target, text, code, err);
 
-        if (answer == NULL || ctl_status_of(json_look_text(answer, "status")) != STATUS_NO_LEADER ||
-            clock_now_us() >= until_us)
+        if (answer == NULL || status_of(answer) != STATUS_NO_LEADER || clock_now_us() >= until_us)
             return answer;
         if (!said)
             (void)fprintf(ctl->err, "coordctl: %s\n  asks again for up to %d s\n", ctl_word(answer, "message"),
@@ -213,20 +194,19 @@ static struct json_t *try_led(const struct ctl *ctl, const char *method, const c
     }
 }
 
-struct json_t *ctl_call(const struct ctl *ctl, const char *method, const char *target, struct json_t *body,
-                        int *exit_code)
+struct json_t *ctl_call(const struct ctl *ctl, const char *target, struct json_t *body, int *exit_code)
 {
     char *text = body != NULL ? json_print(body) : NULL;
     struct error err = ERROR_NONE;
     int code = 0;
-    struct json_t *answer = try_led(ctl, method, target, text, clock_now_us() + PATIENCE_US, &code, &err);
+    struct json_t *answer = try_led(ctl, target, text, clock_now_us() + PATIENCE_US, &code, &err);
 
     json_free(body);
     free(text);
     return judge(ctl, answer, code, &err, exit_code);
 }
 
-struct json_t *ctl_call_until_known(const struct ctl *ctl, const char *target, struct json_t *body, int *exit_code)
+static struct json_t *call_until_known(const struct ctl *ctl, const char *target, struct json_t *body, int *exit_code)
 {
     int64_t until_us = clock_now_us() + PATIENCE_US;
     char *text = json_print(body);
@@ -239,8 +219,8 @@ struct json_t *ctl_call_until_known(const struct ctl *ctl, const char *target, s
     for (;;) {
         enum status status;
 
-        answer = try_led(ctl, "POST", target, text, until_us, &code, &err);
-        status = answer != NULL ? ctl_status_of(json_look_text(answer, "status")) : err.status;
+        answer = try_led(ctl, target, text, until_us, &code, &err);
+        status = answer != NULL ? status_of(answer) : err.status;
         if (open != NULL && status == STATUS_REFUSED && !refused) {
             refused = true; /* perhaps by what it has done itself the first time */
             json_free(answer);
@@ -265,8 +245,7 @@ struct json_t *ctl_call_until_known(const struct ctl *ctl, const char *target, s
     return judge(ctl, answer, code, &err, exit_code);
 }
 
-int ctl_show(const struct ctl *ctl, struct json_t *answer, const int *exit_code,
-             void (*print)(const struct ctl *ctl, const struct json_t *answer))
+static int show(const struct ctl *ctl, struct json_t *answer, const int *exit_code, ctl_printer print)
 {
     if (answer == NULL)
         return *exit_code;
@@ -278,51 +257,70 @@ int ctl_show(const struct ctl *ctl, struct json_t *answer, const int *exit_code,
     return CTL_OK;
 }
 
-void ctl_put_override(const struct ctl *ctl, struct json_t *body, const char *name)
+int ctl_show(const struct ctl *ctl, const char *target, struct json_t *body, ctl_printer print)
 {
+    int exit_code;
+
+    return show(ctl, ctl_call(ctl, target, body, &exit_code), &exit_code, print);
+}
+
+int ctl_show_until_known(const struct ctl *ctl, const char *target, struct json_t *body, ctl_printer print)
+{
+    int exit_code;
+
+    return show(ctl, call_until_known(ctl, target, body, &exit_code), &exit_code, print);
+}
+
+struct json_t *ctl_body(const struct ctl *ctl)
+{
+    struct json_t *body = json_make_object(), *force;
     char words[256], *rest = words, *word;
-    struct json_t *force;
 
     if (ctl->reason != NULL)
         json_put_text(body, "reason", ctl->reason);
+    if (ctl->site != NULL)
+        json_put_text(body, "site", ctl->site);
+    if (ctl->dry_run)
+        json_put_bool(body, "dry_run", true);
     if (ctl->force == NULL)
-        return;
+        return body;
     force = json_make_array();
     text_set(words, sizeof words, "%s", ctl->force);
     while ((word = strsep(&rest, ",")) != NULL)
         if (word[0] != '\0')
             json_append_text(force, word);
     json_put(body, "force", force);
-    json_put_text(body, "confirm", ctl->confirm != NULL ? ctl->confirm : name);
+    json_put_text(body, "confirm",
+                  ctl->confirm != NULL ? ctl->confirm : ctl->service); /* else it was typed at the terminal */
+    return body;
 }
 
-bool ctl_choose_service(const struct ctl *ctl, const char *given, struct ctl_service *out, int *exit_code)
+int ctl_choose_service(struct ctl *ctl)
 {
-    const struct json_t *services;
-    struct json_t *status;
+    int exit_code = CTL_OK;
+    struct json_t *status = ctl->service == NULL ? ctl_call(ctl, "/v1/status", NULL, &exit_code) : NULL;
+    const struct json_t *services = json_look(status, "services");
     char names[200] = "";
 
-    *exit_code = CTL_OK;
-    text_set(out->name, sizeof out->name, "%s", given != NULL ? given : "");
-    if (given == NULL) {
-        status = ctl_call(ctl, "GET", "/v1/status", NULL, exit_code);
-        if (status == NULL)
-            return false;
-        services = json_look(status, "services");
-        for (size_t i = 0; i < json_item_count(services); i++) {
-            const char *name = json_look_text(json_item(services, i), "name");
-            text_set(out->name, sizeof out->name, "%s", name != NULL ? name : "");
-            text_add(names, sizeof names, "%s%s", i > 0 ? ", " : "", out->name);
-        }
-        if (json_item_count(services) == 0)
-            *exit_code = ctl_fail(ctl, STATUS_NOT_FOUND, "coordctl apply -f services.yaml", "no service is configured");
-        else if (json_item_count(services) > 1)
-            *exit_code = ctl_usage(ctl, "%s: which service? There are %s", ctl->command, names);
-        json_free(status);
-    }
-    if (*exit_code == CTL_OK && (!http_encode(out->name, out->encoded, sizeof out->encoded) || out->name[0] == '\0'))
-        *exit_code = ctl_usage(ctl, "%s: '%s' is no service's name", ctl->command, out->name);
-    return *exit_code == CTL_OK;
+    for (size_t i = 0; i < json_item_count(services); i++)
+        text_add(names, sizeof names, "%s%s", i > 0 ? ", " : "", ctl_word(json_item(services, i), "name"));
+    if (status != NULL && json_item_count(services) == 0)
+        exit_code = ctl_fail(ctl, STATUS_NOT_FOUND, "coordctl apply -f services.yaml", "no service is configured");
+    else if (json_item_count(services) > 1)
+        exit_code = ctl_usage(ctl, "%s: which service? There are %s", ctl->command, names);
+    json_free(status);
+    if (exit_code != CTL_OK)
+        return exit_code;
+    text_set(ctl->chosen, sizeof ctl->chosen, "%s", ctl->service != NULL ? ctl->service : names);
+    ctl->service = ctl->chosen;
+    if (!http_encode(ctl->chosen, ctl->chosen_encoded, sizeof ctl->chosen_encoded) || ctl->chosen[0] == '\0')
+        return ctl_usage(ctl, "%s: '%s' is no service's name", ctl->command, ctl->chosen);
+    return CTL_OK;
+}
+
+struct ctl_text ctl_service_path(const struct ctl *ctl, const char *rest)
+{
+    return ctl_format("/v1/services/%s%s", ctl->chosen_encoded, rest);
 }
 
 char *ctl_read_file(const struct ctl *ctl, const char *path, size_t max_bytes, int *exit_code)

@@ -1,5 +1,5 @@
 /* The table of commands, and what is read from it. */
-#include "ctl/ctl_commands.h"
+#include "ctl/ctl.h"
 
 #include "base/text.h"
 
@@ -7,6 +7,18 @@
 
 #define EVERYWHERE "-S --server --pki --json --timeout" /* a script may put them before any command */
 #define AT_NODE "--certificate --key --authority "
+
+#define MANY CTL_OPERANDS_MAX
+
+struct ctl_command {
+    const char *name, *sub; /* `sub`: its second words, with '|' between them; NULL: none */
+    int (*run)(const struct ctl *ctl);
+    size_t operands_min, operands_max;
+    enum { AS_GIVEN, ONE_SERVICE } service; /* ONE_SERVICE: when none is named, the only one is chosen */
+    const char
+        *options; /* besides EVERYWHERE. All others are refused: a --dry-run that is ignored would do the real thing */
+    const char *usage, *help; /* `help` NULL: not in the help */
+};
 
 static int run_help(const struct ctl *ctl);
 
@@ -17,100 +29,207 @@ static int run_version(const struct ctl *ctl)
 }
 
 static const struct ctl_command commands[] = {
-    { "status", NULL, ctl_status, 1, AT_NODE "-s --watch", "[SERVICE] [--watch]",
+    { "status", NULL, ctl_status, 0, 1, AS_GIVEN, AT_NODE "-s --watch", "[SERVICE] [--watch]",
       "what is where, how it is doing, what it waits for" },
-    { "why", NULL, ctl_why, 1, AT_NODE "-s", "[SERVICE]", "what blocks a failover, and what was decided" },
-    { "plan", NULL, ctl_plan, 1, AT_NODE "-s --mermaid --runbook", "[SERVICE] [--runbook RUNBOOK] [--mermaid]",
+    { "why", NULL, ctl_why, 0, 1, ONE_SERVICE, AT_NODE "-s", "[SERVICE]",
+      "what blocks a failover, and what was decided" },
+    { "plan", NULL, ctl_plan, 0, 1, ONE_SERVICE, AT_NODE "-s --mermaid --runbook",
+      "[SERVICE] [--runbook RUNBOOK] [--mermaid]",
       "what a failover would do now, step by step, and what a person does in place of a step; or what a runbook would; "
       "--mermaid: as a flowchart for a wiki" },
-    { "promote", NULL, ctl_promote, 2, AT_NODE "-s --force --reason --confirm --dry-run --no-wait",
+    { "promote", NULL, ctl_promote, 1, 1, ONE_SERVICE, AT_NODE "-s --force --reason --confirm --dry-run --no-wait",
       "SITE [-s SERVICE] [--reason TEXT] [--force=GATE,... --reason TEXT --confirm SERVICE] [--dry-run] [--no-wait]",
       "make a site the primary, because the present one is lost; it is fenced first" },
-    { "switchover", NULL, ctl_switchover, 2, AT_NODE "-s --reason --dry-run --no-wait",
+    { "switchover", NULL, ctl_switchover, 1, 1, ONE_SERVICE, AT_NODE "-s --reason --dry-run --no-wait",
       "SITE [-s SERVICE] [--reason TEXT] [--dry-run] [--no-wait]",
       "move a service whose primary works: nothing is lost, and what was the primary is a standby afterwards" },
-    { "failback", NULL, ctl_switchover, 1, AT_NODE "-s --reason --dry-run --no-wait",
+    { "failback", NULL, ctl_switchover, 0, 1, ONE_SERVICE, AT_NODE "-s --reason --dry-run --no-wait",
       "[SERVICE] [--reason TEXT] [--dry-run] [--no-wait]",
       "a switchover to the site that the services file calls `primary`, as soon as that is ready" },
-    { "takeover", NULL, ctl_takeover, 1, AT_NODE "-s --reason --no-wait", "[SERVICE] [--reason TEXT] [--no-wait]",
+    { "takeover", NULL, ctl_takeover, 0, 1, ONE_SERVICE, AT_NODE "-s --reason --no-wait",
+      "[SERVICE] [--reason TEXT] [--no-wait]",
       "do what follows a promotion (DNS, application) once more, where the primary is: also to try it before a "
       "failover" },
-    { "run", NULL, ctl_run, 3, AT_NODE "-s --site --reason --no-wait",
+    { "run", NULL, ctl_run, 1, 2, ONE_SERVICE, AT_NODE "-s --site --reason --no-wait",
       "RUNBOOK [ARGUMENT] [-s SERVICE] [--site SITE] [--reason TEXT] [--no-wait]",
       "begin one of the service's runbooks, where its primary is; its programs are given the argument" },
-    { "rejoin", NULL, ctl_rejoin, 2, AT_NODE "-s", "SITE [-s SERVICE]",
+    { "rejoin", NULL, ctl_rejoin, 1, 1, ONE_SERVICE, AT_NODE "-s", "SITE [-s SERVICE]",
       "make the server of that site a standby of the primary, now: its coordinator does so by itself, but waits longer "
       "after each try that failed" },
-    { "apply", NULL, ctl_apply, 1, AT_NODE "-f --file --base --dry-run --force",
+    { "apply", NULL, ctl_apply, 0, 1, AS_GIVEN, AT_NODE "-f --file --base --dry-run --force",
       "-f FILE [--base VERSION] [--dry-run] [--force=address]", "replace the services file" },
-    { "diff", NULL, ctl_diff, 1, AT_NODE "-f --file --base", "-f FILE [--base VERSION]", "what apply would change" },
-    { "config", "show", ctl_files, 1, AT_NODE, "", "the applied services file" },
-    { "config", "check", ctl_files, CTL_OPERANDS_MAX, "", "FILE...", "check files; needs no node" },
-    { "config", "sample", ctl_files, 2, "", "node|services", "a file to start from" },
-    { "config", "reference", ctl_files, 3, "", NULL, NULL },
-    { "dns", "plan", ctl_dns, 2, AT_NODE "-s --format --address",
+    { "diff", NULL, ctl_apply, 0, 1, AS_GIVEN, AT_NODE "-f --file --base", "-f FILE [--base VERSION]",
+      "what apply would change" },
+    { "config", "show", ctl_config_show, 0, 0, AS_GIVEN, AT_NODE, "", "the applied services file" },
+    { "config", "check", ctl_config_check, 1, MANY, AS_GIVEN, "", "FILE...", "check files; needs no node" },
+    { "config", "sample", ctl_config_text, 1, 1, AS_GIVEN, "", "node|services", "a file to start from" },
+    { "config", "reference", ctl_config_text, 1, 2, AS_GIVEN, "", "node|services|actions markdown|man", NULL },
+    { "dns", "plan", ctl_dns, 0, 1, AS_GIVEN, AT_NODE "-s --format --address",
       "[SERVICE] [--format aws|terraform] [--address NODE=HOST[:PORT],...]",
       "what to create at Route 53 beforehand, so that traffic follows a service while its API is away" },
-    { "events", NULL, ctl_events, 1, AT_NODE "-s -f --follow -n --since",
+    { "events", NULL, ctl_events, 0, 1, AS_GIVEN, AT_NODE "-s -f --follow -n --since",
       "[SERVICE] [-f] [-n LINES] [--since 10m|NUMBER]", "what happened; -f follows" },
-    { "iam-policy", NULL, ctl_iam_policy, 1, "", "FILE",
+    { "iam-policy", NULL, ctl_iam_policy, 1, 1, AS_GIVEN, "", "FILE",
       "what a services file's steps at Route 53 must be allowed to do, and no more; needs no node" },
-    { "incidents", NULL, ctl_incidents, 1, AT_NODE "-s", "[SERVICE]", "failovers and promotions" },
-    { "report", NULL, ctl_report, 1, AT_NODE "--format", "ID [--format html|signed]",
+    { "incidents", NULL, ctl_incidents, 0, 1, AS_GIVEN, AT_NODE "-s", "[SERVICE]", "failovers and promotions" },
+    { "report", NULL, ctl_report, 0, 1, AS_GIVEN, AT_NODE "--format", "ID [--format html|signed]",
       "one of them, whole: to read, as a page for others, or as the signed record" },
-    { "report", "verify", ctl_report_verify, CTL_OPERANDS_MAX, "--authority --format",
+    { "report", "verify", ctl_report_verify, 1, MANY, AS_GIVEN, "--authority --format",
       "FILE... --authority FILE [--format html]",
       "was it signed by a node, and unchanged since? Are several an unbroken chain? Needs no node" },
-    { "drill", "check", ctl_drill, 2, AT_NODE "-s", "[SERVICE]",
+    { "drill", "check", ctl_drill_check, 0, 1, ONE_SERVICE, AT_NODE "-s", "[SERVICE]",
       "would a failover work now? What was found, worst first, each with its way out; exit code 1 when anything was" },
-    { "drill", "start", ctl_drill_run, 2, AT_NODE "-s --mode --site --for --stay --reason --confirm --no-wait",
+    { "drill", "start", ctl_drill_start, 0, 1, ONE_SERVICE,
+      AT_NODE "-s --mode --site --for --stay --reason --confirm --no-wait",
       "[SERVICE] --mode check|isolated|switchover|simulated-loss [--site SITE] [--for 10m | --stay] [--reason TEXT] "
       "[--confirm SERVICE] [--no-wait]",
       "the test: the service moves to the other site, serves there for a while, and comes home; --stay: when you say "
       "coordctl failback. isolated: a clone of the standby is tested, and nothing moves" },
-    { "drill", "schedule", ctl_drill_run, 2, AT_NODE "-s", "[SERVICE]",
+    { "drill", "schedule", ctl_drill_schedule, 0, 1, ONE_SERVICE, AT_NODE "-s", "[SERVICE]",
       "when each drill is due, and what the last check found; exit code 1 when something is to be done" },
-    { "drill", "status", ctl_drill_run, 2, AT_NODE "-s", "[SERVICE]", "what the present or the last drill does" },
-    { "drill", "stop", ctl_drill_run, 2, AT_NODE "-s --reason", "[SERVICE] [--reason TEXT]",
+    { "drill", "status", ctl_drill_status, 0, 1, ONE_SERVICE, AT_NODE "-s", "[SERVICE]",
+      "what the present or the last drill does" },
+    { "drill", "stop", ctl_drill_stop, 0, 1, ONE_SERVICE, AT_NODE "-s --reason", "[SERVICE] [--reason TEXT]",
       "end it: the service stays where it is, or goes back if it is not past the point of no return" },
-    { "arm", NULL, ctl_service_action, 1, AT_NODE "-s", "[SERVICE]",
+    { "arm", NULL, ctl_service_action, 0, 1, ONE_SERVICE, AT_NODE "-s", "[SERVICE]",
       "once, when a service is new: from now on it may be moved, and its lease is enforced" },
-    { "pause", NULL, ctl_service_action, 1, AT_NODE "-s --for --reason", "[SERVICE] [--for 30m] [--reason TEXT]",
-      "for maintenance: no failover starts, and the lease is not enforced" },
-    { "resume", NULL, ctl_service_action, 1, AT_NODE "-s", "[SERVICE]",
+    { "pause", NULL, ctl_service_action, 0, 1, ONE_SERVICE, AT_NODE "-s --for --reason",
+      "[SERVICE] [--for 30m] [--reason TEXT]", "for maintenance: no failover starts, and the lease is not enforced" },
+    { "resume", NULL, ctl_service_action, 0, 1, ONE_SERVICE, AT_NODE "-s", "[SERVICE]",
       "end a pause, or the lockout after a failover: the next one may start" },
-    { "approve", NULL, ctl_operation_action, 2, AT_NODE "--fenced --reason --confirm",
+    { "approve", NULL, ctl_operation_action, 0, 2, AS_GIVEN, AT_NODE "--fenced --reason --confirm",
       "ID [STEP] [--reason TEXT] [--fenced --reason TEXT --confirm SERVICE]",
       "let a proposed operation start, or a step that waits for you; --fenced: the old primary is off, I vouch" },
-    { "abort", NULL, ctl_operation_action, 1, AT_NODE "--reason", "ID [--reason TEXT]",
+    { "abort", NULL, ctl_operation_action, 0, 1, AS_GIVEN, AT_NODE "--reason", "ID [--reason TEXT]",
       "undo and end an operation, before its point of no return" },
-    { "retry", NULL, ctl_operation_action, 2, AT_NODE "--reason", "ID STEP [--reason TEXT]",
+    { "retry", NULL, ctl_operation_action, 0, 2, AS_GIVEN, AT_NODE "--reason", "ID STEP [--reason TEXT]",
       "try a step that failed once more, now" },
-    { "skip", NULL, ctl_operation_action, 2, AT_NODE "--reason", "ID STEP --reason TEXT",
+    { "skip", NULL, ctl_operation_action, 0, 2, AS_GIVEN, AT_NODE "--reason", "ID STEP --reason TEXT",
       "go on without a step (never a safety step)" },
-    { "members", "list", ctl_members, 1, AT_NODE, "",
+    { "members", "list", ctl_members_list, 0, 0, AS_GIVEN, AT_NODE, "",
       "the coordinators themselves: who they are, who votes, who leads" },
-    { "members", "add", ctl_members, 2, AT_NODE "--site --address --witness --no-vote",
+    { "members", "add", ctl_members_add, 1, 1, AS_GIVEN, AT_NODE "--site --address --witness --no-vote",
       "NAME --site SITE --address HOST:PORT [--witness] [--no-vote]",
       "a node joins; prints its id and what to do there" },
-    { "members", "remove|promote|demote", ctl_members, 2, AT_NODE "--force --reason --confirm",
+    { "members", "remove|promote|demote", ctl_members_change, 1, 1, AS_GIVEN, AT_NODE "--force --reason --confirm",
       "NAME [--reason TEXT] [--force=GATE,... --reason TEXT --confirm NAME]", "a node leaves, gets a vote, loses it" },
-    { "members", "transfer", ctl_members, 2, AT_NODE, "[NAME]", "let that node lead, or the best other one" },
-    { "members", "recover", ctl_members, 1, "--force --reason --confirm", "",
+    { "members", "transfer", ctl_members_transfer, 0, 1, AS_GIVEN, AT_NODE, "[NAME]",
+      "let that node lead, or the best other one" },
+    { "members", "recover", ctl_members_recover, 0, 0, AS_GIVEN, "--force --reason --confirm", "",
       "what to do when more than half of the voters are lost for good" },
-    { "pki", "init", ctl_pki, 2, "--name --days", "DIR [--name CLUSTER] [--days N]",
+    { "pki", "init", ctl_pki_init, 1, 1, AS_GIVEN, "--name --days", "DIR [--name CLUSTER] [--days N]",
       "an authority of your own; needs no node" },
-    { "pki", "node", ctl_pki, 3, "--id --address --days", "DIR NAME --id ID [--address HOST,...] [--days N]",
-      "a node's certificate" },
-    { "pki", "server", ctl_pki, 3, "--address --days", "DIR NAME --address HOST,... [--days N]",
+    { "pki", "node", ctl_pki_issue, 2, 2, AS_GIVEN, "--id --address --days",
+      "DIR NAME --id ID [--address HOST,...] [--days N]", "a node's certificate" },
+    { "pki", "server", ctl_pki_issue, 2, 2, AS_GIVEN, "--address --days", "DIR NAME --address HOST,... [--days N]",
       "a certificate for a PostgreSQL server" },
-    { "pki", "client", ctl_pki, 3, "--role --days", "DIR NAME --role operator|viewer [--days N]",
+    { "pki", "client", ctl_pki_issue, 2, 2, AS_GIVEN, "--role --days", "DIR NAME --role operator|viewer [--days N]",
       "a person's or a program's certificate" },
-    { "pki", "show", ctl_pki, CTL_OPERANDS_MAX, "", "FILE...", "what certificates say" },
-    { "version", NULL, run_version, 0, "", "", "of this program" },
-    { "help", NULL, run_help, 2, "", "[COMMAND]", "this text, or what belongs to one command" },
+    { "pki", "show", ctl_pki_show, 1, MANY, AS_GIVEN, "", "FILE...", "what certificates say" },
+    { "version", NULL, run_version, 0, 0, AS_GIVEN, "", "", "of this program" },
+    { "help", NULL, run_help, 0, 2, AS_GIVEN, "", "[COMMAND]", "this text, or what belongs to one command" },
 };
 #define COMMAND_COUNT (sizeof commands / sizeof commands[0])
+
+static bool has_sub(const struct ctl_command *command, const char *word)
+{
+    return command->sub != NULL && word != NULL && text_has_word(command->sub, word);
+}
+
+static bool begins(const char *usage, const char *word)
+{
+    return strncmp(usage, word, strlen(word)) == 0;
+}
+
+/* The entry with this name and second word (may be NULL), else the first with this name. NULL: there is none, and that was printed. */
+static const struct ctl_command *find(const struct ctl *ctl, const char *name, const char *sub)
+{
+    const char *names[COMMAND_COUNT + 1] = { NULL };
+    const struct ctl_command *first = NULL;
+    const struct ctl none = { .err = ctl->err }; /* without a command, the way out is the whole list */
+    const char *nearest;
+
+    for (size_t i = 0; i < COMMAND_COUNT; i++) {
+        names[i] = commands[i].name;
+        if (strcmp(commands[i].name, name) != 0)
+            continue;
+        if (has_sub(&commands[i], sub))
+            return &commands[i];
+        if (first == NULL)
+            first = &commands[i];
+    }
+    if (first != NULL)
+        return first;
+    nearest = text_nearest(name, names);
+    if (nearest != NULL)
+        (void)ctl_usage(&none, "there is no command '%s'; did you mean '%s'?", name, nearest);
+    else
+        (void)ctl_usage(&none, "there is no command '%s'", name);
+    return NULL;
+}
+
+/* ---- running one ---- */
+
+static const char *take_operand(struct ctl *ctl)
+{
+    const char *first = ctl->operands[0];
+
+    memmove(ctl->operands, ctl->operands + 1, --ctl->operand_count * sizeof first);
+    ctl->operands[ctl->operand_count] = NULL;
+    return first;
+}
+
+static int refuse_sub(const struct ctl *ctl)
+{
+    char subs[200] = "";
+
+    for (size_t i = 0; i < COMMAND_COUNT; i++)
+        if (strcmp(commands[i].name, ctl->command) == 0 && commands[i].help != NULL)
+            text_add(subs, sizeof subs, "%s%s", subs[0] != '\0' ? ", " : "", commands[i].sub);
+    return ctl_usage(ctl, "%s: expected one of: %s", ctl->command, subs);
+}
+
+static int check(const struct ctl *ctl, const struct ctl_command *command, char *options)
+{
+    struct ctl_text name =
+        ctl->sub != NULL ? ctl_format("%s %s", ctl->command, ctl->sub) : ctl_format("%s", ctl->command);
+    size_t named = ctl->service != NULL && begins(command->usage, "[SERVICE]") ? 1 : 0; /* -s stands for that operand */
+    const char *option;
+
+    while ((option = strsep(&options, " ")) != NULL)
+        if (option[0] != '\0' && !text_has_word(EVERYWHERE, option) && !text_has_word(command->options, option))
+            return ctl_usage(ctl, "%s: %s is no option of it", name.text, option);
+    if (ctl->operand_count + named > command->operands_max)
+        return ctl_usage(ctl, "%s: '%s' is one too many (put quotes around a text that has blanks)", name.text,
+                         ctl->operands[ctl->operand_count - 1]);
+    if (ctl->operand_count < command->operands_min)
+        return ctl_usage(ctl, "%s: an operand is missing: coordctl %s %s", name.text, name.text, command->usage);
+    if (ctl->force != NULL && ctl->reason == NULL && strstr(command->usage, "--force=GATE") != NULL)
+        return ctl_usage(ctl, "%s: --force needs --reason \"WHY\"; the reason is recorded", name.text);
+    return CTL_OK;
+}
+
+int ctl_dispatch(struct ctl *ctl, char *options)
+{
+    const struct ctl_command *command = find(ctl, ctl->command, ctl->operands[0]);
+    int code;
+
+    if (command == NULL)
+        return CTL_USAGE;
+    if (has_sub(command, ctl->operands[0]))
+        ctl->sub = take_operand(ctl);
+    else if (command->sub != NULL && ctl->operand_count + command->operands_max > 0)
+        return refuse_sub(
+            ctl); /* only `config show` and `members list`, which take no operand, may go without their second word */
+    if (options != NULL && check(ctl, command, options) != CTL_OK)
+        return CTL_USAGE;
+    if (begins(command->usage, "[SERVICE]") && ctl->operand_count > 0)
+        ctl->service = take_operand(ctl);
+    code = command->service == ONE_SERVICE ? ctl_choose_service(ctl) : CTL_OK;
+    return code == CTL_OK ? command->run(ctl) : code;
+}
+
+/* ---- help and completion ---- */
 
 static void print_entry(const struct ctl *ctl, const char *lead, const struct ctl_command *entry)
 {
@@ -121,17 +240,13 @@ static void print_entry(const struct ctl *ctl, const char *lead, const struct ct
 /* `help members add` is about that line alone, `help members` about all of them. */
 static int help_with_one(const struct ctl *ctl)
 {
-    struct ctl asked = *ctl;
-    const struct ctl_command *found;
-    bool one;
+    const struct ctl_command *found = find(ctl, ctl->operands[0], ctl->operands[1]);
 
-    memmove(asked.operands, asked.operands + 1, --asked.operand_count * sizeof asked.operands[0]);
-    found = ctl_command_find(&asked, ctl->operands[0]);
     if (found == NULL)
         return CTL_USAGE;
-    one = asked.operand_count > 0 && ctl_command_has_sub(found, asked.operands[0]);
     for (size_t i = 0; i < COMMAND_COUNT; i++)
-        if (strcmp(commands[i].name, found->name) == 0 && commands[i].help != NULL && (!one || &commands[i] == found))
+        if (strcmp(commands[i].name, found->name) == 0 && commands[i].help != NULL &&
+            (!has_sub(found, ctl->operands[1]) || &commands[i] == found))
             print_entry(ctl, "coordctl ", &commands[i]);
     return CTL_OK;
 }
@@ -158,54 +273,10 @@ static int run_help(const struct ctl *ctl)
     return CTL_OK;
 }
 
-/* The entry of this name and of the first operand, else the first of this name. */
-const struct ctl_command *ctl_command_find(const struct ctl *ctl, const char *name)
-{
-    const char *names[COMMAND_COUNT + 1] = { NULL };
-    const struct ctl_command *first = NULL;
-    struct ctl none = *ctl;
-    const char *nearest;
-
-    for (size_t i = 0; i < COMMAND_COUNT; i++) {
-        const struct ctl_command *entry = &commands[i];
-        names[i] = entry->name;
-        if (strcmp(entry->name, name) != 0)
-            continue;
-        if (entry->sub != NULL && ctl->operand_count > 0 && text_has_word(entry->sub, ctl->operands[0]))
-            return entry;
-        if (first == NULL)
-            first = entry;
-    }
-    if (first != NULL)
-        return first;
-    nearest = text_nearest(name, names);
-    none.command = NULL; /* so the way out is the whole list */
-    if (nearest != NULL)
-        (void)ctl_usage(&none, "there is no command '%s'; did you mean '%s'?", name, nearest);
-    else
-        (void)ctl_usage(&none, "there is no command '%s'", name);
-    return NULL;
-}
-
-bool ctl_command_has_sub(const struct ctl_command *command, const char *word)
-{
-    return command->sub != NULL && text_has_word(command->sub, word);
-}
-
-bool ctl_command_takes(const struct ctl_command *command, const char *option)
-{
-    return text_has_word(EVERYWHERE, option) || text_has_word(command->options, option);
-}
-
 static void print_words(const struct ctl *ctl, const char *list)
 {
     for (; *list != '\0'; list += strcspn(list, " |"), list += strspn(list, " |"))
         (void)fprintf(ctl->out, "%.*s\n", (int)strcspn(list, " |"), list);
-}
-
-static bool begins(const char *usage, const char *word)
-{
-    return strncmp(usage, word, strlen(word)) == 0;
 }
 
 /* What the command is about, as the node knows it; nothing when none answers. */
@@ -217,7 +288,7 @@ static void print_names(const struct ctl *ctl, const char *usage)
 
     if (!begins(usage, "SITE") && !begins(usage, "[SERVICE]"))
         return;
-    status = ctl_call(ctl, "GET", "/v1/status", NULL, &exit_code);
+    status = ctl_call(ctl, "/v1/status", NULL, &exit_code);
     services = json_look(status, "services");
     for (size_t i = 0; i < json_item_count(services); i++) {
         const struct json_t *service = json_item(services, i), *sites = json_look(service, "sites");
@@ -237,7 +308,6 @@ int ctl_complete(const struct ctl *ctl)
 
     for (size_t i = 0; i < COMMAND_COUNT; i++) {
         const struct ctl_command *entry = &commands[i];
-        bool chosen = ctl->operand_count > 1 && entry->sub != NULL && text_has_word(entry->sub, ctl->operands[1]);
 
         if (command && entry->help != NULL && strcmp(entry->name, before) != 0)
             print_words(ctl, entry->name);
@@ -248,7 +318,7 @@ int ctl_complete(const struct ctl *ctl)
             print_words(ctl, entry->sub);
         if (ctl->operand_count == 1 && entry->sub == NULL)
             print_names(ctl, entry->usage);
-        if (entry->sub == NULL || chosen)
+        if (entry->sub == NULL || has_sub(entry, ctl->operands[1]))
             print_words(ctl, entry->options);
     }
     print_words(ctl, EVERYWHERE " --help");

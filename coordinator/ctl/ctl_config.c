@@ -53,7 +53,7 @@ static void await_first_entry(const struct ctl *ctl)
     for (unsigned looks = 0; looks < FIRST_ENTRY_LOOKS; looks++) {
         struct error err = ERROR_NONE;
         int code = 0;
-        struct json_t *status = ctl_try(ctl, "GET", "/v1/status", NULL, &code, &err);
+        struct json_t *status = ctl_try(ctl, "/v1/status", NULL, &code, &err);
         bool there = status == NULL || json_item_count(json_look(json_look(status, "cluster"), "nodes")) > 0;
 
         json_free(status);
@@ -66,10 +66,13 @@ static void await_first_entry(const struct ctl *ctl)
     }
 }
 
-static int send_file(const struct ctl *ctl, const char *command, const char *target)
+int ctl_apply(const struct ctl *ctl)
 {
+    const char *command = ctl->command;
+    const char *target =
+        ctl->dry_run || strcmp(command, "diff") == 0 ? "/v1/config/apply?dry_run=1" : "/v1/config/apply";
     const char *file = ctl->file != NULL ? ctl->file : ctl->operands[0];
-    struct json_t *body, *answer;
+    struct json_t *body;
     char *yaml, *end;
     int exit_code = CTL_OK;
 
@@ -92,20 +95,9 @@ static int send_file(const struct ctl *ctl, const char *command, const char *tar
     if (ctl->force != NULL)
         json_put_text(body, "force", ctl->force);
     await_first_entry(ctl);
-    answer = ctl->base != NULL
-                 ? ctl_call(ctl, "POST", target, body, &exit_code) /* a second time it would be a conflict */
-                 : ctl_call_until_known(ctl, target, body, &exit_code);
-    return ctl_show(ctl, answer, &exit_code, print_answer);
-}
-
-int ctl_apply(const struct ctl *ctl)
-{
-    return send_file(ctl, "apply", ctl->dry_run ? "/v1/config/apply?dry_run=1" : "/v1/config/apply");
-}
-
-int ctl_diff(const struct ctl *ctl)
-{
-    return send_file(ctl, "diff", "/v1/config/apply?dry_run=1");
+    if (ctl->base != NULL) /* sent a second time, it would conflict with itself */
+        return ctl_show(ctl, target, body, print_answer);
+    return ctl_show_until_known(ctl, target, body, print_answer);
 }
 
 static void print_file(const struct ctl *ctl, const struct json_t *answer)
@@ -114,9 +106,7 @@ static void print_file(const struct ctl *ctl, const struct json_t *answer)
                   json_look_text(answer, "yaml"));
 }
 
-int ctl_config(const struct ctl *ctl)
+int ctl_config_show(const struct ctl *ctl)
 {
-    int exit_code;
-
-    return ctl_show(ctl, ctl_call(ctl, "GET", "/v1/config", NULL, &exit_code), &exit_code, print_file);
+    return ctl_show(ctl, "/v1/config", NULL, print_file);
 }

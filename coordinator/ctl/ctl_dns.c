@@ -1,6 +1,6 @@
 /* `coordctl dns plan`: what stands at Route 53 beforehand, so that clients find a service while nothing can be changed there (docs/route53-health.md). Changes
  * nothing: prints a script of `aws` commands, or resources for Terraform. Why these records: docs/decisions/0021. */
-#include "ctl/ctl_commands.h"
+#include "ctl/ctl.h"
 
 #include "action/action.h"
 #include "base/check.h"
@@ -540,18 +540,18 @@ static enum status plan_all(struct plan *p, const struct json_t *config, const s
     return result;
 }
 
-static int print_plan(const struct ctl *ctl, const struct format *format, const char *only)
+static int print_plan(const struct ctl *ctl, const struct format *format)
 {
     static const char *const paths[] = { "/v1/config", "/v1/status", "/v1/members" };
     struct json_t *answers[3] = { NULL };
-    struct plan plan = { .ctl = ctl, .format = format, .only = only };
+    struct plan plan = { .ctl = ctl, .format = format, .only = ctl->service };
     struct error err = ERROR_NONE;
     int exit_code = CTL_OK;
     size_t length = 0;
     char *text = NULL;
 
     for (unsigned i = 0; i < 3 && exit_code == CTL_OK; i++)
-        answers[i] = ctl_call(ctl, "GET", paths[i], NULL, &exit_code);
+        answers[i] = ctl_call(ctl, paths[i], NULL, &exit_code);
     if (exit_code == CTL_OK) {
         plan.members = json_look(answers[2], "members");
         plan.out = open_memstream(&text, &length);
@@ -570,12 +570,8 @@ static int print_plan(const struct ctl *ctl, const struct format *format, const 
 
 int ctl_dns(const struct ctl *ctl)
 {
-    const char *only = ctl->operand_count > 1 ? ctl->operands[1] : ctl->service;
-
-    if (ctl->operand_count == 0 || strcmp(ctl->operands[0], "plan") != 0)
-        return ctl_usage(ctl, "dns: say dns plan [SERVICE]");
     for (size_t i = 0; i < sizeof formats / sizeof formats[0]; i++)
         if (ctl->format == NULL || strcmp(ctl->format, formats[i].word) == 0)
-            return print_plan(ctl, &formats[i], only);
+            return print_plan(ctl, &formats[i]);
     return ctl_usage(ctl, "dns plan: --format: expected aws or terraform, got '%s'", ctl->format);
 }

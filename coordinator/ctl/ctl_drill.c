@@ -13,7 +13,6 @@
 
 struct survey {
     const struct ctl *ctl;
-    struct ctl_service service;
     char target[NAME_MAX_BYTES]; /* where it would go; "": nobody knows */
     struct json_t *findings;     /* objects: blocks, what, way_out */
     struct json_t *asked;        /* the names of the nodes that have answered */
@@ -53,7 +52,7 @@ static const struct json_t *service_in(const struct survey *d, const struct json
     const struct json_t *services = json_look(status, "services");
 
     for (size_t i = 0; i < json_item_count(services); i++)
-        if (strcmp(ctl_word(json_item(services, i), "name"), d->service.name) == 0)
+        if (strcmp(ctl_word(json_item(services, i), "name"), d->ctl->service) == 0)
             return json_item(services, i);
     return NULL;
 }
@@ -156,14 +155,14 @@ static void look_at_schedule(struct survey *d)
     const struct json_t *findings = json_look(schedule, "findings"), *rows = json_look(schedule, "drills");
     char what[TEXT_MAX_BYTES], way_out[TEXT_MAX_BYTES];
 
-    text_set(way_out, sizeof way_out, "mend it, then coordctl drill start %s --mode check", d->service.name);
+    text_set(way_out, sizeof way_out, "mend it, then coordctl drill start %s --mode check", d->ctl->service);
     for (size_t i = 0; json_item_text(findings, i) != NULL; i++)
         add(d, false, "the last check found", json_item_text(findings, i), way_out);
     for (size_t i = 0; i < json_item_count(rows); i++) {
         const char *mode = ctl_word(json_item(rows, i), "mode");
 
         text_set(what, sizeof what, "the %s drill is overdue", mode);
-        text_set(way_out, sizeof way_out, "coordctl drill start %s --mode %s", d->service.name, mode);
+        text_set(way_out, sizeof way_out, "coordctl drill start %s --mode %s", d->ctl->service, mode);
         if (json_look_bool(json_item(rows, i), "overdue"))
             add(d, false, NULL, what, way_out);
     }
@@ -202,12 +201,12 @@ static void miss_a_drill(struct survey *d)
 {
     char what[TEXT_MAX_BYTES], way_out[TEXT_MAX_BYTES];
 
-    text_set(what, sizeof what, "no failover and no switchover of %s was seen to work within a year", d->service.name);
+    text_set(what, sizeof what, "no failover and no switchover of %s was seen to work within a year", d->ctl->service);
     text_set(
         way_out, sizeof way_out,
         "coordctl drill start %s --mode switchover; DNS and application alone, and nothing moves: coordctl takeover "
         "%s",
-        d->service.name, d->service.name);
+        d->ctl->service, d->ctl->service);
     add(d, false, NULL, what, way_out);
 }
 
@@ -222,7 +221,7 @@ static void look_at_objective(struct survey *d, const struct json_t *report, int
         return;
     ctl_span(recovery_ms, took);
     ctl_span(wanted_ms, wanted);
-    text_set(what, sizeof what, "when %s moved last, the recovery took %s; the objective is %s", d->service.name, took,
+    text_set(what, sizeof what, "when %s moved last, the recovery took %s; the objective is %s", d->ctl->service, took,
              wanted);
     text_set(way_out, sizeof way_out, "coordctl report %" PRId64 " says what would shorten it", id);
     add(d, false, NULL, what, way_out);
@@ -236,37 +235,33 @@ static struct json_t *get(const struct ctl *ctl, const char *path)
     struct error err = ERROR_NONE;
     int code = 0;
 
-    return ctl_try(ctl, "GET", path, NULL, &code, &err);
+    return ctl_try(ctl, path, NULL, &code, &err);
 }
 
 /* What is the same at every node, from the first that answers: the gates go before its summary, which repeats one of them. */
 static void look_at_cluster(struct survey *d, const struct ctl *ctl)
 {
-    char path[200];
     struct json_t *answer;
     int64_t last;
 
     if (json_look_text(json_look(d->first, "cluster"), "leader") == NULL)
         add(d, true, NULL, "no leader: nothing can be decided", "start coordd until a majority runs");
-    text_set(path, sizeof path, "/v1/services/%s/why", d->service.encoded);
-    answer = get(ctl, path);
+    answer = get(ctl, ctl_service_path(ctl, "/why").text);
     if (json_look_text(answer, "target") != NULL)
         text_set(d->target, sizeof d->target, "%s", json_look_text(answer, "target"));
     look_at_gates(d, answer);
     json_free(answer);
     look_at_sites(d);
     look_at_schedule(d);
-    text_set(path, sizeof path, "/v1/incidents?service=%s", d->service.encoded);
-    answer = get(ctl, path);
+    answer = get(ctl, ctl_format("/v1/incidents?service=%s", ctl->chosen_encoded).text);
     last = last_move(d, json_look(answer, "incidents"));
     json_free(answer);
     if (last == 0) {
-        if ((strcmp(d->ctl->operands[0], "start") != 0 || follows_a_check(d)) && !drill_moved_within_a_year(d))
+        if ((strcmp(d->ctl->sub, "start") != 0 || follows_a_check(d)) && !drill_moved_within_a_year(d))
             miss_a_drill(d);
         return;
     }
-    text_set(path, sizeof path, "/v1/incidents/%" PRId64, last);
-    answer = get(ctl, path);
+    answer = get(ctl, ctl_format("/v1/incidents/%" PRId64, last).text);
     look_at_objective(d, answer, last);
     json_free(answer);
 }
@@ -276,7 +271,7 @@ static void ask(struct survey *d, const struct ctl *ctl)
 {
     struct error err = ERROR_NONE;
     int code = 0;
-    struct json_t *status = ctl_try(ctl, "GET", "/v1/status", NULL, &code, &err);
+    struct json_t *status = ctl_try(ctl, "/v1/status", NULL, &code, &err);
 
     if (status == NULL || code != 200) {
         add(d, false, ctl_contact(ctl), status != NULL ? ctl_word(status, "message") : err.text,
@@ -349,7 +344,7 @@ static void say(const struct survey *d)
     const struct ctl *ctl = d->ctl;
     int score = score_of(d->findings);
 
-    (void)fprintf(ctl->out, "%s: %d of 100 for a failover%s%s\n", d->service.name, score,
+    (void)fprintf(ctl->out, "%s: %d of 100 for a failover%s%s\n", d->ctl->service, score,
                   d->target[0] != '\0' ? " to " : "", d->target);
     print_findings(ctl, d->findings, true);
     print_findings(ctl, d->findings, false);
@@ -360,7 +355,7 @@ static void say_json(struct survey *d)
 {
     struct json_t *o = json_make_object();
 
-    json_put_text(o, "service", d->service.name);
+    json_put_text(o, "service", d->ctl->service);
     json_put_text(o, "target", d->target[0] != '\0' ? d->target : NULL);
     json_put_int(o, "score", score_of(d->findings));
     json_put(o, "findings", d->findings);
@@ -369,9 +364,9 @@ static void say_json(struct survey *d)
     json_free(o);
 }
 
-int ctl_drill_look(const struct ctl *ctl, const struct ctl_service *service, size_t *count)
+int ctl_drill_look(const struct ctl *ctl, size_t *count)
 {
-    struct survey d = { .ctl = ctl, .service = *service };
+    struct survey d = { .ctl = ctl };
     int exit_code;
 
     d.findings = json_make_array();
@@ -382,7 +377,7 @@ int ctl_drill_look(const struct ctl *ctl, const struct ctl_service *service, siz
         exit_code =
             ctl_fail(ctl, STATUS_UNREACHABLE, json_look_text(silent, "way_out"), "%s", ctl_word(silent, "what"));
     } else if (service_in(&d, d.first) == NULL) {
-        exit_code = ctl_fail(ctl, STATUS_NOT_FOUND, "coordctl status", "there is no service '%s'", d.service.name);
+        exit_code = ctl_fail(ctl, STATUS_NOT_FOUND, "coordctl status", "there is no service '%s'", d.ctl->service);
     } else {
         look_at_members(&d);
         *count = json_item_count(d.findings);
@@ -398,16 +393,10 @@ int ctl_drill_look(const struct ctl *ctl, const struct ctl_service *service, siz
     return exit_code;
 }
 
-int ctl_drill(const struct ctl *ctl)
+int ctl_drill_check(const struct ctl *ctl)
 {
-    struct ctl_service service;
     size_t count = 0;
-    int exit_code;
+    int exit_code = ctl_drill_look(ctl, &count);
 
-    if (ctl->operand_count == 0 || strcmp(ctl->operands[0], "check") != 0)
-        return ctl_usage(ctl, "drill: say check, schedule, start, status or stop");
-    if (!ctl_choose_service(ctl, ctl->operand_count > 1 ? ctl->operands[1] : ctl->service, &service, &exit_code))
-        return exit_code;
-    exit_code = ctl_drill_look(ctl, &service, &count);
     return exit_code == CTL_OK && count > 0 ? CTL_FAILED : exit_code;
 }

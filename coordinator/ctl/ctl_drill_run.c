@@ -11,12 +11,9 @@
 #define LOOK_MS 500
 #define SOAK_MS_DEFAULT 600000
 
-static struct json_t *ask(const struct ctl *ctl, const struct ctl_service *service, int *exit_code)
+static struct json_t *ask(const struct ctl *ctl, int *exit_code)
 {
-    char target[200];
-
-    text_set(target, sizeof target, "/v1/services/%s", service->encoded);
-    return ctl_call(ctl, "GET", target, NULL, exit_code);
+    return ctl_call(ctl, ctl_service_path(ctl, "").text, NULL, exit_code);
 }
 
 /* One line, as a person would say it. */
@@ -60,14 +57,14 @@ static int exit_of(const struct json_t *drill)
 }
 
 /* Until it has ended. Says each phase once, and each step of its operations. */
-static int follow(const struct ctl *ctl, const struct ctl_service *service, int64_t id)
+static int follow(const struct ctl *ctl, int64_t id)
 {
     char said[NAME_MAX_BYTES] = "";
     int64_t followed = 0;
 
     for (;;) {
         int exit_code;
-        struct json_t *answer = ask(ctl, service, &exit_code);
+        struct json_t *answer = ask(ctl, &exit_code);
         const struct json_t *drill = json_look(answer, "drill");
         int64_t operation = ctl_number(drill, "operation", 0);
         bool mine = ctl_number(drill, "id", 0) == id, ended = mine && !json_look_bool(drill, "active");
@@ -94,7 +91,7 @@ static int follow(const struct ctl *ctl, const struct ctl_service *service, int6
 }
 
 /* What is known to be in the way is no surprise in the middle of it. */
-static bool confirmed(const struct ctl *ctl, const struct ctl_service *service, int *exit_code)
+static bool confirmed(const struct ctl *ctl, int *exit_code)
 {
     struct ctl quiet = *ctl;
     size_t count = 0;
@@ -102,20 +99,20 @@ static bool confirmed(const struct ctl *ctl, const struct ctl_service *service, 
 
     quiet.out = ctl->err; /* standard output is the drill's */
     quiet.json = false;
-    *exit_code = ctl_drill_look(&quiet, service, &count);
+    *exit_code = ctl_drill_look(&quiet, &count);
     if (*exit_code == CTL_OK && loss)
         (void)fprintf(ctl->err, "A simulated loss stops writes for as long as a real one, and switches the primary's "
                                 "machine off where a failover would.\n");
     if (*exit_code != CTL_OK || (count == 0 && !loss) ||
-        (ctl->confirm != NULL && strcmp(ctl->confirm, service->name) == 0))
+        (ctl->confirm != NULL && strcmp(ctl->confirm, ctl->service) == 0))
         return *exit_code == CTL_OK;
     if (!ctl->interactive)
         *exit_code =
-            ctl_usage(ctl, "drill start: to begin in spite of that without a terminal: --confirm %s", service->name);
+            ctl_usage(ctl, "drill start: to begin in spite of that without a terminal: --confirm %s", ctl->service);
     else if (!ctl_confirm(ctl,
                           count > 0 ? "The drill may stop in the middle because of what was found."
                                     : "Clients will notice this drill.",
-                          service->name))
+                          ctl->service))
         *exit_code = ctl_fail(ctl, STATUS_REFUSED, NULL, "the name was not typed; nothing was done");
     return *exit_code == CTL_OK;
 }
@@ -151,10 +148,10 @@ static void say_rows(const struct ctl *ctl, const struct json_t *rows)
 }
 
 /* The last check, and what is due. A finding or an overdue drill is exit code 1. */
-static int schedule(const struct ctl *ctl, const struct ctl_service *service)
+int ctl_drill_schedule(const struct ctl *ctl)
 {
     int exit_code;
-    struct json_t *answer = ask(ctl, service, &exit_code);
+    struct json_t *answer = ask(ctl, &exit_code);
     const struct json_t *all = json_look(answer, "schedule"), *findings = json_look(all, "findings"),
                         *rows = json_look(all, "drills");
     int64_t score = ctl_number(all, "score", -1), threshold = ctl_number(all, "threshold", 0);
@@ -178,17 +175,12 @@ static int schedule(const struct ctl *ctl, const struct ctl_service *service)
 }
 
 /* With --json the operation is the answer. */
-static int check(const struct ctl *ctl, const struct ctl_service *service)
+static int check(const struct ctl *ctl)
 {
-    struct json_t *body = json_make_object(), *answer;
-    char target[200];
     size_t count = 0;
     int exit_code;
+    struct json_t *answer = ctl_call(ctl, ctl_service_path(ctl, "/drill/check").text, ctl_body(ctl), &exit_code);
 
-    json_put_text(body, "site", ctl->site != NULL ? ctl->site : "");
-    json_put_text(body, "reason", ctl->reason != NULL ? ctl->reason : "");
-    text_set(target, sizeof target, "/v1/services/%s/drill/check", service->encoded);
-    answer = ctl_call(ctl, "POST", target, body, &exit_code);
     if (answer == NULL)
         return exit_code;
     if (!ctl->no_wait)
@@ -196,17 +188,16 @@ static int check(const struct ctl *ctl, const struct ctl_service *service)
     else if (ctl->json)
         ctl_print_json(ctl, answer);
     else
-        (void)fprintf(ctl->out, "the check has begun; its result: coordctl drill schedule %s\n", service->name);
+        (void)fprintf(ctl->out, "the check has begun; its result: coordctl drill schedule %s\n", ctl->service);
     json_free(answer);
     if (exit_code == CTL_OK && !ctl->no_wait && !ctl->json)
-        exit_code = ctl_drill_look(ctl, service, &count);
+        exit_code = ctl_drill_look(ctl, &count);
     return count > 0 ? CTL_FAILED : exit_code;
 }
 
-static int start(const struct ctl *ctl, const struct ctl_service *service)
+int ctl_drill_start(const struct ctl *ctl)
 {
     struct json_t *body, *answer;
-    char target[200];
     int64_t id;
     bool isolated = ctl->mode != NULL && strcmp(ctl->mode, "isolated") == 0;
     int exit_code;
@@ -214,23 +205,18 @@ static int start(const struct ctl *ctl, const struct ctl_service *service)
     if (ctl->mode == NULL)
         return ctl_usage(ctl, "drill start: say how: --mode check, isolated, switchover or simulated-loss");
     if (strcmp(ctl->mode, "check") == 0)
-        return check(ctl, service);
+        return check(ctl);
     if (ctl->stay && ctl->for_ms > 0)
         return ctl_usage(ctl, "drill start: say --for or --stay, not both");
     if (ctl->stay && isolated)
         return ctl_usage(ctl, "drill start: a clone does not --stay: say for how long, --for 2h");
-    if (!isolated && !confirmed(ctl, service, &exit_code))
+    if (!isolated && !confirmed(ctl, &exit_code))
         return exit_code;
-    body = json_make_object();
+    body = ctl_body(ctl);
     json_put_text(body, "mode", ctl->mode);
-    if (ctl->site != NULL)
-        json_put_text(body, "site", ctl->site);
     json_put_int(body, "soak_ms", ctl->for_ms > 0 || isolated ? ctl->for_ms : SOAK_MS_DEFAULT);
     json_put_bool(body, "stay", ctl->stay);
-    if (ctl->reason != NULL)
-        json_put_text(body, "reason", ctl->reason);
-    text_set(target, sizeof target, "/v1/services/%s/drill", service->encoded);
-    answer = ctl_call(ctl, "POST", target, body, &exit_code);
+    answer = ctl_call(ctl, ctl_service_path(ctl, "/drill").text, body, &exit_code);
     if (answer == NULL)
         return exit_code;
     id = ctl_number(answer, "id", 0);
@@ -241,20 +227,20 @@ static int start(const struct ctl *ctl, const struct ctl_service *service)
     else if (!ctl->json)
         (void)fprintf(ctl->out,
                       "drill %" PRId64 " has begun. It goes on without this terminal: coordctl drill status %s\n", id,
-                      service->name);
+                      ctl->service);
     json_free(answer);
-    return ctl->no_wait ? CTL_OK : follow(ctl, service, id);
+    return ctl->no_wait ? CTL_OK : follow(ctl, id);
 }
 
-static int status(const struct ctl *ctl, const struct ctl_service *service)
+int ctl_drill_status(const struct ctl *ctl)
 {
     int exit_code;
-    struct json_t *answer = ask(ctl, service, &exit_code);
+    struct json_t *answer = ask(ctl, &exit_code);
     const struct json_t *drill = json_look(answer, "drill");
 
     if (answer != NULL && json_look_null(answer, "drill"))
         exit_code =
-            ctl_fail(ctl, STATUS_NOT_FOUND, "coordctl drill start", "there was no drill of %s yet", service->name);
+            ctl_fail(ctl, STATUS_NOT_FOUND, "coordctl drill start", "there was no drill of %s yet", ctl->service);
     else if (answer != NULL && ctl->json)
         ctl_print_json(ctl, drill);
     else if (answer != NULL)
@@ -263,29 +249,7 @@ static int status(const struct ctl *ctl, const struct ctl_service *service)
     return exit_code;
 }
 
-static int stop(const struct ctl *ctl, const struct ctl_service *service)
+int ctl_drill_stop(const struct ctl *ctl)
 {
-    struct json_t *body = json_make_object();
-    char target[200];
-    int exit_code;
-
-    if (ctl->reason != NULL)
-        json_put_text(body, "reason", ctl->reason);
-    text_set(target, sizeof target, "/v1/services/%s/drill/stop", service->encoded);
-    return ctl_show(ctl, ctl_call(ctl, "POST", target, body, &exit_code), &exit_code, say);
-}
-
-int ctl_drill_run(const struct ctl *ctl)
-{
-    const char *action = ctl->operands[0];
-    struct ctl_service service;
-    int exit_code;
-
-    if (!ctl_choose_service(ctl, ctl->operand_count > 1 ? ctl->operands[1] : ctl->service, &service, &exit_code))
-        return exit_code;
-    if (strcmp(action, "schedule") == 0)
-        return schedule(ctl, &service);
-    return strcmp(action, "start") == 0    ? start(ctl, &service)
-           : strcmp(action, "status") == 0 ? status(ctl, &service)
-                                           : stop(ctl, &service);
+    return ctl_show(ctl, ctl_service_path(ctl, "/drill/stop").text, ctl_body(ctl), say);
 }

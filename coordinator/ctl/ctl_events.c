@@ -105,9 +105,8 @@ static void print_events(const struct ctl *ctl, const struct json_t *answer)
 
 int ctl_events(const struct ctl *ctl)
 {
-    const char *service = ctl->operand_count > 0 ? ctl->operands[0] : ctl->service;
+    const char *service = ctl->service;
     char encoded[128] = "", since[64] = "", lines[64] = "", target[400];
-    int exit_code;
 
     if (service != NULL && !http_encode(service, encoded, sizeof encoded))
         return ctl_usage(ctl, "events: the name is too long");
@@ -123,7 +122,7 @@ int ctl_events(const struct ctl *ctl)
              service != NULL ? "&service=" : "", encoded, since, lines);
     if (ctl->follow)
         return follow(ctl, target);
-    return ctl_show(ctl, ctl_call(ctl, "GET", target, NULL, &exit_code), &exit_code, print_events);
+    return ctl_show(ctl, target, NULL, print_events);
 }
 
 static void print_incidents(const struct ctl *ctl, const struct json_t *answer)
@@ -155,12 +154,11 @@ static void print_incidents(const struct ctl *ctl, const struct json_t *answer)
 
 int ctl_incidents(const struct ctl *ctl)
 {
-    const char *service = ctl->operand_count > 0 ? ctl->operands[0] : ctl->service;
-    char encoded[128] = "", target[200];
-    int exit_code;
+    const char *service = ctl->service;
+    char encoded[128] = "";
 
     if (service != NULL && !http_encode(service, encoded, sizeof encoded))
         return ctl_usage(ctl, "incidents: the name is too long");
-    text_set(target, sizeof target, "/v1/incidents%s%s", service != NULL ? "?service=" : "", encoded);
-    return ctl_show(ctl, ctl_call(ctl, "GET", target, NULL, &exit_code), &exit_code, print_incidents);
+    return ctl_show(ctl, ctl_format("/v1/incidents%s%s", service != NULL ? "?service=" : "", encoded).text, NULL,
+                    print_incidents);
 }

@@ -1,5 +1,5 @@
 /* `coordctl config`: check and sample need no node and use the same readers as coordd. */
-#include "ctl/ctl_commands.h"
+#include "ctl/ctl.h"
 
 #include "action/action.h"
 #include "base/check.h"
@@ -113,7 +113,7 @@ static void print_check(const struct ctl *ctl, const struct yaml *y, const char 
     free(report);
 }
 
-static int config_check(const struct ctl *ctl)
+int ctl_config_check(const struct ctl *ctl)
 {
     struct known_cluster cluster;
     struct json_t *answer = json_make_object(), *files = json_make_array();
@@ -121,13 +121,13 @@ static int config_check(const struct ctl *ctl)
 
     memset(&cluster, 0, sizeof cluster);
     /* First the node files say which sites there are, then a services file what it asks of them. */
-    for (size_t i = 0; i < 2 * (ctl->operand_count - 1); i++) {
+    for (size_t i = 0; i < 2 * ctl->operand_count; i++) {
         const char *kind;
-        yaml_destroy(check_file(ctl->operands[1 + i % (ctl->operand_count - 1)], &cluster, &kind));
+        yaml_destroy(check_file(ctl->operands[i % ctl->operand_count], &cluster, &kind));
         if (!cluster.known)
             memset(&cluster, 0, sizeof cluster); /* a services file must not name the sites for the next one */
     }
-    for (size_t i = 1; i < ctl->operand_count; i++) {
+    for (size_t i = 0; i < ctl->operand_count; i++) {
         const char *kind;
         struct yaml *y = check_file(ctl->operands[i], &cluster, &kind);
         good = good && yaml_error_count(y) == 0;
@@ -158,38 +158,24 @@ static int config_actions(const struct ctl *ctl, bool markdown)
 }
 
 /* `config reference` is for the makers of docs/ and man pages. */
-static int config_text(const struct ctl *ctl)
+int ctl_config_text(const struct ctl *ctl)
 {
-    const char *what = ctl->operand_count > 1 ? ctl->operands[1] : "";
-    const char *how = ctl->operand_count > 2 ? ctl->operands[2] : "";
+    const char *what = ctl->operands[0];
+    const char *how = ctl->operand_count > 1 ? ctl->operands[1] : "";
     const struct record *record = strcmp(what, "services") == 0 ? &services_record
                                   : strcmp(what, "node") == 0   ? &config_record
                                                                 : NULL;
-    bool sample = strcmp(ctl->operands[0], "sample") == 0;
+    bool sample = strcmp(ctl->sub, "sample") == 0;
     char *text;
 
     if (!sample && strcmp(what, "actions") == 0)
         return config_actions(ctl, strcmp(how, "markdown") == 0);
     if (record == NULL || (!sample && strcmp(how, "markdown") != 0 && strcmp(how, "man") != 0))
-        return ctl_usage(ctl, "config %s: say node or services%s", ctl->operands[0],
-                         sample ? "" : ", then markdown or man");
+        return ctl_usage(ctl, "config %s: say node or services%s", ctl->sub, sample ? "" : ", then markdown or man");
     text = sample                         ? reference_sample(record)
            : strcmp(how, "markdown") == 0 ? reference_markdown(record)
                                           : reference_man(record);
     (void)fprintf(ctl->out, "%s", text);
     free(text);
     return CTL_OK;
-}
-
-int ctl_files(const struct ctl *ctl)
-{
-    const char *what = ctl->operand_count > 0 ? ctl->operands[0] : "show";
-
-    if (strcmp(what, "show") == 0 && ctl->operand_count <= 1)
-        return ctl_config(ctl);
-    if (strcmp(what, "check") == 0 && ctl->operand_count > 1)
-        return config_check(ctl);
-    if (strcmp(what, "sample") == 0 || strcmp(what, "reference") == 0)
-        return config_text(ctl);
-    return ctl_usage(ctl, "config: say show, check FILE..., or sample node|services");
 }

@@ -1,6 +1,6 @@
 /* `coordctl iam-policy`: the least that this cluster must be allowed at Amazon, from a services file: to read the zones in it, and to change the names that follow a
  * service. Needs no node, since whoever gets the keys comes before the first `apply`. */
-#include "ctl/ctl_commands.h"
+#include "ctl/ctl.h"
 
 #include "action/action.h"
 #include "base/check.h"
@@ -153,16 +153,12 @@ int ctl_iam_policy(const struct ctl *ctl)
     const struct services_context context = {
         { services_offline_site, services_offline_name, &sites, action_records() }, NULL
     };
-    struct services_config *services;
+    struct services_config *services = calloc(1, sizeof *services);
     struct rights rights = { NULL, 0 };
-    struct yaml *y;
+    struct yaml *y = yaml_from_file(ctl->operands[0]);
     int code = CTL_FAILED;
 
-    if (ctl->operand_count != 1)
-        return ctl_usage(ctl, "iam-policy: name the services file");
-    services = calloc(1, sizeof *services);
     ASSERT(services != NULL);
-    y = yaml_from_file(ctl->operands[0]);
     services_read(services, y, &context);
     for (unsigned i = 0; yaml_error_count(y) == 0 && i < services->count; i++)
         for (uint8_t k = 0; k < STEP_PLACES; k++)

@@ -6,7 +6,6 @@
 #include "io/http_call.h"
 
 #include <inttypes.h>
-#include <string.h>
 
 void ctl_say_warnings(const struct ctl *ctl, const struct json_t *answer)
 {
@@ -37,13 +36,6 @@ static void print_done(const struct ctl *ctl, const struct json_t *answer)
     ctl_say_warnings(ctl, answer);
 }
 
-static int act(const struct ctl *ctl, const char *target, struct json_t *body)
-{
-    int exit_code;
-
-    return ctl_show(ctl, ctl_call(ctl, "POST", target, body, &exit_code), &exit_code, print_done);
-}
-
 static void print_members(const struct ctl *ctl, const struct json_t *answer)
 {
     static const char *const headings[] = { "id", "name", "site", "role", "heard", "lag", "version", "address" };
@@ -71,58 +63,47 @@ static void print_members(const struct ctl *ctl, const struct json_t *answer)
     ctl_say_warnings(ctl, answer);
 }
 
-static int list(const struct ctl *ctl)
+int ctl_members_list(const struct ctl *ctl)
 {
-    int exit_code;
-
-    return ctl_show(ctl, ctl_call(ctl, "GET", "/v1/members", NULL, &exit_code), &exit_code, print_members);
+    return ctl_show(ctl, "/v1/members", NULL, print_members);
 }
 
-static int add(const struct ctl *ctl)
+int ctl_members_add(const struct ctl *ctl)
 {
     struct json_t *body;
 
-    if (ctl->operand_count != 2 || ctl->site == NULL || ctl->address == NULL)
-        return ctl_usage(ctl, "members add: say coordctl members add NAME --site SITE --address HOST:PORT [--witness] "
-                              "[--no-vote]");
-    body = json_make_object();
-    json_put_text(body, "name", ctl->operands[1]);
-    json_put_text(body, "site", ctl->site);
+    if (ctl->site == NULL || ctl->address == NULL)
+        return ctl_usage(ctl, "members add: --site SITE and --address HOST:PORT are needed");
+    body = ctl_body(ctl);
+    json_put_text(body, "name", ctl->operands[0]);
     json_put_text(body, "address", ctl->address);
     json_put_bool(body, "witness", ctl->witness);
     json_put_bool(body, "no_vote", ctl->no_vote);
-    return act(ctl, "/v1/members", body);
+    return ctl_show(ctl, "/v1/members", body, print_done);
 }
 
-static int change(const struct ctl *ctl, const char *action)
+int ctl_members_change(const struct ctl *ctl)
 {
-    char encoded[128], target[200];
-    struct json_t *body;
+    char encoded[128];
 
-    if (ctl->operand_count != 2 || !http_encode(ctl->operands[1], encoded, sizeof encoded))
-        return ctl_usage(ctl, "members %s: name one member, by its name or its id", action);
-    if (ctl->force != NULL && (ctl->reason == NULL || ctl->confirm == NULL))
-        return ctl_usage(ctl, "members %s: --force needs --reason \"WHY\" --confirm NAME", action);
-    body = json_make_object();
-    ctl_put_override(ctl, body, NULL);
-    text_set(target, sizeof target, "/v1/members/%s/%s", encoded, action);
-    return act(ctl, target, body);
+    if (!http_encode(ctl->operands[0], encoded, sizeof encoded))
+        return ctl_usage(ctl, "members %s: name one member, by its name or its id", ctl->sub);
+    if (ctl->force != NULL && ctl->confirm == NULL)
+        return ctl_usage(ctl, "members %s: --force needs --reason \"WHY\" --confirm NAME", ctl->sub);
+    return ctl_show(ctl, ctl_format("/v1/members/%s/%s", encoded, ctl->sub).text, ctl_body(ctl), print_done);
 }
 
-static int transfer(const struct ctl *ctl)
+int ctl_members_transfer(const struct ctl *ctl)
 {
-    struct json_t *body;
+    struct json_t *body = json_make_object();
 
-    if (ctl->operand_count > 2)
-        return ctl_usage(ctl, "members transfer: name one member, or none");
-    body = json_make_object();
-    if (ctl->operand_count == 2)
-        json_put_text(body, "to", ctl->operands[1]);
-    return act(ctl, "/v1/members/transfer", body);
+    if (ctl->operand_count > 0)
+        json_put_text(body, "to", ctl->operands[0]);
+    return ctl_show(ctl, "/v1/members/transfer", body, print_done);
 }
 
 /* Nobody who runs can do it: it changes the log of a node that is stopped. Whoever asks for it to be done is told how, and that it was not. */
-static int recover(const struct ctl *ctl)
+int ctl_members_recover(const struct ctl *ctl)
 {
     bool asked = ctl->force != NULL || ctl->reason != NULL || ctl->confirm != NULL;
 
@@ -139,21 +120,4 @@ static int recover(const struct ctl *ctl)
                 "its host\n"
               : "");
     return asked ? CTL_FAILED : CTL_OK;
-}
-
-int ctl_members(const struct ctl *ctl)
-{
-    const char *what = ctl->operand_count > 0 ? ctl->operands[0] : "list";
-
-    if (strcmp(what, "list") == 0 && ctl->operand_count <= 1)
-        return list(ctl);
-    if (strcmp(what, "add") == 0)
-        return add(ctl);
-    if (strcmp(what, "remove") == 0 || strcmp(what, "promote") == 0 || strcmp(what, "demote") == 0)
-        return change(ctl, what);
-    if (strcmp(what, "transfer") == 0)
-        return transfer(ctl);
-    if (strcmp(what, "recover") == 0)
-        return recover(ctl);
-    return ctl_usage(ctl, "members: say list, add, remove, promote, demote, transfer or recover");
 }

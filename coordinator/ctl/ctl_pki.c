@@ -29,7 +29,6 @@
 
 /* What `pki node`, `pki server` and `pki client` differ in. */
 struct issue {
-    const char *file;             /* node, server or client: of the two files' names */
     char uri[PKI_TEXT_MAX_BYTES]; /* "": nobody in the cluster */
     char host_text[PATH_MAX_BYTES];
     const char *hosts[HOSTS_MAX]; /* in host_text */
@@ -128,9 +127,9 @@ static int say_made(const struct ctl *ctl, const char *certificate, const char *
 
 /* ---- init ---- */
 
-static int init(const struct ctl *ctl)
+int ctl_pki_init(const struct ctl *ctl)
 {
-    const char *directory = ctl->operands[1];
+    const char *directory = ctl->operands[0];
     int64_t days, now_s = (int64_t)time(NULL);
     struct pki_request request = { .name = ctl->name != NULL ? ctl->name : "coord" };
     char certificate[PATH_MAX_BYTES], key[PATH_MAX_BYTES];
@@ -220,7 +219,7 @@ static enum status issue_into(const struct places *p, const struct pki_request *
 static int issue(const struct ctl *ctl, const struct issue *issue, const char *next)
 {
     int64_t now_s = (int64_t)time(NULL);
-    struct pki_request request = { .name = ctl->operands[2],
+    struct pki_request request = { .name = ctl->operands[1],
                                    .uri = issue->uri[0] != '\0' ? issue->uri : NULL,
                                    .hosts = issue->hosts,
                                    .host_count = issue->host_count,
@@ -230,7 +229,7 @@ static int issue(const struct ctl *ctl, const struct issue *issue, const char *n
     struct places places;
     struct error err = ERROR_NONE;
 
-    if (find_places(&places, ctl->operands[1], ctl->operands[2], issue->file, &err) != STATUS_OK ||
+    if (find_places(&places, ctl->operands[0], ctl->operands[1], ctl->sub, &err) != STATUS_OK ||
         issue_into(&places, &request, &err) != STATUS_OK)
         return ctl_fail(ctl, err.status,
                         err.status == STATUS_NOT_FOUND ? "coordctl pki init DIR makes the authority" : NULL, "%s",
@@ -264,7 +263,7 @@ static int node(const struct ctl *ctl)
                                "    certificate: /etc/coord/tls/node.crt\n"
                                "    key: /etc/coord/tls/node.key\n"
                                "    authority: /etc/coord/tls/authority.crt\n";
-    struct issue in = { .file = "node", .serves = true };
+    struct issue in = { .serves = true };
     int64_t id;
 
     if (ctl->id == NULL || !whole_number(ctl->id, INT32_MAX, &id))
@@ -284,7 +283,7 @@ static int server(const struct ctl *ctl)
         "  ssl = on\n"
         "  ssl_cert_file = '/etc/postgresql/15/main/server.crt'\n"
         "  ssl_key_file = '/etc/postgresql/15/main/server.key'\n";
-    struct issue in = { .file = "server", .serves = true };
+    struct issue in = { .serves = true };
 
     if (ctl->address == NULL || ctl->address[0] == '\0')
         return ctl_usage(ctl, "pki server: --address ADDRESS, as `postgres.host` has it in the services file");
@@ -295,14 +294,22 @@ static int server(const struct ctl *ctl)
 
 static int client(const struct ctl *ctl)
 {
-    struct issue in = { .file = "client" };
+    struct issue in = { .serves = false };
 
     if (ctl->role == NULL || (strcmp(ctl->role, "operator") != 0 && strcmp(ctl->role, "viewer") != 0))
         return ctl_usage(ctl, "pki client: --role operator (may change things) or --role viewer (may look)");
     if (take_days(ctl, DAYS_CLIENT, &in.days) != CTL_OK)
         return CTL_USAGE;
-    text_set(in.uri, sizeof in.uri, "coord:%s:%s", ctl->role, ctl->operands[2]);
+    text_set(in.uri, sizeof in.uri, "coord:%s:%s", ctl->role, ctl->operands[1]);
     return issue(ctl, &in, "next: give this directory to its holder, over a safe way.\n");
+}
+
+int ctl_pki_issue(const struct ctl *ctl)
+{
+    if (!is_holder_name(ctl->operands[1]))
+        return ctl_usage(ctl, "pki %s: '%s' is no name: letters, digits, '-', '.', '_', '@', at most %d of them",
+                         ctl->sub, ctl->operands[1], NAME_MAX_BYTES - 1);
+    return text_equal(ctl->sub, "node") ? node(ctl) : text_equal(ctl->sub, "server") ? server(ctl) : client(ctl);
 }
 
 /* ---- show ---- */
@@ -344,13 +351,13 @@ static void print_facts(const struct ctl *ctl, const char *path, const struct pk
         (void)fprintf(ctl->out, "  %srefused:%s    %s\n", ctl_color_on(ctl, CTL_RED), ctl_color_off(ctl), wrong);
 }
 
-static int show(const struct ctl *ctl)
+int ctl_pki_show(const struct ctl *ctl)
 {
     struct json_t *body = json_make_object(), *list = json_make_array();
     int64_t now_s = (int64_t)time(NULL);
     int exit_code = CTL_OK;
 
-    for (size_t i = 1; i < ctl->operand_count; i++) {
+    for (size_t i = 0; i < ctl->operand_count; i++) {
         const char *path = ctl->operands[i];
         struct error err = ERROR_NONE;
         struct pki_facts facts;
@@ -378,27 +385,4 @@ static int show(const struct ctl *ctl)
         ctl_print_json(ctl, body);
     json_free(body);
     return exit_code;
-}
-
-int ctl_pki(const struct ctl *ctl)
-{
-    const char *what = ctl->operand_count > 0 ? ctl->operands[0] : "";
-    bool named = ctl->operand_count == 3 && is_holder_name(ctl->operands[2]);
-
-    if (strcmp(what, "init") == 0 && ctl->operand_count == 2)
-        return init(ctl);
-    if (strcmp(what, "show") == 0 && ctl->operand_count > 1)
-        return show(ctl);
-    if (ctl->operand_count == 3 && !named &&
-        (strcmp(what, "node") == 0 || strcmp(what, "server") == 0 || strcmp(what, "client") == 0))
-        return ctl_usage(ctl, "pki %s: '%s' is no name: letters, digits, '-', '.', '_', '@', at most %d of them", what,
-                         ctl->operands[2], NAME_MAX_BYTES - 1);
-    if (strcmp(what, "node") == 0 && named)
-        return node(ctl);
-    if (strcmp(what, "server") == 0 && named)
-        return server(ctl);
-    if (strcmp(what, "client") == 0 && named)
-        return client(ctl);
-    return ctl_usage(ctl, "pki: say init DIR, node DIR NAME --id ID, server DIR NAME --address ADDRESS, client DIR "
-                          "NAME --role ROLE, or show FILE...");
 }

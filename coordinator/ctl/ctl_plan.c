@@ -214,17 +214,13 @@ static void print_runbook(const struct ctl *ctl, const struct json_t *plan)
 
 int ctl_plan(const struct ctl *ctl)
 {
-    struct ctl_service service;
-    char target[300], runbook[100] = "";
-    int exit_code;
+    char runbook[100] = "";
+    struct ctl_text path;
 
-    if (!ctl_choose_service(ctl, ctl->operand_count > 0 ? ctl->operands[0] : ctl->service, &service, &exit_code))
-        return exit_code;
     if (ctl->runbook != NULL && !http_encode(ctl->runbook, runbook, sizeof runbook))
         return ctl_usage(ctl, "plan: that is no runbook's name");
-    text_set(target, sizeof target, "/v1/services/%s/%s%s", service.encoded, runbook[0] != '\0' ? "runbooks/" : "plan",
-             runbook);
-    return ctl_show(ctl, ctl_call(ctl, "GET", target, NULL, &exit_code), &exit_code,
+    path = ctl_service_path(ctl, runbook[0] != '\0' ? ctl_format("/runbooks/%s", runbook).text : "/plan");
+    return ctl_show(ctl, path.text, NULL,
                     ctl->mermaid           ? print_flowchart
                     : ctl->runbook != NULL ? print_runbook
                                            : print_plan);

@@ -1,4 +1,4 @@
-/* Starts a move and follows it step by step. A gate's no is printed with the exact override; an override is typed, never a habit:
+/* The commands that move or steer a service. A move is followed step by step. A gate's no is printed with the exact override; an override is typed, never a habit:
  * --force names each gate, --reason says why, and the service's name is typed at the prompt or given by --confirm. */
 #include "ctl/ctl.h"
 
@@ -12,7 +12,10 @@
 
 #define FOLLOW_MS 200
 #define FOLLOW_TIMEOUT_MS_DEFAULT 600000
-#define QUIET_MS 1500 /* of waiting before it is said what for */
+#define QUIET_MS 1500          /* of waiting before it is said what for */
+#define HOME_MS_DEFAULT 600000 /* a copy of the database may take longer: then failback is typed again */
+#define WHOLE_MS                                                                                                       \
+    20000 /* for the old primary to be a standby; it takes two or three seconds where its node may do that */
 #define STEPS_MAX 32
 #define STEP_TEXT_MAX_BYTES 200
 
@@ -144,15 +147,13 @@ int ctl_follow(const struct ctl *ctl, int64_t id)
     struct following f = { .ctl = ctl, .started_us = clock_now_us() };
     struct ctl quick = *ctl;
     int64_t patience_us = (ctl->timeout_ms > 0 ? ctl->timeout_ms : FOLLOW_TIMEOUT_MS_DEFAULT) * 1000;
-    char target[80], fix[80];
+    struct ctl_text target = ctl_format("/v1/operations/%" PRId64, id);
 
-    text_set(target, sizeof target, "/v1/operations/%" PRId64, id);
-    text_set(fix, sizeof fix, "coordctl report %" PRId64 ", or coordctl status --watch", id);
     quick.timeout_ms = 2000; /* of one look */
     while (clock_now_us() - f.started_us < patience_us) {
         struct error err = ERROR_NONE;
         int code = 0, ended = 0;
-        struct json_t *operation = ctl_try(&quick, "GET", target, NULL, &code, &err);
+        struct json_t *operation = ctl_try(&quick, target.text, NULL, &code, &err);
 
         if (operation != NULL && code == 200)
             ended = look(&f, operation, id);
@@ -167,7 +168,9 @@ int ctl_follow(const struct ctl *ctl, int64_t id)
             return ended - 1;
         (void)usleep(FOLLOW_MS * 1000);
     }
-    return ctl_fail(ctl, STATUS_TIMED_OUT, fix, "operation %" PRId64 " is not at its end yet; it goes on", id);
+    return ctl_fail(ctl, STATUS_TIMED_OUT,
+                    ctl_format("coordctl report %" PRId64 ", or coordctl status --watch", id).text,
+                    "operation %" PRId64 " is not at its end yet; it goes on", id);
 }
 
 bool ctl_confirm(const struct ctl *ctl, const char *what, const char *name)
@@ -182,19 +185,11 @@ bool ctl_confirm(const struct ctl *ctl, const char *what, const char *name)
     return strcmp(line, name) == 0;
 }
 
-static bool confirmed_at_terminal(const struct ctl *ctl, const char *service)
-{
-    char what[300];
-
-    text_set(what, sizeof what, "You override %s for service %s. What these gates protect is lost if you are wrong.",
-             ctl->force, service);
-    return ctl_confirm(ctl, what, service);
-}
-
-int ctl_start_operation(const struct ctl *ctl, const char *target, struct json_t *body)
+/* POSTs `body`, which it takes, to a path below the service, and follows the operation that this starts to its end. */
+static int start(const struct ctl *ctl, const char *path, struct json_t *body)
 {
     int exit_code;
-    struct json_t *answer = ctl_call(ctl, "POST", target, body, &exit_code);
+    struct json_t *answer = ctl_call(ctl, ctl_service_path(ctl, path).text, body, &exit_code);
     int64_t operation;
 
     if (answer == NULL)
@@ -214,85 +209,168 @@ int ctl_start_operation(const struct ctl *ctl, const char *target, struct json_t
     return ctl_follow(ctl, operation);
 }
 
+static struct json_t *site_body(const struct ctl *ctl, const char *site)
+{
+    struct json_t *body = ctl_body(ctl);
+
+    json_put_text(body, "site", site);
+    return body;
+}
+
 int ctl_promote(const struct ctl *ctl)
 {
-    struct json_t *body;
-    struct ctl_service service;
-    char target[200];
-    int exit_code;
+    if (ctl->force != NULL && ctl->confirm == NULL) {
+        struct ctl_text what =
+            ctl_format("You override %s for service %s. What these gates protect is lost if you are wrong.", ctl->force,
+                       ctl->service);
 
-    if (ctl->operand_count != 1)
-        return ctl_usage(ctl, "promote: name the site: coordctl promote SITE [-s SERVICE]");
-    if (ctl->force != NULL && ctl->reason == NULL)
-        return ctl_usage(ctl, "promote: --force needs --reason \"WHY\": it stands in the report");
-    if (!ctl_choose_service(ctl, ctl->service, &service, &exit_code))
-        return exit_code;
-    if (ctl->force != NULL && ctl->confirm == NULL && !ctl->interactive)
-        return ctl_usage(ctl, "promote: --force without a terminal needs --confirm %s", service.name);
-    if (ctl->force != NULL && ctl->confirm == NULL && !confirmed_at_terminal(ctl, service.name))
-        return ctl_fail(ctl, STATUS_REFUSED, NULL, "the name was not typed; nothing was done");
-    body = json_make_object();
-    json_put_text(body, "site", ctl->operands[0]);
-    ctl_put_override(ctl, body, service.name);
-    if (ctl->dry_run)
-        json_put_bool(body, "dry_run", true);
-    text_set(target, sizeof target, "/v1/services/%s/promote", service.encoded);
-    return ctl_start_operation(ctl, target, body);
+        if (!ctl->interactive)
+            return ctl_usage(ctl, "promote: --force without a terminal needs --confirm %s", ctl->service);
+        if (!ctl_confirm(ctl, what.text, ctl->service))
+            return ctl_fail(ctl, STATUS_REFUSED, NULL, "the name was not typed; nothing was done");
+    }
+    return start(ctl, "/promote", site_body(ctl, ctl->operands[0]));
 }
 
 int ctl_takeover(const struct ctl *ctl)
 {
-    struct json_t *body;
-    struct ctl_service service;
-    char target[200];
-    int exit_code;
-
-    if (!ctl_choose_service(ctl, ctl->operand_count > 0 ? ctl->operands[0] : ctl->service, &service, &exit_code))
-        return exit_code;
-    body = json_make_object();
-    if (ctl->reason != NULL)
-        json_put_text(body, "reason", ctl->reason);
-    text_set(target, sizeof target, "/v1/services/%s/takeover", service.encoded);
-    return ctl_start_operation(ctl, target, body);
+    return start(ctl, "/takeover", ctl_body(ctl));
 }
 
 int ctl_run(const struct ctl *ctl)
 {
     struct json_t *body;
-    struct ctl_service service;
-    char target[300], name[100];
-    int exit_code;
+    char name[100];
 
-    if (ctl->operand_count == 0 || !http_encode(ctl->operands[0], name, sizeof name))
-        return ctl_usage(ctl, "run: name the runbook: coordctl run RUNBOOK [-s SERVICE]");
-    if (ctl->operand_count > 2)
-        return ctl_usage(ctl, "run: a runbook takes one argument: put quotes around one that has blanks");
-    if (!ctl_choose_service(ctl, ctl->service, &service, &exit_code))
-        return exit_code;
-    body = json_make_object();
+    if (!http_encode(ctl->operands[0], name, sizeof name))
+        return ctl_usage(ctl, "run: the runbook's name is too long");
+    body = ctl_body(ctl);
     if (ctl->operand_count > 1)
         json_put_text(body, "argument", ctl->operands[1]);
-    if (ctl->site != NULL)
-        json_put_text(body, "site", ctl->site);
-    if (ctl->reason != NULL)
-        json_put_text(body, "reason", ctl->reason);
-    text_set(target, sizeof target, "/v1/services/%s/runbooks/%s", service.encoded, name);
-    return ctl_start_operation(ctl, target, body);
+    return start(ctl, ctl_format("/runbooks/%s", name).text, body);
 }
 
 int ctl_rejoin(const struct ctl *ctl)
 {
-    struct json_t *body;
-    struct ctl_service service;
-    char target[200];
-    int exit_code;
+    return start(ctl, "/rejoin", site_body(ctl, ctl->operands[0]));
+}
 
-    if (ctl->operand_count != 1)
-        return ctl_usage(ctl, "rejoin: name the site: coordctl rejoin SITE [-s SERVICE]");
-    if (!ctl_choose_service(ctl, ctl->service, &service, &exit_code))
+/* ---- switchover and failback ---- */
+
+static const struct json_t *site_of(const struct json_t *service, const char *name)
+{
+    const struct json_t *sites = json_look(service, "sites");
+
+    for (size_t i = 0; i < json_item_count(sites); i++)
+        if (strcmp(ctl_word(json_item(sites, i), "site"), name) == 0)
+            return json_item(sites, i);
+    return NULL;
+}
+
+/* Until the site could take over; says what is in the way, each time that it is something else. */
+static bool await_ready(const struct ctl *ctl, const char *site, int64_t patience_ms)
+{
+    int64_t began_us = clock_now_us();
+    char said[200] = "";
+    bool ready = false;
+
+    while (!ready && clock_now_us() - began_us < patience_ms * 1000) {
+        int exit_code;
+        struct json_t *answer = ctl_call(ctl, ctl_service_path(ctl, "").text, NULL, &exit_code);
+        const struct json_t *found = site_of(answer, site);
+        const char *obstacle = json_look_text(found, "obstacle");
+
+        if (answer == NULL)
+            return false; /* it was said why */
+        ready = json_look_bool(found, "ready");
+        if (obstacle == NULL)
+            obstacle = "it has to follow the primary first";
+        if (!ready && !ctl->json && strcmp(said, obstacle) != 0) {
+            (void)fprintf(ctl->out, "waits until %s is ready: %s\n", site, obstacle);
+            (void)fflush(ctl->out);
+            text_set(said, sizeof said, "%s", obstacle);
+        }
+        json_free(answer);
+        if (!ready)
+            (void)usleep(FOLLOW_MS * 1000);
+    }
+    return ready;
+}
+
+static int move(const struct ctl *ctl, const char *from, const char *to)
+{
+    int exit_code = start(ctl, "/switchover", site_body(ctl, to));
+
+    if (exit_code != CTL_OK || ctl->dry_run || ctl->no_wait || ctl->json || strcmp(from, to) == 0)
         return exit_code;
-    body = json_make_object();
-    json_put_text(body, "site", ctl->operands[0]);
-    text_set(target, sizeof target, "/v1/services/%s/rejoin", service.encoded);
-    return ctl_start_operation(ctl, target, body);
+    if (await_ready(ctl, from, WHOLE_MS))
+        (void)fprintf(ctl->out, "%s is a standby, and could take over\n", from);
+    else
+        (void)fprintf(ctl->out, "the service has moved, and %s is no standby yet: docs/rejoin.md\n", from);
+    return CTL_OK;
+}
+
+/* Waits afterwards until the old primary could take over again. A failback is a switchover to the site that the services file calls `primary`, once that
+ * site is ready. */
+int ctl_switchover(const struct ctl *ctl)
+{
+    bool home = strcmp(ctl->command, "failback") == 0;
+    char from[NAME_MAX_BYTES], to[NAME_MAX_BYTES];
+    int exit_code;
+    struct json_t *answer = ctl_call(ctl, ctl_service_path(ctl, "").text, NULL, &exit_code);
+
+    if (answer == NULL)
+        return exit_code;
+    text_set(from, sizeof from, "%s", ctl_word(answer, "primary"));
+    text_set(to, sizeof to, "%s", home ? ctl_word(answer, "home") : ctl->operands[0]);
+    json_free(answer);
+    if (home && !ctl->dry_run && strcmp(from, to) != 0 &&
+        !await_ready(ctl, to, ctl->timeout_ms > 0 ? ctl->timeout_ms : HOME_MS_DEFAULT))
+        return ctl_fail(ctl, STATUS_TIMED_OUT, "docs/rejoin.md", "%s is not ready, so nothing was moved", to);
+    return move(ctl, from, to);
+}
+
+/* ---- one request, and one line of answer ---- */
+
+static void print_message(const struct ctl *ctl, const struct json_t *answer)
+{
+    const char *message = json_look_text(answer, "message");
+
+    (void)fprintf(ctl->out, "%s\n", message != NULL ? message : "done");
+}
+
+int ctl_service_action(const struct ctl *ctl)
+{
+    struct json_t *body = ctl_body(ctl);
+
+    if (ctl->for_ms > 0)
+        json_put_int(body, "for_ms", ctl->for_ms);
+    return ctl_show_until_known(ctl, ctl_service_path(ctl, ctl_format("/%s", ctl->command).text).text, body,
+                                print_message);
+}
+
+int ctl_operation_action(const struct ctl *ctl)
+{
+    const char *action = ctl->command;
+    bool skip = strcmp(action, "skip") == 0, of_step = skip || strcmp(action, "retry") == 0;
+    char encoded[64];
+    struct json_t *body;
+
+    if (ctl->operand_count < (of_step ? 2u : 1u) || (ctl->fenced && ctl->operand_count > 1) ||
+        !http_encode(ctl->operands[0], encoded, sizeof encoded))
+        return ctl_usage(ctl, "%s: name one operation by its number%s (coordctl incidents)", action,
+                         of_step ? ", and a step" : "");
+    if (ctl->fenced && (ctl->reason == NULL || ctl->confirm == NULL))
+        return ctl_usage(
+            ctl, "approve --fenced: you vouch that the old primary is off: add --reason \"WHY\" --confirm SERVICE");
+    if (skip && ctl->reason == NULL)
+        return ctl_usage(ctl, "skip: add --reason \"WHY\"");
+    body = ctl_body(ctl);
+    if (ctl->operand_count == 2)
+        json_put_text(body, "step", ctl->operands[1]);
+    if (ctl->fenced) {
+        json_put_bool(body, "fenced", true);
+        json_put_text(body, "confirm", ctl->confirm);
+    }
+    return ctl_show(ctl, ctl_format("/v1/operations/%s/%s", encoded, action).text, body, print_message);
 }

@@ -51,15 +51,6 @@ static char *pem_of(const char *file)
 
 /* ---- report ---- */
 
-static int print_page(const struct ctl *ctl, const struct json_t *record, const char *pem)
-{
-    char *page = page_of(ctl, record, pem);
-
-    (void)fputs(page, ctl->out);
-    free(page);
-    return CTL_OK;
-}
-
 /* The record as its node has signed it, or with html a page that holds it. */
 static int print_answer(const struct ctl *ctl, const char *body, bool html)
 {
@@ -72,7 +63,7 @@ static int print_answer(const struct ctl *ctl, const char *body, bool html)
     if (tls_signed_open(pem, NULL, &seen, &err) != STATUS_OK || (record = record_of(&seen, &err)) == NULL)
         exit_code = ctl_fail(ctl, err.status, NULL, "%s: %s", ctl_contact(ctl), err.text);
     else if (html)
-        exit_code = print_page(ctl, record, pem);
+        ctl_report_page(ctl, true, record, pem);
     else
         (void)fputs(pem, ctl->out);
     json_free(record);
@@ -82,9 +73,10 @@ static int print_answer(const struct ctl *ctl, const char *body, bool html)
 }
 
 /* A node that has no certificate gives a page that says so. */
-static int print_signed(const struct ctl *ctl, const char *target, const char *plain_target, bool html)
+static int print_signed(const struct ctl *ctl, const char *plain_target, bool html)
 {
-    struct http_call_request request = { .method = "GET", .target = target };
+    struct ctl_text target = ctl_format("%s?format=signed", plain_target);
+    struct http_call_request request = { .method = "GET", .target = target.text };
     struct http_call_answer answer;
     struct json_t *record;
     struct error err = ERROR_NONE;
@@ -93,9 +85,9 @@ static int print_signed(const struct ctl *ctl, const char *target, const char *p
     if (ctl_request(ctl, &request, &answer, &err) != STATUS_OK) {
         exit_code = ctl_fail(ctl, err.status, ctl_contact_fix(ctl, err.status), "%s", err.text);
     } else if (answer.code == 409 && html) {
-        record = ctl_call(ctl, "GET", plain_target, NULL, &exit_code);
+        record = ctl_call(ctl, plain_target, NULL, &exit_code);
         if (record != NULL)
-            exit_code = print_page(ctl, record, NULL);
+            ctl_report_page(ctl, true, record, NULL);
         json_free(record);
     } else if (answer.code / 100 != 2) {
         exit_code = ctl_say_refusal(ctl, &answer);
@@ -106,28 +98,22 @@ static int print_signed(const struct ctl *ctl, const char *target, const char *p
     return exit_code;
 }
 
+static void print_markdown(const struct ctl *ctl, const struct json_t *record)
+{
+    ctl_report_page(ctl, false, record, NULL);
+}
+
 int ctl_report(const struct ctl *ctl)
 {
     bool html = ctl->format != NULL && strcmp(ctl->format, "html") == 0;
-    char encoded[64], plain[120], target[140];
-    struct json_t *record;
-    int exit_code;
+    char encoded[64], plain[120];
 
     if (ctl->operand_count != 1 || !http_encode(ctl->operands[0], encoded, sizeof encoded))
         return ctl_usage(ctl, "report: name one operation by its number (coordctl incidents)");
     if (ctl->format != NULL && !html && strcmp(ctl->format, "signed") != 0)
         return ctl_usage(ctl, "report: --format: expected html or signed, got '%s'", ctl->format);
     text_set(plain, sizeof plain, "/v1/incidents/%s", encoded);
-    text_set(target, sizeof target, "%s?format=signed", plain);
-    if (ctl->format != NULL)
-        return print_signed(ctl, target, plain, html);
-    record = ctl_call(ctl, "GET", plain, NULL, &exit_code);
-    if (record != NULL && ctl->json)
-        ctl_print_json(ctl, record);
-    else if (record != NULL)
-        ctl_report_page(ctl, false, record, NULL);
-    json_free(record);
-    return exit_code;
+    return ctl->format != NULL ? print_signed(ctl, plain, html) : ctl_show(ctl, plain, NULL, print_markdown);
 }
 
 /* ---- report verify ---- */
@@ -268,7 +254,7 @@ static int verify_file(const struct ctl *ctl, const char *path, const char *auth
     if (tls_signed_open(pem, authority, &seen, &err) != STATUS_OK || (record = record_of(&seen, &err)) == NULL)
         exit_code = ctl_fail(ctl, err.status, NULL, "%s: %s", path, err.text);
     else if (anew)
-        exit_code = print_page(ctl, record, pem);
+        ctl_report_page(ctl, true, record, pem);
     else
         exit_code = compare(ctl, path, file, record, pem);
     if (exit_code == CTL_OK && !anew)
@@ -284,12 +270,12 @@ static int verify_file(const struct ctl *ctl, const char *path, const char *auth
 
 int ctl_report_verify(const struct ctl *ctl)
 {
-    bool anew = ctl->format != NULL && strcmp(ctl->format, "html") == 0, several = ctl->operand_count > 2;
+    bool anew = ctl->format != NULL && strcmp(ctl->format, "html") == 0, several = ctl->operand_count > 1;
     char authority[PATH_MAX_BYTES];
     struct links links = { .all = NULL };
     int exit_code = CTL_OK;
 
-    if (ctl->operand_count < 2 || (anew && several))
+    if (anew && several)
         return ctl_usage(ctl, "report verify: name one file");
     if (ctl->format != NULL && !anew)
         return ctl_usage(ctl, "report verify: --format: expected html, got '%s'", ctl->format);
@@ -297,7 +283,7 @@ int ctl_report_verify(const struct ctl *ctl)
         return ctl_usage(ctl, "report verify: --authority FILE: the certificate of the cluster's authority");
     text_set(authority, sizeof authority, "%s%s", ctl->authority != NULL ? ctl->authority : ctl->pki,
              ctl->authority != NULL ? "" : "/authority.crt");
-    for (size_t i = 1; i < ctl->operand_count && exit_code == CTL_OK; i++)
+    for (size_t i = 0; i < ctl->operand_count && exit_code == CTL_OK; i++)
         exit_code = verify_file(ctl, ctl->operands[i], authority, &links);
     for (size_t i = 0; several && i < links.count && exit_code == CTL_OK; i++)
         exit_code = check_link(ctl, &links, &links.all[i]);

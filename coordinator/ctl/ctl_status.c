@@ -3,7 +3,6 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "io/clock.h"
-#include "io/http_call.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -298,10 +297,10 @@ static int print_status(const struct ctl *ctl, const struct json_t *status, cons
 static int look(const struct ctl *ctl)
 {
     int exit_code;
-    struct json_t *status = ctl_call(ctl, "GET", "/v1/status", NULL, &exit_code);
+    struct json_t *status = ctl_call(ctl, "/v1/status", NULL, &exit_code);
 
     if (status != NULL)
-        exit_code = print_status(ctl, status, ctl->operand_count > 0 ? ctl->operands[0] : ctl->service);
+        exit_code = print_status(ctl, status, ctl->service);
     json_free(status);
     return exit_code;
 }
@@ -432,12 +431,5 @@ static void print_why(const struct ctl *ctl, const struct json_t *why)
 
 int ctl_why(const struct ctl *ctl)
 {
-    struct ctl_service service;
-    char target[200];
-    int exit_code;
-
-    if (!ctl_choose_service(ctl, ctl->operand_count > 0 ? ctl->operands[0] : ctl->service, &service, &exit_code))
-        return exit_code;
-    text_set(target, sizeof target, "/v1/services/%s/why", service.encoded);
-    return ctl_show(ctl, ctl_call(ctl, "GET", target, NULL, &exit_code), &exit_code, print_why);
+    return ctl_show(ctl, ctl_service_path(ctl, "/why").text, NULL, print_why);
 }

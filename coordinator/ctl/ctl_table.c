@@ -4,6 +4,7 @@
 #include "base/text.h"
 
 #include <inttypes.h>
+#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -15,7 +16,18 @@ struct ctl_table {
     char **cells; /* row by row; row 0 is the headings */
 };
 
-static void add_row(struct ctl_table *t, const char *const *cells)
+struct ctl_text ctl_format(const char *format, ...)
+{
+    struct ctl_text out;
+    va_list args;
+
+    va_start(args, format);
+    text_set_list(out.text, sizeof out.text, format, args);
+    va_end(args);
+    return out;
+}
+
+void ctl_table_row(struct ctl_table *t, const char *const *cells)
 {
     if (t->row_count == t->row_capacity) {
         t->row_capacity = t->row_capacity == 0 ? 16 : t->row_capacity * 2;
@@ -38,13 +50,8 @@ struct ctl_table *ctl_table_create(const char *const *headings, size_t column_co
     ASSERT(t != NULL);
     ASSERT(column_count <= CTL_COLUMNS_MAX);
     t->column_count = column_count;
-    add_row(t, headings);
+    ctl_table_row(t, headings);
     return t;
-}
-
-void ctl_table_row(struct ctl_table *table, const char *const *cells)
-{
-    add_row(table, cells);
 }
 
 /* Columns that a terminal needs: bytes that do not continue a character. */

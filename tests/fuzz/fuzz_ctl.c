@@ -20,22 +20,6 @@ enum status __wrap_http_call(const struct http_call_request *request, struct htt
     return STATUS_OK;
 }
 
-static int list_members(const struct ctl *ctl)
-{
-    struct ctl without_operand = *ctl;
-
-    without_operand.operand_count = 0;
-    return ctl_members(&without_operand);
-}
-
-static int check_drill(const struct ctl *ctl)
-{
-    struct ctl check = *ctl;
-
-    check.operands[0] = "check";
-    return ctl_drill(&check);
-}
-
 /* The page for others, as it is made of a signed record. */
 static int write_page(const struct ctl *ctl)
 {
@@ -66,19 +50,23 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                                                               ctl_events,
                                                               ctl_incidents,
                                                               ctl_report,
-                                                              ctl_config,
+                                                              ctl_config_show,
                                                               ctl_promote,
                                                               ctl_service_action,
                                                               ctl_operation_action,
-                                                              list_members,
+                                                              ctl_members_list,
                                                               write_page,
-                                                              check_drill,
+                                                              ctl_drill_check,
                                                               ctl_plan };
     static const int codes[] = { 200, 202, 400, 404, 409, 503 };
     struct fuzz_input in = { data, size };
-    struct ctl ctl = {
-        .socket_path = "/x", .service = "app", .operand_count = 1, .operands = { "app" }, .no_wait = true
-    };
+    struct ctl ctl = { .socket_path = "/x",
+                       .sub = "check",
+                       .service = "app",
+                       .chosen_encoded = "app",
+                       .operand_count = 1,
+                       .operands = { "app" },
+                       .no_wait = true };
     size_t at = fuzz_u8(&in) % (sizeof commands / sizeof commands[0]), out_bytes = 0, err_bytes = 0;
     uint8_t how = fuzz_u8(&in);
     char *out = NULL, *said = NULL;

@@ -207,9 +207,10 @@ static void one_operand_too_many_is_refused(void **state)
         if (run_line(surplus[i]) != 2 || out[0] != '\0')
             fail_msg("%s: %s", surplus[i], out);
     assert_int_equal(run("status", "app", "junk"), 2);
-    assert_says(err, "coordctl: status: 'junk' is one too many\n  way out: coordctl help status\n");
+    assert_says(err, "coordctl: status: 'junk' is one too many (put quotes around a text that has blanks)\n  way out: "
+                     "coordctl help status\n");
     assert_int_equal(run_line("members demot b1 --dry-run"), 2);
-    assert_says(err, "coordctl: members: say list, add, remove, ");
+    assert_says(err, "coordctl: members: expected one of: list, add, remove|");
     api_fixture_end(&fixture);
 }
 
