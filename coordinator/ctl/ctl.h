@@ -111,6 +111,7 @@ const char *ctl_contact(const struct ctl *ctl); /* the socket or server that was
 
 /* ---- ctl_table.c: how it looks ---- */
 
+void ctl_print(const struct ctl *ctl, const char *format, ...) __attribute__((format(printf, 2, 3))); /* on `out` */
 struct ctl_text ctl_format(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 #define CTL_COLUMNS_MAX 10
@@ -123,20 +124,28 @@ void ctl_table_print(struct ctl_table *table, const struct ctl *ctl, int indent)
 
 /* The text of that key; "-" when there is none. */
 const char *ctl_word(const struct json_t *object, const char *key);
+const char *ctl_item(const struct json_t *list, size_t index); /* likewise, of a list of texts */
+/* Whether the text of that key is `word`. */
+bool ctl_is(const struct json_t *object, const char *key, const char *word);
+/* The first item of the list whose text of that key is `word`; NULL: none. */
+const struct json_t *ctl_find(const struct json_t *list, const char *key, const char *word);
+/* The number of that key as text; "0" when there is none. */
+struct ctl_text ctl_digits(const struct json_t *object, const char *key);
 /* The number of that key; no sum of a few of them overflows, whatever a node sends. */
 int64_t ctl_number(const struct json_t *object, const char *key, int64_t otherwise);
 
 enum ctl_color { CTL_PLAIN, CTL_GREEN, CTL_YELLOW, CTL_RED, CTL_BOLD };
 const char *ctl_color_on(const struct ctl *ctl, enum ctl_color color);
 const char *ctl_color_off(const struct ctl *ctl);
+struct ctl_text ctl_paint(const struct ctl *ctl, enum ctl_color color, const char *word);
 /* ok/up/done green, warning/degraded yellow, critical/down/failed red. */
 enum ctl_color ctl_color_of(const char *word);
 
-#define CTL_TIME_MAX_BYTES 32
 /* Local time: "2026-03-01 12:00:00.123", or "12:00:00.123" without the day. */
-void ctl_time(int64_t at_ms, bool with_day, char out[CTL_TIME_MAX_BYTES]);
+struct ctl_text ctl_time(int64_t at_ms, bool with_day);
+struct ctl_text ctl_utc(int64_t at_ms, bool with_day); /* the same in UTC */
 /* "0.42 s", "12.3 s", "4 min 10 s". */
-void ctl_span(int64_t ms, char out[CTL_TIME_MAX_BYTES]);
+struct ctl_text ctl_span(int64_t ms);
 /* For what does not come out of an answer (those were cleaned when they came): through text_clean(). */
 void ctl_print_clean(FILE *out, const char *text);
 
@@ -155,6 +164,7 @@ void ctl_by_hand(const struct ctl *ctl, const struct json_t *operation);
 int ctl_why(const struct ctl *ctl);
 /* Whether a failover would start by itself: what blocks comes first, what is well is one line. */
 void ctl_gates(const struct ctl *ctl, const struct json_t *why);
+bool ctl_gate_blocks(const struct json_t *gate);
 int ctl_plan(const struct ctl *ctl);
 int ctl_promote(const struct ctl *ctl);
 /* Says what an operation does until it has ended. */

@@ -38,7 +38,7 @@ void ctl_print_json(const struct ctl *ctl, const struct json_t *value)
     char *text = json_print(value);
 
     text_clean(text, strlen(text), false); /* a key that no answer of ours has was not cleaned when it came */
-    (void)fprintf(ctl->out, "%s\n", text);
+    ctl_print(ctl, "%s\n", text);
     free(text);
 }
 

@@ -24,7 +24,7 @@ static int run_help(const struct ctl *ctl);
 
 static int run_version(const struct ctl *ctl)
 {
-    (void)fprintf(ctl->out, ctl->json ? "{\"version\":\"%s\"}\n" : "coordctl %s\n", COORD_VERSION);
+    ctl_print(ctl, ctl->json ? "{\"version\":\"%s\"}\n" : "coordctl %s\n", COORD_VERSION);
     return CTL_OK;
 }
 
@@ -233,8 +233,8 @@ int ctl_dispatch(struct ctl *ctl, char *options)
 
 static void print_entry(const struct ctl *ctl, const char *lead, const struct ctl_command *entry)
 {
-    (void)fprintf(ctl->out, "%s%s%s%s%s%s\n        %s\n", lead, entry->name, entry->sub != NULL ? " " : "",
-                  entry->sub != NULL ? entry->sub : "", entry->usage[0] != '\0' ? " " : "", entry->usage, entry->help);
+    ctl_print(ctl, "%s%s%s%s%s%s\n        %s\n", lead, entry->name, entry->sub != NULL ? " " : "",
+              entry->sub != NULL ? entry->sub : "", entry->usage[0] != '\0' ? " " : "", entry->usage, entry->help);
 }
 
 /* `help members add` is about that line alone, `help members` about all of them. */
@@ -255,28 +255,27 @@ static int run_help(const struct ctl *ctl)
 {
     if (ctl->operand_count > 0)
         return help_with_one(ctl);
-    (void)fprintf(ctl->out, "coordctl [-S SOCKET] [--json] [--timeout DURATION] COMMAND\n\n");
+    ctl_print(ctl, "coordctl [-S SOCKET] [--json] [--timeout DURATION] COMMAND\n\n");
     for (size_t i = 0; i < COMMAND_COUNT; i++)
         if (commands[i].help != NULL)
             print_entry(ctl, "  ", &commands[i]);
-    (void)fprintf(
-        ctl->out,
-        "\n-S, --socket PATH  of the node's `socket:`; else $COORD_SOCKET, else " CTL_SOCKET_DEFAULT "\n"
-        "--server HOST:PORT,...  of a node's `api:` instead, under TLS; the first that can be reached; else "
-        "$COORD_SERVER\n"
-        "--pki DIR          client.crt, client.key and authority.crt for it; else $COORD_PKI; each file also by\n"
-        "                   --certificate, --key, --authority FILE\n"
-        "--json             the answer as one JSON object\n"
-        "--timeout 30s      how long to wait for an answer (promote, switchover: for its end)\n\n"
-        "exit codes: 0 ok, 1 refused or failed, 2 usage, 3 no quorum or unreachable, 4 timed out\n"
-        "docs/...: in /usr/share/doc/coord; what you see and what you type then: docs/runbook.md\n");
+    ctl_print(ctl,
+              "\n-S, --socket PATH  of the node's `socket:`; else $COORD_SOCKET, else " CTL_SOCKET_DEFAULT "\n"
+              "--server HOST:PORT,...  of a node's `api:` instead, under TLS; the first that can be reached; else "
+              "$COORD_SERVER\n"
+              "--pki DIR          client.crt, client.key and authority.crt for it; else $COORD_PKI; each file also by\n"
+              "                   --certificate, --key, --authority FILE\n"
+              "--json             the answer as one JSON object\n"
+              "--timeout 30s      how long to wait for an answer (promote, switchover: for its end)\n\n"
+              "exit codes: 0 ok, 1 refused or failed, 2 usage, 3 no quorum or unreachable, 4 timed out\n"
+              "docs/...: in /usr/share/doc/coord; what you see and what you type then: docs/runbook.md\n");
     return CTL_OK;
 }
 
 static void print_words(const struct ctl *ctl, const char *list)
 {
     for (; *list != '\0'; list += strcspn(list, " |"), list += strspn(list, " |"))
-        (void)fprintf(ctl->out, "%.*s\n", (int)strcspn(list, " |"), list);
+        ctl_print(ctl, "%.*s\n", (int)strcspn(list, " |"), list);
 }
 
 /* What the command is about, as the node knows it; nothing when none answers. */
@@ -294,9 +293,9 @@ static void print_names(const struct ctl *ctl, const char *usage)
         const struct json_t *service = json_item(services, i), *sites = json_look(service, "sites");
 
         if (begins(usage, "[SERVICE]"))
-            (void)fprintf(ctl->out, "%s\n", ctl_word(service, "name"));
+            ctl_print(ctl, "%s\n", ctl_word(service, "name"));
         for (size_t j = 0; begins(usage, "SITE") && j < json_item_count(sites); j++)
-            (void)fprintf(ctl->out, "%s\n", ctl_word(json_item(sites, j), "site"));
+            ctl_print(ctl, "%s\n", ctl_word(json_item(sites, j), "site"));
     }
     json_free(status);
 }

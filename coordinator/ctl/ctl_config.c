@@ -17,12 +17,11 @@ static void print_changes(const struct ctl *ctl, const struct json_t *changes)
         const char *old = json_look_text(change, "old"), *new = json_look_text(change, "new");
 
         if (old == NULL)
-            (void)fprintf(ctl->out, "%s+ %s: %s%s\n", ctl_color_on(ctl, CTL_GREEN), path, new, ctl_color_off(ctl));
+            ctl_print(ctl, "%s+ %s: %s%s\n", ctl_color_on(ctl, CTL_GREEN), path, new, ctl_color_off(ctl));
         else if (new == NULL)
-            (void)fprintf(ctl->out, "%s- %s: %s%s\n", ctl_color_on(ctl, CTL_RED), path, old, ctl_color_off(ctl));
+            ctl_print(ctl, "%s- %s: %s%s\n", ctl_color_on(ctl, CTL_RED), path, old, ctl_color_off(ctl));
         else
-            (void)fprintf(ctl->out, "%s~ %s: %s -> %s%s\n", ctl_color_on(ctl, CTL_YELLOW), path, old, new,
-                          ctl_color_off(ctl));
+            ctl_print(ctl, "%s~ %s: %s -> %s%s\n", ctl_color_on(ctl, CTL_YELLOW), path, old, new, ctl_color_off(ctl));
     }
 }
 
@@ -35,16 +34,14 @@ static void print_answer(const struct ctl *ctl, const struct json_t *answer)
 
     print_changes(ctl, changes);
     if (count == 0)
-        (void)fprintf(ctl->out, "no difference to version %" PRId64 "\n", version);
+        ctl_print(ctl, "no difference to version %" PRId64 "\n", version);
     else if (json_look_bool(answer, "applied"))
-        (void)fprintf(ctl->out, "applied as version %" PRId64 ": %zu change%s\n", version, count,
-                      count == 1 ? "" : "s");
+        ctl_print(ctl, "applied as version %" PRId64 ": %zu change%s\n", version, count, count == 1 ? "" : "s");
     else
-        (void)fprintf(ctl->out, "%zu change%s to version %" PRId64 "; nothing was applied\n", count,
-                      count == 1 ? "" : "s", version);
+        ctl_print(ctl, "%zu change%s to version %" PRId64 "; nothing was applied\n", count, count == 1 ? "" : "s",
+                  version);
     if (refused != NULL)
-        (void)fprintf(ctl->out, "%snow it would be refused: %s%s\n", ctl_color_on(ctl, CTL_RED), refused,
-                      ctl_color_off(ctl));
+        ctl_print(ctl, "%snow it would be refused: %s%s\n", ctl_color_on(ctl, CTL_RED), refused, ctl_color_off(ctl));
 }
 
 /* Typed right behind the start of a new cluster's nodes: which sites there are stands in the entry that their first leader writes. */
@@ -102,8 +99,7 @@ int ctl_apply(const struct ctl *ctl)
 
 static void print_file(const struct ctl *ctl, const struct json_t *answer)
 {
-    (void)fprintf(ctl->out, "# version %" PRId64 "\n%s", json_look_int(answer, "version", 0),
-                  json_look_text(answer, "yaml"));
+    ctl_print(ctl, "# version %" PRId64 "\n%s", json_look_int(answer, "version", 0), json_look_text(answer, "yaml"));
 }
 
 int ctl_config_show(const struct ctl *ctl)

@@ -470,15 +470,9 @@ static enum status plan_step(struct plan *p, const struct service_config *servic
 static site_id place_now(const struct json_t *status, const struct service_config *service,
                          struct services_offline *sites)
 {
-    const struct json_t *services = json_look(status, "services");
+    const char *primary = json_look_text(ctl_find(json_look(status, "services"), "name", service->name), "primary");
 
-    for (size_t i = 0; i < json_item_count(services); i++) {
-        const char *name = json_look_text(json_item(services, i), "name");
-        const char *primary = json_look_text(json_item(services, i), "primary");
-        if (text_equal(name, service->name) && primary != NULL)
-            return services_offline_site(sites, primary);
-    }
-    return service->primary;
+    return primary != NULL ? services_offline_site(sites, primary) : service->primary;
 }
 
 /* The health checks of every service that is asked for, or once all of them are there the records. *planned: of how many. */

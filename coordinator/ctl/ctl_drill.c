@@ -15,7 +15,7 @@ struct survey {
     const struct ctl *ctl;
     char target[NAME_MAX_BYTES]; /* where it would go; "": nobody knows */
     struct json_t *findings;     /* objects: blocks, what, way_out */
-    struct json_t *asked;        /* the names of the nodes that have answered */
+    struct json_t *asked;        /* a key for each node that has answered */
     struct json_t *first;        /* what the first of them has answered; NULL: none has */
 };
 
@@ -26,9 +26,8 @@ static void add(struct survey *d, bool blocks, const char *node, const char *wha
     char text[TEXT_MAX_BYTES];
 
     text_set(text, sizeof text, "%s%s%s", node != NULL ? node : "", node != NULL ? ": " : "", what);
-    for (size_t i = 0; i < json_item_count(d->findings); i++)
-        if (strcmp(ctl_word(json_item(d->findings, i), "what"), text) == 0)
-            return;
+    if (ctl_find(d->findings, "what", text) != NULL)
+        return;
     finding = json_make_object();
     json_put_bool(finding, "blocks", blocks);
     json_put_text(finding, "what", text);
@@ -49,12 +48,7 @@ static void add_judgement(struct survey *d, const char *node, const struct json_
 
 static const struct json_t *service_in(const struct survey *d, const struct json_t *status)
 {
-    const struct json_t *services = json_look(status, "services");
-
-    for (size_t i = 0; i < json_item_count(services); i++)
-        if (strcmp(ctl_word(json_item(services, i), "name"), d->ctl->service) == 0)
-            return json_item(services, i);
-    return NULL;
+    return ctl_find(json_look(status, "services"), "name", d->ctl->service);
 }
 
 /* A gate that says no stands in the summary as well. */
@@ -72,7 +66,7 @@ static void look_at_node(struct survey *d, const struct json_t *status)
     const struct json_t *service = service_in(d, status);
     const char *name = ctl_word(node, "name");
 
-    json_append_text(d->asked, name);
+    json_put_bool(d->asked, name, true);
     add_judgement(d, name, json_look(node, "certificates"));
     add_judgement(d, name, json_look(node, "disk"));
     add_judgement(d, name, json_look(node, "missing"));
@@ -84,14 +78,12 @@ static void look_at_node(struct survey *d, const struct json_t *status)
 
 /* ---- what the cluster says ---- */
 
-/* Hold-down passes by itself when its time has come. */
 static void look_at_gates(struct survey *d, const struct json_t *why)
 {
     const struct json_t *gates = json_look(why, "gates");
 
     for (size_t i = 0; i < json_item_count(gates); i++)
-        if (!json_look_bool(json_item(gates, i), "passed") &&
-            strcmp(ctl_word(json_item(gates, i), "gate"), "hold_down") != 0)
+        if (ctl_gate_blocks(json_item(gates, i)))
             add(d, true, NULL, ctl_word(json_item(gates, i), "reason"), NULL);
 }
 
@@ -101,14 +93,6 @@ static bool follows_a_check(const struct survey *d)
     return d->ctl->mode != NULL && text_equal(d->ctl->mode, "check");
 }
 
-static bool was_asked(const struct survey *d, const char *name)
-{
-    for (size_t i = 0; i < json_item_count(d->asked); i++)
-        if (strcmp(json_item_text(d->asked, i), name) == 0)
-            return true;
-    return false;
-}
-
 static void look_at_members(struct survey *d)
 {
     const struct json_t *cluster = json_look(d->first, "cluster"), *nodes = json_look(cluster, "nodes");
@@ -116,14 +100,14 @@ static void look_at_members(struct survey *d)
     char unasked[TEXT_MAX_BYTES] = "";
 
     for (size_t i = 0; i < json_item_count(warnings); i++)
-        add(d, false, NULL, json_item_text(warnings, i) != NULL ? json_item_text(warnings, i) : "?", NULL);
+        add(d, false, NULL, ctl_item(warnings, i), NULL);
     for (size_t i = 0; i < json_item_count(nodes); i++) {
         const struct json_t *node = json_item(nodes, i);
         const char *name = ctl_word(node, "name");
 
         if (!json_look_null(node, "heard") && !json_look_bool(node, "heard"))
             add(d, false, name, "it is silent", "start coordd there");
-        else if (!was_asked(d, name))
+        else if (!json_look_bool(d->asked, name))
             text_add(unasked, sizeof unasked, "%s%s", unasked[0] != '\0' ? ", " : "", name);
     }
     if (unasked[0] == '\0' || follows_a_check(d))
@@ -141,8 +125,7 @@ static void look_at_sites(struct survey *d)
         const struct json_t *site = json_item(sites, i);
         const char *name = ctl_word(site, "site");
 
-        if (strcmp(ctl_word(site, "role"), "primary") != 0 && strcmp(name, d->target) != 0 &&
-            !json_look_bool(site, "ready"))
+        if (!ctl_is(site, "role", "primary") && strcmp(name, d->target) != 0 && !json_look_bool(site, "ready"))
             add(d, false, name,
                 json_look_text(site, "obstacle") != NULL ? json_look_text(site, "obstacle") : "it is no ready standby",
                 "coordctl status");
@@ -153,18 +136,17 @@ static void look_at_schedule(struct survey *d)
 {
     const struct json_t *schedule = json_look(service_in(d, d->first), "schedule");
     const struct json_t *findings = json_look(schedule, "findings"), *rows = json_look(schedule, "drills");
-    char what[TEXT_MAX_BYTES], way_out[TEXT_MAX_BYTES];
+    const char *service = d->ctl->service;
 
-    text_set(way_out, sizeof way_out, "mend it, then coordctl drill start %s --mode check", d->ctl->service);
     for (size_t i = 0; json_item_text(findings, i) != NULL; i++)
-        add(d, false, "the last check found", json_item_text(findings, i), way_out);
+        add(d, false, "the last check found", json_item_text(findings, i),
+            ctl_format("mend it, then coordctl drill start %s --mode check", service).text);
     for (size_t i = 0; i < json_item_count(rows); i++) {
         const char *mode = ctl_word(json_item(rows, i), "mode");
 
-        text_set(what, sizeof what, "the %s drill is overdue", mode);
-        text_set(way_out, sizeof way_out, "coordctl drill start %s --mode %s", d->ctl->service, mode);
         if (json_look_bool(json_item(rows, i), "overdue"))
-            add(d, false, NULL, what, way_out);
+            add(d, false, NULL, ctl_format("the %s drill is overdue", mode).text,
+                ctl_format("coordctl drill start %s --mode %s", service, mode).text);
     }
 }
 
@@ -174,8 +156,8 @@ static bool drill_moved_within_a_year(const struct survey *d)
     const struct json_t *rows = json_look(json_look(service_in(d, d->first), "schedule"), "drills");
 
     for (size_t i = 0; i < json_item_count(rows); i++)
-        if ((text_equal(ctl_word(json_item(rows, i), "mode"), "switchover") ||
-             text_equal(ctl_word(json_item(rows, i), "mode"), "simulated-loss")) &&
+        if ((ctl_is(json_item(rows, i), "mode", "switchover") ||
+             ctl_is(json_item(rows, i), "mode", "simulated-loss")) &&
             ctl_number(json_item(rows, i), "last_ms", -YEAR_MS) > ctl_number(d->first, "now_ms", 0) - YEAR_MS)
             return true;
     return false;
@@ -189,8 +171,8 @@ static int64_t last_move(const struct survey *d, const struct json_t *incidents)
     for (size_t i = 0; i < json_item_count(incidents); i++) {
         const struct json_t *one = json_item(incidents, i);
 
-        if (strcmp(ctl_word(one, "state"), "done") == 0 && strcmp(ctl_word(one, "kind"), "takeover") != 0 &&
-            strcmp(ctl_word(one, "kind"), "runbook") != 0 && ctl_number(one, "ended_ms", 0) >= now_ms - YEAR_MS)
+        if (ctl_is(one, "state", "done") && !ctl_is(one, "kind", "takeover") && !ctl_is(one, "kind", "runbook") &&
+            ctl_number(one, "ended_ms", 0) >= now_ms - YEAR_MS)
             return ctl_number(one, "id", 0);
     }
     return 0;
@@ -199,15 +181,13 @@ static int64_t last_move(const struct survey *d, const struct json_t *incidents)
 /* Steps that nobody has seen work for long may have stopped working. */
 static void miss_a_drill(struct survey *d)
 {
-    char what[TEXT_MAX_BYTES], way_out[TEXT_MAX_BYTES];
+    const char *service = d->ctl->service;
 
-    text_set(what, sizeof what, "no failover and no switchover of %s was seen to work within a year", d->ctl->service);
-    text_set(
-        way_out, sizeof way_out,
-        "coordctl drill start %s --mode switchover; DNS and application alone, and nothing moves: coordctl takeover "
-        "%s",
-        d->ctl->service, d->ctl->service);
-    add(d, false, NULL, what, way_out);
+    add(d, false, NULL, ctl_format("no failover and no switchover of %s was seen to work within a year", service).text,
+        ctl_format("coordctl drill start %s --mode switchover; DNS and application alone, and nothing moves: coordctl "
+                   "takeover %s",
+                   service, service)
+            .text);
 }
 
 static void look_at_objective(struct survey *d, const struct json_t *report, int64_t id)
@@ -215,16 +195,13 @@ static void look_at_objective(struct survey *d, const struct json_t *report, int
     /* A move that skipped a step has no recovery time, but took at least as long as its database. */
     int64_t recovery_ms = ctl_number(report, "recovery_ms", ctl_number(report, "closed_ms", 0));
     int64_t wanted_ms = ctl_number(json_look(report, "objective"), "recovery_ms", 0);
-    char what[TEXT_MAX_BYTES], way_out[TEXT_MAX_BYTES], took[CTL_TIME_MAX_BYTES], wanted[CTL_TIME_MAX_BYTES];
 
-    if (wanted_ms <= 0 || recovery_ms <= wanted_ms)
-        return;
-    ctl_span(recovery_ms, took);
-    ctl_span(wanted_ms, wanted);
-    text_set(what, sizeof what, "when %s moved last, the recovery took %s; the objective is %s", d->ctl->service, took,
-             wanted);
-    text_set(way_out, sizeof way_out, "coordctl report %" PRId64 " says what would shorten it", id);
-    add(d, false, NULL, what, way_out);
+    if (wanted_ms > 0 && recovery_ms > wanted_ms)
+        add(d, false, NULL,
+            ctl_format("when %s moved last, the recovery took %s; the objective is %s", d->ctl->service,
+                       ctl_span(recovery_ms).text, ctl_span(wanted_ms).text)
+                .text,
+            ctl_format("coordctl report %" PRId64 " says what would shorten it", id).text);
 }
 
 /* ---- asking ---- */
@@ -332,10 +309,10 @@ static void print_findings(const struct ctl *ctl, const struct json_t *findings,
 
         if (json_look_bool(finding, "blocks") != blocks)
             continue;
-        (void)fprintf(ctl->out, "  %s%s%s  %s\n", ctl_color_on(ctl, blocks ? CTL_RED : CTL_YELLOW),
-                      blocks ? "BLOCKS " : "warning", ctl_color_off(ctl), ctl_word(finding, "what"));
+        ctl_print(ctl, "  %s  %s\n", ctl_paint(ctl, blocks ? CTL_RED : CTL_YELLOW, blocks ? "BLOCKS " : "warning").text,
+                  ctl_word(finding, "what"));
         if (json_look_text(finding, "way_out") != NULL)
-            (void)fprintf(ctl->out, "           way out: %s\n", ctl_word(finding, "way_out"));
+            ctl_print(ctl, "           way out: %s\n", ctl_word(finding, "way_out"));
     }
 }
 
@@ -344,8 +321,8 @@ static void say(const struct survey *d)
     const struct ctl *ctl = d->ctl;
     int score = score_of(d->findings);
 
-    (void)fprintf(ctl->out, "%s: %d of 100 for a failover%s%s\n", d->ctl->service, score,
-                  d->target[0] != '\0' ? " to " : "", d->target);
+    ctl_print(ctl, "%s: %d of 100 for a failover%s%s\n", d->ctl->service, score, d->target[0] != '\0' ? " to " : "",
+              d->target);
     print_findings(ctl, d->findings, true);
     print_findings(ctl, d->findings, false);
 }
@@ -370,7 +347,7 @@ int ctl_drill_look(const struct ctl *ctl, size_t *count)
     int exit_code;
 
     d.findings = json_make_array();
-    d.asked = json_make_array();
+    d.asked = json_make_object();
     ask_each(&d);
     if (d.first == NULL) {
         const struct json_t *silent = json_item(d.findings, 0);

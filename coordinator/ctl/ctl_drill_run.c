@@ -2,7 +2,6 @@
 #include "ctl/ctl.h"
 
 #include "base/text.h"
-#include "ctl/ctl_page.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -16,44 +15,36 @@ static struct json_t *ask(const struct ctl *ctl, int *exit_code)
     return ctl_call(ctl, ctl_service_path(ctl, "").text, NULL, exit_code);
 }
 
-/* One line, as a person would say it. */
-static void sentence(const struct json_t *drill, char *out, size_t capacity_bytes)
+static void say(const struct ctl *ctl, const struct json_t *drill)
 {
     const char *phase = ctl_word(drill, "phase"), *home = ctl_word(drill, "home"), *away = ctl_word(drill, "away");
     const char *waits_for = json_look_text(drill, "waits_for");
 
-    text_set(out, capacity_bytes, "drill %" PRId64 " (%s)", ctl_number(drill, "id", 0), ctl_word(drill, "mode"));
-    if (strcmp(ctl_word(drill, "mode"), "isolated") == 0 && json_look_bool(drill, "active"))
-        text_add(out, capacity_bytes, ": the clone at %s %s", away,
-                 strcmp(phase, "leaves") == 0 ? "is made and tested"
-                 : strcmp(phase, "away") == 0 ? "runs"
-                                              : "is removed");
+    ctl_print(ctl, "drill %" PRId64 " (%s)", ctl_number(drill, "id", 0), ctl_word(drill, "mode"));
+    if (ctl_is(drill, "mode", "isolated") && json_look_bool(drill, "active"))
+        ctl_print(ctl, ": the clone at %s %s", away,
+                  strcmp(phase, "leaves") == 0 ? "is made and tested"
+                  : strcmp(phase, "away") == 0 ? "runs"
+                                               : "is removed");
     else if (strcmp(phase, "leaves") == 0)
-        text_add(out, capacity_bytes, ": the service leaves %s for %s", home, away);
+        ctl_print(ctl, ": the service leaves %s for %s", home, away);
     else if (strcmp(phase, "away") == 0)
-        text_add(out, capacity_bytes, ": the service is at %s", away);
+        ctl_print(ctl, ": the service is at %s", away);
     else if (strcmp(phase, "returns") == 0)
-        text_add(out, capacity_bytes, ": the service goes home from %s to %s", away, home);
+        ctl_print(ctl, ": the service goes home from %s to %s", away, home);
     else
-        text_add(out, capacity_bytes, " %s: %s", phase, ctl_word(drill, "detail"));
+        ctl_print(ctl, " %s: %s", phase, ctl_word(drill, "detail"));
     if (waits_for != NULL)
-        text_add(out, capacity_bytes, "; waits for %s", waits_for);
-}
-
-static void say(const struct ctl *ctl, const struct json_t *drill)
-{
-    char text[600];
-
-    sentence(drill, text, sizeof text);
-    (void)fprintf(ctl->out, "%s\n", text);
+        ctl_print(ctl, "; waits for %s", waits_for);
+    ctl_print(ctl, "\n");
     if (!json_look_bool(drill, "active"))
-        (void)fprintf(ctl->out, "the report: coordctl report %" PRId64 "\n", ctl_number(drill, "id", 0));
+        ctl_print(ctl, "the report: coordctl report %" PRId64 "\n", ctl_number(drill, "id", 0));
     (void)fflush(ctl->out);
 }
 
 static int exit_of(const struct json_t *drill)
 {
-    return json_look_bool(drill, "active") || strcmp(ctl_word(drill, "phase"), "passed") == 0 ? CTL_OK : CTL_FAILED;
+    return json_look_bool(drill, "active") || ctl_is(drill, "phase", "passed") ? CTL_OK : CTL_FAILED;
 }
 
 /* Until it has ended. Says each phase once, and each step of its operations. */
@@ -117,12 +108,9 @@ static bool confirmed(const struct ctl *ctl, int *exit_code)
     return *exit_code == CTL_OK;
 }
 
-static void say_day(const struct json_t *row, const char *key, char out[CTL_TIME_MAX_BYTES])
+static struct ctl_text minute_of(const struct json_t *row, const char *key)
 {
-    ctl_page_time(ctl_number(row, key, 0), true, out);
-    out[sizeof "2026-03-01 12:00" - 1] = '\0';
-    if (json_look_null(row, key))
-        text_set(out, CTL_TIME_MAX_BYTES, "-");
+    return ctl_format("%.16s", json_look_null(row, key) ? "-" : ctl_utc(ctl_number(row, key, 0), true).text);
 }
 
 static void say_rows(const struct ctl *ctl, const struct json_t *rows)
@@ -133,16 +121,12 @@ static void say_rows(const struct ctl *ctl, const struct json_t *rows)
     for (size_t i = 0; i < json_item_count(rows); i++) {
         const struct json_t *row = json_item(rows, i);
         bool planned = !json_look_null(row, "due_ms");
-        char last[CTL_TIME_MAX_BYTES], due[CTL_TIME_MAX_BYTES];
+        const char *by = planned && json_look_bool(row, "automatic") ? "the cluster" : "a person";
+        const char *state = json_look_bool(row, "overdue") ? "OVERDUE" : planned ? "ok" : "-";
 
-        say_day(row, "last_ms", last);
-        say_day(row, "due_ms", due);
-        ctl_table_row(table, (const char *const[]){
-                                 ctl_word(row, "mode"), ctl_word(row, "period"),
-                                 planned && json_look_bool(row, "automatic") ? "the cluster" : "a person", last, due,
-                                 json_look_bool(row, "overdue") ? "OVERDUE"
-                                 : planned                      ? "ok"
-                                                                : "-" });
+        ctl_table_row(table,
+                      (const char *const[]){ ctl_word(row, "mode"), ctl_word(row, "period"), by,
+                                             minute_of(row, "last_ms").text, minute_of(row, "due_ms").text, state });
     }
     ctl_table_print(table, ctl, 0);
 }
@@ -164,10 +148,10 @@ int ctl_drill_schedule(const struct ctl *ctl)
     else
         say_rows(ctl, rows);
     if (!ctl->json && score >= 0)
-        (void)fprintf(ctl->out, "the last check scores %" PRId64 " of 100; the threshold is %" PRId64 "%s\n", score,
-                      threshold, score < threshold ? ": automatic failover is off" : "");
+        ctl_print(ctl, "the last check scores %" PRId64 " of 100; the threshold is %" PRId64 "%s\n", score, threshold,
+                  score < threshold ? ": automatic failover is off" : "");
     for (size_t i = 0; !ctl->json && json_item_text(findings, i) != NULL; i++)
-        (void)fprintf(ctl->out, "  %s\n", json_item_text(findings, i));
+        ctl_print(ctl, "  %s\n", json_item_text(findings, i));
     for (size_t i = 0; i < json_item_count(rows); i++)
         well = well && !json_look_bool(json_item(rows, i), "overdue");
     json_free(answer);
@@ -188,7 +172,7 @@ static int check(const struct ctl *ctl)
     else if (ctl->json)
         ctl_print_json(ctl, answer);
     else
-        (void)fprintf(ctl->out, "the check has begun; its result: coordctl drill schedule %s\n", ctl->service);
+        ctl_print(ctl, "the check has begun; its result: coordctl drill schedule %s\n", ctl->service);
     json_free(answer);
     if (exit_code == CTL_OK && !ctl->no_wait && !ctl->json)
         exit_code = ctl_drill_look(ctl, &count);
@@ -225,9 +209,8 @@ int ctl_drill_start(const struct ctl *ctl)
     else if (ctl->no_wait)
         say(ctl, answer);
     else if (!ctl->json)
-        (void)fprintf(ctl->out,
-                      "drill %" PRId64 " has begun. It goes on without this terminal: coordctl drill status %s\n", id,
-                      ctl->service);
+        ctl_print(ctl, "drill %" PRId64 " has begun. It goes on without this terminal: coordctl drill status %s\n", id,
+                  ctl->service);
     json_free(answer);
     return ctl->no_wait ? CTL_OK : follow(ctl, id);
 }

@@ -13,12 +13,11 @@
 
 static void print_event(const struct ctl *ctl, const struct json_t *event)
 {
-    char at[CTL_TIME_MAX_BYTES];
-    bool alarm = strcmp(ctl_word(event, "event"), "alarm") == 0;
+    bool alarm = ctl_is(event, "event", "alarm");
 
-    ctl_time(json_look_int(event, "at_ms", 0), true, at);
-    (void)fprintf(ctl->out, "%s  %s%-11s %s%s\n", at, alarm ? ctl_color_on(ctl, CTL_RED) : "", ctl_word(event, "event"),
-                  ctl_word(event, "text"), alarm ? ctl_color_off(ctl) : "");
+    ctl_print(ctl, "%s  %s%-11s %s%s\n", ctl_time(json_look_int(event, "at_ms", 0), true).text,
+              alarm ? ctl_color_on(ctl, CTL_RED) : "", ctl_word(event, "event"), ctl_word(event, "text"),
+              alarm ? ctl_color_off(ctl) : "");
 }
 
 struct streaming {
@@ -132,22 +131,19 @@ static void print_incidents(const struct ctl *ctl, const struct json_t *answer)
     struct ctl_table *table;
 
     if (json_item_count(incidents) == 0) {
-        (void)fprintf(ctl->out, "no incidents\n");
+        ctl_print(ctl, "no incidents\n");
         return;
     }
     table = ctl_table_create(headings, 9);
     for (size_t i = 0; i < json_item_count(incidents); i++) {
         const struct json_t *one = json_item(incidents, i);
         int64_t started = json_look_int(one, "started_ms", 0), ended = json_look_int(one, "ended_ms", 0);
-        char id[24], at[CTL_TIME_MAX_BYTES], took[CTL_TIME_MAX_BYTES] = "-";
 
-        text_set(id, sizeof id, "%" PRId64, json_look_int(one, "id", 0));
-        ctl_time(started, true, at);
-        if (ended > 0)
-            ctl_span(ended - started, took);
-        ctl_table_row(table, (const char *const[]){ id, at, json_look_text(one, "kind"), json_look_text(one, "service"),
-                                                    json_look_text(one, "from"), json_look_text(one, "to"),
-                                                    json_look_text(one, "state"), took, json_look_text(one, "by") });
+        ctl_table_row(table, (const char *const[]){
+                                 ctl_digits(one, "id").text, ctl_time(started, true).text, json_look_text(one, "kind"),
+                                 json_look_text(one, "service"), json_look_text(one, "from"), json_look_text(one, "to"),
+                                 json_look_text(one, "state"), ended > 0 ? ctl_span(ended - started).text : NULL,
+                                 json_look_text(one, "by") });
     }
     ctl_table_print(table, ctl, 0);
 }

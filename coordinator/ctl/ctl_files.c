@@ -109,7 +109,7 @@ static void print_check(const struct ctl *ctl, const struct yaml *y, const char 
     if (!ctl->json && report[0] != '\0')
         (void)fprintf(ctl->err, "%s", report);
     else if (!ctl->json)
-        (void)fprintf(ctl->out, "%s: ok (%s file)\n", yaml_name(y), kind);
+        ctl_print(ctl, "%s: ok (%s file)\n", yaml_name(y), kind);
     free(report);
 }
 
@@ -150,8 +150,8 @@ static int config_actions(const struct ctl *ctl, bool markdown)
         const struct record *with = actions[i]->with;
         char *text = markdown ? reference_markdown(with) : reference_man(with);
 
-        (void)fprintf(ctl->out, markdown ? "\n### `action: %s`\n\n%s\n\n%s" : ".SS action: %s\n%s\n%s", with->name,
-                      actions[i]->help, with->field_count > 0 ? text : "");
+        ctl_print(ctl, markdown ? "\n### `action: %s`\n\n%s\n\n%s" : ".SS action: %s\n%s\n%s", with->name,
+                  actions[i]->help, with->field_count > 0 ? text : "");
         free(text);
     }
     return CTL_OK;
@@ -175,7 +175,7 @@ int ctl_config_text(const struct ctl *ctl)
     text = sample                         ? reference_sample(record)
            : strcmp(how, "markdown") == 0 ? reference_markdown(record)
                                           : reference_man(record);
-    (void)fprintf(ctl->out, "%s", text);
+    ctl_print(ctl, "%s", text);
     free(text);
     return CTL_OK;
 }

@@ -142,7 +142,7 @@ static void print_policy(const struct ctl *ctl, const struct right *rights, size
     json_put_text(policy, "Version", "2012-10-17"); /* of the language */
     json_put(policy, "Statement", statements);
     text = json_print_pretty(policy);
-    (void)fprintf(ctl->out, "%s\n", text);
+    ctl_print(ctl, "%s\n", text);
     free(text);
     json_free(policy);
 }

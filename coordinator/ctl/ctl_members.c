@@ -2,7 +2,6 @@
  * unwise about who votes where. */
 #include "ctl/ctl.h"
 
-#include "base/text.h"
 #include "io/http_call.h"
 
 #include <inttypes.h>
@@ -11,11 +10,8 @@ void ctl_say_warnings(const struct ctl *ctl, const struct json_t *answer)
 {
     const struct json_t *warnings = json_look(answer, "warnings");
 
-    for (size_t i = 0; i < json_item_count(warnings); i++) {
-        (void)fprintf(ctl->out, "%swarning%s: ", ctl_color_on(ctl, CTL_YELLOW), ctl_color_off(ctl));
-        ctl_print_clean(ctl->out, json_item_text(warnings, i));
-        (void)fprintf(ctl->out, "\n");
-    }
+    for (size_t i = 0; i < json_item_count(warnings); i++)
+        ctl_print(ctl, "%s: %s\n", ctl_paint(ctl, CTL_YELLOW, "warning").text, ctl_item(warnings, i));
 }
 
 /* Message, next steps and warnings. */
@@ -24,15 +20,12 @@ static void print_done(const struct ctl *ctl, const struct json_t *answer)
     const struct json_t *next = json_look(answer, "next");
     const char *message = json_look_text(answer, "message");
 
-    ctl_print_clean(ctl->out, message != NULL ? message : "done");
+    ctl_print(ctl, "%s", message != NULL ? message : "done");
     if (json_look_int(answer, "id", 0) != 0)
-        (void)fprintf(ctl->out, ", with id %" PRId64, json_look_int(answer, "id", 0));
-    (void)fprintf(ctl->out, "\n");
-    for (size_t i = 0; i < json_item_count(next); i++) {
-        (void)fprintf(ctl->out, "  %zu. ", i + 1);
-        ctl_print_clean(ctl->out, json_item_text(next, i));
-        (void)fprintf(ctl->out, "\n");
-    }
+        ctl_print(ctl, ", with id %" PRId64, json_look_int(answer, "id", 0));
+    ctl_print(ctl, "\n");
+    for (size_t i = 0; i < json_item_count(next); i++)
+        ctl_print(ctl, "  %zu. %s\n", i + 1, ctl_item(next, i));
     ctl_say_warnings(ctl, answer);
 }
 
@@ -42,22 +35,17 @@ static void print_members(const struct ctl *ctl, const struct json_t *answer)
     const struct json_t *members = json_look(answer, "members");
     struct ctl_table *table = ctl_table_create(headings, sizeof headings / sizeof headings[0]);
 
-    (void)fprintf(ctl->out, "cluster %s, generation %" PRId64 "\n", json_look_text(answer, "cluster"),
-                  json_look_int(answer, "generation", 0));
+    ctl_print(ctl, "cluster %s, generation %" PRId64 "\n", json_look_text(answer, "cluster"),
+              json_look_int(answer, "generation", 0));
     for (size_t i = 0; i < json_item_count(members); i++) {
         const struct json_t *m = json_item(members, i);
-        char id[24], lag[24], version[24], role[48];
+        struct ctl_text role = ctl_format("%s%s", ctl_word(m, "role"), json_look_bool(m, "witness") ? ", witness" : "");
+        const char *heard = json_look_null(m, "heard") ? NULL : json_look_bool(m, "heard") ? "yes" : "silent";
 
-        text_set(id, sizeof id, "%" PRId64, json_look_int(m, "id", 0));
-        text_set(lag, sizeof lag, "%" PRId64, json_look_int(m, "lag", 0));
-        text_set(version, sizeof version, "%" PRId64, json_look_int(m, "version", 0));
-        text_set(role, sizeof role, "%s%s", json_look_text(m, "role"), json_look_bool(m, "witness") ? ", witness" : "");
-        ctl_table_row(table, (const char *const[]){ id, json_look_text(m, "name"), json_look_text(m, "site"), role,
-                                                    json_look_null(m, "heard")   ? NULL
-                                                    : json_look_bool(m, "heard") ? "yes"
-                                                                                 : "silent",
-                                                    json_look_null(m, "lag") ? NULL : lag, version,
-                                                    json_look_text(m, "address") });
+        ctl_table_row(table, (const char *const[]){ ctl_digits(m, "id").text, ctl_word(m, "name"), ctl_word(m, "site"),
+                                                    role.text, heard,
+                                                    json_look_null(m, "lag") ? NULL : ctl_digits(m, "lag").text,
+                                                    ctl_digits(m, "version").text, ctl_word(m, "address") });
     }
     ctl_table_print(table, ctl, 0);
     ctl_say_warnings(ctl, answer);

@@ -1,16 +1,16 @@
 #include "ctl/ctl_page.h"
 
 #include "base/check.h"
+#include "base/text.h"
 
-#include <time.h>
+#include <stdarg.h>
+#include <string.h>
 
 static const char style[] =
     "body{font:16px/1.5 system-ui,sans-serif;color:#1c2024;max-width:62rem;margin:2rem auto;padding:0 1.5rem}\n"
     "h1{font-size:1.6rem;line-height:1.25}h2{font-size:1.15rem;margin:2.2rem 0 .6rem;break-after:avoid}\n"
-    "p{max-width:46rem}h1~p:not(.fact):not(h2~p){font-size:1.15rem;max-width:none}p.fact{display:flex;gap:1rem;margin:."
-    "2rem 0}p.fact "
-    "b{flex:0 0 "
-    "9rem;font-weight:500;color:#5b6670}\n"
+    "p{max-width:46rem}h1~p:not(.fact):not(h2~p){font-size:1.15rem;max-width:none}"
+    "p.fact{display:flex;gap:1rem;margin:.2rem 0}p.fact b{flex:0 0 9rem;font-weight:500;color:#5b6670}\n"
     "p.fact span{overflow-wrap:anywhere}p.fact{max-width:none}table+p.fact{margin-top:1rem}\n"
     "table{border-collapse:collapse;width:100%;font-size:.9rem}tr{break-inside:avoid}\n"
     "th{text-align:left;font-weight:500;color:#5b6670;border-bottom:1px solid #aab4bd}\n"
@@ -57,6 +57,14 @@ static void put(FILE *out, const char *text, bool html)
     }
 }
 
+/* `text`, escaped, between two marks of the page's language. */
+static void put_between(const struct ctl_page *page, const char *before, const char *text, const char *after)
+{
+    ctl_print(page->ctl, "%s", before);
+    put(page->ctl->out, text, page->html);
+    ctl_print(page->ctl, "%s", after);
+}
+
 void ctl_page_escape(FILE *out, const char *text)
 {
     put(out, text, true);
@@ -64,27 +72,22 @@ void ctl_page_escape(FILE *out, const char *text)
 
 void ctl_page_begin(struct ctl_page *page, const char *title)
 {
-    FILE *out = page->ctl->out;
-
-    if (page->html) {
-        (void)fprintf(out,
-                      "<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n"
-                      "<meta name=\"viewport\" content=\"width=device-width\">\n"
-                      "<meta name=\"generator\" content=\"coordctl %s\">\n<title>",
-                      COORD_VERSION);
-        put(out, title, true);
-        (void)fprintf(out, "</title>\n<style>\n%s</style>\n</head>\n<body>\n<h1>", style);
-    } else {
-        (void)fprintf(out, "# ");
+    if (!page->html) {
+        put_between(page, "# ", title, "\n");
+        return;
     }
-    put(out, title, page->html);
-    (void)fprintf(out, page->html ? "</h1>\n" : "\n");
+    ctl_print(page->ctl, "<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n"
+                         "<meta name=\"viewport\" content=\"width=device-width\">\n"
+                         "<meta name=\"generator\" content=\"coordctl " COORD_VERSION "\">\n");
+    put_between(page, "<title>", title, "</title>\n");
+    ctl_print(page->ctl, "<style>\n%s</style>\n</head>\n<body>\n", style);
+    put_between(page, "<h1>", title, "</h1>\n");
 }
 
 void ctl_page_end(struct ctl_page *page)
 {
     if (page->html)
-        (void)fprintf(page->ctl->out, "</body>\n</html>\n");
+        ctl_print(page->ctl, "</body>\n</html>\n");
 }
 
 /* Markdown has an empty line between blocks. */
@@ -92,51 +95,51 @@ static void begin_block(struct ctl_page *page)
 {
     page->among_facts = false;
     if (!page->html)
-        (void)fprintf(page->ctl->out, "\n");
+        ctl_print(page->ctl, "\n");
 }
 
 void ctl_page_heading(struct ctl_page *page, const char *text)
 {
     begin_block(page);
-    (void)fprintf(page->ctl->out, page->html ? "<h2>" : "## ");
-    put(page->ctl->out, text, page->html);
-    (void)fprintf(page->ctl->out, page->html ? "</h2>\n" : "\n");
+    put_between(page, page->html ? "<h2>" : "## ", text, page->html ? "</h2>\n" : "\n");
 }
 
-void ctl_page_text(struct ctl_page *page, const char *text)
+void ctl_page_text(struct ctl_page *page, const char *format, ...)
 {
+    struct ctl_text made;
+    va_list args;
+
+    va_start(args, format);
+    text_set_list(made.text, sizeof made.text, format, args);
+    va_end(args);
     begin_block(page);
-    (void)fprintf(page->ctl->out, page->html ? "<p>" : "");
-    put(page->ctl->out, text, page->html);
-    (void)fprintf(page->ctl->out, page->html ? "</p>\n" : "\n");
+    put_between(page, page->html ? "<p>" : "", made.text, page->html ? "</p>\n" : "\n");
 }
 
-void ctl_page_fact(struct ctl_page *page, const char *label, const char *text)
+void ctl_page_fact(struct ctl_page *page, const char *label, const char *format, ...)
 {
-    FILE *out = page->ctl->out;
+    struct ctl_text made;
+    va_list args;
 
+    va_start(args, format);
+    text_set_list(made.text, sizeof made.text, format, args);
+    va_end(args);
     if (!page->among_facts)
         begin_block(page);
     page->among_facts = true;
-    if (!page->html) { /* indented by four, Markdown shows a line as it stands */
-        (void)fprintf(out, "    %-12s ", label);
-        ctl_print_clean(out, text);
-        (void)fprintf(out, "\n");
-        return;
+    if (page->html) {
+        put_between(page, "<p class=\"fact\"><b>", label, "</b>");
+        put_between(page, "<span>", made.text, "</span></p>\n");
+    } else { /* indented by four, Markdown shows a line as it stands */
+        text_clean(made.text, strlen(made.text), false);
+        ctl_print(page->ctl, "    %-12s %s\n", label, made.text);
     }
-    (void)fprintf(out, "<p class=\"fact\"><b>");
-    put(out, label, true);
-    (void)fprintf(out, "</b><span>");
-    put(out, text, true);
-    (void)fprintf(out, "</span></p>\n");
 }
 
 void ctl_page_lines(struct ctl_page *page, const char *text)
 {
     ASSERT(page->html);
-    (void)fprintf(page->ctl->out, "<pre>\n");
-    put(page->ctl->out, text, true);
-    (void)fprintf(page->ctl->out, "</pre>\n");
+    put_between(page, "<pre>\n", text, "</pre>\n");
 }
 
 void ctl_page_table(struct ctl_page *page, const char *const *headings, size_t column_count)
@@ -147,12 +150,10 @@ void ctl_page_table(struct ctl_page *page, const char *const *headings, size_t c
         page->table = ctl_table_create(headings, column_count);
         return;
     }
-    (void)fprintf(page->ctl->out, "<table>\n<tr>");
-    for (size_t i = 0; i < column_count; i++) {
-        (void)fprintf(page->ctl->out, "<th>");
-        put(page->ctl->out, headings[i], true);
-    }
-    (void)fprintf(page->ctl->out, "</tr>\n");
+    ctl_print(page->ctl, "<table>\n<tr>");
+    for (size_t i = 0; i < column_count; i++)
+        put_between(page, "<th>", headings[i], "");
+    ctl_print(page->ctl, "</tr>\n");
 }
 
 void ctl_page_row(struct ctl_page *page, const char *const *cells)
@@ -165,31 +166,20 @@ void ctl_page_row(struct ctl_page *page, const char *const *cells)
         ctl_table_row(page->table, cells);
         return;
     }
-    (void)fprintf(page->ctl->out, "<tr>");
+    ctl_print(page->ctl, "<tr>");
     for (size_t i = 0; i < page->column_count; i++) {
         const char *text = cells[i] != NULL ? cells[i] : "-", *class = classes[ctl_color_of(text)];
 
-        (void)fprintf(page->ctl->out, "<td%s>", class != NULL ? class : "");
+        ctl_print(page->ctl, "<td%s>", class != NULL ? class : "");
         put(page->ctl->out, text, true);
     }
-    (void)fprintf(page->ctl->out, "</tr>\n");
+    ctl_print(page->ctl, "</tr>\n");
 }
 
 void ctl_page_table_end(struct ctl_page *page)
 {
     if (page->html)
-        (void)fprintf(page->ctl->out, "</table>\n");
+        ctl_print(page->ctl, "</table>\n");
     else
         ctl_table_print(page->table, page->ctl, 4);
-}
-
-void ctl_page_time(int64_t at_ms, bool with_day, char out[CTL_TIME_MAX_BYTES])
-{
-    time_t seconds = (time_t)(at_ms / 1000);
-    struct tm utc;
-    char text[24] = "?";
-
-    if (gmtime_r(&seconds, &utc) != NULL)
-        (void)strftime(text, sizeof text, with_day ? "%Y-%m-%d %H:%M:%S" : "%H:%M:%S", &utc);
-    (void)snprintf(out, CTL_TIME_MAX_BYTES, "%s.%03d", text, (int)(at_ms % 1000));
 }

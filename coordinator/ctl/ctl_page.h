@@ -16,8 +16,10 @@ struct ctl_page {
 void ctl_page_begin(struct ctl_page *page, const char *title);
 void ctl_page_end(struct ctl_page *page);
 void ctl_page_heading(struct ctl_page *page, const char *text);
-void ctl_page_text(struct ctl_page *page, const char *text); /* a paragraph */
-void ctl_page_fact(struct ctl_page *page, const char *label, const char *text);
+/* A paragraph. */
+void ctl_page_text(struct ctl_page *page, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void ctl_page_fact(struct ctl_page *page, const char *label, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
 void ctl_page_lines(struct ctl_page *page, const char *text); /* HTML alone: a file or a command, as it stands */
 /* NULL among the cells is "-". */
 void ctl_page_table(struct ctl_page *page, const char *const *headings, size_t column_count);
@@ -26,7 +28,5 @@ void ctl_page_table_end(struct ctl_page *page);
 
 /* `text` as it stands within HTML, in an attribute as well. */
 void ctl_page_escape(FILE *out, const char *text);
-/* UTC: "2026-03-01 12:00:00.123", or "12:00:00.123" without the day. */
-void ctl_page_time(int64_t at_ms, bool with_day, char out[CTL_TIME_MAX_BYTES]);
 
 #endif

@@ -45,7 +45,7 @@ static void add(struct picture *p, const char *name, const char *color, int64_t 
 const struct json_t *ctl_step_before(const struct json_t *steps, const struct json_t *step)
 {
     for (size_t i = 0; i < json_item_count(steps) && json_item(steps, i) != step; i++)
-        if (text_equal(ctl_word(json_item(steps, i), "step"), ctl_word(step, "waited_for")))
+        if (ctl_is(json_item(steps, i), "step", ctl_word(step, "waited_for")))
             return json_item(steps, i);
     return NULL;
 }
@@ -68,10 +68,9 @@ static void collect(struct picture *p, const struct json_t *record)
         const struct json_t *step = json_item(steps, i);
         int64_t from_ms = ctl_number(step, "started_ms", 0);
         unsigned row = p->row_count;
-        char name[80];
 
-        text_set(name, sizeof name, "%s at %s", ctl_word(step, "step"), ctl_word(step, "site"));
-        add(p, name, from_ms < promoted_ms ? "#3f74b5" : "#3b8f5c", from_ms, ctl_number(step, "ended_ms", made_ms));
+        add(p, ctl_format("%s at %s", ctl_word(step, "step"), ctl_word(step, "site")).text,
+            from_ms < promoted_ms ? "#3f74b5" : "#3b8f5c", from_ms, ctl_number(step, "ended_ms", made_ms));
         if (row < p->row_count)
             p->rows[row].due_ms = ctl_number(ctl_step_before(steps, step), "ended_ms", from_ms);
     }
@@ -110,9 +109,7 @@ static void draw_row(FILE *out, const struct picture *p, unsigned i)
     const struct row *row = &p->rows[i];
     double from = x_of(p, row->from_ms), width = x_of(p, row->to_ms) - from;
     int top = 24 + (int)i * ROW_PX;
-    char took[CTL_TIME_MAX_BYTES];
 
-    ctl_span(row->to_ms - row->from_ms, took);
     (void)fprintf(out, "<path d=\"M%.1f %dH%.1f\" stroke=\"#d9a032\" stroke-width=\"6\"/>", x_of(p, row->due_ms),
                   top + 10, from);
     (void)fprintf(out, "<text x=\"%d\" y=\"%d\" text-anchor=\"end\">", LEFT_PX - 12, top + 15);
@@ -121,7 +118,7 @@ static void draw_row(FILE *out, const struct picture *p, unsigned i)
                   "</text><rect x=\"%.1f\" y=\"%d\" width=\"%.1f\" height=\"%d\" rx=\"2\" fill=\"%s\"/>"
                   "<text x=\"%.1f\" y=\"%d\" fill=\"#5b6670\">%s</text>\n",
                   from, top, width < 2 ? 2 : width, ROW_PX - 6, row->color, from + (width < 2 ? 2 : width) + 6,
-                  top + 15, took);
+                  top + 15, ctl_span(row->to_ms - row->from_ms).text);
 }
 
 void ctl_picture(FILE *out, const struct json_t *record)

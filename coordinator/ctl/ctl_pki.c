@@ -25,7 +25,6 @@
 #define HOSTS_MAX 16
 #define PATH_MAX_BYTES 512
 #define AUTHORITY_MAX_BYTES 65536
-#define TIME_MAX_BYTES 32
 
 /* What `pki node`, `pki server` and `pki client` differ in. */
 struct issue {
@@ -62,15 +61,6 @@ static bool is_holder_name(const char *text)
     return length > 0 && length < NAME_MAX_BYTES && text[0] != '.' && text[0] != '-';
 }
 
-static void utc_time(int64_t at_s, char out[TIME_MAX_BYTES])
-{
-    time_t seconds = (time_t)at_s;
-    struct tm utc;
-
-    if (gmtime_r(&seconds, &utc) == NULL || strftime(out, TIME_MAX_BYTES, "%Y-%m-%d %H:%M UTC", &utc) == 0)
-        text_set(out, TIME_MAX_BYTES, "?");
-}
-
 static enum status path_of(char out[PATH_MAX_BYTES], const char *directory, const char *file, struct error *err)
 {
     if (strlen(directory) + strlen(file) + 2 > PATH_MAX_BYTES)
@@ -103,7 +93,6 @@ static int say_made(const struct ctl *ctl, const char *certificate, const char *
 {
     struct error err = ERROR_NONE;
     struct pki_facts facts;
-    char until[TIME_MAX_BYTES];
     struct json_t *body;
 
     if (pki_read(certificate, &facts, &err) != STATUS_OK)
@@ -116,12 +105,11 @@ static int say_made(const struct ctl *ctl, const char *certificate, const char *
         json_free(body);
         return CTL_OK;
     }
-    utc_time(facts.not_after_s, until);
-    (void)fprintf(ctl->out, "%s\n%s\n  %s, valid until %s\n%s", certificate, key,
-                  facts.authority        ? "the authority"
-                  : facts.uri[0] != '\0' ? facts.uri
-                                         : facts.hosts,
-                  until, next);
+    ctl_print(ctl, "%s\n%s\n  %s, valid until %.16s UTC\n%s", certificate, key,
+              facts.authority        ? "the authority"
+              : facts.uri[0] != '\0' ? facts.uri
+                                     : facts.hosts,
+              ctl_utc(facts.not_after_s * 1000, true).text, next);
     return CTL_OK;
 }
 
@@ -332,23 +320,21 @@ static const char *objection(const struct pki_facts *facts, int64_t now_s)
 static void print_facts(const struct ctl *ctl, const char *path, const struct pki_facts *facts, int64_t now_s)
 {
     const char *wrong = objection(facts, now_s);
-    char from[TIME_MAX_BYTES], until[TIME_MAX_BYTES];
 
-    utc_time(facts->not_before_s, from);
-    utc_time(facts->not_after_s, until);
     ctl_print_clean(ctl->out, path);
-    (void)fprintf(ctl->out, "\n  identity    %s\n  name        %s, issued by %s\n  valid       %s to %s",
-                  facts->authority        ? "an authority"
-                  : facts->uri[0] != '\0' ? facts->uri
-                                          : "none",
-                  facts->name, facts->issuer, from, until);
+    ctl_print(ctl, "\n  identity    %s\n  name        %s, issued by %s\n  valid       %.16s UTC to %.16s UTC",
+              facts->authority        ? "an authority"
+              : facts->uri[0] != '\0' ? facts->uri
+                                      : "none",
+              facts->name, facts->issuer, ctl_utc(facts->not_before_s * 1000, true).text,
+              ctl_utc(facts->not_after_s * 1000, true).text);
     if (facts->not_after_s > now_s)
-        (void)fprintf(ctl->out, ", %" PRId64 " days left", (facts->not_after_s - now_s) / DAY_S);
+        ctl_print(ctl, ", %" PRId64 " days left", (facts->not_after_s - now_s) / DAY_S);
     if (facts->hosts[0] != '\0')
-        (void)fprintf(ctl->out, "\n  addresses   %s", facts->hosts);
-    (void)fprintf(ctl->out, "\n  serial      %s\n  sha256      %s\n", facts->serial, facts->fingerprint);
+        ctl_print(ctl, "\n  addresses   %s", facts->hosts);
+    ctl_print(ctl, "\n  serial      %s\n  sha256      %s\n", facts->serial, facts->fingerprint);
     if (wrong != NULL)
-        (void)fprintf(ctl->out, "  %srefused:%s    %s\n", ctl_color_on(ctl, CTL_RED), ctl_color_off(ctl), wrong);
+        ctl_print(ctl, "  %srefused:%s    %s\n", ctl_color_on(ctl, CTL_RED), ctl_color_off(ctl), wrong);
 }
 
 int ctl_pki_show(const struct ctl *ctl)

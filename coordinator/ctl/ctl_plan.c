@@ -21,21 +21,13 @@ static const struct json_t *step_at(const struct steps *steps, size_t i)
     return json_item(steps->list, i);
 }
 
-/* The name of a step that it waits for. */
-static const char *after_at(const struct json_t *step, size_t k)
-{
-    const char *name = json_item_text(json_look(step, "after"), k);
-
-    return name != NULL ? name : "-";
-}
-
 /* Step `i` waits for `other`, which stands above it. */
 static bool waits_for(const struct steps *steps, size_t i, size_t other)
 {
     size_t after_count = json_item_count(json_look(step_at(steps, i), "after"));
 
     for (size_t k = 0; other < i && k < after_count; k++)
-        if (text_equal(after_at(step_at(steps, i), k), ctl_word(step_at(steps, other), "step")))
+        if (text_equal(ctl_item(json_look(step_at(steps, i), "after"), k), ctl_word(step_at(steps, other), "step")))
             return true;
     return false;
 }
@@ -58,18 +50,17 @@ static void print_conditions(const struct ctl *ctl, const struct json_t *step)
     const char *on_failure = ctl_word(step, "on_failure");
 
     for (size_t i = 0; after_count > 1 && i < after_count; i++)
-        (void)fprintf(ctl->out, "%s%s", i == 0 ? "; after " : ", ", after_at(step, i));
+        ctl_print(ctl, "%s%s", i == 0 ? "; after " : ", ", ctl_item(json_look(step, "after"), i));
     if (json_look_bool(step, "approve"))
-        (void)fprintf(ctl->out, "; waits for a person: coordctl approve ID %s", ctl_word(step, "step"));
+        ctl_print(ctl, "; waits for a person: coordctl approve ID %s", ctl_word(step, "step"));
     if (json_look_bool(step, "early"))
-        (void)fprintf(ctl->out, "; begins before the point of no return");
+        ctl_print(ctl, "; begins before the point of no return");
     if (strcmp(on_failure, "abort") == 0)
-        (void)fprintf(ctl->out, "; aborts %s when it fails",
-                      json_look_bool(step, "early") ? "a switchover" : "the runbook");
+        ctl_print(ctl, "; aborts %s when it fails", json_look_bool(step, "early") ? "a switchover" : "the runbook");
     if (strcmp(on_failure, "ask") == 0)
-        (void)fprintf(ctl->out, "; a person is asked when it fails");
+        ctl_print(ctl, "; a person is asked when it fails");
     if (strcmp(on_failure, "continue") == 0)
-        (void)fprintf(ctl->out, "; is skipped when it fails");
+        ctl_print(ctl, "; is skipped when it fails");
 }
 
 static void print_keys(const struct ctl *ctl, const struct json_t *step)
@@ -78,8 +69,8 @@ static void print_keys(const struct ctl *ctl, const struct json_t *step)
     char keys[KEYS_MAX_BYTES];
 
     text_set(keys, sizeof keys, "%s", whole != NULL ? whole : "");
-    (void)fprintf(ctl->out, "%s%s%s%s\n", ctl_word(step, "action"), whole != NULL ? " " : "", keys,
-                  whole != NULL && strlen(whole) >= sizeof keys ? "..." : "");
+    ctl_print(ctl, "%s%s%s%s\n", ctl_word(step, "action"), whole != NULL ? " " : "", keys,
+              whole != NULL && strlen(whole) >= sizeof keys ? "..." : "");
     free(whole);
 }
 
@@ -88,22 +79,21 @@ static void print_step(const struct ctl *ctl, const struct json_t *step, int ind
     const char *node = json_look_text(step, "node"), *lacks = json_look_text(step, "lacks");
     char span[TEXT_SPAN_MAX_BYTES];
 
-    (void)fprintf(ctl->out, "%*s- %s%s%s at %s, by %s, within %s", indent, "", ctl_color_on(ctl, CTL_BOLD),
-                  ctl_word(step, "step"), ctl_color_off(ctl), ctl_word(step, "site"),
-                  node != NULL ? node : "nobody now", text_span(span, ctl_number(step, "within_ms", 0)));
+    ctl_print(ctl, "%*s- %s%s%s at %s, by %s, within %s", indent, "", ctl_color_on(ctl, CTL_BOLD),
+              ctl_word(step, "step"), ctl_color_off(ctl), ctl_word(step, "site"), node != NULL ? node : "nobody now",
+              text_span(span, ctl_number(step, "within_ms", 0)));
     print_conditions(ctl, step);
-    (void)fprintf(ctl->out, "\n%*s", indent + 4, "");
+    ctl_print(ctl, "\n%*s", indent + 4, "");
     if (json_look_text(step, "action") != NULL)
         print_keys(ctl, step);
     else
-        (void)fprintf(ctl->out, "waits for %s\n", ctl_word(step, "waits_for"));
+        ctl_print(ctl, "waits for %s\n", ctl_word(step, "waits_for"));
     if (json_look_text(step, "by_hand") != NULL)
-        (void)fprintf(ctl->out, "%*s%s: %s\n", indent + 4, "",
-                      json_look_text(step, "action") != NULL ? "by hand" : "if it fails",
-                      json_look_text(step, "by_hand"));
+        ctl_print(ctl, "%*s%s: %s\n", indent + 4, "",
+                  json_look_text(step, "action") != NULL ? "by hand" : "if it fails", json_look_text(step, "by_hand"));
     if (lacks != NULL && lacks[0] != '\0')
-        (void)fprintf(ctl->out, "%*s%s%s lacks%s: %s\n", indent + 4, "", ctl_color_on(ctl, CTL_RED),
-                      ctl_word(step, "node"), ctl_color_off(ctl), lacks);
+        ctl_print(ctl, "%*s%s%s lacks%s: %s\n", indent + 4, "", ctl_color_on(ctl, CTL_RED), ctl_word(step, "node"),
+                  ctl_color_off(ctl), lacks);
 }
 
 /* Each step stands below its parent in the list, too: this ends. */
@@ -124,9 +114,9 @@ static void print_who_knows(const struct ctl *ctl, const struct steps *steps)
 
         if (json_look_text(step, "action") != NULL && json_look_text(step, "node") != NULL &&
             json_look_null(step, "lacks")) {
-            (void)fprintf(ctl->out,
-                          "\nWhether %s lacks a program or a secret for this, it says itself: the same command there\n",
-                          ctl_word(step, "node"));
+            ctl_print(ctl,
+                      "\nWhether %s lacks a program or a secret for this, it says itself: the same command there\n",
+                      ctl_word(step, "node"));
             return;
         }
     }
@@ -146,14 +136,13 @@ static void print_plan(const struct ctl *ctl, const struct json_t *plan)
     char down[TEXT_SPAN_MAX_BYTES];
     int64_t hold_down_ms = ctl_number(plan, "hold_down_ms", 0);
 
-    (void)fprintf(ctl->out, "%s: what a failover from %s to %s would do now\n", ctl_word(plan, "service"),
-                  ctl_word(plan, "primary"), ctl_word(plan, "target"));
+    ctl_print(ctl, "%s: what a failover from %s to %s would do now\n", ctl_word(plan, "service"),
+              ctl_word(plan, "primary"), ctl_word(plan, "target"));
     ctl_gates(ctl, plan);
-    (void)fprintf(ctl->out, "\nIf nothing blocks it, it %s when %s is down%s%s. Then it waits for %s.\n",
-                  strcmp(ctl_word(plan, "mode"), "propose") == 0 ? "waits for your approval" : "starts",
-                  ctl_word(plan, "primary"), hold_down_ms > 0 ? " for " : "",
-                  hold_down_ms > 0 ? text_span(down, hold_down_ms) : "",
-                  json_look_text(plan, "waits_for") != NULL ? json_look_text(plan, "waits_for") : "its next step");
+    ctl_print(ctl, "\nIf nothing blocks it, it %s when %s is down%s%s. Then it waits for %s.\n",
+              ctl_is(plan, "mode", "propose") ? "waits for your approval" : "starts", ctl_word(plan, "primary"),
+              hold_down_ms > 0 ? " for " : "", hold_down_ms > 0 ? text_span(down, hold_down_ms) : "",
+              json_look_text(plan, "waits_for") != NULL ? json_look_text(plan, "waits_for") : "its next step");
     print_below(ctl, &steps, 0, 0);
     print_who_knows(ctl, &steps);
 }
@@ -169,7 +158,7 @@ static void print_label(const struct ctl *ctl, const char *text)
         if (at >= 0x80 || isalnum(at) || strchr(" .,:_-", at) != NULL)
             (void)fputc(at, ctl->out);
         else
-            (void)fprintf(ctl->out, "#%u;", (unsigned)at);
+            ctl_print(ctl, "#%u;", (unsigned)at);
     }
 }
 
@@ -178,36 +167,36 @@ static void print_flowchart(const struct ctl *ctl, const struct json_t *plan)
     struct steps steps = steps_of(plan);
     char span[TEXT_SPAN_MAX_BYTES];
 
-    (void)fprintf(ctl->out, "flowchart TD\n");
+    ctl_print(ctl, "flowchart TD\n");
     for (size_t i = 0; i < steps.count; i++) {
         const struct json_t *step = step_at(&steps, i);
 
-        (void)fprintf(ctl->out, "  s%zu[\"", i);
+        ctl_print(ctl, "  s%zu[\"", i);
         print_label(ctl, ctl_word(step, "step"));
-        (void)fprintf(ctl->out, "<br/>");
+        ctl_print(ctl, "<br/>");
         print_label(ctl, ctl_word(step, "site"));
-        (void)fprintf(ctl->out, ", ");
+        ctl_print(ctl, ", ");
         print_label(ctl, ctl_word(step, "node"));
-        (void)fprintf(ctl->out, "<br/>");
+        ctl_print(ctl, "<br/>");
         if (json_look_text(step, "action") != NULL) {
             print_label(ctl, ctl_word(step, "action"));
-            (void)fprintf(ctl->out, ", ");
+            ctl_print(ctl, ", ");
         }
-        (void)fprintf(ctl->out, "within %s%s\"]\n", text_span(span, ctl_number(step, "within_ms", 0)),
-                      json_look_bool(step, "approve") ? "<br/>waits for a person" : "");
+        ctl_print(ctl, "within %s%s\"]\n", text_span(span, ctl_number(step, "within_ms", 0)),
+                  json_look_bool(step, "approve") ? "<br/>waits for a person" : "");
     }
     for (size_t i = 0; i < steps.count; i++)
         for (size_t other = 0; other < i; other++)
             if (waits_for(&steps, i, other))
-                (void)fprintf(ctl->out, "  s%zu --> s%zu\n", other, i);
+                ctl_print(ctl, "  s%zu --> s%zu\n", other, i);
 }
 
 static void print_runbook(const struct ctl *ctl, const struct json_t *plan)
 {
     struct steps steps = steps_of(plan);
 
-    (void)fprintf(ctl->out, "%s: what `coordctl run %s` would do now at %s\n", ctl_word(plan, "service"),
-                  ctl_word(plan, "runbook"), ctl_word(plan, "site"));
+    ctl_print(ctl, "%s: what `coordctl run %s` would do now at %s\n", ctl_word(plan, "service"),
+              ctl_word(plan, "runbook"), ctl_word(plan, "site"));
     print_below(ctl, &steps, 0, 0);
     print_who_knows(ctl, &steps);
 }

@@ -31,7 +31,7 @@ struct following {
 
 static void say_time(struct following *f)
 {
-    (void)fprintf(f->ctl->out, "%7.2f s  ", (double)(clock_now_us() - f->started_us) / 1e6);
+    ctl_print(f->ctl, "%7.2f s  ", (double)(clock_now_us() - f->started_us) / 1e6);
 }
 
 /* What is new of one step; NULL: nothing. An attempt that fails like the one before is no news, or a DNS server that is away fills the screen. */
@@ -66,18 +66,18 @@ static void say_steps(struct following *f, const struct json_t *operation)
         if (state == NULL)
             continue;
         say_time(f);
-        (void)fprintf(f->ctl->out, "%-11s %-10s %s%s%s", name, site != NULL ? site : "-",
-                      ctl_color_on(f->ctl, ctl_color_of(state)), strcmp(state, "assigned") == 0 ? "begins" : state,
-                      ctl_color_off(f->ctl));
+        ctl_print(f->ctl, "%-11s %-10s %s%s%s", name, site != NULL ? site : "-",
+                  ctl_color_on(f->ctl, ctl_color_of(state)), strcmp(state, "assigned") == 0 ? "begins" : state,
+                  ctl_color_off(f->ctl));
         if (strcmp(state, "assigned") == 0 && node != NULL)
-            (void)fprintf(f->ctl->out, " on %s", node);
+            ctl_print(f->ctl, " on %s", node);
         else if (detail != NULL && detail[0] != '\0')
-            (void)fprintf(f->ctl->out, ": %s", detail);
-        (void)fprintf(f->ctl->out, "\n");
+            ctl_print(f->ctl, ": %s", detail);
+        ctl_print(f->ctl, "\n");
         if (strcmp(name, "canary") == 0 && strcmp(state, "done") == 0) {
             say_time(f);
-            (void)fprintf(f->ctl->out, "the database has moved: %s takes writes; DNS and the application follow\n",
-                          site != NULL ? site : "it");
+            ctl_print(f->ctl, "the database has moved: %s takes writes; DNS and the application follow\n",
+                      site != NULL ? site : "it");
         }
     }
 }
@@ -94,7 +94,7 @@ static void say_output(struct following *f, const struct json_t *operation)
             continue;
         text_set(f->output[i], sizeof f->output[i], "%s", output);
         say_time(f);
-        (void)fprintf(f->ctl->out, "%-11s %-10s | %s\n", ctl_word(step, "step"), ctl_word(step, "site"), output);
+        ctl_print(f->ctl, "%-11s %-10s | %s\n", ctl_word(step, "step"), ctl_word(step, "site"), output);
     }
 }
 
@@ -113,8 +113,8 @@ static void say_waiting(struct following *f, const struct json_t *operation)
         return;
     f->waits_said = true;
     say_time(f);
-    (void)fprintf(f->ctl->out, "waits for %s%s%s\n", waits_for, way_out != NULL ? "; way out: " : "",
-                  way_out != NULL ? way_out : "");
+    ctl_print(f->ctl, "waits for %s%s%s\n", waits_for, way_out != NULL ? "; way out: " : "",
+              way_out != NULL ? way_out : "");
     ctl_by_hand(f->ctl, operation);
 }
 
@@ -122,7 +122,6 @@ static void say_waiting(struct following *f, const struct json_t *operation)
 static int look(struct following *f, const struct json_t *operation, int64_t id)
 {
     const char *state = json_look_text(operation, "state");
-    char span[CTL_TIME_MAX_BYTES];
 
     if (!f->ctl->json) {
         say_steps(f, operation);
@@ -132,13 +131,12 @@ static int look(struct following *f, const struct json_t *operation, int64_t id)
     }
     if (state == NULL || (strcmp(state, "done") != 0 && strcmp(state, "aborted") != 0))
         return 0;
-    if (f->ctl->json) {
+    if (f->ctl->json)
         ctl_print_json(f->ctl, operation);
-    } else {
-        ctl_span(json_look_int(operation, "ended_ms", 0) - json_look_int(operation, "started_ms", 0), span);
-        (void)fprintf(f->ctl->out, "operation %" PRId64 " is %s after %s; the report: coordctl report %" PRId64 "\n",
-                      id, state, span, id);
-    }
+    else
+        ctl_print(f->ctl, "operation %" PRId64 " is %s after %s; the report: coordctl report %" PRId64 "\n", id, state,
+                  ctl_span(json_look_int(operation, "ended_ms", 0) - json_look_int(operation, "started_ms", 0)).text,
+                  id);
     return strcmp(state, "done") == 0 ? CTL_OK + 1 : CTL_FAILED + 1;
 }
 
@@ -159,8 +157,8 @@ int ctl_follow(const struct ctl *ctl, int64_t id)
             ended = look(&f, operation, id);
         else if (!f.lost_said && !ctl->json) {
             say_time(&f);
-            (void)fprintf(ctl->out, "this node does not answer (%s); the operation goes on without it\n",
-                          operation != NULL ? "no such operation here yet" : err.text);
+            ctl_print(ctl, "this node does not answer (%s); the operation goes on without it\n",
+                      operation != NULL ? "no such operation here yet" : err.text);
             f.lost_said = true;
         }
         json_free(operation);
@@ -185,28 +183,33 @@ bool ctl_confirm(const struct ctl *ctl, const char *what, const char *name)
     return strcmp(line, name) == 0;
 }
 
+static void print_message(const struct ctl *ctl, const struct json_t *answer)
+{
+    const char *message = json_look_text(answer, "message");
+
+    ctl_print(ctl, "%s\n", message != NULL ? message : "done");
+}
+
 /* POSTs `body`, which it takes, to a path below the service, and follows the operation that this starts to its end. */
 static int start(const struct ctl *ctl, const char *path, struct json_t *body)
 {
     int exit_code;
     struct json_t *answer = ctl_call(ctl, ctl_service_path(ctl, path).text, body, &exit_code);
     int64_t operation;
+    bool follows;
 
     if (answer == NULL)
         return exit_code;
     operation = json_look_int(answer, "operation", 0);
-    if (operation == 0 || ctl->no_wait) {
-        if (ctl->json)
-            ctl_print_json(ctl, answer);
-        else
-            (void)fprintf(ctl->out, "%s\n", json_look_text(answer, "message"));
-        json_free(answer);
-        return CTL_OK;
-    }
-    if (!ctl->json)
-        (void)fprintf(ctl->out, "operation %" PRId64 ": %s\n", operation, json_look_text(answer, "message"));
+    follows = operation != 0 && !ctl->no_wait;
+    if (!follows && ctl->json)
+        ctl_print_json(ctl, answer);
+    else if (!follows)
+        print_message(ctl, answer);
+    else if (!ctl->json)
+        ctl_print(ctl, "operation %" PRId64 ": %s\n", operation, ctl_word(answer, "message"));
     json_free(answer);
-    return ctl_follow(ctl, operation);
+    return follows ? ctl_follow(ctl, operation) : CTL_OK;
 }
 
 static struct json_t *site_body(const struct ctl *ctl, const char *site)
@@ -257,16 +260,6 @@ int ctl_rejoin(const struct ctl *ctl)
 
 /* ---- switchover and failback ---- */
 
-static const struct json_t *site_of(const struct json_t *service, const char *name)
-{
-    const struct json_t *sites = json_look(service, "sites");
-
-    for (size_t i = 0; i < json_item_count(sites); i++)
-        if (strcmp(ctl_word(json_item(sites, i), "site"), name) == 0)
-            return json_item(sites, i);
-    return NULL;
-}
-
 /* Until the site could take over; says what is in the way, each time that it is something else. */
 static bool await_ready(const struct ctl *ctl, const char *site, int64_t patience_ms)
 {
@@ -277,7 +270,7 @@ static bool await_ready(const struct ctl *ctl, const char *site, int64_t patienc
     while (!ready && clock_now_us() - began_us < patience_ms * 1000) {
         int exit_code;
         struct json_t *answer = ctl_call(ctl, ctl_service_path(ctl, "").text, NULL, &exit_code);
-        const struct json_t *found = site_of(answer, site);
+        const struct json_t *found = ctl_find(json_look(answer, "sites"), "site", site);
         const char *obstacle = json_look_text(found, "obstacle");
 
         if (answer == NULL)
@@ -286,7 +279,7 @@ static bool await_ready(const struct ctl *ctl, const char *site, int64_t patienc
         if (obstacle == NULL)
             obstacle = "it has to follow the primary first";
         if (!ready && !ctl->json && strcmp(said, obstacle) != 0) {
-            (void)fprintf(ctl->out, "waits until %s is ready: %s\n", site, obstacle);
+            ctl_print(ctl, "waits until %s is ready: %s\n", site, obstacle);
             (void)fflush(ctl->out);
             text_set(said, sizeof said, "%s", obstacle);
         }
@@ -304,9 +297,9 @@ static int move(const struct ctl *ctl, const char *from, const char *to)
     if (exit_code != CTL_OK || ctl->dry_run || ctl->no_wait || ctl->json || strcmp(from, to) == 0)
         return exit_code;
     if (await_ready(ctl, from, WHOLE_MS))
-        (void)fprintf(ctl->out, "%s is a standby, and could take over\n", from);
+        ctl_print(ctl, "%s is a standby, and could take over\n", from);
     else
-        (void)fprintf(ctl->out, "the service has moved, and %s is no standby yet: docs/rejoin.md\n", from);
+        ctl_print(ctl, "the service has moved, and %s is no standby yet: docs/rejoin.md\n", from);
     return CTL_OK;
 }
 
@@ -331,13 +324,6 @@ int ctl_switchover(const struct ctl *ctl)
 }
 
 /* ---- one request, and one line of answer ---- */
-
-static void print_message(const struct ctl *ctl, const struct json_t *answer)
-{
-    const char *message = json_look_text(answer, "message");
-
-    (void)fprintf(ctl->out, "%s\n", message != NULL ? message : "done");
-}
 
 int ctl_service_action(const struct ctl *ctl)
 {

@@ -69,21 +69,16 @@ static enum status check_validity(const struct ctl_remote *r, struct error *err)
 {
     struct tls_validity validity = tls_context_validity(r->tls);
     int64_t now_s = (int64_t)time(NULL);
-    char at[CTL_TIME_MAX_BYTES];
 
-    if (now_s >= validity.authority_end_s) {
-        ctl_time(validity.authority_end_s * 1000, true, at);
-        return error_set(err, STATUS_REFUSED, "the authority %s expired on %.19s", r->authority, at);
-    }
-    if (now_s >= validity.certificate_end_s) {
-        ctl_time(validity.certificate_end_s * 1000, true, at);
-        return error_set(err, STATUS_REFUSED, "your certificate %s expired on %.19s", r->certificate, at);
-    }
-    if (now_s < validity.certificate_begin_s) {
-        ctl_time(validity.certificate_begin_s * 1000, true, at);
+    if (now_s >= validity.authority_end_s)
+        return error_set(err, STATUS_REFUSED, "the authority %s expired on %.19s", r->authority,
+                         ctl_time(validity.authority_end_s * 1000, true).text);
+    if (now_s >= validity.certificate_end_s)
+        return error_set(err, STATUS_REFUSED, "your certificate %s expired on %.19s", r->certificate,
+                         ctl_time(validity.certificate_end_s * 1000, true).text);
+    if (now_s < validity.certificate_begin_s)
         return error_set(err, STATUS_REFUSED, "your certificate %s is valid from %.19s: does this clock go right?",
-                         r->certificate, at);
-    }
+                         r->certificate, ctl_time(validity.certificate_begin_s * 1000, true).text);
     return STATUS_OK;
 }
 

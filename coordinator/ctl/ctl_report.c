@@ -146,7 +146,7 @@ static int compare(const struct ctl *ctl, const char *path, const char *file, co
 static int say_verified(const struct ctl *ctl, const char *path, const struct tls_signed *seen,
                         const struct json_t *record)
 {
-    char signer[TLS_IDENTITY_TEXT_MAX_BYTES], at[CTL_TIME_MAX_BYTES];
+    char signer[TLS_IDENTITY_TEXT_MAX_BYTES];
     const char *of = json_look(record, "drill") != NULL ? "drill" : "operation";
     int64_t id = json_look_int(json_look(record, of), "id", 0);
     struct json_t *o;
@@ -162,10 +162,9 @@ static int say_verified(const struct ctl *ctl, const char *path, const struct tl
         json_free(o);
         return CTL_OK;
     }
-    ctl_page_time(seen->at_s * 1000, true, at);
     ctl_print_clean(ctl->out, path);
-    (void)fprintf(ctl->out, ": the report of %s %" PRId64 ", signed by %s on %.19s UTC, unchanged since\n", of, id,
-                  signer, at);
+    ctl_print(ctl, ": the report of %s %" PRId64 ", signed by %s on %.19s UTC, unchanged since\n", of, id, signer,
+              ctl_utc(seen->at_s * 1000, true).text);
     return CTL_OK;
 }
 
@@ -288,7 +287,7 @@ int ctl_report_verify(const struct ctl *ctl)
     for (size_t i = 0; several && i < links.count && exit_code == CTL_OK; i++)
         exit_code = check_link(ctl, &links, &links.all[i]);
     if (several && exit_code == CTL_OK && !ctl->json)
-        (void)fprintf(ctl->out, "the chain is whole: no operation that ended between these is missing\n");
+        ctl_print(ctl, "the chain is whole: no operation that ended between these is missing\n");
     free(links.all);
     return exit_code;
 }

@@ -2,7 +2,6 @@
 #ifndef COORD_CTL_CTL_REPORT_H
 #define COORD_CTL_CTL_REPORT_H
 
-#include "base/field.h"
 #include "ctl/ctl_page.h"
 
 /* ctl_report_page.c: on ctl->out, as Markdown or HTML. The same record gives the same bytes. `pem`: the record as a node has signed it, which the HTML holds;
@@ -17,7 +16,7 @@ void ctl_report_recovery(struct ctl_page *page, const struct json_t *move, const
 void ctl_report_phases(struct ctl_page *page, const char *heading, const struct json_t *record);
 void ctl_report_steps(struct ctl_page *page, const char *heading, const struct json_t *record);
 void ctl_report_proofs(struct ctl_page *page, const struct json_t *record); /* facts: epoch, certificate, WAL */
-void ctl_report_size(int64_t bytes, char out[FIELD_VALUE_MAX_BYTES]);       /* "64MiB" */
+struct ctl_text ctl_report_size(int64_t bytes);                             /* "64MiB" */
 
 /* ctl_report_drill.c: from the title to the steps, of a drill with all its moves. */
 void ctl_report_drill(struct ctl_page *page, const struct json_t *record);

@@ -2,6 +2,7 @@
  * the same page, byte for byte: that is how a page is checked. */
 #include "ctl/ctl_report.h"
 
+#include "base/field.h"
 #include "base/text.h"
 
 #include <inttypes.h>
@@ -34,7 +35,7 @@ int64_t ctl_report_zero_ms(const struct json_t *record)
 
 static bool is_kind(const struct json_t *record, const char *kind)
 {
-    return strcmp(ctl_word(operation_of(record), "kind"), kind) == 0;
+    return ctl_is(operation_of(record), "kind", kind);
 }
 
 static bool moved(const struct json_t *record)
@@ -42,49 +43,46 @@ static bool moved(const struct json_t *record)
     return json_look_bool(operation_of(record), "past_no_return");
 }
 
-void ctl_report_size(int64_t bytes, char out[FIELD_VALUE_MAX_BYTES])
+struct ctl_text ctl_report_size(int64_t bytes)
 {
     const struct field size = { .type = FIELD_SIZE, .size = sizeof bytes };
+    struct ctl_text out;
 
-    field_print(&size, bytes, out);
+    field_print(&size, bytes, out.text);
+    return out;
 }
 
 /* ---- what everybody asks first ---- */
 
-static void title_of(const struct json_t *record, char *out, size_t capacity_bytes)
+static struct ctl_text title_of(const struct json_t *record)
 {
     const struct json_t *o = operation_of(record);
 
     if (is_kind(record, "takeover"))
-        text_set(out, capacity_bytes, "What follows a promotion, once more at %s of %s: %s", ctl_word(o, "to"),
-                 ctl_word(o, "service"), ctl_word(o, "state"));
-    else if (is_kind(record, "runbook"))
-        text_set(out, capacity_bytes, "Runbook %s of %s at %s: %s", ctl_word(o, "runbook"), ctl_word(o, "service"),
-                 ctl_word(o, "to"), ctl_word(o, "state"));
-    else
-        text_set(out, capacity_bytes, "%s of %s from %s to %s: %s",
-                 is_kind(record, "failover")     ? "Failover"
-                 : is_kind(record, "switchover") ? "Switchover"
-                                                 : "Promotion by hand",
-                 ctl_word(o, "service"), ctl_word(o, "from"), ctl_word(o, "to"), ctl_word(o, "state"));
+        return ctl_format("What follows a promotion, once more at %s of %s: %s", ctl_word(o, "to"),
+                          ctl_word(o, "service"), ctl_word(o, "state"));
+    if (is_kind(record, "runbook"))
+        return ctl_format("Runbook %s of %s at %s: %s", ctl_word(o, "runbook"), ctl_word(o, "service"),
+                          ctl_word(o, "to"), ctl_word(o, "state"));
+    return ctl_format("%s of %s from %s to %s: %s",
+                      is_kind(record, "failover")     ? "Failover"
+                      : is_kind(record, "switchover") ? "Switchover"
+                                                      : "Promotion by hand",
+                      ctl_word(o, "service"), ctl_word(o, "from"), ctl_word(o, "to"), ctl_word(o, "state"));
 }
 
 static void say_closed(struct ctl_page *page, const struct json_t *record)
 {
     int64_t since_ms = ctl_number(record, "closed_since_ms", 0), closed_ms = ctl_number(record, "closed_ms", -1);
-    char text[SENTENCE_MAX_BYTES], from[CTL_TIME_MAX_BYTES], to[CTL_TIME_MAX_BYTES], span[CTL_TIME_MAX_BYTES];
+    struct ctl_text from = ctl_utc(since_ms, false);
 
-    ctl_page_time(since_ms, false, from);
-    if (since_ms <= 0) {
-        text_set(text, sizeof text, "For how long clients could not write is not known.");
-    } else if (closed_ms < 0) {
-        text_set(text, sizeof text, "Clients could not write from about %s UTC on; no write was seen since.", from);
-    } else {
-        ctl_page_time(since_ms + closed_ms, false, to);
-        ctl_span(closed_ms, span);
-        text_set(text, sizeof text, "Clients could not write for about %s, from %s to %s UTC.", span, from, to);
-    }
-    ctl_page_text(page, text);
+    if (since_ms <= 0)
+        ctl_page_text(page, "For how long clients could not write is not known.");
+    else if (closed_ms < 0)
+        ctl_page_text(page, "Clients could not write from about %s UTC on; no write was seen since.", from.text);
+    else
+        ctl_page_text(page, "Clients could not write for about %s, from %s to %s UTC.", ctl_span(closed_ms).text,
+                      from.text, ctl_utc(since_ms + closed_ms, false).text);
 }
 
 /* What was wanted, as it is configured now. */
@@ -92,18 +90,15 @@ static void say_objectives(struct ctl_page *page, const struct json_t *record)
 {
     const struct json_t *objective = json_look(record, "objective");
     int64_t wanted_ms = ctl_number(objective, "recovery_ms", 0);
-    char text[SENTENCE_MAX_BYTES], span[CTL_TIME_MAX_BYTES], size[FIELD_VALUE_MAX_BYTES];
+    struct ctl_text size = ctl_report_size(ctl_number(objective, "lost_bytes", 0));
 
     if (objective == NULL || !moved(record))
         return;
-    ctl_span(wanted_ms, span);
-    ctl_report_size(ctl_number(objective, "lost_bytes", 0), size);
-    text_set(text, sizeof text, "to lose at most %s of WAL", size);
     if (wanted_ms > 0)
-        text_add(text, sizeof text, ", and to recover within %s", span);
+        ctl_page_fact(page, "objectives", "to lose at most %s of WAL, and to recover within %s", size.text,
+                      ctl_span(wanted_ms).text);
     else
-        text_add(text, sizeof text, "; no recovery time objective is set");
-    ctl_page_fact(page, "objectives", text);
+        ctl_page_fact(page, "objectives", "to lose at most %s of WAL; no recovery time objective is set", size.text);
 }
 
 static bool overridden(const struct json_t *record, const char *gate)
@@ -111,7 +106,7 @@ static bool overridden(const struct json_t *record, const char *gate)
     const struct json_t *list = json_look(operation_of(record), "overrides");
 
     for (size_t i = 0; i < json_item_count(list); i++)
-        if (json_item_text(list, i) != NULL && strcmp(json_item_text(list, i), gate) == 0)
+        if (text_equal(ctl_item(list, i), gate))
             return true;
     return false;
 }
@@ -120,68 +115,55 @@ static void say_lost(struct ctl_page *page, const struct json_t *record)
 {
     const char *from = ctl_word(operation_of(record), "from"), *to = ctl_word(operation_of(record), "to");
     int64_t bytes = ctl_number(record, "lost_bytes", -1);
-    char text[SENTENCE_MAX_BYTES], size[FIELD_VALUE_MAX_BYTES];
 
     if (bytes < 0 && overridden(record, "standby"))
-        text_set(text, sizeof text,
-                 "Data lost: all that was written while %s was not the primary. No standby was promoted.", to);
+        ctl_page_text(page, "Data lost: all that was written while %s was not the primary. No standby was promoted.",
+                      to);
     else if (bytes < 0)
-        text_set(text, sizeof text, "Data lost: not known, since nobody saw how far %s had come.", from);
+        ctl_page_text(page, "Data lost: not known, since nobody saw how far %s had come.", from);
     else if (is_kind(record, "switchover"))
-        text_set(text, sizeof text, "Data lost: none. %s had received all that %s wrote.", to, from);
+        ctl_page_text(page, "Data lost: none. %s had received all that %s wrote.", to, from);
     else if (bytes == 0)
-        text_set(text, sizeof text, "Data lost: none seen. %s had all that %s was seen to have written.", to, from);
-    else {
-        ctl_report_size(bytes, size);
-        text_set(text, sizeof text,
-                 "Data lost: up to %s of WAL that %s had written and %s had not received. The rows are kept there when "
-                 "it becomes a standby (docs/rejoin.md).",
-                 size, from, to);
-    }
-    ctl_page_text(page, text);
+        ctl_page_text(page, "Data lost: none seen. %s had all that %s was seen to have written.", to, from);
+    else
+        ctl_page_text(
+            page,
+            "Data lost: up to %s of WAL that %s had written and %s had not received. The rows are kept there when "
+            "it becomes a standby (docs/rejoin.md).",
+            ctl_report_size(bytes).text, from, to);
 }
 
 void ctl_report_recovery(struct ctl_page *page, const struct json_t *move, const struct json_t *objective)
 {
     int64_t recovery_ms = ctl_number(move, "recovery_ms", -1), wanted_ms = ctl_number(objective, "recovery_ms", 0);
-    char text[SENTENCE_MAX_BYTES], span[CTL_TIME_MAX_BYTES];
+    const char *to = ctl_word(operation_of(move), "to");
+    struct ctl_text judged = ctl_format(" The objective of %s was %s.", ctl_span(wanted_ms).text,
+                                        recovery_ms <= wanted_ms ? "met" : "missed");
 
-    if (recovery_ms < 0 && wanted_ms > 0 && moved(move)) {
-        text_set(text, sizeof text,
-                 "The move to %s does not show that the objective is met: not every step has succeeded.",
-                 ctl_word(operation_of(move), "to"));
-        ctl_page_text(page, text);
-    }
-    if (recovery_ms < 0)
-        return;
-    ctl_span(recovery_ms, span);
-    text_set(text, sizeof text, "With the steps that follow the database, the whole move to %s took %s.",
-             ctl_word(operation_of(move), "to"), span);
-    ctl_span(wanted_ms, span);
-    if (wanted_ms > 0)
-        text_add(text, sizeof text, " The objective of %s was %s.", span, recovery_ms <= wanted_ms ? "met" : "missed");
-    ctl_page_text(page, text);
+    if (recovery_ms >= 0)
+        ctl_page_text(page, "With the steps that follow the database, the whole move to %s took %s.%s", to,
+                      ctl_span(recovery_ms).text, wanted_ms > 0 ? judged.text : "");
+    else if (wanted_ms > 0 && moved(move))
+        ctl_page_text(page, "The move to %s does not show that the objective is met: not every step has succeeded.",
+                      to);
 }
 
 static void say_result(struct ctl_page *page, const struct json_t *record)
 {
     const struct json_t *o = operation_of(record);
-    char text[SENTENCE_MAX_BYTES];
+    const char *waits_for = json_look_text(o, "waits_for"), *way_out = json_look_text(o, "way_out");
 
     if (moved(record)) {
         say_closed(page, record);
         say_lost(page, record);
         ctl_report_recovery(page, record, json_look(record, "objective"));
     } else if (!is_kind(record, "takeover") && !is_kind(record, "runbook")) {
-        ctl_page_text(page, json_look_text(o, "waits_for") != NULL ? "Nothing is promoted yet."
-                                                                   : "Nothing was promoted, and no data was lost.");
+        ctl_page_text(page,
+                      waits_for != NULL ? "Nothing is promoted yet." : "Nothing was promoted, and no data was lost.");
     }
-    if (json_look_text(o, "waits_for") == NULL)
-        return;
-    text_set(text, sizeof text, "It is not at its end: it waits for %s.", ctl_word(o, "waits_for"));
-    if (json_look_text(o, "way_out") != NULL)
-        text_add(text, sizeof text, " Way out: %s", json_look_text(o, "way_out"));
-    ctl_page_text(page, text);
+    if (waits_for != NULL)
+        ctl_page_text(page, "It is not at its end: it waits for %s.%s%s", waits_for,
+                      way_out != NULL ? " Way out: " : "", way_out != NULL ? way_out : "");
 }
 
 static void say_facts(struct ctl_page *page, const struct json_t *record)
@@ -189,46 +171,39 @@ static void say_facts(struct ctl_page *page, const struct json_t *record)
     const struct json_t *o = operation_of(record);
     const struct json_t *lines = json_look(record, "lines");
     int64_t number = ctl_number(record, "number", 0);
-    char text[SENTENCE_MAX_BYTES], at[CTL_TIME_MAX_BYTES];
 
     say_objectives(page, record);
-    ctl_page_fact(page, "reason", ctl_word(o, "reason"));
-    ctl_page_fact(page, "by", is_kind(record, "failover") ? "the cluster itself" : ctl_word(o, "by"));
-    ctl_page_time(ctl_number(o, "started_ms", 0), true, at);
-    text_set(text, sizeof text, "%s UTC", at);
-    ctl_page_fact(page, "started", text);
-    text_set(text, sizeof text, "%" PRId64, ctl_number(o, "id", 0));
+    ctl_page_fact(page, "reason", "%s", ctl_word(o, "reason"));
+    ctl_page_fact(page, "by", "%s", is_kind(record, "failover") ? "the cluster itself" : ctl_word(o, "by"));
+    ctl_page_fact(page, "started", "%s UTC", ctl_utc(ctl_number(o, "started_ms", 0), true).text);
     if (number > 0)
-        text_add(text, sizeof text, ", number %" PRId64 " of those that ended in cluster %s", number,
-                 ctl_word(record, "cluster"));
-    ctl_page_fact(page, "operation", text);
+        ctl_page_fact(page, "operation", "%" PRId64 ", number %" PRId64 " of those that ended in cluster %s",
+                      ctl_number(o, "id", 0), number, ctl_word(record, "cluster"));
+    else
+        ctl_page_fact(page, "operation", "%" PRId64, ctl_number(o, "id", 0));
     ctl_report_proofs(page, record);
     for (size_t i = 0; i < json_item_count(lines); i++)
-        if (text_equal(ctl_word(json_item(lines, i), "fact"), "names_moved") &&
+        if (ctl_is(json_item(lines, i), "fact", "names_moved") &&
             ctl_number(json_item(lines, i), "at_ms", 0) > ctl_number(o, "promoted_ms", INT64_MAX))
-            ctl_page_fact(page, "DNS", ctl_word(json_item(lines, i), "text"));
+            ctl_page_fact(page, "DNS", "%s", ctl_word(json_item(lines, i), "text"));
 }
 
 void ctl_report_proofs(struct ctl_page *page, const struct json_t *record)
 {
     const struct json_t *o = operation_of(record), *steps = json_look(o, "steps");
-    char text[SENTENCE_MAX_BYTES];
 
     if (!moved(record))
         return;
-    text_set(text, sizeof text, "%" PRId64 " -> %" PRId64, ctl_number(o, "old_epoch", 0),
-             ctl_number(o, "new_epoch", 0));
-    ctl_page_fact(page, "epoch", text);
-    text_set(text, sizeof text, "%s took no more writes: %s (%s)", ctl_word(o, "from"), ctl_word(record, "proof"),
-             ctl_word(o, "certificate"));
-    ctl_page_fact(page, "proof", text);
+    ctl_page_fact(page, "epoch", "%" PRId64 " -> %" PRId64, ctl_number(o, "old_epoch", 0),
+                  ctl_number(o, "new_epoch", 0));
+    ctl_page_fact(page, "proof", "%s took no more writes: %s (%s)", ctl_word(o, "from"), ctl_word(record, "proof"),
+                  ctl_word(o, "certificate"));
     for (size_t i = 0; i < json_item_count(steps); i++) {
         const struct json_t *step = json_item(steps, i);
 
-        text_set(text, sizeof text, "%s at %s (step %s)", ctl_word(step, "position"), ctl_word(step, "site"),
-                 ctl_word(step, "step"));
         if (json_look_text(step, "position") != NULL)
-            ctl_page_fact(page, "WAL", text);
+            ctl_page_fact(page, "WAL", "%s at %s (step %s)", ctl_word(step, "position"), ctl_word(step, "site"),
+                          ctl_word(step, "step"));
     }
 }
 
@@ -250,23 +225,23 @@ static void critical_path(const struct json_t *record, char *path, char *advice)
 {
     const struct json_t *steps = json_look(operation_of(record), "steps"), *step = NULL;
     int64_t longest_ms = -1;
-    char span[CTL_TIME_MAX_BYTES], rest[SENTENCE_MAX_BYTES];
+    char rest[SENTENCE_MAX_BYTES];
 
     path[0] = advice[0] = '\0';
     for (size_t i = 0; i < json_item_count(steps); i++)
-        if (!text_equal(ctl_word(json_item(steps, i), "step"), "checkpoint") &&
+        if (!ctl_is(json_item(steps, i), "step", "checkpoint") &&
             ctl_number(json_item(steps, i), "ended_ms", 0) >= ctl_number(step, "ended_ms", 1))
             step = json_item(steps, i);
-    for (; step != NULL && !text_equal(ctl_word(step, "step"), "canary"); step = ctl_step_before(steps, step)) {
+    for (; step != NULL && !ctl_is(step, "step", "canary"); step = ctl_step_before(steps, step)) {
         int64_t to_ms = ctl_number(step, "ended_ms", 0), from_ms = ctl_number(step, "started_ms", to_ms);
         int64_t ms = to_ms - ctl_number(ctl_step_before(steps, step), "ended_ms", from_ms);
 
-        ctl_span(ms, span);
         text_set(rest, sizeof rest, "%s", path);
-        text_set(path, SENTENCE_MAX_BYTES, "%s (%s)%s%s", ctl_word(step, "step"), span,
+        text_set(path, SENTENCE_MAX_BYTES, "%s (%s)%s%s", ctl_word(step, "step"), ctl_span(ms).text,
                  rest[0] != '\0' ? ", then " : "", rest);
         if (ms > longest_ms)
-            text_set(advice, SENTENCE_MAX_BYTES, "a faster step %s, which took %s", ctl_word(step, "step"), span);
+            text_set(advice, SENTENCE_MAX_BYTES, "a faster step %s, which took %s", ctl_word(step, "step"),
+                     ctl_span(ms).text);
         longest_ms = ms > longest_ms ? ms : longest_ms;
     }
 }
@@ -274,7 +249,7 @@ static void critical_path(const struct json_t *record, char *path, char *advice)
 void ctl_report_phases(struct ctl_page *page, const char *heading, const struct json_t *record)
 {
     static const char *const headings[] = { "PHASE", "FROM", "TO", "TOOK", "SHORTER WITH" };
-    char takeover[SENTENCE_MAX_BYTES], path[SENTENCE_MAX_BYTES], text[SENTENCE_MAX_BYTES], at[CTL_TIME_MAX_BYTES];
+    char takeover[SENTENCE_MAX_BYTES], path[SENTENCE_MAX_BYTES];
     const char *called = is_kind(record, "failover") ? "verdict" : "order";
     int64_t longest_ms = 0;
     const struct {
@@ -295,28 +270,23 @@ void ctl_report_phases(struct ctl_page *page, const char *heading, const struct 
     for (size_t i = 0; i < sizeof phases / sizeof phases[0]; i++)
         longest_ms = phase_ms(record, phases[i].key) > longest_ms ? phase_ms(record, phases[i].key) : longest_ms;
     ctl_page_heading(page, heading);
-    ctl_page_time(ctl_report_zero_ms(record), true, at);
-    text_set(text, sizeof text, "Seconds count from %s UTC: %s.", at,
-             phase_ms(record, "detection_ms") > 0 ? "the last sign of life of the old primary" : "the beginning");
-    ctl_page_text(page, text);
+    ctl_page_text(page, "Seconds count from %s UTC: %s.", ctl_utc(ctl_report_zero_ms(record), true).text,
+                  phase_ms(record, "detection_ms") > 0 ? "the last sign of life of the old primary" : "the beginning");
     if (page->html)
         ctl_picture(page->ctl->out, record);
-    text_set(text, sizeof text, "The critical path through the steps: %s.", path);
-    if (path[0] != '\0' && text_equal(ctl_word(operation_of(record), "state"), "done"))
-        ctl_page_text(page, text);
+    if (path[0] != '\0' && ctl_is(operation_of(record), "state", "done"))
+        ctl_page_text(page, "The critical path through the steps: %s.", path);
     if (page->html && is_kind(record, "runbook"))
         return; /* it has no phases beside its steps */
     ctl_page_table(page, headings, 5);
     for (size_t i = 0; i < sizeof phases / sizeof phases[0]; i++) {
         int64_t ms = phase_ms(record, phases[i].key);
-        char took[CTL_TIME_MAX_BYTES];
 
         if (ms < 0)
             continue;
         if (strcmp(phases[i].name, "total") == 0 && phase_ms(record, "detection_ms") > 0)
             ms += phase_ms(record, "detection_ms");
-        ctl_span(ms, took);
-        ctl_page_row(page, (const char *const[]){ phases[i].name, phases[i].from, phases[i].to, took,
+        ctl_page_row(page, (const char *const[]){ phases[i].name, phases[i].from, phases[i].to, ctl_span(ms).text,
                                                   ms * WORTH >= longest_ms ? phases[i].advice : "" });
     }
     ctl_page_table_end(page);
@@ -334,48 +304,38 @@ void ctl_report_steps(struct ctl_page *page, const char *heading, const struct j
     for (size_t i = 0; i < json_item_count(steps); i++) {
         const struct json_t *step = json_item(steps, i);
         int64_t from_ms = ctl_number(step, "started_ms", 0), to_ms = ctl_number(step, "ended_ms", 0);
-        char began[CTL_TIME_MAX_BYTES] = "-", took[CTL_TIME_MAX_BYTES] = "-", tries[24];
+        struct ctl_text began = from_ms != 0 ? ctl_utc(from_ms, false) : ctl_format("-");
+        struct ctl_text took = from_ms != 0 && to_ms != 0 ? ctl_span(to_ms - from_ms) : ctl_format("-");
 
-        if (from_ms != 0)
-            ctl_page_time(from_ms, false, began);
-        if (from_ms != 0 && to_ms != 0)
-            ctl_span(to_ms - from_ms, took);
-        text_set(tries, sizeof tries, "%" PRId64, ctl_number(step, "attempt", 0));
         ctl_page_row(page,
                      (const char *const[]){ ctl_word(step, "step"), ctl_word(step, "site"), ctl_word(step, "node"),
-                                            ctl_word(step, "state"), began, took, tries, ctl_word(step, "detail") });
+                                            ctl_word(step, "state"), began.text, took.text,
+                                            ctl_digits(step, "attempt").text, ctl_word(step, "detail") });
     }
     ctl_page_table_end(page);
 }
 
 static bool is_deviation(const struct json_t *event)
 {
-    static const char *const facts[] = { "approved",     "aborted",       "vouched",    "step_failed",
-                                         "step_skipped", "action_failed", "sighting",   "may_write",
-                                         "step_begun",   "drill_ended",   "drill_left", "drill_stays" };
-    const char *fact = ctl_word(event, "fact");
-
-    for (size_t i = 0; i < sizeof facts / sizeof facts[0]; i++)
-        if (strcmp(facts[i], fact) == 0)
-            return true;
-    return false;
+    return text_has_word(
+        "approved aborted vouched step_failed step_skipped action_failed sighting may_write step_begun "
+        "drill_ended drill_left drill_stays",
+        ctl_word(event, "fact"));
 }
 
 /* A drill stops servers on purpose: what each node thinks of that stays in the record. */
 static bool is_noise(const struct json_t *record, const struct json_t *event)
 {
-    return strcmp(ctl_word(json_look(record, "drill"), "phase"), "passed") == 0 &&
-           strcmp(ctl_word(event, "event"), "opinion") == 0;
+    return ctl_is(json_look(record, "drill"), "phase", "passed") && ctl_is(event, "event", "opinion");
 }
 
 static void say_event(struct ctl_page *page, const struct json_t *record, const struct json_t *event)
 {
     int64_t at_ms = ctl_number(event, "at_ms", 0);
-    char at[CTL_TIME_MAX_BYTES], since[CTL_TIME_MAX_BYTES];
+    struct ctl_text since = ctl_format("%+.3f s", (double)(at_ms - ctl_report_zero_ms(record)) / 1000.0);
 
-    ctl_page_time(at_ms, false, at);
-    text_set(since, sizeof since, "%+.3f s", (double)(at_ms - ctl_report_zero_ms(record)) / 1000.0);
-    ctl_page_row(page, (const char *const[]){ at, since, ctl_word(event, "event"), ctl_word(event, "text") });
+    ctl_page_row(page, (const char *const[]){ ctl_utc(at_ms, false).text, since.text, ctl_word(event, "event"),
+                                              ctl_word(event, "text") });
 }
 
 /* Events as a table: all, or what people decided and what did not go as planned. */
@@ -399,11 +359,11 @@ static void say_deviations(struct ctl_page *page, const struct json_t *record)
 
     ctl_page_heading(page, "Approvals and deviations");
     for (size_t i = 0; i < json_item_count(gates); i++)
-        text_add(text, sizeof text, " %s", json_item_text(gates, i) != NULL ? json_item_text(gates, i) : "?");
+        text_add(text, sizeof text, " %s", ctl_item(gates, i));
     for (size_t i = 0; i < json_item_count(lines); i++)
         count += is_deviation(json_item(lines, i)) ? 1 : 0;
     if (json_item_count(gates) > 0)
-        ctl_page_text(page, text);
+        ctl_page_text(page, "%s", text);
     if (count > 0)
         say_events(page, record, false);
     else if (json_item_count(gates) == 0)
@@ -416,20 +376,18 @@ static void say_sites(struct ctl_page *page, const struct json_t *record)
 {
     static const char *const headings[] = { "SITE", "ROLE", "VERDICT", "READY", "IN ITS WAY" };
     const struct json_t *service = json_look(record, "service"), *sites = json_look(service, "sites");
-    char text[SENTENCE_MAX_BYTES], at[CTL_TIME_MAX_BYTES];
 
     ctl_page_heading(page, "What it left behind");
-    ctl_page_time(ctl_number(record, "made_ms", 0), true, at);
-    text_set(text, sizeof text, "As node %s saw it at %s UTC: %s.", ctl_word(record, "made_by"), at,
-             json_look_text(service, "summary") != NULL ? json_look_text(service, "summary")
-                                                        : "the service was removed since");
-    ctl_page_text(page, text);
+    ctl_page_text(page, "As node %s saw it at %s UTC: %s.", ctl_word(record, "made_by"),
+                  ctl_utc(ctl_number(record, "made_ms", 0), true).text,
+                  json_look_text(service, "summary") != NULL ? json_look_text(service, "summary")
+                                                             : "the service was removed since");
     if (json_item_count(sites) == 0)
         return;
     ctl_page_table(page, headings, 5);
     for (size_t i = 0; i < json_item_count(sites); i++) {
         const struct json_t *site = json_item(sites, i);
-        bool primary = strcmp(ctl_word(site, "role"), "primary") == 0;
+        bool primary = ctl_is(site, "role", "primary");
 
         ctl_page_row(page,
                      (const char *const[]){ ctl_word(site, "site"), ctl_word(site, "role"), ctl_word(site, "verdict"),
@@ -460,11 +418,9 @@ static void say_follow_up(struct ctl_page *page, const struct json_t *record)
     ctl_page_heading(page, "Sign-off and follow-up");
     ctl_page_table(page, headings, 3);
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        char from[CTL_TIME_MAX_BYTES];
+        struct ctl_text day = ctl_format("%.10s", ctl_utc(ended_ms + rows[i].days * DAY_MS, true).text);
 
-        ctl_page_time(ended_ms + rows[i].days * DAY_MS, true, from);
-        from[10] = '\0'; /* the day alone */
-        ctl_page_row(page, (const char *const[]){ from, rows[i].what, "____________________" });
+        ctl_page_row(page, (const char *const[]){ day.text, rows[i].what, "____________________" });
     }
     ctl_page_table_end(page);
 }
@@ -472,29 +428,24 @@ static void say_follow_up(struct ctl_page *page, const struct json_t *record)
 static void say_configuration(struct ctl_page *page, const struct json_t *record)
 {
     const struct json_t *configuration = json_look(record, "configuration");
-    char text[SENTENCE_MAX_BYTES];
 
     if (json_look_text(configuration, "yaml") == NULL)
         return;
     ctl_page_heading(page, "Configuration");
-    text_set(text, sizeof text, "As applied when this report was made: version %" PRId64 ", by %s.",
-             ctl_number(configuration, "version", 0), ctl_word(configuration, "by"));
-    ctl_page_text(page, text);
-    ctl_page_fact(page, "SHA-256", ctl_word(configuration, "sha256"));
+    ctl_page_text(page, "As applied when this report was made: version %" PRId64 ", by %s.",
+                  ctl_number(configuration, "version", 0), ctl_word(configuration, "by"));
+    ctl_page_fact(page, "SHA-256", "%s", ctl_word(configuration, "sha256"));
     ctl_page_lines(page, json_look_text(configuration, "yaml"));
 }
 
 static void say_link(struct ctl_page *page, const struct json_t *move)
 {
     const struct json_t *link = json_look(move, "chain");
-    char label[40], text[SENTENCE_MAX_BYTES];
 
-    if (json_look_text(link, "sha256") == NULL)
-        return;
-    text_set(label, sizeof label, "number %" PRId64, ctl_number(move, "number", 0));
-    text_set(text, sizeof text, "%s, after %s", ctl_word(link, "sha256"),
-             json_look_text(link, "previous") != NULL ? ctl_word(link, "previous") : "none");
-    ctl_page_fact(page, label, text);
+    if (json_look_text(link, "sha256") != NULL)
+        ctl_page_fact(page, ctl_format("number %" PRId64, ctl_number(move, "number", 0)).text, "%s, after %s",
+                      ctl_word(link, "sha256"),
+                      json_look_text(link, "previous") != NULL ? ctl_word(link, "previous") : "none");
 }
 
 static void say_audit(struct ctl_page *page, const struct json_t *record)
@@ -533,13 +484,11 @@ static void say_signature(struct ctl_page *page, const char *pem)
 void ctl_report_page(const struct ctl *ctl, bool html, const struct json_t *record, const char *pem)
 {
     struct ctl_page page = { .ctl = ctl, .html = html };
-    char title[SENTENCE_MAX_BYTES];
 
     if (json_look(record, "drill") != NULL) {
         ctl_report_drill(&page, record);
     } else {
-        title_of(record, title, sizeof title);
-        ctl_page_begin(&page, title);
+        ctl_page_begin(&page, title_of(record).text);
         say_result(&page, record);
         say_facts(&page, record);
         ctl_report_phases(&page, "Where the time went", record);

@@ -21,9 +21,11 @@ static void print_judgement(const struct ctl *ctl, const struct json_t *judgemen
 
     if (way_out == NULL)
         return;
-    (void)fprintf(ctl->out, "%s%s%s: %s\n  way out: %s\n",
-                  ctl_color_on(ctl, strcmp(ctl_word(judgement, "health"), "critical") == 0 ? CTL_RED : CTL_YELLOW),
-                  ctl_word(judgement, "health"), ctl_color_off(ctl), ctl_word(judgement, "summary"), way_out);
+    ctl_print(
+        ctl, "%s: %s\n  way out: %s\n",
+        ctl_paint(ctl, ctl_is(judgement, "health", "critical") ? CTL_RED : CTL_YELLOW, ctl_word(judgement, "health"))
+            .text,
+        ctl_word(judgement, "summary"), way_out);
 }
 
 static void print_identities(const struct ctl *ctl, const struct json_t *identities)
@@ -31,12 +33,11 @@ static void print_identities(const struct ctl *ctl, const struct json_t *identit
     for (size_t i = 0; i < json_item_count(identities); i++) {
         const struct json_t *identity = json_item(identities, i);
         int64_t end_s = json_look_int(identity, "expires_s", 0);
-        char end[CTL_TIME_MAX_BYTES] = "";
 
-        ctl_time(end_s * 1000, true, end);
         if (json_look_text(identity, "who") != NULL)
-            (void)fprintf(ctl->out, "Amazon knows this host as %s (%s)%s%.19s\n", ctl_word(identity, "who"),
-                          ctl_word(identity, "source"), end_s != 0 ? ", until " : "", end_s != 0 ? end : "");
+            ctl_print(ctl, "Amazon knows this host as %s (%s)%s%.19s\n", ctl_word(identity, "who"),
+                      ctl_word(identity, "source"), end_s != 0 ? ", until " : "",
+                      end_s != 0 ? ctl_time(end_s * 1000, true).text : "");
         print_judgement(ctl, identity);
     }
 }
@@ -47,24 +48,23 @@ static void print_heard(const struct ctl *ctl, const struct json_t *nodes)
 
     for (size_t i = 0; i < json_item_count(nodes); i++)
         heard += json_look_bool(json_item(nodes, i), "heard") ? 1 : 0;
-    (void)fprintf(ctl->out, "%zu of %zu nodes heard", heard, json_item_count(nodes));
+    ctl_print(ctl, "%zu of %zu nodes heard", heard, json_item_count(nodes));
     for (size_t i = 0; i < json_item_count(nodes); i++)
         if (!json_look_bool(json_item(nodes, i), "heard"))
-            (void)fprintf(ctl->out, ", %s silent", ctl_word(json_item(nodes, i), "name"));
+            ctl_print(ctl, ", %s silent", ctl_word(json_item(nodes, i), "name"));
 }
 
 static void print_ways_to_a_leader(const struct ctl *ctl, const char *self, const struct json_t *nodes)
 {
     const char *separator = "";
 
-    (void)fprintf(ctl->out, "  way out: start coordd until a majority runs");
+    ctl_print(ctl, "  way out: start coordd until a majority runs");
     for (size_t i = 0; i < json_item_count(nodes); i++)
-        if (strcmp(ctl_word(json_item(nodes, i), "name"), self) != 0) {
-            (void)fprintf(ctl->out, "%s%s", separator[0] != '\0' ? separator : ": ",
-                          ctl_word(json_item(nodes, i), "name"));
+        if (!ctl_is(json_item(nodes, i), "name", self)) {
+            ctl_print(ctl, "%s%s", separator[0] != '\0' ? separator : ": ", ctl_word(json_item(nodes, i), "name"));
             separator = ", ";
         }
-    (void)fprintf(ctl->out, "; if they are lost for good: coordctl members recover\n");
+    ctl_print(ctl, "; if they are lost for good: coordctl members recover\n");
 }
 
 static void print_head(const struct ctl *ctl, const struct json_t *status)
@@ -73,16 +73,14 @@ static void print_head(const struct ctl *ctl, const struct json_t *status)
     const struct json_t *nodes = json_look(cluster, "nodes");
     const char *leader = json_look_text(cluster, "leader");
 
-    (void)fprintf(ctl->out, "node %s at %s (%s)  ", ctl_word(node, "name"), ctl_word(node, "site"),
-                  ctl_word(node, "role"));
+    ctl_print(ctl, "node %s at %s (%s)  ", ctl_word(node, "name"), ctl_word(node, "site"), ctl_word(node, "role"));
     if (leader != NULL) {
-        (void)fprintf(ctl->out, "leader %s, term %" PRId64 "  ", leader, json_look_int(cluster, "term", 0));
+        ctl_print(ctl, "leader %s, term %" PRId64 "  ", leader, json_look_int(cluster, "term", 0));
         print_heard(ctl, nodes);
     } else {
-        (void)fprintf(ctl->out, "%sno leader: nothing can be decided%s", ctl_color_on(ctl, CTL_RED),
-                      ctl_color_off(ctl));
+        ctl_print(ctl, "%s", ctl_paint(ctl, CTL_RED, "no leader: nothing can be decided").text);
     }
-    (void)fprintf(ctl->out, "  configuration %" PRId64 "\n", json_look_int(cluster, "config_version", 0));
+    ctl_print(ctl, "  configuration %" PRId64 "\n", json_look_int(cluster, "config_version", 0));
     if (leader == NULL)
         print_ways_to_a_leader(ctl, ctl_word(node, "name"), nodes);
     ctl_say_warnings(ctl, cluster);
@@ -98,9 +96,8 @@ static void print_replication(const struct ctl *ctl, const struct json_t *replic
     bool in_sync = json_look_bool(replication, "in_sync");
 
     if (mode != NULL && strcmp(mode, "async") != 0)
-        (void)fprintf(ctl->out, "  replication %s: %s%s every acknowledged write\n", mode,
-                      in_sync ? ctl_word(replication, "partner") : "no standby",
-                      in_sync ? " holds" : " is known to hold");
+        ctl_print(ctl, "  replication %s: %s%s every acknowledged write\n", mode,
+                  in_sync ? ctl_word(replication, "partner") : "no standby", in_sync ? " holds" : " is known to hold");
 }
 
 static void print_sites(const struct ctl *ctl, const struct json_t *service)
@@ -112,29 +109,18 @@ static void print_sites(const struct ctl *ctl, const struct json_t *service)
 
     for (size_t i = 0; i < json_item_count(sites); i++) {
         const struct json_t *site = json_item(sites, i);
-        const char *role = ctl_word(site, "role");
-        bool standby = strcmp(role, "standby") == 0;
-        const char *obstacle = json_look_text(site, "obstacle");
         int64_t lag_ms = json_look_int(site, "lag_ms", -1);
-        char because[120], lag[CTL_TIME_MAX_BYTES] = "-";
-        const char *ready = !standby                            ? "-"
-                            : json_look_bool(site, "ready")     ? "yes"
-                            : obstacle != NULL                  ? because
-                            : json_look_bool(site, "streaming") ? "no, lags"
-                                                                : "no, not streaming";
-        const char *cells[] = { json_look_text(site, "site"),
-                                role,
-                                json_look_text(site, "verdict"),
-                                ready,
-                                lag,
-                                json_look_text(site, "executor"),
-                                json_look_text(site, "postgres"),
-                                json_look_text(site, "evidence") };
+        struct ctl_text because = ctl_format("no, %.115s", ctl_word(site, "obstacle"));
+        const char *ready = !ctl_is(site, "role", "standby")           ? "-"
+                            : json_look_bool(site, "ready")            ? "yes"
+                            : json_look_text(site, "obstacle") != NULL ? because.text
+                            : json_look_bool(site, "streaming")        ? "no, lags"
+                                                                       : "no, not streaming";
 
-        text_set(because, sizeof because, "no, %s", obstacle != NULL ? obstacle : "");
-        if (lag_ms >= 0)
-            ctl_span(lag_ms, lag);
-        ctl_table_row(table, cells);
+        ctl_table_row(
+            table, (const char *const[]){ ctl_word(site, "site"), ctl_word(site, "role"), ctl_word(site, "verdict"),
+                                          ready, lag_ms >= 0 ? ctl_span(lag_ms).text : NULL, ctl_word(site, "executor"),
+                                          ctl_word(site, "postgres"), ctl_word(site, "evidence") });
     }
     ctl_table_print(table, ctl, 2);
 }
@@ -146,8 +132,8 @@ void ctl_by_hand(const struct ctl *ctl, const struct json_t *operation)
     for (size_t i = 0; i < json_item_count(steps); i++)
         if (json_look_text(json_item(steps, i), "by_hand") != NULL &&
             json_item_count(json_look(json_look(json_item(steps, i), "progress"), "after")) == 0)
-            (void)fprintf(ctl->out, "  %s by hand: %s\n", ctl_word(json_item(steps, i), "step"),
-                          ctl_word(json_item(steps, i), "by_hand"));
+            ctl_print(ctl, "  %s by hand: %s\n", ctl_word(json_item(steps, i), "step"),
+                      ctl_word(json_item(steps, i), "by_hand"));
 }
 
 /* An open step's output, or what keeps it from beginning; else how its last attempt ended. */
@@ -179,14 +165,14 @@ static void print_what_is_left(const struct ctl *ctl, const struct json_t *opera
         left += json_look_null(json_item(steps, i), "progress") ? 0 : 1;
         people = people || json_look_bool(json_look(json_item(steps, i), "progress"), "needs_person");
     }
-    (void)fprintf(ctl->out, "  %zu of %zu steps left; ", left, json_item_count(steps));
+    ctl_print(ctl, "  %zu of %zu steps left; ", left, json_item_count(steps));
     if (json_look_null(operation, "left_ms"))
-        (void)fprintf(ctl->out, "no earlier run tells how long they take\n");
+        ctl_print(ctl, "no earlier run tells how long they take\n");
     else if (json_look_bool(operation, "overdue"))
-        (void)fprintf(ctl->out, "the end is not known: a step has failed, or takes much longer than the last time\n");
+        ctl_print(ctl, "the end is not known: a step has failed, or takes much longer than the last time\n");
     else
-        (void)fprintf(ctl->out, "expected end in about %s%s\n", text_span(span, ctl_number(operation, "left_ms", 0)),
-                      people ? ", plus the time that people take" : "");
+        ctl_print(ctl, "expected end in about %s%s\n", text_span(span, ctl_number(operation, "left_ms", 0)),
+                  people ? ", plus the time that people take" : "");
 }
 
 /* The steps alone: what it waits for stands in the service's summary. Whoever watches gets only those that are open, in fewer columns. */
@@ -202,29 +188,24 @@ static void print_operation(const struct ctl *ctl, const struct json_t *operatio
         int64_t started = json_look_int(step, "started_ms", 0), ended = json_look_int(step, "ended_ms", 0);
         bool runs = !json_look_null(progress, "running_ms");
         bool failed = !runs && ctl_word(step, "detail")[0] != '\0'; /* if it is open */
-        char time[CTL_TIME_MAX_BYTES] = "-", expected[CTL_TIME_MAX_BYTES] = "-", attempt[16], detail[200];
-        const char *cells[] = { json_look_text(step, "step"),
-                                json_look_text(step, "site"),
-                                runs ? "running" : json_look_text(step, "state"),
-                                json_look_text(step, "node"),
-                                attempt,
-                                time,
-                                expected,
-                                detail };
+        const char *state = runs ? "running" : ctl_word(step, "state");
+        struct ctl_text attempt = ctl_digits(step, "attempt"), time = { "-" }, expected = { "-" };
+        char detail[200];
 
-        text_set(attempt, sizeof attempt, "%" PRId64, json_look_int(step, "attempt", 0));
         if (runs)
-            ctl_span(ctl_number(progress, "running_ms", 0), time);
+            time = ctl_span(ctl_number(progress, "running_ms", 0));
         else if (started > 0 && ended >= started)
-            ctl_span(ended - started, time);
+            time = ctl_span(ended - started);
         if (!json_look_null(progress, "last_time_ms"))
-            ctl_span(ctl_number(progress, "last_time_ms", 0), expected);
+            expected = ctl_span(ctl_number(progress, "last_time_ms", 0));
         say_detail(step, detail, sizeof detail);
         if (!ctl->watch)
-            ctl_table_row(table, cells);
-        else if (progress != NULL)
-            ctl_table_row(table, (const char *const[]){ cells[0], failed ? "failed" : cells[2], attempt, time, expected,
+            ctl_table_row(table, (const char *const[]){ ctl_word(step, "step"), ctl_word(step, "site"), state,
+                                                        ctl_word(step, "node"), attempt.text, time.text, expected.text,
                                                         detail });
+        else if (progress != NULL)
+            ctl_table_row(table, (const char *const[]){ ctl_word(step, "step"), failed ? "failed" : state, attempt.text,
+                                                        time.text, expected.text, detail });
     }
     print_what_is_left(ctl, operation);
     ctl_table_print(table, ctl, 2);
@@ -237,26 +218,25 @@ static void print_service(const struct ctl *ctl, const struct json_t *service, b
     const char *health = ctl_word(service, "health"), *way_out = json_look_text(service, "way_out");
     const struct json_t *lease = json_look(service, "lease");
 
-    (void)fprintf(ctl->out, "\n%s%s%s  %s%s%s  mode %s, %s%s  epoch %" PRId64 "  lease %s", ctl_color_on(ctl, CTL_BOLD),
-                  ctl_word(service, "name"), ctl_color_off(ctl), ctl_color_on(ctl, ctl_color_of(health)), health,
-                  ctl_color_off(ctl), ctl_word(service, "mode"),
-                  json_look_bool(service, "armed") ? "armed" : "not armed",
-                  json_look_bool(service, "paused") ? ", paused" : "", json_look_int(service, "epoch", 0),
-                  ctl_word(lease, "state"));
+    ctl_print(ctl, "\n%s  %s  mode %s, %s%s  epoch %" PRId64 "  lease %s",
+              ctl_paint(ctl, CTL_BOLD, ctl_word(service, "name")).text,
+              ctl_paint(ctl, ctl_color_of(health), health).text, ctl_word(service, "mode"),
+              json_look_bool(service, "armed") ? "armed" : "not armed",
+              json_look_bool(service, "paused") ? ", paused" : "", json_look_int(service, "epoch", 0),
+              ctl_word(lease, "state"));
     if (!led)
-        (void)fprintf(ctl->out, " when this node last knew a leader");
-    else if (strcmp(ctl_word(lease, "enforcement"), "none") != 0)
-        (void)fprintf(ctl->out, ", enforced by %s", ctl_word(lease, "enforcement"));
-    (void)fprintf(ctl->out, "\n  %s\n", ctl_word(service, "summary"));
+        ctl_print(ctl, " when this node last knew a leader");
+    else if (!ctl_is(lease, "enforcement", "none"))
+        ctl_print(ctl, ", enforced by %s", ctl_word(lease, "enforcement"));
+    ctl_print(ctl, "\n  %s\n", ctl_word(service, "summary"));
     if (way_out != NULL)
-        (void)fprintf(ctl->out, "  way out: %s\n", way_out);
+        ctl_print(ctl, "  way out: %s\n", way_out);
     if (!json_look_null(service, "operation"))
         print_operation(ctl, json_look(service, "operation"));
-    if (json_look_text(service, "names") != NULL &&
-        strcmp(ctl_word(service, "names"), ctl_word(service, "summary")) != 0)
-        (void)fprintf(ctl->out, "  DNS: %s\n", ctl_word(service, "names"));
+    if (json_look_text(service, "names") != NULL && !ctl_is(service, "names", ctl_word(service, "summary")))
+        ctl_print(ctl, "  DNS: %s\n", ctl_word(service, "names"));
     if (json_look_text(service, "requests") != NULL)
-        (void)fprintf(ctl->out, "  requests: %s\n", ctl_word(service, "requests"));
+        ctl_print(ctl, "  requests: %s\n", ctl_word(service, "requests"));
     print_replication(ctl, json_look(service, "replication"));
     print_sites(ctl, service);
 }
@@ -265,30 +245,25 @@ static void print_service(const struct ctl *ctl, const struct json_t *service, b
 static int print_status(const struct ctl *ctl, const struct json_t *status, const char *only)
 {
     const struct json_t *services = json_look(status, "services");
-    bool led = json_look_text(json_look(status, "cluster"), "leader") != NULL, found = false;
+    const struct json_t *asked = only != NULL ? ctl_find(services, "name", only) : status;
+    bool led = json_look_text(json_look(status, "cluster"), "leader") != NULL;
 
-    for (size_t i = 0; i < json_item_count(services) && only != NULL; i++)
-        found = found || strcmp(ctl_word(json_item(services, i), "name"), only) == 0;
-    if (only != NULL && !found)
+    if (asked == NULL)
         return ctl_fail(ctl, STATUS_NOT_FOUND, "coordctl status", "there is no service '%s'", only);
     if (ctl->json) {
-        for (size_t i = 0; i < json_item_count(services) && only != NULL; i++)
-            if (strcmp(ctl_word(json_item(services, i), "name"), only) == 0)
-                ctl_print_json(ctl, json_item(services, i));
-        if (only == NULL)
-            ctl_print_json(ctl, status);
+        ctl_print_json(ctl, asked);
         return CTL_OK;
     }
     print_head(ctl, status);
     if (json_item_count(services) == 0 && led)
-        (void)fprintf(ctl->out, "\nno service is configured\n  way out: coordctl apply -f services.yaml\n");
+        ctl_print(ctl, "\nno service is configured\n  way out: coordctl apply -f services.yaml\n");
     for (int pass = 0; pass < 2; pass++) /* a screen may end before the list does */
         for (size_t i = 0; i < json_item_count(services); i++) {
             const struct json_t *service = json_item(services, i);
-            bool urgent = ctl->watch && (text_equal(ctl_word(service, "health"), "critical") ||
-                                         !json_look_null(service, "operation"));
+            bool urgent =
+                ctl->watch && (ctl_is(service, "health", "critical") || !json_look_null(service, "operation"));
 
-            if (urgent == (pass == 0) && (only == NULL || text_equal(ctl_word(service, "name"), only)))
+            if (urgent == (pass == 0) && (only == NULL || ctl_is(service, "name", only)))
                 print_service(ctl, service, led);
         }
     return CTL_OK;
@@ -324,7 +299,7 @@ static size_t fitting_bytes(const char *text, int columns)
 static void draw(const struct ctl *ctl, const struct winsize *size)
 {
     struct ctl to_memory = *ctl;
-    char *text = NULL, now[CTL_TIME_MAX_BYTES];
+    char *text = NULL;
     const char *rest;
     size_t length = 0;
 
@@ -336,14 +311,13 @@ static void draw(const struct ctl *ctl, const struct winsize *size)
     rest = text;
     for (int row = 1, indent = 0; row < size->ws_row && *rest != '\0'; row++) {
         length = fitting_bytes(rest, size->ws_col - indent);
-        (void)fprintf(ctl->out, "\033[K%*s%.*s\n", indent, "", (int)length, rest);
+        ctl_print(ctl, "\033[K%*s%.*s\n", indent, "", (int)length, rest);
         rest += length + strspn(rest + length, " ");
         indent = *rest == '\n' ? 0 : WRAP_INDENT;
         rest += *rest == '\n' ? 1 : 0;
     }
-    ctl_time(clock_wall_ms(), false, now);
-    (void)fprintf(ctl->out, "\033[J%sas of %.8s%s ", ctl_color_off(ctl), now,
-                  *rest != '\0' ? "; more: coordctl status" : "");
+    ctl_print(ctl, "\033[J%sas of %.8s%s ", ctl_color_off(ctl), ctl_time(clock_wall_ms(), false).text,
+              *rest != '\0' ? "; more: coordctl status" : "");
     free(text);
 }
 
@@ -363,9 +337,9 @@ int ctl_status(const struct ctl *ctl)
 }
 
 /* Hold-down passes by itself when its time has come: until then it blocks nothing. */
-static bool blocks(const struct json_t *gate)
+bool ctl_gate_blocks(const struct json_t *gate)
 {
-    return !json_look_bool(gate, "passed") && strcmp(ctl_word(gate, "gate"), "hold_down") != 0;
+    return !json_look_bool(gate, "passed") && !ctl_is(gate, "gate", "hold_down");
 }
 
 void ctl_gates(const struct ctl *ctl, const struct json_t *why)
@@ -375,38 +349,35 @@ void ctl_gates(const struct ctl *ctl, const struct json_t *why)
     const char *separator = "  ok      none of these blocks: ";
 
     for (size_t i = 0; i < count; i++)
-        blocking += blocks(json_item(gates, i)) ? 1 : 0;
+        blocking += ctl_gate_blocks(json_item(gates, i)) ? 1 : 0;
     if (count == 0)
         return;
-    (void)fprintf(ctl->out, "\nIf %s is lost, does the service move to %s by itself? %s%s%s\n",
-                  ctl_word(why, "primary"), ctl_word(why, "target"),
-                  ctl_color_on(ctl, blocking > 0 ? CTL_RED : CTL_GREEN), blocking > 0 ? "NO" : "yes",
-                  ctl_color_off(ctl));
+    ctl_print(ctl, "\nIf %s is lost, does the service move to %s by itself? %s\n", ctl_word(why, "primary"),
+              ctl_word(why, "target"),
+              blocking > 0 ? ctl_paint(ctl, CTL_RED, "NO").text : ctl_paint(ctl, CTL_GREEN, "yes").text);
     for (size_t i = 0; i < count; i++)
-        if (blocks(json_item(gates, i)))
-            (void)fprintf(ctl->out, "  %sBLOCKS%s  %-10s  %s\n", ctl_color_on(ctl, CTL_RED), ctl_color_off(ctl),
-                          ctl_word(json_item(gates, i), "gate"), ctl_word(json_item(gates, i), "reason"));
+        if (ctl_gate_blocks(json_item(gates, i)))
+            ctl_print(ctl, "  %s  %-10s  %s\n", ctl_paint(ctl, CTL_RED, "BLOCKS").text,
+                      ctl_word(json_item(gates, i), "gate"), ctl_word(json_item(gates, i), "reason"));
     for (size_t i = 0; i < count; i++) {
-        if (blocks(json_item(gates, i)))
+        if (ctl_gate_blocks(json_item(gates, i)))
             continue;
-        (void)fprintf(ctl->out, "%s%s", separator, ctl_word(json_item(gates, i), "gate"));
+        ctl_print(ctl, "%s%s", separator, ctl_word(json_item(gates, i), "gate"));
         separator = ", ";
     }
-    (void)fprintf(ctl->out, "%s", separator[0] == ',' ? "\n" : "");
+    ctl_print(ctl, "%s", separator[0] == ',' ? "\n" : "");
 }
 
 /* What mode shadow is for. */
 static void print_shadow(const struct ctl *ctl, const struct json_t *lines)
 {
-    char at[CTL_TIME_MAX_BYTES];
 
     for (size_t i = 0; i < json_item_count(lines); i++) {
         const struct json_t *line = json_item(lines, i);
 
-        if (strcmp(ctl_word(line, "event"), "shadow") != 0)
-            continue;
-        ctl_time(json_look_int(line, "at_ms", 0), true, at);
-        (void)fprintf(ctl->out, "\nAt %s coord would have promoted %s (mode shadow)\n", at, ctl_word(line, "site"));
+        if (ctl_is(line, "event", "shadow"))
+            ctl_print(ctl, "\nAt %s coord would have promoted %s (mode shadow)\n",
+                      ctl_time(json_look_int(line, "at_ms", 0), true).text, ctl_word(line, "site"));
     }
 }
 
@@ -414,18 +385,17 @@ static void print_why(const struct ctl *ctl, const struct json_t *why)
 {
     const struct json_t *lines = json_look(why, "lines");
     size_t count = json_item_count(lines), first = count > WHY_LINES ? count - WHY_LINES : 0;
-    char at[CTL_TIME_MAX_BYTES];
 
-    (void)fprintf(ctl->out, "%s: %s\n", ctl_word(why, "service"), ctl_word(why, "summary"));
+    ctl_print(ctl, "%s: %s\n", ctl_word(why, "service"), ctl_word(why, "summary"));
     if (json_look_text(why, "way_out") != NULL)
-        (void)fprintf(ctl->out, "  way out: %s\n", json_look_text(why, "way_out"));
+        ctl_print(ctl, "  way out: %s\n", json_look_text(why, "way_out"));
     ctl_gates(ctl, why);
     print_shadow(ctl, lines);
-    (void)fprintf(ctl->out, "\nWhat happened%s\n", first > 0 ? " last (and before: coordctl events)" : "");
+    ctl_print(ctl, "\nWhat happened%s\n", first > 0 ? " last (and before: coordctl events)" : "");
     for (size_t i = first; i < count; i++) {
         const struct json_t *line = json_item(lines, i);
-        ctl_time(json_look_int(line, "at_ms", 0), true, at);
-        (void)fprintf(ctl->out, "  %s  %-11s %s\n", at, ctl_word(line, "event"), ctl_word(line, "text"));
+        ctl_print(ctl, "  %s  %-11s %s\n", ctl_time(json_look_int(line, "at_ms", 0), true).text,
+                  ctl_word(line, "event"), ctl_word(line, "text"));
     }
 }
 

@@ -16,6 +16,15 @@ struct ctl_table {
     char **cells; /* row by row; row 0 is the headings */
 };
 
+void ctl_print(const struct ctl *ctl, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    (void)vfprintf(ctl->out, format, args);
+    va_end(args);
+}
+
 struct ctl_text ctl_format(const char *format, ...)
 {
     struct ctl_text out;
@@ -74,18 +83,17 @@ void ctl_table_print(struct ctl_table *table, const struct ctl *ctl, int indent)
             widths[i % table->column_count] = width;
     }
     for (size_t row = 0; row < table->row_count; row++) {
-        (void)fprintf(ctl->out, "%*s", indent, "");
+        ctl_print(ctl, "%*s", indent, "");
         for (size_t column = 0; column < table->column_count; column++) {
             const char *cell = table->cells[row * table->column_count + column];
             enum ctl_color color = row == 0 ? CTL_BOLD : ctl_color_of(cell);
             bool last = column + 1 == table->column_count;
 
-            (void)fprintf(ctl->out, "%s%s%s", ctl_color_on(ctl, color), cell,
-                          color != CTL_PLAIN ? ctl_color_off(ctl) : "");
+            ctl_print(ctl, "%s%s%s", ctl_color_on(ctl, color), cell, color != CTL_PLAIN ? ctl_color_off(ctl) : "");
             if (!last)
-                (void)fprintf(ctl->out, "%*s", (int)(widths[column] - width_of(cell)) + 2, "");
+                ctl_print(ctl, "%*s", (int)(widths[column] - width_of(cell)) + 2, "");
         }
-        (void)fprintf(ctl->out, "\n");
+        ctl_print(ctl, "\n");
     }
     for (size_t i = 0; i < table->row_count * table->column_count; i++)
         free(table->cells[i]);
@@ -98,6 +106,29 @@ const char *ctl_word(const struct json_t *object, const char *key)
     const char *text = json_look_text(object, key);
 
     return text != NULL ? text : "-";
+}
+
+const char *ctl_item(const struct json_t *list, size_t index)
+{
+    return json_item_text(list, index) != NULL ? json_item_text(list, index) : "-";
+}
+
+bool ctl_is(const struct json_t *object, const char *key, const char *word)
+{
+    return text_equal(ctl_word(object, key), word);
+}
+
+const struct json_t *ctl_find(const struct json_t *list, const char *key, const char *word)
+{
+    for (size_t i = 0; i < json_item_count(list); i++)
+        if (ctl_is(json_item(list, i), key, word))
+            return json_item(list, i);
+    return NULL;
+}
+
+struct ctl_text ctl_digits(const struct json_t *object, const char *key)
+{
+    return ctl_format("%" PRId64, json_look_int(object, key, 0));
 }
 
 int64_t ctl_number(const struct json_t *object, const char *key, int64_t otherwise)
@@ -118,6 +149,11 @@ const char *ctl_color_off(const struct ctl *ctl)
     return ctl->color ? "\033[0m" : "";
 }
 
+struct ctl_text ctl_paint(const struct ctl *ctl, enum ctl_color color, const char *word)
+{
+    return ctl_format("%s%s%s", ctl_color_on(ctl, color), word, ctl_color_off(ctl));
+}
+
 enum ctl_color ctl_color_of(const char *word)
 {
     static const struct {
@@ -135,25 +171,34 @@ enum ctl_color ctl_color_of(const char *word)
     return CTL_PLAIN;
 }
 
-void ctl_time(int64_t at_ms, bool with_day, char out[CTL_TIME_MAX_BYTES])
+static struct ctl_text time_text(int64_t at_ms, bool with_day, struct tm *(*split)(const time_t *, struct tm *))
 {
     time_t seconds = (time_t)(at_ms / 1000);
-    struct tm local;
+    struct tm parts;
     char text[24] = "?";
 
-    if (localtime_r(&seconds, &local) != NULL)
-        (void)strftime(text, sizeof text, with_day ? "%Y-%m-%d %H:%M:%S" : "%H:%M:%S", &local);
-    (void)snprintf(out, CTL_TIME_MAX_BYTES, "%s.%03d", text, (int)(at_ms % 1000));
+    if (split(&seconds, &parts) != NULL)
+        (void)strftime(text, sizeof text, with_day ? "%Y-%m-%d %H:%M:%S" : "%H:%M:%S", &parts);
+    return ctl_format("%s.%03d", text, (int)(at_ms % 1000));
 }
 
-void ctl_span(int64_t ms, char out[CTL_TIME_MAX_BYTES])
+struct ctl_text ctl_time(int64_t at_ms, bool with_day)
+{
+    return time_text(at_ms, with_day, localtime_r);
+}
+
+struct ctl_text ctl_utc(int64_t at_ms, bool with_day)
+{
+    return time_text(at_ms, with_day, gmtime_r);
+}
+
+struct ctl_text ctl_span(int64_t ms)
 {
     if (ms < 10000)
-        (void)snprintf(out, CTL_TIME_MAX_BYTES, "%" PRId64 ".%02d s", ms / 1000, (int)(ms % 1000) / 10);
-    else if (ms < 120000)
-        (void)snprintf(out, CTL_TIME_MAX_BYTES, "%" PRId64 ".%d s", ms / 1000, (int)(ms % 1000) / 100);
-    else
-        (void)snprintf(out, CTL_TIME_MAX_BYTES, "%" PRId64 " min %d s", ms / 60000, (int)(ms / 1000 % 60));
+        return ctl_format("%" PRId64 ".%02d s", ms / 1000, (int)(ms % 1000) / 10);
+    if (ms < 120000)
+        return ctl_format("%" PRId64 ".%d s", ms / 1000, (int)(ms % 1000) / 100);
+    return ctl_format("%" PRId64 " min %d s", ms / 60000, (int)(ms / 1000 % 60));
 }
 
 void ctl_print_clean(FILE *out, const char *text)
