@@ -8,23 +8,15 @@
 #include "core/leader.h"
 #include "io/clock.h"
 #include "io/http_call.h"
-#include "io/json.h"
 #include "tls_fixture.h"
 
 #include <arpa/inet.h>
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #define TICK_MS 10
 #define LAG_MS 200
@@ -56,6 +48,9 @@ struct child {
 };
 
 static struct child child;
+struct api_fixture fixture;
+struct json_t *answer;
+char raw[PROGRAM_TEXT_MAX_BYTES];
 
 static struct outcome apply_to(struct state *s, struct command *command)
 {
@@ -419,7 +414,7 @@ static void fail_site_a(void)
         opine(node, 0, OPINION_FAILED);
 }
 
-static int child_main(enum fixture_mode mode, const struct api_fixture *f, const char *certificate)
+static int child_main(enum fixture_mode mode, const char *certificate)
 {
     struct api_hooks hooks = { .ctx = NULL,
                                .state = hook_state,
@@ -454,8 +449,9 @@ static int child_main(enum fixture_mode mode, const struct api_fixture *f, const
     child.api = api_create(&child.loop, &hooks);
     if (certificate != NULL)
         child.tls = tls_fixture_context(certificate, "ca");
-    if ((f->server[0] != '\0' && api_listen_tcp(child.api, f->server, child.tls, &err) != STATUS_OK) ||
-        api_listen(child.api, f->socket_path, &err) != STATUS_OK) { /* whoever finds the socket finds the port too */
+    if ((fixture.server[0] != '\0' && api_listen_tcp(child.api, fixture.server, child.tls, &err) != STATUS_OK) ||
+        api_listen(child.api, fixture.socket_path, &err) !=
+            STATUS_OK) { /* whoever finds the socket finds the port too */
         (void)fprintf(stderr, "fixture: %s\n", err.text);
         return 2;
     }
@@ -469,7 +465,7 @@ static int child_main(enum fixture_mode mode, const struct api_fixture *f, const
 }
 
 /* A port that is free now. Whoever takes it in the meantime makes the child fail, loudly. */
-static void choose_port(struct api_fixture *f)
+static void choose_port(void)
 {
     struct sockaddr_in address = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
     socklen_t length = sizeof address;
@@ -478,25 +474,25 @@ static void choose_port(struct api_fixture *f)
     assert_int_equal(bind(fd, (struct sockaddr *)&address, sizeof address), 0);
     assert_int_equal(getsockname(fd, (struct sockaddr *)&address, &length), 0);
     (void)close(fd);
-    (void)snprintf(f->server, sizeof f->server, "127.0.0.1:%u", ntohs(address.sin_port));
+    (void)snprintf(fixture.server, sizeof fixture.server, "127.0.0.1:%u", ntohs(address.sin_port));
 }
 
-static void begin(struct api_fixture *f, enum fixture_mode mode, const char *certificate)
+static void begin(enum fixture_mode mode, const char *certificate)
 {
     struct sockaddr_un address = { .sun_family = AF_UNIX };
     bool up = false;
 
-    (void)snprintf(f->directory, sizeof f->directory, "/tmp/test-api-XXXXXX");
-    assert_non_null(mkdtemp(f->directory));
-    (void)snprintf(f->socket_path, sizeof f->socket_path, "%s/s", f->directory);
+    (void)snprintf(fixture.directory, sizeof fixture.directory, "/tmp/test-api-XXXXXX");
+    assert_non_null(mkdtemp(fixture.directory));
+    (void)snprintf(fixture.socket_path, sizeof fixture.socket_path, "%s/s", fixture.directory);
     (void)fflush(stdout);
-    f->pid = fork();
-    assert_true(f->pid >= 0);
-    if (f->pid == 0) {
+    fixture.pid = fork();
+    assert_true(fixture.pid >= 0);
+    if (fixture.pid == 0) {
         (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* a failed assertion leaves it behind, and the test's output open */
-        exit(child_main(mode, f, certificate));
+        exit(child_main(mode, certificate));
     }
-    (void)snprintf(address.sun_path, sizeof address.sun_path, "%s", f->socket_path);
+    (void)snprintf(address.sun_path, sizeof address.sun_path, "%s", fixture.socket_path);
     for (int i = 0; i < 2000 && !up; i++) {
         int fd = socket(AF_UNIX, SOCK_STREAM, 0);
         up = connect(fd, (struct sockaddr *)&address, sizeof address) == 0;
@@ -505,46 +501,55 @@ static void begin(struct api_fixture *f, enum fixture_mode mode, const char *cer
             (void)usleep(10000);
     }
     assert_true(up);
+    assert_int_equal(setenv("COORD_SOCKET", fixture.socket_path, 1), 0);
 }
 
-void api_fixture_begin(struct api_fixture *f, enum fixture_mode mode)
+void api_fixture_begin(enum fixture_mode mode)
 {
-    f->server[0] = '\0';
-    begin(f, mode, NULL);
+    fixture.server[0] = '\0';
+    begin(mode, NULL);
 }
 
-void api_fixture_begin_port(struct api_fixture *f, enum fixture_mode mode, const char *certificate)
+void api_fixture_begin_port(enum fixture_mode mode, const char *certificate)
 {
-    choose_port(f);
-    begin(f, mode, certificate);
+    choose_port();
+    begin(mode, certificate);
 }
 
-void api_fixture_end(struct api_fixture *f)
+void api_fixture_end(void)
 {
     int status = -1;
 
-    assert_int_equal(kill(f->pid, SIGTERM), 0);
-    assert_int_equal(waitpid(f->pid, &status, 0), f->pid);
-    assert_int_equal(rmdir(f->directory), 0); /* the socket file was removed */
+    assert_int_equal(kill(fixture.pid, SIGTERM), 0);
+    assert_int_equal(waitpid(fixture.pid, &status, 0), fixture.pid);
+    assert_int_equal(rmdir(fixture.directory), 0); /* the socket file was removed */
     assert_true(WIFEXITED(status));
     assert_int_equal(WEXITSTATUS(status), 0);
 }
 
-int api_fixture_ask(const struct api_fixture *f, const char *method, const char *target, const char *body,
-                    struct json_t **answer, char *raw, size_t raw_bytes)
+void keep_answer(const char *body)
+{
+    json_free(answer);
+    answer = json_read(body, strlen(body), NULL);
+    (void)snprintf(raw, sizeof raw, "%s", body);
+}
+
+int call(const char *method, const char *target, const char *body)
 {
     struct http_call_request request = {
-        .socket_path = f->socket_path, .method = method, .target = target, .body = body, .timeout_ms = 20000
+        .socket_path = fixture.socket_path, .method = method, .target = target, .body = body, .timeout_ms = 20000
     };
     struct http_call_answer got;
     struct error err = ERROR_NONE;
 
     if (http_call(&request, &got, &err) != STATUS_OK)
         fail_msg("%s %s: %s", method, target, err.text);
-    json_free(*answer);
-    *answer = json_read(got.body, got.body_bytes, &err);
-    if (raw != NULL)
-        (void)snprintf(raw, raw_bytes, "%s", got.body);
+    keep_answer(got.body);
     http_call_answer_free(&got);
     return got.code;
+}
+
+const char *answer_text(const char *key)
+{
+    return json_look_text(answer, key) != NULL ? json_look_text(answer, key) : "";
 }

@@ -3,11 +3,17 @@
 #ifndef COORD_TEST_API_FIXTURE_H
 #define COORD_TEST_API_FIXTURE_H
 
-#include <stdbool.h>
-#include <stddef.h>
+#include "io/json.h"
+#include "program.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/types.h>
 
-struct json_t;
+#include <cmocka.h>
 
 enum fixture_mode {
     FIXTURE_EMPTY,     /* the cluster is initialised, no service */
@@ -31,15 +37,21 @@ struct api_fixture {
     char server[32]; /* "127.0.0.1:PORT" of api_fixture_begin_port, else "" */
 };
 
-/* Returns when the socket answers. Asserts by cmocka. */
-void api_fixture_begin(struct api_fixture *f, enum fixture_mode mode);
+extern struct api_fixture fixture;       /* one at a time */
+extern struct json_t *answer;            /* the last body that was kept; NULL: it was no JSON */
+extern char raw[PROGRAM_TEXT_MAX_BYTES]; /* the same as text */
+
+/* Returns when the socket answers; $COORD_SOCKET names it. Asserts by cmocka. */
+void api_fixture_begin(enum fixture_mode mode);
 /* The same, and it also listens on a port: under TLS with what tls_fixture made as `certificate` (of the authority "ca"), or with NULL in the open. */
-void api_fixture_begin_port(struct api_fixture *f, enum fixture_mode mode, const char *certificate);
+void api_fixture_begin_port(enum fixture_mode mode, const char *certificate);
 /* Asks the child to close everything and checks that it ended with nothing left over (leaks are its exit code). */
-void api_fixture_end(struct api_fixture *f);
-/* One request over the socket; returns the HTTP code. *answer is freed, and becomes the body when that is JSON, else NULL; `raw` (NULL: not wanted)
- * gets the body as text. */
-int api_fixture_ask(const struct api_fixture *f, const char *method, const char *target, const char *body,
-                    struct json_t **answer, char *raw, size_t raw_bytes);
+void api_fixture_end(void);
+/* Makes `body` the last answer. */
+void keep_answer(const char *body);
+/* One request over the socket. Keeps the answer, and returns its HTTP code. */
+int call(const char *method, const char *target, const char *body);
+/* A text of the last answer; "" when there is none. */
+const char *answer_text(const char *key);
 
 #endif

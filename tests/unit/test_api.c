@@ -1,32 +1,9 @@
 /* The API against docs/openapi.yaml, over a real socket and the real core. */
 #include "api_fixture.h"
 #include "io/http_call.h"
-#include "io/json.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
-
-#include <cmocka.h>
-
-static struct api_fixture fixture;
-static struct json_t *answer; /* the last one, when it was JSON */
-static char raw[65536];
-
-/* Returns the HTTP code; keeps the body. */
-static int call(const char *method, const char *target, const char *body)
-{
-    return api_fixture_ask(&fixture, method, target, body, &answer, raw, sizeof raw);
-}
-
-static const char *text(const char *key)
-{
-    return json_look_text(answer, key) != NULL ? json_look_text(answer, key) : "";
-}
 
 /* The exit code of the other child: the one that a test forked itself. */
 static int waitpid_any(void)
@@ -35,29 +12,27 @@ static int waitpid_any(void)
     return wait(&status) > 0 && WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 }
 
-static void finish(void)
-{
-    json_free(answer);
-    answer = NULL;
-    api_fixture_end(&fixture);
-}
-
 /* GETs until the look at `key` is `word`. */
 static void until(const char *target, const char *key, const char *word)
 {
     for (int i = 0; i < 1000; i++) {
-        if (call("GET", target, NULL) == 200 && strcmp(text(key), word) == 0)
+        if (call("GET", target, NULL) == 200 && strcmp(answer_text(key), word) == 0)
             return;
         (void)usleep(10000);
     }
     fail_msg("%s: %s never became %s: %s", target, key, word, raw);
 }
 
+static int promote(const char *body)
+{
+    return call("POST", "/v1/services/app/promote", body);
+}
+
 static void status_shows_the_node_the_cluster_and_each_service(void **state)
 {
     const struct json_t *service, *cluster;
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     assert_int_equal(call("GET", "/v1/status", NULL), 200);
     cluster = json_look(answer, "cluster");
     assert_string_equal(json_look_text(json_look(answer, "node"), "name"), "c1");
@@ -76,8 +51,8 @@ static void status_shows_the_node_the_cluster_and_each_service(void **state)
     assert_string_equal(json_look_text(json_item(json_look(service, "sites"), 1), "role"), "standby");
     assert_string_equal(json_look_text(json_item(json_look(service, "sites"), 0), "evidence"), "a1 up; b1 up; c1 up");
     assert_int_equal(call("GET", "/v1/services/app", NULL), 200);
-    assert_string_equal(text("name"), "app");
-    finish();
+    assert_string_equal(answer_text("name"), "app");
+    api_fixture_end();
 }
 
 /* Every key that openapi.yaml names for a service and an operation is there, also when its value is null. */
@@ -93,18 +68,18 @@ static void no_key_is_ever_left_out(void **state)
     };
     char target[64];
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_STUCK);
+    api_fixture_begin(FIXTURE_STUCK);
     assert_int_equal(call("GET", "/v1/services/app", NULL), 200);
     for (size_t i = 0; i < sizeof service_keys / sizeof service_keys[0]; i++)
         assert_non_null(json_look(answer, service_keys[i]));
-    assert_int_equal(call("POST", "/v1/services/app/promote", "{\"site\":\"site-b\"}"), 202);
+    assert_int_equal(promote("{\"site\":\"site-b\"}"), 202);
     (void)snprintf(target, sizeof target, "/v1/operations/%d", (int)json_look_int(answer, "operation", 0));
     assert_int_equal(call("GET", target, NULL), 200);
     for (size_t i = 0; i < sizeof operation_keys / sizeof operation_keys[0]; i++)
         assert_non_null(json_look(answer, operation_keys[i]));
     assert_non_null(json_look_text(answer, "waits_for"));
     assert_non_null(json_look_text(answer, "way_out"));
-    finish();
+    api_fixture_end();
 }
 
 static void what_does_not_exist_is_404_with_the_error_body(void **state)
@@ -121,23 +96,23 @@ static void what_does_not_exist_is_404_with_the_error_body(void **state)
                                            "/v1/services/app/sites/site-a/primary/x",
                                            "/v1/events?service=none" };
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     for (size_t i = 0; i < sizeof targets / sizeof targets[0]; i++) {
         assert_int_equal(call("GET", targets[i], NULL), 404);
-        assert_string_equal(text("status"), "not_found");
-        assert_true(strlen(text("message")) > 0);
+        assert_string_equal(answer_text("status"), "not_found");
+        assert_true(strlen(answer_text("message")) > 0);
         assert_non_null(json_look(answer, "fix"));
     }
     assert_int_equal(call("DELETE", "/v1/status", NULL), 405);
     assert_int_equal(call("POST", "/v1/status", NULL), 405);
-    assert_string_equal(text("message"), "this path wants GET, HEAD");
+    assert_string_equal(answer_text("message"), "this path wants GET, HEAD");
     assert_int_equal(call("GET", "/v1/services/app/arm", NULL), 405);
-    assert_string_equal(text("message"), "this path wants POST");
+    assert_string_equal(answer_text("message"), "this path wants POST");
     assert_int_equal(call("DELETE", "/v1/members", NULL), 405);
-    assert_string_equal(text("message"), "this path wants GET, HEAD, POST");
+    assert_string_equal(answer_text("message"), "this path wants GET, HEAD, POST");
     assert_int_equal(call("GET", "/v1/operations/x", NULL), 400);
     assert_int_equal(call("GET", "/v1/events?since=x", NULL), 400);
-    finish();
+    api_fixture_end();
 }
 
 static void a_promotion_runs_to_its_end_and_leaves_a_report(void **state)
@@ -145,16 +120,16 @@ static void a_promotion_runs_to_its_end_and_leaves_a_report(void **state)
     char target[80];
     const struct json_t *operation;
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_READY);
-    assert_int_equal(call("POST", "/v1/services/app/promote", "{\"site\":\"site-b\",\"reason\":\"a drill\"}"), 202);
-    assert_string_equal(text("service"), "app");
+    api_fixture_begin(FIXTURE_READY);
+    assert_int_equal(promote("{\"site\":\"site-b\",\"reason\":\"a drill\"}"), 202);
+    assert_string_equal(answer_text("service"), "app");
     (void)snprintf(target, sizeof target, "/v1/operations/%d", (int)json_look_int(answer, "operation", 0));
     until(target, "state", "done");
-    assert_string_equal(text("kind"), "switchover"); /* its primary serves */
-    assert_string_equal(text("to"), "site-b");
-    assert_string_equal(text("reason"), "a drill");
-    assert_string_equal(text("certificate"), "AGENT");
-    assert_non_null(strstr(text("by"), "@c1")); /* who the kernel says it is */
+    assert_string_equal(answer_text("kind"), "switchover"); /* its primary serves */
+    assert_string_equal(answer_text("to"), "site-b");
+    assert_string_equal(answer_text("reason"), "a drill");
+    assert_string_equal(answer_text("certificate"), "AGENT");
+    assert_says(answer_text("by"), "@c1"); /* who the kernel says it is */
     assert_true(json_look_bool(answer, "past_no_return"));
     assert_int_equal(json_look_int(answer, "new_epoch", 0), 2);
     (void)snprintf(target, sizeof target, "/v1/incidents/%d", (int)json_look_int(answer, "id", 0));
@@ -166,7 +141,7 @@ static void a_promotion_runs_to_its_end_and_leaves_a_report(void **state)
     assert_int_equal(json_look_int(answer, "number", 0), 1);
     assert_int_equal(json_look_int(answer, "lost_bytes", -1), 0);
     assert_true(json_look_int(answer, "closed_ms", -1) >= 0);
-    assert_string_equal(text("proof"), "its own coordinator had fenced it");
+    assert_string_equal(answer_text("proof"), "its own coordinator had fenced it");
     assert_non_null(strstr(json_look_text(json_look(answer, "configuration"), "yaml"), "- name: app\n"));
     assert_string_equal(json_look_text(json_look(answer, "service"), "primary"), "site-b");
     (void)strncat(target, "?format=pdf", sizeof target - strlen(target) - 1);
@@ -175,7 +150,7 @@ static void a_promotion_runs_to_its_end_and_leaves_a_report(void **state)
     assert_int_equal(call("GET", target, NULL), 409); /* it has no certificate */
     assert_int_equal(call("GET", "/v1/incidents?service=app", NULL), 200);
     assert_int_equal(json_item_count(json_look(answer, "incidents")), 1);
-    finish();
+    api_fixture_end();
 }
 
 static void a_gate_says_no_with_its_reason_and_the_exact_override(void **state)
@@ -183,13 +158,14 @@ static void a_gate_says_no_with_its_reason_and_the_exact_override(void **state)
     const struct json_t *gates;
     bool found = false;
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     assert_int_equal(call("POST", "/v1/services/app/pause", NULL), 200);
     assert_int_equal(call("POST", "/v1/services/app/arm", NULL), 200);
-    assert_non_null(strstr(text("message"), "no failover starts before coordctl resume app"));
-    assert_int_equal(call("POST", "/v1/services/app/promote", "{\"site\":\"site-b\"}"), 409);
-    assert_string_equal(text("status"), "refused");
-    assert_string_equal(text("fix"), "coordctl promote site-b -s app --force=paused --reason \"WHY\" --confirm app");
+    assert_says(answer_text("message"), "no failover starts before coordctl resume app");
+    assert_int_equal(promote("{\"site\":\"site-b\"}"), 409);
+    assert_string_equal(answer_text("status"), "refused");
+    assert_string_equal(answer_text("fix"),
+                        "coordctl promote site-b -s app --force=paused --reason \"WHY\" --confirm app");
     gates = json_look(answer, "gates");
     for (size_t i = 0; i < json_item_count(gates); i++)
         if (strcmp(json_look_text(json_item(gates, i), "gate"), "paused") == 0) {
@@ -200,34 +176,25 @@ static void a_gate_says_no_with_its_reason_and_the_exact_override(void **state)
     assert_true(found);
     assert_int_equal(call("GET", "/v1/services/app", NULL), 200);
     assert_true(json_look_null(answer, "operation"));
-    finish();
+    api_fixture_end();
 }
 
 static void an_override_is_typed_or_refused(void **state)
 {
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     assert_int_equal(call("POST", "/v1/services/app/pause", NULL), 200);
-    assert_int_equal(call("POST", "/v1/services/app/promote", "{\"site\":\"site-b\",\"force\":[\"paused\"]}"), 400);
-    assert_int_equal(call("POST", "/v1/services/app/promote",
-                          "{\"site\":\"site-b\",\"force\":[\"paused\"],\"reason\":\"x\",\"confirm\":\"ap\"}"),
-                     400);
-    assert_int_equal(call("POST", "/v1/services/app/promote",
-                          "{\"site\":\"site-b\",\"force\":[\"pused\"],\"reason\":\"x\",\"confirm\":\"app\"}"),
-                     400);
-    assert_non_null(strstr(text("message"), "paused"));
-    assert_int_equal(call("POST", "/v1/services/app/promote",
-                          "{\"site\":\"site-b\",\"force\":[\"armed\"],\"reason\":\"x\",\"confirm\":\"app\"}"),
-                     400);
+    assert_int_equal(promote("{\"site\":\"site-b\",\"force\":[\"paused\"]}"), 400);
+    assert_int_equal(promote("{\"site\":\"site-b\",\"force\":[\"paused\"],\"reason\":\"x\",\"confirm\":\"ap\"}"), 400);
+    assert_int_equal(promote("{\"site\":\"site-b\",\"force\":[\"pused\"],\"reason\":\"x\",\"confirm\":\"app\"}"), 400);
+    assert_says(answer_text("message"), "paused");
+    assert_int_equal(promote("{\"site\":\"site-b\",\"force\":[\"armed\"],\"reason\":\"x\",\"confirm\":\"app\"}"), 400);
     assert_int_equal(
-        call("POST", "/v1/services/app/promote",
-             "{\"site\":\"site-b\",\"force\":[\"paused\"],\"reason\":\"x\",\"confirm\":\"app\",\"dry_run\":true}"),
+        promote("{\"site\":\"site-b\",\"force\":[\"paused\"],\"reason\":\"x\",\"confirm\":\"app\",\"dry_run\":true}"),
         200);
     assert_true(json_look_null(answer, "operation"));
-    assert_int_equal(call("POST", "/v1/services/app/promote",
-                          "{\"site\":\"site-b\",\"force\":[\"paused\"],\"reason\":\"x\",\"confirm\":\"app\"}"),
-                     202);
-    finish();
+    assert_int_equal(promote("{\"site\":\"site-b\",\"force\":[\"paused\"],\"reason\":\"x\",\"confirm\":\"app\"}"), 202);
+    api_fixture_end();
 }
 
 static void a_request_with_a_wrong_key_or_type_is_400_and_does_nothing(void **state)
@@ -241,32 +208,32 @@ static void a_request_with_a_wrong_key_or_type_is_400_and_does_nothing(void **st
                                           "{\"site\":\"site-b\",\"force\":\"paused\"}",
                                           "{\"site\":\"site-b\",\"site\":\"site-b\"}" };
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     for (size_t i = 0; i < sizeof bodies / sizeof bodies[0]; i++) {
-        assert_int_equal(call("POST", "/v1/services/app/promote", bodies[i]), 400);
-        assert_string_equal(text("status"), "invalid");
+        assert_int_equal(promote(bodies[i]), 400);
+        assert_string_equal(answer_text("status"), "invalid");
     }
     assert_int_equal(call("POST", "/v1/services/app/switchover", "{\"site\":\"site-b\",\"force\":[\"gap\"]}"), 400);
-    assert_int_equal(call("POST", "/v1/services/app/promote", "{\"site\":\"site-c\"}"), 404);
-    assert_int_equal(call("POST", "/v1/services/app/promote", "{\"site\":\"site-a\"}"), 200);
-    assert_string_equal(text("message"), "it is the primary already");
+    assert_int_equal(promote("{\"site\":\"site-c\"}"), 404);
+    assert_int_equal(promote("{\"site\":\"site-a\"}"), 200);
+    assert_string_equal(answer_text("message"), "it is the primary already");
     assert_int_equal(call("GET", "/v1/incidents", NULL), 200);
     assert_int_equal(json_item_count(json_look(answer, "incidents")), 0);
-    finish();
+    api_fixture_end();
 }
 
 static void an_operation_that_is_none_is_said_to_be_none(void **state)
 {
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     assert_int_equal(
         call("POST", "/v1/operations/999/approve", "{\"fenced\":true,\"reason\":\"off\",\"confirm\":\"app\"}"), 404);
-    assert_string_equal(text("fix"), "coordctl incidents");
+    assert_string_equal(answer_text("fix"), "coordctl incidents");
     assert_int_equal(call("POST", "/v1/operations/999/abort", NULL), 404);
     assert_int_equal(call("POST", "/v1/operations/abc/approve", NULL), 400);
-    assert_non_null(strstr(text("message"), "'abc' is no operation"));
+    assert_says(answer_text("message"), "'abc' is no operation");
     assert_int_equal(call("POST", "/v1/services/app/resume", "{\"reason\":\"lost\"}"), 400); /* nobody would keep it */
-    finish();
+    api_fixture_end();
 }
 
 static void a_proposed_operation_is_approved_or_aborted(void **state)
@@ -274,7 +241,7 @@ static void a_proposed_operation_is_approved_or_aborted(void **state)
     char target[80];
     int id;
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_PROPOSE);
+    api_fixture_begin(FIXTURE_PROPOSE);
     until("/v1/services/app", "health", "critical");
     for (int i = 0; i < 1000 && json_look_null(answer, "operation"); i++) {
         (void)usleep(10000);
@@ -283,33 +250,33 @@ static void a_proposed_operation_is_approved_or_aborted(void **state)
     assert_string_equal(json_look_text(json_look(answer, "operation"), "state"), "proposed");
     id = (int)json_look_int(json_look(answer, "operation"), "id", 0);
     (void)snprintf(target, sizeof target, "coordctl approve %d", id);
-    assert_ptr_equal(strstr(text("way_out"), target), text("way_out"));
+    assert_ptr_equal(strstr(answer_text("way_out"), target), answer_text("way_out"));
     (void)snprintf(target, sizeof target, "/v1/operations/%d/approve", id);
     assert_int_equal(call("POST", target, "{\"reason\":\"seen\"}"), 200);
     (void)snprintf(target, sizeof target, "/v1/operations/%d", id);
     until(target, "state", "done");
-    assert_string_equal(text("by"), "automatic");
+    assert_string_equal(answer_text("by"), "automatic");
     (void)snprintf(target, sizeof target, "/v1/operations/%d/abort", id);
     assert_int_equal(call("POST", target, NULL), 409); /* it has ended */
     (void)snprintf(target, sizeof target, "/v1/operations/%d/explode", id);
     assert_int_equal(call("POST", target, NULL), 404);
-    finish();
+    api_fixture_end();
 }
 
 static void a_word_for_a_fenced_primary_and_a_skip_are_typed(void **state)
 {
     char base[80], target[120];
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_STUCK);
-    assert_int_equal(call("POST", "/v1/services/app/promote",
-                          "{\"site\":\"site-b\",\"force\":[\"gap\"],\"reason\":\"no time\",\"confirm\":\"app\"}"),
+    api_fixture_begin(FIXTURE_STUCK);
+    assert_int_equal(promote("{\"site\":\"site-b\",\"force\":[\"gap\"],\"reason\":\"no time\",\"confirm\":\"app\"}"),
                      202);
     (void)snprintf(base, sizeof base, "/v1/operations/%d", (int)json_look_int(answer, "operation", 0));
     assert_int_equal(call("GET", base, NULL), 200);
     (void)snprintf(target, sizeof target, "wait, or coordctl abort %s", strrchr(base, '/') + 1);
-    assert_string_equal(text("way_out"), target); /* nobody needs to vouch for what the end of the lease proves */
-    assert_non_null(strstr(text("waits_for"), "site-a takes no more writes: by itself within "));
-    assert_null(strstr(text("waits_for"), "way out"));
+    assert_string_equal(answer_text("way_out"),
+                        target); /* nobody needs to vouch for what the end of the lease proves */
+    assert_says(answer_text("waits_for"), "site-a takes no more writes: by itself within ");
+    assert_null(strstr(answer_text("waits_for"), "way out"));
     (void)snprintf(target, sizeof target, "%s/approve", base);
     assert_int_equal(call("POST", target, "{\"fenced\":true}"), 400);
     assert_int_equal(call("POST", target, "{\"fenced\":true,\"reason\":\"unplugged\",\"confirm\":\"other\"}"), 400);
@@ -324,7 +291,7 @@ static void a_word_for_a_fenced_primary_and_a_skip_are_typed(void **state)
     (void)snprintf(target, sizeof target, "%s/abort", base);
     assert_int_equal(call("POST", target, "{\"reason\":\"x\"}"), 200);
     until(base, "state", "aborted"); /* before the proof nothing was severed: there is nothing to undo */
-    finish();
+    api_fixture_end();
 }
 
 #define YAML_BODY(lag)                                                                                                 \
@@ -350,7 +317,7 @@ static void a_services_file_is_compared_applied_and_shown(void **state)
     const struct json_t *change;
     int version;
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     assert_int_equal(call("POST", "/v1/config/apply?dry_run=1", yaml_body(YAML_BODY("2MiB"), "")), 200);
     assert_false(json_look_bool(answer, "applied"));
     assert_int_equal(json_item_count(json_look(answer, "changes")), 1);
@@ -369,15 +336,15 @@ static void a_services_file_is_compared_applied_and_shown(void **state)
     assert_false(json_look_bool(answer, "applied")); /* nothing to do */
     assert_int_equal(call("GET", "/v1/config", NULL), 200);
     assert_int_equal(json_look_int(answer, "version", 0), version + 1);
-    assert_non_null(strstr(text("yaml"), "    max_lag: 2MiB\n"));
-    finish();
+    assert_says(answer_text("yaml"), "    max_lag: 2MiB\n");
+    api_fixture_end();
 }
 
 static void a_wrong_services_file_is_told_every_mistake_with_its_place(void **state)
 {
     const struct json_t *errors;
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     assert_int_equal(
         call("POST", "/v1/config/apply",
              "{\"file\":\"s.yaml\",\"yaml\":\"services:\\n  - name: App\\n    primry: x\\n    sites: 5\\n\"}"),
@@ -386,47 +353,47 @@ static void a_wrong_services_file_is_told_every_mistake_with_its_place(void **st
     assert_int_equal(json_item_count(errors), 4);
     assert_string_equal(json_look_text(json_item(errors, 0), "file"), "s.yaml");
     assert_int_equal(json_look_int(json_item(errors, 3), "line", 0), 4);
-    assert_non_null(strstr(text("message"), "s.yaml:3:5: error: unknown key 'primry'; did you mean 'primary'?\n"));
+    assert_says(answer_text("message"), "s.yaml:3:5: error: unknown key 'primry'; did you mean 'primary'?\n");
     assert_int_equal(call("POST", "/v1/config/apply",
                           "{\"yaml\":\"services:\\n  - name: x\\n    primary: mars\\n    sites:\\n      - { site: "
                           "mars, postgres: { host: h } }\\n"
                           "      - { site: site-a, postgres: { host: g } }\\n\"}"),
                      400);
-    assert_non_null(strstr(text("message"), "the cluster has no site 'mars'"));
+    assert_says(answer_text("message"), "the cluster has no site 'mars'");
     assert_int_equal(call("POST", "/v1/config/apply", "{}"), 400);
     assert_int_equal(call("GET", "/v1/config", NULL), 200);
     assert_int_equal(json_look_int(answer, "version", 0), 1);
-    finish();
+    api_fixture_end();
 }
 
 static void without_a_leader_a_change_is_503_and_with_a_lost_one_504(void **state)
 {
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_NO_LEADER);
+    api_fixture_begin(FIXTURE_NO_LEADER);
     assert_int_equal(call("POST", "/v1/services/app/pause", NULL), 503);
-    assert_string_equal(text("status"), "no_leader");
-    assert_int_equal(call("POST", "/v1/services/app/promote", "{\"site\":\"site-b\"}"), 503);
+    assert_string_equal(answer_text("status"), "no_leader");
+    assert_int_equal(promote("{\"site\":\"site-b\"}"), 503);
     assert_int_equal(call("POST", "/v1/config/apply", yaml_body(YAML_BODY("2MiB"), "")), 503);
-    finish();
-    api_fixture_begin(&fixture, FIXTURE_UNKNOWN);
+    api_fixture_end();
+    api_fixture_begin(FIXTURE_UNKNOWN);
     assert_int_equal(call("POST", "/v1/services/app/pause", NULL), 504);
-    assert_string_equal(text("status"), "unknown");
-    assert_non_null(strstr(text("fix"), "before you try again"));
+    assert_string_equal(answer_text("status"), "unknown");
+    assert_says(answer_text("fix"), "before you try again");
     assert_int_equal(call("POST", "/v1/config/apply", yaml_body(YAML_BODY("2MiB"), "")), 504);
-    finish();
+    api_fixture_end();
 }
 
 static void a_change_through_a_follower_is_seen_in_the_next_look_at_it(void **state)
 {
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_LAGGING);
+    api_fixture_begin(FIXTURE_LAGGING);
     assert_int_equal(call("POST", "/v1/services/app/pause", NULL), 200);
     assert_int_equal(call("GET", "/v1/services/app", NULL), 200);
     assert_true(json_look_bool(answer, "paused"));
     assert_int_equal(call("POST", "/v1/config/apply", yaml_body(YAML_BODY("2MiB"), "")), 200);
     assert_int_equal(call("GET", "/v1/config", NULL), 200);
     assert_int_equal(json_look_int(answer, "version", 0), 2);
-    finish();
+    api_fixture_end();
 }
 
 struct following {
@@ -455,7 +422,7 @@ static void events_are_listed_since_a_number_and_followed_as_they_happen(void **
     char target[80];
     int next;
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     assert_int_equal(call("GET", "/v1/events", NULL), 200);
     assert_true(json_item_count(json_look(answer, "events")) > 5);
     next = (int)json_look_int(answer, "next", 0);
@@ -477,14 +444,14 @@ static void events_are_listed_since_a_number_and_followed_as_they_happen(void **
     assert_int_equal(json_item_count(json_look(answer, "events")), 0);
     assert_int_equal(call("GET", "/v1/events?since=9223372036854775808", NULL), 400);
     assert_int_equal(waitpid_any(), 0);
-    finish();
+    api_fixture_end();
 }
 
 static void a_stream_of_events_does_not_keep_the_process_from_ending(void **state)
 {
     struct following f = { .needle = "cluster of 3 nodes" };
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     {
         struct http_call_request request = { .socket_path = fixture.socket_path,
                                              .method = "GET",
@@ -502,34 +469,34 @@ static void a_stream_of_events_does_not_keep_the_process_from_ending(void **stat
         }
     }
     (void)usleep(200000);
-    finish();
+    api_fixture_end();
     assert_int_equal(waitpid_any(), 0);
 }
 
 static void an_empty_cluster_says_what_to_do(void **state)
 {
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_EMPTY);
+    api_fixture_begin(FIXTURE_EMPTY);
     assert_int_equal(call("GET", "/v1/status", NULL), 200);
     assert_int_equal(json_item_count(json_look(answer, "services")), 0);
     assert_int_equal(call("GET", "/v1/config", NULL), 200);
-    assert_string_equal(text("yaml"), "services: []\n");
+    assert_string_equal(answer_text("yaml"), "services: []\n");
     assert_int_equal(json_look_int(answer, "version", -1), 0);
-    finish();
+    api_fixture_end();
 }
 
 static void why_tells_the_gates_and_what_happened(void **state)
 {
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     assert_int_equal(call("POST", "/v1/services/app/pause", NULL), 200);
     assert_int_equal(call("GET", "/v1/services/app/why", NULL), 200);
-    assert_string_equal(text("target"), "site-b");
-    assert_string_equal(text("way_out"), "coordctl resume app");
-    assert_non_null(strstr(text("summary"), "it is paused by "));
+    assert_string_equal(answer_text("target"), "site-b");
+    assert_string_equal(answer_text("way_out"), "coordctl resume app");
+    assert_says(answer_text("summary"), "it is paused by ");
     assert_true(json_item_count(json_look(answer, "gates")) > 5);
     assert_true(json_item_count(json_look(answer, "lines")) > 5);
-    finish();
+    api_fixture_end();
 }
 
 static void the_way_back_to_an_old_primary_says_what_is_lost(void **state)
@@ -537,16 +504,15 @@ static void the_way_back_to_an_old_primary_says_what_is_lost(void **state)
     char target[80];
 
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_READY);
-    assert_int_equal(call("POST", "/v1/services/app/promote", "{\"site\":\"site-b\"}"), 202);
+    api_fixture_begin(FIXTURE_READY);
+    assert_int_equal(promote("{\"site\":\"site-b\"}"), 202);
     (void)snprintf(target, sizeof target, "/v1/operations/%d", (int)json_look_int(answer, "operation", 0));
     until(target, "state", "done");
-    assert_int_equal(call("POST", "/v1/services/app/promote", "{\"site\":\"site-a\"}"), 409);
-    assert_non_null(strstr(text("fix"), "(all that was written since site-a was the primary is lost): coordctl promote "
-                                        "site-a -s app --force=standby"));
-    assert_int_equal(call("POST", "/v1/services/app/promote",
-                          "{\"site\":\"site-a\",\"force\":[\"standby\",\"ready\"],\"reason\":\"x\","
-                          "\"confirm\":\"app\"}"),
+    assert_int_equal(promote("{\"site\":\"site-a\"}"), 409);
+    assert_says(answer_text("fix"), "(all that was written since site-a was the primary is lost): coordctl promote "
+                                    "site-a -s app --force=standby");
+    assert_int_equal(promote("{\"site\":\"site-a\",\"force\":[\"standby\",\"ready\"],\"reason\":\"x\","
+                             "\"confirm\":\"app\"}"),
                      202);
     (void)snprintf(target, sizeof target, "/v1/operations/%d", (int)json_look_int(answer, "operation", 0));
     until(target, "state", "done");
@@ -554,20 +520,20 @@ static void the_way_back_to_an_old_primary_says_what_is_lost(void **state)
     assert_int_equal(call("GET", target, NULL), 200);
     assert_true(json_look_null(answer, "lost_bytes"));
     assert_string_equal(json_item_text(json_look(json_look(answer, "operation"), "overrides"), 0), "standby");
-    finish();
+    api_fixture_end();
 }
 
 /* The server that is to be the primary is no standby, and must not be made one. */
 static void before_the_first_lease_no_gate_speaks_of_a_failover(void **state)
 {
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_EMPTY);
+    api_fixture_begin(FIXTURE_EMPTY);
     assert_int_equal(call("POST", "/v1/config/apply", yaml_body(YAML_BODY("2MiB"), "")), 200);
     assert_int_equal(call("GET", "/v1/services/app/why", NULL), 200);
-    assert_non_null(strstr(text("summary"), "not guarded yet: site-a "));
+    assert_says(answer_text("summary"), "not guarded yet: site-a ");
     assert_int_equal(json_item_count(json_look(answer, "gates")), 0);
     assert_int_equal(call("GET", "/v1/services/app/plan", NULL), 409);
-    finish();
+    api_fixture_end();
 }
 
 int main(void)

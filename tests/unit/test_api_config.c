@@ -1,16 +1,5 @@
 /* A services file that names other places for servers that answer: over a real socket and the real core. */
 #include "api_fixture.h"
-#include "io/json.h"
-
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <string.h>
-
-#include <cmocka.h>
-
-static struct api_fixture fixture;
-static struct json_t *answer;
 
 /* A service like the fixture's; `host` is the fourth number of its addresses. */
 #define SERVICE(name, lag, host, port)                                                                                 \
@@ -25,7 +14,7 @@ static int send(const char *target, const char *services, const char *more)
     int code;
 
     (void)snprintf(body, sizeof body, "{\"yaml\":\"services:\\n%s\"%s}", services, more);
-    code = api_fixture_ask(&fixture, "POST", target, body, &answer, NULL, 0);
+    code = call("POST", target, body);
     assert_non_null(answer);
     return code;
 }
@@ -36,30 +25,23 @@ static int apply(const char *target, const char *more)
     return send(target, SERVICE("app", "1MiB", "1", "5433"), more);
 }
 
-static void finish(void)
-{
-    json_free(answer);
-    answer = NULL;
-    api_fixture_end(&fixture);
-}
-
 static void expect_version(int64_t version)
 {
-    assert_int_equal(api_fixture_ask(&fixture, "GET", "/v1/config", NULL, &answer, NULL, 0), 200);
+    assert_int_equal(call("GET", "/v1/config", NULL), 200);
     assert_int_equal(json_look_int(answer, "version", 0), version);
 }
 
 static void a_file_is_applied_whole_or_not_at_all(void **state)
 {
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     /* `app` is missing, and it is in use. */
     assert_int_equal(
         send("/v1/config/apply", SERVICE("one", "1MiB", "8", "5432") SERVICE("two", "1MiB", "9", "5432"), ""), 409);
-    assert_non_null(strstr(json_look_text(answer, "message"), "nothing was applied: service app: it is in use"));
+    assert_says(answer_text("message"), "nothing was applied: service app: it is in use");
     expect_version(1);
     assert_int_equal(send("/v1/config/apply?dry_run=1", SERVICE("one", "1MiB", "8", "5432"), ""), 200);
-    assert_non_null(strstr(json_look_text(answer, "refused"), "service app: it is in use"));
+    assert_says(answer_text("refused"), "service app: it is in use");
     assert_int_equal(send("/v1/config/apply",
                           SERVICE("one", "1MiB", "8", "5432") SERVICE("app", "2MiB", "1", "5432")
                               SERVICE("two", "1MiB", "9", "5432"),
@@ -69,35 +51,35 @@ static void a_file_is_applied_whole_or_not_at_all(void **state)
     assert_int_equal(
         send("/v1/config/apply", SERVICE("app", "2MiB", "1", "5432") SERVICE("two", "3MiB", "9", "5432"), ""), 200);
     assert_int_equal(json_look_int(answer, "version", 0), 6); /* one removed, one changed, and `app` left alone */
-    finish();
+    api_fixture_end();
 }
 
 static void who_was_faster_is_named_and_how_far_it_went(void **state)
 {
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_CONTENDED);
+    api_fixture_begin(FIXTURE_CONTENDED);
     assert_int_equal(
         send("/v1/config/apply", SERVICE("app", "2MiB", "1", "5432") SERVICE("two", "1MiB", "9", "5432"), ""), 409);
     assert_string_equal(json_look_text(answer, "message"),
                         "service two was changed meanwhile, by bob in version 3; 1 of 2 services were applied before");
-    assert_non_null(strstr(json_look_text(answer, "fix"), "coordctl diff"));
-    finish();
+    assert_says(answer_text("fix"), "coordctl diff");
+    api_fixture_end();
 }
 
 static void a_server_that_does_not_answer_at_its_new_place_keeps_the_old_one(void **state)
 {
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     assert_int_equal(apply("/v1/config/apply?dry_run=1", ""), 200);
     assert_int_equal(apply("/v1/config/apply", ""), 409);
     assert_string_equal(json_look_text(answer, "message"),
                         "nothing was applied: app: PostgreSQL of site-a answers now, and not as this file says "
                         "(127.10.1.1 port 5433, tried by a1): Connection refused");
-    assert_non_null(strstr(json_look_text(answer, "fix"), "--force=address"));
+    assert_says(answer_text("fix"), "--force=address");
     assert_int_equal(apply("/v1/config/apply", ",\"force\":\"paused\""), 400);
     assert_int_equal(apply("/v1/config/apply", ",\"base_version\":1,\"force\":\"address\""), 200);
     assert_true(json_look_bool(answer, "applied"));
-    finish();
+    api_fixture_end();
 }
 
 int main(void)

@@ -1,45 +1,18 @@
 /* The members in the API against docs/openapi.yaml, and in coordctl: over a real socket and the real core. */
 #include "api_fixture.h"
-#include "io/json.h"
-
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <string.h>
-
-#include <cmocka.h>
-
-static struct api_fixture fixture;
-static struct json_t *answer;
-
-static int call(const char *method, const char *target, const char *body)
-{
-    int code = api_fixture_ask(&fixture, method, target, body, &answer, NULL, 0);
-
-    assert_non_null(answer);
-    return code;
-}
 
 static int begin(void **state)
 {
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     return 0;
 }
 
 static int end(void **state)
 {
     (void)state;
-    json_free(answer);
-    answer = NULL;
-    api_fixture_end(&fixture);
+    api_fixture_end();
     return 0;
-}
-
-static bool says(const char *key, const char *part)
-{
-    const char *text = json_look_text(answer, key);
-    return text != NULL && strstr(text, part) != NULL;
 }
 
 static const struct json_t *member(const char *name)
@@ -86,7 +59,7 @@ static void an_added_node_gets_an_id_and_the_commands_to_type(void **state)
     assert_string_equal(json_look_text(member("d1"), "role"), "joining");
     assert_int_equal(call("POST", "/v1/members", "{\"name\":\"d1\",\"site\":\"site-d\",\"address\":\"10.0.0.5:7400\"}"),
                      409);
-    assert_true(says("message", "coordctl members remove d1"));
+    assert_says(answer_text("message"), "coordctl members remove d1");
     assert_int_equal(call("POST", "/v1/members/d1/demote", NULL), 200);
     assert_int_equal(call("POST", "/v1/members/d1/promote", NULL), 200);
     assert_int_equal(call("POST", "/v1/members/d1/remove", NULL), 200);
@@ -101,7 +74,7 @@ static void what_is_no_node_is_not_added(void **state)
         call("POST", "/v1/members", "{\"name\":\"D 1\",\"site\":\"site-d\",\"address\":\"10.0.0.4:7400\"}"), 400);
     assert_int_equal(call("POST", "/v1/members", "{\"name\":\"d1\",\"site\":\"site-d\",\"address\":\"10.0.0.4\"}"),
                      400);
-    assert_true(says("message", "key 'address': expected an address or a DNS name, and a port"));
+    assert_says(answer_text("message"), "key 'address': expected an address or a DNS name, and a port");
     assert_int_equal(call("POST", "/v1/members/nobody/remove", NULL), 404);
     assert_int_equal(call("POST", "/v1/members/a1/praise", NULL), 404);
 }
@@ -110,8 +83,8 @@ static void a_refusal_names_the_gate_and_the_exact_override(void **state)
 {
     (void)state;
     assert_int_equal(call("POST", "/v1/members/a1/remove", NULL), 409);
-    assert_true(says("message", "gate lease"));
-    assert_true(says("fix", "coordctl members remove a1 --force=lease --reason \"WHY\" --confirm a1"));
+    assert_says(answer_text("message"), "gate lease");
+    assert_says(answer_text("fix"), "coordctl members remove a1 --force=lease --reason \"WHY\" --confirm a1");
     assert_int_equal(call("POST", "/v1/members/a1/remove", "{\"force\":[\"lease\"]}"), 400);
     assert_int_equal(
         call("POST", "/v1/members/a1/remove", "{\"force\":[\"lease\"],\"reason\":\"x\",\"confirm\":\"b1\"}"), 400);
@@ -126,7 +99,7 @@ static void another_node_is_asked_to_lead(void **state)
 {
     (void)state;
     assert_int_equal(call("POST", "/v1/members/transfer", "{\"to\":\"b1\"}"), 200);
-    assert_true(says("message", "b1 shall lead, for 10 minutes"));
+    assert_says(answer_text("message"), "b1 shall lead, for 10 minutes");
     assert_int_equal(call("POST", "/v1/members/transfer", NULL), 200);
     assert_int_equal(call("POST", "/v1/members/transfer", "{\"to\":\"nobody\"}"), 404);
 }

@@ -1,49 +1,23 @@
 /* What machines ask: /healthz, /metrics, and where the primary is. */
 #include "api_fixture.h"
-#include "io/json.h"
-#include "program.h"
-
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <string.h>
-
-#include <cmocka.h>
-
-static struct api_fixture fixture;
-static struct json_t *answer; /* the last one, when it was JSON */
-static char raw[65536];
-
-/* Returns the HTTP code; keeps the body. */
-static int call(const char *method, const char *target, const char *body)
-{
-    return api_fixture_ask(&fixture, method, target, body, &answer, raw, sizeof raw);
-}
-
-static void finish(void)
-{
-    json_free(answer);
-    answer = NULL;
-    api_fixture_end(&fixture);
-}
 
 static void health_metrics_and_primary_need_no_reading(void **state)
 {
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     assert_int_equal(call("GET", "/healthz", NULL), 200);
     assert_string_equal(raw, "ok\n");
     assert_int_equal(call("GET", "/metrics", NULL), 200);
-    assert_non_null(strstr(raw, "coord_site_primary{service=\"app\",site=\"site-a\"} 1\n"));
-    assert_non_null(strstr(raw, "coord_lease_enforcing{service=\"app\"} 1\n"));
-    assert_non_null(strstr(raw, "coord_certificate_expiry_seconds{of=\"certificate\"} 4102444800\n"));
-    assert_non_null(strstr(raw, "coord_certificate_expiry_seconds{of=\"authority\"} 4102444801\n"));
-    assert_non_null(strstr(raw, "coord_disk_free_bytes 209715200\n"));
-    assert_non_null(strstr(raw, "coord_names_missing 0\n"));
-    assert_non_null(strstr(raw, "coord_node_connections_accepted_total 4\n"));
-    assert_non_null(strstr(raw, "coord_node_connections_refused_total{reason=\"certificate\"} 5\n"));
-    assert_non_null(strstr(raw, "coord_node_connections_refused_total{reason=\"hello\"} 6\n"));
-    assert_non_null(strstr(raw, "coord_node_messages_refused_total 0\n"));
+    assert_says(raw, "coord_site_primary{service=\"app\",site=\"site-a\"} 1\n");
+    assert_says(raw, "coord_lease_enforcing{service=\"app\"} 1\n");
+    assert_says(raw, "coord_certificate_expiry_seconds{of=\"certificate\"} 4102444800\n");
+    assert_says(raw, "coord_certificate_expiry_seconds{of=\"authority\"} 4102444801\n");
+    assert_says(raw, "coord_disk_free_bytes 209715200\n");
+    assert_says(raw, "coord_names_missing 0\n");
+    assert_says(raw, "coord_node_connections_accepted_total 4\n");
+    assert_says(raw, "coord_node_connections_refused_total{reason=\"certificate\"} 5\n");
+    assert_says(raw, "coord_node_connections_refused_total{reason=\"hello\"} 6\n");
+    assert_says(raw, "coord_node_messages_refused_total 0\n");
     assert_int_equal(call("GET", "/v1/services/app/sites/site-a/primary", NULL), 200);
     assert_string_equal(raw, "primary epoch=1\n");
     assert_int_equal(call("GET", "/v1/services/app/sites/site-b/primary", NULL), 503);
@@ -54,41 +28,41 @@ static void health_metrics_and_primary_need_no_reading(void **state)
     assert_string_equal(raw, "elsewhere\n");
     assert_int_equal(call("GET", "/v1/dns/app/nowhere", NULL), 404);
     assert_int_equal(call("GET", "/v1/dns/nothing/site-a", NULL), 404);
-    finish();
-    api_fixture_begin(&fixture, FIXTURE_NO_LEADER);
+    api_fixture_end();
+    api_fixture_begin(FIXTURE_NO_LEADER);
     assert_int_equal(call("GET", "/v1/dns/app/site-a", NULL), 503);
     assert_string_equal(raw, "not known: no leader was heard here for longer than the lease's ttl\n");
     assert_int_equal(call("GET", "/v1/dns/app/site-b", NULL), 503);
     assert_int_equal(call("GET", "/healthz", NULL), 503);
     assert_int_equal(call("GET", "/v1/services/app/sites/site-a/primary", NULL), 503); /* it may be elsewhere by now */
-    assert_non_null(strstr(raw, "no leader is known here"));
+    assert_says(raw, "no leader is known here");
     assert_int_equal(call("GET", "/v1/status", NULL), 200);
     assert_true(json_look_null(json_item(json_look(json_look(answer, "cluster"), "nodes"), 0), "heard"));
-    finish();
+    api_fixture_end();
 }
 
 static void an_alert_can_rest_on_whether_a_failover_is_possible(void **state)
 {
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     assert_int_equal(call("GET", "/metrics", NULL), 200);
-    assert_non_null(strstr(raw, "coord_service_health{service=\"app\"} 0\n"));
-    assert_non_null(strstr(raw, "coord_failover_possible{service=\"app\"} 1\n"));
-    assert_non_null(strstr(raw, "coord_standby_ready{service=\"app\",site=\"site-b\"} 1\n"));
-    assert_non_null(strstr(raw, "coord_standby_lag_bytes{service=\"app\",site=\"site-b\"} 4096\n"));
-    assert_non_null(strstr(raw, "coord_standby_lag_seconds{service=\"app\",site=\"site-b\"} 1.250\n"));
+    assert_says(raw, "coord_service_health{service=\"app\"} 0\n");
+    assert_says(raw, "coord_failover_possible{service=\"app\"} 1\n");
+    assert_says(raw, "coord_standby_ready{service=\"app\",site=\"site-b\"} 1\n");
+    assert_says(raw, "coord_standby_lag_bytes{service=\"app\",site=\"site-b\"} 4096\n");
+    assert_says(raw, "coord_standby_lag_seconds{service=\"app\",site=\"site-b\"} 1.250\n");
     assert_null(strstr(raw, "coord_standby_ready{service=\"app\",site=\"site-a\"}")); /* the primary */
     assert_int_equal(program_run("promtool", raw, (const char *const[]){ "check", "metrics", NULL }), 0);
     assert_string_equal(program_err, "");
     assert_int_equal(call("POST", "/v1/services/app/pause", NULL), 200);
     assert_int_equal(call("GET", "/metrics", NULL), 200);
-    assert_non_null(strstr(raw, "coord_service_health{service=\"app\"} 1\n"));
-    assert_non_null(strstr(raw, "coord_failover_possible{service=\"app\"} 0\n"));
-    finish();
-    api_fixture_begin(&fixture, FIXTURE_NO_LEADER);
+    assert_says(raw, "coord_service_health{service=\"app\"} 1\n");
+    assert_says(raw, "coord_failover_possible{service=\"app\"} 0\n");
+    api_fixture_end();
+    api_fixture_begin(FIXTURE_NO_LEADER);
     assert_int_equal(call("GET", "/metrics", NULL), 200);
-    assert_non_null(strstr(raw, "coord_failover_possible{service=\"app\"} 0\n"));
-    finish();
+    assert_says(raw, "coord_failover_possible{service=\"app\"} 0\n");
+    api_fixture_end();
 }
 
 int main(void)

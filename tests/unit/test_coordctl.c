@@ -1,33 +1,11 @@
 /* The program itself: what it prints, what it exits with. The node behind it is the fixture's. */
-#include "api_fixture.h"
-#include "base/status.h"
-#include "io/json.h"
-#include "program.h"
+#include "coordctl_fixture.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
-static struct api_fixture fixture;
 static char directory[64];
-#define out program_out
-#define err program_err
-
-static int run_with(const char *input, const char *const *arguments)
-{
-    if (fixture.socket_path[0] != '\0')
-        (void)setenv("COORD_SOCKET", fixture.socket_path, 1);
-    return program_run(COORDCTL, input, arguments);
-}
-
-#define run(...) run_with("", (const char *const[]){ __VA_ARGS__, NULL })
 
 static int setup(void **state)
 {
@@ -42,21 +20,10 @@ static int teardown(void **state)
     return rmdir(directory);
 }
 
-/* The output is exactly one JSON document. */
-static struct json_t *parsed(void)
-{
-    struct error why = ERROR_NONE;
-    struct json_t *value = json_read(out, strlen(out), &why);
-    if (value == NULL)
-        fail_msg("%s: %s", why.text, out);
-    return value;
-}
-
 static void status_is_a_table_for_people_and_json_for_programs(void **state)
 {
-    struct json_t *value;
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     assert_int_equal(run("status"), 0);
     assert_says(out, "node c1 at site-c (leader)  leader c1, term 7  3 of 3 nodes heard  configuration 1\n");
     assert_says(out, "app  ok  mode auto, armed  epoch 1  lease live, enforced by lease_guard\n");
@@ -67,41 +34,34 @@ static void status_is_a_table_for_people_and_json_for_programs(void **state)
     assert_null(strchr(out, '\033')); /* no colours where nobody sees them */
     assert_string_equal(err, "");
     assert_int_equal(run("--json", "status"), 0);
-    value = parsed();
-    assert_string_equal(json_look_text(json_item(json_look(value, "services"), 0), "name"), "app");
-    json_free(value);
+    assert_string_equal(json_look_text(json_item(json_look(parsed(), "services"), 0), "name"), "app");
     assert_int_equal(run("status", "app", "--json"), 0);
-    value = parsed();
-    assert_string_equal(json_look_text(value, "name"), "app");
-    json_free(value);
+    assert_string_equal(json_look_text(parsed(), "name"), "app");
     assert_int_equal(run("status", "other"), 1);
     assert_says(err, "coordctl: not_found: there is no service 'other'\n  way out: coordctl status\n");
-    api_fixture_end(&fixture);
+    api_fixture_end();
 }
 
 static void a_node_that_has_just_started_is_asked_again(void **state)
 {
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_STARTING);
+    api_fixture_begin(FIXTURE_STARTING);
     assert_int_equal(run("status", "app"), 0);
     assert_says(out, "app  ok  mode auto, armed");
     assert_string_equal(err, "coordctl: c1 has just started, and has not heard yet what the others decided meanwhile\n"
                              "  asks again for up to 4 s\n");
-    api_fixture_end(&fixture);
+    api_fixture_end();
 }
 
 static void a_node_that_is_not_there_is_exit_3_with_the_way_out(void **state)
 {
-    struct json_t *value;
     (void)state;
     assert_int_equal(run("-S", "/nonexistent/s", "status"), 3);
     assert_says(err,
                 "coordctl: unreachable: /nonexistent/s: No such file or directory\n  way out: is coordd running here?");
     assert_int_equal(run("-S", "/nonexistent/s", "status", "--json"), 3);
-    value = parsed();
-    assert_string_equal(json_look_text(value, "status"), "unreachable");
-    assert_non_null(json_look_text(value, "fix"));
-    json_free(value);
+    assert_string_equal(json_look_text(parsed(), "status"), "unreachable");
+    assert_non_null(json_look_text(answer, "fix"));
     assert_string_equal(err, "");
 }
 
@@ -123,7 +83,7 @@ static void whoever_may_not_use_the_socket_is_told_who_may(void **state)
         "of the group of the node's socket\n";
     int code;
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     assert_int_equal(chmod(fixture.socket_path, 0), 0);
     code = run_as_a_stranger((const char *const[]){ "status", NULL });
     if (code != 126 && code != 127) {
@@ -132,7 +92,7 @@ static void whoever_may_not_use_the_socket_is_told_who_may(void **state)
         assert_int_equal(run_as_a_stranger((const char *const[]){ "events", "-f", NULL }), 3);
         assert_says(err, told);
     }
-    api_fixture_end(&fixture);
+    api_fixture_end();
     if (code == 126 || code == 127)
         skip();
 }
@@ -140,7 +100,7 @@ static void whoever_may_not_use_the_socket_is_told_who_may(void **state)
 static void no_quorum_is_exit_3_and_a_lost_answer_4(void **state)
 {
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_NO_LEADER);
+    api_fixture_begin(FIXTURE_NO_LEADER);
     assert_int_equal(run("status"), 0);
     assert_says(
         out,
@@ -151,33 +111,33 @@ static void no_quorum_is_exit_3_and_a_lost_answer_4(void **state)
     assert_int_equal(run("pause", "app"), 3);
     assert_says(err, "coordctl: no_leader: ");
     assert_int_equal(run("promote", "site-b", "-s", "app"), 3);
-    api_fixture_end(&fixture);
-    api_fixture_begin(&fixture, FIXTURE_UNKNOWN);
+    api_fixture_end();
+    api_fixture_begin(FIXTURE_UNKNOWN);
     assert_int_equal(run("pause", "app"), 4);
     assert_says(err, "before you try again");
-    api_fixture_end(&fixture);
+    api_fixture_end();
 }
 
 static void a_command_that_can_be_said_twice_outlives_the_loss_of_the_leader(void **state)
 {
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_REPLACED);
+    api_fixture_begin(FIXTURE_REPLACED);
     assert_int_equal(run("pause", "app"), 0);
     assert_says(out, "app is paused until coordctl resume");
     assert_string_equal(err, "coordctl: the leader was lost before it answered; the command is sent again\n"
                              "coordctl: no leader can be reached from this node; nothing was done\n"
                              "  asks again for up to 4 s\n");
-    api_fixture_end(&fixture);
-    api_fixture_begin(&fixture, FIXTURE_REPLACED);
+    api_fixture_end();
+    api_fixture_begin(FIXTURE_REPLACED);
     assert_int_equal(run("promote", "site-b", "-s", "app"), 4); /* the second time it would be another promotion */
-    api_fixture_end(&fixture);
+    api_fixture_end();
 }
 
 static void the_last_events_are_shown_and_those_of_a_while(void **state)
 {
     size_t lines = 0;
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     assert_int_equal(run("pause", "--for", "30m", "--reason", "kernel update"), 0);
     assert_string_equal(out, "app is paused for 30 min: no failover starts, and the lease is not enforced\n");
     assert_int_equal(run("events", "-n", "2"), 0);
@@ -194,27 +154,26 @@ static void the_last_events_are_shown_and_those_of_a_while(void **state)
     assert_says(out, ": kernel update (coordctl resume app)\n");
     assert_int_equal(run("resume"), 0);
     assert_string_equal(out, "app is resumed: a failover may start\n");
-    api_fixture_end(&fixture);
+    api_fixture_end();
 }
 
 static void what_is_no_old_primary_is_not_made_a_standby(void **state)
 {
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     assert_int_equal(run("rejoin", "site-a"), 1);
     assert_says(err, "its server is the service's primary");
     assert_int_equal(run("rejoin", "site-x"), 1);
     assert_says(err, "has no site 'site-x'");
     assert_int_equal(run("rejoin"), 2);
-    api_fixture_end(&fixture);
+    api_fixture_end();
 }
 
 static void a_promotion_is_followed_step_by_step_to_its_end(void **state)
 {
-    char *fence, *no_return, *canary, *end;
-    struct json_t *value;
+    char *fence, *no_return, *canary, *end, id[24];
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     assert_int_equal(run("promote", "site-b", "-s", "app", "--reason", "a drill"), 0);
     assert_says(out, ": switchover of app to site-b has started\n"); /* its primary serves */
     fence = strstr(out, "fence       site-a     done: fence by the fixture");
@@ -229,30 +188,24 @@ static void a_promotion_is_followed_step_by_step_to_its_end(void **state)
     assert_int_equal(run("incidents"), 0);
     assert_says(out, "switchover  app      site-a  site-b  done");
     assert_int_equal(run("incidents", "--json"), 0);
-    value = parsed();
-    {
-        char id[24];
-        (void)snprintf(id, sizeof id, "%d", (int)json_look_int(json_item(json_look(value, "incidents"), 0), "id", 0));
-        assert_int_equal(run("report", id), 0);
-        assert_says(out, "# Switchover of app from site-a to site-b: done\n\nClients could not write for ");
-        assert_says(out, "\n    reason       a drill\n");
-        assert_says(out, "\n\n## Time line\n\n    UTC ");
-        assert_int_equal(run("report", id, "--json"), 0);
-        json_free(parsed());
-        assert_int_equal(run("abort", id), 1);
-    }
-    json_free(value);
+    (void)snprintf(id, sizeof id, "%d", (int)json_look_int(json_item(json_look(parsed(), "incidents"), 0), "id", 0));
+    assert_int_equal(run("report", id), 0);
+    assert_says(out, "# Switchover of app from site-a to site-b: done\n\nClients could not write for ");
+    assert_says(out, "\n    reason       a drill\n");
+    assert_says(out, "\n\n## Time line\n\n    UTC ");
+    assert_int_equal(run("report", id, "--json"), 0);
+    (void)parsed();
+    assert_int_equal(run("abort", id), 1);
     assert_int_equal(run("report", "999999"), 1);
     assert_int_equal(run("promote", "site-b", "-s", "app"), 0);
     assert_string_equal(out, "it is the primary already\n");
-    api_fixture_end(&fixture);
+    api_fixture_end();
 }
 
 static void a_switchover_needs_a_primary_that_serves_and_a_failback_a_home_that_is_ready(void **state)
 {
-    struct json_t *value;
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     assert_int_equal(run("switchover"), 2);
     assert_int_equal(run("switchover", "site-b", "--force=gap"), 2);
     assert_int_equal(run("failback"), 0);
@@ -263,23 +216,21 @@ static void a_switchover_needs_a_primary_that_serves_and_a_failback_a_home_that_
     assert_says(err, "  way out: is its primary lost: coordctl promote site-b -s app\n");
     assert_int_equal(run("resume"), 0);
     assert_int_equal(run("switchover", "site-b", "--json"), 0);
-    value = parsed();
-    assert_string_equal(json_look_text(value, "kind"), "switchover");
-    assert_string_equal(json_look_text(value, "state"), "done");
-    json_free(value);
+    assert_string_equal(json_look_text(parsed(), "kind"), "switchover");
+    assert_string_equal(answer_text("state"), "done");
     assert_int_equal(run("failback", "app", "--timeout", "1s"), 4); /* nobody makes a standby of it here */
     assert_says(out, "waits until site-a is ready: ");
     assert_says(err, "site-a is not ready, so nothing was moved");
     assert_int_equal(run("status"), 0);
     assert_says(out, "  site-b  primary  up ");
-    api_fixture_end(&fixture);
+    api_fixture_end();
 }
 
 static void what_follows_a_promotion_is_done_once_more_where_the_primary_is(void **state)
 {
     char id[24];
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     assert_int_equal(run("takeover", "--reason", "a new key"), 0);
     assert_says(out, ": what follows a promotion of app is done once more, where it is\n");
     assert_says(out, "dns         site-a     done: ");
@@ -290,14 +241,13 @@ static void what_follows_a_promotion_is_done_once_more_where_the_primary_is(void
     assert_says(out, "reason       a new key\n");
     assert_int_equal(run("status"), 0);
     assert_says(out, "  primary site-a, epoch 1; site-b is ready\n");
-    api_fixture_end(&fixture);
+    api_fixture_end();
 }
 
 static void a_promotion_that_waits_says_for_what_and_times_out_with_4(void **state)
 {
-    struct json_t *value;
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_STUCK);
+    api_fixture_begin(FIXTURE_STUCK);
     assert_int_equal(run("promote", "site-b", "-s", "app", "--timeout", "3s", "--force=gap", "--reason", "no time",
                          "--confirm", "app"),
                      4);
@@ -309,23 +259,21 @@ static void a_promotion_that_waits_says_for_what_and_times_out_with_4(void **sta
     assert_says(out, "app  critical  ");
     assert_says(out, "  STEP  "); /* the steps of the open operation */
     assert_int_equal(run("--json", "status", "app"), 0);
-    value = parsed();
-    assert_string_equal(json_look_text(json_look(value, "operation"), "state"), "running");
-    json_free(value);
-    api_fixture_end(&fixture);
+    assert_string_equal(json_look_text(json_look(parsed(), "operation"), "state"), "running");
+    api_fixture_end();
 }
 
 static void a_shell_completes_the_names_that_a_node_knows(void **state)
 {
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     assert_int_equal(run("complete", "promote"), 0);
     assert_ptr_equal(strstr(out, "site-a\nsite-b\n--"), out);
     assert_int_equal(run("complete", "why"), 0);
     assert_ptr_equal(strstr(out, "app\n--"), out);
     assert_int_equal(run("complete", "pause", "app"), 0);
     assert_ptr_equal(strstr(out, "--"), out);
-    api_fixture_end(&fixture);
+    api_fixture_end();
     assert_int_equal(run("complete", "promote"), 0); /* nobody answers */
     assert_ptr_equal(strstr(out, "--"), out);
     assert_string_equal(err, "");
@@ -336,7 +284,7 @@ static void a_step_that_fails_again_and_again_is_told_once(void **state)
 {
     char *failed;
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_NO_DNS);
+    api_fixture_begin(FIXTURE_NO_DNS);
     assert_int_equal(run("promote", "site-b", "--timeout", "4s"), 4);
     failed = strstr(out, "dns         site-b     failed: dns by the fixture\n");
     assert_non_null(failed);
@@ -348,14 +296,13 @@ static void a_step_that_fails_again_and_again_is_told_once(void **state)
     assert_says(out, "\n  dns by hand: set the address of app.example.org to ");
     assert_int_equal(run("status"), 0);
     assert_says(out, "  site-b takes writes; switchover from site-a to site-b (operation ");
-    api_fixture_end(&fixture);
+    api_fixture_end();
 }
 
 static void a_gates_no_is_printed_with_the_override_which_then_works(void **state)
 {
-    struct json_t *value;
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     assert_int_equal(run("pause", "app"), 0);
     assert_string_equal(out,
                         "app is paused until coordctl resume: no failover starts, and the lease is not enforced\n");
@@ -364,9 +311,7 @@ static void a_gates_no_is_printed_with_the_override_which_then_works(void **stat
     assert_says(err, "  gate paused says no: it is paused by ");
     assert_says(err, "  way out: coordctl promote site-b -s app --force=paused --reason \"WHY\" --confirm app\n");
     assert_int_equal(run("promote", "site-b", "-s", "app", "--json"), 1);
-    value = parsed();
-    assert_string_equal(json_look_text(value, "status"), "refused");
-    json_free(value);
+    assert_string_equal(json_look_text(parsed(), "status"), "refused");
     assert_int_equal(run("promote", "site-b", "-s", "app", "--force=paused", "--reason", "x", "--confirm", "wrong"), 1);
     assert_int_equal(
         run("promote", "site-b", "-s", "app", "--force=paused", "--reason", "x", "--confirm", "app", "--dry-run"), 0);
@@ -374,11 +319,9 @@ static void a_gates_no_is_printed_with_the_override_which_then_works(void **stat
     assert_string_equal(out, "no incidents\n");
     assert_int_equal(
         run("promote", "site-b", "-s", "app", "--force=paused", "--reason", "x", "--confirm", "app", "--json"), 0);
-    value = parsed();
-    assert_string_equal(json_look_text(value, "state"), "done");
-    assert_string_equal(json_item_text(json_look(value, "overrides"), 0), "paused");
-    json_free(value);
-    api_fixture_end(&fixture);
+    assert_string_equal(json_look_text(parsed(), "state"), "done");
+    assert_string_equal(json_item_text(json_look(answer, "overrides"), 0), "paused");
+    api_fixture_end();
 }
 
 static const char yaml[] = "services:\n  - name: app\n    profile: metro\n    mode: auto\n    primary: site-a\n"
@@ -392,14 +335,10 @@ static const char yaml[] = "services:\n  - name: app\n    profile: metro\n    mo
 static void a_services_file_is_compared_and_applied(void **state)
 {
     char path[128], long_name[160];
-    FILE *file;
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     (void)snprintf(path, sizeof path, "%s/s.yaml", directory);
-    file = fopen(path, "we");
-    assert_non_null(file);
-    (void)fputs(yaml, file);
-    (void)fclose(file);
+    put_file(path, yaml, "");
     assert_int_equal(run("diff", "-f", path), 0);
     assert_string_equal(out, "~ services/app/max_lag: 1MiB -> 2MiB\n1 change to version 1; nothing was applied\n");
     (void)snprintf(long_name, sizeof long_name, "--file=%s", path);
@@ -410,73 +349,51 @@ static void a_services_file_is_compared_and_applied(void **state)
     assert_int_equal(run("apply", long_name, path), 2);
     assert_int_equal(run("apply", "-f", path, "--base", "7"), 1);
     assert_says(err, "the configuration is at version 1, yours starts from 7");
-    assert_int_equal(run_with(yaml, (const char *const[]){ "apply", "-f", "-", NULL }), 0);
+    assert_int_equal(run_with(yaml, "apply", "-f", "-"), 0);
     assert_says(out, "applied as version 2: 1 change\n");
     assert_int_equal(run("diff", "-f", path), 0);
     assert_string_equal(out, "no difference to version 2\n");
     assert_int_equal(run("config"), 0);
     assert_says(out, "# version 2\nservices:\n  - name: app\n");
-    assert_int_equal(run_with("services:\n  - nam: x\n", (const char *const[]){ "apply", "-f", "-", NULL }), 1);
+    assert_int_equal(run_with("services:\n  - nam: x\n", "apply", "-f", "-"), 1);
     assert_says(err, "standard input:2:5: error: unknown key 'nam'; did you mean 'name'?\n      - nam: x\n        ^\n");
     assert_says(err, "mistakes; nothing was changed\n");
     assert_int_equal(run("apply", "-f", "/nonexistent.yaml"), 1);
     (void)unlink(path);
-    api_fixture_end(&fixture);
+    api_fixture_end();
 }
 
 /* Fifteen services behind the start of a new cluster: "changed meanwhile, by root", who was the one that typed it. */
 static void an_apply_that_was_sent_twice_is_not_refused_by_itself(void **state)
 {
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_OVERTAKEN);
-    assert_int_equal(run_with(yaml, (const char *const[]){ "apply", "-f", "-", NULL }), 0);
+    api_fixture_begin(FIXTURE_OVERTAKEN);
+    assert_int_equal(run_with(yaml, "apply", "-f", "-"), 0);
     assert_string_equal(out, "no difference to version 2\n");
-    api_fixture_end(&fixture);
+    api_fixture_end();
 }
 
 static void configuration_is_checked_without_a_node(void **state)
 {
     char path[128];
-    struct json_t *value;
-    FILE *file;
     (void)state;
     (void)snprintf(path, sizeof path, "%s/s.yaml", directory);
-    file = fopen(path, "we");
-    assert_non_null(file);
-    (void)fputs(yaml, file);
-    (void)fclose(file);
+    put_file(path, yaml, "");
     assert_int_equal(run("config", "check", path), 0);
     assert_says(out, ": ok (services file)\n");
-    file = fopen(path, "we");
-    assert_non_null(file);
-    (void)fputs("node: x\nlisten: 7\n", file);
-    (void)fclose(file);
+    put_file(path, "node: x\nlisten: 7\n", "");
     assert_int_equal(run("config", "check", path), 1);
     assert_says(err,
                 "s.yaml:2:9: error: key 'listen': expected a numeric address and port (127.0.0.1:7400), got '7'\n");
     assert_int_equal(run("config", "check", path, "--json"), 1);
-    value = parsed();
-    assert_string_equal(json_look_text(value, "status"), "invalid");
-    json_free(value);
-    file = fopen(path, "we");
-    assert_non_null(file);
-    (void)fputs("x: 1\n", file);
-    (void)fclose(file);
+    assert_string_equal(json_look_text(parsed(), "status"), "invalid");
+    put_file(path, "x: 1\n", "");
     assert_int_equal(run("config", "check", path), 1);
     assert_says(err, "neither a node's file");
     assert_int_equal(run("config", "sample", "node"), 0);
     assert_says(out, "\ncluster:\n");
     assert_int_equal(run("config", "sample", "nothing"), 2);
     (void)unlink(path);
-}
-
-static void put_file(const char *path, const char *text, const char *more)
-{
-    FILE *file = fopen(path, "we");
-
-    assert_non_null(file);
-    (void)fprintf(file, "%s%s", text, more);
-    (void)fclose(file);
 }
 
 /* Else it is found out when the step fails. */
@@ -505,15 +422,13 @@ static void files_are_compared_with_each_other(void **state)
 
 static void events_why_and_approval(void **state)
 {
-    struct json_t *value;
     char id[24];
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_PROPOSE);
+    api_fixture_begin(FIXTURE_PROPOSE);
     for (int i = 0; i < 500; i++) {
         assert_int_equal(run("incidents", "--json"), 0);
-        value = parsed();
-        (void)snprintf(id, sizeof id, "%d", (int)json_look_int(json_item(json_look(value, "incidents"), 0), "id", 0));
-        json_free(value);
+        (void)snprintf(id, sizeof id, "%d",
+                       (int)json_look_int(json_item(json_look(parsed(), "incidents"), 0), "id", 0));
         if (strcmp(id, "0") != 0)
             break;
     }
@@ -522,7 +437,7 @@ static void events_why_and_approval(void **state)
     assert_int_equal(run("events"), 0);
     assert_says(out, "  alarm       app: failover from site-a to site-b is proposed");
     assert_int_equal(run("events", "--json", "--since", "3"), 0);
-    json_free(parsed());
+    (void)parsed();
     assert_int_equal(run("why", "app"), 0);
     assert_says(out,
                 "\nIf site-a is lost, does the service move to site-b by itself? NO\n  BLOCKS  operation   operation ");
@@ -532,7 +447,7 @@ static void events_why_and_approval(void **state)
     assert_says(out, " approved\n");
     assert_int_equal(run("approve", id), 1);
     assert_int_equal(run("abort", "x"), 1);
-    api_fixture_end(&fixture);
+    api_fixture_end();
 }
 
 static void followed_events_end_with_the_node_and_exit_3(void **state)
@@ -542,15 +457,14 @@ static void followed_events_end_with_the_node_and_exit_3(void **state)
     FILE *follower;
     int status;
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_READY);
-    (void)setenv("COORD_SOCKET", fixture.socket_path, 1);
+    api_fixture_begin(FIXTURE_READY);
     follower =
         popen("exec " COORDCTL " events -f --json 2>&1", "r"); /* NOLINT(cert-env33-c): no word of it is foreign */
     assert_non_null(follower);
     do
         assert_non_null(fgets(line, sizeof line, follower));
     while (strstr(line, "\"event\":\"lease\"") == NULL);
-    api_fixture_end(&fixture);
+    api_fixture_end();
     while (fgets(line, sizeof line, follower) != NULL)
         told = told || strstr(line, "coordctl events -f at another node") != NULL;
     status = pclose(follower);

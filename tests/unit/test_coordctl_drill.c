@@ -1,34 +1,11 @@
 /* coordctl drill check: what would keep a failover from working, worst first, and the exit code that wakes somebody. */
-#include "api_fixture.h"
-#include "io/json.h"
-#include "program.h"
+#include "coordctl_fixture.h"
 #include "tls_fixture.h"
-
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
-
-#define out program_out
-#define err program_err
-
-static struct api_fixture fixture;
-
-#define run(...) program_run(COORDCTL, "", (const char *const[]){ __VA_ARGS__, NULL })
-
-static void begin(enum fixture_mode mode)
-{
-    api_fixture_begin(&fixture, mode);
-    assert_int_equal(setenv("COORD_SOCKET", fixture.socket_path, 1), 0);
-}
 
 static void each_finding_costs_and_has_its_way_out(void **state)
 {
     (void)state;
-    begin(FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     assert_int_equal(run("drill", "check"), 1);
     assert_string_equal(out, "app: 70 of 100 for a failover to site-b\n"
                              "  warning  no failover and no switchover of app was seen to work within a year\n"
@@ -41,57 +18,45 @@ static void each_finding_costs_and_has_its_way_out(void **state)
     assert_int_equal(run("promote", "site-b", "--reason", "annual test"), 0);
     (void)run("drill", "check", "-s", "app");
     assert_null(strstr(out, "within a year"));
-    api_fixture_end(&fixture);
+    api_fixture_end();
 }
 
 static void a_missed_objective_is_told(void **state)
 {
-    static const char met[] = "objective: 1m\n", missed[] = "objective: 1ms\n";
-    static char file[PROGRAM_TEXT_MAX_BYTES + sizeof missed];
-    const char *at;
     (void)state;
-    begin(FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     assert_int_equal(run("promote", "site-b"), 0);
     (void)run("drill", "check");
     assert_null(strstr(out, "objective"));
-    assert_int_equal(run("config"), 0);
-    at = strstr(out, met);
-    assert_non_null(at);
-    (void)snprintf(file, sizeof file, "%.*s%s%s", (int)(at - out), out, missed, at + strlen(met));
-    assert_int_equal(program_run(COORDCTL, file, (const char *const[]){ "apply", "-f", "-", NULL }), 0);
+    change_services("objective: 1m\n", "objective: 1ms\n");
     assert_int_equal(run("drill", "check"), 1);
     assert_says(out, "  warning  when app moved last, the recovery took ");
     assert_says(out, "; the objective is 0.00 s\n           way out: coordctl report ");
-    api_fixture_end(&fixture);
+    api_fixture_end();
 }
 
 static void what_blocks_comes_first_and_leaves_nothing(void **state)
 {
-    struct error why = ERROR_NONE;
-    struct json_t *answer;
     (void)state;
-    begin(FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     assert_int_equal(run("pause", "--reason", "kernel update"), 0);
     assert_int_equal(run("drill", "check", "app"), 1);
     assert_ptr_equal(strstr(out, "app: 0 of 100 for a failover to site-b\n  BLOCKS   it is paused "), out);
     assert_null(strstr(strstr(out, "it is paused") + 1, "it is paused")); /* its summary says it, too */
     assert_int_equal(run("drill", "check", "app", "--json"), 1);
-    answer = json_read(out, strlen(out), &why);
-    assert_non_null(answer);
-    assert_int_equal(json_look_int(answer, "score", -1), 0);
-    assert_string_equal(json_look_text(answer, "target"), "site-b");
+    assert_int_equal(json_look_int(parsed(), "score", -1), 0);
+    assert_string_equal(answer_text("target"), "site-b");
     assert_true(json_look_bool(json_item(json_look(answer, "findings"), 0), "blocks"));
-    json_free(answer);
-    api_fixture_end(&fixture);
+    api_fixture_end();
 }
 
 static void without_a_leader_nothing_would_move(void **state)
 {
     (void)state;
-    begin(FIXTURE_NO_LEADER);
+    api_fixture_begin(FIXTURE_NO_LEADER);
     assert_int_equal(run("drill", "check"), 1);
     assert_ptr_equal(strstr(out, "app: 0 of 100 for a failover to site-b\n  BLOCKS   no leader: "), out);
-    api_fixture_end(&fixture);
+    api_fixture_end();
 }
 
 static void every_server_is_asked(void **state)
@@ -103,7 +68,7 @@ static void every_server_is_asked(void **state)
     tls_fixture_certificate("node", &(struct tls_fixture_certificate){ .authority = "ca", .uris = { "coord:node:3" } });
     tls_fixture_certificate("bob",
                             &(struct tls_fixture_certificate){ .authority = "ca", .uris = { "coord:viewer:bob" } });
-    api_fixture_begin_port(&fixture, FIXTURE_READY, "node");
+    api_fixture_begin_port(FIXTURE_READY, "node");
     (void)snprintf(servers, sizeof servers, "%s,127.0.0.1:1", fixture.server);
     assert_int_equal(run("--server", servers, "--certificate", tls_fixture_path("bob", "crt"), "--key",
                          tls_fixture_path("bob", "key"), "--authority", tls_fixture_path("ca", "crt"), "drill",
@@ -111,14 +76,14 @@ static void every_server_is_asked(void **state)
                      1);
     assert_says(out, "app: 60 of 100");
     assert_says(out, "  warning  127.0.0.1:1: ");
-    api_fixture_end(&fixture);
+    api_fixture_end();
     tls_fixture_close();
 }
 
 static void a_drill_is_begun_with_open_eyes_looked_at_and_stopped(void **state)
 {
     (void)state;
-    begin(FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     assert_int_equal(run("drill", "status"), 1);
     assert_says(err, "there was no drill of app yet");
     assert_int_equal(run("drill", "start", "--mode", "switchover"), 2);
@@ -139,7 +104,7 @@ static void a_drill_is_begun_with_open_eyes_looked_at_and_stopped(void **state)
     assert_says(out, ": lunch\nthe report: coordctl report ");
     assert_int_equal(run("drill", "stop"), 1);
     assert_says(err, "no drill is under way");
-    api_fixture_end(&fixture);
+    api_fixture_end();
 }
 
 static void a_node_that_does_not_answer_is_exit_3(void **state)
@@ -148,11 +113,11 @@ static void a_node_that_does_not_answer_is_exit_3(void **state)
     assert_int_equal(run("-S", "/nonexistent/s", "drill", "check", "app"), 3);
     assert_says(err, "coordctl: unreachable: /nonexistent/s: ");
     assert_int_equal(run("drill"), 2);
-    begin(FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     assert_int_equal(run("drill", "check", "other"), 1);
     assert_says(err, "there is no service 'other'");
     assert_string_equal(out, "");
-    api_fixture_end(&fixture);
+    api_fixture_end();
 }
 
 int main(void)

@@ -1,27 +1,5 @@
 /* The command line: what coordctl takes, refuses and says about itself. */
-#include "api_fixture.h"
-#include "program.h"
-
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
-
-static struct api_fixture fixture;
-#define out program_out
-#define err program_err
-
-static int run_with(const char *input, const char *const *arguments)
-{
-    if (fixture.socket_path[0] != '\0')
-        (void)setenv("COORD_SOCKET", fixture.socket_path, 1);
-    return program_run(COORDCTL, input, arguments);
-}
-
-#define run(...) run_with("", (const char *const[]){ __VA_ARGS__, NULL })
+#include "coordctl_fixture.h"
 
 /* The words of a line, as a shell without quotes takes them. */
 static int run_line(const char *line)
@@ -33,7 +11,7 @@ static int run_line(const char *line)
     (void)snprintf(text, sizeof text, "%s", line);
     while (rest != NULL && count < sizeof words / sizeof words[0] - 1)
         words[count++] = strsep(&rest, " ");
-    return run_with("", words);
+    return program_run(COORDCTL, "", words);
 }
 
 static void members_recover_tells_the_way_and_claims_nothing(void **state)
@@ -120,7 +98,7 @@ static void an_option_of_another_command_is_refused(void **state)
         "help -s app",
     };
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     for (size_t i = 0; i < sizeof foreign / sizeof foreign[0]; i++) {
         if (run_line(foreign[i]) != 2 || strstr(err, " is no option of it\n  way out: coordctl help ") == NULL)
             fail_msg("%s: %s%s", foreign[i], out, err);
@@ -132,7 +110,7 @@ static void an_option_of_another_command_is_refused(void **state)
     assert_says(out, "mode auto, armed  epoch 1"); /* pause did nothing */
     assert_int_equal(run_line("members demote b1 --dry-run --help"), 0);
     assert_says(out, "coordctl members remove|promote|demote NAME ");
-    api_fixture_end(&fixture);
+    api_fixture_end();
 }
 
 /* No node is there: what belongs to the command comes as far as to asking for it. */
@@ -177,7 +155,6 @@ static void every_command_takes_its_own_options(void **state)
         "members transfer b1",
     };
     (void)state;
-    fixture.socket_path[0] = '\0';
     (void)setenv("COORD_SOCKET", "/nonexistent/s", 1);
     for (size_t i = 0; i < sizeof own / sizeof own[0]; i++)
         if (run_line(own[i]) != 3)
@@ -202,7 +179,7 @@ static void one_operand_too_many_is_refused(void **state)
         "version junk",           "help events junk junk",
     };
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     for (size_t i = 0; i < sizeof surplus / sizeof surplus[0]; i++)
         if (run_line(surplus[i]) != 2 || out[0] != '\0')
             fail_msg("%s: %s", surplus[i], out);
@@ -211,7 +188,7 @@ static void one_operand_too_many_is_refused(void **state)
                      "coordctl help status\n");
     assert_int_equal(run_line("members demot b1 --dry-run"), 2);
     assert_says(err, "coordctl: members: expected one of: list, add, remove|");
-    api_fixture_end(&fixture);
+    api_fixture_end();
 }
 
 /* At 03:00 nobody reads forty lines. */

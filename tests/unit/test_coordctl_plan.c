@@ -1,33 +1,10 @@
-/* coordctl plan: what a failover would do now, for a person and for a wiki. */
-#include "api_fixture.h"
-#include "io/json.h"
-#include "program.h"
-
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
-
-#define out program_out
-#define err program_err
-
-static struct api_fixture fixture;
-
-#define run(...) program_run(COORDCTL, "", (const char *const[]){ __VA_ARGS__, NULL })
-
-static void begin(enum fixture_mode mode)
-{
-    api_fixture_begin(&fixture, mode);
-    assert_int_equal(setenv("COORD_SOCKET", fixture.socket_path, 1), 0);
-}
+/* coordctl plan: what a failover would do now, for a person and for a wiki; and a runbook, planned and run. */
+#include "coordctl_fixture.h"
 
 static void each_step_stands_below_the_one_that_it_waits_for(void **state)
 {
     (void)state;
-    begin(FIXTURE_NO_DNS);
+    api_fixture_begin(FIXTURE_NO_DNS);
     assert_int_equal(run("plan"), 0);
     assert_says(out, "app: what a failover from site-a to site-b would do now\n"
                      "\n"
@@ -58,13 +35,13 @@ static void each_step_stands_below_the_one_that_it_waits_for(void **state)
         "            http\n"
         "\n"
         "Whether b1 lacks a program or a secret for this, it says itself: the same command there\n");
-    api_fixture_end(&fixture);
+    api_fixture_end();
 }
 
 static void a_wiki_gets_a_flowchart(void **state)
 {
     (void)state;
-    begin(FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     assert_int_equal(run("plan", "app", "--mermaid"), 0);
     assert_string_equal(out, "flowchart TD\n"
                              "  s0[\"sever<br/>site-b, b1<br/>within 5 s\"]\n"
@@ -80,60 +57,73 @@ static void a_wiki_gets_a_flowchart(void **state)
                              "  s2 --> s4\n"
                              "  s4 --> s5\n"
                              "  s5 --> s6\n");
-    api_fixture_end(&fixture);
-}
-
-/* The services file as it is applied, with the first `old` in it replaced. */
-static void change(const char *old, const char *new)
-{
-    static char file[PROGRAM_TEXT_MAX_BYTES + 100];
-    const char *at;
-
-    assert_int_equal(run("config"), 0);
-    at = strstr(out, old);
-    assert_non_null(at);
-    (void)snprintf(file, sizeof file, "%.*s%s%s", (int)(at - out), out, new, at + strlen(old));
-    assert_int_equal(program_run(COORDCTL, file, (const char *const[]){ "apply", "-f", "-", NULL }), 0);
+    api_fixture_end();
 }
 
 static void what_waits_for_a_person_says_so(void **state)
 {
     (void)state;
-    begin(FIXTURE_NO_DNS);
-    change("approve: false", "approve: true");
-    change("on_failure: retry", "on_failure: continue");
+    api_fixture_begin(FIXTURE_NO_DNS);
+    change_services("approve: false", "approve: true");
+    change_services("on_failure: retry", "on_failure: continue");
     assert_int_equal(run("plan"), 0);
     assert_says(out, "- dns at site-b, by b1, within 5 min; waits for a person: coordctl approve ID dns; is skipped "
                      "when it fails\n");
     assert_int_equal(run("plan", "--mermaid"), 0);
     assert_says(out, "[\"dns<br/>site-b, b1<br/>cloudflare, within 5 min<br/>waits for a person\"]\n");
-    change("mode: auto", "mode: shadow");
+    change_services("mode: auto", "mode: shadow");
     assert_int_equal(run("plan"), 0);
     assert_says(out, "does the service move to site-b by itself? NO\n  BLOCKS  mode ");
     assert_says(out, "\n- fence at site-a"); /* what it would do all the same */
-    api_fixture_end(&fixture);
+    api_fixture_end();
 }
 
 static void a_program_gets_the_answer_as_it_came(void **state)
 {
-    struct json_t *plan;
     (void)state;
-    begin(FIXTURE_READY);
+    api_fixture_begin(FIXTURE_READY);
     assert_int_equal(run("plan", "--json"), 0);
-    plan = json_read(out, strlen(out), NULL);
-    assert_string_equal(json_look_text(plan, "target"), "site-b");
-    assert_int_equal(json_item_count(json_look(plan, "steps")), 7);
-    json_free(plan);
-    api_fixture_end(&fixture);
+    assert_string_equal(json_look_text(parsed(), "target"), "site-b");
+    assert_int_equal(json_item_count(json_look(answer, "steps")), 7);
+    api_fixture_end();
 }
 
 static void without_a_service_there_is_no_plan(void **state)
 {
     (void)state;
-    begin(FIXTURE_EMPTY);
+    api_fixture_begin(FIXTURE_EMPTY);
     assert_int_equal(run("plan", "app"), 1);
     assert_says(err, "there is no service 'app'");
-    api_fixture_end(&fixture);
+    api_fixture_end();
+}
+
+static void a_runbook_is_planned_run_and_reported(void **state)
+{
+    char id[24];
+    (void)state;
+    api_fixture_begin(FIXTURE_READY);
+    assert_int_equal(run("run", "rstore"), 1);
+    assert_says(err, "app has no runbook 'rstore'\n  way out: coordctl run restore -s app\n");
+    assert_int_equal(run("run", "restore", "a\nb"), 1);
+    assert_says(err, "key 'argument': expected one line of ASCII");
+    assert_int_equal(run("run", "restore", "--site", "site-c"), 1);
+    assert_int_equal(run("run", "restore", "2026-01-15", "14:30:00+00"), 2);
+    assert_int_not_equal(run("rejoin", "site-a", "-s", "app"), 2);
+    assert_int_equal(run("plan", "--runbook", "restore"), 0);
+    assert_says(out,
+                "app: what `coordctl run restore` would do now at site-a\n- beside at site-a, by a1, within 5 min\n");
+    assert_int_equal(run("run", "restore", "2026-01-15 14:30:00+00", "-s", "app", "--reason", "a wrong DELETE"), 0);
+    assert_says(out, ": runbook restore begins at site-a\n");
+    assert_says(out, "beside      site-a     done: ");
+    assert_int_equal(sscanf(out, "operation %20[0-9]", id), 1);
+    assert_int_equal(run("report", id), 0);
+    assert_says(out, "Runbook restore of app at site-a: done");
+    assert_says(out, "reason       a wrong DELETE\n");
+    assert_int_equal(run("incidents"), 0);
+    assert_says(out, "runbook");
+    assert_int_equal(run("status"), 0);
+    assert_says(out, "  primary site-a, epoch 1; site-b is ready\n");
+    api_fixture_end();
 }
 
 int main(void)
@@ -144,6 +134,7 @@ int main(void)
         cmocka_unit_test(what_waits_for_a_person_says_so),
         cmocka_unit_test(a_program_gets_the_answer_as_it_came),
         cmocka_unit_test(without_a_service_there_is_no_plan),
+        cmocka_unit_test(a_runbook_is_planned_run_and_reported),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,28 +1,13 @@
 /* coordctl over the network: the same commands, and what it says when a certificate, a key, a role or a server is not what it should be. */
-#include "api_fixture.h"
-#include "io/json.h"
-#include "program.h"
+#include "coordctl_fixture.h"
 #include "tls_fixture.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
-#define out program_out
-#define err program_err
-
 #define PORT_FIRST "  way out: is this the port of the key `api` in its node file"
 
-static struct api_fixture fixture;
-
-#define run(...) program_run(COORDCTL, "", (const char *const[]){ __VA_ARGS__, NULL })
 /* With the files of `name`. */
 #define run_as(name, ...)                                                                                              \
     run("--server", fixture.server, "--certificate", tls_fixture_path(name, "crt"), "--key",                           \
@@ -62,16 +47,12 @@ static int close_all(void **state)
 
 static void the_same_commands_work_from_afar(void **state)
 {
-    struct json_t *value;
-    struct error why = ERROR_NONE;
     (void)state;
-    api_fixture_begin_port(&fixture, FIXTURE_READY, "node");
+    api_fixture_begin_port(FIXTURE_READY, "node");
     assert_int_equal(run_as("alice", "status"), 0);
     assert_says(out, "node c1 at site-c (leader)");
     assert_int_equal(run_as("bob", "--json", "status", "app"), 0);
-    value = json_read(out, strlen(out), &why);
-    assert_string_equal(json_look_text(value, "name"), "app");
-    json_free(value);
+    assert_string_equal(json_look_text(parsed(), "name"), "app");
     assert_int_equal(run_as("alice", "pause", "app"), 0);
     assert_int_equal(run_as("alice", "resume", "app"), 0);
     assert_int_equal(run_as("alice", "promote", "site-b", "-s", "app", "--reason", "a drill"), 0);
@@ -82,7 +63,7 @@ static void the_same_commands_work_from_afar(void **state)
     assert_says(out, "alice via c1");
     assert_int_equal(run_as("bob", "events"), 0);
     assert_says(out, "paused by alice via c1");
-    api_fixture_end(&fixture);
+    api_fixture_end();
 }
 
 /* True: it was told an event, and that the node has ended, which it does after `after_us`. */
@@ -91,12 +72,12 @@ static bool follows_until_the_end(useconds_t after_us)
     pid_t follower;
     int status = -1;
 
-    api_fixture_begin_port(&fixture, FIXTURE_READY, "node");
+    api_fixture_begin_port(FIXTURE_READY, "node");
     follower = fork();
     if (follower == 0)
         _exit(run_as("bob", "events", "-f", "--json") == 3 && strstr(out, "\"event\":\"lease\"") != NULL ? 0 : 1);
     (void)usleep(after_us);
-    api_fixture_end(&fixture);
+    api_fixture_end();
     assert_int_equal(waitpid(follower, &status, 0), follower);
     return status == 0;
 }
@@ -115,14 +96,14 @@ static void events_are_followed_from_afar_until_the_node_ends(void **state)
 static void a_role_that_does_not_suffice_is_told_with_the_way_out(void **state)
 {
     (void)state;
-    api_fixture_begin_port(&fixture, FIXTURE_READY, "node");
+    api_fixture_begin_port(FIXTURE_READY, "node");
     assert_int_equal(run_as("bob", "pause", "app"), 1);
     assert_says(
         err,
         "coordctl: refused: viewer bob may look, and change nothing\n  way out: a certificate with the role operator");
     assert_int_equal(run_as("bob", "promote", "site-b", "-s", "app"), 1);
     assert_says(err, "viewer bob may look, and change nothing");
-    api_fixture_end(&fixture);
+    api_fixture_end();
 }
 
 static void a_certificate_that_is_no_good_is_told_before_anything_is_sent(void **state)
@@ -135,7 +116,7 @@ static void a_certificate_that_is_no_good_is_told_before_anything_is_sent(void *
                   { "anonymous", "it must name exactly one of coord:node:ID" },
                   { "nobody", "nobody.crt: No such file or directory" } };
     (void)state;
-    api_fixture_begin_port(&fixture, FIXTURE_READY, "node");
+    api_fixture_begin_port(FIXTURE_READY, "node");
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         assert_int_equal(run_as(cases[i].name, "status"), 1);
         assert_says(err, cases[i].says);
@@ -157,13 +138,13 @@ static void a_certificate_that_is_no_good_is_told_before_anything_is_sent(void *
     assert_int_equal(chmod(tls_fixture_path("alice", "key"), 0600), 0);
     assert_int_equal(run("--server", fixture.server, "status"), 1);
     assert_says(err, "a server asks for a certificate: --pki DIR");
-    api_fixture_end(&fixture);
+    api_fixture_end();
 }
 
 static void a_server_of_another_cluster_is_refused(void **state)
 {
     (void)state;
-    api_fixture_begin_port(&fixture, FIXTURE_READY, "node");
+    api_fixture_begin_port(FIXTURE_READY, "node");
     assert_int_equal(run("--server", fixture.server, "--certificate", tls_fixture_path("stranger", "crt"), "--key",
                          tls_fixture_path("stranger", "key"), "--authority", tls_fixture_path("other", "crt"), "pause",
                          "app"),
@@ -172,36 +153,36 @@ static void a_server_of_another_cluster_is_refused(void **state)
     assert_says(err, "the certificate it shows (node 3) is not accepted");
     assert_says(err, PORT_FIRST);
     assert_says(err, "then: coordctl pki show FILE");
-    api_fixture_end(&fixture);
-    api_fixture_begin_port(&fixture, FIXTURE_READY, "alice"); /* a person poses as a node */
+    api_fixture_end();
+    api_fixture_begin_port(FIXTURE_READY, "alice"); /* a person poses as a node */
     assert_int_equal(run_as("bob", "status"), 1);
     assert_says(err, "its certificate is that of operator alice, not of a node");
-    api_fixture_end(&fixture);
+    api_fixture_end();
 }
 
 static void a_port_that_is_not_the_api_is_asked_about_first(void **state)
 {
     (void)state;
-    api_fixture_begin_port(&fixture, FIXTURE_READY, NULL); /* in the open */
+    api_fixture_begin_port(FIXTURE_READY, NULL); /* in the open */
     assert_int_equal(run_as("alice", "status"), 1);
     assert_says(err, "it does not speak TLS\n" PORT_FIRST);
     assert_int_equal(run_as("alice", "events", "-f"), 1);
     assert_says(err, PORT_FIRST);
-    api_fixture_end(&fixture);
+    api_fixture_end();
 }
 
 static void the_next_server_is_asked_when_one_is_not_there(void **state)
 {
     char servers[128];
     (void)state;
-    api_fixture_begin_port(&fixture, FIXTURE_READY, "node");
+    api_fixture_begin_port(FIXTURE_READY, "node");
     (void)snprintf(servers, sizeof servers, "127.0.0.1:1,%s", fixture.server);
     assert_int_equal(run("--server", servers, "--certificate", tls_fixture_path("alice", "crt"), "--key",
                          tls_fixture_path("alice", "key"), "--authority", tls_fixture_path("ca", "crt"), "status"),
                      0);
     assert_says(out, "node c1 at site-c");
     assert_says(err, "coordctl: 127.0.0.1:1: Connection refused; asking 127.0.0.1:");
-    api_fixture_end(&fixture);
+    api_fixture_end();
     assert_int_equal(run_as("alice", "status"), 3);
     assert_says(err, "Connection refused\n  way out: is coordd running there, with the key `api` in its node file?");
     assert_int_equal(run("--server", "127.0.0.1", "--certificate", tls_fixture_path("alice", "crt"), "--key",
@@ -224,7 +205,7 @@ static void a_directory_of_pki_client_is_all_it_takes(void **state)
     (void)rename(tls_fixture_path("pki", "d/c1/node.key"), tls_fixture_path("made", "key"));
     (void)rename(tls_fixture_path("ca", "crt"), tls_fixture_path("kept", "crt"));
     (void)rename(tls_fixture_path("pki", "d/authority.crt"), tls_fixture_path("ca", "crt"));
-    api_fixture_begin_port(&fixture, FIXTURE_READY, "made");
+    api_fixture_begin_port(FIXTURE_READY, "made");
     assert_int_equal(run("--server", fixture.server, "--pki", client, "pause", "app"), 0);
     (void)setenv("COORD_SERVER", fixture.server, 1);
     (void)setenv("COORD_PKI", client, 1);
@@ -234,7 +215,7 @@ static void a_directory_of_pki_client_is_all_it_takes(void **state)
     assert_int_equal(run("-S", fixture.socket_path, "--server", fixture.server, "status"), 2);
     (void)unsetenv("COORD_SERVER");
     (void)unsetenv("COORD_PKI");
-    api_fixture_end(&fixture);
+    api_fixture_end();
     (void)rename(tls_fixture_path("kept", "crt"), tls_fixture_path("ca", "crt"));
     assert_int_equal(program_run("rm", "", (const char *const[]){ "-r", pki, NULL }), 0);
 }

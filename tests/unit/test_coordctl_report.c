@@ -1,29 +1,15 @@
 /* Reports as people get them: a page that says what the node has signed, whatever the names and reasons in it hold. */
-#include "api_fixture.h"
 #include "base/sha256.h"
-#include "io/json.h"
+#include "coordctl_fixture.h"
 #include "io/tls_signed.h"
-#include "program.h"
 #include "tls_fixture.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
-
-#include <cmocka.h>
-
-#define out program_out
-#define err program_err
 
 #define HOSTILE "<script>alert(1)</script>\"'&amp;</pre><!-- [x](javascript:alert(1)) `|` -->"
 
-static struct api_fixture fixture;
 static char id[24];
 
-#define run(...) program_run(COORDCTL, "", (const char *const[]){ __VA_ARGS__, NULL })
 #define verify(name)                                                                                                   \
     run("report", "verify", tls_fixture_path(name, "html"), "--authority", tls_fixture_path("ca", "crt"))
 
@@ -49,32 +35,16 @@ static int close_all(void **state)
 static void promote(const char *certificate)
 {
     if (certificate != NULL)
-        api_fixture_begin_port(&fixture, FIXTURE_READY, certificate);
+        api_fixture_begin_port(FIXTURE_READY, certificate);
     else
-        api_fixture_begin(&fixture, FIXTURE_READY);
-    assert_int_equal(setenv("COORD_SOCKET", fixture.socket_path, 1), 0);
+        api_fixture_begin(FIXTURE_READY);
     assert_int_equal(run("promote", "site-b", "--reason", HOSTILE), 0);
     assert_int_equal(sscanf(out, "operation %20[0-9]", id), 1);
 }
 
 static void write_file(const char *name, const char *text)
 {
-    FILE *file = fopen(tls_fixture_path(name, "html"), "we");
-
-    assert_non_null(file);
-    assert_true(fputs(text, file) >= 0);
-    assert_int_equal(fclose(file), 0);
-}
-
-/* `text` with the first `from` as `to`, in the file changed.html. */
-static void write_changed(const char *text, const char *from, const char *to)
-{
-    static char changed[PROGRAM_TEXT_MAX_BYTES + 100];
-    const char *at = strstr(text, from);
-
-    assert_non_null(at);
-    (void)snprintf(changed, sizeof changed, "%.*s%s%s", (int)(at - text), text, to, at + strlen(from));
-    write_file("changed", changed);
+    put_file(tls_fixture_path(name, "html"), text, "");
 }
 
 static void a_page_is_checked_by_coordctl_and_its_record_by_openssl_alone(void **state)
@@ -84,7 +54,7 @@ static void a_page_is_checked_by_coordctl_and_its_record_by_openssl_alone(void *
     promote("node");
     assert_int_equal(run("report", id, "--format", "html"), 0);
     strcpy(page, out);
-    api_fixture_end(&fixture);
+    api_fixture_end();
     assert_says(page, "<h1>Switchover of app from site-a to site-b: done</h1>");
     assert_string_equal(page + strlen(page) - strlen("</body>\n</html>\n"), "</body>\n</html>\n");
     write_file("report", page);
@@ -97,17 +67,17 @@ static void a_page_is_checked_by_coordctl_and_its_record_by_openssl_alone(void *
                      0);
     assert_says(out, "\"made_by\": \"c1\",\n");
 
-    write_changed(page, "Data lost: none.", "Data lost: None.");
+    write_file("changed", replaced(page, "Data lost: none.", "Data lost: None."));
     assert_int_equal(verify("changed"), 1);
     assert_says(err, "changed.html: the page was changed: line ");
-    write_changed(page, "</body>", "<p>and more</p></body>");
+    write_file("changed", replaced(page, "</body>", "<p>and more</p></body>"));
     assert_int_equal(verify("changed"), 1);
-    write_changed(page, "<!DOCTYPE html>", "<!DOCTYPE html><p>and before</p>");
+    write_file("changed", replaced(page, "<!DOCTYPE html>", "<!DOCTYPE html><p>and before</p>"));
     assert_int_equal(verify("changed"), 1);
-    write_changed(page, "content=\"coordctl ", "content=\"coordctl 9");
+    write_file("changed", replaced(page, "content=\"coordctl ", "content=\"coordctl 9"));
     assert_int_equal(verify("changed"), 1);
     assert_says(err, "was made by another version");
-    write_changed(page, "-----BEGIN CMS-----\nM", "-----BEGIN CMS-----\nN");
+    write_file("changed", replaced(page, "-----BEGIN CMS-----\nM", "-----BEGIN CMS-----\nN"));
     assert_int_equal(verify("changed"), 1);
     write_file("changed", "<!DOCTYPE html>\n");
     assert_int_equal(verify("changed"), 1);
@@ -120,11 +90,11 @@ static void a_signed_record_is_a_file_by_itself_and_makes_the_page_anew(void **s
     (void)state;
     promote("node");
     assert_int_equal(run("report", id, "--format", "signed"), 0);
-    api_fixture_end(&fixture);
+    api_fixture_end();
     strcpy(record, out);
     write_file("record", record);
     assert_int_equal(verify("record"), 0);
-    write_changed(record, "-----END CMS-----\n", "-----END CMS-----\n<p>and more</p>");
+    write_file("changed", replaced(record, "-----END CMS-----\n", "-----END CMS-----\n<p>and more</p>"));
     assert_int_equal(verify("changed"), 1);
     assert_int_equal(run("report", "verify", tls_fixture_path("record", "html"), "--authority",
                          tls_fixture_path("ca", "crt"), "--format", "html"),
@@ -154,7 +124,7 @@ static void hostile_text_stays_text(void **state)
             line--;
         assert_memory_equal(line, "    ", 4);
     }
-    api_fixture_end(&fixture);
+    api_fixture_end();
 }
 
 static void the_loss_is_told_first(void **state)
@@ -172,20 +142,19 @@ static void the_loss_is_told_first(void **state)
     assert_int_equal(run("report", id), 0);
     assert_says(out, "Data lost: all that was written while site-a was not the primary. No standby was promoted.\n");
     assert_says(out, "Gates that were overridden: standby ready\n");
-    api_fixture_end(&fixture);
+    api_fixture_end();
 }
 
 static void an_operation_that_still_runs_says_what_it_waits_for(void **state)
 {
     (void)state;
-    api_fixture_begin(&fixture, FIXTURE_STUCK);
-    assert_int_equal(setenv("COORD_SOCKET", fixture.socket_path, 1), 0);
+    api_fixture_begin(FIXTURE_STUCK);
     assert_int_equal(run("promote", "site-b", "--timeout", "1s"), 4);
     assert_int_equal(sscanf(out, "operation %20[0-9]", id), 1);
     assert_int_equal(run("report", id), 0);
     assert_says(out, "# Switchover of app from site-a to site-b: preparing\n\nNothing is promoted yet.\n\nIt is "
                      "not at its end: it waits for ");
-    api_fixture_end(&fixture);
+    api_fixture_end();
 }
 
 static void our_sha256_is_that_of_openssl_at_every_length(void **state)
@@ -221,7 +190,7 @@ static void several_reports_are_held_against_each_other(void **state)
             assert_int_equal(run("takeover", "app", "--reason", name), 0);
             assert_int_equal(sscanf(out, "operation %20[0-9]", id), 1);
         }
-        api_fixture_end(&fixture);
+        api_fixture_end();
     }
     assert_int_equal(verify_two("a2", "a1"), 0);
     assert_int_equal(verify_two("a1", "a3"), 1);
@@ -276,7 +245,7 @@ static void each_operation_is_chained_to_the_one_before(void **state)
         assert_int_equal(run("takeover", "app", "--reason", "caf\xc3\xa9"), 0);
         assert_int_equal(sscanf(out, "operation %20[0-9]", id), 1);
     }
-    api_fixture_end(&fixture);
+    api_fixture_end();
 }
 
 int main(void)
