@@ -136,7 +136,7 @@ static const char *from_environment(const char *name)
 static int choose_way(struct ctl *ctl)
 {
     if (ctl->server != NULL && ctl->socket_path != NULL)
-        return ctl_usage(ctl, "say --socket or --server, not both");
+        return ctl_usage(ctl, "give --socket or --server, not both");
     if (ctl->server == NULL && ctl->socket_path == NULL)
         ctl->server = from_environment("COORD_SERVER");
     if (ctl->pki == NULL)
@@ -186,7 +186,7 @@ int main(int argc, char **argv)
         return CTL_USAGE;
     by_option = ctl.command != NULL; /* --help and --version may stand in any command line */
     if (!by_option && optind == argc)
-        return ctl_usage(&ctl, "say what to do");
+        return ctl_usage(&ctl, "a command is missing");
     if (!by_option)
         ctl.command = argv[optind++];
     for (; optind < argc; optind++) {

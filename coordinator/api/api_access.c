@@ -127,7 +127,7 @@ bool api_allowed(const struct api_call *c, enum api_role needed)
         text_set(reason, sizeof reason,
                  "without a client certificate only /healthz, .../primary and /v1/dns are answered");
     else if (request->way == HTTP_OPEN)
-        text_set(reason, sizeof reason, "in the open only /healthz, .../primary and /v1/dns are answered");
+        text_set(reason, sizeof reason, "without TLS only /healthz, .../primary and /v1/dns are answered");
     else
         text_set(reason, sizeof reason, "%s may not command this node", name);
     api_note_refusal(c->api, request, reason);

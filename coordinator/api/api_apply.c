@@ -231,7 +231,8 @@ static void on_places_tried(void *ctx, bool all, const char *why)
         return;
     }
     api_refuse(a->x, STATUS_REFUSED,
-               "correct it; or, when it is right and PostgreSQL shall follow, apply it with --force=address",
+               "correct the file; or, if the file is right and you will change PostgreSQL to match, apply it with "
+               "--force=address",
                "nothing was applied: %s", why);
     applying_free(a);
 }

@@ -82,8 +82,8 @@ static void judge_schedule(const struct service *svc, int64_t now_ms, struct api
     if (mode == NULL)
         return;
     out->health = API_WARNING;
-    api_way_out(out, "%scoordctl drill start %s --mode %s", svc->schedule.finding_count > 0 ? "mend it, then " : "",
-                svc->config.name, mode);
+    api_way_out(out, "%scoordctl drill start %s --mode %s",
+                svc->schedule.finding_count > 0 ? "fix the finding, then " : "", svc->config.name, mode);
 }
 
 void api_judge_drill(const struct state *s, service_id service, struct api_judgement *out)
@@ -98,7 +98,7 @@ void api_judge_drill(const struct state *s, service_id service, struct api_judge
             api_way_out(out, "wait, or coordctl drill stop %s", svc->config.name);
     } else if (out->health == API_OK && svc->drill.phase == DRILL_AWAY && svc->drill.scheduled && svc->drill.by_hand) {
         out->health = API_WARNING;
-        text_add(out->summary, sizeof out->summary, "; a scheduled drill has not come home");
+        text_add(out->summary, sizeof out->summary, "; a scheduled drill has not moved the service back");
         api_way_out(out, "coordctl failback %s", svc->config.name);
     } else if (out->health == API_OK) {
         judge_schedule(svc, s->now_ms, out);

@@ -232,13 +232,13 @@ bool api_choose_site(const struct api_call *c, const char *name, site_id otherwi
 /* One command, and how its request is answered. */
 struct api_submission {
     struct command command;
-    char message[160];               /* of a success */
+    char message[300];               /* of a success */
     char fix[API_WAY_OUT_MAX_BYTES]; /* of a refusal by the log; "": none */
     struct json_t *extra;            /* taken; freed at the end unless `done` took it and set it to NULL */
-    /* Exactly one of these fires, later, and must answer `x`. Neither fires when the command may not have entered the log. */
-    void (*done)(struct api_submission *submission); /* NULL: 200 with `message` */
-    void (*refused)(
-        struct api_submission *submission); /* NULL, or a status other than REFUSED: the log's reason with `fix` */
+    /* These answer `x`, later. `done` NULL: 200 with `message`. `refused` is for STATUS_REFUSED alone; NULL, or any other no: the log's reason with `fix`.
+     * Neither fires when the command may not have entered the log. */
+    void (*done)(struct api_submission *submission);
+    void (*refused)(struct api_submission *submission);
 
     /* Set by api_submit. */
     struct api *api;

@@ -113,8 +113,8 @@ bool api_too_few_left(const struct state *s, site_id lost, char *why, size_t cap
             silent = m->name;
     }
     text_set(why, capacity, "without %s %u of %u coordinators would be left, and no majority could decide: %s%s",
-             state_site_name(s, lost), left, voters, silent != NULL ? "start coordd at " : "add one at another site",
-             silent != NULL ? silent : "");
+             state_site_name(s, lost), left, voters,
+             silent != NULL ? "start coordd at " : "add a coordinator at another site", silent != NULL ? silent : "");
     return 2 * left <= voters;
 }
 
@@ -165,13 +165,13 @@ static void judge_lost(const struct state *s, service_id service, site_id target
         api_say(out, API_CRITICAL, "primary %s is %s", primary, verdict_word(svc->views[svc->primary].verdict));
     api_way_out(out, "%s%s%s", silence ? "start coordd at " : "", silence ? primary : "", silence ? "; or " : "");
     if (no == 0) {
-        text_add(out->summary, sizeof out->summary, "; if it stays so, a failover to %s %s %s%s", to,
+        text_add(out->summary, sizeof out->summary, "; unless it recovers, a failover to %s %s %s%s", to,
                  svc->config.mode == MODE_PROPOSE ? "is proposed" : "starts", left_ms > 0 ? "in " : "now",
                  left_ms > 0 ? text_span(span, left_ms) : "");
         text_add(out->summary, sizeof out->summary, "%s", then);
         text_add(out->way_out, sizeof out->way_out,
-                 "wait; at once: coordctl promote %s -s %s; not at all: coordctl pause %s", to, svc->config.name,
-                 svc->config.name);
+                 "wait; to fail over now: coordctl promote %s -s %s; to prevent the failover: coordctl pause %s", to,
+                 svc->config.name, svc->config.name);
         return;
     }
     text_add(out->summary, sizeof out->summary, ", and the service is not moved: %s", why);
@@ -200,7 +200,8 @@ static bool judge_server(const struct state *s, const struct service *svc, struc
     api_way_out(out, "coordctl promote SITE -s %s", svc->config.name);
     if (obstacle == OBSTACLE_LACKS || obstacle == OBSTACLE_DATABASE)
         text_add(out->way_out, sizeof out->way_out,
-                 "; to go on with what runs there: coordctl pause %s, wait until its lease is live, coordctl resume %s",
+                 "; or, to keep the server that runs there: coordctl pause %s, wait until its lease is live, coordctl "
+                 "resume %s",
                  svc->config.name, svc->config.name);
     return true;
 }
@@ -214,19 +215,20 @@ static void judge_ended_lease(const struct state *s, const struct service *svc, 
     if (lease_ended(&svc->lease) && svc->lease.promises_ended_index == 0 && view->executor != svc->lease.holder &&
         state_promiser_heard(s, svc) == 0 && svc->lease.renewed_index > s->generation_index) {
         api_say(out, API_CRITICAL,
-                "the lease of %s (epoch %" PRIu64 ") is %s, its holder was replaced, and no node is in contact that "
-                "can say that no promise extends it: nothing is written",
+                "nothing is written: the lease of %s (epoch %" PRIu64
+                ") is %s and the node that held it was replaced. The old server may still be open on the promises of "
+                "other nodes, and no node that could rule this out is in contact",
                 primary, svc->lease.epoch, lease_state_word(svc->lease.state));
         api_way_out(
             out,
-            "start the coordinator that held it, or switch its server off and coordctl promote SITE -s %s, then "
+            "start the coordinator that held the lease, or switch its server off and coordctl promote SITE -s %s, then "
             "coordctl approve ID --fenced",
             svc->config.name);
     } else if (lease_ended(&svc->lease) && svc->lease.promises_ended_index != 0 &&
                service_holder_unproven(svc, view->executor)) {
         api_say(out, API_CRITICAL,
-                "the lease of %s (epoch %" PRIu64 ") is %s, the node that held it was replaced, and nothing proves "
-                "that its server is closed: nothing is written",
+                "nothing is written: the lease of %s (epoch %" PRIu64
+                ") is %s, the node that held it was replaced, and nothing proves that its server is closed",
                 primary, svc->lease.epoch, lease_state_word(svc->lease.state));
         api_way_out(
             out,
@@ -237,7 +239,7 @@ static void judge_ended_lease(const struct state *s, const struct service *svc, 
         api_say(out, API_CRITICAL,
                 "nothing is written: the lease of %s (epoch %" PRIu64 ") is %s, and is not granted again", primary,
                 svc->lease.epoch, lease_state_word(svc->lease.state));
-        api_way_out(out, "see that PostgreSQL and coordd run at %s (journalctl -u coordd)", primary);
+        api_way_out(out, "check that PostgreSQL and coordd run at %s (journalctl -u coordd)", primary);
     }
 }
 
@@ -297,8 +299,8 @@ static void judge_logins(const struct state *s, const struct service *svc, struc
     api_say(out, API_CRITICAL,
             "primary %s answers no new client; open sessions still write, so the service is not moved",
             state_site_name(s, svc->primary));
-    api_way_out(out,
-                "look at its postmaster (stopped? overloaded?); kill -9 ends it, and then it is restarted or replaced");
+    api_way_out(out, "check whether the primary's postmaster is stopped or overloaded; after a kill -9, coord restarts "
+                     "PostgreSQL or fails over");
 }
 
 /* PostgreSQL serves, and nobody is served: after a reboot for example. The service is not moved for that. */
@@ -306,11 +308,10 @@ static void judge_application(const struct state *s, const struct service *svc, 
 {
     if (!fails_for_all(s, svc, KIND_APPLICATION))
         return;
-    api_say(
-        out, API_WARNING,
-        "primary %s takes writes, but its application fails its health check, and the service is not moved for that",
-        state_site_name(s, svc->primary));
-    api_way_out(out, "start the application there, or coordctl takeover %s: it does what follows a move once more",
+    api_say(out, API_WARNING,
+            "primary %s takes writes, but its application fails its health check; that alone starts no failover",
+            state_site_name(s, svc->primary));
+    api_way_out(out, "start the application there, or repeat the takeover steps: coordctl takeover %s",
                 svc->config.name);
 }
 
@@ -341,21 +342,19 @@ static bool judge_promises(const struct state *s, service_id service, const stru
             out, API_CRITICAL,
             "the glass is broken: this node's PostgreSQL takes writes without a lease, and nothing prevents a second "
             "primary");
-        api_way_out(
-            out,
-            "when more than half of the coordinators run: remove lease_guard.break_glass from its data directory, and "
-            "restart PostgreSQL");
+        api_way_out(out, "when more than half of the coordinators run: remove lease_guard.break_glass from "
+                         "PostgreSQL's data directory, and restart PostgreSQL");
         return true;
     }
     if (promises->serving == SERVING_BY_PROMISES) {
         api_say(out, API_WARNING,
-                "primary %s goes on by the promises of %s, for %" PRId64 " s: no leader answers, and no failover is "
-                "possible",
+                "primary %s still takes writes, because %s promised not to take over; for %" PRId64
+                " s no leader has answered, and no failover is possible",
                 primary, promises->nodes, promises->ms / 1000);
     } else if (promises->serving == SERVING_CLOSED && promises->nodes[0] == '\0') { /* nobody was asked */
         api_say(out, API_CRITICAL, "primary %s has stopped writing, for %" PRId64 " s: its lease was not renewed",
                 primary, promises->ms / 1000);
-        api_way_out(out, "what coordd there logs as lease_overdue (journalctl -u coordd)");
+        api_way_out(out, "look for lease_overdue in the log of coordd at that site (journalctl -u coordd)");
         return true;
     } else if (promises->serving == SERVING_CLOSED) {
         api_say(out, API_CRITICAL,
@@ -367,8 +366,8 @@ static bool judge_promises(const struct state *s, service_id service, const stru
                 promises->nodes, text_span(span, promises->ms));
     } else if (promises->serving == SERVING_NOT_KNOWN) {
         api_say(out, API_WARNING,
-                "primary %s when this node last knew a leader, longer ago than its lease lasts: it may be another one "
-                "by now",
+                "the primary was %s when this node last knew a leader; that is longer ago than a lease lasts, so "
+                "another site may be the primary by now",
                 primary);
     } else {
         return false;
@@ -400,7 +399,7 @@ static bool judge_refusal(const struct state *s, const struct service *svc, cons
                 "PostgreSQL of %s refuses all writes, for %" PRId64 " s, though its lease is live%s%s", primary,
                 promises->refused_ms / 1000, promises->refused[0] != '\0' ? ": lease_guard says " : "",
                 promises->refused);
-        api_way_out(out, "coordctl status at node %s, which knows why; or restart PostgreSQL",
+        api_way_out(out, "coordctl status at node %s shows the reason; or restart PostgreSQL",
                     state_node_name(s, svc->lease.holder));
     }
     return true;
@@ -422,7 +421,7 @@ static bool judge_silence(const struct state *s, service_id service, const struc
     if (no_failover(s, service, target, now_ms, why, sizeof why))
         text_add(out->summary, sizeof out->summary, "no automatic failover is possible: %s", why);
     else
-        text_add(out->summary, sizeof out->summary, "if it stays so, %s takes over", state_site_name(s, target));
+        text_add(out->summary, sizeof out->summary, "unless it recovers, %s takes over", state_site_name(s, target));
     return true;
 }
 
@@ -440,9 +439,9 @@ static void judge_service(const struct state *s, service_id service, const struc
                 "not guarded yet: %s gets its first lease when its coordinator runs and its PostgreSQL has loaded "
                 "lease_guard",
                 state_site_name(s, svc->config.primary));
-        api_way_out(
-            out, "shared_preload_libraries = 'lease_guard' there and a restart; journalctl -u coordd says what else is "
-                 "missing");
+        api_way_out(out, "set shared_preload_libraries = 'lease_guard' there and restart PostgreSQL; journalctl -u "
+                         "coordd says what else is "
+                         "missing");
         return;
     }
     if (judge_promises(s, service, promises, out) || judge_refusal(s, svc, promises, out) ||
@@ -482,7 +481,7 @@ static void say_what_is_missing(const struct state *s, const struct service *svc
     }
     partner_slot(s, svc->partner.site, slot);
     text_add(out->summary, sizeof out->summary, "%s does not confirm its writes", partner);
-    api_way_out(out, "see that %s streams from the slot %s (docs/replication.md)", partner, slot);
+    api_way_out(out, "check that %s streams from the slot %s (docs/replication.md)", partner, slot);
 }
 
 static void judge_partner(const struct state *s, const struct service *svc, const struct api_promises *promises,
@@ -497,7 +496,7 @@ static void judge_partner(const struct state *s, const struct service *svc, cons
         api_say(out, API_CRITICAL, "primary %s acknowledges nothing: replication is sync, and ", primary);
         say_what_is_missing(s, svc, out);
         text_add(out->way_out, sizeof out->way_out,
-                 "; to write without it: replication: sync_degradable, coordctl apply");
+                 "; to write without a standby, set replication: sync_degradable and coordctl apply");
     } else if (!api_judge_standby_names(promises, out) && out->health == API_OK && partner_wanted(svc) &&
                !svc->partner.in_sync) {
         api_say(out, API_WARNING, "primary %s is asynchronous, so a failover may lose writes: ", primary);

@@ -108,7 +108,7 @@ static struct json_t *next_steps(const struct api_node *node, const struct membe
         json_append_text(steps, text);
     }
     text_set(text, sizeof text,
-             "write its node file; under cluster: stands its own entry alone: { id: %" PRIu64
+             "write its node file, with only its own entry under cluster: { id: %" PRIu64
              ", node: %s, site: %s, address: \"%s\"%s }",
              m->id, m->name, site, m->address, m->witness ? ", witness: true" : "");
     json_append_text(steps, text);
@@ -191,7 +191,7 @@ static void way_out(const struct state *s, const struct member *m, bool leaves, 
         return;
     }
     if ((no >> MEMBER_GATE_VOTERS & 1u) != 0) {
-        text_set(out, capacity, "coordctl members add another one first");
+        text_set(out, capacity, "first add another voter: coordctl members add");
         return;
     }
     for (int g = 0; g < MEMBER_GATE_COUNT; g++)
@@ -218,7 +218,7 @@ static void change(const struct api_call *c, const struct member *m, const char 
     way_out(api_state(c->api), m, leaves, action, submission.fix, sizeof submission.fix);
     text_set(set->reason, sizeof set->reason, "%s", in.reason);
     text_set(submission.message, sizeof submission.message, "%s %s", m->name,
-             leaves       ? "is removed; what its host held of the cluster is worth nothing any more"
+             leaves       ? "is removed; the cluster's data on its host can no longer be used"
              : set->voter ? "votes as soon as it is heard and has caught up"
                           : "does not vote any more");
     api_submit(c, &submission);
@@ -265,6 +265,6 @@ void api_member_change(const struct api_call *c)
     else if (strcmp(action, "remove") == 0 || strcmp(action, "promote") == 0 || strcmp(action, "demote") == 0)
         change(c, m, action);
     else
-        api_refuse(c->x, STATUS_NOT_FOUND, NULL, "a member has no action '%.40s'; those are remove, promote, demote",
-                   action);
+        api_refuse(c->x, STATUS_NOT_FOUND, NULL,
+                   "a member has no action '%.40s'; expected one of: remove, promote, demote", action);
 }

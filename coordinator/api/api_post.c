@@ -86,11 +86,11 @@ static void on_promotion_refused(struct api_submission *submission)
 static void answer_dry_run(const struct state *s, struct http_exchange *x, const struct command_operation_start *start)
 {
     if (gates_check(s, start->service, start->to, OPERATION_PROMOTE, start->overrides, s->now_ms) != 0)
-        answer_gates(s, x, start, "a gate says no; nothing was started");
+        answer_gates(s, x, start, "dry run: a gate blocks the move; nothing was started");
     else
         api_answer(
             x, 200,
-            started_body(s, start, 0, "every gate says yes; nothing was started",
+            started_body(s, start, 0, "dry run: no gate blocks the move; nothing was started",
                          api_view_gates(s, start->service, start->to, OPERATION_PROMOTE, start->overrides, s->now_ms)));
 }
 
@@ -140,7 +140,7 @@ void api_promote(const struct api_call *c)
     if (svc->primary == start->to && !operation_active(&svc->operation)) {
         api_answer(c->x, 200, started_body(s, start, 0, "it is the primary already", json_make_array()));
     } else if (switchover && start->kind != OPERATION_SWITCHOVER) {
-        text_set(fix, sizeof fix, "is its primary lost: coordctl promote %s -s %s", in.site, svc->config.name);
+        text_set(fix, sizeof fix, "if the primary is lost: coordctl promote %s -s %s", in.site, svc->config.name);
         api_refuse(c->x, STATUS_REFUSED, fix, "a switchover of %s is not possible: %s", svc->config.name,
                    switchover_objection(s, c->service));
     } else if (start->kind == OPERATION_SWITCHOVER && stand_down_pending(s, c->service, start->to, fix, sizeof fix)) {
@@ -167,8 +167,7 @@ void api_takeover(const struct api_call *c)
     if (!api_read_body(c, "", "reason", &in))
         return;
     text_set(start->reason, sizeof start->reason, "%s", in.reason[0] != '\0' ? in.reason : "by hand");
-    text_set(submission.message, sizeof submission.message,
-             "what follows a promotion of %s is done once more, where it is",
+    text_set(submission.message, sizeof submission.message, "the takeover steps of %s run again at its primary",
              api_state(c->api)->services[c->service].config.name);
     api_submit(c, &submission);
 }
@@ -202,8 +201,8 @@ void api_rejoin(const struct api_call *c)
     if (!api_read_body(c, "site", "", &in) || !api_choose_site(c, in.site, SITE_NONE, &submission.command.rejoin.site))
         return;
     text_set(submission.message, sizeof submission.message,
-             "the coordinator at %s makes its server a standby of %s: coordctl status says when it is ready, and its "
-             "log (event=rejoin_failed) what is in the way",
+             "the coordinator at %s makes its server a standby of %s. coordctl status shows when it is ready; failures "
+             "are logged there as event=rejoin_failed",
              in.site, state_site_name(s, s->services[c->service].primary));
     api_submit(c, &submission);
 }
@@ -281,7 +280,7 @@ static void approve(const struct api_call *c, const struct operation *op)
     else if (!in.fenced)
         submit_operation(c, op->id, COMMAND_OPERATION_APPROVE, in.reason, "approved");
     else if (in.reason[0] == '\0' || strcmp(in.confirm, service) != 0)
-        api_refuse(c->x, STATUS_INVALID, "add --reason \"WHY\" --confirm SERVICE; both stand in the report",
+        api_refuse(c->x, STATUS_INVALID, "add --reason \"WHY\" --confirm SERVICE; both are recorded in the report",
                    "you vouch that the old primary can no longer acknowledge a write: that needs a reason, and the "
                    "service's name '%s' as confirmation",
                    service);
@@ -308,6 +307,6 @@ void api_operation_act(const struct api_call *c)
             submit_step(c, op->id, strcmp(action, "skip") == 0 ? COMMAND_STEP_SKIP : COMMAND_STEP_BEGIN, &in);
     } else {
         api_refuse(c->x, STATUS_NOT_FOUND, NULL,
-                   "an operation has no action '%.40s'; those are abort, approve, retry, skip", action);
+                   "an operation has no action '%.40s'; expected one of: abort, approve, retry, skip", action);
     }
 }

@@ -137,7 +137,7 @@ static bool is_starting(const struct api_call *c)
     struct api_node node = api_self(c->api);
 
     if (node.starting)
-        api_refuse(c->x, STATUS_NO_LEADER, "the same again in a moment",
+        api_refuse(c->x, STATUS_NO_LEADER, "try again in a moment",
                    "%s has just started, and has not heard yet what the others decided meanwhile", node.name);
     return node.starting;
 }

@@ -85,7 +85,7 @@ bool api_overrides(const struct api_call *c, const struct api_body *in, const ch
         while (gate < gate_count && ((overridable >> gate & 1u) == 0 || strcmp(words[gate], in->force[i]) != 0))
             gate++;
         if (gate == gate_count) {
-            api_refuse(c->x, STATUS_INVALID, NULL, "'%s' is no gate that can be overridden; those are %s", in->force[i],
+            api_refuse(c->x, STATUS_INVALID, NULL, "gate '%s' cannot be overridden; these can: %s", in->force[i],
                        names);
             return false;
         }
@@ -93,8 +93,8 @@ bool api_overrides(const struct api_call *c, const struct api_body *in, const ch
     }
     if (in->force_count == 0 || (in->reason[0] != '\0' && strcmp(in->confirm, name) == 0))
         return true;
-    api_refuse(c->x, STATUS_INVALID, "add --reason \"WHY\" --confirm NAME; both stand in the events",
-               "an override is typed: it needs a reason, and the name '%s' as confirmation", name);
+    api_refuse(c->x, STATUS_INVALID, "add --reason \"WHY\" --confirm NAME; both are recorded in the events",
+               "an override needs a reason, and the name '%s' as confirmation", name);
     return false;
 }
 
@@ -126,12 +126,12 @@ struct json_t *api_success(const char *message)
 void api_refuse_submission(struct http_exchange *x, enum status status, const char *done)
 {
     if (status == STATUS_UNKNOWN || status == STATUS_TIMED_OUT || status == STATUS_CANCELED)
-        api_refuse(x, STATUS_UNKNOWN, "look with coordctl status and coordctl events before you try again",
-                   "contact to the leader was lost: it may have been done, or may still be");
+        api_refuse(x, STATUS_UNKNOWN, "check coordctl status and coordctl events before you try again",
+                   "contact with the leader was lost: the command may have been carried out, or may still be");
     else if (status == STATUS_NO_LEADER || status == STATUS_UNREACHABLE)
         api_refuse(x, status, NO_LEADER_FIX, "no leader can be reached from this node; %s", done);
     else if (status == STATUS_FULL)
-        api_refuse(x, status, "try again in a moment", "too much is under way; %s", done);
+        api_refuse(x, status, "try again in a moment", "too many commands are under way; %s", done);
     else
         api_refuse(x, status, "the leader's log says why: event=command_refused",
                    "the leader did not take the command (%s); %s", status_word(status), done);

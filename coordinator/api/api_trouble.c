@@ -25,7 +25,7 @@ void api_judge_certificates(const struct api_node *node, int64_t now_ms, struct 
             out, API_WARNING,
             "the new certificate cannot be used: the old one is in force, and the next start of coordd would fail: %s",
             node->tls_error);
-        api_way_out(out, "put files of coordctl pki node in place: they are read within a minute");
+        api_way_out(out, "install the files that coordctl pki node makes; coordd reads them within a minute");
     }
 }
 
@@ -54,7 +54,7 @@ void api_judge_identity(const struct aws_look *look, int64_t now_s, struct api_j
             : over ? "this host's keys for Amazon's services have ended, and may be refused"
                    : "this host's keys for Amazon's services cannot be renewed",
             look->error);
-    api_way_out(out, "mend what it names; it is tried again by itself within 2 minutes (docs/route53.md, The keys)");
+    api_way_out(out, "fix the cause named here; coordd tries again within 2 minutes (docs/route53.md, The keys)");
 }
 
 bool api_judge_standby_names(const struct api_promises *promises, struct api_judgement *out)
@@ -198,7 +198,7 @@ void api_judge_troubles(const struct state *s, service_id service, const struct 
         if (s->members[i].id != 0 && troubles[i].services[service]) {
             api_say(out, API_WARNING, "primary %s; a failover may not work: node %s has a warning about this service",
                     state_site_name(s, s->services[service].primary), s->members[i].name);
-            api_way_out(out, "coordctl status at %s says what to mend", s->members[i].name);
+            api_way_out(out, "coordctl status at node %s says what to fix", s->members[i].name);
             return;
         }
 }

@@ -30,26 +30,25 @@ static int run_version(const struct ctl *ctl)
 
 static const struct ctl_command commands[] = {
     { "status", NULL, ctl_status, 0, 1, AS_GIVEN, AT_NODE "-s --watch", "[SERVICE] [--watch]",
-      "what is where, how it is doing, what it waits for" },
+      "where each service runs, how it is doing, and what it waits for" },
     { "why", NULL, ctl_why, 0, 1, ONE_SERVICE, AT_NODE "-s", "[SERVICE]",
       "what blocks a failover, and what was decided" },
     { "plan", NULL, ctl_plan, 0, 1, ONE_SERVICE, AT_NODE "-s --mermaid --runbook",
       "[SERVICE] [--runbook RUNBOOK] [--mermaid]",
-      "what a failover would do now, step by step, and what a person does in place of a step; or what a runbook would; "
-      "--mermaid: as a flowchart for a wiki" },
+      "what a failover would do now, step by step, and what a person does in place of a step; --runbook: the same for "
+      "a runbook; --mermaid: as a flowchart for a wiki" },
     { "promote", NULL, ctl_promote, 1, 1, ONE_SERVICE, AT_NODE "-s --force --reason --confirm --dry-run --no-wait",
       "SITE [-s SERVICE] [--reason TEXT] [--force=GATE,... --reason TEXT --confirm SERVICE] [--dry-run] [--no-wait]",
-      "make a site the primary, because the present one is lost; it is fenced first" },
+      "make a site the primary, because the present primary is lost; the old primary is fenced first" },
     { "switchover", NULL, ctl_switchover, 1, 1, ONE_SERVICE, AT_NODE "-s --reason --dry-run --no-wait",
       "SITE [-s SERVICE] [--reason TEXT] [--dry-run] [--no-wait]",
-      "move a service whose primary works: nothing is lost, and what was the primary is a standby afterwards" },
+      "move a service whose primary works: nothing is lost, and the old primary becomes a standby" },
     { "failback", NULL, ctl_switchover, 0, 1, ONE_SERVICE, AT_NODE "-s --reason --dry-run --no-wait",
       "[SERVICE] [--reason TEXT] [--dry-run] [--no-wait]",
       "a switchover to the site that the services file calls `primary`, as soon as that is ready" },
     { "takeover", NULL, ctl_takeover, 0, 1, ONE_SERVICE, AT_NODE "-s --reason --no-wait",
       "[SERVICE] [--reason TEXT] [--no-wait]",
-      "do what follows a promotion (DNS, application) once more, where the primary is: also to try it before a "
-      "failover" },
+      "run the takeover steps (DNS, application) again at the primary's site; also tests them before a failover" },
     { "run", NULL, ctl_run, 1, 2, ONE_SERVICE, AT_NODE "-s --site --reason --no-wait",
       "RUNBOOK [ARGUMENT] [-s SERVICE] [--site SITE] [--reason TEXT] [--no-wait]",
       "begin one of the service's runbooks, where its primary is; its programs are given the argument" },
@@ -73,12 +72,14 @@ static const struct ctl_command commands[] = {
       "what a services file's steps at Route 53 must be allowed to do, and no more; needs no node" },
     { "incidents", NULL, ctl_incidents, 0, 1, AS_GIVEN, AT_NODE "-s", "[SERVICE]", "failovers and promotions" },
     { "report", NULL, ctl_report, 0, 1, AS_GIVEN, AT_NODE "--format", "ID [--format html|signed]",
-      "one of them, whole: to read, as a page for others, or as the signed record" },
+      "the report of an operation or a drill: as text, as an HTML page, or as the signed record" },
     { "report", "verify", ctl_report_verify, 1, MANY, AS_GIVEN, "--authority --format",
       "FILE... --authority FILE [--format html]",
-      "was it signed by a node, and unchanged since? Are several an unbroken chain? Needs no node" },
+      "check that a node signed each report, that it is unchanged, and that several form an unbroken chain; needs no "
+      "node" },
     { "drill", "check", ctl_drill_check, 0, 1, ONE_SERVICE, AT_NODE "-s", "[SERVICE]",
-      "would a failover work now? What was found, worst first, each with its way out; exit code 1 when anything was" },
+      "would a failover work now? Lists the findings, worst first, each with its way out; exit code 1 when there are "
+      "any" },
     { "drill", "start", ctl_drill_start, 0, 1, ONE_SERVICE,
       AT_NODE "-s --mode --site --for --stay --reason --confirm --no-wait",
       "[SERVICE] --mode check|isolated|switchover|simulated-loss [--site SITE] [--for 10m | --stay] [--reason TEXT] "
@@ -90,16 +91,16 @@ static const struct ctl_command commands[] = {
     { "drill", "status", ctl_drill_status, 0, 1, ONE_SERVICE, AT_NODE "-s", "[SERVICE]",
       "what the present or the last drill does" },
     { "drill", "stop", ctl_drill_stop, 0, 1, ONE_SERVICE, AT_NODE "-s --reason", "[SERVICE] [--reason TEXT]",
-      "end it: the service stays where it is, or goes back if it is not past the point of no return" },
+      "end the drill: the service stays where it is, or goes back if it is not past the point of no return" },
     { "arm", NULL, ctl_service_action, 0, 1, ONE_SERVICE, AT_NODE "-s", "[SERVICE]",
       "once, when a service is new: from now on it may be moved, and its lease is enforced" },
     { "pause", NULL, ctl_service_action, 0, 1, ONE_SERVICE, AT_NODE "-s --for --reason",
       "[SERVICE] [--for 30m] [--reason TEXT]", "for maintenance: no failover starts, and the lease is not enforced" },
     { "resume", NULL, ctl_service_action, 0, 1, ONE_SERVICE, AT_NODE "-s", "[SERVICE]",
-      "end a pause, or the lockout after a failover: the next one may start" },
+      "end a pause, or the lockout after a failover: the next failover may start" },
     { "approve", NULL, ctl_operation_action, 0, 2, AS_GIVEN, AT_NODE "--fenced --reason --confirm",
       "ID [STEP] [--reason TEXT] [--fenced --reason TEXT --confirm SERVICE]",
-      "let a proposed operation start, or a step that waits for you; --fenced: the old primary is off, I vouch" },
+      "let a proposed operation start, or a step that waits for you; --fenced: you vouch that the old primary is off" },
     { "abort", NULL, ctl_operation_action, 0, 1, AS_GIVEN, AT_NODE "--reason", "ID [--reason TEXT]",
       "undo and end an operation, before its point of no return" },
     { "retry", NULL, ctl_operation_action, 0, 2, AS_GIVEN, AT_NODE "--reason", "ID STEP [--reason TEXT]",
@@ -110,15 +111,16 @@ static const struct ctl_command commands[] = {
       "the coordinators themselves: who they are, who votes, who leads" },
     { "members", "add", ctl_members_add, 1, 1, AS_GIVEN, AT_NODE "--site --address --witness --no-vote",
       "NAME --site SITE --address HOST:PORT [--witness] [--no-vote]",
-      "a node joins; prints its id and what to do there" },
+      "add a node; prints its id and what to do at its host" },
     { "members", "remove|promote|demote", ctl_members_change, 1, 1, AS_GIVEN, AT_NODE "--force --reason --confirm",
-      "NAME [--reason TEXT] [--force=GATE,... --reason TEXT --confirm NAME]", "a node leaves, gets a vote, loses it" },
+      "NAME [--reason TEXT] [--force=GATE,... --reason TEXT --confirm NAME]",
+      "remove a node, give it a vote, or take its vote away" },
     { "members", "transfer", ctl_members_transfer, 0, 1, AS_GIVEN, AT_NODE, "[NAME]",
-      "let that node lead, or the best other one" },
+      "make that node the leader; without a name, the best other voter" },
     { "members", "recover", ctl_members_recover, 0, 0, AS_GIVEN, "--force --reason --confirm", "",
       "what to do when more than half of the voters are lost for good" },
     { "pki", "init", ctl_pki_init, 1, 1, AS_GIVEN, "--name --days", "DIR [--name CLUSTER] [--days N]",
-      "an authority of your own; needs no node" },
+      "make a certificate authority; needs no node" },
     { "pki", "node", ctl_pki_issue, 2, 2, AS_GIVEN, "--id --address --days",
       "DIR NAME --id ID [--address HOST,...] [--days N]", "a node's certificate" },
     { "pki", "server", ctl_pki_issue, 2, 2, AS_GIVEN, "--address --days", "DIR NAME --address HOST,... [--days N]",
@@ -126,7 +128,7 @@ static const struct ctl_command commands[] = {
     { "pki", "client", ctl_pki_issue, 2, 2, AS_GIVEN, "--role --days", "DIR NAME --role operator|viewer [--days N]",
       "a person's or a program's certificate" },
     { "pki", "show", ctl_pki_show, 1, MANY, AS_GIVEN, "", "FILE...", "what certificates say" },
-    { "version", NULL, run_version, 0, 0, AS_GIVEN, "", "", "of this program" },
+    { "version", NULL, run_version, 0, 0, AS_GIVEN, "", "", "the version of this program" },
     { "help", NULL, run_help, 0, 2, AS_GIVEN, "", "[COMMAND]", "this text, or what belongs to one command" },
 };
 #define COMMAND_COUNT (sizeof commands / sizeof commands[0])
@@ -198,7 +200,7 @@ static int check(const struct ctl *ctl, const struct ctl_command *command, char 
 
     while ((option = strsep(&options, " ")) != NULL)
         if (option[0] != '\0' && !text_has_word(EVERYWHERE, option) && !text_has_word(command->options, option))
-            return ctl_usage(ctl, "%s: %s is no option of it", name.text, option);
+            return ctl_usage(ctl, "%s: %s is not an option of this command", name.text, option);
     if (ctl->operand_count + named > command->operands_max)
         return ctl_usage(ctl, "%s: '%s' is one too many (put quotes around a text that has blanks)", name.text,
                          ctl->operands[ctl->operand_count - 1]);

@@ -41,7 +41,8 @@ static void print_answer(const struct ctl *ctl, const struct json_t *answer)
         ctl_print(ctl, "%zu change%s to version %" PRId64 "; nothing was applied\n", count, count == 1 ? "" : "s",
                   version);
     if (refused != NULL)
-        ctl_print(ctl, "%snow it would be refused: %s%s\n", ctl_color_on(ctl, CTL_RED), refused, ctl_color_off(ctl));
+        ctl_print(ctl, "%san apply would be refused now: %s%s\n", ctl_color_on(ctl, CTL_RED), refused,
+                  ctl_color_off(ctl));
 }
 
 /* Typed right behind the start of a new cluster's nodes: which sites there are stands in the entry that their first leader writes. */

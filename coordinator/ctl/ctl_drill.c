@@ -106,7 +106,7 @@ static void look_at_members(struct survey *d)
         const char *name = ctl_word(node, "name");
 
         if (!json_look_null(node, "heard") && !json_look_bool(node, "heard"))
-            add(d, false, name, "it is silent", "start coordd there");
+            add(d, false, name, "this node is silent", "start coordd there");
         else if (!json_look_bool(d->asked, name))
             text_add(unasked, sizeof unasked, "%s%s", unasked[0] != '\0' ? ", " : "", name);
     }
@@ -127,7 +127,8 @@ static void look_at_sites(struct survey *d)
 
         if (!ctl_is(site, "role", "primary") && strcmp(name, d->target) != 0 && !json_look_bool(site, "ready"))
             add(d, false, name,
-                json_look_text(site, "obstacle") != NULL ? json_look_text(site, "obstacle") : "it is no ready standby",
+                json_look_text(site, "obstacle") != NULL ? json_look_text(site, "obstacle")
+                                                         : "this site has no ready standby",
                 "coordctl status");
     }
 }
@@ -140,7 +141,7 @@ static void look_at_schedule(struct survey *d)
 
     for (size_t i = 0; json_item_text(findings, i) != NULL; i++)
         add(d, false, "the last check found", json_item_text(findings, i),
-            ctl_format("mend it, then coordctl drill start %s --mode check", service).text);
+            ctl_format("fix the finding, then coordctl drill start %s --mode check", service).text);
     for (size_t i = 0; i < json_item_count(rows); i++) {
         const char *mode = ctl_word(json_item(rows, i), "mode");
 

@@ -98,13 +98,12 @@ static bool confirmed(const struct ctl *ctl, int *exit_code)
         (ctl->confirm != NULL && strcmp(ctl->confirm, ctl->service) == 0))
         return *exit_code == CTL_OK;
     if (!ctl->interactive)
-        *exit_code =
-            ctl_usage(ctl, "drill start: to begin in spite of that without a terminal: --confirm %s", ctl->service);
+        *exit_code = ctl_usage(ctl, "drill start: to start anyway without a terminal, add --confirm %s", ctl->service);
     else if (!ctl_confirm(ctl,
                           count > 0 ? "The drill may stop in the middle because of what was found."
                                     : "Clients will notice this drill.",
                           ctl->service))
-        *exit_code = ctl_fail(ctl, STATUS_REFUSED, NULL, "the name was not typed; nothing was done");
+        *exit_code = ctl_fail(ctl, STATUS_REFUSED, NULL, "you did not type the service's name; nothing was done");
     return *exit_code == CTL_OK;
 }
 
@@ -187,13 +186,13 @@ int ctl_drill_start(const struct ctl *ctl)
     int exit_code;
 
     if (ctl->mode == NULL)
-        return ctl_usage(ctl, "drill start: say how: --mode check, isolated, switchover or simulated-loss");
+        return ctl_usage(ctl, "drill start: give --mode check, isolated, switchover or simulated-loss");
     if (strcmp(ctl->mode, "check") == 0)
         return check(ctl);
     if (ctl->stay && ctl->for_ms > 0)
-        return ctl_usage(ctl, "drill start: say --for or --stay, not both");
+        return ctl_usage(ctl, "drill start: give --for or --stay, not both");
     if (ctl->stay && isolated)
-        return ctl_usage(ctl, "drill start: a clone does not --stay: say for how long, --for 2h");
+        return ctl_usage(ctl, "drill start: an isolated drill cannot --stay; give its length, as in --for 2h");
     if (!isolated && !confirmed(ctl, &exit_code))
         return exit_code;
     body = ctl_body(ctl);

@@ -104,8 +104,8 @@ int ctl_members_recover(const struct ctl *ctl)
         "  4. start it; it is the whole cluster now. Bring the others back under new ids:\n"
         "     coordd quarantine there, then coordctl members add here\n"
         "What the lost nodes had decided and this log does not hold is forgotten; docs/members.md.\n",
-        asked ? "coordctl: refused: nothing was done: it changes the log of a coordd that is stopped, and is done at "
-                "its host\n"
+        asked ? "coordctl: refused: nothing was done: a recovery changes the log of a stopped coordd, so it must be "
+                "run at that node's host\n"
               : "");
     return asked ? CTL_FAILED : CTL_OK;
 }

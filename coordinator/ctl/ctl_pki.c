@@ -289,7 +289,7 @@ static int client(const struct ctl *ctl)
     if (take_days(ctl, DAYS_CLIENT, &in.days) != CTL_OK)
         return CTL_USAGE;
     text_set(in.uri, sizeof in.uri, "coord:%s:%s", ctl->role, ctl->operands[1]);
-    return issue(ctl, &in, "next: give this directory to its holder, over a safe way.\n");
+    return issue(ctl, &in, "next: give this directory to its holder, over a secure channel.\n");
 }
 
 int ctl_pki_issue(const struct ctl *ctl)

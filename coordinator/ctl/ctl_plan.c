@@ -114,9 +114,9 @@ static void print_who_knows(const struct ctl *ctl, const struct steps *steps)
 
         if (json_look_text(step, "action") != NULL && json_look_text(step, "node") != NULL &&
             json_look_null(step, "lacks")) {
-            ctl_print(ctl,
-                      "\nWhether %s lacks a program or a secret for this, it says itself: the same command there\n",
-                      ctl_word(step, "node"));
+            ctl_print(
+                ctl, "\nTo see whether %s lacks a program or a secret for these steps, run this command at that node\n",
+                ctl_word(step, "node"));
             return;
         }
     }

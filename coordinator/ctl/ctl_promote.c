@@ -168,7 +168,7 @@ int ctl_follow(const struct ctl *ctl, int64_t id)
     }
     return ctl_fail(ctl, STATUS_TIMED_OUT,
                     ctl_format("coordctl report %" PRId64 ", or coordctl status --watch", id).text,
-                    "operation %" PRId64 " is not at its end yet; it goes on", id);
+                    "operation %" PRId64 " has not ended yet, and continues in the cluster", id);
 }
 
 bool ctl_confirm(const struct ctl *ctl, const char *what, const char *name)
@@ -224,13 +224,13 @@ int ctl_promote(const struct ctl *ctl)
 {
     if (ctl->force != NULL && ctl->confirm == NULL) {
         struct ctl_text what =
-            ctl_format("You override %s for service %s. What these gates protect is lost if you are wrong.", ctl->force,
-                       ctl->service);
+            ctl_format("You override %s for service %s. If you are wrong, you lose what these gates protect.",
+                       ctl->force, ctl->service);
 
         if (!ctl->interactive)
             return ctl_usage(ctl, "promote: --force without a terminal needs --confirm %s", ctl->service);
         if (!ctl_confirm(ctl, what.text, ctl->service))
-            return ctl_fail(ctl, STATUS_REFUSED, NULL, "the name was not typed; nothing was done");
+            return ctl_fail(ctl, STATUS_REFUSED, NULL, "you did not type the service's name; nothing was done");
     }
     return start(ctl, "/promote", site_body(ctl, ctl->operands[0]));
 }
@@ -277,7 +277,7 @@ static bool await_ready(const struct ctl *ctl, const char *site, int64_t patienc
             return false; /* it was said why */
         ready = json_look_bool(found, "ready");
         if (obstacle == NULL)
-            obstacle = "it has to follow the primary first";
+            obstacle = "its server must first become a standby of the primary";
         if (!ready && !ctl->json && strcmp(said, obstacle) != 0) {
             ctl_print(ctl, "waits until %s is ready: %s\n", site, obstacle);
             (void)fflush(ctl->out);
@@ -299,7 +299,7 @@ static int move(const struct ctl *ctl, const char *from, const char *to)
     if (await_ready(ctl, from, WHOLE_MS))
         ctl_print(ctl, "%s is a standby, and could take over\n", from);
     else
-        ctl_print(ctl, "the service has moved, and %s is no standby yet: docs/rejoin.md\n", from);
+        ctl_print(ctl, "the service has moved, and %s is not a standby yet: see docs/rejoin.md\n", from);
     return CTL_OK;
 }
 

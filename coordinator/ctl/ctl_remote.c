@@ -77,8 +77,9 @@ static enum status check_validity(const struct ctl_remote *r, struct error *err)
         return error_set(err, STATUS_REFUSED, "your certificate %s expired on %.19s", r->certificate,
                          ctl_time(validity.certificate_end_s * 1000, true).text);
     if (now_s < validity.certificate_begin_s)
-        return error_set(err, STATUS_REFUSED, "your certificate %s is valid from %.19s: does this clock go right?",
-                         r->certificate, ctl_time(validity.certificate_begin_s * 1000, true).text);
+        return error_set(err, STATUS_REFUSED,
+                         "your certificate %s is valid from %.19s: is the clock of this machine right?", r->certificate,
+                         ctl_time(validity.certificate_begin_s * 1000, true).text);
     return STATUS_OK;
 }
 
@@ -147,7 +148,7 @@ enum status ctl_request(const struct ctl *ctl, struct http_call_request *request
 const char *ctl_contact_fix(const struct ctl *ctl, enum status status)
 {
     if (status == STATUS_TIMED_OUT || status == STATUS_UNKNOWN)
-        return "it may have been done: look with coordctl status and coordctl events before you try again";
+        return "the command may have been carried out: check coordctl status and coordctl events before you try again";
     if (ctl->remote == NULL && status == STATUS_UNREACHABLE && access(ctl->socket_path, W_OK) != 0 && errno == EACCES)
         return "run coordctl as root, as coordd's account, or as a member of the group of the node's socket";
     if (ctl->remote == NULL)

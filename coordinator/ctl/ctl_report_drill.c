@@ -56,7 +56,7 @@ static void say_result(struct ctl_page *page, const struct json_t *record)
     for (size_t i = 0; i < json_item_count(moves); i++)
         ctl_report_recovery(page, json_item(moves, i), json_look(record, "objective"));
     if (json_look_bool(drill, "active"))
-        ctl_page_text(page, "It is not at its end: it waits for %s.",
+        ctl_page_text(page, "It has not ended: it waits for %s.",
                       json_look_text(drill, "waits_for") != NULL ? ctl_word(drill, "waits_for")
                                                                  : "its present operation");
     else

@@ -59,8 +59,8 @@ static struct ctl_text title_of(const struct json_t *record)
     const struct json_t *o = operation_of(record);
 
     if (is_kind(record, "takeover"))
-        return ctl_format("What follows a promotion, once more at %s of %s: %s", ctl_word(o, "to"),
-                          ctl_word(o, "service"), ctl_word(o, "state"));
+        return ctl_format("Takeover steps repeated at %s for %s: %s", ctl_word(o, "to"), ctl_word(o, "service"),
+                          ctl_word(o, "state"));
     if (is_kind(record, "runbook"))
         return ctl_format("Runbook %s of %s at %s: %s", ctl_word(o, "runbook"), ctl_word(o, "service"),
                           ctl_word(o, "to"), ctl_word(o, "state"));
@@ -162,8 +162,8 @@ static void say_result(struct ctl_page *page, const struct json_t *record)
                       waits_for != NULL ? "Nothing is promoted yet." : "Nothing was promoted, and no data was lost.");
     }
     if (waits_for != NULL)
-        ctl_page_text(page, "It is not at its end: it waits for %s.%s%s", waits_for,
-                      way_out != NULL ? " Way out: " : "", way_out != NULL ? way_out : "");
+        ctl_page_text(page, "It has not ended: it waits for %s.%s%s", waits_for, way_out != NULL ? " Way out: " : "",
+                      way_out != NULL ? way_out : "");
 }
 
 static void say_facts(struct ctl_page *page, const struct json_t *record)

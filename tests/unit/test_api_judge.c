@@ -99,11 +99,13 @@ static void a_lost_primary_is_told_with_what_happens_next(void **state)
     core_app(k)->config.timing.hold_down_ms = 20000;
     core_lose_a(k);
     assert_string_equal(judge(k)->summary,
-                        "primary site-a is down; if it stays so, a failover to site-b starts in 20 s");
-    assert_string_equal(judge(k)->way_out,
-                        "wait; at once: coordctl promote site-b -s app; not at all: coordctl pause app");
+                        "primary site-a is down; unless it recovers, a failover to site-b starts in 20 s");
+    assert_string_equal(
+        judge(k)->way_out,
+        "wait; to fail over now: coordctl promote site-b -s app; to prevent the failover: coordctl pause app");
     core_pass(k, 20000);
-    assert_string_equal(judge(k)->summary, "primary site-a is down; if it stays so, a failover to site-b starts now");
+    assert_string_equal(judge(k)->summary,
+                        "primary site-a is down; unless it recovers, a failover to site-b starts now");
     core_app(k)->paused = true;
     assert_string_equal(judge(k)->way_out, "coordctl resume app: then the failover starts");
     core_app(k)->paused = false;
@@ -124,11 +126,10 @@ static void a_coordinator_that_stays_dead_is_named_first(void **state)
 
     assert_accepted(core_heard(k, NODE_A, false), k);
     assert_accepted(core_expire(k), k);
-    assert_string_equal(judge(k)->summary,
-                        "nothing is written: the coordinator of primary site-a is silent; if it stays "
-                        "so, a failover to site-b starts in 15 s");
-    assert_string_equal(judge(k)->way_out, "start coordd at site-a; or wait; at once: coordctl promote site-b -s app; "
-                                           "not at all: coordctl pause app");
+    assert_string_equal(judge(k)->summary, "nothing is written: the coordinator of primary site-a is silent; unless it "
+                                           "recovers, a failover to site-b starts in 15 s");
+    assert_string_equal(judge(k)->way_out, "start coordd at site-a; or wait; to fail over now: coordctl promote site-b "
+                                           "-s app; to prevent the failover: coordctl pause app");
     core_app(k)->paused = true;
     assert_string_equal(judge(k)->way_out, "start coordd at site-a; or coordctl resume app: then the failover starts");
     assert_accepted(core_opinion(k, NODE_B, B, OPINION_FAILED, ROLE_UNKNOWN, 1), k);
@@ -202,7 +203,7 @@ static void a_site_that_falls_silent_is_told_before_it_is_called_down(void **sta
 
     assert_int_equal(judge_with(k, &seen)->health, API_WARNING);
     assert_non_null(strstr(judge_with(k, &seen)->summary, "site-a does not answer, for 4 s"));
-    assert_non_null(strstr(judge_with(k, &seen)->summary, "if it stays so, site-b takes over"));
+    assert_non_null(strstr(judge_with(k, &seen)->summary, "unless it recovers, site-b takes over"));
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     assert_non_null(strstr(judge_with(k, &seen)->summary, "no automatic failover is possible: it is paused"));
 }
@@ -215,7 +216,7 @@ static void a_failover_that_is_due_is_counted_down(void **state)
     core_lose_a(k);
     core_pass(k, 6000 - (k->now_ms - core_app(k)->views[A].verdict_ms));
     assert_string_equal(judge(k)->summary,
-                        "primary site-a is down; if it stays so, a failover to site-b starts in 14 s");
+                        "primary site-a is down; unless it recovers, a failover to site-b starts in 14 s");
 }
 
 static void a_server_that_refuses_its_lease_is_critical(void **state)
@@ -308,11 +309,12 @@ static void without_a_leader_what_this_node_does_is_the_news(void **state)
         enum api_health health;
         const char *says;
     } rows[] = {
-        { SERVING_BY_PROMISES, false, API_WARNING, "primary site-a goes on by the promises of b1, for 12 s" },
+        { SERVING_BY_PROMISES, false, API_WARNING,
+          "primary site-a still takes writes, because b1 promised not to take over; for 12 s" },
         { SERVING_CLOSED, false, API_CRITICAL, "primary site-a has stopped writing, for 12 s: no leader answers" },
         { SERVING_BY_LOG, true, API_WARNING, "this node has promised b1 not to take over for another 13 s" },
         { SERVING_NOT_KNOWN, true, API_WARNING, "this node has promised b1 not to take over for another 13 s" },
-        { SERVING_NOT_KNOWN, false, API_WARNING, "primary site-a when this node last knew a leader" },
+        { SERVING_NOT_KNOWN, false, API_WARNING, "the primary was site-a when this node last knew a leader" },
     };
     struct core *k = *state;
     struct api_judgement out;

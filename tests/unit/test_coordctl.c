@@ -213,7 +213,7 @@ static void a_switchover_needs_a_primary_that_serves_and_a_failback_a_home_that_
     assert_int_equal(run("pause"), 0);
     assert_int_equal(run("switchover", "site-b"), 1);
     assert_says(err, "a switchover of app is not possible: it is paused");
-    assert_says(err, "  way out: is its primary lost: coordctl promote site-b -s app\n");
+    assert_says(err, "  way out: if the primary is lost: coordctl promote site-b -s app\n");
     assert_int_equal(run("resume"), 0);
     assert_int_equal(run("switchover", "site-b", "--json"), 0);
     assert_string_equal(json_look_text(parsed(), "kind"), "switchover");
@@ -232,12 +232,12 @@ static void what_follows_a_promotion_is_done_once_more_where_the_primary_is(void
     (void)state;
     api_fixture_begin(FIXTURE_READY);
     assert_int_equal(run("takeover", "--reason", "a new key"), 0);
-    assert_says(out, ": what follows a promotion of app is done once more, where it is\n");
+    assert_says(out, ": the takeover steps of app run again at its primary\n");
     assert_says(out, "dns         site-a     done: ");
     assert_null(strstr(out, "promote "));
     assert_int_equal(sscanf(out, "operation %20[0-9]", id), 1);
     assert_int_equal(run("report", id), 0);
-    assert_says(out, "What follows a promotion, once more at site-a of app: done");
+    assert_says(out, "Takeover steps repeated at site-a for app: done");
     assert_says(out, "reason       a new key\n");
     assert_int_equal(run("status"), 0);
     assert_says(out, "  primary site-a, epoch 1; site-b is ready\n");
@@ -254,7 +254,7 @@ static void a_promotion_that_waits_says_for_what_and_times_out_with_4(void **sta
     assert_says(out, "begins on ");
     assert_says(out, "waits for ");
     assert_says(out, "way out: wait");
-    assert_says(err, "is not at its end yet; it goes on");
+    assert_says(err, "has not ended yet, and continues in the cluster");
     assert_int_equal(run("status"), 0);
     assert_says(out, "app  critical  ");
     assert_says(out, "  STEP  "); /* the steps of the open operation */

@@ -100,12 +100,13 @@ static void an_option_of_another_command_is_refused(void **state)
     (void)state;
     api_fixture_begin(FIXTURE_READY);
     for (size_t i = 0; i < sizeof foreign / sizeof foreign[0]; i++) {
-        if (run_line(foreign[i]) != 2 || strstr(err, " is no option of it\n  way out: coordctl help ") == NULL)
+        if (run_line(foreign[i]) != 2 ||
+            strstr(err, " is not an option of this command\n  way out: coordctl help ") == NULL)
             fail_msg("%s: %s%s", foreign[i], out, err);
         assert_string_equal(out, "");
     }
     assert_int_equal(run_line("members demote b1 --dry-run"), 2);
-    assert_says(err, "coordctl: members demote: --dry-run is no option of it\n");
+    assert_says(err, "coordctl: members demote: --dry-run is not an option of this command\n");
     assert_int_equal(run("status"), 0);
     assert_says(out, "mode auto, armed  epoch 1"); /* pause did nothing */
     assert_int_equal(run_line("members demote b1 --dry-run --help"), 0);

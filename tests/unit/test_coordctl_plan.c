@@ -34,7 +34,7 @@ static void each_step_stands_below_the_one_that_it_waits_for(void **state)
         "        - verify at site-b, by b1, within 5 min\n"
         "            http\n"
         "\n"
-        "Whether b1 lacks a program or a secret for this, it says itself: the same command there\n");
+        "To see whether b1 lacks a program or a secret for these steps, run this command at that node\n");
     api_fixture_end();
 }
 

@@ -152,8 +152,8 @@ static void an_operation_that_still_runs_says_what_it_waits_for(void **state)
     assert_int_equal(run("promote", "site-b", "--timeout", "1s"), 4);
     assert_int_equal(sscanf(out, "operation %20[0-9]", id), 1);
     assert_int_equal(run("report", id), 0);
-    assert_says(out, "# Switchover of app from site-a to site-b: preparing\n\nNothing is promoted yet.\n\nIt is "
-                     "not at its end: it waits for ");
+    assert_says(out, "# Switchover of app from site-a to site-b: preparing\n\nNothing is promoted yet.\n\nIt has not "
+                     "ended: it waits for ");
     api_fixture_end();
 }
 
