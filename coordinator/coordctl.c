@@ -1,4 +1,4 @@
-/* coordctl: the operator's hand. Takes the command line apart and calls one command of ctl/ctl_commands.c. */
+/* coordctl: parses the command line and runs one command of ctl/ctl_commands.c. */
 #include "ctl/ctl.h"
 
 #include "base/field.h"
@@ -132,7 +132,7 @@ static const char *from_environment(const char *name)
     return text != NULL && text[0] != '\0' ? text : NULL;
 }
 
-/* The socket or servers: what stands on the command line goes before the environment. */
+/* Chooses the socket or the servers. The command line wins over the environment. */
 static int choose_way(struct ctl *ctl)
 {
     if (ctl->server != NULL && ctl->socket_path != NULL)
@@ -150,7 +150,7 @@ static int choose_way(struct ctl *ctl)
     return CTL_OK;
 }
 
-/* The words before the one that is being typed. One that is wrong, or an option that waits for its text: nothing is known. */
+/* `argv` holds the words before the one that is being typed. After a wrong word, or an option that still needs its text, nothing is offered. */
 static int complete(struct ctl *ctl, int argc, char **argv)
 {
     char given[GIVEN_MAX_BYTES] = "";

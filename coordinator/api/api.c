@@ -1,5 +1,5 @@
-/* One request is one look at the applied state, or one command. Reads answer at once; a command answers when it was applied, refused, or
- * lost sight of. Streams of events are fed by api_applied. */
+/* Answers, the reads that need no role, events and reports, and the life of the API. A read is answered at once; a command when it was applied or refused, or
+ * when contact with the leader was lost. api_applied feeds the streams of events. */
 #include "api/api_internal.h"
 
 #include "base/check.h"
@@ -31,7 +31,7 @@ void api_answer(struct http_exchange *x, int code, struct json_t *body)
     size_t length = strlen(text);
 
     json_free(body);
-    text[length] = '\n'; /* in place of the NUL: whoever uses curl sees a line */
+    text[length] = '\n'; /* in place of the NUL, so that curl prints a whole line */
     http_answer(x, code, JSON_TYPE, text, length + 1);
     free(text);
 }
@@ -111,8 +111,8 @@ void api_get_primary(const struct api_call *c)
     answer_text(c->x, code, text);
 }
 
-/* For DNS, which follows a service and never leads it: the site that the log names last, also while nothing is written there. A node that may be behind says
- * yes to no site, so that an old site's node, cut off, stops drawing traffic before another site is promoted. */
+/* For DNS health checks. Says yes for the site that the log last named as the primary, even while that site takes no writes. A node whose log may be behind
+ * says yes for no site: so a cut-off node at the old site stops drawing traffic before another site is promoted. */
 void api_get_dns(const struct api_call *c)
 {
     const struct state *s = api_state(c->api);
@@ -243,7 +243,7 @@ static void follow_events(struct api *api, struct http_exchange *x, const struct
     follower_feed(f);
 }
 
-/* 0 without the parameter; false: it was answered that it is no number. */
+/* 0 without the parameter. False: it is no number, and the request was answered. */
 static bool read_number(const struct api_call *c, const char *name, uint64_t *out)
 {
     const char *text = http_parameter(c->request, name);
@@ -459,6 +459,6 @@ void api_destroy(struct api *api, void (*closed)(void *ctx), void *ctx)
     api->closed = closed;
     api->closed_ctx = ctx;
     api->closing = true;
-    api_submissions_look(api); /* what waits only for our own sight of it is answered now */
+    api_submissions_look(api); /* answers the commands that only waited to be applied here */
     http_server_destroy(api->http, on_http_closed, api);
 }

@@ -1,5 +1,6 @@
-/* The JSON API (docs/openapi.yaml), on the local socket and on a port: what this node has applied -> JSON; a request -> one command, submitted. Decides nothing about
- * services: the log does. Everything it needs of the process comes through struct api_hooks, so a test gives it a state of its own.
+/* The JSON API (docs/openapi.yaml), on the local socket and on a port. A read turns this node's applied state into JSON; any other request becomes a command
+ * for the log. The API decides nothing about services: the log does. It reaches the rest of the process only through struct api_hooks, so a test can give it
+ * a state of its own.
  *
  * Use: api_create, api_listen(socket), api_applied() after each applied entry (or batch of them), api_destroy. */
 #ifndef COORD_API_API_H
@@ -23,10 +24,10 @@
 
 struct api; /* opaque: owns the HTTP server and the streams of events */
 
-/* What a node warns of, and no other can see: its certificate, disk, programs, secrets, checks and logins. */
+/* A node's warnings about what only it can see: its certificate, disk, programs, secrets, checks and logins. */
 struct api_trouble {
     char text[API_BLIND_MAX_BYTES]; /* the first warning; "": none */
-    bool services[SERVICES_MAX];    /* those that one of them concerns */
+    bool services[SERVICES_MAX];    /* the services that a warning concerns */
 };
 
 struct api_node {
@@ -38,43 +39,45 @@ struct api_node {
     uint64_t cluster;    /* of the data directory: what `coordd join` is told */
     uint64_t generation; /* likewise */
     node_id leader;      /* 0: none known, nothing can enter the log */
-    bool starting;       /* a moment ago, and it has not applied what the others decided since it ended */
+    bool starting;       /* it has just started, and has not caught up with the log yet */
     bool tls;            /* false: plain TCP between nodes, and no certificate */
     struct tls_validity validity;
-    const struct tls_context *signer;      /* what it signs reports with; borrowed; NULL: it has no certificate */
-    const char *tls_error;                 /* why new files of it cannot be used; "" or NULL: they are. Borrowed */
+    const struct tls_context *signer; /* signs reports; borrowed; NULL: the node has no certificate */
+    const char *tls_error;            /* why new certificate files cannot be used; "" or NULL: they can. Borrowed */
     struct transport_counters connections; /* of other nodes */
     struct space space;                    /* on the disk of the log */
-    const char *data_dir;                  /* on it; borrowed */
-    uint64_t refused_commands;             /* of other nodes, by this one while it led */
+    const char *data_dir;                  /* on that disk; borrowed */
+    uint64_t refused_commands;             /* other nodes' commands that this node refused as the leader */
     const struct allowed *allowed;         /* what this host's file lists; borrowed */
-    const struct machines *machines;       /* which of the others' it could switch off; borrowed; NULL: not known */
+    const struct machines *machines;       /* which machines it could switch off; borrowed; NULL: not known */
     const struct checks *checks;           /* which steps would fail here; likewise */
     const struct aws *aws;                 /* this host's identities for Amazon's services; borrowed; NULL: none */
     const struct api_trouble *troubles;    /* by the member's slot; borrowed; NULL: not known */
     const struct clocks *clocks;           /* the nodes' wall clocks, as heard here; borrowed; NULL: not known */
 };
 
-/* What this node knows of a service's primary by itself: no state of the cluster. */
+/* What this node observes of a service's primary. None of it is in the log. */
 struct api_promises {
     enum serving serving;
     bool glass_broken; /* this node's server takes writes without any lease */
     bool given;        /* no leader answers, and this node has promised the primary's not to take over */
-    int64_t ms;        /* BY_PROMISES, CLOSED: for so long; given: for so long yet */
-    char nodes[NODES_MAX * NAME_MAX_BYTES];   /* whose promises; CLOSED: who gave none and why; given: to whom */
-    char missing[NODES_MAX * NAME_MAX_BYTES]; /* the other coordinators: of those a majority is to be started */
-    int64_t unrenewed_ms; /* its lease is live, a leader is there, and for so long no renewal came; 0: none is late */
-    int64_t refused_ms;   /* for so long its server has let this node write nothing; 0: it does, or gives no answer */
-    char refused[16];     /* why its lease_guard does not take the lease from this node, which holds it; "": it does */
-    char blind
-        [API_BLIND_MAX_BYTES]; /* a site of whose database this node learns nothing, why, and what to do; "": none */
-    const struct names_view *names;     /* what DNS answers for it; borrowed; NULL: not known */
+    int64_t ms;        /* BY_PROMISES, CLOSED: how long it has been so; given: how long the promise still lasts */
+    char nodes[NODES_MAX *
+               NAME_MAX_BYTES]; /* the nodes that promised; CLOSED: those that did not, and why; given: the receiver */
+    char
+        missing[NODES_MAX * NAME_MAX_BYTES]; /* the other coordinators, which are to be started until a majority runs */
+    int64_t
+        unrenewed_ms;   /* how long no renewal came, though the lease is live and a leader is known; 0: none is late */
+    int64_t refused_ms; /* how long the primary has refused this node's writes; 0: it takes them, or does not answer */
+    char refused[16];   /* why lease_guard refuses the lease that this node holds; "": it does not */
+    char blind[API_BLIND_MAX_BYTES];    /* a site whose database this node cannot see, why, and what to do; "": none */
+    const struct names_view *names;     /* what DNS answers for the service; borrowed; NULL: not known */
     const struct api_trouble *troubles; /* as in struct api_node */
-    const char *standby_names;          /* why this node cannot set them at its server; borrowed; NULL or "": it can */
-    char requests[300];                 /* how many arrive where; "": the service names no counter */
+    const char *standby_names; /* why this node cannot set synchronous_standby_names; borrowed; NULL or "": it can */
+    char requests[300];        /* how many requests arrive at each site; "": the service names no counter */
 };
 
-/* NULL: the server let this node in. */
+/* `err` NULL: the server let the node in. */
 typedef void (*api_tried)(void *ctx, const struct error *err);
 
 struct api_seat { /* in Raft's own member list, as this node has it */
@@ -100,29 +103,29 @@ struct api_hooks {
     /* Proposes here or forwards to the leader. `done` exactly once, later (never before this returns), also when nothing was sent. Borrows
      * `command` for the call. at_ms is not set: the leader stamps it. */
     void (*submit)(void *ctx, const struct command *command, unsigned deadline_ms, submitted_cb done, void *done_ctx);
-    /* Node `by` logs in at a place that is not applied yet; `leads`: a standby is the wrong server. `done` exactly once, perhaps before this returns. Copies
-     * `place`. A node that does not answer has no objection. */
+    /* Lets node `by` try a login with settings that are not applied yet. With `leads`, a standby counts as the wrong server. `done` fires exactly once, perhaps
+ * before this returns. Copies `place`. If the node does not answer, the login counts as good. */
     void (*try_place)(void *ctx, node_id by, const struct site_config *place, bool leads, api_tried done,
                       void *done_ctx);
 };
 
 struct api *api_create(uv_loop_t *loop, const struct api_hooks *hooks);
 enum status api_listen(struct api *api, const char *socket_path, struct error *err);
-/* The same on a TCP port (numeric, "10.0.0.1:7401"), for those whose certificate `tls` verifies; NULL: in the open, and answering only what needs no role.
- * Borrows `tls` until api_destroy. */
+/* The same on a TCP port (numeric, "10.0.0.1:7401"), for clients whose certificate `tls` verifies. With `tls` NULL the port has no TLS, and answers only the
+ * paths that need no role. Borrows `tls` until api_destroy. */
 enum status api_listen_tcp(struct api *api, const char *address, struct tls_context *tls, struct error *err);
-/* A port of its own for strangers who ask where a service is: in the open, and answering what needs no role. Whoever floods it takes no connection from
- * those of the other port. */
+/* A separate port for health checkers that ask where a service is. It has no TLS, and answers only the paths that need no role. A flood at this port takes no
+ * connections from the other one. */
 enum status api_listen_checks(struct api *api, const char *address, struct error *err);
-/* The report of an operation as JSON, signed with this node's certificate (io/tls_signed.h). `previous`: the SHA-256 of the one that is kept before it; "": none.
- * Gives: free() it. NULL and `err`: it has no certificate that can sign. */
+/* The report of an operation as JSON, signed with this node's certificate (io/tls_signed.h). `previous`: the SHA-256 of the report that was kept before it;
+ * "": none. Gives: free() it. NULL and `err`: the node has no certificate that can sign, or the operation is not kept. */
 char *api_report_signed(const struct api *api, operation_id id, const char *previous, struct error *err);
 void api_own_trouble(const struct api *api, struct api_trouble *out);
-/* The first thing that the status finds wrong with this node and that concerns the service, and its way out; "": nothing. */
+/* The first problem of this node that concerns the service, with its way out; "": there is none. */
 void api_host_finding(const struct api *api, const char *service, char *out, size_t capacity_bytes);
 /* The line of `coordctl status` about a service, with its way out. */
 void api_say_status(const struct api *api, service_id service, char *out, size_t capacity_bytes);
-/* New events go out to those who follow them. */
+/* Sends new events to the clients that follow them, and answers the requests that waited for an entry. */
 void api_applied(struct api *api);
 /* Closes the socket and every connection; `closed` fires when all is gone, and every submission has been answered (cancel those first,
  * or after: each must still call its `done`). Frees the api before it. */

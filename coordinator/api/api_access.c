@@ -1,6 +1,6 @@
-/* Who asks, and may they? A role comes from the way of the request: on the local socket from the kernel's word about the process, on the port from the
- * client's certificate. Reading needs a viewer, everything else an operator; what load balancers ask needs nobody. Every no is
- * counted, logged (once a minute for each peer and reason) and answered with the way out. */
+/* Gives each request a role. On the local socket the role comes from the kernel's credentials of the client's process, on the port from the client's
+ * certificate. Reading needs a viewer and everything else an operator; the paths for load balancers need no role. Every refusal is counted, logged (once a
+ * minute for each peer and reason) and answered with the way out. */
 #include "api/api_internal.h"
 
 #include "base/text.h"
@@ -54,8 +54,7 @@ void api_who(const struct http_request *request, char out[WHO_MAX_BYTES])
 
 static enum api_role role_of(const struct api *api, const struct http_request *request)
 {
-    if (request->way ==
-        HTTP_LOCAL) /* the mode of the socket's file says the same; this holds also when somebody has widened it */
+    if (request->way == HTTP_LOCAL) /* checked again here, in case somebody has widened the socket's file mode */
         return request->peer_known &&
                        (request->peer_uid == 0 || request->peer_uid == geteuid() || request->peer_in_group)
                    ? API_OPERATOR
@@ -65,7 +64,7 @@ static enum api_role role_of(const struct api *api, const struct http_request *r
         return API_OPERATOR;
     case TLS_VIEWER:
         return API_VIEWER;
-    case TLS_NODE: /* a node's key may be stolen with its host: it commands nothing, and after the node's removal it is nobody's */
+    case TLS_NODE: /* a node's key may be stolen with its host: it may only read, and only while the node is a member */
         return state_member_slot(api_state(api), request->identity.id) >= 0 ? API_VIEWER : API_NOBODY;
     case TLS_NOBODY:
     case TLS_KIND_COUNT:

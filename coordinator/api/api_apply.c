@@ -1,5 +1,6 @@
-/* A services file becomes the configuration, one log entry for each service that it changes. All of them are judged before the first is submitted, so
- * that a file is applied whole or not at all, unless the cluster changes under it: then the answer says at which service it ended, and after how many. */
+/* Shows the applied services file, and applies a new one: one log entry for each service that changes. All entries are checked before the first is submitted,
+ * so a file is applied whole or not at all. If the cluster changes meanwhile, the answer says at which service the apply stopped, and how many were applied
+ * before. */
 #include "api/api_internal.h"
 
 #include "action/action.h"
@@ -121,7 +122,7 @@ static bool has(const struct services_config *config, const char *name)
     return false;
 }
 
-/* What is removed comes first: it makes room. */
+/* Removals come first, to make room for new services. */
 static void compare(struct applying *a, const struct services_context *context)
 {
     const struct state *s = api_state(a->api);

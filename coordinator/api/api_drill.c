@@ -1,4 +1,4 @@
-/* Drills: what one is doing, and the requests that begin and stop one. */
+/* Drills: their state and schedule as JSON, what they add to the status, and the requests that start and stop one. */
 #include "api/api_internal.h"
 
 #include "base/text.h"

@@ -9,7 +9,7 @@
 
 #define API_SUBMIT_DEADLINE_MS 10000
 #define API_SEGMENTS_MAX 6
-#define API_STREAMS_OF_ONE 8 /* of events, for one name: half of its connections (io/http_server.h) */
+#define API_STREAMS_OF_ONE 8 /* event streams per client name: half of its connections (io/http_server.h) */
 
 struct services_config; /* config/services.h */
 struct follower;
@@ -23,7 +23,7 @@ struct api {
     struct follower *followers;  /* of the events */
     struct api_submission *held; /* submissions that wait for this node to apply them */
     uv_timer_t hold;
-    struct refusals refusals; /* which of them are in the log already */
+    struct refusals refusals; /* keeps the same refusal from being logged again and again */
     uint64_t refused_connections, refused_requests;
     bool closing;
     void (*closed)(void *ctx);
@@ -56,7 +56,7 @@ static inline struct api_node api_self(const struct api *api)
     return node;
 }
 
-/* Now, as the times in the log are meant: by the clock in the middle of all nodes', and never before the last entry. */
+/* The present time as the log counts it: by the median of all nodes' clocks, and never before the last entry. */
 int64_t api_now_ms(const struct api *api);
 
 /* api.c: answering. `body` is taken. */
@@ -75,21 +75,21 @@ void api_get_dns(const struct api_call *c);
 void api_get_events(const struct api_call *c);
 void api_get_incidents(const struct api_call *c);
 void api_get_report(const struct api_call *c);
-/* The one whose number is the path's third part; NULL: it was answered that there is none. */
+/* The operation whose number is the path's third part. NULL: there is none, and the request was answered. */
 const struct operation *api_operation_named(const struct api_call *c);
 /* What a load balancer is told: 200, or 503 and why. */
 int api_primary(const struct api *api, service_id service, const char *site_name, const char **why);
 
-/* api_access.c: who asks, and what they may. */
+/* api_access.c: who the client is, and what the client may do. */
 /* "root@", as the kernel says; "alice", as the certificate says. The leader adds this node's name (core/admission). */
 void api_who(const struct http_request *request, char out[WHO_MAX_BYTES]);
 /* False: the request was answered with 403, counted and logged. */
 bool api_allowed(const struct api_call *c, enum api_role needed);
-/* Counts and logs a request that is answered with a no. */
+/* Counts and logs a refused request. */
 void api_note_refusal(struct api *api, const struct http_request *request, const char *reason);
 void api_connection_refused(void *ctx, const char *address, const char *why); /* `ctx` is the api */
 
-/* api_view.c: what is -> JSON. Each gives. */
+/* api_view.c: the applied state as JSON. Each api_view_* gives. */
 void api_put_text(struct json_t *object, const char *key, const char *text); /* "" is null */
 void api_put_number(struct json_t *object, const char *key, int64_t number); /* 0 is null */
 struct json_t *api_view_status(const struct api *api);
@@ -97,7 +97,7 @@ struct json_t *api_view_service(const struct api *api, service_id service, int64
 struct json_t *api_view_why(const struct api *api, service_id service, int64_t now_ms);
 struct json_t *api_view_gates(const struct state *s, service_id service, site_id target, enum operation_kind kind,
                               uint32_t overrides, int64_t now_ms);
-/* What would keep the service from moving by itself: the gates, and that somebody is left who decides. */
+/* What would keep the service from moving by itself: the gates, a missing majority, and a guard that does not enforce the lease. */
 struct json_t *api_view_obstacles(const struct state *s, service_id service, site_id target, bool led, int64_t now_ms);
 struct json_t *api_view_operation(const struct state *s, const struct operation *op, bool with_steps);
 struct json_t *api_view_event(const struct state *s, const struct event *event);
@@ -114,7 +114,7 @@ struct json_t *api_view_runbook(const struct state *s, service_id service, const
                                 const struct runbook *runbook);
 void api_get_plan(const struct api_call *c);
 void api_get_runbook(const struct api_call *c);
-/* The runbook that the path names; NULL: it was answered that there is none. */
+/* The runbook that the path names. NULL: there is none, and the request was answered. */
 const struct runbook *api_runbook_named(const struct api_call *c);
 
 /* api_judge.c: how a service is doing, for a person: health word, one line, and the command that helps ("" when none is needed). */
@@ -159,7 +159,7 @@ void api_warn_of_clocks(const struct state *s, const struct api_node *node, stru
 const struct operation *api_incident(const struct state *s, uint32_t back);
 /* An operation, ended or active; NULL when it is not kept. */
 const struct operation *api_find_operation(const struct state *s, operation_id id);
-/* Of an operation, or of a service's present or last drill. `previous`: of api_report_signed. Gives; NULL: there is none of this number. */
+/* The report of an operation, or of a service's present or last drill. `previous`: as in api_report_signed. Gives; NULL: nothing has this number. */
 struct json_t *api_report(const struct api *api, operation_id id, const char *previous);
 
 /* api_metrics.c: Prometheus text. Gives: free() it. */
@@ -170,8 +170,8 @@ struct site_names api_site_names(const struct state *s); /* borrows `s` */
 void api_config_get(const struct api_call *c);
 void api_config_apply(const struct api_call *c);
 
-/* api_trial.c: logs in at each place of `config` that differs from what is applied, where the server answers now. `done` fires exactly once, perhaps
- * before this returns: false when one of them does not answer at its new place, and `why` says which. Copies what it needs. */
+/* api_trial.c: tries a login at each server that answers now and whose settings `config` changes. `done` fires exactly once, perhaps before this returns;
+ * `all` is false when a login with the new settings failed, and `why` says which. Copies what it needs. */
 typedef void (*api_trial_done)(void *ctx, bool all, const char *why);
 void api_trial(struct api *api, const struct services_config *config, api_trial_done done, void *ctx);
 
@@ -198,7 +198,7 @@ void api_members_get(const struct api_call *c);
 void api_member_add(const struct api_call *c);
 void api_member_change(const struct api_call *c);
 void api_member_transfer(const struct api_call *c);
-/* What is unwise about who votes where: texts. Gives. */
+/* Warnings about how the voters are spread over the sites: a list of texts. Gives. */
 struct json_t *api_view_warnings(const struct state *s);
 
 /* api_submit.c: from a request's body to a command in the log, and back to an answer. */

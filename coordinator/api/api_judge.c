@@ -1,4 +1,4 @@
-/* One line about a service for a person in a hurry, worst news first: what is moving or lost, then what would keep it from moving. */
+/* The line about a service in `coordctl status`. The worst news wins: first a move or a lost primary, then whatever would prevent a failover. */
 #include "api/api_internal.h"
 
 #include "base/text.h"
@@ -84,7 +84,7 @@ static void judge_operation(const struct state *s, const struct operation *op, s
         api_way_out(out, "coordctl report %" PRIu64, op->id);
 }
 
-/* The first gate that stands, in words. */
+/* The reason of the first gate that blocks a failover. */
 static void gate_in_words(const struct state *s, service_id service, site_id target, int64_t now_ms, char *out,
                           size_t capacity)
 {
@@ -128,7 +128,7 @@ static bool no_failover(const struct state *s, service_id service, site_id targe
     return true;
 }
 
-/* An aborted operation can leave a primary that was never promoted: its own node sees a standby. It is promoted by a person, or another site is. */
+/* An aborted operation can leave a primary that was never promoted: its own node sees a standby. A person must promote it, or another site. */
 static bool never_promoted(const struct state *s, const struct service *svc)
 {
     const struct site_view *view = &svc->views[svc->primary];
@@ -137,7 +137,7 @@ static bool never_promoted(const struct state *s, const struct service *svc)
     return slot >= 0 && !lease_live(&svc->lease) && view->opinions[slot].role == ROLE_STANDBY;
 }
 
-/* Nothing else would keep the service from moving: whoever has looked after the last failover ends it. */
+/* Only the lockout after the last failover blocks the next one. A person ends it with `coordctl resume`. */
 static bool only_lockout(const struct state *s, service_id service, int64_t now_ms)
 {
     site_id target = api_likely_target(s, service, now_ms);
@@ -155,7 +155,7 @@ static void judge_lost(const struct state *s, service_id service, site_id target
     bool silence = verdict_is_silence(&svc->views[svc->primary]);
     uint32_t no = target != SITE_NONE ? standing_gates(s, service, target, now_ms) : 1u << GATE_TARGET;
     int64_t left_ms = gate_hold_down_left_ms(svc, now_ms);
-    /* After a pause, for example: nobody knows whether the lost site has learned of it and opened its server. */
+    /* The lease may be unenforced, for example after a pause: nobody knows whether the lost site has opened its server. */
     const char *then = svc->lease.enforcement.enforcing ? "" : ", and may need your word that the old server is off";
     char span[TEXT_SPAN_MAX_BYTES];
 
@@ -184,7 +184,7 @@ static void judge_lost(const struct state *s, service_id service, site_id target
         text_add(out->way_out, sizeof out->way_out, "coordctl promote %s -s %s", to, svc->config.name);
 }
 
-/* What runs at the primary's site is not given the lease: another database, an older copy, or a server without its guard. */
+/* The server at the primary's site is refused the lease: it is another database, an older copy, or runs without its guard. */
 static bool judge_server(const struct state *s, const struct service *svc, struct api_judgement *out)
 {
     const struct site_view *view = &svc->views[svc->primary];
@@ -303,7 +303,7 @@ static void judge_logins(const struct state *s, const struct service *svc, struc
                      "PostgreSQL or fails over");
 }
 
-/* PostgreSQL serves, and nobody is served: after a reboot for example. The service is not moved for that. */
+/* PostgreSQL works but the application does not, for example after a reboot. That starts no failover. */
 static void judge_application(const struct state *s, const struct service *svc, struct api_judgement *out)
 {
     if (!fails_for_all(s, svc, KIND_APPLICATION))
@@ -315,7 +315,7 @@ static void judge_application(const struct state *s, const struct service *svc, 
                 svc->config.name);
 }
 
-/* The primary lives, and everybody looks for it where it is not. */
+/* The primary is alive, but the services file gives a wrong address for it. */
 static bool judge_address(const struct state *s, service_id service, int64_t now_ms, struct api_judgement *out)
 {
     const struct service *svc = &s->services[service];
@@ -330,7 +330,7 @@ static bool judge_address(const struct state *s, service_id service, int64_t now
     return true;
 }
 
-/* Without a leader this node's state is as old as the last entry; what it does meanwhile is news. */
+/* Without a leader, this node's state is as old as the last entry, so what the node itself observes comes first. */
 static bool judge_promises(const struct state *s, service_id service, const struct api_promises *promises,
                            struct api_judgement *out)
 {
@@ -378,7 +378,7 @@ static bool judge_promises(const struct state *s, service_id service, const stru
     return true;
 }
 
-/* Its lease is live, and nobody can write: the guard does not take it. */
+/* The lease is live, but the primary's guard does not accept it, so nobody can write. */
 static bool judge_refusal(const struct state *s, const struct service *svc, const struct api_promises *promises,
                           struct api_judgement *out)
 {
@@ -405,7 +405,7 @@ static bool judge_refusal(const struct state *s, const struct service *svc, cons
     return true;
 }
 
-/* The first sign of a site that is lost, long before anybody may say so. */
+/* Late renewals are the first sign of a lost site, long before there is a verdict. */
 static bool judge_silence(const struct state *s, service_id service, const struct api_promises *promises,
                           int64_t now_ms, struct api_judgement *out)
 {
@@ -504,7 +504,7 @@ static void judge_partner(const struct state *s, const struct service *svc, cons
     }
 }
 
-/* It moves nothing, so whatever else is wrong comes first. */
+/* A runbook moves nothing, so every other problem is shown before it. */
 static void judge_runbook(const struct state *s, const struct operation *op, struct api_judgement *out)
 {
     struct plan_wait wait;

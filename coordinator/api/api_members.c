@@ -1,5 +1,4 @@
-/* The members of the cluster: who they are, and the requests that change them. What the log answers is what the caller gets; what must be done at
- * the new node itself is said with the answer, as commands that can be typed. */
+/* The list of members, and the requests that change it. The log decides. The answer to an add also lists the commands to type at the new node. */
 #include "api/api_internal.h"
 
 #include "base/text.h"
@@ -10,7 +9,7 @@
 
 #define WARNING_MAX_BYTES 300
 
-/* ---- what is ---- */
+/* ---- the list ---- */
 
 static const char *role_of(const struct member *m, const struct api_node *node, const struct api_seat *seat)
 {
@@ -178,7 +177,7 @@ static void on_changed(struct api_submission *submission)
     api_answer(submission->x, 200, body);
 }
 
-/* The exact command that overrides what says no now, or what else gets out; "": nothing says no. */
+/* The command that overrides the gates that refuse now, or another way out; "": no gate refuses. */
 static void way_out(const struct state *s, const struct member *m, bool leaves, const char *action, char *out,
                     size_t capacity)
 {

@@ -70,8 +70,8 @@ static void drills(FILE *out, const struct state *s)
                           schedule_score(s->services[i].schedule.finding_count));
 }
 
-/* A failover would start by itself if the primary were lost now: nothing stands in the way but that it is not, and the end of the old lease will prove
- * itself. */
+/* A failover would start by itself if the primary were lost now: no gate but the hold-down blocks it, and the guard enforces the lease, so no person has to
+ * vouch. */
 static bool failover_possible(const struct state *s, service_id service, const struct api_node *node, int64_t now_ms)
 {
     const struct service *svc = &s->services[service];

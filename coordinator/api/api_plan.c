@@ -1,5 +1,5 @@
-/* What a failover would do if the primary were lost now. Its steps come from an operation that core/plan fills as it does a real one, and that never enters the
- * log: no rule stands here a second time. */
+/* What a failover would do if the primary were lost now. core/plan fills a scratch operation just as it fills a real one, so no rule is repeated here. That
+ * operation never enters the log. */
 #include "api/api_internal.h"
 
 #include "action/action.h"
@@ -18,14 +18,14 @@ struct view {
     struct operation op;
 };
 
-/* The promotion waits for all that stands before the point of no return. */
+/* The promotion waits for every step before the point of no return, except the watchdog. */
 static bool waits_for(enum step step, enum step other)
 {
     return step == STEP_PROMOTE ? !plan_step_of(other)->after_promote && other != STEP_WATCHDOG
                                 : (plan_step_of(step)->needs >> (unsigned)other & 1u) != 0;
 }
 
-/* The names of the steps that end before it begins. */
+/* The names of the steps that must end before `run` begins. */
 static struct json_t *view_after(const struct view *v, const struct step_run *run)
 {
     const struct takeover_step *own = run->step == STEP_TAKEOVER ? service_config_step(v->config, run->takeover) : NULL;
@@ -68,7 +68,7 @@ static struct json_t *view_step(const struct view *v, const struct step_run *run
     char by_hand[BY_HAND_MAX_BYTES];
     struct allowed_lack lack;
 
-    if (run->step == STEP_SWITCH_OFF) /* nobody does it before a standby could be promoted */
+    if (run->step == STEP_SWITCH_OFF) /* no node is assigned to it until a standby could be promoted */
         node = v->s->services[v->op.service].views[v->op.to].executor;
     if (run->step == STEP_WATCHDOG)
         node = v->s->services[v->op.service].lease.holder;

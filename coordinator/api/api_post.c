@@ -1,5 +1,5 @@
-/* A request that becomes one command. What the log answers is what the caller gets: nothing is decided before it, except whether the request
- * itself is complete (an override is typed, with a reason and the service's name). */
+/* Requests about a service or an operation; each becomes one command. The log decides. Before that, the request is only checked for completeness: an
+ * override, for example, needs a reason and the service's name. */
 #include "api/api_internal.h"
 
 #include "base/text.h"
@@ -113,7 +113,7 @@ static struct api_submission start_of(const struct api_call *c, enum operation_k
                                     .done = on_started };
 }
 
-/* Whoever gives up writes, or takes an old primary, does not want to wait for the present one. */
+/* A caller who overrides the gate gap or standby does not want to wait for the present primary, and gets no switchover. */
 static enum operation_kind kind_of_move(const struct state *s, service_id service, uint32_t overrides)
 {
     return (overrides & (1u << GATE_GAP | 1u << GATE_STANDBY)) == 0 && switchover_objection(s, service) == NULL

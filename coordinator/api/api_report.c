@@ -1,5 +1,5 @@
-/* One operation, or one drill with its operations, as a record: what happened, what it cost, what it rests on and what was left behind. Signed, it is evidence;
- * how people read it is coordctl's business. */
+/* The record of one operation, or of one drill with its operations: what happened, what it cost, what proves it and what was left behind. Signed, the record
+ * is evidence. coordctl turns it into pages. */
 #include "api/api_internal.h"
 
 #include "base/check.h"
@@ -115,7 +115,7 @@ static struct json_t *view_phases(const struct operation *op)
     return o;
 }
 
-/* How the service was told to behave, and who told it last: the part of the services file that is its own. NULL: it was removed since. */
+/* The service's own part of the services file, and who applied it last. */
 static struct json_t *view_configuration(const struct state *s, const struct service *svc)
 {
     struct services_context context = { api_site_names(s), NULL };
@@ -136,7 +136,7 @@ static struct json_t *view_configuration(const struct state *s, const struct ser
     return o;
 }
 
-/* What was wanted; 0: nothing was. */
+/* The objectives; 0: none is set. */
 static struct json_t *view_objective(const struct service_config *config)
 {
     struct json_t *o = json_make_object();
@@ -221,7 +221,7 @@ static struct json_t *operation_record(const struct api *api, const struct opera
 
 /* ---- a drill: there and back ---- */
 
-/* Of its service, while it was under way; `of` is the service. */
+/* Events of the drill, or of its service while it ran; `of` is the service. */
 static bool belongs_to_drill(const struct event *event, const void *of)
 {
     const struct service *svc = of;

@@ -1,5 +1,5 @@
-/* The paths of docs/openapi.yaml: which methods each has, which role each of them needs, and who answers. HEAD is GET without the body. Whoever asks is told
- * 404 for what is not here, then 405 for a method that a path has not, then 403 for a role that does not suffice. */
+/* The paths of docs/openapi.yaml, each with its method, the role that it needs and its handler. HEAD is GET without the body. The checks run in this order:
+ * 404 for an unknown path, 405 for a wrong method, 403 for a role that does not suffice. */
 #include "api/api_internal.h"
 
 #include "base/text.h"
@@ -105,7 +105,7 @@ static bool fits(const struct api_call *c, const char *path)
     return true;
 }
 
-/* NULL, and in `methods` those that the path has, if any. */
+/* NULL: no route fits; `methods` then lists those that the path has, if any. */
 static const struct route *find(const struct api_call *c, char methods[METHODS_MAX_BYTES])
 {
     const char *method = strcmp(c->request->method, "HEAD") == 0 ? "GET" : c->request->method;
@@ -131,7 +131,7 @@ static void refuse_method(struct http_exchange *x, const char *methods)
     api_answer(x, 405, api_error(STATUS_INVALID, NULL, message));
 }
 
-/* Its state is the last snapshot's, perhaps without the service that is asked for. */
+/* A node that has just started has only its last snapshot, which may lack the service. True: the request was answered. */
 static bool is_starting(const struct api_call *c)
 {
     struct api_node node = api_self(c->api);

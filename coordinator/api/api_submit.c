@@ -1,5 +1,5 @@
-/* A command on its way: submitted, answered by the log, and then held until this node has applied it too, so that whoever asked for a change
- * through a follower sees it in the next look at the same node. The hold is bounded: after it the answer goes out all the same. */
+/* Reads a request's body, submits its command, and answers. The answer is held until this node has applied the command too, so that a client of a follower
+ * sees its own change in its next read. After HOLD_MS the answer goes out anyway. */
 #include "api/api_internal.h"
 
 #include "base/check.h"

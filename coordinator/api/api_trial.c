@@ -1,5 +1,5 @@
-/* Before a configuration is applied: is each PostgreSQL server where it says, and does it let the nodes in? Only nodes that reach the server now are asked,
- * so that what is down already, or new, holds nothing up. */
+/* Before a configuration is applied, checks that each PostgreSQL server is where the file says and lets the nodes in. Only nodes that reach the server now
+ * are asked, so a server that is new or already down does not block the apply. */
 #include "api/api_internal.h"
 
 #include "base/check.h"
@@ -9,8 +9,8 @@
 #include <stdlib.h>
 
 struct trials {
-    unsigned open;          /* and one for who begins them */
-    unsigned count, failed; /* the number of the first that failed, from 1: the same is told whoever answers first */
+    unsigned open;          /* trials under way, plus one until all have begun */
+    unsigned count, failed; /* `failed`: the lowest failed trial, from 1, so the message does not depend on timing */
     char why[ERROR_TEXT_MAX];
     api_trial_done done;
     void *ctx;

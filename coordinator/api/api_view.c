@@ -68,7 +68,7 @@ struct json_t *api_view_event(const struct state *s, const struct event *event)
     return o;
 }
 
-/* What a person does where one is asked for just that, or in place of a step that fails; "": nothing is known, or neither is so. */
+/* The instruction for a step that needs a person, or has failed; "": it is neither, or no instruction is known. */
 static void say_by_hand(const struct state *s, const struct operation *op, const struct step_run *run, char *out,
                         size_t capacity_bytes)
 {
@@ -102,7 +102,7 @@ static struct json_t *view_progress(const struct state *s, const struct operatio
     return o;
 }
 
-/* Of the steps that it had to wait for, the one that ended last. NULL: none, or the configuration has other steps by now. */
+/* Of the steps that `run` waited for, the one that ended last. NULL: none, or the configuration has other steps by now. */
 static const char *waited_for(const struct service_config *config, const struct operation *op,
                               const struct step_run *run)
 {
@@ -449,7 +449,7 @@ struct json_t *api_view_why(const struct api *api, service_id service, int64_t n
     api_put_text(o, "way_out", judgement.way_out);
     put_site(o, "primary", s, svc->primary);
     put_site(o, "target", s, target);
-    /* Before the first lease there is no primary to lose: the gates would take the one that is to be it for a standby. */
+    /* Before the first lease there is no primary to lose, and the gates would take the future primary for a standby. */
     json_put(o, "gates",
              svc->primary != SITE_NONE && target != SITE_NONE
                  ? api_view_obstacles(s, service, target, node.leader != 0, now_ms)
@@ -471,7 +471,7 @@ struct json_t *api_view_why(const struct api *api, service_id service, int64_t n
     return o;
 }
 
-/* The leader hears them; without one, what it said last says nothing about now. */
+/* Only the leader knows who is heard; without one, the last entry says nothing about now. */
 void api_put_heard(struct json_t *o, const struct member *m, const struct api_node *node)
 {
     if (node->leader == 0)

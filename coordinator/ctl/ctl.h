@@ -1,5 +1,5 @@
-/* coordctl: one command -> one request -> one printed answer. Decides nothing: what it prints is what the node said. This header is what
- * the commands share; each is one function that returns the exit code. */
+/* coordctl sends a request and prints the node's answer; it decides nothing. This header holds what the commands share. Each command is one function that
+ * returns the exit code. */
 #ifndef COORD_CTL_CTL_H
 #define COORD_CTL_CTL_H
 
@@ -21,7 +21,7 @@ enum ctl_exit {
     CTL_FAILED = 1,      /* refused, invalid or failed: the message says why */
     CTL_USAGE = 2,       /* the command line is wrong */
     CTL_UNREACHABLE = 3, /* no node, or no quorum behind it */
-    CTL_TIMED_OUT = 4,   /* it may have been done: look again */
+    CTL_TIMED_OUT = 4,   /* the command may have been carried out: check before you repeat it */
 };
 
 /* A text that is returned by value, so that a call can stand among the arguments of another: ctl_span(ms).text. That pointer is valid until the end of the
@@ -34,7 +34,7 @@ struct ctl_remote;
 struct http_call_request;
 struct http_call_answer;
 
-/* The command line, taken apart. Every option may stand anywhere; coordctl.c refuses those that are not the command's own. */
+/* The parsed command line. Every option may stand anywhere; ctl_dispatch refuses those that are not the command's own. */
 struct ctl {
     const char *command, *sub; /* its name, and its second word; NULL: none was typed */
     const char *socket_path;
@@ -89,7 +89,7 @@ int ctl_say_refusal(const struct ctl *ctl, const struct http_call_answer *answer
 int ctl_usage(const struct ctl *ctl, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Prints `value` as one JSON line on out. */
 void ctl_print_json(const struct ctl *ctl, const struct json_t *value);
-/* A whole text file ("-" is standard input). Gives: free() it. NULL: it was said why, and *exit_code is set. */
+/* Reads a whole text file ("-" is standard input). Gives: free() it. NULL: the reason was printed, and *exit_code is set. */
 char *ctl_read_file(const struct ctl *ctl, const char *path, size_t max_bytes, int *exit_code);
 
 /* Sets `service`, when it was not given, to the only service that there is. Any exit code but OK: the reason was printed. */
@@ -109,7 +109,7 @@ enum status ctl_request(const struct ctl *ctl, struct http_call_request *request
 const char *ctl_contact_fix(const struct ctl *ctl, enum status status);
 const char *ctl_contact(const struct ctl *ctl); /* the socket or server that was asked last */
 
-/* ---- ctl_table.c: how it looks ---- */
+/* ---- ctl_table.c: texts, tables and colors ---- */
 
 void ctl_print(const struct ctl *ctl, const char *format, ...) __attribute__((format(printf, 2, 3))); /* on `out` */
 struct ctl_text ctl_format(const char *format, ...) __attribute__((format(printf, 1, 2)));
@@ -146,7 +146,7 @@ struct ctl_text ctl_time(int64_t at_ms, bool with_day);
 struct ctl_text ctl_utc(int64_t at_ms, bool with_day); /* the same in UTC */
 /* "0.42 s", "12.3 s", "4 min 10 s". */
 struct ctl_text ctl_span(int64_t ms);
-/* For what does not come out of an answer (those were cleaned when they came): through text_clean(). */
+/* Prints through text_clean(), for texts that are not from an answer; answers are cleaned when they arrive. */
 void ctl_print_clean(FILE *out, const char *text);
 
 /* ---- ctl_commands.c: the table of commands ---- */
@@ -159,17 +159,17 @@ int ctl_complete(const struct ctl *ctl);
 /* ---- the commands ---- */
 
 int ctl_status(const struct ctl *ctl);
-/* What a person can do in place of the operation's steps that fail, one line each. */
+/* Prints what a person can do in place of each step that fails. */
 void ctl_by_hand(const struct ctl *ctl, const struct json_t *operation);
 int ctl_why(const struct ctl *ctl);
-/* Whether a failover would start by itself: what blocks comes first, what is well is one line. */
+/* Prints whether a failover would start by itself: first each gate that blocks, then the others on one line. */
 void ctl_gates(const struct ctl *ctl, const struct json_t *why);
 bool ctl_gate_blocks(const struct json_t *gate);
 int ctl_plan(const struct ctl *ctl);
 int ctl_promote(const struct ctl *ctl);
-/* Says what an operation does until it has ended. */
+/* Prints an operation's progress until it has ended. */
 int ctl_follow(const struct ctl *ctl, int64_t operation);
-/* Asks at the terminal for the name, after `what`; false when it was not typed. */
+/* Prints `what`, then asks at the terminal for `name`; false when something else was typed. */
 bool ctl_confirm(const struct ctl *ctl, const char *what, const char *name);
 int ctl_switchover(const struct ctl *ctl); /* and failback */
 int ctl_takeover(const struct ctl *ctl);
@@ -196,7 +196,7 @@ int ctl_members_add(const struct ctl *ctl);
 int ctl_members_change(const struct ctl *ctl); /* remove, promote, demote */
 int ctl_members_transfer(const struct ctl *ctl);
 int ctl_members_recover(const struct ctl *ctl);
-/* What `answer` lists under "warnings", one line each. */
+/* Prints the answer's "warnings", one line each. */
 void ctl_say_warnings(const struct ctl *ctl, const struct json_t *answer);
 int ctl_dns(const struct ctl *ctl);
 int ctl_service_action(const struct ctl *ctl);   /* the command's name is the action */

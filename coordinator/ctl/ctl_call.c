@@ -37,7 +37,7 @@ void ctl_print_json(const struct ctl *ctl, const struct json_t *value)
 {
     char *text = json_print(value);
 
-    text_clean(text, strlen(text), false); /* a key that no answer of ours has was not cleaned when it came */
+    text_clean(text, strlen(text), false); /* keys, unlike values, were not cleaned when the answer came */
     ctl_print(ctl, "%s\n", text);
     free(text);
 }
@@ -154,7 +154,7 @@ struct json_t *ctl_try(const struct ctl *ctl, const char *target, const char *bo
         result = json_read(answer.body, answer.body_bytes, err);
         if (result == NULL)
             (void)error_wrap(err, "%s answered %d", ctl_contact(ctl), answer.code);
-        else /* a file and its mistakes have lines; everything else is one */
+        else /* only a file and its mistakes keep their line ends */
             json_clean(result, json_look(result, "yaml") != NULL || json_look(result, "errors") != NULL ||
                                    json_look(result, "configuration") != NULL);
     }
@@ -177,7 +177,7 @@ static struct json_t *judge(const struct ctl *ctl, struct json_t *answer, int co
     return NULL;
 }
 
-/* Said again while no leader is there, since then nothing was done: an election and a node that has just started take a moment. `text` NULL: no body. */
+/* Repeats the request while there is no leader: nothing was done then, and an election or a node's start takes only a moment. `text` NULL: no body. */
 static struct json_t *try_led(const struct ctl *ctl, const char *target, const char *text, int64_t until_us, int *code,
                               struct error *err)
 {
@@ -222,7 +222,7 @@ static struct json_t *call_until_known(const struct ctl *ctl, const char *target
         answer = try_led(ctl, target, text, until_us, &code, &err);
         status = answer != NULL ? status_of(answer) : err.status;
         if (open != NULL && status == STATUS_REFUSED && !refused) {
-            refused = true; /* perhaps by what it has done itself the first time */
+            refused = true; /* the refusal may come from its own first try: ask once more */
             json_free(answer);
             continue;
         }

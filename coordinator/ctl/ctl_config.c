@@ -45,7 +45,7 @@ static void print_answer(const struct ctl *ctl, const struct json_t *answer)
                   ctl_color_off(ctl));
 }
 
-/* Typed right behind the start of a new cluster's nodes: which sites there are stands in the entry that their first leader writes. */
+/* An apply may come right after a new cluster's start. The sites are known only once the first leader has written its first entry. */
 static void await_first_entry(const struct ctl *ctl)
 {
     for (unsigned looks = 0; looks < FIRST_ENTRY_LOOKS; looks++) {

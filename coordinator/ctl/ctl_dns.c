@@ -1,5 +1,5 @@
-/* `coordctl dns plan`: what stands at Route 53 beforehand, so that clients find a service while nothing can be changed there (docs/route53-health.md). Changes
- * nothing: prints a script of `aws` commands, or resources for Terraform. Why these records: docs/decisions/0021. */
+/* `coordctl dns plan`: the health checks and records to create at Route 53 beforehand, so that clients find a service while Route 53's API is down
+ * (docs/route53-health.md). Changes nothing: prints a script of `aws` commands, or resources for Terraform. Why these records: docs/decisions/0021. */
 #include "ctl/ctl.h"
 
 #include "action/action.h"
@@ -47,7 +47,7 @@ struct node_check {
     bool ip; /* and no name */
 };
 
-/* How it is written down. What stands between quotes has a shape (base/shape.h) that needs no escape. */
+/* An output format. Every quoted value has a shape (base/shape.h) that needs no escape. */
 struct format {
     const char *word;
     const char *begin;
@@ -58,7 +58,7 @@ struct format {
     /* The record that the step changes comes first, then the pairs, the last one first: an alias wants its target to be there. */
     void (*home)(FILE *out, const struct pair *last);
     void (*pair)(FILE *out, const struct pair *pair);
-    /* They get the site's health check. Route 53 answers what has weight 0 while all else is unhealthy, so nothing else has to be there. */
+    /* Gives a site's existing records its health check. Route 53 answers with records of weight 0 when all others are unhealthy, so no further record is needed. */
     void (*set)(FILE *out, const struct set *set);
 };
 
@@ -76,7 +76,7 @@ static const char aws_begin[] =
     "        --add-tags \"Key=Name,Value=$1\" && echo \"$id\"\n"
     "}\n";
 
-/* Until then each site would have every service. */
+/* Without this wait, every site would count as healthy for every service. */
 static const char aws_wait[] = "sleep 60 # a new health check counts as healthy until it was asked often enough\n";
 
 static void aws_node_check(FILE *out, const struct node_check *c)
@@ -164,7 +164,7 @@ static void terraform_node_check(FILE *out, const struct node_check *c)
                   c->service, c->site, c->service, c->site, c->node);
 }
 
-/* Who reads the ids from the sleep waits for its end, also when a node is added later. */
+/* A resource that reads the ids from the time_sleep waits for the sleep to end, also when a node is added later. */
 static void terraform_site_check(FILE *out, const struct node_check *nodes, size_t count, unsigned site_number)
 {
     (void)site_number;
@@ -318,7 +318,8 @@ static enum status find_checks(struct plan *p, const struct json_t *member, char
     return STATUS_OK;
 }
 
-/* Each node is asked about each site: as fast as Route 53 asks, and a no at the first no, since one yes is enough. */
+/* One health check for each node and site, at the shortest interval that Route 53 offers. One failure makes a check unhealthy, since one healthy check is
+ * enough for the site. */
 static enum status plan_checks(struct plan *p, const char *service, unsigned place, struct error *err)
 {
     char hosts[NODES_MAX][HOST_TEXT_MAX];
@@ -466,7 +467,7 @@ static enum status plan_step(struct plan *p, const struct service_config *servic
 
 /* ---- the command ---- */
 
-/* Where the service is by what this node has applied; its own file counts before the first lease. */
+/* Where the service is, as the node knows it; before the first lease, the file's `primary`. */
 static site_id place_now(const struct json_t *status, const struct service_config *service,
                          struct services_offline *sites)
 {
@@ -475,7 +476,7 @@ static site_id place_now(const struct json_t *status, const struct service_confi
     return primary != NULL ? services_offline_site(sites, primary) : service->primary;
 }
 
-/* The health checks of every service that is asked for, or once all of them are there the records. *planned: of how many. */
+/* Plans the health checks of each service that was asked for, or with `records` their records. *planned: the number of services. */
 static enum status plan_services(struct plan *p, const struct services_config *services, struct services_offline *sites,
                                  const struct json_t *status, bool records, unsigned *planned, struct error *err)
 {

@@ -1,4 +1,4 @@
-/* coordctl drill check: what would keep a failover from working now, worst first, as every node knows it that can be asked. Changes nothing. */
+/* coordctl drill check: what would keep a failover from working now, worst first, gathered from every node that can be asked. Changes nothing. */
 #include "ctl/ctl.h"
 
 #include "base/text.h"
@@ -19,7 +19,7 @@ struct survey {
     struct json_t *first;        /* what the first of them has answered; NULL: none has */
 };
 
-/* Several nodes may say the same. */
+/* Adds a finding once, though several nodes may report it. */
 static void add(struct survey *d, bool blocks, const char *node, const char *what, const char *way_out)
 {
     struct json_t *finding;
@@ -51,7 +51,7 @@ static const struct json_t *service_in(const struct survey *d, const struct json
     return ctl_find(json_look(status, "services"), "name", d->ctl->service);
 }
 
-/* A gate that says no stands in the summary as well. */
+/* The service's summary repeats the reason of a gate that blocks. */
 static bool said_by_a_gate(const struct survey *d, const char *summary)
 {
     for (size_t i = 0; i < json_item_count(d->findings); i++)
@@ -116,7 +116,7 @@ static void look_at_members(struct survey *d)
     add(d, false, NULL, unasked, "name the API of every node: --server HOST:PORT,... --pki DIR");
 }
 
-/* A site that is not the next target is the one after it. */
+/* A standby that is not the next target matters for the failover after that. */
 static void look_at_sites(struct survey *d)
 {
     const struct json_t *sites = json_look(service_in(d, d->first), "sites");
@@ -207,7 +207,7 @@ static void look_at_objective(struct survey *d, const struct json_t *report, int
 
 /* ---- asking ---- */
 
-/* NULL: it is not to be had. */
+/* NULL: no answer came. */
 static struct json_t *get(const struct ctl *ctl, const char *path)
 {
     struct error err = ERROR_NONE;
@@ -216,7 +216,7 @@ static struct json_t *get(const struct ctl *ctl, const char *path)
     return ctl_try(ctl, path, NULL, &code, &err);
 }
 
-/* What is the same at every node, from the first that answers: the gates go before its summary, which repeats one of them. */
+/* Reads what is the same at every node from the first node that answers. The gates come before the summary, which repeats one of them. */
 static void look_at_cluster(struct survey *d, const struct ctl *ctl)
 {
     struct json_t *answer;
@@ -328,7 +328,7 @@ static void say(const struct survey *d)
     print_findings(ctl, d->findings, false);
 }
 
-/* The findings go into it. */
+/* Takes d->findings. */
 static void say_json(struct survey *d)
 {
     struct json_t *o = json_make_object();

@@ -47,7 +47,7 @@ static int exit_of(const struct json_t *drill)
     return json_look_bool(drill, "active") || ctl_is(drill, "phase", "passed") ? CTL_OK : CTL_FAILED;
 }
 
-/* Until it has ended. Says each phase once, and each step of its operations. */
+/* Follows the drill to its end. Prints each phase once, and each step of its operations. */
 static int follow(const struct ctl *ctl, int64_t id)
 {
     char said[NAME_MAX_BYTES] = "";
@@ -74,14 +74,14 @@ static int follow(const struct ctl *ctl, int64_t id)
         if (ended || (answer != NULL && !mine))
             return exit_code;
         if (operation != 0 && operation != followed && !ctl->json) {
-            (void)ctl_follow(ctl, operation); /* what became of it, the drill says */
+            (void)ctl_follow(ctl, operation); /* the drill's state tells the result */
             followed = operation;
         }
         (void)usleep(LOOK_MS * 1000);
     }
 }
 
-/* What is known to be in the way is no surprise in the middle of it. */
+/* Shows the findings before the drill starts, and asks for confirmation when there are any or when a loss is simulated. */
 static bool confirmed(const struct ctl *ctl, int *exit_code)
 {
     struct ctl quiet = *ctl;

@@ -1,5 +1,5 @@
-/* `coordctl iam-policy`: the least that this cluster must be allowed at Amazon, from a services file: to read the zones in it, and to change the names that follow a
- * service. Needs no node, since whoever gets the keys comes before the first `apply`. */
+/* `coordctl iam-policy`: the least IAM policy for a services file: to read its zones, and to change the names that follow a service. Needs no node, since the
+ * keys are made before the first `apply`. */
 #include "ctl/ctl.h"
 
 #include "action/action.h"

@@ -1,5 +1,4 @@
-/* Who belongs to the cluster, and its changes. What the node answers is printed: the new id, the commands to type at the new host, and what is
- * unwise about who votes where. */
+/* `coordctl members`. Prints the node's answer: the new id, the commands to type at the new host, and warnings about how the voters are spread. */
 #include "ctl/ctl.h"
 
 #include "io/http_call.h"
@@ -90,7 +89,8 @@ int ctl_members_transfer(const struct ctl *ctl)
     return ctl_show(ctl, "/v1/members/transfer", body, print_done);
 }
 
-/* Nobody who runs can do it: it changes the log of a node that is stopped. Whoever asks for it to be done is told how, and that it was not. */
+/* Only prints instructions: a recovery changes the log of a stopped node, so no running node can do it. With --force, --reason or --confirm it also says that
+ * nothing was done, and fails. */
 int ctl_members_recover(const struct ctl *ctl)
 {
     bool asked = ctl->force != NULL || ctl->reason != NULL || ctl->confirm != NULL;

@@ -19,7 +19,7 @@ static const char style[] =
     "pre{font-size:.78rem;line-height:1.4;background:#f4f6f7;padding:.8rem;overflow:auto;white-space:pre-wrap}\n"
     "svg{width:100%;height:auto;font-size:13px}svg text{paint-order:stroke;stroke:#fff;stroke-width:4px}\n";
 
-/* Markdown takes the same names for what would mean something there. */
+/* Markdown understands HTML entities too, so they escape its own special characters. */
 static const char *escaped(char c, bool html)
 {
     switch (c) {

@@ -1,5 +1,5 @@
-/* A document that is written once and comes out as Markdown, for a terminal and a repository, or as one HTML file that needs nothing else. Decides how it
- * looks. Whatever a name, a reason or a program's output holds stays text in both. */
+/* A document that comes out either as Markdown, for a terminal or a repository, or as one self-contained HTML file. Names, reasons and program output are
+ * escaped in both, so they never become markup. */
 #ifndef COORD_CTL_CTL_PAGE_H
 #define COORD_CTL_CTL_PAGE_H
 

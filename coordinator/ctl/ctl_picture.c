@@ -1,4 +1,4 @@
-/* One row for each span: when it began and how long it took. Rows stand in the order in which they began to matter: clients first. */
+/* The picture of an operation, as SVG: one row for each span, with its start and its length. The clients' row comes first. */
 #include "ctl/ctl_report.h"
 
 #include "base/text.h"

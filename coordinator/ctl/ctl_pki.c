@@ -1,6 +1,5 @@
-/* `coordctl pki`: an authority and certificates for a cluster without a PKI of its own. Works on files alone, without a node. Every certificate lies
- * with its key and the authority's certificate in a directory of its own: what goes to one host or one person is one directory, and the
- * authority's key is never in it. */
+/* `coordctl pki`: an authority and certificates for a cluster without a PKI of its own. Works on files alone, without a node. Each certificate gets a
+ * directory of its own, with its key and the authority's certificate, to hand to one host or person. The authority's key is never in that directory. */
 #include "ctl/ctl.h"
 
 #include "base/field.h"
@@ -19,7 +18,7 @@
 #define DAYS_MAX 36500
 #define DAYS_AUTHORITY 3650
 #define DAYS_NODE 730
-#define DAYS_SERVER DAYS_AUTHORITY /* nobody warns of its end but the authority's */
+#define DAYS_SERVER DAYS_AUTHORITY /* coord warns only of the authority's expiry, so both last as long */
 #define DAYS_CLIENT 365
 #define SLACK_S 300 /* the other host's clock may be a little behind */
 #define HOSTS_MAX 16
@@ -49,7 +48,7 @@ static int take_days(const struct ctl *ctl, int64_t days_default, int64_t *out)
     return CTL_OK;
 }
 
-/* It becomes a directory's name and stands in the log of who did what. */
+/* The name becomes a directory, and appears in the log of who did what. */
 static bool is_holder_name(const char *text)
 {
     size_t length = strlen(text);
@@ -262,7 +261,7 @@ static int node(const struct ctl *ctl)
     return issue(ctl, &in, next);
 }
 
-/* For PostgreSQL: believed by the nodes as whoever it is at that address, and by itself no member of the cluster. */
+/* For PostgreSQL: the certificate proves the address to the nodes, and gives no identity in the cluster. */
 static int server(const struct ctl *ctl)
 {
     static const char next[] =
@@ -302,7 +301,7 @@ int ctl_pki_issue(const struct ctl *ctl)
 
 /* ---- show ---- */
 
-/* What a node would say to it; NULL: nothing. */
+/* Why a node would refuse the certificate; NULL: it would not. */
 static const char *objection(const struct pki_facts *facts, int64_t now_s)
 {
     if (facts->not_after_s <= now_s)

@@ -32,7 +32,7 @@ static bool waits_for(const struct steps *steps, size_t i, size_t other)
     return false;
 }
 
-/* The last one that it waits for, counted from 1; 0: it waits for none. */
+/* The last step that step `i` waits for, counted from 1; 0: it waits for none. */
 static size_t parent_of(const struct steps *steps, size_t i)
 {
     size_t parent = i;
@@ -96,7 +96,7 @@ static void print_step(const struct ctl *ctl, const struct json_t *step, int ind
                   ctl_color_off(ctl), lacks);
 }
 
-/* Each step stands below its parent in the list, too: this ends. */
+/* The recursion ends, because each step comes after its parent in the list. */
 static void print_below(const struct ctl *ctl, const struct steps *steps, size_t parent, int indent)
 {
     for (size_t i = parent; i < steps->count; i++)

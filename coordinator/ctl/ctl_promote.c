@@ -1,5 +1,5 @@
-/* The commands that move or steer a service. A move is followed step by step. A gate's no is printed with the exact override; an override is typed, never a habit:
- * --force names each gate, --reason says why, and the service's name is typed at the prompt or given by --confirm. */
+/* The commands that move or steer a service. A move is followed step by step. A refusal by a gate is printed with the exact override. Overriding takes effort
+ * on purpose: --force names each gate, --reason says why, and the service's name is typed at the prompt or given by --confirm. */
 #include "ctl/ctl.h"
 
 #include "base/text.h"
@@ -12,7 +12,7 @@
 
 #define FOLLOW_MS 200
 #define FOLLOW_TIMEOUT_MS_DEFAULT 600000
-#define QUIET_MS 1500          /* of waiting before it is said what for */
+#define QUIET_MS 1500          /* a wait is printed only when it has lasted this long */
 #define HOME_MS_DEFAULT 600000 /* a copy of the database may take longer: then failback is typed again */
 #define WHOLE_MS                                                                                                       \
     20000 /* for the old primary to be a standby; it takes two or three seconds where its node may do that */
@@ -260,7 +260,7 @@ int ctl_rejoin(const struct ctl *ctl)
 
 /* ---- switchover and failback ---- */
 
-/* Until the site could take over; says what is in the way, each time that it is something else. */
+/* Waits until the site could take over, and prints each new obstacle. */
 static bool await_ready(const struct ctl *ctl, const char *site, int64_t patience_ms)
 {
     int64_t began_us = clock_now_us();

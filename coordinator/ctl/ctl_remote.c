@@ -1,5 +1,5 @@
-/* The way to the node: its socket here, or one of several servers under TLS. A server that cannot be reached is said and the next one is asked; whatever one
- * answers is the answer. Only what was surely not received is given to another. */
+/* Reaches a node through the local socket, or through one of several servers under TLS. When a server cannot be reached, that is printed and the next one is
+ * asked; any answer is final. A request goes to another server only when it surely was not received. */
 #include "ctl/ctl.h"
 
 #include "base/check.h"
@@ -27,7 +27,7 @@ struct ctl_remote {
     char certificate[PATH_MAX_BYTES], key[PATH_MAX_BYTES], authority[PATH_MAX_BYTES];
     bool complete;           /* all three are named */
     struct tls_context *tls; /* made at the first request */
-    bool asked;              /* a server: what was refused is not refused here */
+    bool asked;              /* a server was asked, so a refusal came from there and not from a local check */
 };
 
 static void name_file(char out[PATH_MAX_BYTES], const char *given, const char *directory, const char *file)
@@ -64,7 +64,7 @@ void ctl_remote_destroy(struct ctl_remote *remote)
     free(remote);
 }
 
-/* What the servers would only refuse with one word is said here with the day. */
+/* A server would refuse such a certificate with one word; checked here, the message can name the date. */
 static enum status check_validity(const struct ctl_remote *r, struct error *err)
 {
     struct tls_validity validity = tls_context_validity(r->tls);

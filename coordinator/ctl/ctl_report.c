@@ -1,4 +1,4 @@
-/* coordctl report: gets the record of an operation and writes it down; report verify: is what was written down what a node has signed? */
+/* coordctl report prints the record of an operation. coordctl report verify checks that a report is what a node has signed. */
 #include "ctl/ctl_report.h"
 
 #include "base/check.h"
@@ -118,7 +118,7 @@ int ctl_report(const struct ctl *ctl)
 
 /* ---- report verify ---- */
 
-/* The signed text says only what it says itself: whatever else stands in the file must follow from it. */
+/* Only the record is signed, so the page around it must be exactly what that record produces. */
 static int compare(const struct ctl *ctl, const char *path, const char *file, const struct json_t *record,
                    const char *pem)
 {
@@ -190,7 +190,7 @@ static void add_link(struct links *links, struct link link, const char *previous
     links->all[links->count++] = link;
 }
 
-/* The digest before it is read from the text that is hashed. An operation that has not ended is no link. */
+/* The previous digest is read from the hashed text itself. An operation that has not ended is no link. */
 static void add_links(struct links *links, const char *path, const struct json_t *record, const char *pem)
 {
     static const char lead[] = "previous=";

@@ -10,7 +10,7 @@ void ctl_report_page(const struct ctl *ctl, bool html, const struct json_t *reco
 /* The moment from which a report counts: the last sign of life of a primary that was lost, else the start. */
 int64_t ctl_report_zero_ms(const struct json_t *record);
 
-/* A sentence: the database may take writes long before the application serves. */
+/* Writes the sentence about the whole recovery time: the database may take writes long before the application serves. */
 void ctl_report_recovery(struct ctl_page *page, const struct json_t *move, const struct json_t *objective);
 /* Two sections that each move has. */
 void ctl_report_phases(struct ctl_page *page, const char *heading, const struct json_t *record);

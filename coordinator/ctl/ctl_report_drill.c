@@ -1,4 +1,4 @@
-/* What the report of a drill says first: was it good enough, there and back? Then each of its moves. */
+/* The report of a drill: first whether both moves met the objectives, then each move. */
 #include "ctl/ctl_report.h"
 
 #include "base/text.h"
@@ -37,7 +37,7 @@ static struct ctl_text lost_text(const struct json_t *move)
     return bytes > 0 ? ctl_report_size(bytes) : ctl_format("%s", bytes == 0 ? "none seen" : "not known");
 }
 
-/* The sentence that whoever reads no further takes home. */
+/* The summary, for readers who stop after the first lines. */
 static void say_result(struct ctl_page *page, const struct json_t *record)
 {
     const struct json_t *moves = json_look(record, "moves"), *drill = drill_of(record);

@@ -85,7 +85,7 @@ static void say_closed(struct ctl_page *page, const struct json_t *record)
                       from.text, ctl_utc(since_ms + closed_ms, false).text);
 }
 
-/* What was wanted, as it is configured now. */
+/* The objectives, as they are configured now. */
 static void say_objectives(struct ctl_page *page, const struct json_t *record)
 {
     const struct json_t *objective = json_look(record, "objective");
@@ -323,7 +323,7 @@ static bool is_deviation(const struct json_t *event)
         ctl_word(event, "fact"));
 }
 
-/* A drill stops servers on purpose: what each node thinks of that stays in the record. */
+/* A drill stops servers on purpose, so the page of a passed drill leaves out the nodes' opinions. They stay in the record. */
 static bool is_noise(const struct json_t *record, const struct json_t *event)
 {
     return ctl_is(json_look(record, "drill"), "phase", "passed") && ctl_is(event, "event", "opinion");

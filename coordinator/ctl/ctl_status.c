@@ -14,7 +14,7 @@
 #define WRAP_INDENT 6
 #define WHY_LINES 20 /* so that the answer, which stands above them, stays on the screen */
 
-/* Only when there is something to do. */
+/* Prints a judgement only when it has a way out. */
 static void print_judgement(const struct ctl *ctl, const struct json_t *judgement)
 {
     const char *way_out = json_look_text(judgement, "way_out");
@@ -175,7 +175,7 @@ static void print_what_is_left(const struct ctl *ctl, const struct json_t *opera
                   people ? ", plus the time that people take" : "");
 }
 
-/* The steps alone: what it waits for stands in the service's summary. Whoever watches gets only those that are open, in fewer columns. */
+/* Prints only the steps; what the operation waits for is in the service's summary. --watch shows only the open steps, in fewer columns. */
 static void print_operation(const struct ctl *ctl, const struct json_t *operation)
 {
     static const char *const headings[] = { "STEP", "SITE", "STATE", "NODE", "ATTEMPT", "TIME", "EXPECTED", "DETAIL" };
@@ -295,7 +295,7 @@ static size_t fitting_bytes(const char *text, int columns)
     return at;
 }
 
-/* Nothing scrolls, since what matters most stands at the top. The time shows when a node that hangs has answered last. */
+/* Nothing scrolls, since what matters most is at the top. If the node hangs, the time at the bottom shows when it answered last. */
 static void draw(const struct ctl *ctl, const struct winsize *size)
 {
     struct ctl to_memory = *ctl;
@@ -368,7 +368,7 @@ void ctl_gates(const struct ctl *ctl, const struct json_t *why)
     ctl_print(ctl, "%s", separator[0] == ',' ? "\n" : "");
 }
 
-/* What mode shadow is for. */
+/* Lists the failovers that mode shadow would have started. */
 static void print_shadow(const struct ctl *ctl, const struct json_t *lines)
 {
 
