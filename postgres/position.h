@@ -5,32 +5,22 @@
 #ifndef COORD_POSTGRES_POSITION_H
 #define COORD_POSTGRES_POSITION_H
 
-#include <stdbool.h>
-#include <stdint.h>
-#include <uv.h>
+#include <inttypes.h>
 
-#include "base/status.h"
-#include "postgres/wal_position.h"
+#include "postgres/session.h"
 
-struct server_state {
-    uint64_t system_identifier;
-    bool in_recovery;             /* true: a standby (or a server in crash or point-in-time recovery) */
-    struct wal_position position; /* a primary's current, or a standby's greatest held */
-    uint64_t received_lsn;        /* 0: none since its start */
-    uint64_t replayed_lsn;        /* 0 on a primary that never recovered */
-    bool receiver_running;        /* a WAL receiver process exists */
-    bool receiver_streaming;      /* and it streams */
-    uint32_t checkpoint_timeline; /* the control file's; may lag behind a promotion until the next checkpoint */
-};
+/* An LSN as PostgreSQL prints it: "16/B374D848". */
+#define LSN_FORMAT "%" PRIX32 "/%" PRIX32
+#define LSN_ARGS(lsn) (uint32_t)((lsn) >> 32), (uint32_t)(lsn)
 
-/* `state` is NULL when err is set. */
-typedef void (*position_cb)(void *ctx, const struct server_state *state, const struct error *err);
+/* Fills `position`, `in_recovery` and the receiver's two members. */
+struct session *position_begin(struct session_request request);
+/* The same, but a standby is read again until it has received up to `lsn` or `wait_ms` have passed. The caller must compare the result. */
+struct session *position_await_begin(struct session_request request, uint64_t lsn, uint32_t wait_ms);
 
-struct position_query; /* frees itself after `done` */
-
-/* Copies `conninfo`. Valid until `done` returns. Never NULL. */
-struct position_query *position_begin(uv_loop_t *loop, const char *conninfo, uint32_t timeout_ms, position_cb done,
-                                      void *ctx);
-void position_cancel(struct position_query *p);
+/* For other operations: the query, and how its answer gets into the session's result. An unexpected answer sets the session's `err` to
+ * STATUS_CORRUPT. */
+extern const char *const position_sql;
+enum status position_read(struct session *s);
 
 #endif

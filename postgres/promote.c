@@ -1,200 +1,130 @@
 #include "postgres/promote.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/check.h"
+#include "base/text.h"
 #include "io/clock.h"
-#include "postgres/position_query.h"
-#include "postgres/session.h"
+#include "postgres/position.h"
 
 /* The startup process, when its receiver has just ended, sleeps out wal_retrieve_retry_interval before it looks at the request: 5 s by
  * default. A short one, set before, bounds that; the old value is put back on the new primary. */
-#define PROMOTE_RETRY_INTERVAL_MS 100
+#define RETRY_INTERVAL_MS "100"
 
-/* What the next step begins with; the answer to the one before it is in. */
+/* In their order. Each begins when the answer to the one before it is in. */
 enum promote_phase { LOOK, NAMES, INTERVAL, RELOAD, PROMOTE, ASK, ASKED, RESTORE, RESTORED, POSITION, LAST };
 
 struct promote {
     struct session session;
-    enum promote_phase phase;
-    char *names; /* NULL: left as it is */
+    enum promote_phase phase; /* the next one */
     bool set_names;
     bool set_interval;
-    bool requested;    /* pg_promote was sent: from here on the promotion may happen */
-    char interval[32]; /* the value to put back */
-    int64_t requested_us;
-    struct promote_result result;
-    char sql[1024];
-    promote_cb done;
-    void *ctx;
+    char interval[32];    /* the value to put back */
+    int64_t requested_us; /* 0: pg_promote was not sent yet */
 };
 
 static const char look_sql[] =
-    "SELECT pg_is_in_recovery(), current_setting('synchronous_standby_names'),"
+    "SELECT pg_is_in_recovery(), current_setting('synchronous_standby_names') <> '',"
     " current_setting('wal_retrieve_retry_interval'),"
-    " (SELECT setting::int > $1::int FROM pg_settings WHERE name = 'wal_retrieve_retry_interval')";
-
-static void on_closed(void *operation)
-{
-    struct promote *p = operation;
-    const struct error *err = error_or_null(&p->session.err);
-
-    p->done(p->ctx, err == NULL ? &p->result : NULL, err);
-    free(p->names);
-    free(p);
-}
-
-static void alter(struct promote *p, const char *name, const char *value)
-{
-    if (!session_alter_text(p->sql, sizeof p->sql, name, value)) {
-        (void)error_set(&p->session.err, STATUS_FULL, "the value of %s is too long", name);
-        session_next(&p->session);
-        return;
-    }
-    session_query(&p->session, p->sql, NULL, 0);
-}
-
-static void look_begin(struct promote *p)
-{
-    char limit[12];
-    const char *params[1] = { limit };
-
-    (void)snprintf(limit, sizeof limit, "%d", PROMOTE_RETRY_INTERVAL_MS);
-    session_query(&p->session, look_sql, params, 1);
-}
+    " (SELECT setting::int > " RETRY_INTERVAL_MS " FROM pg_settings WHERE name = 'wal_retrieve_retry_interval')";
 
 /* The answer to LOOK: what must be set before the promotion? */
 static void look(struct promote *p)
 {
-    const struct session *s = &p->session;
-
-    p->result.already_primary = !session_flag(s, 0, 0);
-    p->set_names = p->names != NULL && strcmp(p->names, session_cell(s, 0, 1)) != 0;
-    p->set_interval = !p->result.already_primary && session_flag(s, 0, 3);
-    (void)snprintf(p->interval, sizeof p->interval, "%s", session_cell(s, 0, 2));
-}
-
-/* Sets one thing, or goes on without a round trip. */
-static void set_or_skip(struct promote *p, bool set, const char *name, const char *value)
-{
-    if (set)
-        alter(p, name, value);
-    else
-        session_next(&p->session);
-}
-
-static void step(struct promote *p)
-{
     struct session *s = &p->session;
 
-    switch (p->phase) {
+    s->result.already_primary = !session_flag(s, 0);
+    p->set_names = session_flag(s, 1);
+    p->set_interval = !s->result.already_primary && session_flag(s, 3);
+    text_set(p->interval, sizeof p->interval, "%s", session_cell(s, 2));
+}
+
+static void alter_if(struct session *s, bool needed, const char *name, const char *value)
+{
+    if (needed)
+        session_alter(s, name, value);
+    else
+        session_next(s);
+}
+
+static void reload_if(struct session *s, bool needed)
+{
+    if (needed)
+        session_reload(s);
+    else
+        session_next(s);
+}
+
+static void promote_step(struct session *s)
+{
+    struct promote *p = (struct promote *)s;
+
+    switch (p->phase++) {
     case LOOK:
-        p->phase = NAMES;
-        look_begin(p);
+        session_query(s, look_sql);
         return;
     case NAMES:
         look(p);
-        p->phase = INTERVAL;
-        set_or_skip(p, p->set_names, "synchronous_standby_names", p->names);
+        alter_if(s, p->set_names, "synchronous_standby_names", "");
         return;
     case INTERVAL:
-        p->phase = RELOAD;
-        set_or_skip(p, p->set_interval, "wal_retrieve_retry_interval", "100ms");
+        alter_if(s, p->set_interval, "wal_retrieve_retry_interval", RETRY_INTERVAL_MS "ms");
         return;
     case RELOAD:
-        p->phase = p->result.already_primary ? POSITION : PROMOTE;
-        if (p->set_names || p->set_interval)
-            session_query(s, "SELECT pg_reload_conf()", NULL, 0);
-        else
-            session_next(s);
+        if (s->result.already_primary)
+            p->phase = POSITION;
+        reload_if(s, p->set_names || p->set_interval);
         return;
     case PROMOTE:
-        p->phase = ASK;
-        p->requested = true;
         p->requested_us = clock_now_us();
-        session_query(s, "SELECT pg_promote(false)", NULL, 0);
+        session_query(s, "SELECT pg_promote(false)");
         return;
     case ASK:
-        p->phase = ASKED;
-        session_query(s, "SELECT pg_is_in_recovery()", NULL, 0);
+        session_query(s, "SELECT pg_is_in_recovery()");
         return;
     case ASKED:
-        if (session_flag(s, 0, 0)) {
+        if (session_flag(s, 0)) {
             p->phase = ASK;
             session_wait(s, SESSION_POLL_MS);
             return; /* still in recovery */
         }
-        p->result.duration_us = clock_now_us() - p->requested_us;
-        p->phase = RESTORE;
+        s->result.duration_us = clock_now_us() - p->requested_us;
         session_next(s);
         return;
     case RESTORE:
-        p->phase = RESTORED;
-        set_or_skip(p, p->set_interval, "wal_retrieve_retry_interval", p->interval);
+        alter_if(s, p->set_interval, "wal_retrieve_retry_interval", p->interval);
         return;
     case RESTORED:
-        p->phase = POSITION;
-        if (p->set_interval)
-            session_query(s, "SELECT pg_reload_conf()", NULL, 0);
-        else
-            session_next(s);
+        reload_if(s, p->set_interval);
         return;
     case POSITION:
-        p->phase = LAST;
-        session_query(s, position_sql, NULL, 0);
+        session_query(s, position_sql);
         return;
     case LAST:
-        if (position_read(s, &p->result.state, &s->err) == STATUS_OK && p->result.state.in_recovery)
+        if (position_read(s) == STATUS_OK && s->result.in_recovery)
             (void)error_set(&s->err, STATUS_FAILED, "the server is in recovery again after its promotion");
-        session_close(s, on_closed);
+        session_end(s);
         return;
     }
 }
 
-/* Another promotion of the same server was first: pg_promote says "recovery is not in progress" (55000). Asking shows which it is. */
-static bool lost_the_race(const struct promote *p)
+static void on_error(struct session *s)
 {
-    return p->phase == ASK && p->session.err.status == STATUS_FAILED && strcmp(p->session.sqlstate, "55000") == 0;
+    const struct promote *p = (struct promote *)s;
+
+    if (p->phase == ASK && s->err.status == STATUS_FAILED && strcmp(s->sqlstate, "55000") == 0) {
+        /* pg_promote says "recovery is not in progress": another promotion was first. ASK confirms that. */
+        s->err = ERROR_NONE;
+    } else if (p->requested_us != 0) {
+        (void)error_wrap(&s->err, "promotion was requested and may still happen");
+        if (s->err.status != STATUS_CANCELED)
+            s->err.status = STATUS_UNKNOWN;
+    }
 }
 
-static void promote_step(void *operation)
+struct session *promote_begin(struct session_request request)
 {
-    struct promote *p = operation;
-    struct error *err = &p->session.err;
+    struct session *s = session_begin(request, sizeof(struct promote), promote_step);
 
-    if (err->status != STATUS_OK && lost_the_race(p))
-        *err = ERROR_NONE;
-    if (err->status == STATUS_OK) {
-        step(p);
-        return; /* the next step continues */
-    }
-    if (p->requested) {
-        (void)error_wrap(err, "promotion was requested and may still happen");
-        if (err->status != STATUS_CANCELED)
-            err->status = STATUS_UNKNOWN;
-    }
-    session_close(&p->session, on_closed);
-}
-
-struct promote *promote_begin(uv_loop_t *loop, const struct promote_request *request, promote_cb done, void *ctx)
-{
-    struct promote *p = calloc(1, sizeof *p);
-
-    ASSERT(p != NULL); /* a node without memory for one operation is of no use: its peers go on without it */
-    if (request->synchronous_standby_names != NULL) {
-        p->names = strdup(request->synchronous_standby_names);
-        ASSERT(p->names != NULL);
-    }
-    p->done = done;
-    p->ctx = ctx;
-    session_open(&p->session, loop, request->conninfo, NULL, request->timeout_ms, promote_step, p);
-    return p;
-}
-
-void promote_cancel(struct promote *p)
-{
-    session_cancel(&p->session);
+    s->on_error = on_error;
+    return s;
 }

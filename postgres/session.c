@@ -8,49 +8,40 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "io/clock.h"
+#include "postgres/saved_settings.h"
 
 #define TOO_MANY_CONNECTIONS "53300"
-
-static void on_timer(uv_timer_t *timer);
+#define ALTER_MAX_BYTES (2 * SAVED_CONNINFO_MAX + 64) /* the longest value, with every character escaped */
 
 static uint32_t left_ms(const struct session *s)
 {
-    uint64_t left = clock_left_ms(s->t0_us, s->timeout_ms);
-
-    return left > UINT32_MAX ? UINT32_MAX : (uint32_t)left;
+    return (uint32_t)clock_left_ms(s->t0_us, s->timeout_ms);
 }
 
-static void step(struct session *s)
+static void drive(struct session *s)
 {
     if (s->canceled)
         (void)error_set(&s->err, STATUS_CANCELED, "canceled");
-    s->step(s->operation);
+    if (s->err.status != STATUS_OK && s->on_error != NULL)
+        s->on_error(s);
+    if (s->err.status != STATUS_OK)
+        session_end(s);
+    else
+        s->step(s);
 }
 
-static void timer_set(struct session *s, uint64_t after_ms)
+void session_resume(struct session *s, const struct error *err)
 {
-    int failed;
-
-    uv_update_time(s->loop);
-    failed = uv_timer_start(&s->timer, on_timer, after_ms, 0);
-    ASSERT(failed == 0); /* only a closing timer does not start */
-}
-
-bool session_alive(struct session *s)
-{
-    if (s->canceled)
-        (void)error_set(&s->err, STATUS_CANCELED, "canceled");
-    else if (s->err.status == STATUS_OK && left_ms(s) == 0)
+    if (s->err.status == STATUS_OK && left_ms(s) == 0)
         (void)error_set(&s->err, STATUS_TIMED_OUT, "not done within %" PRIu32 " ms", s->timeout_ms);
-    return s->err.status == STATUS_OK;
+    if (s->err.status == STATUS_OK && err != NULL)
+        s->err = *err;
+    drive(s);
 }
 
 static void on_timer(uv_timer_t *timer)
 {
-    struct session *s = timer->data;
-
-    (void)session_alive(s);
-    step(s);
+    session_resume(timer->data, NULL);
 }
 
 static void on_connected(void *ctx, const char *sqlstate, const struct error *err)
@@ -59,72 +50,81 @@ static void on_connected(void *ctx, const char *sqlstate, const struct error *er
 
     if (err != NULL) {
         s->err = *err;
-        (void)text_copy(s->sqlstate, sizeof s->sqlstate, sqlstate);
         if (strcmp(sqlstate, TOO_MANY_CONNECTIONS) == 0)
             (void)error_set(&s->err, STATUS_REFUSED,
                             "its clients have taken every connection: end some, and ALTER ROLE ... CONNECTION LIMIT");
         (void)error_wrap(&s->err, "PostgreSQL");
     }
-    step(s);
+    drive(s);
 }
 
-static void on_answer(void *ctx, const struct pg_result *result, const struct error *err)
+static void on_answer(void *ctx, const struct pg_result *answer, const struct error *err)
 {
     struct session *s = ctx;
 
     if (err != NULL) {
         s->err = *err;
-        (void)text_copy(s->sqlstate, sizeof s->sqlstate, result->sqlstate);
+        (void)text_copy(s->sqlstate, sizeof s->sqlstate, answer->sqlstate);
         (void)error_wrap(&s->err, "PostgreSQL");
     }
-    s->result = result;
-    step(s);
+    s->answer = answer;
+    drive(s);
 }
 
-void session_open(struct session *s, uv_loop_t *loop, const char *conninfo, const char *options, uint32_t timeout_ms,
-                  void (*step_fn)(void *operation), void *operation)
+void *session_begin(struct session_request request, size_t size_bytes, void (*step)(struct session *s))
 {
-    int failed;
+    struct session *s = calloc(1, size_bytes);
 
-    memset(s, 0, sizeof *s);
-    s->loop = loop;
-    s->options = options;
-    s->t0_us = clock_now_us();
-    s->timeout_ms = timeout_ms;
-    s->step = step_fn;
-    s->operation = operation;
-    failed = uv_timer_init(loop, &s->timer);
-    ASSERT(failed == 0); /* cannot fail on Linux */
+    ASSERT(s != NULL); /* a node without memory for one operation is of no use: its peers go on without it */
+    s->pg = pg_create(request.loop);
+    ASSERT(s->pg != NULL);
+    ASSERT(uv_timer_init(request.loop, &s->timer) == 0);
     s->timer.data = s;
-    s->conninfo = strdup(conninfo);
-    s->pg = pg_create(loop);
-    s->handles_open = s->pg == NULL ? 1 : 2;
-    if (s->pg == NULL || s->conninfo == NULL) {
-        (void)error_set(&s->err, STATUS_FAILED, "out of memory");
-        session_next(s);
-        return; /* on_timer continues */
-    }
-    pg_connect_begin(s->pg, s->conninfo, options, left_ms(s), on_connected, s);
+    s->t0_us = clock_now_us();
+    s->timeout_ms = request.timeout_ms;
+    s->size_bytes = size_bytes;
+    s->step = step;
+    s->done = request.done;
+    s->ctx = request.ctx;
+    pg_connect_begin(s->pg, request.conninfo, NULL, left_ms(s), on_connected, s);
+    return s;
 }
 
-void session_query(struct session *s, const char *sql, const char *const *params, uint32_t param_count)
+void session_query(struct session *s, const char *sql)
 {
-    s->result = NULL;
-    pg_query_begin(s->pg, sql, params, param_count, left_ms(s), on_answer, s);
+    s->answer = NULL;
+    pg_query_begin(s->pg, sql, NULL, 0, left_ms(s), on_answer, s);
+}
+
+void session_alter(struct session *s, const char *name, const char *value)
+{
+    char sql[ALTER_MAX_BYTES];
+
+    if (session_alter_text(sql, sizeof sql, name, value)) {
+        session_query(s, sql);
+    } else {
+        (void)error_set(&s->err, STATUS_FULL, "the value of %s is too long", name);
+        session_next(s);
+    }
+}
+
+void session_reload(struct session *s)
+{
+    session_query(s, "SELECT pg_reload_conf()");
 }
 
 void session_wait(struct session *s, uint32_t wait_ms)
 {
     uint32_t left = left_ms(s);
 
-    s->result = NULL;
-    timer_set(s, wait_ms < left ? wait_ms : left);
+    s->answer = NULL;
+    uv_update_time(s->timer.loop);
+    ASSERT(uv_timer_start(&s->timer, on_timer, wait_ms < left ? wait_ms : left, 0) == 0);
 }
 
 void session_next(struct session *s)
 {
-    s->result = NULL;
-    timer_set(s, 0);
+    session_wait(s, 0);
 }
 
 void session_cancel(struct session *s)
@@ -132,54 +132,49 @@ void session_cancel(struct session *s)
     if (s->canceled || s->closing)
         return;
     s->canceled = true;
-    if (s->pg != NULL && pg_is_busy(s->pg))
+    if (pg_is_busy(s->pg))
         pg_cancel(s->pg);
     else if (uv_is_active((const uv_handle_t *)&s->timer))
-        timer_set(s, 0);
-    /* Otherwise something outside the session is under way: its callback asks session_alive. */
-}
-
-static void handle_closed(struct session *s)
-{
-    s->handles_open--;
-    if (s->handles_open > 0)
-        return; /* the next one continues */
-    free(s->conninfo);
-    s->closed(s->operation);
+        session_next(s);
+    /* Otherwise work outside the session is under way, and session_resume() continues. */
 }
 
 static void on_timer_closed(uv_handle_t *handle)
 {
-    handle_closed(handle->data);
+    struct session *s = handle->data;
+    const struct error *err = error_or_null(&s->err);
+
+    s->done(s->ctx, err == NULL ? &s->result : NULL, err);
+    explicit_bzero(s, s->size_bytes); /* sever holds a password */
+    free(s);
 }
 
 static void on_pg_closed(void *ctx)
 {
-    handle_closed(ctx);
-}
+    struct session *s = ctx;
 
-void session_close(struct session *s, void (*closed)(void *operation))
-{
-    ASSERT(!s->closing);
-    s->closing = true;
-    s->closed = closed;
-    if (s->pg != NULL)
-        pg_destroy(s->pg, on_pg_closed, s);
     uv_close((uv_handle_t *)&s->timer, on_timer_closed);
 }
 
-const char *session_cell(const struct session *s, uint32_t row, uint32_t column)
+void session_end(struct session *s)
 {
-    const struct pg_result *r = s->result;
-
-    if (r == NULL || row >= r->row_count || column >= r->column_count || r->cells[row][column] == NULL)
-        return "";
-    return r->cells[row][column];
+    ASSERT(!s->closing);
+    s->closing = true;
+    pg_destroy(s->pg, on_pg_closed, s);
 }
 
-bool session_flag(const struct session *s, uint32_t row, uint32_t column)
+const char *session_cell(const struct session *s, uint32_t column)
 {
-    return strcmp(session_cell(s, row, column), "t") == 0;
+    const struct pg_result *r = s->answer;
+
+    if (r == NULL || r->row_count == 0 || column >= r->column_count || r->cells[0][column] == NULL)
+        return "";
+    return r->cells[0][column];
+}
+
+bool session_flag(const struct session *s, uint32_t column)
+{
+    return strcmp(session_cell(s, column), "t") == 0;
 }
 
 bool session_alter_text(char *out, size_t capacity_bytes, const char *name, const char *value)

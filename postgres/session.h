@@ -1,8 +1,5 @@
-/* What every operation of this room is made of: one connection, one deadline for the whole, and a step function that is called after each
- * answer and each wait. For the files of this room alone.
- *
- * The operation's step looks at `err` first: once it is set (a failed query, the deadline, a cancel) the operation has only to call
- * session_close, whose `closed` brings `done`. */
+/* The life cycle that all operations of this folder share: one connection, one deadline for the whole operation, and a step function that is
+ * called after each answer and each wait. A failed query, the deadline or a cancel ends the operation without another step. */
 #ifndef COORD_POSTGRES_SESSION_H
 #define COORD_POSTGRES_SESSION_H
 
@@ -12,55 +9,77 @@
 #include <uv.h>
 
 #include "base/status.h"
+#include "core/operation.h"
 #include "io/pg.h"
 
-#define SESSION_POLL_MS                                                                                                \
-    5 /* how often a change in the server is looked for: short beside a failover, cheap beside a query */
+/* How often the server is polled for a change: short compared with a failover, cheap compared with a query. */
+#define SESSION_POLL_MS 5
 
-struct session {
+/* What an operation found. Its header says which members it fills. */
+struct session_result {
+    struct position position; /* a primary's current one, or the greatest that a standby holds; without a gap */
+    bool in_recovery;         /* a standby, or a server in crash or point-in-time recovery */
+    bool receiver_running;    /* a WAL receiver process exists */
+    bool receiver_streaming;
+    bool already_primary;
+    int64_t duration_us;
+};
+
+/* Fires once, later; then the session frees itself. `result` is NULL when `err` is set. */
+typedef void (*session_cb)(void *ctx, const struct session_result *result, const struct error *err);
+
+struct session_request { /* copied */
     uv_loop_t *loop;
+    const char *conninfo;
+    uint32_t timeout_ms; /* of the whole operation */
+    session_cb done;
+    void *ctx;
+};
+
+/* The first member of each operation's own struct. */
+struct session {
     struct pg *pg;
-    uv_timer_t timer; /* waits, and the first step */
-    char *conninfo;
-    const char *options;
+    uv_timer_t timer;
     int64_t t0_us;
     uint32_t timeout_ms;
-    uint32_t handles_open;
+    size_t size_bytes;
     bool canceled;
     bool closing;
     struct error err;
     char sqlstate[6];               /* of the last failure */
-    const struct pg_result *result; /* of the last query; only within the step that follows it */
-    void (*step)(void *operation);
-    void (*closed)(void *operation);
-    void *operation;
+    const struct pg_result *answer; /* of the last query; valid only within the step that follows it */
+    void (*step)(struct session *s);
+    void (*on_error)(struct session *s); /* may be NULL; may reword `err`, or clear it so that the steps go on */
+    struct session_result result;
+    session_cb done;
+    void *ctx;
 };
 
-/* Connects; the first step follows. `conninfo` is copied, `options` is borrowed for the session's life. */
-void session_open(struct session *s, uv_loop_t *loop, const char *conninfo, const char *options, uint32_t timeout_ms,
-                  void (*step)(void *operation), void *operation);
-
-/* Each of the three: a step follows, later. A failed query sets `err`. */
-void session_query(struct session *s, const char *sql, const char *const *params, uint32_t param_count);
-void session_wait(struct session *s, uint32_t wait_ms);
-/* A step follows in the loop's next round: for what has no answer to wait for. */
-void session_next(struct session *s);
-
-/* What is under way ends with STATUS_CANCELED, in a step. */
+/* `done` gets STATUS_CANCELED, unless the operation has ended already. */
 void session_cancel(struct session *s);
 
-/* For an operation whose step was called back by something other than the session: may it go on? Sets `err` on cancel or deadline. */
-bool session_alive(struct session *s);
+/* --- for the operations --- */
 
-/* Then `closed` fires once, later; the operation frees itself there. */
-void session_close(struct session *s, void (*closed)(void *operation));
+/* Gives `size_bytes` of zeroed memory that begins with the session, and connects. The first step follows later. Never NULL. */
+void *session_begin(struct session_request request, size_t size_bytes, void (*step)(struct session *s));
 
-/* The cell as text; "" for null and for what is outside the answer. */
-const char *session_cell(const struct session *s, uint32_t row, uint32_t column);
-/* "t" is true. */
-bool session_flag(const struct session *s, uint32_t row, uint32_t column);
+/* Each step ends with exactly one of the next six calls, or with work outside the session that leads to session_resume(). */
+void session_query(struct session *s, const char *sql);
+void session_alter(struct session *s, const char *name, const char *value); /* ALTER SYSTEM SET */
+void session_reload(struct session *s);
+void session_wait(struct session *s, uint32_t wait_ms);
+void session_next(struct session *s); /* the next step, without a query */
+void session_end(struct session *s);  /* with `err` if that is set, else with `result` */
 
-/* ALTER SYSTEM SET name = 'value', for a value that may hold anything. False when it does not fit. */
+/* Goes on after work outside the session. `err`: how that work failed, or NULL. */
+void session_resume(struct session *s, const struct error *err);
+
+/* A cell of the answer's first row; "" for null and for a cell outside the answer. */
+const char *session_cell(const struct session *s, uint32_t column);
+/* Is the cell "t"? */
+bool session_flag(const struct session *s, uint32_t column);
+
+/* ALTER SYSTEM SET name = 'value', for a value that may hold any character. False when the statement does not fit. */
 bool session_alter_text(char *out, size_t capacity_bytes, const char *name, const char *value);
 
 #endif

@@ -1,26 +1,23 @@
 #include "postgres/sever.h"
 
-#include <inttypes.h>
-#include <stdlib.h>
-#include <string.h>
+#include <limits.h>
 
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/limits.h"
 #include "base/text.h"
 #include "io/disk_file.h"
-#include "postgres/position_query.h"
+#include "postgres/position.h"
 #include "postgres/saved_settings.h"
-#include "postgres/session.h"
 
 /* The receiver must be absent in this many looks in a row: the startup process may just have asked for one when the reload reached it,
  * and ends that one too. */
 #define GONE_LOOKS 3
 
-#define SEVERED_RETRY_INTERVAL                                                                                         \
-    "100ms" /* bounds how long a promotion may sleep after the receiver ended; the default is 5 s */
+/* Bounds how long a promotion may sleep after the receiver has ended; the default is 5 s. */
+#define SEVERED_RETRY_INTERVAL "100ms"
 
-/* What the next step begins with; the answer to the one before it is in. */
+/* In their order. Each begins when the answer to the one before it is in. */
 enum sever_phase { LOOK, SAVE, SET_CONNINFO, SET_INTERVAL, RELOAD, GONE, GONE_WAIT, POSITION, LAST };
 enum unsever_phase {
     BACK_LOAD,
@@ -33,249 +30,177 @@ enum unsever_phase {
     BACK_LAST
 };
 
-enum file_work { FILE_SAVE, FILE_LOAD, FILE_FORGET };
-
 struct sever {
     struct session session;
-    bool reverse;
-    enum sever_phase phase;
+    enum sever_phase phase; /* the next one */
     enum unsever_phase back_phase;
     uint32_t gone_count;
-    char *saved_path;
+    char saved_path[PATH_MAX];
     char slot[NAME_MAX_BYTES];
     struct saved_settings saved;
-    uv_work_t work; /* reads or writes the saved settings */
-    enum file_work work_kind;
-    enum status work_status;
+    uv_work_t work; /* on the file of saved settings */
     struct error work_err;
-    struct server_state state;
-    char sql[SAVED_CONNINFO_MAX * 2 + 64];
-    sever_cb done;
-    void *ctx;
 };
 
 static const char look_sql[] =
     "SELECT pg_is_in_recovery(), current_setting('primary_conninfo'),"
     " current_setting('wal_retrieve_retry_interval'),"
     " pg_has_role(current_user, 'pg_read_all_stats', 'USAGE'), current_setting('primary_slot_name')";
+enum look_column { IN_RECOVERY, CONNINFO, INTERVAL, SEES_RECEIVER, SLOT };
+
 static const char gone_sql[] = "SELECT NOT EXISTS (SELECT 1 FROM pg_stat_activity WHERE backend_type = 'walreceiver')";
 
-static void sever_step(void *operation);
-
-static void on_closed(void *operation)
+static void file_save(uv_work_t *work)
 {
-    struct sever *s = operation;
-    const struct error *err = error_or_null(&s->session.err);
+    struct sever *v = work->data;
 
-    s->done(s->ctx, err == NULL ? &s->state : NULL, err);
-    memset(&s->saved, 0, sizeof s->saved);
-    free(s->saved_path);
-    free(s);
+    (void)saved_settings_write(v->saved_path, &v->saved, &v->work_err);
 }
 
-static void on_work(uv_work_t *work)
+static void file_load(uv_work_t *work)
 {
-    struct sever *s = work->data;
+    struct sever *v = work->data;
 
-    if (s->work_kind == FILE_SAVE)
-        s->work_status = saved_settings_write(s->saved_path, &s->saved, &s->work_err);
-    else if (s->work_kind == FILE_LOAD)
-        s->work_status = saved_settings_read(s->saved_path, &s->saved, &s->work_err);
-    else
-        s->work_status = disk_file_remove(s->saved_path, &s->work_err);
+    (void)saved_settings_read(v->saved_path, &v->saved, &v->work_err);
+}
+
+static void file_forget(uv_work_t *work)
+{
+    struct sever *v = work->data;
+
+    (void)disk_file_remove(v->saved_path, &v->work_err);
 }
 
 static void on_worked(uv_work_t *work, int uv_status)
 {
-    struct sever *s = work->data;
+    struct sever *v = work->data;
 
     (void)uv_status; /* work is never canceled */
-    if (session_alive(&s->session) && s->work_status != STATUS_OK && s->work_status != STATUS_NOT_FOUND)
-        s->session.err = s->work_err;
-    sever_step(s);
+    session_resume(&v->session, v->work_err.status == STATUS_NOT_FOUND ? NULL : error_or_null(&v->work_err));
 }
 
-static void work_begin(struct sever *s, enum file_work kind)
+static void work_begin(struct sever *v, uv_work_cb work)
 {
-    int failed;
-
-    s->work.data = s;
-    s->work_kind = kind;
-    s->work_err = ERROR_NONE;
-    failed = uv_queue_work(s->session.loop, &s->work, on_work, on_worked);
-    ASSERT(failed == 0); /* fails only without a work function */
+    v->work.data = v;
+    v->work_err = ERROR_NONE;
+    ASSERT(uv_queue_work(v->session.timer.loop, &v->work, work, on_worked) == 0);
 }
 
-static void alter(struct sever *s, const char *name, const char *value)
+/* The answer to LOOK: may this server be severed? */
+static enum status look(struct sever *v)
 {
-    if (!session_alter_text(s->sql, sizeof s->sql, name, value)) {
-        (void)error_set(&s->session.err, STATUS_FULL, "the value of %s is too long", name);
-        session_next(&s->session);
-        return;
-    }
-    session_query(&s->session, s->sql, NULL, 0);
+    struct session *s = &v->session;
+
+    if (v->slot[0] != '\0' && (!session_flag(s, IN_RECOVERY) || !text_equal(v->slot, session_cell(s, SLOT))))
+        return error_set(&s->err, STATUS_FAILED,
+                         "this is not the standby that has confirmed the writes: that one has primary_slot_name = '%s'",
+                         v->slot);
+    if (!session_flag(s, IN_RECOVERY))
+        return error_set(&s->err, STATUS_REFUSED, "the server is a primary: only a standby is severed");
+    if (!session_flag(s, SEES_RECEIVER))
+        return error_set(&s->err, STATUS_REFUSED,
+                         "the role needs pg_monitor: without it a running WAL receiver looks absent");
+    if (!text_copy(v->saved.primary_conninfo, sizeof v->saved.primary_conninfo, session_cell(s, CONNINFO)) ||
+        !text_copy(v->saved.retry_interval, sizeof v->saved.retry_interval, session_cell(s, INTERVAL)))
+        return error_set(&s->err, STATUS_FULL, "primary_conninfo is too long to be saved");
+    return STATUS_OK;
 }
 
-/* The answer to LOOK. True when there is something to save. */
-static bool look(struct sever *s)
+static void sever_step(struct session *s)
 {
-    struct session *session = &s->session;
+    struct sever *v = (struct sever *)s;
 
-    if (s->slot[0] != '\0' && (!session_flag(session, 0, 0) || !text_equal(s->slot, session_cell(session, 0, 4)))) {
-        (void)error_set(&session->err, STATUS_FAILED,
-                        "this is not the standby that has confirmed the writes: that one has primary_slot_name = '%s'",
-                        s->slot);
-        return false;
-    }
-    if (!session_flag(session, 0, 0)) {
-        (void)error_set(&session->err, STATUS_REFUSED, "the server is a primary: only a standby is severed");
-        return false;
-    }
-    if (!session_flag(session, 0, 3)) {
-        (void)error_set(&session->err, STATUS_REFUSED,
-                        "the role needs pg_monitor: without it a running WAL receiver looks absent");
-        return false;
-    }
-    if (session_cell(session, 0, 1)[0] == '\0')
-        return false; /* severed before, or never fed by a receiver */
-    if (!text_copy(s->saved.primary_conninfo, sizeof s->saved.primary_conninfo, session_cell(session, 0, 1)) ||
-        !text_copy(s->saved.retry_interval, sizeof s->saved.retry_interval, session_cell(session, 0, 2)))
-        (void)error_set(&session->err, STATUS_FULL, "primary_conninfo is too long to be saved");
-    return true;
-}
-
-static void step_sever(struct sever *s)
-{
-    struct session *session = &s->session;
-
-    switch (s->phase) {
+    switch (v->phase++) {
     case LOOK:
-        s->phase = SAVE;
-        session_query(session, look_sql, NULL, 0);
+        session_query(s, look_sql);
         return;
     case SAVE:
-        s->phase = SET_CONNINFO;
-        if (look(s) && session->err.status == STATUS_OK)
-            work_begin(s, FILE_SAVE);
+        if (look(v) != STATUS_OK)
+            session_end(s);
+        else if (v->saved.primary_conninfo[0] == '\0')
+            session_next(s); /* severed before, or never fed by a receiver: nothing to save */
         else
-            session_next(session);
+            work_begin(v, file_save);
         return;
     case SET_CONNINFO:
-        s->phase = SET_INTERVAL;
-        alter(s, "primary_conninfo", "");
+        session_alter(s, "primary_conninfo", "");
         return;
     case SET_INTERVAL:
-        s->phase = RELOAD;
-        alter(s, "wal_retrieve_retry_interval", SEVERED_RETRY_INTERVAL);
+        session_alter(s, "wal_retrieve_retry_interval", SEVERED_RETRY_INTERVAL);
         return;
     case RELOAD:
-        s->phase = GONE;
-        session_query(session, "SELECT pg_reload_conf()", NULL, 0);
+        session_reload(s);
         return;
     case GONE:
-        s->phase = GONE_WAIT;
-        session_query(session, gone_sql, NULL, 0);
+        session_query(s, gone_sql);
         return;
     case GONE_WAIT:
-        s->gone_count = session_flag(session, 0, 0) ? s->gone_count + 1 : 0;
-        s->phase = s->gone_count < GONE_LOOKS ? GONE : POSITION;
-        session_wait(session, SESSION_POLL_MS);
+        v->gone_count = session_flag(s, 0) ? v->gone_count + 1 : 0;
+        v->phase = v->gone_count < GONE_LOOKS ? GONE : POSITION;
+        session_wait(s, SESSION_POLL_MS);
         return;
     case POSITION:
-        s->phase = LAST;
-        session_query(session, position_sql, NULL, 0);
+        session_query(s, position_sql);
         return;
     case LAST:
-        if (position_read(session, &s->state, &session->err) == STATUS_OK && s->state.receiver_running)
-            (void)error_set(&session->err, STATUS_FAILED,
-                            "the WAL receiver came back: something else sets primary_conninfo");
-        session_close(session, on_closed);
+        if (position_read(s) == STATUS_OK && s->result.receiver_running)
+            (void)error_set(&s->err, STATUS_FAILED, "the WAL receiver came back: something else sets primary_conninfo");
+        session_end(s);
         return;
     }
 }
 
-static void step_unsever(struct sever *s)
+static void unsever_step(struct session *s)
 {
-    struct session *session = &s->session;
+    struct sever *v = (struct sever *)s;
 
-    switch (s->back_phase) {
+    switch (v->back_phase++) {
     case BACK_LOAD:
-        s->back_phase = BACK_LOOK;
-        work_begin(s, FILE_LOAD);
+        work_begin(v, file_load);
         return;
     case BACK_LOOK:
-        /* Nothing saved: nothing to put back. */
-        s->back_phase = s->work_status == STATUS_NOT_FOUND ? BACK_POSITION : BACK_CONNINFO;
-        session_query(session, look_sql, NULL, 0);
+        if (v->work_err.status == STATUS_NOT_FOUND)
+            v->back_phase = BACK_POSITION; /* nothing was saved, so nothing is put back */
+        session_query(s, look_sql);
         return;
     case BACK_CONNINFO:
-        s->back_phase = BACK_INTERVAL;
-        if (session_cell(session, 0, 1)[0] == '\0')
-            alter(s, "primary_conninfo", s->saved.primary_conninfo);
+        if (session_cell(s, CONNINFO)[0] == '\0')
+            session_alter(s, "primary_conninfo", v->saved.primary_conninfo);
         else
-            session_next(session); /* somebody has set it since: theirs is newer */
+            session_next(s); /* somebody has set it since, and that value is newer */
         return;
     case BACK_INTERVAL:
-        s->back_phase = BACK_RELOAD;
-        alter(s, "wal_retrieve_retry_interval", s->saved.retry_interval);
+        session_alter(s, "wal_retrieve_retry_interval", v->saved.retry_interval);
         return;
     case BACK_RELOAD:
-        s->back_phase = BACK_FORGET;
-        session_query(session, "SELECT pg_reload_conf()", NULL, 0);
+        session_reload(s);
         return;
     case BACK_FORGET:
-        s->back_phase = BACK_POSITION;
-        work_begin(s, FILE_FORGET);
+        work_begin(v, file_forget);
         return;
     case BACK_POSITION:
-        s->back_phase = BACK_LAST;
-        session_query(session, position_sql, NULL, 0);
+        session_query(s, position_sql);
         return;
     case BACK_LAST:
-        (void)position_read(session, &s->state, &session->err);
-        session_close(session, on_closed);
+        (void)position_read(s);
+        session_end(s);
         return;
     }
 }
 
-static void sever_step(void *operation)
+struct session *sever_begin(struct session_request request, const char *saved_path, const char *slot)
 {
-    struct sever *s = operation;
+    struct sever *v = session_begin(request, sizeof *v, sever_step);
 
-    if (s->session.err.status != STATUS_OK)
-        session_close(&s->session, on_closed);
-    else if (s->reverse)
-        step_unsever(s);
-    else
-        step_sever(s);
+    text_set(v->saved_path, sizeof v->saved_path, "%s", saved_path);
+    text_set(v->slot, sizeof v->slot, "%s", slot);
+    return &v->session;
 }
 
-static struct sever *begin(uv_loop_t *loop, const struct sever_request *request, bool reverse, sever_cb done, void *ctx)
+struct session *unsever_begin(struct session_request request, const char *saved_path)
 {
-    struct sever *s = calloc(1, sizeof *s);
+    struct sever *v = session_begin(request, sizeof *v, unsever_step);
 
-    ASSERT(s != NULL); /* a node without memory for one operation is of no use: its peers go on without it */
-    s->saved_path = strdup(request->saved_path);
-    ASSERT(s->saved_path != NULL);
-    text_set(s->slot, sizeof s->slot, "%s", request->slot != NULL ? request->slot : "");
-    s->reverse = reverse;
-    s->done = done;
-    s->ctx = ctx;
-    session_open(&s->session, loop, request->conninfo, NULL, request->timeout_ms, sever_step, s);
-    return s;
-}
-
-struct sever *sever_begin(uv_loop_t *loop, const struct sever_request *request, sever_cb done, void *ctx)
-{
-    return begin(loop, request, false, done, ctx);
-}
-
-struct sever *unsever_begin(uv_loop_t *loop, const struct sever_request *request, sever_cb done, void *ctx)
-{
-    return begin(loop, request, true, done, ctx);
-}
-
-void sever_cancel(struct sever *s)
-{
-    session_cancel(&s->session);
+    text_set(v->saved_path, sizeof v->saved_path, "%s", saved_path);
+    return &v->session;
 }

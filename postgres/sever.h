@@ -11,31 +11,17 @@
 #ifndef COORD_POSTGRES_SEVER_H
 #define COORD_POSTGRES_SEVER_H
 
-#include <stdint.h>
-#include <uv.h>
+#include "postgres/session.h"
 
-#include "base/status.h"
-#include "postgres/position.h"
+/* Both copy their arguments, and fill what position_begin() fills. `saved_path` is a file on this node, outside the data directory; it
+ * holds a secret, so it is made 0600. */
 
-struct sever_request {
-    const char *conninfo;
-    const char *saved_path; /* on this node, outside the data directory; holds a secret, so it is made 0600 */
-    const char *slot;       /* NULL or "": any; else a server with another primary_slot_name is not severed */
-    uint32_t timeout_ms;
-};
+/* The position is frozen. `slot` "": any standby; else only a standby with that primary_slot_name is severed, and any other server is
+ * STATUS_FAILED. After a failure either nothing has changed or the receiver is off; unsever handles both. */
+struct session *sever_begin(struct session_request request, const char *saved_path, const char *slot);
 
-/* `state` is NULL when err is set. After sever: frozen. After unsever: as read after the reload, the receiver may not run yet. */
-typedef void (*sever_cb)(void *ctx, const struct server_state *state, const struct error *err);
-
-struct sever; /* frees itself after `done` */
-
-/* Copies the request. Valid until `done` returns. Never NULL. A failure leaves either nothing changed or the receiver off: unsever
- * restores both. */
-struct sever *sever_begin(uv_loop_t *loop, const struct sever_request *request, sever_cb done, void *ctx);
-
-/* Puts the saved settings back; success when nothing is saved. On a server that was promoted meanwhile it restores them too. */
-struct sever *unsever_begin(uv_loop_t *loop, const struct sever_request *request, sever_cb done, void *ctx);
-
-void sever_cancel(struct sever *s);
+/* Puts the saved settings back, also on a server that was promoted meanwhile, and succeeds when nothing is saved. The result is read right
+ * after the reload, so the receiver may not run yet. */
+struct session *unsever_begin(struct session_request request, const char *saved_path);
 
 #endif

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "action/step_session.h"
 #include "action/steps.h"
 #include "base/text.h"
 #include "fencing/data_dir_job.h"
@@ -19,8 +20,8 @@ _Static_assert(FENCE_INSTANCES_MAX >= INSTANCES_MAX, "each instance of the lease
 struct fence_step {
     struct attempt *a;
     struct fence_agent *agent;
-    struct position_query *position; /* NULL: not under way */
-    struct data_dir_job *job;        /* likewise */
+    struct session *position; /* NULL: not under way */
+    struct data_dir_job *job; /* likewise */
     bool ending;
 };
 
@@ -93,18 +94,18 @@ static void end_server(struct fence_step *f, bool runs)
 }
 
 /* Every write that was acknowledged was flushed before, so a standby that has received up to here lacks none of them. */
-static void on_position(void *ctx, const struct server_state *state, const struct error *err)
+static void on_position(void *ctx, const struct session_result *result, const struct error *err)
 {
-    struct fence_step *f = ctx;
-    struct position *p = &f->a->result.position;
+    struct attempt *a = ctx;
+    struct fence_step *f = a->self;
 
     f->position = NULL;
     if (err != NULL && err->status == STATUS_CANCELED) {
         end(f); /* the switchover is undone: its server goes on */
         return;
     }
-    if (err == NULL && !state->in_recovery)
-        *p = (struct position){ .known = true, .timeline = state->position.timeline, .lsn = state->position.lsn };
+    if (err == NULL && !result->in_recovery)
+        a->result.position = result->position;
     end_server(f, true); /* without it the proof is as good; only nobody can wait for the standby to catch up */
 }
 
@@ -128,7 +129,10 @@ static void on_fenced(void *ctx, const struct fence_result *result, const struct
         a->result.ok = true;
         describe(a, result);
         if (result->running != 0 && step_left_ms(a) > POSITION_MS_MAX) {
-            f->position = position_begin(a->env->loop, a->local->conninfo, POSITION_MS_MAX, on_position, f);
+            struct session_request request = step_session(a, on_position);
+
+            request.timeout_ms = POSITION_MS_MAX;
+            f->position = position_begin(request);
             return; /* on_position continues */
         }
         end_server(f, result->running != 0);
@@ -176,7 +180,7 @@ static void cancel(struct attempt *a)
     struct fence_step *f = a->self;
 
     if (f->position != NULL)
-        position_cancel(f->position);
+        session_cancel(f->position);
     else if (f->job != NULL) {
         data_dir_job_abandon(f->job);
         f->job = NULL;

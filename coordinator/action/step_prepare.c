@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "action/step_session.h"
 #include "action/steps.h"
 #include "fencing/fence_agent.h"
 #include "postgres/checkpoint.h"
@@ -15,7 +16,7 @@
 struct prepare_step {
     struct attempt *a;
     struct fence_agent *agent;
-    struct checkpoint *checkpoint; /* NULL: not under way */
+    struct session *checkpoint; /* NULL: not under way */
     unsigned checkpoint_count;
     bool ending;
 };
@@ -37,19 +38,19 @@ static void end(struct prepare_step *p)
 
 static void checkpoint(struct prepare_step *p);
 
-static void on_checkpoint(void *ctx, int64_t duration_us, const struct error *err)
+static void on_checkpoint(void *ctx, const struct session_result *result, const struct error *err)
 {
-    struct prepare_step *p = ctx;
+    struct prepare_step *p = ((struct attempt *)ctx)->self;
 
     p->checkpoint = NULL;
-    if (err == NULL && duration_us > SHORT_US && p->checkpoint_count < CHECKPOINTS_MAX) {
+    if (err == NULL && result->duration_us > SHORT_US && p->checkpoint_count < CHECKPOINTS_MAX) {
         checkpoint(p);
         return;
     }
     if (err != NULL)
         step_failed(p->a, "%s", err->text);
     else
-        step_ok(p->a, "it can be closed, and the last checkpoint took %" PRId64 " ms", duration_us / 1000);
+        step_ok(p->a, "it can be closed, and the last checkpoint took %" PRId64 " ms", result->duration_us / 1000);
     end(p);
 }
 
@@ -58,7 +59,7 @@ static void checkpoint(struct prepare_step *p)
     struct attempt *a = p->a;
 
     p->checkpoint_count++;
-    p->checkpoint = checkpoint_begin(a->env->loop, a->local->conninfo, step_left_ms(a), on_checkpoint, p);
+    p->checkpoint = checkpoint_begin(step_session(a, on_checkpoint));
 }
 
 static void on_checked(void *ctx, const struct error *err)
@@ -108,7 +109,7 @@ static void cancel(struct attempt *a)
     struct prepare_step *p = a->self;
 
     if (p->checkpoint != NULL)
-        checkpoint_cancel(p->checkpoint);
+        session_cancel(p->checkpoint);
     else if (!p->ending)
         fence_agent_method.cancel(p->agent);
 }

@@ -1,12 +1,13 @@
 /* pg_promote at the target, behind its own guard: the promoted server must refuse commits until its first renewal has opened it.
  * Order: the guard says that it is enforcing -> its process is one of our server's -> the new timeline will have the number that the log has given ->
  * the applied state still gives this site the right, looked at in the same turn of the loop in which the promotion begins. */
-#include <inttypes.h>
 #include <stdlib.h>
 
+#include "action/step_session.h"
 #include "action/steps.h"
 #include "fencing/data_dir_job.h"
 #include "fencing/guard_client.h"
+#include "postgres/position.h"
 #include "postgres/promote.h"
 
 #define GUARD_TIMEOUT_MS 2000
@@ -15,9 +16,8 @@ struct promote_step {
     struct attempt *a;
     struct guard_client *guard;
     struct data_dir_job *job; /* NULL: not under way */
-    struct promote *promote;  /* likewise */
+    struct session *promote;  /* likewise */
     struct data_dir_order reserve;
-    bool cancelled;
     bool ending;
 };
 
@@ -36,24 +36,20 @@ static void end(struct promote_step *p)
     guard_client_destroy(p->guard, on_guard_gone, p);
 }
 
-static void on_promoted(void *ctx, const struct promote_result *result, const struct error *err)
+static void on_promoted(void *ctx, const struct session_result *result, const struct error *err)
 {
-    struct promote_step *p = ctx;
-    const struct wal_position *at;
+    struct attempt *a = ctx;
+    struct promote_step *p = a->self;
 
     p->promote = NULL;
-    if (err != NULL) {
-        step_failed(p->a, "%s", err->text);
-        end(p);
-        return;
-    }
-    at = &result->state.position;
-    if (result->already_primary)
-        step_ok(p->a, "already primary on timeline %" PRIu32 " at %" PRIX32 "/%" PRIX32, at->timeline,
-                (uint32_t)(at->lsn >> 32), (uint32_t)at->lsn);
+    if (err != NULL)
+        step_failed(a, "%s", err->text);
+    else if (result->already_primary)
+        step_ok(a, "already primary on timeline %" PRIu32 " at " LSN_FORMAT, result->position.timeline,
+                LSN_ARGS(result->position.lsn));
     else
-        step_ok(p->a, "promoted in %" PRId64 " ms: timeline %" PRIu32 " at %" PRIX32 "/%" PRIX32,
-                result->duration_us / 1000, at->timeline, (uint32_t)(at->lsn >> 32), (uint32_t)at->lsn);
+        step_ok(a, "promoted in %" PRId64 " ms: timeline %" PRIu32 " at " LSN_FORMAT, result->duration_us / 1000,
+                result->position.timeline, LSN_ARGS(result->position.lsn));
     end(p);
 }
 
@@ -71,23 +67,20 @@ static void on_reserved(void *ctx, const struct data_dir_state *state, const str
 {
     struct promote_step *p = ctx;
     struct attempt *a = p->a;
-    struct promote_request request = { .conninfo = a->local->conninfo, .synchronous_standby_names = "" };
     const char *right = a->env->promotion_objection(a->env->ctx, a);
 
     (void)state;
     p->job = NULL;
-    if (err != NULL)
+    if (err != NULL) {
         step_failed(a, "timeline %" PRIu32 " cannot be kept for site %s: %s", a->timeline, a->site_name, err->text);
-    else if (right != NULL)
-        step_failed(a, "not promoted at %s in epoch %" PRIu64 ": %s", a->site_name, a->epoch, right);
-    else
-        request.timeout_ms = step_left_ms(a);
-    if (request.timeout_ms == 0) {
         end(p);
-        return;
+    } else if (right != NULL) {
+        step_failed(a, "not promoted at %s in epoch %" PRIu64 ": %s", a->site_name, a->epoch, right);
+        end(p);
+    } else {
+        step_waits(a, "pg_promote at %s to end recovery", a->site_name);
+        p->promote = promote_begin(step_session(a, on_promoted));
     }
-    step_waits(a, "pg_promote at %s to end recovery", a->site_name);
-    p->promote = promote_begin(a->env->loop, &request, on_promoted, p);
 }
 
 /* Another server with the same lease_guard.socket, a clone for example, may answer for ours, which then enforces nothing. */
@@ -124,7 +117,7 @@ static void on_guard(void *ctx, const struct guard_answer *answer, const struct 
                     " already, and was then started without lease_guard, which made it a standby; run there: SELECT "
                     "pg_promote()",
                     a->site_name, a->timeline);
-    else if (p->cancelled)
+    else if (a->cancelled)
         step_failed(a, "canceled");
     else {
         p->reserve = (struct data_dir_order){ DATA_DIR_RESERVE, .timeline = answer->status.timeline,
@@ -166,14 +159,13 @@ static void cancel(struct attempt *a)
 {
     struct promote_step *p = a->self;
 
-    p->cancelled = true;
     if (p->job != NULL) {
         data_dir_job_abandon(p->job);
         p->job = NULL;
         step_failed(a, "canceled");
         end(p);
     } else if (p->promote != NULL)
-        promote_cancel(p->promote);
+        session_cancel(p->promote);
     else if (!p->ending)
         guard_client_cancel(p->guard);
 }

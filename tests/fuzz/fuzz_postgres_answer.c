@@ -1,34 +1,16 @@
 /* Rows of a PostgreSQL server that is not what it should be: one cell per line, an empty line is null. */
 #include "fencing/preload.h"
 #include "postgres/position.h"
-#include "postgres/position_query.h"
-#include "postgres/session.h"
 #include "probe/postgres_answer.h"
 #include "tests/fuzz/fuzz.h"
 
-#include <inttypes.h>
-
 static void position(const struct pg_result *row)
 {
-    struct session s = { .result = row };
-    struct server_state state;
-    struct error err = ERROR_NONE;
-    enum status status = position_read(&s, &state, &err);
+    struct session s = { .answer = row };
+    enum status status = position_read(&s);
 
     ASSERT(status == STATUS_OK || status == STATUS_CORRUPT);
-    if (status == STATUS_OK)
-        ASSERT(state.system_identifier != 0);
-}
-
-static void lsn(const char *text)
-{
-    char printed[32];
-    uint64_t value = 0, again = 0;
-
-    if (wal_lsn_parse(text, &value) != STATUS_OK)
-        return;
-    (void)snprintf(printed, sizeof printed, "%" PRIX64 "/%" PRIX64, value >> 32, value & UINT32_MAX);
-    ASSERT(wal_lsn_parse(printed, &again) == STATUS_OK && again == value);
+    ASSERT(s.result.position.known == (status == STATUS_OK));
 }
 
 static void settings(const char *text)
@@ -59,7 +41,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     (void)postgres_answer_read(&row, true, &view);
     position(&row);
     if (row.column_count > 0) {
-        lsn(cells[0]);
         settings(cells[0]);
         (void)postgres_answer_no_canary(cells[0]);
         (void)error_set(&err, STATUS_FAILED, "of the test");

@@ -277,11 +277,7 @@ void pg_server_create_standby(struct pg_server *s, const char *name, const struc
     run_or_fail(backup);
     configure(s);
     pg_server_start(s, true);
-    for (int i = 0; strcmp(pg_server_sql(s, "SELECT status FROM pg_stat_wal_receiver"), "streaming") != 0; i++) {
-        if (i == START_PATIENCE_S * 20)
-            fail("stream to", s->data_dir);
-        (void)usleep(50 * 1000);
-    }
+    pg_server_await(s, "SELECT status FROM pg_stat_wal_receiver", "streaming");
 }
 
 void pg_server_signal_wait(struct pg_server *s, int signal_number)
@@ -331,6 +327,15 @@ const char *pg_server_sql(const struct pg_server *s, const char *sql)
     PQclear(result);
     PQfinish(conn);
     return cell;
+}
+
+void pg_server_await(const struct pg_server *s, const char *sql, const char *expected)
+{
+    for (int i = 0; strcmp(pg_server_sql(s, sql), expected) != 0; i++) {
+        if (i == START_PATIENCE_S * 20)
+            fail("get the expected answer to", sql);
+        (void)usleep(50 * 1000);
+    }
 }
 
 /* Also wakes the loop: UV_RUN_ONCE runs timers first and may then wait for the next one although *flag is set. */

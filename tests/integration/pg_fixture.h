@@ -44,6 +44,8 @@ void pg_server_signal_all(const struct pg_server *s, int signal_number);
 
 /* One statement as superuser; the first cell, or "". The text lives until the next call. */
 const char *pg_server_sql(const struct pg_server *s, const char *sql);
+/* Repeats the statement until its first cell is `expected`; fails the program after 60 s. */
+void pg_server_await(const struct pg_server *s, const char *sql, const char *expected);
 
 /* Runs argv as the servers' user and waits; its exit code. */
 int pg_fixture_run(const char *const argv[]);

@@ -14,7 +14,6 @@
 #include <uv.h>
 
 #include "action/action.h"
-#include "postgres/wal_position.h"
 #include "tests/integration/exec_rig.h"
 #include "tests/integration/script_server.h"
 

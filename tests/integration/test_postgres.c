@@ -8,7 +8,7 @@
 #include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
-#include <string.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include <uv.h>
@@ -28,268 +28,186 @@ static struct pg_server standby;
 static struct pg_server unsevered; /* a second standby, promoted without having been severed */
 static char saved_path[160];
 
-struct outcome {
+static struct {
     bool ended;
     struct error err;
-    struct server_state state;
-    struct promote_result promoted;
-    int64_t checkpoint_us;
-};
+    struct session_result result;
+} outcome; /* of the operation under way */
 
-static void end(struct outcome *o, const struct error *err)
+static void on_done(void *ctx, const struct session_result *result, const struct error *err)
 {
-    assert_false(o->ended);
-    o->ended = true;
-    o->err = err != NULL ? *err : ERROR_NONE;
-}
-
-static void on_state(void *ctx, const struct server_state *state, const struct error *err)
-{
-    struct outcome *o = ctx;
-
-    assert_true((state == NULL) == (err != NULL));
-    if (state != NULL)
-        o->state = *state;
-    end(o, err);
-}
-
-static void on_promoted(void *ctx, const struct promote_result *result, const struct error *err)
-{
-    struct outcome *o = ctx;
-
+    (void)ctx;
+    assert_false(outcome.ended);
     assert_true((result == NULL) == (err != NULL));
+    outcome.ended = true;
+    outcome.err = err != NULL ? *err : ERROR_NONE;
     if (result != NULL)
-        o->promoted = *result;
-    end(o, err);
+        outcome.result = *result;
 }
 
-static void on_checkpoint(void *ctx, int64_t duration_us, const struct error *err)
+static struct session_request with(const char *conninfo)
 {
-    struct outcome *o = ctx;
-
-    o->checkpoint_us = duration_us;
-    end(o, err);
+    outcome.ended = false;
+    return (struct session_request){ .loop = &loop, .conninfo = conninfo, .timeout_ms = PATIENCE_MS, .done = on_done };
 }
 
-static struct outcome wait_for(struct outcome *o, enum status expected)
+static struct session_request at(const struct pg_server *s)
 {
-    loop_until(&loop, &o->ended);
-    if (o->err.status != expected)
-        print_error("expected %s, got %s: %s\n", status_word(expected), status_word(o->err.status), o->err.text);
-    assert_int_equal(o->err.status, expected);
-    return *o;
+    return with(s->socket_conninfo);
 }
 
-static struct server_state position_of(const struct pg_server *s)
+static struct session_result ends(const struct session *begun, enum status expected)
 {
-    struct outcome o = { .ended = false };
-
-    (void)position_begin(&loop, s->socket_conninfo, PATIENCE_MS, on_state, &o);
-    return wait_for(&o, STATUS_OK).state;
+    assert_non_null(begun);
+    assert_false(outcome.ended);
+    loop_until(&loop, &outcome.ended);
+    if (outcome.err.status != expected)
+        fail_msg("expected %s, got %s: %s", status_word(expected), status_word(outcome.err.status), outcome.err.text);
+    return outcome.result;
 }
 
-static struct server_state sever(const struct pg_server *s, int64_t *duration_us)
+static struct session_result position_of(const struct pg_server *s)
 {
-    struct sever_request request = { .conninfo = s->socket_conninfo,
-                                     .saved_path = saved_path,
-                                     .timeout_ms = PATIENCE_MS };
-    struct outcome o = { .ended = false };
-    int64_t begun = clock_now_us();
+    return ends(position_begin(at(s)), STATUS_OK);
+}
 
-    (void)sever_begin(&loop, &request, on_state, &o);
-    (void)wait_for(&o, STATUS_OK);
-    *duration_us = clock_now_us() - begun;
-    return o.state;
+static struct session_result sever(const struct pg_server *s, const char *slot, enum status expected)
+{
+    return ends(sever_begin(at(s), saved_path, slot), expected);
 }
 
 static void unsever(const struct pg_server *s)
 {
-    struct sever_request request = { .conninfo = s->socket_conninfo,
-                                     .saved_path = saved_path,
-                                     .timeout_ms = PATIENCE_MS };
-    struct outcome o = { .ended = false };
-
-    (void)unsever_begin(&loop, &request, on_state, &o);
-    (void)wait_for(&o, STATUS_OK);
-}
-
-static void wait_until_sql(const struct pg_server *s, const char *sql, const char *expected)
-{
-    for (int i = 0; strcmp(pg_server_sql(s, sql), expected) != 0; i++) {
-        if (i == 400)
-            fail_msg("%s is %s, not %s", sql, pg_server_sql(s, sql), expected);
-        (void)usleep(50 * 1000);
-    }
+    (void)ends(unsever_begin(at(s), saved_path), STATUS_OK);
 }
 
 static void positions_of_a_pair_agree(void **state)
 {
-    struct server_state p = position_of(&primary);
-    struct server_state s;
+    struct session_result p = position_of(&primary);
+    struct session_result s = ends(position_await_begin(at(&standby), p.position.lsn, PATIENCE_MS), STATUS_OK);
 
     (void)state;
     assert_false(p.in_recovery);
     assert_false(p.receiver_running);
-    for (int i = 0; i < 100; i++) {
-        s = position_of(&standby);
-        if (wal_position_compare(s.position, p.position) >= 0)
-            break;
-    }
     assert_true(s.in_recovery);
     assert_true(s.receiver_running && s.receiver_streaming);
     assert_int_equal(s.position.timeline, p.position.timeline);
-    assert_true(s.position.lsn >= p.position.lsn);
-    assert_true(s.system_identifier != 0 && s.system_identifier == p.system_identifier);
+    assert_true(p.position.lsn > 0 && s.position.lsn >= p.position.lsn);
 }
 
 static void a_severed_standby_stays_where_it_is_until_it_is_reversed(void **state)
 {
-    struct server_state frozen;
-    struct server_state again;
+    struct session_result frozen = sever(&standby, "", STATUS_OK), again;
+    uint64_t replayed = strtoull(pg_server_sql(&standby, "SELECT pg_last_wal_replay_lsn() - '0/0'"), NULL, 10);
     struct stat file;
-    int64_t duration_us;
 
     (void)state;
-    frozen = sever(&standby, &duration_us);
-    print_message("sever: %" PRId64 " ms\n", duration_us / 1000);
     assert_false(frozen.receiver_running);
     assert_int_equal(stat(saved_path, &file), 0);
     assert_int_equal(file.st_mode & 0777, 0600);
     (void)pg_server_sql(&primary, "CREATE TABLE later AS SELECT generate_series(1, 1000)");
-    again = sever(&standby, &duration_us);
-    assert_int_equal(wal_position_compare(frozen.position, again.position), 0);
+    again = sever(&standby, "", STATUS_OK);
+    assert_true(again.position.lsn == frozen.position.lsn && again.position.timeline == frozen.position.timeline);
     pg_server_signal_wait(&standby, SIGINT); /* it stays severed over a restart, where the received position is gone */
     pg_server_start(&standby, true);
     again = position_of(&standby);
     assert_false(again.receiver_running);
     /* The bytes of a record that did not arrive whole are not counted any more. */
-    assert_true(again.position.lsn >= frozen.replayed_lsn && again.position.lsn <= frozen.position.lsn);
+    assert_true(again.position.lsn >= replayed && again.position.lsn <= frozen.position.lsn);
     assert_int_equal(again.position.timeline, frozen.position.timeline);
     assert_string_equal(pg_server_sql(&standby, "SELECT to_regclass('later') IS NULL"), "t");
     unsever(&standby);
-    wait_until_sql(&standby, "SELECT to_regclass('later') IS NULL", "f");
-    wait_until_sql(&standby, "SELECT count(*) FROM later", "1000");
+    pg_server_await(&standby, "SELECT to_regclass('later') IS NULL", "f");
+    pg_server_await(&standby, "SELECT count(*) FROM later", "1000");
     assert_string_equal(pg_server_sql(&standby, "SHOW wal_retrieve_retry_interval"), "5s");
     assert_int_not_equal(access(saved_path, F_OK), 0);
     unsever(&standby); /* nothing is saved: nothing to do */
 }
 
-static void a_primary_is_not_severed(void **state)
+static void a_position_is_awaited_for_the_given_time_and_at_a_standby_only(void **state)
 {
-    struct sever_request request = { .conninfo = primary.socket_conninfo,
-                                     .saved_path = saved_path,
-                                     .timeout_ms = PATIENCE_MS };
-    struct outcome o = { .ended = false };
+    int64_t begun_us = clock_now_us();
 
     (void)state;
-    (void)sever_begin(&loop, &request, on_state, &o);
-    (void)wait_for(&o, STATUS_REFUSED);
+    assert_true(ends(position_await_begin(at(&standby), UINT64_MAX, 300), STATUS_OK).position.lsn < UINT64_MAX);
+    assert_true(clock_now_us() - begun_us >= 300 * 1000);
+    assert_false(ends(position_await_begin(at(&primary), UINT64_MAX, 2 * PATIENCE_MS), STATUS_OK).in_recovery);
+}
+
+static void a_primary_is_not_severed(void **state)
+{
+    (void)state;
+    (void)sever(&primary, "", STATUS_REFUSED);
 }
 
 static void a_standby_with_another_slot_is_not_severed_as_the_partner(void **state)
 {
-    struct sever_request request = {
-        .conninfo = standby.socket_conninfo, .saved_path = saved_path, .slot = "site_z", .timeout_ms = PATIENCE_MS
-    };
-    struct outcome o = { .ended = false };
-
     (void)state;
-    (void)sever_begin(&loop, &request, on_state, &o);
-    (void)wait_for(&o, STATUS_FAILED);
+    (void)sever(&standby, "site_z", STATUS_FAILED);
     assert_string_not_equal(pg_server_sql(&standby, "SHOW primary_conninfo"), "");
 }
 
 static void a_canceled_operation_still_ends_once(void **state)
 {
-    struct outcome o = { .ended = false };
-    struct position_query *p = position_begin(&loop, primary.socket_conninfo, PATIENCE_MS, on_state, &o);
+    struct session *s = position_begin(at(&primary));
 
     (void)state;
-    position_cancel(p);
-    position_cancel(p);
-    assert_false(o.ended);
-    (void)wait_for(&o, STATUS_CANCELED);
+    session_cancel(s);
+    session_cancel(s);
+    (void)ends(s, STATUS_CANCELED);
 }
 
-/* The trap: the receiver has just ended because the primary died, and the startup process sleeps for up to 5 s. Inherited synchronous
- * names are the second one. */
-static struct outcome promote(const struct pg_server *s, const char *names)
-{
-    struct promote_request request = { .conninfo = s->socket_conninfo,
-                                       .synchronous_standby_names = names,
-                                       .timeout_ms = PATIENCE_MS };
-    struct outcome o = { .ended = false };
-
-    (void)promote_begin(&loop, &request, on_promoted, &o);
-    return wait_for(&o, STATUS_OK);
-}
-
+/* Two traps: the receiver has just ended because the primary died, so the startup process sleeps for up to 5 s; and the standby has
+ * inherited synchronous_standby_names. */
 static void a_promotion_right_after_the_primary_died_does_not_wait(void **state)
 {
-    struct outcome o;
-    struct server_state frozen;
-    int64_t sever_us;
-    int64_t promote_us;
-    int64_t begun;
+    struct session_result frozen, promoted;
 
     (void)state;
     (void)pg_server_sql(&standby, "ALTER SYSTEM SET synchronous_standby_names = 'nobody'");
     pg_server_signal_all(&primary, SIGKILL);
     pg_server_signal_wait(&primary, SIGKILL);
-    frozen = sever(&standby, &sever_us);
-    begun = clock_now_us();
-    o = promote(&standby, "");
-    promote_us = clock_now_us() - begun;
-    print_message("after SIGKILL of the primary: sever %" PRId64 " ms, promote %" PRId64 " ms (of it waiting %" PRId64
-                  " ms)\n",
-                  sever_us / 1000, promote_us / 1000, o.promoted.duration_us / 1000);
-    assert_false(o.promoted.already_primary);
-    assert_false(o.promoted.state.in_recovery);
-    assert_int_equal(o.promoted.state.position.timeline, frozen.position.timeline + 1);
-    assert_true(o.promoted.state.position.lsn >= frozen.position.lsn);
+    frozen = sever(&standby, "", STATUS_OK);
+    promoted = ends(promote_begin(at(&standby)), STATUS_OK);
+    print_message("after SIGKILL of the primary: waiting %" PRId64 " ms\n", promoted.duration_us / 1000);
+    assert_false(promoted.already_primary);
+    assert_false(promoted.in_recovery);
+    assert_int_equal(promoted.position.timeline, frozen.position.timeline + 1);
+    assert_true(promoted.position.lsn >= frozen.position.lsn);
     assert_string_equal(pg_server_sql(&standby, "SHOW synchronous_standby_names"), "");
     (void)pg_server_sql(&standby, "CREATE TABLE new_life ()"); /* would hang if the inherited name were in force */
 }
 
 static void a_promotion_without_a_sever_does_not_wait_either(void **state)
 {
-    struct outcome o = promote(&unsevered, NULL);
+    struct session_result promoted = ends(promote_begin(at(&unsevered)), STATUS_OK);
 
     (void)state;
-    print_message("without a sever: waiting %" PRId64 " ms\n", o.promoted.duration_us / 1000);
-    assert_false(o.promoted.already_primary);
-    assert_int_equal(o.promoted.state.position.timeline, 2);
-    wait_until_sql(&unsevered, "SHOW wal_retrieve_retry_interval", "5s"); /* put back */
+    print_message("without a sever: waiting %" PRId64 " ms\n", promoted.duration_us / 1000);
+    assert_false(promoted.already_primary);
+    assert_int_equal(promoted.position.timeline, 2);
+    pg_server_await(&unsevered, "SHOW wal_retrieve_retry_interval", "5s"); /* put back */
 }
 
 static void promoting_a_primary_succeeds(void **state)
 {
-    struct outcome o = promote(&standby, "");
-
     (void)state;
-    assert_true(o.promoted.already_primary);
+    assert_true(ends(promote_begin(at(&standby)), STATUS_OK).already_primary);
     assert_string_equal(pg_server_sql(&standby, "SHOW synchronous_standby_names"), "");
 }
 
 static void a_checkpoint_brings_the_new_timeline_to_the_control_file(void **state)
 {
-    struct outcome o = { .ended = false };
-    struct server_state s;
-
     (void)state;
-    (void)checkpoint_begin(&loop, standby.socket_conninfo, PATIENCE_MS, on_checkpoint, &o);
-    assert_true(wait_for(&o, STATUS_OK).checkpoint_us > 0);
-    s = position_of(&standby);
-    assert_int_equal(s.checkpoint_timeline, s.position.timeline);
+    assert_true(ends(checkpoint_begin(at(&standby)), STATUS_OK).duration_us > 0);
+    assert_int_equal(position_of(&standby).position.timeline, 2);
+    assert_string_equal(pg_server_sql(&standby, "SELECT timeline_id FROM pg_control_checkpoint()"), "2");
 }
 
 static void a_dead_server_is_unreachable(void **state)
 {
-    struct outcome o = { .ended = false };
-
     (void)state;
-    (void)position_begin(&loop, primary.tcp_conninfo, PATIENCE_MS, on_state, &o);
-    (void)wait_for(&o, STATUS_UNREACHABLE);
+    (void)ends(position_begin(with(primary.tcp_conninfo)), STATUS_UNREACHABLE);
 }
 
 static int create(void **state)
@@ -313,6 +231,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(positions_of_a_pair_agree),
         cmocka_unit_test(a_severed_standby_stays_where_it_is_until_it_is_reversed),
+        cmocka_unit_test(a_position_is_awaited_for_the_given_time_and_at_a_standby_only),
         cmocka_unit_test(a_primary_is_not_severed),
         cmocka_unit_test(a_standby_with_another_slot_is_not_severed_as_the_partner),
         cmocka_unit_test(a_canceled_operation_still_ends_once),

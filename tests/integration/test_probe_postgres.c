@@ -193,15 +193,6 @@ static void nothing_of_a_user_is_called(void **state)
     (void)pg_server_sql(&server, "ALTER DATABASE postgres RESET search_path");
 }
 
-static void wait_until_sql(const char *sql, const char *expected)
-{
-    for (int i = 0; strcmp(pg_server_sql(&server, sql), expected) != 0; i++) {
-        if (i == 400)
-            fail_msg("%s is %s, not %s", sql, pg_server_sql(&server, sql), expected);
-        (void)usleep(50 * 1000);
-    }
-}
-
 static void only_a_clients_canary_waits_for_a_lost_standby(void **state)
 {
     struct probe local = probe_of(POSTGRES_CANARY, server.tcp_conninfo);
@@ -213,12 +204,12 @@ static void only_a_clients_canary_waits_for_a_lost_standby(void **state)
     expect(look(client, PATIENCE_MS), PROBE_OK);
     (void)pg_server_sql(&server, "ALTER SYSTEM SET synchronous_standby_names = 'nobody'");
     (void)pg_server_sql(&server, "SELECT pg_reload_conf()");
-    wait_until_sql("SHOW synchronous_standby_names", "nobody");
+    pg_server_await(&server, "SHOW synchronous_standby_names", "nobody");
     expect(look(local, PATIENCE_MS), PROBE_OK);
     expect(look(client, SHORT_MS), PROBE_FAILED);
     (void)pg_server_sql(&server, "ALTER SYSTEM RESET synchronous_standby_names");
     (void)pg_server_sql(&server, "SELECT pg_reload_conf()");
-    wait_until_sql("SHOW synchronous_standby_names", "");
+    pg_server_await(&server, "SHOW synchronous_standby_names", "");
     close_probe(local);
     close_probe(client);
 }

@@ -12,34 +12,26 @@
 #include <unistd.h>
 
 #include "io/disk_file.h"
+#include "postgres/position.h"
 #include "postgres/saved_settings.h"
-#include "postgres/session.h"
-#include "postgres/wal_position.h"
 
 static void a_position_is_read_whole_or_not_at_all(void **state)
 {
-    static const char *const wrong[] = { "",    "/",           "1/",          "/1",   "1",   "1/2/3",
-                                         "g/1", "1/123456789", "123456789/1", " 1/2", "1/2 " };
-    uint64_t lsn;
+    static const char *const wrong[] = { "1/2", "g", "-1", "+1", " 1", "1 ", "18446744073709551616" };
+    struct pg_result row = { .row_count = 1,
+                             .column_count = 9,
+                             .cells = { { "t", "18446744073709551615", "0000001A", NULL, "25", "3", "0", "t", "f" } } };
+    struct session s = { .answer = &row };
 
     (void)state;
-    assert_int_equal(wal_lsn_parse("16/B374d848", &lsn), STATUS_OK);
-    assert_true(lsn == 0x16b374d848);
-    assert_int_equal(wal_lsn_parse("FFFFFFFF/FFFFFFFF", &lsn), STATUS_OK);
-    assert_true(lsn == UINT64_MAX);
-    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
-        assert_int_equal(wal_lsn_parse(wrong[i], &lsn), STATUS_CORRUPT);
-}
-
-static void a_newer_timeline_is_ahead_of_a_greater_lsn(void **state)
-{
-    struct wal_position old = { .timeline = 1, .lsn = 900 };
-    struct wal_position new = { .timeline = 2, .lsn = 100 };
-
-    (void)state;
-    assert_int_equal(wal_position_compare(old, new), -1);
-    assert_int_equal(wal_position_compare(new, old), 1);
-    assert_int_equal(wal_position_compare(old, old), 0);
+    assert_int_equal(position_read(&s), STATUS_OK);
+    assert_true(s.result.position.lsn == UINT64_MAX);
+    assert_int_equal(s.result.position.timeline, 0x1a); /* the greatest of all sources */
+    assert_true(s.result.in_recovery && s.result.receiver_running && !s.result.receiver_streaming);
+    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
+        row.cells[0][1] = wrong[i];
+        assert_int_equal(position_read(&s), STATUS_CORRUPT);
+    }
 }
 
 static void any_value_can_be_set(void **state)
@@ -96,7 +88,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_position_is_read_whole_or_not_at_all),
-        cmocka_unit_test(a_newer_timeline_is_ahead_of_a_greater_lsn),
         cmocka_unit_test(any_value_can_be_set),
         cmocka_unit_test(saved_settings_survive_and_damage_is_noticed),
     };
