@@ -4,40 +4,26 @@
  * without a rewind. One that does not end in time costs only the rewind. */
 #include <inttypes.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "action/step_session.h"
 #include "action/steps.h"
 #include "base/text.h"
 #include "fencing/data_dir_job.h"
-#include "fencing/fence_agent.h"
+#include "fencing/local_fence.h"
 #include "postgres/position.h"
 
 #define POSITION_MS_MAX 1000u
 
-_Static_assert(FENCE_INSTANCES_MAX >= INSTANCES_MAX, "each instance of the lease has its proof");
-
-struct fence_step {
-    struct attempt *a;
-    struct fence_agent *agent;
-    struct session *position; /* NULL: not under way */
-    struct data_dir_job *job; /* likewise */
-    bool ending;
+struct fence_step { /* exactly one of them is under way, the others are NULL */
+    struct local_fence *fence;
+    struct session *position;
+    struct data_dir_job *job;
 };
 
-static void on_agent_gone(void *ctx)
+static void end(struct attempt *a)
 {
-    struct fence_step *f = ctx;
-    struct attempt *a = f->a;
-
-    free(f);
+    free(a->self);
     attempt_end(a);
-}
-
-static void end(struct fence_step *f)
-{
-    f->ending = true;
-    fence_agent_destroy(f->agent, on_agent_gone, f);
 }
 
 /* "epoch 4: guard of instance 3f01... closed, instance 9c22... stopped" */
@@ -48,7 +34,7 @@ static void describe(struct attempt *a, const struct fence_result *r)
 
     text_set(out, capacity, "epoch %" PRIu64 ":", a->old_epoch);
     for (unsigned i = 0; i < a->instance_count; i++) {
-        bool closed = r->proofs[i] == FENCE_CONFIRMED_CLOSED;
+        bool closed = fence_proof_of(r, a->instances[i]) == FENCE_CONFIRMED_CLOSED;
         const char *more = i > 0 ? "," : "";
 
         if (a->instance_count <= 2)
@@ -59,7 +45,7 @@ static void describe(struct attempt *a, const struct fence_result *r)
             text_add(out, capacity, "%s %08" PRIx32 " %s", more, (uint32_t)(a->instances[i] >> 32),
                      closed ? "closed" : "stopped");
     }
-    if (a->instance_count == 0 && r->stopped)
+    if (a->instance_count == 0 && r->running == 0)
         text_add(out, capacity, " no server was opened in it; none runs");
     else if (a->instance_count == 0)
         text_add(out, capacity, " no server was opened in it; guard of instance %016" PRIx64 " closed", r->running);
@@ -67,30 +53,28 @@ static void describe(struct attempt *a, const struct fence_result *r)
 
 static void on_server_ended(void *ctx, const struct data_dir_state *state, const struct error *err)
 {
-    struct fence_step *f = ctx;
-    struct step_result *result = &f->a->result;
+    struct attempt *a = ctx;
 
-    f->job = NULL;
     if (err != NULL)
-        text_add(result->detail, sizeof result->detail, "; %s", err->text);
+        text_add(a->result.detail, sizeof a->result.detail, "; %s", err->text);
     else if (state->end.known)
-        result->position =
+        a->result.position =
             (struct position){ .known = true, .timeline = state->end.timeline, .lsn = state->end.last_record + 1 };
-    end(f);
+    end(a);
 }
 
 /* One that nobody would start again is left running. */
-static void end_server(struct fence_step *f, bool runs)
+static void end_server(struct attempt *a, bool runs)
 {
-    struct attempt *a = f->a;
+    struct fence_step *f = a->self;
     struct data_dir_order order = { DATA_DIR_END, .timeout_ms = step_left_ms(a) / 2 };
 
     if (!a->in_order || (runs && !a->local->follows)) {
-        end(f);
+        end(a);
         return;
     }
     step_waits(a, "PostgreSQL of %s to end in order", a->site_name);
-    f->job = data_dir_job_begin(a->env->loop, &order, a->local->data_dir, on_server_ended, f);
+    f->job = data_dir_job_begin(a->env->loop, &order, a->local->data_dir, on_server_ended, a);
 }
 
 /* Every write that was acknowledged was flushed before, so a standby that has received up to here lacks none of them. */
@@ -101,92 +85,66 @@ static void on_position(void *ctx, const struct session_result *result, const st
 
     f->position = NULL;
     if (err != NULL && err->status == STATUS_CANCELED) {
-        end(f); /* the switchover is undone: its server goes on */
+        end(a); /* the switchover is undone: its server goes on */
         return;
     }
     if (err == NULL && !result->in_recovery)
         a->result.position = result->position;
-    end_server(f, true); /* without it the proof is as good; only nobody can wait for the standby to catch up */
+    end_server(a, true); /* without it the proof is as good; only nobody can wait for the standby to catch up */
 }
 
 static void on_fenced(void *ctx, const struct fence_result *result, const struct error *err)
 {
-    struct fence_step *f = ctx;
-    struct attempt *a = f->a;
+    struct attempt *a = ctx;
+    struct fence_step *f = a->self;
+    struct session_request request = step_session(a, on_position);
 
-    if (err != NULL) {
-        step_failed(a, "%s", err->text);
-        end(f);
+    f->fence = NULL;
+    if (err != NULL || !result->proven) {
+        step_failed(a, "%s", err != NULL ? err->text : "the servers are not proven stopped or closed");
+        end(a);
         return;
     }
-    for (unsigned i = 0; i < a->instance_count && i < result->instance_count; i++)
-        if (result->proofs[i] != FENCE_UNPROVEN)
-            a->result.instances[a->result.instance_count++] = a->instances[i];
-    if (a->result.instance_count < a->instance_count) {
-        step_failed(a, "only %u of the %u servers of epoch %" PRIu64 " are proven stopped or closed",
-                    a->result.instance_count, a->instance_count, a->old_epoch);
+    for (unsigned i = 0; i < a->instance_count; i++)
+        a->result.instances[a->result.instance_count++] = a->instances[i];
+    a->result.ok = true;
+    describe(a, result);
+    if (result->running != 0 && request.timeout_ms > POSITION_MS_MAX) {
+        request.timeout_ms = POSITION_MS_MAX;
+        f->position = position_begin(request);
     } else {
-        a->result.ok = true;
-        describe(a, result);
-        if (result->running != 0 && step_left_ms(a) > POSITION_MS_MAX) {
-            struct session_request request = step_session(a, on_position);
-
-            request.timeout_ms = POSITION_MS_MAX;
-            f->position = position_begin(request);
-            return; /* on_position continues */
-        }
-        end_server(f, result->running != 0);
-        return;
+        end_server(a, result->running != 0);
     }
-    end(f);
 }
 
 static void begin(struct attempt *a)
 {
-    struct fence_agent_config config;
-    struct fence_target target;
+    struct local_fence_request request = { .epoch = a->old_epoch, .timeout_ms = step_left_ms(a) };
     struct fence_step *f;
-    bool guarded;
 
     if (!step_has_local(a))
         return;
-    guarded = a->local->guard_socket[0] != '\0';
-    config = (struct fence_agent_config){ .data_dir = a->local->data_dir,
-                                          .bin_dir = a->local->bin_dir,
-                                          .guard_socket = a->local->guard_socket,
-                                          .child = a->env->child };
-    target = (struct fence_target){ .service = a->config.name,
-                                    .epoch = a->old_epoch,
-                                    .instance_count = a->instance_count,
-                                    .stop = !guarded,
-                                    .timeout_ms = step_left_ms(a) };
-    memcpy(target.instances, a->instances, sizeof a->instances);
-    f = step_memory(sizeof *f);
-    f->a = a;
-    f->agent = fence_agent_create(a->env->loop, &config);
-    if (f->agent == NULL) {
-        free(f);
-        step_end_failed(a, "out of memory");
-        return;
-    }
-    a->self = f;
+    request.data_dir = a->local->data_dir;
+    request.guard_socket = a->local->guard_socket;
+    request.stop = a->local->guard_socket[0] == '\0';
+    a->self = f = step_memory(sizeof *f);
     step_waits(a, "proof that the servers of %s opened in epoch %" PRIu64 " are stopped or closed", a->site_name,
                a->old_epoch);
-    fence_agent_method.begin(f->agent, &target, on_fenced, f);
+    f->fence = local_fence_begin(a->env->loop, &request, on_fenced, a);
 }
 
 static void cancel(struct attempt *a)
 {
     struct fence_step *f = a->self;
 
-    if (f->position != NULL)
+    if (f->fence != NULL) {
+        local_fence_cancel(f->fence);
+    } else if (f->position != NULL) {
         session_cancel(f->position);
-    else if (f->job != NULL) {
+    } else {
         data_dir_job_abandon(f->job);
-        f->job = NULL;
-        end(f); /* the proof counts all the same */
-    } else if (!f->ending)
-        fence_agent_method.cancel(f->agent);
+        end(a); /* the proof counts all the same */
+    }
 }
 
 const struct step_method step_fence = { .begin = begin, .cancel = cancel };

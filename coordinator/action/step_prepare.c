@@ -6,7 +6,7 @@
 
 #include "action/step_session.h"
 #include "action/steps.h"
-#include "fencing/fence_agent.h"
+#include "fencing/local_fence.h"
 #include "postgres/checkpoint.h"
 
 #define CHECK_MS_MAX 5000u
@@ -14,71 +14,52 @@
 #define SHORT_US (100 * INT64_C(1000))
 
 struct prepare_step {
-    struct attempt *a;
-    struct fence_agent *agent;
-    struct session *checkpoint; /* NULL: not under way */
+    struct local_fence *check; /* NULL: it has ended, and `checkpoint` is under way */
+    struct session *checkpoint;
     unsigned checkpoint_count;
-    bool ending;
 };
 
-static void on_agent_gone(void *ctx)
+static void end(struct attempt *a)
 {
-    struct prepare_step *p = ctx;
-    struct attempt *a = p->a;
-
-    free(p);
+    free(a->self);
     attempt_end(a);
 }
 
-static void end(struct prepare_step *p)
-{
-    p->ending = true;
-    fence_agent_destroy(p->agent, on_agent_gone, p);
-}
-
-static void checkpoint(struct prepare_step *p);
-
 static void on_checkpoint(void *ctx, const struct session_result *result, const struct error *err)
 {
-    struct prepare_step *p = ((struct attempt *)ctx)->self;
+    struct attempt *a = ctx;
+    struct prepare_step *p = a->self;
 
-    p->checkpoint = NULL;
-    if (err == NULL && result->duration_us > SHORT_US && p->checkpoint_count < CHECKPOINTS_MAX) {
-        checkpoint(p);
+    if (err == NULL && result->duration_us > SHORT_US && ++p->checkpoint_count < CHECKPOINTS_MAX) {
+        p->checkpoint = checkpoint_begin(step_session(a, on_checkpoint));
         return;
     }
     if (err != NULL)
-        step_failed(p->a, "%s", err->text);
+        step_failed(a, "%s", err->text);
     else
-        step_ok(p->a, "it can be closed, and the last checkpoint took %" PRId64 " ms", result->duration_us / 1000);
-    end(p);
+        step_ok(a, "it can be closed, and the last checkpoint took %" PRId64 " ms", result->duration_us / 1000);
+    end(a);
 }
 
-static void checkpoint(struct prepare_step *p)
+static void on_checked(void *ctx, const struct fence_result *result, const struct error *err)
 {
-    struct attempt *a = p->a;
+    struct attempt *a = ctx;
+    struct prepare_step *p = a->self;
 
-    p->checkpoint_count++;
-    p->checkpoint = checkpoint_begin(step_session(a, on_checkpoint));
-}
-
-static void on_checked(void *ctx, const struct error *err)
-{
-    struct prepare_step *p = ctx;
-    struct attempt *a = p->a;
-
+    (void)result;
+    p->check = NULL;
     if (err != NULL) {
         step_failed(a, "%s", err->text);
-        end(p);
+        end(a);
         return;
     }
     step_waits(a, "CHECKPOINT at %s", a->site_name);
-    checkpoint(p);
+    p->checkpoint = checkpoint_begin(step_session(a, on_checkpoint));
 }
 
 static void begin(struct attempt *a)
 {
-    struct fence_agent_config config;
+    struct local_fence_request request = { .check_only = true, .child = a->env->child, .timeout_ms = CHECK_MS_MAX };
     struct prepare_step *p;
 
     if (!step_has_local(a))
@@ -87,31 +68,22 @@ static void begin(struct attempt *a)
         step_end_failed(a, "it has no lease_guard (guard_socket of node %s), which would close it", a->node_name);
         return;
     }
-    config = (struct fence_agent_config){ .data_dir = a->local->data_dir,
-                                          .bin_dir = a->local->bin_dir,
-                                          .guard_socket = a->local->guard_socket,
-                                          .child = a->env->child };
-    p = step_memory(sizeof *p);
-    p->a = a;
-    p->agent = fence_agent_create(a->env->loop, &config);
-    if (p->agent == NULL) {
-        free(p);
-        step_end_failed(a, "out of memory");
-        return;
-    }
-    a->self = p;
+    request.data_dir = a->local->data_dir;
+    request.bin_dir = a->local->bin_dir;
+    request.guard_socket = a->local->guard_socket;
+    a->self = p = step_memory(sizeof *p);
     step_waits(a, "a look whether the server of %s could be closed", a->site_name);
-    fence_agent_method.check(p->agent, CHECK_MS_MAX, on_checked, p);
+    p->check = local_fence_begin(a->env->loop, &request, on_checked, a);
 }
 
 static void cancel(struct attempt *a)
 {
     struct prepare_step *p = a->self;
 
-    if (p->checkpoint != NULL)
+    if (p->check != NULL)
+        local_fence_cancel(p->check);
+    else
         session_cancel(p->checkpoint);
-    else if (!p->ending)
-        fence_agent_method.cancel(p->agent);
 }
 
 const struct step_method step_prepare = { .begin = begin, .cancel = cancel };

@@ -1,4 +1,4 @@
-/* fence_agent and PostgreSQL in different PID and IPC namespaces (two containers that share the data directory and the sockets), where a
+/* local_fence and PostgreSQL in different PID and IPC namespaces (two containers that share the data directory and the sockets), where a
  * server that runs looks like none: nothing is proven there, and nothing is ended. Root alone can make them; without root: skipped. */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -16,7 +16,7 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "fencing/fence_agent.h"
+#include "fencing/local_fence.h"
 #include "tests/integration/pg_fixture.h"
 
 #define INSTANCE ((instance_id)0x1234)
@@ -30,7 +30,7 @@ static char program[300]; /* this one */
 
 struct outcome {
     bool ended;
-    struct fence_result result;
+    enum fence_proof proof;
     struct error err;
 };
 
@@ -39,54 +39,32 @@ static void on_fenced(void *ctx, const struct fence_result *result, const struct
     struct outcome *o = ctx;
 
     o->ended = true;
-    o->result = *result;
+    o->proof = fence_proof_of(result, INSTANCE);
     o->err = err != NULL ? *err : ERROR_NONE;
-}
-
-static void on_checked(void *ctx, const struct error *err)
-{
-    struct outcome *o = ctx;
-
-    o->ended = true;
-    o->err = err != NULL ? *err : ERROR_NONE;
-}
-
-static void on_closed(void *ctx)
-{
-    *(bool *)ctx = true;
 }
 
 /* A fence (epoch 6; `stop`: it may end the server), or a check when the epoch is 0. */
 static struct outcome look(const char *data_dir, const char *socket, epoch_t epoch, bool stop)
 {
-    struct fence_target target = { .service = "app",
-                                   .epoch = epoch,
-                                   .instance_count = 1,
-                                   .instances = { INSTANCE },
-                                   .stop = stop,
-                                   .timeout_ms = 1500 };
-    struct fence_agent_config config = { .data_dir = data_dir,
-                                         .bin_dir = PG_BIN_DIR,
-                                         .guard_socket = socket,
-                                         .child = { .supervise_path = SUPERVISE, .grace_ms = 100 } };
-    struct fence_agent *agent = fence_agent_create(&loop, &config);
+    struct local_fence_request request = { .data_dir = data_dir,
+                                           .guard_socket = socket,
+                                           .timeout_ms = 1500,
+                                           .epoch = epoch,
+                                           .stop = stop,
+                                           .check_only = epoch == 0,
+                                           .bin_dir = PG_BIN_DIR,
+                                           .child = { .supervise_path = SUPERVISE, .grace_ms = 100 } };
     struct outcome o = { .ended = false };
-    bool closed = false;
 
-    if (epoch != 0)
-        fence_agent_method.begin(agent, &target, on_fenced, &o);
-    else
-        fence_agent_method.check(agent, target.timeout_ms, on_checked, &o);
+    (void)local_fence_begin(&loop, &request, on_fenced, &o);
     loop_until(&loop, &o.ended);
-    fence_agent_destroy(agent, on_closed, &closed);
-    loop_until(&loop, &closed);
     (void)fprintf(stderr, "  %s %s: %s\n", epoch != 0 ? "fence" : "check", status_word(o.err.status), o.err.text);
     return o;
 }
 
 static bool was_refused(const struct outcome *o)
 {
-    return o->err.status == STATUS_TIMED_OUT && o->result.proofs[0] == FENCE_UNPROVEN &&
+    return o->err.status == STATUS_TIMED_OUT && o->proof == FENCE_UNPROVEN &&
            strstr(o->err.text, "must run in PostgreSQL's PID and IPC namespaces") != NULL;
 }
 
@@ -108,7 +86,7 @@ static int look_together(void)
     pg_server_signal_all(&plain, SIGKILL);
     pg_server_signal_wait(&plain, SIGKILL);
     o = look(plain.data_dir, "", 6, false);
-    return o.err.status == STATUS_OK && o.result.proofs[0] == FENCE_CONFIRMED_STOPPED ? 0 : 1;
+    return o.err.status == STATUS_OK && o.proof == FENCE_CONFIRMED_STOPPED ? 0 : 1;
 }
 
 /* What a server leaves that did not end in order; the fixture's folder stands for its data directory. */
@@ -192,7 +170,7 @@ static void after_a_reboot_the_server_is_proven_stopped(void **state)
     assert_true(leave_postmaster_pid(INT_MAX));
     o = look(pg_fixture_dir(), "", 6, false);
     assert_int_equal(o.err.status, STATUS_OK);
-    assert_int_equal(o.result.proofs[0], FENCE_CONFIRMED_STOPPED);
+    assert_int_equal(o.proof, FENCE_CONFIRMED_STOPPED);
     (void)snprintf(path, sizeof path, "%s/postmaster.pid", pg_fixture_dir());
     assert_int_equal(unlink(path), 0);
 }

@@ -1,4 +1,4 @@
-/* What stands in postmaster.pid, where no server is. (What is found out about a real one: tests/integration/test_fence_agent.) */
+/* What stands in postmaster.pid, where no server is. (What is found out about a real one: tests/integration/test_local_fence.) */
 #include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>

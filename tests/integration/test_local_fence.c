@@ -1,4 +1,4 @@
-/* fence_agent on real servers: guarded and not, running, stopped, frozen, restarted, and with orphans that outlived their postmaster. */
+/* local_fence on real servers: guarded and not, running, stopped, frozen, restarted, and with orphans that outlived their postmaster. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -6,7 +6,6 @@
 
 #include <cmocka.h>
 #include <errno.h>
-#include <inttypes.h>
 #include <libpq-fe.h>
 #include <signal.h>
 #include <stdio.h>
@@ -18,10 +17,9 @@
 #include <uv.h>
 
 #include "fencing/data_dir.h"
-#include "fencing/fence_agent.h"
 #include "fencing/guard_client.h"
+#include "fencing/local_fence.h"
 #include "fencing/preload.h"
-#include "io/clock.h"
 #include "tests/integration/pg_fixture.h"
 
 #define PATIENCE_MS 20000
@@ -50,14 +48,6 @@ static void on_fenced(void *ctx, const struct fence_result *result, const struct
     o->err = err != NULL ? *err : ERROR_NONE;
 }
 
-static void on_checked(void *ctx, const struct error *err)
-{
-    struct outcome *o = ctx;
-
-    o->ended = true;
-    o->err = err != NULL ? *err : ERROR_NONE;
-}
-
 static void on_answer(void *ctx, const struct guard_answer *answer, const struct error *err)
 {
     struct outcome *o = ctx;
@@ -79,50 +69,52 @@ static void expect(const struct outcome *o, enum status status)
     assert_int_equal(o->err.status, status);
 }
 
-static struct fence_agent *agent_of(const struct pg_server *s, const char *socket)
+/* Runs the request at that server and expects the status. */
+static struct outcome fence(const struct pg_server *s, const char *socket, struct local_fence_request request,
+                            enum status status)
 {
-    struct fence_agent_config config = { .data_dir = s->data_dir,
-                                         .bin_dir = PG_BIN_DIR,
-                                         .guard_socket = socket,
-                                         .child = { .supervise_path = SUPERVISE, .grace_ms = 100 } };
-    struct fence_agent *agent = fence_agent_create(&loop, &config);
-
-    assert_non_null(agent);
-    return agent;
-}
-
-static void agent_gone(struct fence_agent *agent)
-{
-    bool closed = false;
-
-    fence_agent_destroy(agent, on_closed, &closed);
-    loop_until(&loop, &closed);
-}
-
-static struct outcome fence(const struct pg_server *s, const char *socket, const struct fence_target *target)
-{
-    struct fence_agent *agent = agent_of(s, socket);
     struct outcome o = { .ended = false };
-    int64_t begun = clock_now_us();
 
-    fence_agent_method.begin(agent, target, on_fenced, &o);
+    request.data_dir = s->data_dir;
+    request.guard_socket = socket;
+    request.bin_dir = PG_BIN_DIR;
+    request.child = (struct child_config){ .supervise_path = SUPERVISE, .grace_ms = 100 };
+    (void)local_fence_begin(&loop, &request, on_fenced, &o);
     assert_false(o.ended);
     loop_until(&loop, &o.ended);
-    print_message("  fenced or not in %" PRId64 " ms%s%s\n", (clock_now_us() - begun) / 1000,
-                  o.err.status == STATUS_OK ? "" : ": ", o.err.text);
-    agent_gone(agent);
+    expect(&o, status);
     return o;
 }
 
-static struct outcome check(const struct pg_server *s, const char *socket, uint32_t timeout_ms)
+static struct fence_result proven(const struct pg_server *s, const char *socket, epoch_t epoch, bool stop)
 {
-    struct fence_agent *agent = agent_of(s, socket);
-    struct outcome o = { .ended = false };
+    struct local_fence_request request = { .epoch = epoch, .stop = stop, .timeout_ms = PATIENCE_MS };
 
-    fence_agent_method.check(agent, timeout_ms, on_checked, &o);
-    loop_until(&loop, &o.ended);
-    agent_gone(agent);
-    return o;
+    return fence(s, socket, request, STATUS_OK).result;
+}
+
+/* The fence goes on until its deadline, and `why` is part of the error. */
+static struct error not_proven(const struct pg_server *s, const char *socket, epoch_t epoch, uint32_t timeout_ms,
+                               const char *why)
+{
+    struct local_fence_request request = { .epoch = epoch, .timeout_ms = timeout_ms };
+    struct outcome o = fence(s, socket, request, STATUS_TIMED_OUT);
+
+    assert_int_equal(fence_proof_of(&o.result, OTHER), FENCE_UNPROVEN);
+    if (strstr(o.err.text, why) == NULL)
+        fail_msg("'%s' is not in: %s", why, o.err.text);
+    return o.err;
+}
+
+static void check(const struct pg_server *s, const char *socket, uint32_t timeout_ms, enum status status)
+{
+    (void)fence(s, socket, (struct local_fence_request){ .check_only = true, .timeout_ms = timeout_ms }, status);
+}
+
+static void assert_stopped(struct fence_result result, instance_id instance)
+{
+    assert_int_equal(fence_proof_of(&result, instance), FENCE_CONFIRMED_STOPPED);
+    assert_int_equal(result.running, 0);
 }
 
 /* The instance of the running guarded server. */
@@ -179,23 +171,18 @@ static bool accepts_a_write(const struct pg_server *s)
 
 static void a_running_guarded_server_is_proven_closed(void **state)
 {
-    struct fence_target target = { .service = "app", .epoch = 5, .instance_count = 2, .timeout_ms = PATIENCE_MS };
-    struct outcome o;
+    instance_id running = guard_status().instance;
+    struct fence_result result;
 
     (void)state;
     guard_open(5);
     assert_true(accepts_a_write(&guarded));
-    target.instances[0] = OTHER;
-    target.instances[1] = guard_status().instance;
-    o = fence(&guarded, guard_socket, &target);
-    expect(&o, STATUS_OK);
-    assert_int_equal(o.result.proofs[0], FENCE_CONFIRMED_STOPPED);
-    assert_int_equal(o.result.proofs[1], FENCE_CONFIRMED_CLOSED);
-    assert_false(o.result.stopped);
-    assert_true(o.result.running == target.instances[1]);
+    result = proven(&guarded, guard_socket, 5, false);
+    assert_int_equal(fence_proof_of(&result, OTHER), FENCE_CONFIRMED_STOPPED);
+    assert_int_equal(fence_proof_of(&result, running), FENCE_CONFIRMED_CLOSED);
+    assert_true(result.running == running);
     assert_false(accepts_a_write(&guarded));
-    o = fence(&guarded, guard_socket, &target); /* fencing a fenced site succeeds */
-    expect(&o, STATUS_OK);
+    (void)proven(&guarded, guard_socket, 5, false); /* fencing a fenced site succeeds */
     guard_open(6);
     assert_true(accepts_a_write(&guarded));
 }
@@ -203,94 +190,75 @@ static void a_running_guarded_server_is_proven_closed(void **state)
 /* Its server accepts writes: that the older epoch is closed proves nothing about them. */
 static void a_guard_that_is_open_under_a_later_epoch_proves_nothing(void **state)
 {
-    struct fence_target target = { .service = "app", .epoch = 5, .instance_count = 1, .timeout_ms = 500 };
-    struct outcome o;
-
     (void)state;
-    target.instances[0] = guard_status().instance;
     assert_int_equal(guard_status().state, GUARD_OPEN);
-    o = fence(&guarded, guard_socket, &target);
-    expect(&o, STATUS_TIMED_OUT);
-    assert_int_equal(o.result.proofs[0], FENCE_UNPROVEN);
-    assert_non_null(strstr(o.err.text, "closed up to epoch 5 and open under epoch 6"));
+    (void)not_proven(&guarded, guard_socket, 5, 500, "closed up to epoch 5 and open under epoch 6");
     assert_true(accepts_a_write(&guarded));
 }
 
 static void a_check_sees_the_running_server(void **state)
 {
-    struct outcome o = check(&guarded, guard_socket, PATIENCE_MS);
-
     (void)state;
-    expect(&o, STATUS_OK);
+    check(&guarded, guard_socket, PATIENCE_MS, STATUS_OK);
     assert_true(accepts_a_write(&guarded)); /* it changed nothing */
-    o = check(&plain, "", PATIENCE_MS);
-    expect(&o, STATUS_OK);
-    o = check(&guarded, "/tmp/test-nobody.sock", 200);
-    expect(&o, STATUS_TIMED_OUT);
+    check(&plain, "", PATIENCE_MS, STATUS_OK);
+    check(&guarded, "/tmp/test-nobody.sock", 200, STATUS_TIMED_OUT);
 }
 
 static void after_a_restart_the_old_instance_is_proven_stopped(void **state)
 {
-    struct fence_target target = { .service = "app", .epoch = 6, .instance_count = 1, .timeout_ms = PATIENCE_MS };
-    struct outcome o;
+    instance_id old = guard_status().instance;
+    struct fence_result result;
 
     (void)state;
-    target.instances[0] = guard_status().instance;
     pg_server_signal_wait(&guarded, SIGINT);
     pg_server_start(&guarded, true);
-    assert_true(guard_status().instance != target.instances[0]);
-    o = fence(&guarded, guard_socket, &target);
-    expect(&o, STATUS_OK);
-    assert_int_equal(o.result.proofs[0], FENCE_CONFIRMED_STOPPED);
-    assert_true(o.result.running == guard_status().instance);
+    assert_true(guard_status().instance != old);
+    result = proven(&guarded, guard_socket, 6, false);
+    assert_int_equal(fence_proof_of(&result, old), FENCE_CONFIRMED_STOPPED);
+    assert_true(result.running == guard_status().instance);
     assert_int_equal(guard_status().closed_epoch, 6);
 }
 
 static void a_guard_of_another_directory_proves_nothing(void **state)
 {
-    struct fence_target target = { .service = "app", .epoch = 9, .instance_count = 1, .timeout_ms = 1500 };
-    struct outcome o;
+    struct error err = not_proven(&plain, guard_socket, 9, 1500, "is not a PostgreSQL server's in");
 
     (void)state;
-    target.instances[0] = OTHER;
-    o = fence(&plain, guard_socket, &target); /* the guarded server answers there */
-    expect(&o, STATUS_TIMED_OUT);
-    assert_int_equal(o.result.proofs[0], FENCE_UNPROVEN);
-    assert_non_null(strstr(o.err.text, "is not a PostgreSQL server's in"));
-    assert_non_null(strstr(o.err.text, "pg_ctl stop -m immediate -D"));
+    assert_non_null(strstr(err.text, "pg_ctl stop -m immediate -D"));
 }
 
 static void a_running_server_without_a_guard_is_not_proven(void **state)
 {
-    struct fence_target target = { .service = "app", .epoch = 9, .instance_count = 1, .timeout_ms = 300 };
-    struct outcome o;
+    (void)state;
+    (void)not_proven(&plain, "", 9, 300, "");
+    assert_true(accepts_a_write(&plain));
+}
+
+/* A path that cannot be used must not count as "no guard is configured". */
+static void a_path_too_long_for_a_socket_is_an_error(void **state)
+{
+    char path[200] = "";
 
     (void)state;
-    target.instances[0] = OTHER;
-    o = fence(&plain, "", &target);
-    expect(&o, STATUS_TIMED_OUT);
-    assert_int_equal(o.result.proofs[0], FENCE_UNPROVEN);
-    assert_true(accepts_a_write(&plain));
+    memset(path, 'x', sizeof path - 1);
+    check(&plain, path, PATIENCE_MS, STATUS_INVALID);
 }
 
 static void a_canceled_fence_ends_once(void **state)
 {
-    struct fence_target target = { .service = "app", .epoch = 9, .timeout_ms = PATIENCE_MS };
-    struct fence_agent *agent = agent_of(&plain, guard_socket);
+    struct local_fence_request request = {
+        .data_dir = plain.data_dir, .guard_socket = guard_socket, .epoch = 9, .timeout_ms = PATIENCE_MS
+    };
     struct outcome o = { .ended = false };
-    struct outcome again = { .ended = false };
+    struct local_fence *f = local_fence_begin(&loop, &request, on_fenced, &o);
 
     (void)state;
-    fence_agent_method.begin(agent, &target, on_fenced, &o);
-    fence_agent_method.cancel(agent);
-    fence_agent_method.cancel(agent);
+    local_fence_cancel(f);
+    local_fence_cancel(f);
     assert_false(o.ended);
     loop_until(&loop, &o.ended);
     expect(&o, STATUS_CANCELED);
-    fence_agent_method.begin(agent, &target, on_fenced, &again);
-    agent_gone(agent); /* ends it */
-    assert_true(again.ended);
-    expect(&again, STATUS_CANCELED);
 }
 
 /* Frozen for long: connections to it are not even queued any more. `clients` are those that are. */
@@ -313,14 +281,7 @@ static int full_listener(const char *path, int clients[2])
 
 static void not_proven_while_a_guard_listens(const char *socket)
 {
-    struct fence_target target = { .service = "app", .epoch = 6, .instance_count = 1, .timeout_ms = 1500 };
-    struct outcome o;
-
-    target.instances[0] = OTHER;
-    o = fence(&plain, socket, &target);
-    expect(&o, STATUS_TIMED_OUT);
-    assert_int_equal(o.result.proofs[0], FENCE_UNPROVEN);
-    assert_non_null(strstr(o.err.text, "serves its guard's socket"));
+    (void)not_proven(&plain, socket, 6, 1500, "serves its guard's socket");
 }
 
 /* The wrong directory, an old one after an upgrade, looks like a stopped server. */
@@ -363,16 +324,14 @@ static pid_t a_backend_of(PGconn *conn)
 /* The trap: the postmaster is dead, its backend lives (here: it was stopped, so it cannot notice) and would commit when it goes on. */
 static void orphans_are_ended_before_anything_is_proven(void **state)
 {
-    struct fence_target target = { .service = "app", .epoch = 7, .instance_count = 1, .timeout_ms = PATIENCE_MS };
+    instance_id instance = guard_status().instance;
     struct data_dir_state directory;
     struct error err = ERROR_NONE;
     char conninfo[300];
     PGconn *conn;
     pid_t backend;
-    struct outcome o;
 
     (void)state;
-    target.instances[0] = guard_status().instance;
     (void)snprintf(conninfo, sizeof conninfo, "host=%s port=%u user=postgres dbname=postgres", guarded.socket_dir,
                    (unsigned)guarded.port);
     conn = PQconnectdb(conninfo);
@@ -384,10 +343,7 @@ static void orphans_are_ended_before_anything_is_proven(void **state)
     assert_int_equal(directory.life, DATA_DIR_ORPHANED);
     assert_int_equal(directory.some_process, backend);
     assert_true(directory.attached_count >= 1);
-    o = fence(&guarded, guard_socket, &target);
-    expect(&o, STATUS_OK);
-    assert_int_equal(o.result.proofs[0], FENCE_CONFIRMED_STOPPED);
-    assert_true(o.result.stopped);
+    assert_stopped(proven(&guarded, guard_socket, 7, false), instance);
     assert_int_equal(data_dir_inspect(guarded.data_dir, &directory, &err), STATUS_OK);
     assert_int_equal(directory.life, DATA_DIR_EMPTY);
     PQfinish(conn);
@@ -398,55 +354,35 @@ static void orphans_are_ended_before_anything_is_proven(void **state)
 /* Its guard is closed, and the next start without lease_guard would take writes. */
 static void a_closed_server_that_is_not_sealed_is_not_proven(void **state)
 {
-    struct fence_target target = { .service = "app", .epoch = 7, .instance_count = 1, .timeout_ms = 500 };
-    struct outcome o;
     char command[600];
 
     (void)state;
-    target.instances[0] = guard_status().instance;
+    (void)guard_status(); /* waits for the guard's worker */
     (void)snprintf(command, sizeof command, "cd %s && mkdir lease_guard.seal && rm -f standby.signal",
                    guarded.data_dir);
     assert_int_equal(system(command), 0); /* the guard cannot write it again */
-    o = fence(&guarded, guard_socket, &target);
-    expect(&o, STATUS_TIMED_OUT);
-    assert_non_null(strstr(o.err.text, "has not sealed its directory"));
+    (void)not_proven(&guarded, guard_socket, 7, 500, "has not sealed its directory");
     (void)snprintf(command, sizeof command, "rmdir %s/lease_guard.seal", guarded.data_dir);
     assert_int_equal(system(command), 0);
-    target.timeout_ms = PATIENCE_MS;
-    o = fence(&guarded, guard_socket, &target);
-    expect(&o, STATUS_OK);
+    (void)proven(&guarded, guard_socket, 7, false);
 }
 
 static void a_frozen_server_is_stopped_when_asked(void **state)
 {
-    struct fence_target target = {
-        .service = "app", .epoch = 8, .instance_count = 1, .stop = true, .timeout_ms = PATIENCE_MS
-    };
-    struct outcome o;
+    instance_id instance = guard_status().instance;
 
     (void)state;
-    target.instances[0] = guard_status().instance;
     pg_server_signal_all(&guarded, SIGSTOP);
-    o = fence(&guarded, guard_socket, &target);
-    expect(&o, STATUS_OK);
-    assert_int_equal(o.result.proofs[0], FENCE_CONFIRMED_STOPPED);
-    assert_true(o.result.stopped);
+    assert_stopped(proven(&guarded, guard_socket, 8, true), instance);
     pg_server_signal_wait(&guarded, SIGKILL);
-    o = fence(&guarded, guard_socket, &target);
-    expect(&o, STATUS_OK);
+    (void)proven(&guarded, guard_socket, 8, true);
 }
 
 static void a_stopped_server_without_a_guard_is_sealed(void **state)
 {
-    struct fence_target target = { .service = "app", .epoch = 9, .instance_count = 1, .timeout_ms = PATIENCE_MS };
-    struct outcome o;
-
     (void)state;
-    target.instances[0] = OTHER;
     pg_server_signal_wait(&plain, SIGINT);
-    o = fence(&plain, "", &target);
-    expect(&o, STATUS_OK);
-    assert_int_equal(o.result.proofs[0], FENCE_CONFIRMED_STOPPED);
+    assert_stopped(proven(&plain, "", 9, false), OTHER);
     pg_server_start(&plain, true);
     assert_string_equal(pg_server_sql(&plain, "SELECT pg_is_in_recovery()"), "t");
     assert_false(accepts_a_write(&plain));
@@ -454,26 +390,17 @@ static void a_stopped_server_without_a_guard_is_sealed(void **state)
 
 static void a_running_server_without_a_guard_is_stopped_when_asked(void **state)
 {
-    struct fence_target target = { .service = "app", .epoch = 9, .stop = true, .timeout_ms = PATIENCE_MS };
-    struct outcome o = fence(&plain, "", &target);
-
     (void)state;
-    expect(&o, STATUS_OK);
-    assert_true(o.result.stopped);
+    assert_stopped(proven(&plain, "", 9, true), OTHER);
     pg_server_signal_wait(&plain, SIGKILL);
 }
 
 static void a_missing_directory_is_an_error(void **state)
 {
     struct pg_server nowhere = { .data_dir = "/tmp/test-pg-nowhere" };
-    struct fence_target target = { .service = "app", .epoch = 9, .instance_count = 1, .timeout_ms = 300 };
-    struct outcome o;
 
     (void)state;
-    target.instances[0] = OTHER;
-    o = fence(&nowhere, "", &target);
-    expect(&o, STATUS_TIMED_OUT);
-    assert_int_equal(o.result.proofs[0], FENCE_UNPROVEN);
+    (void)not_proven(&nowhere, "", 9, 300, "/tmp/test-pg-nowhere");
 }
 
 static void the_guard_is_found_among_preloaded_libraries(void **state)
@@ -490,7 +417,7 @@ static void on_preload(void *ctx, bool preloaded, const struct error *err)
 {
     struct outcome *o = ctx;
 
-    on_checked(o, err);
+    on_fenced(o, &o->result, err);
     o->preloaded = preloaded;
 }
 
@@ -542,6 +469,7 @@ int main(void)
         cmocka_unit_test(after_a_restart_the_old_instance_is_proven_stopped),
         cmocka_unit_test(a_guard_of_another_directory_proves_nothing),
         cmocka_unit_test(a_running_server_without_a_guard_is_not_proven),
+        cmocka_unit_test(a_path_too_long_for_a_socket_is_an_error),
         cmocka_unit_test(a_canceled_fence_ends_once),
         cmocka_unit_test(while_a_guard_listens_an_empty_directory_proves_nothing),
         cmocka_unit_test(orphans_are_ended_before_anything_is_proven),

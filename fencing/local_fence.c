@@ -1,0 +1,459 @@
+/* A round: close the guard and let it report (STATUS), prove that it enforces and stands in our directory (PEER, HOLDS); when any of that
+ * fails, look at the directory itself (DECIDE), end orphans (KILLED), end the server when asked (STOP, sealed first). What is not
+ * proven yet starts another round after a short pause, until the deadline, whose error names the last obstacle. A check asks PostgreSQL,
+ * too, what it would preload. The single control flow is fence_step(). */
+#include "fencing/local_fence.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "base/check.h"
+#include "fencing/data_dir_job.h"
+#include "fencing/guard_client.h"
+#include "fencing/preload.h"
+#include "io/clock.h"
+
+#define PAUSE_MS 20 /* between two rounds */
+#define GUARD_TIMEOUT_MS                                                                                               \
+    1000                   /* a guard that answers at all answers at once; a stopped one must not use up the deadline */
+#define STOP_GRACE_MS 1000 /* after SIGQUIT, before SIGKILL */
+
+/* What the next step does. */
+enum fence_phase {
+    ROUND,  /* begin with the guard, or with the directory when there is no guard to ask */
+    STATUS, /* the guard said closed */
+    PEER,   /* and reports it so */
+    HOLDS,  /* and stands in our directory */
+    DECIDE, /* what the directory itself says */
+    PROVEN, /* every instance is; what about the future? */
+    STOP,   /* its directory is sealed, or the order to stop was given */
+    KILLED,
+    LAST
+};
+
+enum preloaded { PRELOAD_ASKED, PRELOAD_YES, PRELOAD_NO, PRELOAD_UNKNOWN }; /* of a check */
+
+struct local_fence {
+    uv_loop_t *loop;
+    struct local_fence_request request;
+    struct guard_client *guard; /* NULL: none is configured */
+    uv_timer_t deadline;
+    uv_timer_t pause;
+    uint32_t open_count; /* the timers, the guard's client and `preload`: `done` waits for all of them */
+
+    int64_t t0_us;
+    enum fence_phase phase;
+    struct preload *preload; /* NULL: not under way */
+    enum preloaded preloaded;
+    struct data_dir_job *job; /* NULL: not under way */
+    struct guard_answer answer;
+    struct data_dir_state state; /* read only in DECIDE, right after an inspection */
+    struct error answer_err;     /* of the last guard answer or job */
+    bool stop_ordered;           /* SIGQUIT was sent */
+    int64_t stop_us;
+    bool ending;
+    struct error guard_err; /* why the guard proved nothing in this round */
+    bool guard_proven;
+    struct error obstacle; /* why the last round proved nothing */
+    struct error err;
+    struct fence_result result;
+    fence_cb done;
+    void *ctx;
+};
+
+static void fence_step(struct local_fence *f);
+
+static void timer_set(uv_timer_t *timer, uv_timer_cb callback, uint64_t after_ms)
+{
+    uv_update_time(timer->loop);
+    ASSERT(uv_timer_start(timer, callback, after_ms, 0) == 0);
+}
+
+/* --- ending -------------------------------------------------------------------------------------------------------------------- */
+
+static void on_part_closed(void *ctx)
+{
+    struct local_fence *f = ctx;
+
+    if (--f->open_count > 0)
+        return; /* the next one continues */
+    f->done(f->ctx, &f->result, error_or_null(&f->err));
+    free(f);
+}
+
+static void on_timer_closed(uv_handle_t *handle)
+{
+    on_part_closed(handle->data);
+}
+
+/* No step follows. `done` gets `err` as it is now. */
+static void fence_end(struct local_fence *f)
+{
+    ASSERT(!f->ending);
+    f->ending = true;
+    if (f->job != NULL)
+        data_dir_job_abandon(f->job);
+    if (f->guard != NULL)
+        guard_client_destroy(f->guard, on_part_closed, f);
+    if (f->preload != NULL)
+        preload_cancel(f->preload);
+    uv_close((uv_handle_t *)&f->deadline, on_timer_closed);
+    uv_close((uv_handle_t *)&f->pause, on_timer_closed);
+}
+
+static void on_deadline(uv_timer_t *timer)
+{
+    struct local_fence *f = timer->data;
+
+    if (f->obstacle.status == STATUS_OK)
+        (void)error_set(&f->obstacle, STATUS_TIMED_OUT, "%s could not be looked at in time: its disk may hang",
+                        f->request.data_dir);
+    f->err = f->obstacle;
+    f->err.status = STATUS_TIMED_OUT;
+    fence_end(f);
+}
+
+/* --- callbacks: record, then step ------------------------------------------------------------------------------------------------ */
+
+static void record(struct local_fence *f, const struct error *err)
+{
+    f->answer_err = err != NULL ? *err : ERROR_NONE;
+    fence_step(f);
+}
+
+static void on_guard(void *ctx, const struct guard_answer *answer, const struct error *err)
+{
+    struct local_fence *f = ctx;
+
+    f->answer = *answer;
+    record(f, err);
+}
+
+static void on_job(void *ctx, const struct data_dir_state *state, const struct error *err)
+{
+    struct local_fence *f = ctx;
+
+    f->job = NULL;
+    f->state = *state;
+    record(f, err);
+}
+
+static void on_pause(uv_timer_t *timer)
+{
+    record(timer->data, NULL);
+}
+
+static void on_preload(void *ctx, bool preloaded, const struct error *err)
+{
+    struct local_fence *f = ctx;
+
+    f->preload = NULL;
+    f->preloaded = err != NULL ? PRELOAD_UNKNOWN : preloaded ? PRELOAD_YES : PRELOAD_NO;
+    if (!f->ending && f->phase == PROVEN)
+        fence_step(f); /* the check has waited for this answer */
+    on_part_closed(f);
+}
+
+/* --- the parts of a round -------------------------------------------------------------------------------------------------------- */
+
+static void job_begin(struct local_fence *f, enum fence_phase next, enum data_dir_action action, pid_t pid)
+{
+    f->phase = next;
+    f->job =
+        data_dir_job_begin(f->loop, &(struct data_dir_order){ action, .pid = pid }, f->request.data_dir, on_job, f);
+}
+
+/* `obstacle` says why; the next round may find it gone. */
+static void pause_begin(struct local_fence *f)
+{
+    f->phase = ROUND;
+    timer_set(&f->pause, on_pause, PAUSE_MS);
+}
+
+static uint32_t guard_ms(const struct local_fence *f)
+{
+    uint64_t left = clock_left_ms(f->t0_us, f->request.timeout_ms);
+
+    return left < GUARD_TIMEOUT_MS ? (uint32_t)left : GUARD_TIMEOUT_MS;
+}
+
+static void step_round(struct local_fence *f)
+{
+    f->guard_err = ERROR_NONE;
+    f->guard_proven = false;
+    if (f->guard == NULL || f->stop_ordered) {
+        job_begin(f, DECIDE, DATA_DIR_INSPECT, 0);
+        return; /* on_job continues */
+    }
+    if (f->request.check_only) {
+        f->phase = PEER;
+        guard_status_begin(f->guard, guard_ms(f), on_guard, f);
+    } else {
+        f->phase = STATUS;
+        guard_close_begin(f->guard, f->request.epoch, guard_ms(f), on_guard, f);
+    }
+}
+
+/* The guard reports: is that a proof that its instance is closed for the epoch? */
+static bool guard_is_closed(struct local_fence *f)
+{
+    const struct guard_status *s = &f->answer.status;
+
+    if (!s->enforcing || s->state == GUARD_BYPASS)
+        (void)error_set(&f->guard_err, STATUS_FAILED, "the guard of instance %016" PRIx64 " enforces nothing (bypass)",
+                        s->instance);
+    else if (!f->request.check_only && s->closed_epoch < f->request.epoch)
+        (void)error_set(&f->guard_err, STATUS_FAILED,
+                        "the guard of instance %016" PRIx64 " is closed up to epoch %" PRIu64 " only", s->instance,
+                        s->closed_epoch);
+    else if (!f->request.check_only && s->state != GUARD_CLOSED)
+        (void)error_set(&f->guard_err, STATUS_FAILED,
+                        "the guard of instance %016" PRIx64 " is closed up to epoch %" PRIu64
+                        " and open under epoch %" PRIu64 ": another service's node file may name the same guard_socket",
+                        s->instance, s->closed_epoch, s->epoch);
+    else if (!f->request.check_only && !s->sealed)
+        (void)error_set(&f->guard_err, STATUS_FAILED,
+                        "the server of instance %016" PRIx64 " has not sealed its directory", s->instance);
+    else if (f->answer.peer_pid <= 0)
+        (void)error_set(&f->guard_err, STATUS_FAILED, "the process behind the guard's socket is not visible");
+    else
+        return true;
+    return false;
+}
+
+/* The guard proved nothing: look at the directory. */
+static void guard_failed(struct local_fence *f)
+{
+    if (f->answer_err.status != STATUS_OK)
+        f->guard_err = f->answer_err;
+    job_begin(f, DECIDE, DATA_DIR_INSPECT, 0);
+}
+
+static void prove_all(struct local_fence *f, instance_id running)
+{
+    f->result = (struct fence_result){ .proven = true, .running = running };
+    f->phase = PROVEN;
+    fence_step(f);
+}
+
+/* A check proves that a fence could: it sees the running server, its guard and its shared memory. */
+static void check_running(struct local_fence *f)
+{
+    if (f->guard != NULL && !f->guard_proven) {
+        f->obstacle = f->guard_err;
+        pause_begin(f);
+    } else if (f->state.attached_count == 0) {
+        (void)error_set(&f->err, STATUS_FAILED,
+                        "the shared memory of the server in %s is not visible: coordd must run in its IPC namespace",
+                        f->request.data_dir);
+        fence_end(f);
+    } else if (f->guard == NULL) {
+        fence_end(f);
+    } else {
+        prove_all(f, f->answer.status.instance);
+    }
+}
+
+/* A server runs, and nothing proves its guard closed. */
+static void step_running(struct local_fence *f)
+{
+    if (f->request.check_only) {
+        check_running(f);
+    } else if (f->stop_ordered) {
+        (void)error_set(&f->obstacle, STATUS_FAILED, "server %d of %s does not end", (int)f->state.postmaster,
+                        f->request.data_dir);
+        if (clock_now_us() - f->stop_us > STOP_GRACE_MS * (int64_t)1000)
+            job_begin(f, KILLED, DATA_DIR_KILL, 0);
+        else
+            pause_begin(f);
+    } else if (f->request.stop) {
+        job_begin(f, STOP, DATA_DIR_SEAL, 0);
+    } else {
+        (void)error_set(&f->obstacle, STATUS_FAILED,
+                        "server %d runs and is not proven closed (to end it: pg_ctl stop -m immediate -D %s): %.200s",
+                        (int)f->state.postmaster, f->request.data_dir,
+                        f->guard_err.status != STATUS_OK ? f->guard_err.text : "no guard is configured");
+        pause_begin(f);
+    }
+}
+
+/* In this round. A frozen one does not answer, but its kernel connects. */
+static bool guard_was_there(const struct local_fence *f)
+{
+    return f->guard_err.status != STATUS_OK && f->guard_err.status != STATUS_UNREACHABLE;
+}
+
+static void step_decide(struct local_fence *f)
+{
+    if (f->answer_err.status != STATUS_OK) {
+        f->obstacle = f->answer_err;
+        pause_begin(f);
+        return; /* on_pause continues */
+    }
+    switch (f->state.life) {
+    case DATA_DIR_EMPTY:
+        if (guard_was_there(f)) {
+            (void)error_set(
+                &f->obstacle, STATUS_FAILED,
+                "no server is seen in %s, but one serves its guard's socket: data_dir or guard_socket is another "
+                "server's, or coordd is not in PostgreSQL's PID and IPC namespaces",
+                f->request.data_dir);
+            pause_begin(f);
+        } else {
+            prove_all(f, 0);
+        }
+        return;
+    case DATA_DIR_RUNNING:
+        step_running(f);
+        return;
+    case DATA_DIR_ORPHANED:
+        (void)error_set(&f->obstacle, STATUS_FAILED,
+                        "the postmaster of %s is gone, but %" PRIu32 " of its processes (one is %d) and %" PRIu64
+                        " attachments to its shared memory are left and may still commit: end them with kill -9",
+                        f->request.data_dir, f->state.process_count, (int)f->state.some_process,
+                        f->state.attached_count);
+        if (f->request.check_only || f->state.process_count == 0)
+            pause_begin(f); /* attached by something that stands elsewhere: only time or an operator ends it */
+        else
+            job_begin(f, KILLED, DATA_DIR_KILL, 0);
+        return;
+    }
+}
+
+/* The next start would be a standby's, and the service would have to move. */
+static void check_preloaded(struct local_fence *f)
+{
+    if (f->preloaded == PRELOAD_ASKED)
+        return; /* on_preload continues */
+    if (f->preloaded != PRELOAD_YES)
+        (void)error_set(
+            &f->err, STATUS_FAILED,
+            "%s would take no writes after its next start: %s; add lease_guard to shared_preload_libraries there",
+            f->request.data_dir,
+            f->preloaded == PRELOAD_NO ? "it does not preload lease_guard" : "its preloaded libraries are not known");
+    fence_end(f);
+}
+
+/* Every instance is proven. Can the directory come up read-write? A running server has sealed it. */
+static void step_proven(struct local_fence *f)
+{
+    if (f->request.check_only)
+        check_preloaded(f);
+    else if (f->result.running == 0)
+        job_begin(f, LAST, DATA_DIR_SEAL, 0);
+    else if (f->request.stop)
+        job_begin(f, STOP, DATA_DIR_SEAL, 0);
+    else
+        fence_end(f);
+}
+
+/* It is sealed, or the order to stop was given. */
+static void step_stop(struct local_fence *f)
+{
+    if (f->answer_err.status != STATUS_OK) {
+        f->err = f->answer_err;
+        fence_end(f);
+        return;
+    }
+    if (f->stop_ordered) {
+        f->phase = ROUND;
+        fence_step(f);
+        return;
+    }
+    f->stop_ordered = true;
+    f->stop_us = clock_now_us();
+    job_begin(f, STOP, DATA_DIR_STOP, 0);
+}
+
+static void fence_step(struct local_fence *f)
+{
+    if (f->ending)
+        return; /* a canceled request to the guard has ended */
+    switch (f->phase) {
+    case ROUND:
+        step_round(f);
+        return;
+    case STATUS:
+        if (f->answer_err.status != STATUS_OK) {
+            guard_failed(f);
+            return;
+        }
+        f->phase = PEER;
+        guard_status_begin(f->guard, guard_ms(f), on_guard, f);
+        return;
+    case PEER:
+        if (f->answer_err.status != STATUS_OK || !guard_is_closed(f))
+            guard_failed(f);
+        else
+            job_begin(f, HOLDS, DATA_DIR_HOLDS, f->answer.peer_pid);
+        return;
+    case HOLDS:
+        f->guard_proven = f->answer_err.status == STATUS_OK;
+        if (f->guard_proven && !f->request.check_only)
+            prove_all(f, f->answer.status.instance);
+        else
+            guard_failed(f); /* another server answers at that socket, or it has just ended; or a check looks further */
+        return;
+    case DECIDE:
+        step_decide(f);
+        return;
+    case PROVEN:
+        step_proven(f);
+        return;
+    case STOP:
+        step_stop(f);
+        return;
+    case KILLED:
+        if (f->answer_err.status != STATUS_OK)
+            f->obstacle = f->answer_err;
+        pause_begin(f);
+        return;
+    case LAST:
+        if (f->answer_err.status != STATUS_OK)
+            f->err = f->answer_err;
+        fence_end(f);
+        return;
+    }
+}
+
+/* --- the interface --------------------------------------------------------------------------------------------------------------- */
+
+struct local_fence *local_fence_begin(uv_loop_t *loop, const struct local_fence_request *request, fence_cb done,
+                                      void *ctx)
+{
+    struct local_fence *f = malloc(sizeof *f);
+
+    ASSERT(f != NULL); /* a node without memory for one operation is of no use: its peers go on without it */
+    *f = (struct local_fence){
+        .loop = loop, .request = *request, .open_count = 2, .t0_us = clock_now_us(), .done = done, .ctx = ctx
+    };
+    ASSERT(uv_timer_init(loop, &f->deadline) == 0);
+    ASSERT(uv_timer_init(loop, &f->pause) == 0);
+    f->deadline.data = f;
+    f->pause.data = f;
+    if (request->guard_socket[0] != '\0') {
+        f->guard = guard_client_create(loop, request->guard_socket);
+        if (f->guard == NULL) {
+            (void)error_set(&f->err, STATUS_INVALID, "%s is no path for a socket", request->guard_socket);
+            fence_end(f);
+            return f;
+        }
+        f->open_count++;
+    }
+    timer_set(&f->deadline, on_deadline, request->timeout_ms);
+    if (request->check_only) {
+        f->open_count++;
+        f->preload = preload_begin(loop, &request->child, request->bin_dir, request->data_dir, request->timeout_ms,
+                                   on_preload, f);
+    }
+    fence_step(f);
+    return f;
+}
+
+void local_fence_cancel(struct local_fence *f)
+{
+    if (f->ending)
+        return;
+    (void)error_set(&f->err, STATUS_CANCELED, "canceled");
+    fence_end(f);
+}
