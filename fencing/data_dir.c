@@ -18,8 +18,9 @@
 
 #include "fencing/lease_guard/seal.h"
 
-#define PROCESSES_MAX 4096              /* of one server; more cannot be told apart from a fault */
-#define RESERVED_MAX 1000               /* timelines at once; who names a greater number has made it up */
+#define PROCESSES_MAX 4096 /* of one server; more cannot be told apart from a fault */
+#define RESERVED_MAX 1000  /* timelines at once; who names a greater number has made it up */
+#define NO_WAIT (-1)
 #define FIRST_PID_NAMESPACE 4026531836U /* its number in every Linux since 3.8: PROC_PID_INIT_INO */
 
 /* PostgreSQL's ControlFileData, in the server's own byte order; the same in each version. */
@@ -320,7 +321,6 @@ static enum status inspect(const struct directory *d, struct processes *found, s
     struct control control;
     bool memory_seen;
 
-    memset(state, 0, sizeof *state);
     if (lock_file_read(d, &lock, err) != STATUS_OK)
         return err->status;
     look_for_signs(d, lock.postmaster != 0, state);
@@ -344,53 +344,19 @@ static enum status inspect(const struct directory *d, struct processes *found, s
     return STATUS_OK;
 }
 
-enum status data_dir_inspect(const char *path, struct data_dir_state *state, struct error *err)
+static enum status holds(const struct directory *d, pid_t pid, struct error *err)
 {
-    struct directory d;
-    struct processes *found = malloc(sizeof *found);
-    char rejoining[PATH_MAX];
-    enum status status;
+    enum status status = process_check(d, pid, err);
 
-    if (found == NULL)
-        return error_set(err, STATUS_FAILED, "out of memory");
-    status = directory_open(&d, path, err);
-    if (status == STATUS_OK)
-        status = inspect(&d, found, state, err);
-    free(found);
-    (void)snprintf(rejoining, sizeof rejoining, "%s.rejoining", path);
-    state->rejoining = access(rejoining, F_OK) == 0;
-    return status;
-}
-
-enum status data_dir_holds(const char *path, pid_t pid, struct error *err)
-{
-    struct directory d;
-    enum status status = directory_open(&d, path, err);
-
-    if (status == STATUS_OK)
-        status = process_check(&d, pid, err);
     if (status == STATUS_NOT_FOUND)
-        return error_set(err, STATUS_NOT_FOUND, "process %d is not a PostgreSQL server's in %s", (int)pid, path);
+        return error_set(err, STATUS_NOT_FOUND, "process %d is not a PostgreSQL server's in %s", (int)pid, d->path);
     return status;
 }
 
-/* The process is looked at again after it can no longer be exchanged for another one with its number. */
-static enum status process_signal(const struct directory *d, pid_t pid, int signal_number, struct error *err)
-{
-    int fd = pidfd_open(pid, 0);
-    enum status status;
-
-    if (fd < 0)
-        return errno == ESRCH ? STATUS_OK : error_set(err, STATUS_FAILED, "process %d: %s", (int)pid, strerror(errno));
-    status = process_check(d, pid, err);
-    if (status == STATUS_OK && pidfd_send_signal(fd, signal_number, NULL, 0) != 0 && errno != ESRCH)
-        status = error_set(err, STATUS_FAILED, "signal %d to process %d: %s", signal_number, (int)pid, strerror(errno));
-    (void)close(fd);
-    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
-}
-
-/* Its end makes the descriptor readable, also before anybody has waited for it. */
-static enum status await_end(const struct directory *d, pid_t pid, uint32_t timeout_ms, struct error *err)
+/* The descriptor pins the process, so it is checked again once its number cannot pass to another one. The descriptor becomes readable when
+ * the process ends, also before its parent has waited for it. */
+static enum status process_signal(const struct directory *d, pid_t pid, int signal_number, int wait_ms,
+                                  struct error *err)
 {
     struct pollfd process = { .fd = pidfd_open(pid, 0), .events = POLLIN };
     enum status status;
@@ -398,66 +364,42 @@ static enum status await_end(const struct directory *d, pid_t pid, uint32_t time
     if (process.fd < 0)
         return errno == ESRCH ? STATUS_OK : error_set(err, STATUS_FAILED, "process %d: %s", (int)pid, strerror(errno));
     status = process_check(d, pid, err);
-    if (status == STATUS_OK && pidfd_send_signal(process.fd, SIGINT, NULL, 0) != 0 && errno != ESRCH)
-        status = error_set(err, STATUS_FAILED, "signal %d to process %d: %s", SIGINT, (int)pid, strerror(errno));
-    if (status == STATUS_OK && poll(&process, 1, (int)timeout_ms) != 1)
-        status = error_set(err, STATUS_TIMED_OUT, "server %d of %s does not end within %u ms", (int)pid, d->path,
-                           (unsigned)timeout_ms);
+    if (status == STATUS_OK && pidfd_send_signal(process.fd, signal_number, NULL, 0) != 0 && errno != ESRCH)
+        status = error_set(err, STATUS_FAILED, "signal %d to process %d: %s", signal_number, (int)pid, strerror(errno));
+    if (status == STATUS_OK && wait_ms != NO_WAIT && poll(&process, 1, wait_ms) != 1)
+        status =
+            error_set(err, STATUS_TIMED_OUT, "server %d of %s does not end within %d ms", (int)pid, d->path, wait_ms);
     (void)close(process.fd);
     return status == STATUS_NOT_FOUND ? STATUS_OK : status; /* the number is another process's by now */
 }
 
-enum status data_dir_end(const char *path, uint32_t timeout_ms, struct data_dir_state *state, struct error *err)
+static enum status end_in_order(const struct directory *d, uint32_t timeout_ms, struct data_dir_end *end,
+                                struct error *err)
 {
-    struct directory d;
     struct lock_file lock;
     struct control control;
 
-    memset(state, 0, sizeof *state);
-    if (directory_open(&d, path, err) != STATUS_OK || lock_file_read(&d, &lock, err) != STATUS_OK)
+    if (lock_file_read(d, &lock, err) != STATUS_OK)
         return err->status;
-    if (lock.postmaster != 0 && await_end(&d, lock.postmaster, timeout_ms, err) != STATUS_OK)
+    if (lock.postmaster != 0 && process_signal(d, lock.postmaster, SIGINT, (int)timeout_ms, err) != STATUS_OK)
         return err->status;
-    if (control_read(&d, &control) && control.state == CONTROL_SHUT_DOWN)
-        state->end =
-            (struct data_dir_end){ .known = true, .timeline = control.timeline, .last_record = control.checkpoint };
+    if (control_read(d, &control) && control.state == CONTROL_SHUT_DOWN)
+        *end = (struct data_dir_end){ .known = true, .timeline = control.timeline, .last_record = control.checkpoint };
     return STATUS_OK;
 }
 
-static enum status signal_all(const char *path, bool postmaster_only, int signal_number, struct error *err)
+static enum status signal_all(const struct directory *d, bool postmaster_only, int signal_number, struct error *err)
 {
-    struct directory d;
-    struct data_dir_state state;
-    struct processes *found = malloc(sizeof *found);
-    enum status status;
+    struct data_dir_state state = { .postmaster = 0 };
+    struct processes found;
+    enum status status = inspect(d, &found, &state, err);
 
-    if (found == NULL)
-        return error_set(err, STATUS_FAILED, "out of memory");
-    status = directory_open(&d, path, err);
-    if (status == STATUS_OK)
-        status = inspect(&d, found, &state, err);
     /* The postmaster first: it would start new processes for the dead. */
     if (status == STATUS_OK && state.postmaster != 0)
-        status = process_signal(&d, state.postmaster, signal_number, err);
-    for (uint32_t i = 0; status == STATUS_OK && !postmaster_only && i < found->count; i++)
-        status = process_signal(&d, found->pids[i], signal_number, err);
-    free(found);
+        status = process_signal(d, state.postmaster, signal_number, NO_WAIT, err);
+    for (uint32_t i = 0; status == STATUS_OK && !postmaster_only && i < found.count; i++)
+        status = process_signal(d, found.pids[i], signal_number, NO_WAIT, err);
     return status;
-}
-
-enum status data_dir_stop(const char *path, struct error *err)
-{
-    return signal_all(path, true, SIGQUIT, err);
-}
-
-enum status data_dir_wake(const char *path, struct error *err)
-{
-    return signal_all(path, false, SIGCONT, err);
-}
-
-enum status data_dir_kill(const char *path, struct error *err)
-{
-    return signal_all(path, false, SIGKILL, err);
 }
 
 /* It is on the disk when this returns. One that is there stays as it is. `times`: NULL for now. */
@@ -478,14 +420,12 @@ static enum status file_write(const struct directory *d, int directory_fd, const
 }
 
 /* For file_write(); -1: see err. */
-static int directory_for_files(struct directory *d, const char *path, const char *below, struct error *err)
+static int directory_for_files(const struct directory *d, const char *below, struct error *err)
 {
     char full[PATH_MAX];
     int fd;
 
-    if (directory_open(d, path, err) != STATUS_OK)
-        return -1;
-    (void)snprintf(full, sizeof full, "%s/%s", path, below);
+    (void)snprintf(full, sizeof full, "%s/%s", d->path, below);
     fd = open(full, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0)
         (void)failed(err, "open", full);
@@ -500,33 +440,63 @@ static enum status directory_written(int fd, const char *path, enum status statu
     return status;
 }
 
-enum status data_dir_seal(const char *path, struct error *err)
+static enum status seal(const struct directory *d, struct error *err)
 {
     const struct timespec times[] = { { .tv_sec = SEAL_TIME }, { .tv_sec = SEAL_TIME } };
-    struct directory d;
-    int fd = directory_for_files(&d, path, ".", err);
+    int fd = directory_for_files(d, ".", err);
 
     if (fd < 0)
         return err->status;
-    return directory_written(fd, path, file_write(&d, fd, SEAL_FILE, SEAL_TEXT, times, err), err);
+    return directory_written(fd, d->path, file_write(d, fd, SEAL_FILE, SEAL_TEXT, times, err), err);
 }
 
-enum status data_dir_reserve(const char *path, uint32_t timeline, uint32_t next, struct error *err)
+static enum status reserve(const struct directory *d, uint32_t timeline, uint32_t next, struct error *err)
 {
     static const char reserved[] = "# reserved by coord: another server may have made this timeline\n";
-    struct directory d;
     char name[32];
     enum status status = STATUS_OK;
     int fd;
 
     if (next <= timeline + 1)
         return STATUS_OK;
-    fd = directory_for_files(&d, path, "pg_wal", err);
+    fd = directory_for_files(d, "pg_wal", err);
     if (fd < 0)
         return err->status;
     for (uint32_t i = timeline + 1; status == STATUS_OK && i < next && i - timeline <= RESERVED_MAX; i++) {
         (void)snprintf(name, sizeof name, "%08" PRIX32 ".history", i);
-        status = file_write(&d, fd, name, reserved, NULL, err);
+        status = file_write(d, fd, name, reserved, NULL, err);
     }
-    return directory_written(fd, path, status, err);
+    return directory_written(fd, d->path, status, err);
+}
+
+enum status data_dir_do(const char *path, const struct data_dir_order *order, struct data_dir_state *state,
+                        struct error *err)
+{
+    struct directory d;
+    struct processes found;
+    char rejoining[PATH_MAX];
+
+    (void)snprintf(rejoining, sizeof rejoining, "%s.rejoining", path);
+    *state = (struct data_dir_state){ .rejoining = order->action == DATA_DIR_INSPECT && access(rejoining, F_OK) == 0 };
+    if (directory_open(&d, path, err) != STATUS_OK)
+        return err->status;
+    switch (order->action) {
+    case DATA_DIR_INSPECT:
+        return inspect(&d, &found, state, err);
+    case DATA_DIR_HOLDS:
+        return holds(&d, order->pid, err);
+    case DATA_DIR_STOP:
+        return signal_all(&d, true, SIGQUIT, err);
+    case DATA_DIR_WAKE:
+        return signal_all(&d, false, SIGCONT, err);
+    case DATA_DIR_KILL:
+        return signal_all(&d, false, SIGKILL, err);
+    case DATA_DIR_SEAL:
+        return seal(&d, err);
+    case DATA_DIR_END:
+        return end_in_order(&d, order->timeout_ms, &state->end, err);
+    case DATA_DIR_RESERVE:
+        return reserve(&d, order->timeline, order->next, err);
+    }
+    return error_set(err, STATUS_INVALID, "no such order for %s", path);
 }

@@ -43,29 +43,40 @@ struct data_dir_state {
     bool glass_broken; /* lease_guard.break_glass: no lease binds a server that starts here */
     bool
         rejoining; /* PATH.rejoining: a standby is made of it, or was when that broke off. Also told beside an error: the directory may lie there. */
-    struct data_dir_end end; /* of data_dir_end() */
+    struct data_dir_end end; /* of DATA_DIR_END */
 };
 
-enum status data_dir_inspect(const char *path, struct data_dir_state *state, struct error *err);
+enum data_dir_action {
+    /* Fills `state`, except `end`. */
+    DATA_DIR_INSPECT,
+    /* Is `pid` a PostgreSQL process that stands in the directory? STATUS_NOT_FOUND: it is not. */
+    DATA_DIR_HOLDS,
+    /* SIGQUIT to the postmaster: what `pg_ctl stop -m immediate` does, without a race on the process id. */
+    DATA_DIR_STOP,
+    /* SIGCONT to every process of the server. */
+    DATA_DIR_WAKE,
+    /* SIGKILL to every process of the server. Shared memory without its postmaster is lost anyway. */
+    DATA_DIR_KILL,
+    /* For a stopped server: nobody can start it read-write without lease_guard any more (fencing/lease_guard/seal.h). The seal is on the
+     * disk when the call returns. */
+    DATA_DIR_SEAL,
+    /* What `pg_ctl stop -m fast` does, if a server runs: connected standbys receive its last record, too. Waits at most `timeout_ms` until
+     * the server is gone. Fills `state->end` only. */
+    DATA_DIR_END,
+    /* For a standby on `timeline`: its next end of recovery creates the timeline `next`. PostgreSQL takes the first number without a history
+     * file, so each number in between gets one that holds a comment. lease_guard removes these files if no promotion has followed, since a
+     * restart would fail on them. */
+    DATA_DIR_RESERVE
+};
 
-/* Does this process stand in the directory, and is it PostgreSQL's? STATUS_NOT_FOUND: it does not. */
-enum status data_dir_holds(const char *path, pid_t pid, struct error *err);
+struct data_dir_order {
+    enum data_dir_action action;
+    pid_t pid;               /* HOLDS */
+    uint32_t timeline, next; /* RESERVE */
+    uint32_t timeout_ms;     /* END */
+};
 
-/* SIGQUIT to the postmaster: what `pg_ctl stop -m immediate` does, without a race on the process id. */
-enum status data_dir_stop(const char *path, struct error *err);
-/* What `pg_ctl stop -m fast` does, if a server runs: the standbys that are connected receive its last record, too. Waits until it is gone, for at most
- * timeout_ms. Fills `state->end` alone. */
-enum status data_dir_end(const char *path, uint32_t timeout_ms, struct data_dir_state *state, struct error *err);
-/* SIGCONT to every process of the server. */
-enum status data_dir_wake(const char *path, struct error *err);
-/* SIGKILL to every process of the server. A shared memory without its postmaster is lost anyway. */
-enum status data_dir_kill(const char *path, struct error *err);
-
-/* Of a stopped server: nobody can start it read-write without lease_guard any more (fencing/lease_guard/seal.h). On the disk when this returns. */
-enum status data_dir_seal(const char *path, struct error *err);
-
-/* Of a standby on `timeline`: its next end of recovery makes the timeline `next`. PostgreSQL takes the first number without a history file, so the numbers
- * between get one, which holds a comment. lease_guard removes those that no promotion has followed: a restart would fail at them. */
-enum status data_dir_reserve(const char *path, uint32_t timeline, uint32_t next, struct error *err);
+enum status data_dir_do(const char *path, const struct data_dir_order *order, struct data_dir_state *state,
+                        struct error *err);
 
 #endif

@@ -39,32 +39,7 @@ static void run(void *arg)
     uint64_t one = 1;
     ssize_t written;
 
-    switch (job->order.action) {
-    case DATA_DIR_INSPECT:
-        (void)data_dir_inspect(job->path, &job->state, &job->err);
-        break;
-    case DATA_DIR_HOLDS:
-        (void)data_dir_holds(job->path, job->order.pid, &job->err);
-        break;
-    case DATA_DIR_STOP:
-        (void)data_dir_stop(job->path, &job->err);
-        break;
-    case DATA_DIR_WAKE:
-        (void)data_dir_wake(job->path, &job->err);
-        break;
-    case DATA_DIR_KILL:
-        (void)data_dir_kill(job->path, &job->err);
-        break;
-    case DATA_DIR_SEAL:
-        (void)data_dir_seal(job->path, &job->err);
-        break;
-    case DATA_DIR_END:
-        (void)data_dir_end(job->path, job->order.timeout_ms, &job->state, &job->err);
-        break;
-    case DATA_DIR_RESERVE:
-        (void)data_dir_reserve(job->path, job->order.timeline, job->order.next, &job->err);
-        break;
-    }
+    (void)data_dir_do(job->path, &job->order, &job->state, &job->err);
     written = write(job->finished_fd, &one, sizeof one);
     ASSERT(written == (ssize_t)sizeof one);
     let_go(job);
@@ -91,11 +66,9 @@ struct data_dir_job *data_dir_job_begin(uv_loop_t *loop, const struct data_dir_o
     struct data_dir_job *job = calloc(1, sizeof *job);
     const uv_thread_options_t options = { .flags = UV_THREAD_HAS_STACK_SIZE, .stack_size = STACK_BYTES };
     uv_thread_t thread;
-    int failed;
 
-    ASSERT(
-        job !=
-        NULL); /* a node without memory, descriptors or threads for one look is of no use: its peers go on without it */
+    /* A node without memory, descriptors or threads for one job is of no use: its peers go on without it. */
+    ASSERT(job != NULL);
     job->path = strdup(path);
     ASSERT(job->path != NULL);
     atomic_init(&job->owners, 2);
@@ -104,15 +77,11 @@ struct data_dir_job *data_dir_job_begin(uv_loop_t *loop, const struct data_dir_o
     job->ctx = ctx;
     job->finished_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     ASSERT(job->finished_fd >= 0);
-    failed = uv_poll_init(loop, &job->finished, job->finished_fd);
-    ASSERT(failed == 0);
+    ASSERT(uv_poll_init(loop, &job->finished, job->finished_fd) == 0);
     job->finished.data = job;
-    failed = uv_poll_start(&job->finished, UV_READABLE, on_finished);
-    ASSERT(failed == 0);
-    failed = uv_thread_create_ex(&thread, &options, run, job);
-    ASSERT(failed == 0);
-    failed = pthread_detach(thread);
-    ASSERT(failed == 0);
+    ASSERT(uv_poll_start(&job->finished, UV_READABLE, on_finished) == 0);
+    ASSERT(uv_thread_create_ex(&thread, &options, run, job) == 0);
+    ASSERT(pthread_detach(thread) == 0);
     return job;
 }
 

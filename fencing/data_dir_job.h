@@ -7,27 +7,8 @@
 
 #include "fencing/data_dir.h"
 
-enum data_dir_action {
-    DATA_DIR_INSPECT,
-    DATA_DIR_HOLDS,
-    DATA_DIR_STOP,
-    DATA_DIR_WAKE,
-    DATA_DIR_KILL,
-    DATA_DIR_SEAL,
-    DATA_DIR_END,
-    DATA_DIR_RESERVE
-};
-
-struct data_dir_order {
-    enum data_dir_action action;
-    pid_t pid;               /* HOLDS */
-    uint32_t timeline, next; /* RESERVE */
-    uint32_t timeout_ms;     /* END */
-};
-
 struct data_dir_job;
 
-/* `state` is filled by DATA_DIR_INSPECT and DATA_DIR_END. */
 typedef void (*data_dir_job_cb)(void *ctx, const struct data_dir_state *state, const struct error *err);
 
 /* Copies what it is given. Valid until `done` returns or until it is abandoned. Never NULL. */

@@ -25,6 +25,7 @@
 #define PATIENCE_MS 20000
 #define OTHER ((instance_id)0x1234)
 
+static const struct data_dir_order inspect = { .action = DATA_DIR_INSPECT };
 static uv_loop_t loop;
 static struct pg_server guarded;
 static struct pg_server plain;
@@ -295,7 +296,7 @@ static void while_a_guard_listens_an_empty_directory_proves_nothing(void **state
 
     (void)state;
     pg_server_signal_wait(&plain, SIGINT);
-    assert_int_equal(data_dir_inspect(plain.data_dir, &directory, &err), STATUS_OK);
+    assert_int_equal(data_dir_do(plain.data_dir, &inspect, &directory, &err), STATUS_OK);
     assert_int_equal(directory.life, DATA_DIR_EMPTY);
     not_proven_while_a_guard_listens(guard_socket);
     pg_server_signal_all(&guarded, SIGSTOP);
@@ -339,12 +340,12 @@ static void orphans_are_ended_before_anything_is_proven(void **state)
     assert_int_equal(kill(backend, SIGSTOP), 0);
     pg_server_signal_wait(&guarded, SIGKILL);
     (void)usleep(300 * 1000); /* the others notice and end */
-    assert_int_equal(data_dir_inspect(guarded.data_dir, &directory, &err), STATUS_OK);
+    assert_int_equal(data_dir_do(guarded.data_dir, &inspect, &directory, &err), STATUS_OK);
     assert_int_equal(directory.life, DATA_DIR_ORPHANED);
     assert_int_equal(directory.some_process, backend);
     assert_true(directory.attached_count >= 1);
     assert_stopped(proven(&guarded, guard_socket, 7, false), instance);
-    assert_int_equal(data_dir_inspect(guarded.data_dir, &directory, &err), STATUS_OK);
+    assert_int_equal(data_dir_do(guarded.data_dir, &inspect, &directory, &err), STATUS_OK);
     assert_int_equal(directory.life, DATA_DIR_EMPTY);
     PQfinish(conn);
     pg_server_start(&guarded, true);

@@ -14,6 +14,7 @@
 
 #include "fencing/data_dir.h"
 
+static const struct data_dir_order inspect = { .action = DATA_DIR_INSPECT }, end = { .action = DATA_DIR_END };
 static char folder[64], path[96];
 
 static int folder_make(void **state)
@@ -43,7 +44,7 @@ static bool has_process_id(const char *text)
     assert_non_null(file);
     assert_true(fputs(text, file) >= 0);
     assert_int_equal(fclose(file), 0);
-    if (data_dir_inspect(folder, &found, &err) == STATUS_OK)
+    if (data_dir_do(folder, &inspect, &found, &err) == STATUS_OK)
         assert_int_equal(found.life, DATA_DIR_EMPTY);
     return strstr(err.text, "holds no process id") == NULL;
 }
@@ -94,7 +95,7 @@ static void look(struct data_dir_state *found)
 {
     struct error err = ERROR_NONE;
 
-    (void)data_dir_inspect(folder, found, &err); /* which processes may be looked at depends on the machine */
+    (void)data_dir_do(folder, &inspect, found, &err); /* which processes may be looked at depends on the machine */
 }
 
 static void what_lies_there_tells_how_the_last_server_ended(void **state)
@@ -120,14 +121,14 @@ static void what_lies_there_tells_how_the_last_server_ended(void **state)
     write_state(control, 1);      /* shut down */
     look(&found);
     assert_false(found.broke_off);
-    assert_int_equal(data_dir_end(folder, 0, &found, NULL), STATUS_OK); /* nobody runs here */
+    assert_int_equal(data_dir_do(folder, &end, &found, NULL), STATUS_OK); /* nobody runs here */
     assert_true(found.end.known);
     assert_int_equal(found.end.timeline, 7);
     assert_int_equal(found.end.last_record, UINT64_C(0x200000028));
     write_state(control, 4); /* in crash recovery */
     look(&found);
     assert_true(found.broke_off);
-    assert_int_equal(data_dir_end(folder, 0, &found, NULL), STATUS_OK);
+    assert_int_equal(data_dir_do(folder, &end, &found, NULL), STATUS_OK);
     assert_false(found.end.known);
     untouch("standby.signal");
     untouch("lease_guard.break_glass");
