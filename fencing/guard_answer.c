@@ -10,15 +10,16 @@ struct cursor {
     bool bad;
 };
 
-static void expect(struct cursor *c, const char *text)
+/* Moves the cursor past `text`, which must stand there. Returns `c`. */
+static struct cursor *after(struct cursor *c, const char *text)
 {
     size_t length = strlen(text);
 
-    if (c->bad || strncmp(c->at, text, length) != 0) {
+    if (c->bad || strncmp(c->at, text, length) != 0)
         c->bad = true;
-        return;
-    }
-    c->at += length;
+    else
+        c->at += length;
+    return c;
 }
 
 static uint64_t read_u64(struct cursor *c)
@@ -122,50 +123,32 @@ static enum guard_state read_state(struct cursor *c)
 
 static void read_status(struct cursor *c, struct guard_status *s)
 {
-    expect(c, " instance=");
-    s->instance = read_instance(c);
-    expect(c, " state=");
-    s->state = read_state(c);
-    expect(c, " epoch=");
-    s->epoch = read_u64(c);
-    expect(c, " deadline_us=");
-    s->deadline_us = read_i64(c);
-    expect(c, " now_us=");
-    s->now_us = read_i64(c);
-    expect(c, " closed_epoch=");
-    s->closed_epoch = read_u64(c);
-    expect(c, " refused=");
-    s->refused_count = read_u64(c);
-    expect(c, " in_recovery=");
-    s->in_recovery = read_bool(c);
-    expect(c, " enforcing=");
-    s->enforcing = read_bool(c);
-    expect(c, " sealed=");
-    s->sealed = read_bool(c);
-    expect(c, " system=");
-    s->system = read_u64(c);
-    expect(c, " timeline=");
-    s->timeline = read_u32(c);
-    expect(c, " lsn=");
-    s->lsn = read_u64(c);
-    expect(c, " obstacle=");
-    read_word(c, s->obstacle, sizeof s->obstacle);
+    s->instance = read_instance(after(c, " instance="));
+    s->state = read_state(after(c, " state="));
+    s->epoch = read_u64(after(c, " epoch="));
+    s->deadline_us = read_i64(after(c, " deadline_us="));
+    s->now_us = read_i64(after(c, " now_us="));
+    s->closed_epoch = read_u64(after(c, " closed_epoch="));
+    s->refused_count = read_u64(after(c, " refused="));
+    s->in_recovery = read_bool(after(c, " in_recovery="));
+    s->enforcing = read_bool(after(c, " enforcing="));
+    s->sealed = read_bool(after(c, " sealed="));
+    s->system = read_u64(after(c, " system="));
+    s->timeline = read_u32(after(c, " timeline="));
+    s->lsn = read_u64(after(c, " lsn="));
+    read_word(after(c, " obstacle="), s->obstacle, sizeof s->obstacle);
     if (c->bad || *c->at == '\0')
         return; /* it was never told of a partner */
-    expect(c, " order=");
-    s->order = read_u64(c);
-    expect(c, " required=");
-    s->required = read_bool(c);
-    expect(c, " confirmed=");
-    s->confirmed_lsn = read_u64(c);
+    s->order = read_u64(after(c, " order="));
+    s->required = read_bool(after(c, " required="));
+    s->confirmed_lsn = read_u64(after(c, " confirmed="));
 }
 
 static enum status parse_refusal(const char *line, struct guard_answer *answer, struct error *err)
 {
     struct cursor c = { .at = line };
 
-    expect(&c, "refused reason=");
-    read_word(&c, answer->reason, sizeof answer->reason);
+    read_word(after(&c, "refused reason="), answer->reason, sizeof answer->reason);
     if (c.bad || *c.at != '\0')
         return error_set(err, STATUS_CORRUPT, "lease_guard: a refusal without a reason");
     return error_set(err, STATUS_REFUSED, "lease_guard refused: %s", answer->reason);
@@ -180,17 +163,14 @@ enum status guard_answer_parse(enum guard_request_kind kind, const char *line, s
         return parse_refusal(line, answer, err);
     if (strncmp(line, "invalid ", 8) == 0)
         return error_set(err, STATUS_INVALID, "lease_guard did not understand the request: %.80s", line + 8);
-    expect(&c, "ok");
+    (void)after(&c, "ok");
     switch (kind) {
     case GUARD_REQUEST_NOW:
-        expect(&c, " instance=");
-        answer->status.instance = read_instance(&c);
-        expect(&c, " now_us=");
-        answer->status.now_us = read_i64(&c);
+        answer->status.instance = read_instance(after(&c, " instance="));
+        answer->status.now_us = read_i64(after(&c, " now_us="));
         break;
     case GUARD_REQUEST_OPEN:
-        expect(&c, " deadline_us=");
-        answer->status.deadline_us = read_i64(&c);
+        answer->status.deadline_us = read_i64(after(&c, " deadline_us="));
         break;
     case GUARD_REQUEST_STATUS:
         read_status(&c, &answer->status);

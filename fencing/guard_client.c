@@ -3,13 +3,14 @@
 #include "fencing/guard_client.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 
+#include "base/bytes.h"
 #include "base/check.h"
+#include "base/text.h"
 #include "fencing/guard_answer.h"
 
 #define LINE_MAX_BYTES 256
@@ -89,11 +90,8 @@ static void on_request_closed(uv_handle_t *handle)
 
 static void timer_set(struct guard_request *r, uint32_t after_ms)
 {
-    int failed;
-
     uv_update_time(r->client->loop);
-    failed = uv_timer_start(&r->timer, on_timer, after_ms, 0);
-    ASSERT(failed == 0); /* only a closing timer does not start */
+    ASSERT(uv_timer_start(&r->timer, on_timer, after_ms, 0) == 0);
 }
 
 static void unqueue(struct guard_request *r)
@@ -290,22 +288,25 @@ static void connect_begin(struct guard_client *g)
     uv_pipe_connect(&link->connect, &link->pipe, g->path, on_connect);
 }
 
-static void begin(struct guard_client *g, enum guard_request_kind kind, uint32_t timeout_ms, const char *line,
-                  guard_cb done, void *ctx)
+__attribute__((format(printf, 6, 7))) static void begin(struct guard_client *g, enum guard_request_kind kind,
+                                                        uint32_t timeout_ms, guard_cb done, void *ctx,
+                                                        const char *format, ...)
 {
     struct guard_request *r = calloc(1, sizeof *r);
     struct guard_request **place = &g->queue;
-    int failed;
+    va_list args;
 
     ASSERT(r != NULL); /* a node without memory for one request is of no use: its peers go on without it */
     ASSERT(!g->destroying);
-    failed = uv_timer_init(g->loop, &r->timer);
-    ASSERT(failed == 0); /* cannot fail on Linux */
+    ASSERT(uv_timer_init(g->loop, &r->timer) == 0);
     g->handles_open++;
     r->timer.data = r;
     r->client = g;
     r->kind = kind;
-    (void)snprintf(r->line, sizeof r->line, "%s\n", line);
+    va_start(args, format);
+    text_set_list(r->line, sizeof r->line - 1, format, args);
+    va_end(args);
+    text_add(r->line, sizeof r->line, "\n");
     r->done = done;
     r->ctx = ctx;
     if (g->queued_count == GUARD_REQUESTS_MAX) {
@@ -329,64 +330,52 @@ struct guard_client *guard_client_create(uv_loop_t *loop, const char *socket_pat
 {
     struct guard_client *g = calloc(1, sizeof *g);
 
-    if (g == NULL)
-        return NULL;
-    if (strlen(socket_path) >= sizeof g->path) {
+    if (g == NULL || !text_copy(g->path, sizeof g->path, socket_path)) {
         free(g);
         return NULL;
     }
     g->loop = loop;
-    memcpy(g->path, socket_path, strlen(socket_path) + 1);
     return g;
 }
 
 void guard_now_begin(struct guard_client *g, uint32_t timeout_ms, guard_cb done, void *ctx)
 {
-    begin(g, GUARD_REQUEST_NOW, timeout_ms, "now", done, ctx);
+    begin(g, GUARD_REQUEST_NOW, timeout_ms, done, ctx, "now");
 }
 
 void guard_open_begin(struct guard_client *g, instance_id instance, epoch_t epoch, int64_t t0_us, uint32_t hold_ms,
                       uint32_t timeout_ms, guard_cb done, void *ctx)
 {
-    char line[LINE_MAX_BYTES - 1];
-
-    (void)snprintf(line, sizeof line,
-                   "open instance=%016" PRIx64 " epoch=%" PRIu64 " t0_us=%" PRId64 " hold_ms=%" PRIu32, instance, epoch,
-                   t0_us, hold_ms);
-    begin(g, GUARD_REQUEST_OPEN, timeout_ms, line, done, ctx);
+    begin(g, GUARD_REQUEST_OPEN, timeout_ms, done, ctx,
+          "open instance=%016" PRIx64 " epoch=%" PRIu64 " t0_us=%" PRId64 " hold_ms=%" PRIu32, instance, epoch, t0_us,
+          hold_ms);
 }
 
 void guard_close_begin(struct guard_client *g, epoch_t epoch, uint32_t timeout_ms, guard_cb done, void *ctx)
 {
-    char line[LINE_MAX_BYTES - 1];
-
-    (void)snprintf(line, sizeof line, "close epoch=%" PRIu64, epoch);
-    begin(g, GUARD_REQUEST_CLOSE, timeout_ms, line, done, ctx);
+    begin(g, GUARD_REQUEST_CLOSE, timeout_ms, done, ctx, "close epoch=%" PRIu64, epoch);
 }
 
 void guard_bypass_begin(struct guard_client *g, bool on, instance_id instance, epoch_t epoch, uint32_t timeout_ms,
                         guard_cb done, void *ctx)
 {
-    char line[LINE_MAX_BYTES - 1] = "bypass off";
-
     if (on)
-        (void)snprintf(line, sizeof line, "bypass on instance=%016" PRIx64 " epoch=%" PRIu64, instance, epoch);
-    begin(g, GUARD_REQUEST_BYPASS, timeout_ms, line, done, ctx);
+        begin(g, GUARD_REQUEST_BYPASS, timeout_ms, done, ctx, "bypass on instance=%016" PRIx64 " epoch=%" PRIu64,
+              instance, epoch);
+    else
+        begin(g, GUARD_REQUEST_BYPASS, timeout_ms, done, ctx, "bypass off");
 }
 
 void guard_partner_begin(struct guard_client *g, instance_id instance, uint64_t order, const char *slot, bool required,
                          uint32_t timeout_ms, guard_cb done, void *ctx)
 {
-    char line[LINE_MAX_BYTES - 1];
-
-    (void)snprintf(line, sizeof line, "partner instance=%016" PRIx64 " order=%" PRIu64 " slot=%s required=%d", instance,
-                   order, slot, required);
-    begin(g, GUARD_REQUEST_PARTNER, timeout_ms, line, done, ctx);
+    begin(g, GUARD_REQUEST_PARTNER, timeout_ms, done, ctx,
+          "partner instance=%016" PRIx64 " order=%" PRIu64 " slot=%s required=%d", instance, order, slot, required);
 }
 
 void guard_status_begin(struct guard_client *g, uint32_t timeout_ms, guard_cb done, void *ctx)
 {
-    begin(g, GUARD_REQUEST_STATUS, timeout_ms, "status", done, ctx);
+    begin(g, GUARD_REQUEST_STATUS, timeout_ms, done, ctx, "status");
 }
 
 void guard_client_cancel(struct guard_client *g)
@@ -403,15 +392,12 @@ static void on_last_closed(uv_handle_t *handle)
 
 void guard_client_destroy(struct guard_client *g, void (*closed)(void *ctx), void *ctx)
 {
-    int failed;
-
     ASSERT(!g->destroying);
     guard_client_cancel(g);
     g->destroying = true;
     g->closed = closed;
     g->closed_ctx = ctx;
-    failed = uv_timer_init(g->loop, &g->last);
-    ASSERT(failed == 0); /* cannot fail on Linux */
+    ASSERT(uv_timer_init(g->loop, &g->last) == 0);
     g->last.data = g;
     g->handles_open++;
     uv_close((uv_handle_t *)&g->last, on_last_closed);
