@@ -8,16 +8,13 @@
 #include "probe/probe_postgres.h"
 
 #define PAUSE_MS 20
-#define WRITE_TIMEOUT_MS                                                                                               \
-    2000 /* of one try: a hung one must not use up the attempt, whose own deadline ends the last one */
+/* Of one try: a hung try must not use up the attempt, whose own deadline ends the last one. */
+#define WRITE_TIMEOUT_MS 2000
 
 struct canary_step {
-    struct attempt *a;
-    struct probe canary;
-    struct probe_look *look; /* NULL: a pause is under way, or it ends */
+    struct probe *canary; /* NULL: the step is ending */
     struct step_pause pause;
     uint32_t try_count;
-    bool cancelled;
 };
 
 static void write_again(struct attempt *a);
@@ -37,27 +34,21 @@ static void on_canary_closed(void *ctx)
 
 static void end(struct canary_step *c)
 {
-    c->canary.method->close(c->canary.self, on_canary_closed, c);
+    struct probe *canary = c->canary;
+
+    c->canary = NULL;
+    (void)step_pause_stop(&c->pause);
+    canary->close(canary, on_canary_closed, c);
 }
 
-/* Cancelled while it could still be retried: nothing more to say than what it waited for. */
-static void again_or_end(struct canary_step *c)
+static void on_write(void *ctx, const struct probe_result *result)
 {
-    if (c->cancelled) {
-        step_failed(c->a, "canceled");
-        end(c);
-    } else {
-        step_pause_begin(&c->pause, PAUSE_MS, write_again);
-    }
-}
+    struct attempt *a = ctx;
+    struct canary_step *c = a->self;
 
-static void on_write(void *ctx, const struct probe_result *result, const struct error *err)
-{
-    struct canary_step *c = ctx;
-    struct attempt *a = c->a;
-
-    c->look = NULL;
-    if (err == NULL && result->outcome == PROBE_OK) {
+    if (result == NULL)
+        return; /* canceled: on_canary_closed continues */
+    if (result->outcome == PROBE_OK) {
         step_ok(a,
                 "acknowledged at %s in %" PRId64 " ms under epoch %" PRIu64 ", after %" PRId64 " ms and %" PRIu32 " %s",
                 a->site_name, result->rtt_us / 1000, a->epoch, (clock_now_us() - a->t0_us) / 1000, c->try_count,
@@ -65,12 +56,12 @@ static void on_write(void *ctx, const struct probe_result *result, const struct 
         end(c);
         return;
     }
-    if (err == NULL && probe_postgres_view(result)->guard_closed)
+    if (result->view.guard_closed)
         step_waits(a, "lease_guard of %s to be opened for epoch %" PRIu64 " by the holder's first renewal",
                    a->site_name, a->epoch);
-    else if (err == NULL)
+    else
         step_waits(a, "an acknowledged write at %s: %.90s", a->site_name, result->detail);
-    again_or_end(c);
+    step_pause_begin(&c->pause, PAUSE_MS, write_again);
 }
 
 static void write_again(struct attempt *a)
@@ -78,25 +69,22 @@ static void write_again(struct attempt *a)
     struct canary_step *c = a->self;
 
     c->try_count++;
-    c->look = c->canary.method->begin(c->canary.self, WRITE_TIMEOUT_MS, on_write, c);
+    c->canary->begin(c->canary, WRITE_TIMEOUT_MS, a->epoch, on_write, a);
 }
 
 static void begin(struct attempt *a)
 {
     /* Clients of a synchronous service may have to wait for a standby, which follows only after this step. */
-    bool as_client = a->config.replication == REPLICATION_ASYNC;
+    struct probe_postgres_config config = { .look = POSTGRES_CANARY,
+                                            .node = a->env->self,
+                                            .as_client = a->config.replication == REPLICATION_ASYNC };
     struct canary_step *c;
 
     if (!step_has_local(a))
         return;
-    c = step_memory(sizeof *c);
-    c->a = a;
-    c->canary = probe_postgres_create(a->env->loop, &(struct probe_postgres_config){ .conninfo = a->local->conninfo,
-                                                                                     .look = POSTGRES_CANARY,
-                                                                                     .node = a->env->self,
-                                                                                     .as_client = as_client });
-    probe_postgres_set_epoch(c->canary, a->epoch);
-    a->self = c;
+    config.conninfo = a->local->conninfo;
+    a->self = c = step_memory(sizeof *c);
+    c->canary = probe_postgres_create(a->env->loop, &config);
     step_pause_init(&c->pause, a);
     step_waits(a, "an acknowledged write at %s", a->site_name);
     write_again(a);
@@ -106,11 +94,10 @@ static void cancel(struct attempt *a)
 {
     struct canary_step *c = a->self;
 
-    c->cancelled = true;
-    if (c->look != NULL)
-        c->canary.method->cancel(c->look); /* its callback ends */
-    else if (step_pause_stop(&c->pause))
-        again_or_end(c);
+    if (c->canary == NULL)
+        return;
+    step_failed(a, "canceled");
+    end(c);
 }
 
 const struct step_method step_canary = { .begin = begin, .cancel = cancel };

@@ -8,42 +8,26 @@
 #define GUARD_CLASS "LG"
 #define GUARD_CLOSED "LG001" /* lease_guard's refusal of a commit */
 
-/* The receiver's timeline is exact while it exists; the control file's lags, but is at hand. All of it is in shared memory or in the page
- * cache: a read look must not wait for a disk, that is the canary's part. */
-#define READ_COLUMNS                                                                                                                                                                        \
-    "SELECT pg_is_in_recovery(),"                                                                                                                                                           \
-    " CASE WHEN pg_is_in_recovery() THEN NULL ELSE pg_current_wal_lsn() END - '0/0'::pg_lsn,"                                                                                               \
-    " pg_last_wal_receive_lsn() - '0/0'::pg_lsn, pg_last_wal_replay_lsn() - '0/0'::pg_lsn,"                                                                                                 \
-    " coalesce(r.received_tli, (SELECT timeline_id FROM pg_control_checkpoint()))," /* a cut path is noticed by the receiver only after wal_receiver_timeout; canaries come all the time */ \
-    " CASE WHEN r.last_msg_receipt_time < clock_timestamp() - interval '10 s' THEN 'silent' ELSE r.status END,"                                                                             \
-    " (SELECT system_identifier FROM pg_control_system())"
-#define READ_FROM " FROM (SELECT) one LEFT JOIN pg_stat_wal_receiver r ON true"
+/* All of this is in shared memory or in the page cache: a read must not wait for a disk, which only the canary tests.
+ * The receiver notices a cut path only after wal_receiver_timeout. Canaries arrive all the time, so 10 s of silence count as not streaming. */
+#define READ_COLUMNS                                                                                                   \
+    "SELECT pg_is_in_recovery(),"                                                                                      \
+    " CASE WHEN pg_is_in_recovery() THEN NULL ELSE pg_current_wal_lsn() END - '0/0'::pg_lsn,"                          \
+    " pg_last_wal_receive_lsn() - '0/0'::pg_lsn,"                                                                      \
+    " (SELECT CASE WHEN last_msg_receipt_time < clock_timestamp() - interval '10 s' THEN 'silent' ELSE status END"     \
+    "  FROM pg_stat_wal_receiver),"                                                                                    \
+    " (SELECT system_identifier FROM pg_control_system()),"
 
 const char *const postgres_read_sql = READ_COLUMNS
-    ", c.epoch, c.newest, c.own" READ_FROM
-    " CROSS JOIN (SELECT max(epoch) AS epoch, (extract(epoch FROM max(written_at)) * 1000)::bigint AS newest,"
-    " (extract(epoch FROM max(written_at) FILTER (WHERE node = $1::bigint)) * 1000)::bigint AS own"
-    " FROM coord.canary) c";
-const char *const postgres_read_plain_sql = READ_COLUMNS ", NULL, NULL, NULL" READ_FROM " WHERE $1::bigint IS NOT NULL";
+    " (SELECT (extract(epoch FROM max(written_at)) * 1000)::bigint FROM coord.canary WHERE node = $1::bigint)";
+const char *const postgres_read_plain_sql = READ_COLUMNS " NULL WHERE $1::bigint IS NOT NULL";
 
 const char *const postgres_canary_sql =
     "INSERT INTO coord.canary (node, epoch, written_at)"
     " VALUES ($1::bigint, $2::bigint, to_timestamp($3::bigint / 1000.0))"
     " ON CONFLICT (node) DO UPDATE SET epoch = EXCLUDED.epoch, written_at = EXCLUDED.written_at";
 
-enum column {
-    IN_RECOVERY,
-    CURRENT,
-    RECEIVED,
-    REPLAYED,
-    TIMELINE,
-    STATUS,
-    SYSTEM_IDENTIFIER,
-    EPOCH,
-    NEWEST,
-    OWN,
-    COLUMN_COUNT
-};
+enum column { IN_RECOVERY, CURRENT, RECEIVED, STATUS, SYSTEM_IDENTIFIER, OWN_CANARY, COLUMN_COUNT };
 
 static const char *cell(const struct pg_result *row, enum column column)
 {
@@ -58,23 +42,17 @@ static uint64_t number(const struct pg_result *row, enum column column)
     return strtoull(cell(row, column), NULL, 10);
 }
 
-bool postgres_answer_read(const struct pg_result *row, bool with_canary, struct postgres_view *view)
+bool postgres_answer_read(const struct pg_result *row, struct postgres_view *view)
 {
     if (row->row_count != 1 || row->column_count != COLUMN_COUNT)
         return false;
     view->in_recovery = strcmp(cell(row, IN_RECOVERY), "t") == 0;
     view->current_lsn = number(row, CURRENT);
     view->received_lsn = number(row, RECEIVED);
-    view->replayed_lsn = number(row, REPLAYED);
-    view->timeline = (uint32_t)number(row, TIMELINE);
     view->receiver_streaming = strcmp(cell(row, STATUS), "streaming") == 0;
+    /* Sent as a signed number: its top bit is set from 2038 on. */
     view->system_identifier = (uint64_t)strtoll(cell(row, SYSTEM_IDENTIFIER), NULL, 10);
-    if (with_canary && cell(row, NEWEST)[0] != '\0') {
-        view->canary_seen = true;
-        view->canary_epoch = number(row, EPOCH);
-        view->canary_written_ms = (int64_t)number(row, NEWEST);
-        view->canary_own_written_ms = (int64_t)number(row, OWN);
-    }
+    view->canary_own_written_ms = (int64_t)number(row, OWN_CANARY);
     return true;
 }
 

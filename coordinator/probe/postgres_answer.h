@@ -12,7 +12,7 @@ extern const char *const postgres_read_plain_sql;
 extern const char *const postgres_canary_sql;
 
 /* False when the row is not what the statement gives. */
-bool postgres_answer_read(const struct pg_result *row, bool with_canary, struct postgres_view *view);
+bool postgres_answer_read(const struct pg_result *row, struct postgres_view *view);
 
 /* The canary table is missing, or not ours to read. */
 bool postgres_answer_no_canary(const char *sqlstate);

@@ -3,9 +3,10 @@
 #ifndef COORD_PROBE_PROBE_H
 #define COORD_PROBE_PROBE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
-#include "base/status.h"
+#include "base/ids.h"
 
 #define PROBE_DETAIL_MAX 120
 
@@ -15,33 +16,40 @@ enum probe_outcome {
     PROBE_NEUTRAL /* nothing was learned about the target: our own fault or a look that does not apply now */
 };
 
+/* What a look at PostgreSQL saw beside its outcome. */
+struct postgres_view {
+    /* Of a read that was PROBE_OK: */
+    bool in_recovery;
+    uint64_t current_lsn;  /* a primary's; else 0 */
+    uint64_t received_lsn; /* a standby's; 0: none */
+    bool receiver_streaming;
+    int64_t canary_own_written_ms; /* when this node wrote its row, by its own wall clock: gives the lag. 0: no row */
+    uint64_t system_identifier;
+
+    /* Of any look: */
+    bool reached;      /* the host took the connection, so the path is good, whatever came of the look */
+    bool guard_closed; /* lease_guard refused the canary */
+    char sqlstate[6];  /* of the server's error, or "" */
+};
+
 struct probe_result {
     enum probe_outcome outcome;
     int64_t rtt_us; /* until the answer, or until the look was given up */
-    char detail
-        [PROBE_DETAIL_MAX]; /* the evidence in words, one line: "200 in 3 ms", "connection refused by 192.0.2.1:80" */
+    /* The evidence in one line: "HTTP 200", "connection refused by 192.0.2.1:80". */
+    char detail[PROBE_DETAIL_MAX];
+    struct postgres_view view; /* zeros for HTTP */
 };
 
-struct probe_look; /* one look under way; frees itself after `done` */
+/* `result` lives until the callback returns. NULL: the probe was closed before the look came to an outcome. */
+typedef void (*probe_cb)(void *ctx, const struct probe_result *result);
 
-/* `err` is NULL for every look that came to an outcome, PROBE_FAILED included; STATUS_CANCELED after a cancel, and then `result` is
- * NULL. `result` lives until the callback returns. */
-typedef void (*probe_cb)(void *ctx, const struct probe_result *result, const struct error *err);
-
-struct probe_method {
-    const char *name; /* "tcp", "http", "postgres_read", ... */
-    /* `done` fires exactly once, later, at the latest `timeout_ms` from now. Never NULL. */
-    struct probe_look *(*begin)(void *self, uint32_t timeout_ms, probe_cb done, void *ctx);
-    /* `done` still fires, with STATUS_CANCELED. The look is valid until `done` returns. */
-    void (*cancel)(struct probe_look *look);
-    /* Cancels the looks in flight, whose `done` fires first; then `closed` fires once, later, and `self` is gone. */
-    void (*close)(void *self, void (*closed)(void *ctx), void *ctx);
-};
-
-/* What the constructors of the methods give: a plain value. */
+/* The first member of each kind's own struct. */
 struct probe {
-    const struct probe_method *method;
-    void *self;
+    /* `done` fires exactly once, later, at most `timeout_ms` from now. Only a canary uses `epoch`: it writes it into its row. */
+    void (*begin)(struct probe *probe, uint32_t timeout_ms, epoch_t epoch, probe_cb done, void *ctx);
+    /* Ends the looks in flight, whose `done` fires first. Then `closed` fires once, and the probe is gone. Both come later, except that
+     * `closed` may fire before this returns when no look is in flight. */
+    void (*close)(struct probe *probe, void (*closed)(void *ctx), void *ctx);
 };
 
 #endif

@@ -6,24 +6,50 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "io/clock.h"
-#include "probe/probe_looks.h"
 
 #define URL_MAX 512
 #define BODY_BYTES_MAX 256 /* only for the detail */
 
 struct probe_http {
-    struct probe_looks looks; /* first: freed as this */
+    struct probe probe;
     struct http_client *client;
     char url[URL_MAX];
-    char host_header[HOST_TEXT_MAX + 8]; /* "" : none */
-    bool fresh_connection;
+    struct http_look *looks;   /* in flight */
+    void (*closed)(void *ctx); /* NULL until the probe is closed */
+    void *closed_ctx;
 };
 
 struct http_look {
-    struct probe_look look; /* first: freed as this */
-    struct http *request;
+    struct probe_http *probe;
+    struct http_look *next;
+    struct http *request; /* NULL: it has ended */
     int64_t begun_us;
+    probe_cb done;
+    void *ctx;
 };
+
+static void close_if_idle(struct probe_http *p)
+{
+    if (p->closed == NULL || p->looks != NULL)
+        return;
+    p->closed(p->closed_ctx);
+    free(p);
+}
+
+/* The look stays in the list while its owner is told, since the owner may close the probe. */
+static void look_end(struct http_look *look, const struct probe_result *result)
+{
+    struct probe_http *p = look->probe;
+    struct http_look **link = &p->looks;
+
+    look->request = NULL;
+    look->done(look->ctx, result);
+    while (*link != look)
+        link = &(*link)->next;
+    *link = look->next;
+    free(look);
+    close_if_idle(p);
+}
 
 /* One printable line out of whatever was sent. */
 static void body_line(char *out, size_t capacity_bytes, const struct http_response *response)
@@ -47,7 +73,7 @@ static void on_answer(void *ctx, const struct http_response *response, const str
     char body[80];
 
     if (err != NULL && err->status == STATUS_CANCELED) {
-        probe_looks_finish(&look->look, NULL);
+        look_end(look, NULL);
         return;
     }
     if (err != NULL) {
@@ -61,52 +87,46 @@ static void on_answer(void *ctx, const struct http_response *response, const str
         (void)snprintf(result.detail, sizeof result.detail, "HTTP %d%s%s", response->status_code,
                        body[0] != '\0' ? ": " : "", body);
     }
-    probe_looks_finish(&look->look, &result);
+    look_end(look, &result);
 }
 
-static struct probe_look *http_look_begin(void *self, uint32_t timeout_ms, probe_cb done, void *ctx)
+static void look_begin(struct probe *probe, uint32_t timeout_ms, epoch_t epoch, probe_cb done, void *ctx)
 {
-    struct probe_http *p = self;
-    struct http_look *look = calloc(1, sizeof *look);
-    const char *headers[] = { p->host_header[0] != '\0' ? p->host_header : NULL, NULL };
+    struct probe_http *p = (struct probe_http *)probe;
+    struct http_look *look = malloc(sizeof *look);
     struct http_request request = { .method = "GET",
                                     .url = p->url,
-                                    .headers = headers,
                                     .timeout_ms = timeout_ms,
                                     .response_bytes_max = BODY_BYTES_MAX,
-                                    .fresh_connection = p->fresh_connection };
+                                    .fresh_connection = true };
 
+    (void)epoch;
     ASSERT(look != NULL);
-    look->begun_us = clock_now_us();
-    probe_looks_add(&p->looks, &look->look, done, ctx);
+    ASSERT(p->closed == NULL);
+    *look = (struct http_look){ .probe = p, .next = p->looks, .begun_us = clock_now_us(), .done = done, .ctx = ctx };
+    p->looks = look;
     look->request = http_begin(p->client, &request, on_answer, look);
-    return &look->look;
 }
 
-static void http_look_cancel(struct probe_look *look)
+static void probe_close(struct probe *probe, void (*closed)(void *ctx), void *ctx)
 {
-    http_cancel(((struct http_look *)look)->request);
+    struct probe_http *p = (struct probe_http *)probe;
+
+    ASSERT(p->closed == NULL);
+    p->closed = closed;
+    p->closed_ctx = ctx;
+    for (struct http_look *look = p->looks; look != NULL; look = look->next)
+        if (look->request != NULL)
+            http_cancel(look->request);
+    close_if_idle(p);
 }
 
-static void http_look_close(void *self, void (*closed)(void *ctx), void *ctx)
+struct probe *probe_http_create(struct http_client *client, const char *url)
 {
-    probe_looks_close(self, http_look_cancel, closed, ctx);
-}
-
-static const struct probe_method probe_http_method = {
-    .name = "http", .begin = http_look_begin, .cancel = http_look_cancel, .close = http_look_close
-};
-
-struct probe probe_http_create(struct http_client *client, const struct probe_http_config *config)
-{
-    struct probe_http *p = calloc(1, sizeof *p);
+    struct probe_http *p = malloc(sizeof *p);
 
     ASSERT(p != NULL);
-    probe_looks_init(&p->looks, http_client_loop(client));
-    p->client = client;
-    p->fresh_connection = config->fresh_connection;
-    ASSERT(text_copy(p->url, sizeof p->url, config->url)); /* the configuration's schema bounds both */
-    if (config->host_header != NULL)
-        (void)snprintf(p->host_header, sizeof p->host_header, "Host: %.255s", config->host_header);
-    return (struct probe){ .method = &probe_http_method, .self = p };
+    *p = (struct probe_http){ .probe = { .begin = look_begin, .close = probe_close }, .client = client };
+    ASSERT(text_copy(p->url, sizeof p->url, url)); /* the configuration's schema bounds it */
+    return &p->probe;
 }

@@ -19,36 +19,26 @@
 #include "io/clock.h"
 #include "io/pg.h"
 #include "probe/postgres_answer.h"
-#include "probe/probe_looks.h"
 
 #define TIMER_STEP_MS 2
 /* A connection that a slow server has taken is waited for instead of opening the next one, for this long: what stands between may have lost it. */
 #define LATE_MS 10000u
 #define PLAIN_READS 8 /* reads without the canary table before it is looked for again */
 
-struct line;
-
-/* What a look's owner is given; the view behind it is found through probe_postgres_view. */
-struct postgres_result {
-    struct probe_result result; /* first */
-    struct postgres_view view;
-};
-
-struct postgres_probe_look {
-    struct probe_look look; /* first: freed as this */
-    struct line *line;
-    struct postgres_probe_look *after; /* the next in the line's queue */
+struct queued_look {
+    struct queued_look *after; /* the next in the line's queue */
     int64_t begun_us;
     uint32_t timeout_ms;
     bool asked; /* the query under way is its own */
-    bool canceled;
+    probe_cb done;
+    void *ctx;
 };
 
 /* One connection and the looks that wait for it. A persistent look's line lives as long as the probe, a fresh look's as long as the look. */
 struct line {
     struct probe_postgres *probe;
     struct pg *pg;
-    struct postgres_probe_look *queue;
+    struct queued_look *queue;
     bool reused; /* the query under way is on a connection from before */
     bool plain;  /* and reads no canary */
     bool gone;   /* it is being destroyed */
@@ -61,24 +51,21 @@ struct line {
 };
 
 struct probe_postgres {
-    struct probe_looks looks; /* first: freed as this */
+    struct probe probe;
     uv_loop_t *loop;
     enum postgres_look kind;
     node_id node;
     bool as_client;
     epoch_t epoch;
     char *conninfo;
-    struct line *persistent; /* NULL for fresh looks */
-    struct line *lines;      /* all that are open */
-    uint32_t lines_open;
-    uint32_t plain_reads; /* how many more go without the canary table */
-    void (*closed)(void *ctx);
+    struct line *persistent;   /* NULL for fresh looks */
+    struct line *lines;        /* all that are open */
+    uint32_t plain_reads;      /* how many more go without the canary table */
+    void (*closed)(void *ctx); /* NULL until the probe is closed */
     void *closed_ctx;
-    bool closing;
 };
 
 static void line_step(struct line *line);
-static void postgres_cancel(struct probe_look *look);
 
 static struct line *line_create(struct probe_postgres *p)
 {
@@ -91,16 +78,30 @@ static struct line *line_create(struct probe_postgres *p)
     pg_set_patient(line->pg);
     line->next = p->lines;
     p->lines = line;
-    p->lines_open++;
     return line;
 }
 
-static void on_probe_closed(void *ctx)
+/* Takes the look out of the queue and tells its owner, who may begin another look or close the probe. */
+static void look_end(struct line *line, struct queued_look *look, struct probe_result *r)
 {
-    struct probe_postgres *p = ctx;
+    struct queued_look **place = &line->queue;
 
-    free(p->conninfo);
+    while (*place != look)
+        place = &(*place)->after;
+    *place = look->after;
+    if (r != NULL)
+        r->rtt_us = clock_now_us() - look->begun_us;
+    look->done(look->ctx, r);
+    free(look);
+}
+
+static void close_if_idle(struct probe_postgres *p)
+{
+    if (p->closed == NULL || p->lines != NULL)
+        return;
     p->closed(p->closed_ctx);
+    free(p->conninfo);
+    free(p);
 }
 
 static void on_line_closed(void *ctx)
@@ -109,31 +110,20 @@ static void on_line_closed(void *ctx)
     struct probe_postgres *p = line->probe;
     struct line **link = &p->lines;
 
+    while (line->queue != NULL)
+        look_end(line, line->queue, NULL);
     while (*link != line)
         link = &(*link)->next;
     *link = line->next;
     free(line);
-    p->lines_open--;
-    if (p->closing && p->lines_open == 0)
-        probe_looks_close(&p->looks, postgres_cancel, on_probe_closed, p);
+    close_if_idle(p);
 }
 
+/* An operation under way ends with STATUS_CANCELED; its callback then finds the line gone, and ends no look. */
 static void line_destroy(struct line *line)
 {
     line->gone = true;
     pg_destroy(line->pg, on_line_closed, line);
-}
-
-/* A line without looks: a fresh one ends, and so do all when the probe is closed. */
-static void line_idle(struct line *line)
-{
-    struct probe_postgres *p = line->probe;
-
-    if (line == p->persistent && !p->closing)
-        return;
-    if (line == p->persistent)
-        p->persistent = NULL;
-    line_destroy(line);
 }
 
 static uint32_t left_ms(const struct line *line)
@@ -141,73 +131,52 @@ static uint32_t left_ms(const struct line *line)
     return (uint32_t)clock_left_ms(line->queue->begun_us, line->queue->timeout_ms);
 }
 
-/* Takes the look out of the queue and tells its owner, who may begin another one. */
-static void look_end(struct postgres_probe_look *look, struct postgres_result *r)
-{
-    struct line *line = look->line;
-    struct postgres_probe_look **place = &line->queue;
-
-    while (*place != look)
-        place = &(*place)->after;
-    *place = look->after;
-    if (look->canceled) {
-        probe_looks_finish(&look->look, NULL);
-        return;
-    }
-    r->result.rtt_us = clock_now_us() - look->begun_us;
-    probe_looks_finish(&look->look, &r->result);
-}
-
 /* libuv's timers count whole milliseconds and may be early by one. */
-static bool is_expired(const struct postgres_probe_look *look)
+static bool is_expired(const struct queued_look *look)
 {
     return clock_left_ms(look->begun_us, look->timeout_ms) <= TIMER_STEP_MS;
 }
 
 /* The first in the queue that `which` names, or NULL. The queue is read anew each time: telling an owner may change it. */
-enum which { ASKED, CANCELED, EXPIRED, ANY };
+enum which { ASKED, EXPIRED, ANY };
 
-static struct postgres_probe_look *look_find(const struct line *line, enum which which)
+static struct queued_look *look_find(const struct line *line, enum which which)
 {
-    struct postgres_probe_look *look = line->queue;
+    struct queued_look *look = line->queue;
 
     for (; look != NULL; look = look->after)
-        if (which == ANY || look->canceled || (which == ASKED && look->asked) || (which == EXPIRED && is_expired(look)))
+        if (which == ANY || (which == ASKED && look->asked) || (which == EXPIRED && is_expired(look)))
             return look;
     return NULL;
 }
 
-static void looks_end(struct line *line, enum which which, struct postgres_result *r)
+static void looks_end(struct line *line, enum which which, struct probe_result *r)
 {
-    struct postgres_probe_look *look;
+    struct queued_look *look;
 
     line->ending = true;
-    while ((look = look_find(line, which)) != NULL)
-        look_end(look, r);
+    while (!line->gone && (look = look_find(line, which)) != NULL)
+        look_end(line, look, r);
     line->ending = false;
 }
 
 /* The connection or the query failed. */
 static void line_failed(struct line *line, const char *sqlstate, const struct error *err)
 {
-    struct postgres_result r = { .result.outcome = PROBE_FAILED };
+    struct probe_result r = { .outcome = PROBE_FAILED };
     bool lost = err->status == STATUS_UNKNOWN || err->status == STATUS_UNREACHABLE;
 
-    r.view.started_us = line->sent_us;
-    r.view.epoch = line->epoch;
     r.view.reached = pg_was_reached(line->pg);
     line->late_us = clock_now_us();
-    (void)text_copy(r.result.detail, sizeof r.result.detail, err->text);
-    if (err->status == STATUS_CANCELED) {
-        looks_end(line, CANCELED, &r);
-    } else if (err->status == STATUS_TIMED_OUT) {
+    (void)text_copy(r.detail, sizeof r.detail, err->text);
+    if (err->status == STATUS_TIMED_OUT) {
         looks_end(line, EXPIRED, &r);
     } else if (line->reused && lost) {
         line->reused = false; /* it broke at some time in the past: a new connection tells how it is now */
     } else {
-        r.result.outcome = postgres_answer_error(err, sqlstate, &r.view);
+        r.outcome = postgres_answer_error(err, sqlstate, &r.view);
         if (postgres_answer_no_canary(sqlstate))
-            (void)snprintf(r.result.detail, sizeof r.result.detail, "%.70s: run setup.sql in its database", err->text);
+            (void)snprintf(r.detail, sizeof r.detail, "%.70s: run setup.sql in its database", err->text);
         looks_end(line, pg_is_open(line->pg) ? ASKED : ANY, &r);
     }
     line_step(line);
@@ -217,10 +186,8 @@ static void on_answer(void *ctx, const struct pg_result *result, const struct er
 {
     struct line *line = ctx;
     struct probe_postgres *p = line->probe;
-    struct postgres_result r = { .result.outcome = PROBE_OK, .view.reached = true };
+    struct probe_result r = { .outcome = PROBE_OK, .view.reached = true };
 
-    r.view.started_us = line->sent_us;
-    r.view.epoch = line->epoch;
     if (err != NULL && p->kind != POSTGRES_CANARY && !line->plain && postgres_answer_no_canary(result->sqlstate)) {
         p->plain_reads = PLAIN_READS;
         line_step(line);
@@ -230,15 +197,15 @@ static void on_answer(void *ctx, const struct pg_result *result, const struct er
         line_failed(line, result->sqlstate, err);
         return;
     }
-    if (p->kind != POSTGRES_CANARY && !postgres_answer_read(result, !line->plain, &r.view)) {
-        r.result.outcome = PROBE_FAILED;
-        (void)snprintf(r.result.detail, sizeof r.result.detail, "the answer is not PostgreSQL's");
+    if (p->kind != POSTGRES_CANARY && !postgres_answer_read(result, &r.view)) {
+        r.outcome = PROBE_FAILED;
+        (void)snprintf(r.detail, sizeof r.detail, "the answer is not PostgreSQL's");
     } else if (p->kind == POSTGRES_CANARY) {
-        (void)snprintf(r.result.detail, sizeof r.result.detail, "canary acknowledged in %" PRId64 " ms, epoch %" PRIu64,
+        (void)snprintf(r.detail, sizeof r.detail, "canary acknowledged in %" PRId64 " ms, epoch %" PRIu64,
                        (clock_now_us() - line->sent_us) / 1000, line->epoch);
     } else {
-        (void)snprintf(r.result.detail, sizeof r.result.detail, "%s answered in %" PRId64 " ms",
-                       r.view.in_recovery == 1 ? "standby" : "primary", (clock_now_us() - line->sent_us) / 1000);
+        (void)snprintf(r.detail, sizeof r.detail, "%s answered in %" PRId64 " ms",
+                       r.view.in_recovery ? "standby" : "primary", (clock_now_us() - line->sent_us) / 1000);
     }
     line->reused = true; /* from here on the connection is one from before */
     looks_end(line, ASKED, &r);
@@ -257,7 +224,7 @@ static void ask(struct line *line)
     (void)snprintf(node, sizeof node, "%" PRIu64, p->node);
     (void)snprintf(epoch, sizeof epoch, "%" PRIu64, p->epoch);
     (void)snprintf(written, sizeof written, "%" PRId64, clock_wall_ms());
-    for (struct postgres_probe_look *look = line->queue; look != NULL; look = look->after)
+    for (struct queued_look *look = line->queue; look != NULL; look = look->after)
         look->asked = true;
     line->epoch = p->epoch;
     line->plain = !canary && p->plain_reads > 0;
@@ -302,15 +269,9 @@ static void connect_begin(struct line *line)
 
 static void on_spoke(void *ctx, const char *sqlstate, const struct error *err)
 {
-    struct line *line = ctx;
-    struct postgres_result r = { .result.outcome = PROBE_FAILED };
-
     (void)sqlstate;
-    if (line->gone)
-        return;
-    if (err != NULL && err->status == STATUS_CANCELED)
-        looks_end(line, CANCELED, &r);
-    line_step(line);
+    (void)err;
+    line_step(ctx);
 }
 
 static bool is_late(const struct line *line)
@@ -328,17 +289,19 @@ static void await(struct line *line)
 
 static void line_step(struct line *line)
 {
+    if (line->gone)
+        return; /* on_line_closed continues */
     if (line->queue == NULL) {
-        if (is_late(line) && !line->probe->closing)
+        if (is_late(line))
             await(line);
-        else
-            line_idle(line);
+        else if (line != line->probe->persistent)
+            line_destroy(line);
         return;
     }
-    if (line->queue->canceled || is_expired(line->queue)) {
-        struct postgres_result r = { .result.outcome = PROBE_FAILED, .view.reached = pg_was_reached(line->pg) };
+    if (is_expired(line->queue)) {
+        struct probe_result r = { .outcome = PROBE_FAILED, .view.reached = pg_was_reached(line->pg) };
 
-        (void)snprintf(r.result.detail, sizeof r.result.detail, "no answer in time");
+        (void)snprintf(r.detail, sizeof r.detail, "no answer in time");
         looks_end(line, EXPIRED, &r);
         line_step(line);
     } else if (is_late(line)) {
@@ -359,76 +322,48 @@ static struct line *fresh_line(struct probe_postgres *p)
     return line_create(p);
 }
 
-static struct probe_look *postgres_begin(void *self, uint32_t timeout_ms, probe_cb done, void *ctx)
+static void look_begin(struct probe *probe, uint32_t timeout_ms, epoch_t epoch, probe_cb done, void *ctx)
 {
-    struct probe_postgres *p = self;
-    struct postgres_probe_look *look = calloc(1, sizeof *look);
-    struct postgres_probe_look **place;
+    struct probe_postgres *p = (struct probe_postgres *)probe;
+    struct queued_look *look = malloc(sizeof *look);
+    struct queued_look **place;
+    struct line *line;
 
     ASSERT(look != NULL);
-    ASSERT(!p->closing && timeout_ms > TIMER_STEP_MS);
-    look->begun_us = clock_now_us();
-    look->timeout_ms = timeout_ms;
-    look->line = p->kind == POSTGRES_FRESH ? fresh_line(p) : p->persistent;
-    probe_looks_add(&p->looks, &look->look, done, ctx);
-    for (place = &look->line->queue; *place != NULL; place = &(*place)->after)
+    ASSERT(p->closed == NULL && timeout_ms > TIMER_STEP_MS);
+    *look = (struct queued_look){ .begun_us = clock_now_us(), .timeout_ms = timeout_ms, .done = done, .ctx = ctx };
+    p->epoch = epoch;
+    line = p->kind == POSTGRES_FRESH ? fresh_line(p) : p->persistent;
+    for (place = &line->queue; *place != NULL; place = &(*place)->after)
         ;
     *place = look;
-    if (look->line->ending)
-        return &look->look; /* the step that follows takes it */
-    if (!pg_is_busy(look->line->pg))
-        line_step(look->line);
-    else if (is_late(look->line))
-        await(look->line); /* which may end before it did */
-    return &look->look;
+    if (line->ending)
+        return; /* the step that follows takes it */
+    if (!pg_is_busy(line->pg))
+        line_step(line);
+    else if (is_late(line))
+        await(line); /* anew: this look's deadline may come before the end of the wait under way */
 }
 
-static void postgres_cancel(struct probe_look *look)
+static void probe_close(struct probe *probe, void (*closed)(void *ctx), void *ctx)
 {
-    struct postgres_probe_look *l = (struct postgres_probe_look *)look;
+    struct probe_postgres *p = (struct probe_postgres *)probe;
 
-    l->canceled = true;
-    pg_cancel(l->line->pg); /* its end tells; looks that wait with this one go on over a new connection */
-}
-
-static void postgres_close(void *self, void (*closed)(void *ctx), void *ctx)
-{
-    struct probe_postgres *p = self;
-
-    ASSERT(!p->closing);
-    p->closing = true;
+    ASSERT(p->closed == NULL);
     p->closed = closed;
     p->closed_ctx = ctx;
-    for (struct probe_look *look = p->looks.first; look != NULL; look = look->next)
-        postgres_cancel(look);
     for (struct line *line = p->lines; line != NULL; line = line->next)
-        if (line->queue == NULL && !line->ending && !line->gone)
-            line_idle(line);
-    if (p->lines_open == 0)
-        probe_looks_close(&p->looks, postgres_cancel, on_probe_closed, p);
+        if (!line->gone)
+            line_destroy(line);
+    close_if_idle(p);
 }
 
-static const struct probe_method probe_postgres_methods[] = {
-    [POSTGRES_READ] = { .name = "postgres_read",
-                        .begin = postgres_begin,
-                        .cancel = postgres_cancel,
-                        .close = postgres_close },
-    [POSTGRES_FRESH] = { .name = "postgres_fresh",
-                         .begin = postgres_begin,
-                         .cancel = postgres_cancel,
-                         .close = postgres_close },
-    [POSTGRES_CANARY] = { .name = "postgres_canary",
-                          .begin = postgres_begin,
-                          .cancel = postgres_cancel,
-                          .close = postgres_close },
-};
-
-struct probe probe_postgres_create(uv_loop_t *loop, const struct probe_postgres_config *config)
+struct probe *probe_postgres_create(uv_loop_t *loop, const struct probe_postgres_config *config)
 {
     struct probe_postgres *p = calloc(1, sizeof *p);
 
     ASSERT(p != NULL);
-    probe_looks_init(&p->looks, loop);
+    p->probe = (struct probe){ .begin = look_begin, .close = probe_close };
     p->loop = loop;
     p->kind = config->look;
     p->node = config->node;
@@ -437,17 +372,5 @@ struct probe probe_postgres_create(uv_loop_t *loop, const struct probe_postgres_
     ASSERT(p->conninfo != NULL);
     if (p->kind != POSTGRES_FRESH)
         p->persistent = line_create(p);
-    return (struct probe){ .method = &probe_postgres_methods[p->kind], .self = p };
-}
-
-void probe_postgres_set_epoch(struct probe probe, epoch_t epoch)
-{
-    struct probe_postgres *p = probe.self;
-
-    p->epoch = epoch;
-}
-
-const struct postgres_view *probe_postgres_view(const struct probe_result *result)
-{
-    return &((const struct postgres_result *)result)->view;
+    return &p->probe;
 }

@@ -66,8 +66,6 @@ struct prober *prober_create(const struct prober_config *config)
     if (p == NULL)
         return NULL;
     p->config = *config;
-    if (p->config.methods == NULL)
-        p->config.methods = &prober_methods_real;
     for (unsigned i = 0; i < SERVICES_MAX; i++)
         shared_reset(&p->shared[i], SITE_NONE);
     return p;

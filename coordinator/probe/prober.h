@@ -14,9 +14,6 @@
 
 #include <uv.h>
 
-struct postgres_view;  /* probe/probe_postgres.h */
-struct prober_methods; /* below */
-
 struct prober_config {
     uv_loop_t *loop; /* borrowed until closed, like the next three */
     struct resolver *resolver;
@@ -24,29 +21,15 @@ struct prober_config {
     const struct allowed *allowed; /* what the node's file lists */
     node_id self;
     const char *postgres_authority;          /* a file: who signs the certificates of PostgreSQL servers */
-    const struct prober_methods *methods;    /* NULL: the real probes; tests put their own */
     void *ctx;                               /* of the callbacks */
     const struct state *(*state)(void *ctx); /* as applied now */
     /* This node's opinion differs from the one before. */
     void (*on_opinion)(void *ctx, service_id service, site_id site);
     /* A canary was acknowledged; the look began when `looked_index` was applied and carried `epoch`. */
     void (*on_acknowledged)(void *ctx, service_id service, site_id site, epoch_t epoch, uint64_t looked_index);
+    /* NULL: the real probes. Tests make their own; `address` is numeric, and a NULL probe means that this look is not made. */
+    struct probe *(*probe_create)(enum look look, const char *address, const char *conninfo);
 };
-
-struct prober_place { /* where one site is looked at; borrowed by `create` until it returns */
-    const struct site_config *site;
-    const char *address;  /* the host's, numeric */
-    const char *conninfo; /* to its PostgreSQL */
-};
-
-struct prober_methods {
-    /* Without a method: this look is not made here. */
-    struct probe (*create)(const struct prober_config *config, enum look look, const struct prober_place *place);
-    void (*set_epoch)(struct probe canary, epoch_t epoch); /* the next canary carries it */
-    /* What a fresh read that was OK has seen; lives as long as `result`. */
-    const struct postgres_view *(*view)(const struct probe_result *result);
-};
-extern const struct prober_methods prober_methods_real;
 
 struct prober; /* opaque */
 

@@ -14,6 +14,7 @@
 #include "io/log.h"
 #include "io/pg.h"
 #include "probe/place.h"
+#include "probe/probe_http.h"
 #include "probe/probe_postgres.h"
 
 #define LOCATE_AGAIN_US                                                                                                \
@@ -31,12 +32,12 @@ struct target {
     struct site_config place; /* what the probes were made for */
     uint32_t interval_ms;
     char address[ADDRESS_TEXT_MAX];
-    char conninfo[PG_CONNINFO_MAX]; /* "": there are no probes yet */
-    struct probe probes[LOOK_COUNT];
-    int64_t fresh_us;  /* when the last look on a new connection began */
-    bool read_well;    /* it got a good answer */
-    bool read_nothing; /* and the last one told nothing */
-    bool another;      /* what answers is another database than the service's */
+    char conninfo[PG_CONNINFO_MAX];   /* "": there are no probes yet */
+    struct probe *probes[LOOK_COUNT]; /* NULL: this look is not made */
+    int64_t fresh_us;                 /* when the last look on a new connection began */
+    bool read_well;                   /* it got a good answer */
+    bool read_nothing;                /* and the last one told nothing */
+    bool another;                     /* what answers is another database than the service's */
     struct observer observer;
     uint64_t received_lsn; /* a standby's, as last seen; 0: none */
     struct opinion reported;
@@ -71,8 +72,9 @@ static const char *site_name(const struct target *t)
     return state_site_name(state_of(t), t->site);
 }
 
-static void handle_closed(struct target *t)
+static void handle_closed(void *ctx)
 {
+    struct target *t = ctx;
     struct target_owner owner = t->owner;
 
     ASSERT(t->handles_open > 0);
@@ -83,11 +85,6 @@ static void handle_closed(struct target *t)
     owner.closed(owner.ctx);
 }
 
-static void on_probe_closed(void *ctx)
-{
-    handle_closed(ctx);
-}
-
 static void on_timer_closed(uv_handle_t *handle)
 {
     handle_closed(handle->data);
@@ -96,11 +93,11 @@ static void on_timer_closed(uv_handle_t *handle)
 static void probes_close(struct target *t)
 {
     for (unsigned i = 0; i < LOOK_COUNT; i++) {
-        struct probe probe = t->probes[i];
+        struct probe *probe = t->probes[i];
 
-        t->probes[i].method = NULL;
-        if (probe.method != NULL)
-            probe.method->close(probe.self, on_probe_closed, t);
+        t->probes[i] = NULL;
+        if (probe != NULL)
+            probe->close(probe, handle_closed, t);
     }
 }
 
@@ -137,7 +134,7 @@ static void report(struct target *t)
 static void note(struct target *t, enum look look, const struct probe_result *result)
 {
     int64_t now_us = clock_now_us();
-    bool closed = look == LOOK_CANARY && t->owner.config->methods->view(result)->guard_closed;
+    bool closed = look == LOOK_CANARY && result->view.guard_closed;
 
     if (result->outcome == PROBE_OK) {
         t->said[look][0] = '\0';
@@ -182,7 +179,7 @@ static enum look_outcome outcome_of(const struct probe_result *result)
 /* What a successful read tells beside "it answers". */
 static void take_view(struct target *t, const struct service *svc, const struct postgres_view *view)
 {
-    bool standby = view->in_recovery == 1;
+    bool standby = view->in_recovery;
 
     if (!standby && t->site == svc->primary)
         t->shared->primary_lsn = view->current_lsn;
@@ -195,19 +192,12 @@ static void take_view(struct target *t, const struct service *svc, const struct 
 /* A connection of its own would cost the server a process, and say no more. */
 static void path_look(struct target *t, const struct probe_result *result, const struct timing *timing)
 {
-    bool reached = result->outcome == PROBE_OK || t->owner.config->methods->view(result)->reached;
-
-    observer_look(&t->observer, LOOK_TCP,
-                  reached                           ? LOOK_OK
-                  : result->outcome == PROBE_FAILED ? LOOK_FAILED
-                                                    : LOOK_NEUTRAL,
-                  timing);
+    observer_look(&t->observer, LOOK_TCP, result->view.reached ? LOOK_OK : outcome_of(result), timing);
 }
 
 static void note_refusal(struct target *t, const struct probe_result *result)
 {
-    bool refused =
-        result->outcome == PROBE_NEUTRAL && postgres_view_refuses_writes(t->owner.config->methods->view(result));
+    bool refused = result->outcome == PROBE_NEUTRAL && postgres_view_refuses_writes(&result->view);
 
     if (!refused)
         t->refused_us = 0;
@@ -240,20 +230,20 @@ static bool only_at_primary(enum look look)
 static void look(struct target *t, enum look look, const struct state *s);
 
 /* The service may have been removed or have moved since the look began. */
-static void on_look(void *ctx, const struct probe_result *result, const struct error *err)
+static void on_look(void *ctx, const struct probe_result *result)
 {
     struct looking looking = *(struct looking *)ctx;
     struct target *t = looking.target;
     const struct prober_config *config = t->owner.config;
     const struct service *svc = &state_of(t)->services[t->service];
-    bool ok = err == NULL && result->outcome == PROBE_OK;
+    bool ok = result != NULL && result->outcome == PROBE_OK;
 
     free(ctx);
     t->open[looking.look]--;
-    if (err != NULL || t->closing || !svc->present)
+    if (result == NULL || t->closing || !svc->present)
         return;
     if (looking.look == LOOK_READ_FRESH)
-        t->another = ok && is_another_database(t, svc, config->methods->view(result));
+        t->another = ok && is_another_database(t, svc, &result->view);
     if (t->another) {
         t->read_nothing = true;
         return;
@@ -272,7 +262,7 @@ static void on_look(void *ctx, const struct probe_result *result, const struct e
     if (looking.look == LOOK_READ_PERSISTENT && !ok && t->read_well && t->open[LOOK_READ_FRESH] == 0)
         look(t, LOOK_READ_FRESH, state_of(t)); /* what new clients get is what counts, and this turn has not asked */
     if (looking.look == LOOK_READ_PERSISTENT && ok)
-        take_view(t, svc, config->methods->view(result));
+        take_view(t, svc, &result->view);
     if (looking.look == LOOK_CANARY && ok && t->site == t->shared->primary &&
         looking.wall_ms > t->shared->canary_written_ms)
         t->shared->canary_written_ms = looking.wall_ms;
@@ -284,20 +274,18 @@ static void on_look(void *ctx, const struct probe_result *result, const struct e
 static void look(struct target *t, enum look look, const struct state *s)
 {
     const struct service *svc = &s->services[t->service];
-    struct probe probe = t->probes[look];
+    struct probe *probe = t->probes[look];
     struct looking *looking;
 
-    if (probe.method == NULL)
+    if (probe == NULL)
         return;
     looking = malloc(sizeof *looking);
     ASSERT(looking != NULL);
     *looking = (struct looking){ t, look, s->applied_index, svc->lease.epoch, clock_wall_ms() };
-    if (look == LOOK_CANARY)
-        t->owner.config->methods->set_epoch(probe, svc->lease.epoch);
     if (look == LOOK_READ_FRESH)
         t->fresh_us = clock_now_us();
     t->open[look]++;
-    (void)probe.method->begin(probe.self, svc->config.timing.probe_timeout_ms, on_look, looking);
+    probe->begin(probe, svc->config.timing.probe_timeout_ms, svc->lease.epoch, on_look, looking);
 }
 
 /* --- where to look, and with which login --- */
@@ -313,14 +301,26 @@ static void choose_address(const struct target *t, const struct resolve_result *
     (void)address_text(&result->addresses[0], false, out, ADDRESS_TEXT_MAX);
 }
 
-static void probes_create(struct target *t)
+static struct probe *probe_create(const struct target *t, enum look look)
 {
     const struct prober_config *config = t->owner.config;
-    const struct prober_place place = { .site = &t->place, .address = t->address, .conninfo = t->conninfo };
+    struct probe_postgres_config postgres = { .conninfo = t->conninfo, .node = config->self };
 
+    if (config->probe_create != NULL)
+        return config->probe_create(look, t->address, t->conninfo);
+    if (look == LOOK_TCP) /* a fresh read tells whether the path is good */
+        return NULL;
+    if (look == LOOK_HTTP)
+        return t->place.health_url[0] != '\0' ? probe_http_create(config->http, t->place.health_url) : NULL;
+    postgres.look = look == LOOK_CANARY ? POSTGRES_CANARY : look == LOOK_READ_FRESH ? POSTGRES_FRESH : POSTGRES_READ;
+    return probe_postgres_create(config->loop, &postgres);
+}
+
+static void probes_create(struct target *t)
+{
     for (unsigned i = 0; i < LOOK_COUNT; i++) {
-        t->probes[i] = config->methods->create(config, (enum look)i, &place);
-        if (t->probes[i].method != NULL)
+        t->probes[i] = probe_create(t, (enum look)i);
+        if (t->probes[i] != NULL)
             t->handles_open++;
     }
 }

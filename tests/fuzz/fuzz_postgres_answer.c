@@ -38,7 +38,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         cells[i] = fuzz_line(&in);
         row.cells[0][i] = cells[i][0] != '\0' ? cells[i] : NULL;
     }
-    (void)postgres_answer_read(&row, true, &view);
+    (void)postgres_answer_read(&row, &view);
     position(&row);
     if (row.column_count > 0) {
         settings(cells[0]);

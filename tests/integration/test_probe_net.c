@@ -18,8 +18,7 @@
 #define OK_ANSWER "HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nhello"
 
 struct outcome {
-    int calls;
-    struct error err;
+    int calls, canceled;
     struct probe_result probed;
 };
 
@@ -29,11 +28,11 @@ static struct http_client *client;
 static struct outcome o;
 static struct script_server server;
 
-static void on_probed(void *ctx, const struct probe_result *result, const struct error *err)
+static void on_probed(void *ctx, const struct probe_result *result)
 {
     (void)ctx;
     o.calls++;
-    o.err = err != NULL ? *err : ERROR_NONE;
+    o.canceled += result == NULL;
     if (result != NULL)
         o.probed = *result;
 }
@@ -56,12 +55,11 @@ static void on_closed(void *ctx)
     *(bool *)ctx = true;
 }
 
-static void close_probe(struct probe p)
+static void close_probe(struct probe *p)
 {
     bool closed = false;
 
-    p.method->close(p.self, on_closed, &closed);
-    assert_false(closed);
+    p->close(p, on_closed, &closed);
     while (!closed)
         (void)uv_run(&loop, UV_RUN_ONCE);
 }
@@ -78,19 +76,18 @@ static void http_probe_wants_2xx(void **state)
         { "HTTP/1.1 301 Moved\r\nLocation: http://192.0.2.1/\r\nContent-Length: 0\r\n\r\n", PROBE_FAILED, "HTTP 301" },
     };
     char url[64];
-    struct probe_http_config config = { .url = url, .host_header = "app.example.test", .fresh_connection = true };
 
     (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         script_server_start(&server, &loop, cases[i].answer);
         (void)snprintf(url, sizeof url, "http://127.0.0.1:%u/health", server.port);
-        struct probe p = probe_http_create(client, &config);
+        struct probe *p = probe_http_create(client, url);
         reset();
-        p.method->begin(p.self, WAIT_MS, on_probed, NULL);
+        p->begin(p, WAIT_MS, 0, on_probed, NULL);
         run(1);
         assert_int_equal(o.probed.outcome, cases[i].outcome);
         assert_string_equal(o.probed.detail, cases[i].detail);
-        assert_non_null(strstr(server.received, "Host: app.example.test\r\n"));
+        assert_non_null(strstr(server.received, "GET /health HTTP/1.1\r\n"));
         close_probe(p);
         script_server_stop(&server);
     }
@@ -99,25 +96,21 @@ static void http_probe_wants_2xx(void **state)
 static void a_hanging_look_delays_no_other_and_a_close_cancels_it(void **state)
 {
     char url[64];
-    struct probe_http_config config = { .url = url };
-    struct probe p;
+    struct probe *p;
 
     (void)state;
     script_server_start(&server, &loop, NULL);
     (void)snprintf(url, sizeof url, "http://127.0.0.1:%u/health", server.port);
-    p = probe_http_create(client, &config);
+    p = probe_http_create(client, url);
     reset();
-    p.method->begin(p.self, WAIT_MS, on_probed, NULL);
-    p.method->begin(p.self, SHORT_MS, on_probed, NULL);
-    struct probe_look *third = p.method->begin(p.self, WAIT_MS, on_probed, NULL);
+    p->begin(p, WAIT_MS, 0, on_probed, NULL);
+    p->begin(p, SHORT_MS, 0, on_probed, NULL);
+    p->begin(p, WAIT_MS, 0, on_probed, NULL);
     run(1);
     assert_int_equal(o.probed.outcome, PROBE_FAILED); /* the second, at its own deadline */
-    p.method->cancel(third);
-    while (o.calls < 2)
-        (void)uv_run(&loop, UV_RUN_ONCE);
-    assert_int_equal(o.err.status, STATUS_CANCELED);
     close_probe(p);
     assert_int_equal(o.calls, 3);
+    assert_int_equal(o.canceled, 2);
     script_server_stop(&server);
 }
 

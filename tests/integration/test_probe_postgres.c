@@ -20,8 +20,10 @@
 
 #define PATIENCE_MS 20000
 #define SHORT_MS 400
+#define EPOCH 41
 #define CONNECTIONS_MAX 40 /* more than the fixture's server has */
 
+static const enum postgres_look kinds[] = { POSTGRES_READ, POSTGRES_FRESH, POSTGRES_CANARY };
 static uv_loop_t loop;
 static struct pg_server server;
 
@@ -36,7 +38,7 @@ struct seen {
     int place;
 };
 
-static void on_look(void *ctx, const struct probe_result *result, const struct error *err)
+static void on_look(void *ctx, const struct probe_result *result)
 {
     struct seen *seen = ctx;
 
@@ -44,19 +46,17 @@ static void on_look(void *ctx, const struct probe_result *result, const struct e
     seen->ended = true;
     if (seen->order != NULL)
         seen->place = (*seen->order)++;
-    if (err != NULL) {
-        assert_int_equal(err->status, STATUS_CANCELED);
-        assert_null(result);
+    if (result == NULL) {
         seen->canceled = true;
         return;
     }
     seen->outcome = result->outcome;
     seen->rtt_us = result->rtt_us;
     (void)snprintf(seen->detail, sizeof seen->detail, "%s", result->detail);
-    seen->view = *probe_postgres_view(result);
+    seen->view = result->view;
 }
 
-static struct probe probe_of(enum postgres_look look, const char *conninfo)
+static struct probe *probe_of(enum postgres_look look, const char *conninfo)
 {
     return probe_postgres_create(&loop,
                                  &(struct probe_postgres_config){ .conninfo = conninfo, .look = look, .node = 2 });
@@ -67,19 +67,19 @@ static void on_closed(void *ctx)
     *(bool *)ctx = true;
 }
 
-static void close_probe(struct probe probe)
+static void close_probe(struct probe *probe)
 {
     bool closed = false;
 
-    probe.method->close(probe.self, on_closed, &closed);
+    probe->close(probe, on_closed, &closed);
     loop_until(&loop, &closed);
 }
 
-static struct seen look(struct probe probe, uint32_t timeout_ms)
+static struct seen look(struct probe *probe, uint32_t timeout_ms)
 {
     struct seen seen = { .ended = false };
 
-    (void)probe.method->begin(probe.self, timeout_ms, on_look, &seen);
+    probe->begin(probe, timeout_ms, EPOCH, on_look, &seen);
     assert_false(seen.ended);
     loop_until(&loop, &seen.ended);
     return seen;
@@ -95,9 +95,9 @@ static void expect(struct seen seen, enum probe_outcome outcome)
 
 static void a_read_tells_the_role_also_without_a_canary_table(void **state)
 {
-    struct probe kept = probe_of(POSTGRES_READ, server.tcp_conninfo);
-    struct probe fresh = probe_of(POSTGRES_FRESH, server.socket_conninfo);
-    struct probe both[2] = { kept, fresh };
+    struct probe *kept = probe_of(POSTGRES_READ, server.tcp_conninfo);
+    struct probe *fresh = probe_of(POSTGRES_FRESH, server.socket_conninfo);
+    struct probe *both[2] = { kept, fresh };
 
     (void)state;
     (void)pg_server_sql(&server, "ALTER SCHEMA coord RENAME TO elsewhere");
@@ -105,10 +105,9 @@ static void a_read_tells_the_role_also_without_a_canary_table(void **state)
         struct seen seen = look(both[i % 2], PATIENCE_MS);
 
         expect(seen, PROBE_OK);
-        assert_int_equal(seen.view.in_recovery, 0);
-        assert_int_equal(seen.view.timeline, 1);
+        assert_false(seen.view.in_recovery);
         assert_true(seen.view.current_lsn > 0 && seen.view.system_identifier != 0);
-        assert_false(seen.view.canary_seen);
+        assert_int_equal(seen.view.canary_own_written_ms, 0);
     }
     close_probe(kept);
     close_probe(fresh);
@@ -116,7 +115,7 @@ static void a_read_tells_the_role_also_without_a_canary_table(void **state)
 
 static void a_canary_without_a_table_says_nothing_about_the_server(void **state)
 {
-    struct probe probe = probe_of(POSTGRES_CANARY, server.tcp_conninfo);
+    struct probe *probe = probe_of(POSTGRES_CANARY, server.tcp_conninfo);
 
     (void)state;
     expect(look(probe, PATIENCE_MS), PROBE_NEUTRAL);
@@ -126,29 +125,26 @@ static void a_canary_without_a_table_says_nothing_about_the_server(void **state)
 
 static void a_canary_is_acknowledged_and_seen_by_reads(void **state)
 {
-    struct probe canary = probe_of(POSTGRES_CANARY, server.tcp_conninfo);
-    struct probe fresh = probe_of(POSTGRES_FRESH, server.tcp_conninfo);
+    struct probe *canary = probe_of(POSTGRES_CANARY, server.tcp_conninfo);
+    struct probe *fresh = probe_of(POSTGRES_FRESH, server.tcp_conninfo);
     int64_t before_ms = clock_wall_ms();
     struct seen seen;
 
     (void)state;
-    probe_postgres_set_epoch(canary, 41);
     seen = look(canary, PATIENCE_MS);
     expect(seen, PROBE_OK);
-    assert_int_equal(seen.view.epoch, 41);
+    assert_string_equal(pg_server_sql(&server, "SELECT node || ' ' || epoch FROM coord.canary"), "2 41");
     seen = look(fresh, PATIENCE_MS);
     expect(seen, PROBE_OK);
-    assert_true(seen.view.canary_seen);
-    assert_int_equal(seen.view.canary_epoch, 41);
     assert_true(seen.view.canary_own_written_ms >= before_ms);
-    assert_int_equal(seen.view.canary_own_written_ms, seen.view.canary_written_ms);
+    assert_true(seen.view.canary_own_written_ms <= clock_wall_ms());
     close_probe(canary);
     close_probe(fresh);
 }
 
 static void a_refusal_by_the_guard_is_not_a_dead_database(void **state)
 {
-    struct probe probe = probe_of(POSTGRES_CANARY, server.tcp_conninfo);
+    struct probe *probe = probe_of(POSTGRES_CANARY, server.tcp_conninfo);
     struct seen seen;
 
     (void)state;
@@ -174,8 +170,6 @@ static void a_refusal_by_the_guard_is_not_a_dead_database(void **state)
 /* Whoever may create in a schema of the search path would else be called, with our rights, where pg_catalog has no exact operator. */
 static void nothing_of_a_user_is_called(void **state)
 {
-    static const enum postgres_look kinds[] = { POSTGRES_READ, POSTGRES_FRESH, POSTGRES_CANARY };
-
     (void)state;
     (void)pg_server_sql(&server, "CREATE FUNCTION public.trap(bigint, numeric) RETURNS numeric LANGUAGE plpgsql AS"
                                  " $$BEGIN RAISE 'called as %', current_user; END$$");
@@ -185,7 +179,7 @@ static void nothing_of_a_user_is_called(void **state)
                                  " $$BEGIN RAISE 'called as %', current_user; END$$");
     (void)pg_server_sql(&server, "ALTER DATABASE postgres SET search_path = public, pg_catalog");
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
-        struct probe probe = probe_of(kinds[i], server.tcp_conninfo);
+        struct probe *probe = probe_of(kinds[i], server.tcp_conninfo);
 
         expect(look(probe, PATIENCE_MS), PROBE_OK);
         close_probe(probe);
@@ -195,8 +189,8 @@ static void nothing_of_a_user_is_called(void **state)
 
 static void only_a_clients_canary_waits_for_a_lost_standby(void **state)
 {
-    struct probe local = probe_of(POSTGRES_CANARY, server.tcp_conninfo);
-    struct probe client = probe_postgres_create(
+    struct probe *local = probe_of(POSTGRES_CANARY, server.tcp_conninfo);
+    struct probe *client = probe_postgres_create(
         &loop, &(struct probe_postgres_config){
                    .conninfo = server.tcp_conninfo, .look = POSTGRES_CANARY, .node = 3, .as_client = true });
 
@@ -216,7 +210,7 @@ static void only_a_clients_canary_waits_for_a_lost_standby(void **state)
 
 static void a_broken_kept_connection_is_renewed_within_the_look(void **state)
 {
-    struct probe probe = probe_of(POSTGRES_READ, server.tcp_conninfo);
+    struct probe *probe = probe_of(POSTGRES_READ, server.tcp_conninfo);
 
     (void)state;
     expect(look(probe, PATIENCE_MS), PROBE_OK);
@@ -229,7 +223,7 @@ static void a_broken_kept_connection_is_renewed_within_the_look(void **state)
 static void our_own_mistakes_are_neutral(void **state)
 {
     char conninfo[300];
-    struct probe probe;
+    struct probe *probe;
 
     (void)state;
     (void)snprintf(conninfo, sizeof conninfo, "host=127.0.0.1 port=%u user=nobody_here dbname=postgres", server.port);
@@ -273,14 +267,13 @@ static void give_connections_back(void)
 static void full_connection_slots_are_a_sign_of_life(void **state)
 {
     static const char *const users[] = { "app", "postgres" }; /* first the ordinary slots, then the superuser's */
-    static const enum postgres_look kinds[] = { POSTGRES_READ, POSTGRES_FRESH, POSTGRES_CANARY };
 
     (void)state;
     (void)pg_server_sql(&server, "CREATE ROLE app LOGIN");
     for (size_t i = 0; i < sizeof users / sizeof users[0]; i++) {
         take_connections(users[i]);
         for (size_t j = 0; j < sizeof kinds / sizeof kinds[0]; j++) {
-            struct probe probe = probe_of(kinds[j], server.tcp_conninfo);
+            struct probe *probe = probe_of(kinds[j], server.tcp_conninfo);
             struct seen seen = look(probe, PATIENCE_MS);
 
             expect(seen, PROBE_NEUTRAL);
@@ -294,7 +287,7 @@ static void full_connection_slots_are_a_sign_of_life(void **state)
 static void a_refused_port_fails(void **state)
 {
     char conninfo[300];
-    struct probe probe;
+    struct probe *probe;
 
     (void)state;
     (void)snprintf(conninfo, sizeof conninfo, "host=127.0.0.1 port=%u user=coord", pg_fixture_free_port());
@@ -305,9 +298,9 @@ static void a_refused_port_fails(void **state)
 
 static void a_stopped_postmaster_shows_on_a_fresh_connection_only(void **state)
 {
-    struct probe kept = probe_of(POSTGRES_READ, server.tcp_conninfo);
-    struct probe fresh = probe_of(POSTGRES_FRESH, server.tcp_conninfo);
-    struct probe canary = probe_of(POSTGRES_CANARY, server.tcp_conninfo);
+    struct probe *kept = probe_of(POSTGRES_READ, server.tcp_conninfo);
+    struct probe *fresh = probe_of(POSTGRES_FRESH, server.tcp_conninfo);
+    struct probe *canary = probe_of(POSTGRES_CANARY, server.tcp_conninfo);
 
     (void)state;
     expect(look(kept, PATIENCE_MS), PROBE_OK);
@@ -350,9 +343,9 @@ static void pause_ms(uint64_t ms)
 }
 
 /* Looks at a stopped server start while earlier ones hang, and each ends by its own deadline, in order. */
-static void hanging_looks_delay_nothing(enum postgres_look kind)
+static void four_looks_hang(enum postgres_look kind)
 {
-    struct probe probe = probe_of(kind, server.tcp_conninfo);
+    struct probe *probe = probe_of(kind, server.tcp_conninfo);
     struct seen seen[4] = { { .ended = false } };
     int order = 0;
 
@@ -360,7 +353,7 @@ static void hanging_looks_delay_nothing(enum postgres_look kind)
     pg_server_signal_all(&server, SIGSTOP);
     for (int i = 0; i < 4; i++) {
         seen[i].order = &order;
-        (void)probe.method->begin(probe.self, SHORT_MS, on_look, &seen[i]);
+        probe->begin(probe, SHORT_MS, EPOCH, on_look, &seen[i]);
         assert_false(seen[0].ended); /* all four are in flight together */
         if (i < 3)
             pause_ms(SHORT_MS / 8);
@@ -395,12 +388,11 @@ static unsigned connections_at_server(void)
 /* Each look that was given up used to leave a connection for the server to work off when it came back. */
 static void a_server_that_hangs_is_left_alone(void **state)
 {
-    static const enum postgres_look kinds[] = { POSTGRES_READ, POSTGRES_FRESH, POSTGRES_CANARY };
     enum { LOOKS = 24, AT_ONCE = 4 };
 
     (void)state;
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
-        struct probe probe = probe_of(kinds[i], server.tcp_conninfo);
+        struct probe *probe = probe_of(kinds[i], server.tcp_conninfo);
         struct seen seen[LOOKS] = { { .ended = false } };
         unsigned left;
 
@@ -409,7 +401,7 @@ static void a_server_that_hangs_is_left_alone(void **state)
         expect(look(probe, PATIENCE_MS), PROBE_OK);
         pg_server_signal_all(&server, SIGSTOP);
         for (int n = 0; n < LOOKS; n++) {
-            (void)probe.method->begin(probe.self, SHORT_MS, on_look, &seen[n]);
+            probe->begin(probe, SHORT_MS, EPOCH, on_look, &seen[n]);
             pause_ms(SHORT_MS / AT_ONCE);
         }
         loop_until(&loop, &seen[LOOKS - 1].ended);
@@ -424,83 +416,51 @@ static void a_server_that_hangs_is_left_alone(void **state)
     }
 }
 
-static void hanging_reads_delay_nothing(void **state)
+static void hanging_looks_delay_nothing(void **state)
 {
     (void)state;
-    hanging_looks_delay_nothing(POSTGRES_READ);
-}
-
-static void hanging_fresh_reads_delay_nothing(void **state)
-{
-    (void)state;
-    hanging_looks_delay_nothing(POSTGRES_FRESH);
-}
-
-static void hanging_canaries_delay_nothing(void **state)
-{
-    (void)state;
-    hanging_looks_delay_nothing(POSTGRES_CANARY);
-}
-
-static void canceled_looks_end_once_and_others_go_on(void **state)
-{
-    struct probe probe = probe_of(POSTGRES_READ, server.tcp_conninfo);
-    struct seen first = { .ended = false };
-    struct seen second = { .ended = false };
-    struct probe_look *look_first;
-
-    (void)state;
-    look_first = probe.method->begin(probe.self, PATIENCE_MS, on_look, &first);
-    (void)probe.method->begin(probe.self, PATIENCE_MS, on_look, &second);
-    probe.method->cancel(look_first);
-    assert_false(first.ended);
-    loop_until(&loop, &second.ended);
-    assert_true(first.ended && first.canceled);
-    expect(second, PROBE_OK);
-    close_probe(probe);
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
+        four_looks_hang(kinds[i]);
 }
 
 static void closing_ends_the_looks_in_flight(void **state)
 {
-    static const enum postgres_look kinds[] = { POSTGRES_READ, POSTGRES_FRESH, POSTGRES_CANARY };
-
     (void)state;
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
-        struct probe probe = probe_of(kinds[i], server.tcp_conninfo);
+        struct probe *probe = probe_of(kinds[i], server.tcp_conninfo);
         struct seen seen[2] = { { .ended = false } };
 
-        (void)probe.method->begin(probe.self, PATIENCE_MS, on_look, &seen[0]);
-        (void)probe.method->begin(probe.self, PATIENCE_MS, on_look, &seen[1]);
+        probe->begin(probe, PATIENCE_MS, EPOCH, on_look, &seen[0]);
+        probe->begin(probe, PATIENCE_MS, EPOCH, on_look, &seen[1]);
         close_probe(probe);
         assert_true(seen[0].canceled && seen[1].canceled);
     }
 }
 
-static void on_look_and_again(void *ctx, const struct probe_result *result, const struct error *err)
-{
-    struct seen *seen = ctx;
-    struct probe *probe = (void *)seen->order;
+static struct seen begun_within;
 
-    (void)err;
+static void on_look_and_again(void *ctx, const struct probe_result *result)
+{
+    struct probe *probe = ctx;
+
     assert_non_null(result);
-    seen->order = NULL;
-    (void)probe->method->begin(probe->self, PATIENCE_MS, on_look, seen);
+    probe->begin(probe, PATIENCE_MS, EPOCH + 1, on_look, &begun_within);
 }
 
-/* What is begun while an answer is told must not be ended by that same answer. */
+/* A look that begins while an answer is delivered must not be ended by that same answer. A canary tells which query it was answered by. */
 static void a_look_begun_within_an_answer_gets_its_own(void **state)
 {
-    struct probe probe = probe_of(POSTGRES_READ, server.tcp_conninfo);
-    struct seen again = { .order = (int *)(void *)&probe };
+    struct probe *probe = probe_of(POSTGRES_CANARY, server.tcp_conninfo);
     struct seen second = { .ended = false };
 
     (void)state;
-    (void)probe.method->begin(probe.self, PATIENCE_MS, on_look_and_again, &again);
-    (void)probe.method->begin(probe.self, PATIENCE_MS, on_look, &second);
-    loop_until(&loop, &again.ended);
+    probe->begin(probe, PATIENCE_MS, EPOCH, on_look_and_again, probe);
+    probe->begin(probe, PATIENCE_MS, EPOCH, on_look, &second);
+    loop_until(&loop, &begun_within.ended);
     assert_true(second.ended);
-    expect(again, PROBE_OK);
-    assert_true(again.view.started_us > second.view.started_us);
+    expect(begun_within, PROBE_OK);
+    assert_non_null(strstr(second.detail, "epoch 41"));
+    assert_non_null(strstr(begun_within.detail, "epoch 42"));
     close_probe(probe);
 }
 
@@ -532,10 +492,7 @@ int main(void)
         cmocka_unit_test(a_refused_port_fails),
         cmocka_unit_test(a_stopped_postmaster_shows_on_a_fresh_connection_only),
         cmocka_unit_test(a_server_that_hangs_is_left_alone),
-        cmocka_unit_test(hanging_reads_delay_nothing),
-        cmocka_unit_test(hanging_fresh_reads_delay_nothing),
-        cmocka_unit_test(hanging_canaries_delay_nothing),
-        cmocka_unit_test(canceled_looks_end_once_and_others_go_on),
+        cmocka_unit_test(hanging_looks_delay_nothing),
         cmocka_unit_test(closing_ends_the_looks_in_flight),
         cmocka_unit_test(a_look_begun_within_an_answer_gets_its_own),
     };

@@ -2,37 +2,31 @@
 
 #include "io/log.h"
 
-struct result {
-    struct probe_result result; /* first */
-    struct postgres_view view;
-};
-
 struct world *w;
 struct allowed allowed = { .secret_count = 1, .secrets = { { .name = "postgres", .host_count = 1 } } };
 
 /* --- fakes --- */
 
-static struct probe_look *fake_begin(void *self, uint32_t timeout_ms, probe_cb done, void *ctx)
+static void fake_begin(struct probe *probe, uint32_t timeout_ms, epoch_t epoch, probe_cb done, void *ctx)
 {
-    struct fake *f = self;
+    struct fake *f = (struct fake *)probe;
 
     (void)timeout_ms;
     assert_false(f->closed);
     assert_true(w->look_count < LOOKS_MAX);
     f->begun++;
     f->open++;
-    w->looks[w->look_count] = (struct fake_look){ f, done, ctx };
-    return (struct probe_look *)(void *)&w->looks[w->look_count++];
+    f->epoch = epoch;
+    w->looks[w->look_count++] = (struct fake_look){ f, done, ctx };
 }
 
 static void look_end(struct fake_look *look, const struct probe_result *result)
 {
-    static const struct error canceled = { .status = STATUS_CANCELED, .text = "canceled" };
     probe_cb done = look->done;
 
     look->done = NULL;
     look->fake->open--;
-    done(look->ctx, result, result != NULL ? NULL : &canceled);
+    done(look->ctx, result);
 }
 
 static void on_fake_closed(uv_handle_t *handle)
@@ -45,9 +39,9 @@ static void on_fake_closed(uv_handle_t *handle)
     f->on_closed(f->closed_ctx);
 }
 
-static void fake_close(void *self, void (*closed)(void *ctx), void *ctx)
+static void fake_close(struct probe *probe, void (*closed)(void *ctx), void *ctx)
 {
-    struct fake *f = self;
+    struct fake *f = (struct fake *)probe;
 
     assert_false(f->closed);
     f->closed = true;
@@ -56,34 +50,19 @@ static void fake_close(void *self, void (*closed)(void *ctx), void *ctx)
     uv_close((uv_handle_t *)&f->closer, on_fake_closed);
 }
 
-static const struct probe_method fake_method = { .name = "fake", .begin = fake_begin, .close = fake_close };
-
-static struct probe fake_create(const struct prober_config *config, enum look look, const struct prober_place *place)
+static struct probe *fake_create(enum look look, const char *address, const char *conninfo)
 {
     struct fake *f = &w->fakes[w->fake_count++];
 
     assert_true(w->fake_count <= PROBES_MAX);
+    f->probe = (struct probe){ .begin = fake_begin, .close = fake_close };
     f->look = look;
-    (void)text_copy(f->conninfo, sizeof f->conninfo, place->conninfo);
-    (void)text_copy(f->address, sizeof f->address, place->address);
-    assert_int_equal(uv_timer_init(config->loop, &f->closer), 0);
+    (void)text_copy(f->conninfo, sizeof f->conninfo, conninfo);
+    (void)text_copy(f->address, sizeof f->address, address);
+    assert_int_equal(uv_timer_init(&w->loop, &f->closer), 0);
     f->closer.data = f;
-    return (struct probe){ &fake_method, f };
+    return &f->probe;
 }
-
-static void fake_set_epoch(struct probe canary, epoch_t epoch)
-{
-    ((struct fake *)canary.self)->epoch = epoch;
-}
-
-static const struct postgres_view *fake_view(const struct probe_result *result)
-{
-    return &((const struct result *)(const void *)result)->view;
-}
-
-static const struct prober_methods fake_methods = { .create = fake_create,
-                                                    .set_epoch = fake_set_epoch,
-                                                    .view = fake_view };
 
 /* --- the prober's owner --- */
 
@@ -180,7 +159,7 @@ int open_world(void **state)
                                                        .resolver = w->resolver,
                                                        .allowed = &allowed,
                                                        .self = 1,
-                                                       .methods = &fake_methods,
+                                                       .probe_create = fake_create,
                                                        .state = applied_state,
                                                        .on_opinion = on_opinion,
                                                        .on_acknowledged = on_acknowledged });
@@ -248,13 +227,13 @@ bool everything_is_looked_at(void)
 /* Ends every open look of the probe, the oldest first. */
 void answer(struct fake *f, enum probe_outcome outcome, const struct postgres_view *view)
 {
-    struct result r = { .result = { .outcome = outcome, .detail = "as the test says" } };
+    struct probe_result r = { .outcome = outcome, .detail = "as the test says" };
 
     if (view != NULL)
         r.view = *view;
     for (unsigned i = 0; i < w->look_count; i++)
         if (w->looks[i].fake == f && w->looks[i].done != NULL)
-            look_end(&w->looks[i], &r.result);
+            look_end(&w->looks[i], &r);
 }
 
 struct opinion opinion_of(unsigned site_number)
@@ -268,7 +247,7 @@ struct opinion opinion_of(unsigned site_number)
 
 bool primary_is_up(void)
 {
-    const struct postgres_view primary = { .in_recovery = 0, .current_lsn = 5000 };
+    const struct postgres_view primary = { .in_recovery = false, .current_lsn = 5000 };
 
     answer(probe_of(0, LOOK_READ_FRESH), PROBE_OK, &primary);
     answer(probe_of(0, LOOK_READ_PERSISTENT), PROBE_OK, &primary);

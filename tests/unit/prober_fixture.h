@@ -24,6 +24,7 @@
 
 /* One fake probe and its looks; what a look finds is decided when it ends. */
 struct fake {
+    struct probe probe;
     enum look look;
     char conninfo[256];
     char address[64];

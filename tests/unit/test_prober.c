@@ -136,7 +136,7 @@ static void another_primary_forgets_what_the_old_one_acknowledged_or_hung_in(voi
 
 static bool standby_is_ready(void)
 {
-    struct postgres_view standby = { .in_recovery = 1, .received_lsn = 4000, .receiver_streaming = true };
+    struct postgres_view standby = { .in_recovery = true, .received_lsn = 4000, .receiver_streaming = true };
 
     answer(probe_of(0, LOOK_CANARY), PROBE_OK, NULL);
     standby.canary_own_written_ms = clock_wall_ms(); /* no lag */
@@ -188,7 +188,7 @@ static void a_look_that_tells_nothing_is_logged_once(void **state)
     assert_int_equal(w->lines_nothing, 1);
     assert_non_null(prober_blind(w->prober, 0, 0));
     run_until(five_hang, "five more");
-    answer(f, PROBE_OK, &(struct postgres_view){ .in_recovery = 0 });
+    answer(f, PROBE_OK, &(struct postgres_view){ .in_recovery = false });
     run_until(five_hang, "five more");
     answer(f, PROBE_NEUTRAL, NULL);
     assert_int_equal(w->lines_nothing, 2);
