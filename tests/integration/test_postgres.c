@@ -9,6 +9,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include <uv.h>
@@ -140,11 +141,45 @@ static void a_primary_is_not_severed(void **state)
     (void)sever(&primary, "", STATUS_REFUSED);
 }
 
-static void a_standby_with_another_slot_is_not_severed_as_the_partner(void **state)
+static void set_slot(const struct pg_server *s)
+{
+    (void)pg_server_sql(s, "ALTER SYSTEM SET primary_slot_name = 'site_b'");
+    (void)pg_server_sql(s, "SELECT pg_reload_conf()");
+    pg_server_await(s, "SHOW primary_slot_name", "site_b");
+}
+
+/* ACK_FENCE rests on this. */
+static void only_the_standby_with_the_partners_slot_is_severed_as_the_partner(void **state)
 {
     (void)state;
+    (void)sever(&standby, "site_b", STATUS_FAILED); /* it has no slot */
+    (void)pg_server_sql(&primary, "SELECT pg_create_physical_replication_slot('site_b')");
+    set_slot(&standby);
     (void)sever(&standby, "site_z", STATUS_FAILED);
     assert_string_not_equal(pg_server_sql(&standby, "SHOW primary_conninfo"), "");
+    assert_false(sever(&standby, "site_b", STATUS_OK).receiver_running);
+    unsever(&standby);
+    pg_server_await(&standby, "SELECT status FROM pg_stat_wal_receiver", "streaming");
+}
+
+/* After STATUS_REFUSED the step would report an old primary's position, as a success. */
+static void a_primary_with_the_partners_slot_in_its_settings_is_no_partner(void **state)
+{
+    (void)state;
+    set_slot(&primary);
+    (void)sever(&primary, "site_b", STATUS_FAILED);
+}
+
+static void a_role_that_cannot_see_the_receiver_severs_nothing(void **state)
+{
+    char conninfo[300];
+
+    (void)state;
+    (void)pg_server_sql(&primary, "CREATE ROLE blind LOGIN IN ROLE pg_read_all_settings");
+    pg_server_await(&standby, "SELECT count(*) FROM pg_roles WHERE rolname = 'blind'", "1");
+    (void)snprintf(conninfo, sizeof conninfo, "%s user=blind", standby.socket_conninfo);
+    (void)ends(sever_begin(with(conninfo), saved_path, ""), STATUS_REFUSED);
+    assert_non_null(strstr(outcome.err.text, "needs pg_monitor"));
 }
 
 static void a_canceled_operation_still_ends_once(void **state)
@@ -233,7 +268,9 @@ int main(void)
         cmocka_unit_test(a_severed_standby_stays_where_it_is_until_it_is_reversed),
         cmocka_unit_test(a_position_is_awaited_for_the_given_time_and_at_a_standby_only),
         cmocka_unit_test(a_primary_is_not_severed),
-        cmocka_unit_test(a_standby_with_another_slot_is_not_severed_as_the_partner),
+        cmocka_unit_test(only_the_standby_with_the_partners_slot_is_severed_as_the_partner),
+        cmocka_unit_test(a_primary_with_the_partners_slot_in_its_settings_is_no_partner),
+        cmocka_unit_test(a_role_that_cannot_see_the_receiver_severs_nothing),
         cmocka_unit_test(a_canceled_operation_still_ends_once),
         cmocka_unit_test(a_promotion_right_after_the_primary_died_does_not_wait),
         cmocka_unit_test(a_promotion_without_a_sever_does_not_wait_either),
