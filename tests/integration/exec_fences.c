@@ -1,8 +1,9 @@
-/* The part of test_exec_steps that runs fence agents. */
+/* The part of test_exec_steps that runs fence agents, and the steps around a fence. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -98,4 +99,39 @@ void only_the_holders_own_machine_is_a_proof(void **state)
     text(site->watchdog_program, NAME_MAX_BYTES, "stays-on");
     assert_says(must_succeed(node_a, STEP_WATCHDOG, SITE_A), "stays-on will reset the machine of site-a");
     *lease = before;
+}
+
+/* Runs the step at site-b after a fence that has found the old primary's WAL to end at `lsn`. */
+static const struct step_result *after_fence(struct rig_node *n, enum step step, uint64_t lsn)
+{
+    struct operation *op = operation();
+
+    op->run_count = 2;
+    op->runs[0] = (struct step_run){ .step = STEP_FENCE, .state = RUN_DONE, .position = { .known = true, .lsn = lsn } };
+    op->runs[1] = (struct step_run){
+        .step = step, .site = SITE_B, .state = RUN_ASSIGNED, .attempt = 1, .node = NODE_B, .epoch = OLD_EPOCH
+    };
+    submitted = false;
+    follow(n);
+    while (!submitted || n->runner.count > 0)
+        turn(n);
+    return &last.result;
+}
+
+void the_target_receives_what_the_old_primary_wrote(void **state)
+{
+    struct rig_node *patient_for_4_s = make_node(NODE_B, &local_b, 4000);
+    uint64_t lsn = strtoull(pg_server_sql(&primary, "SELECT pg_current_wal_flush_lsn() - '0/0'"), NULL, 10);
+    const struct step_result *r;
+
+    (void)state;
+    assert_says(must_succeed(node_a, STEP_PREPARE, SITE_A), "the last checkpoint took");
+    r = after_fence(node_b, STEP_RECEIVE, lsn);
+    assert_true(r->ok && r->position.known && r->position.lsn >= lsn && r->position.gap_known);
+    assert_false(after_fence(node_b_hasty, STEP_RECEIVE, 1000 * lsn)->ok);
+    r = after_fence(patient_for_4_s, STEP_SEVER, 1000 * lsn); /* a failover gives up waiting, and reports the gap */
+    assert_true(r->ok && r->position.gap_bytes == 1000 * lsn - r->position.lsn);
+    close_node(patient_for_4_s);
+    (void)must_succeed(node_b, STEP_RECONNECT, SITE_B);
+    pg_server_await(&standby, "SELECT status FROM pg_stat_wal_receiver", "streaming");
 }

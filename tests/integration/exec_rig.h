@@ -56,6 +56,7 @@ bool write_is_acknowledged(const struct pg_server *s, const char *sql);
 void text(char *out, size_t capacity_bytes, const char *value);
 
 /* exec_fences.c */
+void the_target_receives_what_the_old_primary_wrote(void **state);
 void a_machine_is_off_when_its_fence_agent_reads_that_back(void **state);
 void only_the_holders_own_machine_is_a_proof(void **state);
 

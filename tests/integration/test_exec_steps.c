@@ -50,10 +50,7 @@ static void reconnect_lets_it_stream_again(void **state)
 {
     (void)state;
     assert_says(must_succeed(node_b, STEP_RECONNECT, SITE_B), "the WAL receiver may run again");
-    for (int i = 0; strcmp(pg_server_sql(&standby, "SELECT status FROM pg_stat_wal_receiver"), "streaming") != 0; i++) {
-        assert_true(i < 400);
-        (void)usleep(50 * 1000);
-    }
+    pg_server_await(&standby, "SELECT status FROM pg_stat_wal_receiver", "streaming");
     (void)must_succeed(node_b, STEP_SEVER, SITE_B);
 }
 
@@ -517,6 +514,7 @@ static void every_step_can_be_cancelled_at_any_time(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_target_receives_what_the_old_primary_wrote),
         cmocka_unit_test(sever_reports_the_frozen_position_and_its_gap),
         cmocka_unit_test(reconnect_lets_it_stream_again),
         cmocka_unit_test(sql_waits_for_a_primary),
