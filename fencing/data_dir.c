@@ -230,7 +230,7 @@ static enum status not_here(const struct directory *d, struct error *err)
     return error_set(
         err, STATUS_FAILED,
         "the server of %s runs, or ran last, where it cannot be looked at: coordd must run in PostgreSQL's PID "
-        "and IPC namespaces (is no server left there: start it)",
+        "and IPC namespaces (if no server is left there, start it)",
         d->path);
 }
 

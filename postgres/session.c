@@ -52,7 +52,8 @@ static void on_connected(void *ctx, const char *sqlstate, const struct error *er
         s->err = *err;
         if (strcmp(sqlstate, TOO_MANY_CONNECTIONS) == 0)
             (void)error_set(&s->err, STATUS_REFUSED,
-                            "its clients have taken every connection: end some, and ALTER ROLE ... CONNECTION LIMIT");
+                            "clients have taken every connection: end some sessions, then limit them with ALTER ROLE "
+                            "... CONNECTION LIMIT");
         (void)error_wrap(&s->err, "PostgreSQL");
     }
     drive(s);

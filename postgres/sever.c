@@ -93,7 +93,7 @@ static enum status look(struct sever *v)
 
     if (v->slot[0] != '\0' && (!session_flag(s, IN_RECOVERY) || !text_equal(v->slot, session_cell(s, SLOT))))
         return error_set(&s->err, STATUS_FAILED,
-                         "this is not the standby that has confirmed the writes: that one has primary_slot_name = '%s'",
+                         "this server is not the standby that confirmed the writes, which has primary_slot_name = '%s'",
                          v->slot);
     if (!session_flag(s, IN_RECOVERY))
         return error_set(&s->err, STATUS_REFUSED, "the server is a primary: only a standby is severed");

@@ -76,7 +76,7 @@ static void on_started(void *ctx, const struct error *err)
     if (ends(s))
         return;
     if (err != NULL) {
-        not_started(s, err->text, "PostgreSQL's own log has the reason; it is tried again");
+        not_started(s, err->text, "PostgreSQL's own log has the reason; coordd tries again");
         return;
     }
     s->said[0] = '\0';
@@ -95,12 +95,12 @@ static void on_preload(void *ctx, bool preloaded, const struct error *err)
     if (ends(s))
         return;
     if (err != NULL) {
-        not_started(s, err->text, "mend what PostgreSQL says of its settings; it is tried again");
+        not_started(s, err->text, "mend what PostgreSQL says of its settings; coordd tries again");
         return;
     }
     if (!preloaded) {
         not_started(s, "its settings do not load lease_guard, so it would take no writes",
-                    "put lease_guard back into shared_preload_libraries; it is tried again");
+                    "put lease_guard back into shared_preload_libraries; coordd tries again");
         return;
     }
     if (s->said[0] == '\0')
@@ -133,18 +133,18 @@ static void on_looked(void *ctx, const struct data_dir_state *state, const struc
     if (err == NULL && waits_too_long(s, state) && s->kills++ < KILLS_MAX) {
         look(s, DATA_DIR_STOP);
     } else if (err != NULL) {
-        not_started(s, err->text, "start it by hand");
+        not_started(s, err->text, "start PostgreSQL by hand");
     } else if (s->primary && state->stands_still && s->kills++ == 0) {
-        log_event(LOG_LEVEL_WARNING, "server_woken", "service=%s pid=%d reason=%s", s->config.service,
-                  (int)state->postmaster,
-                  "the postmaster was stopped by a signal, so no new client got in; to keep it so: coordctl pause");
+        log_event(
+            LOG_LEVEL_WARNING, "server_woken", "service=%s pid=%d reason=%s", s->config.service, (int)state->postmaster,
+            "the postmaster was stopped by a signal, so no new client got in; to leave it stopped: coordctl pause");
         look(s, DATA_DIR_WAKE);
     } else if (state->life == DATA_DIR_RUNNING || (!s->primary && !(state->standby && state->broke_off))) {
         /* It starts, or hangs, or was ended on purpose; or it is an old primary, which must follow the new one first. */
         s->said[0] = '\0';
     } else if (state->glass_broken) {
-        not_started(s, "the glass is broken: no lease would hold it back",
-                    "remove lease_guard.break_glass, and start it by hand");
+        not_started(s, "the break-glass file is there, so the server would take writes without a lease",
+                    "remove lease_guard.break_glass, and start PostgreSQL by hand");
     } else if (state->life == DATA_DIR_ORPHANED) {
         if (s->kills++ < KILLS_MAX)
             look(s, DATA_DIR_KILL);
@@ -161,7 +161,7 @@ static void on_killed(void *ctx, const struct data_dir_state *state, const struc
     (void)state;
     s->look = NULL;
     if (err != NULL)
-        not_started(s, err->text, "end the processes that stand in data_dir, and start it by hand");
+        not_started(s, err->text, "end the processes that stand in data_dir, and start PostgreSQL by hand");
     else
         look(s, DATA_DIR_INSPECT);
 }

@@ -37,7 +37,8 @@ static void on_checkpoint(void *ctx, const struct session_result *result, const 
     if (err != NULL)
         step_failed(a, "%s", err->text);
     else
-        step_ok(a, "it can be closed, and the last checkpoint took %" PRId64 " ms", result->duration_us / 1000);
+        step_ok(a, "the primary can be closed, and the last checkpoint took %" PRId64 " ms",
+                result->duration_us / 1000);
     end(a);
 }
 
@@ -65,14 +66,15 @@ static void begin(struct attempt *a)
     if (!step_has_local(a))
         return;
     if (a->local->guard_socket[0] == '\0') {
-        step_end_failed(a, "it has no lease_guard (guard_socket of node %s), which would close it", a->node_name);
+        step_end_failed(a, "the primary cannot be closed: it has no lease_guard (guard_socket of node %s)",
+                        a->node_name);
         return;
     }
     request.data_dir = a->local->data_dir;
     request.bin_dir = a->local->bin_dir;
     request.guard_socket = a->local->guard_socket;
     a->self = p = step_memory(sizeof *p);
-    step_waits(a, "a look whether the server of %s could be closed", a->site_name);
+    step_waits(a, "the check that the server of %s can be closed", a->site_name);
     p->check = local_fence_begin(a->env->loop, &request, on_checked, a);
 }
 

@@ -16,8 +16,8 @@ static void on_position(void *ctx, const struct session_result *result, const st
     } else {
         a->result.position = result->position;
         a->result.position.gap_known = true;
-        step_end_ok(a, "all of it is here: " LSN_FORMAT " timeline %" PRIu32, LSN_ARGS(result->position.lsn),
-                    result->position.timeline);
+        step_end_ok(a, "the standby has all that the old primary wrote: " LSN_FORMAT " timeline %" PRIu32,
+                    LSN_ARGS(result->position.lsn), result->position.timeline);
     }
 }
 

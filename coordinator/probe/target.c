@@ -156,7 +156,7 @@ static void trouble(struct target *t, const struct error *err)
     (void)text_copy(t->trouble, sizeof t->trouble, err->text);
     log_event(LOG_LEVEL_ERROR, "site_not_looked_at", "service=%s site=%s host=%s error=%s%s", t->service_name,
               site_name(t), t->place.host, err->text,
-              t->conninfo[0] != '\0' ? "; it is looked at with what was known before" : "");
+              t->conninfo[0] != '\0' ? "; the probes go on with the last known address and login" : "");
 }
 
 static void trouble_over(struct target *t)
