@@ -4,7 +4,7 @@
 
 bool clone_for_drill = false;
 
-/* In a file it would come along with the directory, and open the next life, too. */
+/* A setting in a file would be copied with the directory, and would open the server at its next start too. */
 bool clone_check_drill(bool *value, void **extra, GucSource source)
 {
     (void)extra;

@@ -3,9 +3,9 @@
  * all three are shown as "on". Only what is shown changes: there is nothing to undo when a lease comes, and coord's canary and the superuser's
  * temporary tables work as before.
  *
- * That moves new sessions. An old one would stay, and a pooler, which asks for none of the three, would come back. So once the newest epoch was
- * closed, which no late lease can undo, a server out of recovery ends the sessions of its clients and answers their logins with 57P03, at which
- * libpq and poolers try the next host. */
+ * That moves new sessions only. An existing session would stay, and a pooler, which asks for none of the three, would come back. So once the
+ * newest epoch is closed, which no late lease can undo, a server out of recovery ends its clients' sessions and answers their logins with 57P03.
+ * On that error libpq and poolers try the next host. */
 #include "guard_clients.h"
 
 #include <signal.h>
@@ -24,8 +24,8 @@
 
 char *guard_admin_roles = NULL;
 
-/* The processes that serve a client who has to leave a deposed server, each at its place in ProcGlobal->allProcs. What stands at the place of a
- * process that has ended is not its successor's number. */
+/* The process ids of the sessions that must end when the server is deposed, indexed like ProcGlobal->allProcs. An entry may be left from a process that
+ * has ended; it then differs from the id of the process now at that index. */
 static pg_atomic_uint32 *client_pids = NULL;
 
 static ClientAuthentication_hook_type next_authentication = NULL;
@@ -84,7 +84,7 @@ static void show_by(const char *name, GucShowHook show)
     ((struct config_bool *)find_setting(name))->show_hook = show;
 }
 
-/* --- who has to leave a deposed server ------------------------------------------------------------------------------------------ */
+/* --- which sessions a deposed server ends --- */
 
 static bool is_deposed(void)
 {
@@ -111,7 +111,7 @@ bool guard_clients_check_roles(char **value, void **extra, GucSource source)
     return valid;
 }
 
-/* By name: the catalog, which knows the superusers, cannot be read during a login. */
+/* Admins are known by name, since the catalog of superusers cannot be read during a login. */
 bool guard_clients_is_admin(const char *role)
 {
     char *text = pstrdup(guard_admin_roles);
@@ -119,7 +119,7 @@ bool guard_clients_is_admin(const char *role)
     ListCell *name;
     bool found = false;
 
-    (void)SplitIdentifierString(text, ',', &names); /* its check has seen it */
+    (void)SplitIdentifierString(text, ',', &names); /* guard_clients_check_roles() has validated it */
     foreach (name, names)
         found = found || strcmp(lfirst(name), role) == 0;
     list_free(names);

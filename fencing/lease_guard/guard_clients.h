@@ -1,7 +1,7 @@
-/* What clients are told, so that each finds the new primary by itself: a closed server reports itself read-only, and a deposed one, whose
- * newest epoch was closed, ends their sessions and takes no new ones.
+/* Helps clients find the new primary by themselves. A closed server reports itself read-only. A deposed server (its newest epoch was closed) ends the
+ * clients' sessions and takes no new ones.
  *
- * No safety rests on it: commits are refused by guard_commit.c, whatever a client believes. */
+ * Safety does not rest on this: guard_commit.c refuses commits, whatever a client believes. */
 #ifndef LEASE_GUARD_GUARD_CLIENTS_H
 #define LEASE_GUARD_GUARD_CLIENTS_H
 
@@ -17,8 +17,8 @@ extern Size guard_clients_size(void);
 /* Called with the addin lock held, whenever the shared memory is created. */
 extern void guard_clients_init(void);
 
-/* After each close. Ends the clients' sessions if this server is deposed; else nothing: a standby keeps them, and so does a server whose lease
- * is only late. */
+/* Called after each close. Ends the clients' sessions if this server is deposed. A standby keeps its sessions, and so does a server whose renewal is
+ * only late. */
 extern void guard_clients_end(void);
 
 /* Installs the hooks; only while the library is preloaded. */

@@ -39,15 +39,15 @@ static bool wrote_without_xid = false;
 /* This commit is coordd's canary, as the check before it found. */
 static bool is_canary = false;
 
-/* Nobody knows whom a worker of another extension answers: some carry out a client's SQL and hand the result back. */
+/* A worker of another extension may answer a client: some run a client's SQL and hand the result back. */
 static bool is_extension_worker(void)
 {
     return MyBgworkerEntry != NULL && strcmp(MyBgworkerEntry->bgw_library_name, "postgres") != 0;
 }
 
-/* Who may be answered by a commit: a client (a walsender takes SQL too, so it is no exception), the publisher of a logical subscription,
- * whoever stands behind an extension's worker, and the person at a single-user server. Everything else, autovacuum and PostgreSQL's own
- * workers, acknowledges to nobody. All of it is set by the server when the process starts; no SQL changes it. */
+/* May a commit of this process be acknowledged to somebody? Yes for a client (also a walsender, which takes SQL too), the publisher of a logical
+ * subscription, the user of an extension's worker, and the person at a single-user server. Autovacuum and PostgreSQL's own workers acknowledge to
+ * nobody. The server sets all of this when the process starts; no SQL changes it. */
 static bool is_answered(void)
 {
     return MyProcPort != NULL || IsLogicalWorker() || is_extension_worker() || !IsUnderPostmaster;
@@ -104,7 +104,7 @@ static void refuse_while_closed(void)
                     errdetail_internal("%s", detail), errhint("%s", way_out(&s))));
 }
 
-/* The canary measures the primary itself, so it must not wait for a standby. No client of the application can claim that. */
+/* The canary measures the primary itself, so it must not wait for a standby. Only an admin role may claim to be the canary. */
 static bool session_is_canary(void)
 {
     const char *said = GetConfigOption("coord.canary", true, false);
@@ -136,7 +136,7 @@ static void end_without_answer(const char *what)
 {
     pg_atomic_fetch_add_u64(&guard->refused_after, 1);
     if (MyProcPort != NULL) {
-        /* Not connected any more: nobody can read an answer. Anything else is impossible, and a crash answers nobody either. */
+        /* ENOTCONN is fine: nobody can read an answer. No other error can happen, and a crash would send no answer either. */
         if (shutdown(MyProcPort->sock, SHUT_RDWR) != 0 && errno != ENOTCONN)
             elog(PANIC, "lease_guard: the client's socket cannot be shut down: %m");
         ClientConnectionLost = true;
@@ -152,7 +152,7 @@ static void end_without_answer(const char *what)
          errdetail("The transaction is committed here; whether the service's primary holds it is unknown.")));
 }
 
-/* `lsn`: where its commit record ends; 0: it rests on whatever others have written, or that is not known. */
+/* `lsn`: where the commit record ends. 0: the commit rests on what others have written, or its end is not known. */
 static void check_after(XLogRecPtr lsn)
 {
     if (guard_partner_required() && !is_canary && !guard_partner_await(lsn != 0 ? lsn : guard_holding_inserted()))
@@ -187,7 +187,7 @@ static void on_xact(XactEvent event, void *arg)
     }
 }
 
-/* Changes files before its commit, where a refusal could not take it back; on a standby too, by WAL that needs no commit. */
+/* These statements change files before their commit, which a refusal could not undo. Their WAL changes a standby too, without a commit. */
 static bool acts_before_commit(const Node *statement)
 {
     return IsA(statement, CreatedbStmt) || IsA(statement, DropdbStmt) || IsA(statement, AlterDatabaseStmt) ||
@@ -233,8 +233,8 @@ static void on_object_access(ObjectAccessType access, Oid class_id, Oid object_i
         next_object_access(access, class_id, object_id, sub_id, arg);
 }
 
-/* A commit whose wait was cancelled is visible before the partner has it. Its client's second try, INSERT ... ON CONFLICT DO NOTHING, changes nothing, and its
- * success would acknowledge the first one. */
+/* A commit whose wait was cancelled is visible before the partner has it. If the client retries with INSERT ... ON CONFLICT DO NOTHING, the retry
+ * changes nothing, yet its success would acknowledge the first write. So such a statement counts as a write. */
 static void on_finish(QueryDesc *query)
 {
     if (guard_partner_required() && (query->operation != CMD_SELECT || query->plannedstmt->hasModifyingCTE))

@@ -1,6 +1,6 @@
-/* Where a transaction meets the guard: before it commits (a clear error), and again after the WAL flush (no answer at all).
+/* Checks each transaction twice: before it commits (a refusal is a clear error), and after the WAL flush (a refusal gives no answer at all).
  *
- * Decides who is asked and what counts as a write. Whether the guard is open is guard_state's business. */
+ * This file decides which processes are checked and what counts as a write. guard_state decides whether the guard is open. */
 #ifndef LEASE_GUARD_GUARD_COMMIT_H
 #define LEASE_GUARD_GUARD_COMMIT_H
 

@@ -27,7 +27,7 @@ XLogRecPtr guard_holding_found(void)
     return end; /* the checkpoint is the last record, and nothing that was acknowledged lies behind its beginning */
 }
 
-/* The next record begins where the last one has ended, but for the header of a page between them. */
+/* The next record begins where the last one has ended, unless a page header lies between them. */
 XLogRecPtr guard_holding_inserted(void)
 {
     XLogRecPtr next = GetXLogInsertRecPtr();
@@ -37,7 +37,8 @@ XLogRecPtr guard_holding_inserted(void)
     return next % XLOG_BLCKSZ == header ? next - header : next;
 }
 
-/* What is flushed may end inside a record, which a crash cuts off. So an end is noted first, and told once the flush has passed it. */
+/* The flushed WAL may end inside a record, which a crash would cut off. So a record's end is noted first, and reported only once the flush has passed
+ * it. */
 static XLogRecPtr newest_end(void)
 {
     static XLogRecPtr noted = InvalidXLogRecPtr, flushed = InvalidXLogRecPtr;
@@ -49,7 +50,7 @@ static XLogRecPtr newest_end(void)
     return flushed;
 }
 
-/* Of a standby. Each of these makes pg_promote fail, or the server end during it; what only delays the replay is seen as lag. */
+/* For a standby. Each of these makes pg_promote fail, or ends the server during it. What only delays the replay is reported as lag instead. */
 static const char *obstacle(void)
 {
     if (!EnableHotStandby)
@@ -83,8 +84,8 @@ struct guard_holding guard_holding_read(const struct guard_status *status)
     return h;
 }
 
-/* A standby that is refused at once comes again after wal_retrieve_retry_interval, with a new process at both ends. At 100 ms, fifteen such pairs on two cores
- * starved the coordinators that were to give the leases. */
+/* The login waits before it is refused: a refused standby retries after wal_retrieve_retry_interval, with a new process at both ends. At 100 ms, fifteen
+ * such pairs on two cores starved the coordinators that were to give the leases. */
 static bool await_first_lease(void)
 {
     for (int waited_ms = 0; !guard_status_read().opened; waited_ms += FIRST_LEASE_LOOK_MS) {
@@ -98,7 +99,7 @@ static bool await_first_lease(void)
     return true;
 }
 
-/* A standby streams from the beginning of a segment, so it takes WAL that it has already, whatever that says by now. */
+/* A standby streams from the beginning of a segment, so it overwrites WAL that it already has with whatever this server holds there. */
 static void on_authenticated(Port *port, int status)
 {
     if (next_authentication)

@@ -1,6 +1,6 @@
-/* What this server holds: of which database, and how far. The log of the coordinators gives no lease to another database, nor to a server that lacks
- * what was acknowledged before; who may lead is decided there. Until then no standby follows this server: it would write the WAL of an older copy
- * over its own, and could not be promoted any more. */
+/* Reports which database this server holds, and how far its WAL goes. The coordinators' log decides which server may lead: it gives no lease to another
+ * database, nor to a server that lacks acknowledged writes. Until the first lease no standby may follow this server: the standby would write the WAL of
+ * an older copy over its own, and could not be promoted any more. */
 #ifndef LEASE_GUARD_GUARD_HOLDING_H
 #define LEASE_GUARD_GUARD_HOLDING_H
 
@@ -13,13 +13,13 @@
 struct guard_holding {
     uint64 system; /* the system identifier */
     TimeLineID timeline;
-    /* The end of a record. Until a commit may have passed in this instance: the end of what it has replayed, or found when it started in order, so that
-     * no vacuum moves it. From then on: the newest end that is known to be flushed. 0: not known yet. */
+    /* The end of a record; 0: not known yet. Until a commit may have passed in this instance, it is the end of what the server has replayed, or has
+     * found after a clean shutdown, so that vacuum does not move it. From then on it is the newest end that is known to be flushed. */
     XLogRecPtr lsn;
     const char *obstacle; /* what would break a promotion, as the protocol prints it; "none" */
 };
 
-/* Where the WAL ends of a server that was stopped in order and starts now, without recovery; else 0. */
+/* The end of the WAL, if the server starts after a clean shutdown and without recovery; else 0. */
 extern XLogRecPtr guard_holding_found(void);
 /* The end of the last record, flushed or not. Not during recovery. */
 extern XLogRecPtr guard_holding_inserted(void);

@@ -1,5 +1,5 @@
-/* Only one connection counts at a time, and only once a lease was renewed after it was seen. A failover ends the lease first and severs the partner second.
- * So whoever takes the slot then, a copy of the standby with its settings or the standby itself, confirms nothing. */
+/* Only one connection counts at a time, and only after a lease was renewed while it was there. A failover ends the lease first and severs the partner
+ * second. So a connection that takes the slot after that confirms nothing, whether it comes from the standby or from a copy with its settings. */
 #include "guard_partner.h"
 
 #include "access/xlog.h"
@@ -49,7 +49,7 @@ static XLogRecPtr flushed(const struct guard_partner *p)
 static void set_required(bool required)
 {
     pg_atomic_write_u32(&guard->partner_required, required);
-    pg_memory_barrier(); /* a commit that has not seen it lies before the end of the WAL that is read next */
+    pg_memory_barrier(); /* a commit that missed the flag lies before the WAL end that is read next */
 }
 
 bool guard_partner_required(void)
@@ -142,10 +142,10 @@ static bool may_answer(XLogRecPtr lsn)
     return may;
 }
 
-/* PostgreSQL has usually waited already, and the first look is the last. */
+/* PostgreSQL has usually waited already, so the first check succeeds. */
 bool guard_partner_await(XLogRecPtr lsn)
 {
-    XLogFlush(lsn); /* with synchronous_commit = off nobody has, and only flushed WAL is sent */
+    XLogFlush(lsn); /* synchronous_commit = off has not flushed, and only flushed WAL is sent */
     for (long pause_us = PAUSE_FIRST_US; !may_answer(lsn); pause_us = Min(pause_us * 3 / 2, PAUSE_MAX_US)) {
         if (!guard_passes() || ProcDiePending || QueryCancelPending)
             return false;

@@ -16,10 +16,10 @@ struct guard_partner_status {
     XLogRecPtr confirmed_lsn; /* the partner has flushed up to here; 0: it may lack a commit that was answered */
 };
 
-/* For the worker. A newer order replaces the one before; the same one again can only make it `required`. `slot` "": nobody. Unless `required`, commits begin to
- * wait when the partner has caught up. */
+/* For the worker. A newer order replaces the previous one; repeating an order can only make it `required`. `slot` "": no partner. Unless `required`,
+ * commits begin to wait once the partner has caught up. */
 extern enum guard_verdict guard_partner_order(uint64 instance, uint64 order, const char *slot, bool required);
-/* With each status, whose sample is `now_us`: looks who streams from the slot. */
+/* Called with each status, whose sample is `now_us`: finds the process that streams from the slot. */
 extern struct guard_partner_status guard_partner_look(int64 now_us);
 /* A lease was taken that counts from `t0_us`. */
 extern void guard_partner_renewed(int64 t0_us);

@@ -28,7 +28,7 @@ bool guard_seal_present(void)
     return access(SEAL_FILE, F_OK) == 0;
 }
 
-/* Its last life was in recovery: somebody has started it without this library, and it may have received another primary's WAL. */
+/* Was the server in recovery when it ran last? Then somebody started it without this library, and it may have received another primary's WAL. */
 static bool has_followed(void)
 {
     bool sound = false;
@@ -54,7 +54,7 @@ void guard_seal_lift(void)
                  errhint("If it is the service's primary still, \"SELECT pg_promote()\" makes it take writes again.")));
 }
 
-/* It appears complete or not at all: without its time it would make a standby of this server. */
+/* The file appears complete or not at all: without its special time it would make this server a standby. */
 static bool seal_write(void)
 {
     static const char text[] = SEAL_TEXT;
@@ -72,8 +72,8 @@ static bool seal_write(void)
     return written && durable_rename(SEAL_FILE_NEW, SEAL_FILE, LOG) == 0;
 }
 
-/* A standby's own file goes when its recovery ends, so it is none that lasts. In another recovery ours stays; it must not come before the server has read what it
- * starts as, which it has when it replays. */
+/* A standby's own standby.signal is removed when its recovery ends, so it does not count as a seal. In any other recovery our seal stays. The seal must
+ * not appear before the server has read whether it starts as a standby; once it replays WAL, it has. */
 bool guard_seal_keep(void)
 {
     if (is_ours())

@@ -1,16 +1,17 @@
-/* Keeps the seal of the data directory (seal.h): there while the guard enforces, gone in bypass, and never missing when a commit passes under a lease, or in a
- * drill's copy. */
+/* Maintains the seal of the data directory (seal.h). The seal is present while the guard enforces and absent in bypass. It is never missing when a
+ * commit passes under a lease or in a drill's copy. */
 #ifndef LEASE_GUARD_GUARD_SEAL_H
 #define LEASE_GUARD_GUARD_SEAL_H
 
 #include "postgres.h"
 
-/* Called before recovery begins, which would otherwise be a standby's. */
+/* Called before recovery begins; otherwise the seal would make the server start as a standby. */
 extern void guard_seal_lift(void);
-/* After each request to the guard, and by a commit that finds a lease without a seal: the first one after a promotion. It waits for the disk only when something has
- * to change. What cannot be written is logged, and the guard stays closed. */
+/* Writes or removes the seal as the guard's state requires. Called after each request to the guard, and by a commit that finds a lease without a seal
+ * (the first commit after a promotion). Waits for the disk only when something changes. If the seal cannot be written, that is logged and the guard
+ * stays closed. */
 extern void guard_seal_follow(void);
-/* Writes it where it is missing. False: it is not there. The caller holds the guard's lock. */
+/* Writes the seal if it is missing. False: there is no seal. The caller holds the guard's lock. */
 extern bool guard_seal_keep(void);
 /* Would a server that starts here without lease_guard begin in recovery? */
 extern bool guard_seal_present(void);

@@ -33,7 +33,7 @@ void guard_state_init(struct guard_shared *shared, const struct guard_start *sta
     shared->found_lsn = start->found_lsn;
 }
 
-/* The only writer of the gate, which so always agrees with the fields that it is derived from. */
+/* This is the only writer of the gate, so the gate always agrees with the fields that it is derived from. */
 void guard_publish(void)
 {
     uint64 gate_us = guard->sealed ? (uint64)guard->deadline_us : GUARD_CLOSED;

@@ -99,17 +99,17 @@ extern void guard_publish(void);
 extern int64 guard_now(void);
 /* May a commit pass at this moment? One atomic read and one reading of the clock. */
 extern bool guard_passes(void);
-/* The newest sample decides the deadline; for the same sample the shorter hold, so that a holder can shorten it and a late duplicate
- * cannot lengthen it again. `*deadline_us` is what now holds, also when an older sample changed nothing. */
+/* The newest sample decides the deadline. For the same sample the shorter hold wins, so that a holder can shorten the lease and a late duplicate cannot
+ * lengthen it again. `*deadline_us` is the deadline now in force, also when an older sample changed nothing. */
 extern enum guard_verdict guard_open(uint64 instance, uint64 epoch, int64 t0_us, uint32 hold_ms, int64 *deadline_us);
 /* Sticky: no epoch up to this one opens again in this instance. Ends a bypass that was asked for under such an epoch. */
 extern enum guard_verdict guard_close(uint64 epoch);
-/* Not enforcing: commits pass without a lease until bypass_off or a close. `epoch` is the newest that the caller knows (0: none was ever
- * granted), so that a late request cannot reopen a server that was fenced since. Leases opened meanwhile count once it ends. */
+/* Stops enforcing: commits pass without a lease until bypass_off or a close. `epoch` is the newest that the caller knows (0: none was ever granted), so
+ * that a late request cannot reopen a server that was fenced since. Leases opened meanwhile count once the bypass ends. */
 extern enum guard_verdict guard_bypass_on(uint64 instance, uint64 epoch);
 extern enum guard_verdict guard_bypass_off(void);
 extern struct guard_status guard_status_read(void);
-/* The newest lease, or all that could have been granted before the first one, was closed: none of them opens this server again. */
+/* True if the newest lease's epoch was closed, or if an epoch was closed before any lease was opened. No such lease opens this server again. */
 extern bool guard_epoch_closed(const struct guard_status *s);
 
 /* The reason as the protocol prints it. */

@@ -16,7 +16,7 @@ static bool exists(TimeLineID timeline)
     return access(path, F_OK) == 0;
 }
 
-/* PostgreSQL writes no comment, and no empty file: that is one whose write was cut off. */
+/* PostgreSQL's own history files are never empty and begin with no comment. An empty file is a reservation whose write was cut off. */
 static bool is_reserved(const char *path)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);

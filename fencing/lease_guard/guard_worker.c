@@ -204,8 +204,8 @@ static bool answer_lines(struct connection *c)
     return false;
 }
 
-/* All that waits, not only the first piece: after a freeze a node's older connection may hold a close or a bypass, and its newer one a
- * question about the state; answered out of turn, the question would get the state of before. */
+/* Reads all that is waiting, not only the first piece. After a freeze a node's older connection may hold a close or a bypass, and its newer connection a
+ * status request. Answered out of turn, that request would get the earlier state. */
 static void on_readable(struct worker *w, struct connection *c)
 {
     for (int reads = 0; reads < READS_PER_TURN_MAX; reads++) {

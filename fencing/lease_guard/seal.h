@@ -1,8 +1,8 @@
-/* The seal: standby.signal in the data directory of a primary whose commits a guard checks. PostgreSQL that is started without lease_guard, whoever took it out of
- * the settings, then begins in recovery and takes no writes; it is a standby from then on. With lease_guard it starts as the primary that it was: the file is lifted
- * before recovery begins.
+/* The seal is a standby.signal in the data directory of a primary whose commits a guard checks. If PostgreSQL is started there without lease_guard, it
+ * begins in recovery, takes no writes, and is a standby from then on. With lease_guard it starts as the primary that it was, because lease_guard removes
+ * the seal before recovery begins.
  *
- * The file's time tells the seal from a standby.signal that says what it always said. A person's `touch` and pg_basebackup give it another one, so their servers are
+ * The file's modification time tells the seal from an ordinary standby.signal. `touch` and pg_basebackup give the file another time, so such servers are
  * standbys; a directory that was moved with its times is still a primary. */
 #ifndef LEASE_GUARD_SEAL_H
 #define LEASE_GUARD_SEAL_H
