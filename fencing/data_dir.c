@@ -19,7 +19,7 @@
 #include "fencing/lease_guard/seal.h"
 
 #define PROCESSES_MAX 4096 /* of one server; more cannot be told apart from a fault */
-#define RESERVED_MAX 1000  /* timelines at once; who names a greater number has made it up */
+#define RESERVED_MAX 1000  /* timelines at once; a greater jump cannot be genuine */
 #define NO_WAIT (-1)
 #define FIRST_PID_NAMESPACE 4026531836U /* its number in every Linux since 3.8: PROC_PID_INIT_INO */
 
@@ -29,7 +29,7 @@ struct control {
     uint32_t versions[2];
     uint32_t state;
     int64_t written;
-    uint64_t checkpoint; /* where the last one's record begins */
+    uint64_t checkpoint; /* where the last checkpoint record begins */
     uint64_t redo;
     uint32_t timeline;
 };
@@ -81,7 +81,7 @@ static bool is_postgres(const char *exe)
     return strstr(name, "postgres") != NULL; /* also "postgres (deleted)", after an upgrade */
 }
 
-/* Its state is one of these letters of proc(5). */
+/* Is the state of the process one of these letters of proc(5)? */
 static bool process_is(pid_t pid, const char *letters)
 {
     char path[64];
@@ -101,13 +101,13 @@ static bool process_is(pid_t pid, const char *letters)
     return state != NULL && strlen(state) > 2 && strchr(letters, state[2]) != NULL;
 }
 
-/* Ended, but nobody has waited for it: it has no memory and no files any more. Only root may look at its `cwd`. */
+/* A zombie has ended, and has no memory and no files any more. Only root may look at its `cwd`. */
 static bool is_zombie(pid_t pid)
 {
     return process_is(pid, "ZX");
 }
 
-/* STATUS_OK: a process of a server of this directory. STATUS_NOT_FOUND: not, or gone. */
+/* STATUS_OK: the process belongs to a server of this directory. STATUS_NOT_FOUND: it does not, or it is gone. */
 static enum status process_check(const struct directory *d, pid_t pid, struct error *err)
 {
     char path[64];
@@ -195,14 +195,14 @@ static enum status lock_file_read(const struct directory *d, struct lock_file *l
         }
     }
     (void)fclose(file);
-    /* A number that is none cut to a pid_t could be 0, -1 or another process. */
+    /* A number out of range, cut to a pid_t, could become 0, -1 or another process. */
     lock->postmaster = pid >= -INT_MAX && pid <= INT_MAX ? (pid_t)labs(pid) : 0;
     if (lock->postmaster == 0)
         return error_set(err, STATUS_FAILED, "%s holds no process id: a server may be starting", path);
     return STATUS_OK;
 }
 
-/* `seen`: it is here, and it is the one that this postmaster made, by our count of process ids. */
+/* `seen`: the shared memory exists here, and its creator has this postmaster's process id in our namespace. */
 static enum status memory_attached(const struct directory *d, const struct lock_file *lock, uint64_t *attached,
                                    bool *seen, struct error *err)
 {
@@ -219,7 +219,7 @@ static enum status memory_attached(const struct directory *d, const struct lock_
                          strerror(errno));
     }
     if (memory.shm_perm.__key != lock->memory_key)
-        return STATUS_OK; /* another one under a number used again: ours is gone */
+        return STATUS_OK; /* the id was reused for other memory: ours is gone */
     *attached = (uint64_t)memory.shm_nattch;
     *seen = memory.shm_cpid == lock->postmaster;
     return STATUS_OK;
@@ -244,7 +244,7 @@ static ino_t pid_namespace_of(const char *process)
     return stat(path, &name) == 0 ? name.st_ino : 0;
 }
 
-/* Elsewhere a process has another number than in postmaster.pid: its postmaster would be taken for absent. */
+/* In another PID namespace a process has another number than the one in postmaster.pid, so a living postmaster would look absent. */
 static enum status processes_are_here(const struct directory *d, const struct processes *found, struct error *err)
 {
     ino_t here = pid_namespace_of("self");
@@ -292,7 +292,7 @@ static bool control_read(const struct directory *d, struct control *control)
     return got == (ssize_t)sizeof *control;
 }
 
-/* The server ended by itself before it was ready, as on a full disk. It then removes postmaster.pid, as one that a person stops does. */
+/* The server ended by itself before it was ready, for example on a full disk. It then removes postmaster.pid, just as after a normal stop. */
 static bool recovery_failed(const struct directory *d)
 {
     struct control control;
@@ -300,7 +300,8 @@ static bool recovery_failed(const struct directory *d)
     return control_read(d, &control) && control.state == CONTROL_IN_CRASH_RECOVERY;
 }
 
-/* What would follow a start. The control file is written by each end in order; wall clocks are good enough to tell a boot. */
+/* How did the last server end, and how would the next one start? Each orderly shutdown writes the control file; the wall clock is good enough to tell
+ * whether the machine has booted since. */
 static void look_for_signs(const struct directory *d, bool has_lock, struct data_dir_state *state)
 {
     struct timespec wall, up;
@@ -394,7 +395,7 @@ static enum status signal_all(const struct directory *d, bool postmaster_only, i
     struct processes found;
     enum status status = inspect(d, &found, &state, err);
 
-    /* The postmaster first: it would start new processes for the dead. */
+    /* The postmaster first: it would replace the processes that die. */
     if (status == STATUS_OK && state.postmaster != 0)
         status = process_signal(d, state.postmaster, signal_number, NO_WAIT, err);
     for (uint32_t i = 0; status == STATUS_OK && !postmaster_only && i < found.count; i++)
@@ -402,7 +403,7 @@ static enum status signal_all(const struct directory *d, bool postmaster_only, i
     return status;
 }
 
-/* It is on the disk when this returns. One that is there stays as it is. `times`: NULL for now. */
+/* The file is on the disk when this returns. An existing file stays as it is. `times`: NULL for now. */
 static enum status file_write(const struct directory *d, int directory_fd, const char *name, const char *text,
                               const struct timespec times[2], struct error *err)
 {

@@ -1,11 +1,11 @@
-/* What is true about one PostgreSQL data directory: which processes stand in it, whether its shared memory is in use, and the two orders
- * that a fence gives there. Blocking (a directory on a hung disk blocks for ever): called through data_dir_job alone.
+/* Looks at one PostgreSQL data directory (which processes stand in it, whether its shared memory is in use) and carries out orders there. Blocking, for
+ * ever on a hung disk: coordd calls it only through data_dir_job.
  *
- * Every process of a server has its data directory as working directory, and every one that can commit is attached to the shared memory
- * whose id stands in postmaster.pid. Neither is believed alone: a directory is empty when no process stands in it and nothing is attached.
- * What cannot be looked at (rights, another namespace's process) is an error, never "empty". Processes and shared memory of another
- * namespace look absent. So where a postmaster.pid was left, "empty" needs that its server would be seen: its shared memory is here, or we
- * are in the first PID namespace, to which no process is hidden. */
+ * Every process of a server has the data directory as its working directory (it "stands in" it), and every process that can commit is attached to the
+ * shared memory that postmaster.pid names. Neither sign is trusted alone: a directory is empty when no process stands in it and nothing is attached.
+ * What cannot be looked at (missing rights, a process of another namespace) is an error, never "empty".
+ * Processes and shared memory of another namespace look absent. So if a postmaster.pid was left, "empty" also needs proof that its server would be
+ * visible: its shared memory is here, or coordd runs in the first PID namespace, which sees all processes. */
 #ifndef COORD_FENCING_DATA_DIR_H
 #define COORD_FENCING_DATA_DIR_H
 
@@ -23,26 +23,26 @@ enum data_dir_life {
 
 /* Where the WAL of a server that has ended in order ends. */
 struct data_dir_end {
-    bool known; /* false: the last one ended in another way */
+    bool known; /* false: the last server ended in another way */
     uint32_t timeline;
-    uint64_t last_record; /* where that begins: whoever has received more than this has all of it */
+    uint64_t last_record; /* where the last record begins: a standby beyond this LSN has all the WAL */
 };
 
 struct data_dir_state {
     enum data_dir_life life;
     pid_t postmaster;  /* 0: none */
     bool stands_still; /* the postmaster was sent SIGSTOP */
-    bool
-        written_out; /* it runs and is told to end, and has written its last record: it waits for an archive or a receiver */
+    /* The server is shutting down and has written its last record; it only waits for an archive or a receiver. */
+    bool written_out;
     uint32_t process_count;
     pid_t some_process; /* one of them, for the message; 0: none */
     uint64_t attached_count;
-    bool standby; /* a server that starts here begins as one: standby.signal, which is no seal */
-    bool
-        broke_off; /* the last one was not ended in order: it left postmaster.pid, or a recovery that failed, or the machine has started since */
+    bool standby; /* a server would start as a standby: standby.signal is there, and is not the seal */
+    /* The last server was not shut down in order: it left postmaster.pid or a failed recovery, or the machine has booted since. */
+    bool broke_off;
     bool glass_broken; /* lease_guard.break_glass: no lease binds a server that starts here */
-    bool
-        rejoining; /* PATH.rejoining: a standby is made of it, or was when that broke off. Also told beside an error: the directory may lie there. */
+    /* PATH.rejoining exists: a rejoin is under way or was interrupted. Also set with an error, since a rejoin moves the directory away. */
+    bool rejoining;
     struct data_dir_end end; /* of DATA_DIR_END */
 };
 

@@ -1,5 +1,5 @@
-/* One look or order of data_dir on a thread of its own: a directory on a hung disk must block neither the loop nor the threads of libuv's
- * pool, which Raft's disk writes need. A job that hangs is abandoned: its thread frees it if it ever ends. */
+/* Runs one order of data_dir on a thread of its own: a directory on a hung disk must block neither the loop nor libuv's thread pool, which Raft's disk
+ * writes need. The owner abandons a job that hangs; the thread then frees the job if it ever ends. */
 #ifndef COORD_FENCING_DATA_DIR_JOB_H
 #define COORD_FENCING_DATA_DIR_JOB_H
 

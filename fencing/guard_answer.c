@@ -138,7 +138,7 @@ static void read_status(struct cursor *c, struct guard_status *s)
     s->lsn = read_u64(after(c, " lsn="));
     read_word(after(c, " obstacle="), s->obstacle, sizeof s->obstacle);
     if (c->bad || *c->at == '\0')
-        return; /* it was never told of a partner */
+        return; /* this guard was never given a partner */
     s->order = read_u64(after(c, " order="));
     s->required = read_bool(after(c, " required="));
     s->confirmed_lsn = read_u64(after(c, " confirmed="));

@@ -1,4 +1,4 @@
-/* Understands one line of lease_guard's answers. The bytes are the world: what is not exactly of the protocol is refused. */
+/* Parses one line of lease_guard's answers. The bytes are not trusted: a line that does not match the protocol exactly is refused. */
 #ifndef COORD_FENCING_GUARD_ANSWER_H
 #define COORD_FENCING_GUARD_ANSWER_H
 

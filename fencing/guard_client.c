@@ -1,5 +1,5 @@
 /* Happy path: begin → (connect) → the line is written → the answer's line → done.
- * A request leaves the queue in one of two ways: its answer came, or it was failed, and then its own timer, set to zero, brings `done`. */
+ * A request leaves the queue when its answer comes or when it fails. After a failure its own timer, set to zero, calls `done`. */
 #include "fencing/guard_client.h"
 
 #include <inttypes.h>
@@ -50,7 +50,7 @@ struct guard_client {
     uint32_t queued_count;
     uint32_t handles_open;
     bool destroying;
-    uv_timer_t last; /* only closed: so that `closed` comes later also for a client without a handle */
+    uv_timer_t last; /* never started: closing it makes `closed` come later */
     void (*closed)(void *ctx);
     void *closed_ctx;
 };
@@ -134,7 +134,7 @@ static void link_close(struct guard_client *g)
     uv_close((uv_handle_t *)&link->pipe, on_link_closed);
 }
 
-/* The connection is of no use any more: what was sent has no answer to come, what was not sent was never done. */
+/* The connection is useless now: requests that were sent will get no answer, and the others were certainly not carried out. */
 static void link_broken(struct guard_client *g, enum status status_when_sent, const char *why)
 {
     link_close(g);
@@ -159,7 +159,7 @@ static void on_timer(uv_timer_t *timer)
     finish(r);
 }
 
-/* A line is far below what an empty socket takes: when it does not go out at once the server has stopped reading. */
+/* A line is far smaller than a socket's buffer: if it does not go out at once, the server has stopped reading. */
 static void send_queued(struct guard_client *g)
 {
     for (struct guard_request *r = g->queue; r != NULL; r = r->next) {
@@ -254,7 +254,7 @@ static void on_connect(uv_connect_t *connect, int uv_status)
 
     if (link->closing)
         return;                   /* on_link_closed continues */
-    if (uv_status == UV_EAGAIN) { /* somebody listens and takes no connections: that is silence, not absence */
+    if (uv_status == UV_EAGAIN) { /* a listener that accepts nothing is a frozen guard, not an absent one */
         link_close(g);
         while (g->queue != NULL)
             fail_later(g->queue, STATUS_TIMED_OUT, "its queue of connections is full");

@@ -1,8 +1,8 @@
-/* Talks to one server's lease_guard over its local socket. One connection, kept open and made anew when the next request needs it;
- * requests are answered in order. What the answers mean for a lease is the holder's and the fence's business.
+/* Talks to one server's lease_guard over its local socket. The one connection stays open, and the next request reconnects if needed. Requests are
+ * answered in order. The holder and the fence decide what the answers mean for a lease.
  *
- * When it fails: no answer in time or a broken connection fails the request and all that wait behind it, since answers carry no number.
- * An answer that is not exactly of the protocol is STATUS_CORRUPT and closes the connection. */
+ * A timeout or a broken connection fails the request and all requests behind it, since answers carry no number. An answer that does not match the
+ * protocol exactly is STATUS_CORRUPT and closes the connection. */
 #ifndef COORD_FENCING_GUARD_CLIENT_H
 #define COORD_FENCING_GUARD_CLIENT_H
 
@@ -30,12 +30,12 @@ struct guard_status {
     bool enforcing;
     bool sealed;       /* started without lease_guard, the server would begin in recovery */
     uint64_t system;   /* the system identifier of its database */
-    uint32_t timeline; /* what it holds, docs/lease_guard.md */
+    uint32_t timeline; /* with `lsn`: how far the server is (docs/lease_guard.md) */
     uint64_t lsn;
     char obstacle[16];      /* to a promotion; "none" */
-    uint64_t order;         /* that named its partner; 0: none has */
+    uint64_t order;         /* the order that named the partner; 0: none */
     bool required;          /* commits wait for the partner */
-    uint64_t confirmed_lsn; /* by the partner; 0: it may lack a commit that was answered */
+    uint64_t confirmed_lsn; /* by the partner; 0: the partner may lack an answered commit */
 };
 
 /* One answer; which fields are set depends on the request: now: instance, now_us · open: deadline_us · close: none · status: all of it. */
@@ -64,7 +64,7 @@ void guard_close_begin(struct guard_client *g, epoch_t epoch, uint32_t timeout_m
  * Off: the guard decides again. (For off, instance and epoch are not used.) */
 void guard_bypass_begin(struct guard_client *g, bool on, instance_id instance, epoch_t epoch, uint32_t timeout_ms,
                         guard_cb done, void *ctx);
-/* Commits wait for the standby that streams from `slot` ("": nobody): at once when `required`, else when that has caught up. */
+/* Makes commits wait for the standby that streams from `slot` ("": none): at once when `required`, else once that standby has caught up. */
 void guard_partner_begin(struct guard_client *g, instance_id instance, uint64_t order, const char *slot, bool required,
                          uint32_t timeout_ms, guard_cb done, void *ctx);
 void guard_status_begin(struct guard_client *g, uint32_t timeout_ms, guard_cb done, void *ctx);

@@ -1,7 +1,7 @@
-/* A round: close the guard and let it report (STATUS), prove that it enforces and stands in our directory (PEER, HOLDS); when any of that
- * fails, look at the directory itself (DECIDE), end orphans (KILLED), end the server when asked (STOP, sealed first). What is not
- * proven yet starts another round after a short pause, until the deadline, whose error names the last obstacle. A check asks PostgreSQL,
- * too, what it would preload. The single control flow is fence_step(). */
+/* One round: close the guard and ask for its status (STATUS), then check that it enforces and stands in our directory (PEER, HOLDS). If any of that
+ * fails: look at the directory itself (DECIDE), kill orphans (KILLED), and stop the server if the caller asked for that (STOP, after sealing). Without a
+ * proof another round begins after a short pause, until the deadline, whose error names the last obstacle.
+ * A check also asks PostgreSQL what it would preload. The single control flow is fence_step(). */
 #include "fencing/local_fence.h"
 
 #include <inttypes.h>
@@ -13,10 +13,9 @@
 #include "fencing/preload.h"
 #include "io/clock.h"
 
-#define PAUSE_MS 20 /* between two rounds */
-#define GUARD_TIMEOUT_MS                                                                                               \
-    1000                   /* a guard that answers at all answers at once; a stopped one must not use up the deadline */
-#define STOP_GRACE_MS 1000 /* after SIGQUIT, before SIGKILL */
+#define PAUSE_MS 20           /* between two rounds */
+#define GUARD_TIMEOUT_MS 1000 /* a live guard answers at once; a frozen one must not use up the deadline */
+#define STOP_GRACE_MS 1000    /* after SIGQUIT, before SIGKILL */
 
 /* What the next step does. */
 enum fence_phase {
@@ -25,8 +24,8 @@ enum fence_phase {
     PEER,   /* and reports it so */
     HOLDS,  /* and stands in our directory */
     DECIDE, /* what the directory itself says */
-    PROVEN, /* every instance is; what about the future? */
-    STOP,   /* its directory is sealed, or the order to stop was given */
+    PROVEN, /* every instance is proven; now the next start must be safe */
+    STOP,   /* the directory was sealed, or SIGQUIT was sent */
     KILLED,
     LAST
 };
@@ -163,7 +162,7 @@ static void job_begin(struct local_fence *f, enum fence_phase next, enum data_di
         data_dir_job_begin(f->loop, &(struct data_dir_order){ action, .pid = pid }, f->request.data_dir, on_job, f);
 }
 
-/* `obstacle` says why; the next round may find it gone. */
+/* This round proved nothing, and `obstacle` says why. The next round may find the obstacle gone. */
 static void pause_begin(struct local_fence *f)
 {
     f->phase = ROUND;
@@ -194,7 +193,7 @@ static void step_round(struct local_fence *f)
     }
 }
 
-/* The guard reports: is that a proof that its instance is closed for the epoch? */
+/* Does the guard's status prove that its instance is closed for the epoch? */
 static bool guard_is_closed(struct local_fence *f)
 {
     const struct guard_status *s = &f->answer.status;
@@ -236,7 +235,7 @@ static void prove_all(struct local_fence *f, instance_id running)
     fence_step(f);
 }
 
-/* A check proves that a fence could: it sees the running server, its guard and its shared memory. */
+/* A fence could work if the running server, its guard and its shared memory are all visible. */
 static void check_running(struct local_fence *f)
 {
     if (f->guard != NULL && !f->guard_proven) {
@@ -277,7 +276,7 @@ static void step_running(struct local_fence *f)
     }
 }
 
-/* In this round. A frozen one does not answer, but its kernel connects. */
+/* Did anything serve the guard's socket in this round? A frozen guard does not answer, but the kernel still accepts the connection. */
 static bool guard_was_there(const struct local_fence *f)
 {
     return f->guard_err.status != STATUS_OK && f->guard_err.status != STATUS_UNREACHABLE;
@@ -320,7 +319,7 @@ static void step_decide(struct local_fence *f)
     }
 }
 
-/* The next start would be a standby's, and the service would have to move. */
+/* Without lease_guard the sealed server would next start as a standby, and the service would have to move. */
 static void check_preloaded(struct local_fence *f)
 {
     if (f->preloaded == PRELOAD_ASKED)
@@ -334,7 +333,7 @@ static void check_preloaded(struct local_fence *f)
     fence_end(f);
 }
 
-/* Every instance is proven. Can the directory come up read-write? A running server has sealed it. */
+/* Every instance is proven. The directory must also be sealed against a read-write start; a running server has done that itself. */
 static void step_proven(struct local_fence *f)
 {
     if (f->request.check_only)
@@ -347,7 +346,7 @@ static void step_proven(struct local_fence *f)
         fence_end(f);
 }
 
-/* It is sealed, or the order to stop was given. */
+/* The directory was sealed, or SIGQUIT was sent. */
 static void step_stop(struct local_fence *f)
 {
     if (f->answer_err.status != STATUS_OK) {

@@ -93,8 +93,8 @@ struct preload *preload_begin(uv_loop_t *loop, const struct child_config *child,
 {
     struct preload *p = calloc(1, sizeof *p);
     char options[PATH_MAX];
-    const char *argv[] = { "cat", options,
-                           NULL }; /* a program of its own: a file on a hung disk blocks whoever reads it */
+    /* A child process reads the file, since a read from a hung disk blocks. */
+    const char *argv[] = { "cat", options, NULL };
     struct child_request request = { .argv = argv, .t0_us = clock_now_us(), .deadline_ms = timeout_ms };
 
     ASSERT(p != NULL); /* a node without memory for one operation is of no use: its peers go on without it */

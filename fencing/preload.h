@@ -13,12 +13,12 @@ typedef void (*preload_cb)(void *ctx, bool preloaded, const struct error *err);
 
 struct preload; /* frees itself after `done` */
 
-/* Copies what it is given, but for the path in `child`. Valid until `done` returns. Never NULL. */
+/* Copies its arguments, except the path in `child`. Valid until `done` returns. Never NULL. */
 struct preload *preload_begin(uv_loop_t *loop, const struct child_config *child, const char *bin_dir,
                               const char *data_dir, uint32_t timeout_ms, preload_cb done, void *ctx);
 void preload_cancel(struct preload *p);
 
-/* "a, '$libdir/lease_guard'" holds it, whatever directory and suffix it is named with. */
+/* Does a list such as "a, '$libdir/lease_guard'" name lease_guard, with any directory and with or without ".so"? */
 bool preload_list_has_guard(const char *list);
 
 #endif

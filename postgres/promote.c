@@ -6,8 +6,8 @@
 #include "io/clock.h"
 #include "postgres/position.h"
 
-/* The startup process, when its receiver has just ended, sleeps out wal_retrieve_retry_interval before it looks at the request: 5 s by
- * default. A short one, set before, bounds that; the old value is put back on the new primary. */
+/* When its receiver has just ended, the startup process sleeps for wal_retrieve_retry_interval (5 s by default) before it sees a request to promote. So
+ * a short interval is set first, and the old value is put back on the new primary. */
 #define RETRY_INTERVAL_MS "100"
 
 /* In their order. Each begins when the answer to the one before it is in. */

@@ -5,7 +5,7 @@
 #
 #   the server ends without a checkpoint, which would remove WAL -> what only it has is saved and listed beside DATA_DIR -> pg_rewind, or a new copy -> it starts and streams
 #
-# One that a switchover has ended in order has nothing of its own, and only has to be told whom to follow.
+# A server that a switchover has shut down in order has no writes of its own, and only has to be told which primary to follow.
 #
 # The order is what makes it safe, and a run that breaks off is begun again, at any point:
 #   - nothing is changed before the new primary has answered, is the same database, and has a checkpoint on a later timeline
@@ -57,7 +57,7 @@ may_rewrite() {
 
 # --- the old server, and what only it has ---
 
-# A start that was killed at a bad moment leaves the file empty, and then no server starts there again. Who is starting now works in the directory.
+# A start that was killed at a bad moment leaves the file empty, and then no server starts there again. A server that is starting right now has the directory as its working directory.
 forget_empty_lock() {
     local lock=$data/postmaster.pid
     [ -e "$lock" ] && [ ! -s "$lock" ] || return 0
@@ -134,7 +134,7 @@ committed() {
         }' | sort
 }
 
-# All is written then. What its postmaster may still wait for, an archive or another receiver, gets a moment, and can take for ever.
+# By then all is written. The postmaster may still wait for an archive or another receiver; that can take for ever, so it gets only a moment.
 was_ended_in_order() {
     [ "$(control "$data" 'Database cluster state')" = 'shut down' ] || return 1
     "$bin/pg_ctl" status -D "$data" >/dev/null || return 0
@@ -142,7 +142,7 @@ was_ended_in_order() {
     ! "$bin/pg_ctl" status -D "$data" >/dev/null && [ "$(control "$data" 'Database cluster state')" = 'shut down' ] # and nobody was just starting it
 }
 
-# Its last record is part of the new primary's history, and that still has the WAL from there on.
+# The old server's last record is part of the new primary's history, and the new primary still has the WAL from there on.
 has_nothing_of_its_own() {
     local begin last
     was_ended_in_order || return 1
@@ -165,7 +165,7 @@ save_segments() { # TIMELINE BEGIN END
 }
 segment() { printf %08X%08X $(($1 / 4294967296)) $(($1 % 4294967296 / $2)); }
 
-# The old server itself knows the names of its tables, and which rows stand there by one of these transactions. No name leaves it: whoever may make a table chose it.
+# The old server itself knows the names of its tables, and which rows stand there by one of these transactions. This script puts no table name into SQL: any user may have chosen it.
 save_rows() {
     local database name
     settings+=(-c coord.save="$save")
@@ -267,7 +267,7 @@ drop_slots() {
 
 rewind() { "$bin/pg_rewind" -D "$1" --source-server="$primary dbname=postgres" "${@:2}"; }
 
-# Nobody else finds a server there from now on; one that was started a moment ago goes on.
+# From now on nobody can start a server in DATA_DIR; a server that was started a moment ago goes on running.
 move_aside() {
     mv -T "$data" "$written"
     [ ! -e "$written/postmaster.pid" ] || { mv -T "$written" "$data"; fail "somebody has started the old server again meanwhile"; }
@@ -311,7 +311,7 @@ await_streaming() {
 
 start_server() { "$bin/pg_ctl" status -D "$data" >/dev/null || "${start[@]}" 9>&- >&2; }
 
-# It runs, and for 20 s it neither streams nor replays.
+# The server runs, and for 20 s it neither streams nor replays.
 stands_still() {
     local seen position before=
     SECONDS=0
@@ -340,7 +340,7 @@ ask_primary
 mkdir -p "$begun"
 exec 9>"$begun/lock"
 flock -n 9 || fail "another coord-rejoin is at work in $data"
-# It keeps the WAL from now on. One without a position keeps none, and may never do so again.
+# The slot keeps the WAL from now on. A slot without a position keeps none, and may never do so again.
 at_primary "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = '$slot' AND NOT active AND restart_lsn IS NULL" >/dev/null
 at_primary "SELECT pg_create_physical_replication_slot('$slot', true) WHERE NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = '$slot')" >/dev/null
 why='an earlier try broke off' how=copied

@@ -1,6 +1,6 @@
-/* A small file of ours with what sever replaced, so that unsever can put it back, also by another process after a crash.
- * Blocking: sever calls it on a worker thread. The directory is coordd's own, not PostgreSQL's: the file holds a replication password,
- * which PostgreSQL would show to its users in a setting, and pg_basebackup would copy out of its directory. */
+/* A small file with the settings that sever replaced, so that unsever can put them back, also in another process after a crash.
+ * Blocking: sever calls these functions on a worker thread. The file may hold a replication password, so it lies in coordd's own directory: PostgreSQL
+ * would show a setting to its users, and pg_basebackup would copy a file out of the data directory. */
 #ifndef COORD_POSTGRES_SAVED_SETTINGS_H
 #define COORD_POSTGRES_SAVED_SETTINGS_H
 
@@ -13,7 +13,7 @@ struct saved_settings {
     char retry_interval[32]; /* wal_retrieve_retry_interval */
 };
 
-/* Whole or not at all, and on the disk before it returns. */
+/* The file is replaced whole or not at all, and is on the disk when this returns. */
 enum status saved_settings_write(const char *path, const struct saved_settings *saved, struct error *err);
 /* STATUS_NOT_FOUND: nothing is saved. STATUS_CORRUPT: not a file of ours. */
 enum status saved_settings_read(const char *path, struct saved_settings *saved, struct error *err);

@@ -10,8 +10,8 @@
 #include "postgres/position.h"
 #include "postgres/saved_settings.h"
 
-/* The receiver must be absent in this many looks in a row: the startup process may just have asked for one when the reload reached it,
- * and ends that one too. */
+/* The receiver must be absent in this many looks in a row: the startup process may have asked for a new receiver just before the reload reached it, and
+ * then ends that receiver too. */
 #define GONE_LOOKS 3
 
 /* Bounds how long a promotion may sleep after the receiver has ended; the default is 5 s. */

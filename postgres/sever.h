@@ -1,13 +1,13 @@
-/* Ends a standby's WAL receiver, keeps it off, and reads the position it froze at; and the way back.
- * Under a synchronous primary that names only severed standbys this alone ends every acknowledgement; otherwise it makes the comparison
- * of candidates stable. When to sever, and when to reverse it, is core's decision.
+/* Ends a standby's WAL receiver, keeps it off, and reads the position at which the standby froze. unsever reverses that.
+ * A synchronous primary that waits only for severed standbys can acknowledge nothing. In other cases severing keeps the candidates' positions still
+ * while they are compared. core/ decides when to sever and when to reverse it.
  *
- * Order: the settings in force are saved to `saved_path` (written, synced, renamed) → primary_conninfo = '' and a short
- * wal_retrieve_retry_interval → reload → the receiver process is gone → and only then the position is read. Severing a severed server, or
- * one without a receiver, succeeds. A primary is refused.
+ * Order: the settings in force are saved to `saved_path` (written, synced, renamed) → primary_conninfo = '' and a short wal_retrieve_retry_interval →
+ * reload → the receiver process is gone → only then is the position read. Severing succeeds on a severed server and on one without a receiver. A primary
+ * is refused.
  *
- * On the way back the postmaster logs the new value of primary_conninfo when it reloads, as after every change of it, and no setting of
- * our session keeps a password in it out of that line: the password belongs into a file (`passfile=` in primary_conninfo). */
+ * When unsever reloads, the postmaster logs the new primary_conninfo, and no setting of our session can keep a password out of that line. So the
+ * password belongs in a file (`passfile=` in primary_conninfo). */
 #ifndef COORD_POSTGRES_SEVER_H
 #define COORD_POSTGRES_SEVER_H
 

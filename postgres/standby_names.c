@@ -1,5 +1,5 @@
-/* Happy path: look -> ALTER SYSTEM -> reload; the next look finds nothing to do. The connection stays open while commits wait for a standby: when that is lost,
- * waiting clients take every free one. */
+/* Happy path: look -> ALTER SYSTEM -> reload; the next look finds nothing to do. The connection stays open while commits wait for a standby: if the
+ * standby is lost, waiting clients take every free connection. */
 #include "postgres/standby_names.h"
 
 #include <stdlib.h>
@@ -11,7 +11,7 @@
 
 #define TIMEOUT_MS 5000u
 #define RETRY_MS 2000u
-#define IDLE_MS 30000u /* a value of ours that was written and never loaded comes into force with anybody's reload */
+#define IDLE_MS 30000u /* a value that we wrote but never loaded takes effect with anybody's reload */
 
 struct standby_names {
     uv_loop_t *loop;
@@ -19,15 +19,15 @@ struct standby_names {
     const char *conninfo;
     char slot[NAME_MAX_BYTES];
     instance_id instance;
-    bool idle;              /* this life of the server waits for nobody of ours, as it should */
-    bool owned;             /* the value is ours, or is to be: only then a failure is worth telling */
+    bool idle;              /* no slot is wanted, and no value of ours is set */
+    bool owned;             /* the value is or will be ours: only then is a failure reported */
     uint64_t rest_until_ms; /* after a failure, or while idle */
     char error[ERROR_TEXT_MAX];
     void (*closed)(void *ctx); /* NULL: not closing */
     void *closed_ctx;
 };
 
-/* The statement that is due, if any. No standby is called set_by_coord: the name tells our value from a person's. */
+/* Returns the ALTER SYSTEM that is needed, if any. No standby is called set_by_coord: that name marks the value as ours. */
 static const char look_sql[] =
     "SELECT format('ALTER SYSTEM SET synchronous_standby_names = %L', wanted)"
     " FROM current_setting('synchronous_standby_names') present,"

@@ -1,5 +1,5 @@
-/* Happy path: the directory holds no standby, and nobody ended its server on purpose -> the node has said so in the log -> coord-rejoin runs, for as long as a copy of the
- * database may take. It may be ended at any moment, and goes on with the next try. */
+/* Happy path: the directory holds no standby, and nobody shut its server down on purpose -> the node announces the rejoin in the log -> coord-rejoin
+ * runs, for as long as a copy of the database may take. The program may be killed at any moment; the next try resumes its work. */
 #include "action/rejoiner.h"
 
 #include <ctype.h>
@@ -84,9 +84,9 @@ void rejoiner_look(struct rejoiner *r, enum rejoin_scope scope)
                                  r->config.data_dir, on_looked, r);
 }
 
-/* --- the deed --- */
+/* --- the rejoin --- */
 
-/* The last thing that it said is the reason. */
+/* The last line that the program printed is the reason. */
 static void last_line(const char *text, char *out, size_t capacity_bytes)
 {
     size_t end = strlen(text), begin;

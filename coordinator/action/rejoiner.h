@@ -1,5 +1,5 @@
-/* Makes the PostgreSQL server of this host a standby of a new primary, by coord-rejoin (postgres/rejoin.sh), which has the order that makes it safe. When it may is the
- * node's decision (node/node_rejoin.c). */
+/* Makes the PostgreSQL server of this host a standby of a new primary. The work is done, in a safe order, by coord-rejoin (postgres/rejoin.sh).
+ * node/node_rejoin.c decides when that is allowed. */
 #ifndef COORD_ACTION_REJOINER_H
 #define COORD_ACTION_REJOINER_H
 
@@ -20,7 +20,7 @@ struct rejoiner_config { /* all borrowed until closed */
     const char *authority; /* a file: who signs the certificates of PostgreSQL servers */
     const struct allowed_program *start; /* starts the server */
     void *ctx;
-    void (*looked)(void *ctx, bool old); /* it is one of those that were asked for */
+    void (*looked)(void *ctx, bool old); /* `old`: the server falls within the scope */
     void (*rejoined)(void *ctx, bool done);
 };
 
@@ -32,7 +32,7 @@ struct rejoiner *rejoiner_create(const struct rejoiner_config *config);
 void rejoiner_look(struct rejoiner *r, enum rejoin_scope scope);
 /* `slots`: this site's replication slot, then those of the other sites, with commas. */
 void rejoiner_begin(struct rejoiner *r, const struct site_config *primary, const char *slots);
-/* Ends what is under way; the next life of the process goes on with it. `closed` fires once, perhaps before this returns; `r` is gone then. */
+/* Ends what is under way; coordd resumes the rejoin after its next start. `closed` fires once, perhaps before this returns; `r` is gone then. */
 void rejoiner_close(struct rejoiner *r, void (*closed)(void *ctx), void *ctx);
 
 #endif

@@ -1,5 +1,5 @@
-/* Happy path: its processes are looked for, and there are none -> `postgres` is asked what it would preload, and lease_guard is there -> the program runs. Backends
- * that outlived their postmaster keep a new one from starting, and are ended first. */
+/* Happy path: no process of the server is found -> `postgres` says that it would preload lease_guard -> the start program runs.
+ * Backends that outlived their postmaster would keep a new one from starting, so they are killed first. */
 #include "action/starter.h"
 
 #include <inttypes.h>
@@ -13,7 +13,7 @@
 #include "io/clock.h"
 #include "io/log.h"
 
-#define KILLS_MAX 20 /* of one look; then the next one, when the guard is silent again */
+#define KILLS_MAX 20 /* per starter_begin(), which is called again while the guard is silent */
 #define ASK_MS 10000u
 #define WRITTEN_OUT_US INT64_C(10000000) /* an archive may take as long for its last file */
 #define START_MS 600000u /* both `pg_ctl start` and systemctl wait for crash recovery, or give up earlier */
@@ -22,12 +22,12 @@ struct starter {
     struct starter_config config;
     bool primary;
     unsigned kills;
-    int64_t written_out_us;    /* since then the server only waits for others; 0: it does not */
+    int64_t written_out_us;    /* since when the server has only waited to exit; 0: it does not */
     struct data_dir_job *look; /* at most one of these three is under way */
     struct preload *preload;
     struct deploy_command *program;
     int64_t t0_us;
-    char said[ERROR_TEXT_MAX]; /* why it was not started, as it was logged last; "": it was */
+    char said[ERROR_TEXT_MAX]; /* the reason that not_started() logged last; "": none */
     void (*closed)(void *ctx); /* NULL: not closing */
     void *closed_ctx;
 };
@@ -43,7 +43,7 @@ struct starter *starter_create(const struct starter_config *config)
     return s;
 }
 
-/* True when that was all. */
+/* Completes a close that was waiting. True: `s` is gone. */
 static bool ends(struct starter *s)
 {
     void (*closed)(void *ctx) = s->closed;
@@ -56,7 +56,7 @@ static bool ends(struct starter *s)
     return true;
 }
 
-/* One line for each reason, however often it is asked. */
+/* Logs each reason once, however often the start is tried. */
 static void not_started(struct starter *s, const char *why, const char *fix)
 {
     if (text_equal(s->said, why))
@@ -113,7 +113,7 @@ static void on_preload(void *ctx, bool preloaded, const struct error *err)
 
 static void look(struct starter *s, enum data_dir_action action);
 
-/* A primary that was told to end, and is wanted again: everything is on its disk, and what it waits for may never come. */
+/* A primary is shutting down but is needed again. Everything is on its disk, and the archive or receiver that it waits for may never answer. */
 static bool waits_too_long(struct starter *s, const struct data_dir_state *state)
 {
     int64_t now_us = clock_now_us();
@@ -140,7 +140,7 @@ static void on_looked(void *ctx, const struct data_dir_state *state, const struc
             "the postmaster was stopped by a signal, so no new client got in; to leave it stopped: coordctl pause");
         look(s, DATA_DIR_WAKE);
     } else if (state->life == DATA_DIR_RUNNING || (!s->primary && !(state->standby && state->broke_off))) {
-        /* It starts, or hangs, or was ended on purpose; or it is an old primary, which must follow the new one first. */
+        /* The server is starting or hangs, or was shut down on purpose, or is an old primary that must first be made a standby. */
         s->said[0] = '\0';
     } else if (state->glass_broken) {
         not_started(s, "the break-glass file is there, so the server would take writes without a lease",

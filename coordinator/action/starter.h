@@ -1,8 +1,8 @@
-/* Starts a PostgreSQL server of this host when it is gone, by the program that the host's own file names for it. Decides whether it is gone, and whether it went
- * against its will; whether it should run is the node's decision (node/node_restart.c).
+/* Starts a PostgreSQL server of this host that is gone, with the program that the node's file names for it. This module finds out whether the server is
+ * gone, and whether it crashed. node/node_restart.c decides whether it should run.
  *
- * One that somebody ended in order is left alone, unless it is the service's primary: for maintenance `coordctl pause` comes first. Never started: a server whose
- * settings no longer load lease_guard, and one behind broken glass. Each would take writes without a lease. */
+ * A server that somebody shut down in order is left alone, unless it is the service's primary: so maintenance begins with `coordctl pause`. A server is
+ * never started if its settings no longer load lease_guard, or if the break-glass file is there: no lease would control it. */
 #ifndef COORD_ACTION_STARTER_H
 #define COORD_ACTION_STARTER_H
 
@@ -25,7 +25,7 @@ struct starter; /* opaque */
 
 /* Copies `config`. Never NULL. */
 struct starter *starter_create(const struct starter_config *config);
-/* Nothing while the last call is under way. `primary`: it must run, whoever ended it. */
+/* Does nothing while the previous call is still at work. `primary`: the server must run, even if somebody shut it down. */
 void starter_begin(struct starter *s, bool primary);
 /* Ends what is under way. `closed` fires once, perhaps before this returns; `s` is gone then. */
 void starter_close(struct starter *s, void (*closed)(void *ctx), void *ctx);

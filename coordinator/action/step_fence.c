@@ -1,7 +1,7 @@
-/* At the old site: every server that may have been opened in the old epoch is proven stopped, or its guard closed for that epoch.
- * A server with a guard is left running, read-only; one without is stopped, since nothing else ends its acknowledgements.
- * In a switchover the closed server is then ended in order, and the target receives its last record: so it has written nothing that the target lacks, and follows
- * without a rewind. One that does not end in time costs only the rewind. */
+/* At the old site: proves that every server that may have been opened in the old epoch is stopped, or that its guard is closed for that epoch. A server
+ * with a guard is left running, read-only. A server without one is stopped, since nothing else ends its acknowledgements.
+ * In a switchover the closed server is then shut down in order, and the target receives its last record. So the old server has written nothing that the
+ * target lacks, and can follow without a rewind. If the shutdown takes too long, the only cost is a rewind. */
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -63,7 +63,7 @@ static void on_server_ended(void *ctx, const struct data_dir_state *state, const
     end(a);
 }
 
-/* One that nobody would start again is left running. */
+/* Shuts the server down for a switchover. A running server is left running if this node would not start it again. */
 static void end_server(struct attempt *a, bool runs)
 {
     struct fence_step *f = a->self;
@@ -77,7 +77,7 @@ static void end_server(struct attempt *a, bool runs)
     f->job = data_dir_job_begin(a->env->loop, &order, a->local->data_dir, on_server_ended, a);
 }
 
-/* Every write that was acknowledged was flushed before, so a standby that has received up to here lacks none of them. */
+/* Every acknowledged write was flushed before this position, so a standby that has received up to here lacks none of them. */
 static void on_position(void *ctx, const struct session_result *result, const struct error *err)
 {
     struct attempt *a = ctx;
@@ -90,7 +90,7 @@ static void on_position(void *ctx, const struct session_result *result, const st
     }
     if (err == NULL && !result->in_recovery)
         a->result.position = result->position;
-    end_server(a, true); /* without it the proof is as good; only nobody can wait for the standby to catch up */
+    end_server(a, true); /* the proof needs no position; only the standby's catching up does */
 }
 
 static void on_fenced(void *ctx, const struct fence_result *result, const struct error *err)

@@ -1,6 +1,6 @@
-/* At the primary of a switchover, while it takes writes: it could be closed and ended, it would serve again after its next start, and a checkpoint leaves little to write
- * at its end. What is in the way here ends the switchover, and nobody has noticed anything.
- * Writes go on during a checkpoint, so another one follows a long one, and has less to do. */
+/* At the primary of a switchover, while it still takes writes: checks that the server can be closed and shut down, and that it would serve again after
+ * its next start. Then a checkpoint leaves little to write at the shutdown. A failure here ends the switchover before any client has noticed it.
+ * Writes go on during a checkpoint, so a long checkpoint is followed by another one, which has less to do. */
 #include <inttypes.h>
 #include <stdlib.h>
 

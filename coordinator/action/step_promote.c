@@ -1,6 +1,7 @@
-/* pg_promote at the target, behind its own guard: the promoted server must refuse commits until its first renewal has opened it.
- * Order: the guard says that it is enforcing -> its process is one of our server's -> the new timeline will have the number that the log has given ->
- * the applied state still gives this site the right, looked at in the same turn of the loop in which the promotion begins. */
+/* pg_promote at the target, only behind its own guard: the promoted server must refuse commits until its first renewal has opened it.
+ * Order: the guard says that it enforces -> the guard's process belongs to our server -> timeline numbers are reserved, so that the new timeline gets
+ * the number from the log -> the applied state still gives this site the right. The last check runs in the same turn of the loop in which the promotion
+ * begins. */
 #include <stdlib.h>
 
 #include "action/step_session.h"
@@ -83,7 +84,7 @@ static void on_reserved(void *ctx, const struct data_dir_state *state, const str
     }
 }
 
-/* Another server with the same lease_guard.socket, a clone for example, may answer for ours, which then enforces nothing. */
+/* Another server with the same lease_guard.socket, a clone for example, may have answered in place of ours, and ours may enforce nothing. */
 static void on_looked(void *ctx, const struct data_dir_state *state, const struct error *err)
 {
     struct promote_step *p = ctx;

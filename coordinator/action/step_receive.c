@@ -1,4 +1,5 @@
-/* At the target of a switchover: its standby has received all that the old primary wrote. That has ended, so nothing is severed, and an abort has nothing to undo here. */
+/* At the target of a switchover: waits until the standby has received all that the old primary wrote. The old primary writes no more, so nothing is
+ * severed, and an abort has nothing to undo here. */
 #include "action/step_session.h"
 #include "action/steps.h"
 #include "postgres/position.h"

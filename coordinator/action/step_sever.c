@@ -1,6 +1,6 @@
-/* At a standby's site: the WAL receiver ends and stays off, and the frozen position is reported; and the way back.
- * When the old primary was proven closed while it lives, the standby first receives what was written there until then: at most half of the
- * attempt's time, since a primary that stopped sending is no reason to wait longer. */
+/* At a standby's site: the step `sever` ends the WAL receiver, keeps it off and reports the frozen position; the step `reconnect` undoes that.
+ * If the old primary is alive and proven closed, the standby first receives what the primary wrote until then. That wait takes at most half of the
+ * attempt's time, since the primary may have stopped sending. */
 #include "action/step_session.h"
 #include "action/steps.h"
 #include "base/text.h"

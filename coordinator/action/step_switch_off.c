@@ -1,8 +1,8 @@
-/* The machine of the old primary is switched off by fence agents. Check: `status` must not name another machine than the holder has reported. Fence: `off`.
- * Verify: `status` must read off; an order that was accepted proves nothing.
- * Attempts take the site's two levels in turns. The agents of one level run at once. The first that reads the holder's machine as off ends the level; else each
- * must read off, since a machine runs on any one of its power supplies.
- * The step `watchdog` only gives the order, at the machine itself: nobody there can read the reset back. */
+/* Fence agents switch the machine of the old primary off, in three phases. Check: `status` must not name another machine than the one that the holder
+ * has reported. Fence: `off`. Verify: `status` must read off, since an accepted order proves nothing.
+ * Attempts take the site's two levels in turn. The agents of one level run at the same time. The level ends as soon as one agent reads the holder's
+ * machine as off. Otherwise every agent must read off, since a machine runs on any one of its power supplies.
+ * The step `watchdog` only gives the order, at the machine itself, where nothing can read the reset back. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -133,7 +133,7 @@ static void cancel(struct attempt *a)
 {
     struct switch_off *o = a->self;
 
-    o->cancelled = true; /* the order may have ended well just now: nothing follows it */
+    o->cancelled = true; /* an agent may just have succeeded: it gets no further order */
     for (unsigned i = 0; i < o->count; i++)
         if (o->devices[i].child != NULL)
             child_cancel(o->devices[i].child);

@@ -1,4 +1,4 @@
-/* A trial, happy path: resolve the host -> login -> connect -> close -> done. What fails is left in `err`, and the rest is closing. */
+/* A trial, happy path: resolve the host -> build the login -> connect -> close -> done. After a failure `err` is set, and only closing follows. */
 #include "probe/place.h"
 
 #include <stdlib.h>

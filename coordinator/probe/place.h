@@ -10,8 +10,8 @@
 enum status place_login(const struct prober_config *config, const struct site_config *place, const char *address,
                         char *out, struct error *err);
 
-/* Logs in once at a place that the configuration may not name yet; `leads`: a standby is the wrong server. `done` fires exactly once, later; `err`
- * NULL: it was let in. Copies `place`; borrows `config` until then. */
+/* Logs in once at a place that the configuration may not name yet. `leads`: the server must be a primary. `done` fires exactly once, later; `err` is
+ * NULL if the login worked. Copies `place`; borrows `config` until `done`. */
 struct place_trial; /* frees itself after `done` */
 typedef void (*place_tried)(void *ctx, const struct error *err);
 struct place_trial *place_try(const struct prober_config *config, const struct site_config *place, bool leads,

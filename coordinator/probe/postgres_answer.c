@@ -66,9 +66,9 @@ bool postgres_answer_no_canary(const char *sqlstate)
     return false;
 }
 
-/* A server that gives one of these lives, and a failover would not mend it: by class (two letters), or whole. What is not here counts as failed: it
- * starts, recovers or stops (57P03, 57P01), hangs for longer than our statement may take (57014, 55P03), has no memory or disk left (53200, 53100),
- * or has met an error of its own (58, XX). */
+/* A server that gives one of these SQLSTATEs (a class of two letters, or a whole code) is alive, and a failover would not help. Any other counts as
+ * failed: the server starts, recovers or stops (57P03, 57P01), hangs for longer than our statement may take (57014, 55P03), has no memory or disk left
+ * (53200, 53100), or has an internal error (58, XX). */
 static const char *const signs_of_life[] = {
     GUARD_CLASS, /* a commit was refused because there is no lease */
     "25006",     /* a standby does not write */

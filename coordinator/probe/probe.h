@@ -1,4 +1,4 @@
-/* One look at one thing. Reports what it saw; whether that means "down" is core/opinion's business, when to look is the prober's.
+/* A probe looks at one thing and reports what it saw. core/opinion decides whether that means "down", and the prober decides when to look.
  * Several looks of one probe may be in flight at once: a hanging look does not delay the next. */
 #ifndef COORD_PROBE_PROBE_H
 #define COORD_PROBE_PROBE_H
@@ -11,8 +11,8 @@
 #define PROBE_DETAIL_MAX 120
 
 enum probe_outcome {
-    PROBE_OK,     /* it answered as a healthy one does */
-    PROBE_FAILED, /* it did not, or not in time */
+    PROBE_OK,     /* the target gave a healthy answer */
+    PROBE_FAILED, /* no healthy answer, or none in time */
     PROBE_NEUTRAL /* nothing was learned about the target: our own fault or a look that does not apply now */
 };
 

@@ -1,12 +1,11 @@
-/* Happy path: a look joins the queue of a line (one connection) → the line connects when it must → the query goes out for every look that
- * waits → the answer ends them all. A look that came after the query went out waits for the next one, so an answer never tells of a time
- * before its look.
+/* Happy path: a look joins the queue of a line (one connection) → the line connects if needed → one query goes out for all waiting looks → the answer
+ * ends them all. A look that arrives after the query went out waits for the next query, so no answer describes a time before its look.
  *
- * The first look in the queue has the earliest deadline, and each connect or query gets what is left of it. When that passes, the
- * look has failed. A connection that was never made is given up, and the others go on over a new one. One that the server's host has taken is
- * late: it stays, the looks that wait with it fail each in its time, and fresh ones join them, until the server says anything at all. So it
- * never holds more for one node than what was under way when it began to hang: one connection of each kept kind, and timeout / interval fresh
- * ones. */
+ * The first look in the queue has the earliest deadline, and each connect or query gets the time left until then. When that deadline passes, the look
+ * has failed. A connection that was never established is given up, and the other looks go on over a new one. A connection that the server's host has
+ * accepted is "late": it is kept until the server sends anything at all. Meanwhile its looks fail at their own deadlines, and new fresh looks join its
+ * queue. So a hanging server holds no more connections of one node than were open when it began to hang: one of each kept kind, and timeout / interval
+ * fresh ones. */
 #include "probe/probe_postgres.h"
 
 #include <inttypes.h>
@@ -21,7 +20,7 @@
 #include "probe/postgres_answer.h"
 
 #define TIMER_STEP_MS 2
-/* A connection that a slow server has taken is waited for instead of opening the next one, for this long: what stands between may have lost it. */
+/* A late connection is waited for at most this long before a new one is opened: the network in between may have lost it. */
 #define LATE_MS 10000u
 #define PLAIN_READS 8 /* reads without the canary table before it is looked for again */
 
@@ -39,10 +38,10 @@ struct line {
     struct probe_postgres *probe;
     struct pg *pg;
     struct queued_look *queue;
-    bool reused; /* the query under way is on a connection from before */
+    bool reused; /* the query under way uses a connection that has answered before */
     bool plain;  /* and reads no canary */
     bool gone;   /* it is being destroyed */
-    bool ending; /* owners are being told: what they begin waits for the step that follows */
+    bool ending; /* callbacks are running: looks that they begin wait for the next step */
     int64_t sent_us;
     int64_t late_us; /* since when its connection is late */
     epoch_t epoch;
@@ -137,7 +136,7 @@ static bool is_expired(const struct queued_look *look)
     return clock_left_ms(look->begun_us, look->timeout_ms) <= TIMER_STEP_MS;
 }
 
-/* The first in the queue that `which` names, or NULL. The queue is read anew each time: telling an owner may change it. */
+/* look_find() gives the first look in the queue that matches, or NULL. It reads the queue anew each time, since a callback may change it. */
 enum which { ASKED, EXPIRED, ANY };
 
 static struct queued_look *look_find(const struct line *line, enum which which)
@@ -172,7 +171,7 @@ static void line_failed(struct line *line, const char *sqlstate, const struct er
     if (err->status == STATUS_TIMED_OUT) {
         looks_end(line, EXPIRED, &r);
     } else if (line->reused && lost) {
-        line->reused = false; /* it broke at some time in the past: a new connection tells how it is now */
+        line->reused = false; /* it may have broken long ago: try a new connection */
     } else {
         r.outcome = postgres_answer_error(err, sqlstate, &r.view);
         if (postgres_answer_no_canary(sqlstate))
@@ -207,7 +206,7 @@ static void on_answer(void *ctx, const struct pg_result *result, const struct er
         (void)snprintf(r.detail, sizeof r.detail, "%s answered in %" PRId64 " ms",
                        r.view.in_recovery ? "standby" : "primary", (clock_now_us() - line->sent_us) / 1000);
     }
-    line->reused = true; /* from here on the connection is one from before */
+    line->reused = true; /* this connection has answered */
     looks_end(line, ASKED, &r);
     line_step(line);
 }
@@ -248,14 +247,14 @@ static void on_connected(void *ctx, const char *sqlstate, const struct error *er
         line_step(line);
 }
 
-/* A statement of ours that hangs ends at the server too, where it would hold a connection and, for the canary, the row. */
+/* statement_timeout ends a hanging statement at the server too, where it would hold a connection and, for the canary, a row lock. */
 static void connect_begin(struct line *line)
 {
     struct probe_postgres *p = line->probe;
     uint32_t timeout_ms = line->queue->timeout_ms;
     char conninfo[PG_CONNINFO_MAX + 120];
 
-    /* The host's kernel answers for a server that does not: with these, what is late is late at the server, and a host that is lost ends it. */
+    /* The host's kernel answers keepalives even for a hanging server. So a late connection means a slow server, and a lost host breaks the connection. */
     (void)snprintf(conninfo, sizeof conninfo,
                    "%s keepalives_idle=1 keepalives_interval=1 keepalives_count=3 tcp_user_timeout=%" PRIu32,
                    p->conninfo, timeout_ms);
@@ -279,7 +278,7 @@ static bool is_late(const struct line *line)
     return pg_is_late(line->pg) && clock_left_ms(line->late_us, LATE_MS) > 0;
 }
 
-/* Until the server says something, or the next look is over. */
+/* Waits until the server sends anything, or until the first look's deadline. */
 static void await(struct line *line)
 {
     uint32_t late_ms = (uint32_t)clock_left_ms(line->late_us, LATE_MS);
@@ -313,7 +312,7 @@ static void line_step(struct line *line)
     }
 }
 
-/* One more connection for a fresh look only while the server has answered the ones before. */
+/* A fresh look gets a new connection only if no earlier connection is late. */
 static struct line *fresh_line(struct probe_postgres *p)
 {
     for (struct line *line = p->lines; line != NULL; line = line->next)

@@ -5,8 +5,8 @@
  * A read also tells role, position and the canary rows seen, for the gates and for the lag.
  *
  * A refusal by lease_guard, a standby's refusal to write, full connection slots, and a refusal of our own login or table are PROBE_NEUTRAL: the
- * database is not dead. While a server hangs, a new look waits for what the ones before have opened there, and opens nothing. An answer is to a query sent after its look began. A connection
- * found broken is renewed once within the look. */
+ * database is not dead. While a server hangs, a new look opens no connection but waits on those that earlier looks have opened.
+ * A look is answered only by a query that was sent after the look began. A connection found broken is renewed once within the look. */
 #ifndef COORD_PROBE_PROBE_POSTGRES_H
 #define COORD_PROBE_PROBE_POSTGRES_H
 
@@ -28,7 +28,7 @@ struct probe_postgres_config {
     bool as_client;
 };
 
-/* A canary was refused by a server that has no lease: by its guard, or because it says that it is read-only. */
+/* Did a server without a lease refuse the canary, either through its guard or by saying that it is read-only? */
 static inline bool postgres_view_refuses_writes(const struct postgres_view *view)
 {
     return view->guard_closed || strcmp(view->sqlstate, "25006") == 0;

@@ -20,7 +20,7 @@ struct prober {
     struct target_shared shared[SERVICES_MAX];
     struct target *targets[SERVICES_MAX][SITES_MAX];
     struct trying *trying;
-    unsigned closing_count; /* and those that are being tried */
+    unsigned closing_count; /* targets that are closing, and trials under way */
     bool closing;
     void (*closed)(void *ctx);
     void *closed_ctx;

@@ -1,8 +1,8 @@
-/* Looks at every site of every configured service on schedule and keeps this node's observers. Decides which targets there are and what is
- * known of a service as a whole; how one target is looked at is probe/target's, what looks mean together is core/opinion's business.
+/* Looks at every site of every configured service on schedule, and keeps this node's observers. This module decides which targets exist, and keeps what
+ * is known of a service as a whole. probe/target looks at one target; core/opinion decides what the looks mean together.
  *
- * interval is start to start, with a phase per target so that nodes and targets do not look in step; a hanging look delays nothing. A change of
- * the configuration leaves alone what it does not concern: evidence that was gathered stays. */
+ * The interval counts from start to start, so a hanging look delays nothing. Each target has its own phase, so that nodes and targets do not look in
+ * step. A change of the configuration keeps the evidence of all targets that it does not concern. */
 #ifndef COORD_PROBE_PROBER_H
 #define COORD_PROBE_PROBER_H
 
@@ -39,11 +39,12 @@ struct prober *prober_create(const struct prober_config *config);
 void prober_on_state(struct prober *p);
 /* False: this (service, site) is not looked at. `measured`: observer_measured(). */
 bool prober_opinion(const struct prober *p, service_id service, site_id site, struct opinion *out, bool *measured);
-/* Why this node learns nothing of the database there, and what to do; NULL: it does, or is not asked to. Lives until the loop goes on. */
+/* Why this node learns nothing about the database at that site, and the fix. NULL: it does learn something, or does not look there. Valid until the loop
+ * goes on. */
 const char *prober_blind(const struct prober *p, service_id service, site_id site);
-/* For so long the service's primary has answered and let no canary be written; 0: it does, or it is not known. */
+/* For how long the service's primary has answered but refused every canary; 0: it accepts them, or that is not known. */
 int64_t prober_refused_ms(const struct prober *p, service_id service);
-/* The configuration by which it looks. */
+/* The version of the configuration that the prober follows. */
 uint64_t prober_config_version(const struct prober *p);
 /* How far the standby at `site` was last seen behind the primary. False: this node does not know. */
 struct prober_lag {
@@ -53,11 +54,11 @@ struct prober_lag {
 bool prober_lag(const struct prober *p, service_id service, site_id site, struct prober_lag *out);
 /* The last WAL position seen at the service's primary; 0: not seen since it became primary. */
 uint64_t prober_primary_lsn(const struct prober *p, service_id service);
-/* Logs in once at a place that the configuration does not name yet; `leads`: a standby is the wrong server. `done` fires exactly once, later: NULL when
- * it was let in, STATUS_CANCELED when the prober was closed. Copies `place`. */
+/* Logs in once at a place that the configuration does not name yet. `leads`: the server must be a primary. `done` fires exactly once, later: with NULL
+ * if the login worked, with STATUS_CANCELED if the prober was closed. Copies `place`. */
 void prober_try(struct prober *p, const struct site_config *place, bool leads,
                 void (*done)(void *ctx, const struct error *err), void *ctx);
-/* `closed` fires once, before it returns when nothing was looked at; `p` is gone then. */
+/* `closed` fires once, and before this returns if there was no target; `p` is gone then. */
 void prober_close(struct prober *p, void (*closed)(void *ctx), void *ctx);
 
 #endif

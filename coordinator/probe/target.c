@@ -1,5 +1,5 @@
-/* Happy path: the timer's turn -> no probes yet: resolve the host -> login -> probes -> at each turn after it, one look of each kind that applies ->
- * the observer -> an opinion that differs is told. */
+/* Happy path: at the timer's first turn, resolve the host -> build the login -> create the probes. At each later turn, one look of each kind that
+ * applies -> the observer -> a changed opinion is reported. */
 #include "probe/target.h"
 
 #include <inttypes.h>
@@ -17,8 +17,7 @@
 #include "probe/probe_http.h"
 #include "probe/probe_postgres.h"
 
-#define LOCATE_AGAIN_US                                                                                                \
-    (2 * INT64_C(1000000)) /* between two attempts to find out where to look, and with which login */
+#define LOCATE_AGAIN_US (2 * INT64_C(1000000)) /* between two attempts to find the address and the login */
 #define NOTE_AGAIN_US (300 * INT64_C(1000000))
 /* A new connection costs the server a process. While the kept one answers, one a second is enough to see that clients still get in. */
 #define FRESH_AGAIN_US INT64_C(1000000)
@@ -35,8 +34,8 @@ struct target {
     char conninfo[PG_CONNINFO_MAX];   /* "": there are no probes yet */
     struct probe *probes[LOOK_COUNT]; /* NULL: this look is not made */
     int64_t fresh_us;                 /* when the last look on a new connection began */
-    bool read_well;                   /* it got a good answer */
-    bool read_nothing;                /* and the last one told nothing */
+    bool read_well;                   /* the last fresh read got a good answer */
+    bool read_nothing;                /* the last fresh read told nothing */
     bool another;                     /* what answers is another database than the service's */
     struct observer observer;
     uint64_t received_lsn; /* a standby's, as last seen; 0: none */
@@ -101,7 +100,7 @@ static void probes_close(struct target *t)
     }
 }
 
-/* --- what is said of it --- */
+/* --- log lines and reports --- */
 
 static void opinion_log(const struct target *t, const struct opinion *now)
 {
@@ -129,8 +128,8 @@ static void report(struct target *t)
     t->owner.config->on_opinion(t->owner.config->ctx, t->service, t->site);
 }
 
-/* A look that tells nothing (a wrong password, a missing table, a closed guard) makes no opinion, so the log has to say it: once, and now and
- * then while it lasts. Reasons hold times and process numbers, so they are not compared. */
+/* A look that tells nothing (a wrong password, a missing table, a closed guard) changes no opinion, so it is logged: once, and again now and then while
+ * it lasts. The reasons are not compared, since they hold times and process ids. */
 static void note(struct target *t, enum look look, const struct probe_result *result)
 {
     int64_t now_us = clock_now_us();
@@ -189,7 +188,7 @@ static void take_view(struct target *t, const struct service *svc, const struct 
                   svc->config.max_lag_ms, &svc->config.timing);
 }
 
-/* A connection of its own would cost the server a process, and say no more. */
+/* The fresh read also serves as the TCP look: a separate connection would cost the server a process and tell nothing more. */
 static void path_look(struct target *t, const struct probe_result *result, const struct timing *timing)
 {
     observer_look(&t->observer, LOOK_TCP, result->view.reached ? LOOK_OK : outcome_of(result), timing);
@@ -205,8 +204,8 @@ static void note_refusal(struct target *t, const struct probe_result *result)
         t->refused_us = clock_now_us();
 }
 
-/* Whoever answers at this address holds another database: a wrong port, or a server that somebody has put in the place of ours. What becomes of it
- * says nothing about the service. */
+/* Does the server at this address hold another database? The port may be wrong, or somebody has replaced our server. The health of such a server says
+ * nothing about the service. */
 static bool is_another_database(struct target *t, const struct service *svc, const struct postgres_view *view)
 {
     bool another = svc->mark.system != 0 && view->system_identifier != 0 && view->system_identifier != svc->mark.system;
@@ -253,14 +252,14 @@ static void on_look(void *ctx, const struct probe_result *result)
         observer_look(&t->observer, looking.look, outcome_of(result), &svc->config.timing);
         if (looking.look == LOOK_CANARY)
             note_refusal(t, result);
-    } /* else no later look would ever correct what this one says of the time before */
+    } /* else the site is no longer primary, and no later look would correct this one */
     if (looking.look == LOOK_READ_FRESH) {
         t->read_well = ok;
         t->read_nothing = result->outcome == PROBE_NEUTRAL;
         path_look(t, result, &svc->config.timing);
     }
     if (looking.look == LOOK_READ_PERSISTENT && !ok && t->read_well && t->open[LOOK_READ_FRESH] == 0)
-        look(t, LOOK_READ_FRESH, state_of(t)); /* what new clients get is what counts, and this turn has not asked */
+        look(t, LOOK_READ_FRESH, state_of(t)); /* new connections count, and this turn has tried none */
     if (looking.look == LOOK_READ_PERSISTENT && ok)
         take_view(t, svc, &result->view);
     if (looking.look == LOOK_CANARY && ok && t->site == t->shared->primary &&
@@ -290,7 +289,7 @@ static void look(struct target *t, enum look look, const struct state *s)
 
 /* --- where to look, and with which login --- */
 
-/* Names with several addresses are given in changing order: the one that is in use stays while it is among them. */
+/* The addresses of a name come in changing order: the address in use is kept while it is among them. */
 static void choose_address(const struct target *t, const struct resolve_result *result, char *out)
 {
     for (size_t i = 0; i < result->address_count; i++) {
@@ -391,7 +390,7 @@ static void on_turn(uv_timer_t *timer)
     look(t, LOOK_READ_PERSISTENT, s);
     if (s->services[t->service].primary == t->site) {
         look(t, LOOK_CANARY, s);
-        /* What a request that was given up still does in the application nobody knows: once it counts as failed, one at a time is enough. */
+        /* A request that was given up may still load the application. So once the application counts as failed, it gets one request at a time. */
         if (t->open[LOOK_HTTP] == 0 || t->observer.looks[LOOK_HTTP].is != LOOK_FAILED)
             look(t, LOOK_HTTP, s);
     }

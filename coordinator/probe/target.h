@@ -1,9 +1,9 @@
-/* One (service, site) as this node looks at it: its probes, the observer that turns their looks into an opinion, and the address and the
- * login that they need. Decides when a look is made, which ones apply, and what is worth a log line; which targets there are is the prober's.
+/* One (service, site) as this node looks at it: its probes, the address and login that they need, and the observer that turns their looks into an
+ * opinion. This module decides when a look is made, which looks apply, and what is logged. The prober decides which targets exist.
  *
- * When something is missing (a name that does not resolve, a secret that cannot be read) nothing is learned about the site: no look is made,
- * one log line says why, and it is tried again. While new connections get no good answer, name and secret are read again, too: a server
- * may have moved, a password may have been changed. */
+ * If the name does not resolve or the secret cannot be read, no look is made and nothing is learned about the site: one log line says why, and the
+ * target tries again. While new connections get no good answer, name and secret are read again too, since a server may have moved or a password may have
+ * changed. */
 #ifndef COORD_PROBE_TARGET_H
 #define COORD_PROBE_TARGET_H
 
@@ -11,11 +11,11 @@
 
 struct target; /* opaque; lives until its probes have closed, which may be after its configuration is gone */
 
-/* What the targets of one service know together; the prober's. */
+/* Shared by the targets of one service; owned by the prober. */
 struct target_shared {
     site_id primary;
     uint64_t primary_lsn;      /* last seen there; 0: not yet */
-    int64_t canary_written_ms; /* our last canary that it acknowledged, as our wall clock had it; -1: none */
+    int64_t canary_written_ms; /* our wall clock at the last canary that the primary acknowledged; -1: none */
 };
 
 struct target_owner {
@@ -29,15 +29,15 @@ struct target *target_open(const struct target_owner *owner, struct target_share
                            site_id site);
 void target_close(struct target *t);
 
-/* The configuration changed. True: the target looks at what it says (another interval is taken over). False: it looks at something else. */
+/* The configuration changed. True: the target still matches it, and has taken over its interval. False: the target must be replaced. */
 bool target_follows(struct target *t, const struct service *svc);
-/* The service has another primary: what holds for a primary only is forgotten. */
+/* The service has another primary: forgets the looks that are made only at a primary. */
 void target_primary_changed(struct target *t);
 
 struct opinion target_opinion(const struct target *t);
-/* Why nothing is learned of the database there, and what to do; NULL: something is. */
+/* Why nothing is learned about the database, and the fix; NULL: something is learned. */
 const char *target_blind(const struct target *t);
-/* For so long it has answered and let no canary be written; 0: it does, or none was tried. */
+/* For how long the server has answered but refused every canary; 0: it accepts them, or none was tried. */
 int64_t target_refused_ms(const struct target *t);
 bool target_lag(const struct target *t, struct prober_lag *out); /* prober_lag() */
 bool target_measured(const struct target *t);                    /* observer_measured() */
