@@ -24,12 +24,14 @@ struct action {
                   struct allowed_lack *lack);
     /* What a person types, or does, to the same end; `address` is the new site's, or with `by_site` its name. NULL: nobody but this action can say it. */
     void (*by_hand)(const void *with, const char *address, char *out, size_t capacity_bytes);
-    /* Begins an attempt that changes nothing: it asks the provider whether the step would work, and fails with the reason if not. method.cancel ends it.
+    /* Begins an attempt that changes nothing: it asks the provider whether the step would work, and fails with the reason if not. `cancel` ends it.
      * action/checks runs it from time to time. NULL: there is none. */
     void (*check)(struct attempt *a);
-    bool writes_sentinel; /* `method` knows step_sentinel_only() */
-    bool removes;         /* `method` knows step_removes() */
-    struct step_method method;
+    bool writes_sentinel; /* `begin` knows step_sentinel_only() */
+    bool removes;         /* `begin` knows step_removes() */
+    /* As in struct step_method. `cancel` NULL: step_cancel(). */
+    void (*begin)(struct attempt *a);
+    void (*cancel)(struct attempt *a);
 };
 
 /* NULL at the end. */

@@ -19,7 +19,6 @@
 #include "dns/sentinel.h"
 #include "io/http_client.h"
 #include "io/json.h"
-#include "io/secret.h"
 
 #define REQUEST_MS 4000u
 #define ANSWER_MAX_BYTES 65536
@@ -86,8 +85,6 @@ struct cloudflare_step {
     struct attempt *a;
     const struct cloudflare_keys *keys;
     const char *address, *type; /* of the new site */
-    struct http *http;
-    bool cancelled;
     enum phase phase;
     struct sentinel wanted;
     char name[DNS_NAME_MAX], mark_name[DNS_NAME_MAX]; /* without a final dot, as Cloudflare writes them */
@@ -101,45 +98,33 @@ struct cloudflare_step {
     bool ours;   /* the sentinel is this epoch's */
 };
 
-static const char *token_from(const struct cloudflare_keys *keys, const struct allowed *allowed,
-                              struct allowed_lack *lack)
+/* The token is sent to this host. Returns `host`. */
+static const char *host_of(const struct cloudflare_keys *keys, char host[URL_MAX_BYTES])
 {
     const char *from = strstr(keys->endpoint, "://") + 3;
-    char host[URL_MAX_BYTES];
 
-    (void)snprintf(host, sizeof host, "%.*s", (int)strcspn(from, ":/?#"), from);
-    return allowed_secret(allowed, keys->token, host, lack);
+    text_set(host, URL_MAX_BYTES, "%.*s", (int)strcspn(from, ":/?#"), from);
+    return host;
 }
 
 static bool ready(const void *with, const struct site_config *here, const struct allowed *allowed,
                   struct allowed_lack *lack)
 {
-    return step_address_ready(here, lack) && token_from(with, allowed, lack) != NULL;
+    const struct cloudflare_keys *keys = with;
+    char host[URL_MAX_BYTES];
+
+    return step_address_ready(here, lack) && allowed_secret(allowed, keys->token, host_of(keys, host), lack) != NULL;
 }
 
 static enum status take_token(struct cloudflare_step *c, struct error *err)
 {
-    char token[TOKEN_MAX_BYTES];
-    struct allowed_lack lack;
-    const char *from = token_from(c->keys, c->a->env->allowed, &lack);
+    char token[TOKEN_MAX_BYTES], host[URL_MAX_BYTES];
 
-    if (from == NULL)
-        return error_set(err, STATUS_NOT_FOUND, "%s: %s", lack.what, lack.fix);
-    if (secret_read(from, token, sizeof token, err) != STATUS_OK)
+    if (step_secret(c->a->env->allowed, c->keys->token, host_of(c->keys, host), token, sizeof token, err) != STATUS_OK)
         return err->status;
     text_set(c->authorization, sizeof c->authorization, "Authorization: Bearer %s", token);
     explicit_bzero(token, sizeof token);
     return STATUS_OK;
-}
-
-static void end(struct cloudflare_step *c)
-{
-    struct attempt *a = c->a;
-
-    json_free(c->deletes);
-    explicit_bzero(c, sizeof *c);
-    free(c);
-    attempt_end(a);
 }
 
 /* ---- what stands there ---- */
@@ -264,7 +249,7 @@ static char *write_batch(struct cloudflare_step *c)
     return body;
 }
 
-static void on_answer(void *ctx, const struct http_response *response, const struct error *err);
+static void on_answer(struct attempt *a, const struct http_response *response, const struct error *err);
 
 static void next(struct cloudflare_step *c, enum phase phase)
 {
@@ -285,113 +270,89 @@ static void next(struct cloudflare_step *c, enum phase phase)
     (void)snprintf(url + length, sizeof url - (size_t)length, phase == CHANGE ? "/batch" : "?per_page=%d&name=%s",
                    RECORDS_MAX, phase == READ_MARK ? c->mark_name : c->name);
     step_waits(c->a, "Cloudflare to %s", phase == CHANGE ? "take the change" : "say what stands there");
-    c->http = http_begin(c->a->env->http, &request, on_answer, c);
+    step_http(c->a, &request, on_answer);
     free(body);
 }
 
 /* "81044 Record does not exist." */
-static void say_refusal(struct cloudflare_step *c, int status_code, const struct json_t *answer)
+static void end_refused(struct attempt *a, int status_code, const struct json_t *answer)
 {
     const struct json_t *first = json_item(json_look(answer, "errors"), 0);
     const char *message = json_look_text(first, "message");
 
-    step_failed(c->a, "Cloudflare answers %d: %" PRId64 " %.100s", status_code, json_look_int(first, "code", 0),
-                message != NULL ? message : "without a reason");
+    step_end_failed(a, "Cloudflare answers %d: %" PRId64 " %.100s", status_code, json_look_int(first, "code", 0),
+                    message != NULL ? message : "without a reason");
 }
 
-/* What was read or done decides. True: a request is under way again. */
-static bool go_on(struct cloudflare_step *c, const struct json_t *answer)
+static void end_ok(struct cloudflare_step *c, const char *how)
+{
+    if (step_removes(c->a))
+        step_end_ok(c->a, STEP_NAME_REMOVED, c->name);
+    else if (step_sentinel_only(c->a))
+        step_end_ok(c->a, STEP_SENTINEL_WRITTEN, c->name);
+    else
+        step_end_ok(c->a, "%.60s is %.40s at Cloudflare, epoch %" PRIu64 "%s", c->name, c->address, c->wanted.epoch,
+                    how);
+}
+
+static void on_list(struct cloudflare_step *c, const struct json_t *answer)
 {
     struct error why = ERROR_NONE;
 
-    if (c->phase == CHANGE) {
-        if (step_removes(c->a))
-            step_ok(c->a, STEP_NAME_REMOVED, c->name);
-        else if (step_sentinel_only(c->a))
-            step_ok(c->a, STEP_SENTINEL_WRITTEN, c->name);
-        else
-            step_ok(c->a, "%.60s is %.40s at Cloudflare, epoch %" PRIu64, c->name, c->address, c->wanted.epoch);
-        return false;
-    }
-    if (take_list(c, answer, &why) != STATUS_OK) {
-        step_failed(c->a, "%.80s: %s", c->phase == READ_MARK ? c->mark_name : c->name, why.text);
-        return false;
-    }
-    if (c->phase == READ_MARK && step_removes(c->a) && !c->marked) {
-        step_ok(c->a, STEP_NAME_REMOVED, c->name);
-        return false;
-    }
-    if (c->phase == READ_ADDRESS && c->ours && c->kept[0] != '\0' && !c->wrong) {
-        step_ok(c->a, "%.60s is %.40s at Cloudflare, epoch %" PRIu64 " (it was so already)", c->name, c->address,
-                c->wanted.epoch);
-        return false;
-    }
-    next(c, c->phase == READ_MARK && !step_sentinel_only(c->a) ? READ_ADDRESS : CHANGE);
-    return true;
+    if (take_list(c, answer, &why) != STATUS_OK)
+        step_end_failed(c->a, "%.80s: %s", c->phase == READ_MARK ? c->mark_name : c->name, why.text);
+    else if (c->phase == READ_MARK && step_removes(c->a) && !c->marked)
+        end_ok(c, "");
+    else if (c->phase == READ_ADDRESS && c->ours && c->kept[0] != '\0' && !c->wrong)
+        end_ok(c, " (it was so already)");
+    else
+        next(c, c->phase == READ_MARK && !step_sentinel_only(c->a) ? READ_ADDRESS : CHANGE);
 }
 
-static void on_answer(void *ctx, const struct http_response *response, const struct error *err)
+static void on_answer(struct attempt *a, const struct http_response *response, const struct error *err)
 {
-    struct cloudflare_step *c = ctx;
-    struct json_t *answer = NULL;
-    bool under_way = false;
+    struct cloudflare_step *c = a->self;
+    struct json_t *answer = err == NULL ? json_read(response->body, response->body_bytes, NULL) : NULL;
 
-    c->http = NULL;
-    if (c->cancelled) {
-        step_failed(c->a, "canceled");
-    } else if (err != NULL) {
-        step_failed(c->a, c->phase == CHANGE ? "no answer to the change, so it is read again: %s" : "Cloudflare: %s",
-                    err->text);
-    } else {
-        answer = json_read(response->body, response->body_bytes, NULL);
-        if (response->status_code == 200 && json_look_bool(answer, "success"))
-            under_way = go_on(c, answer);
-        else
-            say_refusal(c, response->status_code, answer);
-    }
+    if (err != NULL)
+        step_end_failed(a, c->phase == CHANGE ? "no answer to the change, so it is read again: %s" : "Cloudflare: %s",
+                        err->text);
+    else if (response->status_code != 200 || !json_look_bool(answer, "success"))
+        end_refused(a, response->status_code, answer);
+    else if (c->phase == CHANGE)
+        end_ok(c, "");
+    else
+        on_list(c, answer);
     json_free(answer);
-    if (!under_way)
-        end(c);
+}
+
+static void release(struct attempt *a)
+{
+    json_free(((struct cloudflare_step *)a->self)->deletes);
 }
 
 static void begin(struct attempt *a)
 {
-    const struct site_config *site = step_site(a);
+    const char *address = step_address(a);
     struct error err = ERROR_NONE;
     struct cloudflare_step *c;
     size_t length;
 
-    if (site == NULL)
+    if (address == NULL)
         return;
-    c = step_memory(sizeof *c);
-    *c = (struct cloudflare_step){ .a = a, .keys = a->with, .address = site->publish_address };
+    c = step_self(a, sizeof *c, release);
+    *c = (struct cloudflare_step){ .a = a, .keys = a->with, .address = address, .deletes = json_make_array() };
     c->proxied = c->keys->proxied;
     c->type = strchr(c->address, ':') != NULL ? "AAAA" : "A";
     length = strlen(c->keys->name);
     length -= c->keys->name[length - 1] == '.' ? 1 : 0;
     (void)snprintf(c->name, sizeof c->name, "%.*s", (int)length, c->keys->name);
     (void)snprintf(c->mark_name, sizeof c->mark_name, SENTINEL_LABEL "%.240s", c->name);
-    c->deletes = json_make_array();
-    if (site->publish_address[0] == '\0')
-        (void)error_set(&err, STATUS_INVALID,
-                        "%s has no `address` in the services file: DNS must know what to point at", a->site_name);
-    else if (sentinel_set(&c->wanted, a->epoch, a->config.name, step_sentinel_site(a), &err) == STATUS_OK)
-        (void)take_token(c, &err);
-    if (err.status != STATUS_OK) {
-        step_failed(a, "%s", err.text);
-        end(c);
-        return;
-    }
-    a->self = c;
-    next(c, READ_MARK);
-}
-
-static void cancel(struct attempt *a)
-{
-    struct cloudflare_step *c = a->self;
-
-    c->cancelled = true;
-    http_cancel(c->http);
+    if (sentinel_set(&c->wanted, a->epoch, a->config.name, step_sentinel_site(a), &err) != STATUS_OK ||
+        take_token(c, &err) != STATUS_OK)
+        step_end_failed(a, "%s", err.text);
+    else
+        next(c, READ_MARK);
 }
 
 static void by_hand(const void *with, const char *address, char *out, size_t capacity_bytes)
@@ -410,5 +371,5 @@ const struct action action_cloudflare = {
     .writes_sentinel = true,
     .removes = true,
     .by_hand = by_hand,
-    .method = { .begin = begin, .cancel = cancel },
+    .begin = begin,
 };

@@ -64,21 +64,14 @@ static const struct record record = {
     .name = "http", .fields = fields, .field_count = sizeof fields / sizeof fields[0], .sound = sound
 };
 
-struct http_step {
-    struct attempt *a;
-    const struct http_keys *keys;
-    const char *url, *at; /* at: NULL, or where the page is asked whatever DNS says */
-    struct http *http;    /* NULL: not under way */
-    struct step_pause pause;
-    bool cancelled;
-};
-
 static void ask(struct attempt *a);
 
-static void on_closed(struct attempt *a)
+/* The page that is asked; "": there is none. */
+static const char *url_of(const struct attempt *a)
 {
-    free(a->self);
-    attempt_end(a);
+    const struct http_keys *keys = a->with;
+
+    return keys->url[0] != '\0' ? keys->url : service_config_site(&a->config, a->site)->health_url;
 }
 
 static bool status_fits(const char *expected, int status)
@@ -87,116 +80,83 @@ static bool status_fits(const char *expected, int status)
 }
 
 /* A page that the step waits for is usually down before the move. A name that is unknown, or a bad certificate, would stay so. */
-static void judge_greeting(struct http_step *h, const struct error *err)
+static void on_greeted(struct attempt *a, const struct http_response *response, const struct error *err)
 {
-    bool starts_later = h->keys->method <= METHOD_HEAD || h->keys->at_site;
+    const struct http_keys *keys = a->with;
+    bool starts_later = keys->method <= METHOD_HEAD || keys->at_site;
 
+    (void)response;
     if (err == NULL)
-        step_ok(h->a, "the server answers; the page was not asked");
+        step_end_ok(a, "the server answers; the page was not asked");
     else if (starts_later && (err->status == STATUS_UNREACHABLE || err->status == STATUS_TIMED_OUT))
-        step_ok(h->a, "the server does not answer yet; the step would wait for it");
+        step_end_ok(a, "the server does not answer yet; the step would wait for it");
     else
-        step_failed(h->a, "%s", err->text);
-    step_pause_close(&h->pause, on_closed);
+        step_end_failed(a, "%s", err->text);
 }
 
-static void on_answer(void *ctx, const struct http_response *response, const struct error *err)
+static void on_answer(struct attempt *a, const struct http_response *response, const struct error *err)
 {
-    struct http_step *h = ctx;
-    struct attempt *a = h->a;
+    const struct http_keys *keys = a->with;
 
-    h->http = NULL;
-    if (h->cancelled) {
-        step_failed(a, "canceled");
-        step_pause_close(&h->pause, on_closed);
-        return;
-    }
-    if (a->checks) {
-        judge_greeting(h, err);
-        return;
-    }
     if (err != NULL) {
-        step_waits(a, "%s from %.70s: %.60s", h->keys->status, h->url, err->text);
-    } else if (!status_fits(h->keys->status, response->status_code)) {
-        step_waits(a, "%s from %.80s, which answers %d", h->keys->status, h->url, response->status_code);
-    } else if (strstr(response->body, h->keys->contains) == NULL) {
-        step_waits(a, "'%.60s' in what %.80s answers", h->keys->contains, h->url);
+        step_waits(a, "%s from %.70s: %.60s", keys->status, url_of(a), err->text);
+    } else if (!status_fits(keys->status, response->status_code)) {
+        step_waits(a, "%s from %.80s, which answers %d", keys->status, url_of(a), response->status_code);
+    } else if (strstr(response->body, keys->contains) == NULL) {
+        step_waits(a, "'%.60s' in what %.80s answers", keys->contains, url_of(a));
     } else {
-        step_ok(a, "%d from %.70s in %d ms", response->status_code, h->url, (int)(response->rtt_us / 1000));
-        step_pause_close(&h->pause, on_closed);
+        step_end_ok(a, "%d from %.70s in %d ms", response->status_code, url_of(a), (int)(response->rtt_us / 1000));
         return;
     }
-    if (h->keys->method <= METHOD_HEAD && !service_config_step(&a->config, a->takeover)->once) {
-        step_pause_begin(&h->pause, PAUSE_MS, ask);
-        return;
-    }
-    step_failed(a, "it waited for %.150s", a->waits_for); /* what changes something is sent once in each attempt */
-    step_pause_close(&h->pause, on_closed);
+    if (keys->method <= METHOD_HEAD && !service_config_step(&a->config, a->takeover)->once)
+        step_sleep(a, PAUSE_MS, ask);
+    else /* what changes something is sent once in each attempt */
+        step_end_failed(a, "it waited for %.150s", a->waits_for);
 }
 
 static void ask(struct attempt *a)
 {
-    struct http_step *h = a->self;
+    const struct http_keys *keys = a->with;
+    const char *address = service_config_site(&a->config, a->site)->publish_address;
     char key[160];
-    const char *const headers[] = { key, h->keys->body[0] == '{' ? "Content-Type: application/json" : NULL, NULL };
-    struct http_request request = { .method = methods[a->checks ? METHOD_HEAD : h->keys->method],
+    const char *const headers[] = { key, keys->body[0] == '{' ? "Content-Type: application/json" : NULL, NULL };
+    struct http_request request = { .method = methods[a->checks ? METHOD_HEAD : keys->method],
                                     .only_greets = a->checks,
-                                    .url = h->url,
-                                    .at = h->at,
+                                    .url = url_of(a),
+                                    .at = keys->at_site && address[0] != '\0' ? address : NULL,
                                     .headers = headers,
-                                    .body = h->keys->body[0] != '\0' ? h->keys->body : NULL,
-                                    .body_bytes = strlen(h->keys->body),
-                                    .timeout_ms = h->keys->faster_than_ms,
+                                    .body = keys->body[0] != '\0' ? keys->body : NULL,
+                                    .body_bytes = strlen(keys->body),
+                                    .timeout_ms = keys->faster_than_ms,
                                     .response_bytes_max = 65536,
                                     .fresh_connection = true };
 
     text_set(key, sizeof key, "Idempotency-Key: \"%s.%" PRIu64 ".%s.%s\"", a->config.name, a->operation, a->name,
              a->site_name);
-    h->http = http_begin(a->env->http, &request, on_answer, h);
+    step_http(a, &request, a->checks ? on_greeted : on_answer);
 }
 
 static void begin(struct attempt *a)
 {
     const struct http_keys *keys = a->with;
-    const struct site_config *site = step_site(a);
-    struct http_step *h;
 
-    if (site == NULL)
+    if (step_site(a) == NULL)
         return;
-    if (keys->url[0] == '\0' && site->health_url[0] == '\0') {
+    if (url_of(a)[0] == '\0')
         step_end_ok(a, "%s has no health page configured", a->site_name);
-        return;
-    }
-    if (a->checks && (keys->unchecked || keys->url[0] == '\0')) {
-        step_end_ok(a, "%s",
-                    keys->unchecked ? "the step is `unchecked`" : "the probes ask the health page all the time");
-        return;
-    }
-    h = step_memory(sizeof *h);
-    *h = (struct http_step){ .a = a, .keys = keys, .url = keys->url[0] != '\0' ? keys->url : site->health_url };
-    if (keys->at_site && site->publish_address[0] != '\0')
-        h->at = site->publish_address;
-    a->self = h;
-    step_pause_init(&h->pause, a);
-    ask(a);
+    else if (a->checks && keys->unchecked)
+        step_end_ok(a, "the step is `unchecked`");
+    else if (a->checks && keys->url[0] == '\0')
+        step_end_ok(a, "the probes ask the health page all the time");
+    else
+        ask(a);
 }
 
-static void cancel(struct attempt *a)
-{
-    struct http_step *h = a->self;
-
-    h->cancelled = true;
-    if (h->http != NULL) {
-        http_cancel(h->http);
-    } else if (step_pause_stop(&h->pause)) {
-        step_failed(a, "canceled");
-        step_pause_close(&h->pause, on_closed);
-    }
-}
-
-const struct action action_http = { .with = &record,
-                                    .with_bytes = sizeof(struct http_keys),
-                                    .patience_ms = 10000,
-                                    .check = begin,
-                                    .help = "Asks a page until it answers as expected; or tells somebody of the move.",
-                                    .method = { .begin = begin, .cancel = cancel } };
+const struct action action_http = {
+    .with = &record,
+    .with_bytes = sizeof(struct http_keys),
+    .patience_ms = 10000,
+    .check = begin,
+    .help = "Asks a page until it answers as expected; or tells somebody of the move.",
+    .begin = begin,
+};

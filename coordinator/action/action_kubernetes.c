@@ -1,11 +1,9 @@
 /* kubernetes: the application of the new site, by Kubernetes' own client: what stands in a folder of the host is applied, workloads are scaled, and the step ends when
  * they are ready. Every command says how it shall be, not what to add: one that is given twice changes nothing. */
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "action/action.h"
-#include "base/check.h"
 #include "base/text.h"
 #include "deploy/deploy_command.h"
 #include "io/clock.h"
@@ -132,9 +130,7 @@ static const struct record record = {
 
 struct kubernetes_step {
     const struct allowed_kubernetes *cluster;
-    unsigned place;              /* of the next command */
-    struct deploy_command *runs; /* the one under way */
-    bool checks, cancelled;
+    unsigned place; /* of the next command */
 };
 
 static void word_for_manifests(const struct kubernetes_keys *keys, const struct allowed_kubernetes *cluster,
@@ -220,7 +216,7 @@ static bool command_at(const struct kubernetes_keys *keys, const struct allowed_
     deploy_word(out, "%s", cluster->kubectl);
     if (keys->name_space[0] != '\0')
         deploy_word(out, "--namespace=%s", keys->name_space);
-    if (a != NULL && ((const struct kubernetes_step *)a->self)->checks) {
+    if (a != NULL && a->checks) {
         words_for_check(keys, cluster, out);
         return place == 0;
     }
@@ -282,29 +278,7 @@ static bool ready(const void *with, const struct site_config *here, const struct
     return cluster_of(with, allowed, lack) != NULL;
 }
 
-static void on_ended(void *ctx, const struct error *err);
-
-/* Begins the next command. False: all have been. */
-static bool next(struct attempt *a)
-{
-    struct kubernetes_step *k = a->self;
-    struct allowed_program program = { .variable_count = 1, .show_output = true };
-    char said[COMMAND_TEXT_MAX] = "";
-    struct deploy_request request;
-
-    if (!command_at(a->with, k->cluster, a, k->place++, &program))
-        return false;
-    text_set(program.environment[0], ALLOWED_WORD_MAX_BYTES, "KUBECONFIG=%s", k->cluster->config);
-    say(&program, said, sizeof said);
-    step_waits(a, "%.140s", said);
-    a->output[0] = '\0';
-    request = step_request(a);
-    k->runs = deploy_command_create(a->env->loop, &a->env->child, &program);
-    deploy_command_method.begin(k->runs, &request, on_ended, a);
-    return true;
-}
-
-static void say_done(struct attempt *a)
+static void end_done(struct attempt *a)
 {
     const struct kubernetes_keys *keys = a->with;
     char done[DETAIL_MAX_BYTES] = "";
@@ -316,63 +290,52 @@ static void say_done(struct attempt *a)
                  keys->workload_count == 1 ? "workload" : "workloads", keys->stop ? "stopped" : "ready");
     if (keys->wait[0] != '\0')
         text_add(done, sizeof done, ", %s is %s", keys->wait, keys->condition);
-    step_ok(a, "%s after %" PRId64 " ms", done + 2, (clock_now_us() - a->t0_us) / 1000);
+    step_end_ok(a, "%s after %" PRId64 " ms", done + 2, (clock_now_us() - a->t0_us) / 1000);
 }
 
-static void on_ended(void *ctx, const struct error *err)
+static void on_ended(struct attempt *a, const struct error *err);
+
+/* Begins the next command, or ends the attempt after the last one. */
+static void next(struct attempt *a)
 {
-    struct attempt *a = ctx;
+    const struct kubernetes_keys *keys = a->with;
     struct kubernetes_step *k = a->self;
+    struct allowed_program program = { .variable_count = 1, .show_output = true };
+    char said[COMMAND_TEXT_MAX] = "";
 
-    deploy_command_destroy(k->runs);
-    if (err == NULL && !k->cancelled && next(a))
-        return; /* on_ended continues */
-    if (err != NULL || k->cancelled)
-        step_failed(a, "%s", err != NULL ? err->text : "canceled");
-    else if (step_removes(a))
-        step_ok(a, "its objects are deleted, and %s has no pods",
-                ((const struct kubernetes_keys *)a->with)->name_space);
-    else if (k->checks)
-        step_ok(a, "the cluster answers");
-    else
-        say_done(a);
-    free(k);
-    attempt_end(a);
+    if (command_at(keys, k->cluster, a, k->place++, &program)) {
+        text_set(program.environment[0], ALLOWED_WORD_MAX_BYTES, "KUBECONFIG=%s", k->cluster->config);
+        say(&program, said, sizeof said);
+        step_waits(a, "%.140s", said);
+        a->output[0] = '\0';
+        step_program(a, &program, false, on_ended);
+    } else if (step_removes(a)) {
+        step_end_ok(a, "its objects are deleted, and %s has no pods", keys->name_space);
+    } else if (a->checks) {
+        step_end_ok(a, "the cluster answers");
+    } else {
+        end_done(a);
+    }
 }
 
-static void start(struct attempt *a, bool checks)
+static void on_ended(struct attempt *a, const struct error *err)
 {
-    struct allowed_lack lack;
-    const struct allowed_kubernetes *cluster = cluster_of(a->with, a->env->allowed, &lack);
-    struct kubernetes_step *k;
-
-    if (cluster == NULL) {
-        step_end_failed(a, "%s: %s", lack.what, lack.fix);
-        return;
-    }
-    k = step_memory(sizeof *k);
-    k->cluster = cluster;
-    k->checks = checks;
-    a->self = k;
-    (void)next(a); /* there is at least one */
+    if (err != NULL)
+        step_end_failed(a, "%s", err->text);
+    else
+        next(a);
 }
 
 static void begin(struct attempt *a)
 {
-    start(a, false);
-}
+    struct kubernetes_step *k = step_self(a, sizeof *k, NULL);
+    struct allowed_lack lack;
 
-static void check(struct attempt *a)
-{
-    start(a, true);
-}
-
-static void cancel(struct attempt *a)
-{
-    struct kubernetes_step *k = a->self;
-
-    k->cancelled = true;
-    deploy_command_method.cancel(k->runs); /* on_ended ends */
+    k->cluster = cluster_of(a->with, a->env->allowed, &lack);
+    if (k->cluster == NULL)
+        step_end_failed(a, "%s: %s", lack.what, lack.fix);
+    else
+        next(a);
 }
 
 const struct action action_kubernetes = {
@@ -381,8 +344,8 @@ const struct action action_kubernetes = {
     .help = "Starts the application in the new site's Kubernetes cluster, by `kubectl`, and waits until it is ready. "
             "Also stops, restarts and deletes.",
     .ready = ready,
-    .check = check,
+    .check = begin,
     .removes = true,
     .by_hand = by_hand,
-    .method = { .begin = begin, .cancel = cancel }
+    .begin = begin,
 };

@@ -110,5 +110,6 @@ const struct action action_notify = {
     .patience_ms = 30000,
     .ready = ready,
     .check = begin,
-    .method = { .begin = begin, .cancel = cancel }
+    .begin = begin,
+    .cancel = cancel,
 };

@@ -29,17 +29,11 @@ static void begin(struct attempt *a)
     step_end_ok(a, "a person has done it");
 }
 
-/* It has ended before anybody could. */
-static void cancel(struct attempt *a)
-{
-    (void)a;
-}
-
 const struct action action_person = {
     .with = &record,
     .with_bytes = sizeof(struct person_keys),
     .help =
         "Asks a person for what coord cannot do, and waits for his word that it is done (`coordctl approve ID STEP`).",
     .by_hand = by_hand,
-    .method = { .begin = begin, .cancel = cancel }
+    .begin = begin,
 };

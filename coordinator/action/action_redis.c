@@ -6,7 +6,6 @@
 #include "base/text.h"
 #include "deploy/deploy_command.h"
 #include "io/clock.h"
-#include "io/secret.h"
 #include "io/url.h"
 
 enum redis_command { REDIS_PROMOTE, REDIS_PING, REDIS_FLUSH, REDIS_FOLLOW, REDIS_CAUGHT_UP, REDIS_COMMAND_COUNT };
@@ -67,12 +66,8 @@ static void by_hand(const void *with, const char *address, char *out, size_t cap
 static enum status login_read(const struct attempt *a, const char *secret, struct url_login *out, struct error *err)
 {
     char text[4 * URL_PART_MAX_BYTES];
-    struct allowed_lack lack;
-    const char *from = allowed_secret(a->env->allowed, secret, NULL, &lack);
 
-    if (from == NULL)
-        return error_set(err, STATUS_NOT_FOUND, "%s: %s", lack.what, lack.fix);
-    if (secret_read(from, text, sizeof text, err) != STATUS_OK)
+    if (step_secret(a->env->allowed, secret, NULL, text, sizeof text, err) != STATUS_OK)
         return err->status;
     if (url_login_read(text, out, err) != STATUS_OK ||
         (!text_equal(out->scheme, "redis") && !text_equal(out->scheme, "rediss")) ||
@@ -135,20 +130,15 @@ static enum status program_of(const struct attempt *a, const struct url_login *l
 
 static void begin(struct attempt *a);
 
-static void on_ended(void *ctx, const struct error *err)
+static void on_ended(struct attempt *a, const struct error *err)
 {
-    struct attempt *a = ctx;
     struct redis_keys *keys = a->with; /* the attempt's own copy */
 
-    deploy_command_destroy(a->self);
-    a->self = NULL;
     if (err != NULL) {
         step_end_failed(a, "%s", err->text);
     } else if (keys->command != REDIS_FOLLOW) {
         step_end_ok(a, "%s after %" PRId64 " ms", redis_commands[keys->command].typed,
                     (clock_now_us() - a->t0_us) / 1000);
-    } else if (a->cancelled) {
-        step_end_failed(a, "canceled");
     } else {
         keys->command = REDIS_CAUGHT_UP;
         begin(a);
@@ -159,32 +149,23 @@ static void begin(struct attempt *a)
 {
     const struct redis_keys *keys = a->with;
     struct allowed_program program = { .word_count = 0 };
-    struct deploy_request request = step_request(a);
     struct url_login login;
     struct error err = ERROR_NONE;
 
     if (login_read(a, keys->login, &login, &err) != STATUS_OK || program_of(a, &login, &program, &err) != STATUS_OK) {
-        explicit_bzero(&program, sizeof program);
-        explicit_bzero(&login, sizeof login);
         step_end_failed(a, "%s", err.text);
-        return;
+    } else {
+        step_waits(a, "%s at %.80s", redis_commands[keys->command].typed, login.host);
+        step_program(a, &program, false, on_ended);
     }
-    a->self = deploy_command_create(a->env->loop, &a->env->child, &program);
-    step_waits(a, "%s at %.80s", redis_commands[keys->command].typed, login.host);
     explicit_bzero(&program, sizeof program);
     explicit_bzero(&login, sizeof login);
-    deploy_command_method.begin(a->self, &request, on_ended, a);
 }
 
 static void check(struct attempt *a)
 {
     ((struct redis_keys *)a->with)->command = REDIS_PING; /* the attempt's own copy */
     begin(a);
-}
-
-static void cancel(struct attempt *a)
-{
-    deploy_command_method.cancel(a->self);
 }
 
 const struct action action_redis = {
@@ -195,5 +176,5 @@ const struct action action_redis = {
     .ready = ready,
     .check = check,
     .by_hand = by_hand,
-    .method = { .begin = begin, .cancel = cancel }
+    .begin = begin,
 };

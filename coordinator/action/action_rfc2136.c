@@ -177,5 +177,6 @@ const struct action action_rfc2136 = {
     .writes_sentinel = true,
     .removes = true,
     .by_hand = by_hand,
-    .method = { .begin = begin, .cancel = cancel },
+    .begin = begin,
+    .cancel = cancel,
 };

@@ -135,8 +135,9 @@ const struct action action_route53 = {
     .writes_sentinel = true,
     .removes = true,
     .by_hand = by_hand,
-    .check = route53_step_check,
-    .method = { .begin = route53_step_begin, .cancel = route53_step_cancel },
+    .check = route53_step_begin,
+    .begin = route53_step_begin,
+    .cancel = route53_step_cancel,
 };
 
 const struct action action_route53_sets = {
@@ -150,6 +151,7 @@ const struct action action_route53_sets = {
     .ready = sets_ready,
     .writes_sentinel = true,
     .by_hand = sets_by_hand,
-    .check = route53_step_check,
-    .method = { .begin = route53_step_begin, .cancel = route53_step_cancel },
+    .check = route53_step_begin,
+    .begin = route53_step_begin,
+    .cancel = route53_step_cancel,
 };

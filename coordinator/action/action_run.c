@@ -49,13 +49,10 @@ static bool ready(const void *with, const struct site_config *here, const struct
            (keys->check[0] == '\0' || allowed_program(allowed, keys->check, lack) != NULL);
 }
 
-static void on_ended(void *ctx, const struct error *err)
+static void on_ended(struct attempt *a, const struct error *err)
 {
-    struct attempt *a = ctx;
     const struct run_keys *keys = a->with;
 
-    deploy_command_destroy(a->self);
-    a->self = NULL;
     if (a->checks && keys->check[0] == '\0' && err == NULL)
         step_end_ok(a, "%s can be executed; it was not run", keys->program);
     else if (a->checks && keys->check[0] == '\0')
@@ -92,7 +89,6 @@ static void begin(struct attempt *a)
     const struct run_keys *keys = a->with;
     struct allowed_lack lack;
     const struct allowed_program *program = allowed_program(a->env->allowed, keys->program, &lack);
-    struct deploy_request request;
     struct allowed_program inside;
 
     if (program == NULL) {
@@ -101,11 +97,8 @@ static void begin(struct attempt *a)
     }
     if (a->part == PART_ISOLATED && !shut_in(a, program, &inside))
         return;
-    a->self = deploy_command_create(a->env->loop, &a->env->child, a->part == PART_ISOLATED ? &inside : program);
-    request = step_request(a);
-    request.hides_output = !program->show_output;
     step_waits(a, "%.100s to end", program->run[0]);
-    deploy_command_method.begin(a->self, &request, on_ended, a);
+    step_program(a, a->part == PART_ISOLATED ? &inside : program, !program->show_output, on_ended);
 }
 
 /* test(1) looks at the file, since it may lie on a mount that hangs. */
@@ -115,7 +108,6 @@ static void check(struct attempt *a)
     struct allowed_lack lack;
     const struct allowed_program *program = allowed_program(a->env->allowed, keys->program, &lack);
     struct allowed_program test = { .word_count = 2, .run = { "/usr/bin/test", "-x" } };
-    const struct deploy_request request = step_request(a);
 
     ASSERT(program != NULL); /* only a step that is ready is checked */
     if (keys->check[0] != '\0') {
@@ -124,18 +116,14 @@ static void check(struct attempt *a)
         return;
     }
     deploy_word(&test, "%s", program->run[0]);
-    a->self = deploy_command_create(a->env->loop, &a->env->child, &test);
-    deploy_command_method.begin(a->self, &request, on_ended, a);
+    step_program(a, &test, false, on_ended);
 }
 
-static void cancel(struct attempt *a)
-{
-    deploy_command_method.cancel(a->self);
-}
-
-const struct action action_run = { .with = &record,
-                                   .with_bytes = sizeof(struct run_keys),
-                                   .help = "Runs a program at the new site, by the node that leads the takeover there.",
-                                   .ready = ready,
-                                   .check = check,
-                                   .method = { .begin = begin, .cancel = cancel } };
+const struct action action_run = {
+    .with = &record,
+    .with_bytes = sizeof(struct run_keys),
+    .help = "Runs a program at the new site, by the node that leads the takeover there.",
+    .ready = ready,
+    .check = check,
+    .begin = begin,
+};

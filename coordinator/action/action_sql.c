@@ -3,11 +3,8 @@
 #include <string.h>
 
 #include "action/action.h"
-#include "base/check.h"
 #include "base/text.h"
 #include "io/clock.h"
-#include "io/pg.h"
-#include "io/secret.h"
 
 #define CONNECT_TIMEOUT_MS 5000u
 #define AT_A_PRIMARY " target_session_attrs=primary" /* of a keyword the last one counts */
@@ -44,58 +41,33 @@ static bool ready(const void *with, const struct site_config *here, const struct
     return allowed_secret(allowed, ((const struct sql_keys *)with)->login, NULL, lack) != NULL;
 }
 
-static void on_closed(void *ctx)
+static void on_answer(struct attempt *a, const struct pg_result *result, const struct error *err)
 {
-    attempt_end(ctx);
-}
-
-static void on_answer(void *ctx, const struct pg_result *result, const struct error *err)
-{
-    struct attempt *a = ctx;
     const struct sql_keys *keys = a->with;
     const char *found = "no row";
 
     if (err == NULL && result->row_count > 0 && result->column_count > 0)
         found = result->cells[0][0] != NULL ? result->cells[0][0] : "null";
     if (err != NULL)
-        step_failed(a, "%s", err->text);
+        step_end_failed(a, "%s", err->text);
     else if (keys->expect[0] != '\0' && !text_equal(found, keys->expect))
-        step_failed(a, "expected %s, found %.60s", keys->expect, found);
+        step_end_failed(a, "expected %s, found %.60s", keys->expect, found);
     else
-        step_ok(a, "%s%sdone after %" PRId64 " ms", keys->expect, keys->expect[0] != '\0' ? " as expected, " : "",
-                (clock_now_us() - a->t0_us) / 1000);
-    pg_destroy(a->self, on_closed, a);
-}
-
-static void on_connected(void *ctx, const char *sqlstate, const struct error *err)
-{
-    struct attempt *a = ctx;
-
-    (void)sqlstate;
-    if (err == NULL) {
-        step_waits(a, "the statement to end");
-        pg_query_begin(a->self, ((const struct sql_keys *)a->with)->statement, NULL, 0, step_left_ms(a), on_answer, a);
-        return;
-    }
-    step_failed(a, "%s", err->text);
-    pg_destroy(a->self, on_closed, a);
+        step_end_ok(a, "%s%sdone after %" PRId64 " ms", keys->expect, keys->expect[0] != '\0' ? " as expected, " : "",
+                    (clock_now_us() - a->t0_us) / 1000);
 }
 
 /* What libpq says of a line that is none of its own may repeat it, and then it is another secret than a login. */
-static enum status login_read(const struct attempt *a, bool checks, char *out, size_t capacity_bytes, struct error *err)
+static enum status login_read(const struct attempt *a, char *out, size_t capacity_bytes, struct error *err)
 {
     const struct sql_keys *keys = a->with;
-    struct allowed_lack lack;
     char where[200];
     struct error unsaid = ERROR_NONE;
-    const char *from = allowed_secret(a->env->allowed, keys->login, NULL, &lack);
 
-    if (from == NULL)
-        return error_set(err, STATUS_NOT_FOUND, "%s: %s", lack.what, lack.fix);
-    text_set(where, sizeof where, "%s", checks ? "" : AT_A_PRIMARY);
+    text_set(where, sizeof where, "%s", a->checks ? "" : AT_A_PRIMARY);
     if (step_is_isolated(a)) /* whichever server the login names */
         text_add(where, sizeof where, " hostaddr='' host=%s/run port=5432", a->local->drill_dir);
-    if (secret_read(from, out, capacity_bytes - strlen(where), err) != STATUS_OK)
+    if (step_secret(a->env->allowed, keys->login, NULL, out, capacity_bytes - strlen(where), err) != STATUS_OK)
         return err->status;
     if (pg_conninfo_check(out, &unsaid) != STATUS_OK)
         return error_set(err, STATUS_INVALID,
@@ -106,50 +78,35 @@ static enum status login_read(const struct attempt *a, bool checks, char *out, s
     return STATUS_OK;
 }
 
-static void start(struct attempt *a, bool checks)
+static void begin(struct attempt *a)
 {
+    struct sql_keys *keys = a->with; /* the attempt's own copy */
     char login[PG_CONNINFO_MAX], options[200];
     struct error err = ERROR_NONE;
     uint32_t left_ms = step_left_ms(a);
 
     if (step_is_isolated(a) && !step_has_drill_dir(a))
         return;
-    if (login_read(a, checks, login, sizeof login, &err) != STATUS_OK) {
+    if (login_read(a, login, sizeof login, &err) != STATUS_OK) {
         explicit_bzero(login, sizeof login);
         step_end_failed(a, "%s", err.text);
         return;
     }
-    if (checks) /* the login alone, which a standby takes too */
-        *(struct sql_keys *)a->with = (struct sql_keys){ .statement = "SELECT 1" };
+    if (a->checks) /* the login alone, which a standby takes too */
+        *keys = (struct sql_keys){ .statement = "SELECT 1" };
     text_set(options, sizeof options,
              "-c coord.operation=%" PRIu64 " -c coord.epoch=%" PRIu64 " -c coord.service=%s -c coord.site=%s",
              a->operation, a->epoch, a->config.name, a->site_name);
-    a->self = pg_create(a->env->loop);
-    ASSERT(a->self != NULL);
-    step_waits(a, "PostgreSQL to take the login");
-    pg_connect_begin(a->self, login, options, left_ms < CONNECT_TIMEOUT_MS ? left_ms : CONNECT_TIMEOUT_MS, on_connected,
-                     a);
+    step_query(a, login, options, left_ms < CONNECT_TIMEOUT_MS ? left_ms : CONNECT_TIMEOUT_MS, keys->statement,
+               on_answer);
     explicit_bzero(login, sizeof login);
 }
 
-static void begin(struct attempt *a)
-{
-    start(a, false);
-}
-
-static void check(struct attempt *a)
-{
-    start(a, true);
-}
-
-static void cancel(struct attempt *a)
-{
-    pg_cancel(a->self); /* its callback ends; nothing is under way: the end is */
-}
-
-const struct action action_sql = { .with = &record,
-                                   .with_bytes = sizeof(struct sql_keys),
-                                   .help = "Runs a statement at the new primary, or compares what one answers.",
-                                   .ready = ready,
-                                   .check = check,
-                                   .method = { .begin = begin, .cancel = cancel } };
+const struct action action_sql = {
+    .with = &record,
+    .with_bytes = sizeof(struct sql_keys),
+    .help = "Runs a statement at the new primary, or compares what one answers.",
+    .ready = ready,
+    .check = begin,
+    .begin = begin,
+};

@@ -50,7 +50,7 @@ static void begin_action(struct attempt *a, bool check)
     else if (check)
         action->check(a);
     else
-        action->method.begin(a);
+        action->begin(a);
 }
 
 static void begin_check(struct attempt *a)
@@ -101,11 +101,16 @@ bool exec_change_spreads(const struct exec *e, service_id service)
 
 void exec_cancel(struct exec *e, struct attempt *a)
 {
+    bool is_action = a->step == STEP_TAKEOVER || a->step == STEP_CHECK_STEP || step_removes(a);
+    void (*cancel)(struct attempt * a) =
+        is_action ? action_named(service_config_step(&a->config, a->takeover)->action)->cancel : steps[a->step]->cancel;
+
     (void)e;
-    if (a->step == STEP_TAKEOVER || a->step == STEP_CHECK_STEP || step_removes(a))
-        action_named(service_config_step(&a->config, a->takeover)->action)->method.cancel(a);
+    a->cancelled = true;
+    if (cancel != NULL)
+        cancel(a);
     else
-        steps[a->step]->cancel(a);
+        step_cancel(a);
 }
 
 static char *copy_text(const char *text)

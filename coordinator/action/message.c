@@ -8,7 +8,6 @@
 #include "base/text.h"
 #include "io/clock.h"
 #include "io/json.h"
-#include "io/secret.h"
 
 #define SECRET_MAX_BYTES 600
 #define PAGERDUTY_SUMMARY_MAX_BYTES 1000
@@ -221,13 +220,9 @@ static void send_mail(struct message_sending *m)
 static enum status read_secret(struct message_sending *m, const struct allowed *allowed, struct error *err)
 {
     const struct receiver *r = &m->message.receiver;
-    struct allowed_lack lack;
-    const char *from = allowed_secret(allowed, r->to, NULL, &lack);
     char *end;
 
-    if (from == NULL)
-        return error_set(err, STATUS_NOT_FOUND, "%s: %s", lack.what, lack.fix);
-    if (secret_read(from, m->url, sizeof m->url, err) != STATUS_OK)
+    if (step_secret(allowed, r->to, NULL, m->url, sizeof m->url, err) != STATUS_OK)
         return err->status;
     end = m->url + strcspn(m->url, " ");
     m->key = end + strspn(end, " ");

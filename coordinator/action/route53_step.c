@@ -1,9 +1,7 @@
 #include "action/route53_step.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "action/action.h"
@@ -31,13 +29,10 @@ struct route53_step {
     const struct route53_keys *keys;
     const char *address;         /* of the new site; NULL: route53_sets */
     char aim[ADDRESS_MAX_BYTES]; /* the address, or "the set of site-b": for people */
-    struct http *http;
     struct resolve *resolving;
-    bool checking;
     enum question question;
     struct step_change change; /* that is asked after */
     struct route53_zone zone;
-    bool cancelled;
     bool changing; /* it has the turn to */
     unsigned name; /* that is read, counted from 0; behind the last one: the change */
     bool right;    /* all that was read is as it should be */
@@ -45,7 +40,6 @@ struct route53_step {
     struct route53_look look;                            /* at the sentinel, then at the name */
     struct sentinel wanted;
     struct route53_batch batch;
-    struct step_pause pause;
     const char *from; /* of the keys */
     struct aws_keys aws;
 };
@@ -73,33 +67,10 @@ const char *route53_step_credentials(const struct route53_keys *keys, const stru
     return allowed_secret(allowed, keys->credentials, foreign_host(keys, host), lack);
 }
 
-static void on_closed(struct attempt *a)
+static void release(struct attempt *a)
 {
-    struct route53_step *r = a->self;
-
-    explicit_bzero(r, sizeof *r);
-    free(r);
-    attempt_end(a);
-}
-
-static void end(struct route53_step *r)
-{
-    if (r->changing)
-        r->a->env->route53->changing = false;
-    step_pause_close(&r->pause, on_closed);
-}
-
-static void end_failed(struct route53_step *r, const char *format, ...) __attribute__((format(printf, 2, 3)));
-static void end_failed(struct route53_step *r, const char *format, ...)
-{
-    char why[DETAIL_MAX_BYTES];
-    va_list arguments;
-
-    va_start(arguments, format);
-    text_set_list(why, sizeof why, format, arguments);
-    va_end(arguments);
-    step_failed(r->a, "%s", why);
-    end(r);
+    if (((struct route53_step *)a->self)->changing)
+        a->env->route53->changing = false;
 }
 
 /* "app.example.org and 2 more are 192.0.2.2 at Route 53, epoch 7, change C123 (PENDING)". */
@@ -110,22 +81,21 @@ static void end_ok(struct route53_step *r, const char *how)
     if (r->keys->also_count > 0)
         text_set(more, sizeof more, " and %u more", (unsigned)r->keys->also_count);
     if (step_removes(r->a))
-        step_ok(r->a, STEP_NAME_REMOVED "%s", r->keys->name, more);
+        step_end_ok(r->a, STEP_NAME_REMOVED "%s", r->keys->name, more);
     else if (step_sentinel_only(r->a))
-        step_ok(r->a, STEP_SENTINEL_WRITTEN, r->keys->name);
+        step_end_ok(r->a, STEP_SENTINEL_WRITTEN, r->keys->name);
     else
-        step_ok(r->a, "%.60s%s %s %s at Route 53, epoch %" PRIu64 ", %s", r->keys->name, more,
-                r->keys->also_count > 0 ? "are" : "is", r->aim, r->wanted.epoch, how);
-    end(r);
+        step_end_ok(r->a, "%.60s%s %s %s at Route 53, epoch %" PRIu64 ", %s", r->keys->name, more,
+                    r->keys->also_count > 0 ? "are" : "is", r->aim, r->wanted.epoch, how);
 }
 
 /* What the attempt waits for is not there yet. */
 static void try_again(struct route53_step *r, void (*then)(struct attempt *a))
 {
     if (step_left_ms(r->a) > PAUSE_MS)
-        step_pause_begin(&r->pause, PAUSE_MS, then);
+        step_sleep(r->a, PAUSE_MS, then);
     else
-        end_failed(r, "%s", r->a->waits_for);
+        step_end_failed(r->a, "%s", r->a->waits_for);
 }
 
 static void ask(struct attempt *a);
@@ -157,11 +127,11 @@ static void on_delegation(void *ctx, const struct resolve_result *result, const 
     r->resolving = NULL;
     for (size_t i = 0; err == NULL && i < result->server_count; i++)
         fits = fits || route53_zone_served_by(&r->zone, result->servers[i]);
-    if (r->cancelled)
-        end_failed(r, "canceled");
+    if (r->a->cancelled)
+        step_end_failed(r->a, "canceled");
     else if (!fits)
-        end_failed(r, "clients would not see the change: %s is delegated to %s, not to zone %s",
-                   name_at(r->keys, r->name), err == NULL ? result->servers[0] : "nobody", r->keys->zone);
+        step_end_failed(r->a, "clients would not see the change: %s is delegated to %s, not to zone %s",
+                        name_at(r->keys, r->name), err == NULL ? result->servers[0] : "nobody", r->keys->zone);
     else
         ask(r->a);
 }
@@ -174,9 +144,9 @@ static void next_name(struct route53_step *r)
     shape_domain_escaped(name, r->escaped, sizeof r->escaped);
     text_set(r->mark_name, sizeof r->mark_name, SENTINEL_LABEL "%.240s", r->escaped);
     r->look = (struct route53_look){ .name = r->mark_name, .kind = ROUTE53_MARK };
-    if (r->checking && !route53_zone_holds(&r->zone, r->escaped))
-        end_failed(r, "zone %s is %s, and %s is not in it", r->keys->zone, r->zone.name, r->escaped);
-    else if (r->checking && !r->zone.is_private && r->keys->server_count == 0)
+    if (r->a->checks && !route53_zone_holds(&r->zone, r->escaped))
+        step_end_failed(r->a, "zone %s is %s, and %s is not in it", r->keys->zone, r->zone.name, r->escaped);
+    else if (r->a->checks && !r->zone.is_private && r->keys->server_count == 0)
         r->resolving = resolve_servers_begin(r->a->env->resolver, name + (name[0] == '*' ? 2 : 0), REQUEST_MS / 2,
                                              on_delegation, r);
     else
@@ -190,16 +160,16 @@ static void end_name(struct route53_step *r)
         r->right = r->batch.deletes[0] == '\0' && !r->batch.full;
     }
     r->name++;
-    if (is_change(r) && r->checking && !r->batch.full) {
-        step_ok(r->a, "nothing is in the way");
-        end(r);
-    } else if (is_change(r) && r->right && !r->checking) {
-        end_ok(r, "it was so already");
-    } else if (is_change(r)) {
-        ask(r->a);
-    } else {
+    if (!is_change(r))
         next_name(r);
-    }
+    else if (r->batch.full && (r->a->checks || !r->right))
+        step_end_failed(r->a, "more records stand at these names than fit one change: give some a step of their own");
+    else if (r->a->checks)
+        step_end_ok(r->a, "nothing is in the way");
+    else if (r->right)
+        end_ok(r, "it was so already");
+    else
+        ask(r->a);
 }
 
 static void on_name(struct route53_step *r)
@@ -209,9 +179,10 @@ static void on_name(struct route53_step *r)
     if (r->address != NULL) {
         r->right = r->right && seen->count == 1 && text_equal(seen->value, r->address) && seen->ttl_s == r->keys->ttl_s;
         route53_create_address(&r->batch, seen->name, r->address, r->keys->ttl_s);
-    } else if (r->checking && seen->ttl_s > r->keys->ttl_s) {
-        end_failed(r, "%.60s has ttl %" PRIu32 ", not %" PRIu32 ": after a move clients go to the old site for so long",
-                   seen->name, seen->ttl_s, r->keys->ttl_s);
+    } else if (r->a->checks && seen->ttl_s > r->keys->ttl_s) {
+        step_end_failed(
+            r->a, "%.60s has ttl %" PRIu32 ", not %" PRIu32 ": after a move clients go to the old site for so long",
+            seen->name, seen->ttl_s, r->keys->ttl_s);
         return;
     } else {
         r->right = r->right && seen->count == 0;
@@ -233,7 +204,7 @@ static void on_mark(struct route53_step *r)
         seen[length - 2] = '\0';
     }
     if (r->look.count > 0 && sentinel_judge(seen, &r->wanted, &ours, &why) != STATUS_OK) {
-        end_failed(r, "%.80s: %s", r->mark_name, why.text);
+        step_end_failed(r->a, "%.80s: %s", r->mark_name, why.text);
         return;
     }
     r->right = r->right && ours;
@@ -259,7 +230,7 @@ static void on_refused(struct route53_step *r, const struct http_response *respo
     route53_read_error(response->body, response->body_bytes, said, sizeof said);
     if (!aws_clock(r->a->env->aws, response->date_s) && response->status_code == 403)
         aws_refused(r->a->env->aws, r->from);
-    end_failed(r, "Route 53 answers %d, %s", response->status_code, said);
+    step_end_failed(r->a, "Route 53 answers %d, %s", response->status_code, said);
 }
 
 static void on_changed(struct route53_step *r, const struct http_response *response)
@@ -277,7 +248,7 @@ static void on_changed(struct route53_step *r, const struct http_response *respo
         text_set(change, sizeof change, "change %s", id);
         end_ok(r, change);
     } else {
-        end_failed(r, "Route 53's answer to the change cannot be read, so the name is read again");
+        step_end_failed(r->a, "Route 53's answer to the change cannot be read, so the name is read again");
     }
 }
 
@@ -305,19 +276,17 @@ static void on_zone(struct route53_step *r, const struct http_response *response
     if (route53_read_zone(response->body, response->body_bytes, &r->zone))
         next_name(r);
     else
-        end_failed(r, "Route 53: the answer describes no zone");
+        step_end_failed(r->a, "Route 53: the answer describes no zone");
 }
 
-static void on_answer(void *ctx, const struct http_response *response, const struct error *err)
+static void on_answer(struct attempt *a, const struct http_response *response, const struct error *err)
 {
-    struct route53_step *r = ctx;
+    struct route53_step *r = a->self;
     struct error why = ERROR_NONE;
 
-    r->http = NULL;
-    if (r->cancelled)
-        end_failed(r, "canceled");
-    else if (err != NULL)
-        end_failed(r, is_change(r) ? "no answer to the change, so it is read again: %s" : "Route 53: %s", err->text);
+    if (err != NULL)
+        step_end_failed(r->a, is_change(r) ? "no answer to the change, so it is read again: %s" : "Route 53: %s",
+                        err->text);
     else if (r->question == ASK_CHANGE)
         on_change_status(r, response);
     else if (response->status_code != 200)
@@ -327,7 +296,7 @@ static void on_answer(void *ctx, const struct http_response *response, const str
     else if (is_change(r))
         on_changed(r, response);
     else if (route53_read_list(response->body, response->body_bytes, &r->look, &r->batch, &why) != STATUS_OK)
-        end_failed(r, "Route 53: %s", why.text);
+        step_end_failed(r->a, "Route 53: %s", why.text);
     else if (r->look.more)
         ask(r->a);
     else if (r->look.kind == ROUTE53_MARK)
@@ -343,7 +312,7 @@ static bool may_ask(struct route53_step *r)
     struct step_line *line = r->a->env->route53;
     int64_t now_us = clock_now_us();
 
-    if (line->next_us - now_us > (r->checking ? 0 : REQUESTS_AT_ONCE * REQUESTS_PAUSE_US) ||
+    if (line->next_us - now_us > (r->a->checks ? 0 : REQUESTS_AT_ONCE * REQUESTS_PAUSE_US) ||
         (is_change(r) && line->changing))
         return false;
     line->next_us = (line->next_us > now_us ? line->next_us : now_us) + REQUESTS_PAUSE_US;
@@ -382,11 +351,7 @@ static void ask(struct attempt *a)
                                     .response_bytes_max = ANSWER_MAX_BYTES,
                                     .signature = &signature };
 
-    ASSERT(!r->checking || !is_change(r) || r->batch.full);
-    if (is_change(r) && r->batch.full) {
-        end_failed(r, "more records stand at these names than fit one change: give some a step of their own");
-        return;
-    }
+    ASSERT(!a->checks || !is_change(r));
     if (!may_ask(r)) {
         step_waits(a, "its turn: Route 53 takes only so many requests");
         try_again(r, ask);
@@ -407,7 +372,7 @@ static void ask(struct attempt *a)
         add_query(&r->look, url, sizeof url);
     }
     step_waits(a, "Route 53 to %s", is_change(r) ? "take the change" : "say what stands there");
-    r->http = http_begin(a->env->http, &request, on_answer, r);
+    step_http(a, &request, on_answer);
 }
 
 /* They are there but for the first moments of a new coordd. */
@@ -417,7 +382,7 @@ static void take_keys(struct attempt *a)
     struct error err = ERROR_NONE;
 
     if (aws_keys(a->env->aws, r->from, &r->aws, &err) == STATUS_OK) {
-        if (r->checking)
+        if (r->a->checks)
             ask(a);
         else
             next_name(r);
@@ -425,70 +390,42 @@ static void take_keys(struct attempt *a)
         step_waits(a, "%s", err.text);
         try_again(r, take_keys);
     } else {
-        end_failed(r, "%s", err.text);
+        step_end_failed(r->a, "%s", err.text);
     }
-}
-
-/* `address` NULL: the name has a record set for each site. */
-static void start(struct attempt *a, const char *address, bool checking)
-{
-    struct route53_step *r = step_memory(sizeof *r);
-    const struct step_change *last = change_place(a);
-    struct allowed_lack lack;
-    struct error err = ERROR_NONE;
-
-    *r = (struct route53_step){
-        .a = a, .keys = a->with, .address = address, .right = !step_sentinel_only(a), .checking = checking
-    };
-    if (last != NULL)
-        r->change = *last;
-    r->question = !checking ? ASK_RECORDS : r->change.id[0] != '\0' ? ASK_CHANGE : ASK_ZONE;
-    text_set(r->aim, sizeof r->aim, "%s%s", address != NULL ? "" : "the set of ",
-             address != NULL ? address : a->site_name);
-    a->self = r;
-    step_pause_init(&r->pause, a);
-    r->from = route53_step_credentials(r->keys, a->env->allowed, &lack);
-    if (r->from == NULL)
-        end_failed(r, "%s: %s", lack.what, lack.fix);
-    else if (sentinel_set(&r->wanted, a->epoch, a->config.name, step_sentinel_site(a), &err) != STATUS_OK)
-        end_failed(r, "%s", err.text);
-    else
-        take_keys(a);
-}
-
-static void begin(struct attempt *a, bool checking)
-{
-    const struct site_config *site = step_site(a);
-
-    if (site == NULL)
-        return;
-    if (action_named(service_config_step(&a->config, a->takeover)->action)->by_site)
-        start(a, NULL, checking);
-    else if (site->publish_address[0] == '\0')
-        step_end_failed(a, "%s has no `address` in the services file: DNS must know what to point at", a->site_name);
-    else
-        start(a, site->publish_address, checking);
 }
 
 void route53_step_begin(struct attempt *a)
 {
-    begin(a, false);
-}
+    bool by_site = action_named(service_config_step(&a->config, a->takeover)->action)->by_site;
+    const char *address = by_site ? NULL : step_address(a);
+    const struct step_change *last = change_place(a);
+    struct route53_step *r;
+    struct allowed_lack lack;
+    struct error err = ERROR_NONE;
 
-void route53_step_check(struct attempt *a)
-{
-    begin(a, true);
+    if (by_site ? step_site(a) == NULL : address == NULL)
+        return;
+    r = step_self(a, sizeof *r, release);
+    *r = (struct route53_step){ .a = a, .keys = a->with, .address = address, .right = !step_sentinel_only(a) };
+    if (last != NULL)
+        r->change = *last;
+    r->question = !a->checks ? ASK_RECORDS : r->change.id[0] != '\0' ? ASK_CHANGE : ASK_ZONE;
+    text_set(r->aim, sizeof r->aim, "%s%s", by_site ? "the set of " : "", by_site ? a->site_name : address);
+    r->from = route53_step_credentials(r->keys, a->env->allowed, &lack);
+    if (r->from == NULL)
+        step_end_failed(a, "%s: %s", lack.what, lack.fix);
+    else if (sentinel_set(&r->wanted, a->epoch, a->config.name, step_sentinel_site(a), &err) != STATUS_OK)
+        step_end_failed(a, "%s", err.text);
+    else
+        take_keys(a);
 }
 
 void route53_step_cancel(struct attempt *a)
 {
     struct route53_step *r = a->self;
 
-    r->cancelled = true;
-    if (r->http != NULL)
-        http_cancel(r->http);
-    else if (r->resolving != NULL)
+    if (r->resolving != NULL)
         resolve_cancel(r->resolving);
-    else if (step_pause_stop(&r->pause))
-        end_failed(r, "canceled");
+    else
+        step_cancel(a);
 }

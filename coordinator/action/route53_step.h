@@ -33,7 +33,6 @@ static inline const char *name_at(const struct route53_keys *keys, unsigned i)
 const char *route53_step_credentials(const struct route53_keys *keys, const struct allowed *allowed,
                                      struct allowed_lack *lack);
 void route53_step_begin(struct attempt *a);
-void route53_step_check(struct attempt *a);
 void route53_step_cancel(struct attempt *a);
 
 #endif

@@ -2,12 +2,31 @@
 
 #include <stdarg.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/check.h"
 #include "base/text.h"
+#include "deploy/deploy_command.h"
 #include "io/clock.h"
+#include "io/http_client.h"
+#include "io/secret.h"
 
 #define RESERVE_MS_MAX 100
+
+struct step_work {
+    struct step_pause pause; /* at most one of these four is under way */
+    struct http *http;
+    struct deploy_command *program;
+    struct pg *pg;
+    step_http_cb on_http;
+    step_program_cb on_program;
+    step_query_cb on_query;
+    const char *statement;
+    size_t self_bytes; /* 0: a->self is not from step_self() */
+    void (*release)(struct attempt *a);
+};
+
+static void end(struct attempt *a);
 
 static void result_set(struct attempt *a, bool ok, const char *format, va_list args)
     __attribute__((format(printf, 3, 0)));
@@ -43,7 +62,7 @@ void step_end_ok(struct attempt *a, const char *format, ...)
     va_start(args, format);
     result_set(a, true, format, args);
     va_end(args);
-    attempt_end(a);
+    end(a);
 }
 
 void step_end_failed(struct attempt *a, const char *format, ...)
@@ -53,7 +72,7 @@ void step_end_failed(struct attempt *a, const char *format, ...)
     va_start(args, format);
     result_set(a, false, format, args);
     va_end(args);
-    attempt_end(a);
+    end(a);
 }
 
 void step_waits(struct attempt *a, const char *format, ...)
@@ -71,22 +90,6 @@ uint32_t step_left_ms(const struct attempt *a)
     uint64_t left_ms = clock_left_ms(a->t0_us, a->deadline_ms - reserve_ms);
 
     return left_ms > 0 ? (uint32_t)left_ms : 1;
-}
-
-struct deploy_request step_request(struct attempt *a)
-{
-    struct deploy_request request = { .service = a->config.name,
-                                      .site = a->site_name,
-                                      .epoch = a->epoch,
-                                      .operation = a->operation,
-                                      .argument = a->argument,
-                                      .output = a->output,
-                                      .t0_us = clock_now_us(),
-                                      .deadline_ms = step_left_ms(a) };
-
-    if (request.deadline_ms > 2 * a->env->child.grace_ms)
-        request.deadline_ms -= a->env->child.grace_ms;
-    return request;
 }
 
 bool step_has_local(struct attempt *a)
@@ -107,6 +110,18 @@ const struct site_config *step_site(struct attempt *a)
     return site;
 }
 
+const char *step_address(struct attempt *a)
+{
+    const struct site_config *site = step_site(a);
+
+    if (site == NULL)
+        return NULL;
+    if (site->publish_address[0] != '\0')
+        return site->publish_address;
+    step_end_failed(a, "%s has no `address` in the services file: DNS must know what to point at", a->site_name);
+    return NULL;
+}
+
 bool step_address_ready(const struct site_config *here, struct allowed_lack *lack)
 {
     text_set(lack->what, sizeof lack->what, "this site has no `address` in the services file");
@@ -121,6 +136,19 @@ void *step_memory(size_t size_bytes)
     ASSERT(memory != NULL);
     return memory;
 }
+
+enum status step_secret(const struct allowed *allowed, const char *name, const char *host, char *out,
+                        size_t capacity_bytes, struct error *err)
+{
+    struct allowed_lack lack;
+    const char *from = allowed_secret(allowed, name, host, &lack);
+
+    if (from == NULL)
+        return error_set(err, STATUS_NOT_FOUND, "%s: %s", lack.what, lack.fix);
+    return secret_read(from, out, capacity_bytes, err);
+}
+
+/* ---- a pause ---- */
 
 static void on_pause(uv_timer_t *timer)
 {
@@ -167,4 +195,167 @@ void step_pause_close(struct step_pause *p, void (*then)(struct attempt *a))
 {
     p->then = then;
     uv_close((uv_handle_t *)&p->timer, on_pause_closed);
+}
+
+/* ---- the operations of a step, their cancel and their end ---- */
+
+static struct step_work *work_of(struct attempt *a)
+{
+    if (a->work == NULL) {
+        a->work = step_memory(sizeof *a->work);
+        step_pause_init(&a->work->pause, a);
+    }
+    return a->work;
+}
+
+static void on_work_closed(struct attempt *a)
+{
+    if (a->work->release != NULL)
+        a->work->release(a);
+    if (a->work->self_bytes > 0) {
+        explicit_bzero(a->self, a->work->self_bytes);
+        free(a->self);
+    }
+    free(a->work);
+    a->work = NULL;
+    attempt_end(a);
+}
+
+static void on_pg_closed(void *ctx)
+{
+    end(ctx);
+}
+
+static void end(struct attempt *a)
+{
+    struct pg *pg = a->work != NULL ? a->work->pg : NULL;
+
+    if (a->work == NULL) {
+        attempt_end(a);
+    } else if (pg != NULL) {
+        a->work->pg = NULL;
+        pg_destroy(pg, on_pg_closed, a);
+    } else {
+        ASSERT(a->work->http == NULL && a->work->program == NULL);
+        step_pause_close(&a->work->pause, on_work_closed);
+    }
+}
+
+/* False: the attempt was cancelled, and has ended now. */
+static bool goes_on(struct attempt *a)
+{
+    if (!a->cancelled)
+        return true;
+    step_end_failed(a, "canceled");
+    return false;
+}
+
+void *step_self(struct attempt *a, size_t size_bytes, void (*release)(struct attempt *a))
+{
+    work_of(a)->self_bytes = size_bytes;
+    a->work->release = release;
+    a->self = step_memory(size_bytes);
+    return a->self;
+}
+
+void step_sleep(struct attempt *a, uint32_t pause_ms, void (*then)(struct attempt *a))
+{
+    if (goes_on(a))
+        step_pause_begin(&work_of(a)->pause, pause_ms, then);
+}
+
+static void on_http(void *ctx, const struct http_response *response, const struct error *err)
+{
+    struct attempt *a = ctx;
+
+    a->work->http = NULL;
+    if (goes_on(a))
+        a->work->on_http(a, response, err);
+}
+
+void step_http(struct attempt *a, const struct http_request *request, step_http_cb then)
+{
+    if (!goes_on(a))
+        return;
+    work_of(a)->on_http = then;
+    a->work->http = http_begin(a->env->http, request, on_http, a);
+}
+
+static void on_program(void *ctx, const struct error *err)
+{
+    struct attempt *a = ctx;
+
+    deploy_command_destroy(a->work->program);
+    a->work->program = NULL;
+    a->work->on_program(a, err);
+}
+
+void step_program(struct attempt *a, const struct allowed_program *program, bool hides_output, step_program_cb then)
+{
+    struct deploy_request request = { .service = a->config.name,
+                                      .site = a->site_name,
+                                      .epoch = a->epoch,
+                                      .operation = a->operation,
+                                      .argument = a->argument,
+                                      .hides_output = hides_output,
+                                      .output = a->output,
+                                      .t0_us = clock_now_us(),
+                                      .deadline_ms = step_left_ms(a) };
+
+    if (!goes_on(a))
+        return;
+    if (request.deadline_ms > 2 * a->env->child.grace_ms)
+        request.deadline_ms -= a->env->child.grace_ms;
+    work_of(a)->on_program = then;
+    a->work->program = deploy_command_create(a->env->loop, &a->env->child, program);
+    deploy_command_method.begin(a->work->program, &request, on_program, a);
+}
+
+static void on_query(void *ctx, const struct pg_result *result, const struct error *err)
+{
+    struct attempt *a = ctx;
+
+    a->work->on_query(a, result, err);
+}
+
+static void on_connected(void *ctx, const char *sqlstate, const struct error *err)
+{
+    struct attempt *a = ctx;
+
+    (void)sqlstate;
+    if (err != NULL) {
+        on_query(a, NULL, err);
+        return;
+    }
+    step_waits(a, "the statement to end");
+    pg_query_begin(a->work->pg, a->work->statement, NULL, 0, step_left_ms(a), on_query, a);
+}
+
+void step_query(struct attempt *a, const char *conninfo, const char *options, uint32_t connect_ms,
+                const char *statement, step_query_cb then)
+{
+    if (!goes_on(a))
+        return;
+    work_of(a)->on_query = then;
+    a->work->statement = statement;
+    a->work->pg = pg_create(a->env->loop);
+    ASSERT(a->work->pg != NULL);
+    step_waits(a, "PostgreSQL to take the login");
+    pg_connect_begin(a->work->pg, conninfo, options, connect_ms, on_connected, a);
+}
+
+/* When nothing is under way, the attempt is ending already. */
+void step_cancel(struct attempt *a)
+{
+    struct step_work *w = a->work;
+
+    ASSERT(w != NULL);
+    if (w->http != NULL)
+        http_cancel(w->http);
+    else if (w->program != NULL)
+        deploy_command_method.cancel(w->program);
+    else if (w->pg != NULL)
+        pg_cancel(w->pg);
+    else if (step_pause_stop(&w->pause))
+        step_end_failed(a, "canceled");
 }

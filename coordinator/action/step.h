@@ -3,9 +3,9 @@
 #ifndef COORD_ACTION_STEP_H
 #define COORD_ACTION_STEP_H
 
-#include "deploy/deploy_method.h"
 #include "io/allowed.h"
 #include "io/child.h"
+#include "io/pg.h"
 #include "io/resolve.h"
 #include "node/attempt.h"
 
@@ -27,8 +27,11 @@ struct exec_local {
     bool follows;                          /* this node starts it again, and makes a standby of it */
 };
 
-struct http_client;
 struct aws;
+struct
+    http_client; /* io/http_client.h is not included: its struct http_request clashes with that of io/http_server.h */
+struct http_request;
+struct http_response;
 
 #define STEP_CHANGES_MAX 32 /* more are not asked after */
 
@@ -78,15 +81,13 @@ struct step_method {
 /* Sets the result's line. */
 void step_ok(struct attempt *a, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void step_failed(struct attempt *a, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* The same, and that was all. */
+/* The same, and the attempt ends. */
 void step_end_ok(struct attempt *a, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void step_end_failed(struct attempt *a, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void step_waits(struct attempt *a, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* For the adapter that does the step: until a little before the deadline, so that the adapter's own words on what was missing come first.
  * At least 1. */
 uint32_t step_left_ms(const struct attempt *a);
-/* What a program of the step is told. It is dead, with all that it runs, before the attempt's deadline. */
-struct deploy_request step_request(struct attempt *a);
 /* The service's server on this host, or the attempt has ended. */
 bool step_has_local(struct attempt *a);
 /* The step belongs to an isolated drill: its database is the clone. */
@@ -97,6 +98,8 @@ bool step_has_drill_dir(struct attempt *a);
 void step_clone_program(const struct attempt *a, char *out, size_t capacity_bytes);
 /* The attempt's site in the service's configuration, or NULL and the attempt has ended. */
 const struct site_config *step_site(struct attempt *a);
+/* The `address` of the attempt's site, or NULL and the attempt has ended. */
+const char *step_address(struct attempt *a);
 /* The check of a DNS step writes the sentinel alone: as it stands, or where there is none, with the present primary. */
 static inline bool step_sentinel_only(const struct attempt *a)
 {
@@ -117,6 +120,31 @@ static inline bool step_removes(const struct attempt *a)
 bool step_address_ready(const struct site_config *here, struct allowed_lack *lack);
 /* Memory for the step, or a crash: a node without memory for one step is of no use, and its peers go on without it. */
 void *step_memory(size_t size_bytes);
+
+/* Reads the secret that this host lists as `name`. `host` is as for allowed_secret(). The caller wipes `out`. */
+enum status step_secret(const struct allowed *allowed, const char *name, const char *host, char *out,
+                        size_t capacity_bytes, struct error *err);
+
+/* A step that waits only through the functions below needs no code to cancel or to clean up. It begins one operation at a time; `then` begins
+ * the next one or calls step_end_ok() or step_end_failed(), never attempt_end(). Once the attempt is cancelled, beginning an operation ends it. */
+
+/* Zeroed memory in a->self, wiped and freed when the attempt ends. `release` (may be NULL) is called just before that. */
+void *step_self(struct attempt *a, size_t size_bytes, void (*release)(struct attempt *a));
+/* After a cancel `then` is not called: the attempt fails. */
+void step_sleep(struct attempt *a, uint32_t pause_ms, void (*then)(struct attempt *a));
+/* As http_begin(). After a cancel `then` is not called: the attempt fails. */
+typedef void (*step_http_cb)(struct attempt *a, const struct http_response *response, const struct error *err);
+void step_http(struct attempt *a, const struct http_request *request, step_http_cb then);
+/* Runs a copy of `program` as deploy/deploy_command does. The program and its children are dead before the attempt's deadline. `hides_output`: an
+ * error does not quote the output. `then` is called after a cancel, too, since the program may have succeeded. */
+typedef void (*step_program_cb)(struct attempt *a, const struct error *err);
+void step_program(struct attempt *a, const struct allowed_program *program, bool hides_output, step_program_cb then);
+/* Connects as pg_connect_begin() does and runs `statement`, which is borrowed. Once for each attempt. `result` is valid only when `err` is NULL. */
+typedef void (*step_query_cb)(struct attempt *a, const struct pg_result *result, const struct error *err);
+void step_query(struct attempt *a, const char *conninfo, const char *options, uint32_t connect_ms,
+                const char *statement, step_query_cb then);
+/* The `cancel` of such a step. */
+void step_cancel(struct attempt *a);
 
 /* A look that failed is repeated after a pause, until the attempt's deadline. */
 struct step_pause {

@@ -3,18 +3,15 @@
 
 #include "action/steps.h"
 #include "base/text.h"
-#include "deploy/deploy_command.h"
 #include "io/clock.h"
 
 #define AHEAD_S 300 /* the clock of the host that made the backup may be ahead */
 
-static void on_ended(void *ctx, const struct error *err)
+static void on_ended(struct attempt *a, const struct error *err)
 {
-    struct attempt *a = ctx;
     char age[TEXT_SPAN_MAX_BYTES], *end;
     int64_t at_s = strtoll(a->output, &end, 10), now_s = clock_wall_ms() / 1000;
 
-    deploy_command_destroy(a->self);
     if (err != NULL)
         step_end_failed(a, "%s", err->text);
     else if (*end != '\0' || at_s <= 0 || at_s > now_s + AHEAD_S)
@@ -32,7 +29,6 @@ static void begin(struct attempt *a)
 {
     struct allowed_lack lack;
     const struct allowed_program *listed = allowed_program(a->env->allowed, a->config.drills.backup_program, &lack);
-    struct deploy_request request = step_request(a);
     struct allowed_program program;
 
     if (listed == NULL) {
@@ -41,14 +37,7 @@ static void begin(struct attempt *a)
     }
     program = *listed;
     program.show_output = true; /* for on_ended: the runner submits the output of actions only */
-    request.hides_output = !listed->show_output;
-    a->self = deploy_command_create(a->env->loop, &a->env->child, &program);
-    deploy_command_method.begin(a->self, &request, on_ended, a);
+    step_program(a, &program, !listed->show_output, on_ended);
 }
 
-static void cancel(struct attempt *a)
-{
-    deploy_command_method.cancel(a->self);
-}
-
-const struct step_method step_check_backup = { .begin = begin, .cancel = cancel };
+const struct step_method step_check_backup = { .begin = begin, .cancel = step_cancel };

@@ -1,8 +1,5 @@
 /* check_host: the node finds nothing wrong with itself (certificates, disk, programs, fence agents, keys), its server lets it in and lets it promote, and could be rewound. */
 #include "action/steps.h"
-#include "base/check.h"
-#include "base/text.h"
-#include "io/pg.h"
 
 static const char question[] =
     "SELECT CASE WHEN NOT has_function_privilege('pg_catalog.pg_promote(boolean, integer)', 'EXECUTE') "
@@ -15,35 +12,16 @@ static const char question[] =
     "last_failed_time > coalesce(last_archived_time, '-infinity') FROM pg_catalog.pg_stat_archiver) "
     "THEN 'WAL does not reach the backups: mend archive_command, whose error is in the log of the server' END";
 
-static void on_closed(void *ctx)
+static void on_answer(struct attempt *a, const struct pg_result *result, const struct error *err)
 {
-    attempt_end(ctx);
-}
-
-static void on_answer(void *ctx, const struct pg_result *result, const struct error *err)
-{
-    struct attempt *a = ctx;
-
     if (err != NULL)
-        step_failed(a, "%s", err->text);
+        step_end_failed(a, "%s", err->text);
     else if (result->row_count != 1 || result->column_count != 1)
-        step_failed(a, "PostgreSQL gave an answer of another shape than was asked for");
+        step_end_failed(a, "PostgreSQL gave an answer of another shape than was asked for");
     else if (result->cells[0][0] != NULL)
-        step_failed(a, "%s", result->cells[0][0]);
+        step_end_failed(a, "%s", result->cells[0][0]);
     else
-        step_ok(a, "node %s is in order, and its server allows promotion and rewind", a->node_name);
-    pg_destroy(a->self, on_closed, a);
-}
-
-static void on_connected(void *ctx, const char *sqlstate, const struct error *err)
-{
-    struct attempt *a = ctx;
-
-    (void)sqlstate;
-    if (err == NULL)
-        pg_query_begin(a->self, question, NULL, 0, step_left_ms(a), on_answer, a);
-    else
-        on_answer(a, NULL, err);
+        step_end_ok(a, "node %s is in order, and its server allows promotion and rewind", a->node_name);
 }
 
 static void begin(struct attempt *a)
@@ -51,18 +29,10 @@ static void begin(struct attempt *a)
     char finding[DETAIL_MAX_BYTES];
 
     a->env->host_finding(a->env->ctx, a->config.name, finding, sizeof finding);
-    if (finding[0] != '\0') {
+    if (finding[0] != '\0')
         step_end_failed(a, "%s", finding);
-    } else if (step_has_local(a)) {
-        a->self = pg_create(a->env->loop);
-        ASSERT(a->self != NULL);
-        pg_connect_begin(a->self, a->local->conninfo, NULL, step_left_ms(a), on_connected, a);
-    }
+    else if (step_has_local(a))
+        step_query(a, a->local->conninfo, NULL, step_left_ms(a), question, on_answer);
 }
 
-static void cancel(struct attempt *a)
-{
-    pg_cancel(a->self);
-}
-
-const struct step_method step_check_host = { .begin = begin, .cancel = cancel };
+const struct step_method step_check_host = { .begin = begin, .cancel = step_cancel };

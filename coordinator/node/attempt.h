@@ -7,6 +7,7 @@
 struct runner;
 struct step_env;   /* what coordd's steps share (exec/step.h); the simulator has none */
 struct exec_local; /* likewise */
+struct step_work;  /* likewise */
 
 enum attempt_phase { ATTEMPT_RUNNING, ATTEMPT_REPORTING };
 
@@ -44,8 +45,9 @@ struct attempt {
     char waits_for[DETAIL_MAX_BYTES]; /* now; goes into the detail at the deadline */
     char output[OUTPUT_MAX_BYTES];    /* the last line of its program, where that may be shown */
     struct step_result result;
-    void *self; /* its own memory, freed by it before attempt_end() */
-    void *with; /* the action's keys; freed with the attempt */
+    void *self;             /* its own memory, freed by it before attempt_end() */
+    void *with;             /* the action's keys; freed with the attempt */
+    struct step_work *work; /* what action/step runs for it; NULL: nothing */
     const struct step_env *env;
     const struct exec_local *local; /* NULL: this node's file names no server of the service */
 
