@@ -1,13 +1,11 @@
 #include "deploy/deploy_command.h"
 
 #include <inttypes.h>
-#include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/bytes.h"
 #include "base/check.h"
 #include "base/text.h"
 #include "core/operation.h"
@@ -18,29 +16,11 @@ _Static_assert(CHILD_ARGS_MAX >= ALLOWED_WORDS_MAX, "every word of a program fit
 _Static_assert(CHILD_ENV_MAX >= VARIABLES_OF_OURS + ALLOWED_WORDS_MAX, "every variable fits");
 
 struct deploy_command {
-    uv_loop_t *loop;
-    char supervise_path[PATH_MAX];
-    struct child_config config;
-    struct allowed_program program;
-    struct child *running;
+    char path[ALLOWED_WORD_MAX_BYTES]; /* of the program, for messages */
     bool hides_output;
     deploy_cb done;
     void *ctx;
 };
-
-struct deploy_command *deploy_command_create(uv_loop_t *loop, const struct child_config *config,
-                                             const struct allowed_program *program)
-{
-    struct deploy_command *d = calloc(1, sizeof *d);
-
-    ASSERT(d != NULL);
-    ASSERT(text_copy(d->supervise_path, sizeof d->supervise_path, config->supervise_path));
-    d->loop = loop;
-    d->config = *config;
-    d->config.supervise_path = d->supervise_path;
-    d->program = *program;
-    return d;
-}
 
 void deploy_word(struct allowed_program *program, const char *format, ...)
 {
@@ -52,13 +32,6 @@ void deploy_word(struct allowed_program *program, const char *format, ...)
     va_end(args);
 }
 
-void deploy_command_destroy(struct deploy_command *d)
-{
-    ASSERT(d->running == NULL);
-    explicit_bzero(d, sizeof *d);
-    free(d);
-}
-
 /* A step's result has room for DETAIL_MAX_BYTES: the reason must not be what is cut off. */
 static void on_child(void *ctx, const struct child_result *result, const struct error *err)
 {
@@ -67,11 +40,10 @@ static void on_child(void *ctx, const struct child_result *result, const struct 
     const char *between = err != NULL ? "; it said: " : ": ", *silent = err != NULL ? "" : " without a word";
     char said[DETAIL_MAX_BYTES];
 
-    d->running = NULL;
     if (err != NULL)
         error_set(&failed, err->status, "%.100s", err->text);
     else if (result->exit_code != 0)
-        error_set(&failed, STATUS_FAILED, "%.80s: exit code %d", d->program.run[0], result->exit_code);
+        error_set(&failed, STATUS_FAILED, "%.80s: exit code %d", d->path, result->exit_code);
     if (failed.status != STATUS_OK) {
         child_last_words(result, said, sizeof said - strlen(failed.text) - strlen(between));
         if (d->hides_output && said[0] != '\0')
@@ -80,12 +52,14 @@ static void on_child(void *ctx, const struct child_result *result, const struct 
             text_add(failed.text, sizeof failed.text, "%s%s", said[0] != '\0' ? between : silent, said);
     }
     d->done(d->ctx, error_or_null(&failed));
+    free(d);
 }
 
-static void deploy_begin(void *self, const struct deploy_request *request, deploy_cb done, void *ctx)
+struct child *deploy_command_begin(uv_loop_t *loop, const struct child_config *config,
+                                   const struct allowed_program *program, const struct deploy_request *request,
+                                   deploy_cb done, void *ctx)
 {
-    struct deploy_command *d = self;
-    const struct allowed_program *program = &d->program;
+    struct deploy_command *d = calloc(1, sizeof *d);
     char service[128], site[128], epoch[48], operation[48], argument[160];
     const char *argv[ALLOWED_WORDS_MAX + 1] = { NULL };
     const char *env[VARIABLES_OF_OURS + ALLOWED_WORDS_MAX + 1] = { service, site, epoch, operation, argument };
@@ -96,7 +70,7 @@ static void deploy_begin(void *self, const struct deploy_request *request, deplo
                                  .last_line = program->show_output ? request->output : NULL,
                                  .last_line_bytes = OUTPUT_MAX_BYTES };
 
-    ASSERT(d->running == NULL);
+    ASSERT(d != NULL);
     for (uint32_t i = 0; i < program->word_count; i++)
         argv[i] = program->run[i];
     for (uint32_t i = 0; i < program->variable_count; i++)
@@ -106,20 +80,7 @@ static void deploy_begin(void *self, const struct deploy_request *request, deplo
     (void)snprintf(epoch, sizeof epoch, "COORD_EPOCH=%" PRIu64, request->epoch);
     (void)snprintf(operation, sizeof operation, "COORD_OPERATION=%" PRIu64, request->operation);
     (void)snprintf(argument, sizeof argument, "COORD_ARGUMENT=%s", request->argument != NULL ? request->argument : "");
-    d->hides_output = request->hides_output;
-    d->done = done;
-    d->ctx = ctx;
-    d->running = child_begin(d->loop, &d->config, &run, on_child, d);
+    *d = (struct deploy_command){ .hides_output = request->hides_output, .done = done, .ctx = ctx };
+    text_set(d->path, sizeof d->path, "%s", program->run[0]);
+    return child_begin(loop, config, &run, on_child, d);
 }
-
-static void deploy_cancel(void *self)
-{
-    struct deploy_command *d = self;
-
-    if (d->running != NULL)
-        child_cancel(d->running);
-}
-
-const struct deploy_method deploy_command_method = { .name = "command",
-                                                     .begin = deploy_begin,
-                                                     .cancel = deploy_cancel };

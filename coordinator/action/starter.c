@@ -25,7 +25,7 @@ struct starter {
     int64_t written_out_us;    /* since when the server has only waited to exit; 0: it does not */
     struct data_dir_job *look; /* at most one of these three is under way */
     struct preload *preload;
-    struct deploy_command *program;
+    struct child *program;
     int64_t t0_us;
     char said[ERROR_TEXT_MAX]; /* the reason that not_started() logged last; "": none */
     void (*closed)(void *ctx); /* NULL: not closing */
@@ -71,7 +71,6 @@ static void on_started(void *ctx, const struct error *err)
     struct starter *s = ctx;
     int64_t ms = (clock_now_us() - s->t0_us) / 1000;
 
-    deploy_command_destroy(s->program);
     s->program = NULL;
     if (ends(s))
         return;
@@ -107,8 +106,7 @@ static void on_preload(void *ctx, bool preloaded, const struct error *err)
         log_event(LOG_LEVEL_WARNING, "server_starts", "service=%s role=%s program=%s", s->config.service,
                   s->primary ? "primary" : "standby", s->config.program->name);
     s->t0_us = request.t0_us;
-    s->program = deploy_command_create(s->config.loop, &s->config.child, s->config.program);
-    deploy_command_method.begin(s->program, &request, on_started, s);
+    s->program = deploy_command_begin(s->config.loop, &s->config.child, s->config.program, &request, on_started, s);
 }
 
 static void look(struct starter *s, enum data_dir_action action);
@@ -190,7 +188,7 @@ void starter_close(struct starter *s, void (*closed)(void *ctx), void *ctx)
     if (s->preload != NULL)
         preload_cancel(s->preload);
     else if (s->program != NULL)
-        deploy_command_method.cancel(s->program);
+        child_cancel(s->program);
     else
         (void)ends(s);
 }

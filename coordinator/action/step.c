@@ -16,7 +16,7 @@
 struct step_work {
     struct step_pause pause; /* at most one of these four is under way */
     struct http *http;
-    struct deploy_command *program;
+    struct child *program;
     struct pg *pg;
     step_http_cb on_http;
     step_program_cb on_program;
@@ -285,7 +285,6 @@ static void on_program(void *ctx, const struct error *err)
 {
     struct attempt *a = ctx;
 
-    deploy_command_destroy(a->work->program);
     a->work->program = NULL;
     a->work->on_program(a, err);
 }
@@ -307,8 +306,7 @@ void step_program(struct attempt *a, const struct allowed_program *program, bool
     if (request.deadline_ms > 2 * a->env->child.grace_ms)
         request.deadline_ms -= a->env->child.grace_ms;
     work_of(a)->on_program = then;
-    a->work->program = deploy_command_create(a->env->loop, &a->env->child, program);
-    deploy_command_method.begin(a->work->program, &request, on_program, a);
+    a->work->program = deploy_command_begin(a->env->loop, &a->env->child, program, &request, on_program, a);
 }
 
 static void on_query(void *ctx, const struct pg_result *result, const struct error *err)
@@ -353,7 +351,7 @@ void step_cancel(struct attempt *a)
     if (w->http != NULL)
         http_cancel(w->http);
     else if (w->program != NULL)
-        deploy_command_method.cancel(w->program);
+        child_cancel(w->program);
     else if (w->pg != NULL)
         pg_cancel(w->pg);
     else if (step_pause_stop(&w->pause))

@@ -30,40 +30,39 @@ static void on_done(void *ctx, const struct error *err)
     last = err != NULL ? *err : ERROR_NONE;
 }
 
-static void begin(struct deploy_command **d, const char *script, const char *argument, uint32_t deadline_ms)
+static struct child *begin(const char *script, const char *argument, uint32_t deadline_ms)
 {
     static struct allowed_program program;
     const char *words[] = { "/bin/sh", "-c", script, "appctl", argument };
     struct deploy_request request = {
         .service = "app", .site = "site-b", .epoch = 7, .operation = 41, .deadline_ms = deadline_ms
     };
+    struct child *child;
 
     calls = 0;
     program = (struct allowed_program){ .word_count = 5, .variable_count = 1, .environment = { "MINE=listed" } };
     for (unsigned i = 0; i < program.word_count; i++)
         assert_true(text_copy(program.run[i], sizeof program.run[i], words[i]));
-    *d = deploy_command_create(&loop, &config, &program);
     request.t0_us = clock_now_us();
-    deploy_command_method.begin(*d, &request, on_done, NULL);
+    child = deploy_command_begin(&loop, &config, &program, &request, on_done, NULL);
     assert_int_equal(calls, 0);
+    return child;
 }
 
-static void finish(struct deploy_command *d)
+static void finish(void)
 {
     assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
     assert_int_equal(calls, 1);
-    deploy_command_destroy(d);
 }
 
 static void the_program_learns_what_is_listed_and_service_site_epoch_and_operation(void **state)
 {
     char path[] = "/tmp/test-deploy-XXXXXX", text[128] = "";
-    struct deploy_command *d;
     int fd = mkstemp(path);
 
     (void)state;
-    begin(&d, "echo $COORD_SERVICE $COORD_SITE $COORD_EPOCH $COORD_OPERATION $MINE > $1", path, WAIT_MS);
-    finish(d);
+    begin("echo $COORD_SERVICE $COORD_SITE $COORD_EPOCH $COORD_OPERATION $MINE > $1", path, WAIT_MS);
+    finish();
     assert_int_equal(last.status, STATUS_OK);
     assert_true(read(fd, text, sizeof text - 1) > 0);
     assert_string_equal(text, "app site-b 7 41 listed\n");
@@ -82,48 +81,44 @@ static void the_last_line_is_shown_only_where_the_host_allows_it(void **state)
         const struct deploy_request request = {
             .service = "app", .site = "site-b", .t0_us = clock_now_us(), .deadline_ms = WAIT_MS, .output = output
         };
-        struct deploy_command *d;
 
         calls = 0;
         program.show_output = allowed;
-        d = deploy_command_create(&loop, &config, &program);
-        deploy_command_method.begin(d, &request, on_done, NULL);
-        finish(d);
+        (void)deploy_command_begin(&loop, &config, &program, &request, on_done, NULL);
+        finish();
         assert_string_equal(output, allowed ? "20 of 30" : "");
     }
 }
 
 static void a_failure_carries_the_exit_code_and_the_last_words(void **state)
 {
-    struct deploy_command *d;
-
     (void)state;
-    begin(&d, "echo starting; echo 'no such\n  image: app:9' >&2; exit 3", "", WAIT_MS);
-    finish(d);
+    begin("echo starting; echo 'no such\n  image: app:9' >&2; exit 3", "", WAIT_MS);
+    finish();
     assert_int_equal(last.status, STATUS_FAILED);
     assert_string_equal(last.text, "/bin/sh: exit code 3: no such image: app:9");
-    begin(&d, "i=0; while [ $i -lt 300 ]; do echo line $i; i=$((i+1)); done; exit 1", "", WAIT_MS);
-    finish(d);
+    begin("i=0; while [ $i -lt 300 ]; do echo line $i; i=$((i+1)); done; exit 1", "", WAIT_MS);
+    finish();
     assert_non_null(strstr(last.text, "line 299"));
     assert_null(strstr(last.text, "line 100 "));
-    begin(&d, "exit 1", "", WAIT_MS);
-    finish(d);
+    begin("exit 1", "", WAIT_MS);
+    finish();
     assert_string_equal(last.text, "/bin/sh: exit code 1 without a word");
 }
 
 static void the_deadline_and_a_cancel_end_it(void **state)
 {
-    struct deploy_command *d;
+    struct child *child;
 
     (void)state;
-    begin(&d, "echo waiting for the image; sleep 600", "", 1000);
-    finish(d);
+    begin("echo waiting for the image; sleep 600", "", 1000);
+    finish();
     assert_int_equal(last.status, STATUS_TIMED_OUT);
     assert_non_null(strstr(last.text, "waiting for the image"));
-    begin(&d, "sleep 600", "", WAIT_MS);
-    deploy_command_method.cancel(d);
-    deploy_command_method.cancel(d);
-    finish(d);
+    child = begin("sleep 600", "", WAIT_MS);
+    child_cancel(child);
+    child_cancel(child);
+    finish();
     assert_int_equal(last.status, STATUS_CANCELED);
     calls = 0;
 }
