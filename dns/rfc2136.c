@@ -12,7 +12,6 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "dns/dns_exchange.h"
-#include "dns/sentinel.h"
 #include "io/clock.h"
 
 #define ATTEMPT_MS_DEFAULT 1000
@@ -20,7 +19,7 @@
 #define SILENCES_MAX 2 /* at one server */
 #define ROUND_PAUSE_MS 50
 
-enum phase { PHASE_IDLE, PHASE_RESOLVE, PHASE_SENTINEL, PHASE_ADDRESS, PHASE_UPDATE, PHASE_PAUSE, PHASE_OVER };
+enum phase { PHASE_RESOLVE, PHASE_SENTINEL, PHASE_ADDRESS, PHASE_UPDATE, PHASE_PAUSE, PHASE_OVER };
 
 struct server {
     char text[80];
@@ -35,9 +34,7 @@ struct rfc2136 {
     size_t server_count;
     struct tsig_key key;
     uint32_t attempt_ms;
-    uv_timer_t deadline_timer, pause_timer;
-    int open_handles;
-    /* The publish under way. */
+    uv_timer_t timer; /* of the deadline, or of the pause while that ends sooner */
     enum phase phase;
     char zone[DNS_NAME_MAX], name[DNS_NAME_MAX], sentinel_name[DNS_NAME_MAX];
     enum dns_type type;
@@ -50,14 +47,12 @@ struct rfc2136 {
     size_t server; /* index */
     struct sockaddr_storage server_address;
     int rounds, silences;
-    bool updated; /* this server has taken an update of ours, or may have: it has not said */
     bool unknown; /* an update went out and its fate was not heard */
     bool sentinel_seen, sentinel_ours, sentinel_only, remove;
     char seen[DNS_WIRE_VALUE_MAX];
-    struct dns_published result;
     struct error server_err; /* of the last server that failed, for the text */
     struct error err;
-    dns_cb done;
+    rfc2136_cb done;
     void *ctx;
 };
 
@@ -68,40 +63,31 @@ static const struct server *server_now(const struct rfc2136 *r)
     return &r->servers[r->server];
 }
 
+static void on_closed(uv_handle_t *timer)
+{
+    struct rfc2136 *r = timer->data;
+
+    r->done(r->ctx, r->err.status == STATUS_OK ? server_now(r)->text : NULL, error_or_null(&r->err));
+    tsig_key_wipe(&r->key);
+    free(r);
+}
+
+/* Ends the publish with `err`, which is OK for a success. */
 static void finish(struct rfc2136 *r)
 {
-    if (r->resolving != NULL || r->exchange != NULL)
-        return; /* its end continues */
-    (void)uv_timer_stop(&r->deadline_timer);
-    (void)uv_timer_stop(&r->pause_timer);
-    r->phase = PHASE_IDLE;
-    r->done(r->ctx, r->err.status == STATUS_OK ? &r->result : NULL, error_or_null(&r->err));
-}
-
-/* The end, from the outside: deadline or cancel. */
-static void abandon(struct rfc2136 *r)
-{
     r->phase = PHASE_OVER;
+    (void)uv_timer_stop(&r->timer);
     if (r->resolving != NULL)
-        resolve_cancel(r->resolving);
-    if (r->exchange != NULL)
-        dns_exchange_cancel(r->exchange);
-    finish(r);
-}
-
-static void succeed(struct rfc2136 *r)
-{
-    r->phase = PHASE_OVER;
-    r->err = ERROR_NONE;
-    r->result.changed = r->updated;
-    (void)text_copy(r->result.server, sizeof r->result.server, server_now(r)->text);
-    finish(r);
+        resolve_cancel(r->resolving); /* on_resolved continues */
+    else if (r->exchange != NULL)
+        dns_exchange_cancel(r->exchange); /* on_reply continues */
+    else
+        uv_close((uv_handle_t *)&r->timer, on_closed);
 }
 
 /* Another actor's right: no other server is asked. */
 static void refuse(struct rfc2136 *r, const char *why)
 {
-    r->phase = PHASE_OVER;
     error_set(&r->err, STATUS_REFUSED, "%s at %s: %s", r->sentinel_name, server_now(r)->text, why);
     finish(r);
 }
@@ -112,11 +98,9 @@ static void server_failed(struct rfc2136 *r)
     if (r->server + 1 < r->server_count) {
         r->server++;
         r->rounds = r->silences = 0;
-        r->updated = false;
         step(r, PHASE_RESOLVE);
         return;
     }
-    r->phase = PHASE_OVER;
     error_set(&r->err, r->unknown ? STATUS_UNKNOWN : r->server_err.status, "%.80s could not be published: %.280s",
               r->name, r->server_err.text);
     finish(r);
@@ -201,7 +185,7 @@ static void on_sentinel(struct rfc2136 *r, const struct dns_reply *reply)
     }
     if (reply->record_count == 0) {
         if (r->remove)
-            succeed(r);
+            finish(r);
         else
             step(r, PHASE_UPDATE);
         return;
@@ -220,26 +204,17 @@ static void on_address(struct rfc2136 *r, const struct dns_reply *reply)
 
     if (reply->record_count == 1 && !reply->records_cut && record->type == r->type &&
         strcmp(record->value, r->address) == 0 && record->ttl_s == r->ttl_s)
-        succeed(r);
+        finish(r);
     else
         step(r, PHASE_UPDATE);
-}
-
-/* Noted before the next look, which finds our own sentinel and no trace of what stood there. */
-static void note_update(struct rfc2136 *r)
-{
-    r->updated = true;
-    if (r->result.previous[0] == '\0' && r->sentinel_seen && !r->sentinel_ours)
-        (void)text_copy(r->result.previous, sizeof r->result.previous, r->seen);
 }
 
 static void on_update(struct rfc2136 *r, const struct dns_reply *reply)
 {
     switch (reply->rcode) {
     case DNS_NOERROR:
-        note_update(r);
         if (r->sentinel_only) {
-            succeed(r);
+            finish(r);
             return;
         }
         round_again(r, "accepts the update but does not show it; is there a CNAME at the name, or is it a secondary?");
@@ -275,10 +250,8 @@ static void on_update(struct rfc2136 *r, const struct dns_reply *reply)
 static void on_silence(struct rfc2136 *r, const struct error *err)
 {
     r->server_err = *err;
-    if (r->phase == PHASE_UPDATE && err->status != STATUS_UNREACHABLE) {
+    if (r->phase == PHASE_UPDATE && err->status != STATUS_UNREACHABLE)
         r->unknown = true;
-        note_update(r);
-    }
     if (err->status == STATUS_UNREACHABLE || ++r->silences >= SILENCES_MAX)
         server_failed(r);
     else
@@ -340,22 +313,18 @@ static enum status update_build(const struct rfc2136 *r, struct dns_message *out
 static void ask(struct rfc2136 *r)
 {
     struct dns_message message;
-    struct error err = ERROR_NONE;
     enum status status;
 
     if (r->phase == PHASE_SENTINEL)
-        status = dns_wire_query(&message, r->sentinel_name, DNS_TYPE_TXT, &r->key, &err);
+        status = dns_wire_query(&message, r->sentinel_name, DNS_TYPE_TXT, &r->key, &r->err);
     else if (r->phase == PHASE_ADDRESS)
-        status = dns_wire_query(&message, r->name, r->type, &r->key, &err);
+        status = dns_wire_query(&message, r->name, r->type, &r->key, &r->err);
     else
-        status = update_build(r, &message, &err);
-    if (status != STATUS_OK) {
-        r->err = err;
-        r->phase = PHASE_OVER;
+        status = update_build(r, &message, &r->err);
+    if (status != STATUS_OK)
         finish(r);
-        return;
-    }
-    r->exchange = dns_exchange_begin(r->loop, &r->server_address, &message, &r->key, r->attempt_ms, on_reply, r);
+    else
+        r->exchange = dns_exchange_begin(r->loop, &r->server_address, &message, &r->key, r->attempt_ms, on_reply, r);
 }
 
 static void on_resolved(void *ctx, const struct resolve_result *result, const struct error *err)
@@ -375,175 +344,122 @@ static void on_resolved(void *ctx, const struct resolve_result *result, const st
     }
 }
 
-static void on_pause_over(uv_timer_t *timer)
-{
-    step(timer->data, PHASE_SENTINEL);
-}
-
-static void step(struct rfc2136 *r, enum phase phase)
-{
-    r->phase = phase;
-    switch (phase) {
-    case PHASE_RESOLVE:
-        r->resolving = resolve_begin(r->resolver, server_now(r)->host, r->attempt_ms, on_resolved, r);
-        return; /* on_resolved continues */
-    case PHASE_SENTINEL:
-    case PHASE_ADDRESS:
-    case PHASE_UPDATE:
-        ask(r);
-        return; /* on_reply continues */
-    case PHASE_PAUSE:
-        ASSERT(uv_timer_start(&r->pause_timer, on_pause_over, ROUND_PAUSE_MS, 0) == 0);
-        return; /* on_pause_over continues */
-    case PHASE_IDLE:
-    case PHASE_OVER:
-        break;
-    }
-    check_failed("the end has functions of its own", __FILE__, __LINE__);
-}
-
 static void on_deadline(uv_timer_t *timer)
 {
     struct rfc2136 *r = timer->data;
 
-    if (r->phase == PHASE_OVER && r->err.status != STATUS_OK) {
-        finish(r); /* refused by begin: its error comes from here, later than begin */
-        return;
-    }
     error_set(&r->err, r->unknown || r->phase == PHASE_UPDATE ? STATUS_UNKNOWN : STATUS_TIMED_OUT,
               "%.80s was not confirmed within %" PRIu32 " ms; last: %.250s", r->name, r->deadline_ms,
               r->server_err.text[0] != '\0' ? r->server_err.text : server_now(r)->text);
-    abandon(r);
+    finish(r);
+}
+
+static void on_pause_over(uv_timer_t *timer)
+{
+    struct rfc2136 *r = timer->data;
+
+    ASSERT(uv_timer_start(timer, on_deadline, clock_left_ms(r->t0_us, r->deadline_ms), 0) == 0);
+    step(r, PHASE_SENTINEL);
+}
+
+static void step(struct rfc2136 *r, enum phase phase)
+{
+    ASSERT(phase != PHASE_OVER);
+    r->phase = phase;
+    if (phase == PHASE_RESOLVE)
+        r->resolving = resolve_begin(r->resolver, server_now(r)->host, r->attempt_ms, on_resolved, r);
+    else if (phase != PHASE_PAUSE)
+        ask(r);                                                        /* on_reply continues */
+    else if (clock_left_ms(r->t0_us, r->deadline_ms) > ROUND_PAUSE_MS) /* else on_deadline continues */
+        ASSERT(uv_timer_start(&r->timer, on_pause_over, ROUND_PAUSE_MS, 0) == 0);
 }
 
 /* ---- the request ---- */
 
-static enum status name_set(char *out, const char *name, struct error *err)
+static size_t length_without_dot(const char *name)
 {
     size_t length = strlen(name);
 
-    if (length > 0 && name[length - 1] == '.')
-        length--;
+    return length > 0 && name[length - 1] == '.' ? length - 1 : length;
+}
+
+enum status rfc2136_check_zone(const char *name, const char *zone, struct error *err)
+{
+    size_t n = length_without_dot(name), z = length_without_dot(zone);
+
+    if (n >= z && strncasecmp(name + (n - z), zone, z) == 0 && (n == z || name[n - z - 1] == '.'))
+        return STATUS_OK;
+    return error_set(err, STATUS_INVALID, "name %.100s is not in zone %.100s", name, zone);
+}
+
+static enum status name_set(char *out, const char *name, struct error *err)
+{
+    size_t length = length_without_dot(name);
+
     if (length == 0 || length + sizeof SENTINEL_LABEL >= DNS_NAME_MAX)
         return error_set(err, STATUS_INVALID, "'%.100s' cannot be published: empty or too long", name);
-    memset(out, 0, DNS_NAME_MAX);
-    memcpy(out, name, length);
+    (void)snprintf(out, DNS_NAME_MAX, "%.*s", (int)length, name);
     return STATUS_OK;
 }
 
-static enum status request_take(struct rfc2136 *r, const struct dns_publish *request)
+static enum status request_take(struct rfc2136 *r, const struct rfc2136_request *request)
 {
     struct sockaddr_storage address;
-    size_t name_bytes, zone_bytes;
 
+    if (request->server_count == 0 || request->server_count > RFC2136_SERVERS_MAX)
+        return error_set(&r->err, STATUS_INVALID, "rfc2136: %zu servers; 1 to %d are possible", request->server_count,
+                         RFC2136_SERVERS_MAX);
+    for (size_t i = 0; i < request->server_count; i++) {
+        struct server *server = &r->servers[i];
+
+        (void)snprintf(server->text, sizeof server->text, "%.79s", request->servers[i]);
+        if (address_split(request->servers[i], 53, server->host, &server->port, &r->err) != STATUS_OK)
+            return STATUS_INVALID;
+    }
     if (name_set(r->zone, request->zone, &r->err) != STATUS_OK ||
-        name_set(r->name, request->name, &r->err) != STATUS_OK)
+        name_set(r->name, request->name, &r->err) != STATUS_OK ||
+        rfc2136_check_zone(request->name, request->zone, &r->err) != STATUS_OK)
         return STATUS_INVALID;
-    name_bytes = strlen(r->name);
-    zone_bytes = strlen(r->zone);
-    if (name_bytes < zone_bytes || strcasecmp(r->name + name_bytes - zone_bytes, r->zone) != 0 ||
-        (name_bytes > zone_bytes && r->name[name_bytes - zone_bytes - 1] != '.'))
-        return error_set(&r->err, STATUS_INVALID, "%.100s is not inside zone %.100s", r->name, r->zone);
     (void)snprintf(r->sentinel_name, sizeof r->sentinel_name, SENTINEL_LABEL "%.240s", r->name);
     if (!address_parse(request->address, 0, &address))
         return error_set(&r->err, STATUS_INVALID, "'%.100s' is no numeric address to publish for %.100s",
                          request->address, r->name);
     r->type = address.ss_family == AF_INET6 ? DNS_TYPE_AAAA : DNS_TYPE_A;
     (void)address_text(&address, false, r->address, sizeof r->address);
-    r->ttl_s = request->ttl_s;
-    r->sentinel_only = request->sentinel_only;
-    r->remove = request->remove;
-    r->t0_us = request->t0_us;
-    r->deadline_ms = request->deadline_ms;
     return sentinel_set(&r->wanted, request->epoch, request->service, request->site, &r->err);
 }
 
-static void publish_begin(void *self, const struct dns_publish *request, dns_cb done, void *ctx)
+struct rfc2136 *rfc2136_begin(uv_loop_t *loop, struct resolver *resolver, const struct rfc2136_request *request,
+                              rfc2136_cb done, void *ctx)
 {
-    struct rfc2136 *r = self;
+    struct rfc2136 *r = malloc(sizeof *r);
 
-    ASSERT(r->phase == PHASE_IDLE);
-    r->done = done;
-    r->ctx = ctx;
-    r->err = r->server_err = ERROR_NONE;
-    r->result = (struct dns_published){ .changed = false };
-    r->server = 0;
-    r->rounds = r->silences = 0;
-    r->updated = r->unknown = false;
-    if (request_take(r, request) != STATUS_OK) {
-        r->phase = PHASE_OVER;
-        ASSERT(uv_timer_start(&r->deadline_timer, on_deadline, 0, 0) == 0);
-        return; /* on_deadline continues */
-    }
-    ASSERT(uv_timer_start(&r->deadline_timer, on_deadline, clock_left_ms(r->t0_us, r->deadline_ms), 0) == 0);
-    step(r, PHASE_RESOLVE);
-}
-
-static void publish_cancel(void *self)
-{
-    struct rfc2136 *r = self;
-
-    if (r->phase == PHASE_IDLE)
-        return;
-    error_set(&r->err, STATUS_CANCELED, "%.100s: canceled", r->name);
-    r->phase = PHASE_OVER;
-    if (r->resolving != NULL)
-        resolve_cancel(r->resolving);
-    else if (r->exchange != NULL)
-        dns_exchange_cancel(r->exchange);
-    else
-        ASSERT(uv_timer_start(&r->deadline_timer, on_deadline, 0, 0) == 0); /* `done` comes later than cancel */
-    (void)uv_timer_stop(&r->pause_timer);
-}
-
-const struct dns_method dns_rfc2136 = { .name = "rfc2136", .begin = publish_begin, .cancel = publish_cancel };
-
-/* ---- life ---- */
-
-enum status rfc2136_create(uv_loop_t *loop, struct resolver *resolver, const struct rfc2136_config *config,
-                           struct rfc2136 **out, struct error *err)
-{
-    struct rfc2136 *r;
-
-    if (config->server_count == 0 || config->server_count > RFC2136_SERVERS_MAX)
-        return error_set(err, STATUS_INVALID, "rfc2136: %zu servers; 1 to %d are possible", config->server_count,
-                         RFC2136_SERVERS_MAX);
-    r = calloc(1, sizeof *r);
     ASSERT(r != NULL);
-    for (size_t i = 0; i < config->server_count; i++) {
-        struct server *server = &r->servers[i];
-        (void)snprintf(server->text, sizeof server->text, "%.79s", config->servers[i]);
-        if (address_split(config->servers[i], 53, server->host, &server->port, err) != STATUS_OK) {
-            free(r);
-            return STATUS_INVALID;
-        }
-    }
-    r->server_count = config->server_count;
-    r->loop = loop;
-    r->resolver = resolver;
-    r->key = config->key;
-    r->attempt_ms = config->attempt_ms != 0 ? config->attempt_ms : ATTEMPT_MS_DEFAULT;
-    ASSERT(uv_timer_init(loop, &r->deadline_timer) == 0);
-    ASSERT(uv_timer_init(loop, &r->pause_timer) == 0);
-    r->deadline_timer.data = r->pause_timer.data = r;
-    r->open_handles = 2;
-    *out = r;
-    return STATUS_OK;
+    *r = (struct rfc2136){ .loop = loop,
+                           .resolver = resolver,
+                           .server_count = request->server_count,
+                           .attempt_ms = request->attempt_ms != 0 ? request->attempt_ms : ATTEMPT_MS_DEFAULT,
+                           .ttl_s = request->ttl_s,
+                           .deadline_ms = request->deadline_ms,
+                           .t0_us = clock_now_us(),
+                           .sentinel_only = request->sentinel_only,
+                           .remove = request->remove,
+                           .done = done,
+                           .ctx = ctx };
+    r->key = *request->key;
+    ASSERT(uv_timer_init(loop, &r->timer) == 0);
+    r->timer.data = r;
+    ASSERT(uv_timer_start(&r->timer, on_deadline, r->deadline_ms, 0) == 0);
+    if (request_take(r, request) == STATUS_OK)
+        step(r, PHASE_RESOLVE);
+    else
+        finish(r);
+    return r;
 }
 
-static void on_handle_closed(uv_handle_t *handle)
+void rfc2136_cancel(struct rfc2136 *r)
 {
-    struct rfc2136 *r = handle->data;
-
-    if (--r->open_handles > 0)
-        return;
-    tsig_key_wipe(&r->key);
-    free(r);
-}
-
-void rfc2136_destroy(struct rfc2136 *r)
-{
-    ASSERT(r->phase == PHASE_IDLE);
-    uv_close((uv_handle_t *)&r->deadline_timer, on_handle_closed);
-    uv_close((uv_handle_t *)&r->pause_timer, on_handle_closed);
+    error_set(&r->err, STATUS_CANCELED, "%.100s: canceled", r->name);
+    if (r->phase != PHASE_OVER)
+        finish(r);
 }

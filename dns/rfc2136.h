@@ -14,27 +14,43 @@
 #include <stddef.h>
 #include <uv.h>
 
-#include "dns/dns_method.h"
+#include "dns/sentinel.h"
 #include "dns/tsig_key.h"
 #include "io/resolve.h"
 
 #define RFC2136_SERVERS_MAX 4
 
-struct rfc2136_config {
-    const char *const *servers; /* "host", "host:port", "[v6]:port"; tried in this order */
+struct rfc2136_request {
+    const char *servers[RFC2136_SERVERS_MAX]; /* "host", "host:port", "[v6]:port"; tried in this order */
     size_t server_count;
-    struct tsig_key key;
+    const struct tsig_key *key;
+    const char *zone;    /* "example.test" */
+    const char *name;    /* "app.example.test", inside the zone; a final dot makes no difference */
+    const char *address; /* numeric: a v4 address becomes an A record, a v6 address AAAA */
+    uint32_t ttl_s;
+    bool sentinel_only; /* to prove the right to write: the sentinel is written as it stands, or made */
+    bool remove;        /* address and sentinel are deleted; without a sentinel nothing is */
+    epoch_t epoch;
+    const char *service;
+    const char *site;
     uint32_t attempt_ms; /* how long one server's answer is waited for; 0 = 1000 */
+    uint32_t deadline_ms;
 };
 
-struct rfc2136; /* the `self` of dns_rfc2136 */
+struct rfc2136; /* one publish; frees itself, and wipes its key, after `done` */
 
-extern const struct dns_method dns_rfc2136;
+/* `server` is the authority that confirmed; NULL unless `err` is. STATUS_REFUSED: a newer epoch stands there, we were deposed, or the name is another
+ * service's; STATUS_UNKNOWN: the change may or may not have happened (publish again, it is idempotent); STATUS_TIMED_OUT, STATUS_UNREACHABLE:
+ * nothing was changed; STATUS_FAILED: the text says what to check at the server; STATUS_INVALID; STATUS_CANCELED. */
+typedef void (*rfc2136_cb)(void *ctx, const char *server, const struct error *err);
 
-/* Copies `config`; borrows `loop` and `resolver`. STATUS_INVALID names the wrong server. */
-enum status rfc2136_create(uv_loop_t *loop, struct resolver *resolver, const struct rfc2136_config *config,
-                           struct rfc2136 **out, struct error *err);
-/* No publish is under way. Wipes the key; the memory goes with the loop's next turn. */
-void rfc2136_destroy(struct rfc2136 *r);
+/* Copies `request` with its key and texts. `done` fires exactly once, later. Never NULL. */
+struct rfc2136 *rfc2136_begin(uv_loop_t *loop, struct resolver *resolver, const struct rfc2136_request *request,
+                              rfc2136_cb done, void *ctx);
+/* `done` still fires, with STATUS_CANCELED; a change that is already on its way may still happen. */
+void rfc2136_cancel(struct rfc2136 *r);
+
+/* OK when `name` is `zone` or ends in ".zone", without regard to case and final dots; else INVALID. */
+enum status rfc2136_check_zone(const char *name, const char *zone, struct error *err);
 
 #endif

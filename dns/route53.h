@@ -11,7 +11,6 @@
 #include <stdint.h>
 
 #include "base/status.h"
-#include "dns/dns_method.h"
 #include "dns/sentinel.h"
 
 #define ROUTE53_HALF_MAX_BYTES 16000 /* of what a batch deletes, and of what it creates: as much as 30 records */

@@ -10,6 +10,7 @@
 #include "base/limits.h"
 #include "base/status.h"
 
+#define DNS_NAME_MAX 256 /* a full name in text with its NUL */
 #define SENTINEL_LABEL "_coord."
 #define SENTINEL_TEXT_MAX 128
 

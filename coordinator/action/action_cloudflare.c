@@ -15,7 +15,6 @@
 
 #include "action/action.h"
 #include "base/text.h"
-#include "dns/dns_method.h"
 #include "dns/sentinel.h"
 #include "io/http_client.h"
 #include "io/json.h"

@@ -1,24 +1,18 @@
 /* rfc2136: the service's name is pointed at the new site's address by a dynamic update, under the run's epoch: a late duplicate is refused by the authority.
  * The step ends when one authority shows it; whether all do is action/names' question. */
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "action/action.h"
 #include "base/text.h"
 #include "dns/rfc2136.h"
-#include "io/clock.h"
-
-#define SERVERS_MAX 4
-
-_Static_assert(RFC2136_SERVERS_MAX >= SERVERS_MAX, "every server can be used");
 
 struct dns_keys {
     char zone[DNS_NAME_MAX];
     char name[DNS_NAME_MAX];
     uint32_t ttl_s;
     uint8_t server_count;
-    char servers[SERVERS_MAX][ADDRESS_MAX_BYTES];
+    char servers[RFC2136_SERVERS_MAX][ADDRESS_MAX_BYTES];
     char key[NAME_MAX_BYTES];
 };
 
@@ -40,17 +34,11 @@ static const struct field fields[] = {
                   "one line, hmac-sha256:NAME:BASE64."),
 };
 
-/* `name` is `zone` or ends in ".zone", without regard to case and final dots. */
 static enum status sound(const void *at, struct error *err)
 {
     const struct dns_keys *keys = at;
-    size_t n = strlen(keys->name), z = strlen(keys->zone);
 
-    n -= n > 0 && keys->name[n - 1] == '.' ? 1 : 0;
-    z -= z > 0 && keys->zone[z - 1] == '.' ? 1 : 0;
-    if (n >= z && strncasecmp(keys->name + (n - z), keys->zone, z) == 0 && (n == z || keys->name[n - z - 1] == '.'))
-        return STATUS_OK;
-    return error_set(err, STATUS_INVALID, "name %.100s is not in zone %.100s", keys->name, keys->zone);
+    return rfc2136_check_zone(keys->name, keys->zone, err);
 }
 
 static const struct record record = { .name = "rfc2136",
@@ -59,13 +47,6 @@ static const struct record record = { .name = "rfc2136",
                                       .sound = sound,
                                       .needs_address = true };
 
-struct dns_step {
-    struct attempt *a;
-    const struct dns_keys *keys;
-    const char *address; /* of the new site */
-    struct rfc2136 *method;
-};
-
 static bool ready(const void *with, const struct site_config *here, const struct allowed *allowed,
                   struct allowed_lack *lack)
 {
@@ -73,84 +54,66 @@ static bool ready(const void *with, const struct site_config *here, const struct
            allowed_secret(allowed, ((const struct dns_keys *)with)->key, NULL, lack) != NULL;
 }
 
-static void on_published(void *ctx, const struct dns_published *result, const struct error *err)
+static void on_published(void *ctx, const char *server, const struct error *err)
 {
-    struct dns_step *d = ctx;
-    struct attempt *a = d->a;
+    struct attempt *a = ctx;
+    const struct dns_keys *keys = a->with;
 
     if (err != NULL)
-        step_failed(a, "%s", err->text);
+        step_end_failed(a, "%s", err->text);
     else if (step_removes(a))
-        step_ok(a, STEP_NAME_REMOVED, d->keys->name);
+        step_end_ok(a, STEP_NAME_REMOVED, keys->name);
     else if (step_sentinel_only(a))
-        step_ok(a, STEP_SENTINEL_WRITTEN, d->keys->name);
+        step_end_ok(a, STEP_SENTINEL_WRITTEN, keys->name);
     else
-        step_ok(a, "%.60s is %.40s at %.60s, epoch %" PRIu64 ", ttl %" PRIu32, d->keys->name, d->address,
-                result->server, a->epoch, d->keys->ttl_s);
-    rfc2136_destroy(d->method);
-    free(d);
-    attempt_end(a);
+        step_end_ok(a, "%.60s is %.40s at %.60s, epoch %" PRIu64 ", ttl %" PRIu32, keys->name,
+                    service_config_site(&a->config, a->site)->publish_address, server, a->epoch, keys->ttl_s);
 }
 
-static enum status method_create(struct dns_step *d, struct error *err)
+static void publish(struct attempt *a, const char *address, const struct tsig_key *key)
 {
-    const struct attempt *a = d->a;
-    const char *servers[SERVERS_MAX];
-    struct rfc2136_config config = { .servers = servers, .server_count = d->keys->server_count };
-    struct allowed_lack lack;
-    const char *key = allowed_secret(a->env->allowed, d->keys->key, NULL, &lack);
-    enum status status;
+    const struct dns_keys *keys = a->with;
+    struct rfc2136_request request = { .server_count = keys->server_count,
+                                       .key = key,
+                                       .zone = keys->zone,
+                                       .name = keys->name,
+                                       .address = address,
+                                       .ttl_s = keys->ttl_s,
+                                       .epoch = a->epoch,
+                                       .service = a->config.name,
+                                       .site = step_sentinel_site(a),
+                                       .sentinel_only = step_sentinel_only(a),
+                                       .remove = step_removes(a),
+                                       .deadline_ms = step_left_ms(a) };
 
-    if (key == NULL)
-        return error_set(err, STATUS_NOT_FOUND, "%s: %s", lack.what, lack.fix);
-    status = tsig_key_read(key, &config.key, err);
-    for (unsigned i = 0; i < d->keys->server_count; i++)
-        servers[i] = d->keys->servers[i];
-    if (status == STATUS_OK)
-        status = rfc2136_create(a->env->loop, a->env->resolver, &config, &d->method, err);
-    tsig_key_wipe(&config.key);
-    return status;
+    for (unsigned i = 0; i < keys->server_count; i++)
+        request.servers[i] = keys->servers[i];
+    step_waits(a, "an authority of %.64s to take the update to %s", keys->name, address);
+    a->self = rfc2136_begin(a->env->loop, a->env->resolver, &request, on_published, a);
 }
 
 static void begin(struct attempt *a)
 {
-    const struct site_config *site = step_site(a);
+    const char *address = step_address(a);
+    struct allowed_lack lack;
+    const char *from = allowed_secret(a->env->allowed, ((const struct dns_keys *)a->with)->key, NULL, &lack);
     struct error err = ERROR_NONE;
-    struct dns_publish request;
-    struct dns_step *d;
+    struct tsig_key key;
 
-    if (site == NULL)
+    if (address == NULL)
         return;
-    if (site->publish_address[0] == '\0') {
-        step_end_failed(a, "%s has no `address` in the services file: DNS must know what to point at", a->site_name);
-        return;
-    }
-    d = step_memory(sizeof *d);
-    *d = (struct dns_step){ .a = a, .keys = a->with, .address = site->publish_address };
-    if (method_create(d, &err) != STATUS_OK) {
-        free(d);
+    if (from == NULL)
+        step_end_failed(a, "%s: %s", lack.what, lack.fix);
+    else if (tsig_key_read(from, &key, &err) != STATUS_OK)
         step_end_failed(a, "%s", err.text);
-        return;
-    }
-    a->self = d;
-    request = (struct dns_publish){ .zone = d->keys->zone,
-                                    .name = d->keys->name,
-                                    .address = d->address,
-                                    .ttl_s = d->keys->ttl_s,
-                                    .epoch = a->epoch,
-                                    .service = a->config.name,
-                                    .site = step_sentinel_site(a),
-                                    .sentinel_only = step_sentinel_only(a),
-                                    .remove = step_removes(a),
-                                    .t0_us = clock_now_us(),
-                                    .deadline_ms = step_left_ms(a) };
-    step_waits(a, "an authority of %.64s to take the update to %s", d->keys->name, d->address);
-    dns_rfc2136.begin(d->method, &request, on_published, d);
+    else
+        publish(a, address, &key);
+    tsig_key_wipe(&key);
 }
 
 static void cancel(struct attempt *a)
 {
-    dns_rfc2136.cancel(((struct dns_step *)a->self)->method);
+    rfc2136_cancel(a->self);
 }
 
 static void by_hand(const void *with, const char *address, char *out, size_t capacity_bytes)

@@ -13,7 +13,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "dns/authority_check.h"
-#include "dns/dns_method.h"
+#include "dns/sentinel.h"
 #include "io/clock.h"
 #include "io/json.h"
 #include "io/log.h"

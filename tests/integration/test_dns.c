@@ -1,6 +1,5 @@
 /* rfc2136 and dns_exchange against real Knot and real BIND; dig and nsupdate are the oracles. Each test runs
  * once for each server. */
-#include <inttypes.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -16,7 +15,6 @@
 #include "base/text.h"
 #include "dns/rfc2136.h"
 #include "dns_servers.h"
-#include "io/clock.h"
 #include "script_server.h"
 
 #define WAIT_MS 20000
@@ -29,17 +27,16 @@ static struct dns_server knot, bind_server;
 static struct {
     int calls;
     struct error err;
-    struct dns_published published;
+    char server[80];
 } o;
 
-static void on_published(void *ctx, const struct dns_published *result, const struct error *err)
+static void on_published(void *ctx, const char *server, const struct error *err)
 {
     (void)ctx;
     o.calls++;
-    assert_true((result == NULL) == (err != NULL));
+    assert_true((server == NULL) == (err != NULL));
     o.err = err != NULL ? *err : ERROR_NONE;
-    if (result != NULL)
-        o.published = *result;
+    text_set(o.server, sizeof o.server, "%s", server != NULL ? server : "");
 }
 
 static void run(void)
@@ -50,56 +47,54 @@ static void run(void)
     assert_int_equal(o.calls, 1);
 }
 
-static struct tsig_key key_of(const char *name, const char *secret)
+static struct rfc2136_request request_for(const struct dns_server *s, const char *site, const char *address,
+                                          epoch_t epoch)
 {
+    static const struct tsig_key key = { .algorithm = "hmac-sha256", .name = DNS_KEY_NAME, .secret = DNS_KEY_SECRET };
+
+    return (struct rfc2136_request){ .servers = { s->text },
+                                     .server_count = 1,
+                                     .key = &key,
+                                     .zone = "example.test",
+                                     .name = NAME,
+                                     .address = address,
+                                     .ttl_s = 1,
+                                     .epoch = epoch,
+                                     .service = "app",
+                                     .site = site,
+                                     .attempt_ms =
+                                         1500, /* Knot 3.2 now and then processes an update up to a second late */
+                                     .deadline_ms = WAIT_MS };
+}
+
+static struct rfc2136 *begin(const struct rfc2136_request *request)
+{
+    memset(&o, 0, sizeof o);
+    return rfc2136_begin(&loop, resolver, request, on_published, NULL);
+}
+
+static void publish_request(const struct rfc2136_request *request)
+{
+    (void)begin(request);
+    run();
+}
+
+static void publish(const struct dns_server *s, const char *site, const char *address, epoch_t epoch)
+{
+    struct rfc2136_request request = request_for(s, site, address, epoch);
+
+    publish_request(&request);
+}
+
+static void publish_with_key(const struct dns_server *s, const char *name, const char *secret)
+{
+    struct rfc2136_request request = request_for(s, "site-a", "198.51.100.7", 7);
     struct tsig_key key = { .algorithm = "hmac-sha256" };
 
     strcpy(key.name, name);
     strcpy(key.secret, secret);
-    return key;
-}
-
-/* Knot 3.2 now and then processes an update up to a second late. */
-static uint32_t attempt_ms = 1500;
-
-static struct rfc2136 *method(const char *first, const char *second, const struct tsig_key *key)
-{
-    const char *servers[] = { first, second };
-    struct rfc2136_config config = { .servers = servers,
-                                     .server_count = second != NULL ? 2 : 1,
-                                     .attempt_ms = attempt_ms };
-    struct rfc2136 *r = NULL;
-
-    config.key = key != NULL ? *key : key_of(DNS_KEY_NAME, DNS_KEY_SECRET);
-    assert_int_equal(rfc2136_create(&loop, resolver, &config, &r, NULL), STATUS_OK);
-    return r;
-}
-
-static struct dns_publish request_for(const char *site, const char *address, epoch_t epoch)
-{
-    return (struct dns_publish){ .zone = "example.test",
-                                 .name = NAME,
-                                 .address = address,
-                                 .ttl_s = 1,
-                                 .epoch = epoch,
-                                 .service = "app",
-                                 .site = site,
-                                 .t0_us = clock_now_us(),
-                                 .deadline_ms = WAIT_MS };
-}
-
-static void publish_request(struct rfc2136 *r, const struct dns_publish *request)
-{
-    memset(&o, 0, sizeof o);
-    dns_rfc2136.begin(r, request, on_published, NULL);
-    run();
-}
-
-static void publish(struct rfc2136 *r, const char *site, const char *address, epoch_t epoch)
-{
-    struct dns_publish request = request_for(site, address, epoch);
-
-    publish_request(r, &request);
+    request.key = &key;
+    publish_request(&request);
 }
 
 static void assert_dig(const struct dns_server *s, const char *name, const char *type, const char *expected)
@@ -127,100 +122,82 @@ static void clear(const struct dns_server *s)
 static void a_first_publish_sets_address_and_sentinel(void **state)
 {
     const struct dns_server *s = *state;
-    struct rfc2136 *r = method(s->text, NULL, NULL);
 
     clear(s);
-    publish(r, "site-a", "198.51.100.7", 7);
+    publish(s, "site-a", "198.51.100.7", 7);
     assert_string_equal(o.err.text, "");
-    assert_true(o.published.changed);
-    assert_string_equal(o.published.server, s->text);
-    assert_string_equal(o.published.previous, "");
+    assert_string_equal(o.server, s->text);
     assert_dig(s, NAME, "A", "198.51.100.7");
     assert_dig(s, SENTINEL, "TXT", "\"epoch=7 service=app site=site-a\"");
-    rfc2136_destroy(r);
 }
 
 static void the_same_epoch_again_changes_nothing(void **state)
 {
     const struct dns_server *s = *state;
-    struct rfc2136 *r = method(s->text, NULL, NULL);
     char before[256], after[256];
 
     clear(s);
-    publish(r, "site-a", "198.51.100.7", 7);
+    publish(s, "site-a", "198.51.100.7", 7);
     dig(s, "example.test", "SOA", before, sizeof before);
-    publish(r, "site-a", "198.51.100.7", 7);
+    publish(s, "site-a", "198.51.100.7", 7);
     assert_int_equal(o.err.status, STATUS_OK);
-    assert_false(o.published.changed);
     dig(s, "example.test", "SOA", after, sizeof after);
     assert_string_equal(after, before); /* the serial did not move */
-    rfc2136_destroy(r);
 }
 
 static void a_newer_epoch_moves_the_name(void **state)
 {
     const struct dns_server *s = *state;
-    struct rfc2136 *r = method(s->text, NULL, NULL);
 
     clear(s);
-    publish(r, "site-a", "198.51.100.7", 7);
-    publish(r, "site-b", "203.0.113.9", 8);
+    publish(s, "site-a", "198.51.100.7", 7);
+    publish(s, "site-b", "203.0.113.9", 8);
     assert_int_equal(o.err.status, STATUS_OK);
-    assert_string_equal(o.published.previous, "epoch=7 service=app site=site-a");
     assert_dig(s, NAME, "A", "203.0.113.9");
     assert_dig(s, SENTINEL, "TXT", "\"epoch=8 service=app site=site-b\"");
-    rfc2136_destroy(r);
 }
 
 static void an_older_epoch_is_refused_and_changes_nothing(void **state)
 {
     const struct dns_server *s = *state;
-    struct rfc2136 *r = method(s->text, NULL, NULL);
 
     clear(s);
-    publish(r, "site-b", "203.0.113.9", 8);
-    publish(r, "site-a", "198.51.100.7", 7);
+    publish(s, "site-b", "203.0.113.9", 8);
+    publish(s, "site-a", "198.51.100.7", 7);
     assert_int_equal(o.err.status, STATUS_REFUSED);
     assert_text("epoch 8 of site-b is published; epoch 7 is over");
     assert_dig(s, NAME, "A", "203.0.113.9");
-    publish(r, "site-c", "192.0.2.9", 8); /* the same epoch for two sites cannot be */
+    publish(s, "site-c", "192.0.2.9", 8); /* the same epoch for two sites cannot be */
     assert_int_equal(o.err.status, STATUS_REFUSED);
     assert_dig(s, NAME, "A", "203.0.113.9");
-    rfc2136_destroy(r);
 }
 
 static void an_address_changed_by_hand_is_set_right_again(void **state)
 {
     const struct dns_server *s = *state;
-    struct rfc2136 *r = method(s->text, NULL, NULL);
 
     clear(s);
-    publish(r, "site-a", "198.51.100.7", 7);
+    publish(s, "site-a", "198.51.100.7", 7);
     assert_true(nsupdate(s, "update add " NAME " 60 A 192.0.2.66"));
-    publish(r, "site-a", "198.51.100.7", 7);
+    publish(s, "site-a", "198.51.100.7", 7);
     assert_int_equal(o.err.status, STATUS_OK);
-    assert_true(o.published.changed);
     assert_dig(s, NAME, "A", "198.51.100.7");
-    rfc2136_destroy(r);
 }
 
 static void a_v6_address_becomes_aaaa(void **state)
 {
     const struct dns_server *s = *state;
-    struct rfc2136 *r = method(s->text, NULL, NULL);
 
     clear(s);
-    publish(r, "site-a", "2001:DB8:0::7", 7);
+    publish(s, "site-a", "2001:DB8:0::7", 7);
     assert_int_equal(o.err.status, STATUS_OK);
     assert_dig(s, NAME, "AAAA", "2001:db8::7");
     clear(s);
-    rfc2136_destroy(r);
 }
 
 static void foreign_sentinels_are_refused(void **state)
 {
     const struct dns_server *s = *state;
-    struct rfc2136 *r = method(s->text, NULL, NULL);
     const struct {
         const char *lines, *text;
     } cases[] = {
@@ -234,47 +211,40 @@ static void foreign_sentinels_are_refused(void **state)
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         clear(s);
         assert_true(nsupdate(s, cases[i].lines));
-        publish(r, "site-a", "198.51.100.7", 7);
+        publish(s, "site-a", "198.51.100.7", 7);
         assert_int_equal(o.err.status, STATUS_REFUSED);
         assert_text(cases[i].text);
         assert_dig(s, NAME, "A", "");
     }
     clear(s);
-    rfc2136_destroy(r);
 }
 
 static void of_two_writers_at_once_the_newer_epoch_stays(void **state)
 {
     const struct dns_server *s = *state;
-    struct rfc2136 *old = method(s->text, NULL, NULL), *new = method(s->text, NULL, NULL);
-    struct dns_publish first = request_for("site-a", "198.51.100.7", 7),
-                       second = request_for("site-b", "203.0.113.9", 8);
+    struct rfc2136_request first = request_for(s, "site-a", "198.51.100.7", 7),
+                           second = request_for(s, "site-b", "203.0.113.9", 8);
 
     for (int i = 0; i < 5; i++) {
         clear(s);
-        memset(&o, 0, sizeof o);
-        dns_rfc2136.begin(old, &first, on_published, NULL); /* both read "no sentinel", and both update on that */
-        dns_rfc2136.begin(new, &second, on_published, NULL);
+        (void)begin(&first); /* both read "no sentinel", and both update on that */
+        (void)begin(&second);
         while (o.calls < 2)
             (void)uv_run(&loop, UV_RUN_ONCE);
         assert_dig(s, NAME, "A", "203.0.113.9");
         assert_dig(s, SENTINEL, "TXT", "\"epoch=8 service=app site=site-b\"");
     }
-    rfc2136_destroy(old);
-    rfc2136_destroy(new);
 }
 
 static void a_cname_at_the_name_is_no_success(void **state)
 {
     const struct dns_server *s = *state;
-    struct rfc2136 *r = method(s->text, NULL, NULL);
-    struct dns_publish request = request_for("site-a", "198.51.100.7", 7);
+    struct rfc2136_request request = request_for(s, "site-a", "198.51.100.7", 7);
 
     request.name = "alias.example.test"; /* RFC 2136 3.4.2.2: the server ignores the A beside a CNAME, with NOERROR */
-    publish_request(r, &request);
+    publish_request(&request);
     assert_text("is there a CNAME at the name");
     assert_true(nsupdate(s, "update delete _coord.alias.example.test TXT"));
-    rfc2136_destroy(r);
 }
 
 /* ---- keys and rights ---- */
@@ -296,28 +266,18 @@ static void assert_unknown_key(const char *key)
 static void a_wrong_secret_an_unknown_key_and_a_key_without_right_are_refused_with_the_reason(void **state)
 {
     const struct dns_server *s = *state;
-    const struct tsig_key wrong = key_of(DNS_KEY_NAME, DNS_OTHER_KEY_SECRET),
-                          unknown = key_of("no-key", DNS_KEY_SECRET),
-                          powerless = key_of(DNS_OTHER_KEY_NAME, DNS_OTHER_KEY_SECRET);
-    struct rfc2136 *r;
 
     clear(s);
-    r = method(s->text, NULL, &wrong);
-    publish(r, "site-a", "198.51.100.7", 7);
+    publish_with_key(s, DNS_KEY_NAME, DNS_OTHER_KEY_SECRET);
     assert_int_equal(o.err.status, STATUS_FAILED);
     assert_text("another secret for key 'coord-key' (BADSIG)");
-    rfc2136_destroy(r);
-    r = method(s->text, NULL, &unknown);
-    publish(r, "site-a", "198.51.100.7", 7);
+    publish_with_key(s, "no-key", DNS_KEY_SECRET);
     assert_int_equal(o.err.status, STATUS_FAILED);
     assert_unknown_key("no-key");
-    rfc2136_destroy(r);
-    r = method(s->text, NULL, &powerless);
-    publish(r, "site-a", "198.51.100.7", 7);
+    publish_with_key(s, DNS_OTHER_KEY_NAME, DNS_OTHER_KEY_SECRET);
     assert_true(o.err.status == STATUS_FAILED || o.err.status == STATUS_UNKNOWN);
     assert_text("key 'other-key'");
     assert_text("_coord.app.example.test");
-    rfc2136_destroy(r);
     assert_dig(s, NAME, "A", "");
     assert_dig(s, SENTINEL, "TXT", "");
 }
@@ -325,21 +285,19 @@ static void a_wrong_secret_an_unknown_key_and_a_key_without_right_are_refused_wi
 static void a_name_that_the_key_may_not_change_fails(void **state)
 {
     const struct dns_server *s = *state;
-    struct rfc2136 *r = method(s->text, NULL, NULL);
-    struct dns_publish request = request_for("site-a", "198.51.100.7", 7);
+    struct rfc2136_request request = request_for(s, "site-a", "198.51.100.7", 7);
 
     request.name = "forbidden.example.test.";
-    publish_request(r, &request);
+    publish_request(&request);
     assert_true(o.err.status == STATUS_FAILED || o.err.status == STATUS_UNKNOWN);
     assert_text("forbidden.example.test");
     assert_dig(s, "forbidden.example.test", "A", "");
-    request = request_for("site-a", "198.51.100.7", 7);
+    request = request_for(s, "site-a", "198.51.100.7", 7);
     request.zone = "other.test";
     request.name = "app.other.test";
-    publish_request(r, &request);
+    publish_request(&request);
     assert_int_equal(o.err.status, STATUS_FAILED);
     assert_text("other.test");
-    rfc2136_destroy(r);
 }
 
 /* ---- servers that do not answer ---- */
@@ -347,50 +305,44 @@ static void a_name_that_the_key_may_not_change_fails(void **state)
 static void a_dead_server_is_passed_over(void **state)
 {
     const struct dns_server *s = *state;
+    struct rfc2136_request request = request_for(s, "site-a", "198.51.100.7", 7);
     char dead[32];
-    struct rfc2136 *r;
 
     (void)snprintf(dead, sizeof dead, "127.0.0.1:%u", free_port());
-    r = method(dead, s->text, NULL);
+    request.servers[0] = dead;
+    request.servers[request.server_count++] = s->text;
     clear(s);
-    publish(r, "site-a", "198.51.100.7", 7);
+    publish_request(&request);
     assert_int_equal(o.err.status, STATUS_OK);
-    assert_string_equal(o.published.server, s->text);
+    assert_string_equal(o.server, s->text);
     assert_dig(s, NAME, "A", "198.51.100.7");
-    rfc2136_destroy(r);
-    r = method(dead, NULL, NULL);
-    publish(r, "site-a", "198.51.100.7", 7);
+    request.server_count = 1;
+    publish_request(&request);
     assert_int_equal(o.err.status, STATUS_UNREACHABLE);
     assert_text(dead);
-    rfc2136_destroy(r);
 }
 
 static void a_frozen_server_is_passed_over_and_alone_times_out(void **state)
 {
     const struct dns_server *s = *state;
     const struct dns_server *frozen = s == &knot ? &bind_server : &knot;
-    struct dns_publish request;
-    struct rfc2136 *r;
+    struct rfc2136_request request = request_for(frozen, "site-a", "198.51.100.7", 7);
 
-    attempt_ms = 400;
-    r = method(frozen->text, s->text, NULL);
-    attempt_ms = 1500;
+    request.servers[request.server_count++] = s->text;
+    request.attempt_ms = 400;
     clear(s);
     dns_server_freeze(frozen);
-    publish(r, "site-a", "198.51.100.7", 7);
+    publish_request(&request);
     assert_int_equal(o.err.status, STATUS_OK);
-    assert_string_equal(o.published.server, s->text);
-    rfc2136_destroy(r);
-    r = method(frozen->text, NULL, NULL);
-    publish(r, "site-a", "198.51.100.7", 7);
+    assert_string_equal(o.server, s->text);
+    publish(frozen, "site-a", "198.51.100.7", 7);
     assert_int_equal(o.err.status, STATUS_TIMED_OUT);
     assert_text(frozen->text);
-    request = request_for("site-a", "198.51.100.7", 7);
+    request = request_for(frozen, "site-a", "198.51.100.7", 7);
     request.deadline_ms = 100; /* shorter than an attempt */
-    publish_request(r, &request);
+    publish_request(&request);
     assert_int_equal(o.err.status, STATUS_TIMED_OUT);
     assert_text("not confirmed within 100 ms");
-    rfc2136_destroy(r);
     dns_server_thaw(frozen);
 }
 
@@ -399,25 +351,21 @@ static void on_thaw(uv_timer_t *timer)
     dns_server_thaw(timer->data);
 }
 
-/* Stops the server at many points of a publish and lets it go on later: at the end name and sentinel agree, whatever was lost, and
- * what was replaced is told although the answer to the update may never have come. */
+/* Stops the server at many points of a publish and lets it go on later: at the end name and sentinel agree, whatever was lost. */
 static void a_server_that_freezes_in_between_leaves_a_consistent_name(void **state)
 {
     static uv_timer_t thaw;
     struct dns_server *s = *state;
-    struct rfc2136 *r = method(s->text, NULL, NULL);
-    char previous[DNS_NAME_MAX] = "";
     epoch_t epoch = 10;
 
     clear(s);
     assert_int_equal(uv_timer_init(&loop, &thaw), 0);
     thaw.data = s;
     for (int turns = 2; turns < 8; turns++, epoch++) {
-        struct dns_publish request =
-            epoch % 2 == 0 ? request_for("site-a", "198.51.100.7", epoch) : request_for("site-b", "203.0.113.9", epoch);
+        struct rfc2136_request request = epoch % 2 == 0 ? request_for(s, "site-a", "198.51.100.7", epoch)
+                                                        : request_for(s, "site-b", "203.0.113.9", epoch);
 
-        memset(&o, 0, sizeof o);
-        dns_rfc2136.begin(r, &request, on_published, NULL);
+        (void)begin(&request);
         for (int i = 0; i < turns && o.calls == 0; i++)
             (void)uv_run(&loop, UV_RUN_ONCE);
         dns_server_freeze(s);
@@ -426,47 +374,40 @@ static void a_server_that_freezes_in_between_leaves_a_consistent_name(void **sta
             (void)uv_run(&loop, UV_RUN_ONCE);
         assert_string_equal(o.err.text, "");
         assert_dig(s, NAME, "A", request.address);
-        assert_true(o.published.changed);
-        assert_string_equal(o.published.previous, previous);
-        (void)snprintf(previous, sizeof previous, "epoch=%" PRIu64 " service=app site=%s", epoch, request.site);
     }
     uv_close((uv_handle_t *)&thaw, NULL);
-    rfc2136_destroy(r);
     (void)uv_run(&loop, UV_RUN_NOWAIT); /* the handle is static: let go of it before the next run */
 }
 
 static void wrong_requests_and_cancels_answer_later(void **state)
 {
     const struct dns_server *s = *state;
-    struct rfc2136 *r = method(s->text, NULL, NULL);
-    struct dns_publish request;
+    struct rfc2136_request request;
 
     clear(s);
-    request = request_for("site-a", "198.51.100.7", 7);
+    request = request_for(s, "site-a", "198.51.100.7", 7);
     request.name = "app.example.org";
-    publish_request(r, &request);
+    publish_request(&request);
     assert_int_equal(o.err.status, STATUS_INVALID);
-    request = request_for("site-a", "site-a.example.test", 7);
-    publish_request(r, &request);
+    request = request_for(s, "site-a", "site-a.example.test", 7);
+    publish_request(&request);
     assert_int_equal(o.err.status, STATUS_INVALID);
-    request = request_for("site a", "198.51.100.7", 7);
-    publish_request(r, &request);
+    request = request_for(s, "site a", "198.51.100.7", 7);
+    publish_request(&request);
     assert_int_equal(o.err.status, STATUS_INVALID);
-    request = request_for("site-a", "198.51.100.7", 7);
+    request = request_for(s, "site-a", "198.51.100.7", 7);
     for (int turns = 0; turns < 8; turns++) {
-        memset(&o, 0, sizeof o);
-        dns_rfc2136.begin(r, &request, on_published, NULL);
+        struct rfc2136 *r = begin(&request);
+
         for (int i = 0; i < turns && o.calls == 0; i++)
             (void)uv_run(&loop, UV_RUN_NOWAIT);
         if (o.calls != 0)
             break;
-        dns_rfc2136.cancel(r);
-        dns_rfc2136.cancel(r);
+        rfc2136_cancel(r);
+        rfc2136_cancel(r);
         run();
         assert_int_equal(o.err.status, STATUS_CANCELED);
     }
-    dns_rfc2136.cancel(r); /* nothing under way: nothing happens */
-    rfc2136_destroy(r);
 }
 
 static void on_closed(void *ctx)
