@@ -1,7 +1,6 @@
 #include "action/exec.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "action/action.h"
 #include "action/steps.h"
@@ -24,9 +23,8 @@ static const struct step_method *const steps[STEP_COUNT] = {
 
 struct exec {
     struct step_env env;
-    struct step_line route53;
-    unsigned local_count;
-    struct exec_local *locals;
+    struct step_line line;
+    struct exec_local locals[SERVICES_MAX];
 };
 
 static void begin_action(struct attempt *a, bool check)
@@ -74,7 +72,7 @@ static void begin_check(struct attempt *a)
 void exec_begin(struct exec *e, struct attempt *a)
 {
     a->env = &e->env;
-    for (unsigned i = 0; i < e->local_count; i++)
+    for (unsigned i = 0; i < e->env.local_count; i++)
         if (text_equal(e->locals[i].service, a->config.name))
             a->local = &e->locals[i];
     if (a->step == STEP_TAKEOVER || step_removes(a))
@@ -93,7 +91,7 @@ void exec_check(struct exec *e, struct attempt *a)
 
 bool exec_change_spreads(const struct exec *e, service_id service)
 {
-    for (const struct step_change *c = e->route53.changes; c < e->route53.changes + STEP_CHANGES_MAX; c++)
+    for (const struct step_change *c = e->line.changes; c < e->line.changes + STEP_CHANGES_MAX; c++)
         if (c->id[0] != '\0' && c->service == service && clock_now_us() - c->taken_us < SPREADS_US)
             return true;
     return false;
@@ -113,67 +111,20 @@ void exec_cancel(struct exec *e, struct attempt *a)
         step_cancel(a);
 }
 
-static char *copy_text(const char *text)
-{
-    char *copy = strdup(text != NULL ? text : "");
-
-    ASSERT(copy != NULL); /* as step_memory */
-    return copy;
-}
-
-struct exec *exec_create(const struct exec_config *config)
+struct exec *exec_create(const struct step_env *env)
 {
     struct exec *e = step_memory(sizeof *e);
 
-    e->env = (struct step_env){ .loop = config->loop,
-                                .resolver = config->resolver,
-                                .http = config->http,
-                                .aws = config->aws,
-                                .route53 = &e->route53,
-                                .child = config->child,
-                                .allowed = config->allowed,
-                                .self = config->self,
-                                .state_dir = copy_text(config->state_dir),
-                                .ctx = config->ctx,
-                                .host_finding = config->host_finding,
-                                .last_primary_lsn = config->last_primary_lsn,
-                                .promotion_objection = config->promotion_objection };
-    e->env.child.supervise_path = copy_text(config->child.supervise_path);
-    e->local_count = config->local_count;
-    e->locals = step_memory((config->local_count + 1) * sizeof *e->locals);
-    for (unsigned i = 0; i < config->local_count; i++)
-        e->locals[i] = (struct exec_local){ .service = copy_text(config->locals[i].service),
-                                            .data_dir = copy_text(config->locals[i].data_dir),
-                                            .bin_dir = copy_text(config->locals[i].bin_dir),
-                                            .conninfo = copy_text(config->locals[i].conninfo),
-                                            .guard_socket = copy_text(config->locals[i].guard_socket),
-                                            .drill_dir = copy_text(config->locals[i].drill_dir),
-                                            .drill_rate_bytes = config->locals[i].drill_rate_bytes,
-                                            .drill_listen = copy_text(config->locals[i].drill_listen),
-                                            .drill_user = copy_text(config->locals[i].drill_user),
-                                            .follows = config->locals[i].follows };
+    ASSERT(env->local_count <= SERVICES_MAX);
+    for (unsigned i = 0; i < env->local_count; i++)
+        e->locals[i] = env->locals[i];
+    e->env = *env;
+    e->env.locals = e->locals;
+    e->env.line = &e->line;
     return e;
-}
-
-static void free_text(const char *text)
-{
-    free((void *)(uintptr_t)text);
 }
 
 void exec_destroy(struct exec *e)
 {
-    for (unsigned i = 0; i < e->local_count; i++) {
-        free_text(e->locals[i].service);
-        free_text(e->locals[i].data_dir);
-        free_text(e->locals[i].bin_dir);
-        free_text(e->locals[i].conninfo);
-        free_text(e->locals[i].guard_socket);
-        free_text(e->locals[i].drill_dir);
-        free_text(e->locals[i].drill_listen);
-        free_text(e->locals[i].drill_user);
-    }
-    free(e->locals);
-    free_text(e->env.state_dir);
-    free_text(e->env.child.supervise_path);
     free(e);
 }

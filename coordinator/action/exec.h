@@ -4,29 +4,10 @@
 
 #include "action/step.h"
 
-struct exec_config {
-    uv_loop_t *loop; /* borrowed until destroyed, like the three below */
-    struct resolver *resolver;
-    struct http_client *http;
-    struct aws *aws;
-    struct child_config child;     /* copied */
-    const struct allowed *allowed; /* borrowed until destroyed */
-    node_id self;
-    const char *state_dir;           /* of this node: what severed standbys had configured is saved here */
-    const struct exec_local *locals; /* copied */
-    unsigned local_count;
-
-    void *ctx; /* of the callbacks below */
-    const char *(*promotion_objection)(void *ctx, const struct attempt *a);
-    void (*host_finding)(void *ctx, const char *service, char *out, size_t capacity_bytes);
-    /* The last WAL position that this node's prober saw at the service's primary; 0: not known. */
-    uint64_t (*last_primary_lsn)(void *ctx, service_id service);
-};
-
 struct exec; /* opaque */
 
-/* Copies `config`. */
-struct exec *exec_create(const struct exec_config *config);
+/* Copies `env` and its `locals`; borrows all that they point to until destroyed. */
+struct exec *exec_create(const struct step_env *env);
 /* No attempt is under way. */
 void exec_destroy(struct exec *e);
 

@@ -70,7 +70,7 @@ const char *route53_step_credentials(const struct route53_keys *keys, const stru
 static void release(struct attempt *a)
 {
     if (((struct route53_step *)a->self)->changing)
-        a->env->route53->changing = false;
+        a->env->line->changing = false;
 }
 
 /* "app.example.org and 2 more are 192.0.2.2 at Route 53, epoch 7, change C123 (PENDING)". */
@@ -108,7 +108,7 @@ static bool is_change(const struct route53_step *r)
 /* The step's last change that is not INSYNC yet; else a free place; else NULL. */
 static struct step_change *change_place(const struct attempt *a)
 {
-    struct step_change *changes = a->env->route53->changes, *unused = NULL;
+    struct step_change *changes = a->env->line->changes, *unused = NULL;
 
     for (struct step_change *c = changes; c < changes + STEP_CHANGES_MAX; c++)
         if (c->id[0] == '\0')
@@ -309,7 +309,7 @@ static void on_answer(struct attempt *a, const struct http_response *response, c
  * leaves all requests that may go at once to the steps. */
 static bool may_ask(struct route53_step *r)
 {
-    struct step_line *line = r->a->env->route53;
+    struct step_line *line = r->a->env->line;
     int64_t now_us = clock_now_us();
 
     if (line->next_us - now_us > (r->a->checks ? 0 : REQUESTS_AT_ONCE * REQUESTS_PAUSE_US) ||

@@ -20,10 +20,10 @@ struct exec_local {
     const char *data_dir;
     const char *bin_dir;
     const char *conninfo;
-    const char *guard_socket; /* "" or NULL: no lease_guard */
-    const char *drill_dir;    /* "" or NULL: no clone is made here */
+    const char *guard_socket; /* "": no lease_guard */
+    const char *drill_dir;    /* "": no clone is made here */
     uint64_t drill_rate_bytes;
-    const char *drill_listen, *drill_user; /* "" or NULL: no pod reaches the clone */
+    const char *drill_listen, *drill_user; /* "": no pod reaches the clone */
     bool follows;                          /* this node starts it again, and makes a standby of it */
 };
 
@@ -56,13 +56,16 @@ struct step_env {
     struct resolver *resolver;
     struct http_client *http;
     struct aws *aws;
-    struct step_line *route53;
+    struct step_line *line; /* set by exec_create() */
     struct child_config child;
     const struct allowed *allowed; /* what the node's file lists */
+    const struct exec_local *locals;
+    unsigned local_count;
     node_id self;
-    const char *state_dir;                                       /* of this node */
-    void *ctx;                                                   /* of the owner's callbacks */
-    uint64_t (*last_primary_lsn)(void *ctx, service_id service); /* 0: not known */
+    const char *state_dir; /* of this node: what severed standbys had configured is saved here */
+    void *ctx;             /* of the owner's callbacks */
+    /* The last WAL position that this node's prober saw at the service's primary; 0: not known. */
+    uint64_t (*last_primary_lsn)(void *ctx, service_id service);
     /* What is wrong with this node, and the way out; "": nothing. */
     void (*host_finding)(void *ctx, const char *service, char *out, size_t capacity_bytes);
     /* runner_promotion_objection() as of now. */

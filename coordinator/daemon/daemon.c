@@ -349,18 +349,18 @@ static enum status create_rooms(struct daemon *d, const char *supervise_path, st
 {
     const struct config_tls *tls = &d->config->tls;
     struct exec_local locals[SERVICES_MAX];
-    struct exec_config exec = { .loop = &d->loop,
-                                .resolver = d->resolver,
-                                .child = { .supervise_path = supervise_path, .grace_ms = CHILD_GRACE_MS },
-                                .allowed = &d->config->allowed,
-                                .self = d->config->id,
-                                .state_dir = d->config->data_dir,
-                                .locals = locals,
-                                .local_count = d->config->local_count,
-                                .ctx = d,
-                                .promotion_objection = promotion_objection,
-                                .host_finding = daemon_host_finding,
-                                .last_primary_lsn = last_primary_lsn };
+    struct step_env exec = { .loop = &d->loop,
+                             .resolver = d->resolver,
+                             .child = { .supervise_path = supervise_path, .grace_ms = CHILD_GRACE_MS },
+                             .allowed = &d->config->allowed,
+                             .self = d->config->id,
+                             .state_dir = d->config->data_dir,
+                             .locals = locals,
+                             .local_count = d->config->local_count,
+                             .ctx = d,
+                             .promotion_objection = promotion_objection,
+                             .host_finding = daemon_host_finding,
+                             .last_primary_lsn = last_primary_lsn };
     struct prober_config prober = { .loop = &d->loop,
                                     .resolver = d->resolver,
                                     .allowed = &d->config->allowed,

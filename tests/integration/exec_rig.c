@@ -214,12 +214,14 @@ static void make_servers(void)
                                    .data_dir = primary.data_dir,
                                    .bin_dir = PG_BIN_DIR,
                                    .conninfo = primary.socket_conninfo,
-                                   .guard_socket = guard_a };
+                                   .guard_socket = guard_a,
+                                   .drill_dir = "" };
     local_b = (struct exec_local){ .service = "app",
                                    .data_dir = standby.data_dir,
                                    .bin_dir = PG_BIN_DIR,
                                    .conninfo = standby.socket_conninfo,
-                                   .guard_socket = guard_b };
+                                   .guard_socket = guard_b,
+                                   .drill_dir = "" };
 }
 
 static void make_key(void)
@@ -301,18 +303,18 @@ struct rig_node *make_node(node_id self, const struct exec_local *local, uint32_
 {
     struct rig_node *n = calloc(1, sizeof *n);
     const struct runner_ops ops = { .ctx = n, .begin = begin, .cancel = cancel, .submit = submit, .wake = wake };
-    const struct exec_config config = { .loop = &loop,
-                                        .resolver = resolver,
-                                        .http = http,
-                                        .child = { .supervise_path = SUPERVISE_PATH, .grace_ms = 100 },
-                                        .allowed = &allowed_here,
-                                        .self = self,
-                                        .state_dir = pg_fixture_dir(),
-                                        .locals = local,
-                                        .local_count = 1,
-                                        .promotion_objection = promotion_objection,
-                                        .host_finding = host_finding,
-                                        .last_primary_lsn = last_primary_lsn };
+    const struct step_env config = { .loop = &loop,
+                                     .resolver = resolver,
+                                     .http = http,
+                                     .child = { .supervise_path = SUPERVISE_PATH, .grace_ms = 100 },
+                                     .allowed = &allowed_here,
+                                     .self = self,
+                                     .state_dir = pg_fixture_dir(),
+                                     .locals = local,
+                                     .local_count = 1,
+                                     .promotion_objection = promotion_objection,
+                                     .host_finding = host_finding,
+                                     .last_primary_lsn = last_primary_lsn };
 
     assert_non_null(n);
     runner_init(&n->runner, self, &ops);

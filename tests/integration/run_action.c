@@ -98,12 +98,13 @@ int main(int argc, char **argv)
 {
     static struct runner runner = { .ops = { .wake = wake } };
     static struct allowed allowed = { .file = "node.yaml", .secret_count = 1 };
-    const struct exec_local local = { .service = "app", .drill_dir = getenv("DRILL_DIR") };
-    struct exec_config config = { .allowed = &allowed,
-                                  .locals = &local,
-                                  .local_count = 1,
-                                  .state_dir = "",
-                                  .child = { .supervise_path = SUPERVISE_PATH, .grace_ms = 100 } };
+    const struct exec_local local = { .service = "app",
+                                      .drill_dir = getenv("DRILL_DIR") != NULL ? getenv("DRILL_DIR") : "" };
+    struct step_env config = { .allowed = &allowed,
+                               .locals = &local,
+                               .local_count = 1,
+                               .state_dir = "",
+                               .child = { .supervise_path = SUPERVISE_PATH, .grace_ms = 100 } };
     bool done[STEPS_MAX] = { false }, all = false;
     struct json_t *keys, *one;
     struct error err = ERROR_NONE;
