@@ -124,9 +124,25 @@ static enum status sound(const void *at, struct error *err)
         return error_set(err, STATUS_INVALID, "the keys 'wait' and 'condition' need each other");
     return STATUS_OK;
 }
-static const struct record record = {
-    .name = "kubernetes", .fields = fields, .field_count = sizeof fields / sizeof fields[0], .sound = sound
-};
+
+static enum status sound_in_drill(const char *name_space, const char *service, bool teardown, struct error *err)
+{
+    if (teardown)
+        return error_set(err, STATUS_INVALID,
+                         "could delete production's objects: leave it out, since the teardown deletes what "
+                         "drill-isolated has applied");
+    if (name_space == NULL || strncmp(name_space, "drill-", 6) != 0 || !text_equal(name_space + 6, service))
+        return error_set(err, STATUS_INVALID,
+                         "needs `namespace: drill-%s`: the drill cuts all pods of its namespace off", service);
+    return STATUS_OK;
+}
+
+static const struct record record = { .name = "kubernetes",
+                                      .fields = fields,
+                                      .field_count = sizeof fields / sizeof fields[0],
+                                      .sound = sound,
+                                      .target = "namespace",
+                                      .sound_in_drill = sound_in_drill };
 
 struct kubernetes_step {
     const struct allowed_kubernetes *cluster;

@@ -47,7 +47,9 @@ static const struct field fields[] = {
                   "TLS, with a certificate that the host's own store (/etc/ssl/certs) believes. They need `redis-cli`, "
                   "7.0 or newer."),
 };
-static const struct record record = RECORD("redis", fields);
+static const struct record record = {
+    .name = "redis", .fields = fields, .field_count = sizeof fields / sizeof fields[0], .target = "login"
+};
 
 static bool ready(const void *with, const struct site_config *here, const struct allowed *allowed,
                   struct allowed_lack *lack)

@@ -69,12 +69,24 @@ static enum status sound(const void *at, struct error *err)
     return STATUS_OK;
 }
 
+static enum status sets_sound_in_drill(const char *target, const char *service, bool teardown, struct error *err)
+{
+    (void)target;
+    (void)service;
+    if (teardown)
+        return STATUS_OK;
+    return error_set(err, STATUS_INVALID,
+                     "changes records that the teardown cannot put back: a drill needs `action: route53`");
+}
+
 static const struct record record = {
     .name = "route53", .fields = fields, .field_count = FIELD_COUNT, .sound = sound, .needs_address = true
 };
-static const struct record sets_record = {
-    .name = "route53_sets", .fields = fields, .field_count = FIELD_COUNT, .sound = sound
-};
+static const struct record sets_record = { .name = "route53_sets",
+                                           .fields = fields,
+                                           .field_count = FIELD_COUNT,
+                                           .sound = sound,
+                                           .sound_in_drill = sets_sound_in_drill };
 
 static bool sets_ready(const void *with, const struct site_config *here, const struct allowed *allowed,
                        struct allowed_lack *lack)

@@ -35,9 +35,11 @@ static enum status sound(const void *at, struct error *err)
         return error_set(err, STATUS_INVALID, "`check` must change nothing: name another program than the step's");
     return STATUS_OK;
 }
-static const struct record record = {
-    .name = "run", .fields = fields, .field_count = sizeof fields / sizeof fields[0], .sound = sound
-};
+static const struct record record = { .name = "run",
+                                      .fields = fields,
+                                      .field_count = sizeof fields / sizeof fields[0],
+                                      .sound = sound,
+                                      .target = "program" };
 
 static bool ready(const void *with, const struct site_config *here, const struct allowed *allowed,
                   struct allowed_lack *lack)

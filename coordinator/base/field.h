@@ -68,6 +68,9 @@ struct record {
     enum status (*sound)(const void *at, struct error *err);
     bool needs_address; /* an action's: every site must have an `address` */
     bool needs_person;  /* an action's: its step has `approve: true` */
+    const char *target; /* an action's: the key that says what it acts on, which a drill must not share; NULL: none */
+    /* An action's: may a step with that `target` (NULL: left out) stand in drill-isolated, or in its teardown? The reason follows "step 'NAME' ". */
+    enum status (*sound_in_drill)(const char *target, const char *service, bool teardown, struct error *err);
 };
 
 /* Sites stand in files by their names and in structs by their numbers. Whoever walks a record that holds some knows both, and what a FIELD_WITH may

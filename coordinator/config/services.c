@@ -69,24 +69,22 @@ static bool may_point_dns(const struct service_config *c, const struct takeover_
 static void check_needs(const struct reading *r, const struct service_config *c, uint32_t service,
                         const struct takeover_step *step, const char *action_path)
 {
-    const struct record *const *with = r->context->sites.choices;
+    const struct record *with = services_action(r->context, step);
     const struct site_names *names = &r->context->sites;
     char path[YAML_PATH_MAX_BYTES];
 
-    while (with != NULL && *with != NULL && strcmp((*with)->name, step->action) != 0)
-        with++;
-    if (with == NULL || *with == NULL)
+    if (with == NULL)
         return;
-    if (record_field(*with, "zone") != NULL && step->early)
+    if (record_field(with, "zone") != NULL && step->early)
         yaml_error(r->y, action_path,
                    "step '%s' points DNS at a site: it cannot be early, since nobody writes there yet", step->name);
-    if ((*with)->needs_person && !step->approve)
+    if (with->needs_person && !step->approve)
         yaml_error(r->y, action_path, "step '%s' asks a person: it needs `approve: true`", step->name);
-    if (record_field(*with, "zone") != NULL && !may_point_dns(c, step))
+    if (record_field(with, "zone") != NULL && !may_point_dns(c, step))
         yaml_error(r->y, action_path,
                    "step '%s' points DNS at a site: it belongs to `takeover`, since a runbook moves nothing",
                    step->name);
-    for (uint32_t i = 0; (*with)->needs_address && i < c->site_count; i++) {
+    for (uint32_t i = 0; with->needs_address && i < c->site_count; i++) {
         (void)snprintf(path, sizeof path, "/services/%" PRIu32 "/sites/%" PRIu32 "/address", service, i);
         if (c->sites[i].publish_address[0] == '\0')
             yaml_error(r->y, path, "site '%s' needs key 'address': step '%s' points DNS at it",
@@ -284,7 +282,7 @@ void services_read(struct services_config *out, struct yaml *y, const struct ser
         check_sites(&r, i);
         check_takeover(&r, &out->services[i], i);
         check_runbooks(&r, &out->services[i], i);
-        services_check_drills(out, i, y);
+        services_check_drills(out, i, y, context);
         check_requests(&r, &out->services[i], i);
         check_notify(&r, &out->services[i], i);
         check_timing(&r, i);

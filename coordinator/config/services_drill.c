@@ -9,9 +9,13 @@
 #include <string.h>
 #include <strings.h>
 
-static const struct {
-    const char *action, *key; /* the key says what the action acts on */
-} targets[] = { { "run", "program" }, { "kubernetes", "namespace" }, { "redis", "login" } };
+const struct record *services_action(const struct services_context *context, const struct takeover_step *step)
+{
+    for (const struct record *const *with = context->sites.choices; with != NULL && *with != NULL; with++)
+        if (text_equal((*with)->name, step->action))
+            return *with;
+    return NULL;
+}
 
 /* The DNS names of a step, counted from 0; NULL: there are no more. */
 static const char *name_at(const struct json_t *keys, size_t i)
@@ -49,8 +53,9 @@ static const char *shared_name(const struct json_t *drill, const struct json_t *
     return NULL;
 }
 
-static void compare(const struct takeover_step *drill, const struct takeover_step *real, const char *service,
-                    struct yaml *y, const char *path)
+/* `target` is that of the action of `drill`. */
+static void compare(const struct takeover_step *drill, const char *target, const struct takeover_step *real,
+                    const char *service, struct yaml *y, const char *path)
 {
     struct error err = ERROR_NONE;
     struct json_t *mine = json_read(drill->with, strlen(drill->with), &err);
@@ -59,58 +64,53 @@ static void compare(const struct takeover_step *drill, const struct takeover_ste
 
     if (name != NULL)
         yaml_error(y, path, "%s is a name of service '%s': a drill needs a name of its own", name, service);
-    for (size_t i = 0; i < sizeof targets / sizeof targets[0]; i++) {
-        const char *a = json_look_text(mine, targets[i].key), *b = json_look_text(theirs, targets[i].key);
+    if (target != NULL && text_equal(real->action, drill->action)) {
+        const char *a = json_look_text(mine, target), *b = json_look_text(theirs, target);
 
-        if (text_equal(drill->action, targets[i].action) && text_equal(real->action, drill->action) &&
-            (a == NULL || a[0] == '\0' || (b != NULL && text_equal(a, b))))
+        if (a == NULL || a[0] == '\0' || (b != NULL && text_equal(a, b)))
             yaml_error(
                 y, path,
                 "step '%s' could act on production, like step '%s' of service '%s': a drill needs a `%s` of its own",
-                drill->name, real->name, service, targets[i].key);
+                drill->name, real->name, service, target);
     }
     json_free(mine);
     json_free(theirs);
 }
 
-/* The teardown must be able to remove what a step of drill-isolated makes. */
-static void check_removable(const struct takeover_step *step, const char *service, struct yaml *y, const char *path)
+/* The teardown must be able to remove what a step of drill-isolated makes, and must remove nothing else. */
+static void check_removable(const struct takeover_step *step, const struct record *with, const char *service,
+                            bool teardown, struct yaml *y, const char *path)
 {
     struct json_t *keys = json_read(step->with, strlen(step->with), NULL);
-    const char *space = json_look_text(keys, "namespace");
+    const char *target = with->target != NULL ? json_look_text(keys, with->target) : NULL;
+    struct error err = ERROR_NONE;
 
-    if (text_equal(step->action, "route53_sets"))
-        yaml_error(y, path,
-                   "step '%s' changes records that the teardown cannot put back: a drill needs `action: route53`",
-                   step->name);
-    if (text_equal(step->action, "kubernetes") &&
-        (space == NULL || strncmp(space, "drill-", 6) != 0 || !text_equal(space + 6, service)))
-        yaml_error(y, path, "step '%s' needs `namespace: drill-%s`: the drill cuts all pods of its namespace off",
-                   step->name, service);
+    if (with->sound_in_drill(target, service, teardown, &err) != STATUS_OK)
+        yaml_error(y, path, "step '%s' %s", step->name, err.text);
     json_free(keys);
 }
 
-void services_check_drills(const struct services_config *config, uint32_t service, struct yaml *y)
+void services_check_drills(const struct services_config *config, uint32_t service, struct yaml *y,
+                           const struct services_context *context)
 {
     const struct service_config *c = &config->services[service];
     char path[YAML_PATH_MAX_BYTES];
 
     for (unsigned book = 0; book < c->runbook_count; book++) {
         const struct runbook *runbook = &c->runbooks[book];
+        enum drill_part part = drill_part_of(runbook->name);
 
-        for (unsigned i = 0; drill_part_of(runbook->name) != PART_NONE && i < runbook->step_count; i++) {
+        for (unsigned i = 0; part != PART_NONE && i < runbook->step_count; i++) {
+            const struct takeover_step *step = &runbook->steps[i];
+            const struct record *with = services_action(context, step);
+
             text_set(path, sizeof path, "/services/%" PRIu32 "/runbooks/%u/steps/%u/action", service, book, i);
             for (const struct service_config *other = config->services; other < config->services + config->count;
                  other++)
                 for (unsigned k = 0; k < other->takeover_count; k++)
-                    compare(&runbook->steps[i], &other->takeover[k], other->name, y, path);
-            if (drill_part_of(runbook->name) == PART_ISOLATED)
-                check_removable(&runbook->steps[i], c->name, y, path);
-            if (drill_part_of(runbook->name) == PART_TEARDOWN && text_equal(runbook->steps[i].action, "kubernetes"))
-                yaml_error(y, path,
-                           "step '%s' could delete production's objects: leave it out, since the teardown deletes what "
-                           "drill-isolated has applied",
-                           runbook->steps[i].name);
+                    compare(step, with != NULL ? with->target : NULL, &other->takeover[k], other->name, y, path);
+            if ((part == PART_ISOLATED || part == PART_TEARDOWN) && with != NULL && with->sound_in_drill != NULL)
+                check_removable(step, with, c->name, part == PART_TEARDOWN, y, path);
         }
     }
 }
