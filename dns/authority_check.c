@@ -44,12 +44,9 @@ static void on_closed(uv_handle_t *handle)
     struct authority_check *c = handle->data;
     struct authority_check_result *result = &c->result;
 
-    result->all_match = true;
-    for (size_t i = 0; i < result->answer_count; i++) {
-        result->all_match = result->all_match && result->answers[i].matches;
+    for (size_t i = 0; i < result->answer_count; i++)
         if (result->answers[i].ttl_s > result->ttl_max_s)
             result->ttl_max_s = result->answers[i].ttl_s;
-    }
     c->done(c->ctx, c->err.status == STATUS_OK ? result : NULL, error_or_null(&c->err));
     free(c);
 }

@@ -34,7 +34,6 @@ struct authority_answer {
 struct authority_check_result {
     struct authority_answer answers[AUTHORITIES_MAX];
     size_t answer_count;
-    bool all_match;
     uint32_t ttl_max_s; /* the longest that a cache may keep any of the answers */
 };
 

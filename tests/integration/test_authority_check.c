@@ -69,17 +69,17 @@ static void each_authority_is_asked_and_judged(void **state)
     assert_true(nsupdate(s, "update delete " NAME " A\nupdate add " NAME " 1 A 198.51.100.7"));
     check(both, 1, NAME, "198.51.100.7");
     assert_int_equal(o.err.status, STATUS_OK);
-    assert_true(o.checked.all_match);
+    assert_true(o.checked.answers[0].matches);
     assert_int_equal(o.checked.ttl_max_s, 1);
     assert_string_equal(o.checked.answers[0].detail, "198.51.100.7 ttl 1");
     check(both, 2, NAME, "198.51.100.7");
-    assert_false(o.checked.all_match);
     assert_true(o.checked.answers[0].matches);
+    assert_false(o.checked.answers[1].matches);
     assert_false(o.checked.answers[1].heard);
     assert_non_null(strstr(o.checked.answers[1].detail, "refused"));
     assert_string_equal(o.servers[1], dead);
     check(both, 1, NAME, "203.0.113.9");
-    assert_false(o.checked.all_match);
+    assert_false(o.checked.answers[0].matches);
     assert_true(o.checked.answers[0].heard);
     check(both, 1, "nope.example.test", "203.0.113.9");
     assert_string_equal(o.checked.answers[0].detail, "NXDOMAIN");
@@ -87,7 +87,7 @@ static void each_authority_is_asked_and_judged(void **state)
     check(both, 1, "app.away.example.test", "203.0.113.9");
     assert_false(o.checked.answers[0].heard); /* it is no authority of that name, and has only named others */
     check(both, 1, "many.example.test", "192.0.2.1");
-    assert_false(o.checked.all_match); /* a second address would still send clients elsewhere */
+    assert_false(o.checked.answers[0].matches); /* a second address would still send clients elsewhere */
     check(both, 1, NAME, "2001:db8::1");
     assert_string_equal(o.checked.answers[0].detail, "NOERROR, no address");
     check(both, 1, NAME, "not an address");
