@@ -9,7 +9,7 @@ if(TARGET coord_action AND TARGET lease_guard)
 endif()
 if(TARGET coord_action)
   coord_test(test_names integration SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_names.c ${CMAKE_CURRENT_LIST_DIR}/dns_servers.c
-             ${CMAKE_CURRENT_LIST_DIR}/script_server.c LINKS coord_action)
+             ${CMAKE_CURRENT_LIST_DIR}/dns_rig.c ${CMAKE_CURRENT_LIST_DIR}/script_server.c LINKS coord_action)
   coord_test(test_requests integration SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_requests.c ${CMAKE_CURRENT_LIST_DIR}/script_server.c
              LINKS coord_action)
   coord_test(test_machines integration SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_machines.c LINKS coord_action)

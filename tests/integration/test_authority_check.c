@@ -1,6 +1,5 @@
 /* authority_check, dns_exchange and resolve against real Knot and real BIND. Each test runs once for each server. */
 #include <setjmp.h>
-#include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -12,15 +11,12 @@
 
 #include "dns/authority_check.h"
 #include "dns/dns_exchange.h"
-#include "dns_servers.h"
+#include "dns_rig.h"
 #include "script_server.h"
 
 #define WAIT_MS 20000
 #define NAME "app.example.test"
 
-static uv_loop_t loop;
-static struct resolver *resolver;
-static struct dns_server knot, bind_server;
 static struct {
     int calls;
     struct error err;
@@ -167,20 +163,6 @@ static void on_resolved(void *ctx, const struct resolve_result *result, const st
         (void)snprintf(o.servers[0], sizeof o.servers[0], "%zu %.40s", result->server_count, result->servers[0]);
 }
 
-static void on_closed(void *ctx)
-{
-    *(bool *)ctx = true;
-}
-
-static void close_resolver(struct resolver *r)
-{
-    bool closed = false;
-
-    resolver_close(r, on_closed, &closed);
-    while (!closed)
-        (void)uv_run(&loop, UV_RUN_ONCE);
-}
-
 static void names_resolve_through_a_real_server(void **state)
 {
     const struct dns_server *s = *state;
@@ -218,44 +200,6 @@ static void the_servers_of_a_zone_are_found_for_a_name_inside_it(void **state)
     close_resolver(r);
 }
 
-static int setup(void **state)
-{
-    (void)state;
-    (void)signal(SIGPIPE, SIG_IGN);
-    if (uv_loop_init(&loop) != 0 || (resolver = resolver_create(&loop, NULL, NULL)) == NULL)
-        return 1;
-    dns_server_start(&knot, DNS_SERVER_KNOT);
-    dns_server_start(&bind_server, DNS_SERVER_BIND);
-    return 0;
-}
-
-static int teardown(void **state)
-{
-    (void)state;
-    dns_server_stop(&knot);
-    dns_server_stop(&bind_server);
-    close_resolver(resolver);
-    (void)uv_run(&loop, UV_RUN_DEFAULT);
-    return uv_loop_close(&loop);
-}
-
-static int thaw(void **state)
-{
-    (void)state; /* after a failed test */
-    dns_server_thaw(&knot);
-    dns_server_thaw(&bind_server);
-    return 0;
-}
-
-/* Versions of clang-format disagree about braces in a macro. */
-/* clang-format off */
-#define FOR_BOTH(test)                                                                                                 \
-    { #test " (Knot)", test, NULL, thaw, &knot },                                                                      \
-    {                                                                                                                  \
-#test " (BIND)", test, NULL, thaw, &bind_server                                                                \
-    }
-/* clang-format on */
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -266,5 +210,5 @@ int main(void)
         FOR_BOTH(the_servers_of_a_zone_are_found_for_a_name_inside_it),
     };
 
-    return cmocka_run_group_tests(tests, setup, teardown);
+    return cmocka_run_group_tests(tests, dns_rig_open, dns_rig_close);
 }

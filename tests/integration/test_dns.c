@@ -1,7 +1,6 @@
 /* rfc2136 and dns_exchange against real Knot and real BIND; dig and nsupdate are the oracles. Each test runs
  * once for each server. */
 #include <setjmp.h>
-#include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -14,16 +13,13 @@
 
 #include "base/text.h"
 #include "dns/rfc2136.h"
-#include "dns_servers.h"
+#include "dns_rig.h"
 #include "script_server.h"
 
 #define WAIT_MS 20000
 #define NAME "app.example.test"
 #define SENTINEL "_coord.app.example.test"
 
-static uv_loop_t loop;
-static struct resolver *resolver;
-static struct dns_server knot, bind_server;
 static struct {
     int calls;
     struct error err;
@@ -410,60 +406,6 @@ static void wrong_requests_and_cancels_answer_later(void **state)
     }
 }
 
-static void on_closed(void *ctx)
-{
-    *(bool *)ctx = true;
-}
-
-static void close_resolver(struct resolver *r)
-{
-    bool closed = false;
-
-    resolver_close(r, on_closed, &closed);
-    while (!closed)
-        (void)uv_run(&loop, UV_RUN_ONCE);
-}
-
-/* ---- */
-
-static int setup(void **state)
-{
-    (void)state;
-    (void)signal(SIGPIPE, SIG_IGN);
-    if (uv_loop_init(&loop) != 0 || (resolver = resolver_create(&loop, NULL, NULL)) == NULL)
-        return 1;
-    dns_server_start(&knot, DNS_SERVER_KNOT);
-    dns_server_start(&bind_server, DNS_SERVER_BIND);
-    return 0;
-}
-
-static int teardown(void **state)
-{
-    (void)state;
-    dns_server_stop(&knot);
-    dns_server_stop(&bind_server);
-    close_resolver(resolver);
-    (void)uv_run(&loop, UV_RUN_DEFAULT);
-    return uv_loop_close(&loop);
-}
-
-static int thaw(void **state)
-{
-    (void)state; /* after a failed test */
-    dns_server_thaw(&knot);
-    dns_server_thaw(&bind_server);
-    return 0;
-}
-
-/* Versions of clang-format disagree about braces in a macro. */
-/* clang-format off */
-#define FOR_BOTH(test)                                                                                                 \
-    { #test " (Knot)", test, NULL, thaw, &knot },                                                                      \
-    {                                                                                                                  \
-#test " (BIND)", test, NULL, thaw, &bind_server                                                                \
-    }
-/* clang-format on */
-
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
@@ -486,5 +428,5 @@ int main(int argc, char **argv)
 
     if (argc > 1)
         cmocka_set_test_filter(argv[1]); /* one test by its name, with * */
-    return cmocka_run_group_tests(tests, setup, teardown);
+    return cmocka_run_group_tests(tests, dns_rig_open, dns_rig_close);
 }

@@ -1,6 +1,5 @@
 /* action/names against a real Knot and a real BIND that answer for the same zone, as two authorities of it do. */
 #include <setjmp.h>
-#include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -13,7 +12,7 @@
 #include "action/action.h"
 #include "action/names.h"
 #include "base/text.h"
-#include "dns_servers.h"
+#include "dns_rig.h"
 
 #define NAME "app.example.test"
 #define OLD "192.0.2.1" /* of site-a, where the service is first */
@@ -21,10 +20,7 @@
 
 enum { A, B };
 
-static uv_loop_t loop;
-static struct resolver *resolver;
-static struct dns_server knot, bind_server;
-static struct state *applied;
+static struct state the_state, *applied = &the_state;
 static struct names *names;
 static unsigned moved_count;
 static char moved_how[400];
@@ -125,9 +121,7 @@ static int end(void **state)
 {
     bool closed = false;
 
-    (void)state;
-    dns_server_thaw(&knot);
-    dns_server_thaw(&bind_server);
+    (void)dns_rig_thaw(state);
     names_close(names, on_closed, &closed);
     while (!closed)
         (void)uv_run(&loop, UV_RUN_ONCE);
@@ -309,32 +303,6 @@ static void whatever_points_dns_at_a_site_says_which_name_and_for_how_long(void 
         }
 }
 
-static int setup(void **state)
-{
-    (void)state;
-    (void)signal(SIGPIPE, SIG_IGN);
-    applied = calloc(1, sizeof *applied);
-    dns_server_start(&knot, DNS_SERVER_KNOT);
-    dns_server_start(&bind_server, DNS_SERVER_BIND);
-    if (applied == NULL || uv_loop_init(&loop) != 0)
-        return 1;
-    resolver = resolver_create(&loop, bind_server.text, NULL);
-    return resolver != NULL ? 0 : 1;
-}
-
-static int teardown(void **state)
-{
-    bool closed = false;
-
-    (void)state;
-    dns_server_stop(&knot);
-    dns_server_stop(&bind_server);
-    resolver_close(resolver, on_closed, &closed);
-    (void)uv_run(&loop, UV_RUN_DEFAULT);
-    free(applied);
-    return closed ? uv_loop_close(&loop) : 1;
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -350,5 +318,5 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_service_that_changes_during_a_look_is_looked_at_again, begin, end),
     };
 
-    return cmocka_run_group_tests(tests, setup, teardown);
+    return cmocka_run_group_tests(tests, dns_rig_open, dns_rig_close);
 }
