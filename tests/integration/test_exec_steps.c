@@ -508,7 +508,10 @@ static void every_step_can_be_cancelled_at_any_time(void **state)
     assert_int_equal(setenv("COORD_TEST_LOGIN", state_now.services[0].config.sites[SITE_B].health_url, 1), 0);
     takeover("notify", "{\"to\": \"login\", \"text\": \"x\"}");
     cancel_at_any_time(STEP_TAKEOVER);
+    takeover("http", "{}"); /* while the page is silent */
+    cancel_at_any_time(STEP_TAKEOVER);
     script_server_stop(&health);
+    cancel_at_any_time(STEP_TAKEOVER); /* and in the pause after a refused connection */
 }
 
 int main(void)
