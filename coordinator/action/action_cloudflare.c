@@ -268,7 +268,7 @@ static void next(struct cloudflare_step *c, enum phase phase)
     c->phase = phase;
     (void)snprintf(url + length, sizeof url - (size_t)length, phase == CHANGE ? "/batch" : "?per_page=%d&name=%s",
                    RECORDS_MAX, phase == READ_MARK ? c->mark_name : c->name);
-    step_waits(c->a, "Cloudflare to %s", phase == CHANGE ? "take the change" : "say what stands there");
+    step_waits(c->a, "Cloudflare to %s", phase == CHANGE ? "take the change" : "list the records");
     step_http(c->a, &request, on_answer);
     free(body);
 }

@@ -15,7 +15,7 @@ static const char *const commands[] = { "promote", "ping", "flush", "follow", NU
 #define FLUSH "redis.call('SELECT', ARGV[1]) return redis.call('FLUSHDB', 'ASYNC')"
 #define CAUGHT_UP                                                                                                      \
     "return redis.call('INFO', 'replication'):find('master_link_status:up') or "                                       \
-    "redis.error_reply('it has not copied its primary yet: see the log of Redis')"
+    "redis.error_reply('Redis has not copied its primary yet: see its log')"
 static const struct {
     const char *typed;    /* by a person */
     const char *words[4]; /* NULL at the end */

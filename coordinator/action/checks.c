@@ -193,7 +193,9 @@ static void on_ended(void *ctx)
 void checks_lack(const struct checks *c, bool only_dns, action_lack emit, void *ctx)
 {
     const struct state *s = c->config.state(c->config.ctx);
-    struct allowed_lack lack = { .fix = "mend what it names (docs/steps.md): it is checked again within a minute" };
+    struct allowed_lack lack = {
+        .fix = "mend what the check names (docs/steps.md); the check runs again within a minute"
+    };
 
     for (unsigned i = 0; i < s->service_end; i++)
         if (s->services[i].present && c->services[i].why[0] != '\0' && (!only_dns || c->services[i].of_dns)) {

@@ -61,7 +61,7 @@ static void on_status(void *ctx, const struct child_result *result, const struct
              err != NULL                                    ? err->text
              : fence_program_reads(result) != POWER_UNKNOWN ? ""
              : said[0] != '\0'                              ? said
-                                                            : "it says neither ON nor OFF");
+                                                            : "the agent says neither ON nor OFF");
     m->failing = m->failing || why[0] != '\0';
     if (was_well && why[0] != '\0' && m->closed == NULL)
         log_event(LOG_LEVEL_WARNING, "fence_agent_fails", "program=%s reason=%s fix=%s", program->name, why,

@@ -163,7 +163,8 @@ static void end_name(struct route53_step *r)
     if (!is_change(r))
         next_name(r);
     else if (r->batch.full && (r->a->checks || !r->right))
-        step_end_failed(r->a, "more records stand at these names than fit one change: give some a step of their own");
+        step_end_failed(r->a,
+                        "these names have more records than fit one change: move some names to a step of their own");
     else if (r->a->checks)
         step_end_ok(r->a, "nothing is in the way");
     else if (r->right)
@@ -353,7 +354,7 @@ static void ask(struct attempt *a)
 
     ASSERT(!a->checks || !is_change(r));
     if (!may_ask(r)) {
-        step_waits(a, "its turn: Route 53 takes only so many requests");
+        step_waits(a, "its turn to ask Route 53, which limits the rate of requests");
         try_again(r, ask);
         return;
     }
@@ -371,7 +372,7 @@ static void ask(struct attempt *a)
     } else if (r->question == ASK_RECORDS) {
         add_query(&r->look, url, sizeof url);
     }
-    step_waits(a, "Route 53 to %s", is_change(r) ? "take the change" : "say what stands there");
+    step_waits(a, "Route 53 to %s", is_change(r) ? "take the change" : "list the records");
     step_http(a, &request, on_answer);
 }
 

@@ -177,16 +177,16 @@ static void a_counter_that_cannot_be_read_is_told_before_it_is_needed(void **sta
     sites[A].count = 0; /* its load balancer was restarted */
     turn_until_said("site-a not known: counted from now on");
     sites[A].instead = long_page;
-    turn_until_said("site-a not known: it is longer than 256 KiB");
+    turn_until_said("site-a not known: the page is longer than 256 KiB");
     sites[A].instead = NULL;
     sites[A].status = 404;
-    turn_until_said("site-a not known: it answers 404");
+    turn_until_said("site-a not known: the page answers 404");
     sites[A].status = 200;
     text_set(site->requests_url, URL_MAX_BYTES, "http://127.0.0.1:%u/#hit", sites[A].server.port);
     app()->config_version++;
-    turn_until_said("site-a not known: it has no number of hit");
+    turn_until_said("site-a not known: the page has no number of hit");
     text_set(site->requests_url, URL_MAX_BYTES, "http://127.0.0.1:%u/", sites[A].server.port);
-    turn_until_said("site-a not known: it has no number");
+    turn_until_said("site-a not known: the page has no number");
     app()->present = false;
     char said[300];
     say(said);
