@@ -1,4 +1,4 @@
-/* resolve each authority's name → ask it → judge; `done` when the last of them has answered or been given up. */
+/* Resolves each authority's name, asks it, and judges its answer. `done` fires when every one has answered or timed out. */
 #include "dns/authority_check.h"
 
 #include <inttypes.h>
@@ -23,7 +23,7 @@ struct authority {
 };
 
 struct authority_check {
-    uv_timer_t timer; /* never started: its closing is what makes `done` come later */
+    uv_timer_t timer; /* never started: closing it defers `done` */
     uv_loop_t *loop;
     struct authority authorities[AUTHORITIES_MAX];
     size_t open_count;
@@ -62,7 +62,7 @@ static void authority_over(struct authority *a)
         uv_close((uv_handle_t *)&a->check->timer, on_closed);
 }
 
-/* Without whom it is about: "DNS server 192.0.2.53:53: no answer within 1000 ms". */
+/* Drops the server's name from an error like "DNS server 192.0.2.53:53: no answer within 1000 ms". */
 static void take_error(struct authority_answer *answer, const struct error *err)
 {
     const char *why = strstr(err->text, ": ");

@@ -1,5 +1,5 @@
-/* Asks each authority of a name directly, without recursion and without a cache between, whether it answers the expected address; or each of some resolvers.
- * All are asked at once. What follows from a disagreement is the caller's decision. */
+/* Asks each authority of a name directly, without recursion or cache, whether it answers with the expected address. It can ask resolvers instead.
+ * All servers are asked at once. The caller decides what a disagreement means. */
 #ifndef DNS_AUTHORITY_CHECK_H
 #define DNS_AUTHORITY_CHECK_H
 
@@ -18,14 +18,14 @@ struct authority_check_request {
     size_t server_count;
     const char *name;
     const char *address; /* numeric; decides between A and AAAA */
-    const char *site; /* not NULL: the name's sentinel is asked for in place of its address, and must name this site */
+    const char *site;    /* not NULL: ask for the name's sentinel instead, which must name this site */
     uint32_t timeout_ms;
-    bool resolvers; /* the servers are no authorities: they are to ask others, and may answer from a cache */
+    bool resolvers; /* the servers are resolvers: they recurse, and may answer from a cache */
 };
 
 struct authority_answer {
     const char *server;
-    bool heard;       /* an answer that counts, as an authority's own does: the name's address, or that there is none */
+    bool heard;       /* the server gave a valid answer: an address, or that there is none */
     bool matches;     /* heard, and exactly the expected address and no other */
     uint32_t ttl_s;   /* of the answer; 0 without one */
     char detail[120]; /* "198.51.100.7 ttl 5", "NXDOMAIN", "no answer within 1000 ms" */

@@ -17,7 +17,7 @@ struct dns_exchange {
     uv_tcp_t tcp;
     uv_connect_t connect;
     uv_write_t write;
-    int open_count; /* handles that have not said closed */
+    int open_count; /* handles that are not closed yet */
     bool udp_open, tcp_open, tcp_tried, closing;
     struct sockaddr_storage server;
     char server_text[ADDRESS_TEXT_MAX];
@@ -79,7 +79,7 @@ static enum status status_of(int reason)
 
 static void tcp_start(struct dns_exchange *x);
 
-/* True: this was the answer, or an end. */
+/* False: the bytes answer another question, and are ignored. */
 static bool take_answer(struct dns_exchange *x, const void *bytes, size_t length, bool by_tcp)
 {
     struct error err = ERROR_NONE;
@@ -143,7 +143,7 @@ static void on_tcp_written(uv_write_t *write, int status)
         fail(write->data, STATUS_TIMED_OUT, status);
 }
 
-/* The datagram may have been taken all the same, so its answer is still waited for. */
+/* The server may still have got the datagram, so we keep waiting for its answer. */
 static void tcp_refused(struct dns_exchange *x, int reason)
 {
     if (!x->udp_open) {

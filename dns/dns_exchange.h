@@ -1,6 +1,6 @@
-/* One message to one server and the answer to it: UDP first, TCP when the answer is cut or the first half of the time brought none.
- * What the answer means, and whether its signature suffices, is the caller's decision. A message may arrive twice (by UDP and by TCP):
- * an update needs a prerequisite that makes the second one harmless. */
+/* Sends one message to one server and waits for the answer. UDP is tried first; TCP when the answer is truncated or half the time has passed without one.
+ * The caller judges the answer and its signature. A message may arrive twice (by UDP and by TCP), so an update needs a prerequisite that makes the second
+ * one harmless. */
 #ifndef DNS_DNS_EXCHANGE_H
 #define DNS_DNS_EXCHANGE_H
 
@@ -13,8 +13,8 @@
 
 struct dns_exchange; /* frees itself after `done` */
 
-/* `reply` is NULL unless `err` is. STATUS_UNREACHABLE: nothing there took it (closed port, no route); STATUS_TIMED_OUT: it may have
- * been taken; STATUS_CORRUPT: the answer is no DNS message; STATUS_CANCELED. */
+/* `reply` is NULL unless `err` is. STATUS_UNREACHABLE: the message was not delivered (closed port, no route); STATUS_TIMED_OUT: it may have
+ * been delivered; STATUS_CORRUPT: the answer is no DNS message; STATUS_CANCELED. */
 typedef void (*dns_exchange_cb)(void *ctx, const struct dns_reply *reply, const struct error *err);
 
 /* Copies all but `key`, which is borrowed until `done` (NULL: unsigned). Never NULL. */

@@ -1,6 +1,6 @@
-/* Each round at a server: read the sentinel, read the address, and if they are not ours yet, update and begin the next round. So there is
- * one place that says "done", and it has seen the records at the authority; a repeated publish, a lost answer and a lost race need no
- * case of their own. Everything read must be signed: nothing unsigned can make us report success or step back. */
+/* Each round at a server reads the sentinel and the address. If they are not ours yet, it sends an update and begins the next round. So an address
+ * is reported as published in one place only, after it was read at the authority; a repeated publish, a lost answer and a lost race need no case
+ * of their own. Every answer must be signed: an unsigned one can make us neither report success nor give way to another writer. */
 #include "dns/rfc2136.h"
 
 #include <inttypes.h>
@@ -47,7 +47,7 @@ struct rfc2136 {
     size_t server; /* index */
     struct sockaddr_storage server_address;
     int rounds, silences;
-    bool unknown; /* an update went out and its fate was not heard */
+    bool unknown; /* an update was sent and its outcome is not known */
     bool sentinel_seen, sentinel_ours, sentinel_only, remove;
     char seen[DNS_WIRE_VALUE_MAX];
     struct error server_err; /* of the last server that failed, for the text */
@@ -85,14 +85,14 @@ static void finish(struct rfc2136 *r)
         uv_close((uv_handle_t *)&r->timer, on_closed);
 }
 
-/* Another actor's right: no other server is asked. */
+/* The name belongs to another writer, so no other server is tried. */
 static void refuse(struct rfc2136 *r, const char *why)
 {
     error_set(&r->err, STATUS_REFUSED, "%s at %s: %s", r->sentinel_name, server_now(r)->text, why);
     finish(r);
 }
 
-/* This server does not get us further; `server_err` says why. */
+/* Gives this server up and tries the next one; `server_err` says why. */
 static void server_failed(struct rfc2136 *r)
 {
     if (r->server + 1 < r->server_count) {
@@ -271,7 +271,7 @@ static void on_reply(void *ctx, const struct dns_reply *reply, const struct erro
         if (signature_ok(r, reply)) {
             on_update(r, reply);
         } else {
-            /* A refusal for its key or its rights was no change; but unsigned, anybody can have said it. */
+            /* A refusal of the key means that nothing changed, but an unsigned refusal may be forged. */
             r->unknown = r->unknown || reply->tsig == TSIG_NONE || reply->tsig == TSIG_UNVERIFIABLE;
             server_failed(r);
         }

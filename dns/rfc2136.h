@@ -1,13 +1,13 @@
-/* Publishes by DNS UPDATE (RFC 2136) signed with TSIG, at Knot, BIND, PowerDNS and the like.
+/* Publishes an address by DNS UPDATE (RFC 2136) signed with TSIG, at Knot, BIND, PowerDNS and the like.
  *
- * Beside the address stands a sentinel, TXT `_coord.<name>` with "epoch=7 service=app site=site-b". Each update carries the
- * prerequisite that the sentinel is exactly what was read just before (or does not exist), so that of two writers one is refused by the
- * server. The key needs the right to change both names: A (or AAAA) at <name>, TXT at _coord.<name>. Only the address's own type is
- * replaced: the sites of one service are all v4 or all v6.
+ * A sentinel stands beside the address: TXT `_coord.<name>` with "epoch=7 service=app site=site-b". Each update has the prerequisite that the
+ * sentinel is exactly what was just read (or does not exist). So the server itself refuses one of two writers, also a late one of an older epoch.
+ * The key needs the right to change both names: A (or AAAA) at <name>, TXT at _coord.<name>. Only records of the address's own type are replaced, so
+ * the sites of one service must be all v4 or all v6. authority_check tells whether the other authorities show the change.
  *
- * Happy path: read sentinel and address, update, signed NOERROR. Failures: the sentinel shows a newer epoch: refused; the prerequisite
- * fails: read again; no answer: what happened is unknown, read again before a retry; a server stays silent or has no right answer: the
- * next one. An answer without a valid signature counts as none. */
+ * Happy path: read sentinel and address, update, signed NOERROR. If the sentinel shows a newer epoch, the publish is refused. If the prerequisite
+ * fails, or no answer comes, it reads again before it retries. If a server stays silent or answers wrongly, it tries the next one. An answer without a
+ * valid signature counts as no answer. */
 #ifndef DNS_RFC2136_H
 #define DNS_RFC2136_H
 
@@ -28,7 +28,7 @@ struct rfc2136_request {
     const char *name;    /* "app.example.test", inside the zone; a final dot makes no difference */
     const char *address; /* numeric: a v4 address becomes an A record, a v6 address AAAA */
     uint32_t ttl_s;
-    bool sentinel_only; /* to prove the right to write: the sentinel is written as it stands, or made */
+    bool sentinel_only; /* only prove the right to write: rewrite the sentinel, or create it */
     bool remove;        /* address and sentinel are deleted; without a sentinel nothing is */
     epoch_t epoch;
     const char *service;

@@ -73,7 +73,7 @@ void route53_write_batch(const struct route53_batch *batch, const struct sentine
 static const char *const address_types[] = { "A", "AAAA", "CNAME" };
 #define ADDRESS_TYPES (sizeof address_types / sizeof address_types[0])
 
-/* The record at hand. */
+/* The record set that is being read. */
 struct set {
     char name[DNS_NAME_MAX], type[8], value[DNS_NAME_MAX], identifier[130];
     uint32_t ttl_s;
@@ -101,7 +101,7 @@ bool route53_same_name(const char *a, const char *b)
     return text_equal(first, second);
 }
 
-/* As a bit. 0: it concerns no address. */
+/* The type's bit, or 0 if it is no address type. */
 static unsigned address_type(const char *type)
 {
     for (unsigned i = 0; i < ADDRESS_TYPES; i++)
@@ -110,14 +110,14 @@ static unsigned address_type(const char *type)
     return 0;
 }
 
-/* As it stands there: a DELETE must say exactly that. */
+/* Copies the record as it was read: a DELETE must match it exactly. */
 static void delete_set(struct list_reading *r, const struct xml_element *e)
 {
     r->look->count++;
     add(r->batch, r->batch->deletes, "<Change><Action>DELETE</Action>%.*s</Change>", (int)e->raw_bytes, e->raw);
 }
 
-/* The site's record is answered and the others are not; all else of them stays: alias, values, health check. */
+/* Gives the site's record the traffic and takes it from the others. Alias, values and health check stay as they are. */
 static void turn_set(struct list_reading *r, const struct xml_element *e)
 {
     static const char *const weights[] = { "<Weight>0</Weight>", "<Weight>1</Weight>" };
@@ -132,7 +132,7 @@ static void turn_set(struct list_reading *r, const struct xml_element *e)
         (void)error_set(&r->err, STATUS_REFUSED,
                         "%.80s has a record of type %s that is neither weighted nor for failover", r->look->name,
                         set->type);
-    } else if (!set->weighted && !set->alias && !set->checked) { /* nor would Route 53 take it as PRIMARY */
+    } else if (!set->weighted && !set->alias && !set->checked) { /* Route 53 would refuse it as PRIMARY */
         (void)error_set(&r->err, STATUS_REFUSED,
                         "%.80s: the record of %.40s needs a health check, as it is for failover", r->look->name,
                         set->identifier);
@@ -151,7 +151,7 @@ static void set_ends(struct list_reading *r, const struct xml_element *e)
 
     if (!route53_same_name(r->set.name, look->name) ||
         (look->kind == ROUTE53_MARK ? !is_text : address_type(r->set.type) == 0))
-        return; /* a list goes on behind the name that it began at */
+        return; /* the list continues with other names */
     if (r->set.ttl_s > look->ttl_s)
         look->ttl_s = r->set.ttl_s;
     if (look->kind == ROUTE53_SETS) {
@@ -237,7 +237,7 @@ enum status route53_read_list(const char *xml, size_t length_bytes, struct route
         return STATUS_OK;
     if (look->kind == ROUTE53_SETS && look->types == 0)
         return error_set(err, STATUS_REFUSED, "%.80s has no records: make a weighted one for each site", look->name);
-    /* Else the others would lose their weight, and nobody would have one. */
+    /* Without a record of the site, every record of that type would get weight 0. */
     for (unsigned i = 0; look->kind == ROUTE53_SETS && i < ADDRESS_TYPES; i++)
         if (((look->types & ~look->own_types) >> i & 1) != 0)
             return error_set(err, STATUS_REFUSED, "%.80s has no record of type %s with SetIdentifier %s", look->name,

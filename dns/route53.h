@@ -1,8 +1,8 @@
-/* What is said to Amazon's Route 53 and what it answers, as text: no request is made here (action/action_route53.c).
+/* Writes the requests to Amazon's Route 53 and reads its answers, as text. action/route53_step.c sends them.
  *
- * Beside each name stands the same sentinel as with RFC 2136 (dns/sentinel.h). A change is one batch that the service carries out whole or not at all: DELETE
- * exactly what was read, CREATE what is wanted, for the names and for their sentinels. A DELETE of anything else than what stands there fails, so of two writers
- * one is refused by Route 53 itself, however late it comes. An UPSERT would let the last one win. */
+ * Each name has the same sentinel as with RFC 2136 (dns/sentinel.h). A change is one batch that Route 53 applies whole or not at all: DELETE exactly what
+ * was read, CREATE what is wanted, for the names and their sentinels. A DELETE fails unless it matches the present record, so Route 53 itself refuses the
+ * second of two writers, however late it comes. An UPSERT would let the last one win. */
 #ifndef DNS_ROUTE53_H
 #define DNS_ROUTE53_H
 
@@ -19,13 +19,13 @@
 /* The changes that were gathered so far. All zero: none. */
 struct route53_batch {
     char deletes[ROUTE53_HALF_MAX_BYTES], creates[ROUTE53_HALF_MAX_BYTES];
-    bool full; /* something has found no room: not to be sent */
+    bool full; /* a change did not fit: the batch must not be sent */
 };
 
 enum route53_kind {
-    ROUTE53_ADDRESS, /* A, AAAA and CNAME: all that stands there makes way for a new record */
-    ROUTE53_SETS, /* the same types. Each site has a record with its name as SetIdentifier, and the one of `site` is to be answered */
-    ROUTE53_MARK, /* TXT: the sentinel */
+    ROUTE53_ADDRESS, /* A, AAAA and CNAME: all are replaced by one new record */
+    ROUTE53_SETS,    /* the same types, one record for each site (SetIdentifier); that of `site` is to be answered */
+    ROUTE53_MARK,    /* TXT: the sentinel */
 };
 
 /* One name that is looked at. */
@@ -42,8 +42,8 @@ struct route53_look {
     char next_type[8], next_identifier[130];
 };
 
-/* Reads one page of a list that begins at look->name, and adds to the batch what makes way, and for ROUTE53_SETS what comes instead. REFUSED: something stands
- * there that is not ours to change, or nothing for the site; INVALID, FULL. */
+/* Reads one page of a list that begins at look->name. Adds the old records' deletes to the batch, and for ROUTE53_SETS their replacements.
+ * REFUSED: a record there is not ours to change, or the site has none; INVALID, FULL. */
 enum status route53_read_list(const char *xml, size_t length_bytes, struct route53_look *look,
                               struct route53_batch *batch, struct error *err);
 
@@ -65,14 +65,14 @@ struct route53_zone {
     char servers[ROUTE53_SERVERS_MAX][DNS_NAME_MAX];
 };
 
-/* The answer to GetHostedZone. False: it is none. */
+/* Reads the answer to GetHostedZone. False: it describes no zone. */
 bool route53_read_zone(const char *xml, size_t length_bytes, struct route53_zone *out);
 bool route53_zone_holds(const struct route53_zone *zone, const char *name);
 bool route53_zone_served_by(const struct route53_zone *zone, const char *server);
 
-/* Of an answer that is no success: "Throttling: Rate exceeded". Both kinds of documents that the service sends. */
+/* The code and message of an error answer: "Throttling: Rate exceeded". Reads both kinds of error document that Route 53 sends. */
 void route53_read_error(const char *xml, size_t length_bytes, char *out, size_t capacity_bytes);
-/* "C2682N5HXP0BZ4 (PENDING)". False: it is no answer to a change, whatever its status. */
+/* Id and status of a change: "C2682N5HXP0BZ4 (PENDING)". False: the answer describes no change. */
 bool route53_read_change(const char *xml, size_t length_bytes, char *out, size_t capacity_bytes);
 
 #endif

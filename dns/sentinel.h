@@ -1,5 +1,5 @@
-/* The record that says for whom a name was published last: TXT `_coord.<name>` with "epoch=7 service=app site=site-b". An update is
- * conditional on it, so that the authority itself orders the writers. Pure text. */
+/* The sentinel records for which epoch and site a name was last published: TXT `_coord.<name>` with "epoch=7 service=app site=site-b". Each update is
+ * conditional on it, so the authority itself orders the writers. This file only handles its text. */
 #ifndef DNS_SENTINEL_H
 #define DNS_SENTINEL_H
 
@@ -28,7 +28,8 @@ void sentinel_format(const struct sentinel *s, char *out, size_t capacity_bytes)
 /* STATUS_INVALID: not one of ours. */
 enum status sentinel_parse(struct sentinel *out, const char *text);
 
-/* May `wanted` replace what stands there? REFUSED with the reason: it is another service's, or newer, or nobody's of ours. `ours`: it is ours already. */
+/* May `wanted` replace the sentinel `seen`? REFUSED, with the reason, if `seen` is no sentinel, belongs to another service, has a newer epoch, or has the same
+ * epoch for another site. `ours`: `seen` equals `wanted` already. */
 enum status sentinel_judge(const char *seen, const struct sentinel *wanted, bool *ours, struct error *why);
 
 #endif

@@ -11,7 +11,7 @@
 #include "base/bytes.h"
 #include "io/secret.h"
 
-/* An open file that belongs to its owner alone. */
+/* Opens the file; refuses one that group or others may access. */
 static enum status key_open(const char *path, int *out, struct error *err)
 {
     struct stat info;
@@ -53,7 +53,7 @@ static char *key_line(char *text)
     return found;
 }
 
-/* Exactly three parts, none of them empty and none with a space in it: a key that is cut wrong must not pass for another one. */
+/* Requires exactly three parts, none empty and none with a space, so that a damaged key cannot pass for another one. */
 static enum status key_parse(char *text, struct tsig_key *out)
 {
     char *rest = key_line(text);
