@@ -1,12 +1,12 @@
-/* cloudflare: the service's name is pointed at the new site's address in a zone at Cloudflare.
+/* cloudflare: points the service's name at the new site's address in a zone at Cloudflare.
  *
- * Cloudflare compares no values, but a record's id is never given again, and a batch that deletes a record which is gone is refused whole. So the sentinel
- * (dns/sentinel.h) is never changed: each batch deletes the one that was read, by its id, and makes a new one. Of two writers that have read the same, one is
- * refused, however late it comes. Where nothing stands yet there is no id; therefore a text that is always the same stands beside the sentinel, and Cloudflare
- * refuses a second one.
+ * Cloudflare has no compare-and-swap. But it never reuses a record's id, and it refuses a whole batch that deletes a record which is gone. So the sentinel
+ * (dns/sentinel.h) is never edited: each batch deletes, by id, the sentinel that was read, and creates a new one. If two writers have read the same sentinel,
+ * the second is refused, however late it comes. At a new name there is no id yet. For that case each batch also creates a record with a fixed text, which
+ * Cloudflare refuses to create twice.
  *
- * The address's record is changed in place: what else hangs on it, a proxy or another tool's state, stays. Whatever goes wrong ends the attempt; the next one
- * reads again, so an answer that was lost does no harm. */
+ * The address record is edited in place, so that its proxy setting and other tools' state stay. Any error ends the attempt. The next attempt reads again, so a
+ * lost answer does no harm. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,7 +25,7 @@
 #define RECORDS_MAX 50 /* at one name: Cloudflare would send more in pages */
 #define ID_MAX_BYTES 40
 #define TOKEN_MAX_BYTES 300
-/* The same for ever: it excludes a second writer, also one of another version. */
+/* Never change this text: it excludes a second writer, also one of another version of coord. */
 #define ALWAYS "coord moves this name: change it here only by hand"
 
 struct cloudflare_keys {
@@ -44,7 +44,7 @@ static bool is_zone(const char *text)
 static const struct shape shape_zone = { is_zone,
                                          "the id of a zone, 32 characters (023e105f4ecef8ad9ca31a8372d0c353)" };
 
-/* The token goes there: never in the open, and behind an '@' another host would stand than the one that is looked at below. */
+/* The token is sent to the endpoint, so it must use TLS. With an '@' the real host would differ from the one that host_of() finds. */
 static bool is_endpoint(const char *text)
 {
     return shape_is_url(text) && strchr(text, '@') == NULL &&
@@ -89,8 +89,8 @@ struct cloudflare_step {
     char name[DNS_NAME_MAX], mark_name[DNS_NAME_MAX]; /* without a final dot, as Cloudflare writes them */
     char authorization[TOKEN_MAX_BYTES + 30];
     /* What was read. */
-    struct json_t *deletes;  /* the records that go */
-    char kept[ID_MAX_BYTES]; /* the one that gets the address; "": none stands there */
+    struct json_t *deletes;  /* the records to delete */
+    char kept[ID_MAX_BYTES]; /* id of the record that gets the address; "": there is none */
     bool proxied;
     bool wrong;  /* another address stands there, or more than one */
     bool marked; /* a sentinel of the service stands there */
@@ -187,7 +187,7 @@ static enum status take_list(struct cloudflare_step *c, const struct json_t *ans
         const struct json_t *found = json_item(records, i);
 
         if (!text_is(json_look_text(found, "name"), name) || json_look_text(found, "id") == NULL)
-            continue; /* whatever else it sends is not ours to touch */
+            continue; /* other records are not ours to touch */
         if (c->phase == READ_ADDRESS)
             see_address(c, found);
         else if (see_mark(c, found, why) != STATUS_OK)
@@ -233,7 +233,7 @@ static void put_records(const struct cloudflare_step *c, struct json_t *batch)
     json_put(batch, "posts", posts);
 }
 
-/* Gives: free() it. Deletes come first there, whatever the order here. */
+/* The caller frees the result. Cloudflare applies the deletes first, whatever the order here. */
 static char *write_batch(struct cloudflare_step *c)
 {
     struct json_t *batch = json_make_object();

@@ -1,4 +1,4 @@
-/* http: a page answers as it should, asked again until it does: the application may still be starting. With another method than GET it tells somebody. */
+/* http: asks a page until it answers as expected, since the application may still be starting. With POST, PUT, PATCH or DELETE it calls a hook, once in each attempt. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -79,7 +79,7 @@ static bool status_fits(const char *expected, int status)
     return expected[0] - '0' == status / 100 && (expected[1] == 'x' || atoi(expected) == status);
 }
 
-/* A page that the step waits for is usually down before the move. A name that is unknown, or a bad certificate, would stay so. */
+/* Ends a check. A page that the step waits for is usually down before the move, so that passes. An unknown name or a bad certificate fails: a move mends neither. */
 static void on_greeted(struct attempt *a, const struct http_response *response, const struct error *err)
 {
     const struct http_keys *keys = a->with;
@@ -110,7 +110,7 @@ static void on_answer(struct attempt *a, const struct http_response *response, c
     }
     if (keys->method <= METHOD_HEAD && !service_config_step(&a->config, a->takeover)->once)
         step_sleep(a, PAUSE_MS, ask);
-    else /* what changes something is sent once in each attempt */
+    else /* a request that changes something is sent once in each attempt */
         step_end_failed(a, "it waited for %.150s", a->waits_for);
 }
 

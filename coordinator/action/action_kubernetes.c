@@ -1,5 +1,5 @@
-/* kubernetes: the application of the new site, by Kubernetes' own client: what stands in a folder of the host is applied, workloads are scaled, and the step ends when
- * they are ready. Every command says how it shall be, not what to add: one that is given twice changes nothing. */
+/* kubernetes: starts the application at the new site with kubectl. It applies manifests from a folder of the host, scales workloads, and waits until they
+ * are ready. Every command states the wanted result, so running it twice does no harm. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -61,7 +61,7 @@ static bool is_condition(const char *text)
 }
 static const struct shape shape_condition = { is_condition, "the name of a condition (Ready, Complete)" };
 
-/* It ends up in a command, for a person in a shell's. */
+/* The path becomes part of a command, which a person may paste into a shell. */
 static bool is_inside(const char *text)
 {
     return text[0] != '/' && strstr(text, "..") == NULL &&
@@ -177,7 +177,7 @@ static void words_for_workloads(const struct kubernetes_keys *keys, struct allow
         deploy_word(out, "%s", keys->workloads[i]);
 }
 
-/* `rollout restart` writes the time into the pods' template, so each attempt would restart them again. An attempt writes its operation there. */
+/* `rollout restart` writes the time into the pods' template, so each attempt would restart them again. An attempt writes the operation's number there instead. */
 static void words_for_restart(const struct attempt *a, struct allowed_program *out)
 {
     if (a == NULL) {
@@ -207,7 +207,7 @@ static void words_for_check(const struct kubernetes_keys *keys, const struct all
         deploy_word(out, "%s", keys->workload_count > 0 ? keys->workloads[0] : keys->wait);
 }
 
-/* coord-clone shuts the namespace of an isolated drill in before anything is applied there, and clears it afterwards. */
+/* coord-clone isolates the namespace of an isolated drill before anything is applied there, and clears it afterwards. */
 static void words_for_drill(const struct kubernetes_keys *keys, const struct allowed_kubernetes *cluster,
                             const struct attempt *a, struct allowed_program *out)
 {
@@ -220,7 +220,7 @@ static void words_for_drill(const struct kubernetes_keys *keys, const struct all
         word_for_manifests(keys, cluster, out);
 }
 
-/* The command in that place: apply or delete, scale, restart, and the waits. `a` NULL: for a person. False: there are no more. */
+/* Builds command number `place`, in the order apply or delete, scale, restart, waits. `a` NULL: as a person would type it. False: there are no more. */
 static bool command_at(const struct kubernetes_keys *keys, const struct allowed_kubernetes *cluster,
                        const struct attempt *a, unsigned place, struct allowed_program *out)
 {

@@ -1,4 +1,4 @@
-/* notify: one message at a place of a plan. The messages about an outage as a whole are action/notifier's. */
+/* notify: sends one message as a step of a plan. action/notifier sends the messages about an outage as a whole. */
 #include <inttypes.h>
 
 #include "action/action.h"
@@ -86,8 +86,7 @@ static void begin(struct attempt *a)
 
     text_set(operation, sizeof operation, "%" PRIu64, a->operation);
     text_set(epoch, sizeof epoch, "%" PRIu64, a->epoch);
-    (void)text_fill(keys->text, words, values, message.text, sizeof message.text,
-                    &err); /* sound() has seen that it can */
+    (void)text_fill(keys->text, words, values, message.text, sizeof message.text, &err); /* sound() has checked it */
     (void)text_fill(keys->subject, words, values, message.subject, sizeof message.subject, &err);
     text_set(message.service, sizeof message.service, "%s", a->config.name);
     text_set(message.incident, sizeof message.incident, "%s", message.subject);

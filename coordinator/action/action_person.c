@@ -1,4 +1,4 @@
-/* person: what coord cannot do, in the middle of what it does: a person reads what is to be done, does it, and says so with `coordctl approve`. */
+/* person: a step that coord cannot do itself. A person reads what is to be done, does it, and confirms with `coordctl approve`. */
 #include "action/action.h"
 #include "base/text.h"
 

@@ -1,4 +1,4 @@
-/* redis: makes the new site's Redis a primary, by Redis' own client. The host's own file says where it is, and as whom. */
+/* redis: makes the new site's Redis a primary, with redis-cli. The host's own file has its address and login. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -11,7 +11,7 @@
 enum redis_command { REDIS_PROMOTE, REDIS_PING, REDIS_FLUSH, REDIS_FOLLOW, REDIS_CAUGHT_UP, REDIS_COMMAND_COUNT };
 /* REDIS_CAUGHT_UP is the second half of `follow`, and has no word. */
 static const char *const commands[] = { "promote", "ping", "flush", "follow", NULL };
-/* A script ends where the database cannot be selected: redis-cli would go on, and empty database 0. */
+/* A script stops if the database cannot be selected; plain redis-cli would go on and empty database 0. */
 #define FLUSH "redis.call('SELECT', ARGV[1]) return redis.call('FLUSHDB', 'ASYNC')"
 #define CAUGHT_UP                                                                                                      \
     "return redis.call('INFO', 'replication'):find('master_link_status:up') or "                                       \
@@ -115,7 +115,7 @@ static enum status program_of(const struct attempt *a, const struct url_login *l
     const struct redis_keys *keys = a->with;
 
     deploy_word(program, "redis-cli");
-    deploy_word(program, "-e"); /* an error of the server's is one of the program's */
+    deploy_word(program, "-e"); /* exit with an error when the server reports one */
     if (text_equal(login->scheme, "rediss"))
         deploy_word(program, "--tls");
     option(program, "-h", login->host);

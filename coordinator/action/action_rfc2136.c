@@ -1,5 +1,5 @@
-/* rfc2136: the service's name is pointed at the new site's address by a dynamic update, under the run's epoch: a late duplicate is refused by the authority.
- * The step ends when one authority shows it; whether all do is action/names' question. */
+/* rfc2136: points the service's name at the new site's address by a dynamic update. The update carries the run's epoch, so the authority refuses a late
+ * duplicate. The step ends when one authority shows the address; action/names checks the others. */
 #include <inttypes.h>
 #include <string.h>
 

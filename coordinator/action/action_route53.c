@@ -1,5 +1,5 @@
-/* route53: names are pointed at the new site's address in a hosted zone of Amazon's Route 53. route53_sets: each site has records of its own there already, and
- * the new site's are the ones that are answered. The attempt itself is action/route53_step. */
+/* route53: points names at the new site's address in a hosted zone of Amazon's Route 53. route53_sets: each site already has its own records there, and the
+ * step makes Route 53 answer with the new site's. action/route53_step runs the attempt. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -12,7 +12,7 @@ static bool is_zone(const char *text)
     text += strncmp(text, ZONE_PREFIX, sizeof ZONE_PREFIX - 1) == 0 ? sizeof ZONE_PREFIX - 1 : 0;
     return text[0] == 'Z' && text[strspn(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789")] == '\0';
 }
-/* Behind an '@' another host would stand than the one that is looked at below. */
+/* With an '@' the real host would differ from the one that route53_step_credentials() checks. */
 static bool is_endpoint(const char *text)
 {
     return shape_is_url(text) && strchr(text, '@') == NULL;
@@ -116,7 +116,7 @@ static void by_hand(const void *with, const char *address, char *out, size_t cap
     text_add(out, capacity_bytes, "]}'");
 }
 
-/* The official client reads the records and turns them itself. */
+/* The aws command reads the records and rewrites their weights or roles by itself. */
 static void sets_by_hand(const void *with, const char *site, char *out, size_t capacity_bytes)
 {
     const struct route53_keys *keys = with;

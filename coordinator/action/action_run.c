@@ -1,4 +1,4 @@
-/* run: a program that the hosts of the new site list, to start the application there for example. The configuration names it and says no more. */
+/* run: runs a program at the new site, for example to start the application. The services file has only its name; the command is in each host's own file. */
 #include <inttypes.h>
 
 #include "action/action.h"
@@ -66,7 +66,7 @@ static void on_ended(struct attempt *a, const struct error *err)
                     a->output[0] != '\0' ? ": " : "", a->output);
 }
 
-/* `program` as it runs in the network of the drill's clone. False: the attempt has ended. */
+/* Wraps `program` so that it runs in the network of the drill's clone. False: the attempt has ended. */
 static bool shut_in(struct attempt *a, const struct allowed_program *program, struct allowed_program *out)
 {
     if (!step_has_drill_dir(a))
@@ -103,7 +103,7 @@ static void begin(struct attempt *a)
     step_program(a, a->part == PART_ISOLATED ? &inside : program, !program->show_output, on_ended);
 }
 
-/* test(1) looks at the file, since it may lie on a mount that hangs. */
+/* A child, test(1), looks at the file, since the file may be on a mount that hangs. */
 static void check(struct attempt *a)
 {
     struct run_keys *keys = a->with; /* the attempt's own copy */

@@ -1,4 +1,4 @@
-/* sql: one statement at the new primary: to change what names the old site in the database, or to see that the data are whole. The host's own file says as whom. */
+/* sql: runs one statement at the new primary, for example to replace the old site's name in the data, or to verify the data. The login is in the host's own file. */
 #include <inttypes.h>
 #include <string.h>
 
@@ -7,7 +7,7 @@
 #include "io/clock.h"
 
 #define CONNECT_TIMEOUT_MS 5000u
-#define AT_A_PRIMARY " target_session_attrs=primary" /* of a keyword the last one counts */
+#define AT_A_PRIMARY " target_session_attrs=primary" /* libpq uses the last of a repeated keyword */
 
 struct sql_keys {
     char login[NAME_MAX_BYTES];
@@ -57,7 +57,7 @@ static void on_answer(struct attempt *a, const struct pg_result *result, const s
                     (clock_now_us() - a->t0_us) / 1000);
 }
 
-/* What libpq says of a line that is none of its own may repeat it, and then it is another secret than a login. */
+/* libpq's error is not passed on: it may quote the line, and a line that is no login may be some other secret. */
 static enum status login_read(const struct attempt *a, char *out, size_t capacity_bytes, struct error *err)
 {
     const struct sql_keys *keys = a->with;
@@ -92,7 +92,7 @@ static void begin(struct attempt *a)
         step_end_failed(a, "%s", err.text);
         return;
     }
-    if (a->checks) /* the login alone, which a standby takes too */
+    if (a->checks) /* only test the login, which works at a standby too */
         *keys = (struct sql_keys){ .statement = "SELECT 1" };
     text_set(options, sizeof options,
              "-c coord.operation=%" PRIu64 " -c coord.epoch=%" PRIu64 " -c coord.service=%s -c coord.site=%s",

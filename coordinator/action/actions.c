@@ -22,7 +22,7 @@ const struct action *const actions[] = { ACTIONS(LISTED) NULL };
 
 const struct record *const *action_records(void)
 {
-    static const struct record *records[ACTION_COUNT + 1]; /* the same each time */
+    static const struct record *records[ACTION_COUNT + 1]; /* each call writes the same values */
 
     for (size_t i = 0; i < ACTION_COUNT; i++)
         records[i] = actions[i]->with;

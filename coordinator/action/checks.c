@@ -1,4 +1,4 @@
-/* The services take turns. One whose time has come is copied into the attempt, and its steps and receivers are checked until one fails or none is left. */
+/* One service is checked at a time. When a service is due, it is copied into the attempt, and its steps and receivers are checked until one fails or all have passed. */
 #include "action/checks.h"
 
 #include <stdlib.h>
@@ -14,7 +14,7 @@
 #define TURN_MS 1000
 #define CHECK_MS 15000
 #define SPREADING_MS 5000 /* while a change is on its way to the provider's servers */
-#define AGAIN_MS 30000    /* while one fails: whoever mends it wants to see that */
+#define AGAIN_MS 30000    /* while a check fails, so that a repair shows soon */
 #define REST_MS 600000
 
 struct checked {
@@ -30,9 +30,9 @@ struct checks {
     uv_timer_t timer;
     struct runner runner; /* for attempt_end() alone */
     struct attempt attempt;
-    struct message_sending *greeting; /* NULL, or the attempt is the check of a receiver */
-    bool begun;                       /* the attempt */
-    void (*closed)(void *ctx);        /* NULL: it lives */
+    struct message_sending *greeting; /* not NULL while a receiver is checked */
+    bool begun;                       /* the attempt has begun */
+    void (*closed)(void *ctx);        /* NULL: not closing */
     void *closed_ctx;
     struct checked services[SERVICES_MAX];
 };
@@ -75,7 +75,7 @@ static void on_greeted(void *ctx, const struct error *err)
         step_end_ok(&c->attempt, "it answers");
 }
 
-/* Statuspage allows one request a second: only the first service that names a receiver checks it, and none during its outage. */
+/* Statuspage allows one request a second. So only the first service that names a receiver checks it, and not while that service has an outage. */
 static bool greets(const struct checks *c, const char *to)
 {
     const struct state *s = c->config.state(c->config.ctx);
@@ -98,7 +98,7 @@ static void open_attempt(struct checks *c, unsigned place, const char *name)
     c->begun = true;
 }
 
-/* Begins the first check from that place on, or concludes. What the host's file does not list is told by actions_lack(). */
+/* Begins the first check at or after `place`, or concludes. Skips a step that needs something the host's file does not list: actions_lack() reports that. */
 static void begin_step(struct checks *c, unsigned place)
 {
     struct attempt *a = &c->attempt;
@@ -130,7 +130,7 @@ static void begin_step(struct checks *c, unsigned place)
     conclude(c, NULL);
 }
 
-/* As the takeover of the next epoch at this site would begin. */
+/* Fills the attempt as a takeover at this site in the next epoch would. */
 static void begin_service(struct checks *c, const struct state *s, service_id service)
 {
     const struct service *svc = &s->services[service];

@@ -1,5 +1,5 @@
-/* Would the takeover's steps work at this node's site, and does this node reach the receivers of `notify`? The `check` of each action is run, one after the other: after a change of the service, and every ten
- * minutes. Nothing waits for it, and no decision rests on it. */
+/* Finds out whether the takeover's steps would work at this node's site, and whether this node reaches the receivers of `notify`. It runs the `check` of each
+ * action in turn, after a change of the service and every ten minutes. Nothing waits for it, and no decision rests on it. */
 #ifndef COORD_ACTION_CHECKS_H
 #define COORD_ACTION_CHECKS_H
 
@@ -19,7 +19,7 @@ struct checks_config { /* all borrowed until closed */
 };
 
 struct checks *checks_create(const struct checks_config *config);
-/* Calls `emit` for each service of which a check failed when it was run last. */
+/* Calls `emit` for each service whose last check failed. */
 void checks_lack(const struct checks *c, bool only_dns, action_lack emit, void *ctx);
 /* `closed` fires once, later; `c` is gone then. */
 void checks_close(struct checks *c, void (*closed)(void *ctx), void *ctx);

@@ -10,7 +10,7 @@
 
 #define SPREADS_US INT64_C(600000000)
 
-/* By enum step; what the configuration wants to follow is found by its action's name. */
+/* The built-in steps. A step of the services file is found by its action's name instead. */
 static const struct step_method *const steps[STEP_COUNT] = {
     [STEP_SEVER] = &step_sever,           [STEP_FENCE] = &step_fence,
     [STEP_SWITCH_OFF] = &step_switch_off, [STEP_WATCHDOG] = &step_switch_off,

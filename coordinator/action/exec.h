@@ -11,12 +11,12 @@ struct exec *exec_create(const struct step_env *env);
 /* No attempt is under way. */
 void exec_destroy(struct exec *e);
 
-/* As struct runner_ops has them. */
+/* The `begin` and `cancel` of struct runner_ops. */
 void exec_begin(struct exec *e, struct attempt *a);
 void exec_cancel(struct exec *e, struct attempt *a);
-/* Like exec_begin, for the `check` of the attempt's action, which has one. */
+/* Like exec_begin, but runs the `check` of the attempt's action. The action must have one. */
 void exec_check(struct exec *e, struct attempt *a);
-/* A provider has taken a change of this service in the last ten minutes, and has not said yet that all its servers have it. */
+/* True if a DNS provider accepted a change of this service in the last ten minutes and has not yet confirmed that all its servers have it. */
 bool exec_change_spreads(const struct exec *e, service_id service);
 
 #endif

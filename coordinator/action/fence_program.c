@@ -17,7 +17,7 @@ static const char *file_name(const struct allowed_program *program)
     return slash != NULL ? slash + 1 : program->run[0];
 }
 
-/* Other agents take a `plug` and ignore it (fence_ipmilan), or mean a name by it that another machine may have tomorrow. */
+/* Only for fence_aws does `plug` identify a machine. Other agents ignore it (fence_ipmilan), or take it as a name that another machine may have tomorrow. */
 static bool plug_is_machine(const struct allowed_program *program)
 {
     return text_equal(file_name(program), "fence_aws");
@@ -73,7 +73,7 @@ machine_id fence_program_machine(const struct allowed_program *program, const st
         return machine_named(said + strlen("Machine: "));
     if (!plug_is_machine(program))
         return 0;
-    for (unsigned i = program->option_count; i-- > 0;) /* an agent takes the last, and knows it by two names */
+    for (unsigned i = program->option_count; i-- > 0;) /* an agent uses the last of `plug` and `port` */
         if (strncmp(program->options[i], "plug=", 5) == 0 || strncmp(program->options[i], "port=", 5) == 0)
             return machine_named(program->options[i] + 5);
     return 0;
@@ -85,7 +85,7 @@ const char *fence_program_astray(const struct allowed_program *program, machine_
         return NULL;
     if (reported != 0)
         return "points at another machine than the primary's machine_id";
-    /* It has looked the machine up, a pod by its name for example, and may have found the primary's successor. */
+    /* The agent looked the machine up, for example a pod by its name, and may have found the primary's successor. */
     return plug_is_machine(program) ? NULL : "names a machine, and the file of the primary's node has no machine_id";
 }
 

@@ -1,6 +1,6 @@
-/* A fence agent: a program of the ClusterLabs project, or one that speaks like it, which this host's file lists. It reads `action=off` or `action=status`
- * and its options on standard input. All but a `fence_*` with options get `-o off` or `-o status`, too: a ClusterLabs agent that has any argument, from a script
- * around it perhaps, ignores its input and would reboot. */
+/* Runs a fence agent that this host's file lists: a ClusterLabs agent, or a program with the same interface. The agent reads `action=off` or `action=status`
+ * and its options on standard input. It also gets the arguments `-o off` or `-o status`, unless it is a `fence_*` with options. The reason: a ClusterLabs agent
+ * that gets any argument, perhaps from a wrapper script, ignores its input and would reboot the machine. */
 #ifndef COORD_ACTION_FENCE_PROGRAM_H
 #define COORD_ACTION_FENCE_PROGRAM_H
 
@@ -14,20 +14,21 @@ enum power { POWER_UNKNOWN, POWER_ON, POWER_OFF };
 struct child *fence_program_ask(uv_loop_t *loop, const struct child_config *config,
                                 const struct allowed_program *program, const char *order, uint32_t deadline_ms,
                                 child_cb done, void *ctx);
-/* What `status` has read. An exit code alone is no answer: 2 means "off", and also that the agent did not understand its arguments. */
+/* The power state in an answer to `status`. The exit code is not enough: 2 means "off", but also that the agent did not understand its arguments. */
 enum power fence_program_reads(const struct child_result *result);
 
-/* The machine that a `status` speaks of: its line "Machine: ID", else the option `plug` of fence_aws. */
+/* The machine that an answer to `status` is about: its line "Machine: ID", else the option `plug` of fence_aws. 0: not known. */
 machine_id fence_program_machine(const struct allowed_program *program, const struct child_result *result);
-/* The machine that the file's first line names. Blocks: for the start of the process. */
+/* The machine that the file's first line names. Blocks, so call it only when the process starts. */
 machine_id fence_program_own_machine(const char *path);
 
-/* Why an agent that has `named` a machine gets no order when the holder has `reported` this one (0: none), or NULL. The words follow the agent's name. */
+/* Why the agent must not be told to switch off, or NULL if it may. `named` is the machine that the agent named, `reported` the one that the lease holder
+ * reported (0: none). The text is meant to follow the agent's name. */
 const char *fence_program_astray(const struct allowed_program *program, machine_id named, machine_id reported);
 
-/* The site names it, on either level. */
+/* True if the site names this program, on either level. */
 bool fence_program_of(const struct site_config *site, const char *program);
-/* This host lists all that the site names; else `lack` says which it does not. */
+/* True if this host lists all the agents that the site names; else `lack` says which one is missing. */
 bool fence_programs_listed(const struct site_config *site, const struct allowed *allowed, struct allowed_lack *lack);
 
 #endif

@@ -10,23 +10,23 @@
 
 #define ASK_MS 30000u
 #define FIRST_MS 2000  /* the configuration may not be known before */
-#define AGAIN_MS 30000 /* while one fails, and until there is one: whoever mends it wants to see that */
+#define AGAIN_MS 30000 /* while an agent fails or none is configured, so that a repair shows soon */
 #define REST_MS 600000
 #define WHY_MAX_BYTES 100
 
 struct machines {
     struct machines_config config;
     uv_timer_t timer;
-    struct child *child;                           /* NULL: none is asked */
-    unsigned place;                                /* of the next one in config.allowed->programs */
+    struct child *child;                           /* NULL: no agent is running */
+    unsigned place;                                /* of the next agent in config.allowed->programs */
     bool found, failing;                           /* in this round */
-    char why[ALLOWED_PROGRAMS_MAX][WHY_MAX_BYTES]; /* it is of no use; "": it is, as far as is known */
-    machine_id named[ALLOWED_PROGRAMS_MAX];        /* by its last answer */
-    void (*closed)(void *ctx);                     /* NULL: it lives */
+    char why[ALLOWED_PROGRAMS_MAX][WHY_MAX_BYTES]; /* the agent fails; "": it works, as far as is known */
+    machine_id named[ALLOWED_PROGRAMS_MAX];        /* in the agent's last answer */
+    void (*closed)(void *ctx);                     /* NULL: not closing */
     void *closed_ctx;
 };
 
-/* The one that switches this site's machine off is for the others; its watchdog is ours. Only who has a server of the service may have to take over. */
+/* Would this node run `program`? It runs the agents of the other sites and the watchdog of its own site, and only if its site has a server of the service. */
 static bool is_ours(const struct service *svc, site_id own, const struct site_config *at, const char *program)
 {
     return svc->present && service_config_site(&svc->config, own) != NULL &&
@@ -86,7 +86,7 @@ static void on_closed(uv_handle_t *timer)
     free(m);
 }
 
-/* To the next one, or to the end of the round. */
+/* Asks the next agent, or ends the round. */
 static void go_on(struct machines *m)
 {
     const struct allowed *allowed = m->config.allowed;

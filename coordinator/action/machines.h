@@ -1,5 +1,5 @@
-/* Could this node switch off the machines of the other sites' servers? Their fence agents are asked for the status, one after the other: one that fails in a
- * disaster would hold the failover up. */
+/* Finds out whether this node could switch off the machines of the other sites' servers, by asking each fence agent in turn for the status. An agent that
+ * first fails during a disaster would delay the failover. */
 #ifndef COORD_ACTION_MACHINES_H
 #define COORD_ACTION_MACHINES_H
 
@@ -20,7 +20,7 @@ struct machines_config { /* all borrowed until closed */
 };
 
 struct machines *machines_create(const struct machines_config *config);
-/* Calls `emit` for each that could not be switched off when its agent was asked last. NULL: none. */
+/* Calls `emit` for each site whose agent failed, or named the wrong machine, when it was last asked. */
 void machines_lack(const struct machines *m, action_lack emit, void *ctx);
 /* `closed` fires once, later; `m` is gone then. */
 void machines_close(struct machines *m, void (*closed)(void *ctx), void *ctx);

@@ -157,7 +157,7 @@ static void write_incident(struct message_sending *m, const char *id)
     ask(m, id != NULL ? "PATCH" : "POST", path, o, on_answer);
 }
 
-/* Statuspage has no key against doubles, so the incident is looked for by its title. */
+/* Statuspage has no deduplication key, so the open incident is found by its title. */
 static void on_unresolved(void *ctx, const struct http_response *response, const struct error *err)
 {
     struct message_sending *m = ctx;
@@ -185,7 +185,7 @@ static void on_unresolved(void *ctx, const struct http_response *response, const
     json_free(list);
 }
 
-/* A mail that is sent again has the same Message-ID: many servers then show one. */
+/* A mail that is sent again has the same Message-ID, so many servers show it only once. */
 static void send_mail(struct message_sending *m)
 {
     const struct receiver *r = &m->message.receiver;

@@ -1,5 +1,5 @@
 /* Sends one message to one receiver: a chat, a mail server, a signed web hook, PagerDuty or Statuspage. URL and key are one secret of this host, so the replicated
- * configuration cannot send a key elsewhere. When to send, and to try again, is the caller's business. */
+ * configuration cannot send a key elsewhere. The caller decides when to send and when to retry. */
 #ifndef COORD_ACTION_MESSAGE_H
 #define COORD_ACTION_MESSAGE_H
 
@@ -13,9 +13,9 @@ struct message {
     struct receiver receiver;
     char service[NAME_MAX_BYTES];
     char id[120];       /* the same when the message is sent again */
-    char incident[200]; /* its title: messages with the same one belong to one incident, until one resolves it */
+    char incident[200]; /* title; messages with the same title form one incident until it is resolved */
     bool resolves;
-    bool only_checks;  /* nothing is sent: the receiver is reached, and a mail server or Statuspage takes the login */
+    bool only_checks;  /* send nothing: only reach the receiver, and log in to mail or Statuspage */
     char subject[200]; /* of a mail */
     char text[4000];
 };

@@ -1,5 +1,5 @@
-/* Each service is looked at by itself. For each of its names: who answers for it -> what each of them gives -> what others' resolvers give; after the last name the
- * look is judged. An authority that is silent once proves nothing; one that stays silent sends nobody anywhere, and somebody should know. */
+/* Each service has its own look. For each name the look finds the authorities, asks each of them, then asks the public resolvers. After the last name it is
+ * judged. One missing answer is ignored. An authority that stays silent misleads no client, but is reported. */
 #include "action/names.h"
 
 #include <inttypes.h>
@@ -21,32 +21,33 @@
 #define QUESTION_MS 1000u
 #define REST_MS 300000 /* between two looks when all is well */
 #define AGAIN_MS_MIN 250
-#define AGAIN_MS_MAX 10000 /* while something is wrong: whoever has mended it wants to see that */
-#define SPREADING_MS 60000 /* for so long after a move an authority may lag: providers say so */
+#define AGAIN_MS_MAX 10000 /* while something is wrong, so that a repair shows soon */
+#define SPREADING_MS 60000 /* providers allow their authorities this long after a change */
 #define SILENT_LOOKS 3
 
-/* Whom the name is asked of. */
+/* Which servers are being asked. */
 enum phase {
     AUTHORITIES, /* those that the step names, else the name servers of the delegation */
     OWN,         /* no authority answers this node: the resolvers that the node itself uses */
-    OTHERS       /* the resolvers of the node's file, for people */
+    OTHERS       /* the public resolvers in the node's file, only for display */
 };
 
 struct names_look {
     struct watched *of;
     struct resolve *resolving; /* one of the two is under way */
     struct authority_check *check;
-    bool over; /* the service has changed, or all ends: what is found counts no more */
+    bool over; /* the service has changed, or we are closing: ignore the result */
     char service[NAME_MAX_BYTES], site[NAME_MAX_BYTES], address[ADDRESS_MAX_BYTES];
     enum phase phase;
-    uint8_t step; /* of the takeover: the next name's */
+    uint8_t step; /* the takeover step that holds the next name */
     uint8_t also; /* the next name's place in that step: 0 is `name`, then come those of `also` */
     char name[DNS_NAME_MAX];
-    bool by_mark; /* its address is not known: its sentinel, which changes with it, is asked for */
+    bool by_mark; /* the address is not known, so the name's sentinel is asked for */
     uint32_t ttl_s;
     uint8_t server_count;
     char servers[AUTHORITIES_MAX][HOST_TEXT_MAX];
-    /* Of any name: an authority gives another address; one, or all, give no answer; a resolver gives another address; the ttl is much too long. */
+    /* For any name. elsewhere: an authority gives another address; silent: one gives no answer; unseen: none answers; lagging: a resolver gives another
+     * address; long_ttl: the ttl is much too long. */
     bool elsewhere, silent, unseen, lagging, long_ttl;
     struct names_view view;
 };
@@ -56,8 +57,8 @@ struct watched {
     service_id service;
     uint64_t config_version;
     site_id primary;
-    operation_id awaited; /* the last one after which DNS was to follow */
-    int64_t changed_us;   /* one of the three */
+    operation_id awaited; /* the last operation that DNS had to follow */
+    int64_t changed_us;   /* when one of the three above last changed */
     int64_t spread_us;    /* until then DNS may lag behind a move */
     uint8_t silent_looks;
     bool has_names;
@@ -69,7 +70,7 @@ struct watched {
 struct names {
     struct names_config config;
     unsigned open;             /* timers */
-    void (*closed)(void *ctx); /* NULL: it lives */
+    void (*closed)(void *ctx); /* NULL: not closing */
     void *closed_ctx;
     struct watched services[SERVICES_MAX];
 };
@@ -96,7 +97,7 @@ static void take_name(struct names_look *l, const char *name, const struct json_
         text_set(l->servers[l->server_count++], HOST_TEXT_MAX, "%s", json_item_text(servers, i));
 }
 
-/* The step points DNS at a site, and has a name at place `also`. Before a proxied name stands the provider's own address. */
+/* True if the step points DNS at a site and has a name at place `also`. A proxied name resolves to the provider's address, so its sentinel is checked. */
 static bool step_has_name(struct names_look *l, const struct takeover_step *step, uint8_t also)
 {
     const struct action *action = action_named(step->action);
@@ -116,7 +117,7 @@ static bool step_has_name(struct names_look *l, const struct takeover_step *step
     return has;
 }
 
-/* False: there is none after those that were looked at. */
+/* False: no name is left. */
 static bool next_name(struct names_look *l, const struct service_config *config)
 {
     for (; l->step < config->takeover_count; l->step++, l->also = 0)
@@ -129,7 +130,7 @@ static bool next_name(struct names_look *l, const struct service_config *config)
 
 /* ---- what is answered ---- */
 
-/* What is to be done first stays. */
+/* Keeps only the first fix of a look. */
 static void fix(struct names_look *l, const char *format, ...) __attribute__((format(printf, 2, 3)));
 static void fix(struct names_look *l, const char *format, ...)
 {
@@ -152,7 +153,7 @@ static void judge_ttl(struct names_look *l, uint32_t ttl_s)
     fix(l, "coordctl takeover %s", l->service);
 }
 
-/* By those who count for this name: its authorities, or the node's own resolvers. False: none of them has said anything. */
+/* Judges the answers of the name's authorities, or of the node's own resolvers. False: none of them answered. */
 static bool judge(struct names_look *l, const struct authority_check_result *result)
 {
     const struct authority_answer *elsewhere = NULL, *silent = NULL;
@@ -205,7 +206,7 @@ static void say_unheard(struct names_look *l, const char *why)
     fix(l, "start the name servers of the zone, or let this node ask them: port 53, UDP and TCP");
 }
 
-/* For people: they may have what was right a ttl ago. */
+/* Only for display: a public resolver may lag by one ttl. */
 static void add_others(struct names_look *l, const struct authority_check_result *result)
 {
     for (size_t i = 0; i < result->answer_count; i++) {
@@ -286,7 +287,7 @@ static void ask(struct names_look *l, enum phase phase)
     l->check = authority_check_begin(config->loop, config->resolver, &request, on_checked, l);
 }
 
-/* The longer ago the change, the seldomer it is looked for. */
+/* The pause grows with the time since the change. */
 static uint64_t pause_ms(const struct watched *w, const struct names_look *l, bool awaited)
 {
     int64_t most_ms = w->view.wrong || l->silent ? AGAIN_MS_MAX : REST_MS, again_ms = most_ms;
@@ -333,7 +334,7 @@ static void on_closed(uv_handle_t *timer)
     free(n);
 }
 
-/* No look is under way: it ends here, or the next one begins at once. */
+/* Closes the service's timer, or begins the next look at once. No look may be under way. */
 static void begin_anew(struct watched *w)
 {
     if (w->names->closed != NULL)
@@ -344,7 +345,7 @@ static void begin_anew(struct watched *w)
         (void)uv_timer_stop(&w->timer);
 }
 
-/* To the next name, or to the end. */
+/* Asks for the next name, or ends the look. */
 static void go_on(struct names_look *l)
 {
     struct watched *w = l->of;

@@ -1,5 +1,5 @@
-/* What DNS really answers for the names that follow the services: every authority is asked directly, seldom while all is well, often after a move. Says whether
- * clients find the primary, before a disaster and after it. Nothing waits for it, and no decision rests on it. */
+/* Watches what DNS answers for the services' names, to show whether clients find the primary, before a disaster and after it. Every authority is asked
+ * directly: seldom while all is well, often after a move. Nothing waits for it, and no decision rests on it. */
 #ifndef COORD_ACTION_NAMES_H
 #define COORD_ACTION_NAMES_H
 
@@ -13,11 +13,11 @@ struct names; /* opaque */
 struct names_config {
     uv_loop_t *loop; /* borrowed until closed, like the resolver */
     struct resolver *resolver;
-    uint8_t resolver_count; /* others' resolvers, "9.9.9.9": asked as well, for people */
+    uint8_t resolver_count; /* public resolvers ("9.9.9.9"), asked only for display */
     const char (*resolvers)[ADDRESS_MAX_BYTES];
     void *ctx;
     const struct state *(*state)(void *ctx); /* as applied now */
-    /* service_awaits(FOLLOWED_DNS), and no authority gives another address any more. Told again at each look until the state shows it. */
+    /* Called when service_awaits(FOLLOWED_DNS) and no authority gives another address any more; again at each look, until the state shows it. */
     void (*moved)(void *ctx, service_id service, const char *how);
 };
 

@@ -34,7 +34,7 @@ struct notifier {
     struct notifier_config config;
     uv_timer_t timer;
     unsigned sending[NOTIFY_MAX];
-    void (*closed)(void *ctx); /* NULL: it lives */
+    void (*closed)(void *ctx); /* NULL: not closing */
     void *closed_ctx;
     struct line lines[SERVICES_MAX][NOTIFY_MAX];
 };
@@ -139,7 +139,7 @@ static void look_at(struct notifier *n, const struct service *svc, service_id se
     if (line->sending != NULL || clock_now_us() < line->next_us)
         return;
     line->taken = line->taken && line->news.told.count == next.count && text_equal(line->news.to, to);
-    if (line->taken) { /* its entry was lost */
+    if (line->taken) { /* sent, but its log entry was lost */
         line->next_us = clock_now_us() + PAUSE_US;
         record(line);
         return;

@@ -1,5 +1,5 @@
-/* At the leader: sends the messages that core/outage calls due, and writes into the log that they were taken. It runs beside the operation, which never waits for it.
- * A receiver that fails is tried again, and holds up no other. A leader that dies between a message and its entry leaves the message to be sent once more. */
+/* Runs at the leader. Sends the messages that are due (core/outage), and records in the log that the receiver took them. The operation never waits for it.
+ * A receiver that fails is retried and delays no other. If the leader dies between sending and recording, the message is sent again. */
 #ifndef COORD_ACTION_NOTIFIER_H
 #define COORD_ACTION_NOTIFIER_H
 
@@ -16,7 +16,7 @@ struct notifier_config { /* all borrowed until closed */
     const struct state *(*state)(void *ctx);
     bool (*leads)(void *ctx, int64_t *now_ms); /* and if so, the time as the log counts it */
     void (*say_status)(void *ctx, service_id service, char *out, size_t capacity_bytes);
-    void (*submit)(void *ctx, const struct command *command); /* the state shows what came of it */
+    void (*submit)(void *ctx, const struct command *command); /* no answer: the state shows the result */
 };
 
 struct notifier *notifier_create(const struct notifier_config *config);

@@ -1,5 +1,5 @@
-/* At each turn what the last one has brought is judged, and every counter is asked again. A lost site answers nothing: its part is then what the service had
- * before the move, less what arrives elsewhere. */
+/* Each turn judges the answers of the previous one, then asks every counter again. A lost site does not answer, so its share is estimated: the service's
+ * rate before the move, minus what arrives elsewhere. */
 #include "action/requests.h"
 
 #include <stdlib.h>
@@ -10,8 +10,8 @@
 #include "base/text.h"
 #include "io/clock.h"
 
-#define USUAL_TURNS 12       /* that the usual rate looks back */
-#define AFTER_MS_MAX 3600000 /* later another rate is the hour's doing */
+#define USUAL_TURNS 12       /* the usual rate is averaged over so many turns */
+#define AFTER_MS_MAX 3600000 /* after this, the rate differs by the time of day anyway */
 
 struct counter { /* of one service at one site */
     struct requests *requests;
@@ -22,7 +22,7 @@ struct counter { /* of one service at one site */
     double count; /* at at_us */
     int64_t at_us;
     double rate;   /* a second */
-    char why[100]; /* it is not known */
+    char why[100]; /* why the rate is not known */
 };
 
 struct counted { /* one service */
@@ -36,14 +36,14 @@ struct requests {
     struct requests_config config;
     uv_timer_t timer;
     unsigned open;             /* the timer and the questions */
-    void (*closed)(void *ctx); /* NULL: it lives */
+    void (*closed)(void *ctx); /* NULL: not closing */
     void *closed_ctx;
     struct counted services[SERVICES_MAX];
 };
 
 /* ---- one counter ---- */
 
-/* The sum of all "NAME{...} VALUE" of a page in Prometheus' text format; without a name, the number that the page is. False: there is none. */
+/* Sums all "NAME{...} VALUE" lines of a page in Prometheus' text format. With an empty `name` the whole page is one number. False: no number was found. */
 static bool read_count(const char *page, const char *name, double *out)
 {
     size_t length = strlen(name);
@@ -72,7 +72,7 @@ static void take_count(struct counter *c, double count)
 {
     int64_t now_us = clock_now_us();
 
-    c->rate_known = c->count_known && count >= c->count; /* else it has begun anew */
+    c->rate_known = c->count_known && count >= c->count; /* else the counter was reset */
     if (c->rate_known)
         c->rate = (count - c->count) * 1e6 / (double)(now_us - c->at_us);
     else
@@ -134,7 +134,7 @@ static void ask(struct counter *c, const char *url)
 
 /* ---- one service ---- */
 
-/* What the service has while nothing moves. */
+/* Updates the usual rate; only called while the service is not moving. */
 static void learn(struct counted *w, double all)
 {
     w->usual += (all - w->usual) / (w->usual_known ? USUAL_TURNS : 1);
@@ -220,7 +220,7 @@ void requests_say(const struct requests *r, service_id service, char *out, size_
         const struct counter *c = &r->services[service].counters[i];
 
         if (url_of(s, service, (site_id)i) == NULL || (!c->rate_known && i != svc->primary))
-            continue; /* where the service is not, its application may be off */
+            continue; /* at a standby site the application may be off */
         text_add(out, capacity_bytes, "%s%s ", out[0] != '\0' ? ", " : "", state_site_name(s, (site_id)i));
         if (c->rate_known)
             text_add(out, capacity_bytes, "%.1f a second", c->rate);

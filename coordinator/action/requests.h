@@ -1,5 +1,5 @@
-/* How many requests arrive at each site, by the counters that the services file names there. Says when clients have followed a move, whatever DNS answers by
- * then. Nothing waits for it, and no decision rests on it. */
+/* Measures the rate of requests at each site, from the counters that the services file names. It shows when clients have really followed a move, whatever
+ * DNS answers. Nothing waits for it, and no decision rests on it. */
 #ifndef COORD_ACTION_REQUESTS_H
 #define COORD_ACTION_REQUESTS_H
 
@@ -12,10 +12,10 @@ struct requests; /* opaque */
 
 struct requests_config {
     struct http_client *http; /* borrowed until closed */
-    uint32_t interval_ms;     /* between two looks at a counter; an answer that takes as long is none */
+    uint32_t interval_ms;     /* between two looks at a counter; also the timeout of a look */
     void *ctx;
     const struct state *(*state)(void *ctx); /* as applied now */
-    /* service_awaits(FOLLOWED_REQUESTS), and 9 of 10 requests arrive at the primary. Told again at each look until the state shows it. */
+    /* Called when service_awaits(FOLLOWED_REQUESTS) and 9 of 10 requests arrive at the primary; again at each look, until the state shows it. */
     void (*moved)(void *ctx, service_id service, const char *how);
 };
 

@@ -21,7 +21,7 @@
 #define REQUESTS_PAUSE_US 250000
 #define REQUESTS_AT_ONCE 10
 
-/* In this order; a check alone asks the first two. */
+/* Asked in this order; only a check asks the first two. */
 enum question { ASK_CHANGE, ASK_ZONE, ASK_RECORDS };
 
 struct route53_step {
@@ -31,21 +31,21 @@ struct route53_step {
     char aim[ADDRESS_MAX_BYTES]; /* the address, or "the set of site-b": for people */
     struct resolve *resolving;
     enum question question;
-    struct step_change change; /* that is asked after */
+    struct step_change change; /* whose status a check asks for */
     struct route53_zone zone;
-    bool changing; /* it has the turn to */
-    unsigned name; /* that is read, counted from 0; behind the last one: the change */
+    bool changing; /* this attempt has set step_line.changing */
+    unsigned name; /* index of the name being read; past the last one: the change is sent */
     bool right;    /* all that was read is as it should be */
     char escaped[DNS_NAME_MAX], mark_name[DNS_NAME_MAX]; /* of the name that is read */
     struct route53_look look;                            /* at the sentinel, then at the name */
     struct sentinel wanted;
     struct route53_batch batch;
-    const char *from; /* of the keys */
+    const char *from; /* the source of the AWS keys */
     struct aws_keys aws;
 };
 
-/* The one that a secret would be sent to, which the host's file must allow: a session's token goes there. NULL: it is Route 53's own. Not every host of
- * amazonaws.com is: any customer gets one, with a certificate. */
+/* The endpoint's host, which the node's file must allow because the session token is sent there. NULL: it is one of Route 53's own endpoints.
+ * Other hosts under amazonaws.com are not trusted: any customer can get one, with a certificate. */
 static const char *foreign_host(const struct route53_keys *keys, char host[URL_MAX_BYTES])
 {
     static const char *const own[] = { "https://route53.amazonaws.com", "https://route53-fips.amazonaws.com",
@@ -89,7 +89,7 @@ static void end_ok(struct route53_step *r, const char *how)
                     r->keys->also_count > 0 ? "are" : "is", r->aim, r->wanted.epoch, how);
 }
 
-/* What the attempt waits for is not there yet. */
+/* Calls `then` after a pause, or fails if the deadline is too near. */
 static void try_again(struct route53_step *r, void (*then)(struct attempt *a))
 {
     if (step_left_ms(r->a) > PAUSE_MS)
@@ -118,7 +118,7 @@ static struct step_change *change_place(const struct attempt *a)
     return unused;
 }
 
-/* Two zones of one name share no server, so one is proof enough. Resolvers that are silent prove nothing: action/names tells of them. */
+/* Two hosted zones of the same name share no name server, so one matching server is enough. Silent resolvers do not fail the check: action/names reports them. */
 static void on_delegation(void *ctx, const struct resolve_result *result, const struct error *err)
 {
     struct route53_step *r = ctx;
@@ -223,7 +223,7 @@ static void on_mark(struct route53_step *r)
     ask(r->a);
 }
 
-/* Keys that are refused are fetched anew, and a time that is refused is corrected: the next attempt is signed with them. */
+/* Fetches new keys if ours were refused, or corrects our clock if the time was. The next attempt then signs correctly. */
 static void on_refused(struct route53_step *r, const struct http_response *response)
 {
     char said[300];
@@ -253,7 +253,7 @@ static void on_changed(struct route53_step *r, const struct http_response *respo
     }
 }
 
-/* For people: nothing waits for it. A change that Route 53 does not know, or may not tell of, is not asked after again. */
+/* Only for the log: nothing waits for INSYNC. The change is forgotten, too, if Route 53 does not know it or we may not ask for it. */
 static void on_change_status(struct route53_step *r, const struct http_response *response)
 {
     struct step_change *kept = change_place(r->a);
@@ -306,8 +306,8 @@ static void on_answer(struct attempt *a, const struct http_response *response, c
         on_name(r);
 }
 
-/* So that the steps of a hundred services at once keep to Amazon's limits. A zone takes no change while another one is under way. A check
- * leaves all requests that may go at once to the steps. */
+/* Keeps the steps of all services together within Amazon's rate limit, and lets only one change be under way, as a zone requires. A check never uses the
+ * burst allowance: that is left to the steps. */
 static bool may_ask(struct route53_step *r)
 {
     struct step_line *line = r->a->env->line;
@@ -322,7 +322,7 @@ static bool may_ask(struct route53_step *r)
     return true;
 }
 
-/* Sorted and encoded: the signature rests on that. */
+/* The signature requires the parameters to be sorted and encoded. */
 static void add_query(const struct route53_look *look, char *url, size_t capacity_bytes)
 {
     char identifier[3 * sizeof look->next_identifier], name[3 * DNS_NAME_MAX], type[3 * sizeof look->next_type];
@@ -376,7 +376,7 @@ static void ask(struct attempt *a)
     step_http(a, &request, on_answer);
 }
 
-/* They are there but for the first moments of a new coordd. */
+/* The keys are missing only in the first moments after coordd starts. */
 static void take_keys(struct attempt *a)
 {
     struct route53_step *r = a->self;

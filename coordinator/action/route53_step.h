@@ -1,6 +1,6 @@
 /* One attempt at Route 53, for the actions of action_route53.c. It reads each name and its sentinel, and replaces exactly what it has read, all in one batch
- * (dns/route53.h). Whatever goes wrong ends the attempt; the next one reads again, so an answer that was lost does no harm.
- * A check asks after the step's last change, compares the zone with the delegation, reads the same, and sends no batch. */
+ * (dns/route53.h). Any error ends the attempt. The next attempt reads again, so a lost answer does no harm.
+ * A check asks for the status of the step's last change, compares the zone with the delegation, reads the same records, and sends no batch. */
 #ifndef COORD_ACTION_ROUTE53_STEP_H
 #define COORD_ACTION_ROUTE53_STEP_H
 
@@ -29,7 +29,7 @@ static inline const char *name_at(const struct route53_keys *keys, unsigned i)
     return i == 0 ? keys->name : i <= keys->also_count ? keys->also[i - 1] : NULL;
 }
 
-/* Where the keys are that may sign for this endpoint. NULL: `lack` says why there are none. */
+/* The source of the AWS keys that may sign for this endpoint. NULL: there is none, and `lack` says why. */
 const char *route53_step_credentials(const struct route53_keys *keys, const struct allowed *allowed,
                                      struct allowed_lack *lack);
 void route53_step_begin(struct attempt *a);

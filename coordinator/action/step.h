@@ -1,4 +1,4 @@
-/* What a step gets and gives: one file per kind behind one small interface, so that exec walks them alike and a test can put its own.
+/* The interface between exec and the steps, and the helpers that steps share. Each kind of step has its own file.
  * A step does one thing at one site for one epoch, is idempotent, and says in one line what happened. */
 #ifndef COORD_ACTION_STEP_H
 #define COORD_ACTION_STEP_H
@@ -24,7 +24,7 @@ struct exec_local {
     const char *drill_dir;    /* "": no clone is made here */
     uint64_t drill_rate_bytes;
     const char *drill_listen, *drill_user; /* "": no pod reaches the clone */
-    bool follows;                          /* this node starts it again, and makes a standby of it */
+    bool follows;                          /* this node restarts it and rejoins it as a standby */
 };
 
 struct aws;
@@ -33,9 +33,9 @@ struct
 struct http_request;
 struct http_response;
 
-#define STEP_CHANGES_MAX 32 /* more are not asked after */
+#define STEP_CHANGES_MAX 32 /* further changes are not tracked */
 
-/* A change that a provider has taken, and has not yet brought to all its servers. */
+/* A change that a DNS provider has accepted but not yet spread to all its servers. */
 struct step_change {
     char id[60]; /* "": the place is free */
     service_id service;
@@ -43,10 +43,10 @@ struct step_change {
     int64_t taken_us;
 };
 
-/* What the steps of this node that ask the same provider share. */
+/* Shared by this node's steps at one DNS provider, so that together they keep to its limits. */
 struct step_line {
-    int64_t next_us; /* when the next one would ask if they asked as often as they may for hours */
-    bool changing;   /* one of them changes something there */
+    int64_t next_us; /* when the next request is due at the provider's sustained rate */
+    bool changing;   /* a step has a change under way */
     struct step_change changes[STEP_CHANGES_MAX];
 };
 
@@ -62,11 +62,11 @@ struct step_env {
     const struct exec_local *locals;
     unsigned local_count;
     node_id self;
-    const char *state_dir; /* of this node: what severed standbys had configured is saved here */
+    const char *state_dir; /* this node's; the settings of severed standbys are saved here */
     void *ctx;             /* of the owner's callbacks */
     /* The last WAL position that this node's prober saw at the service's primary; 0: not known. */
     uint64_t (*last_primary_lsn)(void *ctx, service_id service);
-    /* What is wrong with this node, and the way out; "": nothing. */
+    /* Writes what is wrong with this node and how to fix it; "": nothing is. */
     void (*host_finding)(void *ctx, const char *service, char *out, size_t capacity_bytes);
     /* runner_promotion_objection() as of now. */
     const char *(*promotion_objection)(void *ctx, const struct attempt *a);
@@ -75,7 +75,7 @@ struct step_env {
 struct step_method {
     /* Begins, or ends at once by attempt_end(). */
     void (*begin)(struct attempt *a);
-    /* At most once, only before attempt_end(): the step ends soon, by attempt_end(). What it was about to report counts only if it is ok. */
+    /* Called at most once, and only before attempt_end(). The step must call attempt_end() soon. A result that it reports then counts only if it is ok. */
     void (*cancel)(struct attempt *a);
 };
 
@@ -88,22 +88,21 @@ void step_failed(struct attempt *a, const char *format, ...) __attribute__((form
 void step_end_ok(struct attempt *a, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void step_end_failed(struct attempt *a, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void step_waits(struct attempt *a, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* For the adapter that does the step: until a little before the deadline, so that the adapter's own words on what was missing come first.
- * At least 1. */
+/* The timeout to give an adapter, at least 1. It ends a little before the attempt's deadline, so that the adapter's more exact error is the one reported. */
 uint32_t step_left_ms(const struct attempt *a);
-/* The service's server on this host, or the attempt has ended. */
+/* True if this host has a server of the service. False: the attempt has failed and ended. */
 bool step_has_local(struct attempt *a);
 /* The step belongs to an isolated drill: its database is the clone. */
 bool step_is_isolated(const struct attempt *a);
-/* This host has a place for a clone, or the attempt has ended. */
+/* True if this host has a drill_dir for a clone. False: the attempt has failed and ended. */
 bool step_has_drill_dir(struct attempt *a);
 /* The path of coord-clone. */
 void step_clone_program(const struct attempt *a, char *out, size_t capacity_bytes);
-/* The attempt's site in the service's configuration, or NULL and the attempt has ended. */
+/* The configuration of the attempt's site. NULL: the attempt has failed and ended. */
 const struct site_config *step_site(struct attempt *a);
-/* The `address` of the attempt's site, or NULL and the attempt has ended. */
+/* The `address` of the attempt's site. NULL: the attempt has failed and ended. */
 const char *step_address(struct attempt *a);
-/* The check of a DNS step writes the sentinel alone: as it stands, or where there is none, with the present primary. */
+/* The check of a DNS step writes only the sentinel: it rewrites the existing one unchanged, or creates one that names the present primary. */
 static inline bool step_sentinel_only(const struct attempt *a)
 {
     return a->step == STEP_CHECK_STEP;
@@ -121,7 +120,7 @@ static inline bool step_removes(const struct attempt *a)
 #define STEP_NAME_REMOVED "no record of the drill is left at %.100s"
 /* For `ready` of an action that points DNS at a site. */
 bool step_address_ready(const struct site_config *here, struct allowed_lack *lack);
-/* Memory for the step, or a crash: a node without memory for one step is of no use, and its peers go on without it. */
+/* Zeroed memory. Aborts if there is none: such a node is of no use, and its peers go on without it. */
 void *step_memory(size_t size_bytes);
 
 /* Reads the secret that this host lists as `name`. `host` is as for allowed_secret(). The caller wipes `out`. */
@@ -158,9 +157,9 @@ struct step_pause {
 };
 void step_pause_init(struct step_pause *p, struct attempt *a);
 void step_pause_begin(struct step_pause *p, uint32_t pause_ms, void (*then)(struct attempt *a));
-/* True when one was under way: `then` is not called. */
+/* True if a pause was under way; its `then` is not called. */
 bool step_pause_stop(struct step_pause *p);
-/* For the end: `then` is called when the timer is closed. */
+/* Call this when the step ends. `then` is called once the timer is closed. */
 void step_pause_close(struct step_pause *p, void (*then)(struct attempt *a));
 
 #endif

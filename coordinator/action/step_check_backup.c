@@ -1,4 +1,4 @@
-/* check_backup: the site that would have to restore asks for the time of the newest backup, by a program of its host. */
+/* check_backup: the site that would have to restore runs a program of its host, which prints the time of the newest backup. */
 #include <stdlib.h>
 
 #include "action/steps.h"

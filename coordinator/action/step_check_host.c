@@ -1,4 +1,4 @@
-/* check_host: the node finds nothing wrong with itself (certificates, disk, programs, fence agents, keys), its server lets it in and lets it promote, and could be rewound. */
+/* check_host: passes if the node itself is in order (certificates, disk, programs, fence agents, keys), and its server accepts its login, lets it promote, and could be rewound. */
 #include "action/steps.h"
 
 static const char question[] =

@@ -1,5 +1,5 @@
-/* make_clone and drop_clone of an isolated drill: coord-clone does both (postgres/clone.sh). It is killed without grace, because the steps of a failover wait
- * for its end; the teardown removes what it leaves. */
+/* make_clone and drop_clone of an isolated drill: coord-clone does both (postgres/clone.sh). A cancel kills it without grace, because the steps of a failover
+ * wait for its end; the teardown removes what is left. */
 #include <inttypes.h>
 #include <limits.h>
 #include <string.h>

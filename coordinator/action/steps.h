@@ -1,4 +1,4 @@
-/* The steps that lead to the first write, and their undo: one file per kind. What follows it is in actions.c. */
+/* The steps that lead to the first write, and those that undo them: one file per kind. The actions that follow the first write are listed in actions.c. */
 #ifndef COORD_ACTION_STEPS_H
 #define COORD_ACTION_STEPS_H
 
