@@ -260,7 +260,7 @@ enum status field_put_written(const struct field *field, const char *text, void 
 {
     int64_t value;
 
-    if (field->type == FIELD_TEXT)
+    if (field->type == FIELD_TEXT || field->type == FIELD_TEXTS)
         return field_put_text(field, text, at, err);
     if ((field->type == FIELD_INT || field->type == FIELD_DURATION || field->type == FIELD_SIZE) &&
         field_number(field->type, text, &value))

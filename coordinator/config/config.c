@@ -226,16 +226,16 @@ const struct config_member *config_own(const struct node_config *config)
 static void check_listen(const struct node_config *c, const struct config_member *own, struct yaml *y)
 {
     if (shape_is_address(own->address) && strcmp(own->address, c->listen) != 0)
-        yaml_error(y, "/listen", "listen is %s, the cluster list says %s: write the same", c->listen, own->address);
+        yaml_error(y, c->listen, "listen is %s, the cluster list says %s: write the same", c->listen, own->address);
     else if (strcmp(strrchr(own->address, ':'), strrchr(c->listen, ':')) != 0)
-        yaml_error(y, "/listen", "listen is %s, the cluster list says %s: write the same port", c->listen,
+        yaml_error(y, c->listen, "listen is %s, the cluster list says %s: write the same port", c->listen,
                    own->address);
 }
 
 static void check_checks(const struct node_config *c, struct yaml *y)
 {
     if (c->checks[0] != '\0' && (strcmp(c->checks, c->listen) == 0 || strcmp(c->checks, c->api) == 0))
-        yaml_error(y, "/checks", "%s is the port of `%s`, which is not for strangers: take another one", c->checks,
+        yaml_error(y, c->checks, "%s is the port of `%s`, which is not for strangers: take another one", c->checks,
                    strcmp(c->checks, c->listen) == 0 ? "listen" : "api");
 }
 
@@ -245,61 +245,53 @@ static void check_api(const struct node_config *c, struct yaml *y)
     if (c->api[0] == '\0')
         return;
     if (strcmp(c->api, c->listen) == 0)
-        yaml_error(y, "/api", "%s is where this node listens for the other nodes: take another port", c->api);
+        yaml_error(y, c->api, "%s is where this node listens for the other nodes: take another port", c->api);
     if (c->insecure_loopback && !shape_is_loopback(c->api))
-        yaml_error(y, "/api", "%s is no loopback address, and insecure_loopback is true", c->api);
+        yaml_error(y, c->api, "%s is no loopback address, and insecure_loopback is true", c->api);
 }
 
 static void check_members(struct node_config *c, struct yaml *y)
 {
-    char path[YAML_PATH_MAX_BYTES];
     const struct config_member *own = config_own(c);
 
     for (uint32_t i = 0; i < c->cluster_count; i++) {
         const struct config_member *m = &c->cluster[i];
         for (uint32_t j = 0; j < i; j++) {
             const struct config_member *other = &c->cluster[j];
-            (void)snprintf(path, sizeof path, "/cluster/%" PRIu32 "/id", i);
             if (m->id == other->id)
-                yaml_error(y, path, "id %" PRIu64 " is already node '%s'", m->id, other->node);
-            (void)snprintf(path, sizeof path, "/cluster/%" PRIu32 "/node", i);
+                yaml_error(y, &m->id, "id %" PRIu64 " is already node '%s'", m->id, other->node);
             if (strcmp(m->node, other->node) == 0)
-                yaml_error(y, path, "node '%s' stands twice in the cluster", m->node);
-            (void)snprintf(path, sizeof path, "/cluster/%" PRIu32 "/address", i);
+                yaml_error(y, m->node, "node '%s' stands twice in the cluster", m->node);
             if (strcmp(m->address, other->address) == 0)
-                yaml_error(y, path, "address %s is already that of node '%s'", m->address, other->node);
+                yaml_error(y, m->address, "address %s is already that of node '%s'", m->address, other->node);
         }
-        (void)snprintf(path, sizeof path, "/cluster/%" PRIu32 "/address", i);
         if (c->insecure_loopback && !shape_is_loopback(m->address))
-            yaml_error(y, path, "%s is no loopback address, and insecure_loopback is true", m->address);
+            yaml_error(y, m->address, "%s is no loopback address, and insecure_loopback is true", m->address);
     }
     if (own == NULL) {
-        yaml_error(y, "/node", "node '%s' does not stand in the cluster list", c->node);
+        yaml_error(y, c->node, "node '%s' does not stand in the cluster list", c->node);
         return;
     }
     c->id = own->id;
     c->witness = own->witness;
     check_listen(c, own, y);
     if (strcmp(own->site, c->site) != 0)
-        yaml_error(y, "/site", "site is '%s', the cluster list says '%s' for node '%s'", c->site, own->site, c->node);
+        yaml_error(y, c->site, "site is '%s', the cluster list says '%s' for node '%s'", c->site, own->site, c->node);
 }
 
-static void check_start(const struct node_config *c, uint32_t i, struct yaml *y)
+static void check_start(const struct node_config *c, const struct config_local *local, struct yaml *y)
 {
-    const struct config_local *local = &c->local[i];
-    char path[YAML_PATH_MAX_BYTES];
     struct allowed_lack lack;
 
-    (void)snprintf(path, sizeof path, "/local/%" PRIu32 "/start", i);
     if (local->start[0] == '\0')
         return;
     if (allowed_program(&c->allowed, local->start, &lack) == NULL)
-        yaml_error(y, path,
+        yaml_error(y, local->start,
                    "there is no program '%s' under programs: add - { name: %s, run: [ \"/usr/bin/pg_ctlcluster\", "
                    "\"15\", \"main\", \"start\" ] }",
                    local->start, local->start);
     if (local->guard_socket[0] == '\0')
-        yaml_error(y, path,
+        yaml_error(y, local->start,
                    "only a server with lease_guard is started: what starts without it takes writes without a lease; "
                    "name guard_socket");
 }
@@ -322,63 +314,51 @@ static bool lies_in(const char *path, const char *directory)
 static void check_drill_dir(const struct node_config *c, uint32_t i, struct yaml *y)
 {
     const char *own = c->local[i].drill_dir;
-    char path[YAML_PATH_MAX_BYTES];
 
-    (void)snprintf(path, sizeof path, "/local/%" PRIu32 "/drill_dir", i);
     for (uint32_t j = 0; j < c->local_count; j++)
         if (lies_in(own, c->local[j].data_dir) || lies_in(c->local[j].data_dir, own) ||
             (j != i && lies_in(own, c->local[j].drill_dir)))
-            yaml_error(y, path,
+            yaml_error(y, own,
                        "a drill removes this directory, and it overlaps with one of service '%s': choose another",
                        c->local[j].service);
 }
 
-static void check_rejoin(const struct node_config *c, uint32_t i, struct yaml *y)
+static void check_rejoin(const struct config_local *local, struct yaml *y)
 {
-    const struct config_local *local = &c->local[i];
-    char path[YAML_PATH_MAX_BYTES];
     struct error err;
 
-    (void)snprintf(path, sizeof path, "/local/%" PRIu32 "/rejoin", i);
     if (local->rejoin[0] == '\0')
         return;
     if (pg_conninfo_follow(local->rejoin, NULL, 0, NULL, NULL, 0, &err) != STATUS_OK)
-        yaml_error(y, path, "%s", err.text);
+        yaml_error(y, local->rejoin, "%s", err.text);
     if (local->start[0] == '\0')
-        yaml_error(y, path, "the server has to be started, too: name the program that does so under `start`");
+        yaml_error(y, local->rejoin, "the server has to be started, too: name the program that does so under `start`");
 }
 
 static void check_local(const struct node_config *c, struct yaml *y)
 {
-    char path[YAML_PATH_MAX_BYTES];
     struct error err;
 
     for (uint32_t i = 0; i < c->local_count; i++) {
-        (void)snprintf(path, sizeof path, "/local/%" PRIu32 "/conninfo", i);
         if (pg_conninfo_check(c->local[i].conninfo, &err) != STATUS_OK)
-            yaml_error(y, path, "%s", err.text);
+            yaml_error(y, c->local[i].conninfo, "%s", err.text);
         for (uint32_t j = 0; j < i; j++) {
-            (void)snprintf(path, sizeof path, "/local/%" PRIu32 "/service", i);
             if (strcmp(c->local[i].service, c->local[j].service) == 0)
-                yaml_error(y, path, "service '%s' stands twice under local", c->local[i].service);
-            (void)snprintf(path, sizeof path, "/local/%" PRIu32 "/data_dir", i);
+                yaml_error(y, c->local[i].service, "service '%s' stands twice under local", c->local[i].service);
             if (strcmp(c->local[i].data_dir, c->local[j].data_dir) == 0)
-                yaml_error(y, path, "data_dir %s already belongs to service '%s'", c->local[i].data_dir,
+                yaml_error(y, c->local[i].data_dir, "data_dir %s already belongs to service '%s'", c->local[i].data_dir,
                            c->local[j].service);
-            (void)snprintf(path, sizeof path, "/local/%" PRIu32 "/guard_socket", i);
             if (c->local[i].guard_socket[0] != '\0' && strcmp(c->local[i].guard_socket, c->local[j].guard_socket) == 0)
                 yaml_error(
-                    y, path,
+                    y, c->local[i].guard_socket,
                     "guard_socket %s already belongs to service '%s': write this server's own lease_guard.socket",
                     c->local[i].guard_socket, c->local[j].service);
         }
-        check_start(c, i, y);
-        check_rejoin(c, i, y);
+        check_start(c, &c->local[i], y);
+        check_rejoin(&c->local[i], y);
         check_drill_dir(c, i, y);
-        if (c->witness) {
-            (void)snprintf(path, sizeof path, "/local/%" PRIu32, i);
-            yaml_error(y, path, "node '%s' is a witness: its site has no database", c->node);
-        }
+        if (c->witness)
+            yaml_error(y, c->local[i].service, "node '%s' is a witness: its site has no database", c->node);
     }
 }
 
@@ -386,44 +366,38 @@ static void check_local(const struct node_config *c, struct yaml *y)
 static void check_names(struct yaml *y, const char *list, const char *what, const void *items, size_t item_bytes,
                         uint32_t count)
 {
-    char path[YAML_PATH_MAX_BYTES];
     const char *names = items;
 
-    for (uint32_t i = 0; i < count; i++) {
-        (void)snprintf(path, sizeof path, "/%s/%" PRIu32 "/name", list, i);
+    for (uint32_t i = 0; i < count; i++)
         for (uint32_t j = 0; j < i; j++)
             if (strcmp(names + i * item_bytes, names + j * item_bytes) == 0)
-                yaml_error(y, path, "%s '%s' stands twice under %s", what, names + i * item_bytes, list);
-    }
+                yaml_error(y, names + i * item_bytes, "%s '%s' stands twice under %s", what, names + i * item_bytes,
+                           list);
 }
 
 static void check_allowed(const struct node_config *c, struct yaml *y)
 {
     const struct allowed *a = &c->allowed;
-    char path[YAML_PATH_MAX_BYTES];
 
     for (uint32_t i = 0; i < a->program_count; i++) {
         const struct allowed_program *program = &a->programs[i];
 
-        (void)snprintf(path, sizeof path, "/programs/%" PRIu32 "/run", i);
         if (program->run[0][0] != '/')
-            yaml_error(y, path, "key 'run': the program is an absolute path, got '%.60s'", program->run[0]);
+            yaml_error(y, program->run, "key 'run': the program is an absolute path, got '%.60s'", program->run[0]);
         if (program->option_count > 0 && program->word_count > 1)
-            yaml_error(y, path, "key 'run': a fence agent that has arguments ignores `options`; move them there");
+            yaml_error(y, program->run,
+                       "key 'run': a fence agent that has arguments ignores `options`; move them there");
         for (unsigned k = 0; k < program->option_count; k++)
             if (option_is_forbidden(program->options[k]))
-                yaml_error(y, path,
+                yaml_error(y, program->run,
                            "key 'options': each is one line; coordd gives the `action`, a password comes from "
                            "`password_script`, and a machine that is missing is not off");
     }
     check_names(y, "programs", "program", a->programs, sizeof a->programs[0], a->program_count);
-    for (uint32_t i = 0; i < a->secret_count; i++) {
-        const struct allowed_secret *secret = &a->secrets[i];
-
-        (void)snprintf(path, sizeof path, "/secrets/%" PRIu32 "/from", i);
-        if (strcmp(secret->from, "env:PGPASSWORD") == 0)
-            yaml_error(y, path, "libpq gives PGPASSWORD to every server that asks: use a variable of another name");
-    }
+    for (uint32_t i = 0; i < a->secret_count; i++)
+        if (strcmp(a->secrets[i].from, "env:PGPASSWORD") == 0)
+            yaml_error(y, a->secrets[i].from,
+                       "libpq gives PGPASSWORD to every server that asks: use a variable of another name");
     check_names(y, "secrets", "secret", a->secrets, sizeof a->secrets[0], a->secret_count);
     check_names(y, "kubernetes", "cluster", a->kubernetes, sizeof a->kubernetes[0], a->kubernetes_count);
 }
@@ -432,7 +406,6 @@ static void check_sites(const struct node_config *c, struct yaml *y)
 {
     const char *sites[NODES_MAX];
     uint32_t count = 0;
-    char path[YAML_PATH_MAX_BYTES];
 
     for (uint32_t i = 0; i < c->cluster_count; i++) {
         uint32_t known = 0;
@@ -441,8 +414,8 @@ static void check_sites(const struct node_config *c, struct yaml *y)
         if (known < count)
             continue;
         if (count == SITES_MAX) {
-            (void)snprintf(path, sizeof path, "/cluster/%" PRIu32 "/site", i);
-            yaml_error(y, path, "site '%s' is one too many; at most %d sites", c->cluster[i].site, SITES_MAX);
+            yaml_error(y, c->cluster[i].site, "site '%s' is one too many; at most %d sites", c->cluster[i].site,
+                       SITES_MAX);
             return;
         }
         sites[count++] = c->cluster[i].site;
@@ -456,9 +429,9 @@ void config_read(struct node_config *out, struct yaml *y)
         return; /* rules between values of which some are missing would only repeat the mistake */
     out->tls_given = out->tls.certificate[0] != '\0';
     if (out->tls_given && out->insecure_loopback)
-        yaml_error(y, "/insecure_loopback", "either tls or insecure_loopback: remove one of them");
+        yaml_error(y, &out->insecure_loopback, "either tls or insecure_loopback: remove one of them");
     if (!out->tls_given && !out->insecure_loopback)
-        yaml_error(y, "/listen",
+        yaml_error(y, out->listen,
                    "'tls' is missing: this node's certificate, key and authority (coordctl pki makes them), or "
                    "insecure_loopback: true for a demonstration on loopback addresses");
     check_api(out, y);

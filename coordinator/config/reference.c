@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define PATH_MAX_BYTES 256 /* "services[].sites[].postgres" */
+
 /* "a duration (300ms, 2s, 5m, 1h), 500ms to 10m" */
 static void print_kind(FILE *out, const struct field *field)
 {
@@ -104,7 +106,7 @@ char *reference_sample(const struct record *record)
 
 static void markdown_mapping(FILE *out, const struct record *record, const char *path)
 {
-    char inner[YAML_PATH_MAX_BYTES];
+    char inner[PATH_MAX_BYTES];
 
     if (path[0] != '\0')
         (void)fprintf(out, "\n### `%s`\n\n", path);
@@ -155,7 +157,7 @@ static void print_roff(FILE *out, const char *text)
 
 static void man_mapping(FILE *out, const struct record *record, const char *path)
 {
-    char inner[YAML_PATH_MAX_BYTES];
+    char inner[PATH_MAX_BYTES];
 
     for (size_t i = 0; i < record->field_count; i++) {
         const struct field *f = &record->fields[i];

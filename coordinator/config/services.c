@@ -5,7 +5,6 @@
 #include "core/drill.h"
 #include "core/outage.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -22,22 +21,19 @@ struct reading {
     const struct services_config *config;
 };
 
-static void check_sites(const struct reading *r, uint32_t service)
+static void check_sites(const struct reading *r, const struct service_config *c)
 {
-    const struct service_config *c = &r->config->services[service];
     const struct site_names *names = &r->context->sites;
-    char path[YAML_PATH_MAX_BYTES];
 
     for (uint32_t i = 0; i < c->site_count; i++) {
         const char *name = names->name(names->ctx, c->sites[i].site);
 
-        (void)snprintf(path, sizeof path, "/services/%" PRIu32 "/sites/%" PRIu32 "/site", service, i);
         if (service_config_site(c, c->sites[i].site) != &c->sites[i])
-            yaml_error(r->y, path, "site '%s' stands twice in service '%s'", name, c->name);
+            yaml_error(r->y, &c->sites[i].site, "site '%s' stands twice in service '%s'", name, c->name);
     }
-    (void)snprintf(path, sizeof path, "/services/%" PRIu32 "/primary", service);
     if (service_config_site(c, c->primary) == NULL)
-        yaml_error(r->y, path, "primary '%s' is none of the service's sites", names->name(names->ctx, c->primary));
+        yaml_error(r->y, &c->primary, "primary '%s' is none of the service's sites",
+                   names->name(names->ctx, c->primary));
 }
 
 static bool is_step_of_the_plan(const char *name)
@@ -65,39 +61,34 @@ static bool may_point_dns(const struct service_config *c, const struct takeover_
            (drill != NULL && step >= drill->steps && step < drill->steps + TAKEOVER_MAX);
 }
 
-/* What an action needs beside its own keys: one that points DNS at a site, an address of each, and that the service is there. `action_path` is the step's. */
-static void check_needs(const struct reading *r, const struct service_config *c, uint32_t service,
-                        const struct takeover_step *step, const char *action_path)
+/* What an action needs beside its own keys: one that points DNS at a site, an address of each, and that the service is there. */
+static void check_needs(const struct reading *r, const struct service_config *c, const struct takeover_step *step)
 {
     const struct record *with = services_action(r->context, step);
     const struct site_names *names = &r->context->sites;
-    char path[YAML_PATH_MAX_BYTES];
 
     if (with == NULL)
         return;
     if (record_field(with, "zone") != NULL && step->early)
-        yaml_error(r->y, action_path,
+        yaml_error(r->y, step->action,
                    "step '%s' points DNS at a site: it cannot be early, since nobody writes there yet", step->name);
     if (with->needs_person && !step->approve)
-        yaml_error(r->y, action_path, "step '%s' asks a person: it needs `approve: true`", step->name);
+        yaml_error(r->y, step->action, "step '%s' asks a person: it needs `approve: true`", step->name);
     if (record_field(with, "zone") != NULL && !may_point_dns(c, step))
-        yaml_error(r->y, action_path,
+        yaml_error(r->y, step->action,
                    "step '%s' points DNS at a site: it belongs to `takeover`, since a runbook moves nothing",
                    step->name);
-    for (uint32_t i = 0; with->needs_address && i < c->site_count; i++) {
-        (void)snprintf(path, sizeof path, "/services/%" PRIu32 "/sites/%" PRIu32 "/address", service, i);
+    for (uint32_t i = 0; with->needs_address && i < c->site_count; i++)
         if (c->sites[i].publish_address[0] == '\0')
-            yaml_error(r->y, path, "site '%s' needs key 'address': step '%s' points DNS at it",
+            yaml_error(r->y, c->sites[i].publish_address, "site '%s' needs key 'address': step '%s' points DNS at it",
                        names->name(names->ctx, c->sites[i].site), step->name);
-    }
 }
 
 /* A share needs them all. */
-static void check_requests(const struct reading *r, const struct service_config *c, uint32_t service)
+static void check_requests(const struct reading *r, const struct service_config *c)
 {
     const struct site_names *names = &r->context->sites;
     uint32_t with = 0, without = 0;
-    char path[YAML_PATH_MAX_BYTES];
 
     while (with < c->site_count && c->sites[with].requests_url[0] == '\0')
         with++;
@@ -105,166 +96,143 @@ static void check_requests(const struct reading *r, const struct service_config 
         without++;
     if (with == c->site_count || without == c->site_count)
         return;
-    (void)snprintf(path, sizeof path, "/services/%" PRIu32 "/sites/%" PRIu32 "/requests", service, without);
-    yaml_error(r->y, path, "site '%s' needs key 'requests', too: '%s' has it",
+    yaml_error(r->y, c->sites[without].requests_url, "site '%s' needs key 'requests', too: '%s' has it",
                names->name(names->ctx, c->sites[without].site), names->name(names->ctx, c->sites[with].site));
 }
 
 static void check_early(const struct reading *r, const struct service_config *c, const struct takeover_step *steps,
-                        uint8_t at, const char *path)
+                        uint8_t at)
 {
     const struct takeover_step *step = &steps[at];
 
     if (steps != c->takeover && step->early)
-        yaml_error(r->y, path, "step '%s': `early` is for the steps of `takeover`", step->name);
+        yaml_error(r->y, step->name, "step '%s': `early` is for the steps of `takeover`", step->name);
     if (steps == c->takeover && !step->early && step->on_failure == ON_FAILURE_ABORT)
-        yaml_error(r->y, path, "step '%s' runs after the point of no return, and cannot abort: write `on_failure: ask`",
+        yaml_error(r->y, step->name,
+                   "step '%s' runs after the point of no return, and cannot abort: write `on_failure: ask`",
                    step->name);
     for (uint8_t i = 0; step->early && i < at; i++)
         for (uint8_t k = 0; k < step->after_count; k++)
             if (!steps[i].early && strcmp(steps[i].name, step->after[k]) == 0)
-                yaml_error(r->y, path, "step '%s' is early, and waits for '%s', which is not", step->name,
+                yaml_error(r->y, step->name, "step '%s' is early, and waits for '%s', which is not", step->name,
                            steps[i].name);
 }
 
 /* coord begins these steps again by itself, in a new operation that knows nothing of the last. */
 static void check_once(const struct reading *r, const struct service_config *c, const struct takeover_step *steps,
-                       uint8_t at, const char *path)
+                       uint8_t at)
 {
     const struct runbook *undo = service_config_runbook(c, c->on_abort);
     const struct runbook *teardown = service_config_runbook(c, drill_part_word(PART_TEARDOWN));
 
     if (steps[at].once &&
         (steps[at].early || (undo != NULL && steps == undo->steps) || (teardown != NULL && steps == teardown->steps)))
-        yaml_error(r->y, path, "step '%s': early steps, `on_abort` and a teardown may be repeated: leave `once` out",
+        yaml_error(r->y, steps[at].name,
+                   "step '%s': early steps, `on_abort` and a teardown may be repeated: leave `once` out",
                    steps[at].name);
 }
 
-/* Each step has a name of its own, and waits for none that stands below it: so nothing can wait for itself. `list`: "takeover". */
-static void check_steps(const struct reading *r, const struct service_config *c, uint32_t service,
-                        const struct takeover_step *steps, uint8_t count, const char *list)
+/* Each step has a name of its own, and waits for none that stands below it: so nothing can wait for itself. */
+static void check_steps(const struct reading *r, const struct service_config *c, const struct takeover_step *steps,
+                        uint8_t count)
 {
-    char path[YAML_PATH_MAX_BYTES];
-
     for (uint8_t i = 0; i < count; i++) {
         const struct takeover_step *step = &steps[i];
 
-        (void)snprintf(path, sizeof path, "/services/%" PRIu32 "/%s/%u/step", service, list, i);
         if (is_step_of_the_plan(step->name) || stands_above(steps, i, step->name))
-            yaml_error(r->y, path, "another step is called '%s' already", step->name);
-        check_early(r, c, steps, i, path);
-        check_once(r, c, steps, i, path);
-        for (uint8_t k = 0; k < step->after_count; k++) {
-            (void)snprintf(path, sizeof path, "/services/%" PRIu32 "/%s/%u/after/%u", service, list, i, k);
+            yaml_error(r->y, step->name, "another step is called '%s' already", step->name);
+        check_early(r, c, steps, i);
+        check_once(r, c, steps, i);
+        for (uint8_t k = 0; k < step->after_count; k++)
             if (!stands_above(steps, i, step->after[k]))
-                yaml_error(r->y, path,
+                yaml_error(r->y, step->after[k],
                            stands_above(steps, count, step->after[k]) ? "step '%s' stands below '%s': move it above"
                                                                       : "no step '%s' stands above '%s'",
                            step->after[k], step->name);
-        }
-        (void)snprintf(path, sizeof path, "/services/%" PRIu32 "/%s/%u/action", service, list, i);
-        check_needs(r, c, service, step, path);
+        check_needs(r, c, step);
     }
 }
 
-static void check_takeover(const struct reading *r, struct service_config *c, uint32_t service)
+static void check_takeover(const struct reading *r, struct service_config *c)
 {
     if (c->takeover_count == 0)
         c->takeover[c->takeover_count++] =
             (struct takeover_step){ .name = "health", .action = "http", .within_ms = 300000, .retry_ms = 1000 };
-    check_steps(r, c, service, c->takeover, c->takeover_count, "takeover");
+    check_steps(r, c, c->takeover, c->takeover_count);
 }
 
-static void check_stand_down(const struct reading *r, const struct service_config *c, uint32_t service, const char *key,
-                             const char *runbook)
+static void check_stand_down(const struct reading *r, const struct service_config *c, const char *runbook)
 {
-    char path[YAML_PATH_MAX_BYTES];
-
-    (void)snprintf(path, sizeof path, "/services/%" PRIu32 "/%s", service, key);
     if (runbook[0] != '\0' && service_config_runbook(c, runbook) == NULL)
-        yaml_error(r->y, path, "no runbook '%s' stands under `runbooks`", runbook);
+        yaml_error(r->y, runbook, "no runbook '%s' stands under `runbooks`", runbook);
     else if (drill_part_of(runbook) != PART_NONE)
-        yaml_error(r->y, path, "runbook '%s' is part of a drill: name another one", runbook);
+        yaml_error(r->y, runbook, "runbook '%s' is part of a drill: name another one", runbook);
 }
 
-static void check_runbooks(const struct reading *r, const struct service_config *c, uint32_t service)
+static void check_runbooks(const struct reading *r, const struct service_config *c)
 {
-    char path[YAML_PATH_MAX_BYTES], list[40];
-
-    check_stand_down(r, c, service, "on_abort", c->on_abort);
-    check_stand_down(r, c, service, "on_leave", c->on_leave);
-    (void)snprintf(path, sizeof path, "/services/%" PRIu32 "/runbooks/0/runbook", service);
+    check_stand_down(r, c, c->on_abort);
+    check_stand_down(r, c, c->on_leave);
     if (service_config_runbook_steps(c) > RUNBOOK_STEPS_MAX)
-        yaml_error(r->y, path, "the runbooks have %u steps together, and %d fit: join some in a program",
+        yaml_error(r->y, c->runbooks[0].name, "the runbooks have %u steps together, and %d fit: join some in a program",
                    service_config_runbook_steps(c), RUNBOOK_STEPS_MAX);
     for (uint8_t i = 0; i < c->runbook_count; i++) {
-        (void)snprintf(path, sizeof path, "/services/%" PRIu32 "/runbooks/%u/runbook", service, i);
         if (service_config_runbook(c, c->runbooks[i].name) != &c->runbooks[i])
-            yaml_error(r->y, path, "runbook '%s' stands twice", c->runbooks[i].name);
-        (void)snprintf(list, sizeof list, "runbooks/%u/steps", i);
-        check_steps(r, c, service, c->runbooks[i].steps, c->runbooks[i].step_count, list);
+            yaml_error(r->y, c->runbooks[i].name, "runbook '%s' stands twice", c->runbooks[i].name);
+        check_steps(r, c, c->runbooks[i].steps, c->runbooks[i].step_count);
     }
 }
 
-static void check_notify(const struct reading *r, const struct service_config *c, uint32_t service)
+static void check_notify(const struct reading *r, const struct service_config *c)
 {
-    char path[YAML_PATH_MAX_BYTES], text[NOTIFY_TEXT_MAX_BYTES];
+    char text[NOTIFY_TEXT_MAX_BYTES];
 
     for (uint8_t i = 0; i < c->notify_count; i++) {
         const struct notify_config *one = &c->notify[i];
         struct error err = ERROR_NONE;
 
-        (void)snprintf(path, sizeof path, "/services/%" PRIu32 "/notify/%u/to", service, i);
         if (service_config_receiver(c, one->receiver.to) != i)
-            yaml_error(r->y, path, "receiver '%s' stands twice: list its secret under a second name", one->receiver.to);
+            yaml_error(r->y, one->receiver.to, "receiver '%s' stands twice: list its secret under a second name",
+                       one->receiver.to);
         if (receiver_check(&one->receiver, &err) != STATUS_OK ||
             text_fill(one->text, outage_words, NULL, text, sizeof text, &err) != STATUS_OK ||
             text_fill(one->resolved, outage_words, NULL, text, sizeof text, &err) != STATUS_OK)
-            yaml_error(r->y, path, "%s", err.text);
+            yaml_error(r->y, one->receiver.to, "%s", err.text);
         if (one->receiver.kind == RECEIVER_STATUSPAGE && (one->text[0] == '\0' || one->resolved[0] == '\0'))
             yaml_error(
-                r->y, path,
+                r->y, one->receiver.to,
                 "a status page is public, and coord's own texts name sites and commands: write `text` and `resolved`");
     }
 }
 
-static void check_timing(const struct reading *r, uint32_t service)
+static void check_timing(const struct reading *r, const struct service_config *c)
 {
-    const struct service_config *c = &r->config->services[service];
     struct raft_timing raft = r->context->raft != NULL ? *r->context->raft : raft_timing_of(c->profile);
     struct timing usual = timing_of(c->profile);
     struct error err = ERROR_NONE;
-    char path[YAML_PATH_MAX_BYTES];
 
     if (timing_check(&c->timing, &raft, &err) == STATUS_OK)
         return;
     /* The rule joins several numbers: point at one that is not the profile's, ttl first, since it is the one to raise. */
-    (void)snprintf(path, sizeof path, "/services/%" PRIu32 "/%s", service,
-                   c->timing.ttl_ms != usual.ttl_ms         ? "timing/ttl"
-                   : c->timing.renew_ms != usual.renew_ms   ? "timing/renew"
-                   : c->timing.margin_ms != usual.margin_ms ? "timing/margin"
-                                                            : "profile");
-    yaml_error(r->y, path, "timing of service '%s': %s", c->name, err.text);
+    yaml_error(r->y,
+               c->timing.ttl_ms != usual.ttl_ms         ? &c->timing.ttl_ms
+               : c->timing.renew_ms != usual.renew_ms   ? &c->timing.renew_ms
+               : c->timing.margin_ms != usual.margin_ms ? &c->timing.margin_ms
+                                                        : (const void *)&c->profile,
+               "timing of service '%s': %s", c->name, err.text);
 }
 
-static void check_uniqueness(const struct reading *r, uint32_t service)
+static void check_uniqueness(const struct reading *r, const struct service_config *mine)
 {
-    const struct service_config *mine = &r->config->services[service];
-    char path[YAML_PATH_MAX_BYTES];
-
-    for (uint32_t other = 0; other <= service; other++) {
-        const struct service_config *theirs = &r->config->services[other];
-
-        (void)snprintf(path, sizeof path, "/services/%" PRIu32 "/name", service);
-        if (other < service && strcmp(mine->name, theirs->name) == 0)
-            yaml_error(r->y, path, "service '%s' stands twice", mine->name);
+    for (const struct service_config *theirs = r->config->services; theirs <= mine; theirs++) {
+        if (theirs < mine && strcmp(mine->name, theirs->name) == 0)
+            yaml_error(r->y, mine->name, "service '%s' stands twice", mine->name);
         for (uint8_t i = 0; i < mine->site_count; i++)
-            for (uint8_t j = 0; j < (other < service ? theirs->site_count : i); j++) {
+            for (uint8_t j = 0; j < (theirs < mine ? theirs->site_count : i); j++) {
                 if (strcmp(mine->sites[i].host, theirs->sites[j].host) != 0 ||
                     mine->sites[i].port != theirs->sites[j].port)
                     continue;
-                (void)snprintf(path, sizeof path, "/services/%" PRIu32 "/sites/%u/postgres/host", service, (unsigned)i);
-                yaml_error(r->y, path,
+                yaml_error(r->y, mine->sites[i].host,
                            "%s port %u already belongs to service '%s': one PostgreSQL, one site of one service",
                            mine->sites[i].host, (unsigned)mine->sites[i].port, theirs->name);
             }
@@ -279,14 +247,16 @@ void services_read(struct services_config *out, struct yaml *y, const struct ser
     if (!yaml_walk(y, &services_record, &context->sites, out))
         return; /* rules between values of which some are missing would only repeat the mistake */
     for (uint32_t i = 0; i < out->count; i++) {
-        check_sites(&r, i);
-        check_takeover(&r, &out->services[i], i);
-        check_runbooks(&r, &out->services[i], i);
-        services_check_drills(out, i, y, context);
-        check_requests(&r, &out->services[i], i);
-        check_notify(&r, &out->services[i], i);
-        check_timing(&r, i);
-        check_uniqueness(&r, i);
+        struct service_config *c = &out->services[i];
+
+        check_sites(&r, c);
+        check_takeover(&r, c);
+        check_runbooks(&r, c);
+        services_check_drills(out, c, y, context);
+        check_requests(&r, c);
+        check_notify(&r, c);
+        check_timing(&r, c);
+        check_uniqueness(&r, c);
     }
 }
 

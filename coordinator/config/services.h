@@ -49,7 +49,7 @@ size_t service_diff(const struct service_config *before, const struct service_co
                     const struct services_context *context, services_change emit, void *ctx);
 
 /* services_drill.c, for services_read: no step of a drill's runbook of this service acts on what the takeover of any service acts on. */
-void services_check_drills(const struct services_config *config, uint32_t service, struct yaml *y,
+void services_check_drills(const struct services_config *config, const struct service_config *c, struct yaml *y,
                            const struct services_context *context);
 /* The keys of the step's action; NULL: there is no such action. */
 const struct record *services_action(const struct services_context *context, const struct takeover_step *step);

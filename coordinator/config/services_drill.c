@@ -5,7 +5,6 @@
 #include "core/drill.h"
 #include "io/json.h"
 
-#include <inttypes.h>
 #include <string.h>
 #include <strings.h>
 
@@ -55,7 +54,7 @@ static const char *shared_name(const struct json_t *drill, const struct json_t *
 
 /* `target` is that of the action of `drill`. */
 static void compare(const struct takeover_step *drill, const char *target, const struct takeover_step *real,
-                    const char *service, struct yaml *y, const char *path)
+                    const char *service, struct yaml *y)
 {
     struct error err = ERROR_NONE;
     struct json_t *mine = json_read(drill->with, strlen(drill->with), &err);
@@ -63,13 +62,13 @@ static void compare(const struct takeover_step *drill, const char *target, const
     const char *name = shared_name(mine, theirs);
 
     if (name != NULL)
-        yaml_error(y, path, "%s is a name of service '%s': a drill needs a name of its own", name, service);
+        yaml_error(y, drill->action, "%s is a name of service '%s': a drill needs a name of its own", name, service);
     if (target != NULL && text_equal(real->action, drill->action)) {
         const char *a = json_look_text(mine, target), *b = json_look_text(theirs, target);
 
         if (a == NULL || a[0] == '\0' || (b != NULL && text_equal(a, b)))
             yaml_error(
-                y, path,
+                y, drill->action,
                 "step '%s' could act on production, like step '%s' of service '%s': a drill needs a `%s` of its own",
                 drill->name, real->name, service, target);
     }
@@ -79,23 +78,20 @@ static void compare(const struct takeover_step *drill, const char *target, const
 
 /* The teardown must be able to remove what a step of drill-isolated makes, and must remove nothing else. */
 static void check_removable(const struct takeover_step *step, const struct record *with, const char *service,
-                            bool teardown, struct yaml *y, const char *path)
+                            bool teardown, struct yaml *y)
 {
     struct json_t *keys = json_read(step->with, strlen(step->with), NULL);
     const char *target = with->target != NULL ? json_look_text(keys, with->target) : NULL;
     struct error err = ERROR_NONE;
 
     if (with->sound_in_drill(target, service, teardown, &err) != STATUS_OK)
-        yaml_error(y, path, "step '%s' %s", step->name, err.text);
+        yaml_error(y, step->action, "step '%s' %s", step->name, err.text);
     json_free(keys);
 }
 
-void services_check_drills(const struct services_config *config, uint32_t service, struct yaml *y,
+void services_check_drills(const struct services_config *config, const struct service_config *c, struct yaml *y,
                            const struct services_context *context)
 {
-    const struct service_config *c = &config->services[service];
-    char path[YAML_PATH_MAX_BYTES];
-
     for (unsigned book = 0; book < c->runbook_count; book++) {
         const struct runbook *runbook = &c->runbooks[book];
         enum drill_part part = drill_part_of(runbook->name);
@@ -104,13 +100,12 @@ void services_check_drills(const struct services_config *config, uint32_t servic
             const struct takeover_step *step = &runbook->steps[i];
             const struct record *with = services_action(context, step);
 
-            text_set(path, sizeof path, "/services/%" PRIu32 "/runbooks/%u/steps/%u/action", service, book, i);
             for (const struct service_config *other = config->services; other < config->services + config->count;
                  other++)
                 for (unsigned k = 0; k < other->takeover_count; k++)
-                    compare(step, with != NULL ? with->target : NULL, &other->takeover[k], other->name, y, path);
+                    compare(step, with != NULL ? with->target : NULL, &other->takeover[k], other->name, y);
             if ((part == PART_ISOLATED || part == PART_TEARDOWN) && with != NULL && with->sound_in_drill != NULL)
-                check_removable(step, with, c->name, part == PART_TEARDOWN, y, path);
+                check_removable(step, with, c->name, part == PART_TEARDOWN, y);
         }
     }
 }

@@ -4,6 +4,7 @@
 #include "io/yaml.h"
 
 #include "base/check.h"
+#include "base/text.h"
 #include "io/yaml_tree.h"
 
 #include <errno.h>
@@ -15,12 +16,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+static const struct place whole_file = { 0, 0 };
+
 /* Keeps the errors in the order of the file; of two at one place the first reported comes first. */
-static void record(struct yaml *y, int line, int column, const char *format, va_list args)
-    __attribute__((format(printf, 4, 0)));
-static void record(struct yaml *y, int line, int column, const char *format, va_list args)
+void yaml_mistake(struct yaml *y, struct place place, const char *format, ...)
 {
     size_t at = y->error_count;
+    int line = place.line, column = place.column;
+    va_list args;
 
     if (y->error_count == YAML_ERRORS_MAX) {
         y->dropped++;
@@ -33,22 +36,10 @@ static void record(struct yaml *y, int line, int column, const char *format, va_
     }
     y->errors[at].line = line;
     y->errors[at].column = column;
-    (void)vsnprintf(y->errors[at].text, sizeof y->errors[at].text, format, args); /* cut: still the beginning */
-    y->error_count++;
-}
-
-void yaml_mistake(struct yaml *y, int line, int column, const char *format, ...)
-{
-    va_list args;
     va_start(args, format);
-    record(y, line, column, format, args);
+    text_set_list(y->errors[at].text, sizeof y->errors[at].text, format, args);
     va_end(args);
-}
-
-static const struct fy_mark *mark_of(struct fy_node *node)
-{
-    struct fy_token *token = fy_node_is_scalar(node) ? fy_node_get_scalar_token(node) : NULL;
-    return token != NULL ? fy_token_start_mark(token) : NULL;
+    y->error_count++;
 }
 
 /* The first scalar inside a node, or NULL: libfyaml keeps places for scalars only. */
@@ -70,7 +61,8 @@ static struct fy_node *first_scalar(struct fy_node *node)
 struct place yaml_place(const struct yaml *y, struct fy_node *node, struct place otherwise)
 {
     struct fy_node *scalar = first_scalar(node);
-    const struct fy_mark *mark = scalar != NULL ? mark_of(scalar) : NULL;
+    struct fy_token *token = scalar != NULL ? fy_node_get_scalar_token(scalar) : NULL;
+    const struct fy_mark *mark = token != NULL ? fy_token_start_mark(token) : NULL;
     enum fy_node_style style;
     struct place place, begin;
     size_t at;
@@ -123,7 +115,7 @@ static bool bytes_are_text(struct yaml *y)
     for (size_t at = 0; at < y->length;) {
         size_t length = character((const unsigned char *)y->bytes + at, y->length - at);
         if (length == 0) {
-            yaml_mistake(y, place.line, place.column, "byte 0x%02x is no UTF-8 text", (unsigned char)y->bytes[at]);
+            yaml_mistake(y, place, "byte 0x%02x is no UTF-8 text", (unsigned char)y->bytes[at]);
             return false;
         }
         place.column = y->bytes[at] == '\n' ? 1 : place.column + 1;
@@ -140,9 +132,9 @@ static void take_library_errors(struct yaml *y)
     size_t before = y->error_count;
 
     while ((e = fy_diag_errors_iterate(y->diag, &cursor)) != NULL)
-        yaml_mistake(y, e->line > 0 ? e->line : 1, e->column > 0 ? e->column : 1, "%s", e->msg);
+        yaml_mistake(y, (struct place){ e->line > 0 ? e->line : 1, e->column > 0 ? e->column : 1 }, "%s", e->msg);
     if (y->error_count == before)
-        yaml_mistake(y, 0, 0, "the file cannot be parsed");
+        yaml_mistake(y, whole_file, "the file cannot be parsed");
 }
 
 static void parse(struct yaml *y)
@@ -166,23 +158,21 @@ static void parse(struct yaml *y)
         if (fy_parser_get_stream_error(y->parser))
             take_library_errors(y);
         else
-            yaml_mistake(y, 0, 0, "the file is empty");
+            yaml_mistake(y, whole_file, "the file is empty");
         return;
     }
     second = fy_parse_load_document(y->parser);
     if (second != NULL) {
-        struct fy_node *root = fy_document_root(second);
-        struct place place = { 1, 1 };
-        if (root != NULL)
-            place = yaml_place(y, root, place);
-        yaml_mistake(y, place.line, place.column, "a second document begins here; one per file");
+        struct place place = yaml_place(y, fy_document_root(second), (struct place){ 1, 1 });
+
+        yaml_mistake(y, place, "a second document begins here; one per file");
         fy_parse_document_destroy(y->parser, second);
     } else if (fy_parser_get_stream_error(y->parser)) {
         take_library_errors(y);
     } else {
         y->root = fy_document_root(y->document);
         if (y->root == NULL)
-            yaml_mistake(y, 0, 0, "the file is empty");
+            yaml_mistake(y, whole_file, "the file is empty");
     }
 }
 
@@ -200,7 +190,7 @@ struct yaml *yaml_from_bytes(const char *name, const char *bytes, size_t length_
     struct yaml *y = create(name);
 
     if (length_bytes > YAML_BYTES_MAX) {
-        yaml_mistake(y, 0, 0, "%zu bytes; at most %d", length_bytes, YAML_BYTES_MAX);
+        yaml_mistake(y, whole_file, "%zu bytes; at most %d", length_bytes, YAML_BYTES_MAX);
         return y;
     }
     y->bytes = malloc(length_bytes + 1);
@@ -235,14 +225,14 @@ struct yaml *yaml_from_file(const char *path)
     }
     if (fd >= 0 && !regular) {
         y = create(path);
-        yaml_mistake(y, 0, 0, "cannot be read: it is no regular file");
+        yaml_mistake(y, whole_file, "cannot be read: it is no regular file");
     } else if (fd < 0 || got < 0) {
         int why = errno;
         y = create(path);
-        yaml_mistake(y, 0, 0, "cannot be read: %s", strerror(why));
+        yaml_mistake(y, whole_file, "cannot be read: %s", strerror(why));
     } else if (used > YAML_BYTES_MAX) {
         y = create(path);
-        yaml_mistake(y, 0, 0, "more than %d bytes", YAML_BYTES_MAX);
+        yaml_mistake(y, whole_file, "more than %d bytes", YAML_BYTES_MAX);
     } else {
         y = yaml_from_bytes(path, bytes, used);
     }
@@ -262,6 +252,7 @@ void yaml_destroy(struct yaml *y)
         fy_parser_destroy(y->parser);
     if (y->diag != NULL)
         fy_diag_destroy(y->diag);
+    free(y->origins);
     free(y->name);
     free(y->bytes);
     free(y);
@@ -288,46 +279,22 @@ bool yaml_has_key(const struct yaml *y, const char *key)
            fy_node_mapping_lookup_pair_by_string(y->root, key, (size_t)-1) != NULL;
 }
 
-/* The item of a list, or the pair of a mapping, that one segment of a path names; NULL when it was not written. */
-static struct fy_node *descend(struct fy_node *node, const char *segment, size_t length, struct fy_node **key)
+static struct place place_of(const struct yaml *y, uintptr_t member)
 {
-    struct fy_node_pair *pair;
-
-    *key = NULL;
-    if (fy_node_is_sequence(node)) {
-        char number[16] = "";
-        memcpy(number, segment, length < sizeof number - 1 ? length : sizeof number - 1);
-        return fy_node_sequence_get_by_index(node, atoi(number));
-    }
-    if (!fy_node_is_mapping(node))
-        return NULL;
-    pair = fy_node_mapping_lookup_pair_by_string(node, segment, length);
-    if (pair == NULL)
-        return NULL;
-    *key = fy_node_pair_key(pair);
-    return fy_node_pair_value(pair);
+    for (size_t i = y->origin_count; i-- > 0;)
+        if (member >= y->origins[i].begin && member < y->origins[i].end)
+            return y->origins[i].place;
+    return yaml_place(y, y->root, (struct place){ 1, 1 });
 }
 
-void yaml_error(struct yaml *y, const char *path, const char *format, ...)
+void yaml_error(struct yaml *y, const void *member, const char *format, ...)
 {
-    struct place place = { 1, 1 };
-    struct fy_node *node = y->root, *key;
+    char text[ERROR_TEXT_MAX];
     va_list args;
 
-    if (node != NULL)
-        place = yaml_place(y, node, place);
-    while (node != NULL && *path == '/') {
-        size_t length = strcspn(path + 1, "/");
-        node = descend(node, path + 1, length, &key);
-        if (node == NULL && key == NULL)
-            break;
-        if (key != NULL)
-            place = yaml_place(y, key, place);
-        if (node != NULL && (key == NULL || fy_node_is_scalar(node)))
-            place = yaml_place(y, node, place);
-        path += 1 + length;
-    }
     va_start(args, format);
-    record(y, place.line, place.column, format, args);
+    text_set_list(text, sizeof text, format, args);
     va_end(args);
+    /* A mistake beyond the last that is kept is only counted: spare the search. */
+    yaml_mistake(y, y->error_count < YAML_ERRORS_MAX ? place_of(y, (uintptr_t)member) : whole_file, "%s", text);
 }

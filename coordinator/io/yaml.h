@@ -14,7 +14,6 @@
 #define YAML_BYTES_MAX (1024 * 1024) /* one file: 250 services with every number written out take 350 KiB */
 #define YAML_ERRORS_MAX 50           /* reported; the rest is counted */
 #define WITH_RECORD_MAX_BYTES 2048   /* the largest struct that a FIELD_WITH may describe */
-#define YAML_PATH_MAX_BYTES 256      /* "/services/3/sites/1/postgres/host" */
 
 struct yaml_error {
     int line, column; /* from 1; 0: the file as a whole */
@@ -36,8 +35,9 @@ bool yaml_walk(struct yaml *y, const struct record *record, const struct site_na
 /* True when the root mapping has this key: to recognise which kind of file this is. */
 bool yaml_has_key(const struct yaml *y, const char *key);
 
-/* A mistake of the caller's own at `path` ("/sites/1/port"); where that was not written, at the nearest mapping around it. */
-void yaml_error(struct yaml *y, const char *path, const char *format, ...) __attribute__((format(printf, 3, 4)));
+/* Adds a mistake that the caller found. `member` points into the struct that yaml_walk filled; the mistake is shown where
+ * that member was written, or else at the nearest mapping around it. NULL: at the beginning of the file. */
+void yaml_error(struct yaml *y, const void *member, const char *format, ...) __attribute__((format(printf, 3, 4)));
 
 /* All mistakes, in the order of the file. */
 size_t yaml_error_count(const struct yaml *y);

@@ -6,6 +6,16 @@
 
 #include <libfyaml.h>
 
+struct place {
+    int line, column; /* from 1; 0: the file as a whole */
+};
+
+/* Where in the file the bytes from `begin` to `end` of the caller's struct were written. */
+struct origin {
+    uintptr_t begin, end;
+    struct place place;
+};
+
 struct yaml {
     char *name;
     char *bytes;
@@ -15,15 +25,13 @@ struct yaml {
     struct fy_document *document;
     struct fy_node *root; /* NULL: nothing to walk */
     const struct site_names *sites;
+    struct origin *origins; /* in the order of the walk: a mapping stands before its values */
+    size_t origin_count, origin_capacity;
     size_t error_count, dropped;
     struct yaml_error errors[YAML_ERRORS_MAX];
 };
 
-struct place {
-    int line, column;
-};
-
-void yaml_mistake(struct yaml *y, int line, int column, const char *format, ...) __attribute__((format(printf, 4, 5)));
+void yaml_mistake(struct yaml *y, struct place place, const char *format, ...) __attribute__((format(printf, 3, 4)));
 
 /* Where a node begins; `otherwise` when it has no bytes of its own ("key:" and nothing more). */
 struct place yaml_place(const struct yaml *y, struct fy_node *node, struct place otherwise);

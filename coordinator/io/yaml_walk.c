@@ -6,6 +6,7 @@
 
 #include <stddef.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define KEYS_MAX 64  /* of one mapping's table */
@@ -50,7 +51,7 @@ static void wrong_type(struct yaml *y, const struct field *field, struct fy_node
                        : fy_node_is_sequence(node) ? "a list"
                                                    : got,
                        &err);
-    yaml_mistake(y, place.line, place.column, "%s", err.text);
+    yaml_mistake(y, place, "%s", err.text);
 }
 
 /* The scalar's text when the node is one that we read: not null, no alias, no tag, no NUL inside. Else NULL, and the mistake is recorded. */
@@ -60,7 +61,7 @@ static const char *scalar_text(struct yaml *y, const struct field *field, struct
     const char *text;
 
     if (node != NULL && fy_node_is_alias(node)) {
-        yaml_mistake(y, place.line, place.column, "key '%s': aliases are not read; write the value out", field->key);
+        yaml_mistake(y, place, "key '%s': aliases are not read; write the value out", field->key);
         return NULL;
     }
     if (is_null(node) || !fy_node_is_scalar(node)) {
@@ -68,23 +69,25 @@ static const char *scalar_text(struct yaml *y, const struct field *field, struct
         return NULL;
     }
     if (fy_node_get_tag_token(node) != NULL) {
-        yaml_mistake(y, place.line, place.column, "key '%s': tags are not read; write the value alone", field->key);
+        yaml_mistake(y, place, "key '%s': tags are not read; write the value alone", field->key);
         return NULL;
     }
     text = fy_node_get_scalar0(node);
     if (text == NULL || fy_node_get_scalar(node, &length) == NULL || strlen(text) != length) {
-        yaml_mistake(y, place.line, place.column, "key '%s': the text holds a NUL character", field->key);
+        yaml_mistake(y, place, "key '%s': the text holds a NUL character", field->key);
         return NULL;
     }
     return text;
 }
 
-static void store_text(struct yaml *y, const struct field *field, const char *text, struct place place, char *at)
+static void note_origin(struct yaml *y, const char *member, size_t size, struct place place)
 {
-    struct error err;
-
-    if (field_put_text(field, text, at, &err) != STATUS_OK)
-        yaml_mistake(y, place.line, place.column, "%s", err.text);
+    if (y->origin_count == y->origin_capacity) {
+        y->origin_capacity = 2 * y->origin_capacity + 256;
+        y->origins = realloc(y->origins, y->origin_capacity * sizeof *y->origins);
+        ASSERT(y->origins != NULL);
+    }
+    y->origins[y->origin_count++] = (struct origin){ (uintptr_t)member, (uintptr_t)member + size, place };
 }
 
 static void store_site(struct yaml *y, const struct field *field, struct fy_node *node, const char *text,
@@ -98,7 +101,7 @@ static void store_site(struct yaml *y, const struct field *field, struct fy_node
     }
     site = y->sites->number(y->sites->ctx, text);
     if (site == SITE_NONE)
-        yaml_mistake(y, place.line, place.column, "key '%s': the cluster has no site '%s'", field->key, text);
+        yaml_mistake(y, place, "key '%s': the cluster has no site '%s'", field->key, text);
     memcpy(at, &site, sizeof site);
 }
 
@@ -114,67 +117,30 @@ static void store_enum(struct yaml *y, const struct field *field, const char *te
         }
     field_expected(field, expected, sizeof expected);
     nearest = text_nearest(text, field->words);
-    yaml_mistake(y, place.line, place.column, "key '%s': unknown word '%.40s'; expected %s%s%s%s", field->key, text,
-                 expected, nearest != NULL ? "; did you mean '" : "", nearest != NULL ? nearest : "",
+    yaml_mistake(y, place, "key '%s': unknown word '%.40s'; expected %s%s%s%s", field->key, text, expected,
+                 nearest != NULL ? "; did you mean '" : "", nearest != NULL ? nearest : "",
                  nearest != NULL ? "'?" : "");
-}
-
-static void store_number(struct yaml *y, const struct field *field, struct fy_node *node, const char *text,
-                         struct place place, void *at)
-{
-    struct error err;
-    int64_t value;
-
-    if (node != NULL && field->type == FIELD_INT && fy_node_get_style(node) != FYNS_PLAIN) {
-        yaml_mistake(y, place.line, place.column,
-                     "key '%s': expected a whole number, got the quoted text '%.40s'; write it without quotes",
-                     field->key, text);
-        return;
-    }
-    if (!field_number(field->type, text, &value)) {
-        char expected[FIELD_EXPECTED_MAX_BYTES];
-        field_expected(field, expected, sizeof expected);
-        yaml_mistake(y, place.line, place.column, "key '%s': expected %s, got '%.40s'", field->key, expected, text);
-        return;
-    }
-    if (field_put_number(field, value, text, at, &err) != STATUS_OK)
-        yaml_mistake(y, place.line, place.column, "%s", err.text);
 }
 
 /* One scalar; `node` is NULL for a fallback, whose text our own tables hold. */
 static void store_scalar(struct yaml *y, const struct field *field, struct fy_node *node, const char *text,
                          struct place place, void *at)
 {
-    switch (field->type) {
-    case FIELD_BOOL:
-        if ((node != NULL && fy_node_get_style(node) != FYNS_PLAIN) ||
-            (strcmp(text, "true") != 0 && strcmp(text, "false") != 0))
-            yaml_mistake(y, place.line, place.column, "key '%s': expected true or false, got '%.40s'", field->key,
-                         text);
-        else
-            field_store(field, at, text[0] == 't' ? 1 : 0);
-        break;
-    case FIELD_INT:
-    case FIELD_DURATION:
-    case FIELD_SIZE:
-        store_number(y, field, node, text, place, at);
-        break;
-    case FIELD_ENUM:
+    bool quoted = node != NULL && fy_node_get_style(node) != FYNS_PLAIN;
+    struct error err;
+
+    if (field->type == FIELD_ENUM)
         store_enum(y, field, text, place, at);
-        break;
-    case FIELD_SITE:
+    else if (field->type == FIELD_SITE)
         store_site(y, field, node, text, place, at);
-        break;
-    case FIELD_TEXT:
-    case FIELD_TEXTS:
-        store_text(y, field, text, place, at);
-        break;
-    case FIELD_RECORD:
-    case FIELD_RECORDS:
-    case FIELD_WITH:
-        ASSERT(field->type == FIELD_TEXT); /* no scalar */
-        break;
-    }
+    else if (field->type == FIELD_BOOL && quoted)
+        wrong_type(y, field, node, place);
+    else if (field->type == FIELD_INT && quoted)
+        yaml_mistake(y, place,
+                     "key '%s': expected a whole number, got the quoted text '%.40s'; write it without quotes",
+                     field->key, text);
+    else if (field_put_written(field, text, at, &err) != STATUS_OK)
+        yaml_mistake(y, place, "%s", err.text);
 }
 
 static void walk_mapping(struct yaml *y, const struct record *record, struct fy_node *node, struct place place,
@@ -186,7 +152,6 @@ static void walk_list(struct yaml *y, const struct field *field, struct fy_node 
     struct fy_node *item;
     int64_t least = field->min > 0 ? field->min : (field->required && field->min == 0 ? 1 : 0);
     size_t count = 0;
-    uint8_t stored;
 
     if (node == NULL || !fy_node_is_sequence(node)) {
         wrong_type(y, field, node, place);
@@ -198,6 +163,7 @@ static void walk_list(struct yaml *y, const struct field *field, struct fy_node 
 
         if (count++ >= field->count_max)
             continue;
+        note_origin(y, storage, field->size, at);
         if (field->type == FIELD_TEXTS) {
             const char *text = scalar_text(y, field, item, at);
             if (text != NULL)
@@ -207,10 +173,9 @@ static void walk_list(struct yaml *y, const struct field *field, struct fy_node 
         }
     }
     if (count > field->count_max || (int64_t)count < least)
-        yaml_mistake(y, place.line, place.column, "key '%s': %zu items; expected %lld to %zu", field->key, count,
-                     (long long)least, field->count_max);
-    stored = (uint8_t)(count < field->count_max ? count : field->count_max);
-    memcpy(out + field->count, &stored, sizeof stored);
+        yaml_mistake(y, place, "key '%s': %zu items; expected %lld to %zu", field->key, count, (long long)least,
+                     field->count_max);
+    out[field->count] = (char)(count < field->count_max ? count : field->count_max);
 }
 
 /* The record that the text beside this field names; NULL: the mistake is recorded. */
@@ -229,9 +194,9 @@ static const struct record *chosen(struct yaml *y, const struct field *field, st
     }
     nearest = text_nearest(name, names);
     if (name[0] != '\0' && nearest != NULL)
-        yaml_mistake(y, place.line, place.column, "'%.40s' is none of %s; did you mean '%s'?", name, list, nearest);
+        yaml_mistake(y, place, "'%.40s' is none of %s; did you mean '%s'?", name, list, nearest);
     else if (name[0] != '\0')
-        yaml_mistake(y, place.line, place.column, "'%.40s' is none of %s", name, list);
+        yaml_mistake(y, place, "'%.40s' is none of %s", name, list);
     return NULL;
 }
 
@@ -239,7 +204,7 @@ static const struct record *chosen(struct yaml *y, const struct field *field, st
 static void walk_with(struct yaml *y, const struct field *field, struct fy_node *node, struct place place, char *out)
 {
     const struct record *record = chosen(y, field, place, out);
-    size_t mistakes = y->error_count;
+    size_t mistakes = y->error_count, origins = y->origin_count;
     _Alignas(max_align_t) char scratch[WITH_RECORD_MAX_BYTES] = { 0 };
     char text[6 * WITH_RECORD_MAX_BYTES];
     struct error err = ERROR_NONE;
@@ -248,30 +213,31 @@ static void walk_with(struct yaml *y, const struct field *field, struct fy_node 
         return;
     for (size_t i = 0; node == NULL && i < record->field_count; i++)
         if (record->fields[i].required)
-            yaml_mistake(y, place.line, place.column, "missing key '%s': '%s' needs key '%s' there", field->key,
-                         record->name, record->fields[i].key);
+            yaml_mistake(y, place, "missing key '%s': '%s' needs key '%s' there", field->key, record->name,
+                         record->fields[i].key);
     if (node == NULL)
         return;
     walk_mapping(y, record, node, place, field->key, scratch);
+    y->origin_count = origins; /* `scratch` is not part of the caller's struct */
     if (y->error_count == mistakes && record->sound != NULL && record->sound(scratch, &err) != STATUS_OK)
-        yaml_mistake(y, place.line, place.column, "%s", err.text);
+        yaml_mistake(y, place, "%s", err.text);
     if (y->error_count > mistakes)
         return;
     record_write(record, scratch, text, sizeof text);
     if (strlen(text) < field->size)
         (void)strcpy(out + field->offset, text);
     else
-        yaml_mistake(y, place.line, place.column, "key '%s': %zu bytes long; at most %zu", field->key, strlen(text),
-                     field->size - 1);
+        yaml_mistake(y, place, "key '%s': %zu bytes long; at most %zu", field->key, strlen(text), field->size - 1);
 }
 
 static void walk_value(struct yaml *y, const struct field *field, struct fy_node *node, struct place key_place,
                        char *out)
 {
-    struct place place = node != NULL ? yaml_place(y, node, key_place) : key_place;
+    struct place place = yaml_place(y, node, key_place);
 
     if (node != NULL && fy_node_is_sequence(node) && place.line != key_place.line)
         place = key_place; /* a list below its key has no mark of its own; its first item would be the wrong place */
+    note_origin(y, out + field->offset, field->size, node != NULL && fy_node_is_scalar(node) ? place : key_place);
     if (field->type == FIELD_RECORD) {
         walk_mapping(y, field->record, node, place, field->key, out + field->offset);
     } else if (field->type == FIELD_WITH) {
@@ -293,15 +259,14 @@ static void unknown_key(struct yaml *y, const struct record *record, const char 
 
     ASSERT(record->field_count <= KEYS_MAX);
     for (size_t i = 0; i < record->field_count; i++) {
-        size_t used = strlen(list);
         keys[i] = record->fields[i].key;
-        (void)snprintf(list + used, sizeof list - used, "%s%s", i > 0 ? ", " : "", keys[i]);
+        text_add(list, sizeof list, "%s%s", i > 0 ? ", " : "", keys[i]);
     }
     nearest = text_nearest(key, keys);
     if (nearest != NULL)
-        yaml_mistake(y, place.line, place.column, "unknown key '%.40s'; did you mean '%s'?", key, nearest);
+        yaml_mistake(y, place, "unknown key '%.40s'; did you mean '%s'?", key, nearest);
     else
-        yaml_mistake(y, place.line, place.column, "unknown key '%.40s'; expected one of %s", key, list);
+        yaml_mistake(y, place, "unknown key '%.40s'; expected one of %s", key, list);
 }
 
 static void walk_mapping(struct yaml *y, const struct record *record, struct fy_node *node, struct place place,
@@ -313,19 +278,19 @@ static void walk_mapping(struct yaml *y, const struct record *record, struct fy_
     if (node == NULL || !fy_node_is_mapping(node)) {
         struct field as_field = { .key = where, .type = FIELD_RECORD };
         if (node != NULL && fy_node_is_alias(node))
-            yaml_mistake(y, place.line, place.column, "key '%s': aliases are not read; write the value out", where);
+            yaml_mistake(y, place, "key '%s': aliases are not read; write the value out", where);
         else
             wrong_type(y, &as_field, node, place);
         return;
     }
     while ((pair = fy_node_mapping_iterate(node, &cursor)) != NULL) {
         struct fy_node *key_node = fy_node_pair_key(pair);
-        struct place key_place = key_node != NULL ? yaml_place(y, key_node, place) : place;
+        struct place key_place = yaml_place(y, key_node, place);
         const char *key = key_node != NULL && fy_node_is_scalar(key_node) ? fy_node_get_scalar0(key_node) : NULL;
         const struct field *field = key != NULL ? record_field(record, key) : NULL;
 
         if (key == NULL) {
-            yaml_mistake(y, key_place.line, key_place.column, "a key must be a word");
+            yaml_mistake(y, key_place, "a key must be a word");
         } else if (field == NULL) {
             unknown_key(y, record, key, key_place);
         } else {
@@ -345,7 +310,7 @@ static void walk_mapping(struct yaml *y, const struct record *record, struct fy_
             walk_with(y, field, NULL, place, out);
         } else if (field->required) {
             field_expected(field, expected, sizeof expected);
-            yaml_mistake(y, place.line, place.column, "missing required key '%s': %s", field->key, expected);
+            yaml_mistake(y, place, "missing required key '%s': %s", field->key, expected);
         } else if (field->fallback != NULL) {
             store_scalar(y, field, NULL, field->fallback, place, out + field->offset);
         }

@@ -173,7 +173,7 @@ static void a_witness_has_no_database(void **state)
     (void)state;
     expect_node("node: c1\nsite: site-c\ndata_dir: /d\nlisten: \"127.10.3.1:7400\"\n" NODE_LOOPBACK NODE_CLUSTER
                 "local:\n  - { service: app, data_dir: /pg, bin_dir: /pg/bin, conninfo: host=/run user=coord }\n",
-                "11:5: node 'c1' is a witness: its site has no database\n");
+                "11:16: node 'c1' is a witness: its site has no database\n");
 }
 
 static void addresses_are_numeric_and_canonical(void **state)

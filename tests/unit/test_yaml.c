@@ -252,9 +252,9 @@ static void an_error_of_the_caller_stands_at_the_value(void **state)
 {
     struct yaml *y = walk("name: x\nitems:\n  - { name: a, port: 7 }\none: {name: q}\n");
     (void)state;
-    yaml_error(y, "/one/port", "not written: at the nearest mapping around it");
-    yaml_error(y, "/items/0/port", "here");
-    yaml_error(y, "/one", "the key of a mapping");
+    yaml_error(y, &out.one.port, "not written: at the nearest mapping around it");
+    yaml_error(y, &out.items[0].port, "here");
+    yaml_error(y, out.one.name, "a value in a mapping");
     assert_int_equal(yaml_error_count(y), 3);
     assert_string_equal(yaml_error_at(y, 0)->text, "here");
     assert_int_equal(yaml_error_at(y, 0)->line, 3);
