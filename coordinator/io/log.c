@@ -1,17 +1,17 @@
-/* The format is walked once: literal text and conversions are gathered into one value at a time, and each value is quoted, if it must
- * be, when the format's next space ends it. Every piece is bounded by the line; what does not fit is cut, visibly. */
+/* printf does the formatting, and only the format says where a value begins and ends: the format is printed up to the end of each
+ * key=value in turn, and what the text has grown by is that pair. So no argument can move a boundary. A line that does not fit is
+ * cut, visibly. */
 #include "io/log.h"
 
 #include <errno.h>
 #include <stdarg.h>
 #include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
-#include <stdio.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "base/text.h"
 #include "io/clock.h"
 
 /* The only mutable global of the program (docs/style.md §1). */
@@ -29,11 +29,6 @@ struct line {
     bool cut;
 };
 
-struct value {
-    char text[LOG_LINE_MAX];
-    size_t used;
-};
-
 static void line_char(struct line *l, char c)
 {
     if (l->used + 1 < sizeof l->text)
@@ -42,200 +37,86 @@ static void line_char(struct line *l, char c)
         l->cut = true;
 }
 
-static void line_text(struct line *l, const char *text, size_t length_bytes)
+static void line_text(struct line *l, const char *text)
 {
-    for (size_t i = 0; i < length_bytes; i++)
-        line_char(l, text[i]);
+    for (; *text != '\0'; text++)
+        line_char(l, *text);
 }
 
-static void value_add(struct value *v, const char *text, size_t length_bytes)
+static bool needs_quotes(const char *value)
 {
-    size_t room = sizeof v->text - v->used;
-
-    if (length_bytes > room)
-        length_bytes = room;
-    memcpy(v->text + v->used, text, length_bytes);
-    v->used += length_bytes;
+    for (const unsigned char *c = (const unsigned char *)value; *c != '\0'; c++)
+        if (*c <= ' ' || *c == 0x7f || *c == '"' || *c == '=' || *c == '\\')
+            return true;
+    return value[0] == '\0';
 }
 
-static bool plain(const char *text, size_t length_bytes)
+static void line_value(struct line *l, const char *value)
 {
-    for (size_t i = 0; i < length_bytes; i++) {
-        unsigned char c = (unsigned char)text[i];
-        if (c <= ' ' || c == 0x7f || c == '"' || c == '=' || c == '\\')
-            return false;
-    }
-    return length_bytes > 0;
-}
-
-static void line_value(struct line *l, const struct value *v)
-{
-    static const char hex[] = "0123456789abcdef";
-
-    if (plain(v->text, v->used)) {
-        line_text(l, v->text, v->used);
+    if (!needs_quotes(value)) {
+        line_text(l, value);
         return;
     }
     line_char(l, '"');
-    for (size_t i = 0; i < v->used; i++) {
-        unsigned char c = (unsigned char)v->text[i];
-        if (c == '"' || c == '\\') {
-            line_char(l, '\\');
-            line_char(l, (char)c);
-        } else if (c == '\n') {
-            line_text(l, "\\n", 2);
-        } else if (c < ' ' || c == 0x7f) {
-            line_text(l, "\\x", 2);
-            line_char(l, hex[c >> 4]);
-            line_char(l, hex[c & 15]);
-        } else {
-            line_char(l, (char)c);
-        }
+    for (const unsigned char *c = (const unsigned char *)value; *c != '\0'; c++) {
+        char escaped[8] = { (char)*c };
+
+        if (*c == '"' || *c == '\\' || *c == '\n')
+            text_set(escaped, sizeof escaped, "\\%c", *c == '\n' ? 'n' : *c);
+        else if (*c < ' ' || *c == 0x7f)
+            text_set(escaped, sizeof escaped, "\\x%02x", *c);
+        line_text(l, escaped);
     }
     line_char(l, '"');
 }
 
-/* One conversion as the format has it, for example "%08" PRIx64. */
-struct conversion {
-    char spec[32];
-    size_t length;    /* of it in the format */
-    char letter;      /* d u x s ... ; 0: not understood */
-    char modifier[3]; /* "", "l", "ll", "h", "hh", "z", "j", "t" */
-    bool star;        /* the precision is an argument */
-};
-
-static struct conversion conversion_read(const char *format)
+/* Prints the first `length` bytes of the format. printf ignores the arguments that are left over. */
+static void print_beginning(char out[LOG_LINE_MAX], const char *format, size_t length, va_list args)
 {
-    struct conversion c = { .length = 1 };
-    const char *p = format + 1;
+    char beginning[LOG_LINE_MAX];
+    va_list copy;
 
-    p += strspn(p, "-+ #0");
-    p += strspn(p, "0123456789");
-    if (*p == '.') {
-        p++;
-        c.star = *p == '*';
-        p += c.star ? 1 : strspn(p, "0123456789");
-    }
-    size_t modifier_bytes = strspn(p, "hlzjt");
-    if (modifier_bytes < sizeof c.modifier)
-        memcpy(c.modifier, p, modifier_bytes);
-    p += modifier_bytes;
-    size_t length = (size_t)(p - format) + 1;
-    if (*p == '\0' || length >= sizeof c.spec || modifier_bytes >= sizeof c.modifier)
-        return c;
-    c.letter = *p;
-    c.length = length;
-    memcpy(c.spec, format, length);
-    return c;
-}
-
+    text_set(beginning, sizeof beginning, "%.*s", (int)length, format);
+    va_copy(copy, args);
 #pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Wformat-nonliteral" /* pieces of a format that the compiler has checked at the call */
-
-static int convert_integer(char *out, size_t capacity_bytes, const struct conversion *c, va_list *args)
-{
-    if (strcmp(c->modifier, "ll") == 0)
-        return snprintf(out, capacity_bytes, c->spec, va_arg(*args, long long));
-    if (strcmp(c->modifier, "l") == 0)
-        return snprintf(out, capacity_bytes, c->spec, va_arg(*args, long));
-    if (strcmp(c->modifier, "z") == 0)
-        return snprintf(out, capacity_bytes, c->spec, va_arg(*args, size_t));
-    if (strcmp(c->modifier, "j") == 0)
-        return snprintf(out, capacity_bytes, c->spec, va_arg(*args, intmax_t));
-    if (strcmp(c->modifier, "t") == 0)
-        return snprintf(out, capacity_bytes, c->spec, va_arg(*args, ptrdiff_t));
-    return snprintf(out, capacity_bytes, c->spec, va_arg(*args, int));
-}
-
-/* False: the conversion is not one of ours, and nothing after it can be read safely. */
-static bool convert(struct value *v, const struct conversion *c, va_list *args)
-{
-    char piece[LOG_LINE_MAX];
-    int length;
-
-    switch (c->letter) {
-    case 'd':
-    case 'i':
-    case 'u':
-    case 'x':
-    case 'X':
-    case 'o':
-    case 'c':
-        length = convert_integer(piece, sizeof piece, c, args);
-        break;
-    case 'f':
-    case 'e':
-    case 'g':
-        length = snprintf(piece, sizeof piece, c->spec, va_arg(*args, double));
-        break;
-    case 'p':
-        length = snprintf(piece, sizeof piece, c->spec, va_arg(*args, void *));
-        break;
-    case 's': {
-        int precision = c->star ? va_arg(*args, int) : 0;
-        const char *text = va_arg(*args, const char *);
-        if (text == NULL)
-            text = "(null)";
-        length = c->star ? snprintf(piece, sizeof piece, c->spec, precision, text)
-                         : snprintf(piece, sizeof piece, c->spec, text);
-        break;
-    }
-    default:
-        return false;
-    }
-    if (length > 0)
-        value_add(v, piece, (size_t)length < sizeof piece ? (size_t)length : sizeof piece - 1);
-    return true;
-}
-
+#pragma GCC diagnostic ignored "-Wformat-nonliteral" /* the compiler has checked the whole format at the call */
+    text_set_list(out, LOG_LINE_MAX, beginning, copy);
 #pragma GCC diagnostic pop
+    va_end(copy);
+}
 
-static void line_pairs(struct line *l, const char *format, va_list *args)
+static void line_pairs(struct line *l, const char *format, va_list args)
 {
-    struct value v;
+    char text[LOG_LINE_MAX];
 
-    while (*format != '\0') {
-        size_t key_bytes = strcspn(format, "= ");
+    for (size_t at = 0; format[at] != '\0'; at += strspn(format + at, " ")) {
+        size_t value_begins;
+
         line_char(l, ' ');
-        line_text(l, format, key_bytes);
-        format += key_bytes;
-        if (*format != '=')
-            goto next;
-        line_char(l, *format++);
-        v.used = 0;
-        while (*format != '\0' && *format != ' ') {
-            if (format[0] == '%' && format[1] == '%') {
-                value_add(&v, "%", 1);
-                format += 2;
-            } else if (*format == '%') {
-                struct conversion c = conversion_read(format);
-                if (!convert(&v, &c, args)) {
-                    line_text(l, "(bad format)", 12);
-                    return;
-                }
-                format += c.length;
-            } else {
-                value_add(&v, format++, 1);
-            }
-        }
-        line_value(l, &v);
-    next:
-        format += strspn(format, " ");
+        while (strchr("= ", format[at]) == NULL)
+            line_char(l, format[at++]);
+        if (format[at] != '=')
+            continue;
+        line_char(l, format[at++]);
+        print_beginning(text, format, at, args);
+        value_begins = strlen(text);
+        at += strcspn(format + at, " ");
+        print_beginning(text, format, at, args);
+        line_value(l, text + value_begins);
     }
 }
 
-static void line_time(struct line *l)
+static void line_begin(struct line *l, enum log_level level, const char *event)
 {
-    char text[64];
+    char time[32];
     int64_t now_ms = clock_wall_ms();
     time_t seconds = (time_t)(now_ms / 1000);
     struct tm utc;
-    size_t used;
 
-    (void)gmtime_r(&seconds, &utc);
-    used = strftime(text, sizeof text, "time=%Y-%m-%dT%H:%M:%S", &utc);
-    (void)snprintf(text + used, sizeof text - used, ".%03dZ", (int)(now_ms % 1000));
-    line_text(l, text, strlen(text));
+    (void)strftime(time, sizeof time, "%Y-%m-%dT%H:%M:%S", gmtime_r(&seconds, &utc));
+    text_set(l->text, sizeof l->text, "time=%s.%03dZ level=%s event=%s", time, (int)(now_ms % 1000), level_words[level],
+             event);
+    l->used = strlen(l->text);
 }
 
 /* A log that cannot be written has nowhere to complain. */
@@ -261,13 +142,9 @@ void(log_event)(enum log_level level, const char *event, const char *format, ...
 
     if (level < output.level)
         return;
-    line_time(&l);
-    line_text(&l, " level=", 7);
-    line_text(&l, level_words[level], strlen(level_words[level]));
-    line_text(&l, " event=", 7);
-    line_text(&l, event, strlen(event));
+    line_begin(&l, level, event);
     va_start(args, format);
-    line_pairs(&l, format, &args);
+    line_pairs(&l, format, args);
     va_end(args);
     if (l.cut)
         memcpy(l.text + l.used - 3, "...", 3);

@@ -10,8 +10,7 @@ enum log_level { LOG_LEVEL_DEBUG, LOG_LEVEL_INFO, LOG_LEVEL_WARNING, LOG_LEVEL_E
 /* log_event(LOG_LEVEL_INFO, "lease_granted", "service=%s epoch=%" PRIu64, name, epoch) writes
  *   time=2026-03-01T12:00:00.123Z level=info event=lease_granted service=app epoch=7
  * `format` is printf's, split at its own spaces into key=value; a value that comes out with spaces, quotes, '=' or control characters
- * is quoted and escaped, so that no text from outside can forge a key or a line. Conversions: d i u x X c s p and f e g with the usual
- * flags, widths and lengths; no %n, no %*d but `%.*s`. An empty format ("") writes no further keys. The format is a literal and holds no
+ * is quoted and escaped, so that no text from outside can forge a key or a line. An empty format ("") writes no further keys. The format is a literal and holds no
  * quote: a text with spaces is passed through %s. */
 void log_event(enum log_level level, const char *event, const char *format, ...) __attribute__((format(printf, 3, 4)));
 
