@@ -39,10 +39,7 @@ const char *services_offline_name(void *ctx, site_id site);
 /* The file that would be read as exactly this configuration, every number written out. Gives: free() it. */
 char *services_print(const struct services_config *config, const struct services_context *context);
 
-/* One value with its path: "services/app/sites/site-b/postgres/host". */
-typedef void (*services_value)(void *ctx, const char *path, const char *value);
-
-/* What differs between two configurations of one service, path by path; `before` or `after` is NULL when there is none, and in `emit` when it has
+/* What differs between two configurations of one service, path by path ("services/app/sites/site-b/postgres/host"); `before` or `after` is NULL when there is none, and in `emit` when it has
  * no such value. Returns the number of differences. */
 typedef void (*services_change)(void *ctx, const char *path, const char *before, const char *after);
 size_t service_diff(const struct service_config *before, const struct service_config *after,

@@ -1,38 +1,58 @@
-/* One walk over the rows visits every value of a configuration in their order; the flat list, the difference and the printed file are three
- * visitors. */
+/* One walk over the rows writes every value of a configuration, either as a YAML file or as a flat list of paths and values. The
+ * difference of two configurations compares their flat lists. */
 #include "config/services.h"
 
 #include "base/check.h"
 #include "base/field.h"
 #include "base/text.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-struct visitor {
-    void (*begin)(void *ctx, const char *key,
-                  const char *item); /* a mapping or list `key`; or an item, named by key: item */
-    void (*value)(void *ctx, const char *key, const char *text);
-    void (*end)(void *ctx);
-    void *ctx;
+struct printer {
+    FILE *out;
     const struct site_names *sites;
+    bool flat;                          /* "path\0value\0" for each value, instead of YAML */
+    int indent;                         /* for YAML */
+    char path[SERVICES_PATH_MAX_BYTES]; /* for the flat list: "services/app/" */
 };
 
+/* Begins the mapping or list `key`, or the list item whose first member `key` is `item`. Returns the printer for its contents. */
+static struct printer enter(const struct printer *p, const char *key, const char *item)
+{
+    struct printer inner = *p;
+
+    if (!p->flat && item != NULL)
+        (void)fprintf(p->out, "%*s- %s: %s\n", p->indent, "", key, item);
+    else if (!p->flat)
+        (void)fprintf(p->out, "%*s%s:\n", p->indent, "", key);
+    inner.indent += 2;
+    text_add(inner.path, sizeof inner.path, "%s/", item != NULL ? item : key);
+    return inner;
+}
+
+static void print_value(const struct printer *p, const char *key, const char *text)
+{
+    if (p->flat)
+        (void)fprintf(p->out, "%s%s%c%s%c", p->path, key, 0, text, 0);
+    else
+        (void)fprintf(p->out, "%*s%s: %s\n", p->indent, "", key, text);
+}
+
 /* Empty text is not written: it is what reading gives for an absent key. */
-static void value_text(const struct visitor *v, const char *key, const char *text)
+static void print_text(const struct printer *p, const char *key, const char *text)
 {
     char quoted[SERVICES_VALUE_MAX_BYTES];
 
     if (text[0] == '\0')
         return;
     (void)text_quote(quoted, 0, sizeof quoted, text);
-    v->value(v->ctx, key, quoted);
+    print_value(p, key, quoted);
 }
 
 /* [ "one", "two" ] */
-static void value_texts(const struct visitor *v, const struct field *f, const char *item, unsigned count)
+static void print_texts(const struct printer *p, const struct field *f, const char *item, unsigned count)
 {
     char list[SERVICES_VALUE_MAX_BYTES];
     size_t used = 0;
@@ -44,27 +64,27 @@ static void value_texts(const struct visitor *v, const struct field *f, const ch
     }
     memcpy(list + used, " ]", 3);
     if (count > 0)
-        v->value(v->ctx, f->key, list);
+        print_value(p, f->key, list);
 }
 
-static void visit_fields(const struct visitor *v, const struct record *record, size_t from, const char *out);
+static void print_fields(struct printer p, const struct record *record, size_t from, const char *out);
 
 /* Each item is named by its first member. */
-static void visit_items(const struct visitor *v, const struct field *f, const char *item, unsigned count)
+static void print_items(const struct printer *p, const struct field *f, const char *item, unsigned count)
 {
     const struct field *first = &f->record->fields[0];
+    struct printer list;
 
     if (count == 0)
         return; /* as absent */
-    v->begin(v->ctx, f->key, NULL);
+    list = enter(p, f->key, NULL);
     for (unsigned i = 0; i < count; i++, item += f->size) {
         const char *name = item + first->offset;
 
-        v->begin(v->ctx, first->key, first->type == FIELD_SITE ? v->sites->name(v->sites->ctx, (site_id)*name) : name);
-        visit_fields(v, f->record, 1, item);
-        v->end(v->ctx);
+        print_fields(
+            enter(&list, first->key, first->type == FIELD_SITE ? p->sites->name(p->sites->ctx, (site_id)*name) : name),
+            f->record, 1, item);
     }
-    v->end(v->ctx);
 }
 
 /* An optional record that is absent is all zero (base/field.h), so its first member is. */
@@ -76,34 +96,31 @@ static bool is_absent(const struct field *f, const char *at)
            (first->type == FIELD_TEXT ? at[first->offset] == '\0' : field_load(first, at + first->offset) == 0);
 }
 
-static void visit_field(const struct visitor *v, const struct field *f, const char *out)
+static void print_field(const struct printer *p, const struct field *f, const char *out)
 {
     const char *at = out + f->offset;
     char text[FIELD_VALUE_MAX_BYTES];
 
     switch (f->type) {
     case FIELD_TEXT:
-        value_text(v, f->key, at);
+        print_text(p, f->key, at);
         break;
     case FIELD_WITH:
         if (at[0] != '\0')
-            v->value(v->ctx, f->key, at); /* JSON is YAML */
+            print_value(p, f->key, at); /* JSON is YAML */
         break;
     case FIELD_SITE:
-        v->value(v->ctx, f->key, v->sites->name(v->sites->ctx, (site_id)*at));
+        print_value(p, f->key, p->sites->name(p->sites->ctx, (site_id)*at));
         break;
     case FIELD_TEXTS:
-        value_texts(v, f, at, (uint8_t)out[f->count]);
+        print_texts(p, f, at, (uint8_t)out[f->count]);
         break;
     case FIELD_RECORD:
-        if (is_absent(f, at))
-            break;
-        v->begin(v->ctx, f->key, NULL);
-        visit_fields(v, f->record, 0, at);
-        v->end(v->ctx);
+        if (!is_absent(f, at))
+            print_fields(enter(p, f->key, NULL), f->record, 0, at);
         break;
     case FIELD_RECORDS:
-        visit_items(v, f, at, (uint8_t)out[f->count]);
+        print_items(p, f, at, (uint8_t)out[f->count]);
         break;
     case FIELD_BOOL:
     case FIELD_INT:
@@ -113,104 +130,26 @@ static void visit_field(const struct visitor *v, const struct field *f, const ch
         if (f->min > 0 && field_load(f, at) == 0)
             break; /* agreed on before there was such a key; the file could not say it */
         field_print(f, field_load(f, at), text);
-        v->value(v->ctx, f->key, text);
+        print_value(p, f->key, text);
         break;
     }
 }
 
-static void visit_fields(const struct visitor *v, const struct record *record, size_t from, const char *out)
+static void print_fields(struct printer p, const struct record *record, size_t from, const char *out)
 {
     for (size_t i = from; i < record->field_count; i++)
-        visit_field(v, &record->fields[i], out);
-}
-
-/* ---- the flat list ---- */
-
-struct flat {
-    char path[SERVICES_PATH_MAX_BYTES]; /* "services/app/" */
-    services_value emit;
-    void *ctx;
-};
-
-static void flat_begin(void *ctx, const char *key, const char *item)
-{
-    struct flat *f = ctx;
-    size_t used = strlen(f->path);
-    (void)snprintf(f->path + used, sizeof f->path - used, "%s/", item != NULL ? item : key);
-}
-
-static void flat_value(void *ctx, const char *key, const char *text)
-{
-    struct flat *f = ctx;
-    size_t used = strlen(f->path);
-
-    (void)snprintf(f->path + used, sizeof f->path - used, "%s", key);
-    f->emit(f->ctx, f->path, text);
-    f->path[used] = '\0';
-}
-
-static void flat_end(void *ctx)
-{
-    struct flat *f = ctx;
-    size_t used = strlen(f->path);
-
-    ASSERT(used > 0);
-    f->path[used - 1] = '\0';
-    used = (size_t)(strrchr(f->path, '/') != NULL ? strrchr(f->path, '/') - f->path + 1 : 0);
-    f->path[used] = '\0';
-}
-
-/* Every value with its path, in a fixed order. */
-static void flatten(const struct service_config *config, const struct services_context *context, services_value emit,
-                    void *ctx)
-{
-    struct flat f = { .path = "", .emit = emit, .ctx = ctx };
-    struct visitor v = { flat_begin, flat_value, flat_end, &f, &context->sites };
-
-    (void)snprintf(f.path, sizeof f.path, "services/%s/", config->name);
-    visit_fields(&v, &service_record, 1, (const char *)config);
-}
-
-/* ---- the file ---- */
-
-struct printing {
-    FILE *out;
-    int indent;
-};
-
-static void print_begin(void *ctx, const char *key, const char *item)
-{
-    struct printing *p = ctx;
-
-    if (item != NULL)
-        (void)fprintf(p->out, "%*s- %s: %s\n", p->indent, "", key, item);
-    else
-        (void)fprintf(p->out, "%*s%s:\n", p->indent, "", key);
-    p->indent += 2;
-}
-
-static void print_value(void *ctx, const char *key, const char *text)
-{
-    struct printing *p = ctx;
-    (void)fprintf(p->out, "%*s%s: %s\n", p->indent, "", key, text);
-}
-
-static void print_end(void *ctx)
-{
-    struct printing *p = ctx;
-    p->indent -= 2;
+        print_field(&p, &record->fields[i], out);
 }
 
 char *services_print(const struct services_config *config, const struct services_context *context)
 {
     char *text = NULL;
     size_t length = 0;
-    struct printing p = { .out = open_memstream(&text, &length), .indent = 0 };
-    struct visitor v = { print_begin, print_value, print_end, &p, &context->sites };
+    struct printer p = { .out = open_memstream(&text, &length), .sites = &context->sites };
 
     ASSERT(p.out != NULL);
     if (config->count > 0)
-        visit_fields(&v, &services_record, 0, (const char *)config);
+        print_fields(p, &services_record, 0, (const char *)config);
     else
         (void)fprintf(p.out, "services: []\n");
     ASSERT(fclose(p.out) == 0);
@@ -219,72 +158,56 @@ char *services_print(const struct services_config *config, const struct services
 
 /* ---- the difference ---- */
 
-struct line {
-    char *path, *value;
-};
-
-struct lines {
-    struct line *items;
-    size_t count, capacity;
-};
-
-static void collect(void *ctx, const char *path, const char *value)
+/* Paths and values by turns, in a fixed order; an empty path ends the list. `config` may be NULL. Gives: free() it. */
+static char *flatten(const struct service_config *config, const struct services_context *context)
 {
-    struct lines *l = ctx;
+    char *list = NULL;
+    size_t length = 0;
+    struct printer p = {
+        .out = open_memstream(&list, &length), .sites = &context->sites, .flat = true, .path = "services/"
+    };
 
-    if (l->count == l->capacity) {
-        l->capacity = l->capacity == 0 ? 256 : l->capacity * 2;
-        l->items = realloc(l->items, l->capacity * sizeof *l->items);
-        ASSERT(l->items != NULL);
-    }
-    l->items[l->count].path = strdup(path);
-    l->items[l->count].value = strdup(value);
-    ASSERT(l->items[l->count].path != NULL);
-    ASSERT(l->items[l->count].value != NULL);
-    l->count++;
+    ASSERT(p.out != NULL);
+    if (config != NULL)
+        print_fields(enter(&p, "name", config->name), &service_record, 1, (const char *)config);
+    ASSERT(fclose(p.out) == 0);
+    return list;
 }
 
-static const char *value_at(const struct lines *l, const char *path)
+static const char *next(const char *text)
 {
-    for (size_t i = 0; i < l->count; i++)
-        if (strcmp(l->items[i].path, path) == 0)
-            return l->items[i].value;
+    return text + strlen(text) + 1;
+}
+
+static const char *value_at(const char *list, const char *path)
+{
+    for (; *list != '\0'; list = next(next(list)))
+        if (text_equal(list, path))
+            return next(list);
     return NULL;
-}
-
-static void lines_free(struct lines *l)
-{
-    for (size_t i = 0; i < l->count; i++) {
-        free(l->items[i].path);
-        free(l->items[i].value);
-    }
-    free(l->items);
 }
 
 size_t service_diff(const struct service_config *before, const struct service_config *after,
                     const struct services_context *context, services_change emit, void *ctx)
 {
-    struct lines old = { NULL, 0, 0 }, new = { NULL, 0, 0 };
+    char *old = flatten(before, context), *new = flatten(after, context);
     size_t differences = 0;
 
-    if (before != NULL)
-        flatten(before, context, collect, &old);
-    if (after != NULL)
-        flatten(after, context, collect, &new);
-    for (size_t i = 0; i < old.count; i++) {
-        const char *value = value_at(&new, old.items[i].path);
-        if (value != NULL && strcmp(value, old.items[i].value) == 0)
+    for (const char *path = old; *path != '\0'; path = next(next(path))) {
+        const char *value = value_at(new, path);
+
+        if (value != NULL && text_equal(value, next(path)))
             continue;
-        emit(ctx, old.items[i].path, old.items[i].value, value);
+        emit(ctx, path, next(path), value);
         differences++;
     }
-    for (size_t i = 0; i < new.count; i++) {
-        if (value_at(&old, new.items[i].path) != NULL)
+    for (const char *path = new; *path != '\0'; path = next(next(path))) {
+        if (value_at(old, path) != NULL)
             continue;
-        emit(ctx, new.items[i].path, NULL, new.items[i].value);
+        emit(ctx, path, NULL, next(path));
         differences++;
     }
-    lines_free(&old);
-    lines_free(&new);
+    free(old);
+    free(new);
     return differences;
 }
