@@ -2,45 +2,42 @@
 
 #include "base/check.h"
 #include "base/field.h"
+#include "base/text.h"
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
+#define KIND_MAX_BYTES (FIELD_EXPECTED_MAX_BYTES + 2 * FIELD_VALUE_MAX_BYTES)
 #define PATH_MAX_BYTES 256 /* "services[].sites[].postgres" */
 
 /* "a duration (300ms, 2s, 5m, 1h), 500ms to 10m" */
-static void print_kind(FILE *out, const struct field *field)
+static const char *kind_of(const struct field *field, char out[KIND_MAX_BYTES])
 {
-    char expected[200], low[FIELD_VALUE_MAX_BYTES], high[FIELD_VALUE_MAX_BYTES];
+    char low[FIELD_VALUE_MAX_BYTES], high[FIELD_VALUE_MAX_BYTES];
+    bool list = field->type == FIELD_TEXTS || field->type == FIELD_RECORDS;
 
-    field_expected(field, expected, sizeof expected);
-    (void)fprintf(out, "%s", expected);
+    field_expected(field, out, KIND_MAX_BYTES);
     if ((field->type == FIELD_INT || field->type == FIELD_DURATION || field->type == FIELD_SIZE) &&
         (field->min != 0 || field->max != 0)) {
         field_print(field, field->min, low);
         field_print(field, field->max, high);
-        (void)fprintf(out, ", %s to %s", low, high);
+        text_add(out, KIND_MAX_BYTES, ", %s to %s", low, high);
+    } else if (list && field->min > 1) {
+        text_add(out, KIND_MAX_BYTES, ", %" PRId64 " to %zu", field->min, field->count_max);
+    } else if (list) {
+        text_add(out, KIND_MAX_BYTES, ", at most %zu", field->count_max);
     }
-    if (field->type != FIELD_TEXTS && field->type != FIELD_RECORDS)
-        return;
-    if (field->min > 1)
-        (void)fprintf(out, ", %" PRId64 " to %zu", field->min, field->count_max);
-    else
-        (void)fprintf(out, ", at most %zu", field->count_max);
+    return out;
 }
 
-static void print_need(FILE *out, const struct field *field)
+static const char *default_of(const struct field *field)
 {
     if (field->required)
-        (void)fprintf(out, "required");
-    else if (field->fallback != NULL)
-        (void)fprintf(out, "%s", field->fallback);
-    else if (field->type == FIELD_DURATION || field->type == FIELD_INT)
-        (void)fprintf(out, "the profile's");
-    else
-        (void)fprintf(out, "none");
+        return "required";
+    if (field->fallback != NULL)
+        return field->fallback;
+    return field->type == FIELD_DURATION || field->type == FIELD_INT ? "the profile's" : "none";
 }
 
 /* The help as a comment, cut between words at about a hundred columns. */
@@ -86,38 +83,21 @@ static void sample_mapping(FILE *out, const struct record *record, int indent, c
     }
 }
 
-static FILE *text_open(char **text, size_t *length)
+static void sample_file(FILE *out, const struct record *record, const char *path)
 {
-    FILE *out = open_memstream(text, length);
-    ASSERT(out != NULL);
-    return out;
-}
-
-char *reference_sample(const struct record *record)
-{
-    char *text = NULL;
-    size_t length = 0;
-    FILE *out = text_open(&text, &length);
-
-    sample_mapping(out, record, 0, "");
-    ASSERT(fclose(out) == 0);
-    return text;
+    sample_mapping(out, record, 0, path);
 }
 
 static void markdown_mapping(FILE *out, const struct record *record, const char *path)
 {
-    char inner[PATH_MAX_BYTES];
+    char inner[PATH_MAX_BYTES], kind[KIND_MAX_BYTES];
 
     if (path[0] != '\0')
         (void)fprintf(out, "\n### `%s`\n\n", path);
     (void)fprintf(out, "| key | value | default | |\n|---|---|---|---|\n");
     for (size_t i = 0; i < record->field_count; i++) {
         const struct field *f = &record->fields[i];
-        (void)fprintf(out, "| `%s` | ", f->key);
-        print_kind(out, f);
-        (void)fprintf(out, " | ");
-        print_need(out, f);
-        (void)fprintf(out, " | %s |\n", f->help);
+        (void)fprintf(out, "| `%s` | %s | %s | %s |\n", f->key, kind_of(f, kind), default_of(f), f->help);
     }
     for (size_t i = 0; i < record->field_count; i++) {
         const struct field *f = &record->fields[i];
@@ -127,17 +107,6 @@ static void markdown_mapping(FILE *out, const struct record *record, const char 
                        f->type == FIELD_RECORDS ? "[]" : "");
         markdown_mapping(out, f->record, inner);
     }
-}
-
-char *reference_markdown(const struct record *record)
-{
-    char *text = NULL;
-    size_t length = 0;
-    FILE *out = text_open(&text, &length);
-
-    markdown_mapping(out, record, "");
-    ASSERT(fclose(out) == 0);
-    return text;
 }
 
 /* roff reads a leading dot or quote as a request and a backslash as its own. */
@@ -157,31 +126,21 @@ static void print_roff(FILE *out, const char *text)
 
 static void man_mapping(FILE *out, const struct record *record, const char *path)
 {
-    char inner[PATH_MAX_BYTES];
+    char inner[PATH_MAX_BYTES], kind[KIND_MAX_BYTES];
 
     for (size_t i = 0; i < record->field_count; i++) {
         const struct field *f = &record->fields[i];
-        char *kind = NULL, *need = NULL;
-        size_t length = 0;
-        FILE *part = text_open(&kind, &length);
 
-        print_kind(part, f);
-        ASSERT(fclose(part) == 0);
-        part = text_open(&need, &length);
-        print_need(part, f);
-        ASSERT(fclose(part) == 0);
         (void)fprintf(out, ".TP\n.B ");
         print_roff(out, path);
         print_roff(out, f->key);
         (void)fprintf(out, "\n");
         print_roff(out, f->help);
         (void)fprintf(out, "\n.br\n");
-        print_roff(out, kind);
+        print_roff(out, kind_of(f, kind));
         (void)fprintf(out, f->required ? "; " : "; default ");
-        print_roff(out, need);
+        print_roff(out, default_of(f));
         (void)fprintf(out, "\n");
-        free(kind);
-        free(need);
         if (f->record == NULL || f->known_above)
             continue;
         (void)snprintf(inner, sizeof inner, "%s%s%s.", path, f->key, f->type == FIELD_RECORDS ? "[]" : "");
@@ -189,13 +148,30 @@ static void man_mapping(FILE *out, const struct record *record, const char *path
     }
 }
 
-char *reference_man(const struct record *record)
+static char *text_of(void (*print)(FILE *out, const struct record *record, const char *path),
+                     const struct record *record)
 {
     char *text = NULL;
     size_t length = 0;
-    FILE *out = text_open(&text, &length);
+    FILE *out = open_memstream(&text, &length);
 
-    man_mapping(out, record, "");
+    ASSERT(out != NULL);
+    print(out, record, "");
     ASSERT(fclose(out) == 0);
     return text;
+}
+
+char *reference_sample(const struct record *record)
+{
+    return text_of(sample_file, record);
+}
+
+char *reference_markdown(const struct record *record)
+{
+    return text_of(markdown_mapping, record);
+}
+
+char *reference_man(const struct record *record)
+{
+    return text_of(man_mapping, record);
 }
