@@ -78,7 +78,8 @@ void field_print(const struct field *field, int64_t value, char out[FIELD_VALUE_
     }
 }
 
-void field_range(const struct field *field, int64_t *min, int64_t *max)
+/* The range of a number: min..max of its row, or else what its storage holds. */
+static void field_range(const struct field *field, int64_t *min, int64_t *max)
 {
     if (field->min != 0 || field->max != 0) {
         *min = field->min;
@@ -95,10 +96,8 @@ void field_store(const struct field *field, void *at, int64_t value)
     ASSERT(field->size == 1 || field->size == 2 || field->size == 4 || field->size == 8);
     value *= field->scale != 0 ? field->scale : 1;
     if (field->type == FIELD_BOOL) {
-        bool flag = value != 0;
-        ASSERT(field->size == sizeof flag);
-        memcpy(at, &flag, sizeof flag);
-        return;
+        ASSERT(field->size == sizeof(bool));
+        value = value != 0;
     }
     switch (field->size) { /* two's complement: the same bytes whether the storage is signed or not */
     case 1:
@@ -144,56 +143,31 @@ int64_t field_load(const struct field *field, const void *at)
     return field->scale != 0 ? value / field->scale : value;
 }
 
-/* Appends, and stays NUL-terminated when it is cut. */
-static void append(char *out, size_t capacity, const char *text)
-{
-    size_t used = strlen(out);
-    (void)snprintf(out + used, capacity - used, "%s", text);
-}
-
 void field_expected(const struct field *field, char *out, size_t capacity_bytes)
 {
-    out[0] = '\0';
-    switch (field->type) {
-    case FIELD_TEXT:
-    case FIELD_SITE:
-        append(out, capacity_bytes, field->shape != NULL ? field->shape->expected : "text");
-        break;
-    case FIELD_BOOL:
-        append(out, capacity_bytes, "true or false");
-        break;
-    case FIELD_INT:
-        append(out, capacity_bytes, "a whole number");
-        if (field->unit != NULL) {
-            append(out, capacity_bytes, " of ");
-            append(out, capacity_bytes, field->unit);
-        }
-        break;
-    case FIELD_DURATION:
-        append(out, capacity_bytes, "a duration (300ms, 2s, 5m, 1h)");
-        break;
-    case FIELD_SIZE:
-        append(out, capacity_bytes, "a size (4096, 64KiB, 64MiB, 2GiB)");
-        break;
-    case FIELD_ENUM:
-        append(out, capacity_bytes, "one of ");
-        for (unsigned i = 0; field->words[i] != NULL; i++) {
-            append(out, capacity_bytes, i > 0 ? ", " : "");
-            append(out, capacity_bytes, field->words[i]);
-        }
-        break;
-    case FIELD_TEXTS:
-        append(out, capacity_bytes, field->shape != NULL ? "a list, each " : "a list of texts");
-        append(out, capacity_bytes, field->shape != NULL ? field->shape->expected : "");
-        break;
-    case FIELD_RECORD:
-    case FIELD_WITH:
-        append(out, capacity_bytes, "a mapping (key: value)");
-        break;
-    case FIELD_RECORDS:
-        append(out, capacity_bytes, "a list of mappings (each begins with '- ')");
-        break;
-    }
+    static const char *const by_type[] = {
+        [FIELD_TEXT] = "text",
+        [FIELD_BOOL] = "true or false",
+        [FIELD_INT] = "a whole number",
+        [FIELD_DURATION] = "a duration (300ms, 2s, 5m, 1h)",
+        [FIELD_SIZE] = "a size (4096, 64KiB, 64MiB, 2GiB)",
+        [FIELD_ENUM] = "one of ",
+        [FIELD_SITE] = "text",
+        [FIELD_TEXTS] = "a list of texts",
+        [FIELD_RECORD] = "a mapping (key: value)",
+        [FIELD_RECORDS] = "a list of mappings (each begins with '- ')",
+        [FIELD_WITH] = "a mapping (key: value)",
+    };
+
+    if (field->shape != NULL)
+        text_set(out, capacity_bytes, "%s%s", field->type == FIELD_TEXTS ? "a list, each " : "",
+                 field->shape->expected);
+    else
+        text_set(out, capacity_bytes, "%s", by_type[field->type]);
+    if (field->type == FIELD_INT && field->unit != NULL)
+        text_add(out, capacity_bytes, " of %s", field->unit);
+    for (unsigned i = 0; field->type == FIELD_ENUM && field->words[i] != NULL; i++)
+        text_add(out, capacity_bytes, "%s%s", i > 0 ? ", " : "", field->words[i]);
 }
 
 enum status field_refuse(const struct field *field, const char *expected, const char *got, struct error *err)
@@ -215,8 +189,7 @@ enum status field_put_text(const struct field *field, const char *text, void *at
     if (strlen(text) >= field->size)
         return error_set(err, STATUS_INVALID, "key '%s': %zu bytes long; at most %zu", field->key, strlen(text),
                          field->size - 1);
-    memset(at, 0, field->size); /* so that equal texts are equal bytes */
-    memcpy(at, text, strlen(text));
+    text_set(at, field->size, "%s", text); /* zeroes the rest: equal texts are equal bytes */
     return STATUS_OK;
 }
 

@@ -113,9 +113,6 @@ bool field_number(enum field_type type, const char *text, int64_t *out);
 /* "2s", "1500ms", "64MiB", "true", "auto": the shortest exact way to write a number, enumerator or bool. */
 void field_print(const struct field *field, int64_t value, char out[FIELD_VALUE_MAX_BYTES]);
 
-/* The range that a number of this field must be in: min..max, or what its storage holds. Durations and sizes are never negative. */
-void field_range(const struct field *field, int64_t *min, int64_t *max);
-
 /* Stores into the field's storage, and reads it back. The number is in the field's range. */
 void field_store(const struct field *field, void *at, int64_t value);
 int64_t field_load(const struct field *field, const void *at);

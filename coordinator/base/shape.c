@@ -4,33 +4,18 @@
 #include "base/text.h"
 
 #include <arpa/inet.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-static bool is_lower(char c)
-{
-    return c >= 'a' && c <= 'z';
-}
-static bool is_upper(char c)
-{
-    return c >= 'A' && c <= 'Z';
-}
-static bool is_digit(char c)
-{
-    return c >= '0' && c <= '9';
-}
+#define LOWER "abcdefghijklmnopqrstuvwxyz"
+#define UPPER "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+#define DIGITS "0123456789"
 
 bool shape_is_name(const char *text)
 {
-    size_t length = strlen(text);
+    size_t length = strspn(text, LOWER DIGITS "-");
 
-    if (length == 0 || length >= NAME_MAX_BYTES || text[0] == '-' || text[length - 1] == '-')
-        return false;
-    for (size_t i = 0; i < length; i++)
-        if (!is_lower(text[i]) && !is_digit(text[i]) && text[i] != '-')
-            return false;
-    return true;
+    return length > 0 && length < NAME_MAX_BYTES && text[length] == '\0' && text[0] != '-' && text[length - 1] != '-';
 }
 
 bool shape_is_path(const char *text)
@@ -44,98 +29,65 @@ bool shape_is_path(const char *text)
     return text[0] == '/';
 }
 
-/* Canonical: what inet_ntop would print. Two spellings of one address would be two addresses to Raft. */
-static bool ip_is_canonical(const char *text, bool *loopback, bool *six)
+/* Only as inet_ntop would print it: two spellings of one address would be two addresses to Raft. */
+bool shape_is_ip(const char *text)
 {
     unsigned char binary[16];
     char printed[INET6_ADDRSTRLEN];
     int family = strchr(text, ':') != NULL ? AF_INET6 : AF_INET;
 
-    if (inet_pton(family, text, binary) != 1 || inet_ntop(family, binary, printed, sizeof printed) == NULL)
-        return false;
-    *six = family == AF_INET6;
-    *loopback = *six ? strcmp(printed, "::1") == 0 : binary[0] == 127;
-    return strcmp(text, printed) == 0;
+    return inet_pton(family, text, binary) == 1 && inet_ntop(family, binary, printed, sizeof printed) != NULL &&
+           strcmp(text, printed) == 0;
 }
 
-static bool port_is_canonical(const char *text)
+/* Copies the host of "host:port". False: the text is too long, or its port is not 1 to 65535 without leading zeros. */
+static bool host_of(const char *text, char host[ADDRESS_MAX_BYTES])
 {
-    size_t digits = strspn(text, "0123456789");
-
-    return digits >= 1 && digits <= 5 && text[digits] == '\0' && text[0] != '0' && strtol(text, NULL, 10) <= 65535;
-}
-
-static bool address_is_canonical(const char *text, bool *loopback)
-{
-    char ip[ADDRESS_MAX_BYTES];
     const char *colon = strrchr(text, ':');
-    bool six = false;
-    size_t length;
+    size_t digits = colon != NULL ? strspn(colon + 1, DIGITS) : 0;
 
-    if (colon == NULL || strlen(text) >= ADDRESS_MAX_BYTES)
+    if (digits == 0 || digits > 5 || strlen(text) >= ADDRESS_MAX_BYTES)
         return false;
-    length = (size_t)(colon - text);
-    if (text[0] == '[') {
-        if (length < 3 || text[length - 1] != ']')
-            return false;
-        (void)snprintf(ip, sizeof ip, "%.*s", (int)length - 2, text + 1);
-    } else {
-        (void)snprintf(ip, sizeof ip, "%.*s", (int)length, text);
-    }
-    if (!ip_is_canonical(ip, loopback, &six) || six != (text[0] == '['))
-        return false;
-    return port_is_canonical(colon + 1);
+    text_set(host, ADDRESS_MAX_BYTES, "%.*s", (int)(colon - text), text);
+    return colon[1 + digits] == '\0' && colon[1] != '0' && strtol(colon + 1, NULL, 10) <= 65535;
 }
 
 bool shape_is_address(const char *text)
 {
-    bool loopback = false;
-    return address_is_canonical(text, &loopback);
+    char host[ADDRESS_MAX_BYTES];
+
+    if (!host_of(text, host))
+        return false;
+    if (host[0] != '[')
+        return strchr(host, ':') == NULL && shape_is_ip(host);
+    if (host[strlen(host) - 1] != ']')
+        return false;
+    host[strlen(host) - 1] = '\0';
+    return strchr(host, ':') != NULL && shape_is_ip(host + 1);
 }
 
 bool shape_is_node_address(const char *text)
 {
     char host[ADDRESS_MAX_BYTES];
-    const char *colon = strrchr(text, ':');
 
-    if (shape_is_address(text))
-        return true;
-    if (colon == NULL || strlen(text) >= ADDRESS_MAX_BYTES || !port_is_canonical(colon + 1))
-        return false;
-    (void)snprintf(host, sizeof host, "%.*s", (int)(colon - text), text);
-    return shape_is_host(host) && !shape_is_ip(host);
+    return shape_is_address(text) || (host_of(text, host) && shape_is_host(host) && !shape_is_ip(host));
 }
 
 bool shape_is_loopback(const char *text)
 {
-    bool loopback = false;
-    return address_is_canonical(text, &loopback) && loopback;
-}
-
-bool shape_is_ip(const char *text)
-{
-    bool loopback = false, six = false;
-    return ip_is_canonical(text, &loopback, &six);
+    return shape_is_address(text) && (strncmp(text, "127.", 4) == 0 || strncmp(text, "[::1]:", 6) == 0);
 }
 
 bool shape_is_domain(const char *text)
 {
-    size_t label = 0, length = strlen(text);
-
-    if (length == 0 || length > 253 || text[0] == '.')
+    if (text[0] == '\0' || strlen(text) > 253)
         return false;
-    for (size_t i = 0; i < length; i++) {
-        char c = text[i];
-        if (c == '.') {
-            if (label == 0)
-                return false;
-            label = 0;
-        } else {
-            if (!is_lower(c) && !is_upper(c) && !is_digit(c) && c != '-' && c != '_')
-                return false;
-            if (++label > 63)
-                return false;
-        }
+    while (*text != '\0') {
+        size_t label = strspn(text, LOWER UPPER DIGITS "-_");
+
+        if (label == 0 || label > 63)
+            return false;
+        text += label + (text[label] == '.');
     }
     return true;
 }
@@ -147,12 +99,12 @@ void shape_domain_escaped(const char *name, char *out, size_t capacity_bytes)
         if (*name == '*')
             text_add(out, capacity_bytes, "\\052");
         else
-            text_add(out, capacity_bytes, "%c", is_upper(*name) ? *name - 'A' + 'a' : *name);
+            text_add(out, capacity_bytes, "%c", strchr(UPPER, *name) != NULL ? *name - 'A' + 'a' : *name);
 }
 
 bool shape_is_host(const char *text)
 {
-    size_t digits_and_dots = strspn(text, "0123456789.");
+    size_t digits_and_dots = strspn(text, DIGITS ".");
 
     if (shape_is_ip(text))
         return true;
@@ -175,14 +127,11 @@ bool shape_is_url(const char *text)
     return *host != '\0' && *host != '/' && *host != ':';
 }
 
-bool shape_is_variable(const char *text)
+static bool is_variable(const char *text)
 {
-    size_t name = strcspn(text, "=");
+    size_t name = strspn(text, LOWER UPPER DIGITS "_");
 
-    for (size_t i = 0; i < name; i++)
-        if (!is_lower(text[i]) && !is_upper(text[i]) && text[i] != '_' && (i == 0 || !is_digit(text[i])))
-            return false;
-    return name > 0 && text[name] == '=';
+    return name > 0 && strspn(text, DIGITS) == 0 && text[name] == '=';
 }
 
 bool shape_is_secret(const char *text)
@@ -208,7 +157,7 @@ const struct shape shape_domain = { shape_is_domain, "a DNS name" };
 const struct shape shape_url = { shape_is_url, "a URL (http://host:port/path)" };
 const struct shape shape_secret = { shape_is_secret,
                                     "a reference to a secret (file:/path, env:NAME or aws:), never the secret itself" };
-const struct shape shape_variable = { shape_is_variable, "NAME=value" };
+const struct shape shape_variable = { is_variable, "NAME=value" };
 
 /* One line of a mail's head: nothing in it begins another one. */
 static bool is_line(const char *text)

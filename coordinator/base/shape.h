@@ -17,7 +17,6 @@ bool shape_is_host(const char *text);         /* an IP address or a DNS name */
 bool shape_is_domain(const char *text);       /* a DNS name, final dot allowed */
 bool shape_is_url(const char *text);          /* http:// or https:// with a host */
 bool shape_is_secret(const char *text);       /* file:/absolute/path, env:NAME, aws: or aws:PROFILE */
-bool shape_is_variable(const char *text);     /* NAME=value, for a program's environment */
 
 /* The same for the rows of a table (base/field.h), with what a message says was expected. */
 struct shape {
