@@ -65,17 +65,21 @@ bool text_has_word(const char *list, const char *word)
     }
 }
 
-/* The length of the UTF-8 character that begins here; 0 when none does. */
-static size_t character_bytes(const unsigned char *at, size_t left)
+size_t text_character_bytes(const char *text, size_t left_bytes)
 {
+    static const uint32_t least[5] = { 0, 0, 0x80, 0x800, 0x10000 };
+    const unsigned char *at = (const unsigned char *)text;
     size_t length = at[0] < 0x80 ? 1 : at[0] < 0xc2 ? 0 : at[0] < 0xe0 ? 2 : at[0] < 0xf0 ? 3 : at[0] < 0xf5 ? 4 : 0;
+    uint32_t code = at[0] & (0x7fu >> length);
 
-    if (length > left)
+    if (length > left_bytes)
         return 0;
-    for (size_t i = 1; i < length; i++)
+    for (size_t i = 1; i < length; i++) {
         if ((at[i] & 0xc0) != 0x80)
             return 0;
-    return length;
+        code = (code << 6) | (at[i] & 0x3fu);
+    }
+    return code < least[length] || code > 0x10ffff || (code >= 0xd800 && code <= 0xdfff) ? 0 : length;
 }
 
 static bool steers_a_terminal(const unsigned char *at, size_t length)
@@ -96,7 +100,7 @@ void text_clean(char *text, size_t length_bytes, bool keep_lines)
     unsigned char *at = (unsigned char *)text;
 
     while (length_bytes > 0) {
-        size_t length = character_bytes(at, length_bytes);
+        size_t length = text_character_bytes((const char *)at, length_bytes);
         bool kept = keep_lines && (at[0] == '\n' || at[0] == '\t');
 
         if (length == 0)

@@ -26,6 +26,8 @@ enum status text_fill(const char *text, const char *const *names, const char *co
 bool text_equal(const char *a, const char *b);
 /* `list` holds words with ' ' or '|' between them. */
 bool text_has_word(const char *list, const char *word);
+/* The length of the well-formed UTF-8 character at `text`; 0 when there is none. */
+size_t text_character_bytes(const char *text, size_t left_bytes);
 /* What may steer a terminal becomes blanks: control characters, of one byte and in UTF-8, and those that turn the writing direction round; what is no
  * UTF-8 becomes '?'. With `keep_lines` line ends and tabs stay. `length_bytes` does not change. */
 void text_clean(char *text, size_t length_bytes, bool keep_lines);

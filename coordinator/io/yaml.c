@@ -88,38 +88,20 @@ struct place yaml_place(const struct yaml *y, struct fy_node *node, struct place
     return place;
 }
 
-/* One well-formed UTF-8 character: its length, 0 when it is none. No NUL and no control character but tab, LF, CR. */
-static size_t character(const unsigned char *p, size_t left)
-{
-    static const uint32_t least[5] = { 0, 0, 0x80, 0x800, 0x10000 };
-    size_t length = *p < 0x80 ? 1 : *p < 0xc2 ? 0 : *p < 0xe0 ? 2 : *p < 0xf0 ? 3 : *p < 0xf5 ? 4 : 0;
-    uint32_t code;
-
-    if (length == 1)
-        return *p >= 0x20 ? (*p != 0x7f ? 1u : 0u) : (*p == '\t' || *p == '\n' || *p == '\r' ? 1u : 0u);
-    if (length == 0 || length > left)
-        return 0;
-    code = *p & (0x7fu >> length);
-    for (size_t i = 1; i < length; i++) {
-        if ((p[i] & 0xc0) != 0x80)
-            return 0;
-        code = (code << 6) | (p[i] & 0x3fu);
-    }
-    return code < least[length] || code > 0x10ffff || (code >= 0xd800 && code <= 0xdfff) ? 0 : length;
-}
-
 static bool bytes_are_text(struct yaml *y)
 {
     struct place place = { 1, 1 };
 
     for (size_t at = 0; at < y->length;) {
-        size_t length = character((const unsigned char *)y->bytes + at, y->length - at);
-        if (length == 0) {
-            yaml_mistake(y, place, "byte 0x%02x is no UTF-8 text", (unsigned char)y->bytes[at]);
+        size_t length = text_character_bytes(y->bytes + at, y->length - at);
+        unsigned char c = (unsigned char)y->bytes[at];
+
+        if (length == 0 || c == 0x7f || (c < 0x20 && c != '\t' && c != '\n' && c != '\r')) {
+            yaml_mistake(y, place, "byte 0x%02x is no UTF-8 text", c);
             return false;
         }
-        place.column = y->bytes[at] == '\n' ? 1 : place.column + 1;
-        place.line += y->bytes[at] == '\n' ? 1 : 0;
+        place.column = c == '\n' ? 1 : place.column + 1;
+        place.line += c == '\n' ? 1 : 0;
         at += length;
     }
     return true;
