@@ -60,13 +60,6 @@ struct aws {
     void *closed_ctx;
 };
 
-static const char *variable(const char *name)
-{
-    const char *value = getenv(name);
-
-    return value != NULL ? value : "";
-}
-
 /* ---- the clock ---- */
 
 static int64_t wall_s(void)
@@ -268,7 +261,7 @@ static void ask(struct identity *i, enum phase phase, const char *method, const 
 /* Version 2 of the instance's metadata alone: version 1 answers whoever can make this host send a request. */
 static void ask_instance(struct identity *i, enum phase phase)
 {
-    const char *at = variable("AWS_EC2_METADATA_SERVICE_ENDPOINT");
+    const char *at = aws_variable("AWS_EC2_METADATA_SERVICE_ENDPOINT");
     char url[400], header[400];
 
     text_set(url, sizeof url, "%.200s/latest/%s%s", at[0] != '\0' ? at : "http://169.254.169.254",
@@ -297,14 +290,14 @@ static bool is_near(const char *url)
 
 static void ask_container(struct identity *i)
 {
-    const char *relative = variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI");
-    const char *file = variable("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
+    const char *relative = aws_variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI");
+    const char *file = aws_variable("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
     char url[600], token[SIGV4_TOKEN_MAX_BYTES], header[SIGV4_TOKEN_MAX_BYTES + 20];
     struct error err = ERROR_NONE;
 
     text_set(url, sizeof url, "%s%s", relative[0] != '\0' ? "http://169.254.170.2" : "",
-             relative[0] != '\0' ? relative : variable("AWS_CONTAINER_CREDENTIALS_FULL_URI"));
-    text_set(token, sizeof token, "%s", variable("AWS_CONTAINER_AUTHORIZATION_TOKEN"));
+             relative[0] != '\0' ? relative : aws_variable("AWS_CONTAINER_CREDENTIALS_FULL_URI"));
+    text_set(token, sizeof token, "%s", aws_variable("AWS_CONTAINER_AUTHORIZATION_TOKEN"));
     if (!is_near(url)) {
         fail_with(i, STATUS_REFUSED,
                   "AWS_CONTAINER_CREDENTIALS_FULL_URI is neither https nor an address of this host or of its platform");
@@ -352,7 +345,7 @@ static void run(struct identity *i)
 /* The service that gives out roles, in the region of this host: the one for all regions is in the region that fails with the worst of them. */
 static void ask_sts(struct identity *i, const struct aws_role *role)
 {
-    const char *at = variable("AWS_ENDPOINT_URL_STS"), *region = i->source.region;
+    const char *at = aws_variable("AWS_ENDPOINT_URL_STS"), *region = i->source.region;
     const char *headers[] = { "Content-Type: application/x-www-form-urlencoded", NULL };
     const struct sigv4 signature = { i->fresh.id, i->fresh.secret, i->fresh.token, region, "sts", aws_now_s(i->aws) };
     char url[300], arn[3 * AWS_ARN_MAX_BYTES], external[3 * AWS_ARN_MAX_BYTES], token[SIGV4_TOKEN_MAX_BYTES] = "";

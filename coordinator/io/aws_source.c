@@ -3,14 +3,13 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/text.h"
+#include "io/disk_file.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #define FILE_MAX_BYTES 65536
 
@@ -23,31 +22,27 @@ void aws_wipe(struct aws_keys *keys)
     explicit_bzero(keys, sizeof *keys);
 }
 
-static const char *variable(const char *name)
+const char *aws_variable(const char *name)
 {
     const char *value = getenv(name);
 
     return value != NULL ? value : "";
 }
 
-/* STATUS_NOT_FOUND: there is no such file. */
+/* STATUS_NOT_FOUND: there is no such file. A device reads as empty: /dev/null is the usual way to say "no profiles". */
 static enum status read_file(const char *path, char *out, size_t capacity_bytes, struct error *err)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    ssize_t got;
+    struct stat info;
+    size_t length;
+    int why = disk_file_load(path, out, capacity_bytes, &length, &info);
 
-    out[0] = '\0';
-    if (fd < 0)
-        return error_set(err, errno == ENOENT || errno == ENOTDIR ? STATUS_NOT_FOUND : STATUS_FAILED, "%s: %s", path,
-                         strerror(errno));
-    got = read(fd, out, capacity_bytes);
-    (void)close(fd); /* read only: nothing can be lost */
-    if (got < 0 || (size_t)got == capacity_bytes) {
-        out[0] = '\0';
+    out[why == 0 && length < capacity_bytes ? length : 0] = '\0';
+    if (why != 0)
+        return error_set(err, why == ENOENT || why == ENOTDIR ? STATUS_NOT_FOUND : STATUS_FAILED, "%s: %s", path,
+                         strerror(why));
+    if (S_ISDIR(info.st_mode) || length == capacity_bytes)
         return error_set(err, STATUS_INVALID, "%s: cannot be read, or is longer than %zu bytes", path,
                          capacity_bytes - 1);
-    }
-    out[got] = '\0';
     return STATUS_OK;
 }
 
@@ -64,9 +59,9 @@ static enum status read_profiles(const char *named_by, const char *usual, char o
 {
     char path[512];
 
-    text_set(path, sizeof path, "%s", variable(named_by));
+    text_set(path, sizeof path, "%s", aws_variable(named_by));
     if (path[0] == '\0')
-        text_set(path, sizeof path, "%s/.aws/%s", variable("HOME"), usual);
+        text_set(path, sizeof path, "%s/.aws/%s", aws_variable("HOME"), usual);
     if (read_file(path, out, FILE_MAX_BYTES, err) == STATUS_NOT_FOUND)
         *err = ERROR_NONE;
     return err->status;
@@ -127,7 +122,7 @@ static bool setting(const struct profiles *p, const char *profile, const char *k
 
 static enum status keys_from_environment(struct aws_keys *out, struct error *err)
 {
-    const char *id = variable("AWS_ACCESS_KEY_ID"), *secret = variable("AWS_SECRET_ACCESS_KEY");
+    const char *id = aws_variable("AWS_ACCESS_KEY_ID"), *secret = aws_variable("AWS_SECRET_ACCESS_KEY");
 
     if (id[0] == '\0' && secret[0] == '\0')
         return STATUS_NOT_FOUND;
@@ -136,7 +131,7 @@ static enum status keys_from_environment(struct aws_keys *out, struct error *err
                          id[0] != '\0' ? "AWS_ACCESS_KEY_ID" : "AWS_SECRET_ACCESS_KEY",
                          id[0] != '\0' ? "AWS_SECRET_ACCESS_KEY" : "AWS_ACCESS_KEY_ID");
     if (!text_copy(out->id, sizeof out->id, id) || !text_copy(out->secret, sizeof out->secret, secret) ||
-        !text_copy(out->token, sizeof out->token, variable("AWS_SESSION_TOKEN")))
+        !text_copy(out->token, sizeof out->token, aws_variable("AWS_SESSION_TOKEN")))
         return error_set(err, STATUS_INVALID, "a key in coordd's environment is longer than any of Amazon's");
     return STATUS_OK;
 }
@@ -242,7 +237,7 @@ static enum status from_profile(const struct profiles *p, const char *first, str
 
 static enum status from_files(const char *profile, struct aws_source *out, struct error *err)
 {
-    const char *named = profile[0] != '\0' ? profile : variable("AWS_PROFILE");
+    const char *named = profile[0] != '\0' ? profile : aws_variable("AWS_PROFILE");
     const char *name = named[0] != '\0' ? named : "default";
     struct profiles *p = calloc(1, sizeof *p);
     enum status status = STATUS_NOT_FOUND;
@@ -267,23 +262,23 @@ static enum status from_files(const char *profile, struct aws_source *out, struc
 
 static enum status from_platform(struct aws_source *out, struct error *err)
 {
-    if (variable("AWS_WEB_IDENTITY_TOKEN_FILE")[0] != '\0' && variable("AWS_ROLE_ARN")[0] != '\0') {
+    if (aws_variable("AWS_WEB_IDENTITY_TOKEN_FILE")[0] != '\0' && aws_variable("AWS_ROLE_ARN")[0] != '\0') {
         out->kind = AWS_WEB_IDENTITY;
         out->role_count = 1;
         text_set(out->where, sizeof out->where, "web identity");
-        text_set(out->token_file, sizeof out->token_file, "%s", variable("AWS_WEB_IDENTITY_TOKEN_FILE"));
-        text_set(out->roles[0].arn, sizeof out->roles[0].arn, "%s", variable("AWS_ROLE_ARN"));
+        text_set(out->token_file, sizeof out->token_file, "%s", aws_variable("AWS_WEB_IDENTITY_TOKEN_FILE"));
+        text_set(out->roles[0].arn, sizeof out->roles[0].arn, "%s", aws_variable("AWS_ROLE_ARN"));
         text_set(out->roles[0].session, sizeof out->roles[0].session, "%s",
-                 variable("AWS_ROLE_SESSION_NAME")[0] != '\0' ? variable("AWS_ROLE_SESSION_NAME") : "coord");
+                 aws_variable("AWS_ROLE_SESSION_NAME")[0] != '\0' ? aws_variable("AWS_ROLE_SESSION_NAME") : "coord");
         return STATUS_OK;
     }
-    if (variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI")[0] != '\0' ||
-        variable("AWS_CONTAINER_CREDENTIALS_FULL_URI")[0] != '\0') {
+    if (aws_variable("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI")[0] != '\0' ||
+        aws_variable("AWS_CONTAINER_CREDENTIALS_FULL_URI")[0] != '\0') {
         out->kind = AWS_CONTAINER;
         text_set(out->where, sizeof out->where, "this container's role");
         return STATUS_OK;
     }
-    if (text_equal(variable("AWS_EC2_METADATA_DISABLED"), "true"))
+    if (text_equal(aws_variable("AWS_EC2_METADATA_DISABLED"), "true"))
         return error_set(err, STATUS_NOT_FOUND,
                          "neither coordd's environment nor ~/.aws of its user has keys for Amazon's services");
     out->kind = AWS_INSTANCE;
@@ -298,7 +293,7 @@ enum status aws_source_find(struct aws_source *out, const char *profile, struct 
     *out = (struct aws_source){ .kind = AWS_STATIC };
     *err = ERROR_NONE;
     text_set(out->region, sizeof out->region, "%s",
-             variable("AWS_REGION")[0] != '\0' ? variable("AWS_REGION") : variable("AWS_DEFAULT_REGION"));
+             aws_variable("AWS_REGION")[0] != '\0' ? aws_variable("AWS_REGION") : aws_variable("AWS_DEFAULT_REGION"));
     if (profile[0] == '\0') {
         status = keys_from_environment(&out->keys, err);
         text_set(out->where, sizeof out->where, "the environment");

@@ -20,6 +20,8 @@ struct aws_keys {
 };
 
 void aws_wipe(struct aws_keys *keys);
+/* A variable of the environment; "" when it is not set. */
+const char *aws_variable(const char *name);
 
 enum aws_kind { AWS_STATIC, AWS_PROCESS, AWS_WEB_IDENTITY, AWS_CONTAINER, AWS_INSTANCE };
 

@@ -23,6 +23,22 @@ enum status disk_file_read(const char *path, void *out, size_t capacity, size_t 
     return error_set(err, fd < 0 && why == ENOENT ? STATUS_NOT_FOUND : STATUS_FAILED, "%s: %s", path, strerror(why));
 }
 
+int disk_file_load(const char *path, void *out, size_t capacity, size_t *length, struct stat *info)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+    int why = fd >= 0 && fstat(fd, info) == 0 ? 0 : errno;
+
+    *length = 0;
+    for (ssize_t got = 1; why == 0 && S_ISREG(info->st_mode) && got != 0 && *length < capacity;) {
+        got = read(fd, (char *)out + *length, capacity - *length);
+        why = got < 0 && errno != EINTR ? errno : 0;
+        *length += got > 0 ? (size_t)got : 0;
+    }
+    if (fd >= 0)
+        (void)close(fd); /* read only: nothing can be lost */
+    return why;
+}
+
 enum status disk_sync_directory(const char *path, struct error *err)
 {
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

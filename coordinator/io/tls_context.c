@@ -6,17 +6,15 @@
 #include "io/tls_internal.h"
 
 #include "base/check.h"
+#include "io/disk_file.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <openssl/err.h>
 #include <openssl/hmac.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #define FILE_MAX_BYTES (256 * 1024)
 #define CHAIN_MAX 8        /* intermediate certificates that we send */
@@ -40,51 +38,36 @@ static bool stamp_equal(const struct tls_file_stamp *a, const struct tls_file_st
            a->changed.tv_sec == b->changed.tv_sec && a->changed.tv_nsec == b->changed.tv_nsec;
 }
 
-static enum status check_file(const struct stat *st, int which, const char *path, struct error *err)
-{
-    if (!S_ISREG(st->st_mode))
-        return error_set(err, STATUS_INVALID, "%s %s: not a regular file", file_words[which], path);
-    if (st->st_size > FILE_MAX_BYTES)
-        return error_set(err, STATUS_INVALID, "%s %s: longer than %d bytes", file_words[which], path, FILE_MAX_BYTES);
-    if (which == FILE_KEY && (st->st_mode & 077) != 0)
-        return error_set(err, STATUS_REFUSED, "key %s: others may read it (mode %o): chmod 600 %s", path,
-                         (unsigned)(st->st_mode & 0777), path);
-    return STATUS_OK;
-}
-
 /* The file's bytes, in memory that is wiped when it is freed. A regular local file: reading it does not block for long. */
 static BIO *file_open(struct tls_context *c, int which, struct error *err)
 {
-    const char *path = c->paths[which];
-    char bytes[4096];
-    ssize_t got = 0;
-    struct stat st;
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    const char *word = file_words[which], *path = c->paths[which];
+    char *bytes = malloc(FILE_MAX_BYTES + 1);
+    BIO *bio = NULL;
+    struct stat st = { 0 };
+    size_t length;
+    int why;
 
-    if (fd < 0 || fstat(fd, &st) != 0) {
-        error_set(err, errno == ENOENT ? STATUS_NOT_FOUND : STATUS_FAILED, "%s %s: %s%s", file_words[which], path,
-                  strerror(errno), errno == ENOENT ? ": `coordctl pki` makes certificates" : "");
-        if (fd >= 0)
-            (void)close(fd); /* read only: nothing can be lost */
-        return NULL;
-    }
+    ASSERT(bytes != NULL);
+    why = disk_file_load(path, bytes, FILE_MAX_BYTES + 1, &length, &st);
     c->stamps[which] = stamp_of(&st);
-    if (check_file(&st, which, path, err) != STATUS_OK) {
-        (void)close(fd);
-        return NULL;
+    if (why != 0) {
+        error_set(err, why == ENOENT ? STATUS_NOT_FOUND : STATUS_FAILED, "%s %s: %s%s", word, path, strerror(why),
+                  why == ENOENT ? ": `coordctl pki` makes certificates" : "");
+    } else if (!S_ISREG(st.st_mode)) {
+        error_set(err, STATUS_INVALID, "%s %s: not a regular file", word, path);
+    } else if (length > FILE_MAX_BYTES) {
+        error_set(err, STATUS_INVALID, "%s %s: longer than %d bytes", word, path, FILE_MAX_BYTES);
+    } else if (which == FILE_KEY && (st.st_mode & 077) != 0) {
+        error_set(err, STATUS_REFUSED, "key %s: others may read it (mode %o): chmod 600 %s", path,
+                  (unsigned)(st.st_mode & 0777), path);
+    } else {
+        bio = BIO_new(BIO_s_secmem());
+        ASSERT(bio != NULL && BIO_write(bio, bytes, (int)length) == (int)length);
     }
-    BIO *bio = BIO_new(BIO_s_secmem());
-    ASSERT(bio != NULL);
-    while ((got = read(fd, bytes, sizeof bytes)) > 0)
-        ASSERT(BIO_write(bio, bytes, (int)got) == (int)got);
-    if (got < 0)
-        error_set(err, STATUS_FAILED, "%s %s: %s", file_words[which], path, strerror(errno));
-    explicit_bzero(bytes, sizeof bytes);
-    (void)close(fd);
-    if (got == 0)
-        return bio;
-    BIO_free(bio);
-    return NULL;
+    explicit_bzero(bytes, length);
+    free(bytes);
+    return bio;
 }
 
 const char *tls_openssl_reason(void)
@@ -130,16 +113,21 @@ bool tls_identity_of(X509 *certificate, struct tls_identity *out)
     return false;
 }
 
-/* Every certificate of a PEM text; NULL and `err` when there is none, one too many, or something else between them. */
-static STACK_OF(X509) * certificates_read(BIO *bio, int which, const char *path, int count_max, struct error *err)
+/* Every certificate of a PEM file; NULL and `err` when there is none, one too many, or something else between them. */
+static STACK_OF(X509) * certificates_read(struct tls_context *c, int which, int count_max, struct error *err)
 {
-    STACK_OF(X509) *all = sk_X509_new_null();
+    const char *path = c->paths[which];
+    BIO *bio = file_open(c, which, err);
     X509 *one;
 
+    if (bio == NULL)
+        return NULL;
+    STACK_OF(X509) *all = sk_X509_new_null();
     ASSERT(all != NULL);
     ERR_clear_error();
     while ((one = PEM_read_bio_X509(bio, NULL, NULL, NULL)) != NULL)
         ASSERT(sk_X509_push(all, one) > 0);
+    BIO_free(bio);
     bool at_end = ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
     if (at_end && sk_X509_num(all) > 0 && sk_X509_num(all) <= count_max) {
         ERR_clear_error();
@@ -195,13 +183,8 @@ static enum status load_key(struct tls_context *c, struct error *err)
 static enum status load_certificate(struct tls_context *c, struct error *err)
 {
     const char *path = c->paths[FILE_CERTIFICATE];
-    BIO *bio = file_open(c, FILE_CERTIFICATE, err);
-    STACK_OF(X509) * all;
+    STACK_OF(X509) *all = certificates_read(c, FILE_CERTIFICATE, 1 + CHAIN_MAX, err);
 
-    if (bio == NULL)
-        return err->status;
-    all = certificates_read(bio, FILE_CERTIFICATE, path, 1 + CHAIN_MAX, err);
-    BIO_free(bio);
     if (all == NULL)
         return err->status;
     X509 *own = sk_X509_value(all, 0);
@@ -223,13 +206,8 @@ static enum status load_certificate(struct tls_context *c, struct error *err)
 
 static enum status load_authority(struct tls_context *c, struct error *err)
 {
-    BIO *bio = file_open(c, FILE_AUTHORITY, err);
-    STACK_OF(X509) * all;
+    STACK_OF(X509) *all = certificates_read(c, FILE_AUTHORITY, AUTHORITIES_MAX, err);
 
-    if (bio == NULL)
-        return err->status;
-    all = certificates_read(bio, FILE_AUTHORITY, c->paths[FILE_AUTHORITY], AUTHORITIES_MAX, err);
-    BIO_free(bio);
     if (all == NULL)
         return err->status;
     for (int i = 0; i < sk_X509_num(all); i++) {

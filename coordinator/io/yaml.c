@@ -5,16 +5,12 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "io/disk_file.h"
 #include "io/yaml_tree.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <stdarg.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 static const struct place whole_file = { 0, 0 };
 
@@ -187,39 +183,23 @@ struct yaml *yaml_from_bytes(const char *name, const char *bytes, size_t length_
 
 struct yaml *yaml_from_file(const char *path)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK); /* a pipe without a writer would be waited for */
-    struct yaml *y = NULL;
-    struct stat info;
-    bool regular;
     char *bytes = malloc(YAML_BYTES_MAX + 1);
-    size_t used = 0;
-    ssize_t got = -1;
+    struct yaml *y;
+    struct stat info;
+    size_t length;
+    int why;
 
     ASSERT(bytes != NULL);
-    regular = fd >= 0 && fstat(fd, &info) == 0 && S_ISREG(info.st_mode);
-    while (regular && used <= YAML_BYTES_MAX) {
-        got = read(fd, bytes + used, YAML_BYTES_MAX + 1 - used);
-        if (got < 0 && errno == EINTR)
-            continue;
-        if (got <= 0)
-            break;
-        used += (size_t)got;
-    }
-    if (fd >= 0 && !regular) {
+    why = disk_file_load(path, bytes, YAML_BYTES_MAX + 1, &length, &info);
+    if (why != 0 || !S_ISREG(info.st_mode)) {
         y = create(path);
-        yaml_mistake(y, whole_file, "cannot be read: it is no regular file");
-    } else if (fd < 0 || got < 0) {
-        int why = errno;
-        y = create(path);
-        yaml_mistake(y, whole_file, "cannot be read: %s", strerror(why));
-    } else if (used > YAML_BYTES_MAX) {
+        yaml_mistake(y, whole_file, "cannot be read: %s", why != 0 ? strerror(why) : "it is no regular file");
+    } else if (length > YAML_BYTES_MAX) {
         y = create(path);
         yaml_mistake(y, whole_file, "more than %d bytes", YAML_BYTES_MAX);
     } else {
-        y = yaml_from_bytes(path, bytes, used);
+        y = yaml_from_bytes(path, bytes, length);
     }
-    if (fd >= 0)
-        (void)close(fd);
     free(bytes);
     return y;
 }
