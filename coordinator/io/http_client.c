@@ -26,7 +26,6 @@ struct http_client {
     struct resolver *resolver;
     CURLM *multi;
     uv_timer_t timer;
-    int open_handles;
     int open_requests;
     void (*closed)(void *ctx);
     void *closed_ctx;
@@ -63,26 +62,18 @@ static void try_next(struct http *h);
 
 /* ---- the client: sockets and timer for libcurl ---- */
 
-static void client_handle_closed(struct http_client *c)
-{
-    if (--c->open_handles > 0)
-        return;
-    c->closed(c->closed_ctx);
-    free(c);
-}
-
+/* The watch frees itself. It is closed before the client's timer, so no callback is left when the loop's round has ended. */
 static void on_watch_closed(uv_handle_t *handle)
 {
-    struct socket_watch *w = handle->data;
-    struct http_client *c = w->client;
-
-    free(w);
-    client_handle_closed(c);
+    free(handle->data);
 }
 
-static void on_client_timer_closed(uv_handle_t *handle)
+static void on_client_closed(uv_handle_t *timer)
 {
-    client_handle_closed(handle->data);
+    struct http_client *c = timer->data;
+
+    c->closed(c->closed_ctx);
+    free(c);
 }
 
 static void on_transfer_over(struct http *h, CURLcode code);
@@ -134,7 +125,6 @@ static int on_socket(CURL *easy, curl_socket_t fd, int what, void *ctx, void *wa
         w->fd = fd;
         w->poll.data = w;
         ASSERT(uv_poll_init_socket(c->loop, &w->poll, fd) == 0);
-        c->open_handles++;
         ASSERT(curl_multi_assign(c->multi, fd, w) == CURLM_OK);
     }
     ASSERT(
@@ -175,7 +165,6 @@ struct http_client *http_client_create(uv_loop_t *loop, struct resolver *resolve
     }
     ASSERT(uv_timer_init(loop, &c->timer) == 0);
     c->timer.data = c;
-    c->open_handles = 1;
     (void)curl_multi_setopt(c->multi, CURLMOPT_SOCKETFUNCTION, on_socket);
     (void)curl_multi_setopt(c->multi, CURLMOPT_SOCKETDATA, c);
     (void)curl_multi_setopt(c->multi, CURLMOPT_TIMERFUNCTION, on_timer_wanted);
@@ -195,7 +184,7 @@ void http_client_close(struct http_client *c, void (*closed)(void *ctx), void *c
     c->closed_ctx = ctx;
     (void)curl_multi_cleanup(c->multi); /* closes the kept connections, and with them their watches */
     curl_global_cleanup();
-    uv_close((uv_handle_t *)&c->timer, on_client_timer_closed);
+    uv_close((uv_handle_t *)&c->timer, on_client_closed);
 }
 
 /* ---- one request ---- */

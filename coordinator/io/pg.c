@@ -17,10 +17,8 @@ struct pg_watch {
 };
 
 struct pg {
-    uv_loop_t *loop;
     uv_timer_t timer; /* the deadline; zero when the operation has already failed */
     struct pg_watch *watch;
-    uint32_t handles_open;
     PGconn *conn;
     bool open;
     bool patient;
@@ -43,35 +41,21 @@ struct pg {
 static void on_timer(uv_timer_t *timer);
 static void on_socket(uv_poll_t *poll, int uv_status, int events);
 
-static void maybe_free(struct pg *pg)
+/* The watch frees itself. It is closed before the connection's timer, so no callback is left when the loop's round has ended. */
+static void on_watch_closed(uv_handle_t *handle)
 {
+    free(handle->data);
+}
+
+static void on_timer_closed(uv_handle_t *timer)
+{
+    struct pg *pg = timer->data;
     void (*closed)(void *ctx) = pg->closed;
     void *ctx = pg->closed_ctx;
 
-    if (pg->handles_open > 0)
-        return; /* the next closed handle continues */
     free(pg);
     if (closed != NULL)
         closed(ctx);
-}
-
-static void on_watch_closed(uv_handle_t *handle)
-{
-    struct pg_watch *watch = handle->data;
-    struct pg *pg = watch->pg;
-
-    free(watch);
-    pg->handles_open--;
-    if (pg->destroying && pg->operation == PG_IDLE)
-        maybe_free(pg);
-}
-
-static void on_timer_closed(uv_handle_t *handle)
-{
-    struct pg *pg = handle->data;
-
-    pg->handles_open--;
-    maybe_free(pg);
 }
 
 static void watch_retire(struct pg *pg)
@@ -93,8 +77,7 @@ static void watch_stop(struct pg *pg)
 static void drop(struct pg *pg)
 {
     watch_retire(pg);
-    if (pg->conn != NULL)
-        PQfinish(pg->conn);
+    PQfinish(pg->conn);
     pg->conn = NULL;
     pg->open = false;
     pg->late = false;
@@ -119,9 +102,8 @@ static enum status watch_start(struct pg *pg, int events)
     if (pg->watch == NULL) {
         struct pg_watch *watch = malloc(sizeof *watch);
 
-        if (watch == NULL)
-            return watch_failed(pg, "out of memory");
-        failed = uv_poll_init(pg->loop, &watch->poll, fd);
+        ASSERT(watch != NULL);
+        failed = uv_poll_init(pg->timer.loop, &watch->poll, fd);
         if (failed != 0) {
             free(watch);
             return watch_failed(pg, uv_strerror(failed));
@@ -129,7 +111,6 @@ static enum status watch_start(struct pg *pg, int events)
         watch->poll.data = watch;
         watch->pg = pg;
         watch->fd = fd;
-        pg->handles_open++;
         pg->watch = watch;
     }
     failed = uv_poll_start(&pg->watch->poll, events, on_socket);
@@ -188,7 +169,7 @@ static void begin(struct pg *pg, enum pg_operation operation, uint32_t timeout_m
     pg->err = ERROR_NONE;
     memset(pg->sqlstate, 0, sizeof pg->sqlstate);
     pg_collect_reset(&pg->collect);
-    uv_update_time(pg->loop); /* a deadline counts from now, not from when the loop last woke */
+    uv_update_time(pg->timer.loop); /* a deadline counts from now, not from when the loop last woke */
     timer_set(pg, timeout_ms);
 }
 
@@ -236,12 +217,16 @@ static bool connect_step(struct pg *pg)
     return false;
 }
 
+static void outcome_unknown(struct pg *pg, const char *what)
+{
+    const char *message = PQerrorMessage(pg->conn);
+
+    (void)error_set(&pg->err, STATUS_UNKNOWN, "%s: %.*s", what, (int)strcspn(message, "\n"), message);
+}
+
 static bool query_lost(struct pg *pg)
 {
-    char line[300];
-
-    pg_first_line(line, sizeof line, PQerrorMessage(pg->conn));
-    (void)error_set(&pg->err, STATUS_UNKNOWN, "connection lost before the answer: %s", line);
+    outcome_unknown(pg, "connection lost before the answer");
     drop(pg);
     return true;
 }
@@ -342,15 +327,8 @@ struct pg *pg_create(uv_loop_t *loop)
 {
     struct pg *pg = calloc(1, sizeof *pg);
 
-    if (pg == NULL)
-        return NULL;
-    pg->loop = loop;
-    if (uv_timer_init(loop, &pg->timer) != 0) {
-        free(pg);
-        return NULL;
-    }
+    ASSERT(pg != NULL && uv_timer_init(loop, &pg->timer) == 0);
     pg->timer.data = pg;
-    pg->handles_open = 1;
     return pg;
 }
 
@@ -398,10 +376,7 @@ void pg_query_begin(struct pg *pg, const char *sql, const char *const *params, u
     }
     if (PQsendQueryParams(pg->conn, sql, (int)param_count, NULL, params, NULL, NULL, 0) == 0 ||
         PQsetSingleRowMode(pg->conn) == 0) {
-        char line[300];
-
-        pg_first_line(line, sizeof line, PQerrorMessage(pg->conn));
-        (void)error_set(&pg->err, STATUS_UNKNOWN, "the statement was not sent whole: %s", line);
+        outcome_unknown(pg, "the statement was not sent whole");
         finish_later(pg);
         return; /* on_timer continues, and drops the connection */
     }

@@ -40,7 +40,7 @@ typedef void (*pg_connect_cb)(void *ctx, const char *sqlstate, const struct erro
  * above), STATUS_CANCELED. */
 typedef void (*pg_query_cb)(void *ctx, const struct pg_result *result, const struct error *err);
 
-/* NULL only without memory. */
+/* Never NULL. */
 struct pg *pg_create(uv_loop_t *loop);
 
 /* `conninfo` is a libpq keyword string. `host` must be a directory (Unix socket) or a numeric address: names are never looked up here.

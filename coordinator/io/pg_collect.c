@@ -1,6 +1,7 @@
 #include <string.h>
 
 #include "base/bytes.h"
+#include "base/text.h"
 #include "io/pg_internal.h"
 
 void pg_collect_reset(struct pg_collect *c)
@@ -13,21 +14,9 @@ void pg_collect_reset(struct pg_collect *c)
     c->used_bytes = 0;
 }
 
-void pg_first_line(char *out, size_t capacity_bytes, const char *message)
+static void first_line(char *out, size_t capacity_bytes, const char *message)
 {
-    size_t used = 0;
-
-    for (; *message != '\0' && *message != '\n' && used + 1 < capacity_bytes; message++)
-        out[used++] = *message;
-    out[used] = '\0';
-}
-
-static bool is_sqlstate(const char *text)
-{
-    for (int i = 0; i < 5; i++)
-        if (!((text[i] >= '0' && text[i] <= '9') || (text[i] >= 'A' && text[i] <= 'Z')))
-            return false;
-    return true;
+    text_set(out, capacity_bytes, "%.*s", (int)strcspn(message, "\n"), message);
 }
 
 /* In a verbose message: "...: FATAL:  57P03: ..."; "" when there is none. */
@@ -35,7 +24,7 @@ static void find_sqlstate(char out[6], const char *message)
 {
     memset(out, 0, 6);
     for (const char *at = strstr(message, ":  "); at != NULL; at = strstr(at + 3, ":  ")) {
-        if (strnlen(at + 3, 6) == 6 && is_sqlstate(at + 3) && at[8] == ':') {
+        if (strspn(at + 3, "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ") == 5 && at[8] == ':') {
             memcpy(out, at + 3, 5);
             return;
         }
@@ -51,7 +40,7 @@ void pg_connect_judge(const char *message, char sqlstate[6], struct error *err)
     find_sqlstate(sqlstate, message);
     if (reason != NULL && strncmp(message, "connection to server", 20) == 0)
         message = reason + 9;
-    pg_first_line(line, sizeof line, message);
+    first_line(line, sizeof line, message);
     if (sqlstate[0] != '\0')
         (void)error_set(err, STATUS_REFUSED, "%s", line);
     else if (strstr(line, "does not support SSL") != NULL)
@@ -72,12 +61,10 @@ static void add_error(struct pg_collect *c, const PGresult *part)
     char line[200];
     char more[150];
 
-    if (c->err.status != STATUS_OK)
-        return;
     if (state != NULL)
         (void)text_copy(c->result.sqlstate, sizeof c->result.sqlstate, state);
-    pg_first_line(line, sizeof line, primary != NULL ? primary : PQresultErrorMessage(part));
-    pg_first_line(more, sizeof more, detail != NULL ? detail : "");
+    first_line(line, sizeof line, primary != NULL ? primary : PQresultErrorMessage(part));
+    first_line(more, sizeof more, detail != NULL ? detail : "");
     (void)error_set(&c->err, STATUS_FAILED, "%s%s%s [%s]", line, more[0] != '\0' ? ": " : "", more,
                     state != NULL ? state : "no SQLSTATE");
 }
@@ -127,31 +114,15 @@ static void add_rows(struct pg_collect *c, const PGresult *part)
 
 void pg_collect_add(struct pg_collect *c, const PGresult *part)
 {
-    switch (PQresultStatus(part)) {
-    case PGRES_COMMAND_OK:
+    ExecStatusType kind = PQresultStatus(part);
+
+    if (c->err.status != STATUS_OK || kind == PGRES_COMMAND_OK)
         return;
-    case PGRES_TUPLES_OK:
-    case PGRES_SINGLE_TUPLE:
-        if (c->err.status == STATUS_OK)
-            add_rows(c, part);
-        return;
-    case PGRES_BAD_RESPONSE:
-    case PGRES_FATAL_ERROR:
+    if (kind == PGRES_TUPLES_OK || kind == PGRES_SINGLE_TUPLE)
+        add_rows(c, part);
+    else if (kind == PGRES_BAD_RESPONSE || kind == PGRES_FATAL_ERROR)
         add_error(c, part);
-        return;
-    case PGRES_EMPTY_QUERY:
-    case PGRES_COPY_OUT:
-    case PGRES_COPY_IN:
-    case PGRES_NONFATAL_ERROR:
-    case PGRES_COPY_BOTH:
-    case PGRES_PIPELINE_SYNC:
-    case PGRES_PIPELINE_ABORTED:
-#ifdef LIBPQ_HAS_CHUNK_MODE /* libpq 17 */
-    case PGRES_TUPLES_CHUNK:
-#endif
-        if (c->err.status == STATUS_OK)
-            (void)error_set(&c->err, STATUS_INVALID, "the statement is of a kind that is not supported here: %s",
-                            PQresStatus(PQresultStatus(part)));
-        return;
-    }
+    else
+        (void)error_set(&c->err, STATUS_INVALID, "the statement is of a kind that is not supported here: %s",
+                        PQresStatus(kind));
 }

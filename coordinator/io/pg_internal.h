@@ -33,8 +33,6 @@ struct pg_collect {
 void pg_collect_reset(struct pg_collect *c);
 void pg_collect_add(struct pg_collect *c, const PGresult *part);
 
-/* The first line of a libpq message. */
-void pg_first_line(char *out, size_t capacity_bytes, const char *message);
 /* Why there is no connection: the status, and one line without the address, which the caller knows. */
 void pg_connect_judge(const char *message, char sqlstate[6], struct error *err);
 

@@ -32,7 +32,6 @@ struct resolver {
     ares_channel channel;
     uv_timer_t timer;
     struct socket_watch *watches;
-    int open_handles;
     int open_questions;
     void (*closed)(void *ctx);
     void *closed_ctx;
@@ -54,26 +53,18 @@ struct resolve {
 
 static void resolver_rearm(struct resolver *r);
 
-static void resolver_handle_closed(struct resolver *r)
-{
-    if (--r->open_handles > 0)
-        return;
-    r->closed(r->closed_ctx);
-    free(r);
-}
-
-static void on_resolver_timer_closed(uv_handle_t *handle)
-{
-    resolver_handle_closed(handle->data);
-}
-
+/* The watch frees itself. It is closed before the resolver's timer, so no callback is left when the loop's round has ended. */
 static void on_watch_closed(uv_handle_t *handle)
 {
-    struct socket_watch *w = handle->data;
-    struct resolver *r = w->resolver;
+    free(handle->data);
+}
 
-    free(w);
-    resolver_handle_closed(r);
+static void on_resolver_closed(uv_handle_t *timer)
+{
+    struct resolver *r = timer->data;
+
+    r->closed(r->closed_ctx);
+    free(r);
 }
 
 static struct socket_watch **watch_find(struct resolver *r, ares_socket_t fd)
@@ -121,7 +112,6 @@ static void on_socket_state(void *ctx, ares_socket_t fd, int readable, int writa
         ASSERT(uv_poll_init_socket(r->loop, &w->poll, fd) == 0);
         w->next = r->watches;
         r->watches = w;
-        r->open_handles++;
     }
     w->events = (readable ? UV_READABLE : 0) | (writable ? UV_WRITABLE : 0);
     ASSERT(uv_poll_start(&w->poll, w->events, on_socket_event) == 0);
@@ -170,7 +160,6 @@ struct resolver *resolver_create(uv_loop_t *loop, const char *servers, struct er
     }
     ASSERT(uv_timer_init(loop, &r->timer) == 0);
     r->timer.data = r;
-    r->open_handles = 1;
     return r;
 }
 
@@ -199,7 +188,7 @@ void resolver_close(struct resolver *r, void (*closed)(void *ctx), void *ctx)
     r->closed_ctx = ctx;
     ares_destroy(r->channel); /* calls back for the questions that were given up, and closes the sockets' watches */
     ares_library_cleanup();
-    uv_close((uv_handle_t *)&r->timer, on_resolver_timer_closed);
+    uv_close((uv_handle_t *)&r->timer, on_resolver_closed);
 }
 
 static void question_free_if_idle(struct resolve *q)
