@@ -1,15 +1,10 @@
-# One small library per foreign library, so that a program links only what it uses. A part is built as soon as its source is there.
+# One small library per foreign library, so that a program links only what it uses.
 file(GLOB io_sources RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *.c)
 
-# io_part(NAME MATCH LINKS...): coord_io_NAME from the sources that MATCH, if there are any; part of the umbrella coord_io.
-add_library(coord_io INTERFACE)
+# io_part(NAME MATCH LINKS...): coord_io_NAME from the sources that MATCH.
 function(io_part name match)
-  set(present ${io_sources})
-  list(FILTER present INCLUDE REGEX "^(${match})\\.c$")
-  if(present)
-    coord_room(coord_io_${name} SOURCES ${present} LINKS ${ARGN})
-    target_link_libraries(coord_io INTERFACE coord_io_${name})
-  endif()
+  list(FILTER io_sources INCLUDE REGEX "^(${match})\\.c$")
+  coord_room(coord_io_${name} SOURCES ${io_sources} LINKS ${ARGN})
 endfunction()
 
 io_part(base "allowed|clock|disk_file|log|refusals|secret" coord_base)
@@ -28,27 +23,23 @@ io_part(http_call "http_call" coord_io_base coord_io_address coord_io_tls PkgCon
 
 io_part(aws "aws_.*" coord_io_net coord_io_child coord_io_json coord_io_xml coord_io_http_call)
 
-if("${io_sources}" MATCHES "http_server")
-  # Strict: a bare CR as a header's end and "Host : a" are known ways to smuggle a request. llhttp 9 is a library and strict by itself;
-  # Debian 12 has 8 as a source, which is strict when told.
-  pkg_check_modules(LLHTTP IMPORTED_TARGET libllhttp>=9)
-  if(LLHTTP_FOUND)
-    add_library(coord_llhttp ALIAS PkgConfig::LLHTTP)
-  else()
-    set(llhttp /usr/share/llhttp)
-    add_library(coord_llhttp STATIC ${llhttp}/api.c ${llhttp}/http.c ${llhttp}/llhttp.c)
-    target_include_directories(coord_llhttp SYSTEM PUBLIC /usr/share/include /usr/share/include/llhttp)
-    target_compile_definitions(coord_llhttp PUBLIC LLHTTP_STRICT_MODE=1)
-    target_compile_options(coord_llhttp PRIVATE -w)
-  endif()
-  io_part(http_server "http_server.*" coord_io_base coord_io_channel coord_llhttp)
+# Strict: a bare CR as a header's end and "Host : a" are known ways to smuggle a request. llhttp 9 is a library and strict by itself;
+# Debian 12 has 8 as a source, which is strict when told.
+pkg_check_modules(LLHTTP IMPORTED_TARGET libllhttp>=9)
+if(LLHTTP_FOUND)
+  add_library(coord_llhttp ALIAS PkgConfig::LLHTTP)
+else()
+  set(llhttp /usr/share/llhttp)
+  add_library(coord_llhttp STATIC ${llhttp}/api.c ${llhttp}/http.c ${llhttp}/llhttp.c)
+  target_include_directories(coord_llhttp SYSTEM PUBLIC /usr/share/include /usr/share/include/llhttp)
+  target_compile_definitions(coord_llhttp PUBLIC LLHTTP_STRICT_MODE=1)
+  target_compile_options(coord_llhttp PRIVATE -w)
 endif()
+io_part(http_server "http_server.*" coord_io_base coord_io_channel coord_llhttp)
 
 # The supervisor stands between coordd and everything that it runs: libc only, so that it starts fast and cannot hang in a library.
-if(supervise.c IN_LIST io_sources)
-  add_executable(coord-supervise supervise.c)
-  target_compile_options(coord-supervise PRIVATE "SHELL:-iquote ${CMAKE_SOURCE_DIR}/coordinator")
-  target_link_libraries(coord-supervise PRIVATE coord_io_base)
-  # Beside coordd, which looks for it there.
-  set_target_properties(coord-supervise PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/coordinator)
-endif()
+add_executable(coord-supervise supervise.c)
+target_compile_options(coord-supervise PRIVATE "SHELL:-iquote ${CMAKE_SOURCE_DIR}/coordinator")
+target_link_libraries(coord-supervise PRIVATE coord_io_base)
+# Beside coordd, which looks for it there.
+set_target_properties(coord-supervise PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/coordinator)

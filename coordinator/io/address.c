@@ -37,18 +37,13 @@ const char *address_text(const struct sockaddr_storage *address, bool with_port,
     char text[INET6_ADDRSTRLEN] = "?";
     const struct sockaddr_in *v4 = (const void *)address;
     const struct sockaddr_in6 *v6 = (const void *)address;
+    bool six = address->ss_family == AF_INET6;
 
-    if (address->ss_family == AF_INET) {
-        (void)inet_ntop(AF_INET, &v4->sin_addr, text, sizeof text);
-        if (with_port)
-            (void)snprintf(out, capacity_bytes, "%s:%u", text, ntohs(v4->sin_port));
-    } else {
-        ASSERT(address->ss_family == AF_INET6);
-        (void)inet_ntop(AF_INET6, &v6->sin6_addr, text, sizeof text);
-        if (with_port)
-            (void)snprintf(out, capacity_bytes, "[%s]:%u", text, ntohs(v6->sin6_port));
-    }
-    if (!with_port)
+    ASSERT(six || address->ss_family == AF_INET);
+    (void)inet_ntop(address->ss_family, six ? (const void *)&v6->sin6_addr : &v4->sin_addr, text, sizeof text);
+    if (with_port)
+        (void)snprintf(out, capacity_bytes, six ? "[%s]:%u" : "%s:%u", text, ntohs(six ? v6->sin6_port : v4->sin_port));
+    else
         (void)snprintf(out, capacity_bytes, "%s", text);
     return out;
 }
@@ -72,11 +67,6 @@ void address_set_port(struct sockaddr_storage *address, uint16_t port)
         ((struct sockaddr_in6 *)(void *)address)->sin6_port = htons(port);
     else
         ((struct sockaddr_in *)(void *)address)->sin_port = htons(port);
-}
-
-socklen_t address_bytes(const struct sockaddr_storage *address)
-{
-    return address->ss_family == AF_INET6 ? sizeof(struct sockaddr_in6) : sizeof(struct sockaddr_in);
 }
 
 static enum status port_parse(const char *text, uint16_t *port)

@@ -23,9 +23,6 @@ void address_unmap(struct sockaddr_storage *address);
 
 void address_set_port(struct sockaddr_storage *address, uint16_t port);
 
-/* The length that bind and connect want. */
-socklen_t address_bytes(const struct sockaddr_storage *address);
-
 /* Splits "host", "host:port", "[v6]:port" or a bare v6 address. `host` has room for HOST_TEXT_MAX. STATUS_INVALID names what is
  * wrong. */
 enum status address_split(const char *text, uint16_t default_port, char *host, uint16_t *port, struct error *err);

@@ -27,7 +27,6 @@ enum { PIPE_IN, PIPE_OUT, PIPE_ERR, PIPE_CONTROL, PIPE_COUNT };
 struct tail {
     char text[CHILD_OUTPUT_MAX + 1];
     size_t used;
-    bool cut;
 };
 
 struct child {
@@ -45,7 +44,6 @@ struct child {
     char *stdin_text;
     size_t stdin_bytes;
     char program[PATH_MAX];
-    char supervise_path[PATH_MAX];
     struct tail output, errors;
     char *last_line;
     size_t last_line_bytes;
@@ -63,13 +61,11 @@ static void tail_add(struct tail *t, const char *data, size_t length_bytes)
     if (length_bytes > CHILD_OUTPUT_MAX) {
         data += length_bytes - CHILD_OUTPUT_MAX;
         length_bytes = CHILD_OUTPUT_MAX;
-        t->cut = true;
     }
     if (t->used + length_bytes > CHILD_OUTPUT_MAX) {
         size_t drop = t->used + length_bytes - CHILD_OUTPUT_MAX;
         memmove(t->text, t->text + drop, t->used - drop);
         t->used -= drop;
-        t->cut = true;
     }
     memcpy(t->text + t->used, data, length_bytes);
     t->used += length_bytes;
@@ -147,7 +143,6 @@ static void on_closed(uv_handle_t *handle)
     stdin_wipe(c);
     c->result.output = tail_finish(&c->output);
     c->result.errors = tail_finish(&c->errors);
-    c->result.output_cut = c->output.cut || c->errors.cut;
     c->result.duration_us = clock_now_us() - c->begun_us;
     c->done(c->ctx, &c->result, error_or_null(&c->err));
     free(c);
@@ -178,7 +173,6 @@ static void conclude(struct child *c, int supervisor_signal)
     } else if ((number = control_said(c, "exited")) >= 0) {
         c->result.exit_code = number;
     } else if ((number = control_said(c, "signaled")) >= 0) {
-        c->result.term_signal = number;
         error_set(&c->err, STATUS_FAILED, "%.200s was ended by signal %d (%s)", c->program, number, strsignal(number));
     } else if (control_said(c, "stuck") >= 0) {
         error_set(&c->err, STATUS_UNKNOWN, "%.200s does not die of SIGKILL (hung in the kernel?); process group %d",
@@ -303,11 +297,11 @@ static void env_build(const char *const *variables, char *env[CHILD_ENV_MAX + IN
 static int spawn(struct child *c, const struct child_config *config, const struct child_request *request)
 {
     char deadline[32], grace[16], spare[] = "--spare-daemons";
-    char *args[CHILD_ARGS_MAX + 5] = { c->supervise_path }, **next = args + 1;
+    char *args[CHILD_ARGS_MAX + 5] = { (char *)(uintptr_t)config->supervise_path }, **next = args + 1;
     char *env[CHILD_ENV_MAX + INHERITED_MAX + 1] = { NULL };
     uv_stdio_container_t stdio[4] = { 0 };
     uv_process_options_t options = {
-        .exit_cb = on_supervisor_exit, .file = c->supervise_path, .args = args, .stdio = stdio, .stdio_count = 4
+        .exit_cb = on_supervisor_exit, .file = config->supervise_path, .args = args, .stdio = stdio, .stdio_count = 4
     };
 
     (void)snprintf(deadline, sizeof deadline, "%" PRId64, request->t0_us + (int64_t)request->deadline_ms * 1000);
@@ -359,7 +353,6 @@ static struct child *child_new(uv_loop_t *loop, const struct child_config *confi
     c->last_line = request->last_line;
     c->last_line_bytes = request->last_line_bytes;
     c->begun_us = clock_now_us();
-    (void)text_copy(c->supervise_path, sizeof c->supervise_path, config->supervise_path);
     if (request->argv[0] != NULL)
         (void)text_copy(c->program, sizeof c->program, request->argv[0]);
     if (request->stdin_text != NULL) {
@@ -408,7 +401,7 @@ struct child *child_begin(uv_loop_t *loop, const struct child_config *config, co
     failed = spawn(c, config, request);
     if (failed != 0) {
         error_set(&c->err, failed == UV_ENOENT ? STATUS_NOT_FOUND : STATUS_FAILED,
-                  "the supervisor %.200s cannot be run: %s", c->supervise_path, uv_strerror(failed));
+                  "the supervisor %.200s cannot be run: %s", config->supervise_path, uv_strerror(failed));
         close_all(c);
         return c;
     }

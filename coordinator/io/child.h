@@ -42,13 +42,11 @@ struct child_request {
 };
 
 struct child_result {
-    bool started;    /* the program itself ran; false when it could not be executed */
-    int exit_code;   /* 0-255 after an exit, -1 when it did not exit by itself */
-    int term_signal; /* what ended it, else 0 */
+    bool started;  /* the program itself ran; false when it could not be executed */
+    int exit_code; /* 0-255 after an exit, -1 when it did not exit by itself */
     /* The last CHILD_OUTPUT_MAX bytes of each, NUL-terminated; bytes that are neither printable nor white space are '?'. */
     const char *output; /* stdout */
     const char *errors; /* stderr */
-    bool output_cut;    /* something before one of them was dropped */
     int64_t duration_us;
 };
 

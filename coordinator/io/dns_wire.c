@@ -82,10 +82,11 @@ static ldns_rdf *value_rdf(enum dns_type type, const char *value)
 }
 
 /* `with_value` false: an RR without rdata, as deletions and the prerequisite "absent" are written. */
-static enum status rr_build(ldns_rr **out, const struct dns_record *record, ldns_rr_class class, bool with_value,
-                            uint32_t ttl_s, struct error *err)
+static enum status rr_add(ldns_rr_list *list, const struct dns_record *record, ldns_rr_class class, bool with_value,
+                          uint32_t ttl_s, struct error *err)
 {
     ldns_rdf *owner = NULL, *value = NULL;
+    ldns_rr *rr;
 
     if (name_read(&owner, record->name, err) != STATUS_OK)
         return STATUS_INVALID;
@@ -94,26 +95,16 @@ static enum status rr_build(ldns_rr **out, const struct dns_record *record, ldns
         return error_set(err, STATUS_INVALID, "'%.100s' is no value of type %s", record->value,
                          dns_type_word(record->type));
     }
-    *out = ldns_rr_new();
-    ASSERT(*out != NULL);
-    ldns_rr_set_owner(*out, owner);
-    ldns_rr_set_type(*out, types[record->type].type);
-    ldns_rr_set_class(*out, class);
-    ldns_rr_set_ttl(*out, ttl_s);
+    rr = ldns_rr_new();
+    ASSERT(rr != NULL);
+    ldns_rr_set_owner(rr, owner);
+    ldns_rr_set_type(rr, types[record->type].type);
+    ldns_rr_set_class(rr, class);
+    ldns_rr_set_ttl(rr, ttl_s);
     if (value != NULL)
-        ldns_rr_push_rdf(*out, value);
+        ldns_rr_push_rdf(rr, value);
+    ASSERT(ldns_rr_list_push_rr(list, rr));
     return STATUS_OK;
-}
-
-static enum status rr_add(ldns_rr_list *list, const struct dns_record *record, ldns_rr_class class, bool with_value,
-                          uint32_t ttl_s, struct error *err)
-{
-    ldns_rr *rr = NULL;
-    enum status status = rr_build(&rr, record, class, with_value, ttl_s, err);
-
-    if (status == STATUS_OK)
-        ASSERT(ldns_rr_list_push_rr(list, rr));
-    return status;
 }
 
 /* ldns leaks when it is given a name that is none or a secret that is not base64. */

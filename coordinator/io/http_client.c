@@ -195,9 +195,8 @@ static void on_request_closed(uv_handle_t *handle)
 
     h->client->open_requests--;
     h->response.rtt_us = clock_now_us() - h->begun_us;
-    if (h->body != NULL)
-        h->body[h->response.body_bytes] = '\0';
-    h->response.body = h->body != NULL ? h->body : "";
+    h->body[h->response.body_bytes] = '\0';
+    h->response.body = h->body;
     h->done(h->ctx, h->err.status == STATUS_OK ? &h->response : NULL, error_or_null(&h->err));
     curl_easy_cleanup(h->easy);
     curl_url_cleanup(h->url);
@@ -496,8 +495,6 @@ static void easy_set(struct http *h, const struct http_request *request)
     (void)curl_easy_setopt(h->easy, CURLOPT_USERAGENT, "coord");
     (void)curl_easy_setopt(h->easy, CURLOPT_FRESH_CONNECT, request->fresh_connection ? 1L : 0L);
     (void)curl_easy_setopt(h->easy, CURLOPT_FORBID_REUSE, request->fresh_connection ? 1L : 0L);
-    if (request->ca_file != NULL)
-        (void)curl_easy_setopt(h->easy, CURLOPT_CAINFO, request->ca_file);
 }
 
 struct http *http_begin(struct http_client *client, const struct http_request *request, http_cb done, void *ctx)

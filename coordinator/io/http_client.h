@@ -36,8 +36,7 @@ struct http_request {
     uint32_t timeout_ms;       /* whole request, resolution included */
     size_t response_bytes_max; /* of the body; more is dropped and `body_cut` set. At most HTTP_BODY_MAX */
     bool fresh_connection;     /* neither reuse a connection nor leave one behind */
-    const char *at;      /* connect to this address whatever the URL's name resolves to; NULL: to what it resolves to */
-    const char *ca_file; /* https: NULL = the system's authorities */
+    const char *at; /* connect to this address whatever the URL's name resolves to; NULL: to what it resolves to */
     /* NULL: none. Then there are no headers and no signature, and beyond this host the server must have TLS. */
     const struct http_mail *mail;
     /* NULL: none. Else the session's token and the signature are added; the only header may be Content-Type, the URL as sigv4_request wants it. */

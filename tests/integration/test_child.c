@@ -120,7 +120,6 @@ static void exit_code_and_output_are_reported(void **state)
     assert_int_equal(o.result.exit_code, 7);
     assert_string_equal(o.output, "out\n?x\n");
     assert_string_equal(o.errors, "err\n");
-    assert_false(o.result.output_cut);
 }
 
 static void stdin_and_environment_are_passed(void **state)
@@ -185,7 +184,6 @@ static void only_the_tail_of_huge_output_is_kept(void **state)
     (void)state;
     run_shell(&o, "i=0; while [ $i -lt 200 ]; do printf '%4096d' $i; i=$((i+1)); done; echo; echo the-end", WAIT_MS);
     assert_int_equal(o.result.exit_code, 0);
-    assert_true(o.result.output_cut);
     assert_int_equal(strlen(o.output), CHILD_OUTPUT_MAX);
     assert_string_equal(o.output + CHILD_OUTPUT_MAX - 9, "\nthe-end\n");
 }
@@ -255,7 +253,7 @@ static void death_by_a_signal_is_a_failure(void **state)
     (void)state;
     run_shell(&o, "kill -SEGV $$", WAIT_MS);
     assert_int_equal(o.err.status, STATUS_FAILED);
-    assert_int_equal(o.result.term_signal, SIGSEGV);
+    assert_non_null(strstr(o.err.text, strsignal(SIGSEGV)));
     assert_int_equal(o.result.exit_code, -1);
     assert_non_null(strstr(o.err.text, "signal 11"));
 }

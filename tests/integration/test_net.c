@@ -209,7 +209,7 @@ static int silent_udp(char *server_text, size_t capacity_bytes)
     int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 
     assert_true(address_parse("127.0.0.1", 0, &address));
-    assert_int_equal(bind(fd, (struct sockaddr *)&address, address_bytes(&address)), 0);
+    assert_int_equal(bind(fd, (struct sockaddr *)&address, length), 0);
     assert_int_equal(getsockname(fd, (struct sockaddr *)&address, &length), 0);
     (void)address_text(&address, true, server_text, capacity_bytes);
     return fd;
