@@ -22,7 +22,6 @@ void http_server_maybe_closed(struct http_server *s)
 
     if (!s->closing || s->local.open || s->port.open || s->connection_count > 0 || s->exchange_count > 0)
         return;
-    free(s->socket_path);
     free(s);
     if (closed != NULL)
         closed(ctx);
@@ -110,8 +109,6 @@ enum status http_server_listen(struct http_server *server, const char *socket_pa
     (void)umask(old);
     if (result != 0)
         return error_set(err, STATUS_FAILED, "%s: cannot bind: %s", socket_path, uv_strerror(result));
-    server->socket_path = strdup(socket_path);
-    ASSERT(server->socket_path != NULL);
     if (stat(socket_path, &info) != 0)
         return error_set(err, STATUS_FAILED, "%s: %s", socket_path, strerror(errno));
     server->local.group = info.st_gid;

@@ -45,8 +45,7 @@ struct http_request {
     const char *address; /* of the peer: "192.0.2.1:50312"; "local" on the socket */
     /* HTTP_LOCAL: the kernel's word about the process at the other end, as it was when it connected. */
     bool peer_known;
-    uint32_t peer_uid, peer_gid;
-    int32_t peer_pid;
+    uint32_t peer_uid;
     bool peer_in_group; /* it belongs to the group of the socket's file */
     /* HTTP_SECURE: for whom the peer's certificate speaks; nobody when it showed none, and on the other ways. */
     struct tls_identity identity;

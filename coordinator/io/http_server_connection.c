@@ -7,7 +7,6 @@
 #include "io/http_server_connection.h"
 
 #include "base/check.h"
-#include "base/crc32c.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -51,8 +50,7 @@ static void on_part_closed(void *connection)
         void (*on_gone)(void *ctx) = stream->on_gone;
         void *ctx = stream->ctx;
         stream->connection = NULL;
-        s->exchange_count--;
-        free(stream);
+        exchange_free(stream); /* the server stays: it still counts this connection */
         on_gone(ctx);
     }
     s->connection_count--;
@@ -110,8 +108,10 @@ static void on_timer(uv_timer_t *timer)
 
 /* ---- writing ---- */
 
-void http_connection_drained(struct connection *c)
+void http_connection_drained(void *ctx)
 {
+    struct connection *c = ctx;
+
     if (c->phase == STREAMING)
         http_connection_timer(c, 0);
     else if (c->phase == WRITING && c->keep_alive)
@@ -168,8 +168,6 @@ static void refuse(struct connection *c, int code, const char *message)
 }
 
 /* ---- parsing ---- */
-
-static bool at_door(const struct connection *c);
 
 static int parser_refuse(struct connection *c, int code, const char *text)
 {
@@ -240,21 +238,17 @@ static int on_message_complete(llhttp_t *parser)
     struct connection *c = parser->data;
 
     c->request_complete = true;
-    c->keep_alive = llhttp_should_keep_alive(parser) != 0 && !at_door(c);
+    c->keep_alive = llhttp_should_keep_alive(parser) != 0 && !c->at_door;
     return HPE_PAUSED; /* what follows belongs to the next request */
 }
 
-static const llhttp_settings_t *parser_settings(void)
-{
-    static const llhttp_settings_t settings = { .on_message_begin = on_message_begin,
-                                                .on_url = on_url,
-                                                .on_header_field = on_header_bytes,
-                                                .on_header_value = on_header_bytes,
-                                                .on_headers_complete = on_headers_complete,
-                                                .on_body = on_body,
-                                                .on_message_complete = on_message_complete };
-    return &settings;
-}
+const llhttp_settings_t http_parser_settings = { .on_message_begin = on_message_begin,
+                                                 .on_url = on_url,
+                                                 .on_header_field = on_header_bytes,
+                                                 .on_header_value = on_header_bytes,
+                                                 .on_headers_complete = on_headers_complete,
+                                                 .on_body = on_body,
+                                                 .on_message_complete = on_message_complete };
 
 /* Hands the complete request to the handler, which may answer at once. */
 static void dispatch(struct connection *c)
@@ -266,7 +260,7 @@ static void dispatch(struct connection *c)
         refuse(c, 400, "the path or query is malformed");
         return;
     }
-    if (at_door(c) && c->request.identity.kind != TLS_NOBODY) {
+    if (c->at_door && c->request.identity.kind != TLS_NOBODY) {
         refuse(c, 429, "too many connections of this name or role are open: close some");
         return;
     }
@@ -324,10 +318,12 @@ static bool wants(const struct connection *c)
 }
 
 /* Every byte from the peer comes through here, whatever carried it. */
-void http_connection_bytes(struct connection *c, const char *bytes, size_t length)
+void http_connection_bytes(void *ctx, const uint8_t *bytes, size_t length)
 {
+    struct connection *c = ctx;
+
     while (length > 0 && wants(c)) {
-        size_t used = parse(c, bytes, length);
+        size_t used = parse(c, (const char *)bytes, length);
         bytes += used;
         length -= used;
     }
@@ -345,10 +341,14 @@ void http_connection_bytes(struct connection *c, const char *bytes, size_t lengt
     channel_pause(c->channel); /* one read ahead is enough */
 }
 
-void http_connection_ended(struct connection *c)
+void http_connection_ended(void *ctx, const struct error *err)
 {
+    struct connection *c = ctx;
+
+    if (err != NULL && err->status != STATUS_UNREACHABLE && c->phase == HANDSHAKING)
+        http_server_refused(c->server, c->address, err->text);
     c->peer_ended = true; /* a peer that has said all it wanted may still wait for the answer */
-    if (c->phase != ANSWERING && c->phase != WRITING)
+    if (err != NULL || (c->phase != ANSWERING && c->phase != WRITING))
         http_connection_close(c);
 }
 
@@ -356,7 +356,7 @@ void http_connection_ended(struct connection *c)
 static void connection_next(struct connection *c)
 {
     size_t waiting = c->ahead_bytes;
-    char *bytes = c->ahead;
+    uint8_t *bytes = c->ahead;
 
     c->phase = IDLE;
     http_connection_timer(c, c->server->options.idle_timeout_ms);
@@ -372,103 +372,6 @@ static void connection_next(struct connection *c)
         http_connection_close(c);
     else if (!c->peer_ended && (c->keep_alive || c->phase == STREAMING) && channel_resume(c->channel) != STATUS_OK)
         http_connection_close(c);
-}
-
-/* ---- who has a place ---- */
-
-/* On the port, without a certificate, or with one whose places are taken. */
-static bool at_door(const struct connection *c)
-{
-    return c->listener->way != HTTP_LOCAL && !c->placed;
-}
-
-/* Each kind has places of its own: no viewer takes an operator's, and no name takes all. */
-static void take_place(struct connection *c)
-{
-    const struct tls_identity *who = &c->request.identity;
-    char name[TLS_IDENTITY_TEXT_MAX_BYTES], why[TLS_IDENTITY_TEXT_MAX_BYTES + 40];
-    unsigned of_kind = 0, of_one = 0;
-
-    for (const struct connection *other = c->server->connections; other != NULL; other = other->next)
-        if (other->placed && other->phase != CLOSING && other->request.identity.kind == who->kind) {
-            of_kind++;
-            of_one += tls_identity_equal(&other->request.identity, who);
-        }
-    if (of_one < HTTP_PLACES_OF_ONE && of_kind < HTTP_PLACES) {
-        c->placed = true;
-        door_leave(&c->server->door, &c->guest);
-        if (who->kind == TLS_OPERATOR) /* the next time no stranger stands in the way */
-            door_know(&c->server->door, 1 + crc32c(0, who->name, strlen(who->name)), DOOR_PROVED, c->guest.host);
-        return;
-    }
-    (void)snprintf(why, sizeof why, "%s: %u connections of this %s are open", tls_identity_text(who, name),
-                   of_one < HTTP_PLACES_OF_ONE ? of_kind : of_one, of_one < HTTP_PLACES_OF_ONE ? "role" : "name");
-    http_server_refused(c->server, c->address, why);
-}
-
-void http_connection_begin(struct connection *c)
-{
-    c->phase = IDLE;
-    if (c->request.identity.kind != TLS_NOBODY) {
-        door_proved(&c->server->door, &c->guest);
-        take_place(c);
-    }
-    http_connection_timer(c, at_door(c) ? c->server->options.request_timeout_ms : c->server->options.idle_timeout_ms);
-}
-
-/* ---- accepting ---- */
-
-/* False: it was closed. */
-static bool let_in(struct connection *c)
-{
-    struct door_guest *leaves;
-
-    if (c->listener->way == HTTP_LOCAL) {
-        if (c->listener->connection_count <= HTTP_CONNECTIONS_MAX)
-            return true;
-        http_connection_close(c);
-        return false;
-    }
-    leaves = door_enter(&c->server->door, &c->guest);
-    if (leaves != NULL) {
-        struct connection *other = leaves->owner;
-        http_server_refused(c->server, other->address, "it made room for a newer connection");
-        http_connection_close(other);
-    }
-    return true;
-}
-
-void http_connection_accept(struct http_listener *l)
-{
-    struct connection *c = calloc(1, sizeof *c);
-    struct http_server *s = l->server;
-
-    ASSERT(c != NULL);
-    c->server = s;
-    c->listener = l;
-    c->guest.owner = c;
-    c->keep_alive = true;
-    c->handles_open = 2;
-    c->channel = channel_create(s->loop, l->way == HTTP_LOCAL ? AF_UNIX : AF_UNSPEC, NULL);
-    ASSERT(c->channel != NULL);
-    ASSERT(uv_timer_init(s->loop, &c->timer) == 0);
-    c->timer.data = c;
-    c->next = s->connections;
-    s->connections = c;
-    s->connection_count++;
-    l->connection_count++;
-    llhttp_init(&c->parser, HTTP_REQUEST, parser_settings());
-    c->parser.data = c;
-    if (uv_accept(&l->socket.stream, channel_stream(c->channel)) != 0) {
-        http_connection_close(c);
-        return;
-    }
-    if (!http_transport_begin(c) || !let_in(c))
-        return;
-    if (l->way == HTTP_SECURE)
-        http_connection_timer(c, s->options.handshake_timeout_ms);
-    else
-        http_connection_begin(c);
 }
 
 /* ---- answering ---- */

@@ -1,18 +1,23 @@
-/* What http_server.c (the listening sockets, the life), http_server_connection.c (requests and answers of one peer) and http_server_transport.c (who it is) share;
- * nobody else includes this. */
+/* What the http_server*.c files share; nobody else includes this. */
 #ifndef COORD_IO_HTTP_SERVER_CONNECTION_H
 #define COORD_IO_HTTP_SERVER_CONNECTION_H
 
 #include "io/channel.h"
 #include "io/door.h"
 #include "io/http_server.h"
-#include "io/http_server_text.h"
 
 #include <llhttp.h>
 
 #define HTTP_ALLOW_MAX_BYTES 48 /* "Allow: GET, HEAD\r\n" */
 
 enum phase { HANDSHAKING, IDLE, RECEIVING, ANSWERING, WRITING, STREAMING, CLOSING };
+
+struct http_target {
+    char text[HTTP_TARGET_MAX_BYTES + 1]; /* as sent; taken apart in place */
+    const char *path;
+    struct http_parameter parameters[HTTP_PARAMETERS_MAX];
+    size_t parameter_count;
+};
 
 struct http_exchange {
     struct http_server *server;
@@ -34,7 +39,7 @@ struct connection {
     enum phase phase;
     char address[HTTP_ADDRESS_MAX_BYTES];
     struct door_guest guest; /* on the port, until it has a place */
-    bool placed;
+    bool at_door;            /* on the port, and without a certificate or with one whose places are taken */
     llhttp_t parser;
     bool request_complete, keep_alive, peer_ended;
     bool head;   /* the request is a HEAD: its answer, a refusal too, is the header alone */
@@ -43,7 +48,7 @@ struct connection {
     size_t target_bytes, header_bytes, request_bytes, body_bytes, body_capacity;
     struct http_target target;
     char *body;
-    char *ahead; /* what came after this request; NULL: nothing */
+    uint8_t *ahead; /* what came after this request; NULL: nothing */
     size_t ahead_bytes;
     size_t queue_bytes; /* not yet taken by the peer, when the timer last looked */
     struct http_exchange *exchange;
@@ -73,7 +78,6 @@ struct http_server {
     struct http_listener local, port;
     struct door door; /* of the port */
     bool closing;
-    char *socket_path;
     struct connection *connections;
     unsigned connection_count, exchange_count;
     void (*closed)(void *ctx);
@@ -86,24 +90,30 @@ struct http_server {
 void http_server_maybe_closed(struct http_server *s);
 void http_server_refused(struct http_server *s, const char *address, const char *why);
 
-/* ---- http_server_connection.c ---- */
+/* ---- http_server_accept.c ---- */
 
 /* Takes the connection that `listener` has ready. */
 void http_connection_accept(struct http_listener *listener);
+
+/* ---- http_server_connection.c ---- */
+
+extern const llhttp_settings_t http_parser_settings;
 void http_connection_close(struct connection *c);
 void http_connection_timer(struct connection *c, uint32_t after_ms); /* 0: off */
-/* The peer is who it is: requests may come. */
-void http_connection_begin(struct connection *c);
-/* From the peer. */
-void http_connection_bytes(struct connection *c, const char *bytes, size_t length);
-/* It will send nothing more. */
-void http_connection_ended(struct connection *c);
-/* All that was written is out. */
-void http_connection_drained(struct connection *c);
+/* The channel's events (io/channel.h); `ctx` is the connection. */
+void http_connection_bytes(void *ctx, const uint8_t *bytes, size_t length);
+void http_connection_ended(void *ctx, const struct error *err);
+void http_connection_drained(void *ctx);
 
-/* ---- http_server_transport.c ---- */
+/* ---- http_server_text.c ---- */
 
-/* The accepted channel's credentials and address; its bytes begin to come. False: the connection was closed. */
-bool http_transport_begin(struct connection *c);
+/* False when it is no absolute path, an escape is broken or stands for NUL, or there are too many parameters. */
+bool http_target_parse(struct http_target *target);
+
+/* "Not Found"; "Status" for a code without a name of its own. */
+const char *http_reason(int code);
+
+/* {"status":"invalid","message":"...","fix":null} as docs/openapi.yaml describes; `message` is our own text without quotes. */
+void http_refusal_body(int code, const char *message, char *out, size_t capacity_bytes);
 
 #endif

@@ -1,4 +1,5 @@
-#include "io/http_server_text.h"
+/* The text of HTTP: request targets taken apart, status lines, and the body of the server's own refusals. */
+#include "io/http_server_connection.h"
 
 #include <stdio.h>
 #include <string.h>

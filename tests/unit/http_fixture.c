@@ -26,7 +26,6 @@ unsigned handled, gone;
 char seen[512];
 bool peer_seen;
 uint32_t peer_uid;
-int32_t peer_pid;
 size_t body_seen;
 
 static void on_gone(void *ctx)
@@ -46,7 +45,6 @@ static void handler(void *ctx, struct http_exchange *x, const struct http_reques
     handled++;
     peer_seen = request->peer_known;
     peer_uid = request->peer_uid;
-    peer_pid = request->peer_pid;
     body_seen = request->body_bytes;
     assert_int_equal(request->body[request->body_bytes], '\0');
     (void)snprintf(seen, sizeof seen, "%s %s key=%s body=%.100s", request->method, request->path,

@@ -13,7 +13,6 @@ extern unsigned handled, gone;     /* requests that reached the handler; streams
 extern char seen[512];             /* what the last request was */
 extern bool peer_seen;
 extern uint32_t peer_uid;
-extern int32_t peer_pid;
 extern size_t body_seen;
 
 int setup(void **state);

@@ -27,7 +27,6 @@ static void a_request_reaches_the_handler_with_its_parts_and_its_peer(void **sta
     assert_non_null(strstr(answer, "\r\n\r\n{\"saw\":"));
     assert_true(peer_seen);
     assert_int_equal(peer_uid, getuid());
-    assert_int_equal(peer_pid, getpid());
     end();
 }
 
