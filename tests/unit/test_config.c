@@ -5,6 +5,7 @@
 #include "config/reference.h"
 #include "config/services.h"
 #include "io/pg.h"
+#include "yaml_fixture.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -25,28 +26,13 @@
 
 static struct node_config node;
 
-/* The mistakes of a node's file, one per line, without excerpts: "line:column: text". */
-static char *node_mistakes(const char *text)
-{
-    struct yaml *y = yaml_from_bytes("n.yaml", text, strlen(text));
-    char *said = NULL;
-    size_t length = 0;
-    FILE *out = open_memstream(&said, &length);
-
-    config_read(&node, y);
-    for (size_t i = 0; i < yaml_error_count(y); i++)
-        (void)fprintf(out, "%d:%d: %s\n", yaml_error_at(y, i)->line, yaml_error_at(y, i)->column,
-                      yaml_error_at(y, i)->text);
-    (void)fclose(out);
-    yaml_destroy(y);
-    return said;
-}
-
+/* `mistakes`: one per line, "line:column: text". */
 static void expect_node(const char *text, const char *mistakes)
 {
-    char *said = node_mistakes(text);
-    assert_string_equal(said, mistakes);
-    free(said);
+    struct yaml *y = yaml_from_bytes("n.yaml", text, strlen(text));
+
+    config_read(&node, y);
+    assert_string_equal(mistakes_of(y), mistakes);
 }
 
 static void the_api_has_an_address_of_its_own(void **state)
@@ -302,10 +288,9 @@ static void names_paths_urls_and_secrets_have_a_shape(void **state)
 
 static void the_sample_is_read_without_a_mistake(void **state)
 {
-    char *text = reference_sample(&config_record), *said = node_mistakes(text);
+    char *text = reference_sample(&config_record);
     (void)state;
-    assert_string_equal(said, "");
-    free(said);
+    expect_node(text, "");
     free(text);
 }
 

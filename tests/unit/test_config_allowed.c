@@ -1,10 +1,9 @@
 /* What a host's own file lets the cluster use there. */
 #include "config/config.h"
+#include "yaml_fixture.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -19,19 +18,9 @@ static struct node_config node;
 static void expect(const char *text, const char *mistakes)
 {
     struct yaml *y = yaml_from_bytes("n.yaml", text, strlen(text));
-    char *said = NULL;
-    size_t length = 0;
-    FILE *out = open_memstream(&said, &length);
 
-    assert_non_null(out);
     config_read(&node, y);
-    for (size_t i = 0; i < yaml_error_count(y); i++)
-        (void)fprintf(out, "%d:%d: %s\n", yaml_error_at(y, i)->line, yaml_error_at(y, i)->column,
-                      yaml_error_at(y, i)->text);
-    assert_int_equal(fclose(out), 0);
-    yaml_destroy(y);
-    assert_string_equal(said, mistakes);
-    free(said);
+    assert_string_equal(mistakes_of(y), mistakes);
 }
 
 static void the_programs_of_a_host_have_names_and_absolute_paths(void **state)

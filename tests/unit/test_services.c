@@ -3,6 +3,7 @@
 #include "base/text.h"
 #include "config/reference.h"
 #include "config/services.h"
+#include "yaml_fixture.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -43,31 +44,20 @@ static const char full[] =
 static struct services_config *services;
 static struct services_offline offline;
 
-static char *read_services(struct services_config *into, const char *text, const struct raft_timing *raft)
+static const char *read_services(struct services_config *into, const char *text, const struct raft_timing *raft)
 {
     struct yaml *y = yaml_from_bytes("s.yaml", text, strlen(text));
     struct services_context context = { { services_offline_site, services_offline_name, &offline, action_records() },
                                         raft };
-    char *said = NULL;
-    size_t length = 0;
-    FILE *out = open_memstream(&said, &length);
 
     services_read(into, y, &context);
-    for (size_t i = 0; i < yaml_error_count(y); i++)
-        (void)fprintf(out, "%d:%d: %s\n", yaml_error_at(y, i)->line, yaml_error_at(y, i)->column,
-                      yaml_error_at(y, i)->text);
-    (void)fclose(out);
-    yaml_destroy(y);
-    return said;
+    return mistakes_of(y);
 }
 
 static void expect_services(const char *text, const char *mistakes)
 {
-    char *said;
     memset(&offline, 0, sizeof offline);
-    said = read_services(services, text, NULL);
-    assert_string_equal(said, mistakes);
-    free(said);
+    assert_string_equal(read_services(services, text, NULL), mistakes);
 }
 
 static void a_services_file_becomes_the_cores_configuration(void **state)
@@ -119,14 +109,12 @@ static void a_printed_configuration_reads_back_byte_for_byte(void **state)
     struct services_context context = { { services_offline_site, services_offline_name, &offline, action_records() },
                                         NULL };
     struct services_config *again = calloc(1, sizeof *again);
-    char *text, *said;
+    char *text;
     (void)state;
     expect_services(full, "");
     text = services_print(services, &context);
-    said = read_services(again, text, NULL);
-    assert_string_equal(said, "");
+    assert_string_equal(read_services(again, text, NULL), "");
     assert_memory_equal(again, services, sizeof *again);
-    free(said);
     free(text);
     free(again);
 }
@@ -168,7 +156,7 @@ static void a_difference_names_every_path_that_changed_and_no_other(void **state
 static void a_timing_rule_that_does_not_hold_is_named_with_its_numbers(void **state)
 {
     const struct raft_timing slow = { .heartbeat_ms = 500, .election_ms = 3000 };
-    char *said;
+    const char *said;
     (void)state;
     expect_services("services:\n" SERVICE("app", "    timing: { ttl: 1s }\n") SITE("site-a", "10.0.0.1", "")
                         SITE("site-b", "10.0.0.2", ""),
@@ -178,7 +166,6 @@ static void a_timing_rule_that_does_not_hold_is_named_with_its_numbers(void **st
     memset(&offline, 0, sizeof offline);
     said = read_services(services, full, &slow);
     assert_non_null(strstr(said, "10:20: timing of service 'app': ttl - margin (2800 ms)"));
-    free(said);
 }
 
 static void sites_must_exist_differ_and_hold_the_primary(void **state)
@@ -209,12 +196,11 @@ static void one_server_belongs_to_one_site_of_one_service_and_one_name_too(void 
 /* The keys of an action stand and are refused as all others, at their place. */
 static void each_action_has_keys_of_its_own(void **state)
 {
-    char *said;
+    const char *said;
     (void)state;
     memset(&offline, 0, sizeof offline);
     said = read_services(services, "services:\n" PAIR "      - step: a\n        action: levitate\n", NULL);
     assert_non_null(strstr(said, "14:9: 'levitate' is none of rfc2136, route53"));
-    free(said);
     expect_services("services:\n" PAIR "      - { step: b, action: run, with: { program: start-app, force: 9 } }\n"
                     "      - step: c\n        action: rfc2136\n        with: { zone: a.org, name: x.b.org, servers: [ "
                     "\"10.0.0.1:53\" ], key: tsig }\n",
@@ -363,20 +349,21 @@ static void no_services_is_a_configuration_too(void **state)
 
 static void the_sample_lacks_a_second_site_and_nothing_else(void **state)
 {
-    char *text = reference_sample(&services_record), *said;
+    char *text = reference_sample(&services_record);
+    const char *said;
     (void)state;
     memset(&offline, 0, sizeof offline);
     said = read_services(services, text, NULL);
     assert_non_null(strstr(said, "key 'sites': 1 items; expected 2 to 6"));
     assert_ptr_equal(strchr(said, '\n'), said + strlen(said) - 1);
-    free(said);
     free(text);
 }
 
 /* A step of a drill of `other`, beside the takeover of `app`. */
 static void expect_of_drill(const char *runbook, const char *step, const char *mistake)
 {
-    char text[sizeof full + 600], *said;
+    char text[sizeof full + 600];
+    const char *said;
 
     (void)snprintf(text, sizeof text,
                    "%s    takeover: [ { step: k, action: kubernetes, with: { cluster: c, namespace: shop, apply: a } },"
@@ -386,7 +373,6 @@ static void expect_of_drill(const char *runbook, const char *step, const char *m
     said = read_services(services, text, NULL);
     if (mistake[0] == '\0' || strstr(said, mistake) == NULL)
         assert_string_equal(said, mistake);
-    free(said);
 }
 
 static void a_drill_may_not_name_what_any_service_uses(void **state)
