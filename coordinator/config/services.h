@@ -8,9 +8,6 @@
 #include "core/policy.h"
 #include "io/yaml.h"
 
-#define SERVICES_PATH_MAX_BYTES 160
-#define SERVICES_VALUE_MAX_BYTES 2048 /* a DNS name, every byte escaped */
-
 struct services_config {
     uint8_t count;
     struct service_config services[SERVICES_MAX];

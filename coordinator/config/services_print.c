@@ -10,12 +10,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define PATH_MAX_BYTES 160
+#define VALUE_MAX_BYTES (6 * NOTIFY_TEXT_MAX_BYTES + 3) /* the longest text, with every byte escaped */
+
 struct printer {
     FILE *out;
     const struct site_names *sites;
-    bool flat;                          /* "path\0value\0" for each value, instead of YAML */
-    int indent;                         /* for YAML */
-    char path[SERVICES_PATH_MAX_BYTES]; /* for the flat list: "services/app/" */
+    bool flat;                 /* "path\0value\0" for each value, instead of YAML */
+    int indent;                /* for YAML */
+    char path[PATH_MAX_BYTES]; /* for the flat list: "services/app/" */
 };
 
 /* Begins the mapping or list `key`, or the list item whose first member `key` is `item`. Returns the printer for its contents. */
@@ -43,7 +46,7 @@ static void print_value(const struct printer *p, const char *key, const char *te
 /* Empty text is not written: it is what reading gives for an absent key. */
 static void print_text(const struct printer *p, const char *key, const char *text)
 {
-    char quoted[SERVICES_VALUE_MAX_BYTES];
+    char quoted[VALUE_MAX_BYTES];
 
     if (text[0] == '\0')
         return;
@@ -54,7 +57,7 @@ static void print_text(const struct printer *p, const char *key, const char *tex
 /* [ "one", "two" ] */
 static void print_texts(const struct printer *p, const struct field *f, const char *item, unsigned count)
 {
-    char list[SERVICES_VALUE_MAX_BYTES];
+    char list[VALUE_MAX_BYTES];
     size_t used = 0;
 
     for (unsigned i = 0; i < count; i++) {

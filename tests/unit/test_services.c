@@ -193,6 +193,21 @@ static void one_server_belongs_to_one_site_of_one_service_and_one_name_too(void 
 
 #define PAIR SERVICE("app", "") SITE("site-a", "10.0.0.1", "") SITE("site-b", "10.0.0.2", "") "    takeover:\n"
 
+static void the_longest_text_is_printed(void **state)
+{
+    struct services_context context = { { services_offline_site, services_offline_name, &offline, NULL }, NULL };
+    char file[2000], *printed;
+
+    (void)state;
+    text_set(file, sizeof file,
+             "services:\n" PAIR "      - { step: a, action: http }\n    notify: [ { to: chat, text: x%0*d } ]\n",
+             NOTIFY_TEXT_MAX_BYTES - 2, 7);
+    expect_services(file, "");
+    printed = services_print(services, &context);
+    assert_non_null(strstr(printed, services->services[0].notify[0].text));
+    free(printed);
+}
+
 /* The keys of an action stand and are refused as all others, at their place. */
 static void each_action_has_keys_of_its_own(void **state)
 {
@@ -412,6 +427,7 @@ int main(void)
         cmocka_unit_test(a_timing_rule_that_does_not_hold_is_named_with_its_numbers),
         cmocka_unit_test(sites_must_exist_differ_and_hold_the_primary),
         cmocka_unit_test(one_server_belongs_to_one_site_of_one_service_and_one_name_too),
+        cmocka_unit_test(the_longest_text_is_printed),
         cmocka_unit_test(each_action_has_keys_of_its_own),
         cmocka_unit_test(a_step_waits_for_others_above_it),
         cmocka_unit_test(receivers_are_checked_before_the_outage),
