@@ -292,8 +292,8 @@ static void check_start(const struct node_config *c, const struct config_local *
                    local->start, local->start);
     if (local->guard_socket[0] == '\0')
         yaml_error(y, local->start,
-                   "only a server with lease_guard is started: what starts without it takes writes without a lease; "
-                   "name guard_socket");
+                   "coordd starts only a server with lease_guard, because any other would take writes "
+                   "without a lease: add guard_socket");
 }
 
 /* An `action` of the file's would replace "status" in each check; with `missing_as_off` a wrong name would read as off. */
@@ -390,8 +390,8 @@ static void check_allowed(const struct node_config *c, struct yaml *y)
         for (unsigned k = 0; k < program->option_count; k++)
             if (option_is_forbidden(program->options[k]))
                 yaml_error(y, program->run,
-                           "key 'options': each is one line; coordd gives the `action`, a password comes from "
-                           "`password_script`, and a machine that is missing is not off");
+                           "key 'options': write each option on one line, and leave out `action` (coordd sets it), "
+                           "passwords (use `password_script`) and `missing_as_off` (a missing machine is not off)");
     }
     check_names(y, "programs", "program", a->programs, sizeof a->programs[0], a->program_count);
     for (uint32_t i = 0; i < a->secret_count; i++)

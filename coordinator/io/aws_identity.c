@@ -408,7 +408,7 @@ static void proceed(struct identity *i, const char *body, size_t length_bytes)
         if (read_document(i, body, length_bytes))
             take_roles(i);
         else
-            fail_with(i, STATUS_INVALID, "what it says holds no AccessKeyId and SecretAccessKey");
+            fail_with(i, STATUS_INVALID, "its answer holds no AccessKeyId and SecretAccessKey");
         break;
     case ASKS_STS:
         if (read_sts(i, body, length_bytes, why, sizeof why))

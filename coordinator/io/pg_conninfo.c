@@ -241,8 +241,8 @@ static enum status follow(const PQconninfoOption *parsed, const char *conninfo, 
 
     if (may == NULL || value_of(parsed, "user") == NULL || value_of(parsed, "password") != NULL)
         return error_set(err, STATUS_INVALID,
-                         "it has `host`, the servers that this one may follow, and `user`, and no password, which "
-                         "others would read: passfile=FILE says where one is");
+                         "the connection string needs `host` (the servers that this one may follow) and `user`. "
+                         "It must not hold a password, which others could read: use passfile=FILE");
     if (host == NULL)
         return STATUS_OK;
     if (!list_has(may, host))

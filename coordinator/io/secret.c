@@ -57,7 +57,7 @@ enum status secret_read(const char *reference, char *out, size_t capacity_bytes,
         return status;
     }
     if (strncmp(reference, "env:", 4) != 0)
-        return error_set(err, STATUS_INVALID, "a secret that is a text is given as file:/absolute/path or env:NAME");
+        return error_set(err, STATUS_INVALID, "expected a reference to a secret: file:/absolute/path or env:NAME");
     text = getenv(reference + 4);
     if (text == NULL)
         return error_set(err, STATUS_NOT_FOUND, "secret %s: not in coordd's environment", reference);

@@ -167,10 +167,10 @@ static enum status load_key(struct tls_context *c, struct error *err)
     EVP_PKEY *key = PEM_read_bio_PrivateKey(bio, NULL, no_passphrase, &encrypted);
     BIO_free(bio);
     if (encrypted)
-        error_set(err, STATUS_INVALID,
-                  "key %s: it is encrypted, and nobody is there to be asked: store it without a "
-                  "passphrase, mode 600",
-                  path);
+        error_set(
+            err, STATUS_INVALID,
+            "key %s: it is encrypted, and coord cannot ask for a passphrase: store it without a passphrase, mode 600",
+            path);
     else if (key == NULL)
         error_set(err, STATUS_INVALID, "key %s: no private key in PEM: %s", path, tls_openssl_reason());
     else if (SSL_CTX_use_PrivateKey(c->ssl, key) != 1 || SSL_CTX_check_private_key(c->ssl) != 1)

@@ -42,7 +42,7 @@ enum tls_expiry tls_expiry_say(const struct tls_validity *v, int64_t now_s, char
     if (now_s < v->certificate_begin_s) {
         utc(v->certificate_begin_s, when);
         text_set(summary, TLS_EXPIRY_TEXT_MAX_BYTES,
-                 "this node's certificate is not valid before %s: no other node takes it", when);
+                 "this node's certificate is not valid before %s: the other nodes refuse it", when);
         text_set(way_out, TLS_EXPIRY_TEXT_MAX_BYTES, "set this host's clock (timedatectl), or wait");
         return TLS_EXPIRY_NOW;
     }

@@ -98,7 +98,7 @@ static enum status verify(CMS_ContentInfo *cms, const char *authority, struct tl
         signers = CMS_get0_signers(cms);
     if (err->status == STATUS_OK &&
         (!tls_identity_of(sk_X509_value(signers, 0), &out->signer) || out->signer.kind != TLS_NODE))
-        error_set(err, STATUS_REFUSED, "it was not signed by a node: only a node's word counts");
+        error_set(err, STATUS_REFUSED, "it was not signed by a node: only a node's signature counts");
     if (err->status == STATUS_OK)
         out->text = text_of(text);
     sk_X509_free(signers);

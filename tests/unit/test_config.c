@@ -144,14 +144,13 @@ static void each_local_service_has_a_server_and_a_guard_of_its_own(void **state)
 static void only_a_server_with_a_guard_is_started(void **state)
 {
     (void)state;
-    expect_node(
-        NODE_HEAD NODE_LOOPBACK NODE_CLUSTER
-        "local:\n"
-        "  - { service: app, data_dir: /pg, bin_dir: /pg/bin, conninfo: host=/run user=coord, start: go }\n",
-        "11:93: there is no program 'go' under programs: add - { name: go, run: [ \"/usr/bin/pg_ctlcluster\", "
-        "\"15\", \"main\", \"start\" ] }\n"
-        "11:93: only a server with lease_guard is started: what starts without it takes writes without a lease; "
-        "name guard_socket\n");
+    expect_node(NODE_HEAD NODE_LOOPBACK NODE_CLUSTER
+                "local:\n"
+                "  - { service: app, data_dir: /pg, bin_dir: /pg/bin, conninfo: host=/run user=coord, start: go }\n",
+                "11:93: there is no program 'go' under programs: add - { name: go, run: [ \"/usr/bin/pg_ctlcluster\", "
+                "\"15\", \"main\", \"start\" ] }\n"
+                "11:93: coordd starts only a server with lease_guard, because any other would take writes "
+                "without a lease: add guard_socket\n");
 }
 
 static void a_witness_has_no_database(void **state)

@@ -45,11 +45,11 @@ static void the_programs_of_a_host_have_names_and_absolute_paths(void **state)
     expect(HEAD "programs:\n  - { name: a, run: [ /bin/fence, -v ], options: [ ip=x ] }\n",
            "8:16: key 'run': a fence agent that has arguments ignores `options`; move them there\n");
     expect(HEAD "programs:\n  - { name: a, run: [ /bin/fence ], options: [ action=reboot ] }\n",
-           "8:16: key 'options': each is one line; coordd gives the `action`, a password comes from "
-           "`password_script`, and a machine that is missing is not off\n");
+           "8:16: key 'options': write each option on one line, and leave out `action` (coordd sets it), "
+           "passwords (use `password_script`) and `missing_as_off` (a missing machine is not off)\n");
     expect(HEAD "programs:\n  - { name: a, run: [ /bin/fence ], options: [ missing_as_off=1 ] }\n",
-           "8:16: key 'options': each is one line; coordd gives the `action`, a password comes from "
-           "`password_script`, and a machine that is missing is not off\n");
+           "8:16: key 'options': write each option on one line, and leave out `action` (coordd sets it), "
+           "passwords (use `password_script`) and `missing_as_off` (a missing machine is not off)\n");
 }
 
 static void the_secrets_of_a_host_say_where_they_may_go(void **state)
