@@ -37,7 +37,7 @@ static const char *known_name(void *ctx, site_id site)
 
 static void say_lack(void *y, const struct service_config *service, const struct allowed_lack *lack)
 {
-    yaml_error(y, "", "service %s: %s; %s", service->name, lack->what, lack->fix);
+    yaml_error(y, NULL, "service %s: %s; %s", service->name, lack->what, lack->fix);
 }
 
 /* What the services file asks of this host, and the host's file does not list. */
@@ -83,7 +83,7 @@ static struct yaml *check_file(const char *path, struct known_cluster *cluster, 
         }
         free(config);
     } else if (yaml_error_count(y) == 0) {
-        yaml_error(y, "",
+        yaml_error(y, NULL,
                    "neither a node's file (it has the key 'node') nor a services file (it has the key 'services')");
     }
     return y;

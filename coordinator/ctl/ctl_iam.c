@@ -166,7 +166,7 @@ int ctl_iam_policy(const struct ctl *ctl)
                 is_route53(service_config_step(&services->services[i], k)))
                 take_rights(&rights, service_config_step(&services->services[i], k));
     if (yaml_error_count(y) == 0 && rights.count == 0)
-        yaml_error(y, "", "no takeover has a step with action: route53 (docs/route53.md)");
+        yaml_error(y, NULL, "no takeover has a step with action: route53 (docs/route53.md)");
     if (yaml_error_count(y) == 0) {
         print_policy(ctl, rights.items, rights.count);
         code = CTL_OK;
