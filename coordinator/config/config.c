@@ -383,13 +383,13 @@ static void check_allowed(const struct node_config *c, struct yaml *y)
         const struct allowed_program *program = &a->programs[i];
 
         if (program->run[0][0] != '/')
-            yaml_error(y, program->run, "key 'run': the program is an absolute path, got '%.60s'", program->run[0]);
+            yaml_error(y, program->run[0], "key 'run': the program is an absolute path, got '%.60s'", program->run[0]);
         if (program->option_count > 0 && program->word_count > 1)
-            yaml_error(y, program->run,
+            yaml_error(y, program->run[1],
                        "key 'run': a fence agent that has arguments ignores `options`; move them there");
         for (unsigned k = 0; k < program->option_count; k++)
             if (option_is_forbidden(program->options[k]))
-                yaml_error(y, program->run,
+                yaml_error(y, program->options[k],
                            "key 'options': write each option on one line, and leave out `action` (coordd sets it), "
                            "passwords (use `password_script`) and `missing_as_off` (a missing machine is not off)");
     }

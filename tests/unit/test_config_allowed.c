@@ -40,15 +40,15 @@ static void the_programs_of_a_host_have_names_and_absolute_paths(void **state)
            "8:47: key 'environment': expected NAME=value, got '1A=x'\n"
            "9:16: key 'run': 0 items; expected 1 to 16\n");
     expect(HEAD "programs:\n  - { name: a, run: [ start ] }\n  - { name: a, run: [ /bin/start ] }\n",
-           "8:16: key 'run': the program is an absolute path, got 'start'\n"
+           "8:23: key 'run': the program is an absolute path, got 'start'\n"
            "9:13: program 'a' stands twice under programs\n");
     expect(HEAD "programs:\n  - { name: a, run: [ /bin/fence, -v ], options: [ ip=x ] }\n",
-           "8:16: key 'run': a fence agent that has arguments ignores `options`; move them there\n");
+           "8:35: key 'run': a fence agent that has arguments ignores `options`; move them there\n");
     expect(HEAD "programs:\n  - { name: a, run: [ /bin/fence ], options: [ action=reboot ] }\n",
-           "8:16: key 'options': write each option on one line, and leave out `action` (coordd sets it), "
+           "8:48: key 'options': write each option on one line, and leave out `action` (coordd sets it), "
            "passwords (use `password_script`) and `missing_as_off` (a missing machine is not off)\n");
     expect(HEAD "programs:\n  - { name: a, run: [ /bin/fence ], options: [ missing_as_off=1 ] }\n",
-           "8:16: key 'options': write each option on one line, and leave out `action` (coordd sets it), "
+           "8:48: key 'options': write each option on one line, and leave out `action` (coordd sets it), "
            "passwords (use `password_script`) and `missing_as_off` (a missing machine is not off)\n");
 }
 
