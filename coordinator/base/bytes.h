@@ -1,6 +1,6 @@
-/* A bounded cursor over bytes: how every encoding of ours is written and read. Integers are little-endian.
- * Errors stick: after the first overrun or bad value every further call does nothing, reads give zero, and the end is one check
- * (writer_ok, reader_ok or reader_done). No allocation; the buffer is borrowed. */
+/* A bounded cursor over bytes, used to write and read all of coord's encodings. Integers are little-endian.
+ * After the first overrun or bad value, further calls do nothing and reads give zero, so one check at the end is enough (writer_ok, reader_ok or
+ * reader_done). No allocation; the buffer is borrowed. */
 #ifndef COORD_BASE_BYTES_H
 #define COORD_BASE_BYTES_H
 

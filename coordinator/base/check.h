@@ -1,6 +1,6 @@
-/* ASSERT(condition): what only our own bug can break. Stays on in release: a coordinator that goes on with a broken
- * invariant can lose data, one that stops is replaced by its peers. Bytes from network, disk and log are the world: return a
- * status for those. (Not named assert.h: the system's header must stay reachable.) */
+/* ASSERT(condition) is for conditions that only a bug of ours can break. It stays on in release: a coordinator that goes on with a broken invariant
+ * can lose data, while its peers take over from a stopped one. Bad bytes from the network, the disk or the log are no bug of ours: return a status
+ * for those. (This file is not named assert.h, so that the system's header stays reachable.) */
 #ifndef COORD_BASE_CHECK_H
 #define COORD_BASE_CHECK_H
 

@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-/* Reflected polynomial 0x82F63B78, four bytes at a time: by_place[k][n] is what the half byte n at place k of four bytes makes of the checksum,
- * so the eight look-ups do not wait for each other. A snapshot has some hundred KiB. */
+/* Reflected polynomial 0x82F63B78, four bytes at a time. by_place[k][n] is what half byte n at position k of the four adds to the checksum, so the
+ * eight look-ups do not depend on each other. Speed matters: a snapshot has some hundred KiB. */
 static const uint32_t by_place[8][16] = {
     { 0x00000000, 0xdd45aab8, 0xbf672381, 0x62228939, 0x7b2231f3, 0xa6679b4b, 0xc4451272, 0x1900b8ca, 0xf64463e6,
       0x2b01c95e, 0x49234067, 0x9466eadf, 0x8d665215, 0x5023f8ad, 0x32017194, 0xef44db2c },
@@ -23,7 +23,7 @@ static const uint32_t by_place[8][16] = {
       0x92a8fc17, 0xa24bb5a6, 0xb21572c9, 0xc38d26c4, 0xd3d3e1ab, 0xe330a81a, 0xf36e6f75 },
 };
 
-/* One half byte: as the last place of four bytes. */
+/* Adds one half byte, with the table of the last position. */
 static uint32_t half(uint32_t crc)
 {
     return (crc >> 4) ^ by_place[7][crc & 15u];

@@ -273,7 +273,7 @@ static const struct field *value_wrong(const struct field *field, const void *at
     case FIELD_WITH:
         break;
     }
-    return NULL; /* whoever reads bytes takes no others */
+    return NULL; /* the decoder accepts only valid values of these types */
 }
 
 const struct field *record_wrong(const struct record *record, const void *at)
@@ -338,7 +338,7 @@ static size_t write_value(const struct field *field, const char *at, uint8_t cou
     return used + (size_t)snprintf(out + used, capacity_bytes - used, "%s", text);
 }
 
-/* What reading gives for an absent key. */
+/* True for the value that an absent key reads as. */
 static bool is_empty(const struct field *field, const char *at, uint8_t count)
 {
     if (field->type == FIELD_TEXT)

@@ -1,6 +1,6 @@
-/* What a struct holds: one row for each member, and one table for each struct. Readers of files and requests, the printer, the difference of two,
- * the bytes in the log and the reference pages are walks over the same rows: whoever adds a member adds its row, and no walk can forget it.
- * Decides how a value is written and what it must look like; knows no file format and no place in a file. */
+/* Describes a struct as a table with one row for each member. Reading files and requests, printing, comparing, the encoding in the log and the
+ * reference pages all walk the same rows, so a new member needs only its row.
+ * Decides how a value is written and which values are valid. Knows nothing of file formats or positions in a file. */
 #ifndef COORD_BASE_FIELD_H
 #define COORD_BASE_FIELD_H
 
@@ -39,23 +39,23 @@ struct field {
     /* Where the member is. */
     size_t offset, size;     /* size: of one value */
     size_t count_max, count; /* lists: how many fit, and the offset of the uint8_t that holds their number */
-    uint8_t since;           /* the cluster version that brought it (core/version.h): older bytes do not hold it */
+    uint8_t since;           /* the cluster version that added the key (core/version.h) */
 
-    /* What it may hold. */
+    /* Which values are valid. */
     int64_t min, max;          /* numbers: both included; both 0: any that fits, none below zero. Lists: at least min */
     uint32_t scale;            /* FIELD_INT: what is stored for each one that is written; 0: one */
     const char *const *words;  /* FIELD_ENUM; ends with NULL */
     const struct shape *shape; /* texts; NULL: any */
     const struct record *record;
-    bool known_above; /* the record is another row's, too, and stands there in the reference */
+    bool known_above; /* another row has the same record, and the reference lists it there */
 
-    /* What it holds when the key is absent. */
+    /* The value when the key is absent. */
     const char *fallback;          /* as it would be written; NULL: what was there before */
-    void (*prepare)(void *around); /* called before the key is read: for what depends on the rows above */
+    void (*prepare)(void *around); /* called before the key is read, for defaults from earlier rows */
 
     /* For people. */
     const char *unit;    /* of FIELD_INT: "seconds" */
-    const char *hint;    /* what to write instead; said after a value that is not what was expected */
+    const char *hint;    /* what to write instead; appended to a refusal */
     const char *example; /* for the sample, where there is no fallback; of a record: not NULL writes it out */
     const char *help;    /* one sentence for the reference, in full */
 };
@@ -66,15 +66,15 @@ struct record {
     size_t field_count;
     /* Rules between members, where there are some: OK, or INVALID with the reason. */
     enum status (*sound)(const void *at, struct error *err);
-    bool needs_address; /* an action's: every site must have an `address` */
-    bool needs_person;  /* an action's: its step has `approve: true` */
+    bool needs_address; /* for an action: every site must have an `address` */
+    bool needs_person;  /* for an action: its step must have `approve: true` */
     const char *target; /* an action's: the key that says what it acts on, which a drill must not share; NULL: none */
     /* An action's: may a step with that `target` (NULL: left out) stand in drill-isolated, or in its teardown? The reason follows "step 'NAME' ". */
     enum status (*sound_in_drill)(const char *target, const char *service, bool teardown, struct error *err);
 };
 
-/* Sites stand in files by their names and in structs by their numbers. Whoever walks a record that holds some knows both, and what a FIELD_WITH may
- * hold. */
+/* Files name sites, and structs hold their numbers. A walk over a record with sites needs this mapping, and the records that a FIELD_WITH may choose
+ * from. */
 struct site_names {
     site_id (*number)(void *ctx, const char *name); /* SITE_NONE: there is no such site */
     const char *(*name)(void *ctx, site_id site);
@@ -117,14 +117,14 @@ void field_print(const struct field *field, int64_t value, char out[FIELD_VALUE_
 void field_store(const struct field *field, void *at, int64_t value);
 int64_t field_load(const struct field *field, const void *at);
 
-/* Stores what a reader found when it is what the row asks for; else STATUS_INVALID with the key, what was expected and what to write instead.
- * `written` is the number as it stood there. */
+/* Each stores the value if the row allows it. Otherwise STATUS_INVALID, with the key, what was expected and what to write instead. `written` is the
+ * number as the input had it. */
 enum status field_put_text(const struct field *field, const char *text, void *at, struct error *err);
 enum status field_put_number(const struct field *field, int64_t value, const char *written, void *at,
                              struct error *err);
-/* Any of these and words, as it would be written in a file: "5m", "true", "auto". */
+/* The same for any single value, given as a file would write it: "5m", "true", "auto". */
 enum status field_put_written(const struct field *field, const char *text, void *at, struct error *err);
-/* Member by member: what stands behind the end of a text, or between members, is no difference. */
+/* Compares member by member, ignoring padding and the bytes after the end of a text. */
 bool record_equal(const struct record *record, const void *a, const void *b);
 /* A record of single values and lists of text as one line of JSON, every number written out. `out` must have room for six times its texts. */
 void record_write(const struct record *record, const void *at, char *out, size_t capacity_bytes);
@@ -132,7 +132,8 @@ void record_write(const struct record *record, const void *at, char *out, size_t
 enum status field_refuse(const struct field *field, const char *expected, const char *got, struct error *err);
 
 const struct field *record_field(const struct record *record, const char *key); /* NULL: it has no such key */
-/* For a struct that came as bytes: the first row whose value none of these two would have stored. Absent is 0 or "". NULL: all is well. */
+/* Checks a struct that was decoded from bytes. Returns the first row whose value field_put_text or field_put_number would have refused, or NULL when
+ * all are valid. 0 and "" count as absent. */
 const struct field *record_wrong(const struct record *record, const void *at);
 
 /* "a duration (300ms, 2s, 5m, 1h)", "one of metro, region, cautious": what was expected, for messages and reference. */

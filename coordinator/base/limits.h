@@ -1,16 +1,15 @@
-/* Every named maximum that more than one room relies on. A queue, loop, retry or buffer without a name here or at the top of its
- * own file has no bound, and that is a defect. */
+/* The maximums that more than one folder relies on. Every queue, loop, retry and buffer needs a named bound, here or at the top of its own file. */
 #ifndef COORD_BASE_LIMITS_H
 #define COORD_BASE_LIMITS_H
 
 #define NODES_MAX 9      /* voters and members without vote of one cluster */
 #define SITES_MAX 6      /* failure domains of one cluster */
-#define RESOLVERS_MAX 4  /* others' DNS resolvers that are asked for people's information */
+#define RESOLVERS_MAX 4  /* outside DNS resolvers, asked only to inform people */
 #define SERVICES_MAX 250 /* services of one cluster; a service_id is one byte */
-#define NAME_MAX_BYTES                                                                                                 \
-    32 /* a site's, node's or service's name with its NUL: a DNS label fits most, and a status line stays readable */
-#define ADDRESS_MAX_BYTES                                                                                              \
-    64 /* "host:port" with its NUL; libraft's configuration of all nodes must fit one 4 KiB disk block */
+/* A site's, node's or service's name with its NUL: a DNS label fits most, and a status line stays readable. */
+#define NAME_MAX_BYTES 32
+/* "host:port" with its NUL; libraft's configuration of all nodes must fit one 4 KiB disk block. */
+#define ADDRESS_MAX_BYTES 64
 
 #define ENTRY_MAX_BYTES (64 * 1024)              /* one Raft entry; libraft has no limit of its own */
 #define FRAME_MAX_BYTES (ENTRY_MAX_BYTES + 1024) /* one message between two nodes */

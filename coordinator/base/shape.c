@@ -159,7 +159,7 @@ const struct shape shape_secret = { shape_is_secret,
                                     "a reference to a secret (file:/path, env:NAME or aws:), never the secret itself" };
 const struct shape shape_variable = { is_variable, "NAME=value" };
 
-/* One line of a mail's head: nothing in it begins another one. */
+/* For a mail header: the text cannot begin another header line. */
 static bool is_line(const char *text)
 {
     for (; *text != '\0'; text++)

@@ -5,11 +5,11 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* a-z 0-9 and '-', beginning and ending with a letter or digit, at most 31: it stands in DNS, paths and status lines. */
+/* a-z 0-9 and '-', beginning and ending with a letter or digit, at most 31 characters: names appear in DNS, paths and status lines. */
 bool shape_is_name(const char *text);
 bool shape_is_path(const char *text); /* absolute, no ".." */
-bool shape_is_address(
-    const char *text); /* numeric "127.0.0.1:7400" or "[::1]:7400", as it is printed back: no leading zeros */
+/* A numeric "127.0.0.1:7400" or "[::1]:7400", as it is printed back: no leading zeros. */
+bool shape_is_address(const char *text);
 bool shape_is_node_address(const char *text); /* such an address, or "name:port" with a DNS name */
 bool shape_is_loopback(const char *text);     /* such an address, in 127.0.0.0/8 or ::1 */
 bool shape_is_ip(const char *text);           /* numeric, without port */
@@ -18,12 +18,12 @@ bool shape_is_domain(const char *text);       /* a DNS name, final dot allowed *
 bool shape_is_url(const char *text);          /* http:// or https:// with a host */
 bool shape_is_secret(const char *text);       /* file:/absolute/path, env:NAME, aws: or aws:PROFILE */
 
-/* The same for the rows of a table (base/field.h), with what a message says was expected. */
+/* A shape for a row of a table (base/field.h), with the words for "expected ..." in a message. */
 struct shape {
     bool (*holds)(const char *text); /* NULL: any text */
     const char *expected;
 };
-/* shape_program and shape_key are names, too: of what the hosts' own files list. */
+/* shape_program and shape_key are names, too: they refer to entries of the hosts' own files. */
 extern const struct shape shape_line, shape_mail_address;
 extern const struct shape shape_name, shape_program, shape_key, shape_path, shape_address, shape_node_address, shape_ip,
     shape_host, shape_domain, shape_url, shape_secret, shape_variable;

@@ -20,7 +20,8 @@ void text_add(char *out, size_t capacity_bytes, const char *format, ...) __attri
 const char *text_span(char out[TEXT_SPAN_MAX_BYTES], int64_t ms);
 /* Puts `text` at out[used] in double quotes, as YAML and JSON both read it. There must be room for six times its length. Returns the new length. */
 size_t text_quote(char *out, size_t used, size_t capacity_bytes, const char *text);
-/* `text` with each {name} replaced by the value in the same place. `names` ends with NULL; `values` NULL: all are empty. INVALID: it holds another name. */
+/* Copies `text`, replacing each {name} with the value at the same index. `names` ends with NULL; with `values` NULL all values are empty. INVALID:
+ * the text holds an unknown name. */
 enum status text_fill(const char *text, const char *const *names, const char *const *values, char *out,
                       size_t capacity_bytes, struct error *err);
 bool text_equal(const char *a, const char *b);
@@ -28,10 +29,10 @@ bool text_equal(const char *a, const char *b);
 bool text_has_word(const char *list, const char *word);
 /* The length of the well-formed UTF-8 character at `text`; 0 when there is none. */
 size_t text_character_bytes(const char *text, size_t left_bytes);
-/* What may steer a terminal becomes blanks: control characters, of one byte and in UTF-8, and those that turn the writing direction round; what is no
- * UTF-8 becomes '?'. With `keep_lines` line ends and tabs stay. `length_bytes` does not change. */
+/* Replaces with blanks whatever could control a terminal: control characters (ASCII and UTF-8) and marks that change the writing direction. Bytes
+ * that are not UTF-8 become '?'. With `keep_lines`, line ends and tabs stay. The length does not change. */
 void text_clean(char *text, size_t length_bytes, bool keep_lines);
-/* The one of `candidates` (ends with NULL) that `text` was probably meant to be, or NULL. */
+/* The candidate that `text` is probably a typing mistake for, or NULL. `candidates` ends with NULL. */
 const char *text_nearest(const char *text, const char *const *candidates);
 
 #endif
