@@ -36,7 +36,7 @@ static const struct field member_fields[] = {
 };
 static const struct record member_record = RECORD("cluster", member_fields);
 
-/* It becomes part of a connection string and of postgresql.conf. */
+/* The path becomes part of a connection string and of postgresql.conf. */
 static bool is_drill_dir(const char *text)
 {
     return text[0] == '/' && text[strlen(text) - 1] != '/' && strpbrk(text, " \t\n'\"\\,*?[") == NULL;
@@ -222,7 +222,7 @@ const struct config_member *config_own(const struct node_config *config)
     return NULL;
 }
 
-/* `listen` is where the own address of the cluster list leads: the same when that is numeric; of a name only the port can be compared. */
+/* The node's address in the cluster list must lead to `listen`. A numeric address must be equal; with a DNS name only the ports can be compared. */
 static void check_listen(const struct node_config *c, const struct config_member *own, struct yaml *y)
 {
     if (shape_is_address(own->address) && strcmp(own->address, c->listen) != 0)
@@ -239,7 +239,7 @@ static void check_checks(const struct node_config *c, struct yaml *y)
                    strcmp(c->checks, c->listen) == 0 ? "listen" : "api");
 }
 
-/* HTTP in the open never leaves this machine, but for `checks`. */
+/* Plain HTTP never leaves this machine, except at `checks`. */
 static void check_api(const struct node_config *c, struct yaml *y)
 {
     if (c->api[0] == '\0')
@@ -296,7 +296,7 @@ static void check_start(const struct node_config *c, const struct config_local *
                    "without a lease: add guard_socket");
 }
 
-/* An `action` of the file's would replace "status" in each check; with `missing_as_off` a wrong name would read as off. */
+/* An `action` option would replace "status" in each check. With `missing_as_off`, a wrong machine name would read as off. */
 static bool option_is_forbidden(const char *option)
 {
     return strncmp(option, "action=", 7) == 0 || strncmp(option, "password=", 9) == 0 ||

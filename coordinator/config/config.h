@@ -1,6 +1,6 @@
-/* The node's own file: only what differs from node to node. One table (config_record) holds every key with its unit, range, default and
- * help; the sample and the reference in docs/ and in the man page are printed from it. What holds for all nodes is replicated
- * state and comes from config/services. */
+/* The node's own file, which holds only what differs from node to node. One table (config_record) has every key with its unit, range, default and
+ * help; the sample, the reference in docs/ and the man page are printed from that table. Settings for all nodes are replicated state and come from
+ * config/services. */
 #ifndef COORD_CONFIG_H
 #define COORD_CONFIG_H
 
@@ -43,7 +43,7 @@ struct config_local {
     char drill_user[NAME_MAX_BYTES * 2];
 };
 
-/* What this node shows to the others, and whom it believes. */
+/* This node's certificate, and the authorities that it trusts. */
 struct config_tls {
     char certificate[CONFIG_PATH_MAX_BYTES];
     char key[CONFIG_PATH_MAX_BYTES];
@@ -81,7 +81,7 @@ extern const struct record config_record;
 /* This node's entry of `cluster`; NULL when it is not there (config_load refuses that). */
 const struct config_member *config_own(const struct node_config *config);
 
-/* STATUS_OK and a complete `out`, or STATUS_INVALID. `report`, when not NULL, is given the whole text of mistakes ("" when none): free() it. */
+/* STATUS_OK and a complete `out`, or STATUS_INVALID. If `report` is not NULL, it gets the text of all mistakes ("" when there are none): free() it. */
 enum status config_load(struct node_config *out, const char *path, char **report, struct error *err);
 
 /* The same, of a parsed file; the mistakes stay in `y`. */

@@ -1,4 +1,4 @@
-/* The walk over the rows fills the core's own structs; what its values must be to each other is checked here, service by service. */
+/* yaml_walk fills the core's own structs. This file checks the rules between values, service by service. */
 #include "config/services.h"
 
 #include "base/text.h"
@@ -52,7 +52,7 @@ static bool stands_above(const struct takeover_step *steps, uint8_t count, const
     return false;
 }
 
-/* The takeover does, and an isolated drill under a name of its own. */
+/* Only the takeover may point DNS at a site, and an isolated drill, which uses a name of its own. */
 static bool may_point_dns(const struct service_config *c, const struct takeover_step *step)
 {
     const struct runbook *drill = service_config_runbook(c, drill_part_word(PART_ISOLATED));
@@ -61,7 +61,8 @@ static bool may_point_dns(const struct service_config *c, const struct takeover_
            (drill != NULL && step >= drill->steps && step < drill->steps + TAKEOVER_MAX);
 }
 
-/* What an action needs beside its own keys: one that points DNS at a site, an address of each, and that the service is there. */
+/* Checks what an action needs beside its own keys. An action that points DNS at a site needs an address for each site, and may run only once the
+ * service is there. */
 static void check_needs(const struct reading *r, const struct service_config *c, const struct takeover_step *step)
 {
     const struct record *with = services_action(r->context, step);
@@ -84,7 +85,7 @@ static void check_needs(const struct reading *r, const struct service_config *c,
                        names->name(names->ctx, c->sites[i].site), step->name);
 }
 
-/* A share needs them all. */
+/* A site's share of the requests can be computed only if every site has `requests`. */
 static void check_requests(const struct reading *r, const struct service_config *c)
 {
     const struct site_names *names = &r->context->sites;
@@ -118,7 +119,7 @@ static void check_early(const struct reading *r, const struct service_config *c,
                            steps[i].name);
 }
 
-/* coord begins these steps again by itself, in a new operation that knows nothing of the last. */
+/* coord repeats these steps by itself, in a new operation that knows nothing of the previous one, so `once` cannot be kept. */
 static void check_once(const struct reading *r, const struct service_config *c, const struct takeover_step *steps,
                        uint8_t at)
 {
@@ -132,7 +133,7 @@ static void check_once(const struct reading *r, const struct service_config *c, 
                    steps[at].name);
 }
 
-/* Each step has a name of its own, and waits for none that stands below it: so nothing can wait for itself. */
+/* Step names are unique, and a step waits only for steps above it, so there can be no cycle. */
 static void check_steps(const struct reading *r, const struct service_config *c, const struct takeover_step *steps,
                         uint8_t count)
 {

@@ -1,6 +1,6 @@
-/* The replicated services file: YAML -> the core's configuration, and back. Decides what may be written and whether it is complete; whether
- * its numbers fit each other is core/policy's rule, reported here at the place where they stand. Site names become the numbers of the
- * replicated state, so reading needs to know them. */
+/* Reads the services file into the core's configuration, and prints it again. Decides what may be written and whether the file is complete.
+ * core/policy decides whether the numbers fit together; this module reports that at their place in the file. Reading needs the cluster's sites,
+ * because site names become numbers. */
 #ifndef COORD_CONFIG_SERVICES_H
 #define COORD_CONFIG_SERVICES_H
 
@@ -16,8 +16,7 @@ struct services_config {
 /* What reading and printing need to know of the cluster. */
 struct services_context {
     struct site_names sites;
-    const struct raft_timing
-        *raft; /* of the cluster; NULL: take the one of each service's own profile (offline check) */
+    const struct raft_timing *raft; /* NULL (offline check): by each service's profile */
 };
 
 extern const struct record services_record;
@@ -36,13 +35,14 @@ const char *services_offline_name(void *ctx, site_id site);
 /* The file that would be read as exactly this configuration, every number written out. Gives: free() it. */
 char *services_print(const struct services_config *config, const struct services_context *context);
 
-/* What differs between two configurations of one service, path by path ("services/app/sites/site-b/postgres/host"); `before` or `after` is NULL when there is none, and in `emit` when it has
- * no such value. Returns the number of differences. */
+/* Calls `emit` for each value that differs between two configurations of one service, with its path ("services/app/sites/site-b/postgres/host").
+ * `before` or `after` is NULL for a service that is added or removed; `emit` gets NULL for a value that is absent. Returns the number of
+ * differences. */
 typedef void (*services_change)(void *ctx, const char *path, const char *before, const char *after);
 size_t service_diff(const struct service_config *before, const struct service_config *after,
                     const struct services_context *context, services_change emit, void *ctx);
 
-/* services_drill.c, for services_read: no step of a drill's runbook of this service acts on what the takeover of any service acts on. */
+/* For services_read: refuses each step of this service's drill runbooks that acts on the same target as any service's takeover. */
 void services_check_drills(const struct services_config *config, const struct service_config *c, struct yaml *y,
                            const struct services_context *context);
 /* The keys of the step's action; NULL: there is no such action. */

@@ -31,7 +31,7 @@ static size_t name_length(const char *name)
     return length > 0 && name[length - 1] == '.' ? length - 1 : length;
 }
 
-/* `real` is that name, or a wildcard above it. */
+/* True when `real` is `name`, or a wildcard that matches it. */
 static bool covers(const char *real, const char *name)
 {
     const char *tail = real[0] == '*' ? real + 1 : real;

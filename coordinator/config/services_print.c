@@ -131,7 +131,7 @@ static void print_field(const struct printer *p, const struct field *f, const ch
     case FIELD_SIZE:
     case FIELD_ENUM:
         if (f->min > 0 && field_load(f, at) == 0)
-            break; /* agreed on before there was such a key; the file could not say it */
+            break; /* stored before this key existed; a file cannot say 0 here */
         field_print(f, field_load(f, at), text);
         print_value(p, f->key, text);
         break;
