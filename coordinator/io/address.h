@@ -18,7 +18,7 @@ bool address_parse(const char *text, uint16_t port, struct sockaddr_storage *out
 /* "192.0.2.1:53", "[2001:db8::1]:53"; without port: "192.0.2.1". Returns `out`. */
 const char *address_text(const struct sockaddr_storage *address, bool with_port, char *out, size_t capacity_bytes);
 
-/* What came over v4 to a v6 socket, which shows it as ::ffff:192.0.2.1, becomes v4 again; every other address stays. */
+/* A v6 socket shows a v4 peer as ::ffff:192.0.2.1. Turns such an address back into v4, and leaves all others unchanged. */
 void address_unmap(struct sockaddr_storage *address);
 
 void address_set_port(struct sockaddr_storage *address, uint16_t port);

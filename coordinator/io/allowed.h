@@ -1,5 +1,5 @@
-/* What this host's own file lets the cluster use here: programs to run, secrets to show and Kubernetes clusters to change, by the names that the replicated configuration has for
- * them. Whoever may change that configuration, or holds another node's key, chooses among what is listed and adds nothing. */
+/* The programs, secrets and Kubernetes clusters that this host's own file lets the cluster use. The replicated configuration refers to them by name
+ * only. So a person who may change that configuration, or who holds another node's key, can choose from these lists but cannot add to them. */
 #ifndef COORD_IO_ALLOWED_H
 #define COORD_IO_ALLOWED_H
 
@@ -25,25 +25,25 @@ struct allowed_program {
     char environment[ALLOWED_WORDS_MAX][ALLOWED_WORD_MAX_BYTES]; /* "NAME=value" */
     uint8_t option_count;
     char options[ALLOWED_WORDS_MAX][ALLOWED_WORD_MAX_BYTES]; /* "key=value": a fence agent's standard input */
-    bool show_output;                                        /* what it writes holds no secret, and may enter the log */
+    bool show_output;                                        /* its output holds no secret, and may enter the log */
 };
 
 struct allowed_secret {
     char name[NAME_MAX_BYTES];
     char from[ALLOWED_WORD_MAX_BYTES]; /* for secret_read */
     uint8_t host_count;
-    char hosts[ALLOWED_HOSTS_MAX][ALLOWED_HOST_MAX_BYTES]; /* it may be sent there alone */
+    char hosts[ALLOWED_HOSTS_MAX][ALLOWED_HOST_MAX_BYTES]; /* the only hosts it may be sent to */
 };
 
 struct allowed_kubernetes {
     char name[NAME_MAX_BYTES];
     char kubectl[ALLOWED_FOLDER_MAX_BYTES];
     char config[ALLOWED_FOLDER_MAX_BYTES];    /* a kubeconfig: where the cluster is, and who changes it */
-    char manifests[ALLOWED_FOLDER_MAX_BYTES]; /* what stands in there may be applied; "": nothing */
+    char manifests[ALLOWED_FOLDER_MAX_BYTES]; /* files in this folder may be applied; "": none */
 };
 
 struct allowed {
-    char file[ALLOWED_WORD_MAX_BYTES]; /* where all this stands, for messages */
+    char file[ALLOWED_WORD_MAX_BYTES]; /* the node's file, for messages */
     uint8_t program_count;
     struct allowed_program programs[ALLOWED_PROGRAMS_MAX];
     uint8_t secret_count;
@@ -52,7 +52,7 @@ struct allowed {
     struct allowed_kubernetes kubernetes[ALLOWED_KUBERNETES_MAX];
 };
 
-/* What is not listed, and the lines that list it: for a person. */
+/* For a person: what the node's file lacks, and the line to add. */
 struct allowed_lack {
     char what[220];
     char fix[400];
@@ -60,11 +60,11 @@ struct allowed_lack {
 
 /* NULL: `lack` says what is missing. */
 const struct allowed_program *allowed_program(const struct allowed *a, const char *name, struct allowed_lack *lack);
-/* `applies`: manifests of this host's are wanted, too. */
+/* `applies`: the caller also needs the cluster's `manifests` folder. */
 const struct allowed_kubernetes *allowed_kubernetes(const struct allowed *a, const char *name, bool applies,
                                                     struct allowed_lack *lack);
-/* Where the secret is, for secret_read. NULL: it is not listed, or may not be sent to `host` (as the services file writes it; NULL: it is sent
- * nowhere, like a key that signs), and `lack` says so. */
+/* Returns the secret's reference, for secret_read. `host` is where the secret will be sent, as the services file writes it, or NULL for a secret
+ * that is not sent (a signing key). Returns NULL and fills `lack` when the secret is not listed or may not be sent there. */
 const char *allowed_secret(const struct allowed *a, const char *name, const char *host, struct allowed_lack *lack);
 
 #endif

@@ -1,5 +1,5 @@
-/* aws_source says where to ask; one or more questions lead to keys; the roles behind them are taken on one after the other; then there is rest until the half of
- * their life is over. A failure is tried again, with growing pauses, and what was good stays. */
+/* aws_source says where to ask. One or more requests lead to keys; then each configured role is assumed in turn; then the identity rests for half of
+ * the keys' life. A failed try is repeated with growing pauses, and the last good keys stay. */
 #include "io/aws_identity.h"
 
 #include "base/bytes.h"
@@ -22,14 +22,14 @@
 #include <time.h>
 
 #define TICK_MS 500u
-#define NEAR_MS 2000u /* the host itself, or what stands beside it */
+#define NEAR_MS 2000u /* for the metadata service, on or beside this host */
 #define STS_MS 8000u
 #define PROCESS_MS 30000u
 #define ANSWER_MAX_BYTES 16384
-#define ENDLESS_S 900     /* keys without an end are looked at again so often: a file may have changed */
-#define RESERVE_S 600     /* that are left of their life when newer ones come, at least */
+#define ENDLESS_S 900     /* keys that never expire are read again this often: a file may have changed */
+#define RESERVE_S 600     /* keys are renewed at least this long before they expire */
 #define PAUSE_MAX_S 120   /* between two tries */
-#define SKEW_MIN_S 120    /* less is no reason for a refusal */
+#define SKEW_MIN_S 120    /* a smaller clock difference causes no refusal */
 #define REFUSED_PAUSE_S 5 /* newer keys are not fetched more often than that */
 
 enum phase { RESTS, ASKS_TOKEN, ASKS_NAME, ASKS_KEYS, RUNS, ASKS_STS };
@@ -42,7 +42,7 @@ struct identity {
     struct http *http;
     struct child *child;
     struct aws_source source;    /* of the try under way; its `where` stays */
-    struct aws_keys keys, fresh; /* the last good ones, and those to be */
+    struct aws_keys keys, fresh; /* the last good keys, and those being fetched */
     char who[AWS_ARN_MAX_BYTES], new_who[AWS_ARN_MAX_BYTES], token[300], name[130];
     struct error err;
     unsigned failures;
@@ -54,7 +54,7 @@ struct aws {
     struct http_client *http;
     struct child_config child;
     struct identity *first;
-    int64_t ahead_s; /* Amazon's clock, of this host's */
+    int64_t ahead_s; /* Amazon's clock minus this host's */
     bool closing;
     void (*closed)(void *ctx);
     void *closed_ctx;
@@ -158,7 +158,7 @@ static bool put_keys(struct aws_keys *out, const char *id, const char *secret, c
            text_copy(out->token, sizeof out->token, token != NULL ? token : "");
 }
 
-/* The document of an instance, a container and a program. */
+/* Reads the JSON with keys that an instance, a container or a credential_process gives. */
 static bool read_document(struct identity *i, const char *body, size_t length_bytes)
 {
     struct error err = ERROR_NONE;
@@ -258,7 +258,7 @@ static void ask(struct identity *i, enum phase phase, const char *method, const 
     i->http = http_begin(i->aws->http, &request, on_answer, i);
 }
 
-/* Version 2 of the instance's metadata alone: version 1 answers whoever can make this host send a request. */
+/* Uses only version 2 of the instance metadata service: version 1 answers anybody who can make this host send a request. */
 static void ask_instance(struct identity *i, enum phase phase)
 {
     const char *at = aws_variable("AWS_EC2_METADATA_SERVICE_ENDPOINT");
@@ -274,7 +274,7 @@ static void ask_instance(struct identity *i, enum phase phase)
     ask(i, phase, phase == ASKS_TOKEN ? "PUT" : "GET", url, header);
 }
 
-/* In the open only to this host and to the two addresses that Amazon has for it, or a variable could send the token anywhere. */
+/* Plain HTTP is allowed only to this host and to Amazon's container addresses. Otherwise a variable could send the token anywhere. */
 static bool is_near(const char *url)
 {
     static const char *const hosts[] = { "169.254.170.2", "169.254.170.23", "[fd00:ec2::23]", "127.0.0.1", "[::1]" };
@@ -342,7 +342,7 @@ static void run(struct identity *i)
     i->child = child_begin(i->aws->timer.loop, &i->aws->child, &request, on_child, i);
 }
 
-/* The service that gives out roles, in the region of this host: the one for all regions is in the region that fails with the worst of them. */
+/* Asks the STS of this host's region for the role. The global STS endpoint lives in one region, and fails with it. */
 static void ask_sts(struct identity *i, const struct aws_role *role)
 {
     const char *at = aws_variable("AWS_ENDPOINT_URL_STS"), *region = i->source.region;
@@ -532,7 +532,7 @@ void aws_keep(struct aws *aws, const char *from)
     ASSERT(uv_timer_start(&aws->timer, on_tick, 0, TICK_MS) == 0);
 }
 
-/* "ID:SECRET" or "ID:SECRET:TOKEN". Another secret is none of this form, and must not be sent. */
+/* Reads "ID:SECRET" or "ID:SECRET:TOKEN". A secret of another form was meant for something else, and must not be sent. */
 static enum status keys_of_text(const char *from, struct aws_keys *out, struct error *err)
 {
     char text[SIGV4_TOKEN_MAX_BYTES + 2 * AWS_KEY_MAX_BYTES], *secret, *token = NULL;

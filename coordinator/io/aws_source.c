@@ -54,7 +54,7 @@ enum status aws_read_text(const char *path, char *out, size_t capacity_bytes, st
     return status;
 }
 
-/* One of the two files with profiles: where a variable says, else below the home of coordd's user. */
+/* Reads one of the two profile files, from the path in the variable `named_by` or else from ~/.aws of coordd's user. */
 static enum status read_profiles(const char *named_by, const char *usual, char out[FILE_MAX_BYTES], struct error *err)
 {
     char path[512];
@@ -84,7 +84,8 @@ static bool is_section(const char *line, const char *lead, const char *profile)
     return text_equal(name + skip, profile);
 }
 
-/* The key's value in that section, into `out`; `key` NULL: is there such a section? Indented lines belong to settings that do not matter here. */
+/* Copies the value of `key` in the profile's section to `out`. With `key` NULL, only tells whether the section exists. Indented lines belong to
+ * nested settings and are ignored. */
 static bool look_up(const char *file, const char *lead, const char *profile, const char *key, char *out,
                     size_t capacity_bytes)
 {
@@ -184,7 +185,7 @@ static enum status from_source_name(const char *profile, const char *name, struc
     return err->status;
 }
 
-/* What a person must do at a keyboard cannot be done at the hour of a disaster. */
+/* Refuses a profile that needs a person to log in: during a disaster nobody may be there. */
 static enum status refuse_people(const struct profiles *p, const char *profile, struct error *err)
 {
     static const char *const keys[] = { "sso_session", "sso_start_url", "login_session", "mfa_serial" };

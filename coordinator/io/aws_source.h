@@ -1,5 +1,5 @@
-/* Where this host's identity for Amazon's services comes from, found in the order that every SDK of Amazon has: environment, profile, web identity, container,
- * instance. Reads variables and small local files; asks nobody (aws_identity.h does). */
+/* Finds the source of this host's identity for Amazon's services, in the order of Amazon's SDKs: environment, profile, web identity, container,
+ * instance. Reads only variables and small local files; aws_identity.h makes the requests. */
 #ifndef COORD_IO_AWS_SOURCE_H
 #define COORD_IO_AWS_SOURCE_H
 
@@ -13,7 +13,7 @@
 #define AWS_ROLES_MAX 4
 #define AWS_PROCESS_MAX_BYTES 1024
 
-/* What requests are signed with. Whoever has a copy wipes it. */
+/* The keys that sign requests. Wipe every copy after use. */
 struct aws_keys {
     char id[AWS_KEY_MAX_BYTES], secret[AWS_KEY_MAX_BYTES], token[SIGV4_TOKEN_MAX_BYTES];
     int64_t expires_s; /* since 1970; 0: never */
@@ -36,17 +36,17 @@ struct aws_source {
     char process[AWS_PROCESS_MAX_BYTES]; /* AWS_PROCESS: a command line */
     char token_file[AWS_ARN_MAX_BYTES];  /* AWS_WEB_IDENTITY, for the last of `roles` */
     char region[32];                     /* whose STS is asked */
-    unsigned role_count;                 /* to take on, the last one first */
+    unsigned role_count;                 /* roles to assume, the last one first */
     struct aws_role roles[AWS_ROLES_MAX];
 };
 
 /* `profile` "": as the environment says. NOT_FOUND, INVALID: the error names the place and the fix. */
 enum status aws_source_find(struct aws_source *out, const char *profile, struct error *err);
 
-/* The whole of a small file without the line's end, read anew each time: a token is replaced while we run. */
+/* Reads the first line of a small file. Call it each time: a token file is replaced while coordd runs. */
 enum status aws_read_text(const char *path, char *out, size_t capacity_bytes, struct error *err);
 
-/* Takes a command line apart as a shell would, and does nothing else that a shell does. `text` is changed, `out` points into it and ends with NULL.
+/* Splits a command line into words as a shell would, without any expansion. `text` is changed; `out` points into it and ends with NULL.
  * STATUS_INVALID: an open quote, or too many words. */
 enum status aws_split(char *text, const char **out, unsigned capacity);
 

@@ -1,6 +1,6 @@
-/* Happy path: bytes from the socket -> io/tls -> the owner; the owner's bytes -> io/tls -> one uv_write. One read's bytes are delivered in one
- * piece: a record that was incomplete before can make them more than were read, by TLS_RECORD_MAX_BYTES at most.
- * Failure modes: whatever fails is told once by `ended`; TLS's own last word to the peer is written before the close. */
+/* Happy path: bytes from the socket -> io/tls -> the owner; the owner's bytes -> io/tls -> one uv_write. The bytes of one read are delivered in one
+ * piece. A read that completes an earlier record delivers more than was read, by TLS_RECORD_MAX_BYTES at most.
+ * Failure modes: every failure is reported once, by `ended`. TLS's closing alert is written before the socket is closed. */
 #include "io/channel.h"
 
 #include "base/check.h"
@@ -26,7 +26,7 @@ struct channel {
     struct tls *tls; /* NULL: plain */
     struct channel_events events;
     bool heard, ready, closing;
-    bool over, broken; /* the peer says nothing more; nor can it be told anything */
+    bool over, broken; /* over: nothing more is read; broken: nor written */
     void (*closed)(void *ctx);
     void *closed_ctx;
     uint8_t read[READ_BYTES];
@@ -154,7 +154,7 @@ size_t channel_queue_bytes(const struct channel *c)
 
 /* ---- in ---- */
 
-/* All plain bytes that there are; the error comes after what was good before it. */
+/* Decrypts all that is available. After an error, `length` counts the good bytes before it. */
 static enum status decrypt(struct channel *c, size_t received, size_t *length, struct error *err)
 {
     size_t got = 0;

@@ -1,5 +1,5 @@
-/* All the knowledge about the program comes over the control pipe, in the supervisor's words (supervise.c); its exit ends the
- * operation. Should the supervisor itself not do its work (stopped, killed), a later timer of ours kills both. */
+/* The supervisor (supervise.c) reports the program's fate over the control pipe, and the supervisor's exit ends the operation. If the supervisor is
+ * stopped or killed, this side kills both it and the program, at the latest by a timer. */
 #include "io/child.h"
 
 #include <errno.h>
@@ -17,8 +17,8 @@
 
 extern char **environ;
 
-#define SUPERVISOR_LATE_MS                                                                                             \
-    8000 /* after deadline and grace; longer than the supervisor fights a process that does not die */
+/* Added to deadline and grace. Longer than the supervisor waits for a process that survives SIGKILL. */
+#define SUPERVISOR_LATE_MS 8000
 #define CONTROL_TEXT_MAX 256
 #define INHERITED_MAX 4 /* variables of coordd's own */
 
@@ -34,7 +34,7 @@ struct child {
     uv_pipe_t pipes[PIPE_COUNT];
     uv_timer_t timer;
     uv_write_t write;
-    int open_count; /* handles that have not said closed */
+    int open_count; /* handles whose close callback has not run */
     bool closing;
     bool cancel_wanted;
     bool supervisor_late;
@@ -108,8 +108,8 @@ static void pipe_data(struct child *c, int which, const char *data, size_t lengt
         note_last_line(c, which == PIPE_OUT ? &c->output : &c->errors);
 }
 
-/* What the supervisor said with `word`: its number, 0 without one, -1 when it did not say it. Control text is NUL-terminated by being
- * zeroed at the start. */
+/* The number in the supervisor's line that begins with `word`: 0 if the line has none, -1 if there is no such line. `control` was zeroed, so it is
+ * always NUL-terminated. */
 static int control_said(const struct child *c, const char *word)
 {
     size_t word_bytes = strlen(word);
@@ -161,7 +161,7 @@ static void close_all(struct child *c)
         uv_close((uv_handle_t *)&c->process, on_closed);
 }
 
-/* From what the supervisor said to the result; the order is that of certainty. */
+/* Turns the supervisor's lines into the result, looking at the most certain ones first. */
 static void conclude(struct child *c, int supervisor_signal)
 {
     int number;
@@ -188,8 +188,8 @@ static void conclude(struct child *c, int supervisor_signal)
     }
 }
 
-/* The supervisor is gone, and what it and the program wrote is in the pipes: take it without waiting for the end of file, which a
- * program in the background may hold off for ever. */
+/* The supervisor has exited, so all its output and the program's is in the pipes. Reads that without waiting for the end of file, which a background
+ * process could delay for ever. */
 static void drain(struct child *c, int which)
 {
     uv_os_fd_t fd;
@@ -215,7 +215,7 @@ static void on_supervisor_exit(uv_process_t *process, int64_t exit_status, int t
     if (term_signal != 0) {
         int program = control_said(c, "started");
         if (program > 0)
-            (void)kill(-program, SIGKILL); /* nobody else does it now */
+            (void)kill(-program, SIGKILL); /* the supervisor cannot do it any more */
     }
     drain(c, PIPE_OUT);
     drain(c, PIPE_ERR);
@@ -418,7 +418,7 @@ void child_cancel(struct child *c)
     late_timer_arm(c, 0);
     uv_buf_t word = uv_buf_init("c", 1);
     if (uv_try_write((uv_stream_t *)&c->pipes[PIPE_CONTROL], &word, 1) != 1)
-        (void)uv_process_kill(&c->process, SIGTERM); /* asks the same, and on_late what remains */
+        (void)uv_process_kill(&c->process, SIGTERM); /* also a cancel; on_late is the last resort */
     /* on_supervisor_exit continues */
 }
 

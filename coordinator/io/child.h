@@ -1,13 +1,12 @@
-/* Runs one program: an argv, never a shell line, in a process group of its own, under `coord-supervise`.
- * The supervisor owns the deadline, so that the group dies in time also while coordd is frozen, and at once when coordd is killed.
- * It is given what the request says and nothing else of coordd's: no other variable and no descriptor but 0, 1 and 2.
- * What the exit code means is the caller's decision.
+/* Runs one program under `coord-supervise`, in a process group of its own, from an argv and never through a shell.
+ * The supervisor enforces the deadline, so the group dies in time even while coordd is frozen, and at once when coordd is killed. The program
+ * inherits only the variables described at `env`, and no descriptor but 0, 1 and 2. The caller decides what the exit code means.
  *
  * The process must ignore SIGPIPE: a program may end without reading its input.
  *
- * Happy path: spawn, feed stdin, collect output, the program exits, `done` with its exit code. What it left running in the background
- * stays (a start script's application); only a deadline, a cancel or the death of coordd kill the whole group, and every descendant that
- * left the group: SIGTERM, then SIGKILL after `grace_ms`. */
+ * Happy path: spawn, feed stdin, collect output, the program exits, `done` gets its exit code. Processes that it left in the background live on (a
+ * start script's application). Only a deadline, a cancel or coordd's death kills the group and every descendant that left the group: SIGTERM, then
+ * SIGKILL after `grace_ms`. */
 #ifndef COORD_IO_CHILD_H
 #define COORD_IO_CHILD_H
 
@@ -30,8 +29,7 @@ struct child_config {
 
 struct child_request {
     const char *const *argv; /* NULL-terminated; argv[0] is searched on PATH when it has no slash */
-    const char *const
-        *env; /* NULL, or NULL-terminated "NAME=value"; of coordd's own PATH, HOME, LANG and LC_ALL are added */
+    const char *const *env;  /* NULL, or "NAME=value" up to a NULL; coordd's PATH, HOME, LANG and LC_ALL are added */
     /* NULL: the program reads /dev/null. May hold a secret: it is copied, and wiped after use. */
     const char *stdin_text;
     int64_t t0_us; /* clock_now_us() from which the deadline counts */
@@ -61,7 +59,7 @@ typedef void (*child_cb)(void *ctx, const struct child_result *result, const str
 struct child *child_begin(uv_loop_t *loop, const struct child_config *config, const struct child_request *request,
                           child_cb done, void *ctx);
 
-/* The end of what it said, on one line: the reason is usually there. */
+/* The end of the program's stderr (or else stdout) on one line. The reason for a failure is usually there. */
 void child_last_words(const struct child_result *result, char *out, size_t capacity_bytes);
 
 /* Ends the group; `done` still fires, with STATUS_CANCELED unless the program's own end came first. A second call does nothing. */

@@ -16,8 +16,8 @@ static int64_t read_ns(clockid_t id)
     return (int64_t)t.tv_sec * 1000000000 + t.tv_nsec;
 }
 
-/* BOOTTIME - MONOTONIC, which only a suspend changes. The reads cannot be one: of several tries the tightest counts, so that a pause of
- * ours between two reads does not look like a suspend. */
+/* BOOTTIME - MONOTONIC, which only a suspend changes. The two clocks cannot be read at the same instant, so the tightest of several tries counts.
+ * Otherwise a pause of this process between two reads would look like a suspend. */
 static int64_t suspended_ns(void)
 {
     int64_t best_gap = INT64_MAX, best = 0;
@@ -34,7 +34,7 @@ static int64_t suspended_ns(void)
 
 int64_t clock_now_us(void)
 {
-    /* A global, against the rule: what is left of the offset's noise must not make a span negative, for whoever measures it. */
+    /* A global, against the style rule: the offset's remaining noise must not make any caller's span negative. */
     static atomic_int_least64_t last_us;
     int64_t now_us = (read_ns(CLOCK_MONOTONIC_RAW) + suspended_ns()) / 1000;
     int64_t last = atomic_load(&last_us);

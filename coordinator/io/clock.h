@@ -1,4 +1,4 @@
-/* The two clocks. Only spans on one machine are ever compared; what another machine's clock says is display. */
+/* The two clocks. Only spans on one machine are ever compared; another machine's time is for display only. */
 #ifndef COORD_IO_CLOCK_H
 #define COORD_IO_CLOCK_H
 

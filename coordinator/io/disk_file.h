@@ -1,5 +1,5 @@
-/* Small files of ours, each read and written whole. What a function has written is on the disk when it returns: after a crash the file is as it was
- * before, or new. Blocking: for a program's start, and for the thread pool. */
+/* Small files, each read and written whole. A write is on the disk when the function returns; after a crash the file has either its old or its new
+ * content. These functions block: call them at a program's start or in the thread pool. */
 #ifndef COORD_IO_DISK_FILE_H
 #define COORD_IO_DISK_FILE_H
 
@@ -7,9 +7,9 @@
 
 #include <sys/stat.h>
 
-/* At most `capacity` bytes: give one more than the file may have. NOT_FOUND, FAILED. */
+/* Reads at most `capacity` bytes; pass one more than the file may have, to notice a longer one. NOT_FOUND, FAILED. */
 enum status disk_file_read(const char *path, void *out, size_t capacity, size_t *length, struct error *err);
-/* Creates or replaces it, readable by its owner alone. */
+/* Creates or replaces the file, readable by its owner alone. */
 enum status disk_file_write(const char *path, const void *bytes, size_t length, struct error *err);
 /* Removing what is not there succeeds. */
 enum status disk_file_remove(const char *path, struct error *err);

@@ -343,8 +343,8 @@ static void records_read(struct dns_reply *out, const ldns_pkt *packet)
     }
 }
 
-/* A message has at most one signature and one OPT record; of the first of two ldns loses the memory. Its own reader counts them, because the
- * lengths in the message and what it makes of them may differ; where it stops, the message is refused anyway. */
+/* A message may have one TSIG and one OPT record; given two, ldns leaks the first. They are counted with ldns's own reader, because ldns may
+ * interpret the lengths in the message differently from us. Where that reader stops, ldns refuses the message anyway. */
 static bool special_records_once(const uint8_t *bytes, size_t length)
 {
     static const ldns_pkt_section sections[] = { LDNS_SECTION_QUESTION, LDNS_SECTION_ANSWER, LDNS_SECTION_AUTHORITY,

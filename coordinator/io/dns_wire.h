@@ -1,5 +1,5 @@
-/* DNS messages to bytes and back, and their TSIG signatures, by ldns. Sends nothing: dns/ does that.
- * An answer whose signature cannot be verified is marked so; that it must not count is the caller's rule. */
+/* Encodes and decodes DNS messages and their TSIG signatures with ldns. dns/ does the sending.
+ * An answer whose signature cannot be verified is only marked; the caller must not trust it. */
 #ifndef COORD_IO_DNS_WIRE_H
 #define COORD_IO_DNS_WIRE_H
 
@@ -87,7 +87,7 @@ struct dns_reply {
 /* Without recursion. `key` NULL: unsigned. STATUS_INVALID: a name or the key's secret is malformed. */
 enum status dns_wire_query(struct dns_message *out, const char *name, enum dns_type type, const struct tsig_key *key,
                            struct error *err);
-/* An unsigned query: the server is to ask others. */
+/* Asks for recursion. Only for an unsigned query. */
 void dns_wire_recurse(struct dns_message *query);
 enum status dns_wire_update(struct dns_message *out, const struct dns_update *update, const struct tsig_key *key,
                             struct error *err);

@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-/* More ids than places: the one that was noted longest ago makes room. */
+/* When all places are taken, the id that was noted longest ago loses its place. */
 static struct door_known *place_of(struct door *d, uint64_t id)
 {
     struct door_known *oldest = &d->known[0];
@@ -29,7 +29,7 @@ void door_know(struct door *d, uint64_t id, enum door_way way, const char *host)
     text_set(known->hosts[way], sizeof known->hosts[way], "%s", host);
 }
 
-/* Several who come from one address share its places. */
+/* Known peers with the same address share one group of places. */
 static unsigned group_of(const struct door *d, const char *host)
 {
     for (unsigned i = 0; i < DOOR_KNOWN_MAX; i++)
@@ -39,7 +39,8 @@ static unsigned group_of(const struct door *d, const char *host)
     return 0;
 }
 
-/* Who has begun to speak is worth more than who is silent, and newcomers are silent for a moment: each kind has half of the places. */
+/* Guests that have begun a handshake are worth more than silent ones, but every newcomer is silent for a moment. So each kind gets half of the
+ * places. */
 static struct door_guest *who_leaves(const struct door *d, const struct door_guest *guest)
 {
     struct door_guest *oldest[2] = { NULL, NULL }, *oldest_there = NULL;

@@ -1,6 +1,6 @@
-/* Connections to a port that have not proved yet who they are: which of them may wait, which one leaves for a newer one, and how many handshakes are
- * worth their time. Whoever reaches the port can open connections without end, so strangers share a few places, and those who are known by their
- * address have places of their own, which no stranger takes. Knows addresses and moments, no sockets. */
+/* Limits the connections to a port that have not yet proved who they are (guests): decides which may wait, which must leave for a newer one, and how
+ * many handshakes may begin. Anybody who reaches the port can open connections without end. So unknown addresses (strangers) share a few places, and
+ * each known address has places of its own that no stranger can take. Works on addresses and times, not on sockets. */
 #ifndef COORD_IO_DOOR_H
 #define COORD_IO_DOOR_H
 
@@ -12,8 +12,8 @@
 
 #define DOOR_PLACES 64        /* for all strangers together, and for each known address */
 #define DOOR_PLACES_OF_ONE 16 /* of the strangers' places, for one address */
-/* So many may begin to speak in a period, again all strangers together and each known address. A handshake costs 0.8 ms, so 200 in a second take a
- * sixth of a core, and each of them has its place for 0.16 s at least: a round trip around the world. */
+/* Handshakes that may begin in one period, for all strangers together and for each known address. A handshake costs 0.8 ms, so 200 a second take a
+ * sixth of a core. Each then keeps its place for at least 0.16 s, enough for a round trip around the world. */
 #define DOOR_PERIOD_MS 200
 #define DOOR_HANDSHAKES 40
 #define DOOR_HANDSHAKES_OF_ONE 20 /* of the strangers', for one address */
@@ -28,7 +28,7 @@ struct door_guest {
     bool speaks;
 };
 
-/* How an address came to be known: there its owner was looked for, or from there he came with a certificate. They differ behind a NAT. */
+/* How an address became known: we dialed the peer there, or the peer came from there with a certificate. Behind a NAT the two differ. */
 enum door_way { DOOR_DIALED, DOOR_PROVED, DOOR_WAY_COUNT };
 
 struct door { /* zeroed before use */
@@ -48,12 +48,13 @@ struct door { /* zeroed before use */
 
 void door_know(struct door *d, uint64_t id, enum door_way way, const char *host);
 
-/* `guest`, which has its owner and host, waits until door_leave. Returns who had to leave for it, or NULL. */
+/* Lets `guest` wait until door_leave; its owner and host must be set. Returns the guest that had to leave for it, or NULL. */
 struct door_guest *door_enter(struct door *d, struct door_guest *guest);
-/* Its first bytes have come. False: too many others began at the same time, and it may not go on. */
+/* Call when the guest's first bytes arrive. False: too many handshakes began in this period; close the connection. */
 bool door_speaks(struct door *d, struct door_guest *guest, uint64_t now_ms);
-/* It has shown a certificate: its handshake takes none from others, so that many calls of one person in a row are no flood. */
+/* Call when the guest has shown a certificate. Its handshake no longer counts against the limit, so that many calls by one person are not taken for
+ * a flood. */
 void door_proved(struct door *d, const struct door_guest *guest);
-void door_leave(struct door *d, const struct door_guest *guest); /* no harm if it does not wait */
+void door_leave(struct door *d, const struct door_guest *guest); /* harmless if the guest is not waiting */
 
 #endif

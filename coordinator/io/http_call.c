@@ -1,5 +1,5 @@
-/* One transfer of libcurl's, which resolves, connects and reads HTTP. What is ours: the certificates (io/tls), the deadline of a stream, and whether the node can
- * have received the request: only before that may another node be asked. */
+/* libcurl resolves, connects and speaks HTTP. This file adds the certificates (io/tls) and the deadline of a stream, and tells whether the node may
+ * have received the request. The caller may try another node only if it cannot have. */
 #include "io/http_call.h"
 
 #include "base/check.h"
@@ -116,7 +116,7 @@ static enum status failure(const struct call *call, CURLcode code, struct error 
                      call->why);
 }
 
-/* The URL, and the way there. */
+/* Sets the URL and, without a server, the unix socket. */
 static enum status aim(const struct call *call, struct error *err)
 {
     const struct http_call_request *request = call->request;
@@ -168,7 +168,7 @@ static void set_up(struct call *call, const struct curl_slist *headers)
         (void)curl_easy_setopt(easy, CURLOPT_XFERINFODATA, call);
         (void)curl_easy_setopt(easy, CURLOPT_NOPROGRESS, 0L);
     }
-    /* Whom to believe is io/tls's to say: by the authority and the identity, not by the name or the system's authorities. */
+    /* io/tls verifies the server by our authority and its coord: identity, not by its host name or the system's authorities. */
     (void)curl_easy_setopt(easy, CURLOPT_SSL_CTX_FUNCTION, on_tls);
     (void)curl_easy_setopt(easy, CURLOPT_SSL_CTX_DATA, call);
     (void)curl_easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, 0L);

@@ -14,8 +14,7 @@
 
 struct http_call_request {
     const char *socket_path;
-    const char *
-        server; /* "host:port": under TLS instead of the socket, with `tls`; the server must be a node of that cluster */
+    const char *server;      /* "host:port" of a node: use TLS instead of the socket */
     struct tls_context *tls; /* borrowed */
     const char *method;
     const char *target; /* encoded: "/v1/events?follow=1" */

@@ -1,6 +1,6 @@
-/* URL → resolve → for each address: an easy handle in the multi, told to connect there whatever the URL says → complete, failed, or our
- * deadline → out of the multi → done. libcurl asks for sockets and one timer to be watched (on_socket, on_timer_wanted). Nothing of ours
- * is called from inside libcurl: its callbacks only take bytes, so a handle is never removed under its own feet. */
+/* A request resolves the URL's host, then tries each address in turn with an easy handle that is told to connect there. It ends with an answer, a
+ * failure or our deadline. libcurl tells which sockets and which timeout to watch (on_socket, on_timer_wanted). libcurl's callbacks only take bytes
+ * and never call the owner, so a handle is never removed while libcurl is using it. */
 #include "io/http_client.h"
 
 #include <curl/curl.h>

@@ -28,7 +28,7 @@ struct http_mail {
 struct http_request {
     const char *method;         /* "GET", "POST", "HEAD", "PUT", "DELETE" */
     const char *url;            /* http or https; with `mail` smtp or smtps, with user and password if there are any */
-    bool secret_path;           /* errors do not say more than the host */
+    bool secret_path;           /* error texts leave out the path */
     bool only_greets;           /* no effect: `HEAD /` at the URL's server, or with `mail` the login and NOOP */
     const char *const *headers; /* NULL, or NULL-terminated "Name: value" */
     const char *body;           /* NULL: none */
@@ -37,9 +37,10 @@ struct http_request {
     size_t response_bytes_max; /* of the body; more is dropped and `body_cut` set. At most HTTP_BODY_MAX */
     bool fresh_connection;     /* neither reuse a connection nor leave one behind */
     const char *at; /* connect to this address whatever the URL's name resolves to; NULL: to what it resolves to */
-    /* NULL: none. Then there are no headers and no signature, and beyond this host the server must have TLS. */
+    /* NULL: HTTP. A mail has no `headers` and no `signature`, and a server on another host must offer TLS. */
     const struct http_mail *mail;
-    /* NULL: none. Else the session's token and the signature are added; the only header may be Content-Type, the URL as sigv4_request wants it. */
+    /* NULL: unsigned. Otherwise the session token and the signature are added. Content-Type is then the only header allowed, and the URL must have
+     * the form that sigv4_request describes. */
     const struct sigv4 *signature;
 };
 

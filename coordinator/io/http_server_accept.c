@@ -61,7 +61,7 @@ static void read_address(struct connection *c)
 
 /* ---- who has a place ---- */
 
-/* Each kind has places of its own: no viewer takes an operator's, and no name takes all. */
+/* Each role has places of its own, so a viewer cannot take an operator's, and no single name can take them all. */
 static void take_place(struct connection *c)
 {
     const struct tls_identity *who = &c->request.identity;
@@ -76,7 +76,7 @@ static void take_place(struct connection *c)
     if (of_one < HTTP_PLACES_OF_ONE && of_kind < HTTP_PLACES) {
         c->at_door = false;
         door_leave(&c->server->door, &c->guest);
-        if (who->kind == TLS_OPERATOR) /* the next time no stranger stands in the way */
+        if (who->kind == TLS_OPERATOR) /* so that strangers cannot crowd out this address later */
             door_know(&c->server->door, 1 + crc32c(0, who->name, strlen(who->name)), DOOR_PROVED, c->guest.host);
         return;
     }
@@ -134,7 +134,7 @@ static bool let_in(struct connection *c)
         read_credentials(c);
     } else {
         read_address(c);
-        (void)uv_tcp_nodelay(channel_tcp(c->channel), 1); /* slower without, no less right */
+        (void)uv_tcp_nodelay(channel_tcp(c->channel), 1); /* a failure only costs speed */
     }
     if (channel_begin(c->channel, c->listener->tls, &options, &events, &err) != STATUS_OK) {
         http_server_refused(c->server, c->address, err.text);

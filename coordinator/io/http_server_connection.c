@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Everything of one request with what no callback counts: chunk sizes and extensions, empty lines. */
+/* Upper bound of a request, including the framing that no callback counts: chunk sizes and extensions, empty lines. */
 #define REQUEST_MAX_BYTES (HTTP_TARGET_MAX_BYTES + HTTP_HEADERS_MAX_BYTES + HTTP_BODY_MAX_BYTES + 65536)
 
 static void connection_next(struct connection *c);
@@ -101,7 +101,7 @@ static void on_timer(uv_timer_t *timer)
     if (c->phase == RECEIVING)
         refuse(c, 408, "the request was not complete in time");
     else if ((c->phase == WRITING || c->phase == STREAMING) && queue_bytes < c->queue_bytes)
-        http_connection_timer(c, c->server->options.write_timeout_ms); /* slow, but it takes */
+        http_connection_timer(c, c->server->options.write_timeout_ms); /* the peer is slow, but still reads */
     else
         http_connection_close(c);
 }
@@ -133,7 +133,7 @@ static void write_parts(struct connection *c, const char *first, size_t first_by
         memcpy(bytes + first_bytes, second, second_bytes);
     memcpy(bytes + first_bytes + second_bytes, third, third_bytes);
     if (channel_write(c->channel, bytes, length) != STATUS_OK ||
-        (length == 0 && channel_queue_bytes(c->channel) == 0)) /* the end of a stream that has no last word */
+        (length == 0 && channel_queue_bytes(c->channel) == 0)) /* the end of an unchunked stream */
         http_connection_close(c);
     else if (!uv_is_active((uv_handle_t *)&c->timer) || c->phase == WRITING)
         http_connection_timer(c, c->server->options.write_timeout_ms);
@@ -156,7 +156,7 @@ static void answer(struct connection *c, int code, const char *content_type, con
     write_parts(c, header, (size_t)length, body, head ? 0 : body_bytes, "", 0);
 }
 
-/* Our own no; what the peer sends after it cannot be trusted to begin a request. */
+/* The server's own refusal. Ends the connection: the bytes that follow cannot be trusted to begin a request. */
 static void refuse(struct connection *c, int code, const char *message)
 {
     char body[256];
@@ -273,7 +273,7 @@ static void dispatch(struct connection *c)
     c->server->exchange_count++;
     c->exchange = x;
     c->phase = ANSWERING;
-    http_connection_timer(c, 0); /* the handler's patience is its own */
+    http_connection_timer(c, 0); /* the handler keeps its own deadline */
     if (c->body != NULL)
         c->body[c->body_bytes] = '\0';
     c->request.method = llhttp_method_name((llhttp_method_t)c->parser.method);
@@ -317,7 +317,7 @@ static bool wants(const struct connection *c)
     return c->phase == IDLE || c->phase == RECEIVING;
 }
 
-/* Every byte from the peer comes through here, whatever carried it. */
+/* Every byte from the peer comes through here, already decrypted. */
 void http_connection_bytes(void *ctx, const uint8_t *bytes, size_t length)
 {
     struct connection *c = ctx;

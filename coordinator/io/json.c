@@ -156,7 +156,7 @@ static enum status wrong_type(const struct field *field, const json_t *value, st
     return field_refuse(field, expected, got[json_typeof(value)], err);
 }
 
-/* An empty text of a request is one that was not typed. */
+/* In a request, an empty text means that the value was left out. */
 static enum status store_text(const struct field *field, const json_t *value, char *out, struct error *err)
 {
     const char *text = json_string_value(value);

@@ -27,7 +27,7 @@ void json_append_text(struct json_t *array, const char *text);
 /* Gives: free() it. One line, without a newline, or indented by two. Keys keep the order in which they were put. */
 char *json_print(const struct json_t *value);
 char *json_print_pretty(const struct json_t *value);
-/* Every text in it passes through text_clean(): what a node or a program sent is about to be shown. */
+/* Applies text_clean() to every string in `value`. Call it before showing what a node or a program sent. */
 void json_clean(struct json_t *value, bool keep_lines);
 void json_free(struct json_t *value); /* and everything put into it; NULL is fine */
 
@@ -38,7 +38,7 @@ struct json_t *json_read(const char *bytes, size_t length_bytes, struct error *e
  * leave `out` as it was. Only texts, lists of them, numbers (durations in milliseconds) and bools are read: requests hold nothing else. */
 enum status json_to_record(const struct json_t *object, const struct record *record, void *out, struct error *err);
 
-/* Look. For answers whose shape is known: what is absent or of another type is NULL, `otherwise`, false or empty. Borrowed. */
+/* Look, for answers whose shape is known. A value that is absent or of another type gives NULL, `otherwise`, false or 0. Results are borrowed. */
 const struct json_t *json_look(const struct json_t *object, const char *key);
 const char *json_look_text(const struct json_t *object, const char *key);
 int64_t json_look_int(const struct json_t *object, const char *key, int64_t otherwise);

@@ -119,7 +119,7 @@ static void line_begin(struct line *l, enum log_level level, const char *event)
     l->used = strlen(l->text);
 }
 
-/* A log that cannot be written has nowhere to complain. */
+/* A failed write is ignored: there is nowhere to report it. */
 static void write_stderr(char *text, size_t length_bytes)
 {
     text[length_bytes++] = '\n'; /* in the place of the NUL: one write, so that lines of several processes do not mix */

@@ -14,7 +14,7 @@ enum log_level { LOG_LEVEL_DEBUG, LOG_LEVEL_INFO, LOG_LEVEL_WARNING, LOG_LEVEL_E
  * quote: a text with spaces is passed through %s. */
 void log_event(enum log_level level, const char *event, const char *format, ...) __attribute__((format(printf, 3, 4)));
 
-/* Such a line is of the rare ones that no test runs: the compiler looks at all of them. clang folds no strchr. */
+/* Many log lines are never reached by a test, so the compiler checks each format for quotes. clang cannot evaluate strchr at compile time. */
 #ifndef __clang__
 #define LOG_FORMAT(format, ...) (format)
 #define log_event(level, event, ...)                                                                                   \

@@ -1,6 +1,6 @@
-/* Happy path: begin → libpq's next wait is put on the loop → on_socket → *_step, again and again → finish → done.
- * Every end of an operation runs through finish(), called from the loop only, so `done` never fires before begin returns: what fails
- * inside begin is left in `err` and the timer, set to zero, brings it. */
+/* Happy path: begin → the loop watches libpq's socket → on_socket → *_step, repeatedly → finish → done.
+ * Every operation ends in finish(), which only the loop calls, so `done` never fires before begin returns. A failure inside begin is stored in
+ * `err`, and a timer of zero delivers it. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -9,7 +9,7 @@
 
 enum pg_operation { PG_IDLE, PG_CONNECT, PG_QUERY, PG_AWAIT };
 
-/* libpq may replace its socket while it connects, and a uv_poll_t is bound to one descriptor: so each has its own, which frees itself. */
+/* libpq may replace its socket while it connects, and a uv_poll_t is bound to one descriptor. So each socket gets a watch of its own. */
 struct pg_watch {
     uv_poll_t poll;
     struct pg *pg;
@@ -66,7 +66,7 @@ static void watch_retire(struct pg *pg)
     pg->watch = NULL;
 }
 
-/* Before libpq may close its socket: epoll forgets a closed descriptor, libuv does not. */
+/* Call before libpq may close its socket: epoll forgets a closed descriptor, but libuv does not. */
 static void watch_stop(struct pg *pg)
 {
     if (pg->watch != NULL)
@@ -179,7 +179,7 @@ static void connect_failed(struct pg *pg)
     drop(pg);
 }
 
-/* Nothing was said yet: libpq has only begun to connect. */
+/* Nothing has been sent yet: libpq has only begun to connect. */
 static void password_withheld(struct pg *pg)
 {
     (void)error_set(&pg->err, STATUS_INVALID,
@@ -313,7 +313,7 @@ static void on_timer(uv_timer_t *timer)
     finish(pg);
 }
 
-/* Notices are not errors; that there was a warning is kept. */
+/* Notices are not errors; only the fact that there was a warning is kept. */
 static void on_notice(void *arg, const PGresult *notice)
 {
     struct pg *pg = arg;

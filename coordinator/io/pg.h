@@ -43,11 +43,12 @@ typedef void (*pg_query_cb)(void *ctx, const struct pg_result *result, const str
 /* Never NULL. */
 struct pg *pg_create(uv_loop_t *loop);
 
-/* `conninfo` is a libpq keyword string. `host` must be a directory (Unix socket) or a numeric address: names are never looked up here.
- * `user` must stand in it. It is copied. A session that leaves this machine uses TLS, and the server's certificate must name the host (sslmode
- * verify-full), unless the conninfo has another sslmode; a password in it reaches nobody outside TLS in the clear. `options` (NULL: none) goes to the server's command
- * line: "-c synchronous_commit=local". The search path is pg_catalog, whatever else is set: a statement names the schema of anything that is not
- * PostgreSQL's own. An open connection is closed first. */
+/* `conninfo` is a libpq keyword string, and is copied. It needs `user`, and a `host` that is a socket directory or a numeric address: names are
+ * never looked up here. An open connection is closed first.
+ * A session to another machine uses TLS with sslmode verify-full, unless the conninfo has another sslmode. Without TLS, no password is sent to
+ * another machine in the clear.
+ * `options` (NULL: none) goes to the server's command line: "-c synchronous_commit=local". The search path is always pg_catalog, so a statement must
+ * name the schema of every object that is not PostgreSQL's own. */
 void pg_connect_begin(struct pg *pg, const char *conninfo, const char *options, uint32_t timeout_ms, pg_connect_cb done,
                       void *ctx);
 
@@ -59,15 +60,15 @@ void pg_query_begin(struct pg *pg, const char *sql, const char *const *params, u
  * carried out by the server. */
 void pg_cancel(struct pg *pg);
 
-/* From here on an operation that times out keeps its connection, if the other side had taken it: a process of the server may still be busy with it.
- * Whoever opens one more instead of waiting makes a slow server slower. */
+/* From now on, an operation that times out keeps its connection if the server had accepted it. A server process may still be working for that
+ * connection, and opening another one would make a slow server slower. */
 void pg_set_patient(struct pg *pg);
-/* Such a connection is kept. Any connect, close or destroy ends it. */
+/* True while such a timed-out connection is kept. Any connect, close or destroy ends it. */
 bool pg_is_late(const struct pg *pg);
-/* Waits until the server says anything on it, or it is lost; then it is closed and `done` gets no error. STATUS_TIMED_OUT: still nothing, and it is
- * kept. May be called again while it waits: the deadline counts anew. */
+/* Waits until the server sends anything on the kept connection, or the connection is lost; then closes it and calls `done` without an error.
+ * STATUS_TIMED_OUT: still nothing, and the connection stays. A second call while waiting restarts the deadline. */
 void pg_await_begin(struct pg *pg, uint32_t timeout_ms, pg_connect_cb done, void *ctx);
-/* The last connect got as far as a connection, whatever came of it. */
+/* The server accepted the last connection, whether or not the login succeeded. */
 bool pg_was_reached(const struct pg *pg);
 
 /* Connected, as far as is known; the other side may be gone. */
@@ -81,12 +82,13 @@ void pg_close(struct pg *pg);
 /* An operation under way ends first, with STATUS_CANCELED. Then `closed` (may be NULL) fires once, later, and `pg` is gone. */
 void pg_destroy(struct pg *pg, void (*closed)(void *ctx), void *ctx);
 
-/* Would pg_connect_begin take it? INVALID says what is wrong. */
+/* Checks `conninfo` as pg_connect_begin would. INVALID says what is wrong. */
 enum status pg_conninfo_check(const char *conninfo, struct error *err);
 
-/* For PostgreSQL's own programs: how a standby reaches its primary, which stands at `host` now. `conninfo` is the word of the host's own file; its `host` lists whom the
- * standby may follow, so that nobody who writes into the log can have it follow another server: REFUSED. Over the network the server must show a certificate of
- * `authority` (a file), unless `conninfo` has an sslmode. `host` NULL: only whether `conninfo` will do. */
+/* Builds the connection string with which a standby reaches its new primary at `host`, for PostgreSQL's own programs.
+ * `conninfo` comes from this host's own file, and its `host` lists the servers that the standby may follow. Any other `host` is REFUSED, so that an
+ * entry in the Raft log cannot point the standby at a foreign server. Over the network the primary must show a certificate signed by `authority` (a
+ * file), unless `conninfo` has an sslmode. `host` NULL: only checks `conninfo`. */
 enum status pg_conninfo_follow(const char *conninfo, const char *host, uint16_t port, const char *authority, char *out,
                                size_t capacity_bytes, struct error *err);
 

@@ -7,8 +7,8 @@
 #include "base/text.h"
 #include "io/pg_internal.h"
 
-/* The startup packet wins over what ALTER ROLE and ALTER DATABASE have set. With the server's own schema alone, first, no user's function,
- * operator or table stands in for one that our statements mean; temporary ones would come first if they were not named. */
+/* The startup packet overrides ALTER ROLE and ALTER DATABASE. With pg_catalog first and no user schema, no user's function, operator or table can
+ * replace one that our statements use. pg_temp is named last because it would otherwise be searched first. */
 #define SEARCH_PATH "-c search_path=pg_catalog,pg_temp"
 
 #define REQUIRE_AUTH_VERSION 160000 /* from here on libpq can refuse to be asked for a password in the clear */
@@ -78,7 +78,7 @@ static enum status hosts_check(const PQconninfoOption *options, struct error *er
     return STATUS_OK;
 }
 
-/* The server reads them in order, and the last of a name counts. */
+/* The server reads options in order, and the last value of a setting wins. */
 static enum status options_join(struct pg_keywords *k, const char *own, struct error *err)
 {
     const char *given = value_of(k->parsed, "options");
@@ -91,7 +91,7 @@ static enum status options_join(struct pg_keywords *k, const char *own, struct e
     return STATUS_OK;
 }
 
-/* libpq's own default may be talked out of TLS, and gives a password to whoever asks for it. */
+/* With libpq's default sslmode a server can decline TLS, and libpq gives the password to any server that asks. */
 static void tls_add(struct pg_keywords *k)
 {
     bool local = is_local(address_of(k->parsed));
@@ -109,7 +109,7 @@ static void tls_add(struct pg_keywords *k)
         k->overheard = true;
 }
 
-/* libpq's message may repeat a piece of the string, and with it a password: only a keyword that it does not know is said. */
+/* libpq's message may quote part of the string, and with it a password. So only an unknown keyword is repeated. */
 static enum status parse_failed(const char *message, struct error *err)
 {
     static const char unknown[] = "invalid connection option \"";
@@ -197,7 +197,7 @@ static bool part_add(char *out, size_t capacity_bytes, const char *keyword, cons
     return true;
 }
 
-/* Left to itself libpq looks for a password and a certificate in its account's home: they may be others', or forbidden to read. */
+/* By default libpq looks for a password and a certificate in the account's home. Those may be meant for something else, or be unreadable. */
 #define NO_FILE "/dev/null/none"
 
 enum status pg_conninfo_format(char *out, size_t capacity_bytes, const struct pg_login *login, struct error *err)

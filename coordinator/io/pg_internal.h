@@ -14,7 +14,7 @@ struct pg_keywords {
     const char *keywords[PG_KEYWORDS_MAX + 1];
     const char *values[PG_KEYWORDS_MAX + 1];
     uint32_t count;
-    bool overheard; /* whoever answers could ask for the password in the clear: there must be none */
+    bool overheard; /* the server could ask for the password in the clear, so there must be no password */
     char options[PG_CONNINFO_MAX + 256]; /* of the server's command line */
 };
 
@@ -33,7 +33,7 @@ struct pg_collect {
 void pg_collect_reset(struct pg_collect *c);
 void pg_collect_add(struct pg_collect *c, const PGresult *part);
 
-/* Why there is no connection: the status, and one line without the address, which the caller knows. */
+/* Turns libpq's message about a failed connect into a status and one line. Leaves out the address, which the caller knows. */
 void pg_connect_judge(const char *message, char sqlstate[6], struct error *err);
 
 #endif

@@ -21,7 +21,7 @@
 
 static const char coord_scheme[] = "coord:";
 
-/* OpenSSL's own word about what failed last, for a person. */
+/* Reports OpenSSL's last error. */
 static enum status openssl_failed(struct error *err, const char *what)
 {
     unsigned long code = ERR_peek_last_error();
@@ -164,7 +164,7 @@ static bool set_times(X509 *certificate, int64_t not_before_s, int64_t not_after
            ASN1_TIME_set(X509_getm_notAfter(certificate), (time_t)not_after_s) != NULL;
 }
 
-/* What may be done with the key. Every use is named; a program that checks uses refuses every other. */
+/* Names every allowed use of the key; a program that checks uses refuses all others. */
 static bool add_uses(X509 *certificate, X509 *issuer, const struct pki_request *request)
 {
     const char *uses = request->uri == NULL ? "serverAuth" : request->serves ? "serverAuth,clientAuth" : "clientAuth";
@@ -248,7 +248,7 @@ static enum status write_pair(EVP_PKEY *key, X509 *certificate, const char *cert
     if (status == STATUS_OK) {
         status = write_new(certificate_path, open_text, 0644, err);
         if (status != STATUS_OK)
-            (void)unlink(key_path); /* it is ours, a moment old, and nothing is signed for it */
+            (void)unlink(key_path); /* we have just created it, and it has no certificate */
     }
     BIO_free(secret);
     BIO_free(open_text);
@@ -315,7 +315,7 @@ static int64_t seconds_of(const ASN1_TIME *time)
     return (int64_t)timegm(&utc);
 }
 
-/* May these two sign? Judged here, because a certificate signed with the wrong key only fails much later, at somebody's connection. */
+/* Checks that this certificate and key can sign. A certificate signed with the wrong key would fail only much later, at a connection. */
 static enum status judge_authority(const char *path, const char *key_path, X509 *certificate, EVP_PKEY *key,
                                    int64_t now_s, struct error *err)
 {

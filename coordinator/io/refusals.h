@@ -1,5 +1,5 @@
-/* Refused connections, so that each is counted and none floods the log: one line per peer and reason in REFUSALS_PERIOD_US, with how many there
- * were since the last one. Beyond REFUSALS_MAX peers and reasons of one period the rest share a line. */
+/* Counts refused connections without flooding the log: one line for each peer and reason in REFUSALS_PERIOD_US, with the count since the last line.
+ * When one period has more than REFUSALS_MAX such pairs, the rest share a line. */
 #ifndef COORD_IO_REFUSALS_H
 #define COORD_IO_REFUSALS_H
 

@@ -269,7 +269,7 @@ static void on_question_deadline(uv_timer_t *timer)
     question_conclude(q);
 }
 
-/* `closing`: it cannot be asked, and has ended. */
+/* If the name is invalid, the question is returned with `closing` set, and ends with the error. */
 static struct resolve *question_create(struct resolver *r, const char *name, uint32_t timeout_ms, resolve_cb done,
                                        void *ctx)
 {
@@ -323,7 +323,7 @@ static void take_servers(struct resolve *q, const struct hostent *host)
             result->server_count++;
 }
 
-/* A name inside a zone has none of its own: then the name above it is asked for. */
+/* A name inside a zone has no NS records; then its parent is asked for. */
 static void on_servers(void *ctx, int status, int timeouts, unsigned char *answer, int length)
 {
     struct resolve *q = ctx;

@@ -1,5 +1,5 @@
-/* Names to addresses, by c-ares on the loop: no library of ours ever resolves by itself, because that would block it.
- * Says nothing about which address is the right one. */
+/* Resolves names to addresses with c-ares, on the loop. No other library may resolve a name, because it would block the loop. The caller chooses
+ * among the addresses. */
 #ifndef COORD_IO_RESOLVE_H
 #define COORD_IO_RESOLVE_H
 
@@ -40,7 +40,7 @@ struct resolve *resolve_servers_begin(struct resolver *r, const char *name, uint
                                       void *ctx);
 void resolve_cancel(struct resolve *q);
 
-/* Whom this resolver asks: "192.0.2.53", "127.0.0.1:5353". Returns their count. */
+/* The DNS servers that this resolver asks: "192.0.2.53", "127.0.0.1:5353". Returns their count. */
 size_t resolver_servers(const struct resolver *r, char (*out)[ADDRESS_TEXT_MAX], size_t capacity);
 
 #endif

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Cuts at the end of the line, also a line of Windows. A zero byte would cut it silently, and a secret that is cut is a wrong one. */
+/* Cuts at the first CR or LF. A zero byte is refused: it would silently shorten the secret. */
 static enum status first_line(const char *reference, char *out, size_t length, struct error *err)
 {
     size_t line = strcspn(out, "\r\n");

@@ -1,5 +1,5 @@
-/* The text behind a reference: `file:/absolute/path` (its first line; readable by its owner only) or `env:NAME`. Configuration and log carry the
- * reference, never the text; the caller wipes what it was given. */
+/* Reads the secret that a reference names: `file:/absolute/path` (its first line; only its owner may be able to read the file) or `env:NAME`. The
+ * configuration and the log hold only references. The caller wipes the secret after use. */
 #ifndef COORD_IO_SECRET_H
 #define COORD_IO_SECRET_H
 

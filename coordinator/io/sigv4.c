@@ -42,7 +42,7 @@ void sigv4_hmac(const char *key, const char *text, char out[SIGV4_HMAC_BYTES])
     hex(digest, out);
 }
 
-/* Their names are in the alphabet's order, as the signature wants them. */
+/* Builds the canonical request. The headers are in alphabetical order, as the signature requires. */
 static void describe(const struct sigv4 *by, const struct sigv4_request *r, const char *time, char *out,
                      size_t capacity_bytes, char *names, size_t names_bytes)
 {

@@ -27,7 +27,7 @@ struct sigv4_request {
     size_t body_bytes;
 };
 
-/* The two header lines that make the request a signed one; the token's line is the caller's. */
+/* Writes the two header lines that sign the request. The caller adds the token's header. */
 void sigv4_sign(const struct sigv4 *by, const struct sigv4_request *request, char date[SIGV4_DATE_MAX_BYTES],
                 char authorization[SIGV4_LINE_MAX_BYTES]);
 

@@ -56,7 +56,7 @@ struct process {
 
 static struct process processes[PROCESSES_MAX];
 
-/* coordd may be gone: then nobody is left to be told. */
+/* Errors are ignored: coordd may be gone. */
 static void tell(const char *word, int number)
 {
     char line[64];
@@ -137,14 +137,15 @@ static size_t descendants_signal(const struct supervisor *s, int signal_number)
     return found;
 }
 
-/* Returns how many were alive. The first call also reaches who is forking just now, the second who left the group. */
+/* Returns how many were alive. The signal to the group also reaches a process that is just being forked; the second call reaches those that left the
+ * group. */
 static size_t group_signal(const struct supervisor *s, int signal_number)
 {
     (void)kill(-s->program, signal_number);
     return descendants_signal(s, signal_number);
 }
 
-/* Only now is reaped: what is left as a zombie would burden an init that does not expect it. */
+/* Reaps only now, at the end: leftover zombies would burden an init that does not expect them. */
 static _Noreturn void leave(int exit_code)
 {
     while (waitpid(-1, NULL, WNOHANG) > 0)
@@ -188,7 +189,7 @@ static void start(struct supervisor *s, char *const *argv)
     }
     if (s->program == 0)
         program_exec(argv, &before, self, exec_pipe[1]);
-    (void)setpgid(s->program, s->program); /* on both sides: whoever comes first */
+    (void)setpgid(s->program, s->program); /* parent and child both do it: either may run first */
     (void)close(exec_pipe[1]);
     s->exec_fd = exec_pipe[0];
     tell("started", (int)s->program);
@@ -218,7 +219,7 @@ static void kill_begin(struct supervisor *s, const char *word, int exit_code)
     (void)group_signal(s, SIGCONT); /* a stopped process cannot answer SIGTERM */
 }
 
-/* Leaves the process when the program has ended by itself. */
+/* Exits when the program has ended by itself. */
 static void exit_check(const struct supervisor *s)
 {
     siginfo_t info = { .si_pid = 0 };
@@ -240,7 +241,7 @@ static void kill_step(struct supervisor *s)
         s->phase = PHASE_KILL;
         s->deadline_us = clock_now_us() + (int64_t)STUCK_MS * 1000;
     }
-    /* In the last phase again each time: somebody may have been forking. */
+    /* SIGKILL is repeated each time: a process may have been forking. */
     if (group_signal(s, s->phase == PHASE_KILL ? SIGKILL : 0) == 0) {
         tell("gone", -1);
         leave(s->exit_code);
@@ -335,7 +336,7 @@ int main(int argc, char **argv)
                               "with descriptor 3 open to its parent\n");
         return EXIT_USAGE;
     }
-    /* Whatever a library of coordd's forgot to mark: neither the program nor this process, which may live as long, holds it open. */
+    /* A library in coordd may have forgotten close-on-exec. Neither the program nor this process may hold such a descriptor open. */
     closefrom(CONTROL_FD + 1);
     (void)prctl(PR_SET_CHILD_SUBREAPER, 1);
     (void)signal(SIGPIPE, SIG_IGN);

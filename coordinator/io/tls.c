@@ -1,7 +1,7 @@
-/* One connection: two memory buffers instead of a socket, and OpenSSL between them.
+/* One connection, with OpenSSL between two memory buffers instead of on a socket.
  *
- * Failure modes: a peer is refused inside the handshake, by the verification's own callback, so that TLS tells it why; OpenSSL's queue of errors is
- * emptied before each call and read once after it. */
+ * Failure modes: the verification callback refuses a peer inside the handshake, so that TLS tells the peer why. OpenSSL's error queue is emptied
+ * before each call and read once after it. */
 #include "io/tls_internal.h"
 
 #include "base/check.h"
@@ -38,7 +38,7 @@ static const char *verify_text(int code)
     }
 }
 
-/* OpenSSL asks for each certificate of the peer's chain, the peer's own last. What is refused here, TLS tells the peer. */
+/* OpenSSL calls this for each certificate of the peer's chain, the peer's own last. A refusal here reaches the peer as an alert. */
 static int on_verify(int good, X509_STORE_CTX *check)
 {
     SSL *ssl = X509_STORE_CTX_get_ex_data(check, SSL_get_ex_data_X509_STORE_CTX_idx());
@@ -159,7 +159,8 @@ fail:
     return NULL;
 }
 
-/* OpenSSL tells each turn of a handshake, and each alert: the peer's after it, too. The queue of errors is left to the other library. */
+/* OpenSSL calls this at each step of the handshake and for each alert, including the peer's alerts after the handshake. The error queue is left for
+ * the other library to read. */
 static void on_turn(const SSL *ssl, int what, int value)
 {
     struct tls *t = SSL_CTX_get_app_data(SSL_get_SSL_CTX(ssl));
@@ -211,7 +212,7 @@ enum status tls_receive(struct tls *t, const uint8_t *bytes, size_t length, stru
     if (length == 0)
         return STATUS_OK;
     if (!t->started && (bytes[0] < SSL3_RT_CHANGE_CIPHER_SPEC || bytes[0] > SSL3_RT_APPLICATION_DATA)) {
-        /* OpenSSL would hang up without a word: in TLS's own words, it is told to speak TLS 1.3. */
+        /* OpenSSL would close without an answer. Send the alert that asks for another protocol version. */
         static const uint8_t alert[] = { SSL3_RT_ALERT, 3, 3, 0, 2, SSL3_AL_FATAL, SSL_AD_PROTOCOL_VERSION };
         if (t->options.side == TLS_SERVER)
             (void)BIO_write_ex(t->out, alert, sizeof alert, &taken);
@@ -261,7 +262,7 @@ void tls_end(struct tls *t)
 {
     ERR_clear_error();
     if (t->established)
-        (void)SSL_shutdown(t->ssl); /* half of it: whether the peer answers is nobody's concern */
+        (void)SSL_shutdown(t->ssl); /* only our half; the peer's answer is not awaited */
     ERR_clear_error();
 }
 

@@ -1,8 +1,8 @@
-/* Mutual TLS 1.3, as bytes: what came from the socket goes in, plain bytes come out, and the other way round. Owns no socket and no timer.
- * Decides whether a peer's certificate is valid, of our authority, and for whom it speaks (io/tls_identity.h). Leaves to its user which of
- * those may do what, the time that a handshake may take, and how much may wait for a slow peer.
+/* Mutual TLS 1.3 on buffers: bytes from the socket go in and plain bytes come out, and the other way round. Owns no socket and no timer.
+ * Checks that the peer's certificate is valid and signed by our authority, and reads its identity (io/tls_identity.h). The caller decides what each
+ * identity may do, how long a handshake may take, and how much may be queued for a slow peer.
  *
- * No session is resumed and none of 0-RTT is accepted: each connection shows its certificate. One thread. */
+ * There is no session resumption and no 0-RTT: each connection shows its certificate. For one thread only. */
 #ifndef COORD_IO_TLS_H
 #define COORD_IO_TLS_H
 
@@ -14,13 +14,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define TLS_RECORD_MAX_BYTES                                                                                           \
-    (16 * 1024 + 512) /* how much may come out more than went in: one record that was incomplete before */
+/* How much more may come out than went in, when the input completes an earlier record. */
+#define TLS_RECORD_MAX_BYTES (16 * 1024 + 512)
 
-/* ---- what this side shows, and whom it believes ---- */
+/* ---- our certificate and the trusted authorities ---- */
 
-/* PEM files. `certificate`: our own, then intermediate ones if any. `key`: unencrypted, readable by its owner only. `authority`: one or several, of
- * which each is believed: two while one replaces the other. */
+/* PEM files. `certificate`: our own, then intermediate ones if any. `key`: unencrypted, readable by its owner only. `authority`: one or more
+ * certificates, all trusted; there are two while one replaces the other. */
 struct tls_files {
     const char *certificate, *key, *authority;
 };
@@ -31,24 +31,24 @@ struct tls_context; /* opaque */
  * certificate, not of this authority, not exactly one coord: URI). Validity in time is not looked at: see tls_context_validity. */
 struct tls_context *tls_context_create(const struct tls_files *files, struct error *err);
 
-/* Reads all three again: connections made from now on use them. On failure what was read before stays in force. INVALID also when the new
- * certificate speaks for somebody else. */
+/* Reads the three files again, for new connections. After a failure the old contents stay in force. INVALID also when the new certificate has
+ * another identity. */
 enum status tls_context_reload(struct tls_context *c, struct error *err);
 
-/* The files are not those that were last read, successfully or not. */
+/* True when a file has changed since the last attempt to read it. */
 bool tls_context_stale(const struct tls_context *c);
 
-/* For whom our own certificate speaks. */
+/* The identity in our own certificate. */
 const struct tls_identity *tls_context_identity(const struct tls_context *c);
 
 struct tls_validity tls_context_validity(const struct tls_context *c);
 
-/* A seal (HMAC-SHA256) that nobody makes or knows to be right without our private key: for what this side says and will be shown again. Begin the
- * bytes with what the seal is for. */
+/* A seal (HMAC-SHA256) that only the holder of our private key can make or verify, for data that this side gives out and later gets back. Begin the
+ * bytes with the seal's purpose. */
 #define TLS_SEAL_BYTES 32
 void tls_context_seal(const struct tls_context *c, const void *bytes, size_t length, uint8_t out[TLS_SEAL_BYTES]);
 
-/* Connections that it made live on. */
+/* Existing connections stay usable. */
 void tls_context_destroy(struct tls_context *c);
 
 /* ---- one connection ---- */
@@ -57,10 +57,9 @@ enum tls_side { TLS_CLIENT, TLS_SERVER };
 
 struct tls_options {
     enum tls_side side;
-    bool
-        certificate_optional; /* server: a client without a certificate is let in as TLS_NOBODY; a bad certificate is not */
-    enum tls_kind peer_kind; /* TLS_NOBODY: any kind */
-    uint64_t peer_id;        /* of a node; 0: any node */
+    bool certificate_optional; /* server: a client may show none (TLS_NOBODY), but never a bad one */
+    enum tls_kind peer_kind;   /* TLS_NOBODY: any kind */
+    uint64_t peer_id;          /* of a node; 0: any node */
 };
 
 struct tls; /* opaque */
@@ -69,15 +68,15 @@ struct tls; /* opaque */
 struct tls *tls_create(struct tls_context *c, const struct tls_options *options, struct error *err);
 void tls_destroy(struct tls *t);
 
-/* A client whose socket another library owns (libcurl): `ssl_ctx`, its SSL_CTX, shows and believes what `c` does from now on. Borrowed by it; of the
- * functions below only tls_refusal and tls_destroy are for this one. */
+/* For a client whose socket another library owns (libcurl): gives that library's SSL_CTX the certificate and authorities of `c`. `ssl_ctx` borrows
+ * the result. Only tls_refusal and tls_destroy may be called on the result. */
 struct tls *tls_create_for(struct tls_context *c, const struct tls_options *options, void *ssl_ctx);
 
-/* Why this side refused the peer, or the peer this side, as for tls_receive; NULL: neither did. */
+/* Why one side refused the other, as tls_receive would report it; NULL when neither did. */
 const struct error *tls_refusal(const struct tls *t);
 
-/* Takes all bytes and drives the handshake. Then call tls_read until it gives nothing, and write the output, after a failure too: it says why to
- * the peer. REFUSED: the peer is not who it should be, or refuses us; CORRUPT: this is no TLS. The text is for a person. */
+/* Takes all bytes and drives the handshake. Then call tls_read until it gives nothing, and send the output. Send it after a failure too: it tells
+ * the peer why. REFUSED: the peer has the wrong identity, or refuses us. CORRUPT: the bytes are not TLS. */
 enum status tls_receive(struct tls *t, const uint8_t *bytes, size_t length, struct error *err);
 
 /* Plain bytes in `out`; *length 0: more must be received first. Errors as for tls_receive. */
@@ -89,7 +88,7 @@ enum status tls_write(struct tls *t, const uint8_t *bytes, size_t length, struct
 /* Says that nothing more will be written. */
 void tls_end(struct tls *t);
 
-/* What must go to the socket: how much, and the next of it. */
+/* The output for the socket: its size, and its next bytes. */
 size_t tls_output_bytes(const struct tls *t);
 size_t tls_output(struct tls *t, uint8_t *out, size_t capacity);
 

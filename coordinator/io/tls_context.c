@@ -1,8 +1,7 @@
-/* A context is what was read from the three files at one time, complete or not at all. Each connection holds its own reference to OpenSSL's part of
- * it, so a reload touches none that exist.
+/* A context holds the three files as they were read at one time; it is complete or does not exist. Each connection has its own reference to the
+ * SSL_CTX, so a reload does not affect existing connections.
  *
- * Failure modes: whatever is wrong with a file is an error that names it; a file that is half-way through being replaced is one of them, and the
- * next look finds it changed again. */
+ * Failure modes: every error names its file. A file that is half-way through being replaced is such an error; the next check finds it changed again. */
 #include "io/tls_internal.h"
 
 #include "base/check.h"
@@ -145,7 +144,7 @@ static STACK_OF(X509) * certificates_read(struct tls_context *c, int which, int 
     return NULL;
 }
 
-/* A key that asks for a passphrase would stop the daemon at a prompt: there is none. */
+/* Refuses to give a passphrase: OpenSSL's prompt would stop the daemon. */
 static int no_passphrase(char *out, int capacity, int writing, void *ctx)
 {
     (void)out;
@@ -222,8 +221,8 @@ static enum status load_authority(struct tls_context *c, struct error *err)
     return err->status;
 }
 
-/* May our own certificate be shown to somebody who believes our authority? Its time aside: an expired one is loaded, so that the node runs and
- * can say what is wrong. */
+/* Checks that a peer which trusts our authority would accept our certificate. Ignores the time: an expired certificate is loaded, so that the node
+ * runs and can report the problem. */
 static enum status check_own(struct tls_context *c, struct error *err)
 {
     X509 *own = SSL_CTX_get0_certificate(c->ssl);

@@ -1,5 +1,5 @@
-/* For whom a certificate speaks: one URI among its subject alternative names, `coord:node:ID` (the id of the member list, decimal),
- * `coord:operator:NAME` or `coord:viewer:NAME`. Host names and addresses in a certificate are for people and identify nobody here. */
+/* The identity in a certificate: one URI among its subject alternative names, `coord:node:ID` (the decimal id of the member list),
+ * `coord:operator:NAME` or `coord:viewer:NAME`. Host names and addresses in a certificate identify nobody here. */
 #ifndef COORD_IO_TLS_IDENTITY_H
 #define COORD_IO_TLS_IDENTITY_H
 
@@ -22,10 +22,10 @@ struct tls_identity {
 /* "node", "operator", "viewer"; "nobody". */
 const char *tls_kind_word(enum tls_kind kind);
 
-/* False, and nobody in `out`, when these bytes (no NUL needed) are none of the three forms. */
+/* Returns false, with TLS_NOBODY in `out`, when the bytes have none of the three forms. They need no NUL. */
 bool tls_identity_parse(const char *uri, size_t length, struct tls_identity *out);
 
-/* Certificates of the same node or person; two without any, too. */
+/* True for the same node or person, and when both are TLS_NOBODY. */
 bool tls_identity_equal(const struct tls_identity *a, const struct tls_identity *b);
 
 /* "node 3", "operator alice", "no certificate"; returns `out`. */

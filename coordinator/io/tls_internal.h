@@ -25,7 +25,7 @@ struct tls_context {
     struct tls_validity validity;
 };
 
-/* False: not exactly one URI of ours, or one that says nobody. */
+/* False: the certificate does not have exactly one coord: URI, or that URI is malformed. */
 bool tls_identity_of(X509 *certificate, struct tls_identity *out);
 
 /* OpenSSL's text for the first thing that went wrong; its queue is empty then. */

@@ -47,7 +47,7 @@ char *tls_signed_make(const struct tls_context *c, const char *text, struct erro
     return pem;
 }
 
-/* When the signer says that it signed: among what is signed. 0: it does not say. */
+/* The signing time, which is among the signed attributes; 0 when there is none. */
 static int64_t signed_at(CMS_ContentInfo *cms)
 {
     static const int types[] = { V_ASN1_UTCTIME, V_ASN1_GENERALIZEDTIME };
@@ -63,7 +63,7 @@ static int64_t signed_at(CMS_ContentInfo *cms)
     return 0;
 }
 
-/* Whom to believe, as of then: a report outlives the certificate that signed it. */
+/* The trusted authorities, as of the signing time: a report outlives the certificate that signed it. */
 static X509_STORE *believed(const char *authority, int64_t at_s, struct error *err)
 {
     X509_STORE *store = X509_STORE_new();

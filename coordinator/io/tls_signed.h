@@ -1,5 +1,5 @@
-/* A text that a node signs with its own certificate, for whoever reads it years later: CMS (RFC 5652) as PEM, with the text and the certificate inside.
- * `openssl cms -verify` reads it as well. Decides which signature counts; what the text says is its owner's business. One thread. */
+/* A text signed with a node's certificate, to be verified years later: CMS (RFC 5652) in PEM, with the text and the certificate inside. `openssl cms
+ * -verify` reads it as well. Decides which signatures count; does not interpret the text. For one thread only. */
 #ifndef COORD_IO_TLS_SIGNED_H
 #define COORD_IO_TLS_SIGNED_H
 
@@ -13,9 +13,9 @@ struct tls_signed {
     int64_t at_s; /* by the signer's clock, seconds since 1970 */
     char *text;   /* free() it; NULL after an error */
 };
-/* Reads the first signed text in `pem`, whatever stands before and after it. `authority` is the PEM file of whoever signs the cluster's certificates; NULL:
- * whose certificate it is stays unchecked. A certificate that has ended since is good when it was valid at `at_s`. INVALID: there is no signed text.
- * REFUSED: it was changed since, or no node of this authority has signed it. Blocks while it reads the file. */
+/* Reads the first signed text in `pem`, ignoring what is around it. `authority` is the PEM file of the cluster's authority; with NULL the signer's
+ * certificate is not verified. An expired certificate is accepted if it was valid at `at_s`. INVALID: there is no signed text. REFUSED: the text was
+ * changed, or no node of this authority signed it. Blocks while it reads the file. */
 enum status tls_signed_open(const char *pem, const char *authority, struct tls_signed *out, struct error *err);
 
 /* SHA-256 as sha256sum prints it. */

@@ -5,7 +5,7 @@
 
 #include "base/bytes.h"
 
-/* An absent part is none that is wrong. */
+/* An absent part is not an error. */
 static bool part_read(CURLU *url, CURLUPart which, unsigned flags, char *out, size_t capacity_bytes)
 {
     char *part = NULL;

@@ -17,7 +17,7 @@ struct url_login {
     char path[URL_PART_MAX_BYTES]; /* with its first slash */
 };
 
-/* STATUS_INVALID, and then `err` says nothing of what stands in `text`. The caller wipes `out`. */
+/* On STATUS_INVALID, `err` repeats nothing of `text`, which holds a password. The caller wipes `out`. */
 enum status url_login_read(const char *text, struct url_login *out, struct error *err);
 
 #endif

@@ -10,7 +10,7 @@
 
 struct xml_element {
     const char *path; /* "ListResourceRecordSetsResponse/IsTruncated": names without prefixes */
-    const char *text; /* between its tags; of an element with others in it: what stands behind the last of them */
+    const char *text; /* between its tags; with children: the text after the last child */
     const char *raw;  /* as it stands in the document, tags and all */
     size_t raw_bytes;
 };

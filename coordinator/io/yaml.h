@@ -1,7 +1,7 @@
-/* YAML into a caller's struct, by tables. Decides what a well-typed value is and says every mistake of a file in one run, each as
+/* Reads YAML into a caller's struct, by tables. Checks the type of each value and reports all mistakes of a file in one run, each as
  *     node.yaml:9:5: error: unknown key 'prot'; did you mean 'port'?
- * with the source line and a caret. What the values mean together is the caller's business: it adds its own mistakes with
- * yaml_error, at the place where the value stands. Quoted numbers, duplicate keys, aliases and tags are refused. */
+ * with the source line and a caret. The caller checks the rules between values, and adds its own mistakes with yaml_error. Quoted numbers, duplicate
+ * keys, aliases and tags are refused. */
 #ifndef COORD_IO_YAML_H
 #define COORD_IO_YAML_H
 
@@ -22,8 +22,8 @@ struct yaml_error {
 
 struct yaml; /* one parsed file and its mistakes */
 
-/* Borrow `name` and `bytes` only during the call. Never NULL: what is wrong (unreadable file included) is an error inside.
- * yaml_destroy it in any case. */
+/* These borrow their arguments for the call, and never return NULL: any problem, even an unreadable file, is a mistake in the result. Always call
+ * yaml_destroy. */
 struct yaml *yaml_from_file(const char *path);
 struct yaml *yaml_from_bytes(const char *name, const char *bytes, size_t length_bytes);
 void yaml_destroy(struct yaml *y);

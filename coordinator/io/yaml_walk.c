@@ -178,7 +178,7 @@ static void walk_list(struct yaml *y, const struct field *field, struct fy_node 
     out[field->count] = (char)(count < field->count_max ? count : field->count_max);
 }
 
-/* The record that the text beside this field names; NULL: the mistake is recorded. */
+/* The record that the field's chooser names; NULL after recording the mistake. */
 static const struct record *chosen(struct yaml *y, const struct field *field, struct place place, const char *out)
 {
     const char *name = out + field->count, *names[KEYS_MAX + 1] = { NULL }, *nearest;
