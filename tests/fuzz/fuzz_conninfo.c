@@ -15,12 +15,11 @@ static void as_written(const char *text)
 {
     struct error err = ERROR_NONE;
     struct pg_keywords k;
-    char state[6], line[80];
+    char state[6];
 
     pg_connect_judge(text, state, &err);
     ASSERT(state[5] == '\0');
-    pg_first_line(line, sizeof line, text);
-    ASSERT(strchr(line, '\n') == NULL);
+    ASSERT(strchr(err.text, '\n') == NULL);
     if (pg_keywords_parse(&k, text, "-c statement_timeout=1", &err) != STATUS_OK) {
         ASSERT(err.status == STATUS_INVALID && k.parsed == NULL);
         return;
