@@ -1,32 +1,136 @@
 #include "core/certificate.h"
 
 #include "base/check.h"
+#include "core/partner.h"
+
+/* --- the kinds --- */
+
+static bool covers_instances(const struct lease *lease, const struct step_result *result)
+{
+    for (unsigned i = 0; i < lease->instance_count; i++) {
+        bool found = false;
+
+        for (unsigned j = 0; j < result->instance_count; j++)
+            found = found || result->instances[j] == lease->instances[i];
+        if (!found)
+            return false;
+    }
+    return true;
+}
+
+/* Every server that the epoch may have opened must be among those that the holder found stopped or closed. */
+static struct judgement servers_ended(const struct step_success *in)
+{
+    if (!covers_instances(&in->svc->lease, in->result))
+        return (struct judgement){ .refused = "it does not speak of every server that was opened in this epoch" };
+    return (struct judgement){ .proves = true };
+}
+
+/* If the holder is heard, its machine has started again, or the device or the reporting node lies. The holder can then give AGENT instead. */
+static struct judgement machine_is_off(const struct step_success *in)
+{
+    const struct lease *lease = &in->svc->lease;
+    machine_id off = in->result->machine;
+
+    return (struct judgement){ .proves = off != 0 && off == certificate_machine(lease) &&
+                                         !state_heard(in->state, lease->holder) };
+}
+
+static struct judgement partner_is_severed(const struct step_success *in)
+{
+    const struct position *holds = &in->result->position;
+
+    if (!partner_is_severed_by(in->svc, in->run))
+        return (struct judgement){ .proves = false };
+    if (holds->timeline < in->svc->mark.timeline || holds->lsn < in->svc->partner.confirmed_lsn)
+        return (struct judgement){
+            .refused = "it holds less than it has confirmed: it still replays, or an older copy was put there"
+        };
+    return (struct judgement){ .proves = true };
+}
 
 const struct certificate_row certificate_rows[CERTIFICATE_KIND_COUNT] = {
-    /* Every server opened in the epoch is stopped, or its guard closed for good: whatever a guard does later, that stays so. */
+    /* Every server of the epoch is stopped, or its guard is closed for good. Nothing that a guard does later changes this. */
     [CERT_AGENT] = { .word = "AGENT",
                      .why = "its own coordinator had fenced it",
+                     .fact = FACT_CERTIFICATE,
                      .giver = GIVER_HOLDER,
+                     .step = STEP_FENCE,
+                     .judge = servers_ended,
                      .covers_promises = true },
     /* Anybody may switch the machine on again: then only its guard keeps the server closed. */
     [CERT_DEVICE] = { .word = "DEVICE",
                       .why = "its machine was read back as off",
-                      .giver = GIVER_LOG,
+                      .fact = FACT_CERTIFICATE,
+                      .giver = GIVER_NODE,
+                      .step = STEP_SWITCH_OFF,
+                      .judge = machine_is_off,
                       .covers_promises = true,
                       .needs_guard = true },
     [CERT_ACK_FENCE] = { .word = "ACK_FENCE",
                          .why = "each write needed the standby, which no longer confirmed any",
-                         .giver = GIVER_LOG,
+                         .fact = FACT_CERTIFICATE_SEVERED,
+                         .giver = GIVER_NODE,
+                         .step = STEP_SEVER,
+                         .judge = partner_is_severed,
                          .covers_promises = true,
                          .needs_guard = true },
+    /* Given when certificate_expiry_is_proof(). */
     [CERT_EXPIRED] = { .word = "EXPIRED",
                        .why = "its lease had ended, and its PostgreSQL enforced that",
+                       .fact = FACT_CERTIFICATE_EXPIRED,
                        .giver = GIVER_LOG,
                        .covers_promises = true,
-                       .needs_guard = true },
-    /* A person knows what they have seen, and nothing of promises. */
-    [CERT_OPERATOR] = { .word = "OPERATOR", .why = "a person vouched for it", .giver = GIVER_PERSON },
+                       .needs_guard = true,
+                       .needs_clock = true },
+    /* An operator can look at a server, but not at the promises that nodes have given. */
+    [CERT_OPERATOR] = { .word = "OPERATOR",
+                        .why = "a person vouched for it",
+                        .fact = FACT_CERTIFICATE,
+                        .giver = GIVER_PERSON },
 };
+
+/* --- giving one --- */
+
+static bool given_by(const struct certificate_row *row, enum step step)
+{
+    return row->judge != NULL && row->step == step;
+}
+
+static struct judgement judge(const struct certificate_row *row, const struct step_success *in)
+{
+    if (row->giver == GIVER_HOLDER && !lease_ended(&in->svc->lease))
+        return (struct judgement){ .refused = "the lease can still be extended" };
+    if (row->giver == GIVER_HOLDER && in->run->node != in->svc->lease.holder)
+        return (struct judgement){
+            .refused = "another node than the lease's holder cannot prove the end of what the holder has opened"
+        };
+    return row->judge(in);
+}
+
+const char *certificate_judge(const struct step_success *success, uint32_t *proven)
+{
+    *proven = 0;
+    for (int k = 0; k < CERTIFICATE_KIND_COUNT; k++) {
+        struct judgement judgement;
+
+        if (!given_by(&certificate_rows[k], success->run->step))
+            continue;
+        judgement = judge(&certificate_rows[k], success);
+        if (judgement.refused != NULL)
+            return judgement.refused;
+        *proven |= judgement.proves ? 1u << k : 0;
+    }
+    return NULL;
+}
+
+bool certificate_needs_holder(enum step step)
+{
+    for (int k = 0; k < CERTIFICATE_KIND_COUNT; k++)
+        if (given_by(&certificate_rows[k], step) && certificate_rows[k].giver == GIVER_HOLDER)
+            return true;
+    return false;
+}
 
 const char *certificate_kind_word(enum certificate_kind kind)
 {
@@ -51,6 +155,8 @@ void certificate_void_guarded(struct proof *proof)
         if (certificate_rows[k].needs_guard)
             proof->kinds[k] = (struct certificate){ 0 };
 }
+
+/* --- when one counts --- */
 
 bool certificate_expiry_is_proof(const struct lease *lease)
 {
@@ -93,9 +199,10 @@ bool certificate_any(const struct proof *proof, const struct lease *lease, enum 
 
 bool certificate_rests_on_clocks(const struct proof *proof, const struct lease *lease)
 {
-    return certificate_counts(proof, CERT_EXPIRED, lease) && !certificate_counts(proof, CERT_AGENT, lease) &&
-           !certificate_counts(proof, CERT_DEVICE, lease) && !certificate_counts(proof, CERT_ACK_FENCE, lease) &&
-           !certificate_counts(proof, CERT_OPERATOR, lease);
+    for (int k = 0; k < CERTIFICATE_KIND_COUNT; k++)
+        if (!certificate_rows[k].needs_clock && certificate_counts(proof, (enum certificate_kind)k, lease))
+            return false;
+    return certificate_any(proof, lease, NULL);
 }
 
 bool certificate_covers_promises(const struct proof *proof, const struct lease *lease)

@@ -1,10 +1,13 @@
-/* Recorded proof that the old primary of an epoch can no longer acknowledge a write. Decides when a proof counts; how it is obtained is
- * the business of fencing/ (AGENT), of a fence agent (DEVICE), of core/partner (ACK_FENCE), of core/lease (EXPIRED) and of a person (OPERATOR). docs/safety.md, Certificates. */
+/* A certificate is recorded proof that the old primary of an epoch can no longer acknowledge a write. Each kind is one row of certificate_rows: who may
+ * give it, by which step and under which condition, what it covers, and when it counts. A new kind of fence needs one row and one `judge` function.
+ * The rules: docs/safety.md, Certificates. */
 #ifndef COORD_CORE_CERTIFICATE_H
 #define COORD_CORE_CERTIFICATE_H
 
 #include "base/ids.h"
+#include "core/event.h"
 #include "core/lease.h"
+#include "core/step.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -13,18 +16,44 @@
 enum certificate_kind { CERT_AGENT, CERT_DEVICE, CERT_ACK_FENCE, CERT_EXPIRED, CERT_OPERATOR, CERTIFICATE_KIND_COUNT };
 
 enum certificate_giver {
-    GIVER_HOLDER, /* the node that held the lease: it alone opened the servers of the epoch, and must name each */
-    GIVER_LOG,    /* entries that are applied say so together */
-    GIVER_PERSON  /* typed, with a reason */
+    GIVER_HOLDER, /* by a step that only the lease's holder may run: no other node opened a server in the epoch */
+    GIVER_NODE,   /* by a step, on whichever node the plan has chosen */
+    GIVER_LOG,    /* by several log entries together */
+    GIVER_PERSON  /* by an operator's command, with a reason */
 };
 
-/* What one kind of proof is worth. Whoever asks about a kind reads its row. */
+struct service;
+struct step_run;
+struct step_result;
+
+/* A step whose node reports success. */
+struct step_success {
+    const struct state *state;
+    const struct service *svc;
+    const struct step_run *run;
+    const struct step_result *result;
+};
+
+/* What such a success is worth. With neither member set, the step is done and proves nothing. */
+struct judgement {
+    bool proves;
+    const char *refused; /* why the attempt counts as failed */
+};
+
 struct certificate_row {
     const char *word;
-    const char *why; /* for people: why the old primary took no more writes */
+    const char *why; /* for reports: why the old primary took no more writes */
+    enum fact fact;  /* the event that announces the certificate */
+
+    /* Who may give it. `step` and `judge` are set for GIVER_HOLDER and GIVER_NODE only. */
     enum certificate_giver giver;
-    bool covers_promises; /* what was promised to the holder opens nothing there any more */
-    bool needs_guard;     /* it counts only while the guard there refuses what no lease covers */
+    enum step step;
+    struct judgement (*judge)(const struct step_success *success);
+
+    /* What it covers, and when it counts. */
+    bool covers_promises; /* promises that the holder got can no longer open the old primary */
+    bool needs_guard;     /* it counts only while the old primary's lease_guard enforces the lease */
+    bool needs_clock;     /* it is wrong if the clock of the old primary's machine stands still */
 };
 extern const struct certificate_row certificate_rows[CERTIFICATE_KIND_COUNT];
 
@@ -47,6 +76,11 @@ struct proof {
 
 const char *certificate_kind_word(enum certificate_kind kind);
 
+/* Sets `proven` to a bit for each kind that the success proves. Returns NULL, or why the attempt counts as failed. */
+const char *certificate_judge(const struct step_success *success, uint32_t *proven);
+/* The step gives a certificate that only the lease's holder may give. */
+bool certificate_needs_holder(enum step step);
+
 void certificate_give(struct proof *proof, enum certificate_kind kind, epoch_t epoch, uint64_t index);
 /* An abort voids all certificates before the world is touched; a sighting stays until the next grant. */
 void certificate_void_all(struct proof *proof);
@@ -63,7 +97,7 @@ machine_id certificate_machine(const struct lease *lease);
 bool certificate_counts(const struct proof *proof, enum certificate_kind kind, const struct lease *lease);
 /* Any kind counts; `kind` (may be NULL) gets the strongest one, AGENT first. */
 bool certificate_any(const struct proof *proof, const struct lease *lease, enum certificate_kind *kind);
-/* The end of the lease is all that counts, and that rests on the clock of the old primary's machine. */
+/* A certificate counts, and every one that counts has `needs_clock`. */
 bool certificate_rests_on_clocks(const struct proof *proof, const struct lease *lease);
 /* One counts that covers what was promised to the holder. */
 bool certificate_covers_promises(const struct proof *proof, const struct lease *lease);

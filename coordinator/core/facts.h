@@ -37,6 +37,8 @@
     X(FACT_OUT_OF_SYNC, "out_of_sync", EVENT_ALARM, "{service}: writes no longer wait for {site}: {reason}") \
     X(FACT_WRITES_WAIT, "writes_wait", EVENT_ALARM, "{service}: no write is acknowledged: replication is sync, and {site} does not confirm") \
     X(FACT_CERTIFICATE, "certificate", EVENT_CERTIFICATE, "{service}: certificate {certificate}: {site} can no longer acknowledge in epoch {epoch}: {proof}") \
+    X(FACT_CERTIFICATE_SEVERED, "certificate", EVENT_CERTIFICATE, "{service}: certificate {certificate}: {site} can no longer acknowledge in epoch {epoch}: each write needs the standby, which is severed[ ({proof})]") \
+    X(FACT_CERTIFICATE_EXPIRED, "certificate", EVENT_CERTIFICATE, "{service}: certificate {certificate}: {site} can no longer acknowledge in epoch {epoch}: its lease ran out, lease_guard was enforcing it, and no promise extends it[ ({proof})]") \
     X(FACT_LEASE_ENDED, "lease_ended", EVENT_LEASE, "{service}: the lease of {site} has ended, epoch {epoch}") \
     X(FACT_MAY_WRITE, "may_write", EVENT_ALARM, "{service}: {site} may still take writes: its PostgreSQL did not enforce the lease. A failover needs a fence or a person now") \
     X(FACT_WRITES_GO_ON, "writes_go_on", EVENT_LEASE, "{service}: {site} may go on taking writes: the service is not enforced") \

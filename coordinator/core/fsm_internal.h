@@ -54,8 +54,6 @@ void fsm_operator_certificate(struct state *s, const struct command *c, struct o
 void fsm_certify(struct state *s, struct service *svc, enum certificate_kind kind, const char *how);
 /* Gives EXPIRED when the lease's end is proof and it was not given yet. */
 void fsm_certify_expiry(struct state *s, struct service *svc);
-/* `off` was read back as off, by an attempt that was assigned after the lease had ended. */
-void fsm_certify_machine(struct state *s, struct service *svc, machine_id off, const char *how);
 /* The lease has ended, and nothing says yet that its holder does not go on by promises that other sites' nodes gave it. */
 bool fsm_promises_may_run(const struct service *svc);
 

@@ -214,27 +214,19 @@ void fsm_certify(struct state *s, struct service *svc, enum certificate_kind kin
     bool first = !certificate_any(&svc->proof, &svc->lease, NULL);
 
     certificate_give(&svc->proof, kind, svc->lease.epoch, s->applied_index);
-    if (kind == CERT_AGENT)
+    if (certificate_rows[kind].giver == GIVER_HOLDER)
         withdraw_switch_off(&svc->operation);
     if (first && svc->operation.state == OPERATION_RUNNING)
         svc->operation.certified_ms = s->now_ms;
-    event_add(s, FACT_CERTIFICATE, service, svc->lease.site, operation_active(&svc->operation) ? svc->operation.id : 0,
-              "%s\t%" PRIu64 "\t%.90s", certificate_kind_word(kind), svc->lease.epoch, how);
+    event_add(s, certificate_rows[kind].fact, service, svc->lease.site,
+              operation_active(&svc->operation) ? svc->operation.id : 0, "%s\t%" PRIu64 "\t%.90s",
+              certificate_kind_word(kind), svc->lease.epoch, how);
 }
 
 void fsm_certify_expiry(struct state *s, struct service *svc)
 {
     if (certificate_expiry_is_proof(&svc->lease) && svc->proof.kinds[CERT_EXPIRED].epoch != svc->lease.epoch)
-        fsm_certify(s, svc, CERT_EXPIRED, "its lease ran out, lease_guard was enforcing it, and no promise extends it");
-}
-
-/* A holder that is heard has started again, or the device or the reporting node lies: the holder can give AGENT instead. */
-void fsm_certify_machine(struct state *s, struct service *svc, machine_id off, const char *how)
-{
-    int holder = state_member_slot(s, svc->lease.holder);
-
-    if (off != 0 && off == certificate_machine(&svc->lease) && (holder < 0 || !s->members[holder].heard))
-        fsm_certify(s, svc, CERT_DEVICE, how);
+        fsm_certify(s, svc, CERT_EXPIRED, "");
 }
 
 void fsm_lease_expired(struct state *s, const struct command *c, struct outcome *o)

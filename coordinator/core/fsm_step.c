@@ -5,7 +5,6 @@
 
 #include "base/bytes.h"
 #include "base/text.h"
-#include "core/partner.h"
 #include "core/plan.h"
 #include "core/stand_down.h"
 
@@ -61,52 +60,15 @@ void fsm_step_output(struct state *s, const struct command *c, struct outcome *o
         fsm_refuse(o, "stale: attempt %" PRIu32 " of step %s is not open", in->attempt, run->name);
 }
 
-/* Every server that the epoch may have opened is among those that are proven stopped or closed. */
-static bool covers_instances(const struct lease *lease, const struct step_result *result)
+/* NULL, or why a reported success counts as a failure. `proven` gets a bit for each kind of certificate that the success gives. */
+static const char *success_refused(const struct step_success *in, uint32_t *proven)
 {
-    for (unsigned i = 0; i < lease->instance_count; i++) {
-        bool found = false;
+    enum step step = in->run->step;
+    bool ends_a_switchover = step == STEP_FENCE && in->svc->operation.kind == OPERATION_SWITCHOVER;
 
-        for (unsigned j = 0; j < result->instance_count; j++)
-            found = found || result->instances[j] == lease->instances[i];
-        if (!found)
-            return false;
-    }
-    return true;
-}
-
-/* May this node give this proof, and does it cover all that the epoch may have opened? NULL when it does. */
-static const char *proof_refused(const struct certificate_row *proof, const struct lease *lease, node_id giver,
-                                 const struct step_result *result)
-{
-    if (!lease_ended(lease))
-        return "the lease can still be extended";
-    switch (proof->giver) {
-    case GIVER_HOLDER:
-        if (giver != lease->holder)
-            return "another node than the lease's holder cannot prove the end of what the holder has opened";
-        return covers_instances(lease, result) ? NULL
-                                               : "it does not speak of every server that was opened in this epoch";
-    case GIVER_LOG:
-    case GIVER_PERSON:
-        break;
-    }
-    return "no step gives this proof";
-}
-
-/* What must hold of a success beyond the word; NULL when it does. */
-static const char *success_refused(const struct service *svc, const struct step_run *run,
-                                   const struct step_result *result)
-{
-    const struct certificate_row *proof = plan_step_of(run->step)->proof;
-    bool ends_a_switchover = run->step == STEP_FENCE && svc->operation.kind == OPERATION_SWITCHOVER;
-
-    if ((run->step == STEP_SEVER || run->step == STEP_RECEIVE || ends_a_switchover) && !result->position.known)
+    if ((step == STEP_SEVER || step == STEP_RECEIVE || ends_a_switchover) && !in->result->position.known)
         return "it brought no position";
-    if (partner_is_severed_by(svc, run) &&
-        (result->position.timeline < svc->mark.timeline || result->position.lsn < svc->partner.confirmed_lsn))
-        return "it holds less than it has confirmed: it still replays, or an older copy was put there";
-    return proof != NULL ? proof_refused(proof, &svc->lease, run->node, result) : NULL;
+    return certificate_judge(in, proven);
 }
 
 /* The configuration may want no further attempt. */
@@ -176,7 +138,8 @@ void fsm_step_result(struct state *s, const struct command *c, struct outcome *o
     const struct command_step_result *in = &c->step_result;
     struct service *svc = fsm_operation(s, in->operation, o);
     struct step_run *run = svc == NULL ? NULL : run_of(svc, in->run, o);
-    const struct certificate_row *proof;
+    const struct step_success success = { s, svc, run, &in->result };
+    uint32_t proven = 0;
     const char *why;
 
     if (run == NULL)
@@ -187,7 +150,7 @@ void fsm_step_result(struct state *s, const struct command *c, struct outcome *o
                    in->epoch);
         return;
     }
-    why = in->result.ok ? success_refused(svc, run, &in->result) : in->result.detail;
+    why = in->result.ok ? success_refused(&success, &proven) : in->result.detail;
     (void)run_move(run, why == NULL ? RUN_EV_OK : RUN_EV_FAILED); /* assigned lets both through */
     run->ended_ms = s->now_ms;
     if (why != NULL) {
@@ -199,13 +162,9 @@ void fsm_step_result(struct state *s, const struct command *c, struct outcome *o
     run->position = in->result.position;
     event_add(s, FACT_STEP_DONE, svc->operation.service, run->site, svc->operation.id, "%s\t%" PRId64 "\t%.120s",
               run->name, run->ended_ms - run->assigned_ms, run->detail);
-    proof = plan_step_of(run->step)->proof;
-    if (proof != NULL)
-        fsm_certify(s, svc, (enum certificate_kind)(proof - certificate_rows), run->detail);
-    if (run->step == STEP_SWITCH_OFF)
-        fsm_certify_machine(s, svc, in->result.machine, run->detail);
-    if (partner_is_severed_by(svc, run))
-        fsm_certify(s, svc, CERT_ACK_FENCE, "each write needs the standby, and that is severed");
+    for (int k = 0; k < CERTIFICATE_KIND_COUNT; k++)
+        if ((proven >> k & 1u) != 0)
+            fsm_certify(s, svc, (enum certificate_kind)k, run->detail);
     fsm_ask_after(s, svc, run);
     if (run->step == STEP_PREPARE) {
         (void)operation_move(&svc->operation, OPERATION_EV_START);

@@ -23,7 +23,6 @@ static const struct plan_step steps[STEP_COUNT] = {
                      .way = PLAN_WAY_ABORT },
     [STEP_FENCE] = { .needs = 0,
                      .safety = true,
-                     .proof = &certificate_rows[CERT_AGENT],
                      .deadline_ms = 5000,
                      .retry_ms = 300,
                      .what = "the old site's node to prove its servers stopped or closed (or the lease to expire)",
@@ -406,14 +405,13 @@ static node_id switches_off(const struct state *s, const struct operation *op)
 node_id plan_run_node(const struct state *s, const struct operation *op, const struct step_run *run)
 {
     const struct service *svc = &s->services[op->service];
-    const struct certificate_row *proof = plan_step_of(run->step)->proof;
     node_id executor = svc->views[run->site].executor;
 
     if (run->step == STEP_SWITCH_OFF)
         return switches_off(s, op);
     if (run->step == STEP_WATCHDOG)
         return switches_off(s, op) != 0 ? svc->lease.holder : 0;
-    if (proof != NULL && proof->giver == GIVER_HOLDER && svc->lease.site == run->site && svc->lease.holder != 0)
+    if (certificate_needs_holder(run->step) && svc->lease.site == run->site && svc->lease.holder != 0)
         return svc->lease.holder;
     return executor != 0 ? executor : state_site_node(s, run->site);
 }

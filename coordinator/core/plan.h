@@ -12,12 +12,11 @@ enum plan_failure {
 enum plan_way { PLAN_WAY_ABORT, PLAN_WAY_FENCED, PLAN_WAY_SKIP, PLAN_WAY_ELSEWHERE };
 
 struct plan_step {
-    uint32_t needs;                      /* bit per step that must have ended before */
-    bool after_promote;                  /* runs after the point of no return only */
-    bool safety;                         /* can't be skipped */
-    const struct certificate_row *proof; /* what a success proves; NULL: nothing */
-    uint32_t deadline_ms;                /* plan_deadline_ms() */
-    uint32_t retry_ms;                   /* pause after a failed attempt */
+    uint32_t needs;       /* bit per step that must have ended before */
+    bool after_promote;   /* runs after the point of no return only */
+    bool safety;          /* can't be skipped */
+    uint32_t deadline_ms; /* plan_deadline_ms() */
+    uint32_t retry_ms;    /* pause after a failed attempt */
     enum plan_failure on_failure;
     const char *what;    /* for people: what the operation waits for while this runs */
     enum plan_way way;   /* the command that ends the wait */

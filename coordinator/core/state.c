@@ -38,6 +38,13 @@ int state_member_slot(const struct state *s, node_id id)
     return -1;
 }
 
+bool state_heard(const struct state *s, node_id node)
+{
+    int slot = state_member_slot(s, node);
+
+    return slot >= 0 && s->members[slot].heard;
+}
+
 site_id state_site(const struct state *s, const char *name)
 {
     for (unsigned i = 0; i < SITES_MAX; i++)

@@ -148,6 +148,7 @@ const char *verdict_word(enum verdict verdict);
 
 /* Look-ups; NULL or NONE when there is no such thing. */
 int state_member_slot(const struct state *s, node_id id); /* -1: none */
+bool state_heard(const struct state *s, node_id node);    /* false for a node that is no member */
 site_id state_site(const struct state *s, const char *name);
 service_id state_service(const struct state *s, const char *name);
 const char *state_site_name(const struct state *s, site_id site); /* "none" for SITE_NONE */

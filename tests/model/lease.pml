@@ -478,7 +478,7 @@ inline fence_runs()
     fence = NAMES_NEWEST
 }
 
-/* c: coordinator/core/fsm_step.c fsm_step_result success_refused proof_refused covers_instances; coordinator/core/fsm_lease.c fsm_certify */
+/* c: coordinator/core/fsm_step.c fsm_step_result success_refused; coordinator/core/certificate.c certificate_judge servers_ended covers_instances; coordinator/core/fsm_lease.c fsm_certify */
 inline apply_fence_result()
 {
 #ifdef BROKEN_STALE_RESULT_COUNTS

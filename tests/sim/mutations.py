@@ -37,7 +37,7 @@ BY_SEEDS = {
     'any_machine_that_is_off': Mutant(
         '"off" is proof whichever machine the device points at',
         (
-            ('coordinator/core/fsm_lease.c', 'off == certificate_machine(&svc->lease)', 'certificate_machine(&svc->lease) != 0'),
+            ('coordinator/core/certificate.c', 'off == certificate_machine(lease)', 'certificate_machine(lease) != 0'),
         )),
     'expiry_after_half_a_ttl': Mutant(
         'the leader counts only half of the ttl',
@@ -76,7 +76,7 @@ BY_SEEDS = {
     'agent_vouches_for_instances_it_did_not_see': Mutant(
         "a fence counts that says nothing of the lease's servers",
         (
-            ('coordinator/core/fsm_step.c', 'return covers_instances(lease, result) ? NULL', 'return true ? NULL'),
+            ('coordinator/core/certificate.c', 'if (!covers_instances(&in->svc->lease, in->result))', 'if (!covers_instances(&in->svc->lease, in->result) && false)'),
         )),
     'close_is_not_sticky': Mutant(
         'a closed guard opens again for the same epoch',

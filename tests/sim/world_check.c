@@ -194,7 +194,7 @@ static void follow_ends(struct world_service *ws, const struct service *svc, con
     if (c->kind == COMMAND_OPERATOR_CERTIFICATE)
         ws->ended_epoch = svc->lease.epoch;
     if (c->kind == COMMAND_STEP_RESULT && c->step_result.result.ok && c->step_result.run < svc->operation.run_count &&
-        (plan_step_of(svc->operation.runs[c->step_result.run].step)->proof != NULL ||
+        (svc->operation.runs[c->step_result.run].step == STEP_FENCE ||
          c->step_result.result.machine == ws->servers[ws->primary].host + 1) &&
         svc->operation.runs[c->step_result.run].state == RUN_DONE)
         ws->ended_epoch = svc->lease.epoch;

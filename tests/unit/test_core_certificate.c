@@ -173,6 +173,30 @@ static void a_person_knows_nothing_of_promises(void **state)
     }
 }
 
+static void a_kind_that_a_step_gives_has_its_condition(void **state)
+{
+    (void)state;
+    for (const struct certificate_row *row = certificate_rows; row < certificate_rows + CERTIFICATE_KIND_COUNT; row++)
+        assert_int_equal(row->judge != NULL, row->giver == GIVER_HOLDER || row->giver == GIVER_NODE);
+    for (int step = 0; step < STEP_COUNT; step++)
+        assert_int_equal(certificate_needs_holder((enum step)step), step == STEP_FENCE);
+}
+
+static void only_an_expiry_that_stands_alone_rests_on_clocks(void **state)
+{
+    struct lease l = lease_in(LEASE_EXPIRED);
+
+    (void)state;
+    assert_false(certificate_rests_on_clocks(&(struct proof){ 0 }, &l));
+    for (int k = 0; k < CERTIFICATE_KIND_COUNT; k++) {
+        struct proof p = given((enum certificate_kind)k, EPOCH, 10);
+
+        assert_int_equal(certificate_rests_on_clocks(&p, &l), k == CERT_EXPIRED);
+        certificate_give(&p, CERT_EXPIRED, EPOCH, 10);
+        assert_int_equal(certificate_rests_on_clocks(&p, &l), k == CERT_EXPIRED);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -187,6 +211,8 @@ int main(void)
         cmocka_unit_test(voiding_leaves_the_sighting),
         cmocka_unit_test(a_guard_that_does_not_enforce_voids_only_what_rests_on_it),
         cmocka_unit_test(a_person_knows_nothing_of_promises),
+        cmocka_unit_test(a_kind_that_a_step_gives_has_its_condition),
+        cmocka_unit_test(only_an_expiry_that_stands_alone_rests_on_clocks),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
