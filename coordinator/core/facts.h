@@ -1,5 +1,7 @@
-/* All that can happen in the replicated state, with the sentence that people read. {service}, {site} and {operation} are the event's own; the other facts stand
- * in the order of event_add()'s arguments. [...] is left out when the fact in it is empty. */
+/* Every event of the replicated state: X(enumerator, word for programs, kind, sentence for people). The state holds the enumerator and the values; the sentence is
+ * made when somebody reads the event. Rows with the same word are the same event for a program, with different causes.
+ *
+ * {service}, {site} and {operation} are members of the event. The other values follow the order of event_add()'s arguments. [...] is left out when its value is empty. */
 #ifndef COORD_CORE_FACTS_H
 #define COORD_CORE_FACTS_H
 
@@ -18,6 +20,7 @@
     X(FACT_QUORUM_BACK, "quorum_back", EVENT_CLUSTER, "a quorum is there: a site that is not heard from now on is given {minutes} min before it is called down") \
     X(FACT_CONTACT, "contact", EVENT_NODE, "node {node} at {site} is {contact}") \
     X(FACT_SERVER, "server", EVENT_OPINION, "{service}: {finding}") \
+    X(FACT_SERVER_FIT, "server", EVENT_OPINION, "{service}: nothing keeps the server at {site} from leading any more") \
     X(FACT_SERVER_UNFIT, "server_unfit", EVENT_ALARM, "{service}: {finding}") \
     X(FACT_OPINION, "opinion", EVENT_OPINION, "node {node} says {service} of {site} is {opinion} (was {before})[; failed: {looks}]") \
     X(FACT_EXECUTOR, "executor", EVENT_NODE, "node {node} is the executor of {service} at {site}") \
@@ -34,7 +37,12 @@
     X(FACT_NOT_ENFORCED, "not_enforced", EVENT_LEASE, "{service}: PostgreSQL at {site} does NOT enforce the lease: if it is lost, a failover needs a person") \
     X(FACT_ENFORCEMENT_LOST, "enforcement_lost", EVENT_ALARM, "{service}: PostgreSQL at {site} does NOT enforce the lease: if it is lost, a failover needs a person") \
     X(FACT_IN_SYNC, "in_sync", EVENT_SERVICE, "{service} is synchronous: {site} holds every acknowledged write") \
-    X(FACT_OUT_OF_SYNC, "out_of_sync", EVENT_ALARM, "{service}: writes no longer wait for {site}: {reason}") \
+    X(FACT_UNSYNCED_PAUSED, "out_of_sync", EVENT_ALARM, "{service}: writes no longer wait for {site}: the service is paused or in shadow") \
+    X(FACT_UNSYNCED_CONFIG, "out_of_sync", EVENT_ALARM, "{service}: writes no longer wait for {site}: the configuration has changed") \
+    X(FACT_UNSYNCED_GUARD, "out_of_sync", EVENT_ALARM, "{service}: writes no longer wait for {site}: the primary's lease_guard does not enforce") \
+    X(FACT_UNSYNCED_RECOVERED, "out_of_sync", EVENT_ALARM, "{service}: writes no longer wait for {site}: the cluster was recovered by force") \
+    X(FACT_UNSYNCED_SILENT, "out_of_sync", EVENT_ALARM, "{service}: writes no longer wait for {site}: it has stopped confirming writes") \
+    X(FACT_UNSYNCED_REJOINS, "out_of_sync", EVENT_ALARM, "{service}: writes no longer wait for {site}: its server is being made a standby anew") \
     X(FACT_WRITES_WAIT, "writes_wait", EVENT_ALARM, "{service}: no write is acknowledged: replication is sync, and {site} does not confirm") \
     X(FACT_CERTIFICATE, "certificate", EVENT_CERTIFICATE, "{service}: certificate {certificate}: {site} can no longer acknowledge in epoch {epoch}: {proof}") \
     X(FACT_CERTIFICATE_SEVERED, "certificate", EVENT_CERTIFICATE, "{service}: certificate {certificate}: {site} can no longer acknowledge in epoch {epoch}: each write needs the standby, which is severed[ ({proof})]") \
@@ -49,7 +57,8 @@
     X(FACT_MEMBER_ADDED, "member_added", EVENT_NODE, "node {node} (id {id}, {address}) at {site} added {with} a vote by {who}") \
     X(FACT_MEMBER_FORCED, "member_forced", EVENT_ALARM, "gate {gate} overridden for node {node} by {who}: {reason}") \
     X(FACT_MEMBER_REMOVED, "member_removed", EVENT_NODE, "node {node} (id {id}) removed by {who}") \
-    X(FACT_VOTE, "vote", EVENT_NODE, "node {node} {change} by {who}") \
+    X(FACT_VOTE_GIVEN, "vote", EVENT_NODE, "node {node} gets a vote as soon as it is heard and has caught up, by {who}") \
+    X(FACT_VOTE_TAKEN, "vote", EVENT_NODE, "node {node} loses its vote, by {who}") \
     X(FACT_LEAD, "lead", EVENT_NODE, "node {node} shall lead for {minutes} minutes, says {who}") \
     X(FACT_RECOVERED, "recovered", EVENT_ALARM, "generation {generation} begins with node {node} alone: a forced recovery by {who}: {reason}") \
     X(FACT_MEMBER_LOST, "member_lost", EVENT_NODE, "node {node} (id {id}) removed by the recovery: add it under a new id") \
@@ -64,7 +73,8 @@
     X(FACT_STEP_FAILED, "step_failed", EVENT_STEP, "{step} at {site} failed (attempt {attempt}): {detail}") \
     X(FACT_ACTION_FAILED, "action_failed", EVENT_ALARM, "{step} at {site} failed (attempt {attempt}): {detail}") \
     X(FACT_STEP_DONE, "step_done", EVENT_STEP, "{step} at {site} done in {ms} ms: {detail}") \
-    X(FACT_STEP_SKIPPED, "step_skipped", EVENT_ALARM, "step {step} at {site} {detail}") \
+    X(FACT_STEP_SKIPPED, "step_skipped", EVENT_ALARM, "step {step} at {site} skipped by {who}: {reason}") \
+    X(FACT_STEP_GIVEN_UP, "step_skipped", EVENT_ALARM, "step {step} at {site} is skipped: on_failure is `continue`") \
     X(FACT_STEP_HELD, "step_held", EVENT_ALARM, "{service}: operation {operation} waits for a person: coordctl {word} {operation} {step}") \
     X(FACT_STEP_BEGUN, "step_begun", EVENT_STEP, "step {step} at {site} begins, by {who}[: {reason}]") \
     X(FACT_NOTIFIED, "notified", EVENT_SERVICE, "{service}: {receiver} was told that the outage {news}") \
@@ -73,7 +83,8 @@
     X(FACT_REQUESTS_MOVED, "requests_moved", EVENT_OPERATION, "{service}: 9 of 10 requests arrive at {site}: {detail}") \
     X(FACT_DRILL_STARTED, "drill_started", EVENT_OPERATION, "{service}: drill {operation} ({mode}) with {site}, by {who}[: {reason}]") \
     X(FACT_DRILL_AWAY, "drill_away", EVENT_OPERATION, "{service}: drill {operation}: {site} serves, and {home} is next") \
-    X(FACT_DRILL_STAYS, "drill_stays", EVENT_ALARM, "{service}: drill {operation} stays at {site}, because {reason}: coordctl failback {service}") \
+    X(FACT_DRILL_LATE, "drill_stays", EVENT_ALARM, "{service}: drill {operation} stays at {site}, because its way home is more than an hour late: coordctl failback {service}") \
+    X(FACT_DRILL_UNDONE, "drill_stays", EVENT_ALARM, "{service}: drill {operation} stays at {site}, because its way home was undone: coordctl failback {service}") \
     X(FACT_DRILL_PASSED, "drill_passed", EVENT_OPERATION, "{service}: drill {operation} {result}: {detail}") \
     X(FACT_DRILL_ENDED, "drill_ended", EVENT_ALARM, "{service}: drill {operation} {result}, and {site} is the primary: {detail}") \
     X(FACT_DRILL_LEFT, "drill_left", EVENT_ALARM, "{service}: drill {operation} may have left something at {site}; do step {step} by hand: {detail}") \

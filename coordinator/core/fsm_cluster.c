@@ -206,15 +206,15 @@ static void obstacle_changed(struct state *s, const struct command_opinion *in, 
 {
     enum obstacle now = in->opinion.obstacle;
     bool alarm = now == OBSTACLE_DATABASE || now == OBSTACLE_LACKS || now == OBSTACLE_STRANDED;
-    const char *site = state_site_name(s, in->site);
     char text[GATE_TEXT_MAX_BYTES];
 
     if (now == OBSTACLE_UNKNOWN || (now == OBSTACLE_NONE && before == OBSTACLE_UNKNOWN))
         return;
-    obstacle_text(now, site, text, sizeof text);
+    obstacle_text(now, state_site_name(s, in->site), text, sizeof text);
     if (now == OBSTACLE_NONE)
-        text_set(text, sizeof text, "nothing keeps the server at %s from leading any more", site);
-    event_add(s, alarm ? FACT_SERVER_UNFIT : FACT_SERVER, in->service, in->site, 0, "%.160s", text);
+        event_add(s, FACT_SERVER_FIT, in->service, in->site, 0, "");
+    else
+        event_add(s, alarm ? FACT_SERVER_UNFIT : FACT_SERVER, in->service, in->site, 0, "%.160s", text);
 }
 
 void fsm_opinion(struct state *s, const struct command *c, struct outcome *o)

@@ -163,7 +163,7 @@ void fsm_enforcement_switched(struct state *s, struct service *svc)
     svc->enforced_index = s->applied_index;
     svc->lease.enforcement.enforcing = false;
     certificate_void_all(&svc->proof);
-    partner_choose(s, svc, "the service is paused or in shadow");
+    partner_choose(s, svc, FACT_UNSYNCED_PAUSED);
 }
 
 /* What was thought of a site that is no longer one of the service's must not count when it is one again. */
@@ -268,7 +268,7 @@ void fsm_service_put(struct state *s, const struct command *c, struct outcome *o
         fsm_enforcement_switched(s, svc);
     else if (fresh || synchronous != partner_wanted(svc) ||
              (svc->partner.site != SITE_NONE && service_config_site(next, svc->partner.site) == NULL))
-        partner_choose(s, svc, "the configuration has changed");
+        partner_choose(s, svc, FACT_UNSYNCED_CONFIG);
     forget_removed_sites(svc);
     for (unsigned i = 0; i < next->site_count; i++)
         if (svc->views[next->sites[i].site].executor == 0)

@@ -198,17 +198,17 @@ static void part_ended(struct state *s, struct service *svc)
     }
 }
 
-static void wait_for_person(struct state *s, struct service *svc, const char *why)
+static void wait_for_person(struct state *s, struct service *svc, enum fact why)
 {
     svc->drill.by_hand = true;
     svc->drill.due_ms = DRILL_BY_HAND_MS;
-    event_add(s, FACT_DRILL_STAYS, (service_id)(svc - s->services), svc->primary, svc->drill.id, "%s", why);
+    event_add(s, why, (service_id)(svc - s->services), svc->primary, svc->drill.id, "");
 }
 
 void fsm_drill_follow(struct state *s, struct service *svc)
 {
     if (drill_is_late(&svc->drill, s->now_ms))
-        wait_for_person(s, svc, "its way home is more than an hour late");
+        wait_for_person(s, svc, FACT_DRILL_LATE);
 }
 
 /* In a drill that a person began, a way home that was undone is tried again: whoever has undone it has the time to stop the drill. */
@@ -232,7 +232,7 @@ void fsm_drill_operation_ended(struct state *s, struct service *svc)
         complete(s, svc, detail);
     } else if (d->phase == DRILL_RETURNS && d->scheduled) {
         enter(s, d, DRILL_AWAY);
-        wait_for_person(s, svc, "its way home was undone");
+        wait_for_person(s, svc, FACT_DRILL_UNDONE);
     } else if (done || d->phase == DRILL_RETURNS) {
         enter(s, d, DRILL_AWAY);
         d->away = svc->primary;

@@ -132,7 +132,7 @@ void fsm_grant(struct state *s, const struct command *c, struct outcome *o)
     if (confesses(svc, in)) { /* accepted, since it changes something; but nothing is granted */
         svc->lease.enforcement.enforcing = false;
         certificate_void_guarded(&svc->proof);
-        partner_choose(s, svc, "the primary's lease_guard does not enforce");
+        partner_choose(s, svc, FACT_UNSYNCED_GUARD);
         o->value = svc->lease.epoch;
         event_add(s, FACT_GLASS_BROKEN, in->service, in->site, 0, "");
         return;
@@ -355,7 +355,7 @@ void fsm_promote(struct state *s, const struct command *c, struct outcome *o)
     svc->proof = (struct proof){ 0 };
     op->synchronous = partner_fences(svc);
     svc->partner = (struct partner){ .site = SITE_NONE };
-    partner_choose(s, svc, "");
+    partner_choose(s, svc, FACT_UNSYNCED_CONFIG); /* no event: no partner is in sync here */
     op->to = in->site;
     for (site_id site = 0; site < SITES_MAX; site++)
         svc->views[site].left_behind =

@@ -184,8 +184,7 @@ void fsm_member_set(struct state *s, const struct command *c, struct outcome *o)
     m->voter = in->voter;
     if (!m->voter && s->lead_wanted == m->id)
         s->lead_wanted = 0;
-    event_add(s, FACT_VOTE, SERVICE_NONE, m->site, 0, "%s\t%s\t%s", m->name,
-              m->voter ? "gets a vote as soon as it is heard and has caught up," : "loses its vote,", c->who);
+    event_add(s, m->voter ? FACT_VOTE_GIVEN : FACT_VOTE_TAKEN, SERVICE_NONE, m->site, 0, "%s\t%s", m->name, c->who);
 }
 
 void fsm_lead(struct state *s, const struct command *c, struct outcome *o)
@@ -219,7 +218,7 @@ static void void_rights(struct state *s)
             continue;
         lease_void(&svc->lease, s->applied_index, svc->config.timing.ttl_ms);
         certificate_void_all(&svc->proof);
-        partner_choose(s, svc, "the cluster was recovered by force");
+        partner_choose(s, svc, FACT_UNSYNCED_RECOVERED);
     }
 }
 

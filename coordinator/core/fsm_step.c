@@ -96,8 +96,7 @@ static void give_up(struct state *s, struct service *svc, struct step_run *run)
         return;
     }
     (void)run_move(run, RUN_EV_SKIP);
-    event_add(s, FACT_STEP_SKIPPED, svc->operation.service, run->site, svc->operation.id, "%s\t%s", run->name,
-              "is skipped: on_failure is `continue`");
+    event_add(s, FACT_STEP_GIVEN_UP, svc->operation.service, run->site, svc->operation.id, "%s", run->name);
     fsm_ask_after(s, svc, run);
     fsm_settle(s, svc);
 }
@@ -194,8 +193,8 @@ void fsm_step_skip(struct state *s, const struct command *c, struct outcome *o)
         (void)run_move(run, RUN_EV_SKIP);
         run->ended_ms = s->now_ms;
         text_set(run->detail, sizeof run->detail, "skipped by %.40s: %.90s", c->who, in->reason);
-        event_add(s, FACT_STEP_SKIPPED, svc->operation.service, run->site, svc->operation.id, "%s\t%.120s", run->name,
-                  run->detail);
+        event_add(s, FACT_STEP_SKIPPED, svc->operation.service, run->site, svc->operation.id, "%s\t%.40s\t%.90s",
+                  run->name, c->who, in->reason);
         fsm_ask_after(s, svc, run);
         found = true;
     }

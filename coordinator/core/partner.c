@@ -69,10 +69,10 @@ static site_id next_standby(const struct state *s, const struct service *svc, si
     return SITE_NONE;
 }
 
-void partner_choose(struct state *s, struct service *svc, const char *why)
+void partner_choose(struct state *s, struct service *svc, enum fact why)
 {
     if (svc->partner.in_sync)
-        event_add(s, FACT_OUT_OF_SYNC, (service_id)(svc - s->services), svc->partner.site, 0, "%s", why);
+        event_add(s, why, (service_id)(svc - s->services), svc->partner.site, 0, "");
     svc->partner = (struct partner){ .order = (s->generation << INDEX_BITS) + s->applied_index,
                                      .site = next_standby(s, svc, svc->partner.site) };
     svc->proof.kinds[CERT_ACK_FENCE] = (struct certificate){ 0 };
@@ -105,7 +105,7 @@ static void on_unconfirmed(struct state *s, struct service *svc)
     if (p->waited_count < PARTNER_PATIENCE && p->site != SITE_NONE)
         return;
     if (other || (!partner_strict(svc) && obeys(svc, &svc->lease.enforcement)))
-        partner_choose(s, svc, "it has stopped confirming writes");
+        partner_choose(s, svc, FACT_UNSYNCED_SILENT);
     else if (!partner_strict(svc))
         p->waited_count = 0; /* nobody waits for it: it has yet to catch up */
     else if (!was_blocked)
@@ -120,9 +120,9 @@ void partner_renewed(struct state *s, struct service *svc)
     if (!partner_wanted(svc))
         return;
     if (p->in_sync && !report->enforcing)
-        partner_choose(s, svc, "the primary's lease_guard does not enforce");
+        partner_choose(s, svc, FACT_UNSYNCED_GUARD);
     else if (is_rewritten(s, svc, p->site))
-        partner_choose(s, svc, "its server is being made a standby anew");
+        partner_choose(s, svc, FACT_UNSYNCED_REJOINS);
     else if (report->enforcing && p->site != SITE_NONE && obeys(svc, report) && report->partner.confirmed_lsn != 0 &&
              report->partner.confirmed_lsn >= p->awaited_lsn)
         on_confirmed(s, svc);

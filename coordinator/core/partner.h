@@ -46,8 +46,8 @@ bool partner_ignored(const struct service *svc, const struct enforcement *report
 /* The replication slot that a site streams from: site-a has site_a. "" for SITE_NONE. */
 void partner_slot(const struct state *s, site_id site, char slot[NAME_MAX_BYTES]);
 
-/* For core/fsm. A new order: the partner is chosen anew, and nothing that was known of the last one counts. `why` ends the event's sentence. */
-void partner_choose(struct state *s, struct service *svc, const char *why);
+/* For core/fsm. A new order: the partner is chosen anew, and nothing that was known of the last one counts. `why` is the event, if the last one was in sync. */
+void partner_choose(struct state *s, struct service *svc, enum fact why);
 /* The lease was renewed, with the report that it now holds. */
 void partner_renewed(struct state *s, struct service *svc);
 
