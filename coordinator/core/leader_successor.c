@@ -1,15 +1,9 @@
 /* Who should lead instead of this node, and when. */
 #include "core/leader.h"
 
-#define SETTLED_ELECTIONS 4 /* a new leader leads this many election timeouts before it hands over */
+#include "core/membership.h"
 
-static bool at_a_primary(const struct state *s, site_id site)
-{
-    for (unsigned i = 0; i < s->service_end; i++)
-        if (s->services[i].present && s->services[i].primary == site)
-            return true;
-    return false;
-}
+#define SETTLED_ELECTIONS 4 /* a new leader leads this many election timeouts before it hands over */
 
 /* The node that a person asked to lead, while that stands; 0: none. */
 static node_id wanted_leader(const struct state *s)
@@ -31,28 +25,17 @@ static bool can_lead(const struct leader *l, const struct state *s, unsigned slo
            !leader_silent(l, s, slot);
 }
 
-/* Of those that can lead: the one that a person asked for, a witness, else one away from every primary, else (`anyone`) any; 0: none. */
+/* The node that an operator asked for, if it can lead; else the best of those that can. 0: none. */
 static node_id best_successor(const struct leader *l, const struct state *s, bool anyone)
 {
-    node_id witness = 0, away = 0, other = 0;
+    int wanted = state_member_slot(s, wanted_leader(s));
+    uint32_t candidates = 0;
 
-    for (unsigned i = 0; i < NODES_MAX; i++) {
-        const struct member *m = &s->members[i];
-
-        if (!can_lead(l, s, i))
-            continue;
-        if (m->id == wanted_leader(s))
-            return m->id;
-        if (witness == 0 && m->witness)
-            witness = m->id;
-        if (away == 0 && !at_a_primary(s, m->site))
-            away = m->id;
-        if (other == 0 && anyone)
-            other = m->id;
-    }
-    if (witness != 0)
-        return witness;
-    return away != 0 ? away : other;
+    if (wanted >= 0 && can_lead(l, s, (unsigned)wanted))
+        return s->members[wanted].id;
+    for (unsigned i = 0; i < NODES_MAX; i++)
+        candidates |= can_lead(l, s, i) ? 1u << i : 0;
+    return member_best_leader(s, candidates, anyone);
 }
 
 node_id leader_successor(const struct leader *l, const struct state *s)
@@ -84,5 +67,5 @@ node_id leader_transfer_to(const struct leader *l, const struct state *s)
         return best;
     if (s->members[self].witness)
         return 0;
-    return s->members[slot].witness || at_a_primary(s, s->members[self].site) ? best : 0;
+    return s->members[slot].witness || state_site_is_primary(s, s->members[self].site) ? best : 0;
 }

@@ -146,31 +146,32 @@ bool member_warning(const struct state *s, unsigned number, char *out, size_t ca
     return false;
 }
 
-static bool at_a_primary(const struct state *s, site_id site)
-{
-    for (unsigned i = 0; i < s->service_end; i++)
-        if (s->services[i].present && s->services[i].primary == site)
-            return true;
-    return false;
-}
-
-node_id member_successor(const struct state *s, node_id leader)
+node_id member_best_leader(const struct state *s, uint32_t candidates, bool anyone)
 {
     node_id away = 0, any = 0;
 
     for (unsigned i = 0; i < NODES_MAX; i++) {
         const struct member *m = &s->members[i];
 
-        if (m->id == 0 || m->id == leader || !m->voter || !m->heard)
+        if (m->id == 0 || !m->voter || (candidates >> i & 1u) == 0)
             continue;
         if (m->witness)
             return m->id;
-        if (away == 0 && !at_a_primary(s, m->site))
+        if (away == 0 && !state_site_is_primary(s, m->site))
             away = m->id;
-        if (any == 0)
+        if (any == 0 && anyone)
             any = m->id;
     }
     return away != 0 ? away : any;
+}
+
+node_id member_successor(const struct state *s, node_id leader)
+{
+    uint32_t heard = 0;
+
+    for (unsigned i = 0; i < NODES_MAX; i++)
+        heard |= s->members[i].heard && s->members[i].id != leader ? 1u << i : 0;
+    return member_best_leader(s, heard, true);
 }
 
 /* --- Raft's own list --- */

@@ -29,7 +29,9 @@ bool member_removed(const struct state *s, node_id id);
 unsigned member_voter_count(const struct state *s);
 /* What is unwise about who votes where, in a sentence with its remedy; false: nothing. `number` counts from 0. */
 bool member_warning(const struct state *s, unsigned number, char *out, size_t capacity_bytes);
-/* Who should lead when `leader` shall not: a witness that is heard, else a heard voter away from every primary, else any; 0: nobody. */
+/* The best leader among the voters in `candidates` (a bit per member slot): a witness, else a node at a site without a primary, else (if `anyone`) the first. 0: none. */
+node_id member_best_leader(const struct state *s, uint32_t candidates, bool anyone);
+/* The same among all members that the log calls heard, except `leader`. The leader itself knows better whom it hears: leader_successor(). */
 node_id member_successor(const struct state *s, node_id leader);
 
 /* --- Raft's own list --- */

@@ -73,6 +73,14 @@ const char *state_node_name(const struct state *s, node_id node)
     return slot >= 0 ? s->members[slot].name : "none";
 }
 
+bool state_site_is_primary(const struct state *s, site_id site)
+{
+    for (unsigned i = 0; i < s->service_end; i++)
+        if (s->services[i].present && s->services[i].primary == site)
+            return true;
+    return false;
+}
+
 unsigned state_member_count(const struct state *s)
 {
     unsigned count = 0;

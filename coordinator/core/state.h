@@ -153,6 +153,7 @@ site_id state_site(const struct state *s, const char *name);
 service_id state_service(const struct state *s, const char *name);
 const char *state_site_name(const struct state *s, site_id site); /* "none" for SITE_NONE */
 const char *state_node_name(const struct state *s, node_id node); /* "none" for 0 */
+bool state_site_is_primary(const struct state *s, site_id site);  /* of any service */
 unsigned state_member_count(const struct state *s);
 /* The newest cluster version that every member's coordd reads, as far as they have said so; 0: one has not. */
 uint8_t state_common_version(const struct state *s);
