@@ -285,6 +285,8 @@ const char *command_word(enum command_kind kind);
 
 /* Zeroes it and sets the kind. */
 void command_clear(struct command *c, enum command_kind kind);
+/* The same for the start of an operation from the service's primary to `to`, in the epoch of its lease. */
+void command_start(struct command *c, const struct state *s, service_id service, enum operation_kind kind, site_id to);
 
 /* `version` is the cluster's, as the writer has applied it: every member reads that. OK, INVALID or FULL. */
 enum status command_encode(const struct command *c, uint8_t version, void *out, size_t capacity_bytes,

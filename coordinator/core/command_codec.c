@@ -340,6 +340,16 @@ void command_clear(struct command *c, enum command_kind kind)
     c->kind = kind;
 }
 
+void command_start(struct command *c, const struct state *s, service_id service, enum operation_kind kind, site_id to)
+{
+    const struct service *svc = &s->services[service];
+
+    command_clear(c, COMMAND_OPERATION_START);
+    c->operation_start = (struct command_operation_start){
+        .service = service, .kind = kind, .from = svc->primary, .to = to, .epoch = svc->lease.epoch
+    };
+}
+
 static void visit_command(struct codec *c, uint8_t version, struct command *m)
 {
     codec_version(c, version);

@@ -227,16 +227,13 @@ bool drill_ends(const struct state *s, service_id service, int64_t now_ms, struc
     return d->operation == 0 && loss_refused(s, service, d->away, now_ms, why, sizeof why) && give_up(d, why, out);
 }
 
-static bool begin_part(const struct service *svc, service_id service, enum drill_part part, struct command *out)
+static bool begin_part(const struct state *s, service_id service, enum drill_part part, struct command *out)
 {
-    command_clear(out, COMMAND_OPERATION_START);
-    out->operation_start = (struct command_operation_start){ .service = service,
-                                                             .kind = OPERATION_RUNBOOK,
-                                                             .from = svc->primary,
-                                                             .to = svc->drill.away,
-                                                             .epoch = svc->lease.epoch };
+    const struct drill *d = &s->services[service].drill;
+
+    command_start(out, s, service, OPERATION_RUNBOOK, d->away);
     (void)text_copy(out->operation_start.runbook, NAME_MAX_BYTES, drill_part_word(part));
-    text_set(out->operation_start.reason, DETAIL_MAX_BYTES, "drill %" PRIu64, svc->drill.id);
+    text_set(out->operation_start.reason, DETAIL_MAX_BYTES, "drill %" PRIu64, d->id);
     return true;
 }
 
@@ -244,16 +241,15 @@ static bool next_isolated(const struct state *s, service_id service, int64_t now
 {
     const struct service *svc = &s->services[service];
     const struct drill *d = &svc->drill;
-    int slot = state_member_slot(s, svc->views[d->away].executor);
 
     if (d->phase == DRILL_LEAVES)
-        return begin_part(svc, service, PART_ISOLATED, out);
-    if (!teardown_owed(svc) || (drill_active(d) && now_ms < d->due_ms) || primary_fails(svc) || slot < 0 ||
-        !s->members[slot].heard)
+        return begin_part(s, service, PART_ISOLATED, out);
+    if (!teardown_owed(svc) || (drill_active(d) && now_ms < d->due_ms) || primary_fails(svc) ||
+        !service_site_heard(s, svc, d->away))
         return false;
     if (svc->operation.kind != OPERATION_RUNBOOK && now_ms - svc->operation.ended_ms < SETTLE_MS)
         return false;
-    return begin_part(svc, service, PART_TEARDOWN, out);
+    return begin_part(s, service, PART_TEARDOWN, out);
 }
 
 bool drill_next(const struct state *s, service_id service, int64_t now_ms, struct command *out)
@@ -270,10 +266,7 @@ bool drill_next(const struct state *s, service_id service, int64_t now_ms, struc
         return false;
     if (move_refused(s, service, to, now_ms, why, sizeof why)) /* home it goes as soon as that is ready */
         return d->phase == DRILL_LEAVES && now_ms - d->phase_ms > DRILL_BEGIN_MS && give_up(d, why, out);
-    command_clear(out, COMMAND_OPERATION_START);
-    out->operation_start = (struct command_operation_start){
-        .service = service, .kind = OPERATION_SWITCHOVER, .from = svc->primary, .to = to, .epoch = svc->lease.epoch
-    };
+    command_start(out, s, service, OPERATION_SWITCHOVER, to);
     text_set(out->operation_start.reason, DETAIL_MAX_BYTES, "drill %" PRIu64 ", %s", d->id,
              d->phase == DRILL_AWAY ? "the way home" : d->reason);
     return true;

@@ -108,12 +108,11 @@ void fsm_rejoin(struct state *s, const struct command *c, struct outcome *o)
     const struct command_rejoin *in = &c->rejoin;
     const struct service *svc = fsm_service(s, in->service, o);
     node_id node = svc != NULL && in->site < SITES_MAX ? svc->views[in->site].executor : 0;
-    int slot = state_member_slot(s, node);
     const char *why = svc != NULL ? rejoin_objection(s, in->service, in->site, node) : NULL;
 
     if (svc == NULL)
         return;
-    if (why == NULL && (slot < 0 || !s->members[slot].heard))
+    if (why == NULL && !state_heard(s, node))
         why = "the coordinator beside its server is not in contact: start coordd there";
     if (why == NULL && svc->views[in->site].unreceived_ms == 0)
         why = "its server receives from the primary already";

@@ -108,9 +108,7 @@ static bool two_kinds(const struct state *s, const struct service *svc)
 
 static bool in_contact(const struct state *s, site_id site)
 {
-    int slot = state_member_slot(s, state_site_node(s, site));
-
-    return slot >= 0 && s->members[slot].heard;
+    return state_heard(s, state_site_node(s, site));
 }
 
 static bool gate_says_no(const struct state *s, service_id service, site_id target, enum gate gate,

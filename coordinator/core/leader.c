@@ -170,13 +170,6 @@ static bool next_for_cluster(const struct leader *l, const struct state *s, stru
     return false;
 }
 
-static bool node_heard(const struct state *s, node_id node)
-{
-    int slot = state_member_slot(s, node);
-
-    return slot >= 0 && s->members[slot].heard;
-}
-
 static bool next_expiry(const struct leader *l, const struct state *s, service_id service, struct command *out)
 {
     const struct lease *lease = &s->services[service].lease;
@@ -201,7 +194,7 @@ static node_id due_executor(const struct state *s, const struct service *svc, si
     bool only_holder = lease_ended(lease) && lease->site == site && lease->promises_ended_index == 0 &&
                        svc->config.site_count > 1 && state_promiser_heard(s, svc) == 0;
 
-    return only_holder && node_heard(s, lease->holder) ? lease->holder : state_site_node(s, site);
+    return only_holder && state_heard(s, lease->holder) ? lease->holder : state_site_node(s, site);
 }
 
 static bool next_executor(const struct state *s, service_id service, struct command *out)
@@ -212,7 +205,7 @@ static bool next_executor(const struct state *s, service_id service, struct comm
         site_id site = svc->config.sites[i].site;
         node_id other = due_executor(s, svc, site);
 
-        if (other == 0 || other == svc->views[site].executor || !node_heard(s, other))
+        if (other == 0 || other == svc->views[site].executor || !state_heard(s, other))
             continue;
         if (lease_runs(&svc->lease) && svc->lease.site == site)
             continue;
@@ -240,7 +233,7 @@ static bool overdue(const struct leader *l, const struct state *s, service_id se
     const struct step_run *run = &s->services[service].operation.runs[r];
     const struct leader_run *seen = &l->runs[service][r];
     uint32_t deadline_ms = plan_deadline_ms(&s->services[service].config, run);
-    uint32_t waited_ms = node_heard(s, run->node) ? deadline_ms : silent_patience_ms(run, deadline_ms);
+    uint32_t waited_ms = state_heard(s, run->node) ? deadline_ms : silent_patience_ms(run, deadline_ms);
     int64_t patience_us = lease_count_us(waited_ms, s->drift_ppm) + ATTEMPT_SLACK_US;
 
     return run->state == RUN_ASSIGNED && seen->operation == s->services[service].operation.id &&
@@ -265,11 +258,11 @@ static bool next_step(const struct leader *l, const struct state *s, service_id 
             };
             text_set(out->step_result.result.detail, DETAIL_MAX_BYTES,
                      "no result from node %s, which is %s (its deadline is %" PRIu32 " ms)",
-                     state_node_name(s, run->node), node_heard(s, run->node) ? "heard" : "silent",
+                     state_node_name(s, run->node), state_heard(s, run->node) ? "heard" : "silent",
                      plan_deadline_ms(&s->services[service].config, run));
             return true;
         }
-        if (plan_run_due(&s->services[service], op, run, now_ms) && node_heard(s, plan_run_node(s, op, run))) {
+        if (plan_run_due(&s->services[service], op, run, now_ms) && state_heard(s, plan_run_node(s, op, run))) {
             command_clear(out, COMMAND_STEP_ASSIGN);
             out->step_assign =
                 (struct command_step_assign){ op->id, (uint8_t)r, run->attempt + 1, plan_run_node(s, op, run) };
@@ -438,26 +431,20 @@ static bool next_decision(const struct leader *l, const struct state *s, service
         gates |= boot;
     if (gates != 0 || (svc->gates_noted & boot) != 0)
         return note_gates(svc, service, target, gates, out);
-    command_clear(out, COMMAND_OPERATION_START);
-    out->operation_start = (struct command_operation_start){
-        .service = service, .kind = OPERATION_FAILOVER, .from = svc->primary, .to = target, .epoch = svc->lease.epoch
-    };
+    command_start(out, s, service, OPERATION_FAILOVER, target);
     why_lost(s, service, now_ms, out->operation_start.reason, DETAIL_MAX_BYTES);
     return true;
 }
 
 /* A failover that began before all had followed the last one was aborted: clients may still be sent to where the primary was before. */
-static bool next_takeover(const struct service *svc, service_id service, struct command *out)
+static bool next_takeover(const struct state *s, service_id service, struct command *out)
 {
+    const struct service *svc = &s->services[service];
+
     if (!svc->takeover_owed || svc->config.takeover_count == 0 || !lease_live(&svc->lease) ||
         verdict_accuses(svc->views[svc->primary].verdict))
         return false;
-    command_clear(out, COMMAND_OPERATION_START);
-    out->operation_start = (struct command_operation_start){ .service = service,
-                                                             .kind = OPERATION_TAKEOVER,
-                                                             .from = svc->primary,
-                                                             .to = svc->primary,
-                                                             .epoch = svc->lease.epoch };
+    command_start(out, s, service, OPERATION_TAKEOVER, svc->primary);
     text_set(out->operation_start.reason, DETAIL_MAX_BYTES, "the failover that interrupted it was aborted");
     return true;
 }
@@ -510,7 +497,7 @@ static bool next_for_service(const struct leader *l, const struct state *s, serv
     case OPERATION_STATE_COUNT:
         break;
     }
-    return next_decision(l, s, service, now_ms, out) || next_takeover(svc, service, out) ||
+    return next_decision(l, s, service, now_ms, out) || next_takeover(s, service, out) ||
            stand_down_next(s, service, now_ms, out) || drill_next(s, service, now_ms, out) ||
            schedule_next(s, service, now_ms, out);
 }

@@ -372,9 +372,7 @@ static bool serves_others(const struct state *s, const struct service *svc)
 
 static node_id heard_at(const struct state *s, const struct service *svc, site_id site)
 {
-    int slot = state_member_slot(s, svc->views[site].executor);
-
-    return slot >= 0 && s->members[slot].heard ? s->members[slot].id : 0;
+    return service_site_heard(s, svc, site) ? svc->views[site].executor : 0;
 }
 
 /* Before the proof no standby need be severed yet: then the target must still pass its gates. */

@@ -88,20 +88,13 @@ bool schedule_disarms(const struct service *svc)
 
 /* ---- the leader ---- */
 
-static bool in_contact(const struct state *s, const struct service *svc, site_id site)
-{
-    int slot = site < SITES_MAX ? state_member_slot(s, svc->views[site].executor) : -1;
-
-    return slot >= 0 && s->members[slot].heard;
-}
-
 bool schedule_ends(const struct state *s, service_id service, struct command *out)
 {
     const struct service *svc = &s->services[service];
     const struct operation *op = &svc->operation;
 
     if (op->state != OPERATION_WORKING || drill_part_of(op->runbook) != PART_CHECK ||
-        (in_contact(s, svc, op->from) && in_contact(s, svc, op->to)))
+        (service_site_heard(s, svc, op->from) && service_site_heard(s, svc, op->to)))
         return false;
     command_clear(out, COMMAND_OPERATION_ABORT);
     out->operation_abort.operation = op->id;
@@ -136,7 +129,7 @@ bool schedule_next(const struct state *s, service_id service, int64_t now_ms, st
     bool moves = mode != DRILL_ISOLATED;
     char why[GATE_TEXT_MAX_BYTES];
 
-    if (!(check || isolated || moves) || svc->paused || !in_contact(s, svc, svc->primary) ||
+    if (!(check || isolated || moves) || svc->paused || !service_site_heard(s, svc, svc->primary) ||
         svc->views[svc->primary].verdict != VERDICT_UP ||
         (svc->operation.id != 0 && now_ms - svc->operation.ended_ms < SCHEDULE_QUIET_MS))
         return false;
@@ -153,7 +146,7 @@ bool schedule_next(const struct state *s, service_id service, int64_t now_ms, st
                                                              .reason = "the schedule" };
             return true;
         }
-        if (check && to != svc->primary && in_contact(s, svc, to) && !drill_simulates_loss(svc)) {
+        if (check && to != svc->primary && service_site_heard(s, svc, to) && !drill_simulates_loss(svc)) {
             command_clear(out, COMMAND_OPERATION_START);
             out->operation_start = (struct command_operation_start){
                 .service = service, .kind = OPERATION_RUNBOOK, .from = svc->primary, .to = to, .reason = "the schedule"

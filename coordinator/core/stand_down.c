@@ -60,14 +60,10 @@ static bool start_at_one_of(const struct state *s, service_id service, uint8_t s
         return false;
     for (unsigned i = 0; i < svc->config.site_count; i++) {
         site_id site = svc->config.sites[i].site;
-        int slot = state_member_slot(s, svc->views[site].executor);
 
-        if ((sites & (1u << site)) == 0 || site == svc->primary || slot < 0 || !s->members[slot].heard)
+        if ((sites & (1u << site)) == 0 || site == svc->primary || !service_site_heard(s, svc, site))
             continue;
-        command_clear(out, COMMAND_OPERATION_START);
-        out->operation_start = (struct command_operation_start){
-            .service = service, .kind = OPERATION_RUNBOOK, .from = svc->primary, .to = site, .epoch = svc->lease.epoch
-        };
+        command_start(out, s, service, OPERATION_RUNBOOK, site);
         text_set(out->operation_start.runbook, NAME_MAX_BYTES, "%s", runbook);
         text_set(out->operation_start.reason, DETAIL_MAX_BYTES, "%s", reason);
         return true;

@@ -107,12 +107,15 @@ node_id state_site_node(const struct state *s, site_id site)
     return first;
 }
 
+bool service_site_heard(const struct state *s, const struct service *svc, site_id site)
+{
+    return site < SITES_MAX && state_heard(s, svc->views[site].executor);
+}
+
 bool service_holder_unproven(const struct service *svc, node_id asks)
 {
-    enum certificate_kind kind;
-
     return svc->lease.holder != asks && svc->lease.state != LEASE_NONE && service_enforced(svc) &&
-           !certificate_any(&svc->proof, &svc->lease, &kind);
+           !certificate_any(&svc->proof, &svc->lease, NULL);
 }
 
 const char *state_takes_back(const struct state *applied, const struct state *next)

@@ -166,6 +166,9 @@ site_id service_promiser_site(const struct service *svc, node_id node);
 /* One such node that is heard; 0: there is none. */
 node_id state_promiser_heard(const struct state *s, const struct service *svc);
 
+/* The executor of the site is heard; false for SITE_NONE. */
+bool service_site_heard(const struct state *s, const struct service *svc, site_id site);
+
 /* The deadline is enforced for this service: armed, not paused, not in shadow. Otherwise its guard is open and EXPIRED proves nothing. */
 static inline bool service_enforced(const struct service *svc)
 {

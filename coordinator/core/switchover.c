@@ -7,13 +7,6 @@
 
 #define REFUSES_S_MAX 10 /* then the old primary is started again: sooner over than waited for */
 
-static bool silent(const struct state *s, node_id node)
-{
-    int slot = state_member_slot(s, node);
-
-    return slot < 0 || !s->members[slot].heard;
-}
-
 /* pg_promote has not ended at the primary: its server is a standby yet, answers as one, and could never say where its WAL ends. */
 static const struct step_run *unfinished_promotion(const struct service *svc)
 {
@@ -33,7 +26,7 @@ const char *switchover_objection(const struct state *s, service_id service)
         return "the primary does not serve";
     if (unfinished_promotion(svc) != NULL)
         return "the primary is not promoted yet";
-    if (silent(s, svc->lease.holder))
+    if (!state_heard(s, svc->lease.holder))
         return "the node beside the primary is not in contact";
     own = &svc->views[svc->primary].opinions[state_member_slot(s, svc->lease.holder)];
     return own->word == OPINION_FAILED || own->word == OPINION_GRAY
@@ -81,7 +74,8 @@ bool switchover_target_lost(const struct state *s, const struct operation *op)
 {
     const struct site_view *view = &s->services[op->service].views[op->to];
 
-    return silent(s, view->executor) || view->opinions[state_member_slot(s, view->executor)].word == OPINION_FAILED;
+    return !state_heard(s, view->executor) ||
+           view->opinions[state_member_slot(s, view->executor)].word == OPINION_FAILED;
 }
 
 bool switchover_fails(const struct state *s, const struct operation *op, int64_t waited_us, char *why,
@@ -103,7 +97,7 @@ bool switchover_fails(const struct state *s, const struct operation *op, int64_t
         text_set(why, capacity_bytes, "%s does not answer", state_site_name(s, op->to));
     else if (prepare->state == RUN_PENDING && prepare->attempt > 0)
         text_set(why, capacity_bytes, "%s is not ready for it: %s", state_site_name(s, op->from), prepare->detail);
-    else if (fence != NULL && !run_ended(fence) && silent(s, svc->lease.holder))
+    else if (fence != NULL && !run_ended(fence) && !state_heard(s, svc->lease.holder))
         text_set(why, capacity_bytes, "the node beside %s does not answer", state_site_name(s, op->from));
     else if (waited_us > REFUSES_S_MAX * INT64_C(1000000)) {
         plan_wait(s, op, &wait);

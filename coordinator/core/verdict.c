@@ -81,10 +81,8 @@ void verdict_votes(const struct state *s, service_id service, site_id site, unsi
 /* Nothing is written there, by proof, however well the database answers: what others see of it does not matter. */
 static bool closed_for_good(const struct state *s, const struct service *svc)
 {
-    int holder = state_member_slot(s, svc->lease.holder);
-
     return certificate_expiry_is_proof(&svc->lease) && svc->proof.veto.epoch != svc->lease.epoch &&
-           (holder < 0 || !s->members[holder].heard);
+           !state_heard(s, svc->lease.holder);
 }
 
 enum verdict verdict_of(const struct state *s, service_id service, site_id site, uint8_t *evidence)
