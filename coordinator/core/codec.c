@@ -67,7 +67,7 @@ void codec_u8(struct codec *c, uint8_t *field)
         writer_u8(&c->w, *field);
 }
 
-void codec_u16(struct codec *c, uint16_t *field)
+static void codec_u16(struct codec *c, uint16_t *field)
 {
     if (c->reading)
         *field = reader_u16(&c->r);
@@ -105,6 +105,15 @@ void codec_bool(struct codec *c, bool *field)
         *field = reader_bool(&c->r);
     else
         writer_bool(&c->w, *field);
+}
+
+void codec_constant8(struct codec *c, uint8_t value)
+{
+    uint8_t found = value;
+
+    codec_u8(c, &found);
+    if (found != value)
+        codec_refuse(c);
 }
 
 void codec_constant(struct codec *c, uint32_t value)

@@ -31,12 +31,12 @@ enum status codec_written(const struct codec *c, size_t *length_bytes);
 enum status codec_read_done(const struct codec *c, const char *what, struct error *err);
 
 void codec_u8(struct codec *c, uint8_t *field);
-void codec_u16(struct codec *c, uint16_t *field);
 void codec_u32(struct codec *c, uint32_t *field);
 void codec_u64(struct codec *c, uint64_t *field);
 void codec_i64(struct codec *c, int64_t *field);
 void codec_bool(struct codec *c, bool *field);
 /* A number that must stand here; anything else is refused. */
+void codec_constant8(struct codec *c, uint8_t value);
 void codec_constant(struct codec *c, uint32_t value);
 /* A count of at most `max`. */
 void codec_count(struct codec *c, uint8_t *field, unsigned max);

@@ -178,10 +178,11 @@ static void visit_operation_start(struct codec *c, struct command *m)
     codec_text(c, m->operation_start.argument, sizeof(m->operation_start.argument));
 }
 
-static void visit_operation_id(struct codec *c, struct command_operation_id *m)
+/* Also for abort and operator_certificate: in the union they are the same struct. */
+static void visit_operation_id(struct codec *c, struct command *m)
 {
-    codec_u64(c, &m->operation);
-    codec_text(c, m->reason, sizeof(m->reason));
+    codec_u64(c, &m->operation_approve.operation);
+    codec_text(c, m->operation_approve.reason, sizeof(m->operation_approve.reason));
 }
 
 static void visit_step_assign(struct codec *c, struct command *m)
@@ -217,21 +218,12 @@ static void visit_step_output(struct codec *c, struct command *m)
     codec_text(c, m->step_output.line, sizeof(m->step_output.line));
 }
 
-static void visit_step_word(struct codec *c, struct command_step_word *m)
+/* Also for step_begin, likewise. */
+static void visit_step_word(struct codec *c, struct command *m)
 {
-    codec_u64(c, &m->operation);
-    codec_text(c, m->step, sizeof(m->step));
-    codec_text(c, m->reason, sizeof(m->reason));
-}
-
-static void visit_step_skip(struct codec *c, struct command *m)
-{
-    visit_step_word(c, &m->step_skip);
-}
-
-static void visit_step_begin(struct codec *c, struct command *m)
-{
-    visit_step_word(c, &m->step_begin);
+    codec_u64(c, &m->step_skip.operation);
+    codec_text(c, m->step_skip.step, sizeof(m->step_skip.step));
+    codec_text(c, m->step_skip.reason, sizeof(m->step_skip.reason));
 }
 
 static void visit_promote(struct codec *c, struct command *m)
@@ -239,21 +231,6 @@ static void visit_promote(struct codec *c, struct command *m)
     codec_u64(c, &m->promote.operation);
     codec_u64(c, &m->promote.old_epoch);
     codec_site(c, &m->promote.site);
-}
-
-static void visit_approve(struct codec *c, struct command *m)
-{
-    visit_operation_id(c, &m->operation_approve);
-}
-
-static void visit_abort(struct codec *c, struct command *m)
-{
-    visit_operation_id(c, &m->operation_abort);
-}
-
-static void visit_operator_certificate(struct codec *c, struct command *m)
-{
-    visit_operation_id(c, &m->operator_certificate);
 }
 
 static void visit_member_add(struct codec *c, struct command *m)
@@ -265,22 +242,13 @@ static void visit_member_add(struct codec *c, struct command *m)
     codec_bool(c, &m->member_add.voter);
 }
 
-static void visit_member_change(struct codec *c, struct command_member_change *m)
+/* Also for member_set, likewise. */
+static void visit_member_change(struct codec *c, struct command *m)
 {
-    codec_u64(c, &m->node);
-    codec_bool(c, &m->voter);
-    codec_mask32(c, &m->overrides, MEMBER_GATE_COUNT);
-    codec_text(c, m->reason, sizeof(m->reason));
-}
-
-static void visit_member_remove(struct codec *c, struct command *m)
-{
-    visit_member_change(c, &m->member_remove);
-}
-
-static void visit_member_set(struct codec *c, struct command *m)
-{
-    visit_member_change(c, &m->member_set);
+    codec_u64(c, &m->member_remove.node);
+    codec_bool(c, &m->member_remove.voter);
+    codec_mask32(c, &m->member_remove.overrides, MEMBER_GATE_COUNT);
+    codec_text(c, m->member_remove.reason, sizeof(m->member_remove.reason));
 }
 
 static void visit_lead(struct codec *c, struct command *m)
@@ -312,18 +280,18 @@ static void (*const visitors[COMMAND_KIND_COUNT])(struct codec *c, struct comman
     [COMMAND_SIGHTING] = visit_sighting,
     [COMMAND_GATES_NOTED] = visit_gates_noted,
     [COMMAND_OPERATION_START] = visit_operation_start,
-    [COMMAND_OPERATION_APPROVE] = visit_approve,
-    [COMMAND_OPERATION_ABORT] = visit_abort,
-    [COMMAND_OPERATOR_CERTIFICATE] = visit_operator_certificate,
+    [COMMAND_OPERATION_APPROVE] = visit_operation_id,
+    [COMMAND_OPERATION_ABORT] = visit_operation_id,
+    [COMMAND_OPERATOR_CERTIFICATE] = visit_operation_id,
     [COMMAND_STEP_ASSIGN] = visit_step_assign,
     [COMMAND_STEP_RESULT] = visit_step_result,
     [COMMAND_STEP_OUTPUT] = visit_step_output,
-    [COMMAND_STEP_SKIP] = visit_step_skip,
-    [COMMAND_STEP_BEGIN] = visit_step_begin,
+    [COMMAND_STEP_SKIP] = visit_step_word,
+    [COMMAND_STEP_BEGIN] = visit_step_word,
     [COMMAND_PROMOTE] = visit_promote,
     [COMMAND_MEMBER_ADD] = visit_member_add,
-    [COMMAND_MEMBER_REMOVE] = visit_member_remove,
-    [COMMAND_MEMBER_SET] = visit_member_set,
+    [COMMAND_MEMBER_REMOVE] = visit_member_change,
+    [COMMAND_MEMBER_SET] = visit_member_change,
     [COMMAND_LEAD] = visit_lead,
     [COMMAND_RECOVER] = visit_recover,
     [COMMAND_PROMISES_ENDED] = visit_promises_ended,
@@ -390,11 +358,7 @@ enum status command_decode(struct command *c, const void *bytes, size_t length_b
 
 static void visit_outcome(struct codec *c, struct outcome *o)
 {
-    uint8_t version = OUTCOME_VERSION;
-
-    codec_u8(c, &version);
-    if (version != OUTCOME_VERSION)
-        codec_refuse(c);
+    codec_constant8(c, OUTCOME_VERSION);
     CODEC_ENUM(c, &o->status, STATUS_COUNT);
     codec_u64(c, &o->value);
     codec_text(c, o->reason, sizeof(o->reason));

@@ -6,18 +6,9 @@
 
 #define VERSION 1
 
-static void visit_version(struct codec *c)
-{
-    uint8_t version = VERSION;
-
-    codec_u8(c, &version);
-    if (version != VERSION)
-        codec_refuse(c);
-}
-
 static void visit_ask(struct codec *c, struct promise_ask *ask)
 {
-    visit_version(c);
+    codec_constant8(c, VERSION);
     codec_u64(c, &ask->token);
     codec_u64(c, &ask->config_version);
     codec_service(c, &ask->renew.service);
@@ -29,7 +20,7 @@ static void visit_ask(struct codec *c, struct promise_ask *ask)
 
 static void visit_answer(struct codec *c, struct promise_answer *answer)
 {
-    visit_version(c);
+    codec_constant8(c, VERSION);
     codec_service(c, &answer->service);
     codec_u64(c, &answer->token);
     codec_u64(c, &answer->epoch);
