@@ -2,22 +2,7 @@
 
 #include "base/check.h"
 
-static const char *const state_words[LEASE_STATE_COUNT] = {
-#define WORD(name, word) [name] = (word),
-    LEASE_STATE_LIST(WORD)
-};
-static const char *const event_words[LEASE_EVENT_COUNT] = { LEASE_EVENT_LIST(WORD) };
-#undef WORD
-
-const char *lease_state_word(enum lease_state state)
-{
-    return (unsigned)state < LEASE_STATE_COUNT ? state_words[state] : "no_state";
-}
-
-const char *lease_event_word(enum lease_event event)
-{
-    return (unsigned)event < LEASE_EVENT_COUNT ? event_words[event] : "no_event";
-}
+ENUM_WORDS(lease_state_word, enum lease_state, LEASE_STATE_LIST, "no_state");
 
 /* A grant over a revoked lease is safe in two cases only, which core/fsm_lease checks: the same site again, or a certificate. */
 static const struct rule rules[LEASE_STATE_COUNT][LEASE_EVENT_COUNT] = {

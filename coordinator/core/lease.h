@@ -5,6 +5,7 @@
 #define COORD_CORE_LEASE_H
 
 #include "base/ids.h"
+#include "base/words.h"
 #include "core/mark.h"
 #include "core/rule.h"
 
@@ -19,15 +20,8 @@
     X(LEASE_LIVE, "live")       /* its holder may act until t0 + ttl - margin of its last renewal */                   \
     X(LEASE_REVOKED, "revoked") /* nothing extends it; the holder may still act until its deadline */                  \
     X(LEASE_EXPIRED, "expired") /* a full ttl passed on the leader's clock after the renewal named in the entry */
-#define LEASE_EVENT_LIST(X)                                                                                            \
-    X(LEASE_EV_GRANT, "grant")                                                                                         \
-    X(LEASE_EV_RENEW, "renew")                                                                                         \
-    X(LEASE_EV_REVOKE, "revoke")                                                                                       \
-    X(LEASE_EV_EXPIRE, "expire")
-#define LEASE_ENUM(name, word) name,
-enum lease_state { LEASE_STATE_LIST(LEASE_ENUM) LEASE_STATE_COUNT };
-enum lease_event { LEASE_EVENT_LIST(LEASE_ENUM) LEASE_EVENT_COUNT };
-#undef LEASE_ENUM
+enum lease_state { LEASE_STATE_LIST(ENUM_NAME) LEASE_STATE_COUNT };
+enum lease_event { LEASE_EV_GRANT, LEASE_EV_RENEW, LEASE_EV_REVOKE, LEASE_EV_EXPIRE, LEASE_EVENT_COUNT };
 
 /* What the guard of a synchronous service says of its partner (core/partner.h). */
 struct partner_report {
@@ -64,7 +58,6 @@ struct lease {
 };
 
 const char *lease_state_word(enum lease_state state);
-const char *lease_event_word(enum lease_event event);
 /* The rule for (state, event), its `why` in words; never UNDECIDED. */
 struct rule lease_rule(enum lease_state state, enum lease_event event);
 

@@ -5,10 +5,8 @@
 
 ENUM_WORDS(operation_kind_word, enum operation_kind, OPERATION_KIND_LIST, "no_kind");
 ENUM_WORDS(operation_state_word, enum operation_state, OPERATION_STATE_LIST, "no_state");
-ENUM_WORDS(operation_event_word, enum operation_event, OPERATION_EVENT_LIST, "no_event");
 ENUM_WORDS(step_word, enum step, STEP_LIST, "no_step");
 ENUM_WORDS(run_state_word, enum run_state, RUN_STATE_LIST, "no_state");
-ENUM_WORDS(run_event_word, enum run_event, RUN_EVENT_LIST, "no_event");
 
 #define AN_ACTIVE_ONE "an operation of this service is active"
 #define NOT_STARTED "no operation was started"

@@ -46,31 +46,27 @@ _Static_assert(RUNS_MAX >= 3 + 2 * TAKEOVER_MAX, "drill-check and drill-teardown
     X(OPERATION_ABORTED, "aborted")                                                                                    \
     X(OPERATION_PREPARING, "preparing") /* a switchover: the old primary serves on, and nothing was touched */         \
     X(OPERATION_WORKING, "working")     /* a runbook: no lease, no server and no primary is its business */
-#define OPERATION_EVENT_LIST(X)                                                                                        \
-    X(OPERATION_EV_PROPOSE, "propose")                                                                                 \
-    X(OPERATION_EV_START, "start") /* also the approval of a proposed one, and the end of the preparation */           \
-    X(OPERATION_EV_PROMOTE, "promote")                                                                                 \
-    X(OPERATION_EV_ABORT, "abort")                                                                                     \
-    X(OPERATION_EV_UNDONE, "undone")     /* nothing is left to reverse */                                              \
-    X(OPERATION_EV_FINISHED, "finished") /* its last step ended well */                                                \
-    X(OPERATION_EV_PREPARE, "prepare")                                                                                 \
-    X(OPERATION_EV_WORK, "work")
 #define RUN_STATE_LIST(X)                                                                                              \
     X(RUN_PENDING, "pending")                                                                                          \
     X(RUN_ASSIGNED, "assigned")                                                                                        \
     X(RUN_DONE, "done")                                                                                                \
     X(RUN_SKIPPED, "skipped") /* by a person, or no longer needed */
-#define RUN_EVENT_LIST(X)                                                                                              \
-    X(RUN_EV_ASSIGN, "assign")                                                                                         \
-    X(RUN_EV_OK, "ok")                                                                                                 \
-    X(RUN_EV_FAILED, "failed")                                                                                         \
-    X(RUN_EV_SKIP, "skip")                                                                                             \
-    X(RUN_EV_MENDED, "mended") /* its keys are others now */
 enum operation_kind { OPERATION_KIND_LIST(ENUM_NAME) OPERATION_KIND_COUNT };
 enum operation_state { OPERATION_STATE_LIST(ENUM_NAME) OPERATION_STATE_COUNT };
-enum operation_event { OPERATION_EVENT_LIST(ENUM_NAME) OPERATION_EVENT_COUNT };
 enum run_state { RUN_STATE_LIST(ENUM_NAME) RUN_STATE_COUNT };
-enum run_event { RUN_EVENT_LIST(ENUM_NAME) RUN_EVENT_COUNT };
+enum operation_event {
+    OPERATION_EV_PROPOSE,
+    OPERATION_EV_START, /* also the approval of a proposed one, and the end of the preparation */
+    OPERATION_EV_PROMOTE,
+    OPERATION_EV_ABORT,
+    OPERATION_EV_UNDONE,   /* nothing is left to reverse */
+    OPERATION_EV_FINISHED, /* its last step ended well */
+    OPERATION_EV_PREPARE,
+    OPERATION_EV_WORK,
+    OPERATION_EVENT_COUNT
+};
+/* RUN_EV_MENDED: the step's keys in the configuration have changed. */
+enum run_event { RUN_EV_ASSIGN, RUN_EV_OK, RUN_EV_FAILED, RUN_EV_SKIP, RUN_EV_MENDED, RUN_EVENT_COUNT };
 /* When clients were seen to follow a move. Nothing waits for it. */
 enum followed {
     FOLLOWED_DNS,      /* no authority of the service's names gives another address any more */
@@ -139,10 +135,8 @@ struct operation {
 
 const char *operation_kind_word(enum operation_kind kind);
 const char *operation_state_word(enum operation_state state);
-const char *operation_event_word(enum operation_event event);
 const char *step_word(enum step step);
 const char *run_state_word(enum run_state state);
-const char *run_event_word(enum run_event event);
 struct rule operation_rule(enum operation_state state, enum operation_event event);
 struct rule run_rule(enum run_state state, enum run_event event);
 

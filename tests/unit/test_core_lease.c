@@ -30,11 +30,9 @@ static void the_table_is_total_and_gives_reasons(void **state)
 
             if (rule.verb == UNDECIDED || rule.why == NULL || rule.why[0] == '\0' || rule.next < 0 ||
                 rule.next >= LEASE_STATE_COUNT || (rule.verb != MOVE && rule.next != s))
-                fail_msg("%s in %s is not decided", lease_event_word((enum lease_event)e),
-                         lease_state_word((enum lease_state)s));
+                fail_msg("event %d in %s is not decided", e, lease_state_word((enum lease_state)s));
         }
     assert_string_equal(lease_state_word((enum lease_state)99), "no_state");
-    assert_string_equal(lease_event_word((enum lease_event)99), "no_event");
 }
 
 static void a_grant_begins_a_live_lease(void **state)

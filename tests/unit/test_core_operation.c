@@ -3,11 +3,11 @@
 
 #include "core/operation.h"
 
-static void assert_decided(struct rule rule, int state, int state_count, const char *event, const char *in)
+static void assert_decided(struct rule rule, int state, int state_count, int event, const char *in)
 {
     if (rule.verb == UNDECIDED || rule.why == NULL || rule.why[0] == '\0' || rule.next < 0 ||
         rule.next >= state_count || (rule.verb != MOVE && rule.next != state))
-        fail_msg("%s in %s is not decided", event, in);
+        fail_msg("event %d in %s is not decided", event, in);
 }
 
 static void the_table_of_operations_is_total_and_gives_reasons(void **state)
@@ -16,8 +16,7 @@ static void the_table_of_operations_is_total_and_gives_reasons(void **state)
     for (int s = 0; s < OPERATION_STATE_COUNT; s++)
         for (int e = 0; e < OPERATION_EVENT_COUNT; e++)
             assert_decided(operation_rule((enum operation_state)s, (enum operation_event)e), s, OPERATION_STATE_COUNT,
-                           operation_event_word((enum operation_event)e),
-                           operation_state_word((enum operation_state)s));
+                           e, operation_state_word((enum operation_state)s));
 }
 
 static void the_table_of_runs_is_total_and_gives_reasons(void **state)
@@ -25,8 +24,8 @@ static void the_table_of_runs_is_total_and_gives_reasons(void **state)
     (void)state;
     for (int s = 0; s < RUN_STATE_COUNT; s++)
         for (int e = 0; e < RUN_EVENT_COUNT; e++)
-            assert_decided(run_rule((enum run_state)s, (enum run_event)e), s, RUN_STATE_COUNT,
-                           run_event_word((enum run_event)e), run_state_word((enum run_state)s));
+            assert_decided(run_rule((enum run_state)s, (enum run_event)e), s, RUN_STATE_COUNT, e,
+                           run_state_word((enum run_state)s));
 }
 
 static void only_a_running_operation_is_promoted(void **state)
@@ -137,10 +136,8 @@ static void words_are_never_missing(void **state)
     (void)state;
     assert_string_equal(operation_kind_word((enum operation_kind)99), "no_kind");
     assert_string_equal(operation_state_word((enum operation_state)99), "no_state");
-    assert_string_equal(operation_event_word((enum operation_event)99), "no_event");
     assert_string_equal(step_word((enum step)99), "no_step");
     assert_string_equal(run_state_word((enum run_state)99), "no_state");
-    assert_string_equal(run_event_word((enum run_event)99), "no_event");
     for (int s = 0; s < STEP_COUNT; s++)
         assert_true(step_word((enum step)s)[0] != '\0');
 }
