@@ -13,25 +13,25 @@ static const struct state *applied_state(void *ctx)
     return ((struct daemon *)ctx)->node.state;
 }
 
-static void on_told(void *ctx, enum status status, const struct outcome *outcome)
+/* Only the leader reports. A command that is lost is repeated after the next look, until the state shows it. */
+static void submit(void *ctx, const struct command *command)
 {
-    (void)ctx;
-    (void)status;
-    (void)outcome; /* the next look tells it again, until the state shows it */
+    struct daemon *d = ctx;
+
+    if (d->node.leader.leading && !d->closing)
+        node_submit_unheeded(&d->node, command, TELL_MS, NULL);
 }
 
 static void tell(struct daemon *d, service_id service, enum followed what, const char *how)
 {
     struct command c;
 
-    if (!d->node.leader.leading || d->closing)
-        return;
     command_clear(&c, COMMAND_FOLLOWED);
     c.followed.service = service;
     c.followed.what = what;
     c.followed.operation = d->node.state->services[service].operation.id;
     text_set(c.followed.detail, sizeof c.followed.detail, "%s", how);
-    node_submit(&d->node, &c, TELL_MS, on_told, d);
+    submit(d, &c);
 }
 
 static void on_names(void *ctx, service_id service, const char *how)
@@ -84,14 +84,6 @@ static bool leads(void *ctx, int64_t *now_ms)
 static void say_status(void *ctx, service_id service, char *out, size_t capacity_bytes)
 {
     api_say_status(((struct daemon *)ctx)->api, service, out, capacity_bytes);
-}
-
-static void submit(void *ctx, const struct command *command)
-{
-    struct daemon *d = ctx;
-
-    if (d->node.leader.leading && !d->closing)
-        node_submit(&d->node, command, TELL_MS, on_told, d);
 }
 
 void daemon_watch_open(struct daemon *d, const struct child_config *child)

@@ -204,6 +204,8 @@ void node_server_rejoined(struct node *n, service_id service, bool done);
 /* `done` fires exactly once, later. STATUS_OK: applied, `outcome` says how (borrowed); UNKNOWN: it may be in the log, now or later; anything else: it
  * surely is not. */
 void node_submit(struct node *n, const struct command *c, unsigned deadline_ms, submitted_cb done, void *ctx);
+/* For a command that is repeated until the applied state shows it, so that its outcome does not matter. `*pending` (may be NULL) is true until the submission has ended. */
+void node_submit_unheeded(struct node *n, const struct command *c, unsigned deadline_ms, bool *pending);
 /* For a person's command: tried again for a moment while no leader is known, or it is just handing over. */
 void node_submit_patiently(struct node *n, const struct command *c, unsigned deadline_ms, submitted_cb done, void *ctx);
 

@@ -56,15 +56,6 @@ void node_on_leadership(void *node, const struct rnode_leadership *now)
 
 /* --- the first entry --- */
 
-static void on_initialised(void *ctx, enum status status, const struct outcome *outcome)
-{
-    struct node *n = ctx;
-
-    (void)status;
-    (void)outcome; /* refused means that another leader was first */
-    n->initialising = false;
-}
-
 /* The first leader of a cluster writes its member list into the log; the same list stands at every node. */
 static void initialise(struct node *n)
 {
@@ -72,11 +63,10 @@ static void initialise(struct node *n)
 
     if (n->initialising)
         return;
-    n->initialising = true;
     command_clear(&c, COMMAND_CLUSTER_INIT);
     (void)text_copy(c.who, sizeof c.who, n->config.name);
     c.cluster_init = *n->config.first;
-    node_submit(n, &c, PROPOSAL_DEADLINE_MS, on_initialised, n);
+    node_submit_unheeded(n, &c, PROPOSAL_DEADLINE_MS, &n->initialising); /* refused if another leader was first */
 }
 
 static void on_recovered(void *ctx, enum status status, const struct outcome *outcome)

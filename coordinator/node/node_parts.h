@@ -29,7 +29,6 @@ void node_drive(struct node *n); /* proposes what core/leader wants now */
 void node_lead_tick(struct node *n);
 
 /* node_watch.c */
-void node_report(struct node *n); /* submits each opinion that the applied state does not show yet */
 void node_hear_beat(struct node *n, node_id from, const uint8_t *bytes, size_t length);
 
 /* node_lease.c */

@@ -14,33 +14,14 @@
 
 /* --- the end of promises --- */
 
-struct ending {
-    struct node *node;
-    service_id service;
-};
-
-static void on_ended(void *ctx, enum status status, const struct outcome *outcome)
-{
-    struct ending *e = ctx;
-
-    (void)status;
-    (void)outcome; /* whatever came of it: the next tick looks at the applied state again */
-    e->node->services[e->service].ending_promises = false;
-    free(e);
-}
-
 static void end_promises(struct node *n, service_id service)
 {
-    struct ending *e = malloc(sizeof *e);
     struct command c;
 
-    ASSERT(e != NULL);
-    *e = (struct ending){ n, service };
-    n->services[service].ending_promises = true;
     command_clear(&c, COMMAND_PROMISES_ENDED);
     c.promises_ended =
         (struct command_promises_ended){ service, n->state->services[service].lease.epoch, n->config.self };
-    node_submit(n, &c, ENDED_DEADLINE_MS, on_ended, e);
+    node_submit_unheeded(n, &c, ENDED_DEADLINE_MS, &n->services[service].ending_promises);
 }
 
 void node_promise_tick(struct node *n)

@@ -90,6 +90,23 @@ void node_submit(struct node *n, const struct command *c, unsigned deadline_ms, 
     submit(n, c, deadline_ms, 0, done, ctx);
 }
 
+static void on_unheeded(void *ctx, enum status status, const struct outcome *outcome)
+{
+    bool *pending = ctx;
+
+    (void)status;
+    (void)outcome;
+    if (pending != NULL)
+        *pending = false;
+}
+
+void node_submit_unheeded(struct node *n, const struct command *c, unsigned deadline_ms, bool *pending)
+{
+    if (pending != NULL)
+        *pending = true;
+    node_submit(n, c, deadline_ms, on_unheeded, pending);
+}
+
 void node_submit_patiently(struct node *n, const struct command *c, unsigned deadline_ms, submitted_cb done, void *ctx)
 {
     submit(n, c, deadline_ms, node_now_us(n) + PATIENCE_US, done, ctx);

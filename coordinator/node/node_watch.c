@@ -3,7 +3,6 @@
 #include "node/node_parts.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 
 #include "base/bytes.h"
 #include "base/check.h"
@@ -15,28 +14,11 @@
 
 /* --- opinions --- */
 
-struct report {
-    struct node *node;
-    service_id service;
-    site_id site;
-};
-
-static void on_reported(void *ctx, enum status status, const struct outcome *outcome)
-{
-    struct report *r = ctx;
-
-    (void)status;
-    (void)outcome; /* whatever came of it: the next beat compares with the applied state again */
-    r->node->services[r->service].reporting[r->site] = false;
-    free(r);
-}
-
 void node_look_changed(struct node *n, service_id service, site_id site)
 {
     int slot = state_member_slot(n->state, n->config.self);
     const struct site_view *view = &n->state->services[service].views[site];
     struct node_look now;
-    struct report *r;
     struct command c;
 
     if (slot < 0 || n->closing || n->services[service].reporting[site] ||
@@ -53,16 +35,13 @@ void node_look_changed(struct node *n, service_id service, site_id site)
         now.opinion.obstacle = view->opinions[slot].obstacle; /* likewise */
     if (!view_lacks(view, (unsigned)slot, &now.opinion, now.config_version))
         return;
-    r = malloc(sizeof *r);
-    ASSERT(r != NULL);
-    *r = (struct report){ n, service, site };
-    n->services[service].reporting[site] = true;
     command_clear(&c, COMMAND_OPINION);
     c.opinion = (struct command_opinion){ n->config.self, now.config_version, service, site, now.opinion };
-    node_submit(n, &c, REPORT_DEADLINE_MS, on_reported, r);
+    node_submit_unheeded(n, &c, REPORT_DEADLINE_MS, &n->services[service].reporting[site]);
 }
 
-void node_report(struct node *n)
+/* Submits each opinion that the applied state does not show yet. */
+static void report_opinions(struct node *n)
 {
     for (unsigned i = 0; i < n->state->service_end; i++) {
         const struct service *svc = &n->state->services[i];
@@ -184,6 +163,6 @@ void node_beat(struct node *n)
     leader_clocks(&n->leader, clocks_off(&n->clocks, n->state));
     send_beats(n);
     announce_start(n);
-    node_report(n);
+    report_opinions(n);
     node_restart_beat(n);
 }
