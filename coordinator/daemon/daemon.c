@@ -135,9 +135,9 @@ static void cancel_step(void *ctx, struct attempt *a)
 
 /* --- what the rooms ask of the node --- */
 
-static const struct state *applied_state(void *ctx)
+const struct state *daemon_state(void *daemon)
 {
-    return ((struct daemon *)ctx)->node.state;
+    return ((struct daemon *)daemon)->node.state;
 }
 
 static const char *promotion_objection(void *ctx, const struct attempt *a)
@@ -174,7 +174,7 @@ static enum status admit(void *ctx, node_id from, uint8_t *bytes, size_t *length
 
 static enum node_standing standing(void *ctx, node_id id)
 {
-    const struct state *s = applied_state(ctx);
+    const struct state *s = daemon_state(ctx);
 
     if (state_member_slot(s, id) >= 0)
         return NODE_MEMBER;
@@ -368,7 +368,7 @@ static enum status create_rooms(struct daemon *d, const char *supervise_path, st
                                     .postgres_authority =
                                         tls->postgres_authority[0] != '\0' ? tls->postgres_authority : tls->authority,
                                     .ctx = d,
-                                    .state = applied_state,
+                                    .state = daemon_state,
                                     .on_opinion = on_opinion,
                                     .on_acknowledged = on_acknowledged };
     struct api_hooks hooks = daemon_describe(d);

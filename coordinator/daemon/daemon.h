@@ -112,6 +112,9 @@ struct daemon {
 /* Runs until SIGTERM or SIGINT; the process's exit code. */
 int daemon_run(const struct node_config *config, const char *supervise_path);
 
+/* The applied state, for the callbacks of other rooms. */
+const struct state *daemon_state(void *daemon);
+
 /* daemon_guards.c */
 void daemon_guards_open(struct daemon *d, const struct child_config *child);
 void daemon_guards_close(struct daemon *d, void (*closed)(void *ctx));

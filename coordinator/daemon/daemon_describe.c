@@ -10,11 +10,6 @@
     INT64_C(                                                                                                           \
         3000000) /* longer than it takes to hear the leader; without one, people must still learn what this node knows */
 
-static const struct state *applied_state(void *ctx)
-{
-    return ((struct daemon *)ctx)->node.state;
-}
-
 static void describe_node(void *ctx, struct api_node *out)
 {
     struct daemon *d = ctx;
@@ -181,7 +176,7 @@ static void submit(void *ctx, const struct command *command, unsigned deadline_m
 struct api_hooks daemon_describe(struct daemon *d)
 {
     return (struct api_hooks){ .ctx = d,
-                               .state = applied_state,
+                               .state = daemon_state,
                                .node = describe_node,
                                .place_known = place_known,
                                .lag = lag,

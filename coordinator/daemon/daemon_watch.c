@@ -8,11 +8,6 @@
 #define TELL_MS 3000u
 #define COUNT_MS 5000u
 
-static const struct state *applied_state(void *ctx)
-{
-    return ((struct daemon *)ctx)->node.state;
-}
-
 /* Only the leader reports. A command that is lost is repeated after the next look, until the state shows it. */
 static void submit(void *ctx, const struct command *command)
 {
@@ -93,28 +88,28 @@ void daemon_watch_open(struct daemon *d, const struct child_config *child)
                                         .resolver_count = d->config->resolver_count,
                                         .resolvers = d->config->resolvers,
                                         .ctx = d,
-                                        .state = applied_state,
+                                        .state = daemon_state,
                                         .moved = on_names };
     const struct requests_config requests = {
-        .http = d->http, .interval_ms = COUNT_MS, .ctx = d, .state = applied_state, .moved = on_requests
+        .http = d->http, .interval_ms = COUNT_MS, .ctx = d, .state = daemon_state, .moved = on_requests
     };
     const struct machines_config machines = { .loop = &d->loop,
                                               .child = *child,
                                               .allowed = &d->config->allowed,
                                               .own = own_site,
-                                              .state = applied_state,
+                                              .state = daemon_state,
                                               .ctx = d };
     const struct checks_config checks = { .loop = &d->loop,
                                           .exec = d->exec,
                                           .http = d->http,
                                           .allowed = &d->config->allowed,
                                           .own = own_site,
-                                          .state = applied_state,
+                                          .state = daemon_state,
                                           .ctx = d };
     const struct notifier_config notifier = { .http = d->http,
                                               .allowed = &d->config->allowed,
                                               .ctx = d,
-                                              .state = applied_state,
+                                              .state = daemon_state,
                                               .leads = leads,
                                               .say_status = say_status,
                                               .submit = submit };
