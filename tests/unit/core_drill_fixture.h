@@ -121,6 +121,6 @@ static inline void fail_for_good(struct core *k, enum step step)
     }
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, leader_setup, core_teardown)
+#define TEST(name) CORE_TEST(name, leader_setup)
 
 #endif

@@ -225,6 +225,27 @@ int core_teardown(void **state)
     return 0;
 }
 
+int core_test_setup(void **test)
+{
+    struct core_test *t = *test;
+
+    return t->setup(&t->core);
+}
+
+void core_test_run(void **test)
+{
+    struct core_test *t = *test;
+
+    t->run(t->core);
+}
+
+int core_test_teardown(void **test)
+{
+    struct core_test *t = *test;
+
+    return core_teardown(&t->core);
+}
+
 void core_primary(struct core *k)
 {
     for (node_id n = NODE_A; n <= NODE_C; n++) {

@@ -51,9 +51,8 @@ static void speak_for_b(struct core *k, enum command_kind kind)
         fail_msg("%s speaks for a node: say for which", command_word(kind));
 }
 
-static void every_command_has_a_sender_and_nobody_else_may_send_it(void **state)
+static void every_command_has_a_sender_and_nobody_else_may_send_it(struct core *k)
 {
-    struct core *k = *state;
     struct error err = ERROR_NONE;
 
     for (int i = 0; i < COMMAND_KIND_COUNT; i++) {
@@ -84,10 +83,8 @@ static void every_command_has_a_sender_and_nobody_else_may_send_it(void **state)
     }
 }
 
-static void an_order_names_the_person_and_the_node_that_passed_it_on(void **state)
+static void an_order_names_the_person_and_the_node_that_passed_it_on(struct core *k)
 {
-    struct core *k = *state;
-
     text_set(core_command(k, COMMAND_SERVICE_SET)->who, WHO_MAX_BYTES, "alice");
     assert_int_equal(judge(k, NODE_B), STATUS_OK);
     assert_string_equal(read_back.who, "alice via b1");
@@ -106,10 +103,8 @@ static void an_order_names_the_person_and_the_node_that_passed_it_on(void **stat
     assert_non_null(strstr(read_back.who, "x via b1"));
 }
 
-static void a_failover_is_started_by_the_leader_alone(void **state)
+static void a_failover_is_started_by_the_leader_alone(struct core *k)
 {
-    struct core *k = *state;
-
     core_command(k, COMMAND_OPERATION_START)->operation_start.kind = OPERATION_FAILOVER;
     text_set(k->command.who, WHO_MAX_BYTES, "leader c1");
     assert_int_equal(judge(k, NODE_B), STATUS_REFUSED);
@@ -117,9 +112,8 @@ static void a_failover_is_started_by_the_leader_alone(void **state)
     assert_string_equal(read_back.who, "leader c1");
 }
 
-static void who_is_no_member_says_nothing(void **state)
+static void who_is_no_member_says_nothing(struct core *k)
 {
-    struct core *k = *state;
     struct error err = ERROR_NONE;
 
     (void)core_command(k, COMMAND_SERVICE_SET);
@@ -127,9 +121,8 @@ static void who_is_no_member_says_nothing(void **state)
     assert_non_null(strstr(err.text, "its sender is no member"));
 }
 
-static void what_no_node_could_read_stays_outside(void **state)
+static void what_no_node_could_read_stays_outside(struct core *k)
 {
-    struct core *k = *state;
     struct admission in = { .self = NODE_C, .from = NODE_C };
     struct error err = ERROR_NONE;
     size_t whole = 0, length;
@@ -148,9 +141,8 @@ static void what_no_node_could_read_stays_outside(void **state)
 }
 
 /* Site A's holder reaches node B and not the leader. */
-static void a_renewal_that_is_handed_on_says_nothing_new(void **state)
+static void a_renewal_that_is_handed_on_says_nothing_new(struct core *k)
 {
-    struct core *k = *state;
     struct enforcement known = core_app(k)->lease.enforcement;
     struct command_renew *renew = &core_command(k, COMMAND_RENEW)->renew;
 
@@ -178,9 +170,8 @@ static void a_renewal_that_is_handed_on_says_nothing_new(void **state)
     assert_int_equal(judge(k, NODE_B), STATUS_REFUSED);
 }
 
-static void an_entry_that_nobody_can_read_is_refused_by_all(void **state)
+static void an_entry_that_nobody_can_read_is_refused_by_all(struct core *k)
 {
-    struct core *k = *state;
     const uint8_t unknown[] = { 1, 255, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0 };
     const uint8_t too_new[] = { 2, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0 };
     struct error err = ERROR_NONE;
@@ -204,7 +195,7 @@ static void an_entry_that_nobody_can_read_is_refused_by_all(void **state)
 
 int main(void)
 {
-#define TEST(name) cmocka_unit_test_setup_teardown(name, core_setup, core_teardown)
+#define TEST(name) CORE_TEST(name, core_setup)
     const struct CMUnitTest tests[] = {
         TEST(every_command_has_a_sender_and_nobody_else_may_send_it),
         TEST(an_order_names_the_person_and_the_node_that_passed_it_on),

@@ -5,9 +5,8 @@
 
 #define HOUR_MS INT64_C(3600000)
 
-static void the_clock_in_the_middle_is_right(void **state)
+static void the_clock_in_the_middle_is_right(struct core *k)
 {
-    struct core *k = *state;
     struct clocks c = { 0 };
     char text[200];
 
@@ -22,9 +21,8 @@ static void the_clock_in_the_middle_is_right(void **state)
     assert_non_null(strstr(text, "c1's clock is 3599 s ahead of the others"));
 }
 
-static void this_nodes_own_clock_may_be_the_wrong_one(void **state)
+static void this_nodes_own_clock_may_be_the_wrong_one(struct core *k)
 {
-    struct core *k = *state;
     struct clocks c = { 0 };
     char text[200];
 
@@ -37,9 +35,8 @@ static void this_nodes_own_clock_may_be_the_wrong_one(void **state)
     assert_non_null(strstr(text, "a1's clock is 3600 s behind the others"));
 }
 
-static void a_node_that_was_removed_has_no_clock(void **state)
+static void a_node_that_was_removed_has_no_clock(struct core *k)
 {
-    struct core *k = *state;
     struct clocks c = { 0 };
 
     clocks_heard(&c, &k->state, NODE_A, 0);
@@ -51,7 +48,7 @@ static void a_node_that_was_removed_has_no_clock(void **state)
     assert_int_equal(clocks_middle_ms(&c, &k->state), 0);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, core_setup, core_teardown)
+#define TEST(name) CORE_TEST(name, core_setup)
 
 int main(void)
 {

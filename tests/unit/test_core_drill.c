@@ -1,10 +1,8 @@
 /* A drill is driven by the operations that there are anyway: away, a while there, and home. Whatever else moves the service ends it. */
 #include "core_drill_fixture.h"
 
-static void it_goes_away_stays_for_a_while_and_comes_home(void **state)
+static void it_goes_away_stays_for_a_while_and_comes_home(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(start(k), k);
     assert_int_equal(drill(k)->phase, DRILL_LEAVES);
     assert_true(leader_does(k, COMMAND_OPERATION_START));
@@ -26,9 +24,8 @@ static void it_goes_away_stays_for_a_while_and_comes_home(void **state)
     assert_false(leader_does(k, COMMAND_OPERATION_START));
 }
 
-static void home_it_goes_when_that_is_ready(void **state)
+static void home_it_goes_when_that_is_ready(struct core *k)
 {
-    struct core *k = *state;
     char what[GATE_TEXT_MAX_BYTES];
 
     go_away(k);
@@ -43,10 +40,8 @@ static void home_it_goes_when_that_is_ready(void **state)
     assert_true(leader_does(k, COMMAND_OPERATION_START));
 }
 
-static void a_person_may_bring_it_home(void **state)
+static void a_person_may_bring_it_home(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(start_as(k, DRILL_SWITCHOVER, B, true), k);
     assert_true(leader_does(k, COMMAND_OPERATION_START));
     move(k, A, B);
@@ -59,10 +54,8 @@ static void a_person_may_bring_it_home(void **state)
     assert_int_equal(drill(k)->phase, DRILL_PASSED);
 }
 
-static void what_is_real_goes_on_and_ends_it(void **state)
+static void what_is_real_goes_on_and_ends_it(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(start(k), k);
     core_lose_a(k);
     assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
@@ -72,10 +65,8 @@ static void what_is_real_goes_on_and_ends_it(void **state)
     assert_int_equal(core_app(k)->drill_passed_ms[DRILL_SWITCHOVER], 0);
 }
 
-static void a_way_out_that_is_undone_fails_it_and_a_way_home_is_tried_again(void **state)
+static void a_way_out_that_is_undone_fails_it_and_a_way_home_is_tried_again(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(start(k), k);
     assert_true(leader_does(k, COMMAND_OPERATION_START));
     assert_accepted(core_abort(k), k);
@@ -90,10 +81,8 @@ static void a_way_out_that_is_undone_fails_it_and_a_way_home_is_tried_again(void
     assert_true(leader_does(k, COMMAND_OPERATION_START));
 }
 
-static void one_that_is_stopped_undoes_what_can_be_undone(void **state)
+static void one_that_is_stopped_undoes_what_can_be_undone(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(start(k), k);
     assert_true(leader_does(k, COMMAND_OPERATION_START));
     assert_accepted(stop(k), k);
@@ -106,10 +95,8 @@ static void one_that_is_stopped_undoes_what_can_be_undone(void **state)
     assert_false(leader_does(k, COMMAND_OPERATION_START)); /* it stays where it is */
 }
 
-static void one_that_cannot_begin_is_refused_or_given_up(void **state)
+static void one_that_cannot_begin_is_refused_or_given_up(struct core *k)
 {
-    struct core *k = *state;
-
     assert_refused(start_as(k, DRILL_SWITCHOVER, A, false), k);
     assert_accepted(core_ready(k, B, false), k);
     assert_refused(start(k), k);
@@ -147,10 +134,8 @@ static void fail_over(struct core *k)
     follow(k, B, A);
 }
 
-static void a_simulated_loss_gets_no_help_from_the_site_and_locks_nothing_out(void **state)
+static void a_simulated_loss_gets_no_help_from_the_site_and_locks_nothing_out(struct core *k)
 {
-    struct core *k = *state;
-
     simulate_loss(k);
     assert_refused(core_assign(k, STEP_FENCE, A), k);
     fail_over(k);
@@ -185,10 +170,8 @@ static void leave_and_begin_to_stand_down(struct core *k)
     assert_int_equal(core_operation(k)->to, A);
 }
 
-static void the_way_home_waits_until_the_old_site_has_stood_down(void **state)
+static void the_way_home_waits_until_the_old_site_has_stood_down(struct core *k)
 {
-    struct core *k = *state;
-
     leave_and_begin_to_stand_down(k);
     assert_refused(core_start(k, OPERATION_SWITCHOVER, A, 0), k);
     assert_accepted(core_skip(k, "app"), k);
@@ -205,17 +188,15 @@ static void only_a_person_lets_it_stand_down(struct core *k)
     core_expect_reason(k, "yet to run: coordctl run leave");
 }
 
-static void a_site_whose_runbook_was_aborted_has_not_stood_down(void **state)
+static void a_site_whose_runbook_was_aborted_has_not_stood_down(struct core *k)
 {
-    leave_and_begin_to_stand_down(*state);
-    assert_true(core_abort(*state));
-    only_a_person_lets_it_stand_down(*state);
+    leave_and_begin_to_stand_down(k);
+    assert_true(core_abort(k));
+    only_a_person_lets_it_stand_down(k);
 }
 
-static void a_skipped_step_spares_the_old_application_and_meets_no_objective(void **state)
+static void a_skipped_step_spares_the_old_application_and_meets_no_objective(struct core *k)
 {
-    struct core *k = *state;
-
     configure_leave(k);
     core_app(k)->config.objective_ms = 60000;
     simulate_loss(k);
@@ -227,10 +208,8 @@ static void a_skipped_step_spares_the_old_application_and_meets_no_objective(voi
     only_a_person_lets_it_stand_down(k);
 }
 
-static void a_late_promotion_by_hand_counts_from_the_loss(void **state)
+static void a_late_promotion_by_hand_counts_from_the_loss(struct core *k)
 {
-    struct core *k = *state;
-
     core_lose_a(k);
     core_pass(k, 3600000);
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
@@ -238,19 +217,15 @@ static void a_late_promotion_by_hand_counts_from_the_loss(void **state)
     assert_true(k->state.now_ms - operation_closed_since(core_operation(k)) >= 3600000);
 }
 
-static void a_promotion_does_not_wait_for_a_site_to_stand_down(void **state)
+static void a_promotion_does_not_wait_for_a_site_to_stand_down(struct core *k)
 {
-    struct core *k = *state;
-
     leave_and_begin_to_stand_down(k);
     assert_accepted(core_start(k, OPERATION_PROMOTE, A, 0), k);
     assert_int_equal(core_app(k)->leave_owed, 1u << A); /* should it be aborted */
 }
 
-static void a_drill_that_misses_the_objective_comes_home_and_fails(void **state)
+static void a_drill_that_misses_the_objective_comes_home_and_fails(struct core *k)
 {
-    struct core *k = *state;
-
     core_app(k)->config.objective_ms = 60000;
     simulate_loss(k);
     assert_accepted(core_assign(k, STEP_SEVER, B), k);
@@ -266,10 +241,8 @@ static void a_drill_that_misses_the_objective_comes_home_and_fails(void **state)
     assert_non_null(strstr(drill(k)->detail, "to site-b missed the objective"));
 }
 
-static void a_loss_is_simulated_only_while_a_failover_can_follow(void **state)
+static void a_loss_is_simulated_only_while_a_failover_can_follow(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_heard(k, NODE_C, false), k);
     assert_refused(start_as(k, DRILL_LOSS, B, false), k);
     core_expect_reason(k, "no majority");
@@ -283,10 +256,8 @@ static void a_loss_is_simulated_only_while_a_failover_can_follow(void **state)
     assert_accepted(core_grant(k, A, true), k);
 }
 
-static void a_simulated_loss_that_hangs_lets_the_site_help(void **state)
+static void a_simulated_loss_that_hangs_lets_the_site_help(struct core *k)
 {
-    struct core *k = *state;
-
     simulate_loss(k);
     assert_false(leader_does(k, COMMAND_DRILL_STOP));
     core_pass(k, DRILL_LOSS_MS + core_app(k)->lease.ttl_ms + 1);
@@ -294,10 +265,8 @@ static void a_simulated_loss_that_hangs_lets_the_site_help(void **state)
     assert_accepted(core_assign(k, STEP_FENCE, A), k);
 }
 
-static void the_failover_goes_on_when_the_loss_becomes_real(void **state)
+static void the_failover_goes_on_when_the_loss_becomes_real(struct core *k)
 {
-    struct core *k = *state;
-
     simulate_loss(k);
     assert_accepted(core_heard(k, NODE_A, false), k);
     assert_true(leader_does(k, COMMAND_DRILL_STOP));
@@ -305,10 +274,8 @@ static void the_failover_goes_on_when_the_loss_becomes_real(void **state)
     assert_int_equal(core_operation(k)->drill, 0);
 }
 
-static void a_stopped_simulation_delays_no_real_failover(void **state)
+static void a_stopped_simulation_delays_no_real_failover(struct core *k)
 {
-    struct core *k = *state;
-
     simulate_loss(k);
     assert_accepted(stop(k), k);
     assert_int_equal(core_operation(k)->state, OPERATION_ABORTED);
@@ -330,9 +297,8 @@ static void teardown_begins(struct core *k)
     assert_string_equal(core_operation(k)->runbook, "drill-teardown");
 }
 
-static void an_isolated_drill_passes_when_its_clone_is_gone(void **state)
+static void an_isolated_drill_passes_when_its_clone_is_gone(struct core *k)
 {
-    struct core *k = *state;
     epoch_t epoch = core_app(k)->lease.epoch;
     struct command again;
 
@@ -350,9 +316,8 @@ static void an_isolated_drill_passes_when_its_clone_is_gone(void **state)
     assert_refused(core_apply(k), k); /* no clone outside a drill */
 }
 
-static void a_failed_test_is_torn_down_and_what_is_left_is_told(void **state)
+static void a_failed_test_is_torn_down_and_what_is_left_is_told(struct core *k)
 {
-    struct core *k = *state;
     struct service_config config = core_app(k)->config;
 
     config.runbooks[0] = (struct runbook){ .name = "drill-isolated", .step_count = 1, .steps = { config.takeover[0] } };
@@ -371,10 +336,8 @@ static void a_failed_test_is_torn_down_and_what_is_left_is_told(void **state)
     assert_true(core_event_says(k, EVENT_ALARM, "may have left something at site-b"));
 }
 
-static void a_failover_does_not_wait_for_a_clone_and_the_teardown_follows(void **state)
+static void a_failover_does_not_wait_for_a_clone_and_the_teardown_follows(struct core *k)
 {
-    struct core *k = *state;
-
     isolate(k);
     assert_accepted(core_assign(k, STEP_MAKE_CLONE, B), k);
     core_lose_a(k);
@@ -389,10 +352,8 @@ static void a_failover_does_not_wait_for_a_clone_and_the_teardown_follows(void *
     assert_int_equal(drill(k)->phase, DRILL_STOPPED);
 }
 
-static void a_teardown_that_a_move_interrupts_is_done_again(void **state)
+static void a_teardown_that_a_move_interrupts_is_done_again(struct core *k)
 {
-    struct core *k = *state;
-
     isolate(k);
     assert_accepted(stop(k), k);
     teardown_begins(k);

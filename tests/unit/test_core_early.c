@@ -5,9 +5,8 @@
 
 #define STEP_STOP ((enum step)(STEP_COUNT + TAKEOVER_MAX))
 
-static struct core *configured(void **state)
+static void configure(struct core *k)
 {
-    struct core *k = *state;
     struct service_config config = core_app(k)->config;
 
     config.takeover[1].on_failure = ON_FAILURE_ABORT;
@@ -16,7 +15,6 @@ static struct core *configured(void **state)
     config.takeover[1].early = true;
     text_set(config.on_abort, sizeof config.on_abort, "undo");
     assert_accepted(core_configure(k, &config), k);
-    return k;
 }
 
 static void fails_for_good(struct core *k, enum step step)
@@ -28,10 +26,9 @@ static void fails_for_good(struct core *k, enum step step)
     }
 }
 
-static void a_switchover_waits_for_early_steps_while_the_primary_serves(void **state)
+static void a_switchover_waits_for_early_steps_while_the_primary_serves(struct core *k)
 {
-    struct core *k = configured(state);
-
+    configure(k);
     assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
     assert_accepted(core_assign(k, STEP_APP, B), k);
     assert_refused(core_assign(k, STEP_PREPARE, A), k);
@@ -40,10 +37,9 @@ static void a_switchover_waits_for_early_steps_while_the_primary_serves(void **s
     assert_accepted(core_assign(k, STEP_PREPARE, A), k);
 }
 
-static void a_failover_goes_on_beside_an_early_step(void **state)
+static void a_failover_goes_on_beside_an_early_step(struct core *k)
 {
-    struct core *k = configured(state);
-
+    configure(k);
     core_ready_to_promote(k);
     assert_accepted(core_assign(k, STEP_APP, B), k);
     assert_accepted(core_promote(k, B), k);
@@ -53,19 +49,17 @@ static void a_failover_goes_on_beside_an_early_step(void **state)
     assert_int_equal(core_app(k)->undo_owed, 0);
 }
 
-static void the_promotion_is_assigned_before_an_early_step(void **state)
+static void the_promotion_is_assigned_before_an_early_step(struct core *k)
 {
-    struct core *k = configured(state);
-
+    configure(k);
     core_ready_to_promote(k);
     assert_accepted(core_promote(k, B), k);
     assert_true(leader_proposes(k, COMMAND_STEP_ASSIGN));
     assert_int_equal(next.step_assign.run, core_run(k, STEP_PROMOTE, B));
 }
 
-static void a_corrected_address_repeats_the_step_that_points_dns(void **state)
+static void a_corrected_address_repeats_the_step_that_points_dns(struct core *k)
 {
-    struct core *k = *state;
     struct service_config config;
 
     config = core_app(k)->config;
@@ -79,10 +73,9 @@ static void a_corrected_address_repeats_the_step_that_points_dns(void **state)
     assert_accepted(core_assign(k, STEP_DNS, A), k);
 }
 
-static void no_step_aborts_a_failover(void **state)
+static void no_step_aborts_a_failover(struct core *k)
 {
-    struct core *k = configured(state);
-
+    configure(k);
     core_ready_to_promote(k);
     fails_for_good(k, STEP_APP);
     assert_true(core_event_says(k, EVENT_ALARM, "waits for a person: coordctl retry "));
@@ -98,10 +91,9 @@ static void abort_and_propose_the_undoing(struct core *k)
     k->command = next;
 }
 
-static void an_abort_is_followed_once_by_the_runbook_and_never_at_the_primary(void **state)
+static void an_abort_is_followed_once_by_the_runbook_and_never_at_the_primary(struct core *k)
 {
-    struct core *k = configured(state);
-
+    configure(k);
     abort_and_propose_the_undoing(k);
     k->command.operation_start.to = A;
     assert_refused(core_apply(k), k);
@@ -112,10 +104,9 @@ static void an_abort_is_followed_once_by_the_runbook_and_never_at_the_primary(vo
     assert_false(leader_proposes(k, COMMAND_OPERATION_START));
 }
 
-static void an_undoing_that_a_failover_interrupts_is_still_owed(void **state)
+static void an_undoing_that_a_failover_interrupts_is_still_owed(struct core *k)
 {
-    struct core *k = configured(state);
-
+    configure(k);
     abort_and_propose_the_undoing(k);
     assert_accepted(core_apply(k), k);
     core_lose_a(k);
@@ -125,12 +116,11 @@ static void an_undoing_that_a_failover_interrupts_is_still_owed(void **state)
     assert_false(stand_down_next(&k->state, APP, k->state.now_ms, &next)); /* no primary serves */
 }
 
-static void early_steps_begin_anew_where_another_standby_is_promoted(void **state)
+static void early_steps_begin_anew_where_another_standby_is_promoted(struct core *k)
 {
-    struct core *k = *state;
-
     core_add_c(k);
-    core_ready_to_promote(configured(state));
+    configure(k);
+    core_ready_to_promote(k);
     assert_accepted(core_assign(k, STEP_APP, B), k);
     assert_accepted(core_done(k, STEP_APP, B), k);
     assert_accepted(core_assign(k, STEP_SEVER, C), k);
@@ -155,9 +145,8 @@ static void only_a_person_begins_it(struct core *k)
     assert_accepted(core_assign(k, STEP_APP, A), k);
 }
 
-static void only_a_person_repeats_a_step_with_once(void **state)
+static void only_a_person_repeats_a_step_with_once(struct core *k)
 {
-    struct core *k = *state;
     struct service_config config = core_app(k)->config;
 
     config.takeover[1].once = true;
@@ -176,7 +165,7 @@ static void only_a_person_repeats_a_step_with_once(void **state)
     only_a_person_begins_it(k);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, leader_setup, core_teardown)
+#define TEST(name) CORE_TEST(name, leader_setup)
 
 int main(void)
 {

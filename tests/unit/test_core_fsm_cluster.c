@@ -1,9 +1,8 @@
 /* The cluster, its configuration, and what nodes think. */
 #include "core_fixture.h"
 
-static void a_cluster_is_initialised_once(void **state)
+static void a_cluster_is_initialised_once(struct core *k)
 {
-    struct core *k = *state;
     struct command *c = core_command(k, COMMAND_CLUSTER_INIT);
 
     c->cluster_init.cluster_id = 8;
@@ -11,18 +10,15 @@ static void a_cluster_is_initialised_once(void **state)
     assert_int_equal(k->state.cluster_id, 7);
 }
 
-static void a_cluster_without_an_id_is_refused(void **state)
+static void a_cluster_without_an_id_is_refused(struct core *k)
 {
-    struct core *k = *state;
-
     state_init(&k->state);
     (void)core_command(k, COMMAND_CLUSTER_INIT);
     assert_refused(core_apply(k), k);
 }
 
-static void members_begin_unheard(void **state)
+static void members_begin_unheard(struct core *k)
 {
-    struct core *k = *state;
     struct command *c;
 
     state_init(&k->state);
@@ -34,10 +30,8 @@ static void members_begin_unheard(void **state)
     assert_int_equal(k->state.members[0].heard_index, 0);
 }
 
-static void display_time_never_moves_back(void **state)
+static void display_time_never_moves_back(struct core *k)
 {
-    struct core *k = *state;
-
     k->now_ms = 5000000;
     assert_accepted(core_set(k, SERVICE_ARM), k);
     k->now_ms = 4000000;
@@ -45,9 +39,8 @@ static void display_time_never_moves_back(void **state)
     assert_int_equal(k->state.now_ms, 5000000);
 }
 
-static void a_time_that_is_no_time_is_ignored(void **state)
+static void a_time_that_is_no_time_is_ignored(struct core *k)
 {
-    struct core *k = *state;
     int64_t before = k->state.now_ms;
     const int64_t times[] = { INT64_MAX, AT_MS_MAX + 1, -1, INT64_MIN };
 
@@ -70,10 +63,8 @@ static bool configure_from(struct core *k, uint64_t replaces)
     return core_apply(k);
 }
 
-static void of_two_who_change_a_service_the_second_learns_of_the_first(void **state)
+static void of_two_who_change_a_service_the_second_learns_of_the_first(struct core *k)
 {
-    struct core *k = *state;
-
     assert_int_equal(k->state.config_version, 1);
     assert_accepted(configure_from(k, 1), k);
     assert_int_equal(k->outcome.value, 2);
@@ -87,9 +78,8 @@ static void of_two_who_change_a_service_the_second_learns_of_the_first(void **st
     assert_int_equal(k->state.config_version, 4);
 }
 
-static void numbers_that_do_not_fit_are_refused_with_the_rule(void **state)
+static void numbers_that_do_not_fit_are_refused_with_the_rule(struct core *k)
 {
-    struct core *k = *state;
     struct service_config config;
 
     core_config(&config);
@@ -99,9 +89,8 @@ static void numbers_that_do_not_fit_are_refused_with_the_rule(void **state)
 }
 
 /* Who has a node's key writes entries that no reader of files has seen. */
-static void what_no_file_can_say_is_refused(void **state)
+static void what_no_file_can_say_is_refused(struct core *k)
 {
-    struct core *k = *state;
     struct service_config config;
 
     core_config(&config);
@@ -119,9 +108,8 @@ static void what_no_file_can_say_is_refused(void **state)
     core_expect_reason(k, "no file can say that of 'after'");
 }
 
-static void a_service_has_a_name_of_its_own_and_sites_of_the_cluster(void **state)
+static void a_service_has_a_name_of_its_own_and_sites_of_the_cluster(struct core *k)
 {
-    struct core *k = *state;
     struct service_config config;
 
     core_config(&config);
@@ -147,10 +135,8 @@ static void a_service_has_a_name_of_its_own_and_sites_of_the_cluster(void **stat
     assert_refused(core_configure(k, &config), k);
 }
 
-static void a_service_whose_lease_is_live_is_not_removed(void **state)
+static void a_service_whose_lease_is_live_is_not_removed(struct core *k)
 {
-    struct core *k = *state;
-
     core_primary(k);
     assert_refused(core_remove(k), k);
     core_expect_reason(k, "it is in use, and the file has it no more");
@@ -159,10 +145,8 @@ static void a_service_whose_lease_is_live_is_not_removed(void **state)
     assert_false(core_app(k)->present);
 }
 
-static void a_service_whose_revoked_lease_may_still_be_acted_on_is_not_removed(void **state)
+static void a_service_whose_revoked_lease_may_still_be_acted_on_is_not_removed(struct core *k)
 {
-    struct core *k = *state;
-
     core_primary(k);
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
     assert_accepted(core_abort(k), k);
@@ -172,10 +156,8 @@ static void a_service_whose_revoked_lease_may_still_be_acted_on_is_not_removed(v
     assert_accepted(core_remove(k), k);
 }
 
-static void a_service_whose_primary_may_go_on_by_promises_is_not_removed(void **state)
+static void a_service_whose_primary_may_go_on_by_promises_is_not_removed(struct core *k)
 {
-    struct core *k = *state;
-
     core_primary(k);
     assert_accepted(core_expire_alone(k), k);
     assert_refused(core_remove(k), k);
@@ -184,9 +166,8 @@ static void a_service_whose_primary_may_go_on_by_promises_is_not_removed(void **
     assert_accepted(core_remove(k), k);
 }
 
-static void a_service_that_comes_back_remembers_nothing(void **state)
+static void a_service_that_comes_back_remembers_nothing(struct core *k)
 {
-    struct core *k = *state;
     struct service_config config;
     epoch_t epoch;
 
@@ -206,9 +187,8 @@ static void a_service_that_comes_back_remembers_nothing(void **state)
     assert_true(core_app(k)->lease.epoch > epoch); /* the counter is never reset */
 }
 
-static void nothing_changes_under_an_active_operation(void **state)
+static void nothing_changes_under_an_active_operation(struct core *k)
 {
-    struct core *k = *state;
     struct service_config config = core_app(k)->config;
 
     core_primary(k);
@@ -220,9 +200,8 @@ static void nothing_changes_under_an_active_operation(void **state)
 }
 
 /* A wrong zone or key is found out when the step fails, and that is after the promotion. */
-static void what_follows_a_promotion_is_mended_while_it_runs(void **state)
+static void what_follows_a_promotion_is_mended_while_it_runs(struct core *k)
 {
-    struct core *k = *state;
     struct service_config config;
 
     core_primary(k);
@@ -255,9 +234,8 @@ static void what_follows_a_promotion_is_mended_while_it_runs(void **state)
     assert_refused(core_configure(k, &config), k);
 }
 
-static void the_primarys_site_stays_eligible(void **state)
+static void the_primarys_site_stays_eligible(struct core *k)
 {
-    struct core *k = *state;
     struct service_config config;
 
     core_primary(k);
@@ -269,9 +247,8 @@ static void the_primarys_site_stays_eligible(void **state)
     core_expect_reason(k, "its primary's site is missing");
 }
 
-static void the_configured_primary_counts_for_the_first_grant_only(void **state)
+static void the_configured_primary_counts_for_the_first_grant_only(struct core *k)
 {
-    struct core *k = *state;
     struct service_config config = core_app(k)->config;
 
     core_primary(k);
@@ -283,9 +260,8 @@ static void the_configured_primary_counts_for_the_first_grant_only(void **state)
     assert_accepted(core_grant(k, A, true), k);
 }
 
-static void what_was_thought_of_a_removed_site_is_forgotten(void **state)
+static void what_was_thought_of_a_removed_site_is_forgotten(struct core *k)
 {
-    struct core *k = *state;
     struct service_config config = core_app(k)->config;
 
     core_primary(k);
@@ -300,9 +276,8 @@ static void what_was_thought_of_a_removed_site_is_forgotten(void **state)
     assert_false(core_app(k)->views[B].opinions[1].ready);
 }
 
-static void a_change_of_mode_switches_the_enforcement(void **state)
+static void a_change_of_mode_switches_the_enforcement(struct core *k)
 {
-    struct core *k = *state;
     struct service_config config = core_app(k)->config;
 
     core_primary(k);
@@ -320,10 +295,8 @@ static void a_change_of_mode_switches_the_enforcement(void **state)
 
 /* --- arm, pause, resume --- */
 
-static void a_pause_voids_what_was_proven_and_reported(void **state)
+static void a_pause_voids_what_was_proven_and_reported(struct core *k)
 {
-    struct core *k = *state;
-
     core_primary(k);
     assert_accepted(core_expire(k), k);
     assert_true(certificate_any(&core_app(k)->proof, &core_app(k)->lease, NULL));
@@ -333,9 +306,8 @@ static void a_pause_voids_what_was_proven_and_reported(void **state)
     assert_false(core_app(k)->lease.enforcement.enforcing);
 }
 
-static void a_pause_ends_when_its_time_is_up_and_not_before(void **state)
+static void a_pause_ends_when_its_time_is_up_and_not_before(struct core *k)
 {
-    struct core *k = *state;
     struct command *c;
 
     core_primary(k);
@@ -357,19 +329,16 @@ static void a_pause_ends_when_its_time_is_up_and_not_before(void **state)
     assert_refused(core_set(k, SERVICE_PAUSE_OVER), k);
 }
 
-static void a_person_ends_a_lockout(void **state)
+static void a_person_ends_a_lockout(struct core *k)
 {
-    struct core *k = *state;
-
     core_primary(k);
     core_app(k)->last_failover_ms = k->now_ms;
     assert_accepted(core_set(k, SERVICE_RESUME), k);
     assert_int_equal(core_app(k)->last_failover_ms, 0);
 }
 
-static void what_is_so_already_is_success_and_changes_nothing(void **state)
+static void what_is_so_already_is_success_and_changes_nothing(struct core *k)
 {
-    struct core *k = *state;
     uint64_t index;
 
     core_primary(k);
@@ -380,10 +349,8 @@ static void what_is_so_already_is_success_and_changes_nothing(void **state)
     assert_true(core_app(k)->lease.enforcement.enforcing);
 }
 
-static void enforcement_is_not_switched_under_a_running_operation(void **state)
+static void enforcement_is_not_switched_under_a_running_operation(struct core *k)
 {
-    struct core *k = *state;
-
     core_primary(k);
     core_lose_a(k);
     assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
@@ -399,9 +366,8 @@ static void enforcement_is_not_switched_under_a_running_operation(void **state)
 
 /* --- what nodes think --- */
 
-static void a_node_that_is_no_member_says_nothing(void **state)
+static void a_node_that_is_no_member_says_nothing(struct core *k)
 {
-    struct core *k = *state;
     struct command *c;
 
     assert_refused(core_heard(k, 99, true), k);
@@ -414,9 +380,8 @@ static void a_node_that_is_no_member_says_nothing(void **state)
     core_expect_reason(k, "there is no service number 7");
 }
 
-static void a_node_that_has_started_is_told_from_where_on_it_acts(void **state)
+static void a_node_that_has_started_is_told_from_where_on_it_acts(struct core *k)
 {
-    struct core *k = *state;
     struct command *c = core_command(k, COMMAND_NODE_STARTED);
 
     c->node_started.node = NODE_B;
@@ -441,10 +406,8 @@ static bool core_version(struct core *k, uint8_t version)
     return core_apply(k);
 }
 
-static void the_cluster_version_moves_when_every_member_knows_it(void **state)
+static void the_cluster_version_moves_when_every_member_knows_it(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_started(k, NODE_A, 2), k);
     assert_accepted(core_started(k, NODE_B, 2), k);
     assert_refused(core_version(k, 2), k); /* C has not said anything */
@@ -458,10 +421,8 @@ static void the_cluster_version_moves_when_every_member_knows_it(void **state)
     assert_refused(core_version(k, 1), k);
 }
 
-static void a_node_that_is_too_old_does_not_act(void **state)
+static void a_node_that_is_too_old_does_not_act(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_started(k, NODE_A, 2), k);
     assert_accepted(core_started(k, NODE_B, 2), k);
     assert_accepted(core_started(k, NODE_C, 2), k);
@@ -470,9 +431,8 @@ static void a_node_that_is_too_old_does_not_act(void **state)
     core_expect_reason(k, "install the newer coordd");
 }
 
-static void a_node_that_stays_silent_is_recorded_once(void **state)
+static void a_node_that_stays_silent_is_recorded_once(struct core *k)
 {
-    struct core *k = *state;
     uint64_t events;
 
     assert_accepted(core_heard(k, NODE_B, false), k);
@@ -481,10 +441,8 @@ static void a_node_that_stays_silent_is_recorded_once(void **state)
     assert_int_equal(k->state.events.last_number, events);
 }
 
-static void the_executor_is_a_node_of_the_site(void **state)
+static void the_executor_is_a_node_of_the_site(struct core *k)
 {
-    struct core *k = *state;
-
     assert_refused(core_executor(k, A, NODE_B), k);
     assert_refused(core_executor(k, A, 99), k);
     assert_refused(core_executor(k, SITE_NONE, NODE_A), k);
@@ -493,10 +451,8 @@ static void the_executor_is_a_node_of_the_site(void **state)
     assert_int_equal(core_app(k)->views[A].executor, 15);
 }
 
-static void the_executor_stays_while_its_lease_may_be_acted_on(void **state)
+static void the_executor_stays_while_its_lease_may_be_acted_on(struct core *k)
 {
-    struct core *k = *state;
-
     core_primary(k);
     k->state.members[4] = (struct member){ .id = 15, .site = A, .heard = true };
     assert_refused(core_executor(k, A, 15), k);
@@ -507,10 +463,8 @@ static void the_executor_stays_while_its_lease_may_be_acted_on(void **state)
     assert_accepted(core_executor(k, A, 15), k);
 }
 
-static void the_executor_stays_while_only_its_host_knows_what_was_done(void **state)
+static void the_executor_stays_while_only_its_host_knows_what_was_done(struct core *k)
 {
-    struct core *k = *state;
-
     core_primary(k);
     k->state.members[4] = (struct member){ .id = 15, .site = B, .heard = true };
     core_lose_a(k);
@@ -522,9 +476,8 @@ static void the_executor_stays_while_only_its_host_knows_what_was_done(void **st
     assert_refused(core_executor(k, B, 15), k);
 }
 
-static void shadow_says_when_it_would_have_promoted(void **state)
+static void shadow_says_when_it_would_have_promoted(struct core *k)
 {
-    struct core *k = *state;
     struct command *c = core_command(k, COMMAND_GATES_NOTED);
 
     c->gates_noted = (struct command_gates_noted){ APP, B, 1u << GATE_MODE | 1u << GATE_HOLD_DOWN };
@@ -535,9 +488,8 @@ static void shadow_says_when_it_would_have_promoted(void **state)
     assert_true(core_event_says(k, EVENT_SHADOW, "app: now site-b would be promoted; mode shadow does nothing"));
 }
 
-static void a_gate_that_says_no_is_recorded_when_it_is_new(void **state)
+static void a_gate_that_says_no_is_recorded_when_it_is_new(struct core *k)
 {
-    struct core *k = *state;
     struct command *c = core_command(k, COMMAND_GATES_NOTED);
 
     c->gates_noted = (struct command_gates_noted){ APP, B, 1u << GATE_ARMED | 1u << GATE_READY };
@@ -551,7 +503,7 @@ static void a_gate_that_says_no_is_recorded_when_it_is_new(void **state)
     assert_true(core_event_says(k, EVENT_GATE, "no gate stands in the way"));
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, core_setup_bare, core_teardown)
+#define TEST(name) CORE_TEST(name, core_setup_bare)
 
 int main(void)
 {

@@ -8,10 +8,8 @@ static bool proven(struct core *k)
 
 /* --- the first grant --- */
 
-static void the_first_grant_goes_to_the_configured_primary(void **state)
+static void the_first_grant_goes_to_the_configured_primary(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_ready(k, B, true), k);
     assert_accepted(core_opinion(k, NODE_A, A, OPINION_UP, ROLE_STANDBY, 0), k);
     assert_refused(core_grant(k, B, true), k);
@@ -21,10 +19,8 @@ static void the_first_grant_goes_to_the_configured_primary(void **state)
     assert_int_equal(core_app(k)->primary, A);
 }
 
-static void the_first_grant_needs_the_others_in_recovery(void **state)
+static void the_first_grant_needs_the_others_in_recovery(struct core *k)
 {
-    struct core *k = *state;
-
     assert_refused(core_grant(k, A, true), k); /* nobody has looked */
     core_expect_reason(k, "not seen in recovery");
     assert_accepted(core_opinion(k, NODE_B, B, OPINION_UP, ROLE_PRIMARY, 0), k);
@@ -41,9 +37,8 @@ static void the_first_grant_needs_the_others_in_recovery(void **state)
 
 /* --- later grants --- */
 
-static void a_grant_needs_the_sites_executor(void **state)
+static void a_grant_needs_the_sites_executor(struct core *k)
 {
-    struct core *k = *state;
     struct command *c;
 
     assert_accepted(core_expire(k), k);
@@ -62,9 +57,8 @@ static void a_grant_needs_the_sites_executor(void **state)
     core_expect_reason(k, "no eligible site");
 }
 
-static void a_late_duplicate_of_a_grant_is_refused(void **state)
+static void a_late_duplicate_of_a_grant_is_refused(struct core *k)
 {
-    struct core *k = *state;
     struct command *c;
     epoch_t epoch;
 
@@ -80,38 +74,30 @@ static void a_late_duplicate_of_a_grant_is_refused(void **state)
     core_expect_reason(k, "the log has moved on");
 }
 
-static void a_grant_over_a_live_lease_is_refused(void **state)
+static void a_grant_over_a_live_lease_is_refused(struct core *k)
 {
-    struct core *k = *state;
-
     assert_refused(core_grant(k, A, true), k);
     core_expect_reason(k, "a lease is live");
 }
 
-static void another_site_is_granted_nothing_without_a_promotion(void **state)
+static void another_site_is_granted_nothing_without_a_promotion(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_expire(k), k);
     assert_true(proven(k));
     assert_refused(core_grant(k, B, true), k);
     core_expect_reason(k, "only a promotion moves the right");
 }
 
-static void a_site_whose_epoch_is_being_ended_is_granted_nothing(void **state)
+static void a_site_whose_epoch_is_being_ended_is_granted_nothing(struct core *k)
 {
-    struct core *k = *state;
-
     core_lose_a(k);
     assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
     assert_refused(core_grant(k, A, true), k);
     core_expect_reason(k, "an operation is ending the old epoch");
 }
 
-static void a_server_that_enforces_nothing_is_granted_nothing(void **state)
+static void a_server_that_enforces_nothing_is_granted_nothing(struct core *k)
 {
-    struct core *k = *state;
-
     core_app(k)->lease.enforcement.enforcing = false; /* nothing to confess */
     assert_accepted(core_expire(k), k);
     assert_refused(core_grant(k, A, false), k);
@@ -121,10 +107,8 @@ static void a_server_that_enforces_nothing_is_granted_nothing(void **state)
     assert_false(core_app(k)->lease.enforcement.enforcing);
 }
 
-static void a_grant_voids_every_certificate_and_the_sighting(void **state)
+static void a_grant_voids_every_certificate_and_the_sighting(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_expire(k), k);
     assert_accepted(core_sight(k, NODE_C, k->state.applied_index), k);
     for (int kind = 0; kind < CERTIFICATE_KIND_COUNT; kind++)
@@ -135,9 +119,8 @@ static void a_grant_voids_every_certificate_and_the_sighting(void **state)
     assert_int_equal(core_app(k)->proof.veto.epoch, 0);
 }
 
-static void the_epoch_rises_with_each_grant(void **state)
+static void the_epoch_rises_with_each_grant(struct core *k)
 {
-    struct core *k = *state;
     epoch_t epoch = core_app(k)->lease.epoch;
 
     for (unsigned i = 1; i <= 3; i++) {
@@ -147,10 +130,8 @@ static void the_epoch_rises_with_each_grant(void **state)
     }
 }
 
-static void a_site_that_is_back_withdraws_what_was_only_proposed(void **state)
+static void a_site_that_is_back_withdraws_what_was_only_proposed(struct core *k)
 {
-    struct core *k = *state;
-
     core_app(k)->config.mode = MODE_PROPOSE;
     core_lose_a(k);
     assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
@@ -161,9 +142,8 @@ static void a_site_that_is_back_withdraws_what_was_only_proposed(void **state)
     assert_int_equal(k->state.incidents[0].state, OPERATION_ABORTED);
 }
 
-static void a_site_whose_guard_was_opened_by_break_glass_says_so(void **state)
+static void a_site_whose_guard_was_opened_by_break_glass_says_so(struct core *k)
 {
-    struct core *k = *state;
     epoch_t epoch = core_app(k)->lease.epoch;
 
     assert_accepted(core_expire(k), k);
@@ -175,9 +155,8 @@ static void a_site_whose_guard_was_opened_by_break_glass_says_so(void **state)
     assert_true(core_event_says(k, EVENT_ALARM, "takes writes without a lease (lease_guard.break_glass?)"));
 }
 
-static void a_report_of_an_old_setting_confesses_nothing(void **state)
+static void a_report_of_an_old_setting_confesses_nothing(struct core *k)
 {
-    struct core *k = *state;
     struct command *c;
 
     assert_accepted(core_expire(k), k);
@@ -194,18 +173,15 @@ static void a_report_of_an_old_setting_confesses_nothing(void **state)
 
 /* --- renewal and expiry --- */
 
-static void a_renewal_answers_with_its_epoch(void **state)
+static void a_renewal_answers_with_its_epoch(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_renew(k, true), k);
     assert_int_equal(k->outcome.value, core_app(k)->lease.epoch);
     assert_int_equal(core_app(k)->lease.renewed_index, k->state.applied_index);
 }
 
-static void a_ttl_out_of_bounds_is_refused(void **state)
+static void a_ttl_out_of_bounds_is_refused(struct core *k)
 {
-    struct core *k = *state;
     epoch_t epoch = core_app(k)->lease.epoch;
 
     assert_refused(core_renew_as(k, NODE_A, epoch, INSTANCE, 0), k);
@@ -213,9 +189,8 @@ static void a_ttl_out_of_bounds_is_refused(void **state)
 }
 
 /* The leader would count ten minutes after the site is lost, and nobody could shorten them. */
-static void a_holder_cannot_hold_up_the_next_failover(void **state)
+static void a_holder_cannot_hold_up_the_next_failover(struct core *k)
 {
-    struct core *k = *state;
     epoch_t epoch = core_app(k)->lease.epoch;
     uint32_t ttl_ms = core_app(k)->config.timing.ttl_ms;
 
@@ -225,9 +200,8 @@ static void a_holder_cannot_hold_up_the_next_failover(void **state)
     assert_int_equal(core_app(k)->lease.ttl_ms, ttl_ms);
 }
 
-static void a_renewal_of_another_epoch_or_node_is_refused(void **state)
+static void a_renewal_of_another_epoch_or_node_is_refused(struct core *k)
 {
-    struct core *k = *state;
     epoch_t epoch = core_app(k)->lease.epoch;
 
     assert_refused(core_renew_as(k, NODE_A, epoch - 1, INSTANCE, 2000), k);
@@ -235,9 +209,8 @@ static void a_renewal_of_another_epoch_or_node_is_refused(void **state)
     assert_refused(core_renew_as(k, NODE_B, epoch, INSTANCE, 2000), k);
 }
 
-static void a_report_from_before_a_pause_says_nothing_after_it(void **state)
+static void a_report_from_before_a_pause_says_nothing_after_it(struct core *k)
 {
-    struct core *k = *state;
     struct command *c;
     uint64_t before = k->state.applied_index;
 
@@ -255,10 +228,8 @@ static void a_report_from_before_a_pause_says_nothing_after_it(void **state)
         core_event_says(k, EVENT_ALARM, "site-a may still take writes: its PostgreSQL did not enforce the lease"));
 }
 
-static void a_report_made_while_nothing_is_enforced_is_not_believed(void **state)
+static void a_report_made_while_nothing_is_enforced_is_not_believed(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     assert_accepted(core_renew(k, true), k);
     assert_false(core_app(k)->lease.enforcement.enforcing);
@@ -268,9 +239,8 @@ static void a_report_made_while_nothing_is_enforced_is_not_believed(void **state
     assert_true(core_app(k)->lease.enforcement.enforcing);
 }
 
-static void an_expiry_that_names_an_older_renewal_is_refused(void **state)
+static void an_expiry_that_names_an_older_renewal_is_refused(struct core *k)
 {
-    struct core *k = *state;
     struct command *c;
     uint64_t older = core_app(k)->lease.renewed_index;
 
@@ -282,18 +252,14 @@ static void an_expiry_that_names_an_older_renewal_is_refused(void **state)
     assert_true(lease_live(&core_app(k)->lease));
 }
 
-static void an_expiry_after_an_enforced_renewal_is_proof(void **state)
+static void an_expiry_after_an_enforced_renewal_is_proof(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_expire(k), k);
     assert_true(certificate_counts(&core_app(k)->proof, CERT_EXPIRED, &core_app(k)->lease));
 }
 
-static void only_the_last_renewals_report_counts(void **state)
+static void only_the_last_renewals_report_counts(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_renew(k, false), k);
     assert_true(core_event_says(k, EVENT_ALARM, "PostgreSQL at site-a does NOT enforce the lease"));
     assert_accepted(core_expire(k), k);
@@ -302,10 +268,8 @@ static void only_the_last_renewals_report_counts(void **state)
 
 /* --- sightings --- */
 
-static void a_write_that_began_before_the_expiry_was_applied_is_no_sighting(void **state)
+static void a_write_that_began_before_the_expiry_was_applied_is_no_sighting(struct core *k)
 {
-    struct core *k = *state;
-
     assert_refused(core_sight(k, NODE_C, k->state.applied_index), k); /* the lease is live */
     assert_accepted(core_expire(k), k);
     assert_refused(core_sight(k, NODE_C, core_app(k)->lease.promises_ended_index - 1), k);
@@ -314,19 +278,15 @@ static void a_write_that_began_before_the_expiry_was_applied_is_no_sighting(void
     assert_true(core_event_says(k, EVENT_ALARM, "lease_guard does not work there"));
 }
 
-static void a_write_while_nothing_is_enforced_is_no_sighting(void **state)
+static void a_write_while_nothing_is_enforced_is_no_sighting(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     assert_accepted(core_expire(k), k);
     assert_refused(core_sight(k, NODE_C, k->state.applied_index), k);
 }
 
-static void the_veto_blocks_expired_and_a_later_agent_lifts_it(void **state)
+static void the_veto_blocks_expired_and_a_later_agent_lifts_it(struct core *k)
 {
-    struct core *k = *state;
-
     core_ready_to_promote(k);
     assert_accepted(core_sight(k, NODE_C, core_app(k)->lease.promises_ended_index), k);
     assert_refused(core_promote(k, B), k);
@@ -338,9 +298,8 @@ static void the_veto_blocks_expired_and_a_later_agent_lifts_it(void **state)
     assert_int_equal(core_operation(k)->certificate, CERT_AGENT);
 }
 
-static void a_sighting_of_an_epoch_that_is_over_is_refused(void **state)
+static void a_sighting_of_an_epoch_that_is_over_is_refused(struct core *k)
 {
-    struct core *k = *state;
     struct command *c;
 
     assert_accepted(core_expire(k), k);
@@ -353,20 +312,16 @@ static void a_sighting_of_an_epoch_that_is_over_is_refused(void **state)
 
 /* --- a person vouches --- */
 
-static void a_person_is_not_asked_while_waiting_gives_proof(void **state)
+static void a_person_is_not_asked_while_waiting_gives_proof(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
     assert_refused(core_vouch(k), k);
     core_expect_reason(k, "waiting for at most 2000 ms gives proof by itself");
     assert_false(proven(k));
 }
 
-static void a_person_may_vouch_when_waiting_proves_nothing(void **state)
+static void a_person_may_vouch_when_waiting_proves_nothing(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_renew(k, false), k);
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
     assert_refused(core_vouch(k), k);
@@ -377,10 +332,8 @@ static void a_person_may_vouch_when_waiting_proves_nothing(void **state)
     assert_true(core_event_says(k, EVENT_ALARM, "test vouches that site-a is fenced"));
 }
 
-static void a_person_may_vouch_against_a_sighting(void **state)
+static void a_person_may_vouch_against_a_sighting(struct core *k)
 {
-    struct core *k = *state;
-
     core_ready_to_promote(k);
     assert_accepted(core_sight(k, NODE_C, core_app(k)->lease.promises_ended_index), k);
     assert_false(proven(k));
@@ -389,10 +342,8 @@ static void a_person_may_vouch_against_a_sighting(void **state)
     assert_int_equal(core_operation(k)->certificate, CERT_OPERATOR);
 }
 
-static void nobody_vouches_outside_a_running_operation(void **state)
+static void nobody_vouches_outside_a_running_operation(struct core *k)
 {
-    struct core *k = *state;
-
     core_app(k)->config.mode = MODE_PROPOSE;
     core_lose_a(k);
     assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
@@ -403,10 +354,8 @@ static void nobody_vouches_outside_a_running_operation(void **state)
 
 /* --- the point of no return --- */
 
-static void promote_is_refused_without_a_certificate(void **state)
+static void promote_is_refused_without_a_certificate(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_renew(k, false), k); /* its expiry will prove nothing */
     core_ready_to_promote(k);
     assert_refused(core_promote(k, B), k);
@@ -414,10 +363,8 @@ static void promote_is_refused_without_a_certificate(void **state)
     assert_int_equal(core_app(k)->primary, A);
 }
 
-static void promote_is_refused_for_another_site_than_the_candidate(void **state)
+static void promote_is_refused_for_another_site_than_the_candidate(struct core *k)
 {
-    struct core *k = *state;
-
     core_ready_to_promote(k);
     assert_refused(core_promote(k, C), k);
     assert_refused(core_promote(k, A), k);
@@ -425,19 +372,16 @@ static void promote_is_refused_for_another_site_than_the_candidate(void **state)
     core_expect_reason(k, "not the candidate");
 }
 
-static void promote_is_refused_when_no_candidate_is_severed(void **state)
+static void promote_is_refused_when_no_candidate_is_severed(struct core *k)
 {
-    struct core *k = *state;
-
     core_lose_a(k);
     assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
     assert_refused(core_promote(k, B), k);
     assert_refused(core_promote(k, SITE_NONE), k);
 }
 
-static void promote_of_another_epoch_or_operation_is_refused(void **state)
+static void promote_of_another_epoch_or_operation_is_refused(struct core *k)
 {
-    struct core *k = *state;
     struct command *c;
 
     core_ready_to_promote(k);
@@ -449,9 +393,8 @@ static void promote_of_another_epoch_or_operation_is_refused(void **state)
     core_expect_reason(k, "there is no active operation");
 }
 
-static void a_promotion_is_one_entry_with_a_new_epoch_and_its_lease(void **state)
+static void a_promotion_is_one_entry_with_a_new_epoch_and_its_lease(struct core *k)
 {
-    struct core *k = *state;
     epoch_t epoch;
 
     core_ready_to_promote(k);
@@ -472,18 +415,16 @@ static void a_promotion_is_one_entry_with_a_new_epoch_and_its_lease(void **state
     assert_refused(core_grant(k, A, true), k);
 }
 
-static void a_target_that_dies_right_after_its_promotion_is_proven_by_its_expiry(void **state)
+static void a_target_that_dies_right_after_its_promotion_is_proven_by_its_expiry(struct core *k)
 {
-    struct core *k = *state;
-
     core_ready_to_promote(k);
     assert_accepted(core_promote(k, B), k);
     assert_accepted(core_expire(k), k);
     assert_true(certificate_counts(&core_app(k)->proof, CERT_EXPIRED, &core_app(k)->lease));
 }
 
-#define BARE(name) cmocka_unit_test_setup_teardown(name, core_setup_bare, core_teardown)
-#define TEST(name) cmocka_unit_test_setup_teardown(name, core_setup, core_teardown)
+#define BARE(name) CORE_TEST(name, core_setup_bare)
+#define TEST(name) CORE_TEST(name, core_setup)
 
 int main(void)
 {

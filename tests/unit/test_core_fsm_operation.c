@@ -27,10 +27,8 @@ static struct command_step_result *result_of(struct core *k, enum step step, sit
 
 /* --- start --- */
 
-static void a_failover_starts_only_on_an_accusation(void **state)
+static void a_failover_starts_only_on_an_accusation(struct core *k)
 {
-    struct core *k = *state;
-
     assert_refused(core_start(k, OPERATION_FAILOVER, B, 0), k);
     core_expect_reason(k, "not down, failed or gray");
     core_lose_a(k);
@@ -39,10 +37,8 @@ static void a_failover_starts_only_on_an_accusation(void **state)
     assert_int_equal(core_operation(k)->id, k->state.applied_index);
 }
 
-static void a_gate_that_says_no_is_named_with_its_reason(void **state)
+static void a_gate_that_says_no_is_named_with_its_reason(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_ready(k, B, false), k);
     core_lose_a(k);
     assert_refused(core_start(k, OPERATION_FAILOVER, B, BIT(GATE_READY)), k); /* nobody overrides for the leader */
@@ -52,10 +48,8 @@ static void a_gate_that_says_no_is_named_with_its_reason(void **state)
     assert_int_equal(core_operation(k)->overrides, BIT(GATE_READY));
 }
 
-static void a_gate_that_cannot_be_forced_says_so(void **state)
+static void a_gate_that_cannot_be_forced_says_so(struct core *k)
 {
-    struct core *k = *state;
-
     core_app(k)->armed = false;
     assert_refused(core_start(k, OPERATION_PROMOTE, B, ~0u), k);
     core_expect_reason(k, "gate armed of app: it was never armed: coordctl arm app");
@@ -65,9 +59,8 @@ static void a_gate_that_cannot_be_forced_says_so(void **state)
     core_expect_reason(k, "no standby answers at site-b");
 }
 
-static void a_start_that_the_log_has_overtaken_is_refused(void **state)
+static void a_start_that_the_log_has_overtaken_is_refused(struct core *k)
 {
-    struct core *k = *state;
     struct command *c;
 
     core_lose_a(k);
@@ -82,20 +75,16 @@ static void a_start_that_the_log_has_overtaken_is_refused(void **state)
     core_expect_reason(k, "the primary is another site now");
 }
 
-static void a_service_without_a_primary_is_not_moved(void **state)
+static void a_service_without_a_primary_is_not_moved(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_set(k, SERVICE_ARM), k);
     assert_accepted(core_ready(k, B, true), k);
     assert_refused(core_start(k, OPERATION_PROMOTE, B, 0), k);
     core_expect_reason(k, "no primary yet");
 }
 
-static void a_start_revokes_the_lease(void **state)
+static void a_start_revokes_the_lease(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
     assert_int_equal(core_app(k)->lease.state, LEASE_REVOKED);
     assert_refused(core_renew(k, true), k);
@@ -104,10 +93,8 @@ static void a_start_revokes_the_lease(void **state)
     assert_true(proven(k));
 }
 
-static void a_duplicate_start_is_refused(void **state)
+static void a_duplicate_start_is_refused(struct core *k)
 {
-    struct core *k = *state;
-
     core_lose_a(k);
     assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
     assert_refused(core_start(k, OPERATION_FAILOVER, B, 0), k);
@@ -124,10 +111,8 @@ static void propose(struct core *k)
     assert_int_equal(core_operation(k)->state, OPERATION_PROPOSED);
 }
 
-static void a_proposal_touches_nothing(void **state)
+static void a_proposal_touches_nothing(struct core *k)
 {
-    struct core *k = *state;
-
     core_app(k)->config.mode = MODE_PROPOSE;
     for (node_id n = NODE_A; n <= NODE_C; n++)
         assert_accepted(core_opinion(k, n, A, OPINION_GRAY, ROLE_PRIMARY, 1), k);
@@ -142,19 +127,15 @@ static void a_proposal_touches_nothing(void **state)
     assert_refused(core_approve(k), k);
 }
 
-static void a_promotion_by_hand_is_not_proposed(void **state)
+static void a_promotion_by_hand_is_not_proposed(struct core *k)
 {
-    struct core *k = *state;
-
     core_app(k)->config.mode = MODE_PROPOSE;
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
     assert_int_equal(core_operation(k)->state, OPERATION_RUNNING);
 }
 
-static void an_approval_asks_the_gates_again(void **state)
+static void an_approval_asks_the_gates_again(struct core *k)
 {
-    struct core *k = *state;
-
     propose(k);
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     assert_refused(core_approve(k), k);
@@ -168,10 +149,8 @@ static void an_approval_asks_the_gates_again(void **state)
     assert_false(proven(k)); /* what was enforced before the pause is not known any more */
 }
 
-static void a_withdrawn_proposal_is_kept_as_an_incident(void **state)
+static void a_withdrawn_proposal_is_kept_as_an_incident(struct core *k)
 {
-    struct core *k = *state;
-
     propose(k);
     assert_accepted(core_abort(k), k);
     assert_int_equal(core_operation(k)->state, OPERATION_ABORTED);
@@ -181,10 +160,8 @@ static void a_withdrawn_proposal_is_kept_as_an_incident(void **state)
 
 /* --- abort --- */
 
-static void abort_voids_certificates_before_anything_is_undone(void **state)
+static void abort_voids_certificates_before_anything_is_undone(struct core *k)
 {
-    struct core *k = *state;
-
     core_ready_to_promote(k);
     assert_true(proven(k));
     assert_accepted(core_abort(k), k);
@@ -196,9 +173,8 @@ static void abort_voids_certificates_before_anything_is_undone(void **state)
 }
 
 /* Its reconnect may take long, since the standby is gone. */
-static void an_abort_that_is_typed_again_and_again_changes_nothing(void **state)
+static void an_abort_that_is_typed_again_and_again_changes_nothing(struct core *k)
 {
-    struct core *k = *state;
     uint8_t run_count;
 
     core_lose_a(k);
@@ -214,20 +190,16 @@ static void an_abort_that_is_typed_again_and_again_changes_nothing(void **state)
     assert_int_equal(core_operation(k)->state, OPERATION_ABORTED);
 }
 
-static void after_the_point_of_no_return_there_is_no_abort(void **state)
+static void after_the_point_of_no_return_there_is_no_abort(struct core *k)
 {
-    struct core *k = *state;
-
     core_ready_to_promote(k);
     assert_accepted(core_promote(k, B), k);
     assert_refused(core_abort(k), k);
     core_expect_reason(k, "past the point of no return");
 }
 
-static void an_operation_after_an_aborted_one_needs_its_own_proof(void **state)
+static void an_operation_after_an_aborted_one_needs_its_own_proof(struct core *k)
 {
-    struct core *k = *state;
-
     core_ready_to_promote(k);
     certificate_give(&core_app(k)->proof, CERT_AGENT, core_app(k)->lease.epoch, k->state.applied_index);
     assert_accepted(core_abort(k), k);
@@ -239,10 +211,8 @@ static void an_operation_after_an_aborted_one_needs_its_own_proof(void **state)
     assert_true(certificate_counts(&core_app(k)->proof, CERT_EXPIRED, &core_app(k)->lease));
 }
 
-static void a_fence_that_ends_after_the_abort_proves_nothing(void **state)
+static void a_fence_that_ends_after_the_abort_proves_nothing(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
     assert_accepted(core_assign(k, STEP_FENCE, A), k);
     assert_accepted(core_abort(k), k);
@@ -252,9 +222,8 @@ static void a_fence_that_ends_after_the_abort_proves_nothing(void **state)
 
 /* --- steps --- */
 
-static void a_stale_step_result_is_refused(void **state)
+static void a_stale_step_result_is_refused(struct core *k)
 {
-    struct core *k = *state;
     struct command_step_result *r;
 
     core_lose_a(k);
@@ -286,9 +255,8 @@ static void a_stale_step_result_is_refused(void **state)
     assert_refused(core_apply(k), k); /* a duplicate */
 }
 
-static void the_leader_reports_no_success_for_a_silent_node(void **state)
+static void the_leader_reports_no_success_for_a_silent_node(struct core *k)
 {
-    struct core *k = *state;
     struct command_step_result *r;
 
     core_lose_a(k);
@@ -304,9 +272,8 @@ static void the_leader_reports_no_success_for_a_silent_node(void **state)
     assert_int_equal(core_operation(k)->runs[core_run(k, STEP_SEVER, B)].state, RUN_PENDING);
 }
 
-static void a_step_is_assigned_to_its_node_once_and_when_due(void **state)
+static void a_step_is_assigned_to_its_node_once_and_when_due(struct core *k)
 {
-    struct core *k = *state;
     struct command *c;
 
     core_lose_a(k);
@@ -327,9 +294,8 @@ static void a_step_is_assigned_to_its_node_once_and_when_due(void **state)
     assert_refused(core_apply(k), k); /* the first is open */
 }
 
-static void a_sever_brings_a_position(void **state)
+static void a_sever_brings_a_position(struct core *k)
 {
-    struct core *k = *state;
     struct command_step_result *r;
 
     core_lose_a(k);
@@ -342,9 +308,8 @@ static void a_sever_brings_a_position(void **state)
     assert_true(core_event_says(k, EVENT_STEP, "it brought no position"));
 }
 
-static void agent_certificate_needs_every_instance(void **state)
+static void agent_certificate_needs_every_instance(struct core *k)
 {
-    struct core *k = *state;
     struct command_step_result *r;
     epoch_t epoch = core_app(k)->lease.epoch;
 
@@ -364,9 +329,8 @@ static void agent_certificate_needs_every_instance(void **state)
     assert_true(certificate_counts(&core_app(k)->proof, CERT_AGENT, &core_app(k)->lease));
 }
 
-static void agent_certificate_is_the_holders_alone(void **state)
+static void agent_certificate_is_the_holders_alone(struct core *k)
 {
-    struct core *k = *state;
     struct step_run *run;
 
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
@@ -378,10 +342,8 @@ static void agent_certificate_is_the_holders_alone(void **state)
     assert_false(proven(k));
 }
 
-static void safety_steps_cannot_be_skipped(void **state)
+static void safety_steps_cannot_be_skipped(struct core *k)
 {
-    struct core *k = *state;
-
     core_lose_a(k);
     assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
     assert_refused(core_skip(k, "sever"), k);
@@ -392,9 +354,8 @@ static void safety_steps_cannot_be_skipped(void **state)
     core_expect_reason(k, "no run of step dns is open");
 }
 
-static void an_operation_ends_with_its_last_step(void **state)
+static void an_operation_ends_with_its_last_step(struct core *k)
 {
-    struct core *k = *state;
     static const enum step rest[] = { STEP_CHECKPOINT, STEP_DNS, STEP_APP, STEP_VERIFY };
 
     core_ready_to_follow(k);
@@ -417,17 +378,16 @@ static bool followed(struct core *k, enum followed what, operation_id operation)
     return core_apply(k);
 }
 
-static void when_clients_followed_is_kept_once_and_with_the_incident(void **state)
+static void when_clients_followed_is_kept_once_and_with_the_incident(struct core *k)
 {
     static const char *const sentences[FOLLOWED_COUNT] = {
         "no authority sends clients elsewhere than to site-b any more: as somebody saw it",
         "9 of 10 requests arrive at site-b: as somebody saw it",
     };
-    struct core *k = *state;
     operation_id id;
 
     assert_refused(followed(k, FOLLOWED_DNS, 0), k); /* nothing has moved yet */
-    an_operation_ends_with_its_last_step(state);
+    an_operation_ends_with_its_last_step(k);
     id = core_operation(k)->id;
     for (enum followed what = 0; what < FOLLOWED_COUNT; what++) {
         assert_refused(followed(k, what, id + 1), k);
@@ -440,10 +400,8 @@ static void when_clients_followed_is_kept_once_and_with_the_incident(void **stat
     }
 }
 
-static void a_skipped_step_counts_as_ended_and_alarms(void **state)
+static void a_skipped_step_counts_as_ended_and_alarms(struct core *k)
 {
-    struct core *k = *state;
-
     core_ready_to_follow(k);
     assert_accepted(core_skip(k, "dns"), k);
     assert_true(core_event_says(k, EVENT_ALARM, "step dns at site-b skipped by test"));
@@ -454,20 +412,16 @@ static void a_skipped_step_counts_as_ended_and_alarms(void **state)
     assert_int_equal(core_operation(k)->state, OPERATION_DONE);
 }
 
-static void a_result_of_a_skipped_attempt_is_refused(void **state)
+static void a_result_of_a_skipped_attempt_is_refused(struct core *k)
 {
-    struct core *k = *state;
-
     core_ready_to_follow(k);
     assert_accepted(core_assign(k, STEP_DNS, B), k);
     assert_accepted(core_skip(k, "dns"), k);
     assert_refused(core_done(k, STEP_DNS, B), k);
 }
 
-static void a_promotion_by_hand_causes_no_lockout(void **state)
+static void a_promotion_by_hand_causes_no_lockout(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
     assert_accepted(core_assign(k, STEP_FENCE, A), k);
     assert_accepted(core_done(k, STEP_FENCE, A), k);
@@ -479,9 +433,8 @@ static void a_promotion_by_hand_causes_no_lockout(void **state)
 
 /* --- what is forced over a dead target --- */
 
-static void a_promotion_whose_target_died_is_given_up_only_by_force(void **state)
+static void a_promotion_whose_target_died_is_given_up_only_by_force(struct core *k)
 {
-    struct core *k = *state;
     operation_id first;
 
     core_ready_to_promote(k);
@@ -502,9 +455,8 @@ static void a_promotion_whose_target_died_is_given_up_only_by_force(void **state
     assert_true(proven(k));
 }
 
-static void a_result_of_the_operation_before_is_refused(void **state)
+static void a_result_of_the_operation_before_is_refused(struct core *k)
 {
-    struct core *k = *state;
     struct command *c;
     operation_id first;
 
@@ -521,8 +473,8 @@ static void a_result_of_the_operation_before_is_refused(void **state)
     core_expect_reason(k, "there is no active operation");
 }
 
-#define BARE(name) cmocka_unit_test_setup_teardown(name, core_setup_bare, core_teardown)
-#define TEST(name) cmocka_unit_test_setup_teardown(name, core_setup, core_teardown)
+#define BARE(name) CORE_TEST(name, core_setup_bare)
+#define TEST(name) CORE_TEST(name, core_setup)
 
 int main(void)
 {

@@ -42,36 +42,28 @@ static void assert_automatic_no(struct core *k, enum gate gate, const char *part
     assert_reason(k, B, gate, part);
 }
 
-static void every_gate_says_yes_when_the_primary_is_lost(void **state)
+static void every_gate_says_yes_when_the_primary_is_lost(struct core *k)
 {
-    struct core *k = *state;
-
     core_lose_a(k);
     assert_int_equal(automatic(k, B), 0);
     assert_int_equal(by_hand(k, B), 0);
 }
 
-static void only_an_armed_service_is_moved(void **state)
+static void only_an_armed_service_is_moved(struct core *k)
 {
-    struct core *k = *state;
-
     core_app(k)->armed = false;
     assert_no(k, GATE_ARMED, "coordctl arm app");
     assert_false(GATES_OVERRIDABLE >> GATE_ARMED & 1);
 }
 
-static void a_paused_service_is_not_moved(void **state)
+static void a_paused_service_is_not_moved(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     assert_no(k, GATE_PAUSED, "coordctl resume app");
 }
 
-static void the_target_is_another_eligible_site(void **state)
+static void the_target_is_another_eligible_site(struct core *k)
 {
-    struct core *k = *state;
-
     assert_int_equal(automatic(k, A) & BIT(GATE_TARGET), BIT(GATE_TARGET));
     assert_reason(k, A, GATE_TARGET, "the primary already");
     assert_int_equal(automatic(k, C) & BIT(GATE_TARGET), BIT(GATE_TARGET));
@@ -80,17 +72,14 @@ static void the_target_is_another_eligible_site(void **state)
     assert_false(GATES_OVERRIDABLE >> GATE_TARGET & 1);
 }
 
-static void the_target_has_a_node_in_contact(void **state)
+static void the_target_has_a_node_in_contact(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_heard(k, NODE_B, false), k);
     assert_no(k, GATE_TARGET, "not in contact");
 }
 
-static void the_target_has_a_standby_that_answers(void **state)
+static void the_target_has_a_standby_that_answers(struct core *k)
 {
-    struct core *k = *state;
     uint32_t forced = BIT(GATE_STANDBY);
 
     assert_accepted(core_opinion(k, NODE_B, B, OPINION_FAILED, ROLE_STANDBY, 1), k);
@@ -99,10 +88,8 @@ static void the_target_has_a_standby_that_answers(void **state)
     assert_int_equal(gates_check(&k->state, APP, B, OPERATION_PROMOTE, forced, k->now_ms) & forced, forced);
 }
 
-static void an_old_primary_that_answers_is_taken_only_by_force(void **state)
+static void an_old_primary_that_answers_is_taken_only_by_force(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_opinion(k, NODE_B, B, OPINION_UP, ROLE_PRIMARY, 0), k);
     assert_no(k, GATE_STANDBY, "site-b still runs as an old primary; to make it a standby again: docs/rejoin.md");
 }
@@ -118,10 +105,8 @@ static void opine_obstacle(struct core *k, enum obstacle obstacle)
     assert_accepted(core_apply(k), k);
 }
 
-static void a_server_that_could_not_take_over_is_no_target(void **state)
+static void a_server_that_could_not_take_over_is_no_target(struct core *k)
 {
-    struct core *k = *state;
-
     for (int o = 0; o < OBSTACLE_COUNT; o++) {
         opine_obstacle(k, (enum obstacle)o);
         assert_int_equal((gates_check(&k->state, APP, B, OPERATION_PROMOTE, ~0u, k->now_ms) >> GATE_ABLE) & 1u,
@@ -134,17 +119,14 @@ static void a_server_that_could_not_take_over_is_no_target(void **state)
     assert_true(core_event_says(k, EVENT_ALARM, "make a new copy of the primary at site-b"));
 }
 
-static void the_target_was_ready(void **state)
+static void the_target_was_ready(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_ready(k, B, false), k);
     assert_no(k, GATE_READY, "make site-b stream from the primary");
 }
 
-static void readiness_is_what_the_targets_own_node_said(void **state)
+static void readiness_is_what_the_targets_own_node_said(struct core *k)
 {
-    struct core *k = *state;
     struct command *c = core_command(k, COMMAND_OPINION);
 
     assert_accepted(core_ready(k, B, false), k);
@@ -157,30 +139,24 @@ static void readiness_is_what_the_targets_own_node_said(void **state)
     assert_int_equal(automatic(k, B) & BIT(GATE_READY), BIT(GATE_READY));
 }
 
-static void shadow_decides_and_does_nothing(void **state)
+static void shadow_decides_and_does_nothing(struct core *k)
 {
-    struct core *k = *state;
-
     core_app(k)->config.mode = MODE_SHADOW;
     assert_automatic_no(k, GATE_MODE, "mode is shadow");
     core_app(k)->config.mode = MODE_PROPOSE;
     assert_int_equal(automatic(k, B) & BIT(GATE_MODE), 0);
 }
 
-static void a_virtual_machine_that_may_be_paused_is_said_to_be_accepted(void **state)
+static void a_virtual_machine_that_may_be_paused_is_said_to_be_accepted(struct core *k)
 {
-    struct core *k = *state;
-
     core_app(k)->config.accept_vm_pause = false;
     assert_automatic_no(k, GATE_VM_PAUSE, "says neither accept_vm_pause: true ");
     text_set(core_app(k)->config.sites[A].switch_off_program, NAME_MAX_BYTES, "off-a1");
     assert_int_equal(automatic(k, B) & BIT(GATE_VM_PAUSE), 0);
 }
 
-static void the_verdict_stands_for_hold_down(void **state)
+static void the_verdict_stands_for_hold_down(struct core *k)
 {
-    struct core *k = *state;
-
     core_app(k)->config.timing.hold_down_ms = 20000;
     core_app(k)->config.timing.local_grace_ms = 7000;
     core_lose_a(k);
@@ -191,10 +167,8 @@ static void the_verdict_stands_for_hold_down(void **state)
     assert_int_equal(automatic(k, B), 0);
 }
 
-static void a_reachable_site_gets_its_local_grace_instead(void **state)
+static void a_reachable_site_gets_its_local_grace_instead(struct core *k)
 {
-    struct core *k = *state;
-
     core_app(k)->config.timing.hold_down_ms = 20000;
     core_app(k)->config.timing.local_grace_ms = 7000;
     for (node_id n = NODE_A; n <= NODE_C; n++)
@@ -205,10 +179,8 @@ static void a_reachable_site_gets_its_local_grace_instead(void **state)
     assert_int_equal(automatic(k, B), 0);
 }
 
-static void a_silent_coordinator_gets_hold_down_and_time_to_restart(void **state)
+static void a_silent_coordinator_gets_hold_down_and_time_to_restart(struct core *k)
 {
-    struct core *k = *state;
-
     core_app(k)->config.timing.hold_down_ms = 20000;
     core_app(k)->config.timing.local_grace_ms = 7000;
     assert_accepted(core_heard(k, NODE_A, false), k);
@@ -220,10 +192,8 @@ static void a_silent_coordinator_gets_hold_down_and_time_to_restart(void **state
     assert_int_equal(automatic(k, B), 0);
 }
 
-static void patience_does_not_overflow(void **state)
+static void patience_does_not_overflow(struct core *k)
 {
-    struct core *k = *state;
-
     core_app(k)->config.timing.hold_down_ms = UINT32_MAX;
     core_app(k)->config.timing.local_grace_ms = UINT32_MAX;
     for (node_id n = NODE_A; n <= NODE_C; n++)
@@ -234,10 +204,8 @@ static void patience_does_not_overflow(void **state)
     assert_int_equal(automatic(k, B), 0);
 }
 
-static void a_second_failover_waits_for_the_lockout(void **state)
+static void a_second_failover_waits_for_the_lockout(struct core *k)
 {
-    struct core *k = *state;
-
     core_lose_a(k);
     core_app(k)->last_failover_ms = k->now_ms;
     core_pass(k, 3599999);
@@ -246,10 +214,8 @@ static void a_second_failover_waits_for_the_lockout(void **state)
     assert_int_equal(automatic(k, B), 0);
 }
 
-static void a_person_who_resumes_ends_the_lockout(void **state)
+static void a_person_who_resumes_ends_the_lockout(struct core *k)
 {
-    struct core *k = *state;
-
     core_lose_a(k);
     core_app(k)->last_failover_ms = k->now_ms;
     assert_accepted(core_set(k, SERVICE_ARM), k); /* it is armed: nothing changes */
@@ -259,10 +225,8 @@ static void a_person_who_resumes_ends_the_lockout(void **state)
     assert_true(core_event_says(k, EVENT_SERVICE, "app may fail over again"));
 }
 
-static void who_aborts_a_failover_gets_time_before_the_next(void **state)
+static void who_aborts_a_failover_gets_time_before_the_next(struct core *k)
 {
-    struct core *k = *state;
-
     core_lose_a(k);
     assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
     assert_accepted(core_abort(k), k);
@@ -273,10 +237,8 @@ static void who_aborts_a_failover_gets_time_before_the_next(void **state)
     assert_int_equal(automatic(k, B), 0);
 }
 
-static void a_second_kind_of_evidence_can_be_had(void **state)
+static void a_second_kind_of_evidence_can_be_had(struct core *k)
 {
-    struct core *k = *state;
-
     core_app(k)->config.sites[A].health_url[0] = '\0';
     assert_int_equal(automatic(k, B) & BIT(GATE_EVIDENCE), 0); /* its node can fall silent */
     k->state.members[0].site = C;
@@ -285,10 +247,8 @@ static void a_second_kind_of_evidence_can_be_had(void **state)
     assert_int_equal(automatic(k, B) & BIT(GATE_EVIDENCE), 0);
 }
 
-static void one_operation_at_a_time(void **state)
+static void one_operation_at_a_time(struct core *k)
 {
-    struct core *k = *state;
-
     core_lose_a(k);
     assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
     assert_int_equal(by_hand(k, B) & BIT(GATE_OPERATION), BIT(GATE_OPERATION));
@@ -312,10 +272,8 @@ static struct operation *other(struct core *k, enum operation_state s)
     return &svc->operation;
 }
 
-static void one_service_is_moved_at_a_time(void **state)
+static void one_service_is_moved_at_a_time(struct core *k)
 {
-    struct core *k = *state;
-
     core_lose_a(k);
     (void)other(k, OPERATION_RUNNING);
     assert_automatic_no(k, GATE_PARALLEL, "another service is being moved");
@@ -325,9 +283,8 @@ static void one_service_is_moved_at_a_time(void **state)
     }
 }
 
-static void a_service_that_writes_again_holds_up_no_other(void **state)
+static void a_service_that_writes_again_holds_up_no_other(struct core *k)
 {
-    struct core *k = *state;
     struct operation *op;
 
     core_lose_a(k);
@@ -339,10 +296,8 @@ static void a_service_that_writes_again_holds_up_no_other(void **state)
     assert_int_equal(automatic(k, B), 0);
 }
 
-static void a_service_that_waits_for_a_person_holds_up_no_other(void **state)
+static void a_service_that_waits_for_a_person_holds_up_no_other(struct core *k)
 {
-    struct core *k = *state;
-
     core_lose_a(k);
     (void)other(k, OPERATION_RUNNING);
     core_pass(k, 59999);
@@ -351,9 +306,8 @@ static void a_service_that_waits_for_a_person_holds_up_no_other(void **state)
     assert_int_equal(automatic(k, B), 0);
 }
 
-static void a_new_address_accuses_nobody_before_somebody_was_seen_there(void **state)
+static void a_new_address_accuses_nobody_before_somebody_was_seen_there(struct core *k)
 {
-    struct core *k = *state;
     static struct service_config config;
 
     config = core_app(k)->config;
@@ -371,9 +325,8 @@ static void a_new_address_accuses_nobody_before_somebody_was_seen_there(void **s
 }
 
 /* Its host gets a name, and who looks has found it up before and finds it up again: that is news, or the gate would never open. */
-static void a_server_that_is_seen_at_its_new_address_is_told_of(void **state)
+static void a_server_that_is_seen_at_its_new_address_is_told_of(struct core *k)
 {
-    struct core *k = *state;
     static struct service_config config;
     const struct site_view *view = &core_app(k)->views[A];
     struct opinion up;
@@ -392,9 +345,8 @@ static void a_server_that_is_seen_at_its_new_address_is_told_of(void **state)
 }
 
 /* The node beside it finds no server, or is silent: whatever the address is, this primary is lost. */
-static void a_wrong_address_protects_no_primary_whose_lease_ends(void **state)
+static void a_wrong_address_protects_no_primary_whose_lease_ends(struct core *k)
 {
-    struct core *k = *state;
     static struct service_config config;
 
     config = core_app(k)->config;
@@ -404,9 +356,8 @@ static void a_wrong_address_protects_no_primary_whose_lease_ends(void **state)
     assert_int_equal(automatic(k, B), 0);
 }
 
-static void what_is_no_gate_has_no_word(void **state)
+static void what_is_no_gate_has_no_word(struct core *k)
 {
-    struct core *k = *state;
     char why[GATE_TEXT_MAX_BYTES];
 
     assert_string_equal(gate_word(GATE_COUNT), "no_gate");
@@ -414,7 +365,7 @@ static void what_is_no_gate_has_no_word(void **state)
     assert_string_equal(why, "no such gate");
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, core_setup, core_teardown)
+#define TEST(name) CORE_TEST(name, core_setup)
 
 int main(void)
 {

@@ -21,10 +21,8 @@ static void renew_as(struct core *k, uint32_t ttl_ms)
 
 /* --- expiry --- */
 
-static void an_expiry_is_proposed_after_a_ttl_and_names_its_renewal(void **state)
+static void an_expiry_is_proposed_after_a_ttl_and_names_its_renewal(struct core *k)
 {
-    struct core *k = *state;
-
     leader_run(k, TICK_US); /* counting starts here */
     leader_run(k, ttl_us(k) - TICK_US);
     assert_false(expires(k));
@@ -34,10 +32,8 @@ static void an_expiry_is_proposed_after_a_ttl_and_names_its_renewal(void **state
     assert_int_equal(next.lease_expired.renewed_index, core_app(k)->lease.renewed_index);
 }
 
-static void a_renewal_starts_the_count_anew(void **state)
+static void a_renewal_starts_the_count_anew(struct core *k)
 {
-    struct core *k = *state;
-
     leader_run(k, ttl_us(k));
     renew_as(k, 2000);
     leader_run(k, ttl_us(k) - TICK_US);
@@ -47,9 +43,8 @@ static void a_renewal_starts_the_count_anew(void **state)
 }
 
 /* Ticks of any length, renewals of any ttl at any time: whenever an expiry is proposed, each renewal's own span has passed in real time. */
-static void an_expiry_is_never_proposed_early(void **state)
+static void an_expiry_is_never_proposed_early(struct core *k)
 {
-    struct core *k = *state;
     int64_t over_us = now_us + ttl_us(k); /* when the last of all renewals has run out */
     unsigned proposed = 0;
 
@@ -74,10 +69,8 @@ static void an_expiry_is_never_proposed_early(void **state)
     assert_true(proposed > 100);
 }
 
-static void a_shorter_ttl_waits_for_the_longer_one_before_it(void **state)
+static void a_shorter_ttl_waits_for_the_longer_one_before_it(struct core *k)
 {
-    struct core *k = *state;
-
     leader_run(k, TICK_US);
     renew_as(k, 10000);
     renew_as(k, 2000); /* the holder may not have received this answer, and then goes by the one before */
@@ -90,10 +83,8 @@ static void a_shorter_ttl_waits_for_the_longer_one_before_it(void **state)
     assert_false(expires(k));
 }
 
-static void counts_start_anew_with_a_term(void **state)
+static void counts_start_anew_with_a_term(struct core *k)
 {
-    struct core *k = *state;
-
     leader_run(k, ttl_us(k) + TICK_US);
     assert_true(expires(k));
     leader_lead(k, 2);
@@ -105,10 +96,8 @@ static void counts_start_anew_with_a_term(void **state)
     assert_true(expires(k));
 }
 
-static void time_asleep_is_not_counted(void **state)
+static void time_asleep_is_not_counted(struct core *k)
 {
-    struct core *k = *state;
-
     leader_run(k, TICK_US);
     now_us += 3600 * SECOND_US;
     leader_tick(&leader, &k->state, now_us);
@@ -118,9 +107,8 @@ static void time_asleep_is_not_counted(void **state)
     assert_false(expires(k));
 }
 
-static void a_clock_that_goes_back_counts_nothing(void **state)
+static void a_clock_that_goes_back_counts_nothing(struct core *k)
 {
-    struct core *k = *state;
     int64_t counted;
 
     leader_run(k, SECOND_US);
@@ -132,10 +120,8 @@ static void a_clock_that_goes_back_counts_nothing(void **state)
     assert_int_equal(leader.counted_us, counted + TICK_US);
 }
 
-static void the_count_runs_on_after_a_revocation(void **state)
+static void the_count_runs_on_after_a_revocation(struct core *k)
 {
-    struct core *k = *state;
-
     leader_run(k, SECOND_US);
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
     leader_applied(&leader, &k->state);
@@ -145,10 +131,8 @@ static void the_count_runs_on_after_a_revocation(void **state)
     assert_true(expires(k));
 }
 
-static void what_has_expired_is_not_expired_again(void **state)
+static void what_has_expired_is_not_expired_again(struct core *k)
 {
-    struct core *k = *state;
-
     leader_run(k, ttl_us(k) + TICK_US);
     assert_accepted(core_expire(k), k);
     leader_applied(&leader, &k->state);
@@ -156,10 +140,8 @@ static void what_has_expired_is_not_expired_again(void **state)
     assert_false(expires(k));
 }
 
-static void a_follower_proposes_nothing(void **state)
+static void a_follower_proposes_nothing(struct core *k)
 {
-    struct core *k = *state;
-
     leader_run(k, 10 * SECOND_US);
     leader_end(&leader);
     assert_false(expires(k));
@@ -167,9 +149,8 @@ static void a_follower_proposes_nothing(void **state)
     assert_int_equal(leader_transfer_to(&leader, &k->state), 0);
 }
 
-static void one_proposal_per_service_is_under_way(void **state)
+static void one_proposal_per_service_is_under_way(struct core *k)
 {
-    struct core *k = *state;
     unsigned slot = 99, other;
 
     leader_run(k, ttl_us(k) + TICK_US);
@@ -184,10 +165,9 @@ static void one_proposal_per_service_is_under_way(void **state)
 
 /* --- who is heard --- */
 
-static void a_node_is_silent_after_three_beats_or_two_elections(void **state)
+static void a_node_is_silent_after_three_beats_or_two_elections(struct core *k)
 {
-    struct core *k = *state; /* three beats are 750 ms, two elections 600 ms */
-
+    /* three beats are 750 ms, two elections 600 ms */
     leader_run(k, SECOND_US);
     leader_run_deaf(k, 700000); /* and the last beat was a tick ago */
     assert_false(leader_proposes(k, COMMAND_NODE_HEARD));
@@ -204,18 +184,14 @@ static void a_node_is_silent_after_three_beats_or_two_elections(void **state)
     assert_int_equal(next.node_heard.node, NODE_B);
 }
 
-static void a_new_leader_gives_everybody_the_time_to_be_heard(void **state)
+static void a_new_leader_gives_everybody_the_time_to_be_heard(struct core *k)
 {
-    struct core *k = *state;
-
     leader_run_deaf(k, 750000);
     assert_false(leader_proposes(k, COMMAND_NODE_HEARD));
 }
 
-static void nobody_is_heard_by_a_leader_that_did_not_hear_them(void **state)
+static void nobody_is_heard_by_a_leader_that_did_not_hear_them(struct core *k)
 {
-    struct core *k = *state;
-
     k->state.members[0].heard = false;
     leader_run_deaf(k, TICK_US);
     assert_false(leader_proposes(k, COMMAND_NODE_HEARD)); /* not silent for long, but not heard either */
@@ -224,10 +200,8 @@ static void nobody_is_heard_by_a_leader_that_did_not_hear_them(void **state)
     assert_true(leader_proposes(k, COMMAND_NODE_HEARD));
 }
 
-static void a_second_node_of_the_site_takes_over_from_a_silent_one(void **state)
+static void a_second_node_of_the_site_takes_over_from_a_silent_one(struct core *k)
 {
-    struct core *k = *state;
-
     k->state.members[4] = (struct member){ .id = 15, .site = A, .heard = true };
     k->state.members[0].heard = false;
     leader_run(k, TICK_US);
@@ -240,10 +214,8 @@ static void a_second_node_of_the_site_takes_over_from_a_silent_one(void **state)
 }
 
 /* Else a coordinator without a database would keep the place, and a failover find nothing to promote. */
-static void the_first_node_of_the_site_comes_back_to_its_place(void **state)
+static void the_first_node_of_the_site_comes_back_to_its_place(struct core *k)
 {
-    struct core *k = *state;
-
     k->state.members[4] = (struct member){ .id = 15, .site = A, .heard = true };
     core_app(k)->lease.state = LEASE_EXPIRED;
     core_app(k)->views[A].executor = 15;
@@ -254,10 +226,8 @@ static void the_first_node_of_the_site_comes_back_to_its_place(void **state)
 }
 
 /* Site b's node is lost for good. The grant to any other node would wait for it to say that no promise extends the lease. */
-static void the_last_holder_keeps_the_place_while_nobody_else_could_be_given_the_lease(void **state)
+static void the_last_holder_keeps_the_place_while_nobody_else_could_be_given_the_lease(struct core *k)
 {
-    struct core *k = *state;
-
     k->state.members[4] = (struct member){ .id = 15, .site = A, .heard = true };
     core_app(k)->lease.state = LEASE_EXPIRED;
     core_app(k)->lease.holder = 15;
@@ -272,10 +242,8 @@ static void the_last_holder_keeps_the_place_while_nobody_else_could_be_given_the
 
 /* --- transfer --- */
 
-static void a_leader_at_a_primarys_site_hands_over_to_the_witness(void **state)
+static void a_leader_at_a_primarys_site_hands_over_to_the_witness(struct core *k)
 {
-    struct core *k = *state;
-
     leader_init(&leader, NODE_A, BEAT_MS, TICK_MS);
     leader_begin(&leader, 1, false, now_us);
     leader_run(k, SECOND_US);
@@ -286,28 +254,22 @@ static void a_leader_at_a_primarys_site_hands_over_to_the_witness(void **state)
     assert_int_equal(leader_transfer_to(&leader, &k->state), NODE_B);
 }
 
-static void a_leader_hands_over_only_to_one_that_it_hears(void **state)
+static void a_leader_hands_over_only_to_one_that_it_hears(struct core *k)
 {
-    struct core *k = *state;
-
     leader_init(&leader, NODE_A, BEAT_MS, TICK_MS);
     leader_begin(&leader, 1, false, now_us);
     leader_run_deaf(k, 5 * SECOND_US);
     assert_int_equal(leader_transfer_to(&leader, &k->state), 0);
 }
 
-static void a_leader_where_it_should_be_stays(void **state)
+static void a_leader_where_it_should_be_stays(struct core *k)
 {
-    struct core *k = *state;
-
     leader_run(k, 10 * SECOND_US);
     assert_int_equal(leader_transfer_to(&leader, &k->state), 0);
 }
 
-static void a_node_whose_clock_is_wrong_does_not_lead(void **state)
+static void a_node_whose_clock_is_wrong_does_not_lead(struct core *k)
 {
-    struct core *k = *state;
-
     leader_clocks(&leader, 1u << state_member_slot(&k->state, NODE_C)); /* its own */
     leader_run(k, 2 * SECOND_US);
     assert_int_equal(leader_transfer_to(&leader, &k->state), NODE_B);
@@ -318,10 +280,8 @@ static void a_node_whose_clock_is_wrong_does_not_lead(void **state)
     assert_int_equal(leader_transfer_to(&leader, &k->state), 0);
 }
 
-static void a_leader_that_ends_is_followed_by_the_best_that_is_heard(void **state)
+static void a_leader_that_ends_is_followed_by_the_best_that_is_heard(struct core *k)
 {
-    struct core *k = *state;
-
     leader_run_deaf(k, SECOND_US);
     assert_int_equal(leader_successor(&leader, &k->state), 0);
     leader_run(k, SECOND_US);
@@ -333,10 +293,8 @@ static void a_leader_that_ends_is_followed_by_the_best_that_is_heard(void **stat
     assert_int_equal(leader_successor(&leader, &k->state), NODE_C);
 }
 
-static void three_stalls_in_a_minute_make_the_leader_hand_over(void **state)
+static void three_stalls_in_a_minute_make_the_leader_hand_over(struct core *k)
 {
-    struct core *k = *state;
-
     leader_run(k, 2 * SECOND_US);
     for (unsigned i = 0; i < 3; i++) {
         assert_int_equal(leader_transfer_to(&leader, &k->state), 0);
@@ -346,10 +304,8 @@ static void three_stalls_in_a_minute_make_the_leader_hand_over(void **state)
     assert_int_not_equal(leader_transfer_to(&leader, &k->state), 0);
 }
 
-static void stalls_that_are_far_apart_are_forgiven(void **state)
+static void stalls_that_are_far_apart_are_forgiven(struct core *k)
 {
-    struct core *k = *state;
-
     leader_run(k, 2 * SECOND_US);
     for (unsigned i = 0; i < 10; i++) {
         now_us += 15 * SECOND_US;
@@ -362,10 +318,8 @@ static void stalls_that_are_far_apart_are_forgiven(void **state)
 
 #define NOON_MS INT64_C(1700000000000)
 
-static void a_pause_is_ended_when_its_time_is_up(void **state)
+static void a_pause_is_ended_when_its_time_is_up(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     assert_false(leader_proposes(k, COMMAND_SERVICE_SET)); /* that one waits for a person */
     core_app(k)->paused_until_ms = k->now_ms + 1;
@@ -377,10 +331,8 @@ static void a_pause_is_ended_when_its_time_is_up(void **state)
     assert_false(leader_proposes(k, COMMAND_SERVICE_SET));
 }
 
-static void the_cluster_version_is_moved_when_every_node_knows_a_newer_one(void **state)
+static void the_cluster_version_is_moved_when_every_node_knows_a_newer_one(struct core *k)
 {
-    struct core *k = *state;
-
     leader_run(k, SECOND_US);
     for (unsigned i = 0; i < NODES_MAX; i++)
         if (k->state.members[i].id != 0)
@@ -392,19 +344,16 @@ static void the_cluster_version_is_moved_when_every_node_knows_a_newer_one(void 
     assert_false(leader_proposes(k, COMMAND_CLUSTER_VERSION));
 }
 
-static void stamps_follow_the_wall_clock(void **state)
+static void stamps_follow_the_wall_clock(struct core *k)
 {
-    struct core *k = *state;
-
     for (unsigned i = 0; i < 100; i++) {
         assert_int_equal(leader_stamp_ms(&leader, &k->state, NOON_MS + i * 50, now_us), NOON_MS + i * 50);
         now_us += TICK_US;
     }
 }
 
-static void a_wall_clock_that_jumps_ahead_does_not_end_a_patience(void **state)
+static void a_wall_clock_that_jumps_ahead_does_not_end_a_patience(struct core *k)
 {
-    struct core *k = *state;
     int64_t stamp_ms = leader_stamp_ms(&leader, &k->state, NOON_MS, now_us);
 
     for (unsigned i = 0; i < 20; i++) { /* a second passes, and the wall clock says that a year has */
@@ -414,9 +363,8 @@ static void a_wall_clock_that_jumps_ahead_does_not_end_a_patience(void **state)
     assert_true(stamp_ms - NOON_MS <= 2000);
 }
 
-static void a_wall_clock_that_jumps_back_does_not_stop_time(void **state)
+static void a_wall_clock_that_jumps_back_does_not_stop_time(struct core *k)
 {
-    struct core *k = *state;
     int64_t begun_ms = leader_stamp_ms(&leader, &k->state, NOON_MS, now_us), stamp_ms = 0;
 
     for (unsigned i = 0; i < 20; i++) {
@@ -426,9 +374,8 @@ static void a_wall_clock_that_jumps_back_does_not_stop_time(void **state)
     assert_true(stamp_ms - begun_ms >= 930); /* of the second that has passed: no patience lasts longer for it */
 }
 
-static void a_leader_whose_clock_is_behind_the_log_goes_on_from_the_log(void **state)
+static void a_leader_whose_clock_is_behind_the_log_goes_on_from_the_log(struct core *k)
 {
-    struct core *k = *state;
     int64_t stamp_ms;
 
     k->state.now_ms = NOON_MS + 1000000;
@@ -438,16 +385,14 @@ static void a_leader_whose_clock_is_behind_the_log_goes_on_from_the_log(void **s
     assert_true(leader_stamp_ms(&leader, &k->state, NOON_MS + 1000, now_us) >= stamp_ms + 930);
 }
 
-static void a_wall_clock_without_sense_gives_a_stamp_in_bounds(void **state)
+static void a_wall_clock_without_sense_gives_a_stamp_in_bounds(struct core *k)
 {
-    struct core *k = *state;
-
     assert_int_equal(leader_stamp_ms(&leader, &k->state, INT64_MIN, now_us), k->state.now_ms);
     leader_lead(k, 2);
     assert_int_equal(leader_stamp_ms(&leader, &k->state, INT64_MAX, now_us), AT_MS_MAX);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, leader_setup, core_teardown)
+#define TEST(name) CORE_TEST(name, leader_setup)
 
 int main(void)
 {

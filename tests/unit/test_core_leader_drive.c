@@ -21,10 +21,8 @@ static void lose_a(struct core *k)
     leader_applied(&leader, &k->state);
 }
 
-static void a_failover_is_started_when_every_gate_says_yes(void **state)
+static void a_failover_is_started_when_every_gate_says_yes(struct core *k)
 {
-    struct core *k = *state;
-
     assert_false(leader_proposes(k, COMMAND_OPERATION_START));
     lose_a(k);
     assert_true(leader_proposes(k, COMMAND_OPERATION_START));
@@ -34,10 +32,8 @@ static void a_failover_is_started_when_every_gate_says_yes(void **state)
     assert_non_null(strstr(next.operation_start.reason, "site-a is down: 2 voters outside say so (2 needed)"));
 }
 
-static void a_coordinator_that_stays_dead_costs_a_failover(void **state)
+static void a_coordinator_that_stays_dead_costs_a_failover(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_heard(k, NODE_A, false), k);
     assert_accepted(core_expire(k), k);
     leader_applied(&leader, &k->state);
@@ -52,10 +48,8 @@ static void a_coordinator_that_stays_dead_costs_a_failover(void **state)
                            "nothing is written at site-a: its lease has ended and its coordinator is silent"));
 }
 
-static void a_gate_that_says_no_is_noted_once_and_nothing_starts(void **state)
+static void a_gate_that_says_no_is_noted_once_and_nothing_starts(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_ready(k, B, false), k);
     lose_a(k);
     assert_false(leader_proposes(k, COMMAND_OPERATION_START));
@@ -67,10 +61,8 @@ static void a_gate_that_says_no_is_noted_once_and_nothing_starts(void **state)
     assert_true(leader_proposes(k, COMMAND_OPERATION_START));
 }
 
-static void the_target_with_the_fewest_gates_is_chosen(void **state)
+static void the_target_with_the_fewest_gates_is_chosen(struct core *k)
 {
-    struct core *k = *state;
-
     core_add_c(k);
     assert_accepted(core_ready(k, B, false), k);
     lose_a(k);
@@ -98,9 +90,8 @@ static void let_it(struct core *k, enum command_kind kind)
     leader_applied(&leader, &k->state);
 }
 
-static void a_cold_leader_waits_for_a_site_that_it_never_heard(void **state)
+static void a_cold_leader_waits_for_a_site_that_it_never_heard(struct core *k)
 {
-    struct core *k = *state;
     char why[GATE_TEXT_MAX_BYTES];
 
     lose_a(k);
@@ -124,10 +115,8 @@ static void a_cold_leader_waits_for_a_site_that_it_never_heard(void **state)
     assert_true(leader_proposes(k, COMMAND_OPERATION_START));
 }
 
-static void handing_over_does_not_end_the_grace(void **state)
+static void handing_over_does_not_end_the_grace(struct core *k)
 {
-    struct core *k = *state;
-
     lose_a(k);
     leader_begin(&leader, 2, true, now_us);
     hear(k, NODE_B, 2 * SECOND_US);
@@ -146,9 +135,8 @@ static void handing_over_does_not_end_the_grace(void **state)
     assert_true(leader_proposes(k, COMMAND_OPERATION_START));
 }
 
-static void silence_is_no_sign_of_life(void **state)
+static void silence_is_no_sign_of_life(struct core *k)
 {
-    struct core *k = *state;
     struct member *a = &k->state.members[state_member_slot(&k->state, NODE_A)];
 
     assert_accepted(core_heard(k, NODE_A, true), k);
@@ -161,10 +149,8 @@ static void silence_is_no_sign_of_life(void **state)
     assert_true(a->heard_index > k->state.quorum_index);
 }
 
-static void a_node_that_was_in_contact_tells_a_cold_leader_that_there_was_a_quorum(void **state)
+static void a_node_that_was_in_contact_tells_a_cold_leader_that_there_was_a_quorum(struct core *k)
 {
-    struct core *k = *state;
-
     lose_a(k);
     leader_begin(&leader, 2, true, now_us);
     leader_heard(&leader, &k->state, NODE_B, false);
@@ -174,19 +160,16 @@ static void a_node_that_was_in_contact_tells_a_cold_leader_that_there_was_a_quor
     assert_true(leader_proposes(k, COMMAND_OPERATION_START));
 }
 
-static void a_cold_leader_acts_at_once_on_a_site_that_it_has_heard(void **state)
+static void a_cold_leader_acts_at_once_on_a_site_that_it_has_heard(struct core *k)
 {
-    struct core *k = *state;
-
     lose_a(k);
     leader_begin(&leader, 2, true, now_us);
     leader_heard(&leader, &k->state, NODE_A, false);
     assert_true(leader_proposes(k, COMMAND_OPERATION_START));
 }
 
-static void the_critical_tier_comes_first(void **state)
+static void the_critical_tier_comes_first(struct core *k)
 {
-    struct core *k = *state;
     unsigned slot;
 
     k->state.services[3] = *core_app(k);
@@ -202,10 +185,8 @@ static void the_critical_tier_comes_first(void **state)
     assert_int_equal(next.operation_start.service, 3);
 }
 
-static void a_proposal_whose_reason_is_gone_is_withdrawn(void **state)
+static void a_proposal_whose_reason_is_gone_is_withdrawn(struct core *k)
 {
-    struct core *k = *state;
-
     core_app(k)->config.mode = MODE_PROPOSE;
     lose_a(k);
     carry_on(k);
@@ -218,10 +199,8 @@ static void a_proposal_whose_reason_is_gone_is_withdrawn(void **state)
 
 /* --- carrying an operation on --- */
 
-static void a_failover_is_carried_to_its_point_of_no_return_and_beyond(void **state)
+static void a_failover_is_carried_to_its_point_of_no_return_and_beyond(struct core *k)
 {
-    struct core *k = *state;
-
     lose_a(k);
     carry_on(k); /* starts, and assigns the sever; the old site's node is silent */
     assert_int_equal(core_operation(k)->runs[core_run(k, STEP_SEVER, B)].state, RUN_ASSIGNED);
@@ -233,10 +212,8 @@ static void a_failover_is_carried_to_its_point_of_no_return_and_beyond(void **st
     assert_int_equal(core_operation(k)->runs[core_run(k, STEP_CANARY, B)].state, RUN_PENDING);
 }
 
-static void no_promotion_is_proposed_without_proof(void **state)
+static void no_promotion_is_proposed_without_proof(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_renew(k, false), k);
     lose_a(k);
     carry_on(k);
@@ -246,9 +223,8 @@ static void no_promotion_is_proposed_without_proof(void **state)
     assert_false(leader_proposes(k, COMMAND_PROMOTE));
 }
 
-static void an_attempt_without_a_result_ends_after_its_deadline(void **state)
+static void an_attempt_without_a_result_ends_after_its_deadline(struct core *k)
 {
-    struct core *k = *state;
     int64_t deadline_us = lease_count_us(plan_step_of(STEP_SEVER)->deadline_ms, k->state.drift_ppm);
 
     lose_a(k);
@@ -265,10 +241,8 @@ static void an_attempt_without_a_result_ends_after_its_deadline(void **state)
 }
 
 /* It may take ten minutes, and a node that is gone would keep its site's executor from being named for so long. */
-static void a_checkpoint_of_a_silent_node_is_given_up_soon(void **state)
+static void a_checkpoint_of_a_silent_node_is_given_up_soon(struct core *k)
 {
-    struct core *k = *state;
-
     core_ready_to_promote(k);
     assert_accepted(core_promote(k, B), k);
     assert_accepted(core_assign(k, STEP_PROMOTE, B), k);
@@ -299,10 +273,8 @@ static void move_to_b(struct core *k)
 }
 
 /* DNS may fail for hours, and the next site be lost meanwhile. */
-static void what_only_follows_holds_up_no_next_failover(void **state)
+static void what_only_follows_holds_up_no_next_failover(struct core *k)
 {
-    struct core *k = *state;
-
     move_to_b(k);
     assert_true(operation_only_follows(core_operation(k)));
     assert_int_equal(gates_check(&k->state, APP, A, OPERATION_FAILOVER, 0, k->now_ms) & 1u << GATE_OPERATION, 0);
@@ -310,10 +282,9 @@ static void what_only_follows_holds_up_no_next_failover(void **state)
 }
 
 /* A mail to every customer may wait for its approval for days. */
-static void a_site_that_dies_is_proposed_while_a_step_waits_for_a_person(void **state)
+static void a_site_that_dies_is_proposed_while_a_step_waits_for_a_person(struct core *k)
 {
     uint8_t kinds = 1u << KIND_DATABASE | 1u << KIND_PATH;
-    struct core *k = *state;
     operation_id first;
 
     core_app(k)->config.takeover[0].approve = true;
@@ -336,10 +307,8 @@ static void a_site_that_dies_is_proposed_while_a_step_waits_for_a_person(void **
     assert_true(core_app(k)->takeover_owed); /* should B come back */
 }
 
-static void what_an_aborted_failover_interrupted_is_done_after_all(void **state)
+static void what_an_aborted_failover_interrupted_is_done_after_all(struct core *k)
 {
-    struct core *k = *state;
-
     move_to_b(k);
     assert_accepted(core_heard(k, NODE_A, true), k);
     assert_accepted(core_ready(k, A, true), k);
@@ -364,19 +333,15 @@ static void what_an_aborted_failover_interrupted_is_done_after_all(void **state)
     assert_false(leader_proposes(k, COMMAND_OPERATION_START));
 }
 
-static void a_promotion_owes_nothing_of_the_one_before(void **state)
+static void a_promotion_owes_nothing_of_the_one_before(struct core *k)
 {
-    struct core *k = *state;
-
     core_app(k)->takeover_owed = true;
     move_to_b(k);
     assert_false(core_app(k)->takeover_owed);
 }
 
-static void a_person_has_it_done_again_where_the_primary_is(void **state)
+static void a_person_has_it_done_again_where_the_primary_is(struct core *k)
 {
-    struct core *k = *state;
-
     assert_refused(core_start(k, OPERATION_TAKEOVER, B, 0), k);
     core_expect_reason(k, "only where the primary is");
     assert_accepted(core_start(k, OPERATION_TAKEOVER, A, 0), k);
@@ -394,10 +359,8 @@ static void a_person_has_it_done_again_where_the_primary_is(void **state)
 }
 
 /* It may never come back, and clients still go to the old site; but a short break of the line begins no program anew. */
-static void what_a_silent_node_should_do_is_given_up_after_a_while(void **state)
+static void what_a_silent_node_should_do_is_given_up_after_a_while(struct core *k)
 {
-    struct core *k = *state;
-
     move_to_b(k);
     core_app(k)->config.takeover[1].within_ms = 600000;
     core_app(k)->lease.ttl_ms = 60000;
@@ -411,10 +374,8 @@ static void what_a_silent_node_should_do_is_given_up_after_a_while(void **state)
     assert_int_equal(next.step_result.run, core_run(k, STEP_APP, B));
 }
 
-static void a_step_of_a_silent_node_is_not_assigned(void **state)
+static void a_step_of_a_silent_node_is_not_assigned(struct core *k)
 {
-    struct core *k = *state;
-
     lose_a(k);
     carry_on(k);
     assert_accepted(core_failed(k, STEP_SEVER, B), k);
@@ -446,10 +407,8 @@ static bool gives_up(struct core *k)
     return leader_proposes(k, COMMAND_OPERATION_ABORT);
 }
 
-static void an_operation_in_vain_gives_a_living_primary_back(void **state)
+static void an_operation_in_vain_gives_a_living_primary_back(struct core *k)
 {
-    struct core *k = *state;
-
     begin_in_vain(k);
     leader_run(k, GIVE_UP_US + TTL_US - 2 * TICK_US);
     assert_false(gives_up(k));
@@ -460,10 +419,8 @@ static void an_operation_in_vain_gives_a_living_primary_back(void **state)
 }
 
 /* By hand the standby is asked only after the proof: it is not what is missing. */
-static void a_move_that_gets_no_proof_is_given_up_for_that(void **state)
+static void a_move_that_gets_no_proof_is_given_up_for_that(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_renew(k, false), k);
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
     assert_accepted(core_expire(k), k);
@@ -473,10 +430,8 @@ static void a_move_that_gets_no_proof_is_given_up_for_that(void **state)
     assert_non_null(strstr(next.operation_abort.reason, "certainty that site-a takes no more writes"));
 }
 
-static void an_operation_in_vain_waits_when_the_primary_is_dead(void **state)
+static void an_operation_in_vain_waits_when_the_primary_is_dead(struct core *k)
 {
-    struct core *k = *state;
-
     begin_in_vain(k);
     assert_accepted(core_opinion(k, NODE_A, A, OPINION_FAILED, ROLE_UNKNOWN, 1), k);
     leader_run(k, 10 * GIVE_UP_US);
@@ -487,10 +442,8 @@ static void an_operation_in_vain_waits_when_the_primary_is_dead(void **state)
     assert_false(gives_up(k));
 }
 
-static void an_operation_that_can_end_is_not_given_up(void **state)
+static void an_operation_that_can_end_is_not_given_up(struct core *k)
 {
-    struct core *k = *state;
-
     core_app(k)->lease.enforcement.enforcing = false; /* its expiry proves nothing: the operation waits for the fence */
     begin_in_vain(k);
     leader_run(k, GIVE_UP_US - SECOND_US);
@@ -501,10 +454,8 @@ static void an_operation_that_can_end_is_not_given_up(void **state)
     assert_false(gives_up(k));
 }
 
-static void a_planned_move_to_a_site_that_is_lost_gives_the_primary_back_at_once(void **state)
+static void a_planned_move_to_a_site_that_is_lost_gives_the_primary_back_at_once(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
     leader_applied(&leader, &k->state);
     assert_false(gives_up(k));
@@ -518,10 +469,8 @@ static void a_planned_move_to_a_site_that_is_lost_gives_the_primary_back_at_once
 }
 
 /* What is lost is known only when the target is severed: it stops before anything is lost, and says how much it would be. */
-static void a_planned_move_that_would_lose_too_much_is_undone(void **state)
+static void a_planned_move_that_would_lose_too_much_is_undone(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 1u << GATE_READY), k);
     assert_accepted(core_expire(k), k);
     assert_accepted(core_assign(k, STEP_SEVER, B), k);
@@ -536,7 +485,7 @@ static void a_planned_move_that_would_lose_too_much_is_undone(void **state)
     assert_true(core_event_says(k, EVENT_OPERATION, "--force=ready,gap")); /* the way out is not cut off */
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, leader_setup, core_teardown)
+#define TEST(name) CORE_TEST(name, leader_setup)
 
 int main(void)
 {

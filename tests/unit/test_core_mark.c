@@ -22,10 +22,8 @@ static bool ask_as(struct core *k, instance_id instance)
     return core_apply(k);
 }
 
-static void the_mark_follows_the_server_that_leads(void **state)
+static void the_mark_follows_the_server_that_leads(struct core *k)
 {
-    struct core *k = *state;
-
     assert_int_equal(core_app(k)->mark.system, k->holding.system);
     k->holding.lsn = 0x9000;
     assert_accepted(core_renew(k, true), k);
@@ -35,10 +33,8 @@ static void the_mark_follows_the_server_that_leads(void **state)
     assert_int_equal(core_app(k)->mark.lsn, 0x9000);
 }
 
-static void an_older_copy_does_not_lead(void **state)
+static void an_older_copy_does_not_lead(struct core *k)
 {
-    struct core *k = *state;
-
     k->holding.lsn = 0x9000;
     assert_accepted(core_renew(k, true), k);
     k->holding.lsn = 0x8fff;
@@ -50,10 +46,8 @@ static void an_older_copy_does_not_lead(void **state)
     assert_accepted(ask_as(k, SECOND), k);
 }
 
-static void another_database_does_not_lead(void **state)
+static void another_database_does_not_lead(struct core *k)
 {
-    struct core *k = *state;
-
     k->holding = (struct holding){ .system = 8, .timeline = 1, .lsn = UINT64_MAX };
     assert_refused(renew_as(k, SECOND), k);
     core_expect_reason(k, "another database");
@@ -63,20 +57,16 @@ static void another_database_does_not_lead(void **state)
 }
 
 /* Its position says nothing: it has branched off from the service's history, and nobody knows where. */
-static void a_server_that_left_recovery_by_itself_does_not_lead(void **state)
+static void a_server_that_left_recovery_by_itself_does_not_lead(struct core *k)
 {
-    struct core *k = *state;
-
     k->holding.timeline = 2;
     k->holding.lsn = UINT64_MAX;
     assert_refused(ask_as(k, SECOND), k);
     core_expect_reason(k, "it lacks writes that were acknowledged");
 }
 
-static void a_promoted_server_begins_a_new_timeline(void **state)
+static void a_promoted_server_begins_a_new_timeline(struct core *k)
 {
-    struct core *k = *state;
-
     core_ready_to_promote(k);
     assert_accepted(core_promote(k, B), k);
     assert_int_equal(core_app(k)->mark.lsn, 0);
@@ -93,10 +83,8 @@ static void a_promoted_server_begins_a_new_timeline(void **state)
 }
 
 /* Whether the first one has made its timeline before it was lost, nobody knows. */
-static void each_promotion_gets_a_timeline_of_its_own(void **state)
+static void each_promotion_gets_a_timeline_of_its_own(struct core *k)
 {
-    struct core *k = *state;
-
     core_ready_to_promote(k);
     assert_accepted(core_promote(k, B), k);
     assert_int_equal(core_app(k)->mark.newest_timeline, 2);
@@ -110,10 +98,8 @@ static void each_promotion_gets_a_timeline_of_its_own(void **state)
 }
 
 /* Its guard would be open when it leaves recovery. */
-static void a_server_that_recovers_gets_the_lease_when_it_has_replayed_everything(void **state)
+static void a_server_that_recovers_gets_the_lease_when_it_has_replayed_everything(struct core *k)
 {
-    struct core *k = *state;
-
     k->holding.lsn = 0x9000;
     assert_accepted(core_renew(k, true), k);
     k->holding.in_recovery = true;
@@ -127,10 +113,8 @@ static void a_server_that_recovers_gets_the_lease_when_it_has_replayed_everythin
 }
 
 /* Whoever puts an older copy back on purpose, or upgrades to another database, pauses the service meanwhile. */
-static void while_nothing_is_enforced_the_service_is_what_runs_at_its_primary(void **state)
+static void while_nothing_is_enforced_the_service_is_what_runs_at_its_primary(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     k->holding = (struct holding){ .system = 8, .timeline = 1, .lsn = 0x10 };
     assert_accepted(ask_as(k, SECOND), k);
@@ -142,7 +126,7 @@ static void while_nothing_is_enforced_the_service_is_what_runs_at_its_primary(vo
     assert_refused(ask_as(k, INSTANCE), k);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, core_setup, core_teardown)
+#define TEST(name) CORE_TEST(name, core_setup)
 
 int main(void)
 {

@@ -49,10 +49,8 @@ static bool recover(struct core *k, uint64_t generation, node_id node)
 
 /* --- add --- */
 
-static void ids_rise_and_are_never_given_again(void **state)
+static void ids_rise_and_are_never_given_again(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(add(k, "d1", "site-d", "10.0.0.4:7400"), k);
     assert_int_equal(k->outcome.value, NODE_C + 1);
     assert_accepted(leave(k, NODE_C + 1, 0), k);
@@ -63,10 +61,8 @@ static void ids_rise_and_are_never_given_again(void **state)
     assert_false(member_removed(&k->state, NODE_C + 3)); /* never given: only not known here yet */
 }
 
-static void a_new_site_is_made_and_an_unused_one_gives_its_place(void **state)
+static void a_new_site_is_made_and_an_unused_one_gives_its_place(struct core *k)
 {
-    struct core *k = *state;
-
     for (unsigned i = 3; i < SITES_MAX; i++) {
         char name[8], address[24];
 
@@ -83,10 +79,8 @@ static void a_new_site_is_made_and_an_unused_one_gives_its_place(void **state)
     assert_int_equal(state_site(&k->state, "x4"), SITE_NONE);
 }
 
-static void a_name_or_address_that_is_taken_is_refused(void **state)
+static void a_name_or_address_that_is_taken_is_refused(struct core *k)
 {
-    struct core *k = *state;
-
     assert_refused(add(k, "a1", "site-d", "10.0.0.4:7400"), k);
     core_expect_reason(k, "coordctl members remove a1");
     assert_accepted(add(k, "d1", "site-d", "10.0.0.4:7400"), k);
@@ -96,10 +90,8 @@ static void a_name_or_address_that_is_taken_is_refused(void **state)
     assert_refused(add(k, "d2", "site-d", "nowhere"), k);
 }
 
-static void the_cluster_has_a_most(void **state)
+static void the_cluster_has_a_most(struct core *k)
 {
-    struct core *k = *state;
-
     for (unsigned i = 3; i < NODES_MAX; i++) {
         char name[8], address[24];
 
@@ -110,10 +102,8 @@ static void the_cluster_has_a_most(void **state)
     assert_refused(add(k, "one-more", "site-c", "one-more:7400"), k);
 }
 
-static void the_place_of_one_that_left_knows_nothing_of_it(void **state)
+static void the_place_of_one_that_left_knows_nothing_of_it(struct core *k)
 {
-    struct core *k = *state;
-
     assert_int_equal(core_app(k)->views[B].executor, NODE_B);
     assert_accepted(leave(k, NODE_B, 0), k);
     assert_int_equal(core_app(k)->views[B].executor, 0);
@@ -127,10 +117,8 @@ static void the_place_of_one_that_left_knows_nothing_of_it(void **state)
 
 /* --- remove and demote --- */
 
-static void a_change_that_leaves_no_heard_majority_is_refused_for_good(void **state)
+static void a_change_that_leaves_no_heard_majority_is_refused_for_good(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_heard(k, NODE_C, false), k);
     assert_refused(leave(k, NODE_B, 1u << MEMBER_GATE_QUORUM), k);
     core_expect_reason(k, "gate quorum: without b1 there are 2 voters, of which 1 are heard");
@@ -138,20 +126,16 @@ static void a_change_that_leaves_no_heard_majority_is_refused_for_good(void **st
     assert_accepted(leave(k, NODE_C, 0), k); /* the silent one is no loss */
 }
 
-static void the_last_two_voters_stay_whatever_is_typed(void **state)
+static void the_last_two_voters_stay_whatever_is_typed(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(leave(k, NODE_C, 0), k);
     assert_refused(leave(k, NODE_B, 1u << MEMBER_GATE_VOTERS), k);
     core_expect_reason(k, "gate voters");
     assert_refused(set_vote(k, NODE_B, false), k);
 }
 
-static void the_holder_of_a_running_lease_stays_unless_a_person_types_it(void **state)
+static void the_holder_of_a_running_lease_stays_unless_a_person_types_it(struct core *k)
 {
-    struct core *k = *state;
-
     assert_refused(leave(k, NODE_A, 0), k);
     core_expect_reason(k, "gate lease: a1 holds the lease of service app");
     assert_accepted(set_vote(k, NODE_A, false), k); /* a member without vote may hold a lease */
@@ -160,10 +144,8 @@ static void the_holder_of_a_running_lease_stays_unless_a_person_types_it(void **
     assert_accepted(leave(k, NODE_A, 0), k);
 }
 
-static void a_node_with_an_open_step_stays(void **state)
+static void a_node_with_an_open_step_stays(struct core *k)
 {
-    struct core *k = *state;
-
     core_lose_a(k);
     assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
     assert_accepted(core_assign(k, STEP_SEVER, B), k);
@@ -173,10 +155,8 @@ static void a_node_with_an_open_step_stays(void **state)
     assert_int_equal(member_gates_check(&k->state, NODE_C, true, 0) >> MEMBER_GATE_LEASE & 1, 0);
 }
 
-static void whoever_has_no_vote_outside_is_no_voice_in_a_verdict(void **state)
+static void whoever_has_no_vote_outside_is_no_voice_in_a_verdict(struct core *k)
 {
-    struct core *k = *state;
-
     core_lose_a(k);
     assert_int_equal(core_app(k)->views[A].verdict, VERDICT_DOWN);
     assert_accepted(add(k, "d1", "site-d", "10.0.0.4:7400"), k);
@@ -189,9 +169,8 @@ static void whoever_has_no_vote_outside_is_no_voice_in_a_verdict(void **state)
     assert_int_equal(core_app(k)->views[A].verdict, VERDICT_DOWN);
 }
 
-static void what_is_unwise_is_said(void **state)
+static void what_is_unwise_is_said(struct core *k)
 {
-    struct core *k = *state;
     char text[300];
 
     assert_false(member_warning(&k->state, 0, text, sizeof text));
@@ -206,10 +185,8 @@ static void what_is_unwise_is_said(void **state)
 
 /* --- who leads --- */
 
-static void a_person_s_wish_who_leads_stands_for_a_while(void **state)
+static void a_person_s_wish_who_leads_stands_for_a_while(struct core *k)
 {
-    struct core *k = *state;
-
     leader_run(k, 10 * SECOND_US);
     assert_int_equal(leader_transfer_to(&leader, &k->state), 0);
     assert_accepted(want_lead(k, NODE_A), k);
@@ -223,10 +200,8 @@ static void a_person_s_wish_who_leads_stands_for_a_while(void **state)
     assert_int_equal(leader_transfer_to(&leader, &k->state), NODE_C);
 }
 
-static void only_a_voter_that_is_heard_may_be_asked_to_lead(void **state)
+static void only_a_voter_that_is_heard_may_be_asked_to_lead(struct core *k)
 {
-    struct core *k = *state;
-
     assert_refused(want_lead(k, 99), k);
     assert_accepted(set_vote(k, NODE_B, false), k);
     assert_refused(want_lead(k, NODE_B), k);
@@ -234,10 +209,8 @@ static void only_a_voter_that_is_heard_may_be_asked_to_lead(void **state)
     assert_refused(want_lead(k, NODE_C), k);
 }
 
-static void a_leader_that_shall_not_vote_hands_over_at_once(void **state)
+static void a_leader_that_shall_not_vote_hands_over_at_once(struct core *k)
 {
-    struct core *k = *state;
-
     for (node_id n = NODE_A; n <= NODE_C; n++)
         leader_heard(&leader, &k->state, n, false);
     leader_tick(&leader, &k->state, now_us);
@@ -248,10 +221,8 @@ static void a_leader_that_shall_not_vote_hands_over_at_once(void **state)
     assert_int_equal(member_successor(&k->state, NODE_A), NODE_B);
 }
 
-static void one_in_the_place_of_another_is_not_heard_for_it(void **state)
+static void one_in_the_place_of_another_is_not_heard_for_it(struct core *k)
 {
-    struct core *k = *state;
-
     leader_run(k, SECOND_US);
     assert_accepted(leave(k, NODE_B, 0), k);
     assert_accepted(add(k, "b2", "site-b", "10.0.0.5:7400"), k);
@@ -277,9 +248,8 @@ static void step_is(struct core *k, size_t count, enum membership_act act, node_
     assert_int_equal(step.node, node);
 }
 
-static void a_new_one_goes_from_spare_to_standby_and_votes_when_it_is_heard(void **state)
+static void a_new_one_goes_from_spare_to_standby_and_votes_when_it_is_heard(struct core *k)
 {
-    struct core *k = *state;
     node_id d = NODE_C + 1;
 
     memcpy(seats, first_seats, sizeof seats);
@@ -300,10 +270,8 @@ static void a_new_one_goes_from_spare_to_standby_and_votes_when_it_is_heard(void
     step_is(k, 4, MEMBERSHIP_REMOVE, d);
 }
 
-static void the_leader_never_takes_its_own_majority_away(void **state)
+static void the_leader_never_takes_its_own_majority_away(struct core *k)
 {
-    struct core *k = *state;
-
     memcpy(seats, first_seats, sizeof seats);
     assert_accepted(leave(k, NODE_B, 0), k);
     step_is(k, 3, MEMBERSHIP_REMOVE, NODE_B);
@@ -313,9 +281,8 @@ static void the_leader_never_takes_its_own_majority_away(void **state)
     step_is(k, 3, MEMBERSHIP_SETTLED, 0);
 }
 
-static void the_silent_leave_first_and_the_heard_only_when_the_new_ones_vote(void **state)
+static void the_silent_leave_first_and_the_heard_only_when_the_new_ones_vote(struct core *k)
 {
-    struct core *k = *state;
     node_id d = NODE_C + 1;
 
     memcpy(seats, first_seats, sizeof seats);
@@ -331,10 +298,8 @@ static void the_silent_leave_first_and_the_heard_only_when_the_new_ones_vote(voi
     step_is(k, 4, MEMBERSHIP_REMOVE, NODE_B);
 }
 
-static void the_leader_removes_everybody_but_itself(void **state)
+static void the_leader_removes_everybody_but_itself(struct core *k)
 {
-    struct core *k = *state;
-
     memcpy(seats, first_seats, sizeof seats);
     assert_accepted(leave(k, NODE_C, 0), k);
     step_is(k, 3, MEMBERSHIP_SETTLED, 0);
@@ -342,9 +307,8 @@ static void the_leader_removes_everybody_but_itself(void **state)
 
 /* --- recovery --- */
 
-static void a_recovery_leaves_one_member_and_no_right_of_before(void **state)
+static void a_recovery_leaves_one_member_and_no_right_of_before(struct core *k)
 {
-    struct core *k = *state;
     epoch_t before = k->state.epoch_counter;
 
     assert_int_equal(k->state.generation, 1);
@@ -367,10 +331,8 @@ static void a_recovery_leaves_one_member_and_no_right_of_before(void **state)
     assert_true(core_event_says(k, EVENT_ALARM, "generation 2 begins with node a1 alone: a forced recovery by test"));
 }
 
-static void what_had_expired_before_the_recovery_runs_out_anew(void **state)
+static void what_had_expired_before_the_recovery_runs_out_anew(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_expire(k), k);
     assert_accepted(recover(k, 2, NODE_A), k);
     assert_int_equal(core_app(k)->lease.state, LEASE_REVOKED);
@@ -381,10 +343,8 @@ static void what_had_expired_before_the_recovery_runs_out_anew(void **state)
 }
 
 /* The old holder and all that may have promised it something are given up with the old generation: nobody is left to say that it is over. */
-static void a_new_node_at_the_primarys_site_is_granted_after_a_recovery(void **state)
+static void a_new_node_at_the_primarys_site_is_granted_after_a_recovery(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(recover(k, 2, NODE_C), k);
     assert_accepted(core_expire_alone(k), k);
     assert_accepted(add(k, "a2", "site-a", "10.0.0.9:7400"), k);
@@ -392,10 +352,8 @@ static void a_new_node_at_the_primarys_site_is_granted_after_a_recovery(void **s
     assert_accepted(core_grant(k, A, true), k);
 }
 
-static void an_expiry_of_before_the_recovery_proves_nothing_after_it(void **state)
+static void an_expiry_of_before_the_recovery_proves_nothing_after_it(struct core *k)
 {
-    struct core *k = *state;
-
     core_lose_a(k);
     assert_true(certificate_any(&core_app(k)->proof, &core_app(k)->lease, NULL) ||
                 certificate_expiry_is_proof(&core_app(k)->lease));
@@ -406,7 +364,7 @@ static void an_expiry_of_before_the_recovery_proves_nothing_after_it(void **stat
     assert_refused(core_promote(k, B), k);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, leader_setup, core_teardown)
+#define TEST(name) CORE_TEST(name, leader_setup)
 
 int main(void)
 {

@@ -4,9 +4,8 @@
 enum { CHAT, CUSTOMERS };
 #define MINUTE_MS 60000
 
-static struct core *configured(void **state)
+static void configure(struct core *k)
 {
-    struct core *k = *state;
     struct service_config config = core_app(k)->config;
 
     config.notify_count = 2;
@@ -14,7 +13,6 @@ static struct core *configured(void **state)
     config.notify[CUSTOMERS] =
         (struct notify_config){ .receiver.to = "mail", .after_ms = 5 * MINUTE_MS, .text = "Sorry" };
     assert_accepted(core_configure(k, &config), k);
-    return k;
 }
 
 #define assert_due(k, receiver, notice) assert_int_equal(outage_due(core_app(k), receiver, (k)->now_ms), notice)
@@ -43,10 +41,9 @@ static void finish(struct core *k)
     assert_accepted(core_skip(k, "verify"), k);
 }
 
-static void people_are_told_at_the_start_each_half_hour_and_at_the_end(void **state)
+static void people_are_told_at_the_start_each_half_hour_and_at_the_end(struct core *k)
 {
-    struct core *k = configured(state);
-
+    configure(k);
     assert_due(k, CHAT, NOTICE_NONE);
     core_ready_to_follow(k);
     tell(k, CHAT, NOTICE_BEGAN, "");
@@ -62,10 +59,9 @@ static void people_are_told_at_the_start_each_half_hour_and_at_the_end(void **st
     tell(k, CUSTOMERS, NOTICE_RESOLVED, "");
 }
 
-static void a_short_outage_is_told_only_to_those_who_want_it(void **state)
+static void a_short_outage_is_told_only_to_those_who_want_it(struct core *k)
 {
-    struct core *k = configured(state);
-
+    configure(k);
     core_ready_to_follow(k);
     finish(k);
     core_pass(k, 10 * MINUTE_MS);
@@ -76,10 +72,9 @@ static void a_short_outage_is_told_only_to_those_who_want_it(void **state)
     assert_due(k, CHAT, NOTICE_NONE);
 }
 
-static void engineers_hear_at_once_of_a_failover_that_waits_for_them(void **state)
+static void engineers_hear_at_once_of_a_failover_that_waits_for_them(struct core *k)
 {
-    struct core *k = configured(state);
-
+    configure(k);
     core_app(k)->config.mode = MODE_PROPOSE;
     assert_accepted(core_renew(k, false), k);
     core_lose_a(k);
@@ -93,10 +88,9 @@ static void engineers_hear_at_once_of_a_failover_that_waits_for_them(void **stat
     assert_due(k, CUSTOMERS, NOTICE_NONE);
 }
 
-static void maintenance_is_no_outage(void **state)
+static void maintenance_is_no_outage(struct core *k)
 {
-    struct core *k = configured(state);
-
+    configure(k);
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     core_lose_a(k);
     assert_due(k, CHAT, NOTICE_NONE);
@@ -104,10 +98,9 @@ static void maintenance_is_no_outage(void **state)
     assert_due(k, CHAT, NOTICE_BEGAN);
 }
 
-static void a_switchover_is_no_outage(void **state)
+static void a_switchover_is_no_outage(struct core *k)
 {
-    struct core *k = configured(state);
-
+    configure(k);
     assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
     assert_accepted(core_assign(k, STEP_PREPARE, A), k);
     assert_accepted(core_done(k, STEP_PREPARE, A), k);
@@ -115,11 +108,12 @@ static void a_switchover_is_no_outage(void **state)
     assert_due(k, CHAT, NOTICE_NONE);
 }
 
-static void a_receiver_keeps_what_it_was_told_when_the_list_changes(void **state)
+static void a_receiver_keeps_what_it_was_told_when_the_list_changes(struct core *k)
 {
-    struct core *k = configured(state);
-    struct service_config config = core_app(k)->config;
+    struct service_config config;
 
+    configure(k);
+    config = core_app(k)->config;
     core_ready_to_follow(k);
     tell(k, CHAT, NOTICE_BEGAN, "");
     finish(k);
@@ -131,7 +125,7 @@ static void a_receiver_keeps_what_it_was_told_when_the_list_changes(void **state
     assert_due(k, 1, NOTICE_RESOLVED);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, core_setup, core_teardown)
+#define TEST(name) CORE_TEST(name, core_setup)
 
 int main(void)
 {

@@ -40,10 +40,8 @@ static void fail_over(struct core *k)
     assert_accepted(core_assign(k, STEP_SEVER, B), k);
 }
 
-static void the_severed_partner_is_proof_while_the_lease_still_runs(void **state)
+static void the_severed_partner_is_proof_while_the_lease_still_runs(struct core *k)
 {
-    struct core *k = *state;
-
     core_add_c(k);
     core_app(k)->config.accept_vm_pause = false;
     in_sync(k, REPLICATION_SYNC);
@@ -64,9 +62,8 @@ static void the_severed_partner_is_proof_while_the_lease_still_runs(void **state
     assert_int_equal(rejoin_scope(&k->state, APP, C, 0), REJOIN_OLD_PRIMARY); /* now the primary may be what is lost */
 }
 
-static void an_older_copy_in_the_partners_place_proves_nothing(void **state)
+static void an_older_copy_in_the_partners_place_proves_nothing(struct core *k)
 {
-    struct core *k = *state;
     const struct partner *partner = in_sync(k, REPLICATION_SYNC);
 
     fail_over(k);
@@ -75,9 +72,8 @@ static void an_older_copy_in_the_partners_place_proves_nothing(void **state)
     assert_false(certificate_any(&core_app(k)->proof, &core_app(k)->lease, NULL));
 }
 
-static void a_position_on_an_older_timeline_proves_nothing(void **state)
+static void a_position_on_an_older_timeline_proves_nothing(struct core *k)
 {
-    struct core *k = *state;
     const struct partner *partner;
 
     k->holding.timeline = 2;
@@ -87,10 +83,8 @@ static void a_position_on_an_older_timeline_proves_nothing(void **state)
     assert_false(certificate_any(&core_app(k)->proof, &core_app(k)->lease, NULL));
 }
 
-static void only_a_person_promotes_what_may_lack_a_write(void **state)
+static void only_a_person_promotes_what_may_lack_a_write(struct core *k)
 {
-    struct core *k = *state;
-
     core_add_c(k);
     configure(k, REPLICATION_SYNC);
     assert_refused(core_start(k, OPERATION_PROMOTE, B, 0), k);
@@ -102,10 +96,8 @@ static void only_a_person_promotes_what_may_lack_a_write(void **state)
     assert_refused(core_assign(k, STEP_SEVER, B), k); /* it takes another proof first */
 }
 
-static void a_guard_that_does_not_wait_is_not_renewed(void **state)
+static void a_guard_that_does_not_wait_is_not_renewed(struct core *k)
 {
-    struct core *k = *state;
-
     in_sync(k, REPLICATION_DEGRADABLE);
     k->partner.required = false;
     assert_refused(core_renew(k, true), k);
@@ -116,9 +108,8 @@ static void a_guard_that_does_not_wait_is_not_renewed(void **state)
     assert_false(core_app(k)->partner.in_sync);
 }
 
-static void a_degradable_service_lets_go_of_a_silent_partner(void **state)
+static void a_degradable_service_lets_go_of_a_silent_partner(struct core *k)
 {
-    struct core *k = *state;
     const struct partner *partner = in_sync(k, REPLICATION_DEGRADABLE);
     struct partner_report late = k->partner;
 
@@ -133,9 +124,8 @@ static void a_degradable_service_lets_go_of_a_silent_partner(void **state)
     assert_true(partner->in_sync);
 }
 
-static void a_primary_that_fails_keeps_its_partner(void **state)
+static void a_primary_that_fails_keeps_its_partner(struct core *k)
 {
-    struct core *k = *state;
     const struct partner *partner = in_sync(k, REPLICATION_DEGRADABLE);
 
     for (node_id node = NODE_A; node <= NODE_C; node++)
@@ -144,9 +134,8 @@ static void a_primary_that_fails_keeps_its_partner(void **state)
     assert_true(partner->in_sync);
 }
 
-static void a_strict_service_keeps_a_silent_partner_until_there_is_another(void **state)
+static void a_strict_service_keeps_a_silent_partner_until_there_is_another(struct core *k)
 {
-    struct core *k = *state;
     const struct partner *partner = in_sync(k, REPLICATION_SYNC);
 
     renew(k, false, 3 * PARTNER_PATIENCE);
@@ -157,9 +146,8 @@ static void a_strict_service_keeps_a_silent_partner_until_there_is_another(void 
     assert_false(partner->in_sync);
 }
 
-static void a_pause_ends_what_was_known_and_another_key_does_not(void **state)
+static void a_pause_ends_what_was_known_and_another_key_does_not(struct core *k)
 {
-    struct core *k = *state;
     const struct partner *partner = in_sync(k, REPLICATION_SYNC);
 
     configure(k, REPLICATION_DEGRADABLE);
@@ -172,7 +160,7 @@ static void a_pause_ends_what_was_known_and_another_key_does_not(void **state)
     assert_false(partner->in_sync);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, core_setup, core_teardown)
+#define TEST(name) CORE_TEST(name, core_setup)
 
 int main(void)
 {

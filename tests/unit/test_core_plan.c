@@ -45,9 +45,9 @@ static void fail_sever_at(struct core *k, site_id site, unsigned count)
 
 /* --- the table --- */
 
-static void every_step_has_a_deadline_and_words(void **state)
+static void every_step_has_a_deadline_and_words(struct core *k)
 {
-    (void)state;
+    (void)k;
     for (int s = 0; s < STEP_COUNT; s++) {
         const struct plan_step *step = plan_step_of((enum step)s);
 
@@ -62,11 +62,11 @@ static void every_step_has_a_deadline_and_words(void **state)
     }
 }
 
-static void the_needs_of_the_steps_have_no_circle(void **state)
+static void the_needs_of_the_steps_have_no_circle(struct core *k)
 {
     uint32_t ended = 0;
 
-    (void)state;
+    (void)k;
     for (int round = 0; round < STEP_COUNT; round++)
         for (int i = 0; i < STEP_COUNT; i++)
             if ((plan_step_of((enum step)i)->needs & ~ended) == 0)
@@ -74,19 +74,17 @@ static void the_needs_of_the_steps_have_no_circle(void **state)
     assert_int_equal(ended, (1u << STEP_COUNT) - 1);
 }
 
-static void what_safety_rests_on_can_not_be_skipped(void **state)
+static void what_safety_rests_on_can_not_be_skipped(struct core *k)
 {
-    (void)state;
+    (void)k;
     for (int s = 0; s < STEP_COUNT; s++)
         assert_true(plan_step_of((enum step)s)->safety == (s == STEP_PREPARE || s == STEP_RECEIVE || s == STEP_SEVER ||
                                                            s == STEP_FENCE || s == STEP_SWITCH_OFF ||
                                                            s == STEP_PROMOTE));
 }
 
-static void an_operation_severs_all_others_and_fences_the_old_site(void **state)
+static void an_operation_severs_all_others_and_fences_the_old_site(struct core *k)
 {
-    struct core *k = *state;
-
     begin_three(k);
     assert_int_equal(core_operation(k)->run_count, 3);
     (void)core_run(k, STEP_SEVER, B);
@@ -94,9 +92,8 @@ static void an_operation_severs_all_others_and_fences_the_old_site(void **state)
     (void)core_run(k, STEP_FENCE, A);
 }
 
-static void the_largest_operation_has_room(void **state)
+static void the_largest_operation_has_room(struct core *k)
 {
-    struct core *k = *state;
     struct operation *op = core_operation(k);
 
     core_app(k)->config.site_count = SITES_MAX;
@@ -117,10 +114,8 @@ static void the_largest_operation_has_room(void **state)
         (void)core_run(k, STEP_RECONNECT, (site_id)i);
 }
 
-static void nothing_that_needs_the_promotion_is_due_before_it(void **state)
+static void nothing_that_needs_the_promotion_is_due_before_it(struct core *k)
 {
-    struct core *k = *state;
-
     core_ready_to_promote(k);
     for (unsigned i = 0; i < core_operation(k)->run_count; i++)
         assert_false(plan_step_of(core_operation(k)->runs[i].step)->after_promote);
@@ -142,12 +137,12 @@ static void nothing_that_needs_the_promotion_is_due_before_it(void **state)
     assert_false(due(k, STEP_VERIFY));
 }
 
-static void no_step_is_due_on_the_other_side_of_the_point_of_no_return(void **state)
+static void no_step_is_due_on_the_other_side_of_the_point_of_no_return(struct core *k)
 {
     static const struct service svc = { .lease = { .promises_ended_index = 1 } };
     struct operation op = { .id = 1, .kind = OPERATION_FAILOVER };
 
-    (void)state;
+    (void)k;
     (void)operation_add_run(&op, STEP_SEVER, B);
     (void)operation_add_run(&op, STEP_PROMOTE, B);
     for (int s = 0; s < OPERATION_STATE_COUNT; s++) {
@@ -159,9 +154,8 @@ static void no_step_is_due_on_the_other_side_of_the_point_of_no_return(void **st
     }
 }
 
-static void the_configuration_says_how_long_its_own_steps_may_take(void **state)
+static void the_configuration_says_how_long_its_own_steps_may_take(struct core *k)
 {
-    struct core *k = *state;
     const struct service_config *config = &core_app(k)->config;
     struct step_run run = { .step = STEP_TAKEOVER, .takeover = 2 };
 
@@ -172,9 +166,8 @@ static void the_configuration_says_how_long_its_own_steps_may_take(void **state)
     assert_int_equal(plan_retry_ms(config, &run), plan_step_of(STEP_CANARY)->retry_ms);
 }
 
-static void whoever_has_to_switch_a_server_off_is_told_how(void **state)
+static void whoever_has_to_switch_a_server_off_is_told_how(struct core *k)
 {
-    struct core *k = *state;
     struct plan_wait wait;
 
     core_lose_a(k);
@@ -186,9 +179,8 @@ static void whoever_has_to_switch_a_server_off_is_told_how(void **state)
     assert_non_null(strstr(wait.way_out, "switch the old primary off (vCenter, VM db-a1), then coordctl approve "));
 }
 
-static void a_failed_step_waits_before_it_is_due_again(void **state)
+static void a_failed_step_waits_before_it_is_due_again(struct core *k)
 {
-    struct core *k = *state;
     uint32_t pause_ms = plan_step_of(STEP_SEVER)->retry_ms;
 
     core_lose_a(k);
@@ -201,19 +193,15 @@ static void a_failed_step_waits_before_it_is_due_again(void **state)
     assert_true(due(k, STEP_SEVER));
 }
 
-static void a_promotion_ends_what_is_not_needed_any_more(void **state)
+static void a_promotion_ends_what_is_not_needed_any_more(struct core *k)
 {
-    struct core *k = *state;
-
     core_ready_to_promote(k);
     assert_accepted(core_promote(k, B), k);
     assert_int_equal(core_operation(k)->runs[core_run(k, STEP_FENCE, A)].state, RUN_SKIPPED);
 }
 
-static void an_undo_reverses_what_may_have_been_touched_and_no_more(void **state)
+static void an_undo_reverses_what_may_have_been_touched_and_no_more(struct core *k)
 {
-    struct core *k = *state;
-
     begin_three(k);
     assert_accepted(core_assign(k, STEP_SEVER, C), k);
     assert_accepted(core_failed(k, STEP_SEVER, C), k); /* it failed, and may have happened */
@@ -228,9 +216,8 @@ static void an_undo_reverses_what_may_have_been_touched_and_no_more(void **state
 
 /* --- who runs it --- */
 
-static void the_executor_of_the_site_runs_a_step(void **state)
+static void the_executor_of_the_site_runs_a_step(struct core *k)
 {
-    struct core *k = *state;
     struct operation *op = core_operation(k);
 
     begin_three(k);
@@ -241,9 +228,8 @@ static void the_executor_of_the_site_runs_a_step(void **state)
     assert_int_equal(plan_run_node(&k->state, op, &op->runs[core_run(k, STEP_SEVER, C)]), 15);
 }
 
-static void a_fence_is_the_holders(void **state)
+static void a_fence_is_the_holders(struct core *k)
 {
-    struct core *k = *state;
     struct operation *op = core_operation(k);
 
     begin_three(k);
@@ -253,10 +239,8 @@ static void a_fence_is_the_holders(void **state)
 
 /* --- the candidate --- */
 
-static void there_is_no_candidate_before_all_in_contact_are_severed(void **state)
+static void there_is_no_candidate_before_all_in_contact_are_severed(struct core *k)
 {
-    struct core *k = *state;
-
     begin_three(k);
     assert_int_equal(candidate(k), SITE_NONE);
     sever_at(k, B, 1, 100);
@@ -266,20 +250,16 @@ static void there_is_no_candidate_before_all_in_contact_are_severed(void **state
     assert_int_equal(candidate(k), B);
 }
 
-static void the_greatest_position_is_the_candidate(void **state)
+static void the_greatest_position_is_the_candidate(struct core *k)
 {
-    struct core *k = *state;
-
     begin_three(k);
     sever_at(k, B, 1, 100);
     sever_at(k, C, 1, 101);
     assert_int_equal(candidate(k), C);
 }
 
-static void the_primarys_timeline_comes_before_the_position(void **state)
+static void the_primarys_timeline_comes_before_the_position(struct core *k)
 {
-    struct core *k = *state;
-
     begin_three(k);
     sever_at(k, B, 1, 999);
     sever_at(k, C, 2, 100);
@@ -288,10 +268,8 @@ static void the_primarys_timeline_comes_before_the_position(void **state)
     assert_int_equal(candidate(k), C);
 }
 
-static void the_target_wins_among_equals(void **state)
+static void the_target_wins_among_equals(struct core *k)
 {
-    struct core *k = *state;
-
     core_add_c(k);
     core_lose_a(k);
     assert_accepted(core_start(k, OPERATION_FAILOVER, C, 0), k);
@@ -300,10 +278,8 @@ static void the_target_wins_among_equals(void **state)
     assert_int_equal(candidate(k), C);
 }
 
-static void a_silent_candidate_is_none(void **state)
+static void a_silent_candidate_is_none(struct core *k)
 {
-    struct core *k = *state;
-
     begin_three(k);
     sever_at(k, B, 1, 100);
     sever_at(k, C, 1, 999);
@@ -311,10 +287,8 @@ static void a_silent_candidate_is_none(void **state)
     assert_int_equal(candidate(k), B);
 }
 
-static void a_candidate_whose_own_node_says_that_it_is_dead_is_none(void **state)
+static void a_candidate_whose_own_node_says_that_it_is_dead_is_none(struct core *k)
 {
-    struct core *k = *state;
-
     begin_three(k);
     sever_at(k, B, 1, 100);
     assert_accepted(core_opinion(k, NODE_C, C, OPINION_FAILED, ROLE_UNKNOWN, 1), k);
@@ -323,10 +297,8 @@ static void a_candidate_whose_own_node_says_that_it_is_dead_is_none(void **state
     assert_int_equal(candidate(k), SITE_NONE);
 }
 
-static void an_old_primary_is_no_candidate_of_a_failover(void **state)
+static void an_old_primary_is_no_candidate_of_a_failover(struct core *k)
 {
-    struct core *k = *state;
-
     begin_three(k);
     sever_at(k, B, 1, 100);
     sever_at(k, C, 2, 200); /* promoted by somebody, on a timeline of its own */
@@ -334,9 +306,8 @@ static void an_old_primary_is_no_candidate_of_a_failover(void **state)
     assert_int_equal(candidate(k), B);
 }
 
-static void an_old_primary_is_taken_when_a_person_forces_it(void **state)
+static void an_old_primary_is_taken_when_a_person_forces_it(struct core *k)
 {
-    struct core *k = *state;
     const uint32_t forced = 1u << GATE_STANDBY | 1u << GATE_READY;
 
     assert_accepted(core_opinion(k, NODE_B, B, OPINION_UP, ROLE_PRIMARY, 0), k);
@@ -350,9 +321,8 @@ static void an_old_primary_is_taken_when_a_person_forces_it(void **state)
 }
 
 /* A standby acknowledges nothing before it is promoted; a server that is not in recovery proves it by its first renewal. */
-static void a_forced_old_primary_is_not_enforced_before_it_says_so(void **state)
+static void a_forced_old_primary_is_not_enforced_before_it_says_so(struct core *k)
 {
-    struct core *k = *state;
     const uint32_t forced = 1u << GATE_STANDBY | 1u << GATE_READY;
 
     assert_accepted(core_opinion(k, NODE_B, B, OPINION_UP, ROLE_PRIMARY, 0), k);
@@ -364,10 +334,8 @@ static void a_forced_old_primary_is_not_enforced_before_it_says_so(void **state)
     assert_false(core_app(k)->lease.enforcement.enforcing);
 }
 
-static void a_candidate_that_cannot_be_severed_does_not_hold_up_the_others(void **state)
+static void a_candidate_that_cannot_be_severed_does_not_hold_up_the_others(struct core *k)
 {
-    struct core *k = *state;
-
     begin_three(k);
     sever_at(k, B, 1, 100);
     fail_sever_at(k, C, SEVER_TRIES - 1);
@@ -376,10 +344,8 @@ static void a_candidate_that_cannot_be_severed_does_not_hold_up_the_others(void 
     assert_int_equal(candidate(k), B);
 }
 
-static void a_target_that_is_lost_gives_way_to_another_that_was_ready(void **state)
+static void a_target_that_is_lost_gives_way_to_another_that_was_ready(struct core *k)
 {
-    struct core *k = *state;
-
     begin_three(k);
     sever_at(k, C, 1, 100);
     assert_int_equal(candidate(k), SITE_NONE);
@@ -389,10 +355,8 @@ static void a_target_that_is_lost_gives_way_to_another_that_was_ready(void **sta
     assert_int_equal(core_operation(k)->to, C);
 }
 
-static void a_target_that_is_lost_does_not_give_way_to_one_that_was_not_ready(void **state)
+static void a_target_that_is_lost_does_not_give_way_to_one_that_was_not_ready(struct core *k)
 {
-    struct core *k = *state;
-
     begin_three(k);
     assert_accepted(core_ready(k, C, false), k);
     sever_at(k, C, 1, 100);
@@ -401,10 +365,8 @@ static void a_target_that_is_lost_does_not_give_way_to_one_that_was_not_ready(vo
     assert_why("site-b is lost, and site-c was not ready");
 }
 
-static void one_that_was_not_ready_may_still_be_ahead_of_the_target(void **state)
+static void one_that_was_not_ready_may_still_be_ahead_of_the_target(struct core *k)
 {
-    struct core *k = *state;
-
     begin_three(k);
     assert_accepted(core_ready(k, C, false), k);
     sever_at(k, B, 1, 100);
@@ -412,10 +374,8 @@ static void one_that_was_not_ready_may_still_be_ahead_of_the_target(void **state
     assert_int_equal(candidate(k), C);
 }
 
-static void a_target_that_is_lost_after_it_was_severed_leaves_its_position_as_a_measure(void **state)
+static void a_target_that_is_lost_after_it_was_severed_leaves_its_position_as_a_measure(struct core *k)
 {
-    struct core *k = *state;
-
     begin_three(k);
     assert_accepted(core_ready(k, C, false), k);
     sever_at(k, B, 1, 200);
@@ -426,10 +386,8 @@ static void a_target_that_is_lost_after_it_was_severed_leaves_its_position_as_a_
     assert_int_equal(candidate(k), C);
 }
 
-static void nobody_is_promoted_when_nobody_is_left(void **state)
+static void nobody_is_promoted_when_nobody_is_left(struct core *k)
 {
-    struct core *k = *state;
-
     core_ready_to_promote(k);
     assert_accepted(core_heard(k, NODE_B, false), k);
     assert_int_equal(candidate(k), SITE_NONE);
@@ -446,10 +404,8 @@ static void begin_by_hand(struct core *k, uint32_t overrides)
     assert_accepted(core_done(k, STEP_FENCE, A), k);
 }
 
-static void a_promotion_by_hand_keeps_its_target(void **state)
+static void a_promotion_by_hand_keeps_its_target(struct core *k)
 {
-    struct core *k = *state;
-
     begin_by_hand(k, 0);
     sever_at(k, C, 1, 200);
     assert_int_equal(candidate(k), SITE_NONE);
@@ -458,10 +414,8 @@ static void a_promotion_by_hand_keeps_its_target(void **state)
     assert_why("site-c is ahead of site-b");
 }
 
-static void a_promotion_by_hand_waits_for_its_target(void **state)
+static void a_promotion_by_hand_waits_for_its_target(struct core *k)
 {
-    struct core *k = *state;
-
     begin_by_hand(k, 0);
     sever_at(k, C, 1, 200);
     fail_sever_at(k, B, SEVER_TRIES + 2);
@@ -471,10 +425,8 @@ static void a_promotion_by_hand_waits_for_its_target(void **state)
     assert_why("site-b: its coordinator is not in contact");
 }
 
-static void a_promotion_by_hand_severs_after_the_proof(void **state)
+static void a_promotion_by_hand_severs_after_the_proof(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
     assert_false(due(k, STEP_SEVER));
     assert_true(due(k, STEP_FENCE));
@@ -491,10 +443,8 @@ static void lack(struct core *k, uint64_t gap_bytes, bool known)
     run->position.gap_bytes = gap_bytes;
 }
 
-static void a_candidate_lacks_no_more_than_the_policy_allows(void **state)
+static void a_candidate_lacks_no_more_than_the_policy_allows(struct core *k)
 {
-    struct core *k = *state;
-
     core_ready_to_promote(k);
     lack(k, core_app(k)->config.max_lag_bytes, true);
     assert_int_equal(candidate(k), B);
@@ -507,9 +457,8 @@ static void a_candidate_lacks_no_more_than_the_policy_allows(void **state)
 }
 
 /* It went on acknowledging between the sever and its fence: where the fence found it counts, not what was seen before. */
-static void what_the_fence_found_counts_as_lacking(void **state)
+static void what_the_fence_found_counts_as_lacking(struct core *k)
 {
-    struct core *k = *state;
     struct step_run *sever, *fence;
 
     core_ready_to_promote(k);
@@ -530,10 +479,8 @@ static void what_the_fence_found_counts_as_lacking(void **state)
     assert_int_equal(candidate(k), B);
 }
 
-static void a_person_may_override_what_is_lacking(void **state)
+static void a_person_may_override_what_is_lacking(struct core *k)
 {
-    struct core *k = *state;
-
     begin_by_hand(k, 1u << GATE_READY);
     assert_accepted(core_heard(k, NODE_C, false), k);
     sever_at(k, B, 1, 100);
@@ -543,7 +490,7 @@ static void a_person_may_override_what_is_lacking(void **state)
     assert_int_equal(candidate(k), B);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, core_setup, core_teardown)
+#define TEST(name) CORE_TEST(name, core_setup)
 
 int main(void)
 {

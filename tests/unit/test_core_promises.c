@@ -6,10 +6,8 @@ static bool proven(struct core *k)
     return certificate_any(&core_app(k)->proof, &core_app(k)->lease, NULL);
 }
 
-static void an_expiry_proves_nothing_while_a_promise_may_extend_the_lease(void **state)
+static void an_expiry_proves_nothing_while_a_promise_may_extend_the_lease(struct core *k)
 {
-    struct core *k = *state;
-
     core_lose_a(k);
     core_app(k)->lease.promises_ended_index = 0;
     core_app(k)->proof = (struct proof){ 0 };
@@ -21,10 +19,8 @@ static void an_expiry_proves_nothing_while_a_promise_may_extend_the_lease(void *
     assert_accepted(core_assign(k, STEP_SEVER, B), k);
 }
 
-static void promises_may_be_over_before_the_lease_has_expired(void **state)
+static void promises_may_be_over_before_the_lease_has_expired(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k); /* revokes it */
     assert_accepted(core_promises_ended(k, NODE_B), k);
     assert_false(proven(k));
@@ -32,10 +28,8 @@ static void promises_may_be_over_before_the_lease_has_expired(void **state)
     assert_true(proven(k));
 }
 
-static void only_who_was_surely_asked_ends_promises(void **state)
+static void only_who_was_surely_asked_ends_promises(struct core *k)
 {
-    struct core *k = *state;
-
     assert_refused(core_promises_ended(k, NODE_B), k);
     core_expect_reason(k, "promises for it may still be given");
     assert_accepted(core_expire_alone(k), k);
@@ -49,10 +43,8 @@ static void only_who_was_surely_asked_ends_promises(void **state)
 }
 
 /* The holder asks whom it knows: a node that became the executor behind its back has promised nothing, and knows of no promise. */
-static void an_executor_that_the_holder_may_not_know_ends_no_promises(void **state)
+static void an_executor_that_the_holder_may_not_know_ends_no_promises(struct core *k)
 {
-    struct core *k = *state;
-
     k->state.members[4] = (struct member){ .id = 15, .site = B, .heard = true };
     assert_accepted(core_heard(k, NODE_B, false), k);
     assert_accepted(core_executor(k, B, 15), k);
@@ -65,29 +57,24 @@ static void an_executor_that_the_holder_may_not_know_ends_no_promises(void **sta
     assert_accepted(core_promises_ended(k, 15), k); /* the holder of that epoch knew it */
 }
 
-static void a_site_that_became_eligible_behind_the_holders_back_ends_no_promises(void **state)
+static void a_site_that_became_eligible_behind_the_holders_back_ends_no_promises(struct core *k)
 {
-    struct core *k = *state;
-
     core_add_c(k);
     assert_accepted(core_expire_alone(k), k);
     assert_refused(core_promises_ended(k, NODE_C), k);
     assert_accepted(core_promises_ended(k, NODE_B), k);
 }
 
-static void a_renewal_that_knows_the_new_executor_lets_it_end_promises(void **state)
+static void a_renewal_that_knows_the_new_executor_lets_it_end_promises(struct core *k)
 {
-    struct core *k = *state;
-
     core_add_c(k);
     assert_accepted(core_renew(k, true), k);
     assert_accepted(core_expire_alone(k), k);
     assert_accepted(core_promises_ended(k, NODE_C), k);
 }
 
-static void a_renewal_that_knows_the_future_is_refused(void **state)
+static void a_renewal_that_knows_the_future_is_refused(struct core *k)
 {
-    struct core *k = *state;
     struct command *c = core_command(k, COMMAND_RENEW);
 
     c->renew = (struct command_renew){ APP,
@@ -99,10 +86,8 @@ static void a_renewal_that_knows_the_future_is_refused(void **state)
     core_expect_reason(k, "which is not before this one");
 }
 
-static void a_person_may_vouch_when_nobody_can_end_the_promises(void **state)
+static void a_person_may_vouch_when_nobody_can_end_the_promises(struct core *k)
 {
-    struct core *k = *state;
-
     k->state.members[4] = (struct member){ .id = 15, .site = B, .heard = true };
     assert_accepted(core_heard(k, NODE_B, false), k);
     assert_accepted(core_executor(k, B, 15), k);
@@ -115,10 +100,8 @@ static void a_person_may_vouch_when_nobody_can_end_the_promises(void **state)
 }
 
 /* The node that held the lease may be cut off, and go on with its server by promises of one that is no executor any more. */
-static void another_node_at_the_site_is_granted_nothing_before_promises_are_over(void **state)
+static void another_node_at_the_site_is_granted_nothing_before_promises_are_over(struct core *k)
 {
-    struct core *k = *state;
-
     k->state.members[4] = (struct member){ .id = 15, .site = A, .heard = true };
     assert_accepted(core_expire_alone(k), k);
     assert_accepted(core_heard(k, NODE_A, false), k);
@@ -129,10 +112,8 @@ static void another_node_at_the_site_is_granted_nothing_before_promises_are_over
     assert_accepted(core_grant(k, A, true), k);
 }
 
-static void the_same_node_is_granted_again_at_once(void **state)
+static void the_same_node_is_granted_again_at_once(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_expire_alone(k), k);
     assert_accepted(core_grant(k, A, true), k);
 }
@@ -153,10 +134,8 @@ static void expect_no_grant_to_another_node(struct core *k)
     core_expect_reason(k, "another node held the lease, and nothing proves that its server is closed");
 }
 
-static void without_a_proof_no_other_node_of_the_site_is_granted(void **state)
+static void without_a_proof_no_other_node_of_the_site_is_granted(struct core *k)
 {
-    struct core *k = *state;
-
     (void)second_node(k, A);
     assert_accepted(core_renew(k, false), k); /* break-glass */
     assert_accepted(core_expire_alone(k), k);
@@ -166,10 +145,8 @@ static void without_a_proof_no_other_node_of_the_site_is_granted(void **state)
     assert_accepted(core_grant(k, A, true), k);
 }
 
-static void resuming_while_the_holder_is_away_is_no_proof(void **state)
+static void resuming_while_the_holder_is_away_is_no_proof(struct core *k)
 {
-    struct core *k = *state;
-
     (void)second_node(k, A);
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     assert_accepted(core_renew(k, false), k); /* its guard lets everything pass */
@@ -179,10 +156,8 @@ static void resuming_while_the_holder_is_away_is_no_proof(void **state)
     expect_no_grant_to_another_node(k);
 }
 
-static void a_veto_holds_against_another_node_of_the_site(void **state)
+static void a_veto_holds_against_another_node_of_the_site(struct core *k)
 {
-    struct core *k = *state;
-
     (void)second_node(k, A);
     assert_accepted(core_expire_alone(k), k);
     assert_accepted(core_promises_ended(k, NODE_B), k);
@@ -191,9 +166,8 @@ static void a_veto_holds_against_another_node_of_the_site(void **state)
     expect_no_grant_to_another_node(k);
 }
 
-static void a_site_that_may_have_promised_is_not_dropped(void **state)
+static void a_site_that_may_have_promised_is_not_dropped(struct core *k)
 {
-    struct core *k = *state;
     struct service_config config = core_app(k)->config;
 
     assert_accepted(core_expire_alone(k), k);
@@ -205,10 +179,8 @@ static void a_site_that_may_have_promised_is_not_dropped(void **state)
 }
 
 /* What one host severed, and how far it had come, says nothing about another host's server. */
-static void a_severed_server_binds_its_node(void **state)
+static void a_severed_server_binds_its_node(struct core *k)
 {
-    struct core *k = *state;
-
     (void)second_node(k, B);
     core_ready_to_promote(k);
     assert_accepted(core_heard(k, NODE_B, false), k);
@@ -220,7 +192,7 @@ static void a_severed_server_binds_its_node(void **state)
     assert_int_equal(core_app(k)->lease.holder, NODE_B);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, core_setup, core_teardown)
+#define TEST(name) CORE_TEST(name, core_setup)
 
 int main(void)
 {

@@ -9,9 +9,8 @@ static const char *objection(struct core *k)
     return rejoin_objection(&k->state, APP, B, NODE_B);
 }
 
-static void it_waits_for_a_new_primary_that_leads(void **state)
+static void it_waits_for_a_new_primary_that_leads(struct core *k)
 {
-    struct core *k = *state;
     struct service *svc = core_app(k);
 
     k->holding.lsn = 0x9000;
@@ -27,10 +26,8 @@ static void it_waits_for_a_new_primary_that_leads(void **state)
     assert_non_null(strstr(objection(k), "no live lease yet"));
 }
 
-static void it_is_nobody_elses_server(void **state)
+static void it_is_nobody_elses_server(struct core *k)
 {
-    struct core *k = *state;
-
     k->holding.lsn = 0x9000;
     assert_accepted(core_renew(k, true), k);
     assert_non_null(strstr(rejoin_objection(&k->state, APP, A, NODE_A), "the service's primary"));
@@ -38,10 +35,8 @@ static void it_is_nobody_elses_server(void **state)
     assert_non_null(strstr(rejoin_objection(&k->state, APP, SITE_NONE, NODE_B), "no database"));
 }
 
-static void people_and_operations_are_not_disturbed(void **state)
+static void people_and_operations_are_not_disturbed(struct core *k)
 {
-    struct core *k = *state;
-
     k->holding.lsn = 0x9000;
     assert_accepted(core_renew(k, true), k);
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
@@ -51,9 +46,8 @@ static void people_and_operations_are_not_disturbed(void **state)
     assert_non_null(strstr(objection(k), "an operation is under way"));
 }
 
-static void what_is_rewritten_is_not_promoted(void **state)
+static void what_is_rewritten_is_not_promoted(struct core *k)
 {
-    struct core *k = *state;
     struct opinion *own = &core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)];
 
     core_ready_to_promote(k);
@@ -81,10 +75,8 @@ static bool receives(struct core *k, bool streaming)
     return core_apply(k);
 }
 
-static void a_standby_that_receives_nothing_is_looked_at_too(void **state)
+static void a_standby_that_receives_nothing_is_looked_at_too(struct core *k)
 {
-    struct core *k = *state;
-
     k->holding.lsn = 0x9000;
     assert_accepted(receives(k, false), k);
     core_pass(k, 59000);
@@ -96,10 +88,8 @@ static void a_standby_that_receives_nothing_is_looked_at_too(void **state)
     assert_int_equal(rejoin_scope(&k->state, APP, B, 0), REJOIN_STUCK);
 }
 
-static void a_person_orders_it_for_a_minute(void **state)
+static void a_person_orders_it_for_a_minute(struct core *k)
 {
-    struct core *k = *state;
-
     k->holding.lsn = 0x9000;
     assert_accepted(core_renew(k, true), k);
     assert_accepted(receives(k, true), k);
@@ -121,7 +111,7 @@ static void a_person_orders_it_for_a_minute(void **state)
     assert_int_not_equal(rejoin_scope(&k->state, APP, B, 0), REJOIN_ORDERED);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, core_setup, core_teardown)
+#define TEST(name) CORE_TEST(name, core_setup)
 
 int main(void)
 {

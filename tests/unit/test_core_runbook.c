@@ -47,9 +47,8 @@ static int begin(void **state)
     return 0;
 }
 
-static void its_steps_are_done_and_nothing_moves(void **state)
+static void its_steps_are_done_and_nothing_moves(struct core *k)
 {
-    struct core *k = *state;
     const struct service *svc = core_app(k);
     epoch_t epoch = svc->lease.epoch;
 
@@ -87,10 +86,8 @@ static void assert_given_up(struct core *k, enum operation_kind next)
 }
 
 /* Also where the failover is only proposed: a runbook may wait for days. */
-static void a_failover_does_not_wait_for_it(void **state)
+static void a_failover_does_not_wait_for_it(struct core *k)
 {
-    struct core *k = *state;
-
     for (enum mode mode = MODE_AUTO; mode <= MODE_PROPOSE; mode++) {
         core_app(k)->config.mode = mode;
         assert_accepted(run(k, "restore"), k);
@@ -104,10 +101,8 @@ static void a_failover_does_not_wait_for_it(void **state)
     }
 }
 
-static void a_move_by_hand_waits_until_a_person_has_ended_it(void **state)
+static void a_move_by_hand_waits_until_a_person_has_ended_it(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(run(k, "restore"), k);
     assert_accepted(core_assign(k, FIRST, A), k);
     assert_refused(core_start(k, OPERATION_PROMOTE, B, UINT32_MAX), k);
@@ -121,10 +116,8 @@ static void a_move_by_hand_waits_until_a_person_has_ended_it(void **state)
 }
 
 /* To start the application there before a planned move, for example. */
-static void it_may_act_at_another_site(void **state)
+static void it_may_act_at_another_site(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(run_at(k, "restore", B), k);
     assert_accepted(core_assign(k, FIRST, B), k);
     assert_int_equal(core_operation(k)->runs[0].node, NODE_B);
@@ -133,9 +126,8 @@ static void it_may_act_at_another_site(void **state)
     core_expect_reason(k, "site-c is no site of app");
 }
 
-static void a_step_that_was_corrected_begins_anew(void **state)
+static void a_step_that_was_corrected_begins_anew(struct core *k)
 {
-    struct core *k = *state;
     struct service_config config;
 
     assert_accepted(run(k, "restore"), k);
@@ -149,7 +141,7 @@ static void a_step_that_was_corrected_begins_anew(void **state)
     core_expect_reason(k, "is active");
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, begin, core_teardown)
+#define TEST(name) CORE_TEST(name, begin)
 
 int main(void)
 {

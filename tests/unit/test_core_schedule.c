@@ -25,10 +25,8 @@ static void score_low(struct core *k)
     assert_true(core_event_says(k, EVENT_ALARM, "automatic failover is off: the check scores 90"));
 }
 
-static void a_low_score_stops_the_automatic_failover_and_no_person(void **state)
+static void a_low_score_stops_the_automatic_failover_and_no_person(struct core *k)
 {
-    struct core *k = *state;
-
     score_low(k);
     serve(k, 60000);
     core_lose_a(k);
@@ -37,10 +35,8 @@ static void a_low_score_stops_the_automatic_failover_and_no_person(void **state)
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
 }
 
-static void a_check_that_the_disaster_has_spoiled_stops_nothing(void **state)
+static void a_check_that_the_disaster_has_spoiled_stops_nothing(struct core *k)
 {
-    struct core *k = *state;
-
     score_low(k);
     serve(k, 1000);
     core_lose_a(k);
@@ -48,10 +44,8 @@ static void a_check_that_the_disaster_has_spoiled_stops_nothing(void **state)
     assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
 }
 
-static void a_low_score_is_checked_again_soon_and_a_good_one_on_schedule(void **state)
+static void a_low_score_is_checked_again_soon_and_a_good_one_on_schedule(struct core *k)
 {
-    struct core *k = *state;
-
     score_low(k);
     assert_false(leader_does(k, COMMAND_OPERATION_START));
     serve(k, SCHEDULE_QUIET_MS);
@@ -68,9 +62,8 @@ static void a_low_score_is_checked_again_soon_and_a_good_one_on_schedule(void **
     assert_int_equal(core_app(k)->schedule.finding_count, 0);
 }
 
-static void an_isolated_drill_begins_by_itself_and_a_move_only_alarms(void **state)
+static void an_isolated_drill_begins_by_itself_and_a_move_only_alarms(struct core *k)
 {
-    struct core *k = *state;
     uint64_t events;
 
     plan_drills(k, (struct drills_config){ .isolated = PERIOD_MONTHLY, .switchover = PERIOD_WEEKLY });
@@ -91,9 +84,8 @@ static void an_isolated_drill_begins_by_itself_and_a_move_only_alarms(void **sta
     assert_int_equal(drill(k)->mode, DRILL_ISOLATED);
 }
 
-static void a_move_begins_by_itself_in_its_hour_and_once(void **state)
+static void a_move_begins_by_itself_in_its_hour_and_once(struct core *k)
 {
-    struct core *k = *state;
     struct service *svc = core_app(k);
     int64_t due_ms;
 
@@ -147,20 +139,16 @@ static void only_a_person_brings_it_home(struct core *k, const char *alarm)
     assert_false(drill_active(drill(k)));
 }
 
-static void a_way_home_that_was_undone_waits_for_a_person(void **state)
+static void a_way_home_that_was_undone_waits_for_a_person(struct core *k)
 {
-    struct core *k = *state;
-
     leave_on_schedule(k);
     assert_true(leader_does(k, COMMAND_OPERATION_START));
     assert_accepted(core_abort(k), k);
     only_a_person_brings_it_home(k, "was undone: coordctl failback app");
 }
 
-static void a_way_home_that_is_late_waits_for_a_person(void **state)
+static void a_way_home_that_is_late_waits_for_a_person(struct core *k)
 {
-    struct core *k = *state;
-
     leave_on_schedule(k);
     assert_true(drill_next(&k->state, APP, k->now_ms + DRILL_LATE_MS - 60000, &next));
     assert_false(drill_next(&k->state, APP, k->now_ms + DRILL_LATE_MS + 1, &next)); /* before any entry says so */
@@ -168,10 +156,9 @@ static void a_way_home_that_is_late_waits_for_a_person(void **state)
     only_a_person_brings_it_home(k, "an hour late: coordctl failback app");
 }
 
-static void one_service_moves_at_a_time(void **state)
+static void one_service_moves_at_a_time(struct core *k)
 {
     static struct service_config config;
-    struct core *k = *state;
     struct service *other = &k->state.services[1];
     int64_t due_ms = plan_move(k);
 
@@ -193,9 +180,8 @@ static void one_service_moves_at_a_time(void **state)
     assert_false(drill_next(&k->state, APP, k->now_ms, &next));
 }
 
-static void no_move_begins_within_a_day_after_a_real_failover(void **state)
+static void no_move_begins_within_a_day_after_a_real_failover(struct core *k)
 {
-    struct core *k = *state;
     int64_t due_ms = plan_move(k);
 
     serve(k, due_ms - k->now_ms - SCHEDULE_DAY_MS + SCHEDULE_QUIET_MS);

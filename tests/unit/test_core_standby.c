@@ -26,10 +26,8 @@ static void pass_lag(struct core *k)
     core_pass(k, core_app(k)->config.max_lag_ms + 1);
 }
 
-static void what_it_misses_while_the_primary_writes_makes_it_no_target(void **state)
+static void what_it_misses_while_the_primary_writes_makes_it_no_target(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(b_says(k, true), k);
     assert_accepted(b_says(k, false), k);
     assert_accepted(core_renew(k, true), k);
@@ -44,10 +42,8 @@ static void what_it_misses_while_the_primary_writes_makes_it_no_target(void **st
     assert_false(no(k));
 }
 
-static void what_it_misses_of_a_dead_primary_is_nothing(void **state)
+static void what_it_misses_of_a_dead_primary_is_nothing(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(b_says(k, true), k);
     core_lose_a(k);
     assert_accepted(b_says(k, false), k);
@@ -58,10 +54,8 @@ static void what_it_misses_of_a_dead_primary_is_nothing(void **state)
     assert_false(no(k));
 }
 
-static void a_short_interruption_costs_nothing(void **state)
+static void a_short_interruption_costs_nothing(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(b_says(k, true), k);
     assert_accepted(b_says(k, false), k);
     core_pass(k, core_app(k)->config.max_lag_ms / 2);
@@ -72,10 +66,8 @@ static void a_short_interruption_costs_nothing(void **state)
 }
 
 /* Its site was cut off from everybody; when it is back, the primary is dead, and what it last said is of long ago. */
-static void a_silent_site_must_say_anew_that_it_receives(void **state)
+static void a_silent_site_must_say_anew_that_it_receives(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(b_says(k, true), k);
     assert_accepted(core_heard(k, NODE_B, false), k);
     pass_lag(k);
@@ -91,11 +83,10 @@ static void a_silent_site_must_say_anew_that_it_receives(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(what_it_misses_while_the_primary_writes_makes_it_no_target, core_setup,
-                                        core_teardown),
-        cmocka_unit_test_setup_teardown(what_it_misses_of_a_dead_primary_is_nothing, core_setup, core_teardown),
-        cmocka_unit_test_setup_teardown(a_short_interruption_costs_nothing, core_setup, core_teardown),
-        cmocka_unit_test_setup_teardown(a_silent_site_must_say_anew_that_it_receives, core_setup, core_teardown),
+        CORE_TEST(what_it_misses_while_the_primary_writes_makes_it_no_target, core_setup),
+        CORE_TEST(what_it_misses_of_a_dead_primary_is_nothing, core_setup),
+        CORE_TEST(a_short_interruption_costs_nothing, core_setup),
+        CORE_TEST(a_silent_site_must_say_anew_that_it_receives, core_setup),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -11,32 +11,25 @@ static void assert_broken(struct core *k, const char *part)
         fail_msg("\"%s\" does not say \"%s\"", err.text, part);
 }
 
-static void a_healthy_state_is_sound(void **state)
+static void a_healthy_state_is_sound(struct core *k)
 {
-    struct core *k = *state;
-
     assert_int_equal(state_check(&k->state, NULL), STATUS_OK);
 }
 
-static void an_epoch_above_the_counter_is_noticed(void **state)
+static void an_epoch_above_the_counter_is_noticed(struct core *k)
 {
-    struct core *k = *state;
-
     k->state.epoch_counter--;
     assert_broken(k, "above the counter");
 }
 
-static void a_lease_of_another_site_than_the_primary_is_noticed(void **state)
+static void a_lease_of_another_site_than_the_primary_is_noticed(struct core *k)
 {
-    struct core *k = *state;
-
     core_app(k)->primary = B;
     assert_broken(k, "the lease is site-a's, the primary is site-b");
 }
 
-static void a_live_lease_without_holder_or_ttl_is_noticed(void **state)
+static void a_live_lease_without_holder_or_ttl_is_noticed(struct core *k)
 {
-    struct core *k = *state;
     struct lease *lease = &core_app(k)->lease;
 
     lease->holder = 0;
@@ -46,19 +39,15 @@ static void a_live_lease_without_holder_or_ttl_is_noticed(void **state)
     assert_broken(k, "without ttl or holder");
 }
 
-static void two_services_with_one_epoch_are_noticed(void **state)
+static void two_services_with_one_epoch_are_noticed(struct core *k)
 {
-    struct core *k = *state;
-
     k->state.services[5] = *core_app(k);
     k->state.service_end = 6;
     assert_broken(k, "share epoch");
 }
 
-static void promises_that_end_under_a_live_lease_are_noticed(void **state)
+static void promises_that_end_under_a_live_lease_are_noticed(struct core *k)
 {
-    struct core *k = *state;
-
     core_app(k)->lease.promises_ended_index = k->state.applied_index;
     assert_broken(k, "under a lease that is live");
     assert_accepted(core_expire_alone(k), k);
@@ -66,9 +55,8 @@ static void promises_that_end_under_a_live_lease_are_noticed(void **state)
     assert_broken(k, "promises ended at");
 }
 
-static void an_executor_whose_entry_is_not_applied_is_noticed(void **state)
+static void an_executor_whose_entry_is_not_applied_is_noticed(struct core *k)
 {
-    struct core *k = *state;
     struct site_view *view = &core_app(k)->views[B];
 
     view->executor_index = k->state.applied_index + 1;
@@ -80,18 +68,14 @@ static void an_executor_whose_entry_is_not_applied_is_noticed(void **state)
     assert_broken(k, "the executor at site-b");
 }
 
-static void a_holder_that_knows_the_future_is_noticed(void **state)
+static void a_holder_that_knows_the_future_is_noticed(struct core *k)
 {
-    struct core *k = *state;
-
     core_app(k)->lease.enforcement.known_index = k->state.applied_index + 1;
     assert_broken(k, "its holder knows entry");
 }
 
-static void a_running_operation_over_a_live_lease_is_noticed(void **state)
+static void a_running_operation_over_a_live_lease_is_noticed(struct core *k)
 {
-    struct core *k = *state;
-
     core_lose_a(k);
     assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
     core_app(k)->lease.state = LEASE_LIVE;
@@ -100,20 +84,16 @@ static void a_running_operation_over_a_live_lease_is_noticed(void **state)
     assert_broken(k, "live under a running operation");
 }
 
-static void a_promoted_operation_without_a_new_epoch_is_noticed(void **state)
+static void a_promoted_operation_without_a_new_epoch_is_noticed(struct core *k)
 {
-    struct core *k = *state;
-
     core_ready_to_promote(k);
     assert_accepted(core_promote(k, B), k);
     core_operation(k)->new_epoch = core_operation(k)->old_epoch;
     assert_broken(k, "without a new epoch");
 }
 
-static void names_lead_to_numbers_and_back(void **state)
+static void names_lead_to_numbers_and_back(struct core *k)
 {
-    struct core *k = *state;
-
     assert_int_equal(state_site(&k->state, "site-b"), B);
     assert_int_equal(state_site(&k->state, "nowhere"), SITE_NONE);
     assert_int_equal(state_site(&k->state, ""), SITE_NONE);
@@ -130,10 +110,8 @@ static void names_lead_to_numbers_and_back(void **state)
     assert_string_equal(verdict_word(VERDICT_COUNT), "no_verdict");
 }
 
-static void a_sites_node_is_the_first_that_is_heard(void **state)
+static void a_sites_node_is_the_first_that_is_heard(struct core *k)
 {
-    struct core *k = *state;
-
     k->state.members[4] = (struct member){ .id = 15, .site = A, .heard = true };
     assert_int_equal(state_site_node(&k->state, A), NODE_A);
     k->state.members[0].heard = false;
@@ -143,9 +121,8 @@ static void a_sites_node_is_the_first_that_is_heard(void **state)
     assert_int_equal(state_site_node(&k->state, 5), 0);
 }
 
-static void only_an_armed_unpaused_service_out_of_shadow_is_enforced(void **state)
+static void only_an_armed_unpaused_service_out_of_shadow_is_enforced(struct core *k)
 {
-    struct core *k = *state;
     struct service *svc = core_app(k);
 
     for (unsigned bits = 0; bits < 8; bits++) {
@@ -156,9 +133,8 @@ static void only_an_armed_unpaused_service_out_of_shadow_is_enforced(void **stat
     }
 }
 
-static void the_last_events_are_kept(void **state)
+static void the_last_events_are_kept(struct core *k)
 {
-    struct core *k = *state;
     uint64_t first = k->state.events.last_number;
 
     for (unsigned i = 0; i < EVENTS_MAX + 10; i++)
@@ -185,9 +161,8 @@ static void note(void *ctx, const char *name, const char *value)
     text_add(ctx, 200, "%s=%s;", name, value);
 }
 
-static void an_event_becomes_a_sentence_where_it_is_read(void **state)
+static void an_event_becomes_a_sentence_where_it_is_read(struct core *k)
 {
-    struct core *k = *state;
     char facts[200] = "";
 
     event_add(&k->state, FACT_OPINION, APP, B, 0, "a1\tfailed\tup\tread, write");
@@ -202,19 +177,16 @@ static void an_event_becomes_a_sentence_where_it_is_read(void **state)
 }
 
 /* Or a reader would see the marks. */
-static void every_sentence_closes_what_it_opens(void **state)
+static void every_sentence_closes_what_it_opens(struct core *k)
 {
-    struct core *k = *state;
-
     for (int fact = 0; fact < FACT_COUNT; fact++) {
         event_add(&k->state, (enum fact)fact, APP, A, 7, "1\t2\t3\t4\t5\t6\t7");
         assert_null(strpbrk(said(k, NULL, NULL), "{}[]"));
     }
 }
 
-static void an_event_is_cut_rather_than_overrun(void **state)
+static void an_event_is_cut_rather_than_overrun(struct core *k)
 {
-    struct core *k = *state;
     char text[EVENT_TEXT_MAX_BYTES * 2];
 
     memset(text, 'x', sizeof text - 1);
@@ -226,9 +198,8 @@ static void an_event_is_cut_rather_than_overrun(void **state)
 
 /* --- another node's snapshot, and a state that was kept --- */
 
-static void a_state_that_takes_something_back_is_not_taken(void **state)
+static void a_state_that_takes_something_back_is_not_taken(struct core *k)
 {
-    struct core *k = *state;
     struct state *now = &k->state, *next = &k->before;
     uint64_t *rising[] = { &next->applied_index, &next->epoch_counter, &next->config_version, &next->next_member_id,
                            &next->generation };
@@ -255,9 +226,8 @@ static void a_state_that_takes_something_back_is_not_taken(void **state)
 }
 
 /* Also when the same state is gone back to twice. */
-static void a_kept_state_goes_on_above_all_that_was_given_since(void **state)
+static void a_kept_state_goes_on_above_all_that_was_given_since(struct core *k)
 {
-    struct core *k = *state;
     struct state *first = &k->before;
     uint64_t index = k->state.applied_index + 5000;
 
@@ -272,7 +242,7 @@ static void a_kept_state_goes_on_above_all_that_was_given_since(void **state)
     assert_true(k->state.next_member_id > first->next_member_id);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, core_setup, core_teardown)
+#define TEST(name) CORE_TEST(name, core_setup)
 
 int main(void)
 {

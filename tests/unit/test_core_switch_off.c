@@ -17,10 +17,8 @@ static struct step_run *begin_with_a_machine_to_switch_off(struct core *k)
     return &core_operation(k)->runs[core_run(k, STEP_SWITCH_OFF, A)];
 }
 
-static void a_lease_that_has_ended_is_not_enough_where_a_guest_may_be_paused(void **state)
+static void a_lease_that_has_ended_is_not_enough_where_a_guest_may_be_paused(struct core *k)
 {
-    struct core *k = *state;
-
     (void)begin_with_a_machine_to_switch_off(k);
     assert_true(certificate_any(&core_app(k)->proof, &core_app(k)->lease, NULL));
     assert_refused(core_promote(k, B), k);
@@ -30,9 +28,8 @@ static void a_lease_that_has_ended_is_not_enough_where_a_guest_may_be_paused(voi
     assert_accepted(core_promote(k, B), k);
 }
 
-static void a_person_who_vouches_for_it_needs_no_machine(void **state)
+static void a_person_who_vouches_for_it_needs_no_machine(struct core *k)
 {
-    struct core *k = *state;
     struct plan_wait wait;
 
     (void)begin_with_a_machine_to_switch_off(k);
@@ -45,9 +42,8 @@ static void a_person_who_vouches_for_it_needs_no_machine(void **state)
     assert_accepted(core_promote(k, B), k);
 }
 
-static void the_machine_stays_on_while_it_may_serve_or_its_node_can_fence(void **state)
+static void the_machine_stays_on_while_it_may_serve_or_its_node_can_fence(struct core *k)
 {
-    struct core *k = *state;
     struct step_run *off = begin_with_a_machine_to_switch_off(k);
     struct operation *op = core_operation(k);
     struct service *other = &k->state.services[APP + 1];
@@ -67,9 +63,8 @@ static void the_machine_stays_on_while_it_may_serve_or_its_node_can_fence(void *
 }
 
 /* The old primary may come back, and is all that there is. */
-static void nothing_is_switched_off_while_nobody_can_take_over(void **state)
+static void nothing_is_switched_off_while_nobody_can_take_over(struct core *k)
 {
-    struct core *k = *state;
     struct step_run *off = begin_with_a_machine_to_switch_off(k);
 
     assert_int_equal(plan_run_node(&k->state, core_operation(k), off), NODE_B);
@@ -78,9 +73,8 @@ static void nothing_is_switched_off_while_nobody_can_take_over(void **state)
 }
 
 /* Its lease has run out with its node's silence, and it takes writes without one. */
-static void the_machine_stays_on_for_a_paused_service_that_answers(void **state)
+static void the_machine_stays_on_for_a_paused_service_that_answers(struct core *k)
 {
-    struct core *k = *state;
     struct step_run *off = begin_with_a_machine_to_switch_off(k);
     struct service *other = &k->state.services[APP + 1];
 
@@ -94,20 +88,16 @@ static void the_machine_stays_on_for_a_paused_service_that_answers(void **state)
 }
 
 /* Its agent is ended with the operation; the device may have its order by then. */
-static void whoever_undoes_a_failover_hears_of_the_machine(void **state)
+static void whoever_undoes_a_failover_hears_of_the_machine(struct core *k)
 {
-    struct core *k = *state;
-
     (void)begin_with_a_machine_to_switch_off(k);
     assert_accepted(core_assign(k, STEP_SWITCH_OFF, A), k);
     assert_accepted(core_abort(k), k);
     assert_true(core_event_says(k, EVENT_ALARM, "the machine of site-a may be off: operation "));
 }
 
-static void a_machine_that_was_not_told_is_no_news(void **state)
+static void a_machine_that_was_not_told_is_no_news(struct core *k)
 {
-    struct core *k = *state;
-
     (void)begin_with_a_machine_to_switch_off(k);
     assert_accepted(core_abort(k), k);
     assert_false(core_event_says(k, EVENT_ALARM, "the machine of site-a"));
@@ -145,10 +135,8 @@ static void promote_by(struct core *k, enum certificate_kind kind)
     assert_int_equal(core_operation(k)->certificate, kind);
 }
 
-static void a_known_machine_that_is_off_ends_the_wait_for_the_lease(void **state)
+static void a_known_machine_that_is_off_ends_the_wait_for_the_lease(struct core *k)
 {
-    struct core *k = *state;
-
     race_the_lease(k);
     assert_refused(core_assign(k, STEP_SEVER, B), k); /* the old primary may still acknowledge */
     assert_accepted(core_done(k, STEP_SWITCH_OFF, A), k);
@@ -156,19 +144,15 @@ static void a_known_machine_that_is_off_ends_the_wait_for_the_lease(void **state
     promote_by(k, CERT_DEVICE);
 }
 
-static void a_lease_that_ends_first_does_not_wait_for_the_device(void **state)
+static void a_lease_that_ends_first_does_not_wait_for_the_device(struct core *k)
 {
-    struct core *k = *state;
-
     race_the_lease(k);
     assert_accepted(core_expire_alone(k), k);
     promote_by(k, CERT_EXPIRED);
 }
 
-static void an_order_under_way_is_withdrawn_when_the_node_fences_by_itself(void **state)
+static void an_order_under_way_is_withdrawn_when_the_node_fences_by_itself(struct core *k)
 {
-    struct core *k = *state;
-
     race_the_lease(k);
     assert_accepted(core_heard(k, NODE_A, true), k);
     assert_accepted(core_assign(k, STEP_FENCE, A), k);
@@ -178,30 +162,24 @@ static void an_order_under_way_is_withdrawn_when_the_node_fences_by_itself(void 
     promote_by(k, CERT_AGENT);
 }
 
-static void another_machine_that_is_off_proves_nothing(void **state)
+static void another_machine_that_is_off_proves_nothing(struct core *k)
 {
-    struct core *k = *state;
-
     race_the_lease(k);
     k->machine = 8;
     assert_accepted(core_done(k, STEP_SWITCH_OFF, A), k);
     assert_false(proven(k));
 }
 
-static void nobody_is_believed_that_a_holder_who_is_heard_is_off(void **state)
+static void nobody_is_believed_that_a_holder_who_is_heard_is_off(struct core *k)
 {
-    struct core *k = *state;
-
     race_the_lease(k);
     assert_accepted(core_heard(k, NODE_A, true), k);
     assert_accepted(core_done(k, STEP_SWITCH_OFF, A), k);
     assert_false(proven(k));
 }
 
-static void a_machine_that_would_start_open_gives_no_proof(void **state)
+static void a_machine_that_would_start_open_gives_no_proof(struct core *k)
 {
-    struct core *k = *state;
-
     lose_a_known_machine(k, false);
     assert_refused(core_start(k, OPERATION_FAILOVER, B, 0), k);
     core_app(k)->config.accept_vm_pause = false;
@@ -210,29 +188,24 @@ static void a_machine_that_would_start_open_gives_no_proof(void **state)
     assert_refused(core_assign(k, STEP_SWITCH_OFF, A), k);
 }
 
-static void a_machine_that_comes_back_with_broken_glass_voids_the_proof(void **state)
+static void a_machine_that_comes_back_with_broken_glass_voids_the_proof(struct core *k)
 {
-    struct core *k = *state;
-
     race_the_lease(k);
     assert_accepted(core_done(k, STEP_SWITCH_OFF, A), k);
     assert_accepted(core_grant(k, A, false), k);
     assert_false(proven(k));
 }
 
-static void a_known_machine_stays_on_while_the_target_is_lost(void **state)
+static void a_known_machine_stays_on_while_the_target_is_lost(struct core *k)
 {
-    struct core *k = *state;
-
     lose_a_known_machine(k, true);
     assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
     assert_accepted(core_opinion(k, NODE_B, B, OPINION_FAILED, ROLE_STANDBY, 1u << KIND_DATABASE), k);
     assert_refused(core_assign(k, STEP_SWITCH_OFF, A), k);
 }
 
-static void a_lease_that_was_used_on_two_machines_has_to_run_out(void **state)
+static void a_lease_that_was_used_on_two_machines_has_to_run_out(struct core *k)
 {
-    struct core *k = *state;
     struct lease *lease = &core_app(k)->lease;
 
     k->machine = 8;
@@ -246,10 +219,8 @@ static void a_lease_that_was_used_on_two_machines_has_to_run_out(void **state)
     assert_int_equal(certificate_machine(lease), 8);
 }
 
-static void the_watchdog_is_the_last_level_and_proves_nothing(void **state)
+static void the_watchdog_is_the_last_level_and_proves_nothing(struct core *k)
 {
-    struct core *k = *state;
-
     text_set(core_app(k)->config.sites[A].watchdog_program, NAME_MAX_BYTES, "reset");
     assert_accepted(core_renew(k, false), k);
     core_ready_to_promote(k);
@@ -268,7 +239,7 @@ static void the_watchdog_is_the_last_level_and_proves_nothing(void **state)
     assert_accepted(core_promote(k, B), k);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, core_setup, core_teardown)
+#define TEST(name) CORE_TEST(name, core_setup)
 
 int main(void)
 {

@@ -34,10 +34,8 @@ static bool undone(struct core *k, const char *why)
     return true;
 }
 
-static void the_primary_serves_until_it_is_ready_to_end(void **state)
+static void the_primary_serves_until_it_is_ready_to_end(struct core *k)
 {
-    struct core *k = *state;
-
     begin(k);
     assert_int_equal(core_operation(k)->state, OPERATION_PREPARING);
     assert_accepted(core_renew(k, true), k);
@@ -48,10 +46,8 @@ static void the_primary_serves_until_it_is_ready_to_end(void **state)
     assert_refused(core_renew(k, true), k);
 }
 
-static void only_a_primary_that_serves_is_moved(void **state)
+static void only_a_primary_that_serves_is_moved(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_heard(k, NODE_A, false), k);
     assert_refused(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
     core_expect_reason(k, "the node beside the primary is not in contact");
@@ -64,10 +60,8 @@ static void only_a_primary_that_serves_is_moved(void **state)
 }
 
 /* A checkpoint may take minutes, in which its node is restarted. */
-static void a_new_lease_meanwhile_is_the_one_that_ends(void **state)
+static void a_new_lease_meanwhile_is_the_one_that_ends(struct core *k)
 {
-    struct core *k = *state;
-
     begin(k);
     assert_accepted(core_assign(k, STEP_PREPARE, A), k);
     assert_accepted(core_expire(k), k);
@@ -77,10 +71,8 @@ static void a_new_lease_meanwhile_is_the_one_that_ends(void **state)
     assert_false(lease_live(&core_app(k)->lease));
 }
 
-static void what_is_in_the_way_at_the_old_primary_ends_it_and_nobody_notices(void **state)
+static void what_is_in_the_way_at_the_old_primary_ends_it_and_nobody_notices(struct core *k)
 {
-    struct core *k = *state;
-
     begin(k);
     assert_accepted(core_assign(k, STEP_PREPARE, A), k);
     leader_run(k, TICK_US);
@@ -92,10 +84,8 @@ static void what_is_in_the_way_at_the_old_primary_ends_it_and_nobody_notices(voi
     assert_accepted(core_renew(k, true), k);
 }
 
-static void the_target_receives_all_before_it_is_promoted(void **state)
+static void the_target_receives_all_before_it_is_promoted(struct core *k)
 {
-    struct core *k = *state;
-
     prepare(k);
     assert_accepted(core_assign(k, STEP_FENCE, A), k);
     assert_refused(core_assign(k, STEP_RECEIVE, B), k); /* as long as the old primary may write */
@@ -108,10 +98,8 @@ static void the_target_receives_all_before_it_is_promoted(void **state)
 }
 
 /* Whatever a node says, and whatever a person has overridden. */
-static void one_that_lacks_a_byte_is_not_promoted(void **state)
+static void one_that_lacks_a_byte_is_not_promoted(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 1u << GATE_GAP), k);
     prepared(k);
     assert_accepted(core_assign(k, STEP_FENCE, A), k);
@@ -122,10 +110,8 @@ static void one_that_lacks_a_byte_is_not_promoted(void **state)
     assert_true(undone(k, "site-b has not received all that site-a wrote: 1 bytes are missing"));
 }
 
-static void the_end_of_the_lease_says_nothing_about_the_end_of_the_wal(void **state)
+static void the_end_of_the_lease_says_nothing_about_the_end_of_the_wal(struct core *k)
 {
-    struct core *k = *state;
-
     prepare(k);
     assert_accepted(core_expire(k), k);
     assert_true(certificate_any(&core_app(k)->proof, &core_app(k)->lease, NULL));
@@ -136,10 +122,8 @@ static void the_end_of_the_lease_says_nothing_about_the_end_of_the_wal(void **st
     assert_refused(core_promote(k, B), k);
 }
 
-static void whoever_is_lost_before_the_point_of_no_return_ends_it(void **state)
+static void whoever_is_lost_before_the_point_of_no_return_ends_it(struct core *k)
 {
-    struct core *k = *state;
-
     prepare(k);
     assert_false(undone(k, ""));
     assert_accepted(core_heard(k, NODE_B, false), k);
@@ -149,10 +133,8 @@ static void whoever_is_lost_before_the_point_of_no_return_ends_it(void **state)
     assert_true(undone(k, "the node beside site-a does not answer"));
 }
 
-static void writes_are_refused_for_ten_seconds_at_most(void **state)
+static void writes_are_refused_for_ten_seconds_at_most(struct core *k)
 {
-    struct core *k = *state;
-
     begin(k);
     leader_run(k, 60 * SECOND_US); /* meanwhile they are not */
     assert_false(undone(k, ""));
@@ -167,10 +149,8 @@ static void writes_are_refused_for_ten_seconds_at_most(void **state)
     assert_accepted(core_grant(k, A, true), k);
 }
 
-static void its_server_stays_down_until_it_is_known_as_what_it_starts(void **state)
+static void its_server_stays_down_until_it_is_known_as_what_it_starts(struct core *k)
 {
-    struct core *k = *state;
-
     assert_false(switchover_ends_server(core_app(k), A));
     begin(k);
     assert_false(switchover_ends_server(core_app(k), A)); /* if it crashes, it starts */
@@ -182,9 +162,8 @@ static void its_server_stays_down_until_it_is_known_as_what_it_starts(void **sta
 }
 
 /* It is closed, and holds all but what the new primary wrote. */
-static void it_starts_when_the_new_primary_is_lost_before_it_could_follow(void **state)
+static void it_starts_when_the_new_primary_is_lost_before_it_could_follow(struct core *k)
 {
-    struct core *k = *state;
     uint8_t kinds = 1u << KIND_DATABASE | 1u << KIND_PATH;
 
     prepare(k);
@@ -203,10 +182,8 @@ static void it_starts_when_the_new_primary_is_lost_before_it_could_follow(void *
 }
 
 /* The target answers as the standby that it still is, so nobody accuses it; and nothing but a person ends that. */
-static void a_promotion_that_fails_leaves_a_way_back(void **state)
+static void a_promotion_that_fails_leaves_a_way_back(struct core *k)
 {
-    struct core *k = *state;
-
     prepare(k);
     assert_accepted(core_assign(k, STEP_FENCE, A), k);
     assert_accepted(core_done_at(k, STEP_FENCE, A, END), k);
@@ -226,9 +203,8 @@ static void a_promotion_that_fails_leaves_a_way_back(void **state)
 }
 
 /* Else nobody would ever start it again. When it has followed, somebody who stops it may be rewriting its directory. */
-static void its_server_follows_also_when_something_else_begins_first(void **state)
+static void its_server_follows_also_when_something_else_begins_first(struct core *k)
 {
-    struct core *k = *state;
     struct operation *op = core_operation(k);
 
     prepare(k);
@@ -248,7 +224,7 @@ static void its_server_follows_also_when_something_else_begins_first(void **stat
     assert_int_equal(rejoin_scope(&k->state, APP, A, 0), REJOIN_OLD_PRIMARY);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, leader_setup, core_teardown)
+#define TEST(name) CORE_TEST(name, leader_setup)
 
 int main(void)
 {

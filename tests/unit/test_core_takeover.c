@@ -21,10 +21,8 @@ static void assert_waits(struct core *k, const char *what, const char *way_out)
         fail_msg("it waits for %s; way out: %s", wait.what, wait.way_out);
 }
 
-static void a_step_that_asks_begins_when_a_person_says_so(void **state)
+static void a_step_that_asks_begins_when_a_person_says_so(struct core *k)
 {
-    struct core *k = *state;
-
     core_app(k)->config.takeover[0].approve = true;
     core_ready_to_follow(k);
     assert_true(core_event_says(k, EVENT_ALARM, "waits for a person: coordctl approve "));
@@ -41,10 +39,8 @@ static void a_step_that_asks_begins_when_a_person_says_so(void **state)
     assert_accepted(core_done(k, STEP_DNS, B), k);
 }
 
-static void a_person_is_asked_when_the_steps_before_have_ended(void **state)
+static void a_person_is_asked_when_the_steps_before_have_ended(struct core *k)
 {
-    struct core *k = *state;
-
     core_app(k)->config.takeover[2].approve = true;
     core_ready_to_follow(k);
     assert_accepted(core_skip(k, "dns"), k);
@@ -53,10 +49,8 @@ static void a_person_is_asked_when_the_steps_before_have_ended(void **state)
     assert_true(core_event_says(k, EVENT_ALARM, "waits for a person"));
 }
 
-static void after_three_attempts_a_step_may_ask(void **state)
+static void after_three_attempts_a_step_may_ask(struct core *k)
 {
-    struct core *k = *state;
-
     core_app(k)->config.takeover[0].on_failure = ON_FAILURE_ASK;
     core_ready_to_follow(k);
     assert_accepted(core_skip(k, "checkpoint"), k);
@@ -70,10 +64,8 @@ static void after_three_attempts_a_step_may_ask(void **state)
     assert_accepted(core_skip(k, "dns"), k);
 }
 
-static void after_three_attempts_others_may_go_on_without_it(void **state)
+static void after_three_attempts_others_may_go_on_without_it(struct core *k)
 {
-    struct core *k = *state;
-
     core_app(k)->config.takeover[0].on_failure = core_app(k)->config.takeover[2].on_failure = ON_FAILURE_CONTINUE;
     core_ready_to_follow(k);
     fail_times(k, STEP_DNS, 3);
@@ -94,9 +86,8 @@ static void takes(struct core *k, enum step step, int64_t span_ms)
     assert_accepted(core_done(k, step, A), k);
 }
 
-static void the_expected_end_is_the_longest_chain_of_the_last_run(void **state)
+static void the_expected_end_is_the_longest_chain_of_the_last_run(struct core *k)
 {
-    struct core *k = *state;
     const struct operation *op = core_operation(k);
 
     assert_accepted(core_start(k, OPERATION_TAKEOVER, A, 0), k);
@@ -114,9 +105,8 @@ static void the_expected_end_is_the_longest_chain_of_the_last_run(void **state)
     assert_int_equal(estimate_step_ms(&k->state, op, &op->runs[core_run(k, STEP_APP, B)]), -1);
 }
 
-static void output_belongs_to_the_attempt_that_is_open(void **state)
+static void output_belongs_to_the_attempt_that_is_open(struct core *k)
 {
-    struct core *k = *state;
     struct command_step_output first;
 
     core_ready_to_follow(k);
@@ -133,10 +123,8 @@ static void output_belongs_to_the_attempt_that_is_open(void **state)
     assert_string_equal(core_operation(k)->runs[first.run].output, "");
 }
 
-static void a_step_that_failed_need_not_wait_for_its_next_attempt(void **state)
+static void a_step_that_failed_need_not_wait_for_its_next_attempt(struct core *k)
 {
-    struct core *k = *state;
-
     core_ready_to_follow(k);
     assert_accepted(core_assign(k, STEP_DNS, B), k);
     assert_accepted(core_failed(k, STEP_DNS, B), k);
@@ -147,9 +135,8 @@ static void a_step_that_failed_need_not_wait_for_its_next_attempt(void **state)
 }
 
 /* What counts is how often it has failed as it is now; and whoever has to approve it again hears of that. */
-static void a_step_whose_keys_are_corrected_counts_anew_and_asks_again(void **state)
+static void a_step_whose_keys_are_corrected_counts_anew_and_asks_again(struct core *k)
 {
-    struct core *k = *state;
     struct service_config config;
 
     core_app(k)->config.takeover[0].on_failure = ON_FAILURE_ASK;
@@ -173,7 +160,7 @@ static void a_step_whose_keys_are_corrected_counts_anew_and_asks_again(void **st
     assert_true(core_event_says(k, EVENT_ALARM, "waits for a person: coordctl retry "));
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, core_setup, core_teardown)
+#define TEST(name) CORE_TEST(name, core_setup)
 
 int main(void)
 {

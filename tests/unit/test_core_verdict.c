@@ -17,18 +17,14 @@ static void says(struct core *k, node_id node, enum opinion_word word, uint8_t k
     assert_accepted(core_opinion(k, node, A, word, ROLE_UNKNOWN, kinds), k);
 }
 
-static void a_healthy_site_is_up(void **state)
+static void a_healthy_site_is_up(struct core *k)
 {
-    struct core *k = *state;
-
     assert_int_equal(verdict(k), VERDICT_UP);
     assert_int_equal(core_app(k)->views[A].evidence, 0);
 }
 
-static void down_needs_the_lease_to_have_expired(void **state)
+static void down_needs_the_lease_to_have_expired(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_heard(k, NODE_A, false), k);
     says(k, NODE_B, OPINION_FAILED, DATABASE | PATH);
     says(k, NODE_C, OPINION_FAILED, DATABASE | PATH);
@@ -37,10 +33,8 @@ static void down_needs_the_lease_to_have_expired(void **state)
     assert_int_equal(verdict(k), VERDICT_DOWN);
 }
 
-static void a_revoked_lease_is_not_an_expired_one(void **state)
+static void a_revoked_lease_is_not_an_expired_one(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_heard(k, NODE_A, false), k);
     says(k, NODE_B, OPINION_FAILED, DATABASE | PATH);
     says(k, NODE_C, OPINION_FAILED, DATABASE | PATH);
@@ -48,10 +42,8 @@ static void a_revoked_lease_is_not_an_expired_one(void **state)
     assert_int_equal(verdict_of(&k->state, APP, A, &(uint8_t){ 0 }), VERDICT_DEGRADED);
 }
 
-static void one_kind_of_evidence_is_not_enough(void **state)
+static void one_kind_of_evidence_is_not_enough(struct core *k)
 {
-    struct core *k = *state;
-
     /* Its node is heard, so the database is the only kind that speaks against it. */
     says(k, NODE_A, OPINION_UNKNOWN, 0);
     says(k, NODE_B, OPINION_FAILED, DATABASE);
@@ -62,10 +54,8 @@ static void one_kind_of_evidence_is_not_enough(void **state)
     assert_int_equal(verdict(k), VERDICT_DOWN);
 }
 
-static void the_silence_of_its_node_is_a_kind_of_evidence(void **state)
+static void the_silence_of_its_node_is_a_kind_of_evidence(struct core *k)
 {
-    struct core *k = *state;
-
     says(k, NODE_B, OPINION_FAILED, DATABASE);
     says(k, NODE_C, OPINION_FAILED, DATABASE);
     assert_accepted(core_expire(k), k);
@@ -75,9 +65,8 @@ static void the_silence_of_its_node_is_a_kind_of_evidence(void **state)
     assert_int_equal(core_app(k)->views[A].evidence, DATABASE | 1u << KIND_NODE);
 }
 
-static void a_majority_of_the_voters_outside_must_say_so(void **state)
+static void a_majority_of_the_voters_outside_must_say_so(struct core *k)
 {
-    struct core *k = *state;
     unsigned needed, failing;
 
     assert_accepted(core_heard(k, NODE_A, false), k);
@@ -90,10 +79,8 @@ static void a_majority_of_the_voters_outside_must_say_so(void **state)
     assert_int_equal(failing, 1);
 }
 
-static void absence_of_data_is_not_down(void **state)
+static void absence_of_data_is_not_down(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_heard(k, NODE_A, false), k);
     assert_accepted(core_expire_alone(k), k);
     says(k, NODE_B, OPINION_UNKNOWN, 0);
@@ -101,10 +88,8 @@ static void absence_of_data_is_not_down(void **state)
     assert_int_equal(verdict(k), VERDICT_DEGRADED);
 }
 
-static void the_opinion_of_a_silent_node_does_not_count(void **state)
+static void the_opinion_of_a_silent_node_does_not_count(struct core *k)
 {
-    struct core *k = *state;
-
     says(k, NODE_B, OPINION_FAILED, DATABASE | PATH);
     says(k, NODE_C, OPINION_FAILED, DATABASE | PATH);
     assert_accepted(core_heard(k, NODE_A, false), k);
@@ -115,10 +100,8 @@ static void the_opinion_of_a_silent_node_does_not_count(void **state)
     assert_int_equal(verdict(k), VERDICT_DOWN);
 }
 
-static void one_that_says_up_outweighs_all_that_say_down(void **state)
+static void one_that_says_up_outweighs_all_that_say_down(struct core *k)
 {
-    struct core *k = *state;
-
     /* The others cannot reach it, but its own node can: a cut, not a death. */
     says(k, NODE_B, OPINION_FAILED, DATABASE | PATH);
     says(k, NODE_C, OPINION_FAILED, DATABASE | PATH);
@@ -126,10 +109,8 @@ static void one_that_says_up_outweighs_all_that_say_down(void **state)
     assert_int_equal(verdict(k), VERDICT_DEGRADED);
 }
 
-static void failed_needs_its_own_node_to_agree(void **state)
+static void failed_needs_its_own_node_to_agree(struct core *k)
 {
-    struct core *k = *state;
-
     says(k, NODE_B, OPINION_FAILED, DATABASE);
     says(k, NODE_C, OPINION_FAILED, DATABASE);
     assert_int_equal(verdict(k), VERDICT_DEGRADED);
@@ -137,19 +118,15 @@ static void failed_needs_its_own_node_to_agree(void **state)
     assert_int_equal(verdict(k), VERDICT_FAILED); /* with a live lease: it is about to be revoked */
 }
 
-static void failed_needs_a_majority_outside_too(void **state)
+static void failed_needs_a_majority_outside_too(struct core *k)
 {
-    struct core *k = *state;
-
     says(k, NODE_A, OPINION_FAILED, DATABASE);
     says(k, NODE_B, OPINION_FAILED, DATABASE);
     assert_int_equal(verdict(k), VERDICT_DEGRADED);
 }
 
-static void gray_is_when_all_who_object_say_gray(void **state)
+static void gray_is_when_all_who_object_say_gray(struct core *k)
 {
-    struct core *k = *state;
-
     for (node_id n = NODE_A; n <= NODE_C; n++)
         says(k, n, OPINION_GRAY, DATABASE);
     assert_int_equal(verdict(k), VERDICT_GRAY);
@@ -158,10 +135,8 @@ static void gray_is_when_all_who_object_say_gray(void **state)
 }
 
 /* Its database answers, and says nothing of a coordinator that stays dead. */
-static void a_closed_server_whose_coordinator_is_silent_is_gray(void **state)
+static void a_closed_server_whose_coordinator_is_silent_is_gray(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_expire(k), k);
     assert_int_equal(verdict(k), VERDICT_UP); /* its node asks for the next lease in a moment */
     assert_accepted(core_heard(k, NODE_A, false), k);
@@ -173,10 +148,8 @@ static void a_closed_server_whose_coordinator_is_silent_is_gray(void **state)
     assert_int_equal(verdict(k), VERDICT_UP);
 }
 
-static void silence_accuses_nobody_who_may_still_write(void **state)
+static void silence_accuses_nobody_who_may_still_write(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_heard(k, NODE_A, false), k);
     assert_int_equal(verdict(k), VERDICT_DEGRADED); /* its lease is live */
     assert_accepted(core_expire_alone(k), k);
@@ -187,20 +160,16 @@ static void silence_accuses_nobody_who_may_still_write(void **state)
     assert_int_equal(verdict(k), VERDICT_DEGRADED); /* it was seen to write */
 }
 
-static void silence_accuses_nobody_who_does_not_enforce(void **state)
+static void silence_accuses_nobody_who_does_not_enforce(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_renew(k, false), k);
     assert_accepted(core_heard(k, NODE_A, false), k);
     assert_accepted(core_expire(k), k);
     assert_int_equal(verdict(k), VERDICT_DEGRADED);
 }
 
-static void the_standby_site_is_never_down(void **state)
+static void the_standby_site_is_never_down(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_expire(k), k);
     assert_accepted(core_heard(k, NODE_B, false), k);
     assert_accepted(core_opinion(k, NODE_A, B, OPINION_FAILED, ROLE_UNKNOWN, DATABASE | PATH), k);
@@ -208,9 +177,8 @@ static void the_standby_site_is_never_down(void **state)
     assert_int_equal(core_app(k)->views[B].verdict, VERDICT_DEGRADED);
 }
 
-static void an_accusation_that_changes_its_word_keeps_its_time(void **state)
+static void an_accusation_that_changes_its_word_keeps_its_time(struct core *k)
 {
-    struct core *k = *state;
     int64_t begun_ms;
 
     core_pass(k, 500);
@@ -231,9 +199,8 @@ static void an_accusation_that_changes_its_word_keeps_its_time(void **state)
     assert_int_equal(core_app(k)->views[A].verdict_ms, begun_ms + 1500);
 }
 
-static void a_verdict_that_stands_is_recorded_once(void **state)
+static void a_verdict_that_stands_is_recorded_once(struct core *k)
 {
-    struct core *k = *state;
     uint64_t events = k->state.events.last_number;
 
     assert_accepted(core_renew(k, true), k);
@@ -243,7 +210,7 @@ static void a_verdict_that_stands_is_recorded_once(void **state)
     assert_true(core_event_says(k, EVENT_VERDICT, "app: site-a is degraded (was up); evidence: database"));
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, core_setup, core_teardown)
+#define TEST(name) CORE_TEST(name, core_setup)
 
 int main(void)
 {

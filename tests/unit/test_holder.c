@@ -1,9 +1,8 @@
 /* The lease on its holder's side: only an answer of the log to a transmission that is open opens the guard, counted from its own sample. */
 #include "holder_fixture.h"
 
-static void a_renewal_is_sampled_sent_and_opens_the_guard(void **state)
+static void a_renewal_is_sampled_sent_and_opens_the_guard(struct core *k)
 {
-    struct core *k = *state;
     uint64_t token = holder_transmit(k);
     const struct effect *sent = holder_last(SUBMITTED);
 
@@ -24,17 +23,14 @@ static void a_renewal_is_sampled_sent_and_opens_the_guard(void **state)
     assert_int_equal(holder_last(OPENED)->hold_ms, 1800);
 }
 
-static void a_refused_renewal_opens_nothing(void **state)
+static void a_refused_renewal_opens_nothing(struct core *k)
 {
-    struct core *k = *state;
-
     holder_on_outcome(&holder, APP, holder_transmit(k), HOLDER_REFUSED, holder_epoch(k));
     assert_int_equal(holder_count(OPENED), 0);
 }
 
-static void an_answer_with_an_unknown_token_opens_nothing(void **state)
+static void an_answer_with_an_unknown_token_opens_nothing(struct core *k)
 {
-    struct core *k = *state;
     uint64_t token = holder_transmit(k);
 
     holder_on_outcome(&holder, APP, token + 1, HOLDER_ACCEPTED, holder_epoch(k));
@@ -43,9 +39,8 @@ static void an_answer_with_an_unknown_token_opens_nothing(void **state)
     assert_int_equal(holder_count(OPENED), 0);
 }
 
-static void a_duplicate_of_an_answer_opens_nothing(void **state)
+static void a_duplicate_of_an_answer_opens_nothing(struct core *k)
 {
-    struct core *k = *state;
     uint64_t token = holder_transmit(k);
 
     holder_on_outcome(&holder, APP, token, HOLDER_ACCEPTED, holder_epoch(k));
@@ -53,9 +48,8 @@ static void a_duplicate_of_an_answer_opens_nothing(void **state)
     assert_int_equal(holder_count(OPENED), 1);
 }
 
-static void an_answer_to_an_earlier_life_opens_nothing(void **state)
+static void an_answer_to_an_earlier_life_opens_nothing(struct core *k)
 {
-    struct core *k = *state;
     uint64_t token = holder_transmit(k);
 
     holder_begin(NODE_A);
@@ -63,18 +57,14 @@ static void an_answer_to_an_earlier_life_opens_nothing(void **state)
     assert_int_equal(holder_count(OPENED), 0);
 }
 
-static void an_answer_of_another_epoch_opens_nothing(void **state)
+static void an_answer_of_another_epoch_opens_nothing(struct core *k)
 {
-    struct core *k = *state;
-
     holder_on_outcome(&holder, APP, holder_transmit(k), HOLDER_ACCEPTED, holder_epoch(k) + 1);
     assert_int_equal(holder_count(OPENED), 0);
 }
 
-static void an_answer_before_the_submission_opens_nothing(void **state)
+static void an_answer_before_the_submission_opens_nothing(struct core *k)
 {
-    struct core *k = *state;
-
     (void)holder_tick(&holder, &k->state, now_us);
     holder_on_outcome(&holder, APP, holder_last(ASKED)->token, HOLDER_ACCEPTED, holder_epoch(k));
     assert_int_equal(holder_count(OPENED), 0);
@@ -82,9 +72,8 @@ static void an_answer_before_the_submission_opens_nothing(void **state)
     assert_int_equal(holder_count(SUBMITTED), 1);
 }
 
-static void what_is_opened_is_what_was_sent_whatever_is_configured_since(void **state)
+static void what_is_opened_is_what_was_sent_whatever_is_configured_since(struct core *k)
 {
-    struct core *k = *state;
     uint64_t token = holder_transmit(k);
 
     core_app(k)->config.timing.ttl_ms = 30000;
@@ -92,9 +81,8 @@ static void what_is_opened_is_what_was_sent_whatever_is_configured_since(void **
     assert_int_equal(holder_last(OPENED)->hold_ms, 1800);
 }
 
-static void a_guard_that_does_not_answer_is_not_renewed(void **state)
+static void a_guard_that_does_not_answer_is_not_renewed(struct core *k)
 {
-    struct core *k = *state;
     uint64_t token;
 
     (void)holder_tick(&holder, &k->state, now_us);
@@ -108,9 +96,8 @@ static void a_guard_that_does_not_answer_is_not_renewed(void **state)
     assert_int_equal(holder_count(SUBMITTED), 0);
 }
 
-static void a_second_answer_of_the_guard_is_not_sent(void **state)
+static void a_second_answer_of_the_guard_is_not_sent(struct core *k)
 {
-    struct core *k = *state;
     uint64_t token = holder_transmit(k);
 
     guard.now_us = 99999;
@@ -121,9 +108,8 @@ static void a_second_answer_of_the_guard_is_not_sent(void **state)
     assert_int_equal(holder_last(OPENED)->t0_us, 900);
 }
 
-static void an_older_transmission_than_the_ring_holds_is_forgotten(void **state)
+static void an_older_transmission_than_the_ring_holds_is_forgotten(struct core *k)
 {
-    struct core *k = *state;
     uint64_t first = holder_transmit(k);
 
     for (unsigned i = 0; i < HOLDER_SAMPLES_MAX; i++)
@@ -132,20 +118,16 @@ static void an_older_transmission_than_the_ring_holds_is_forgotten(void **state)
     assert_int_equal(holder_count(OPENED), 0);
 }
 
-static void the_token_of_a_free_slot_is_never_given(void **state)
+static void the_token_of_a_free_slot_is_never_given(struct core *k)
 {
-    struct core *k = *state;
-
     holder.last_token = UINT64_MAX;
     assert_int_not_equal(holder_transmit(k), 0);
 }
 
 /* --- when --- */
 
-static void renewals_are_sent_each_interval_and_no_more_often(void **state)
+static void renewals_are_sent_each_interval_and_no_more_often(struct core *k)
 {
-    struct core *k = *state;
-
     assert_int_equal(holder_tick(&holder, &k->state, now_us), now_us + 300000);
     (void)holder_tick(&holder, &k->state, now_us + 299999);
     assert_int_equal(holder_count(ASKED), 1);
@@ -153,10 +135,8 @@ static void renewals_are_sent_each_interval_and_no_more_often(void **state)
     assert_int_equal(holder_count(ASKED), 2);
 }
 
-static void a_new_epoch_is_renewed_at_once(void **state)
+static void a_new_epoch_is_renewed_at_once(struct core *k)
 {
-    struct core *k = *state;
-
     (void)holder_tick(&holder, &k->state, now_us);
     assert_accepted(core_expire(k), k);
     assert_accepted(core_grant(k, A, true), k);
@@ -164,10 +144,8 @@ static void a_new_epoch_is_renewed_at_once(void **state)
     assert_int_equal(holder_count(ASKED), 2);
 }
 
-static void only_the_executor_with_a_server_here_acts(void **state)
+static void only_the_executor_with_a_server_here_acts(struct core *k)
 {
-    struct core *k = *state;
-
     holder_set_local(&holder, APP, false);
     (void)holder_tick(&holder, &k->state, now_us);
     holder_begin(NODE_C); /* no database there */
@@ -180,10 +158,8 @@ static void only_the_executor_with_a_server_here_acts(void **state)
     assert_int_equal(holder_count(ASKED), 0);
 }
 
-static void nothing_is_done_before_an_entry_of_this_life(void **state)
+static void nothing_is_done_before_an_entry_of_this_life(struct core *k)
 {
-    struct core *k = *state;
-
     holder_act_from(&holder, 0); /* it has started from a snapshot, and has written nothing yet */
     (void)holder_tick(&holder, &k->state, now_us);
     holder_act_from(&holder,
@@ -195,20 +171,16 @@ static void nothing_is_done_before_an_entry_of_this_life(void **state)
     assert_int_equal(holder_count(ASKED), 1);
 }
 
-static void an_answer_of_the_guard_before_an_entry_of_this_life_is_dropped(void **state)
+static void an_answer_of_the_guard_before_an_entry_of_this_life_is_dropped(struct core *k)
 {
-    struct core *k = *state;
-
     (void)holder_tick(&holder, &k->state, now_us);
     holder_act_from(&holder, k->state.applied_index + 1);
     holder_on_guard(&holder, &k->state, APP, holder_last(ASKED)->token, &guard);
     assert_int_equal(effect_count, 1);
 }
 
-static void a_lease_that_was_lost_meanwhile_is_not_renewed(void **state)
+static void a_lease_that_was_lost_meanwhile_is_not_renewed(struct core *k)
 {
-    struct core *k = *state;
-
     (void)holder_tick(&holder, &k->state, now_us);
     core_ready_to_promote(k);
     assert_accepted(core_promote(k, B), k);
@@ -218,10 +190,8 @@ static void a_lease_that_was_lost_meanwhile_is_not_renewed(void **state)
     assert_int_equal(holder_count(BYPASSED), 0);
 }
 
-static void an_answer_of_the_guard_to_a_removed_service_is_dropped(void **state)
+static void an_answer_of_the_guard_to_a_removed_service_is_dropped(struct core *k)
 {
-    struct core *k = *state;
-
     (void)holder_tick(&holder, &k->state, now_us);
     core_app(k)->present = false;
     holder_on_guard(&holder, &k->state, APP, holder_last(ASKED)->token, &guard);
@@ -230,9 +200,8 @@ static void an_answer_of_the_guard_to_a_removed_service_is_dropped(void **state)
 
 /* --- asking for a grant --- */
 
-static void the_primarys_node_asks_again_after_an_expiry(void **state)
+static void the_primarys_node_asks_again_after_an_expiry(struct core *k)
 {
-    struct core *k = *state;
     uint64_t token;
 
     assert_accepted(core_expire(k), k);
@@ -244,29 +213,23 @@ static void the_primarys_node_asks_again_after_an_expiry(void **state)
     assert_int_equal(holder_count(OPENED), 0); /* a grant opens nothing: its first renewal does */
 }
 
-static void a_server_in_recovery_asks_for_nothing(void **state)
+static void a_server_in_recovery_asks_for_nothing(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_expire(k), k);
     guard.in_recovery = true;
     (void)holder_transmit(k);
     assert_int_equal(holder_count(SUBMITTED), 0);
 }
 
-static void a_server_in_recovery_keeps_the_lease_that_it_was_given(void **state)
+static void a_server_in_recovery_keeps_the_lease_that_it_was_given(struct core *k)
 {
-    struct core *k = *state;
-
     guard.in_recovery = true; /* promoted by the log, and not yet by PostgreSQL */
     (void)holder_transmit(k);
     assert_int_equal(holder_last(SUBMITTED)->command, COMMAND_RENEW);
 }
 
-static void nothing_is_asked_while_an_operation_ends_the_epoch(void **state)
+static void nothing_is_asked_while_an_operation_ends_the_epoch(struct core *k)
 {
-    struct core *k = *state;
-
     core_lose_a(k);
     assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
     (void)holder_transmit(k);
@@ -278,10 +241,8 @@ static void nothing_is_asked_while_an_operation_ends_the_epoch(void **state)
 
 /* --- what is enforced --- */
 
-static void a_sample_from_before_a_switch_is_dropped(void **state)
+static void a_sample_from_before_a_switch_is_dropped(struct core *k)
 {
-    struct core *k = *state;
-
     (void)holder_tick(&holder, &k->state, now_us);
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     assert_accepted(core_set(k, SERVICE_RESUME), k);
@@ -289,10 +250,8 @@ static void a_sample_from_before_a_switch_is_dropped(void **state)
     assert_int_equal(holder_count(SUBMITTED), 0);
 }
 
-static void first_the_entry_then_the_bypass(void **state)
+static void first_the_entry_then_the_bypass(struct core *k)
 {
-    struct core *k = *state;
-
     (void)holder_transmit(k);
     assert_int_equal(holder_count(BYPASSED), 0);
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
@@ -306,10 +265,8 @@ static void first_the_entry_then_the_bypass(void **state)
     assert_int_equal(holder_count(BYPASSED), 1); /* it is so */
 }
 
-static void first_the_end_of_the_bypass_then_a_report_of_it(void **state)
+static void first_the_end_of_the_bypass_then_a_report_of_it(struct core *k)
 {
-    struct core *k = *state;
-
     guard.bypass = true; /* from before, and the service is armed */
     (void)holder_transmit(k);
     assert_false(holder_last(BYPASSED)->on);
@@ -320,20 +277,16 @@ static void first_the_end_of_the_bypass_then_a_report_of_it(void **state)
     assert_int_equal(holder_count(BYPASSED), 1);
 }
 
-static void the_bypass_is_followed_without_a_lease_too(void **state)
+static void the_bypass_is_followed_without_a_lease_too(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_expire(k), k);
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     (void)holder_transmit(k);
     assert_true(holder_last(BYPASSED)->on);
 }
 
-static void a_guard_in_bypass_never_counts_as_enforcing(void **state)
+static void a_guard_in_bypass_never_counts_as_enforcing(struct core *k)
 {
-    struct core *k = *state;
-
     guard.bypass = true;
     guard.enforcing = true;
     (void)holder_transmit(k);
@@ -348,10 +301,8 @@ static enum obstacle answered(struct core *k, const struct holder_guard *answer)
 }
 
 /* What its node says of a standby, before anybody relies on it. */
-static void a_standby_that_could_not_take_over_is_told(void **state)
+static void a_standby_that_could_not_take_over_is_told(struct core *k)
 {
-    struct core *k = *state;
-
     holder_begin(NODE_B);
     assert_int_equal(holder_obstacle(&holder, APP), OBSTACLE_UNKNOWN);
     guard.holding = (struct holding){ .system = 7, .timeline = 1, .in_recovery = true, .lsn = 1 };
@@ -378,10 +329,8 @@ static void a_standby_that_could_not_take_over_is_told(void **state)
 }
 
 /* An older copy at the primary's site is not led by, and an old primary elsewhere may hold what nobody else has. */
-static void only_the_primarys_own_server_must_hold_everything(void **state)
+static void only_the_primarys_own_server_must_hold_everything(struct core *k)
 {
-    struct core *k = *state;
-
     guard.holding = (struct holding){ .system = 7, .timeline = 1, .lsn = 1 };
     guard.instance = INSTANCE + 1;
     assert_int_equal(answered(k, &guard), OBSTACLE_LACKS);
@@ -394,19 +343,16 @@ static void only_the_primarys_own_server_must_hold_everything(void **state)
 }
 
 /* Another server answers at the guard's socket: it is neither renewed nor opened. */
-static void a_guard_of_another_server_is_not_renewed(void **state)
+static void a_guard_of_another_server_is_not_renewed(struct core *k)
 {
-    struct core *k = *state;
     const struct holder_guard elsewhere = { .obstacle = OBSTACLE_ELSEWHERE };
 
     assert_int_equal(answered(k, &elsewhere), OBSTACLE_ELSEWHERE);
     assert_null(holder_last(SUBMITTED));
 }
 
-static void a_site_that_is_not_the_primary_has_no_bypass(void **state)
+static void a_site_that_is_not_the_primary_has_no_bypass(struct core *k)
 {
-    struct core *k = *state;
-
     holder_begin(NODE_B);
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     (void)holder_transmit(k);
@@ -419,10 +365,8 @@ static void a_site_that_is_not_the_primary_has_no_bypass(void **state)
 
 /* --- an old primary --- */
 
-static void an_old_primary_is_told_that_another_site_is_the_primary(void **state)
+static void an_old_primary_is_told_that_another_site_is_the_primary(struct core *k)
 {
-    struct core *k = *state;
-
     holder_begin(NODE_B); /* its server is out of recovery, and the log says that site A is the primary */
     (void)holder_transmit(k);
     assert_int_equal(holder_last(CLOSED)->epoch, holder_epoch(k));
@@ -431,10 +375,8 @@ static void an_old_primary_is_told_that_another_site_is_the_primary(void **state
     assert_int_equal(holder_count(CLOSED), 1); /* it knows */
 }
 
-static void the_primary_and_a_standby_are_never_closed(void **state)
+static void the_primary_and_a_standby_are_never_closed(struct core *k)
 {
-    struct core *k = *state;
-
     (void)holder_transmit(k);
     assert_accepted(core_expire(k), k); /* the lease was only late */
     (void)holder_transmit(k);
@@ -444,17 +386,15 @@ static void the_primary_and_a_standby_are_never_closed(void **state)
     assert_int_equal(holder_count(CLOSED), 0);
 }
 
-static void nobody_is_closed_while_the_service_is_not_enforced(void **state)
+static void nobody_is_closed_while_the_service_is_not_enforced(struct core *k)
 {
-    struct core *k = *state;
-
     holder_begin(NODE_B);
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     (void)holder_transmit(k);
     assert_int_equal(holder_count(CLOSED), 0);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, holder_setup, core_teardown)
+#define TEST(name) CORE_TEST(name, holder_setup)
 
 int main(void)
 {

@@ -8,10 +8,8 @@ static uint64_t transmit_unanswered(struct core *k)
     return holder_transmit(k);
 }
 
-static void nobody_is_asked_while_the_log_answers(void **state)
+static void nobody_is_asked_while_the_log_answers(struct core *k)
 {
-    struct core *k = *state;
-
     for (unsigned i = 0; i < 5; i++)
         holder_on_outcome(&holder, APP, holder_transmit(k), HOLDER_ACCEPTED, holder_epoch(k));
     assert_int_equal(holder_count(PROMISE), 0);
@@ -34,9 +32,8 @@ static void assert_same_renewal(const struct command_renew *a, const struct comm
     assert_int_equal(a->enforcement.known_index, b->enforcement.known_index);
 }
 
-static void an_unanswered_renewal_asks_the_other_sites_executor(void **state)
+static void an_unanswered_renewal_asks_the_other_sites_executor(struct core *k)
 {
-    struct core *k = *state;
     uint64_t token = transmit_unanswered(k);
     const struct effect *e = holder_last(PROMISE);
 
@@ -60,9 +57,8 @@ static void an_unanswered_renewal_asks_the_other_sites_executor(void **state)
     assert_false(holder.services[APP].on_promises);
 }
 
-static void without_the_promise_of_every_site_nothing_is_opened(void **state)
+static void without_the_promise_of_every_site_nothing_is_opened(struct core *k)
 {
-    struct core *k = *state;
     uint64_t token;
 
     core_add_c(k);
@@ -77,9 +73,8 @@ static void without_the_promise_of_every_site_nothing_is_opened(void **state)
     assert_int_equal(holder_count(OPENED), 1);
 }
 
-static void promises_of_two_questions_do_not_add_up(void **state)
+static void promises_of_two_questions_do_not_add_up(struct core *k)
 {
-    struct core *k = *state;
     uint64_t first, second;
 
     core_add_c(k);
@@ -92,10 +87,8 @@ static void promises_of_two_questions_do_not_add_up(void **state)
     assert_int_equal(holder_count(OPENED), 0);
 }
 
-static void a_site_without_an_executor_promises_nothing(void **state)
+static void a_site_without_an_executor_promises_nothing(struct core *k)
 {
-    struct core *k = *state;
-
     core_add_c(k);
     core_app(k)->views[C].executor = 0;
     holder_on_promise(&holder, &k->state, APP, transmit_unanswered(k), NODE_B);
@@ -103,29 +96,23 @@ static void a_site_without_an_executor_promises_nothing(void **state)
     assert_int_equal(holder_count(OPENED), 0);
 }
 
-static void a_service_of_one_site_asks_nobody_and_closes(void **state)
+static void a_service_of_one_site_asks_nobody_and_closes(struct core *k)
 {
-    struct core *k = *state;
-
     core_app(k)->config.site_count = 1;
     holder_on_promise(&holder, &k->state, APP, transmit_unanswered(k), NODE_B);
     assert_int_equal(holder_count(PROMISE), 0);
     assert_int_equal(holder_count(OPENED), 0);
 }
 
-static void only_a_server_that_the_log_has_seen_is_kept_open(void **state)
+static void only_a_server_that_the_log_has_seen_is_kept_open(struct core *k)
 {
-    struct core *k = *state;
-
     guard.instance = INSTANCE + 1; /* restarted since */
     (void)transmit_unanswered(k);
     assert_int_equal(holder_count(PROMISE), 0);
 }
 
-static void a_guard_that_enforces_nothing_needs_no_promise(void **state)
+static void a_guard_that_enforces_nothing_needs_no_promise(struct core *k)
 {
-    struct core *k = *state;
-
     guard.enforcing = false;
     (void)transmit_unanswered(k);
     guard.enforcing = true;
@@ -134,10 +121,8 @@ static void a_guard_that_enforces_nothing_needs_no_promise(void **state)
     assert_int_equal(holder_count(PROMISE), 0);
 }
 
-static void a_longer_ttl_is_renewed_by_the_log_first(void **state)
+static void a_longer_ttl_is_renewed_by_the_log_first(struct core *k)
 {
-    struct core *k = *state;
-
     core_app(k)->config.timing.ttl_ms = 30000;
     (void)transmit_unanswered(k);
     assert_int_equal(holder_count(PROMISE), 0);
@@ -146,9 +131,8 @@ static void a_longer_ttl_is_renewed_by_the_log_first(void **state)
     assert_int_equal(holder_count(PROMISE), 1);
 }
 
-static void what_the_log_has_refused_no_promise_opens(void **state)
+static void what_the_log_has_refused_no_promise_opens(struct core *k)
 {
-    struct core *k = *state;
     uint64_t token = transmit_unanswered(k);
 
     holder_on_outcome(&holder, APP, token, HOLDER_REFUSED, 0);
@@ -156,9 +140,8 @@ static void what_the_log_has_refused_no_promise_opens(void **state)
     assert_int_equal(holder_count(OPENED), 0);
 }
 
-static void a_renewal_that_reached_nobody_still_waits_for_promises(void **state)
+static void a_renewal_that_reached_nobody_still_waits_for_promises(struct core *k)
 {
-    struct core *k = *state;
     uint64_t token = transmit_unanswered(k);
 
     holder_on_outcome(&holder, APP, token, HOLDER_UNREACHED, 0);
@@ -166,9 +149,8 @@ static void a_renewal_that_reached_nobody_still_waits_for_promises(void **state)
     assert_int_equal(holder_count(OPENED), 1);
 }
 
-static void promises_for_a_lease_that_is_over_open_nothing(void **state)
+static void promises_for_a_lease_that_is_over_open_nothing(struct core *k)
 {
-    struct core *k = *state;
     uint64_t token = transmit_unanswered(k);
 
     assert_accepted(core_expire_alone(k), k);
@@ -178,9 +160,8 @@ static void promises_for_a_lease_that_is_over_open_nothing(void **state)
     assert_int_equal(holder_count(OPENED), 0);
 }
 
-static void promises_from_before_a_switch_or_another_executor_open_nothing(void **state)
+static void promises_from_before_a_switch_or_another_executor_open_nothing(struct core *k)
 {
-    struct core *k = *state;
     uint64_t token = transmit_unanswered(k);
 
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
@@ -193,10 +174,8 @@ static void promises_from_before_a_switch_or_another_executor_open_nothing(void 
     assert_int_equal(holder_count(OPENED), 0);
 }
 
-static void a_new_epoch_asks_anew(void **state)
+static void a_new_epoch_asks_anew(struct core *k)
 {
-    struct core *k = *state;
-
     (void)transmit_unanswered(k);
     assert_accepted(core_expire(k), k);
     assert_accepted(core_grant(k, A, true), k);
@@ -206,7 +185,7 @@ static void a_new_epoch_asks_anew(void **state)
     assert_int_equal(holder_count(PROMISE), 2);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, holder_setup, core_teardown)
+#define TEST(name) CORE_TEST(name, holder_setup)
 
 int main(void)
 {

@@ -41,37 +41,29 @@ static bool due(struct core *k, node_id self, int64_t now_us)
     return promises_end_due(&promises, &k->state, self, APP, now_us);
 }
 
-static void the_executor_of_another_site_promises(void **state)
+static void the_executor_of_another_site_promises(struct core *k)
 {
-    struct core *k = *state;
-
     assert_int_equal(judged(k, NODE_B), PROMISE_GIVEN);
     assert_int_equal(judged(k, NODE_A), PROMISE_NOT_EXECUTOR); /* the holder itself */
     assert_int_equal(judged(k, NODE_C), PROMISE_NOT_EXECUTOR); /* no database there */
     assert_int_equal(judged(k, 99), PROMISE_NOT_EXECUTOR);
 }
 
-static void with_a_leader_the_renewal_is_handed_on(void **state)
+static void with_a_leader_the_renewal_is_handed_on(struct core *k)
 {
-    struct core *k = *state;
-
     assert_int_equal(promise_judge(&k->state, NODE_B, true, true, NODE_A, &ask), PROMISE_LEADER_KNOWN);
     assert_int_equal(promise_judge(&k->state, NODE_B, false, true, NODE_A, &ask), PROMISE_LEADER_KNOWN);
     ask.renew.node = NODE_C; /* it holds nothing: its asks would only take the place of this node's own renewals */
     assert_int_equal(promise_judge(&k->state, NODE_B, true, true, NODE_C, &ask), PROMISE_OTHER_LEASE);
 }
 
-static void a_state_from_before_the_start_promises_nothing(void **state)
+static void a_state_from_before_the_start_promises_nothing(struct core *k)
 {
-    struct core *k = *state;
-
     assert_int_equal(promise_judge(&k->state, NODE_B, false, false, NODE_A, &ask), PROMISE_STARTING);
 }
 
-static void another_lease_is_not_promised(void **state)
+static void another_lease_is_not_promised(struct core *k)
 {
-    struct core *k = *state;
-
     assert_int_equal(promise_judge(&k->state, NODE_B, true, false, NODE_C, &ask), PROMISE_OTHER_LEASE);
     ask.renew.node = NODE_C; /* who speaks for another */
     assert_int_equal(judged(k, NODE_B), PROMISE_OTHER_LEASE);
@@ -90,38 +82,30 @@ static void another_lease_is_not_promised(void **state)
     }
 }
 
-static void only_what_is_enforced_is_promised(void **state)
+static void only_what_is_enforced_is_promised(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     assert_int_equal(judged(k, NODE_B), PROMISE_NOT_ENFORCED);
 }
 
-static void another_configuration_is_not_promised(void **state)
+static void another_configuration_is_not_promised(struct core *k)
 {
-    struct core *k = *state;
-
     ask.config_version++;
     assert_int_equal(judged(k, NODE_B), PROMISE_OTHER_CONFIG);
     ask.config_version -= 2;
     assert_int_equal(judged(k, NODE_B), PROMISE_OTHER_CONFIG);
 }
 
-static void nothing_longer_than_the_log_knows_is_promised(void **state)
+static void nothing_longer_than_the_log_knows_is_promised(struct core *k)
 {
-    struct core *k = *state;
-
     ask.renew.ttl_ms = 2001;
     assert_int_equal(judged(k, NODE_B), PROMISE_LONGER);
     ask.renew.ttl_ms = 1;
     assert_int_equal(judged(k, NODE_B), PROMISE_GIVEN);
 }
 
-static void a_target_that_was_promoted_promises_the_old_primary_nothing(void **state)
+static void a_target_that_was_promoted_promises_the_old_primary_nothing(struct core *k)
 {
-    struct core *k = *state;
-
     core_ready_to_promote(k);
     assert_accepted(core_promote(k, B), k);
     assert_int_equal(judged(k, NODE_B), PROMISE_OTHER_LEASE);
@@ -129,10 +113,8 @@ static void a_target_that_was_promoted_promises_the_old_primary_nothing(void **s
     assert_int_equal(judged(k, NODE_B), PROMISE_OTHER_LEASE);
 }
 
-static void a_promise_runs_for_the_ttl_and_the_drift_and_never_gets_shorter(void **state)
+static void a_promise_runs_for_the_ttl_and_the_drift_and_never_gets_shorter(struct core *k)
 {
-    struct core *k = *state;
-
     give(k, NOW_US);
     assert_int_equal(promises_until_us(&promises, &k->state, APP), NOW_US + TTL_US);
     ask.renew.ttl_ms = 10;
@@ -141,20 +123,16 @@ static void a_promise_runs_for_the_ttl_and_the_drift_and_never_gets_shorter(void
     assert_int_equal(promises.given[APP + 1].until_us, 0);
 }
 
-static void what_is_refused_is_not_remembered(void **state)
+static void what_is_refused_is_not_remembered(struct core *k)
 {
-    struct core *k = *state;
-
     ask.renew.epoch++;
     assert_int_equal(promises_give(&promises, &k->state, NODE_B, true, false, NODE_A, &ask, NOW_US),
                      PROMISE_OTHER_LEASE);
     assert_int_equal(promises.given[APP].until_us, 0);
 }
 
-static void the_end_is_said_when_the_lease_is_over_and_the_promise_has_run_out(void **state)
+static void the_end_is_said_when_the_lease_is_over_and_the_promise_has_run_out(struct core *k)
 {
-    struct core *k = *state;
-
     give(k, NOW_US);
     assert_false(due(k, NODE_B, NOW_US + 100 * TTL_US)); /* the lease is live */
     assert_accepted(core_expire_alone(k), k);
@@ -166,28 +144,22 @@ static void the_end_is_said_when_the_lease_is_over_and_the_promise_has_run_out(v
     assert_false(due(k, NODE_B, NOW_US + TTL_US)); /* it is said */
 }
 
-static void the_end_of_a_revoked_lease_is_said_too(void **state)
+static void the_end_of_a_revoked_lease_is_said_too(struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
     assert_true(due(k, NODE_B, NOW_US));
 }
 
-static void what_an_earlier_life_has_promised_is_outwaited(void **state)
+static void what_an_earlier_life_has_promised_is_outwaited(struct core *k)
 {
-    struct core *k = *state;
-
     promises_init(&promises, NOW_US);
     assert_accepted(core_expire_alone(k), k);
     assert_false(due(k, NODE_B, NOW_US + TTL_US - 1));
     assert_true(due(k, NODE_B, NOW_US + TTL_US));
 }
 
-static void a_promise_of_an_earlier_epoch_is_outwaited_too(void **state)
+static void a_promise_of_an_earlier_epoch_is_outwaited_too(struct core *k)
 {
-    struct core *k = *state;
-
     give(k, NOW_US);
     assert_accepted(core_expire_alone(k), k);
     assert_accepted(core_grant(k, A, true), k);
@@ -196,10 +168,8 @@ static void a_promise_of_an_earlier_epoch_is_outwaited_too(void **state)
     assert_true(due(k, NODE_B, NOW_US + TTL_US));
 }
 
-static void who_became_the_executor_behind_the_holders_back_says_nothing(void **state)
+static void who_became_the_executor_behind_the_holders_back_says_nothing(struct core *k)
 {
-    struct core *k = *state;
-
     k->state.members[4] = (struct member){ .id = 15, .site = B, .heard = true };
     assert_accepted(core_executor(k, B, 15), k);
     assert_accepted(core_expire_alone(k), k);
@@ -207,9 +177,9 @@ static void who_became_the_executor_behind_the_holders_back_says_nothing(void **
     assert_false(due(k, NODE_B, NOW_US + 100 * TTL_US));
 }
 
-static void every_verdict_has_a_word(void **state)
+static void every_verdict_has_a_word(struct core *k)
 {
-    (void)state;
+    (void)k;
     for (int v = 0; v < PROMISE_VERDICT_COUNT; v++)
         assert_string_not_equal(promise_verdict_word((enum promise_verdict)v), "no_verdict");
     assert_string_equal(promise_verdict_word(PROMISE_VERDICT_COUNT), "no_verdict");
@@ -217,13 +187,13 @@ static void every_verdict_has_a_word(void **state)
 
 /* --- on the wire --- */
 
-static void a_question_survives_and_nothing_else_is_read_as_one(void **state)
+static void a_question_survives_and_nothing_else_is_read_as_one(struct core *k)
 {
     uint8_t bytes[PROMISE_MESSAGE_MAX_BYTES + 1];
     struct promise_ask read;
     size_t length = 0;
 
-    (void)state;
+    (void)k;
     ask =
         (struct promise_ask){ UINT64_MAX,
                               UINT64_MAX - 1,
@@ -250,13 +220,13 @@ static void a_question_survives_and_nothing_else_is_read_as_one(void **state)
     assert_int_equal(promise_ask_encode(&ask, bytes, sizeof bytes, &length), STATUS_INVALID);
 }
 
-static void an_answer_survives_and_nothing_else_is_read_as_one(void **state)
+static void an_answer_survives_and_nothing_else_is_read_as_one(struct core *k)
 {
     uint8_t bytes[PROMISE_MESSAGE_MAX_BYTES + 1];
     struct promise_answer read, answer = { APP, UINT64_MAX, 9, PROMISE_GIVEN };
     size_t length = 0;
 
-    (void)state;
+    (void)k;
     for (int v = 0; v < PROMISE_VERDICT_COUNT; v++) {
         answer.verdict = (enum promise_verdict)v;
         assert_int_equal(promise_answer_encode(&answer, bytes, sizeof bytes, &length), STATUS_OK);
@@ -275,7 +245,7 @@ static void an_answer_survives_and_nothing_else_is_read_as_one(void **state)
     assert_int_equal(promise_answer_decode(&read, bytes, length), STATUS_CORRUPT);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, core_teardown)
+#define TEST(name) CORE_TEST(name, setup)
 
 int main(void)
 {
