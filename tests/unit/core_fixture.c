@@ -510,6 +510,11 @@ bool core_done(struct core *k, enum step step, site_id site)
     return step == STEP_SEVER ? core_severed(k, site, 1, 0x1000) : core_done_at(k, step, site, 0);
 }
 
+bool core_step(struct core *k, enum step step, site_id site)
+{
+    return core_assign(k, step, site) && core_done(k, step, site);
+}
+
 bool core_done_at(struct core *k, enum step step, site_id site, uint64_t lsn)
 {
     const struct lease *lease = &core_app(k)->lease;
@@ -546,20 +551,22 @@ void core_lose_a(struct core *k)
     assert_int_equal(core_app(k)->views[A].verdict, VERDICT_DOWN);
 }
 
-void core_ready_to_promote(struct core *k)
+void core_begin_failover(struct core *k)
 {
     core_lose_a(k);
     assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
-    assert_accepted(core_assign(k, STEP_SEVER, B), k);
-    assert_accepted(core_done(k, STEP_SEVER, B), k);
+}
+
+void core_ready_to_promote(struct core *k)
+{
+    core_begin_failover(k);
+    assert_accepted(core_step(k, STEP_SEVER, B), k);
 }
 
 void core_ready_to_follow(struct core *k)
 {
     core_ready_to_promote(k);
     assert_accepted(core_promote(k, B), k);
-    assert_accepted(core_assign(k, STEP_PROMOTE, B), k);
-    assert_accepted(core_done(k, STEP_PROMOTE, B), k);
-    assert_accepted(core_assign(k, STEP_CANARY, B), k);
-    assert_accepted(core_done(k, STEP_CANARY, B), k);
+    assert_accepted(core_step(k, STEP_PROMOTE, B), k);
+    assert_accepted(core_step(k, STEP_CANARY, B), k);
 }

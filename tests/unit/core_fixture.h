@@ -115,11 +115,15 @@ bool core_assign(struct core *k, enum step step, site_id site);
 /* The assigned node's success; a sever brings the position, a fence every instance of the lease. */
 bool core_done(struct core *k, enum step step, site_id site);
 bool core_done_at(struct core *k, enum step step, site_id site, uint64_t lsn); /* on timeline 1; 0: no position */
+/* core_assign, then core_done: true when both were accepted. */
+bool core_step(struct core *k, enum step step, site_id site);
 bool core_failed(struct core *k, enum step step, site_id site);
 bool core_severed(struct core *k, site_id site, uint32_t timeline, uint64_t lsn);
 
 /* The primary's site is lost: its node is silent, its lease has expired, everybody outside says so. Nothing has started. */
 void core_lose_a(struct core *k);
+/* core_lose_a, and the failover to B has started. */
+void core_begin_failover(struct core *k);
 /* The failover after core_lose_a, up to its point of no return and not beyond. */
 void core_ready_to_promote(struct core *k);
 /* And up to the first write: what the configuration wants to follow is due. */

@@ -57,8 +57,7 @@ static void a_person_may_bring_it_home(struct core *k)
 static void what_is_real_goes_on_and_ends_it(struct core *k)
 {
     assert_accepted(start(k), k);
-    core_lose_a(k);
-    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    core_begin_failover(k);
     assert_int_equal(core_operation(k)->drill, 0);
     assert_int_equal(drill(k)->phase, DRILL_STOPPED);
     assert_true(core_event_says(k, EVENT_ALARM, "a failover from site-a to site-b begins that is no part of it"));
@@ -340,8 +339,7 @@ static void a_failover_does_not_wait_for_a_clone_and_the_teardown_follows(struct
 {
     isolate(k);
     assert_accepted(core_assign(k, STEP_MAKE_CLONE, B), k);
-    core_lose_a(k);
-    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    core_begin_failover(k);
     fail_over(k);
     assert_refused(start_as(k, DRILL_ISOLATED, A, false), k);
     core_expect_reason(k, "is not removed yet");

@@ -66,8 +66,7 @@ static void a_corrected_address_repeats_the_step_that_points_dns(struct core *k)
     text_set(config.takeover[0].with, WITH_MAX_BYTES, "{\"zone\":\"Z1\"}");
     assert_accepted(core_configure(k, &config), k);
     assert_accepted(core_start(k, OPERATION_TAKEOVER, A, 0), k);
-    assert_accepted(core_assign(k, STEP_DNS, A), k);
-    assert_accepted(core_done(k, STEP_DNS, A), k);
+    assert_accepted(core_step(k, STEP_DNS, A), k);
     text_set(config.sites[0].publish_address, ADDRESS_MAX_BYTES, "192.0.2.7");
     assert_accepted(core_configure(k, &config), k);
     assert_accepted(core_assign(k, STEP_DNS, A), k);
@@ -109,8 +108,7 @@ static void an_undoing_that_a_failover_interrupts_is_still_owed(struct core *k)
     configure(k);
     abort_and_propose_the_undoing(k);
     assert_accepted(core_apply(k), k);
-    core_lose_a(k);
-    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    core_begin_failover(k);
     assert_accepted(core_abort(k), k);
     assert_int_equal(core_app(k)->undo_owed, 1u << B);
     assert_false(stand_down_next(&k->state, APP, k->state.now_ms, &next)); /* no primary serves */
@@ -121,8 +119,7 @@ static void early_steps_begin_anew_where_another_standby_is_promoted(struct core
     core_add_c(k);
     configure(k);
     core_ready_to_promote(k);
-    assert_accepted(core_assign(k, STEP_APP, B), k);
-    assert_accepted(core_done(k, STEP_APP, B), k);
+    assert_accepted(core_step(k, STEP_APP, B), k);
     assert_accepted(core_assign(k, STEP_SEVER, C), k);
     assert_accepted(core_severed(k, C, 1, UINT32_MAX), k);
     assert_accepted(core_promote(k, C), k);

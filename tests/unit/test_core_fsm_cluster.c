@@ -193,8 +193,7 @@ static void nothing_changes_under_an_active_operation(struct core *k)
 
     core_primary(k);
     config.tier = 3;
-    core_lose_a(k);
-    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    core_begin_failover(k);
     assert_refused(core_configure(k, &config), k);
     core_expect_reason(k, "an operation of it is active");
 }
@@ -211,12 +210,9 @@ static void what_follows_a_promotion_is_mended_while_it_runs(struct core *k)
     text_set(config.sites[1].publish_address, ADDRESS_MAX_BYTES, "192.0.2.7");
     assert_refused(core_configure(k, &config), k);
     assert_accepted(core_promote(k, B), k);
-    assert_accepted(core_assign(k, STEP_PROMOTE, B), k);
-    assert_accepted(core_done(k, STEP_PROMOTE, B), k);
-    assert_accepted(core_assign(k, STEP_CANARY, B), k);
-    assert_accepted(core_done(k, STEP_CANARY, B), k);
-    assert_accepted(core_assign(k, STEP_DNS, B), k);
-    assert_accepted(core_done(k, STEP_DNS, B), k); /* with the wrong key */
+    assert_accepted(core_step(k, STEP_PROMOTE, B), k);
+    assert_accepted(core_step(k, STEP_CANARY, B), k);
+    assert_accepted(core_step(k, STEP_DNS, B), k); /* with the wrong key */
     assert_accepted(core_assign(k, STEP_APP, B), k);
     assert_accepted(core_configure(k, &config), k);
     assert_int_equal(core_operation(k)->runs[core_run(k, STEP_DNS, B)].state, RUN_PENDING);
@@ -352,8 +348,7 @@ static void what_is_so_already_is_success_and_changes_nothing(struct core *k)
 static void enforcement_is_not_switched_under_a_running_operation(struct core *k)
 {
     core_primary(k);
-    core_lose_a(k);
-    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    core_begin_failover(k);
     assert_refused(core_set(k, SERVICE_PAUSE), k);
     core_expect_reason(k, "coordctl abort it first");
     assert_refused(core_set(k, SERVICE_PAUSE), k);
@@ -467,8 +462,7 @@ static void the_executor_stays_while_only_its_host_knows_what_was_done(struct co
 {
     core_primary(k);
     k->state.members[4] = (struct member){ .id = 15, .site = B, .heard = true };
-    core_lose_a(k);
-    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    core_begin_failover(k);
     assert_accepted(core_assign(k, STEP_SEVER, B), k);
     assert_refused(core_executor(k, B, 15), k);
     core_expect_reason(k, "a step is open");

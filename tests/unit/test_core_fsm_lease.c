@@ -90,8 +90,7 @@ static void another_site_is_granted_nothing_without_a_promotion(struct core *k)
 
 static void a_site_whose_epoch_is_being_ended_is_granted_nothing(struct core *k)
 {
-    core_lose_a(k);
-    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    core_begin_failover(k);
     assert_refused(core_grant(k, A, true), k);
     core_expect_reason(k, "an operation is ending the old epoch");
 }
@@ -133,8 +132,7 @@ static void the_epoch_rises_with_each_grant(struct core *k)
 static void a_site_that_is_back_withdraws_what_was_only_proposed(struct core *k)
 {
     core_app(k)->config.mode = MODE_PROPOSE;
-    core_lose_a(k);
-    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    core_begin_failover(k);
     assert_int_equal(core_operation(k)->state, OPERATION_PROPOSED);
     assert_accepted(core_grant(k, A, true), k);
     assert_int_equal(core_operation(k)->state, OPERATION_ABORTED);
@@ -292,8 +290,7 @@ static void the_veto_blocks_expired_and_a_later_agent_lifts_it(struct core *k)
     assert_refused(core_promote(k, B), k);
     core_expect_reason(k, "no certificate");
     assert_accepted(core_heard(k, NODE_A, true), k);
-    assert_accepted(core_assign(k, STEP_FENCE, A), k);
-    assert_accepted(core_done(k, STEP_FENCE, A), k);
+    assert_accepted(core_step(k, STEP_FENCE, A), k);
     assert_accepted(core_promote(k, B), k);
     assert_int_equal(core_operation(k)->certificate, CERT_AGENT);
 }
@@ -345,8 +342,7 @@ static void a_person_may_vouch_against_a_sighting(struct core *k)
 static void nobody_vouches_outside_a_running_operation(struct core *k)
 {
     core_app(k)->config.mode = MODE_PROPOSE;
-    core_lose_a(k);
-    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    core_begin_failover(k);
     assert_refused(core_vouch(k), k);
     assert_accepted(core_abort(k), k);
     assert_refused(core_vouch(k), k);
@@ -374,8 +370,7 @@ static void promote_is_refused_for_another_site_than_the_candidate(struct core *
 
 static void promote_is_refused_when_no_candidate_is_severed(struct core *k)
 {
-    core_lose_a(k);
-    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    core_begin_failover(k);
     assert_refused(core_promote(k, B), k);
     assert_refused(core_promote(k, SITE_NONE), k);
 }

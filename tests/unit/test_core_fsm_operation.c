@@ -31,8 +31,7 @@ static void a_failover_starts_only_on_an_accusation(struct core *k)
 {
     assert_refused(core_start(k, OPERATION_FAILOVER, B, 0), k);
     core_expect_reason(k, "not down, failed or gray");
-    core_lose_a(k);
-    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    core_begin_failover(k);
     assert_int_equal(k->outcome.value, k->state.applied_index);
     assert_int_equal(core_operation(k)->id, k->state.applied_index);
 }
@@ -95,8 +94,7 @@ static void a_start_revokes_the_lease(struct core *k)
 
 static void a_duplicate_start_is_refused(struct core *k)
 {
-    core_lose_a(k);
-    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    core_begin_failover(k);
     assert_refused(core_start(k, OPERATION_FAILOVER, B, 0), k);
     core_expect_reason(k, "gate operation");
 }
@@ -106,8 +104,7 @@ static void a_duplicate_start_is_refused(struct core *k)
 static void propose(struct core *k)
 {
     core_app(k)->config.mode = MODE_PROPOSE;
-    core_lose_a(k);
-    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    core_begin_failover(k);
     assert_int_equal(core_operation(k)->state, OPERATION_PROPOSED);
 }
 
@@ -177,8 +174,7 @@ static void an_abort_that_is_typed_again_and_again_changes_nothing(struct core *
 {
     uint8_t run_count;
 
-    core_lose_a(k);
-    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    core_begin_failover(k);
     assert_accepted(core_assign(k, STEP_SEVER, B), k);
     assert_accepted(core_abort(k), k);
     assert_accepted(core_assign(k, STEP_RECONNECT, B), k);
@@ -203,8 +199,7 @@ static void an_operation_after_an_aborted_one_needs_its_own_proof(struct core *k
     core_ready_to_promote(k);
     certificate_give(&core_app(k)->proof, CERT_AGENT, core_app(k)->lease.epoch, k->state.applied_index);
     assert_accepted(core_abort(k), k);
-    assert_accepted(core_assign(k, STEP_RECONNECT, B), k);
-    assert_accepted(core_done(k, STEP_RECONNECT, B), k);
+    assert_accepted(core_step(k, STEP_RECONNECT, B), k);
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
     assert_false(certificate_counts(&core_app(k)->proof, CERT_AGENT, &core_app(k)->lease));
     /* The lease ran out under enforcement, and nothing was granted since. */
@@ -226,8 +221,7 @@ static void a_stale_step_result_is_refused(struct core *k)
 {
     struct command_step_result *r;
 
-    core_lose_a(k);
-    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    core_begin_failover(k);
     r = result_of(k, STEP_SEVER, B);
     assert_refused(core_apply(k), k); /* nothing is open */
     assert_accepted(core_assign(k, STEP_SEVER, B), k);
@@ -259,8 +253,7 @@ static void the_leader_reports_no_success_for_a_silent_node(struct core *k)
 {
     struct command_step_result *r;
 
-    core_lose_a(k);
-    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    core_begin_failover(k);
     assert_accepted(core_assign(k, STEP_SEVER, B), k);
     r = result_of(k, STEP_SEVER, B);
     r->node = 0;
@@ -276,8 +269,7 @@ static void a_step_is_assigned_to_its_node_once_and_when_due(struct core *k)
 {
     struct command *c;
 
-    core_lose_a(k);
-    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    core_begin_failover(k);
     c = core_command(k, COMMAND_STEP_ASSIGN);
     c->step_assign = (struct command_step_assign){ core_operation(k)->id, core_run(k, STEP_SEVER, B), 1, NODE_C };
     assert_refused(core_apply(k), k);
@@ -298,8 +290,7 @@ static void a_sever_brings_a_position(struct core *k)
 {
     struct command_step_result *r;
 
-    core_lose_a(k);
-    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    core_begin_failover(k);
     assert_accepted(core_assign(k, STEP_SEVER, B), k);
     r = result_of(k, STEP_SEVER, B);
     r->result.position.known = false;
@@ -324,8 +315,7 @@ static void agent_certificate_needs_every_instance(struct core *k)
     assert_false(proven(k));
     assert_true(core_event_says(k, EVENT_STEP, "does not speak of every server"));
     core_pass(k, 60000);
-    assert_accepted(core_assign(k, STEP_FENCE, A), k);
-    assert_accepted(core_done(k, STEP_FENCE, A), k);
+    assert_accepted(core_step(k, STEP_FENCE, A), k);
     assert_true(certificate_counts(&core_app(k)->proof, CERT_AGENT, &core_app(k)->lease));
 }
 
@@ -344,8 +334,7 @@ static void agent_certificate_is_the_holders_alone(struct core *k)
 
 static void safety_steps_cannot_be_skipped(struct core *k)
 {
-    core_lose_a(k);
-    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    core_begin_failover(k);
     assert_refused(core_skip(k, "sever"), k);
     core_expect_reason(k, "safety step");
     assert_refused(core_skip(k, "fence"), k);
@@ -423,10 +412,8 @@ static void a_result_of_a_skipped_attempt_is_refused(struct core *k)
 static void a_promotion_by_hand_causes_no_lockout(struct core *k)
 {
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
-    assert_accepted(core_assign(k, STEP_FENCE, A), k);
-    assert_accepted(core_done(k, STEP_FENCE, A), k);
-    assert_accepted(core_assign(k, STEP_SEVER, B), k);
-    assert_accepted(core_done(k, STEP_SEVER, B), k);
+    assert_accepted(core_step(k, STEP_FENCE, A), k);
+    assert_accepted(core_step(k, STEP_SEVER, B), k);
     assert_accepted(core_promote(k, B), k);
     assert_int_equal(core_app(k)->last_failover_ms, 0);
 }

@@ -227,8 +227,7 @@ static void a_person_who_resumes_ends_the_lockout(struct core *k)
 
 static void who_aborts_a_failover_gets_time_before_the_next(struct core *k)
 {
-    core_lose_a(k);
-    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    core_begin_failover(k);
     assert_accepted(core_abort(k), k);
     assert_int_equal(core_operation(k)->state, OPERATION_ABORTED);
     core_pass(k, 59999);
@@ -249,8 +248,7 @@ static void a_second_kind_of_evidence_can_be_had(struct core *k)
 
 static void one_operation_at_a_time(struct core *k)
 {
-    core_lose_a(k);
-    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    core_begin_failover(k);
     assert_int_equal(by_hand(k, B) & BIT(GATE_OPERATION), BIT(GATE_OPERATION));
     assert_int_equal(gates_check(&k->state, APP, B, OPERATION_PROMOTE, BIT(GATE_OPERATION), k->now_ms) &
                          BIT(GATE_OPERATION),

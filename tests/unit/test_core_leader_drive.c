@@ -245,8 +245,7 @@ static void a_checkpoint_of_a_silent_node_is_given_up_soon(struct core *k)
 {
     core_ready_to_promote(k);
     assert_accepted(core_promote(k, B), k);
-    assert_accepted(core_assign(k, STEP_PROMOTE, B), k);
-    assert_accepted(core_done(k, STEP_PROMOTE, B), k);
+    assert_accepted(core_step(k, STEP_PROMOTE, B), k);
     assert_accepted(core_assign(k, STEP_CHECKPOINT, B), k);
     core_app(k)->lease.ttl_ms = 60000; /* its end is another matter */
     leader_run(k, 10 * SECOND_US);
@@ -267,8 +266,7 @@ static void move_to_b(struct core *k)
         enum step step = i == 0 ? STEP_PROMOTE : STEP_CANARY;
 
         assert_false(operation_only_follows(core_operation(k)));
-        assert_accepted(core_assign(k, step, B), k);
-        assert_accepted(core_done(k, step, B), k);
+        assert_accepted(core_step(k, step, B), k);
     }
 }
 
@@ -323,11 +321,9 @@ static void what_an_aborted_failover_interrupted_is_done_after_all(struct core *
     assert_int_equal(core_operation(k)->kind, OPERATION_TAKEOVER);
     assert_int_equal(core_operation(k)->state, OPERATION_PROMOTED);
     assert_true(core_event_says(k, EVENT_OPERATION, "once more at site-b"));
-    assert_accepted(core_assign(k, STEP_DNS, B), k);
-    assert_accepted(core_done(k, STEP_DNS, B), k);
+    assert_accepted(core_step(k, STEP_DNS, B), k);
     assert_accepted(core_skip(k, "app"), k);
-    assert_accepted(core_assign(k, STEP_VERIFY, B), k);
-    assert_accepted(core_done(k, STEP_VERIFY, B), k);
+    assert_accepted(core_step(k, STEP_VERIFY, B), k);
     assert_int_equal(core_operation(k)->state, OPERATION_DONE);
     leader_applied(&leader, &k->state);
     assert_false(leader_proposes(k, COMMAND_OPERATION_START));
@@ -448,8 +444,7 @@ static void an_operation_that_can_end_is_not_given_up(struct core *k)
     begin_in_vain(k);
     leader_run(k, GIVE_UP_US - SECOND_US);
     assert_accepted(core_heard(k, NODE_B, true), k);
-    assert_accepted(core_assign(k, STEP_SEVER, B), k);
-    assert_accepted(core_done(k, STEP_SEVER, B), k); /* a candidate */
+    assert_accepted(core_step(k, STEP_SEVER, B), k); /* a candidate */
     leader_run(k, GIVE_UP_US);
     assert_false(gives_up(k));
 }
@@ -473,8 +468,7 @@ static void a_planned_move_that_would_lose_too_much_is_undone(struct core *k)
 {
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 1u << GATE_READY), k);
     assert_accepted(core_expire(k), k);
-    assert_accepted(core_assign(k, STEP_SEVER, B), k);
-    assert_accepted(core_done(k, STEP_SEVER, B), k);
+    assert_accepted(core_step(k, STEP_SEVER, B), k);
     core_operation(k)->runs[core_run(k, STEP_SEVER, B)].position.gap_bytes = 1475190080;
     leader_applied(&leader, &k->state);
     leader_run(k, TICK_US);

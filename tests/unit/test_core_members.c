@@ -146,8 +146,7 @@ static void the_holder_of_a_running_lease_stays_unless_a_person_types_it(struct 
 
 static void a_node_with_an_open_step_stays(struct core *k)
 {
-    core_lose_a(k);
-    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    core_begin_failover(k);
     assert_accepted(core_assign(k, STEP_SEVER, B), k);
     assert_refused(leave(k, NODE_B, 0), k);
     core_expect_reason(k, "gate");

@@ -102,8 +102,7 @@ static void a_switchover_is_no_outage(struct core *k)
 {
     configure(k);
     assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
-    assert_accepted(core_assign(k, STEP_PREPARE, A), k);
-    assert_accepted(core_done(k, STEP_PREPARE, A), k);
+    assert_accepted(core_step(k, STEP_PREPARE, A), k);
     assert_int_equal(core_operation(k)->state, OPERATION_RUNNING);
     assert_due(k, CHAT, NOTICE_NONE);
 }

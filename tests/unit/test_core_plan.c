@@ -24,8 +24,7 @@ static bool due(struct core *k, enum step step)
 static void begin_three(struct core *k)
 {
     core_add_c(k);
-    core_lose_a(k);
-    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    core_begin_failover(k);
 }
 
 static void sever_at(struct core *k, site_id site, uint32_t timeline, uint64_t lsn)
@@ -130,8 +129,7 @@ static void nothing_that_needs_the_promotion_is_due_before_it(struct core *k)
     assert_true(due(k, STEP_CANARY));
     assert_true(due(k, STEP_CHECKPOINT));
     assert_false(due(k, STEP_DNS));
-    assert_accepted(core_assign(k, STEP_CANARY, B), k);
-    assert_accepted(core_done(k, STEP_CANARY, B), k);
+    assert_accepted(core_step(k, STEP_CANARY, B), k);
     assert_true(due(k, STEP_DNS));
     assert_true(due(k, STEP_APP));
     assert_false(due(k, STEP_VERIFY));
@@ -183,8 +181,7 @@ static void a_failed_step_waits_before_it_is_due_again(struct core *k)
 {
     uint32_t pause_ms = plan_step_of(STEP_SEVER)->retry_ms;
 
-    core_lose_a(k);
-    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    core_begin_failover(k);
     assert_accepted(core_assign(k, STEP_SEVER, B), k);
     assert_accepted(core_failed(k, STEP_SEVER, B), k);
     core_pass(k, pause_ms - 1);
@@ -209,8 +206,7 @@ static void an_undo_reverses_what_may_have_been_touched_and_no_more(struct core 
     (void)core_run(k, STEP_RECONNECT, C);
     assert_null(operation_run(core_operation(k), STEP_RECONNECT, B)); /* was never assigned */
     assert_int_equal(core_operation(k)->state, OPERATION_UNDOING);
-    assert_accepted(core_assign(k, STEP_RECONNECT, C), k);
-    assert_accepted(core_done(k, STEP_RECONNECT, C), k);
+    assert_accepted(core_step(k, STEP_RECONNECT, C), k);
     assert_int_equal(core_operation(k)->state, OPERATION_ABORTED);
 }
 
@@ -312,8 +308,7 @@ static void an_old_primary_is_taken_when_a_person_forces_it(struct core *k)
 
     assert_accepted(core_opinion(k, NODE_B, B, OPINION_UP, ROLE_PRIMARY, 0), k);
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, forced), k);
-    assert_accepted(core_assign(k, STEP_FENCE, A), k);
-    assert_accepted(core_done(k, STEP_FENCE, A), k);
+    assert_accepted(core_step(k, STEP_FENCE, A), k);
     sever_at(k, B, 1, 100);
     assert_int_equal(candidate(k), B);
     core_operation(k)->overrides = 1u << GATE_READY;
@@ -327,8 +322,7 @@ static void a_forced_old_primary_is_not_enforced_before_it_says_so(struct core *
 
     assert_accepted(core_opinion(k, NODE_B, B, OPINION_UP, ROLE_PRIMARY, 0), k);
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, forced), k);
-    assert_accepted(core_assign(k, STEP_FENCE, A), k);
-    assert_accepted(core_done(k, STEP_FENCE, A), k);
+    assert_accepted(core_step(k, STEP_FENCE, A), k);
     sever_at(k, B, 1, 100);
     assert_accepted(core_promote(k, B), k);
     assert_false(core_app(k)->lease.enforcement.enforcing);
@@ -400,8 +394,7 @@ static void begin_by_hand(struct core *k, uint32_t overrides)
 {
     core_add_c(k);
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, overrides), k);
-    assert_accepted(core_assign(k, STEP_FENCE, A), k);
-    assert_accepted(core_done(k, STEP_FENCE, A), k);
+    assert_accepted(core_step(k, STEP_FENCE, A), k);
 }
 
 static void a_promotion_by_hand_keeps_its_target(struct core *k)
@@ -430,8 +423,7 @@ static void a_promotion_by_hand_severs_after_the_proof(struct core *k)
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
     assert_false(due(k, STEP_SEVER));
     assert_true(due(k, STEP_FENCE));
-    assert_accepted(core_assign(k, STEP_FENCE, A), k);
-    assert_accepted(core_done(k, STEP_FENCE, A), k);
+    assert_accepted(core_step(k, STEP_FENCE, A), k);
     assert_true(due(k, STEP_SEVER));
 }
 

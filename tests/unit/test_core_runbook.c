@@ -66,8 +66,7 @@ static void its_steps_are_done_and_nothing_moves(struct core *k)
     assert_refused(core_assign(k, SECOND, A), k); /* it waits for the other */
     assert_accepted(core_renew(k, true), k);
     assert_accepted(core_done(k, FIRST, A), k);
-    assert_accepted(core_assign(k, SECOND, A), k);
-    assert_accepted(core_done(k, SECOND, A), k);
+    assert_accepted(core_step(k, SECOND, A), k);
     assert_int_equal(core_operation(k)->state, OPERATION_DONE);
     assert_true(lease_live(&svc->lease) && svc->lease.epoch == epoch && svc->primary == A);
     assert_false(service_awaits(svc, FOLLOWED_DNS));
@@ -131,8 +130,7 @@ static void a_step_that_was_corrected_begins_anew(struct core *k)
     struct service_config config;
 
     assert_accepted(run(k, "restore"), k);
-    assert_accepted(core_assign(k, FIRST, A), k);
-    assert_accepted(core_done(k, FIRST, A), k);
+    assert_accepted(core_step(k, FIRST, A), k);
     configure(k, "{\"program\":\"y\"}");
     assert_int_equal(core_operation(k)->runs[0].state, RUN_PENDING);
     config = core_app(k)->config;

@@ -76,8 +76,7 @@ static void a_holder_that_knows_the_future_is_noticed(struct core *k)
 
 static void a_running_operation_over_a_live_lease_is_noticed(struct core *k)
 {
-    core_lose_a(k);
-    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    core_begin_failover(k);
     core_app(k)->lease.state = LEASE_LIVE;
     core_app(k)->lease.promises_ended_index = 0;
     core_app(k)->proof = (struct proof){ 0 };

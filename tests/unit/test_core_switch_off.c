@@ -10,10 +10,8 @@ static struct step_run *begin_with_a_machine_to_switch_off(struct core *k)
 {
     core_app(k)->config.accept_vm_pause = false;
     text_set(core_app(k)->config.sites[A].switch_off_program, NAME_MAX_BYTES, "off-a1");
-    core_lose_a(k);
-    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
-    assert_accepted(core_assign(k, STEP_SEVER, B), k);
-    assert_accepted(core_done(k, STEP_SEVER, B), k);
+    core_begin_failover(k);
+    assert_accepted(core_step(k, STEP_SEVER, B), k);
     return &core_operation(k)->runs[core_run(k, STEP_SWITCH_OFF, A)];
 }
 
@@ -23,8 +21,7 @@ static void a_lease_that_has_ended_is_not_enough_where_a_guest_may_be_paused(str
     assert_true(certificate_any(&core_app(k)->proof, &core_app(k)->lease, NULL));
     assert_refused(core_promote(k, B), k);
     core_expect_reason(k, "the machine of site-a is not off yet");
-    assert_accepted(core_assign(k, STEP_SWITCH_OFF, A), k);
-    assert_accepted(core_done(k, STEP_SWITCH_OFF, A), k);
+    assert_accepted(core_step(k, STEP_SWITCH_OFF, A), k);
     assert_accepted(core_promote(k, B), k);
 }
 
@@ -129,8 +126,7 @@ static bool proven(struct core *k)
 
 static void promote_by(struct core *k, enum certificate_kind kind)
 {
-    assert_accepted(core_assign(k, STEP_SEVER, B), k);
-    assert_accepted(core_done(k, STEP_SEVER, B), k);
+    assert_accepted(core_step(k, STEP_SEVER, B), k);
     assert_accepted(core_promote(k, B), k);
     assert_int_equal(core_operation(k)->certificate, kind);
 }
@@ -155,8 +151,7 @@ static void an_order_under_way_is_withdrawn_when_the_node_fences_by_itself(struc
 {
     race_the_lease(k);
     assert_accepted(core_heard(k, NODE_A, true), k);
-    assert_accepted(core_assign(k, STEP_FENCE, A), k);
-    assert_accepted(core_done(k, STEP_FENCE, A), k);
+    assert_accepted(core_step(k, STEP_FENCE, A), k);
     assert_int_equal(operation_run(core_operation(k), STEP_SWITCH_OFF, A)->state, RUN_PENDING);
     assert_refused(core_assign(k, STEP_SWITCH_OFF, A), k);
     promote_by(k, CERT_AGENT);
@@ -234,8 +229,7 @@ static void the_watchdog_is_the_last_level_and_proves_nothing(struct core *k)
     assert_int_equal(core_operation(k)->runs[core_run(k, STEP_WATCHDOG, A)].node, NODE_A);
     assert_accepted(core_done(k, STEP_WATCHDOG, A), k);
     assert_refused(core_promote(k, B), k);
-    assert_accepted(core_assign(k, STEP_FENCE, A), k);
-    assert_accepted(core_done(k, STEP_FENCE, A), k);
+    assert_accepted(core_step(k, STEP_FENCE, A), k);
     assert_accepted(core_promote(k, B), k);
 }
 

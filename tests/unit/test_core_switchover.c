@@ -14,8 +14,7 @@ static void begin(struct core *k)
 
 static void prepared(struct core *k)
 {
-    assert_accepted(core_assign(k, STEP_PREPARE, A), k);
-    assert_accepted(core_done(k, STEP_PREPARE, A), k);
+    assert_accepted(core_step(k, STEP_PREPARE, A), k);
     leader_applied(&leader, &k->state);
 }
 

@@ -72,8 +72,7 @@ static void after_three_attempts_others_may_go_on_without_it(struct core *k)
     assert_true(core_event_says(k, EVENT_ALARM, "step dns at site-b is skipped: on_failure is `continue`"));
     fail_times(k, STEP_APP, 4); /* the others are tried until they succeed */
     assert_refused(core_assign(k, STEP_VERIFY, B), k);
-    assert_accepted(core_assign(k, STEP_APP, B), k);
-    assert_accepted(core_done(k, STEP_APP, B), k);
+    assert_accepted(core_step(k, STEP_APP, B), k);
     assert_accepted(core_skip(k, "checkpoint"), k);
     fail_times(k, STEP_VERIFY, 3);
     assert_int_equal(core_operation(k)->state, OPERATION_DONE);

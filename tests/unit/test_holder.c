@@ -230,8 +230,7 @@ static void a_server_in_recovery_keeps_the_lease_that_it_was_given(struct core *
 
 static void nothing_is_asked_while_an_operation_ends_the_epoch(struct core *k)
 {
-    core_lose_a(k);
-    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    core_begin_failover(k);
     (void)holder_transmit(k);
     assert_int_equal(holder_count(SUBMITTED), 0);
     assert_accepted(core_abort(k), k);
