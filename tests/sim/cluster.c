@@ -357,7 +357,6 @@ void cluster_crash(struct cluster *c, unsigned node)
     arena_clear(&n->arena);
     n->raft = NULL;
     n->io = NULL;
-    c->crash_count++;
 }
 
 void cluster_pause(struct cluster *c, unsigned node)

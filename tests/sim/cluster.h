@@ -36,7 +36,6 @@ struct cluster {
     uint64_t highest_count;     /* longest list that any node had */
     uint64_t term_leader[4096]; /* its raft id */
     uint64_t restored_count;    /* snapshots restored */
-    uint64_t crash_count;
 };
 
 /* Bootstraps every disk; all nodes are down. */

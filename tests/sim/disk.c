@@ -93,17 +93,3 @@ void disk_put_snapshot(struct disk *d, const struct disk_snapshot *snapshot, uns
     if (keep_from > d->first_index)
         drop_first(d, (size_t)(keep_from - d->first_index));
 }
-
-void disk_copy(struct disk *to, const struct disk *from)
-{
-    *to = *from;
-    to->entries = NULL;
-    to->entry_count = 0;
-    to->entry_capacity = 0;
-    for (size_t i = 0; i < from->entry_count; i++) {
-        const struct disk_entry *e = &from->entries[i];
-        disk_append(to, e->term, e->type, e->data, e->size_bytes);
-    }
-    to->snapshot.configuration = copy_of(from->snapshot.configuration, from->snapshot.configuration_bytes);
-    to->snapshot.data = copy_of(from->snapshot.data, from->snapshot.size_bytes);
-}

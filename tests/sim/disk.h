@@ -47,7 +47,5 @@ void disk_append(struct disk *d, uint64_t term, int type, const void *data, size
 void disk_truncate(struct disk *d, uint64_t index);
 /* Takes the snapshot's allocations. Keeps `trailing` entries before its index; with 0 the whole log goes, as when a snapshot is installed. */
 void disk_put_snapshot(struct disk *d, const struct disk_snapshot *snapshot, unsigned trailing);
-/* A copy of the whole disk, for tests that go back to an earlier one. */
-void disk_copy(struct disk *to, const struct disk *from);
 
 #endif

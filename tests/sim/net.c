@@ -70,7 +70,6 @@ static bool send(struct net *n, unsigned from, unsigned to, struct sim_process *
     struct packet *p;
 
     ASSERT(from < n->host_count && to < n->host_count);
-    n->sent_count++;
     if (link->cut || sim_chance(n->sim, link->loss_ppm)) {
         n->lost_count++;
         return !link->cut && !stream;

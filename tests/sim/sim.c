@@ -15,7 +15,6 @@ struct sim_event {
     uint64_t sequence;
     struct sim_process *process;
     uint32_t life;
-    bool canceled;
     sim_fn fire;
     sim_fn drop;
     void *ctx;
@@ -139,8 +138,7 @@ static struct sim_event *heap_pop(struct sim *s)
     return top;
 }
 
-struct sim_event *sim_after(struct sim *s, int64_t delay_us, struct sim_process *process, sim_fn fire, sim_fn drop,
-                            void *ctx)
+void sim_after(struct sim *s, int64_t delay_us, struct sim_process *process, sim_fn fire, sim_fn drop, void *ctx)
 {
     struct sim_event *e = s->free_events;
 
@@ -158,12 +156,6 @@ struct sim_event *sim_after(struct sim *s, int64_t delay_us, struct sim_process 
                              .drop = drop,
                              .ctx = ctx };
     heap_push(s, e);
-    return e;
-}
-
-void sim_cancel(struct sim_event *event)
-{
-    event->canceled = true;
 }
 
 void *sim_alloc(size_t size_bytes)
@@ -255,7 +247,7 @@ bool sim_step(struct sim *s)
     e = heap_pop(s);
     ASSERT(e->at_us >= s->now_us);
     s->now_us = e->at_us;
-    if (e->canceled || (e->process != NULL && e->life != e->process->life)) {
+    if (e->process != NULL && e->life != e->process->life) {
         event_drop(s, e);
     } else if (e->process != NULL && e->process->paused) {
         hold(e->process, e);

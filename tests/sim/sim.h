@@ -15,7 +15,7 @@
 
 typedef void (*sim_fn)(void *ctx);
 
-struct sim_event; /* opaque: valid until it fired, was dropped, or was canceled */
+struct sim_event;
 
 /* One life after another of one program. Embedded by its owner, who calls sim_process_init once. */
 struct sim_process {
@@ -59,10 +59,7 @@ bool sim_chance(struct sim *s, uint32_t ppm);
 
 /* Runs `fire` after `delay_us`; when the process has ended by then, runs `drop` (may be NULL) instead, which frees what ctx owns.
  * `process` may be NULL: the world itself. */
-struct sim_event *sim_after(struct sim *s, int64_t delay_us, struct sim_process *process, sim_fn fire, sim_fn drop,
-                            void *ctx);
-/* The event will not fire; `drop` runs when its time comes (or at the end of the simulation). */
-void sim_cancel(struct sim_event *event);
+void sim_after(struct sim *s, int64_t delay_us, struct sim_process *process, sim_fn fire, sim_fn drop, void *ctx);
 
 /* Never NULL. For what an event carries; sim_free is also its `drop`. */
 void *sim_alloc(size_t size_bytes);
