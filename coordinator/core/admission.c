@@ -7,64 +7,31 @@
 #include "base/check.h"
 #include "base/text.h"
 
-struct sender_rule {
-    enum sender by;
-    size_t node_offset; /* BY_NODE: of the node that it speaks for, in struct command */
-};
+#define SENDER(kind, word, sender, handler) [kind] = (sender),
+static const enum sender senders[COMMAND_KIND_COUNT] = { COMMAND_LIST(SENDER) };
 
-/* Versions of clang-format disagree about braces in a macro. */
-/* clang-format off */
-#define OF_NODE(member) { BY_NODE, offsetof(struct command, member.node) }
-/* clang-format on */
-static const struct sender_rule rules[COMMAND_KIND_COUNT] = {
-    [COMMAND_CLUSTER_INIT] = { .by = BY_LEADER },
-    [COMMAND_SERVICE_PUT] = { .by = BY_PERSON },
-    [COMMAND_SERVICE_REMOVE] = { .by = BY_PERSON },
-    [COMMAND_SERVICE_SET] = { .by = BY_PERSON },
-    [COMMAND_NODE_HEARD] = { .by = BY_LEADER },
-    [COMMAND_QUORUM_BACK] = { .by = BY_LEADER },
-    [COMMAND_NODE_STARTED] = OF_NODE(node_started),
-    [COMMAND_CLUSTER_VERSION] = { .by = BY_LEADER },
-    [COMMAND_OPINION] = OF_NODE(opinion),
-    [COMMAND_EXECUTOR_SET] = { .by = BY_LEADER },
-    [COMMAND_GRANT] = OF_NODE(grant),
-    [COMMAND_RENEW] = OF_NODE(renew),
-    [COMMAND_LEASE_EXPIRED] = { .by = BY_LEADER },
-    [COMMAND_SIGHTING] = OF_NODE(sighting),
-    [COMMAND_GATES_NOTED] = { .by = BY_LEADER },
-    [COMMAND_OPERATION_START] = { .by = BY_PERSON },
-    [COMMAND_OPERATION_APPROVE] = { .by = BY_PERSON },
-    [COMMAND_OPERATION_ABORT] = { .by = BY_PERSON },
-    [COMMAND_OPERATOR_CERTIFICATE] = { .by = BY_PERSON },
-    [COMMAND_STEP_ASSIGN] = { .by = BY_LEADER },
-    [COMMAND_STEP_RESULT] = OF_NODE(step_result),
-    [COMMAND_STEP_OUTPUT] = OF_NODE(step_output),
-    [COMMAND_STEP_SKIP] = { .by = BY_PERSON },
-    [COMMAND_STEP_BEGIN] = { .by = BY_PERSON },
-    [COMMAND_PROMOTE] = { .by = BY_LEADER },
-    [COMMAND_MEMBER_ADD] = { .by = BY_PERSON },
-    [COMMAND_MEMBER_REMOVE] = { .by = BY_PERSON },
-    [COMMAND_MEMBER_SET] = { .by = BY_PERSON },
-    [COMMAND_LEAD] = { .by = BY_PERSON },
-    [COMMAND_RECOVER] = { .by = BY_LEADER },
-    [COMMAND_PROMISES_ENDED] = OF_NODE(promises_ended),
-    [COMMAND_NOTIFIED] = { .by = BY_LEADER },
-    [COMMAND_FOLLOWED] = { .by = BY_LEADER },
-    [COMMAND_REJOIN] = { .by = BY_PERSON },
-    [COMMAND_DRILL_START] = { .by = BY_PERSON },
-    [COMMAND_DRILL_STOP] = { .by = BY_PERSON },
+/* Where a command of BY_NODE names the node that it speaks for. */
+static const size_t node_offsets[COMMAND_KIND_COUNT] = {
+    [COMMAND_NODE_STARTED] = offsetof(struct command, node_started.node),
+    [COMMAND_OPINION] = offsetof(struct command, opinion.node),
+    [COMMAND_GRANT] = offsetof(struct command, grant.node),
+    [COMMAND_RENEW] = offsetof(struct command, renew.node),
+    [COMMAND_SIGHTING] = offsetof(struct command, sighting.node),
+    [COMMAND_STEP_RESULT] = offsetof(struct command, step_result.node),
+    [COMMAND_PROMISES_ENDED] = offsetof(struct command, promises_ended.node),
+    [COMMAND_STEP_OUTPUT] = offsetof(struct command, step_output.node),
 };
-#undef OF_NODE
 
 enum sender command_sender(enum command_kind kind)
 {
     ASSERT((unsigned)kind < COMMAND_KIND_COUNT);
-    return rules[kind].by;
+    return senders[kind];
 }
 
 static node_id speaks_for(const struct command *c)
 {
-    return *(const node_id *)(const void *)((const char *)c + rules[c->kind].node_offset);
+    ASSERT(node_offsets[c->kind] != 0);
+    return *(const node_id *)(const void *)((const char *)c + node_offsets[c->kind]);
 }
 
 /* A holder that does not reach the leader is renewed through a node that it asks for promises (holder/promise.h). That node may lie: so the lease is
@@ -89,7 +56,7 @@ static enum status judge_sender(const struct state *s, const struct admission *i
         return STATUS_OK;
     if (state_member_slot(s, in->from) < 0)
         return error_set(err, STATUS_REFUSED, "%s: its sender is no member", word);
-    switch (rules[c->kind].by) {
+    switch (senders[c->kind]) {
     case BY_PERSON:
         if (c->kind == COMMAND_OPERATION_START && c->operation_start.kind == OPERATION_FAILOVER)
             break;
@@ -114,11 +81,11 @@ static void sign(const struct state *s, const struct admission *in, struct comma
 
     if (c->kind == COMMAND_OPERATION_START && c->operation_start.kind == OPERATION_FAILOVER)
         return;
-    if (rules[c->kind].by == BY_PERSON) {
+    if (senders[c->kind] == BY_PERSON) {
         text_set(person, sizeof person, "%s", c->who);
         end = memchr(person, '\0', sizeof person);
         text_set(c->who, sizeof c->who, end > person && end[-1] == '@' ? "%s%s" : "%s via %s", person, name);
-    } else if (rules[c->kind].by == BY_NODE) {
+    } else if (senders[c->kind] == BY_NODE) {
         text_set(c->who, sizeof c->who, "node %s", name);
     }
 }

@@ -54,44 +54,8 @@ static void update_verdicts(struct state *s, service_id service)
     }
 }
 
-static void (*const handlers[COMMAND_KIND_COUNT])(struct state *, const struct command *, struct outcome *) = {
-    [COMMAND_CLUSTER_INIT] = fsm_cluster_init,
-    [COMMAND_SERVICE_PUT] = fsm_service_put,
-    [COMMAND_SERVICE_REMOVE] = fsm_service_remove,
-    [COMMAND_SERVICE_SET] = fsm_service_set,
-    [COMMAND_NODE_HEARD] = fsm_node_heard,
-    [COMMAND_QUORUM_BACK] = fsm_quorum_back,
-    [COMMAND_NODE_STARTED] = fsm_node_started,
-    [COMMAND_CLUSTER_VERSION] = fsm_cluster_version,
-    [COMMAND_OPINION] = fsm_opinion,
-    [COMMAND_EXECUTOR_SET] = fsm_executor_set,
-    [COMMAND_GRANT] = fsm_grant,
-    [COMMAND_RENEW] = fsm_renew,
-    [COMMAND_LEASE_EXPIRED] = fsm_lease_expired,
-    [COMMAND_SIGHTING] = fsm_sighting,
-    [COMMAND_GATES_NOTED] = fsm_gates_noted,
-    [COMMAND_OPERATION_START] = fsm_operation_start,
-    [COMMAND_OPERATION_APPROVE] = fsm_operation_approve,
-    [COMMAND_OPERATION_ABORT] = fsm_operation_abort,
-    [COMMAND_OPERATOR_CERTIFICATE] = fsm_operator_certificate,
-    [COMMAND_STEP_ASSIGN] = fsm_step_assign,
-    [COMMAND_STEP_RESULT] = fsm_step_result,
-    [COMMAND_STEP_OUTPUT] = fsm_step_output,
-    [COMMAND_STEP_SKIP] = fsm_step_skip,
-    [COMMAND_STEP_BEGIN] = fsm_step_begin,
-    [COMMAND_PROMOTE] = fsm_promote,
-    [COMMAND_MEMBER_ADD] = fsm_member_add,
-    [COMMAND_MEMBER_REMOVE] = fsm_member_remove,
-    [COMMAND_MEMBER_SET] = fsm_member_set,
-    [COMMAND_LEAD] = fsm_lead,
-    [COMMAND_RECOVER] = fsm_recover,
-    [COMMAND_PROMISES_ENDED] = fsm_promises_ended,
-    [COMMAND_NOTIFIED] = fsm_notified,
-    [COMMAND_FOLLOWED] = fsm_followed,
-    [COMMAND_REJOIN] = fsm_rejoin,
-    [COMMAND_DRILL_START] = fsm_drill_start,
-    [COMMAND_DRILL_STOP] = fsm_drill_stop,
-};
+#define HANDLER(kind, word, sender, handler) [kind] = (handler),
+static fsm_handler *const handlers[COMMAND_KIND_COUNT] = { COMMAND_LIST(HANDLER) };
 
 void fsm_apply(struct state *s, uint64_t index, const struct command *c, struct outcome *outcome)
 {

@@ -4,6 +4,11 @@
 
 #include "core/fsm.h"
 
+/* Applies one kind of command, or refuses it with fsm_refuse() and changes nothing. COMMAND_LIST names the handler of each kind. */
+typedef void fsm_handler(struct state *s, const struct command *c, struct outcome *o);
+#define FSM_DECLARE(kind, word, sender, handler) fsm_handler handler;
+COMMAND_LIST(FSM_DECLARE)
+
 /* Names the executor of a site; 0: it has none. */
 void fsm_name_executor(struct state *s, struct site_view *view, node_id node);
 
@@ -22,34 +27,6 @@ void fsm_archive(struct state *s, struct service *svc);
 /* The service whose active operation has this id, or NULL with the refusal filled in. */
 struct service *fsm_operation(struct state *s, operation_id id, struct outcome *o);
 
-void fsm_cluster_init(struct state *s, const struct command *c, struct outcome *o);
-void fsm_service_set(struct state *s, const struct command *c, struct outcome *o);
-void fsm_rejoin(struct state *s, const struct command *c, struct outcome *o);
-void fsm_quorum_back(struct state *s, const struct command *c, struct outcome *o);
-void fsm_node_started(struct state *s, const struct command *c, struct outcome *o);
-void fsm_cluster_version(struct state *s, const struct command *c, struct outcome *o);
-void fsm_node_heard(struct state *s, const struct command *c, struct outcome *o);
-void fsm_opinion(struct state *s, const struct command *c, struct outcome *o);
-void fsm_executor_set(struct state *s, const struct command *c, struct outcome *o);
-void fsm_gates_noted(struct state *s, const struct command *c, struct outcome *o);
-
-void fsm_service_put(struct state *s, const struct command *c, struct outcome *o);
-void fsm_service_remove(struct state *s, const struct command *c, struct outcome *o);
-
-void fsm_member_add(struct state *s, const struct command *c, struct outcome *o);
-void fsm_member_remove(struct state *s, const struct command *c, struct outcome *o);
-void fsm_member_set(struct state *s, const struct command *c, struct outcome *o);
-void fsm_lead(struct state *s, const struct command *c, struct outcome *o);
-void fsm_recover(struct state *s, const struct command *c, struct outcome *o);
-
-void fsm_grant(struct state *s, const struct command *c, struct outcome *o);
-void fsm_renew(struct state *s, const struct command *c, struct outcome *o);
-void fsm_lease_expired(struct state *s, const struct command *c, struct outcome *o);
-void fsm_promises_ended(struct state *s, const struct command *c, struct outcome *o);
-void fsm_sighting(struct state *s, const struct command *c, struct outcome *o);
-void fsm_promote(struct state *s, const struct command *c, struct outcome *o);
-void fsm_operator_certificate(struct state *s, const struct command *c, struct outcome *o);
-
 /* Gives the certificate for the lease's epoch. Whoever calls has looked at its row: who may give it, and for what. */
 void fsm_certify(struct state *s, struct service *svc, enum certificate_kind kind, const char *how);
 /* Gives EXPIRED when the lease's end is proof and it was not given yet. */
@@ -57,28 +34,16 @@ void fsm_certify_expiry(struct state *s, struct service *svc);
 /* The lease has ended, and nothing says yet that its holder does not go on by promises that other sites' nodes gave it. */
 bool fsm_promises_may_run(const struct service *svc);
 
-void fsm_operation_start(struct state *s, const struct command *c, struct outcome *o);
-void fsm_operation_approve(struct state *s, const struct command *c, struct outcome *o);
-void fsm_operation_abort(struct state *s, const struct command *c, struct outcome *o);
-void fsm_step_assign(struct state *s, const struct command *c, struct outcome *o);
-void fsm_step_output(struct state *s, const struct command *c, struct outcome *o);
-void fsm_step_result(struct state *s, const struct command *c, struct outcome *o);
 /* The node has started again, and would repeat its open attempts. Those of steps with `once` fail instead. */
 void fsm_steps_interrupted(struct state *s, node_id node);
-void fsm_notified(struct state *s, const struct command *c, struct outcome *o);
-void fsm_followed(struct state *s, const struct command *c, struct outcome *o);
 /* Tells people of the steps that wait for them. */
 void fsm_ask_people(struct state *s, const struct service *svc);
 void fsm_ask_after(struct state *s, const struct service *svc, const struct step_run *ended);
 void fsm_ask_for(struct state *s, const struct service *svc, const struct step_run *run);
-void fsm_step_skip(struct state *s, const struct command *c, struct outcome *o);
-void fsm_step_begin(struct state *s, const struct command *c, struct outcome *o);
 
 /* What stands before its point of no return is undone; NULL, or why not. */
 const char *fsm_abort(struct state *s, struct service *svc, const char *who, const char *reason);
 
-void fsm_drill_start(struct state *s, const struct command *c, struct outcome *o);
-void fsm_drill_stop(struct state *s, const struct command *c, struct outcome *o);
 /* An operation is about to begin: a drill that does not expect it ends. */
 void fsm_drill_meets(struct state *s, struct service *svc, const struct command_operation_start *next);
 /* The runbook of an isolated drill runs in such a drill only: nobody would remove its clone otherwise. */

@@ -34,7 +34,7 @@ def text(value: str) -> bytes:
 
 
 COMMAND_H = Path(__file__).resolve().parent.parent.parent / "coordinator/core/command.h"
-KINDS = re.findall(r"X\(COMMAND_\w+,\s*(?:\\\s*)?\"(\w+)\"\)", COMMAND_H.read_text(encoding="utf-8"))
+KINDS = re.findall(r"X\(COMMAND_\w+, \"(\w+)\",", COMMAND_H.read_text(encoding="utf-8"))
 
 
 def command(kind: str | int, body: bytes, who: str = "", version: int = 1) -> bytes:
