@@ -70,7 +70,7 @@ static enum status judge_sender(const struct state *s, const struct admission *i
     case BY_NOBODY:
         break;
     }
-    return error_set(err, STATUS_REFUSED, "%s: only the leader itself decides that", word);
+    return error_set(err, STATUS_REFUSED, "%s: only the leader may send this command", word);
 }
 
 /* "alice via b1"; "root@b1" for an account of that host, which is sent as "root@"; "node b1". What the leader says of itself stands as it wrote it. */

@@ -22,7 +22,7 @@ static bool covers_instances(const struct lease *lease, const struct step_result
 static struct judgement servers_ended(const struct step_success *in)
 {
     if (!covers_instances(&in->svc->lease, in->result))
-        return (struct judgement){ .refused = "it does not speak of every server that was opened in this epoch" };
+        return (struct judgement){ .refused = "the fence does not cover every server that was opened in this epoch" };
     return (struct judgement){ .proves = true };
 }
 
@@ -44,7 +44,7 @@ static struct judgement partner_is_severed(const struct step_success *in)
         return (struct judgement){ .proves = false };
     if (holds->timeline < in->svc->mark.timeline || holds->lsn < in->svc->partner.confirmed_lsn)
         return (struct judgement){
-            .refused = "it holds less than it has confirmed: it still replays, or an older copy was put there"
+            .refused = "the standby holds less than it has confirmed: it still replays, or an older copy was put there"
         };
     return (struct judgement){ .proves = true };
 }
@@ -102,9 +102,8 @@ static struct judgement judge(const struct certificate_row *row, const struct st
     if (row->giver == GIVER_HOLDER && !lease_ended(&in->svc->lease))
         return (struct judgement){ .refused = "the lease can still be extended" };
     if (row->giver == GIVER_HOLDER && in->run->node != in->svc->lease.holder)
-        return (struct judgement){
-            .refused = "another node than the lease's holder cannot prove the end of what the holder has opened"
-        };
+        return (struct judgement){ .refused =
+                                       "only the lease's holder can prove that its servers are stopped or closed" };
     return row->judge(in);
 }
 

@@ -8,23 +8,23 @@
 /* clang-format off */
 #define FACT_LIST(X) \
     X(FACT_VERDICT, "verdict", EVENT_VERDICT, "{service}: {site} is {verdict} (was {before})[; evidence: {evidence}]") \
-    X(FACT_ENTRY_REFUSED, "entry_refused", EVENT_ALARM, "entry {entry} was refused: no node can read it; a defective coordd, or somebody with a node's key, wrote it") \
+    X(FACT_ENTRY_REFUSED, "entry_refused", EVENT_ALARM, "entry {entry} was refused: no node can read it. It was written by a defective coordd, or by somebody with a node's key") \
     X(FACT_INITIALISED, "initialised", EVENT_CLUSTER, "cluster of {nodes} nodes initialised") \
     X(FACT_LOCKOUT_ENDED, "lockout_ended", EVENT_SERVICE, "{service} may fail over again: its lockout was ended by {who}") \
     X(FACT_PAUSE_OVER, "pause_over", EVENT_SERVICE, "{service} resumed: the time of its pause is up ({reason})") \
-    X(FACT_REJOIN, "rejoin", EVENT_SERVICE, "{service}: the server at {site} shall follow the primary now, says {who}") \
+    X(FACT_REJOIN, "rejoin", EVENT_SERVICE, "{service}: {who} has ordered that the server at {site} be made a standby now") \
     X(FACT_PAUSED, "paused", EVENT_SERVICE, "{service} paused [for {span} ]{reason}") \
     X(FACT_SERVICE_SET, "service_set", EVENT_SERVICE, "{service} {change} by {who}") \
     X(FACT_NODE_STARTED, "node_started", EVENT_NODE, "node {node} has started") \
     X(FACT_VERSION, "version", EVENT_NODE, "every node runs a coordd of cluster version {version}: older ones can no longer be started") \
-    X(FACT_QUORUM_BACK, "quorum_back", EVENT_CLUSTER, "a quorum is there: a site that is not heard from now on is given {minutes} min before it is called down") \
+    X(FACT_QUORUM_BACK, "quorum_back", EVENT_CLUSTER, "the cluster has a quorum; a site that has not been heard since gets {minutes} min to start before a failover") \
     X(FACT_CONTACT, "contact", EVENT_NODE, "node {node} at {site} is {contact}") \
     X(FACT_SERVER, "server", EVENT_OPINION, "{service}: {finding}") \
-    X(FACT_SERVER_FIT, "server", EVENT_OPINION, "{service}: nothing keeps the server at {site} from leading any more") \
+    X(FACT_SERVER_FIT, "server", EVENT_OPINION, "{service}: nothing keeps the server at {site} from being the primary any more") \
     X(FACT_SERVER_UNFIT, "server_unfit", EVENT_ALARM, "{service}: {finding}") \
     X(FACT_OPINION, "opinion", EVENT_OPINION, "node {node} says {service} of {site} is {opinion} (was {before})[; failed: {looks}]") \
     X(FACT_EXECUTOR, "executor", EVENT_NODE, "node {node} is the executor of {service} at {site}") \
-    X(FACT_SHADOW, "shadow", EVENT_SHADOW, "{service}: now {site} would be promoted; mode shadow does nothing") \
+    X(FACT_SHADOW, "shadow", EVENT_SHADOW, "{service}: {site} would be promoted now, but mode is shadow") \
     X(FACT_GATE, "gate", EVENT_GATE, "{service} is not moved to {site}: gate {gate}: {reason}") \
     X(FACT_GATES_CLEAR, "gates_clear", EVENT_GATE, "{service}: no gate stands in the way any more") \
     X(FACT_CONFIGURED, "configured", EVENT_CONFIG, "{service} {change} by {who}: configuration version {version}") \
@@ -42,7 +42,7 @@
     X(FACT_UNSYNCED_GUARD, "out_of_sync", EVENT_ALARM, "{service}: writes no longer wait for {site}: the primary's lease_guard does not enforce") \
     X(FACT_UNSYNCED_RECOVERED, "out_of_sync", EVENT_ALARM, "{service}: writes no longer wait for {site}: the cluster was recovered by force") \
     X(FACT_UNSYNCED_SILENT, "out_of_sync", EVENT_ALARM, "{service}: writes no longer wait for {site}: it has stopped confirming writes") \
-    X(FACT_UNSYNCED_REJOINS, "out_of_sync", EVENT_ALARM, "{service}: writes no longer wait for {site}: its server is being made a standby anew") \
+    X(FACT_UNSYNCED_REJOINS, "out_of_sync", EVENT_ALARM, "{service}: writes no longer wait for {site}: its server is being rebuilt as a standby") \
     X(FACT_WRITES_WAIT, "writes_wait", EVENT_ALARM, "{service}: no write is acknowledged: replication is sync, and {site} does not confirm") \
     X(FACT_CERTIFICATE, "certificate", EVENT_CERTIFICATE, "{service}: certificate {certificate}: {site} can no longer acknowledge in epoch {epoch}: {proof}") \
     X(FACT_CERTIFICATE_SEVERED, "certificate", EVENT_CERTIFICATE, "{service}: certificate {certificate}: {site} can no longer acknowledge in epoch {epoch}: each write needs the standby, which is severed[ ({proof})]") \
@@ -66,7 +66,7 @@
     X(FACT_REVOKED, "revoked", EVENT_LEASE, "{service}: lease of {site} revoked, epoch {epoch}") \
     X(FACT_PROPOSED, "proposed", EVENT_ALARM, "{service}: failover from {from} to {site} is proposed: coordctl approve {operation} (or abort)") \
     X(FACT_OPERATION_STARTED, "operation_started", EVENT_OPERATION, "{service}: {kind} from {from} to {site} starts, by {who}: {reason}") \
-    X(FACT_TAKEOVER, "takeover", EVENT_OPERATION, "{service}: what follows a promotion is done once more at {site}, by {who}[: {reason}]") \
+    X(FACT_TAKEOVER, "takeover", EVENT_OPERATION, "{service}: the takeover steps run again at {site}, by {who}[: {reason}]") \
     X(FACT_RUNBOOK, "runbook", EVENT_OPERATION, "{service}: runbook {runbook} begins at {site}, by {who}[: {reason}]") \
     X(FACT_APPROVED, "approved", EVENT_OPERATION, "{service}: operation {operation} approved by {who}: {reason}") \
     X(FACT_ABORTED, "aborted", EVENT_OPERATION, "{service}: operation {operation} aborted by {who}: {reason}") \
@@ -78,11 +78,11 @@
     X(FACT_STEP_HELD, "step_held", EVENT_ALARM, "{service}: operation {operation} waits for a person: coordctl {word} {operation} {step}") \
     X(FACT_STEP_BEGUN, "step_begun", EVENT_STEP, "step {step} at {site} begins, by {who}[: {reason}]") \
     X(FACT_NOTIFIED, "notified", EVENT_SERVICE, "{service}: {receiver} was told that the outage {news}") \
-    X(FACT_NOT_NOTIFIED, "not_notified", EVENT_ALARM, "{service}: {receiver} was not told of the outage, and is tried again: {detail}") \
-    X(FACT_NAMES_MOVED, "names_moved", EVENT_OPERATION, "{service}: no authority sends clients elsewhere than to {site} any more: {detail}") \
+    X(FACT_NOT_NOTIFIED, "not_notified", EVENT_ALARM, "{service}: {receiver} was not told of the outage; coord tries again: {detail}") \
+    X(FACT_NAMES_MOVED, "names_moved", EVENT_OPERATION, "{service}: all authoritative name servers now point at {site}: {detail}") \
     X(FACT_REQUESTS_MOVED, "requests_moved", EVENT_OPERATION, "{service}: 9 of 10 requests arrive at {site}: {detail}") \
     X(FACT_DRILL_STARTED, "drill_started", EVENT_OPERATION, "{service}: drill {operation} ({mode}) with {site}, by {who}[: {reason}]") \
-    X(FACT_DRILL_AWAY, "drill_away", EVENT_OPERATION, "{service}: drill {operation}: {site} serves, and {home} is next") \
+    X(FACT_DRILL_AWAY, "drill_away", EVENT_OPERATION, "{service}: drill {operation}: {site} is the primary now; the next move is back to {home}") \
     X(FACT_DRILL_LATE, "drill_stays", EVENT_ALARM, "{service}: drill {operation} stays at {site}, because its way home is more than an hour late: coordctl failback {service}") \
     X(FACT_DRILL_UNDONE, "drill_stays", EVENT_ALARM, "{service}: drill {operation} stays at {site}, because its way home was undone: coordctl failback {service}") \
     X(FACT_DRILL_PASSED, "drill_passed", EVENT_OPERATION, "{service}: drill {operation} {result}: {detail}") \
@@ -93,7 +93,7 @@
     X(FACT_DISARMED, "disarmed", EVENT_ALARM, "{service}: automatic failover is off: the check scores {score}, and the threshold is {threshold} (coordctl drill check {service})") \
     X(FACT_REARMED, "rearmed", EVENT_SERVICE, "{service}: automatic failover is on again: the check scores {score}, and the threshold is {threshold}") \
     X(FACT_BEHIND, "behind", EVENT_ALARM, "{service}: {site} has received nothing for {ms} ms while {primary} wrote: it may take over when it streams again") \
-    X(FACT_MACHINE_OFF, "machine_off", EVENT_ALARM, "{service}: the machine of {site} {certainty} off: operation {operation} ordered that before it was undone. See that it runs")
+    X(FACT_MACHINE_OFF, "machine_off", EVENT_ALARM, "{service}: the machine of {site} {certainty} off: operation {operation} ordered it off and was then aborted. Make sure that the machine is on")
 /* clang-format on */
 
 #endif

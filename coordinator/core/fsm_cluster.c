@@ -18,7 +18,7 @@ void fsm_cluster_init(struct state *s, const struct command *c, struct outcome *
         return;
     }
     if (in->cluster_id == 0) {
-        fsm_refuse(o, "a cluster's id is not 0");
+        fsm_refuse(o, "a cluster's id must not be 0");
         return;
     }
     s->cluster_id = in->cluster_id;
@@ -172,7 +172,7 @@ static void forget_streaming(struct state *s, unsigned slot)
 void fsm_quorum_back(struct state *s, const struct command *c, struct outcome *o)
 {
     if (c->quorum_back.term <= s->quorum_term) {
-        fsm_refuse(o, "a leader of term %" PRIu64 " has said so", s->quorum_term);
+        fsm_refuse(o, "the leader of term %" PRIu64 " has reported the quorum already", s->quorum_term);
         return;
     }
     s->quorum_term = c->quorum_back.term;

@@ -51,11 +51,11 @@ static bool misleads_teardown(const struct service *svc, const struct service_co
 static const char *change_refused(const struct service *svc, const struct service_config *next)
 {
     if (operation_active(&svc->operation) && (next == NULL || !mends_steps(svc, next)))
-        return "an operation of it is active: finish or abort it first (once the database has moved, `takeover` may be "
+        return "an operation is active: finish or abort it first (once the database has moved, `takeover` may be "
                "corrected)";
     if (next == NULL)
         return lease_runs(&svc->lease)
-                   ? "it is in use, and the file has it no more: a typo in its name? To remove it: pause it, stop its "
+                   ? "it is in use but missing from the file: a typo in its name? To remove it: pause it, stop its "
                      "primary's coordinator, and wait for a ttl"
                : fsm_promises_may_run(svc)
                    ? "its primary may go on by promises: a coordinator at another of its sites must be heard first"
@@ -78,7 +78,7 @@ static bool sites_sound(const struct state *s, const struct service_config *conf
 
         if (site >= SITES_MAX || s->sites[site].name[0] == '\0' ||
             service_config_site(config, site) != &config->sites[i]) {
-            fsm_refuse(o, "service %s: its site number %u is not one of the cluster's, or stands there twice",
+            fsm_refuse(o, "service %s: its site number %u is not one of the cluster's, or is listed twice",
                        config->name, i + 1);
             return false;
         }
@@ -114,13 +114,13 @@ static bool config_sound(const struct state *s, const struct service_config *con
     for (uint8_t i = 0; i < STEP_PLACES; i++)
         if (service_config_has_step(config, i) &&
             (service_config_step(config, i)->within_ms == 0 || service_config_step(config, i)->retry_ms == 0)) {
-            fsm_refuse(o, "service %s: no file can say that of a step", config->name);
+            fsm_refuse(o, "service %s: a step has 0 for `within` or `retry`", config->name);
             return false;
         }
     wrong = service_config_runbook_steps(config) > RUNBOOK_STEPS_MAX ? record_field(&service_record, "runbooks")
                                                                      : record_wrong(&service_record, config);
     if (wrong != NULL)
-        fsm_refuse(o, "service %s: no file can say that of '%s'", config->name, wrong->key);
+        fsm_refuse(o, "service %s: the value of '%s' is not allowed", config->name, wrong->key);
     return wrong == NULL;
 }
 

@@ -86,7 +86,7 @@ static const char *grant_refused(const struct state *s, const struct service *sv
     const char *server = server_refused(svc, &in->enforcement);
 
     if (in->site >= SITES_MAX || service_config_site(&svc->config, in->site) == NULL)
-        return "it is no eligible site of the service";
+        return "the site is not one of the service's";
     if (in->node == 0 || svc->views[in->site].executor != in->node)
         return "the node is not the site's executor";
     if (in->last_epoch != svc->lease.epoch)
@@ -100,7 +100,7 @@ static const char *grant_refused(const struct state *s, const struct service *sv
     if (server != NULL)
         return server;
     if (of_an_earlier_generation(s, &svc->lease) && svc->lease.state == LEASE_REVOKED)
-        return "the lease is of before the recovery: it runs out first";
+        return "the lease is from before the recovery: it runs out first";
     if (other != NULL)
         return other;
     if (svc->primary == SITE_NONE)
@@ -175,7 +175,8 @@ void fsm_renew(struct state *s, const struct command *c, struct outcome *o)
         return;
     }
     if (in->enforcement.known_index >= s->applied_index) {
-        fsm_refuse(o, "it knows entry %" PRIu64 ", which is not before this one", in->enforcement.known_index);
+        fsm_refuse(o, "the renewal claims to know entry %" PRIu64 ", which is not before its own",
+                   in->enforcement.known_index);
         return;
     }
     before = svc->lease.enforcement;
@@ -304,7 +305,7 @@ void fsm_operator_certificate(struct state *s, const struct command *c, struct o
         return;
     }
     if (!vetoed && svc->lease.state == LEASE_REVOKED && svc->lease.enforcement.enforcing) {
-        fsm_refuse(o, "waiting for at most %" PRIu32 " ms gives proof by itself: the lease is running out",
+        fsm_refuse(o, "--fenced is not needed: the lease is running out, which gives proof within %" PRIu32 " ms",
                    svc->lease.ttl_ms);
         return;
     }

@@ -121,7 +121,7 @@ static void supersede(struct state *s, struct service *svc)
     if (op->state == OPERATION_WORKING && operation_move(op, OPERATION_EV_ABORT) == NULL) {
         if (text_equal(op->runbook, svc->config.on_abort))
             stand_down_owe_undo(svc, op->to, true);
-        end_at_once(s, svc, "a failover is first");
+        end_at_once(s, svc, "a failover takes priority");
         return;
     }
     for (unsigned i = 0; i < op->run_count; i++)
@@ -165,7 +165,7 @@ static void start_takeover(struct state *s, struct service *svc, const struct co
     else if (svc->config.takeover_count == 0)
         fsm_refuse(o, "nothing follows a promotion of %s: its configuration has no `takeover`", svc->config.name);
     else if (why != NULL || in->to != svc->primary)
-        fsm_refuse(o, "%s", why != NULL ? why : "it can be done only where the primary is");
+        fsm_refuse(o, "%s", why != NULL ? why : "the takeover steps can run only where the primary is");
     if (o->status != STATUS_OK)
         return;
     begin_operation(s, svc, c);
@@ -343,7 +343,7 @@ void fsm_followed(struct state *s, const struct command *c, struct outcome *o)
     if (svc == NULL)
         return;
     if (in->operation != svc->operation.id || !service_awaits(svc, in->what)) {
-        fsm_refuse(o, "it is known already, or the service has moved on");
+        fsm_refuse(o, "this is recorded already, or another operation has begun");
         return;
     }
     svc->operation.followed_ms[in->what] = s->now_ms;

@@ -67,7 +67,7 @@ static const char *success_refused(const struct step_success *in, uint32_t *prov
     bool ends_a_switchover = step == STEP_FENCE && in->svc->operation.kind == OPERATION_SWITCHOVER;
 
     if ((step == STEP_SEVER || step == STEP_RECEIVE || ends_a_switchover) && !in->result->position.known)
-        return "it brought no position";
+        return "the step reported no position in the WAL";
     return certificate_judge(in, proven);
 }
 

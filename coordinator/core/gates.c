@@ -209,8 +209,7 @@ static void lockout_reason(const struct service *svc, int64_t now_ms, char *out,
                  text_span(span, svc->operation.ended_ms + ABORT_PAUSE_MS - now_ms));
     else
         text_set(out, capacity_bytes,
-                 "lockout after a failover until %02" PRId64 ":%02" PRId64
-                 " UTC, for %s yet: coordctl resume %s ends it",
+                 "lockout after a failover until %02" PRId64 ":%02" PRId64 " UTC (%s left): coordctl resume %s ends it",
                  minute / 60, minute % 60, text_span(span, until_ms - now_ms), svc->config.name);
 }
 
@@ -247,7 +246,7 @@ static void ready_reason(const struct state *s, const struct service *svc, site_
         text_set(out, capacity_bytes, "wait until %s is within %s of the primary: it streams and lags", to, allowed);
     else
         text_set(out, capacity_bytes,
-                 "make %s stream from the primary: it was not within %s of it when it was last measured, or has "
+                 "make %s stream from the primary: when last measured it lagged by more than %s, or it has "
                  "branched off",
                  to, allowed);
 }
@@ -355,7 +354,8 @@ void gate_reason(const struct state *s, service_id service, site_id target, enum
         return;
     case GATE_EVIDENCE:
         text_set(out, capacity_bytes,
-                 "only its PostgreSQL can tell that %s is down: add `health` to the site, or a coordinator there",
+                 "a failover needs a second kind of evidence that %s is down: add `health` to the site, or a "
+                 "coordinator there",
                  state_site_name(s, svc->primary));
         return;
     case GATE_PARALLEL:

@@ -445,7 +445,7 @@ static bool next_takeover(const struct state *s, service_id service, struct comm
         verdict_accuses(svc->views[svc->primary].verdict))
         return false;
     command_start(out, s, service, OPERATION_TAKEOVER, svc->primary);
-    text_set(out->operation_start.reason, DETAIL_MAX_BYTES, "the failover that interrupted it was aborted");
+    text_set(out->operation_start.reason, DETAIL_MAX_BYTES, "a failover interrupted these steps and was then aborted");
     return true;
 }
 

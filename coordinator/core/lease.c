@@ -55,7 +55,7 @@ static const char *remember_instance(struct lease *l, instance_id instance)
         return NULL;
     for (unsigned i = 0; i < l->instance_count; i++)
         if (l->instances[i] == instance)
-            return "it speaks of an earlier life of the server";
+            return "the renewal is about an earlier life of the server";
     if (l->instance_count == INSTANCES_MAX)
         return "too many servers were opened in this epoch; it ends, and a new grant follows";
     l->instances[l->instance_count++] = instance;
@@ -182,7 +182,7 @@ const char *lease_end_promises(struct lease *l, epoch_t epoch, uint64_t index)
     if (!lease_ended(l))
         return "the lease is not over: promises for it may still be given";
     if (l->promises_ended_index != 0)
-        return "another node has said so";
+        return "another node has ended the promises already";
     l->promises_ended_index = index;
     return NULL;
 }

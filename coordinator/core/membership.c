@@ -85,7 +85,7 @@ void member_gate_reason(const struct state *s, node_id node, enum member_gate ga
         return;
     case MEMBER_GATE_VOTERS:
         text_set(out, capacity_bytes,
-                 "without %s only %u voter remains: its loss would be the loss of the cluster; add another node first",
+                 "without %s only %u voter remains: losing that one would lose the cluster; add another node first",
                  name, voters);
         return;
     case MEMBER_GATE_LEASE:
@@ -127,8 +127,7 @@ bool member_warning(const struct state *s, unsigned number, char *out, size_t ca
         return true;
     }
     if (voters == 1 && number-- == 0) {
-        text_set(out, capacity_bytes,
-                 "the only voter's loss is the loss of the cluster: coordctl members add two more");
+        text_set(out, capacity_bytes, "the cluster has one voter and is lost with it: coordctl members add two more");
         return true;
     }
     for (unsigned i = 0; i < SITES_MAX && voters > 1; i++) {

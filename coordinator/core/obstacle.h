@@ -11,7 +11,7 @@
     X(OBSTACLE_UNKNOWN, "unknown", "start coordd", "no coordinator there has asked lease_guard yet")                   \
     X(OBSTACLE_NONE, "none", "", "")                                                                                   \
     X(OBSTACLE_NO_SOCKET, "no_guard_socket", "name guard_socket in coordd's file",                                     \
-      "without it nobody can ask lease_guard")                                                                         \
+      "coordd cannot reach lease_guard without it")                                                                    \
     X(OBSTACLE_SILENT, "guard_silent", "start PostgreSQL with lease_guard in shared_preload_libraries",                \
       "lease_guard does not answer")                                                                                   \
     X(OBSTACLE_ELSEWHERE, "guard_elsewhere", "give each server a lease_guard.socket of its own",                       \
@@ -22,9 +22,9 @@
       "its server holds another database than the service's")                                                          \
     X(OBSTACLE_LACKS, "lacks_writes", "put the newest copy back", "it lacks writes that were acknowledged")            \
     X(OBSTACLE_TARGET, "recovery_target", "remove recovery_target* and restart PostgreSQL",                            \
-      "with it the server ends when it is promoted")                                                                   \
+      "with that setting the server stops when it is promoted")                                                        \
     X(OBSTACLE_PAUSED, "replay_paused", "SELECT pg_wal_replay_resume()",                                               \
-      "it does not replay, by a person's order or by settings lower than the primary's")                               \
+      "replay is paused, by hand or because a setting is lower than the primary's")                                    \
     X(OBSTACLE_HOT_STANDBY, "hot_standby", "set hot_standby = on and restart PostgreSQL",                              \
       "nobody can connect to promote it")                                                                              \
     X(OBSTACLE_LOGIN, "no_login",                                                                                      \

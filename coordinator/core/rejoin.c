@@ -13,7 +13,7 @@ const char *rejoin_objection(const struct state *s, service_id service, site_id 
     if (!svc->present || site == SITE_NONE || service_config_site(&svc->config, site) == NULL)
         return "the service has no database at this site";
     if (svc->views[site].executor != node)
-        return "another node speaks for this site";
+        return "another node is this site's executor";
     if (!service_enforced(svc))
         return "the service is paused, in shadow or not armed: a person works on it";
     if (svc->primary == site || svc->primary == SITE_NONE)

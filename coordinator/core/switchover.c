@@ -21,7 +21,7 @@ const char *switchover_objection(const struct state *s, service_id service)
     const struct opinion *own;
 
     if (!service_enforced(svc))
-        return "it is paused, in shadow or not armed, and nothing would close its primary";
+        return "it is paused, in shadow or not armed, so nothing would stop writes at its primary";
     if (svc->primary == SITE_NONE || !lease_live(&svc->lease) || verdict_accuses(svc->views[svc->primary].verdict))
         return "the primary does not serve";
     if (unfinished_promotion(svc) != NULL)

@@ -77,12 +77,12 @@ static void say_what_it_means(const struct storage_end *end, uint64_t before)
     (void)printf(
         "A forced recovery makes this node the whole cluster. It is right only when more than half of the voters are "
         "lost for good.\n"
-        "What they had decided and this log does not hold is forgotten: a failover too. Make sure first that no server "
+        "Whatever they decided that this log lacks is forgotten, even a failover. Make sure first that no server "
         "of a service\n"
-        "accepts writes but the one that shall be its primary. No proof of before counts; every primary gets its right "
+        "accepts writes but the one that shall be its primary. No earlier proof counts; every primary gets its lease "
         "anew, once its\n"
         "old one has run out. No other node ever comes back under its id.\n"
-        "Of several survivors take the one with the highest term, then the highest entry; run this at each.\n");
+        "If several nodes survive, run this at each, and choose the highest term, then the highest entry.\n");
     if (before != 0)
         (void)printf("Its log is cut before entry %" PRIu64 ": that entry and the %" PRIu64
                      " behind it are forgotten.\n",
@@ -128,9 +128,8 @@ static void say_kept(const struct node_config *config)
     if (kept_states_list(config->data_dir, &list, &err) != STATUS_OK)
         (void)printf("%s\n", err.text);
     if (list.count > 0)
-        (void)printf(
-            "Has somebody with a stolen key written what must not stand? Go back to a state that this node has "
-            "kept, by the time (UTC)\nsince which it was in force:\n");
+        (void)printf("Has somebody with a stolen key written to the log? Go back to a state that this node has "
+                     "kept, by the time (UTC)\nsince which it was in force:\n");
     for (size_t i = 0; i < list.count; i++) {
         struct state *s = state_read(config, list.names[i], &err);
 
@@ -205,7 +204,7 @@ static int recover(const struct node_config *config, const struct recover_line *
     status = storage_uv_recover(config->data_dir, &recovery, &err);
     free(bytes);
     if (status != STATUS_OK) {
-        (void)fprintf(stderr, "coordd recover: %s; do it again\n", err.text);
+        (void)fprintf(stderr, "coordd recover: %s; run the command again\n", err.text);
         return EXIT_FAILURE;
     }
     (void)printf("Generation %" PRIu64

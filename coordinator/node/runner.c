@@ -43,7 +43,7 @@ const char *runner_promotion_objection(const struct state *s, const struct attem
         svc->lease.site != a->site || svc->lease.epoch != a->epoch || svc->lease.holder != a->runner->self)
         return "the site is not primary in this epoch any more, or another node of it holds the lease";
     if (!certificate_rows[svc->operation.certificate].covers_promises && promises_hold)
-        return "what this node promised the old primary's still holds; that ends by itself within a ttl";
+        return "this node has promised the old primary not to take over; the promise runs out within a ttl";
     return NULL;
 }
 

@@ -62,7 +62,7 @@ static void every_command_has_a_sender_and_nobody_else_may_send_it(struct core *
         case BY_LEADER:
             (void)core_command(k, kind);
             assert_int_equal(judge_from(k, NODE_B, &err), STATUS_REFUSED);
-            assert_non_null(strstr(err.text, "only the leader itself decides that"));
+            assert_non_null(strstr(err.text, "only the leader may send this command"));
             assert_int_equal(judge(k, NODE_C), STATUS_OK);
             break;
         case BY_NODE:

@@ -96,16 +96,16 @@ static void what_no_file_can_say_is_refused(struct core *k)
     core_config(&config);
     config.timing.probe_timeout_ms = 1;
     assert_refused(core_configure(k, &config), k);
-    core_expect_reason(k, "no file can say that of 'probe_timeout'");
+    core_expect_reason(k, "the value of 'probe_timeout' is not allowed");
     core_config(&config);
     text_set(config.sites[1].host, HOST_MAX_BYTES, "10.0.0.1\n");
     assert_refused(core_configure(k, &config), k);
-    core_expect_reason(k, "no file can say that of 'host'");
+    core_expect_reason(k, "the value of 'host' is not allowed");
     core_config(&config);
     text_set(config.takeover[1].after[0], NAME_MAX_BYTES, "Not a name");
     config.takeover[1].after_count = 1;
     assert_refused(core_configure(k, &config), k);
-    core_expect_reason(k, "no file can say that of 'after'");
+    core_expect_reason(k, "the value of 'after' is not allowed");
 }
 
 static void a_service_has_a_name_of_its_own_and_sites_of_the_cluster(struct core *k)
@@ -125,7 +125,7 @@ static void a_service_has_a_name_of_its_own_and_sites_of_the_cluster(struct core
     core_config(&config);
     config.sites[1].site = A;
     assert_refused(core_configure(k, &config), k);
-    core_expect_reason(k, "stands there twice");
+    core_expect_reason(k, "is listed twice");
     core_config(&config);
     config.primary = C;
     assert_refused(core_configure(k, &config), k);
@@ -139,7 +139,7 @@ static void a_service_whose_lease_is_live_is_not_removed(struct core *k)
 {
     core_primary(k);
     assert_refused(core_remove(k), k);
-    core_expect_reason(k, "it is in use, and the file has it no more");
+    core_expect_reason(k, "it is in use but missing from the file");
     assert_accepted(core_expire(k), k);
     assert_accepted(core_remove(k), k);
     assert_false(core_app(k)->present);
@@ -195,7 +195,7 @@ static void nothing_changes_under_an_active_operation(struct core *k)
     config.tier = 3;
     core_begin_failover(k);
     assert_refused(core_configure(k, &config), k);
-    core_expect_reason(k, "an operation of it is active");
+    core_expect_reason(k, "an operation is active");
 }
 
 /* A wrong zone or key is found out when the step fails, and that is after the promotion. */
@@ -479,7 +479,7 @@ static void shadow_says_when_it_would_have_promoted(struct core *k)
     assert_false(core_event_says(k, EVENT_SHADOW, ""));
     c->gates_noted.gates = 1u << GATE_MODE;
     assert_accepted(core_apply(k), k);
-    assert_true(core_event_says(k, EVENT_SHADOW, "app: now site-b would be promoted; mode shadow does nothing"));
+    assert_true(core_event_says(k, EVENT_SHADOW, "app: site-b would be promoted now, but mode is shadow"));
 }
 
 static void a_gate_that_says_no_is_recorded_when_it_is_new(struct core *k)

@@ -54,7 +54,7 @@ static void a_grant_needs_the_sites_executor(struct core *k)
     assert_refused(core_apply(k), k);
     c->grant.site = SITE_NONE;
     assert_refused(core_apply(k), k);
-    core_expect_reason(k, "no eligible site");
+    core_expect_reason(k, "not one of the service's");
 }
 
 static void a_late_duplicate_of_a_grant_is_refused(struct core *k)
@@ -313,7 +313,7 @@ static void a_person_is_not_asked_while_waiting_gives_proof(struct core *k)
 {
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
     assert_refused(core_vouch(k), k);
-    core_expect_reason(k, "waiting for at most 2000 ms gives proof by itself");
+    core_expect_reason(k, "the lease is running out, which gives proof within 2000 ms");
     assert_false(proven(k));
 }
 

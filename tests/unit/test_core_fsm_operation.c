@@ -296,7 +296,7 @@ static void a_sever_brings_a_position(struct core *k)
     r->result.position.known = false;
     assert_accepted(core_apply(k), k); /* recorded, as a failure */
     assert_int_equal(core_operation(k)->runs[core_run(k, STEP_SEVER, B)].state, RUN_PENDING);
-    assert_true(core_event_says(k, EVENT_STEP, "it brought no position"));
+    assert_true(core_event_says(k, EVENT_STEP, "reported no position"));
 }
 
 static void agent_certificate_needs_every_instance(struct core *k)
@@ -313,7 +313,7 @@ static void agent_certificate_needs_every_instance(struct core *k)
     r->result.instances[1] = 0xc3;
     assert_accepted(core_apply(k), k);
     assert_false(proven(k));
-    assert_true(core_event_says(k, EVENT_STEP, "does not speak of every server"));
+    assert_true(core_event_says(k, EVENT_STEP, "does not cover every server"));
     core_pass(k, 60000);
     assert_accepted(core_step(k, STEP_FENCE, A), k);
     assert_true(certificate_counts(&core_app(k)->proof, CERT_AGENT, &core_app(k)->lease));
@@ -370,7 +370,7 @@ static bool followed(struct core *k, enum followed what, operation_id operation)
 static void when_clients_followed_is_kept_once_and_with_the_incident(struct core *k)
 {
     static const char *const sentences[FOLLOWED_COUNT] = {
-        "no authority sends clients elsewhere than to site-b any more: as somebody saw it",
+        "all authoritative name servers now point at site-b: as somebody saw it",
         "9 of 10 requests arrive at site-b: as somebody saw it",
     };
     operation_id id;

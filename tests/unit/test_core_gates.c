@@ -209,7 +209,7 @@ static void a_second_failover_waits_for_the_lockout(struct core *k)
     core_lose_a(k);
     core_app(k)->last_failover_ms = k->now_ms;
     core_pass(k, 3599999);
-    assert_automatic_no(k, GATE_LOCKOUT, " UTC, for 1 s yet: coordctl resume app ends it");
+    assert_automatic_no(k, GATE_LOCKOUT, " UTC (1 s left): coordctl resume app ends it");
     core_pass(k, 1);
     assert_int_equal(automatic(k, B), 0);
 }

@@ -320,7 +320,7 @@ static void what_an_aborted_failover_interrupted_is_done_after_all(struct core *
     let_it(k, COMMAND_OPERATION_START);
     assert_int_equal(core_operation(k)->kind, OPERATION_TAKEOVER);
     assert_int_equal(core_operation(k)->state, OPERATION_PROMOTED);
-    assert_true(core_event_says(k, EVENT_OPERATION, "once more at site-b"));
+    assert_true(core_event_says(k, EVENT_OPERATION, "run again at site-b"));
     assert_accepted(core_step(k, STEP_DNS, B), k);
     assert_accepted(core_skip(k, "app"), k);
     assert_accepted(core_step(k, STEP_VERIFY, B), k);

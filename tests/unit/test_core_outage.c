@@ -67,7 +67,7 @@ static void a_short_outage_is_told_only_to_those_who_want_it(struct core *k)
     core_pass(k, 10 * MINUTE_MS);
     assert_due(k, CUSTOMERS, NOTICE_NONE);
     tell(k, CHAT, NOTICE_RESOLVED, "status 500");
-    assert_true(core_event_says(k, EVENT_ALARM, "chat was not told of the outage, and is tried again: status 500"));
+    assert_true(core_event_says(k, EVENT_ALARM, "chat was not told of the outage; coord tries again: status 500"));
     core_pass(k, OUTAGE_STALE_MS);
     assert_due(k, CHAT, NOTICE_NONE);
 }

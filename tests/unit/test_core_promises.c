@@ -39,7 +39,7 @@ static void only_who_was_surely_asked_ends_promises(struct core *k)
     core_expect_reason(k, "may go on without a promise");
     assert_accepted(core_promises_ended(k, NODE_B), k);
     assert_refused(core_promises_ended(k, NODE_B), k);
-    core_expect_reason(k, "another node has said so");
+    core_expect_reason(k, "another node has ended the promises already");
 }
 
 /* The holder asks whom it knows: a node that became the executor behind its back has promised nothing, and knows of no promise. */
@@ -83,7 +83,7 @@ static void a_renewal_that_knows_the_future_is_refused(struct core *k)
                                        2000,
                                        { true, INSTANCE, k->state.applied_index + 1, k->holding, k->partner, 0 } };
     assert_refused(core_apply(k), k);
-    core_expect_reason(k, "which is not before this one");
+    core_expect_reason(k, "which is not before its own");
 }
 
 static void a_person_may_vouch_when_nobody_can_end_the_promises(struct core *k)

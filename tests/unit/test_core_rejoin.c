@@ -31,7 +31,7 @@ static void it_is_nobody_elses_server(struct core *k)
     k->holding.lsn = 0x9000;
     assert_accepted(core_renew(k, true), k);
     assert_non_null(strstr(rejoin_objection(&k->state, APP, A, NODE_A), "the service's primary"));
-    assert_non_null(strstr(rejoin_objection(&k->state, APP, B, NODE_C), "another node speaks"));
+    assert_non_null(strstr(rejoin_objection(&k->state, APP, B, NODE_C), "another node is this site's executor"));
     assert_non_null(strstr(rejoin_objection(&k->state, APP, SITE_NONE, NODE_B), "no database"));
 }
 

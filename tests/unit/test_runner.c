@@ -486,7 +486,7 @@ static void a_persons_word_does_not_end_a_promise_of_this_node(void **state)
     svc->operation.certificate = CERT_AGENT;
     assert_null(runner_promotion_objection(&w->state, a, promises_hold));
     svc->operation.certificate = CERT_OPERATOR;
-    assert_non_null(strstr(runner_promotion_objection(&w->state, a, promises_hold), "still holds"));
+    assert_non_null(strstr(runner_promotion_objection(&w->state, a, promises_hold), "has promised the old primary"));
     promises_hold = false;
     assert_null(runner_promotion_objection(&w->state, a, promises_hold));
 }
