@@ -62,7 +62,7 @@ struct certificate {
     uint64_t index; /* the log entry that gave it */
 };
 
-/* A sighting of an acknowledged write at the old primary, by a node that had applied the expiry before it looked: enforcement is broken there. */
+/* A node that had applied the expiry then saw the old primary acknowledge a write: lease_guard does not work there. */
 struct veto {
     epoch_t epoch; /* 0: none */
     uint64_t index;
@@ -82,24 +82,24 @@ const char *certificate_judge(const struct step_success *success, uint32_t *prov
 bool certificate_needs_holder(enum step step);
 
 void certificate_give(struct proof *proof, enum certificate_kind kind, epoch_t epoch, uint64_t index);
-/* An abort voids all certificates before the world is touched; a sighting stays until the next grant. */
+/* An abort voids all certificates before it undoes anything. A veto stays until the next grant. */
 void certificate_void_all(struct proof *proof);
-/* The guard at the old primary does not enforce what its holder had reported. */
+/* Voids the kinds with `needs_guard`: the old primary's guard has turned out not to enforce the lease. */
 void certificate_void_guarded(struct proof *proof);
 
-/* EXPIRED may be given for this lease: it expired, what enforces its end needs no contact, and no promise extends it. */
+/* EXPIRED may be given: the lease has expired, lease_guard was enforcing it, and no promise extends it. */
 bool certificate_expiry_is_proof(const struct lease *lease);
 
-/* The machine whose end would give DEVICE: all that this lease may have opened runs there, and starts closed. 0: there is none. */
+/* The machine that must be off for DEVICE: every server that this lease may have opened runs there, and starts closed. 0: no such machine is known. */
 machine_id certificate_machine(const struct lease *lease);
 
-/* Counts now: given for the lease's epoch, the lease can no longer be extended, and no later sighting speaks against it. */
+/* The certificate counts now: it was given for the lease's epoch, the lease can no longer be extended, and no veto overrules it. */
 bool certificate_counts(const struct proof *proof, enum certificate_kind kind, const struct lease *lease);
-/* Any kind counts; `kind` (may be NULL) gets the strongest one, AGENT first. */
+/* Some certificate counts; `kind` (may be NULL) gets the strongest. */
 bool certificate_any(const struct proof *proof, const struct lease *lease, enum certificate_kind *kind);
 /* A certificate counts, and every one that counts has `needs_clock`. */
 bool certificate_rests_on_clocks(const struct proof *proof, const struct lease *lease);
-/* One counts that covers what was promised to the holder. */
+/* Some certificate with `covers_promises` counts. */
 bool certificate_covers_promises(const struct proof *proof, const struct lease *lease);
 
 #endif

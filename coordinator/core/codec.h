@@ -1,9 +1,9 @@
 /* How commands and snapshots become bytes and back. One visitor serves both directions: codec_u64(c, &field) writes the field or reads
- * it, so each struct is described once and the two directions cannot drift apart. Decides what is in bounds: an enumerator, id, count, mask or
- * text that is not known is refused in both directions, since an entry that was written and cannot be read would stop every node.
+ * it, so each struct is described once and the two directions cannot drift apart. An enumerator, id, count, mask or text that is out of bounds is refused when writing, too:
+ * an entry that was written and cannot be read would stop every node.
  *
  * Errors stick, as in base/bytes: after the first one nothing is written and every read gives zero. Integers have a fixed width and are
- * little-endian, so equal structs are equal bytes. A reader must find its struct zeroed: what is not in the bytes is left as it is. */
+ * little-endian, so equal structs are equal bytes. Zero the struct before reading: members that the bytes lack are left alone. */
 #ifndef COORD_CORE_CODEC_H
 #define COORD_CORE_CODEC_H
 
@@ -14,7 +14,7 @@
 struct codec {
     bool reading;
     bool invalid;    /* writing: the struct holds what no reader would accept */
-    uint8_t version; /* the cluster version of the bytes (core/version.h); what came later is not in them */
+    uint8_t version; /* the cluster version of the bytes (core/version.h); newer fields are left out */
     struct writer w;
     struct reader r;
 };
@@ -23,7 +23,7 @@ void codec_write_init(struct codec *c, void *out, size_t capacity_bytes);
 void codec_read_init(struct codec *c, const void *bytes, size_t length_bytes);
 void codec_refuse(struct codec *c);
 bool codec_ok(const struct codec *c);
-/* One byte: the version of what follows. Writing: `version`; reading: one that this program knows. */
+/* One byte: the version of what follows. Writes `version`; reads any version that this program knows. */
 void codec_version(struct codec *c, uint8_t version);
 /* OK, FULL, or INVALID; `length_bytes` is what was written. */
 enum status codec_written(const struct codec *c, size_t *length_bytes);
@@ -43,9 +43,9 @@ void codec_count(struct codec *c, uint8_t *field, unsigned max);
 /* Bits below `bits` only. */
 void codec_mask8(struct codec *c, uint8_t *field, unsigned bits);
 void codec_mask32(struct codec *c, uint32_t *field, unsigned bits);
-/* Which of `slots` (at most 64) are used: give the writer's, get the reader's. */
+/* A bit mask of the used slots (fewer than 64). Writes `used`, or reads the mask; returns it either way. */
 uint64_t codec_slots(struct codec *c, uint64_t used, unsigned slots);
-/* Whether a part follows: give the writer's, get the reader's. */
+/* Whether an optional part follows. Writes `present`, or reads it; returns it either way. */
 bool codec_present(struct codec *c, bool present);
 void codec_text(struct codec *c, char *field, size_t capacity_bytes);
 void codec_site(struct codec *c, site_id *field);         /* a slot of the state */

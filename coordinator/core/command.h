@@ -1,5 +1,5 @@
 /* The closed list of what may enter the log. Each command carries its sender and a display time stamped by the leader that proposed it.
- * A command is a wish: core/fsm accepts or refuses it, the same way on every node. */
+ * A command is only a request: core/fsm accepts or refuses it, the same way on every node. */
 #ifndef COORD_CORE_COMMAND_H
 #define COORD_CORE_COMMAND_H
 
@@ -7,7 +7,7 @@
 
 #include <stddef.h>
 
-/* A display time beyond the year 9999 is no time: it is ignored, so that sums of times never overflow. */
+/* A display time beyond the year 9999 is ignored, so that sums of times never overflow. */
 #define AT_MS_MAX INT64_C(253402300799999)
 
 /* X(enumerator, word, who may send it (core/admission), the function that applies it (core/fsm)) */
@@ -58,7 +58,7 @@ struct command_cluster_init {
     struct member members[NODES_MAX]; /* heard, heard_index and version are ignored */
     struct site sites[SITES_MAX];
 };
-/* `replaces` is service.config_version as the author has seen it, 0: there is no such service. Refused when it is another by now. */
+/* `replaces` is the service.config_version that the author saw; 0: the service did not exist. The command is refused if the version has changed since. */
 struct command_service_put {
     uint64_t replaces;
     struct service_config config;
@@ -69,7 +69,7 @@ struct command_service_remove { /* its lease must have ended */
 };
 enum service_change {
     SERVICE_ARM,        /* once in a service's life */
-    SERVICE_PAUSE,      /* or the pause that there is gets another end */
+    SERVICE_PAUSE,      /* or changes the end of the current pause */
     SERVICE_RESUME,     /* also ends a lockout */
     SERVICE_PAUSE_OVER, /* the leader, when its time is up */
     SERVICE_CHANGE_COUNT
@@ -77,7 +77,7 @@ enum service_change {
 struct command_service_set {
     service_id service;
     enum service_change change;
-    uint32_t for_ms; /* pause: it ends by itself after this; 0: when a person says so */
+    uint32_t for_ms; /* for a pause: its length; 0: until an operator resumes */
     char reason[DETAIL_MAX_BYTES];
 };
 struct command_drill_start {
@@ -91,7 +91,7 @@ struct command_drill_start {
 };
 struct command_drill_stop {
     operation_id drill;
-    bool failed; /* as the leader sees it */
+    bool failed; /* the leader found that the drill cannot go on */
     char reason[DETAIL_MAX_BYTES];
 };
 struct command_rejoin {
@@ -114,7 +114,7 @@ struct command_cluster_version {
 };
 struct command_opinion {
     node_id node;
-    uint64_t config_version; /* what its looks were made by */
+    uint64_t config_version; /* the configuration that the node's probes used */
     service_id service;
     site_id site;
     struct opinion opinion;
@@ -128,7 +128,7 @@ struct command_grant {
     service_id service;
     site_id site;
     node_id node;
-    epoch_t last_epoch; /* of the lease that it has seen end: a late duplicate is refused */
+    epoch_t last_epoch; /* of the lease that the node saw end, so that a late duplicate is refused */
     struct enforcement enforcement;
 };
 struct command_renew {
@@ -176,10 +176,10 @@ struct command_operation_start {
     service_id service;
     enum operation_kind kind;
     site_id from, to;
-    epoch_t epoch; /* the epoch that it ends; refused when the log has moved on */
+    epoch_t epoch; /* the epoch that the operation ends; refused if it is not the current one */
     uint32_t overrides;
     char reason[DETAIL_MAX_BYTES];
-    char runbook[NAME_MAX_BYTES]; /* of that kind: which */
+    char runbook[NAME_MAX_BYTES]; /* for OPERATION_RUNBOOK: its name */
     char argument[ARGUMENT_MAX_BYTES];
 };
 struct command_operation_id { /* approve, abort, operator certificate */
@@ -220,13 +220,13 @@ struct command_promote {
 struct command_member_add {
     char name[NAME_MAX_BYTES];
     char address[ADDRESS_MAX_BYTES];
-    char site[NAME_MAX_BYTES]; /* by name: one that no member has yet is made */
+    char site[NAME_MAX_BYTES]; /* its name; a new name creates the site */
     bool witness;
     bool voter; /* it gets a vote as soon as it is heard */
 };
 struct command_member_change { /* remove, set */
     node_id node;
-    bool voter;         /* set: what it shall be */
+    bool voter;         /* for member_set: whether the node shall vote */
     uint32_t overrides; /* bit per member_gate that a person overrides */
     char reason[DETAIL_MAX_BYTES];
 };
@@ -242,8 +242,8 @@ struct command_recover {
 struct command {
     enum command_kind kind;
     int64_t at_ms; /* display time, stamped by the leader */
-    char who
-        [WHO_MAX_BYTES]; /* "node NAME", or the person and the node, for the audit; written by the leader (core/admission) */
+    /* For the audit: "node NAME", or the person and the node. The leader writes it (core/admission). */
+    char who[WHO_MAX_BYTES];
     union {
         struct command_cluster_init cluster_init;
         struct command_service_put service_put;
@@ -285,15 +285,15 @@ struct command {
 };
 const char *command_word(enum command_kind kind);
 
-/* Zeroes it and sets the kind. */
+/* Zeroes the command and sets its kind. */
 void command_clear(struct command *c, enum command_kind kind);
 /* The same for the start of an operation from the service's primary to `to`, in the epoch of its lease. */
 void command_start(struct command *c, const struct state *s, service_id service, enum operation_kind kind, site_id to);
 
-/* `version` is the cluster's, as the writer has applied it: every member reads that. OK, INVALID or FULL. */
+/* `version` is the cluster version that the writer has applied, which every member can read. OK, INVALID or FULL. */
 enum status command_encode(const struct command *c, uint8_t version, void *out, size_t capacity_bytes,
                            size_t *length_bytes);
-/* OK, or CORRUPT: a newer version than program_version, a kind, bounds or left-over bytes that are not known. `c` is undefined then. */
+/* OK, or CORRUPT: the version is above program_version, the kind is unknown, a value is out of bounds, or bytes are left over. `c` is undefined then. */
 enum status command_decode(struct command *c, const void *bytes, size_t length_bytes, struct error *err);
 
 /* What the state machine answered. Bounded and encoded, so that a follower's submission gets it too. */
@@ -304,8 +304,8 @@ struct outcome {
 };
 #define COMMAND_OUTCOME_MAX_BYTES 256
 
-/* What became of a submission. STATUS_OK: applied; `outcome` says how (borrowed), perhaps as a refusal. UNKNOWN: it may be in the log, now or later;
- * anything else: it surely is not. `outcome` is NULL then. */
+/* The end of a submission. STATUS_OK: the command was applied, and `outcome` (borrowed) has the answer, which may be a refusal. UNKNOWN: the command may be in the
+ * log, now or later. Any other status: it surely is not. `outcome` is NULL unless the status is OK. */
 typedef void (*submitted_cb)(void *ctx, enum status status, const struct outcome *outcome);
 
 enum status outcome_encode(const struct outcome *o, void *out, size_t capacity_bytes, size_t *length_bytes);

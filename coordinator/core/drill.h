@@ -1,6 +1,5 @@
-/* A drill: a service leaves its site for practice, serves at another one for a while, and comes home. Decides which operation is next, and when. Each of them
- * exists without drills, and how it goes is its own business: a drill is no more than who wanted it, and how far it has come. Whatever else moves the service
- * meanwhile is real, goes on, and ends the drill. */
+/* In a drill a service leaves its site for practice, runs at another site for a while, and comes home. This module decides which operation is next, and when. They
+ * are ordinary operations: the drill only records who started it and how far it has come. Any other move of the service is real: it goes on, and the drill ends. */
 #ifndef COORD_CORE_DRILL_H
 #define COORD_CORE_DRILL_H
 
@@ -14,12 +13,12 @@
     X(DRILL_ISOLATED, "isolated")     /* the service stays: a clone of the standby is made, used and removed */
 #define DRILL_PHASE_LIST(X)                                                                                            \
     X(DRILL_NONE, "none")                                                                                              \
-    X(DRILL_LEAVES, "leaves")   /* it is at home, or on its way to the other site */                                   \
-    X(DRILL_AWAY, "away")       /* it serves there */                                                                  \
-    X(DRILL_RETURNS, "returns") /* it is on its way home */                                                            \
+    X(DRILL_LEAVES, "leaves")   /* the service is at home, or on its way out */                                        \
+    X(DRILL_AWAY, "away")       /* the service runs at the other site */                                               \
+    X(DRILL_RETURNS, "returns") /* the service is on its way home */                                                   \
     X(DRILL_PASSED, "passed")                                                                                          \
     X(DRILL_FAILED, "failed")                                                                                          \
-    X(DRILL_STOPPED, "stopped") /* by a person, or by something real */
+    X(DRILL_STOPPED, "stopped") /* by an operator, or by a real operation */
 enum drill_mode { DRILL_MODE_LIST(ENUM_NAME) DRILL_MODE_COUNT };
 enum drill_phase { DRILL_PHASE_LIST(ENUM_NAME) DRILL_PHASE_COUNT };
 
@@ -33,8 +32,8 @@ enum drill_part { DRILL_PART_LIST(ENUM_NAME) DRILL_PART_COUNT };
 
 #define DRILL_SOAK_MS_MAX (7 * 86400000u)
 #define DRILL_BEGIN_MS INT64_C(60000)  /* the first operation has begun by then, or the drill has failed */
-#define DRILL_AGAIN_MS INT64_C(10000)  /* after a way home that was undone, the next one begins no sooner */
-#define SETTLE_MS INT64_C(60000)       /* after a move, a teardown and `on_leave` leave clients the time to follow */
+#define DRILL_AGAIN_MS INT64_C(10000)  /* the pause before a move home that was undone is tried again */
+#define SETTLE_MS INT64_C(60000)       /* a teardown and `on_leave` wait this long after a move, for the clients */
 #define DRILL_LOSS_MS INT64_C(120000)  /* a simulated loss ends this long after ttl and hold_down at the latest */
 #define DRILL_LATE_MS INT64_C(3600000) /* a scheduled drill goes home by itself at most this late */
 #define DRILL_BY_HAND_MS INT64_MAX     /* drill.due_ms: a person brings it home, by coordctl failback */
@@ -44,16 +43,16 @@ struct drill {
     enum drill_mode mode;
     enum drill_phase phase;
     site_id home, away;
-    uint32_t soak_ms;       /* it serves away for so long */
-    bool by_hand;           /* and until a person brings it home */
+    uint32_t soak_ms;       /* how long the service stays away */
+    bool by_hand;           /* the service stays until an operator brings it home */
     bool scheduled;         /* the schedule began it, so nobody may be watching */
     bool owes_teardown;     /* a clone may exist at `away`; this outlives the end of the drill */
-    operation_id operation; /* the one that is under way for it; 0: none */
+    operation_id operation; /* the drill's current operation; 0: none */
     int64_t started_ms, phase_ms, ended_ms;
     int64_t due_ms; /* the next operation begins no sooner */
     char who[WHO_MAX_BYTES];
     char reason[DETAIL_MAX_BYTES];
-    char detail[DETAIL_MAX_BYTES]; /* how it ended; while it is active: why it will not pass, or "" */
+    char detail[DETAIL_MAX_BYTES]; /* how the drill ended; while it is active: why it will fail, or "" */
 };
 
 struct state;
@@ -71,23 +70,23 @@ static inline bool drill_active(const struct drill *d)
     return d->phase == DRILL_LEAVES || d->phase == DRILL_AWAY || d->phase == DRILL_RETURNS;
 }
 
-/* The primary's site is treated as lost: its node asks for no lease and fences nothing. This only withholds; no proof rests on it. */
+/* The primary's site is treated as lost: its node asks for no lease and fences nothing. No proof depends on this: the node only does less. */
 bool drill_simulates_loss(const struct service *svc);
 
 /* A scheduled drill has missed the time for its way home. */
 bool drill_is_late(const struct drill *d, int64_t now_ms);
 
-/* An operation of this kind from there to there is the drill's next one. */
+/* The drill's next operation is of this kind, from `from` to `to`. */
 bool drill_expects(const struct drill *d, enum operation_kind kind, site_id from, site_id to);
 
 /* True: a drill of the service to `to` cannot begin now, and `why` says why. */
 bool drill_refused(const struct state *s, service_id service, enum drill_mode mode, site_id to, char *why,
                    size_t capacity_bytes);
 
-/* What an active drill waits for, for a person; "": nothing, its operation is under way. */
+/* Says in words what the drill waits for; "" while its operation is under way. */
 void drill_waits(const struct state *s, service_id service, int64_t now_ms, char *what, size_t capacity_bytes);
 
-/* For the leader, before anything else. True: the drill cannot go on, and `out` ends it. */
+/* The leader asks this before it plans steps. True: the drill cannot go on, and `out` ends it. */
 bool drill_ends(const struct state *s, service_id service, int64_t now_ms, struct command *out);
 
 /* For the leader, while no operation is under way. True: `out` is what the drill needs now. */

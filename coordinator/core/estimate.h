@@ -1,14 +1,14 @@
-/* When will an operation end? Each open step is taken to last as long as it did the last time. For people only: nothing is decided by it. */
+/* Estimates when an operation will end, assuming that each open step takes as long as it did last time. For display only: no decision uses it. */
 #ifndef COORD_CORE_ESTIMATE_H
 #define COORD_CORE_ESTIMATE_H
 
 #include "core/state.h"
 
 struct estimate {
-    bool
-        known; /* false: before the point of no return, or an open step has never succeeded in the operations that are kept */
+    /* False before the point of no return, and when an open step has not succeeded in any kept operation. */
+    bool known;
     bool overdue;    /* an open step has failed, or runs for much longer than the last time */
-    int64_t left_ms; /* along the longest chain of steps; the time that people take is not in it */
+    int64_t left_ms; /* along the longest chain of steps, without waits for a person */
 };
 
 /* How long the step took in the last operation of the same sort; -1: not known. */

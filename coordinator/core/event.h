@@ -1,4 +1,4 @@
-/* What happened: a bounded, replicated ring of facts, which become sentences where people read them. Decides nothing. */
+/* What happened: a bounded, replicated ring of events. An event holds values, and becomes a sentence only when it is read (core/facts.h). Decides nothing. */
 #ifndef COORD_CORE_EVENT_H
 #define COORD_CORE_EVENT_H
 
@@ -53,7 +53,7 @@ const char *event_fact_word(const struct event *e);
 /* Takes index and time from the entry that is being applied. `format` has the facts in the sentence's order, with tabs between them. */
 void event_add(struct state *s, enum fact fact, service_id service, site_id site, operation_id operation,
                const char *format, ...) __attribute__((format(printf, 6, 7)));
-/* The sentence. `each` (may be NULL) gets every fact that is no member of the event, by its name. */
+/* Writes the event's sentence. `each` (may be NULL) is called with the name and value of every fact except service, site and operation. */
 typedef void (*event_each)(void *ctx, const char *name, const char *value);
 void event_say(const struct state *s, const struct event *e, char out[EVENT_TEXT_MAX_BYTES], event_each each,
                void *ctx);

@@ -16,43 +16,43 @@ void fsm_refuse(struct outcome *o, const char *format, ...) __attribute__((forma
 
 /* The service, or NULL with the refusal filled in. */
 struct service *fsm_service(struct state *s, service_id service, struct outcome *o);
-/* Whether the deadline is enforced has changed: what was reported before no longer proves anything. */
+/* service_enforced() has changed, so earlier reports of the guard prove nothing any more. */
 void fsm_enforcement_switched(struct state *s, struct service *svc);
-/* From here on the old epoch ends: nothing extends its lease, and the steps that prove its end begin. */
+/* Begins to end the old epoch: revokes its lease, and plans the steps that prove its end. */
 void fsm_begin_fencing(struct state *s, struct service *svc);
 /* Ends an operation that has nothing left to run. */
 void fsm_settle(struct state *s, struct service *svc);
-/* The operation has just ended: it is kept among the incidents. */
+/* Keeps an operation that has just ended among the incidents. */
 void fsm_archive(struct state *s, struct service *svc);
 /* The service whose active operation has this id, or NULL with the refusal filled in. */
 struct service *fsm_operation(struct state *s, operation_id id, struct outcome *o);
 
-/* Gives the certificate for the lease's epoch. Whoever calls has looked at its row: who may give it, and for what. */
+/* Gives the certificate for the lease's epoch. The caller has checked the conditions of its row. `how` goes into the event. */
 void fsm_certify(struct state *s, struct service *svc, enum certificate_kind kind, const char *how);
 /* Gives EXPIRED when the lease's end is proof and it was not given yet. */
 void fsm_certify_expiry(struct state *s, struct service *svc);
-/* The lease has ended, and nothing says yet that its holder does not go on by promises that other sites' nodes gave it. */
+/* The lease has ended, but its holder may still serve on promises from other sites' nodes: nothing in the log rules that out yet. */
 bool fsm_promises_may_run(const struct service *svc);
 
 /* The node has started again, and would repeat its open attempts. Those of steps with `once` fail instead. */
 void fsm_steps_interrupted(struct state *s, node_id node);
-/* Tells people of the steps that wait for them. */
+/* Raise an alarm for steps that wait for a person: for all of them, for those that follow `ended`, or for `run`. */
 void fsm_ask_people(struct state *s, const struct service *svc);
 void fsm_ask_after(struct state *s, const struct service *svc, const struct step_run *ended);
 void fsm_ask_for(struct state *s, const struct service *svc, const struct step_run *run);
 
-/* What stands before its point of no return is undone; NULL, or why not. */
+/* Aborts the operation, which must be before its point of no return. Returns NULL, or why it cannot be aborted. */
 const char *fsm_abort(struct state *s, struct service *svc, const char *who, const char *reason);
 
-/* An operation is about to begin: a drill that does not expect it ends. */
+/* An operation is about to begin. Ends the drill, unless the operation is the drill's next one. */
 void fsm_drill_meets(struct state *s, struct service *svc, const struct command_operation_start *next);
-/* The runbook of an isolated drill runs in such a drill only: nobody would remove its clone otherwise. */
+/* The runbook drill-isolated may run only in an isolated drill: otherwise nobody would remove its clone. */
 bool fsm_drill_part_refused(const struct service *svc, const struct command_operation_start *in);
 void fsm_drill_part_began(struct state *s, struct service *svc);
 /* A step of a drill's runbook has used up its attempts. Nobody is asked: a drill may run while nobody watches. */
 void fsm_drill_step_failed(struct service *svc, struct step_run *run);
-/* An operation has begun, or ended. */
-void fsm_drill_follow(struct state *s, struct service *svc); /* after each entry */
+/* These update the drill: after each entry, and when an operation has begun or ended. */
+void fsm_drill_follow(struct state *s, struct service *svc);
 void fsm_drill_operation_began(struct state *s, struct service *svc);
 void fsm_drill_operation_ended(struct state *s, struct service *svc);
 

@@ -1,4 +1,4 @@
-/* What the leader should propose next. Holds what only this leader, in this term, knows: whom it hears, and its own counts of leases.
+/* What the leader should propose next. Holds what only this leader knows, for one term: which nodes it hears, and how long each lease has run.
  * Pure: time is an argument, in microseconds of the caller's monotonic clock. The same code drives coordd and the simulator.
  *
  * Use: leader_begin() when leadership of a term is confirmed; leader_applied() after each applied entry; leader_heard() per beat;
@@ -17,12 +17,12 @@
 #define BOOT_GRACE_MS (BOOT_GRACE_MIN * INT64_C(60000))
 #define GIVE_UP_US (30 * INT64_C(1000000))
 
-struct leader_count { /* of one lease, from this leader's own apply of its last renewal */
+struct leader_count { /* times one lease, from when this leader applied its last renewal */
     epoch_t epoch;
     uint64_t renewed_index;
     int64_t since_us; /* counted time; LEADER_NOT_YET: from the next tick on */
 };
-struct leader_run { /* of one open attempt */
+struct leader_run { /* times one open attempt */
     operation_id operation;
     uint32_t attempt;
     int64_t since_us;
@@ -30,21 +30,21 @@ struct leader_run { /* of one open attempt */
 
 struct leader {
     bool leading;
-    bool
-        cold; /* nobody has told this leader that there was a quorum before it, and the log does not say yet that there may have been none */
+    /* No node has confirmed an earlier quorum, and QUORUM_BACK is not in the log yet. */
+    bool cold;
     uint64_t term;
     node_id self;
     uint32_t beat_ms; /* a node that is not heard for max(3 * beat, 2 * election) is silent */
     uint32_t tick_ms;
     int64_t tick_us; /* caller's time of the last tick */
-    int64_t
-        counted_us; /* since leader_begin: one tick adds at most twice its interval, so that time asleep is not counted */
+    /* Time since leader_begin. A tick adds at most twice its interval, so that time asleep is not counted. */
+    int64_t counted_us;
     unsigned stall_count;
     int64_t stalls_us[3];        /* caller's time of the last stalls */
     bool wants_transfer;         /* three stalls within a minute */
     uint32_t clocks_off;         /* bit per member slot: its wall clock is wrong (core/clocks.h) */
     int64_t heard_us[NODES_MAX]; /* counted time, by member slot; LEADER_NOT_YET: not in this term */
-    node_id heard_of[NODES_MAX]; /* the member that it speaks of: a slot may get another one */
+    node_id heard_of[NODES_MAX]; /* the member that heard_us refers to: slots are reused */
     struct leader_count counts[SERVICES_MAX];
     struct leader_run runs[SERVICES_MAX][RUNS_MAX];
     int64_t candidate_us[SERVICES_MAX]; /* counted time, when the running operation last had a candidate, or began */
@@ -59,22 +59,21 @@ void leader_begin(struct leader *l, uint64_t term, bool cold, int64_t now_us);
 void leader_end(struct leader *l);
 /* After each applied entry. */
 void leader_applied(struct leader *l, const struct state *s);
-/* `warm`: that node was in contact with the leader before this one, without a gap as long as a ttl: so there was a quorum. */
+/* `warm`: that node was in contact with the previous leader, without a gap as long as a ttl. So there was a quorum. */
 void leader_heard(struct leader *l, const struct state *s, node_id node, bool warm);
-/* As clocks_off() says now; each beat. */
+/* Call on each beat, with the result of clocks_off(). */
 void leader_clocks(struct leader *l, uint32_t off);
 void leader_tick(struct leader *l, const struct state *s, int64_t now_us);
-/* The display time of an entry that this leader admits or proposes now: give the wall clock's (the one in the middle of all nodes'), and the
- * caller's time. It follows the wall clock, but within a term it moves at 15/16 of to double the speed of the caller's clock: a wall clock that
- * jumps ahead and back again must neither end every patience at once nor make it last longer. */
+/* The display time for an entry that this leader admits or proposes now. `wall_ms` is the median of the nodes' wall clocks. The result follows it, but within a
+ * term runs at between 15/16 and twice the speed of the caller's clock. So a wall clock that jumps ahead and back neither ends every wait at once nor prolongs it. */
 int64_t leader_stamp_ms(struct leader *l, const struct state *s, int64_t wall_ms, int64_t now_us);
 /* True when `out` (cleared and filled, at_ms set to `stamp_ms`) should be proposed now; `slot` stays busy until leader_proposed_done(). */
 bool leader_next(struct leader *l, const struct state *s, int64_t stamp_ms, struct command *out, unsigned *slot);
 void leader_proposed_done(struct leader *l, unsigned slot);
-/* Nothing came from the member in this slot for too long. One that this term has not heard yet is given as long from the start of the term. */
+/* The member in this slot has not been heard for too long. For a member not heard in this term yet, the time counts from the term's start. */
 bool leader_silent(const struct leader *l, const struct state *s, unsigned slot);
-/* The node that should lead instead: this one shall not vote any more, a person asked for another, it sits at a primary's site, a witness
- * could lead, it stalls, or its wall clock is wrong; 0: stay. */
+/* The node to hand leadership to; 0: keep it. This node hands over when it has lost its vote, an operator asked for another leader, it is at a primary's site, a
+ * witness could lead, it stalls, or its wall clock is wrong. */
 node_id leader_transfer_to(const struct leader *l, const struct state *s);
 /* Who should lead when this node ends; 0: nobody is heard. */
 node_id leader_successor(const struct leader *l, const struct state *s);

@@ -1,6 +1,6 @@
 /* The lease: the right of one site to let a service accept writes. Decides grant, renewal, revocation and expiry, all ordered by the
- * log and never by comparing two machines' clocks. Who may propose an expiry, and when, is core/leader's business; stopping in time is
- * the holder's (holder/ and lease_guard). */
+ * log and never by comparing two machines' clocks. core/leader decides when to propose an expiry; node/holder and lease_guard
+ * stop the writes in time. */
 #ifndef COORD_CORE_LEASE_H
 #define COORD_CORE_LEASE_H
 
@@ -12,8 +12,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define INSTANCES_MAX                                                                                                  \
-    8 /* PostgreSQL servers that one epoch may open: a ninth restart within one epoch needs a new grant */
+#define INSTANCES_MAX 8 /* server lives that one epoch may open; a ninth needs a new grant */
 
 #define LEASE_STATE_LIST(X)                                                                                            \
     X(LEASE_NONE, "none")       /* never granted */                                                                    \
@@ -25,17 +24,17 @@ enum lease_event { LEASE_EV_GRANT, LEASE_EV_RENEW, LEASE_EV_REVOKE, LEASE_EV_EXP
 
 /* What the guard of a synchronous service says of its partner (core/partner.h). */
 struct partner_report {
-    uint64_t order;         /* that it obeys; 0: none */
-    bool required;          /* it lets no answer out that the partner has not confirmed */
+    uint64_t order;         /* the order that the guard obeys; 0: none */
+    bool required;          /* the guard acknowledges only what the partner has confirmed */
     uint64_t confirmed_lsn; /* 0: the partner may lack a write that was acknowledged before */
 };
 
-/* What a renewal says about the server: who enforces the deadline there, and what it holds. */
+/* What a renewal reports about the server: whether its guard enforces the deadline, and which data it holds. */
 struct enforcement {
     bool enforcing;       /* lease_guard is loaded, not bypassed, and refuses commits after the deadline */
-    instance_id instance; /* the server life that it speaks of; 0: no server answered */
-    /* The reporter had applied the log up to here before it looked at the guard: a report from before a pause says nothing after it, and
-     * whoever was an executor by then is among those that it asks for promises from then on (holder/promise.h). */
+    instance_id instance; /* the server life that the report is about; 0: no server answered */
+    /* The log index that the reporter had applied before it asked the guard. A report from before a pause proves nothing after the pause. And from this report on,
+     * the holder asks every node that was an executor by this index for promises (node/promise.h). */
     uint64_t known_index;
     struct holding holding;
     struct partner_report partner;
@@ -49,8 +48,8 @@ struct lease {
     epoch_t epoch;
     uint64_t renewed_index;        /* log index of the grant or of the last renewal that extended it */
     uint64_t ended_index;          /* log index of the revocation or expiry; 0 while live */
-    uint64_t promises_ended_index; /* of the entry that says that no promise extends it any more; 0: none says so yet */
-    uint32_t ttl_ms; /* the longest that it was renewed with: a lower one counts from the next expiry or promotion on */
+    uint64_t promises_ended_index; /* log index of PROMISES_ENDED; 0: not yet */
+    uint32_t ttl_ms; /* the longest of any renewal; a lower one counts after the next expiry or promotion */
     struct enforcement enforcement; /* as reported by that renewal, or by the grant */
     bool moved;                     /* a server on another machine than the one reported last may still be open */
     uint8_t instance_count;
@@ -65,19 +64,18 @@ static inline bool lease_live(const struct lease *l)
 {
     return l->state == LEASE_LIVE;
 }
-/* Its holder may still act on it: live, or revoked and not run out yet. */
+/* The holder may still act on the lease: it is live, or revoked and not run out yet. */
 static inline bool lease_runs(const struct lease *l)
 {
     return l->state == LEASE_LIVE || l->state == LEASE_REVOKED;
 }
-/* It was granted once and no renewal extends it any more. */
+/* The lease was granted, and no renewal can extend it any more. */
 static inline bool lease_ended(const struct lease *l)
 {
     return l->state == LEASE_REVOKED || l->state == LEASE_EXPIRED;
 }
 
-/* A write that its site has acknowledged, and that began when the log was applied up to `index`, should have been refused there: the lease had
- * expired by then, and no promise extended it. */
+/* The lease's site had to refuse any write that began after entry `index` was applied: by then the lease had expired, and no promise extended it. */
 static inline bool lease_forbids_since(const struct lease *l, uint64_t index)
 {
     return l->state == LEASE_EXPIRED && index >= l->ended_index && l->promises_ended_index != 0 &&
@@ -91,9 +89,9 @@ const char *lease_renew(struct lease *l, node_id holder, epoch_t epoch, uint64_t
                         struct enforcement enforcement);
 const char *lease_revoke(struct lease *l, epoch_t epoch, uint64_t index);
 const char *lease_expire(struct lease *l, epoch_t epoch, uint64_t renewed_index, uint64_t index);
-/* After `index` nothing is known of who holds what of before: it has to run out anew, and its end proves nothing. */
+/* For a forced recovery at `index`: nobody knows who held the lease last, so it must run out once more, and its end proves nothing. */
 void lease_void(struct lease *l, uint64_t index, uint32_t ttl_ms);
-/* A node that its holder needs a promise of gives none for it any more, and all that it gave have run out. */
+/* Records PROMISES_ENDED: a node whose promise the holder needs gives no more for this lease, and those that it gave have run out. */
 const char *lease_end_promises(struct lease *l, epoch_t epoch, uint64_t index);
 
 #endif

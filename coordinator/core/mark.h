@@ -1,5 +1,5 @@
-/* The mark: the end of what a service is known to have acknowledged, and in which database. Decides whether a server may lead that begins a new life:
- * another database, a copy of last night, or one that has left recovery by itself may not. Positions are ends of records. */
+/* The mark is the WAL position up to which a service is known to have acknowledged writes, and the database that it belongs to. Decides whether a server that has
+ * just started may be the primary. It may not if it is another database, last night's copy, or has left recovery by itself. Positions are ends of records. */
 #ifndef COORD_CORE_MARK_H
 #define COORD_CORE_MARK_H
 
@@ -20,22 +20,22 @@ struct holding {
 struct mark {
     uint64_t system; /* 0: no server has led yet */
     uint32_t timeline;
-    /* The greatest number that was given away or seen. Each PROMOTE gives a greater one: of two standbys that are promoted one after the other from the
-     * same position, pg_rewind and streaming can then tell that they are two. */
+    /* The highest timeline that was assigned or seen. Each PROMOTE assigns a higher one, so that pg_rewind and streaming can tell apart two standbys that were
+     * promoted one after the other from the same position. */
     uint32_t newest_timeline;
-    uint64_t lsn;         /* 0: one was promoted, and has not said yet where its timeline begins */
-    instance_id instance; /* a life of a server that holds all that */
+    uint64_t lsn;         /* 0: a standby was promoted, and has not yet reported where its timeline begins */
+    instance_id instance; /* a server life that holds everything up to the mark */
 };
 
 /* OBSTACLE_NONE, OBSTACLE_DATABASE or OBSTACLE_LACKS. */
 enum obstacle mark_objection(const struct mark *mark, const struct holding *has, instance_id instance);
-/* A standby on this timeline has left the primary's history: somebody has promoted it by hand, or it follows one that was given up. */
+/* A standby on this timeline has left the primary's history: somebody promoted it by hand, or it follows a primary that was given up. */
 bool mark_branched(const struct mark *mark, uint32_t timeline);
-/* This server leads: what it has acknowledged counts. */
+/* This server is the primary: moves the mark to what it holds. */
 void mark_follow(struct mark *mark, const struct holding *has, instance_id instance);
-/* Some server of the service is on this timeline, whoever has begun it. */
+/* Notes that some server of the service is on this timeline. */
 void mark_seen(struct mark *mark, uint32_t timeline);
-/* A standby that had come to `timeline` is promoted: what it lacks is given up, and a new timeline begins, with the number that is now the newest. */
+/* A standby on `timeline` is promoted. What it lacks is given up, and newest_timeline becomes the number of its new timeline. */
 void mark_promoted(struct mark *mark, uint32_t timeline);
 
 #endif

@@ -1,6 +1,6 @@
-/* Who belongs to the cluster and who votes. The state says who shall (struct member); Raft's own list says who does; the leader brings the
- * second in line with the first, one change at a time. Decides what the next change is, and which changes a person must not make, or must
- * type out. Leaves to raft/ how it is done, and to core/fsm_members what an entry does to the state. */
+/* Who belongs to the cluster and who votes. The state has the wanted list (struct member), and Raft has the actual one. The leader brings Raft's list in line, one
+ * change at a time. Decides the next change, and which changes an operator cannot make or must force. raft/ carries out a change; core/fsm_members applies the
+ * entries. */
 #ifndef COORD_CORE_MEMBERSHIP_H
 #define COORD_CORE_MEMBERSHIP_H
 
@@ -12,22 +12,22 @@
 #define MEMBER_GATE_LIST(X)                                                                                            \
     X(MEMBER_GATE_QUORUM, "quorum", false) /* of the voters that remain, no majority is heard */                       \
     X(MEMBER_GATE_VOTERS, "voters", false) /* fewer than two voters remain */                                          \
-    X(MEMBER_GATE_LEASE, "lease", true)    /* it holds a lease that runs, or a step is assigned to it */
+    X(MEMBER_GATE_LEASE, "lease", true)    /* the node holds a running lease, or has a step assigned */
 enum member_gate { MEMBER_GATE_LIST(ENUM_NAME) MEMBER_GATE_COUNT };
 enum { MEMBER_GATES_OVERRIDABLE = 0 MEMBER_GATE_LIST(ENUM_BIT) };
 
 #define MEMBER_GATE_TEXT_MAX_BYTES 200
 
 const char *member_gate_word(enum member_gate gate);
-/* Bit per gate that says no to this member leaving (`leaves`), or only losing its vote. Those in `overrides` that may be overridden say yes. */
+/* A bit for each gate that says no to removing this member (`leaves`), or to taking its vote. A gate in `overrides` says yes if it may be overridden. */
 uint32_t member_gates_check(const struct state *s, node_id node, bool leaves, uint32_t overrides);
-/* The reason of one no, in words with numbers. */
+/* Why `gate` says no, for an operator. */
 void member_gate_reason(const struct state *s, node_id node, enum member_gate gate, char *out, size_t capacity_bytes);
 
-/* It was a member once and was removed: its data is worthless, and its id is never given again. */
+/* The node was a member and was removed. Its data is worthless, and its id is never reused. */
 bool member_removed(const struct state *s, node_id id);
 unsigned member_voter_count(const struct state *s);
-/* What is unwise about who votes where, in a sentence with its remedy; false: nothing. `number` counts from 0. */
+/* Writes warning `number` (from 0) about how the voters are placed, with its remedy. False: there are no more warnings. */
 bool member_warning(const struct state *s, unsigned number, char *out, size_t capacity_bytes);
 /* The best leader among the voters in `candidates` (a bit per member slot): a witness, else a node at a site without a primary, else (if `anyone`) the first. 0: none. */
 node_id member_best_leader(const struct state *s, uint32_t candidates, bool anyone);
@@ -36,14 +36,14 @@ node_id member_successor(const struct state *s, node_id leader);
 
 /* --- Raft's own list --- */
 
-enum raft_seat_kind { SEAT_SPARE, SEAT_STANDBY, SEAT_VOTER }; /* gets no entries; gets them; votes, too */
+enum raft_seat_kind { SEAT_SPARE, SEAT_STANDBY, SEAT_VOTER }; /* a spare gets no entries; a standby has no vote */
 struct raft_seat {
     node_id id;
     enum raft_seat_kind kind;
     bool heard; /* by Raft itself, a moment ago; the leader hears itself */
 };
 enum membership_act {
-    MEMBERSHIP_SETTLED, /* nothing to do now: the lists agree, or what they differ in must wait */
+    MEMBERSHIP_SETTLED, /* the lists agree, or the next change must wait */
     MEMBERSHIP_ADD,     /* as a spare */
     MEMBERSHIP_STANDBY,
     MEMBERSHIP_VOTER,
@@ -53,8 +53,8 @@ struct membership_step {
     enum membership_act act;
     node_id node;
 };
-/* What the leader `self` should change in Raft's list now: silent voters leave, new ones join and get their vote, then heard ones leave. Never a
- * change that takes the majority of heard voters away, never one of itself: it hands over first (leader_transfer_to). */
+/* The change that the leader `self` should make to Raft's list now. In this order: silent voters leave, new members join and get their vote, heard voters leave.
+ * No change may cost the majority of heard voters. The leader never changes its own seat: it hands over first (leader_transfer_to). */
 struct membership_step membership_next(const struct state *s, node_id self, const struct raft_seat *seats,
                                        size_t count);
 

@@ -1,4 +1,4 @@
-/* What keeps the server at a site from taking over, as the node beside it sees it: it is part of that node's opinion. Nobody can override one. */
+/* What keeps the server at a site from taking over. The node beside the server reports it as part of its opinion. An obstacle cannot be overridden. */
 #ifndef COORD_CORE_OBSTACLE_H
 #define COORD_CORE_OBSTACLE_H
 
@@ -6,7 +6,7 @@
 
 #include <stddef.h>
 
-/* X(enumerator, word, what a person does about it, why); a site's name stands between the last two. Those that lease_guard tells of itself have its words. */
+/* X(enumerator, word, repair, reason); operators read "REPAIR at SITE: REASON". For obstacles that lease_guard reports, the word is the one that it sends. */
 #define OBSTACLE_LIST(X)                                                                                               \
     X(OBSTACLE_UNKNOWN, "unknown", "start coordd", "no coordinator there has asked lease_guard yet")                   \
     X(OBSTACLE_NONE, "none", "", "")                                                                                   \

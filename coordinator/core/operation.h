@@ -1,5 +1,5 @@
-/* An operation: one failover or one move by hand, made of step runs. Decides the life of an operation and of a step run (total tables);
- * which step comes next is core/plan's business, when an operation may start core/gates'. */
+/* An operation is a failover, a move by hand or a runbook, made of step runs. The life cycles of both are total tables here. core/plan decides which step comes
+ * next, and core/gates whether an operation may start. */
 #ifndef COORD_CORE_OPERATION_H
 #define COORD_CORE_OPERATION_H
 
@@ -16,11 +16,11 @@
 
 #define DETAIL_MAX_BYTES 160
 #define OUTPUT_MAX_BYTES 120
-#define PERSON_MAX_BYTES 64 /* who gives an order, as the node that takes it writes it */
-#define WHO_MAX_BYTES 104   /* and through which node */
+#define PERSON_MAX_BYTES 64 /* the operator's name, as the node that takes the order writes it */
+#define WHO_MAX_BYTES 104   /* that name, and the node's */
 _Static_assert(PERSON_MAX_BYTES + sizeof " via " + NAME_MAX_BYTES <= WHO_MAX_BYTES,
                "no person's name hides the node's");
-#define ARGUMENT_MAX_BYTES 96 /* what a person tells the steps of a runbook: until when to restore, for example */
+#define ARGUMENT_MAX_BYTES 96 /* an operator's argument to a runbook, such as the time to restore to */
 #define RUN_HELD_MS INT64_MAX /* step_run.retry_after_ms: it waits for a person */
 #define RUNS_MAX 23
 _Static_assert(RUNS_MAX >= 2 * (SITES_MAX - 1) + 3 + TAKEOVER_MAX,
@@ -31,9 +31,9 @@ _Static_assert(RUNS_MAX >= SITES_MAX + 2 + 3 + TAKEOVER_MAX,
 _Static_assert(RUNS_MAX >= 3 + 2 * TAKEOVER_MAX, "drill-check and drill-teardown have two lists of steps each");
 
 #define OPERATION_KIND_LIST(X)                                                                                         \
-    X(OPERATION_FAILOVER, "failover") /* started by the leader on a verdict */                                         \
-    X(OPERATION_PROMOTE, "promote")   /* started by a person: the primary is lost */                                   \
-    X(OPERATION_TAKEOVER, "takeover") /* what follows a first write, once more where the primary is: nothing moves */  \
+    X(OPERATION_FAILOVER, "failover")     /* started by the leader on a verdict */                                     \
+    X(OPERATION_PROMOTE, "promote")       /* started by a person: the primary is lost */                               \
+    X(OPERATION_TAKEOVER, "takeover")     /* the `takeover` steps once more, at the primary: nothing moves */          \
     X(OPERATION_SWITCHOVER, "switchover") /* started by a person: the primary serves, and nothing is lost */           \
     X(OPERATION_RUNBOOK, "runbook")       /* started by a person: steps of the configuration, and nothing moves */
 #define OPERATION_STATE_LIST(X)                                                                                        \
@@ -45,7 +45,7 @@ _Static_assert(RUNS_MAX >= 3 + 2 * TAKEOVER_MAX, "drill-check and drill-teardown
     X(OPERATION_DONE, "done")                                                                                          \
     X(OPERATION_ABORTED, "aborted")                                                                                    \
     X(OPERATION_PREPARING, "preparing") /* a switchover: the old primary serves on, and nothing was touched */         \
-    X(OPERATION_WORKING, "working")     /* a runbook: no lease, no server and no primary is its business */
+    X(OPERATION_WORKING, "working")     /* a runbook: touches no lease, server or primary */
 #define RUN_STATE_LIST(X)                                                                                              \
     X(RUN_PENDING, "pending")                                                                                          \
     X(RUN_ASSIGNED, "assigned")                                                                                        \
@@ -100,9 +100,9 @@ struct step_run {
     site_id site;              /* where it acts */
     enum run_state state;
     uint32_t attempt; /* of the assignment that is or was open; 0: never assigned */
-    uint32_t mended;  /* attempts up to this one were made with other keys */
+    uint32_t mended;  /* attempts up to this one used an earlier configuration */
     node_id node;
-    epoch_t epoch; /* the service's at assignment: goes with every outside effect */
+    epoch_t epoch; /* the service's epoch at assignment; sent with every outside effect */
     int64_t assigned_ms, ended_ms;
     int64_t retry_after_ms; /* patience only */
     char detail[DETAIL_MAX_BYTES];
@@ -127,7 +127,7 @@ struct operation {
     char reason[DETAIL_MAX_BYTES];
     char runbook[NAME_MAX_BYTES]; /* "": none */
     char argument[ARGUMENT_MAX_BYTES];
-    operation_id drill; /* it belongs to this one; 0: it is real */
+    operation_id drill; /* the drill that it belongs to; 0: it is real */
     uint32_t overrides; /* bit per gate that was overridden by hand */
     uint8_t run_count;
     struct step_run runs[RUNS_MAX];
@@ -155,7 +155,7 @@ static inline bool run_ended(const struct step_run *run)
     return run->state == RUN_DONE || run->state == RUN_SKIPPED;
 }
 
-/* How often it was begun as it is now. */
+/* The number of attempts since the step's configuration last changed. */
 static inline uint32_t run_tries(const struct step_run *run)
 {
     return run->attempt - run->mended;
@@ -166,24 +166,25 @@ static inline bool run_held(const struct step_run *run)
     return run->state == RUN_PENDING && run->retry_after_ms == RUN_HELD_MS;
 }
 
-/* Moves by its table; NULL when it moved or stayed, else the reason of the refusal. */
+/* Apply an event by the rule table. Return NULL, or why the event is refused. */
 const char *operation_move(struct operation *op, enum operation_event event);
 const char *run_move(struct step_run *run, enum run_event event);
-/* What it has done counts no longer. It waits for a person if `step` has `approve`, or has `once` and was begun. */
+/* Discards what the run has done. The run then waits for a person if `step` has `approve`, or has `once` and was begun before. */
 void run_begin_anew(struct step_run *run, const struct takeover_step *step);
 
 /* The run of `step` at `site` (SITE_NONE: at any), or NULL. */
 const struct step_run *operation_run(const struct operation *op, enum step step, site_id site);
 /* The run that tells how much the standby at `site` holds, or NULL. */
 const struct step_run *operation_candidate(const struct operation *op, site_id site);
-/* The site's executor stays what it is: a step is open there, or only its host knows what was done (a server severed, and how far it had come). */
+/* The site must keep its executor: a step is running there, or only that host knows what an earlier step did (which server it severed, and at what position). */
 bool operation_binds_executor(const struct operation *op, site_id site);
-/* Whatever leads to the first write is done, and all that is left to do is the configuration's: no next failover waits for it. */
+/* Only steps of the services file and the checkpoint are left, so the next failover need not wait for this operation. */
 bool operation_only_follows(const struct operation *op);
-/* From when on clients could not write, as far as the cluster saw. A primary that fails or is lost has served until about its last renewal, and no longer than
- * until it was called so; a healthy one that is moved by hand serves until it is fenced. */
+/* Since when clients could not write, as far as the cluster saw. A failed or lost primary served until about its last renewal, and at most until the verdict. A
+ * healthy primary that is moved by hand serves until it is fenced. */
 int64_t operation_closed_since(const struct operation *op);
-/* From then until the first write and all steps of `takeover` had ended: what `objective` is compared with. -1: one of them has not succeeded. */
+/* The time from operation_closed_since() until the first write and all `takeover` steps had ended; it is compared with `objective`. -1: one of these steps has not
+ * succeeded. */
 int64_t operation_recovery_ms(const struct operation *op);
 /* The first step of `takeover` that was skipped, so that nothing shows that the application works. NULL: none. */
 const struct step_run *operation_skipped(const struct operation *op);

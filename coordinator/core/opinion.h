@@ -1,5 +1,5 @@
 /* One observer's view of one site of one service: looks (single probe results) become an opinion by rise and fall, never from one
- * sample. Decides the opinion; whether many of them mean "down" is core/verdict's business, and how a look is made is probe/'s. */
+ * sample. Decides the opinion; core/verdict decides whether many opinions mean "down", and probe/ makes the looks. */
 #ifndef COORD_CORE_OPINION_H
 #define COORD_CORE_OPINION_H
 
@@ -11,8 +11,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Kinds of evidence: looks of one kind count once. KIND_NODE is not looked at but heard: every coordd of
- * the site is silent, or the one without which nobody writes there. */
+/* Kinds of evidence; several looks of one kind count once. KIND_NODE comes from beats, not from probes: every coordd of the site is silent, or the one that holds
+ * the lease is. */
 #define EVIDENCE_KIND_LIST(X)                                                                                          \
     X(KIND_DATABASE, "database")                                                                                       \
     X(KIND_APPLICATION, "application")                                                                                 \
@@ -28,7 +28,7 @@
     X(LOOK_READ_PERSISTENT, "read_persistent") /* SELECT on a kept connection */                                       \
     X(LOOK_CANARY, "canary")                   /* our one-row write; only where the primary should be */               \
     X(LOOK_HTTP, "http")                                                                                               \
-    X(LOOK_TCP, "tcp") /* its host takes the connection; a fresh read tells it, and nobody connects to say nothing */
+    X(LOOK_TCP, "tcp") /* the host accepts a connection; known from the fresh read, not probed apart */
 #define ROLE_LIST(X)                                                                                                   \
     X(ROLE_UNKNOWN, "unknown")                                                                                         \
     X(ROLE_PRIMARY, "primary") /* not in recovery; says nothing about the right to be primary */                       \
@@ -55,10 +55,10 @@ struct opinion {
     enum role role;
     uint8_t kinds_failed; /* bit per evidence_kind */
     uint8_t kinds_up;
-    bool
-        ready; /* as a target: a standby that answers and, by this observer's own canary, lacks no more than the policy allows */
+    /* Can be a target: a standby that answers and, by this observer's own canary, lags no more than the policy allows. */
+    bool ready;
     bool streaming;         /* its WAL receiver is connected, and something arrived lately */
-    enum obstacle obstacle; /* of the node beside the server; the others do not know */
+    enum obstacle obstacle; /* only the node beside the server knows it */
 };
 
 bool opinion_equal(const struct opinion *a, const struct opinion *b);
@@ -80,23 +80,23 @@ struct observer {
     struct damper readiness;
     enum role role;
     bool streaming;
-    /* Canary lag, measured by one node that both writes and reads. It stands still when the primary dies: readiness before the event is what
-     * counts. -1: not yet measured. */
+    /* Canary lag, measured by one node that both writes and reads. The values freeze when the primary dies, on purpose: what counts is whether the standby was
+     * ready before. -1: not yet measured. */
     int64_t canary_written_ms; /* display time of our last canary that the primary acknowledged */
     int64_t canary_seen_ms;    /* display time that our canary row carries as seen on this standby */
 };
 
 void observer_init(struct observer *o);
-/* Only a look of the kinds that are made at this site; the others stay neutral. */
+/* Feeds in one look. Kinds of look that are not made at this site stay neutral. */
 void observer_look(struct observer *o, enum look look, enum look_outcome outcome, const struct timing *t);
-/* What a read told: its role, streaming, and the canary stamp of this node seen there (-1 when none). `primary_written_ms` is this node's last
- * canary acknowledged by the primary (-1 when none). */
+/* Feeds in what a read found: the server's role, whether it streams, and the stamp of this node's canary there (-1: none). `primary_written_ms` is the stamp of
+ * this node's last canary that the primary acknowledged (-1: none). */
 void observer_read(struct observer *o, enum role role, bool streaming, int64_t canary_seen_ms,
                    int64_t primary_written_ms, uint32_t max_lag_ms, const struct timing *t);
 /* The looks of this kind are no longer made here (the primary moved): forget them. */
 void observer_forget(struct observer *o, enum look look);
 struct opinion observer_opinion(const struct observer *o);
-/* The lag was measured at least once by this observer; until then its `ready` says nothing, and what was reported before stands. */
+/* This observer has measured the lag at least once. Until then its `ready` means nothing, and the value in the log stays. */
 static inline bool observer_measured(const struct observer *o)
 {
     return o->readiness.is != LOOK_NEUTRAL;

@@ -7,7 +7,7 @@
 
 struct service;
 
-#define OUTAGE_STALE_MS 86400000 /* a last message that nobody took for so long is given up */
+#define OUTAGE_STALE_MS 86400000 /* the closing message is dropped if it cannot be sent for this long */
 
 enum notice { NOTICE_NONE, NOTICE_BEGAN, NOTICE_UPDATE, NOTICE_RESOLVED, NOTICE_COUNT };
 
@@ -16,7 +16,7 @@ struct told {
     uint64_t outage;
     uint64_t question; /* outage_question() when it was written */
     int64_t at_ms;
-    uint32_t count; /* of all its messages */
+    uint32_t count; /* messages sent to this receiver so far */
     enum notice notice;
 };
 
@@ -47,7 +47,7 @@ extern const char *const outage_words[WORD_COUNT + 1]; /* NULL at the end */
 void outage_follow(struct service *svc, uint64_t index, int64_t now_ms);
 /* Before `next` replaces the service's configuration: each receiver keeps what it was told, and a new one hears of no outage that is over. */
 void outage_configure(struct service *svc, const struct service_config *next);
-/* A number for what the operation asks a person now: an approval, a fence, or a step. 0: nothing. */
+/* Identifies what the operation needs from a person now: an approval, a fence, or a step. 0: nothing. */
 uint64_t outage_question(const struct service *svc);
 enum notice outage_due(const struct service *svc, unsigned receiver, int64_t now_ms);
 

@@ -12,7 +12,7 @@ static inline bool partner_strict(const struct service *svc)
 {
     return service_enforced(svc) && svc->config.replication == REPLICATION_SYNC;
 }
-/* The service has a partner whenever it can. */
+/* The service should have a partner whenever a standby is available. */
 static inline bool partner_wanted(const struct service *svc)
 {
     return service_enforced(svc) && svc->config.replication != REPLICATION_ASYNC;
@@ -41,14 +41,14 @@ static inline bool partner_is_severed_by(const struct service *svc, const struct
     return run->step == STEP_SEVER && run->site == svc->partner.site && partner_fences(svc);
 }
 
-/* A guard that reports this must not be opened: it could acknowledge a write alone. */
+/* A guard with this report must not be opened: it could acknowledge a write without the partner. */
 bool partner_ignored(const struct service *svc, const struct enforcement *report);
 /* The replication slot that a site streams from: site-a has site_a. "" for SITE_NONE. */
 void partner_slot(const struct state *s, site_id site, char slot[NAME_MAX_BYTES]);
 
-/* For core/fsm. A new order: the partner is chosen anew, and nothing that was known of the last one counts. `why` is the event, if the last one was in sync. */
+/* For core/fsm. Chooses the partner anew under a new order, and forgets what was known of the last one. If that one was in sync, `why` is recorded as an event. */
 void partner_choose(struct state *s, struct service *svc, enum fact why);
-/* The lease was renewed, with the report that it now holds. */
+/* Call after a renewal, when the lease holds the new report. */
 void partner_renewed(struct state *s, struct service *svc);
 
 #endif

@@ -30,7 +30,7 @@ struct plan_wait {
 };
 
 const struct plan_step *plan_step_of(enum step step);
-/* Of one attempt, and the pause after one that failed: the plan's, or the configuration's. */
+/* The time limit of one attempt, and the pause after a failed one. A step of the services file sets its own; the others have the plan's. */
 uint32_t plan_deadline_ms(const struct service_config *config, const struct step_run *run);
 uint32_t plan_retry_ms(const struct service_config *config, const struct step_run *run);
 
@@ -51,24 +51,24 @@ static inline bool plan_run_once(const struct service_config *config, const stru
 void plan_prepare(struct operation *op);
 /* Adds the runs that end the old epoch: fence at the old site, and sever at every other one; a switchover severs nobody, and its target receives. */
 void plan_begin(const struct state *s, struct operation *op);
-/* Replaces what has not ended by the reversal of what was severed. */
+/* Skips the runs that have not ended, and adds a reconnect for each standby that may have been severed. */
 void plan_undo(struct operation *op);
 /* Adds what follows the point of no return. */
 void plan_promoted(const struct state *s, struct operation *op);
 /* Adds what the configuration wants to follow the first write. */
 void plan_takeover(const struct state *s, struct operation *op);
-/* Adds the steps of one of its service's runbooks, and its name. A drill's runbook has steps of ours, too. */
+/* Adds the steps of the runbook `name`, and records the name. A drill's runbook gets built-in steps, too. */
 void plan_runbook(const struct state *s, struct operation *op, const char *name);
 
 /* `run` does not begin before `other` has ended. */
 bool plan_run_follows(const struct service_config *config, const struct step_run *run, const struct step_run *other);
 /* The run may be assigned now: its needs have ended and its pause is over. */
 bool plan_run_due(const struct service *svc, const struct operation *op, const struct step_run *run, int64_t now_ms);
-/* The node that must run it: the executor of its site, or for a fence the lease's holder, which alone opened the servers that must be proven
- * stopped or closed; 0 when there is none. */
+/* The node that must run the step; 0: none can. Usually the executor of the run's site. A fence goes to the lease's holder, because only that node opened the
+ * servers that must be proven stopped or closed. */
 node_id plan_run_node(const struct state *s, const struct operation *op, const struct step_run *run);
 
-/* What a person does in place of a step of the plan's own that fails; "": nothing. `from` is the old primary's site. */
+/* What an operator can do when a built-in step fails; "": nothing. `from` is the old primary's site. */
 void plan_by_hand(const struct service_config *config, site_id from, enum step step, char *out, size_t capacity_bytes);
 
 void plan_wait(const struct state *s, const struct operation *op, struct plan_wait *out);

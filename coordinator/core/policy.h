@@ -1,6 +1,6 @@
 /* The replicated configuration: the numbers and addresses that decisions and steps use. Parsed from services.yaml by
- * coordinator/config/services, agreed on by SERVICE_PUT. Decides whether its numbers fit each other; what they lead to is decided elsewhere.
- * Times are milliseconds. Secrets and programs never stand here, only names: what they are is said by the file of the host that uses them. */
+ * coordinator/config/services, agreed on by SERVICE_PUT. Only checks that the numbers fit each other.
+ * Times are milliseconds. Secrets and programs appear only by name; each host's own file defines them. */
 #ifndef COORD_CORE_POLICY_H
 #define COORD_CORE_POLICY_H
 
@@ -16,13 +16,13 @@
 #define DRIFT_PPM_DEFAULT 1000u /* bound on the rate of any two clocks against each other (docs/safety.md, Clock) */
 #define TTL_MS_MAX 600000u
 #define MARGIN_MS_MIN 100u
-#define PROBE_LOOKS_MAX 100u /* of rise and fall: an opinion that needs more is never formed */
+#define PROBE_LOOKS_MAX 100u /* the limit of `rise` and `fall` */
 #define HOST_MAX_BYTES 128
 #define URL_MAX_BYTES 200
 #define SWITCH_OFF_MAX_BYTES 120
 #define SWITCH_OFF_ELSE_MAX 2 /* the outlets that feed one machine */
 #define TAKEOVER_MAX 10       /* steps that follow the first write */
-#define TAKEOVER_AFTER_MAX 4  /* others that one of them waits for */
+#define TAKEOVER_AFTER_MAX 4  /* steps that one step may wait for */
 #define RUNBOOKS_MAX 8
 #define RUNBOOK_STEPS_MAX 40                            /* of all runbooks together: a service must fit one log entry */
 #define STEP_PLACES (TAKEOVER_MAX * (1 + RUNBOOKS_MAX)) /* of service_config_step */
@@ -57,17 +57,16 @@ struct raft_timing {
 
 struct timing {
     uint32_t renew_ms; /* the holder renews this often */
-    uint32_t
-        margin_ms; /* the holder stops this long before its lease ends: at least the longest freeze of a guest that is tolerated */
+    /* The holder stops this long before its lease ends. At least the longest freeze of a guest that is tolerated. */
+    uint32_t margin_ms;
     uint32_t ttl_ms;
     uint32_t probe_interval_ms; /* start to start; also the interval of a node's beat to the leader */
     uint32_t probe_timeout_ms;
-    uint32_t probe_rise;   /* looks in a row that make an opinion `up` */
-    uint32_t probe_fall;   /* looks in a row that make an opinion `failed` */
-    uint32_t hold_down_ms; /* a site is down for this long before a failover starts */
-    uint32_t
-        local_grace_ms;  /* PostgreSQL has failed for this long at a site that is reachable: it may start again there */
-    uint32_t lockout_ms; /* no second automatic failover of the service within this time */
+    uint32_t probe_rise;     /* looks in a row that make an opinion `up` */
+    uint32_t probe_fall;     /* looks in a row that make an opinion `failed` */
+    uint32_t hold_down_ms;   /* a site is down for this long before a failover starts */
+    uint32_t local_grace_ms; /* like hold_down when only PostgreSQL has failed, which may start again */
+    uint32_t lockout_ms;     /* no second automatic failover of the service within this time */
 };
 
 struct raft_timing raft_timing_of(enum timing_profile profile);
@@ -96,20 +95,20 @@ struct site_config { /* one eligible site of one service */
     char requests_url[URL_MAX_BYTES];        /* a counter of the requests that arrive there; may be empty */
     char publish_address[ADDRESS_MAX_BYTES]; /* what DNS points at when the service is here */
     char switch_off[SWITCH_OFF_MAX_BYTES];   /* how a person ends the server for certain; may be empty */
-    char switch_off_program[NAME_MAX_BYTES]; /* how the nodes of the other sites do; may be empty */
-    char switch_off_else[SWITCH_OFF_ELSE_MAX][NAME_MAX_BYTES]; /* when that fails: all of these */
+    char switch_off_program[NAME_MAX_BYTES]; /* the fence agent that other sites' nodes run; may be empty */
+    char switch_off_else[SWITCH_OFF_ELSE_MAX][NAME_MAX_BYTES]; /* if that agent fails, all of these run */
     uint8_t switch_off_else_count;
-    char watchdog_program[NAME_MAX_BYTES]; /* how its own node has the machine reset; may be empty */
+    char watchdog_program[NAME_MAX_BYTES]; /* lets the site's own node reset the machine; may be empty */
 };
 
 /* A step is tried until it succeeds; or TAKEOVER_ATTEMPTS times, and then it waits for a person, is skipped, or aborts its operation. */
 enum on_failure { ON_FAILURE_RETRY, ON_FAILURE_ASK, ON_FAILURE_CONTINUE, ON_FAILURE_ABORT, ON_FAILURE_COUNT };
 extern const char *const on_failure_words[ON_FAILURE_COUNT + 1]; /* NULL at the end */
 
-/* One step of what follows the first write at the new site: an action by its name (action/action.h), with keys of its own, which the core carries and does not
- * look inside. An action that a coordd does not know is a step that fails, with the reason. */
+/* One step that follows the first write at the new site: the name of an action (action/action.h) and its keys, which the core passes on unread. If a coordd does
+ * not know the action, the step fails and says so. */
 struct takeover_step {
-    char name[NAME_MAX_BYTES]; /* for others, people and reports */
+    char name[NAME_MAX_BYTES]; /* for `after`, operators and reports */
     char action[NAME_MAX_BYTES];
     char with[WITH_MAX_BYTES]; /* its keys, as JSON; "": none */
     uint8_t after_count;
@@ -122,7 +121,7 @@ struct takeover_step {
     bool once;    /* only a person begins it a second time */
 };
 
-/* The same kind of list under a name of its own, for `coordctl run`. */
+/* A named list of such steps, for `coordctl run`. */
 struct runbook {
     char name[NAME_MAX_BYTES];
     uint8_t step_count;
@@ -179,12 +178,12 @@ struct service_config {
     enum replication replication;
     uint32_t tier;   /* 1 is the most critical */
     site_id primary; /* counts for the first grant only */
-    bool
-        accept_vm_pause; /* docs/safety.md, Limits: an asynchronous service on virtual machines must say so before mode auto */
+    /* An asynchronous service on virtual machines needs this for mode auto (docs/safety.md, Limits). */
+    bool accept_vm_pause;
     uint64_t max_lag_bytes; /* the standby may lack this much acknowledged WAL and still be promoted */
     struct drills_config drills;
     uint32_t max_lag_ms;
-    uint32_t objective_ms; /* for operation_recovery_ms; 0: nobody has said */
+    uint32_t objective_ms; /* the limit for operation_recovery_ms; 0: none */
     struct timing timing;
     uint8_t site_count;
     struct site_config sites[SITES_MAX];

@@ -6,7 +6,7 @@
 enum rule_verb {
     UNDECIDED = 0,
     MOVE,  /* the event takes the thing to `next` */
-    STAY,  /* known already, or harmless: nothing changes, and that is success */
+    STAY,  /* a duplicate, or harmless: nothing changes, and the event succeeds */
     REFUSE /* not allowed in this state */
 };
 

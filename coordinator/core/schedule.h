@@ -1,5 +1,5 @@
-/* When drills are due, and what the last check has found. The cluster begins a check and an isolated drill by itself; a drill that clients notice is begun by
- * a person, whom an alarm reminds, unless the configuration names an hour of the week for it. */
+/* When drills are due, and what the last check found. The cluster starts checks and isolated drills by itself. A drill that clients notice starts by itself only
+ * if the configuration names an hour of the week; otherwise an alarm reminds an operator. */
 #ifndef COORD_CORE_SCHEDULE_H
 #define COORD_CORE_SCHEDULE_H
 
@@ -8,7 +8,7 @@
 #define SCHEDULE_CHECK DRILL_MODE_COUNT /* the rows of a schedule: the modes, and then the check */
 #define SCHEDULE_ROWS (SCHEDULE_CHECK + 1)
 #define SCHEDULE_DAY_MS INT64_C(86400000)
-#define SCHEDULE_QUIET_MS INT64_C(900000) /* nothing begins by itself sooner after an operation */
+#define SCHEDULE_QUIET_MS INT64_C(900000) /* no scheduled drill or check starts this soon after an operation */
 #define FINDINGS_KEPT 9                   /* more do not lower the score */
 #define FINDING_MAX_BYTES 240
 
@@ -27,11 +27,11 @@ struct schedule_row {
     enum period period;
     bool automatic;
     int64_t last_ms, due_ms; /* 0: never */
-    bool overdue;            /* an automatic one has a day to pass */
+    bool overdue;            /* an automatic drill gets one more day */
 };
 
 struct schedule_row schedule_row(const struct service *svc, unsigned row, int64_t now_ms);
-/* Of 100, where nothing blocks a failover. */
+/* The score of a check, out of 100, for findings that do not block a failover. */
 unsigned schedule_score(size_t finding_count);
 /* The last check keeps a failover from starting by itself. */
 bool schedule_disarms(const struct service *svc);

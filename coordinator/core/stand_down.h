@@ -1,5 +1,5 @@
-/* Decides where and when the steps of `takeover` are undone: by `on_abort` at a site where early steps began and that was not promoted, and by `on_leave` at a site
- * that the service has left. Both are ordinary runbooks, so neither the primary nor the next failover waits for them. */
+/* Decides where and when the steps of `takeover` are undone. `on_abort` runs at a site where early steps began but that was not promoted; `on_leave` runs at a
+ * site that the service has left. Both are ordinary runbooks, so neither the primary nor the next failover waits for them. */
 #ifndef COORD_CORE_STAND_DOWN_H
 #define COORD_CORE_STAND_DOWN_H
 

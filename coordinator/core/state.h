@@ -24,9 +24,9 @@ struct member {
     site_id site;
     bool witness;
     bool voter;           /* shall have a vote; the leader carries it over to Raft (core/membership.h) */
-    bool heard;           /* by the leader, as it last logged */
+    bool heard;           /* the leader hears it, according to the log */
     uint8_t version;      /* program_version of its coordd, as of its last start; 0: none heard of yet */
-    uint64_t heard_index; /* the entry that said `heard`, and said it again when a quorum was back */
+    uint64_t heard_index; /* the last entry about `heard`; repeated after QUORUM_BACK */
 };
 
 struct site {
@@ -45,18 +45,17 @@ enum verdict { VERDICT_LIST(ENUM_NAME) VERDICT_COUNT };
 /* What the cluster thinks of one site of one service. */
 struct site_view {
     node_id executor;                   /* the one node that renews, fences and promotes here; 0: none yet */
-    uint64_t executor_index;            /* the entry that named it */
+    uint64_t executor_index;            /* the entry that named the executor */
     struct opinion opinions[NODES_MAX]; /* by member slot */
     enum verdict verdict;
-    uint8_t evidence; /* kinds behind it, bit per evidence_kind */
-    bool behind;      /* the primary was seen to write for longer than the policy's lag since unreceived_ms */
-    bool
-        left_behind; /* a third server that has not found the new primary since the last move, and will not by itself */
-    int64_t verdict_ms;      /* since when; for down, failed and gray: since when it is one of them */
-    int64_t unreceived_ms;   /* since when its own node does not say that it receives from the primary; 0: it does */
-    int64_t rejoin_until_ms; /* a person ordered that its server be made a standby now; in force until then */
-    uint64_t
-        unseen_version; /* the configuration that gave its host and port, while no node has had an answer there since; 0: one had */
+    uint8_t evidence;        /* the verdict's evidence, a bit per evidence_kind */
+    bool behind;             /* the primary was seen to write for longer than the policy's lag since unreceived_ms */
+    bool left_behind;        /* a third server that has not found the new primary, and will not by itself */
+    int64_t verdict_ms;      /* since when; a change among down, failed and gray does not reset it */
+    int64_t unreceived_ms;   /* since when the site's node has not reported receiving WAL; 0: it does */
+    int64_t rejoin_until_ms; /* an operator's order to rejoin is valid until then */
+    /* The configuration version that changed host or port, until some node gets an answer there; then 0. */
+    uint64_t unseen_version;
 };
 
 /* core/partner.h */
@@ -65,37 +64,36 @@ struct partner {
     site_id site;           /* SITE_NONE: none */
     bool in_sync;           /* it holds every acknowledged write, and will until the next order */
     uint8_t waited_count;   /* renewals since awaited_lsn was set */
-    uint64_t awaited_lsn;   /* the mark that it has to confirm next */
+    uint64_t awaited_lsn;   /* the mark that the partner must confirm next */
     uint64_t confirmed_lsn; /* the newest mark that it has confirmed */
 };
 
 struct service {
     bool present;
     struct service_config config;
-    uint64_t config_version; /* the state's, when that was applied */
+    uint64_t config_version; /* state.config_version when `config` was applied */
     char configured_by[WHO_MAX_BYTES];
-    bool armed; /* from the first time that a person says so: before it nothing starts and nothing is enforced */
+    bool armed; /* set once by an operator; until then nothing starts and nothing is enforced */
     bool paused;
-    bool takeover_owed; /* a promotion began before all had followed the last one */
-    uint8_t
-        undo_owed; /* bit per site where early steps have begun, and neither a promotion nor `on_abort` has followed */
+    bool takeover_owed;      /* a new promotion interrupted the `takeover` steps of the last one */
+    uint8_t undo_owed;       /* bit per site where early steps began, until it is promoted or `on_abort` runs */
     uint8_t leave_owed;      /* bit per site that the service has left, and where `on_leave` has not run to its end */
-    uint8_t leave_due;       /* those of them where the leader is to begin it; at the others a person must */
-    int64_t paused_until_ms; /* it ends by itself then; 0: when a person says so */
+    uint8_t leave_due;       /* those where the leader starts `on_leave`; at the others an operator must */
+    int64_t paused_until_ms; /* when the pause ends; 0: when an operator resumes */
     char paused_why[DETAIL_MAX_BYTES]; /* "by alice via c1: kernel update" */
     uint64_t enforced_index;           /* the entry that last switched service_enforced(); 0: never */
     site_id primary;                   /* SITE_NONE before the first grant */
     struct mark mark;
     struct partner partner;
     struct lease lease;
-    int64_t renewed_ms; /* when it was last extended: until about then its primary served */
+    int64_t renewed_ms; /* when the lease was last extended: the primary served until about then */
     struct proof proof;
     struct site_view views[SITES_MAX];         /* by site_id */
     struct operation operation;                /* the one that is active, or the last one */
     struct drill drill;                        /* likewise */
     int64_t drill_passed_ms[DRILL_MODE_COUNT]; /* when the last one of each mode came home; 0: none has */
     struct schedule schedule;
-    int64_t last_failover_ms; /* start of the last automatic one that promoted; 0: none */
+    int64_t last_failover_ms; /* start of the last automatic failover that promoted; 0: none */
     uint32_t gates_noted;     /* the gates that stand in the way now, as last recorded; bit per gate */
     int64_t gates_noted_ms;
     struct outage outage; /* the one that lasts, or the last one */
@@ -107,13 +105,12 @@ struct state {
     uint64_t cluster_id;
     uint8_t cluster_version;   /* what every member reads (core/version.h); rises only */
     uint64_t generation;       /* one life of the Raft cluster: 1, and one more with each forced recovery */
-    uint64_t generation_index; /* the entry with which it began; 0: the first one */
+    uint64_t generation_index; /* the entry that began this generation; 0 in the first */
     node_id next_member_id;    /* ids rise and are never given again: an id below it without a member was removed */
     node_id lead_wanted; /* a person asked this node to lead, until lead_wanted_ms of display time; 0: nobody did */
     int64_t lead_wanted_ms;
-    uint64_t quorum_term; /* of the leader that last came to power without knowing of a quorum before it; 0: none yet */
-    uint64_t
-        quorum_index; /* the entry that said so: whom the log has not named as heard since may only be slow to come back */
+    uint64_t quorum_term;  /* term of the last QUORUM_BACK; 0: none yet */
+    uint64_t quorum_index; /* that entry: a node not heard since may still be starting */
     int64_t quorum_ms;
     uint32_t election_ms; /* Raft's, for timing_check */
     uint32_t drift_ppm;
@@ -122,7 +119,7 @@ struct state {
     struct member members[NODES_MAX];
     struct site sites[SITES_MAX];
     struct service services[SERVICES_MAX];
-    uint32_t service_end;    /* none is present from here on */
+    uint32_t service_end;    /* no service has this index or a higher one */
     uint32_t incident_count; /* ever; the last INCIDENTS_MAX are kept, at (number % INCIDENTS_MAX) */
     struct operation incidents[INCIDENTS_MAX];
     char chain[CHAIN_KEPT][SHA256_TEXT_BYTES]; /* core/chain.h: of incident n at n % CHAIN_KEPT */
@@ -130,18 +127,18 @@ struct state {
 };
 
 void state_init(struct state *s);
-/* The same for one that is all zero, as calloc gives it: what no service needs is then never touched, and takes no memory. */
+/* The same for a state that is all zero, as from calloc. Unused services are then never touched, and take no memory. */
 void state_init_zeroed(struct state *s);
 
 /* OK, or FAILED with the invariant that does not hold. */
 enum status state_check(const struct state *s, struct error *err);
 
-/* More grants than one generation can have had: an epoch of the next one is above all of it. */
+/* More grants than one generation can have made, so that the next generation's epochs are above all of them. */
 #define GENERATION_EPOCHS 1000000u
-/* NULL: `next` can be what became of `applied` within one generation of a cluster. Else why not: whoever sends it lies. */
+/* NULL if `next` can have developed from `applied`. Else why not: the node that sent `next` lies. */
 const char *state_takes_back(const struct state *applied, const struct state *next);
-/* A state that was kept goes on in `generation`, behind entry `index`, in place of what somebody with a stolen key had written since. What epochs
- * and ids he gave is not known, so new ones begin far above: for each generation by more than he can have raised them in hours. */
+/* Prepares a kept state to go on in `generation`, after entry `index`, in place of what an attacker with a stolen key has written since. The epochs and ids that
+ * the attacker used are not known, so new ones start far higher: per generation, by more than an attacker can add in hours. */
 void state_go_on(struct state *s, uint64_t generation, uint64_t index);
 
 const char *verdict_word(enum verdict verdict);
@@ -155,13 +152,13 @@ const char *state_site_name(const struct state *s, site_id site); /* "none" for 
 const char *state_node_name(const struct state *s, node_id node); /* "none" for 0 */
 bool state_site_is_primary(const struct state *s, site_id site);  /* of any service */
 unsigned state_member_count(const struct state *s);
-/* The newest cluster version that every member's coordd reads, as far as they have said so; 0: one has not. */
+/* The newest cluster version that every member's coordd reads; 0: some member has not reported its version. */
 uint8_t state_common_version(const struct state *s);
 /* The first configured member at `site`, preferring one that is heard; 0 when the site has none. */
 node_id state_site_node(const struct state *s, site_id site);
 
-/* The other eligible site whose executor `node` is, when the holder of the lease cannot go on without its promise: it was the executor when that
- * holder last renewed, so it is among those that are asked. SITE_NONE: it is not. */
+/* If the lease's holder needs the promise of `node`: the site whose executor `node` is. Else SITE_NONE. The holder needs it if `node` was already the executor of
+ * another eligible site at the last renewal, because the holder then asks it. */
 site_id service_promiser_site(const struct service *svc, node_id node);
 /* One such node that is heard; 0: there is none. */
 node_id state_promiser_heard(const struct state *s, const struct service *svc);
@@ -175,7 +172,7 @@ static inline bool service_enforced(const struct service *svc)
     return svc->armed && !svc->paused && svc->config.mode != MODE_SHADOW;
 }
 
-/* The nodes of the other sites can switch the machine of its server there off. */
+/* Other sites' nodes can switch off the machine of the server at `site`. */
 static inline bool service_switches_off(const struct service *svc, site_id site)
 {
     const struct site_config *at = service_config_site(&svc->config, site);
@@ -190,20 +187,20 @@ static inline bool service_off_proves(const struct service *svc)
            svc->proof.veto.epoch != svc->lease.epoch;
 }
 
-/* No node has ever had an answer where the primary is looked at, while the node beside it finds its server alive and renews its lease: the
- * configuration is wrong, not the server. A server that did answer there and no longer does is lost to its clients, too, and that is a failure. */
+/* The primary's configured address is wrong: no node has ever had an answer there, while the node beside the server finds it alive and renews its lease. If the
+ * server did answer there once and no longer does, clients have lost it too, and that is a real failure. */
 static inline bool service_misplaced(const struct service *svc)
 {
     return svc->primary != SITE_NONE && svc->views[svc->primary].unseen_version != 0 && lease_live(&svc->lease);
 }
 
-/* Whoever looks by this configuration has an answer where it says the server is now. */
+/* The opinion `now`, made with `config_version`, shows that the server answers at its current address. */
 static inline bool view_is_seen(const struct site_view *view, const struct opinion *now, uint64_t config_version)
 {
     return now->word == OPINION_UP && config_version >= view->unseen_version;
 }
 
-/* The log does not know yet what the node in `slot` thinks: its opinion is another one, or the first of an address that is new. */
+/* The log lacks what the node in `slot` thinks now: its opinion has changed, or is the first answer from a new address. */
 static inline bool view_lacks(const struct site_view *view, unsigned slot, const struct opinion *now,
                               uint64_t config_version)
 {
@@ -211,13 +208,13 @@ static inline bool view_lacks(const struct site_view *view, unsigned slot, const
            (view->unseen_version != 0 && view_is_seen(view, now, config_version));
 }
 
-/* A pause has lasted as long as it was to. */
+/* The service is paused for a limited time, and that time is up. */
 static inline bool service_pause_over(const struct service *svc, int64_t now_ms)
 {
     return svc->paused && svc->paused_until_ms != 0 && now_ms >= svc->paused_until_ms;
 }
 
-/* The last operation has brought the service to its primary, and this was not seen yet to follow. */
+/* The last operation has moved the service, and `what` has not yet been seen to follow. */
 static inline bool service_awaits(const struct service *svc, enum followed what)
 {
     const struct operation *op = &svc->operation;

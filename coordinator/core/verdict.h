@@ -10,7 +10,7 @@ enum verdict verdict_of(const struct state *s, service_id service, site_id site,
 /* `down`, `failed` or `gray`: what may start a failover. */
 bool verdict_accuses(enum verdict verdict);
 
-/* `gray`, but seen by nobody: its lease is proven to have ended, and the node that could open its server again is silent. */
+/* The verdict is `gray` only because the site's lease is proven to have ended and the node that could open its server again is silent. */
 bool verdict_is_silence(const struct site_view *view);
 
 /* How many voters outside the site are needed to call it failed or down, and how many do. */

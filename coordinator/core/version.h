@@ -5,8 +5,8 @@
  * version: `since` in a field's row, codec.version in a visitor, state.cluster_version in core/fsm. Two programs that apply the same entries
  * must hold the same state.
  *
- * What this version cannot read is refused by all members alike (core/fsm.h): a kind or a bound that a newer version adds must therefore be
- * refused in an entry of an older one.
+ * All members must refuse the same entries (core/fsm.h). So a newer coordd must refuse a new kind or a wider bound
+ * in an entry that is marked with an older version.
  *
  *   1  the first
  */

@@ -36,28 +36,27 @@
 
 struct asked; /* daemon_guards.c */
 
-struct daemon_guard { /* one local server's lease_guard, and what the log was told of it */
+struct daemon_guard { /* one local server's lease_guard, and what was logged about it */
     struct daemon *daemon;
     struct guard_client *client;   /* NULL: the node's file names no guard socket */
     char silent[ERROR_TEXT_MAX];   /* why it gave no answer; "": it did */
     char refused[16];              /* why it did not open; "": it did */
-    bool glass_broken;             /* it was started with the break-glass file: no lease closes it */
-    instance_id own;               /* the life of the server that was seen to stand in our data_dir */
-    struct data_dir_job *looking;  /* whether the one that answers now does; NULL: it is known */
-    struct asked *looks_for;       /* the answer that waits for it */
+    bool glass_broken;             /* the server was started with the break-glass file: no lease closes it */
+    instance_id own;               /* the server life that was verified to run in our data_dir */
+    struct data_dir_job *looking;  /* checks this for the server that answers now; NULL: no check runs */
+    struct asked *looks_for;       /* the guard's answer that waits for that check */
     struct starter *starter;       /* NULL: the node's file does not say how to start it */
-    struct pg *login;              /* for a look whether the server lets this node in */
-    int64_t login_due_us;          /* the next one */
-    char no_login[ERROR_TEXT_MAX]; /* why it does not; "": it does, as far as is known */
+    struct pg *login;              /* to test whether the server lets this node in */
+    int64_t login_due_us;          /* when the next test is due */
+    char no_login[ERROR_TEXT_MAX]; /* why the login is refused; "": it works, as far as is known */
     struct standby_names *standby_names;
-    struct rejoiner *rejoiner; /* NULL: nor how it would follow another primary */
-    service_id rejoins;        /* the service for which that was asked last */
+    struct rejoiner *rejoiner; /* NULL: the node's file does not say how to rejoin */
+    service_id rejoins;        /* the service that the rejoiner last worked for */
 };
 
-#define DAEMON_EXIT_DIRECTORY                                                                                          \
-    3 /* never start from this data_dir again, or there is none: only a person gets out of that */
-#define DAEMON_EXIT_REMOVED 4 /* it was removed from the cluster: likewise */
-#define DAEMON_EXIT_FATAL 42  /* what was acknowledged could be lost: the supervisor starts the node again */
+#define DAEMON_EXIT_DIRECTORY 3 /* data_dir is damaged or missing: an operator must act */
+#define DAEMON_EXIT_REMOVED 4   /* this node was removed from the cluster: an operator must act */
+#define DAEMON_EXIT_FATAL 42    /* what was acknowledged could be lost: the supervisor starts the node again */
 
 struct daemon {
     const struct node_config *config; /* the caller's: a copy would cost megabytes */
@@ -86,11 +85,11 @@ struct daemon {
 
     struct daemon_trial *trials; /* logins that other nodes were asked to try */
     uint64_t trial_count;
-    unsigned trials_for_others;             /* under way here */
+    unsigned trials_for_others;             /* logins that this node is trying for other nodes */
     struct api_trouble troubles[NODES_MAX]; /* by the member's slot */
     int64_t troubles_us[NODES_MAX];         /* when each was heard */
-    int64_t told_us;                        /* when this node last looked for its own */
-    bool troubled;                          /* it found one then */
+    int64_t told_us;                        /* when this node last checked itself for warnings */
+    bool troubled;                          /* that check found a warning */
 
     uv_async_t wake; /* the node's turn has come */
     uv_timer_t tick, beat;
@@ -99,8 +98,8 @@ struct daemon {
     bool tick_due;
     uv_signal_t signals[2];
     uv_signal_t hangup;    /* SIGHUP */
-    uv_timer_t tls_look;   /* at the certificates */
-    uint64_t missing_said; /* the configuration for which the log says what this host does not list */
+    uv_timer_t tls_look;   /* checks the certificate files */
+    uint64_t missing_said; /* the configuration version whose missing programs and secrets were logged */
     int64_t ending_us;     /* since when leadership is being handed over before closing; 0: not */
     bool directory_lost;   /* DAEMON_EXIT_DIRECTORY */
     bool removed;          /* DAEMON_EXIT_REMOVED, once it has closed */
@@ -145,7 +144,7 @@ void daemon_notify(const char *text); /* "READY=1", "STOPPING=1" */
 
 /* daemon_tls.c: reads the certificates and begins to watch them and for SIGHUP. */
 enum status daemon_tls_open(struct daemon *d, struct error *err);
-/* daemon_keep.c: once, before the loop runs; and often. */
+/* daemon_keep.c: call the first once, before the loop runs, and the second often. */
 void daemon_keep_open(struct daemon *d);
 void daemon_keep(struct daemon *d);
 

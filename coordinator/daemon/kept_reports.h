@@ -1,6 +1,6 @@
-/* Signed reports of operations and drills that a node keeps beside its log: the log forgets events soon, and auditors come once a year. One is written KEPT_REPORT_AFTER_MS after its
- * operation or drill has ended, when clients have followed and the old primary may be back. Each holds the SHA-256 of the one before, so whoever changes, swaps or
- * removes one breaks the chain. A disk that fails here costs the copy, not the node. */
+/* Signed reports of operations and drills, kept on disk beside the log: the log forgets events soon, and auditors come once a year. A report is written
+ * KEPT_REPORT_AFTER_MS after the operation or drill has ended, when clients have followed and the old primary may be back. Each holds the SHA-256 of the previous
+ * one, so changing, swapping or removing one breaks the chain. If the disk fails here, the report is lost and the node goes on. */
 #ifndef COORD_DAEMON_KEPT_REPORTS_H
 #define COORD_DAEMON_KEPT_REPORTS_H
 
@@ -21,15 +21,15 @@ struct kept_reports {
     const char *data_dir;
     kept_report_make make;
     void *ctx;
-    operation_id ids[KEPT_REPORTS_MAX]; /* that are there, in the order in which they were written */
+    operation_id ids[KEPT_REPORTS_MAX]; /* the reports on disk, in the order of writing */
     size_t count;
     char digest[TLS_DIGEST_BYTES]; /* of the last one; "": there is none */
     bool writing;                  /* in the thread pool: the loop lives until it is done */
-    bool failing;                  /* the log says so */
-    int64_t retry_ms;              /* then not before */
+    bool failing;                  /* the last write failed, and that was logged */
+    int64_t retry_ms;              /* after a failure: the earliest next try */
 };
 
-/* Finds those that are there. Blocks: for a program's start. */
+/* Finds the reports on disk. Blocks: call it only at the start. */
 void kept_reports_open(struct kept_reports *k);
 /* To be called often. Writes the next one when it is due. */
 void kept_reports_follow(struct kept_reports *k, const struct state *s);

@@ -1,9 +1,9 @@
-/* States of the cluster that a node keeps beside its log. Raft believes its leader, so whoever has the key of one voter can replace the log and every
- * snapshot of it, at all nodes; what lies here no message removes. `coordd recover --state TIME` goes back to one.
+/* Copies of the cluster's state, kept on disk beside the log. Raft trusts its leader, so an attacker with one voter's key can replace the log and all snapshots at
+ * every node. No message can remove these copies. `coordd recover --state TIME` goes back to one.
  *
- * One is written when rights, services or ids have changed and then stood for KEPT_AFTER_US: not in the middle of a move. KEPT_STATES_MAX stay: the one
- * goes first that had been in force for the shortest time, for its age. So they are dense for the last minutes and reach back for months, and whoever
- * changes the state all the time pushes out his own. */
+ * A copy is written when rights, services or ids have changed and then stayed the same for KEPT_AFTER_US, so not in the middle of a move. KEPT_STATES_MAX copies
+ * are kept; the first to go is the one that was in force for the shortest time relative to its age. So the copies are dense for the last minutes and reach back
+ * for months, and an attacker who changes the state all the time only pushes out those changes. */
 #ifndef COORD_DAEMON_KEPT_STATES_H
 #define COORD_DAEMON_KEPT_STATES_H
 
@@ -18,11 +18,11 @@
 struct kept_states { /* of a node that runs */
     uv_loop_t *loop; /* borrowed, like the next one */
     const char *data_dir;
-    uint64_t written; /* the changes of the state that was written last; 0: none was in this life */
-    uint64_t seen;    /* of the state that was seen last */
-    int64_t since_us; /* when they were seen first, or tried last */
+    uint64_t written; /* change count of the state written last; 0: none since the start */
+    uint64_t seen;    /* change count of the state seen last */
+    int64_t since_us; /* when that count was first seen, or a write was last tried */
     bool writing;     /* in the thread pool: the loop lives until it is done */
-    bool failing;     /* the log says so */
+    bool failing;     /* the last write failed, and that was logged */
 };
 
 /* To be called often. Writes `s` when it is due. */
@@ -32,12 +32,12 @@ struct kept_list {
     size_t count;
     char names[KEPT_STATES_MAX + 1][KEPT_NAME_BYTES]; /* when it was written, UTC; the oldest first */
 };
-/* The newest ones when there are more. */
+/* Lists the kept states; only the newest, if there are more than fit. */
 enum status kept_states_list(const char *data_dir, struct kept_list *out, struct error *err);
 /* `out` is all zero before. NOT_FOUND; CORRUPT; FAILED. */
 enum status kept_state_read(const char *data_dir, const char *name, struct state *out, struct error *err);
 
-/* Which of `count` states is given up: written at at_s[], in rising order, and now it is now_s. Never the last. */
+/* Which of `count` states to remove. at_s[] has the times of writing, in rising order. Never the newest. */
 size_t kept_states_worst(const int64_t *at_s, size_t count, int64_t now_s);
 
 #endif

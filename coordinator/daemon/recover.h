@@ -1,5 +1,5 @@
-/* `coordd recover`: a survivor's directory becomes the whole cluster, after more than half of the voters were lost for good, or somebody with a stolen
- * key wrote what must not stand. Asks before it acts, in words that say what is lost; refuses while another member answers. */
+/* `coordd recover` makes one survivor's directory the whole cluster. It is for when more than half of the voters are lost for good, or an attacker with a stolen
+ * key has written to the log. It first says what will be lost and asks for confirmation, and refuses while another member answers. */
 #ifndef COORD_RECOVER_H
 #define COORD_RECOVER_H
 

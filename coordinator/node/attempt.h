@@ -1,4 +1,4 @@
-/* One attempt of a step at this node, from the assignment that the applied state shows to the result that it takes. */
+/* One attempt of a step at this node, from its assignment in the applied state until the state has its result. */
 #ifndef COORD_NODE_ATTEMPT_H
 #define COORD_NODE_ATTEMPT_H
 
@@ -11,10 +11,10 @@ struct step_work;  /* likewise */
 
 enum attempt_phase { ATTEMPT_RUNNING, ATTEMPT_REPORTING };
 
-/* What it needs of the applied state is copied when it begins: the state moves on under it. */
+/* An attempt copies what it needs from the applied state when it begins, because the state keeps changing. */
 struct attempt {
     enum step step;
-    bool checks;               /* it is the `check` of an action */
+    bool checks;               /* the attempt runs an action's `check`, not the action */
     char name[NAME_MAX_BYTES]; /* of the step, for people */
     uint8_t takeover;          /* its place in config.takeover */
     service_id service;
@@ -45,7 +45,7 @@ struct attempt {
     char waits_for[DETAIL_MAX_BYTES]; /* now; goes into the detail at the deadline */
     char output[OUTPUT_MAX_BYTES];    /* the last line of its program, where that may be shown */
     struct step_result result;
-    void *self;             /* its own memory, freed by it before attempt_end() */
+    void *self;             /* the step's own memory; the step frees it before attempt_end() */
     void *with;             /* the action's keys; freed with the attempt */
     struct step_work *work; /* what action/step runs for it; NULL: nothing */
     const struct step_env *env;
@@ -57,14 +57,14 @@ struct attempt {
     enum attempt_phase phase;
     bool ended;        /* by attempt_end() */
     bool cancelled;    /* the step was told to end */
-    bool late;         /* because of its deadline */
-    bool stale;        /* the state shows it no longer: nobody waits for its result */
+    bool late;         /* the deadline has passed */
+    bool stale;        /* the state no longer shows the attempt: nobody waits for its result */
     bool submitting;   /* a submission waits for its answer */
     int64_t submit_us; /* no submission before */
     int64_t shown_us;  /* when its output was submitted last */
 };
 
-/* The step has ended: exactly once per attempt, from `begin` or later. The attempt is not touched by the step after it. */
+/* The step calls this exactly once when it has ended, from `begin` or later, and does not touch the attempt afterwards. */
 void attempt_end(struct attempt *a);
 
 #endif

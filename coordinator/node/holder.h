@@ -1,12 +1,12 @@
 /* The lease on this node's side: samples the local server's guard, renews through the log, and opens the guard for as long as the log allows.
- * Decides when to ask and what may be concluded from an answer; the right itself is core/lease's, the enforcement lease_guard's.
+ * Decides when to ask and what may be concluded from an answer; core/lease decides who has the lease, and lease_guard enforces it.
  *
  * Happy path, per service of which this node is the executor at the primary's site, each renew_ms: ask the guard (t0 on the server's own
  * clock) -> RENEW through the log -> open(instance, epoch, t0, ttl - margin). Everything is asynchronous and per service: a hung server starves
  * no other. When it fails: no answer means no renewal, and the guard closes by itself at its deadline.
  *
  * Without a leader: when a renewal is due and the one before was not answered, the executors of all other eligible sites are asked for a promise, too
- * (holder/promise.h); with the promises of all of them the same open() follows. The log's next answer takes over.
+ * (node/promise.h); with the promises of all of them the same open() follows. The log's next answer takes over.
  *
  * Knows no socket and no clock: time is an argument, effects are `ops`, so that the simulator runs the same code. */
 #ifndef COORD_NODE_HOLDER_H
@@ -28,8 +28,8 @@ struct holder_guard {
     struct holding holding;
     struct partner_report partner;
     bool no_login; /* the server does not let this node in */
-    enum obstacle
-        obstacle; /* that it tells of itself; OBSTACLE_ELSEWHERE: it is another server's, and the rest is not filled */
+    /* As the guard reports it. OBSTACLE_ELSEWHERE: another server's guard answered, and the rest is not filled. */
+    enum obstacle obstacle;
 };
 
 struct holder_ops {
@@ -43,7 +43,7 @@ struct holder_ops {
     void (*guard_close)(void *ctx, service_id service, epoch_t epoch);
     void (*guard_partner)(void *ctx, service_id service, instance_id instance, uint64_t order, site_id site,
                           bool required);
-    void (*server_silent)(void *ctx, service_id service); /* it gave no answer */
+    void (*server_silent)(void *ctx, service_id service); /* the guard gave no answer */
     /* RENEW or GRANT into the log; the answer comes by holder_on_outcome(), later or never. */
     void (*submit)(void *ctx, service_id service, uint64_t token, const struct command *command);
     /* To another node, which may answer by holder_on_promise(), later or never. */
@@ -65,7 +65,7 @@ struct holder_sample { /* one transmission: in memory only */
     epoch_t epoch;
     uint32_t hold_ms;
     uint64_t known_index; /* what was applied here before the guard was asked */
-    unsigned asked_count; /* for promises; 0: nobody was */
+    unsigned asked_count; /* nodes that were asked for a promise */
     node_id asked[SITES_MAX];
     uint32_t missing; /* bit per asked one that has not promised yet */
 };
@@ -77,9 +77,9 @@ struct holder_service {
     bool local;         /* this host has a server of the service */
     unsigned next_sample;
     unsigned unanswered; /* renewals since the log has last answered one */
-    bool on_promises;    /* what opened the guard last were promises, not the log */
-    bool partner_told;   /* its last answer needed an order */
-    unsigned silences;   /* of the guard, in a row */
+    bool on_promises;    /* the guard was last opened by promises, not by the log */
+    bool partner_told;   /* the guard's last answer made the holder send the partner order */
+    unsigned silences;   /* questions in a row that the guard did not answer */
     enum obstacle obstacle;
     struct holder_sample samples[HOLDER_SAMPLES_MAX];
 };

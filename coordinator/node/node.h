@@ -36,17 +36,17 @@ enum node_message {
     MESSAGE_TROUBLE
 };
 
-struct node_look { /* what this node's own looks say of one site of a service */
+struct node_look { /* what this node's probes say of one site of a service */
     struct opinion opinion;
-    bool measured;           /* its lag, in this life of the process */
-    uint64_t config_version; /* that was looked by */
+    bool measured;           /* the lag was measured in this life of the process */
+    uint64_t config_version; /* the configuration that the probes used */
 };
 
 struct node_ports {
     void *ctx;
     int64_t (*now_us)(void *ctx); /* a monotonic clock */
     int64_t (*wall_ms)(void *ctx);
-    /* node_turn() shall follow: soon, and not from inside this call. */
+    /* Asks for a call of node_turn(): soon, but not from inside this call. */
     void (*wake)(void *ctx);
     /* This node cannot go on: the process ends here. `defect`: an invariant of ours is broken. */
     void (*fatal)(void *ctx, bool defect);
@@ -61,21 +61,21 @@ struct node_ports {
     void (*guard_partner)(void *ctx, service_id service, instance_id instance, uint64_t order, site_id site,
                           bool required);
 
-    /* The server beside this node may be gone. Starts it if so, and if nobody ended it on purpose: `primary` says that it is the service's, which must
-     * run; else it must be a standby that broke off. Then node_server_started(). Called again for as long as the guard is silent. */
+    /* The server beside this node may be gone. Starts it if so, unless somebody stopped it on purpose, and then calls node_server_started(). `primary`: the server
+     * is the service's primary and must run; otherwise it is started only if it is a standby that crashed. Called repeatedly while the guard is silent. */
     void (*restart)(void *ctx, service_id service, bool primary);
 
-    /* Is the server beside this node one of these? node_server_is_old() answers, perhaps before this returns. */
+    /* Does the server beside this node need a rejoin within `scope`? node_server_is_old() answers, perhaps before this returns. */
     void (*is_old)(void *ctx, service_id service, enum rejoin_scope scope);
     /* Saves what only this server has, rewrites its directory and starts it as a standby of `primary`. Then node_server_rejoined(). */
     void (*rejoin)(void *ctx, service_id service, const struct site_config *primary);
 
-    /* False: it has not looked there. */
+    /* False: this node has not probed that site. */
     bool (*look)(void *ctx, service_id service, site_id site, struct node_look *out);
     void (*begin)(void *ctx, struct attempt *a); /* as struct runner_ops has them */
     void (*cancel)(void *ctx, struct attempt *a);
 
-    /* For who watches; may be NULL. */
+    /* For observers such as the simulator; may be NULL. */
     void (*applied)(void *ctx, uint64_t index, const struct command *c, const uint8_t *outcome, size_t length);
     void (*restored)(void *ctx);
 };
@@ -95,14 +95,14 @@ struct node_setup {
 
 enum rejoin_phase {
     REJOIN_NONE,
-    REJOIN_LOOKS,     /* whether there is anything to do */
-    REJOIN_ANNOUNCED, /* the log shall say so before a byte is changed */
+    REJOIN_LOOKS,     /* finding out whether there is anything to do */
+    REJOIN_ANNOUNCED, /* waiting for the log to show it, before any file is changed */
     REJOIN_RUNS
 };
 
 struct node_service {          /* of one service, in this life of the process */
     bool reporting[SITES_MAX]; /* an OPINION is on its way */
-    bool ending_promises;      /* a PROMISES_ENDED is */
+    bool ending_promises;      /* a PROMISES_ENDED is on its way */
     epoch_t accused_epoch;     /* of the last write after an expiry that was logged */
     /* The lease that this node holds, as it was logged. */
     epoch_t held_epoch; /* 0: none */
@@ -125,7 +125,7 @@ struct node_service {          /* of one service, in this life of the process */
     /* The same server as an old primary. */
     enum rejoin_phase rejoin;
     unsigned rejoins_failed; /* in a row */
-    int64_t rejoin_us;       /* it is not looked at before */
+    int64_t rejoin_us;       /* the earliest time of the next look */
     int64_t rejoin_order_ms; /* the last order that was taken up, by its rejoin_until_ms */
 };
 
@@ -148,18 +148,18 @@ struct node {
     struct submission *waiting; /* commands that could not be sent */
     struct refusals refusals;   /* of commands, as they were logged */
     uint64_t refused_commands;
-    uint64_t events_seen;    /* up to here the cluster's events were logged, or led elsewhere */
+    uint64_t events_seen;    /* the last event that this node has logged, or skipped as a follower */
     uint64_t contact_term;   /* of the leader that became known last */
-    bool warm;               /* and the one before it was known not long ago: there was a quorum */
-    int64_t leader_since_us; /* when it became known */
+    bool warm;               /* the previous leader was known until recently, so there was a quorum */
+    int64_t leader_since_us; /* when the current leader became known */
     int64_t leader_known_us; /* when a leader was last known; -1: never in this life */
     int64_t transferred_us;
     uint64_t acts_from; /* the entry with its NODE_STARTED: nothing is done on an older state; 0: not known yet */
     bool starting;      /* NODE_STARTED is on its way */
-    bool start_refused; /* it was, and the log says so */
+    bool start_refused; /* NODE_STARTED was refused, and this node has logged that */
     bool initialising;  /* CLUSTER_INIT is on its way */
-    bool recovering;    /* RECOVER is */
-    bool changed;       /* something has, since the last turn */
+    bool recovering;    /* RECOVER is on its way */
+    bool changed;       /* something has changed since the last turn */
     bool nudge;         /* an entry was applied that some follower must act on */
     bool resigned;      /* leadership was handed over because this process ends */
     bool closing;
@@ -171,11 +171,11 @@ struct node {
 void node_init(struct node *n, const struct node_setup *config, const struct node_ports *ports);
 /* Before the log is loaded. Borrows all until node_disconnect(). */
 void node_connect(struct node *n, struct rnode *rnode, struct forward *forward, const struct message_link *link);
-/* Nothing is sent or submitted any more; what waits ends, and each step that is under way. Then node_turn() until node_idle(). */
+/* Stops sending and submitting, ends the submissions that wait, and cancels the running steps. Then call node_turn() until node_idle(). */
 void node_close(struct node *n);
 void node_disconnect(struct node *n);
 bool node_idle(const struct node *n);
-void node_free(struct node *n); /* it is idle */
+void node_free(struct node *n); /* only when node_idle() */
 
 /* For raft/: what each entry, snapshot, message and change of leadership does. */
 struct rnode_fsm node_fsm(struct node *n);
@@ -188,13 +188,13 @@ void node_turn(struct node *n);
 /* Each tick_ms, after everything that the network brought was handled: a renewal that waits in a socket comes before an expiry. */
 void node_tick(struct node *n);
 void node_beat(struct node *n); /* each beat_ms */
-/* The looks at one site say something else than before. */
+/* The probes' opinion of one site has changed. */
 void node_look_changed(struct node *n, service_id service, site_id site);
 /* A canary was acknowledged that was written in `epoch`, when `looked_index` was applied here. */
 void node_saw_write(struct node *n, service_id service, site_id site, epoch_t epoch, uint64_t looked_index);
 /* At the leader: the time that an entry would get now. */
 int64_t node_stamp_ms(struct node *n);
-/* By ports.restart, a moment ago. */
+/* ports.restart has just started the server. */
 void node_server_started(struct node *n, service_id service);
 /* The answers to ports.is_old and ports.rejoin. */
 void node_server_is_old(struct node *n, service_id service, bool old);
@@ -206,17 +206,17 @@ void node_server_rejoined(struct node *n, service_id service, bool done);
 void node_submit(struct node *n, const struct command *c, unsigned deadline_ms, submitted_cb done, void *ctx);
 /* For a command that is repeated until the applied state shows it, so that its outcome does not matter. `*pending` (may be NULL) is true until the submission has ended. */
 void node_submit_unheeded(struct node *n, const struct command *c, unsigned deadline_ms, bool *pending);
-/* For a person's command: tried again for a moment while no leader is known, or it is just handing over. */
+/* For an operator's command: retries for a moment while no leader is known, or the leader is handing over. */
 void node_submit_patiently(struct node *n, const struct command *c, unsigned deadline_ms, submitted_cb done, void *ctx);
 
 /* The applied state is at least as new as this life of the process: steps and leases may be acted on. */
 bool node_acts(const struct node *n);
 bool node_knows_leader(const struct node *n);
-/* The wall clock in the middle of all nodes', as far as this node knows them. */
+/* The median of all nodes' wall clocks, as far as this node knows them. */
 int64_t node_wall_ms(const struct node *n);
-/* What it has promised of the service, or may have, still holds. */
+/* A promise that this node has given for the service, or may have given before a restart, still holds. */
 bool node_promises_hold(const struct node *n, service_id service);
-/* For people: who must promise (`askees`), or all other coordinators, for whoever is to bring the quorum back. */
+/* Lists node names for an operator: the nodes that must promise (`askees`), or else all other coordinators. */
 void node_promise_names(const struct node *n, service_id service, bool askees, char *out, size_t capacity);
 struct serving_seen node_serving_seen(const struct node *n, service_id service);
 /* Hands leadership to another voter, whoever is best; false when there is nothing to hand over or nobody to take it. */

@@ -23,7 +23,7 @@ static inline const char *node_service_name(const struct node *n, service_id ser
 void node_submit_waiting(struct node *n);
 
 /* node_lead.c */
-/* The log was cut off from its cluster by a forced recovery, and does not say so yet: nothing else enters it before. */
+/* A forced recovery has happened, and RECOVER is not in the log yet. No other command may enter before it. */
 bool node_recovery_due(const struct node *n);
 void node_drive(struct node *n); /* proposes what core/leader wants now */
 void node_lead_tick(struct node *n);
@@ -42,7 +42,7 @@ void node_restart_beat(struct node *n);
 
 /* node_rejoin.c */
 void node_rejoin_tick(struct node *n, service_id service);
-/* What it has to say of its server while that is no standby yet; else what `seen` says. */
+/* The obstacle that this node reports for its server: one about the rejoin while that is under way or has failed; else `seen`. */
 enum obstacle node_rejoin_obstacle(const struct node *n, service_id service, enum obstacle seen);
 
 /* node_promise.c */

@@ -1,9 +1,9 @@
-/* Promises: what lets a healthy primary go on while no leader can be reached. The lease's holder asks the executor of every other eligible site; with
- * all their promises its guard stays open as after a renewal. Whoever has promised says in the log when its promises for a lease that has
- * ended have run out (PROMISES_ENDED); before that, the end of the lease proves nothing (core/certificate).
+/* Promises let a healthy primary go on while no leader can be reached. The lease's holder asks the executor of every other eligible site. If all of them promise,
+ * the guard stays open as after a renewal. When a lease has ended and a node's promises for it have run out, that node writes PROMISES_ENDED to the log. Until
+ * then the end of the lease proves nothing (core/certificate).
  *
- * Decides what a node promises and when it may say that its promises are over; which of its transmissions a holder may open by them is
- * holder.h's. Pure: time is an argument, in microseconds of this node's monotonic clock. docs/safety.md, Failsafe promises, has the rules. */
+ * This module decides what a node promises, and when it may say that its promises are over; holder.h decides when promises open the guard. Pure: time is an
+ * argument, in microseconds of this node's monotonic clock. The rules: docs/safety.md, Failsafe promises. */
 #ifndef COORD_NODE_PROMISE_H
 #define COORD_NODE_PROMISE_H
 
@@ -27,7 +27,7 @@ struct promise_ask {
     X(PROMISE_NOT_ENFORCED, "not_enforced") /* never armed, paused or in shadow */                                     \
     X(PROMISE_OTHER_CONFIG, "other_config") /* the services files differ */                                            \
     X(PROMISE_NOT_EXECUTOR, "not_executor") /* it is the executor of no other eligible site */                         \
-    X(PROMISE_LONGER, "longer")             /* than any renewal of this epoch that the log has accepted */
+    X(PROMISE_LONGER, "longer")             /* the ttl is longer than any that the log has accepted in this epoch */
 enum promise_verdict { PROMISE_VERDICT_LIST(ENUM_NAME) PROMISE_VERDICT_COUNT };
 
 struct promise_answer {
@@ -39,8 +39,7 @@ struct promise_answer {
 
 /* What this process has promised; in memory only. */
 struct promises {
-    int64_t
-        started_us; /* what an earlier life of this process has promised is not known: it is outwaited from here on */
+    int64_t started_us; /* a promise from before this start is forgotten, so a ttl is waited from here */
     struct {
         node_id to; /* 0: nothing yet */
         epoch_t epoch;
@@ -50,7 +49,7 @@ struct promises {
 
 const char *promise_verdict_word(enum promise_verdict verdict);
 
-/* After every earlier life of this node has ended. */
+/* Call only after every earlier process of this node has ended. */
 void promises_init(struct promises *p, int64_t now_us);
 
 /* What `self` answers to `from`. `acts`: its applied state is at least as new as this life of the process. Any verdict but GIVEN and RENEWED. */
@@ -60,15 +59,15 @@ enum promise_verdict promise_judge(const struct state *s, node_id self, bool act
 enum promise_verdict promises_give(struct promises *p, const struct state *s, node_id self, bool acts,
                                    bool leader_known, node_id from, const struct promise_ask *ask, int64_t now_us);
 
-/* When nothing that this node has promised of the service holds any more, at the earliest; in the past when nothing does. */
+/* The time until which a promise of this node for the service may hold; in the past if none does. */
 int64_t promises_until_us(const struct promises *p, const struct state *s, service_id service);
-/* `self` should say PROMISES_ENDED of the service's lease: it is among those that were asked, gives nothing for it any more since its state
- * shows the end, and what it gave has run out. Only of a node that acts. */
+/* `self` should submit PROMISES_ENDED for the service's lease: the holder needed its promise, its state shows that the lease has ended, and its promises have run
+ * out. Ask only when node_acts(). */
 bool promises_end_due(const struct promises *p, const struct state *s, node_id self, service_id service,
                       int64_t now_us);
 
-/* Whom a holder must have promises of: the executors of all other eligible sites. 0: there are none, or a site has no executor; then it may not
- * go on. */
+/* The nodes whose promises the holder needs: the executors of all other eligible sites. Returns their number. 0: there is no other site, or one has no executor;
+ * the holder then cannot go on by promises. */
 unsigned promise_askees(const struct service *svc, node_id out[SITES_MAX]);
 
 /* OK or FULL; OK or CORRUPT: a version, verdict or length that is not known here. */

@@ -1,5 +1,5 @@
-/* Runs the steps that the applied state assigns to this node, and reports how each ended. Decides nothing about an operation: which step runs where
- * and when is core/plan's, what a result means is core/fsm's.
+/* Runs the steps that the applied state assigns to this node, and reports how each ended. Decides nothing about an operation: core/plan decides which step runs where
+ * and when, and core/fsm what a result means.
  *
  * Happy path: runner_follow() finds a run that is assigned to this node with an attempt that is not under way, begins its step, and when the step has
  * ended submits COMMAND_STEP_RESULT until the applied state no longer shows that attempt assigned.
@@ -16,7 +16,7 @@ struct runner_ops {
     void *ctx;
     /* Begins the step; attempt_end() follows, perhaps before this returns. */
     void (*begin)(void *ctx, struct attempt *a);
-    /* At most once, and only before attempt_end(): the step ends soon. What it was about to report counts only if it is a success. */
+    /* Tells the step to end soon. Called at most once, and only before attempt_end(). The step's result then counts only if it is a success. */
     void (*cancel)(void *ctx, struct attempt *a);
     /* `done` fires exactly once, later. */
     void (*submit)(void *ctx, const struct command *command, submitted_cb done, void *done_ctx);
@@ -38,8 +38,8 @@ void runner_follow(struct runner *r, const struct state *s, int64_t now_us);
 /* Cancels what is under way; nothing is submitted any more. Then runner_follow() until `count` is 0. */
 void runner_close(struct runner *r);
 
-/* NULL when the applied state still shows this attempt assigned here, its operation promoted, and its site primary under its epoch, and no promise
- * of this node forbids it (`promises_hold`: what it has promised, or may have, still holds); else why not. */
+/* NULL if pg_promote may run now; else why not. The applied state must still show this attempt assigned here, its operation promoted, and its site primary in its
+ * epoch, and no promise of this node may forbid it. `promises_hold` is node_promises_hold(). */
 const char *runner_promotion_objection(const struct state *s, const struct attempt *a, bool promises_hold);
 
 #endif

@@ -6,21 +6,21 @@
 #include "core/state.h"
 
 enum serving {
-    SERVING_NOT_KNOWN,  /* no leader was known here for as long as the lease lasts: it may be revoked */
+    SERVING_NOT_KNOWN,  /* no leader was known here for a ttl, so the lease may be revoked */
     SERVING_NOT,        /* no lease is live */
-    SERVING_CLOSED,     /* this node's server has stopped: its lease is live in the log, and was not extended in time */
+    SERVING_CLOSED,     /* the lease is live in the log, but this node could not extend it in time */
     SERVING_BY_LOG,     /* its lease is live */
-    SERVING_BY_PROMISES /* this node's server, without the log */
+    SERVING_BY_PROMISES /* this node's server writes on promises, without the log */
 };
 
 struct serving_seen {  /* by this node */
     int64_t leader_us; /* when a leader was known last; -1: never in this life of the process */
     bool held;         /* the lease is held by this node, which opens the server's guard */
-    bool on_promises;  /* what opened it last */
-    int64_t opened_us; /* and when */
+    bool on_promises;  /* the guard was last opened by promises */
+    int64_t opened_us; /* when the guard was last opened */
 };
 
-/* Where the state of this node has the service, it still is: had another site been promoted, this node would know. */
+/* The service is still where this node's state says: had another site been promoted, this node would know. */
 bool serving_place_known(const struct service *svc, const struct serving_seen *seen, int64_t now_us);
 enum serving serving_now(const struct service *svc, const struct serving_seen *seen, int64_t now_us);
 /* The guard that was opened at `opened_us` has closed by itself. */
