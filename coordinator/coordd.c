@@ -106,7 +106,7 @@ static int join(const struct node_config *config, const struct command_line *lin
     return EXIT_SUCCESS;
 }
 
-/* The way out of exit code 3. Removes nothing: what is put aside may be looked at, and never comes back. */
+/* The way out of exit code 3. Moves the log aside, where it can be examined but is never used again. Deletes nothing. */
 static int quarantine(const struct node_config *config)
 {
     struct storage_identity identity;
@@ -154,8 +154,8 @@ static int run(const struct node_config *config)
         (void)fprintf(stderr, "coordd: coord-supervise is not beside coordd: install both into one directory\n");
         return EXIT_FAILURE;
     }
-    (void)unsetenv(
-        "PGPASSWORD"); /* libpq would give it to every server that asks, and the cluster's configuration names the servers */
+    /* libpq would send it to any server that asks, and the cluster's configuration names the servers. */
+    (void)unsetenv("PGPASSWORD");
     (void)signal(SIGPIPE, SIG_IGN);
     log_set_level(config->log_level);
     return daemon_run(config, supervise);

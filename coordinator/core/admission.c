@@ -34,8 +34,8 @@ static node_id speaks_for(const struct command *c)
     return *(const node_id *)(const void *)((const char *)c + node_offsets[c->kind]);
 }
 
-/* A holder that does not reach the leader is renewed through a node that it asks for promises (holder/promise.h). That node may lie: so the lease is
- * extended under what the holder itself reported last, and not at all when the holder reports anything else. */
+/* A holder that cannot reach the leader renews through a node that it asks for promises (node/promise.h). That node may lie. So the lease is extended with the
+ * holder's own last report, and not at all if the new report names another server life or a longer ttl, or has stopped enforcing. */
 static bool may_hand_on(const struct state *s, node_id from, struct command_renew *renew)
 {
     const struct service *svc = &s->services[renew->service];
@@ -73,7 +73,7 @@ static enum status judge_sender(const struct state *s, const struct admission *i
     return error_set(err, STATUS_REFUSED, "%s: only the leader may send this command", word);
 }
 
-/* "alice via b1"; "root@b1" for an account of that host, which is sent as "root@"; "node b1". What the leader says of itself stands as it wrote it. */
+/* Writes the sender into `who`: "alice via b1", "node b1", or "root@b1" for a local account, which arrives as "root@". The leader's own commands keep their `who`. */
 static void sign(const struct state *s, const struct admission *in, struct command *c)
 {
     const char *name = state_node_name(s, in->from), *end;

@@ -173,11 +173,11 @@ bool certificate_counts(const struct proof *proof, enum certificate_kind kind, c
 
     if (c->epoch == 0 || c->epoch != lease->epoch)
         return false;
-    if (!lease_ended(lease)) /* a live lease may be acted on, whatever was proven before */
+    if (!lease_ended(lease)) /* the holder may act on a live lease, whatever was proven before */
         return false;
     if (proof->veto.epoch == lease->epoch) {
-        /* The old primary was seen to acknowledge after the expiry: its guard proves nothing. A later look at the server itself, or a
-         * person's word, does. */
+        /* The old primary was seen to acknowledge after the expiry, so its guard proves nothing. Only a later check of the server itself, or a later word of an
+         * operator, counts. */
         if (certificate_rows[kind].needs_guard || c->index < proof->veto.index)
             return false;
     }

@@ -4,7 +4,7 @@
 
 #include "base/text.h"
 
-/* Sites, nodes and services stand by their numbers: their names may be gone when the text is made again. */
+/* Sites, nodes and services appear by number, because their names may be gone when the text is made again. */
 void chain_text(const struct state *s, uint32_t number, char out[CHAIN_TEXT_MAX_BYTES])
 {
     const struct operation *op = &s->incidents[(number - 1) % INCIDENTS_MAX];

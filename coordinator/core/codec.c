@@ -125,7 +125,7 @@ void codec_constant(struct codec *c, uint32_t value)
         codec_refuse(c);
 }
 
-/* Refuses by leaving zero, so that no loop runs over a bad count. */
+/* A value that is out of bounds is read as zero, so that no loop runs over a bad count. */
 static void bound_u8(struct codec *c, uint8_t *field, bool in_bounds)
 {
     if (in_bounds)
@@ -279,7 +279,7 @@ void codec_enforcement(struct codec *c, struct enforcement *e)
         return;
     codec_u64(c, &e->partner.order);
     if (e->partner.order == 0)
-        codec_refuse(c); /* no order is not written */
+        codec_refuse(c); /* order 0 is written as "absent" */
     codec_bool(c, &e->partner.required);
     codec_u64(c, &e->partner.confirmed_lsn);
 }

@@ -48,7 +48,7 @@ bool drill_expects(const struct drill *d, enum operation_kind kind, site_id from
            from == d->home && (to == d->away || kind == OPERATION_FAILOVER); /* a failover chooses its target itself */
 }
 
-/* True: one of the gates in `no` stands, and `why` has the reason of the first. */
+/* True if `no` has a gate; `why` then has the reason of the first. */
 static bool gate_stands(const struct state *s, service_id service, site_id to, uint32_t no, int64_t now_ms, char *why,
                         size_t capacity_bytes)
 {
@@ -60,8 +60,8 @@ static bool gate_stands(const struct state *s, service_id service, site_id to, u
     return false;
 }
 
-/* One service fails over at a time, so a simulated loss beside another move would stop the writes and then fail. A drill that has begun waits only for a
- * simulated loss, which ends by itself. */
+/* Only one service fails over at a time, so a simulated loss during another move would stop the writes and then fail. A drill that has already begun waits only
+ * for a simulated loss, which ends by itself. */
 static bool other_drill_moves(const struct state *s, service_id service, char *why, size_t capacity_bytes)
 {
     const struct service *svc = &s->services[service];
@@ -79,7 +79,7 @@ static bool other_drill_moves(const struct state *s, service_id service, char *w
     return false;
 }
 
-/* A move of the primary's service by hand is refused now, and `why` says why. */
+/* True if a switchover to `to` would be refused now; `why` has the reason. */
 static bool move_refused(const struct state *s, service_id service, site_id to, int64_t now_ms, char *why,
                          size_t capacity_bytes)
 {
@@ -95,7 +95,7 @@ static bool move_refused(const struct state *s, service_id service, site_id to, 
            other_drill_moves(s, service, why, capacity_bytes);
 }
 
-/* No failover would follow a real loss of the primary's site now. The site's nodes keep their votes in a drill, so the majority is counted without them. */
+/* True if no failover would follow a real loss of the primary's site now. In a drill that site's nodes keep voting, so the majority is counted here without them. */
 static bool loss_refused(const struct state *s, service_id service, site_id to, int64_t now_ms, char *why,
                          size_t capacity_bytes)
 {
@@ -264,7 +264,7 @@ bool drill_next(const struct state *s, service_id service, int64_t now_ms, struc
     if (!drill_active(d) || d->operation != 0 || now_ms < d->due_ms || drill_simulates_loss(svc) ||
         drill_is_late(d, now_ms))
         return false;
-    if (move_refused(s, service, to, now_ms, why, sizeof why)) /* home it goes as soon as that is ready */
+    if (move_refused(s, service, to, now_ms, why, sizeof why)) /* the way home waits for as long as it takes */
         return d->phase == DRILL_LEAVES && now_ms - d->phase_ms > DRILL_BEGIN_MS && give_up(d, why, out);
     command_start(out, s, service, OPERATION_SWITCHOVER, to);
     text_set(out->operation_start.reason, DETAIL_MAX_BYTES, "drill %" PRIu64 ", %s", d->id,

@@ -3,7 +3,7 @@
 #include "base/text.h"
 #include "core/plan.h"
 
-#define SLACK_MS 5000 /* a step is overdue after half as long again as the last time, and this */
+#define SLACK_MS 5000 /* a step is overdue after 1.5 times its last duration, plus this */
 
 /* `coordctl takeover` finds the application running, so its times say nothing about a move. */
 static bool same_sort(const struct operation *a, const struct operation *b)

@@ -52,7 +52,7 @@ void event_add(struct state *s, enum fact fact, service_id service, site_id site
     text_set(e->facts, sizeof e->facts, "%s\t%s", service < SERVICES_MAX ? s->services[service].config.name : "", rest);
 }
 
-/* Up to `end`, which is skipped; what has no room is left out. */
+/* Copies up to the character `end`, and returns what follows it. Cuts what does not fit. */
 static const char *take(const char *from, char end, char *out, size_t capacity_bytes)
 {
     size_t length = 0;

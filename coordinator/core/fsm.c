@@ -47,7 +47,7 @@ static void update_verdicts(struct state *s, service_id service)
         evidence_text(evidence, kinds, sizeof kinds);
         event_add(s, FACT_VERDICT, service, site, 0, "%s\t%s\t%s", verdict_word(now), verdict_word(view->verdict),
                   kinds);
-        /* An accusation that only changes its word goes on: else a dying site that is gray and failed in turns would never be old enough. */
+        /* A change among down, failed and gray keeps the time. Otherwise a dying site that is gray and failed in turns would never pass hold_down. */
         if (!verdict_accuses(now) || !verdict_accuses(view->verdict))
             view->verdict_ms = s->now_ms;
         view->verdict = now;

@@ -1,4 +1,4 @@
-/* The alarm that a step waits for a person. It is raised when the step's turn has come: a person who is asked sooner would approve what cannot be judged yet. */
+/* The alarm that a step waits for a person. It is raised only when the step's turn has come, because nobody could judge the step sooner. */
 #include "core/fsm_internal.h"
 
 #include "core/plan.h"

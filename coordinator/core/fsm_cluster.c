@@ -7,7 +7,7 @@
 #include "core/gates.h"
 #include "core/rejoin.h"
 
-#define REJOIN_ORDER_MS 60000 /* whoever cannot carry it out by then has another reason than a try that comes later */
+#define REJOIN_ORDER_MS 60000 /* an order to rejoin lapses after this; a node that can act has done so by then */
 
 void fsm_cluster_init(struct state *s, const struct command *c, struct outcome *o)
 {
@@ -37,7 +37,7 @@ void fsm_cluster_init(struct state *s, const struct command *c, struct outcome *
     event_add(s, FACT_INITIALISED, SERVICE_NONE, SITE_NONE, 0, "%u", state_member_count(s));
 }
 
-/* A person who resumes has seen to what made it fail over. */
+/* `coordctl resume` means that the operator has dealt with the cause of the last failover. */
 static void end_lockout(struct state *s, service_id service, const char *who)
 {
     struct service *svc = &s->services[service];
@@ -78,7 +78,7 @@ void fsm_service_set(struct state *s, const struct command *c, struct outcome *o
     if ((in->change == SERVICE_ARM && svc->armed) || (in->change == SERVICE_RESUME && !svc->paused)) {
         if (in->change == SERVICE_RESUME)
             end_lockout(s, in->service, c->who);
-        return; /* it is so already, and that is success */
+        return; /* nothing to change, which is success */
     }
     if (svc->operation.state == OPERATION_PREPARING || svc->operation.state == OPERATION_RUNNING) {
         fsm_refuse(o, "operation %" PRIu64 " is active: coordctl abort it first", svc->operation.id);
@@ -160,7 +160,7 @@ void fsm_cluster_version(struct state *s, const struct command *c, struct outcom
     event_add(s, FACT_VERSION, SERVICE_NONE, SITE_NONE, 0, "%u", version);
 }
 
-/* What a silent node's server receives is not known: when the node is heard again, it says so anew. */
+/* Nobody knows whether a silent node's server streams. The node reports it again when it is heard. */
 static void forget_streaming(struct state *s, unsigned slot)
 {
     for (unsigned i = 0; i < s->service_end; i++)
@@ -168,7 +168,7 @@ static void forget_streaming(struct state *s, unsigned slot)
             s->services[i].views[site].opinions[slot].streaming = false;
 }
 
-/* No leader of a later term forgets it, so that handing over does not end the grace of a site that is slow to come back. */
+/* This is in the log so that later leaders know it, too: a handover must not end the grace period of a site that is slow to come back. */
 void fsm_quorum_back(struct state *s, const struct command *c, struct outcome *o)
 {
     if (c->quorum_back.term <= s->quorum_term) {
@@ -196,7 +196,7 @@ void fsm_node_heard(struct state *s, const struct command *c, struct outcome *o)
     m->heard = c->node_heard.heard;
     if (!m->heard)
         forget_streaming(s, (unsigned)slot);
-    if (m->heard || m->heard_index > s->quorum_index) /* silence is no sign of life */
+    if (m->heard || m->heard_index > s->quorum_index) /* "silent" must not count as contact since QUORUM_BACK */
         m->heard_index = s->applied_index;
     event_add(s, FACT_CONTACT, SERVICE_NONE, m->site, 0, "%s\t%s", m->name, m->heard ? "heard" : "silent");
 }

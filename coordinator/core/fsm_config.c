@@ -1,5 +1,5 @@
-/* The configuration of one service: put in place, replaced, removed. An author names the version that he has seen, so that of two people who change
- * the same service at the same time the second one learns of the first. */
+/* Adds, replaces and removes the configuration of one service. Each command names the version that its author saw, so that the second of two concurrent changes is
+ * refused. */
 #include "core/fsm_internal.h"
 
 #include <inttypes.h>
@@ -9,10 +9,10 @@
 #include "base/text.h"
 #include "core/partner.h"
 
-/* --- may it be? --- */
+/* --- is the change allowed? --- */
 
-/* Once the database has moved, a person mends what follows: the same steps, with other keys, and what the sites say about the world outside. The next attempts
- * take it. So it is with a runbook that is under way. */
+/* True if `next` only corrects the steps of the running operation. That is allowed once the database has moved, and during a runbook. The steps must be the same;
+ * their keys may change, and so may the sites' addresses and health pages. The next attempts use the new values. */
 static bool mends_steps(const struct service *svc, const struct service_config *next)
 {
     const struct service_config *now = &svc->config;
@@ -47,7 +47,7 @@ static bool misleads_teardown(const struct service *svc, const struct service_co
            (is == NULL || !record_equal(record_field(&service_record, "runbooks")->record, was, is));
 }
 
-/* NULL when what there is may be replaced by `next` (NULL: removed) now. */
+/* NULL if the service's configuration may be replaced by `next` now (NULL: removed). Else why not. */
 static const char *change_refused(const struct service *svc, const struct service_config *next)
 {
     if (operation_active(&svc->operation) && (next == NULL || !mends_steps(svc, next)))
@@ -94,7 +94,7 @@ static bool sites_sound(const struct state *s, const struct service_config *conf
     return false;
 }
 
-/* What a reader of files has made sure of; who forges an entry reads no file. */
+/* Repeats the checks of the file reader, because a forged entry has not passed through it. */
 static bool config_sound(const struct state *s, const struct service_config *config, struct outcome *o)
 {
     struct raft_timing raft = { .heartbeat_ms = s->election_ms / 5, .election_ms = s->election_ms };
@@ -141,7 +141,7 @@ bool fsm_config_allowed(const struct state *s, const char *name, const struct se
     return why == NULL;
 }
 
-/* Between the author's look and this entry somebody else may have changed the same service. */
+/* Somebody else may have changed the service since the author read it. */
 static bool is_as_seen(const struct state *s, const char *name, uint64_t replaces, struct outcome *o)
 {
     service_id service = state_service(s, name);
@@ -155,9 +155,9 @@ static bool is_as_seen(const struct state *s, const char *name, uint64_t replace
     return o->status == STATUS_OK;
 }
 
-/* --- what follows from it --- */
+/* --- applying the change --- */
 
-/* The entry from which on the deadline is, or is not, enforced. The nodes act on the new setting after they have applied it. */
+/* From this entry on the deadline is enforced, or no longer is. Nodes act on the new setting after they have applied the entry. */
 void fsm_enforcement_switched(struct state *s, struct service *svc)
 {
     svc->enforced_index = s->applied_index;
@@ -166,7 +166,7 @@ void fsm_enforcement_switched(struct state *s, struct service *svc)
     partner_choose(s, svc, FACT_UNSYNCED_PAUSED);
 }
 
-/* What was thought of a site that is no longer one of the service's must not count when it is one again. */
+/* Opinions about a removed site must not count if the site is added again. */
 static void forget_removed_sites(struct service *svc)
 {
     for (unsigned i = 0; i < SITES_MAX; i++)
@@ -174,7 +174,7 @@ static void forget_removed_sites(struct service *svc)
             svc->views[i] = (struct site_view){ 0 };
 }
 
-/* Where no node has had an answer yet, silence may be that of a wrong host or port. `svc` still has the configuration of before. */
+/* Marks sites with a new host or port: until a node gets an answer there, silence may mean a typo. `svc` still has the old configuration. */
 static void note_new_places(const struct state *s, struct service *svc, const struct service_config *next)
 {
     for (unsigned i = 0; i < next->site_count; i++) {
@@ -213,7 +213,7 @@ static bool reads_site(const struct takeover_step *step)
     return text_equal(step->action, "http");
 }
 
-/* What was mended begins anew, also where it had succeeded with the wrong keys. An attempt that is under way is given up: its node sees that. */
+/* Steps whose keys were corrected begin anew, even if they had succeeded. A running attempt is given up; its node sees that in the state. */
 static void begin_mended_steps(struct state *s, struct service *svc, const struct service_config *next)
 {
     const struct service_config *now = &svc->config;

@@ -1,4 +1,4 @@
-/* Commands that begin and end a drill, and what its operations mean to it. */
+/* Commands that begin and end a drill, and how a drill follows its operations. */
 #include "core/fsm_internal.h"
 
 #include <inttypes.h>
@@ -74,9 +74,10 @@ void fsm_drill_stop(struct state *s, const struct command *c, struct outcome *o)
             drill_part_of(svc->operation.runbook) == PART_TEARDOWN)
             return;
         if (in->failed && svc->operation.kind == OPERATION_FAILOVER)
-            svc->operation.drill = 0; /* the service may need it: it goes on as a real one */
+            svc->operation.drill = 0; /* the service may need the failover, which goes on as a real one */
         else
-            (void)fsm_abort(s, svc, c->who, "its drill was stopped"); /* past its point of no return it goes on */
+            (void)fsm_abort(s, svc, c->who,
+                            "its drill was stopped"); /* refused past the point of no return: the move then goes on */
         return;
     }
     fsm_refuse(o, "no drill is under way that could be stopped");
@@ -211,7 +212,7 @@ void fsm_drill_follow(struct state *s, struct service *svc)
         wait_for_person(s, svc, FACT_DRILL_LATE);
 }
 
-/* In a drill that a person began, a way home that was undone is tried again: whoever has undone it has the time to stop the drill. */
+/* If an operator began the drill, a move home that was undone is tried again, after a pause in which the drill can be stopped. */
 void fsm_drill_operation_ended(struct state *s, struct service *svc)
 {
     const struct operation *op = &svc->operation;

@@ -10,7 +10,7 @@
 #include "core/promotion.h"
 #include "core/stand_down.h"
 
-/* A report counts under the setting that it was made under, and only while the deadline is meant to be enforced. */
+/* A report of "enforcing" counts only while the service is enforced, and only if it was made since that last changed. */
 static struct enforcement believed(const struct service *svc, struct enforcement reported)
 {
     if (!service_enforced(svc) || reported.known_index < svc->enforced_index)
@@ -18,7 +18,7 @@ static struct enforcement believed(const struct service *svc, struct enforcement
     return reported;
 }
 
-/* NULL, or why the server that asks may not lead: a person who takes an older copy or another database on purpose pauses the service meanwhile. */
+/* NULL, or why the reporting server may not be the primary. To use an older copy or another database on purpose, an operator pauses the service meanwhile. */
 static const char *server_refused(const struct service *svc, const struct enforcement *report)
 {
     enum obstacle obstacle = mark_objection(&svc->mark, &report->holding, report->instance);
@@ -26,7 +26,7 @@ static const char *server_refused(const struct service *svc, const struct enforc
     return service_enforced(svc) && obstacle != OBSTACLE_NONE ? obstacle_why(obstacle) : NULL;
 }
 
-/* From here on the service is what this server holds. */
+/* Moves the mark to what this server holds. */
 static void follow_server(struct state *s, service_id service, const struct enforcement *report)
 {
     struct service *svc = &s->services[service];
@@ -37,7 +37,7 @@ static void follow_server(struct state *s, service_id service, const struct enfo
         event_add(s, FACT_DATABASE, service, svc->lease.site, 0, "%" PRIu64 "\t%" PRIu64, svc->mark.system, before);
 }
 
-/* The first grant follows the configuration, so somebody must look: every other eligible site's own node sees a standby there. */
+/* The first grant trusts the configuration, so it needs a check: the own node of every other eligible site must see a standby there. */
 static const char *others_are_standbys(const struct state *s, const struct service *svc, site_id primary)
 {
     for (unsigned i = 0; i < svc->config.site_count; i++) {
@@ -60,9 +60,9 @@ bool fsm_promises_may_run(const struct service *svc)
            !certificate_covers_promises(&svc->proof, &svc->lease);
 }
 
-/* Another node than the last holder asks at its site, perhaps for another server. The end of the new lease would say nothing about the last one: it may
- * not know that its lease has ended, and go on by promises of a node that is no executor any more by the time of this grant; or its server
- * may enforce nothing (bypass, break-glass), or have written after the expiry. So it takes the same proof as a promotion. */
+/* Another node of the site asks for the lease, perhaps for another server. The end of the new lease would prove nothing about the last holder's server. That
+ * holder may not know that its lease has ended, and go on by promises of a node that is no longer an executor. Or its server may enforce nothing (bypass,
+ * break-glass), or have written after the expiry. So this grant needs the same proof as a promotion. */
 static const char *other_holder(const struct service *svc, node_id asks)
 {
     if (svc->lease.holder != asks && fsm_promises_may_run(svc))
@@ -73,8 +73,8 @@ static const char *other_holder(const struct service *svc, node_id asks)
     return NULL;
 }
 
-/* The lost part of the log may have given the right to another site, whose guard may be open until a ttl has passed. Who gave that part up has
- * also given up the nodes that may have promised something. */
+/* The lease is from before a forced recovery. The lost part of the log may have given the lease to another site, whose guard may be open for a ttl. The recovery
+ * has also removed the nodes that may have given promises. */
 static bool of_an_earlier_generation(const struct state *s, const struct lease *lease)
 {
     return s->generation_index != 0 && lease->renewed_index <= s->generation_index;
@@ -112,7 +112,7 @@ static const char *grant_refused(const struct state *s, const struct service *sv
     return NULL;
 }
 
-/* The site whose lease has ended says itself that its server enforces nothing (break-glass): then that end proves nothing any more. */
+/* The site whose lease has ended now reports that its server enforces nothing (break-glass). The end of that lease then proves nothing. */
 static bool confesses(const struct service *svc, const struct command_grant *in)
 {
     return lease_ended(&svc->lease) && in->last_epoch == svc->lease.epoch && in->site == svc->lease.site &&
@@ -154,7 +154,7 @@ void fsm_grant(struct state *s, const struct command *c, struct outcome *o)
     event_add(s, FACT_GRANTED, in->service, in->site, 0, "%" PRIu64 "\t%s\t%s", svc->lease.epoch,
               state_node_name(s, in->node), service_enforced(svc) ? "" : "not enforcing");
     if (svc->operation.state == OPERATION_PROPOSED) {
-        (void)operation_move(&svc->operation, OPERATION_EV_ABORT); /* PROPOSED lets go without a trace in the world */
+        (void)operation_move(&svc->operation, OPERATION_EV_ABORT); /* a proposed operation has nothing to undo */
         event_add(s, FACT_WITHDRAWN, in->service, in->site, svc->operation.id, "");
         fsm_archive(s, svc);
     }
@@ -169,7 +169,7 @@ void fsm_renew(struct state *s, const struct command *c, struct outcome *o)
 
     if (svc == NULL)
         return;
-    /* The holder may not know yet that the configuration has a shorter one. One beyond both is a lie, and would hold up a failover. */
+    /* The holder may not know yet that the configured ttl is shorter now. A ttl above both the old and the new one is a lie, and would delay a failover. */
     if (in->ttl_ms == 0 || (in->ttl_ms > svc->config.timing.ttl_ms && in->ttl_ms > svc->lease.ttl_ms)) {
         fsm_refuse(o, "ttl %" PRIu32 " ms is out of bounds", in->ttl_ms);
         return;
@@ -201,7 +201,7 @@ void fsm_renew(struct state *s, const struct command *c, struct outcome *o)
                   in->service, svc->lease.site, 0, "");
 }
 
-/* The old primary's node is back, and its machine may hold the only complete copy: an agent that still waits for its device must not go on. */
+/* The old primary's node is back, and its machine may hold the only complete copy. So a fence agent that still waits for its device must stop. */
 static void withdraw_switch_off(struct operation *op)
 {
     for (unsigned i = 0; i < op->run_count; i++)
@@ -320,8 +320,8 @@ void fsm_operator_certificate(struct state *s, const struct command *c, struct o
               c->operator_certificate.reason);
 }
 
-/* Nothing is open at a standby yet: it is in recovery, and pg_promote runs only behind a guard that says it is enforcing. An old primary
- * that a person forced is not in recovery: only its renewal can say what its guard does. */
+/* A promoted standby counts as enforcing before its first renewal: it is in recovery, and pg_promote runs only behind a guard that reports enforcing. An old
+ * primary that an operator forced is not in recovery, so only its renewal can tell what its guard does. */
 static struct enforcement enforced_before_renewal(const struct service *svc)
 {
     bool in_recovery = ((svc->operation.overrides >> GATE_STANDBY) & 1u) == 0;

@@ -8,7 +8,7 @@
 #include "core/membership.h"
 #include "core/partner.h"
 
-/* How long a person's wish who shall lead stands against the cluster's own preference, in display time. */
+/* How long an operator's choice of leader overrules the cluster's own preference, in display time. */
 #define LEAD_WANTED_MS INT64_C(600000)
 
 static bool operation_names(const struct operation *op, site_id site)
@@ -16,7 +16,7 @@ static bool operation_names(const struct operation *op, site_id site)
     return op->id != 0 && (op->from == site || op->to == site);
 }
 
-/* Neither a member, nor a service, nor a report knows it: its place may be given to another name. */
+/* No member, service or report refers to the site, so its slot may be reused. */
 static bool site_unused(const struct state *s, site_id site)
 {
     for (unsigned i = 0; i < NODES_MAX; i++)
@@ -60,7 +60,7 @@ static struct member *free_member(struct state *s)
 static bool add_refused(const struct state *s, const struct command_member_add *in, struct outcome *o)
 {
     if (s->cluster_id == 0 || !shape_is_name(in->name) || !shape_is_node_address(in->address) ||
-        !shape_is_name(in->site)) { /* they stand in metrics and paths as they are */
+        !shape_is_name(in->site)) { /* names appear unescaped in metrics and paths */
         fsm_refuse(o, "a member needs a cluster, a name, an address with a port, and a site");
         return true;
     }
@@ -102,7 +102,7 @@ void fsm_member_add(struct state *s, const struct command *c, struct outcome *o)
               m->voter ? "with" : "without", c->who);
 }
 
-/* Nothing that was known of it, or was its business, is left for the one that gets its place. */
+/* Removes the member with its opinions and roles, so that the next member in this slot inherits nothing. */
 static void forget(struct state *s, unsigned slot)
 {
     node_id node = s->members[slot].id;
@@ -177,7 +177,7 @@ void fsm_member_set(struct state *s, const struct command *c, struct outcome *o)
     }
     m = &s->members[slot];
     if (m->voter == in->voter)
-        return; /* it is so already, and that is success */
+        return; /* nothing to change, which is success */
     if (!in->voter && change_refused(s, in, false, o))
         return;
     note_overrides(s, c, in, m->name);
@@ -205,9 +205,8 @@ void fsm_lead(struct state *s, const struct command *c, struct outcome *o)
               LEAD_WANTED_MS / 60000, c->who);
 }
 
-/* What the lost majority may have decided after this log's end is not known here. So no right of before is renewed, and no proof of before
- * counts; an end of a lease that nobody here renewed proves nothing about who holds another one. Grants of this generation are above all
- * that can have been given. */
+/* The lost majority may have decided things that this log lacks. So no earlier lease is renewed and no earlier proof counts: the end of a lease known here proves
+ * nothing about a lease granted there. New epochs start above all that can have been granted. */
 static void void_rights(struct state *s)
 {
     s->epoch_counter += GENERATION_EPOCHS;

@@ -77,7 +77,7 @@ static void refuse_gates(const struct state *s, service_id service, site_id to, 
     for (int g = 0; g < GATE_COUNT; g++) {
         if (((no >> g) & 1u) == 0)
             continue;
-        if (why[0] == '\0' && (firm == 0 || ((firm >> g) & 1u) != 0)) /* what cannot be forced is the reason */
+        if (why[0] == '\0' && (firm == 0 || ((firm >> g) & 1u) != 0)) /* prefer a gate that cannot be forced */
             gate_reason(s, service, to, (enum gate)g, s->now_ms, why, sizeof why);
         text_add(words, sizeof words, "%s%s", words[0] ? "," : "", gate_word((enum gate)g));
     }
@@ -98,7 +98,7 @@ static const char *start_refused(const struct state *s, const struct command_ope
     return in->kind == OPERATION_SWITCHOVER ? switchover_objection(s, in->service) : NULL;
 }
 
-/* What its steps have done stays; the nodes end those that are under way. */
+/* Ends the operation without undoing anything. The nodes cancel the steps that are running. */
 static void end_at_once(struct state *s, struct service *svc, const char *why)
 {
     struct operation *op = &svc->operation;
@@ -112,8 +112,8 @@ static void end_at_once(struct state *s, struct service *svc, const char *why)
     fsm_archive(s, svc);
 }
 
-/* A person gives up on a promotion whose target died after the point of no return, or the next failover begins before all has followed the last one. It does
- * not wait for a runbook either. */
+/* Ends the active operation in favour of a new move. Either an operator gives up on a promotion whose target died after the point of no return, or a failover
+ * begins while `takeover` steps or a runbook are still running. */
 static void supersede(struct state *s, struct service *svc)
 {
     struct operation *op = &svc->operation;
@@ -153,7 +153,7 @@ static void begin_operation(struct state *s, struct service *svc, const struct c
     fsm_drill_operation_began(s, svc);
 }
 
-/* What follows a first write, once more: nothing moves, so no gate is asked. */
+/* Runs the `takeover` steps once more. Nothing moves, so no gate is asked. */
 static void start_takeover(struct state *s, struct service *svc, const struct command *c, struct outcome *o)
 {
     const struct command_operation_start *in = &c->operation_start;
@@ -178,7 +178,7 @@ static void start_takeover(struct state *s, struct service *svc, const struct co
     fsm_ask_people(s, svc);
 }
 
-/* It moves nothing: no gate is asked, and no lease, no server and no primary is touched. */
+/* A runbook moves nothing: no gate is asked, and no lease, server or primary is touched. */
 static void start_runbook(struct state *s, struct service *svc, const struct command *c, struct outcome *o)
 {
     const struct command_operation_start *in = &c->operation_start;
@@ -261,7 +261,7 @@ void fsm_operation_start(struct state *s, const struct command *c, struct outcom
         plan_early(s, &svc->operation);
         plan_prepare(&svc->operation);
         fsm_ask_people(s, svc);
-        return; /* the end of that step continues */
+        return; /* fsm_step_result() goes on when `prepare` is done */
     }
     (void)operation_move(&svc->operation, OPERATION_EV_START);
     fsm_begin_fencing(s, svc);
@@ -278,7 +278,7 @@ void fsm_operation_approve(struct state *s, const struct command *c, struct outc
         fsm_refuse(o, "operation %" PRIu64 " does not wait for approval", svc->operation.id);
         return;
     }
-    /* The world has gone on since it was proposed: what would stop a promotion by hand now stops this one. */
+    /* Things may have changed since the proposal: any gate that would stop a promotion by hand now stops this one. */
     no = gates_check(s, svc->operation.service, svc->operation.to, OPERATION_PROMOTE, 0, s->now_ms) &
          ~(1u << GATE_OPERATION);
     if (no != 0) {
@@ -292,7 +292,7 @@ void fsm_operation_approve(struct state *s, const struct command *c, struct outc
     fsm_begin_fencing(s, svc);
 }
 
-/* The fence agent that is under way is ended; but its order may have arrived. Nobody else would say why a machine is off that nothing has replaced. */
+/* An abort ends a running fence agent, but its order may have arrived already. Without this alarm nobody would know why the machine is off. */
 static void tell_of_machines(struct state *s, const struct operation *op)
 {
     for (unsigned i = 0; i < op->run_count; i++)
@@ -324,14 +324,14 @@ void fsm_operation_abort(struct state *s, const struct command *c, struct outcom
     struct service *svc = fsm_operation(s, c->operation_abort.operation, o);
     const char *why;
 
-    if (svc == NULL || svc->operation.state == OPERATION_UNDOING) /* somebody has been impatient */
+    if (svc == NULL || svc->operation.state == OPERATION_UNDOING) /* it was aborted already */
         return;
     why = fsm_abort(s, svc, c->who, c->operation_abort.reason);
     if (why != NULL)
         fsm_refuse(o, "operation %" PRIu64 ": %s", svc->operation.id, why);
 }
 
-/* Mostly after the operation has ended: then it is kept among the incidents, too. */
+/* This usually arrives after the operation has ended, so its copy among the incidents is updated, too. */
 void fsm_followed(struct state *s, const struct command *c, struct outcome *o)
 {
     static const enum fact facts[FOLLOWED_COUNT] = {

@@ -71,7 +71,7 @@ static const char *success_refused(const struct step_success *in, uint32_t *prov
     return certificate_judge(in, proven);
 }
 
-/* The configuration may want no further attempt. */
+/* After a failed attempt: stops the retries if the step's configuration says so. */
 static void give_up(struct state *s, struct service *svc, struct step_run *run)
 {
     enum on_failure then = service_config_step(&svc->config, run->takeover)->on_failure;
@@ -86,7 +86,7 @@ static void give_up(struct state *s, struct service *svc, struct step_run *run)
         return;
     if (then == ON_FAILURE_ABORT &&
         (svc->operation.state == OPERATION_WORKING || svc->operation.state == OPERATION_PREPARING)) {
-        (void)run_move(run, RUN_EV_SKIP); /* so that it keeps its reason */
+        (void)run_move(run, RUN_EV_SKIP); /* before the abort, which would overwrite its detail */
         (void)fsm_abort(s, svc, run->name, "the step has failed, and on_failure is `abort`");
         return;
     }
@@ -150,7 +150,7 @@ void fsm_step_result(struct state *s, const struct command *c, struct outcome *o
         return;
     }
     why = in->result.ok ? success_refused(&success, &proven) : in->result.detail;
-    (void)run_move(run, why == NULL ? RUN_EV_OK : RUN_EV_FAILED); /* assigned lets both through */
+    (void)run_move(run, why == NULL ? RUN_EV_OK : RUN_EV_FAILED); /* an assigned run accepts both events */
     run->ended_ms = s->now_ms;
     if (why != NULL) {
         attempt_failed(s, svc, run, why);
@@ -167,7 +167,7 @@ void fsm_step_result(struct state *s, const struct command *c, struct outcome *o
     fsm_ask_after(s, svc, run);
     if (run->step == STEP_PREPARE) {
         (void)operation_move(&svc->operation, OPERATION_EV_START);
-        svc->operation.old_epoch = svc->lease.epoch; /* it may have had a new one meanwhile */
+        svc->operation.old_epoch = svc->lease.epoch; /* the lease may have been granted anew meanwhile */
         fsm_begin_fencing(s, svc);
     }
     fsm_settle(s, svc);

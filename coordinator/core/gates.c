@@ -13,14 +13,14 @@ ENUM_WORDS(gate_word, enum gate, GATE_LIST, "no_gate");
 
 /* At most this many services are moved at the same time. */
 #define PARALLEL_MAX 1
-/* One that waits for longer, for a person or a broken part, must not keep the others from being moved. */
+/* A move that takes longer, waiting for a person or a broken part, no longer holds up other services. */
 #define PARALLEL_PATIENCE_MS 60000
-/* After an abort the same verdict does not start the next operation at once: who aborts gets the time to pause or to mend. */
+/* After an abort the next failover waits this long, so that the operator has time to pause the service or to repair it. */
 #define ABORT_PAUSE_MS 60000
-/* The primary lives and its coordinator is silent: a restart of coordd, or an upgrade, takes less. */
+/* The least hold_down when only the primary's coordinator is silent: a restart or upgrade of coordd takes less. */
 #define COORDD_STARTS_MS 15000
 
-/* On its way to its first write. What follows, DNS and application, takes minutes and does not hold up the next service. */
+/* The operation has not reached its first write yet. The later steps (DNS, application) take minutes and do not hold up the next service. */
 static bool moves(const struct operation *op, int64_t now_ms)
 {
     const struct step_run *canary = operation_run(op, STEP_CANARY, SITE_NONE);
@@ -83,7 +83,7 @@ static int target_slot(const struct state *s, const struct service *svc, site_id
     return state_member_slot(s, executor != 0 ? executor : state_site_node(s, target));
 }
 
-/* The target's own executor says whether it was ready, and what it says is kept when it falls silent. */
+/* The opinion of the target's own executor, which is kept when that node falls silent. NULL: there is no such node. */
 static const struct opinion *target_opinion(const struct state *s, const struct service *svc, site_id target)
 {
     int slot = target_slot(s, svc, target);
@@ -98,7 +98,7 @@ static bool is_old_primary(const struct state *s, const struct service *svc, sit
     return o != NULL && o->role == ROLE_PRIMARY && o->word == OPINION_UP;
 }
 
-/* Two kinds of evidence that can be had: the database is always looked at, and a node of the site can fall silent. */
+/* A second kind of evidence is available. The database is always probed; the second is a health page, or a node at the site that can fall silent. */
 static bool two_kinds(const struct state *s, const struct service *svc)
 {
     const struct site_config *at = service_config_site(&svc->config, svc->primary);
@@ -128,7 +128,7 @@ static bool gate_says_no(const struct state *s, service_id service, site_id targ
     case GATE_STANDBY:
         at_target = target_opinion(s, svc, target);
         return at_target == NULL || at_target->role != ROLE_STANDBY || at_target->word != OPINION_UP;
-    case GATE_ABLE: /* where PostgreSQL is silent, too, the next gate says so */
+    case GATE_ABLE: /* if PostgreSQL is silent as well as its guard, GATE_STANDBY says so */
         at_target = target_opinion(s, svc, target);
         return at_target == NULL || (at_target->obstacle != OBSTACLE_NONE &&
                                      (at_target->obstacle != OBSTACLE_SILENT || at_target->word != OPINION_FAILED));
@@ -159,7 +159,7 @@ static bool gate_says_no(const struct state *s, service_id service, site_id targ
         return automatic && schedule_disarms(svc);
     case GATE_ADDRESS:
         return automatic && service_misplaced(svc);
-    case GATE_BOOT: /* only a leader knows: it notes it */
+    case GATE_BOOT: /* computed by the leader, which stores the result in gates_noted */
         return automatic && ((svc->gates_noted >> GATE_BOOT) & 1u) != 0;
     case GATE_COUNT:
         break;

@@ -146,7 +146,8 @@ static bool say_heard(node_id node, bool heard, struct command *out)
 
 static bool next_for_cluster(const struct leader *l, const struct state *s, struct command *out)
 {
-    if (l->cold && l->counted_us > silence_us(l, s)) { /* whoever knows better has had the time to say so */
+    if (l->cold &&
+        l->counted_us > silence_us(l, s)) { /* any node that knows of an earlier quorum has had time to say so */
         command_clear(out, COMMAND_QUORUM_BACK);
         out->quorum_back.term = l->term;
         return true;
@@ -187,7 +188,8 @@ static bool next_expiry(const struct leader *l, const struct state *s, service_i
     return true;
 }
 
-/* The site's first node; but the last holder, while no other could be given the lease: nobody is heard who can say that no promise extends it. */
+/* The node that should be the executor: normally the site's first. But the last holder stays while no other node could get the lease, which is the case when no
+ * node is heard that can say PROMISES_ENDED. */
 static node_id due_executor(const struct state *s, const struct service *svc, site_id site)
 {
     const struct lease *lease = &svc->lease;
@@ -218,8 +220,8 @@ static bool next_executor(const struct state *s, service_id service, struct comm
     return false;
 }
 
-/* How long a silent node is waited for. A checkpoint may take minutes and changes nothing. What follows the first write must not wait for a host that is
- * gone; but a program that runs there is not begun anew for a short break of the line. */
+/* How long to wait for the result of a step whose node is silent. A checkpoint may take minutes and can safely be repeated, so it gets no time. A `takeover` step
+ * must not wait long for a host that is gone, but a short network break should not restart its program. */
 static uint32_t silent_patience_ms(const struct step_run *run, uint32_t deadline_ms)
 {
     uint32_t most_ms = run->step == STEP_CHECKPOINT ? 0 : run->step == STEP_TAKEOVER ? SILENT_TAKEOVER_MS : deadline_ms;
@@ -294,8 +296,8 @@ static bool next_switchover_undone(const struct leader *l, const struct state *s
     return switchover_fails(s, op, l->counted_us - l->candidate_us[service], why, sizeof why) && undo(op, out, why);
 }
 
-/* The old site's server answers its own node, but may not write, since its right was revoked; and nobody can take over from it. The
- * operation that keeps both from serving ends. So does a promotion by hand that would lose more than was agreed. */
+/* Aborts an operation that keeps both sites from serving: the old primary answers its own node but has lost its lease, and no standby can take over. Also aborts a
+ * promotion by hand that would lose more data than was agreed. */
 static bool next_give_up(const struct leader *l, const struct state *s, service_id service, struct command *out)
 {
     const struct service *svc = &s->services[service];
@@ -426,7 +428,7 @@ static bool next_decision(const struct leader *l, const struct state *s, service
     target = best_target(s, service, now_ms, &gates);
     if (target == SITE_NONE)
         return false;
-    gates &= ~boot; /* that was what a leader noted: this one decides anew */
+    gates &= ~boot; /* that bit is an earlier note: decide anew */
     if (too_early(l, s, svc->primary, now_ms))
         gates |= boot;
     if (gates != 0 || (svc->gates_noted & boot) != 0)
@@ -436,7 +438,7 @@ static bool next_decision(const struct leader *l, const struct state *s, service
     return true;
 }
 
-/* A failover that began before all had followed the last one was aborted: clients may still be sent to where the primary was before. */
+/* Repeats the `takeover` steps if a failover interrupted them and was then aborted: clients may still be sent to the previous primary. */
 static bool next_takeover(const struct state *s, service_id service, struct command *out)
 {
     const struct service *svc = &s->services[service];

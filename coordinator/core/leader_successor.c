@@ -5,7 +5,7 @@
 
 #define SETTLED_ELECTIONS 4 /* a new leader leads this many election timeouts before it hands over */
 
-/* The node that a person asked to lead, while that stands; 0: none. */
+/* The node that an operator asked to lead, until that request runs out; 0: none. */
 static node_id wanted_leader(const struct state *s)
 {
     return s->lead_wanted_ms > s->now_ms ? s->lead_wanted : 0;
@@ -57,7 +57,7 @@ node_id leader_transfer_to(const struct leader *l, const struct state *s)
         return 0;
     if (l->wants_transfer || clock_off(l, (unsigned)self))
         return leader_successor(l, s);
-    if (l->cold) /* the log is told first what this leader does not know */
+    if (l->cold) /* QUORUM_BACK must be in the log first */
         return 0;
     best = best_successor(l, s, false);
     slot = state_member_slot(s, best);

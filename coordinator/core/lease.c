@@ -47,8 +47,8 @@ static const char *refusal(const struct lease *l, enum lease_event event)
     return rule.verb == MOVE ? NULL : rule.why;
 }
 
-/* Remembers a server life that this renewal lets its holder open; NULL, or why the renewal must not extend. A life that is followed by
- * another is over: a late report of it says nothing about the server that runs now. */
+/* Records a server life that this renewal lets the holder open. Returns NULL, or why the renewal is refused. Once a newer life is recorded, a late report about an
+ * older one says nothing about the running server. */
 static const char *remember_instance(struct lease *l, instance_id instance)
 {
     if (instance == 0 || (l->instance_count > 0 && l->instances[l->instance_count - 1] == instance))
@@ -68,7 +68,7 @@ static uint32_t longer(uint32_t a_ms, uint32_t b_ms)
     return a_ms > b_ms ? a_ms : b_ms;
 }
 
-/* One life of a server has one machine, whatever its node calls that. */
+/* The server may have moved to another machine. One server life never changes machine, even if its node reports another id. */
 static bool has_moved(const struct lease *l, const struct enforcement *next)
 {
     const struct enforcement *last = &l->enforcement;
@@ -103,8 +103,8 @@ const char *lease_grant(struct lease *l, site_id site, node_id holder, epoch_t e
     return NULL;
 }
 
-/* Reports are ordered by what their holder had applied. One that comes late must not say of an earlier life of the server that it enforces when the
- * life that runs now does not; of two lives that were looked at with nothing applied in between, nobody knows which is the later. */
+/* Reports are ordered by the index that the holder had applied. A late report that an earlier server life enforced must not replace a report that the current life
+ * does not. If two different lives were reported at the same index, nobody knows which is later. */
 static bool report_is_later(const struct enforcement *last, const struct enforcement *next)
 {
     if (next->known_index != last->known_index)

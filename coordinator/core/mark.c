@@ -13,7 +13,7 @@ enum obstacle mark_objection(const struct mark *mark, const struct holding *has,
         return OBSTACLE_DATABASE;
     if (same_life(mark, instance))
         return OBSTACLE_NONE;
-    if (mark->lsn == 0) /* it is promoted behind its guard: the lease runs before */
+    if (mark->lsn == 0) /* a promotion is under way: the lease is granted before pg_promote */
         return has->in_recovery || has->timeline >= mark->timeline ? OBSTACLE_NONE : OBSTACLE_LACKS;
     /* On another timeline its position says nothing: it has branched off, and nobody knows where. */
     return has->timeline == mark->timeline && has->lsn >= mark->lsn ? OBSTACLE_NONE : OBSTACLE_LACKS;
@@ -34,7 +34,7 @@ void mark_follow(struct mark *mark, const struct holding *has, instance_id insta
     bool late = same_life(mark, instance) && has->lsn < mark->lsn;
     uint32_t newest = has->system == mark->system ? greater(mark->newest_timeline, has->timeline) : has->timeline;
 
-    if (mark_objection(mark, has, instance) != OBSTACLE_NONE) /* nothing was enforced: what it lacks is given up */
+    if (mark_objection(mark, has, instance) != OBSTACLE_NONE) /* the service is not enforced: accept the loss */
         *mark = (struct mark){ .system = has->system, .timeline = has->timeline };
     if (has->in_recovery)
         mark->instance = instance; /* it holds everything, also when it ends recovery on a new timeline */

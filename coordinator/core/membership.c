@@ -183,7 +183,7 @@ static const struct raft_seat *seat_of(const struct raft_seat *seats, size_t cou
     return NULL;
 }
 
-/* Of the seats that vote, but for one, a majority is heard. */
+/* A majority of the voting seats other than `without` is heard. */
 static bool majority_without(const struct raft_seat *seats, size_t count, node_id without)
 {
     unsigned voters = 0, heard = 0;
@@ -197,7 +197,7 @@ static bool majority_without(const struct raft_seat *seats, size_t count, node_i
     return heard >= majority(voters);
 }
 
-/* Those who shall not be there, or shall not vote: voters that are heard, or all others. */
+/* Finds a seat that should be removed or lose its vote: among the heard voters if `heard_voters`, else among all other seats. */
 static bool next_leaving(const struct state *s, node_id self, const struct raft_seat *seats, size_t count,
                          bool heard_voters, struct membership_step *out)
 {

@@ -178,7 +178,7 @@ void run_begin_anew(struct step_run *run, const struct takeover_step *step)
     (void)run_move(run, RUN_EV_MENDED);
     run->ended_ms = 0;
     run->retry_after_ms = held ? RUN_HELD_MS : 0;
-    run->mended = run->attempt; /* which goes on: a late result of an old attempt must not be one of a new attempt */
+    run->mended = run->attempt; /* `attempt` keeps counting, so that a late result cannot match a new attempt */
     run->detail[0] = '\0';
 }
 

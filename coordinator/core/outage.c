@@ -15,7 +15,7 @@ static bool primary_lost(const struct service *svc)
     const struct operation *op = &svc->operation;
 
     if (op->state == OPERATION_RUNNING)
-        return op->kind != OPERATION_SWITCHOVER; /* which ends its primary on purpose, and is given up within seconds */
+        return op->kind != OPERATION_SWITCHOVER; /* a switchover stops the primary on purpose, for seconds at most */
     return verdict_accuses(svc->views[svc->primary].verdict) && !service_misplaced(svc);
 }
 

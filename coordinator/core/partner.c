@@ -29,7 +29,7 @@ static bool obeys(const struct service *svc, const struct enforcement *report)
     return report->partner.order == svc->partner.order && report->partner.required;
 }
 
-/* A guard that enforces nothing is open anyway: its report is taken, and ends what was known. */
+/* A guard that does not enforce is open anyway. Its report is accepted, and ends "in sync". */
 bool partner_ignored(const struct service *svc, const struct enforcement *report)
 {
     return report->enforcing && partner_required(svc) &&
@@ -107,7 +107,7 @@ static void on_unconfirmed(struct state *s, struct service *svc)
     if (other || (!partner_strict(svc) && obeys(svc, &svc->lease.enforcement)))
         partner_choose(s, svc, FACT_UNSYNCED_SILENT);
     else if (!partner_strict(svc))
-        p->waited_count = 0; /* nobody waits for it: it has yet to catch up */
+        p->waited_count = 0; /* no write waits for the partner yet: it is still catching up */
     else if (!was_blocked)
         event_add(s, FACT_WRITES_WAIT, (service_id)(svc - s->services), p->site, 0, "");
 }

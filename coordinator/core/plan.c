@@ -302,7 +302,7 @@ bool plan_run_follows(const struct service_config *config, const struct step_run
     return false;
 }
 
-/* The machine stays on where its own node or the partner can fence the old primary, or has done so. */
+/* The machine stays on if the old primary's own node or the partner can fence it, or has done so. */
 static bool switch_off_is_due(const struct service *svc)
 {
     const struct site_view *old = &svc->views[svc->operation.from];
@@ -313,8 +313,8 @@ static bool switch_off_is_due(const struct service *svc)
            evidence_has(old->evidence, KIND_NODE);
 }
 
-/* The last level before a person: waiting has proven nothing, and the old primary's node has failed to fence it. One attempt only, so that a reset which
- * swallows the result is not repeated. */
+/* The watchdog is the last resort before an operator: the lease's end has proven nothing, and the old primary's node has failed to fence it. It gets one attempt
+ * only, because the reset may swallow the result and must not be repeated. */
 static bool watchdog_is_due(const struct service *svc, const struct step_run *run)
 {
     const struct step_run *fence = operation_run(&svc->operation, STEP_FENCE, run->site);
@@ -334,9 +334,9 @@ bool plan_run_due(const struct service *svc, const struct operation *op, const s
         step->after_promote != (op->state == OPERATION_PROMOTED || op->state == OPERATION_WORKING))
         return false;
     if (partner_is_severed_by(svc, run))
-        return true; /* nothing is acknowledged that it has not received */
-    /* By hand, or in a failover that has not waited for the lease, the old primary may be alive: the standby receives until nothing more is acknowledged there.
-     * Else it is cut off from whatever the old primary may still send, and beside the proof, since time counts. */
+        return true; /* at once: the partner holds every acknowledged write */
+    /* In a promotion by hand, or a failover that did not wait for the lease, the old primary may be alive. The standby then keeps receiving until there is a
+     * proof. Otherwise it is severed while the proof is being obtained, to save time. */
     if (run->step == STEP_SEVER && (op->kind == OPERATION_PROMOTE || service_off_proves(svc)) && op->certified_ms == 0)
         return false;
     /* While promises may keep the old primary open, the standby goes on receiving what is acknowledged there. */
@@ -354,13 +354,13 @@ bool plan_run_due(const struct service *svc, const struct operation *op, const s
     return true;
 }
 
-/* Its primary may take writes where the lease was granted. One that is paused or in shadow takes them without a lease, too: it does for as long as it answers. */
+/* The service's primary may be taking writes. A service that is paused or in shadow does so without a lease, for as long as its server answers. */
 static bool may_serve(const struct service *svc)
 {
     return lease_live(&svc->lease) || (!service_enforced(svc) && !verdict_accuses(svc->views[svc->lease.site].verdict));
 }
 
-/* The machine stays on for another service whose lease its node holds, or held last. */
+/* The same node holds, or last held, the lease of another service that may be serving, so its machine must stay on. */
 static bool serves_others(const struct state *s, const struct service *svc)
 {
     for (unsigned i = 0; i < s->service_end; i++)
@@ -387,8 +387,8 @@ static bool can_take_over(const struct state *s, const struct operation *op)
     return promotion_candidate(s, op, why, sizeof why) != SITE_NONE;
 }
 
-/* A node of another site than the old primary's, of the target's first. 0: none is heard, or the machine has to stay on; also while nobody can take over, since
- * the old primary may come back, and is all that there is. */
+/* The node that switches the old primary's machine off: one at another site, preferably the target's. 0 if none is heard, or if the machine must stay on. It must
+ * while no standby can take over, because the old primary may come back and is all that is left. */
 static node_id switches_off(const struct state *s, const struct operation *op)
 {
     const struct service *svc = &s->services[op->service];
@@ -472,7 +472,7 @@ static void wait_for_run(const struct state *s, const struct operation *op, cons
     way_out(s, op, run->step, run->name, out);
 }
 
-/* True: waiting is enough for the proof, and `out` says for how long at most. Else why it is not. */
+/* True: waiting will give the proof, and `out` says how soon. False: `out` says why waiting will not. */
 static bool proof_by_itself(const struct state *s, const struct service *svc, char *out, size_t capacity_bytes)
 {
     bool runs = lease_runs(&svc->lease), promised = svc->lease.promises_ended_index == 0;

@@ -8,8 +8,8 @@
 #include "core/plan.h"
 #include "core/standby.h"
 
-/* A guest that its hypervisor pauses may let an answer out long after its lease has ended. Who has not accepted that waits until the machine is off; what
- * another proof rests on does not depend on its clock. */
+/* A guest that its hypervisor pauses may acknowledge a write long after its lease has ended. Unless the service has accept_vm_pause, the promotion waits until the
+ * machine is off, or for a proof that does not depend on that machine's clock. */
 static bool waits_for_the_machine(const struct service *svc, const struct operation *op)
 {
     const struct step_run *off = operation_run(op, STEP_SWITCH_OFF, SITE_NONE);
@@ -53,7 +53,7 @@ static bool was_ready(const struct state *s, const struct service *svc, site_id 
     return standby_ready(svc, site, state_member_slot(s, svc->views[site].executor));
 }
 
-/* Its timeline only looks newer. A person may still take it, as he may take any standby that is not ready. */
+/* The standby has left the primary's history, so its timeline only looks newer. An operator can still force it, like any standby that is not ready. */
 static bool has_branched(const struct service *svc, const struct operation *op, const struct step_run *run)
 {
     bool forced = run->site == op->to && ((op->overrides >> GATE_READY) & 1u) != 0;
@@ -72,8 +72,8 @@ static enum chance chance_of(const struct state *s, const struct operation *op, 
     int slot = state_member_slot(s, plan_run_node(s, op, run));
     bool heard = slot >= 0 && s->members[slot].heard; /* also after it was severed: its site may be gone by now */
     const struct opinion *own = heard ? &s->services[op->service].views[run->site].opinions[slot] : &nothing;
-    /* An old primary may hold what nobody else has, and lack what was acknowledged since, on a timeline that only looks newer: only a person
-     * takes it. */
+    /* Only an operator may choose an old primary. It may hold writes that nobody else has, and lack what was acknowledged since, on a timeline that only looks
+     * newer. */
     bool forced = run->site == op->to && ((op->overrides >> GATE_STANDBY) & 1u) != 0;
     bool fit =
         heard && own->word != OPINION_FAILED && own->obstacle == OBSTACLE_NONE && (own->role != ROLE_PRIMARY || forced);
@@ -145,7 +145,8 @@ bool promotion_lacks_too_much(const struct state *s, const struct operation *op)
     return operation_by_hand(op) && target != NULL && target->state == RUN_DONE && lacks_too_much(s, op, target);
 }
 
-/* Another standby may look further than a partner that still replays, and hold less. */
+/* Whether this run's standby can be the candidate. In a synchronous service only the partner can: while the partner still replays, another standby may look
+ * further ahead and yet hold less. */
 static bool competes(const struct service *svc, const struct step_run *run)
 {
     bool may_lose = ((svc->operation.overrides >> GATE_GAP) & 1u) != 0;

@@ -2,7 +2,7 @@
 
 #include "core/switchover.h"
 
-/* A standby that is started again, or whose line is mended, receives by itself long before. */
+/* A standby that was restarted, or whose network was repaired, streams again by itself long before this. */
 #define STUCK_MS 60000
 
 const char *rejoin_objection(const struct state *s, service_id service, site_id site, node_id node)

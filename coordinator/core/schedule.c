@@ -23,7 +23,7 @@ static enum period period_of(const struct drills_config *config, unsigned row)
     return periods[row];
 }
 
-/* The move is wanted at a fixed hour, and needs nobody to approve it or to switch a machine on again. */
+/* The cluster can start this drill by itself: it has a fixed hour, and nobody needs to approve a step or to switch a machine on again. */
 static bool moves_unattended(const struct service *svc, unsigned row)
 {
     const struct service_config *c = &svc->config;

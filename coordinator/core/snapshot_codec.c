@@ -115,7 +115,7 @@ static void visit_operation(struct codec *c, struct operation *op)
 {
     codec_u64(c, &op->id);
     if (op->id == 0)
-        codec_refuse(c); /* no operation is not written */
+        codec_refuse(c); /* id 0 is written as "absent" */
     CODEC_ENUM(c, &op->kind, OPERATION_KIND_COUNT);
     CODEC_ENUM(c, &op->state, OPERATION_STATE_COUNT);
     codec_service(c, &op->service);
@@ -148,7 +148,7 @@ static void visit_drill(struct codec *c, struct drill *d)
 {
     codec_u64(c, &d->id);
     if (d->id == 0)
-        codec_refuse(c); /* no drill is not written */
+        codec_refuse(c); /* id 0 is written as "absent" */
     CODEC_ENUM(c, &d->mode, DRILL_MODE_COUNT);
     CODEC_ENUM(c, &d->phase, DRILL_PHASE_COUNT);
     codec_site(c, &d->home);
@@ -167,7 +167,7 @@ static void visit_drill(struct codec *c, struct drill *d)
     codec_text(c, d->detail, sizeof(d->detail));
 }
 
-/* Periods are added to it. */
+/* A time with bounds, so that adding a period to it cannot overflow. */
 static void visit_time(struct codec *c, int64_t *ms)
 {
     codec_i64(c, ms);
@@ -192,7 +192,7 @@ static void visit_outage(struct codec *c, struct outage *outage)
 {
     codec_u64(c, &outage->id);
     if (outage->id == 0)
-        codec_refuse(c); /* no outage is not written */
+        codec_refuse(c); /* id 0 is written as "absent" */
     codec_i64(c, &outage->began_ms);
     codec_i64(c, &outage->ended_ms);
     for (unsigned i = 0; i < NOTIFY_MAX; i++)
@@ -250,7 +250,7 @@ static void visit_service(struct codec *c, struct service *svc)
         visit_outage(c, &svc->outage);
 }
 
-/* Each with its number before it, in rising order. */
+/* Each service follows its number; the numbers rise. */
 static void visit_services(struct codec *c, struct state *s)
 {
     uint8_t count = 0;

@@ -11,7 +11,7 @@ bool standby_receives(const struct state *s, const struct service *svc, site_id 
     return slot >= 0 && s->members[slot].heard && svc->views[site].opinions[slot].streaming;
 }
 
-/* Somebody in contact sees it acknowledge. */
+/* Some node that is heard sees the primary acknowledge writes. */
 static bool primary_writes(const struct state *s, const struct service *svc)
 {
     if (svc->primary == SITE_NONE)

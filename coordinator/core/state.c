@@ -133,7 +133,8 @@ const char *state_takes_back(const struct state *applied, const struct state *ne
     return NULL;
 }
 
-#define STOLEN_EPOCHS UINT64_C(100000000000000) /* he adds GENERATION_EPOCHS with one entry; JSON has 90 such steps */
+/* An attacker can add GENERATION_EPOCHS per entry. Numbers in JSON have room for 90 of these steps. */
+#define STOLEN_EPOCHS UINT64_C(100000000000000)
 #define STOLEN_IDS 1000u
 
 void state_go_on(struct state *s, uint64_t generation, uint64_t index)

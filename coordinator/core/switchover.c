@@ -5,9 +5,9 @@
 #include "core/promotion.h"
 #include "core/verdict.h"
 
-#define REFUSES_S_MAX 10 /* then the old primary is started again: sooner over than waited for */
+#define REFUSES_S_MAX 10 /* after refusing writes for this long, give up and restart the old primary */
 
-/* pg_promote has not ended at the primary: its server is a standby yet, answers as one, and could never say where its WAL ends. */
+/* The `promote` run, if pg_promote has not finished at the primary. Its server is then still a standby, and could not report where its WAL ends. */
 static const struct step_run *unfinished_promotion(const struct service *svc)
 {
     const struct step_run *promote = operation_run(&svc->operation, STEP_PROMOTE, svc->primary);
@@ -31,7 +31,7 @@ const char *switchover_objection(const struct state *s, service_id service)
     own = &svc->views[svc->primary].opinions[state_member_slot(s, svc->lease.holder)];
     return own->word == OPINION_FAILED || own->word == OPINION_GRAY
                ? "the node beside the primary does not see it write"
-               : NULL; /* one that has just started trusts the lease */
+               : NULL; /* a node that has just started has no opinion yet: trust the lease */
 }
 
 bool switchover_ends_server(const struct service *svc, site_id site)
@@ -42,7 +42,7 @@ bool switchover_ends_server(const struct service *svc, site_id site)
            (op->state == OPERATION_RUNNING || op->state == OPERATION_PROMOTED || op->state == OPERATION_DONE);
 }
 
-/* Since this move from `site` its server has not received anything: what ended it is still the switchover. */
+/* `op` is a switchover away from `site`, and the server there has received nothing since. So it is stopped because of that switchover. */
 static bool left_ended(const struct site_view *view, const struct operation *op, site_id site)
 {
     return op->kind == OPERATION_SWITCHOVER && op->from == site && op->promoted_ms != 0 && view->unreceived_ms != 0 &&

@@ -24,7 +24,7 @@ static struct tally count(const struct state *s, const struct site_view *view, s
         const struct opinion *o = &view->opinions[i];
         bool inside = m->site == site;
 
-        if (m->id == 0 || (!inside && !m->voter)) /* outside, voters speak; inside, whoever is there */
+        if (m->id == 0 || (!inside && !m->voter)) /* only voters count outside the site; any member counts inside */
             continue;
         t.inside += inside;
         t.outside += !inside;
@@ -67,7 +67,7 @@ bool verdict_accuses(enum verdict verdict)
 bool verdict_is_silence(const struct site_view *view)
 {
     return view->verdict == VERDICT_GRAY &&
-           evidence_has(view->evidence, KIND_NODE); /* who sees gray there is a node of the site */
+           evidence_has(view->evidence, KIND_NODE); /* an ordinary `gray` needs a node of the site that is heard */
 }
 
 void verdict_votes(const struct state *s, service_id service, site_id site, unsigned *needed, unsigned *failing)
@@ -78,7 +78,7 @@ void verdict_votes(const struct state *s, service_id service, site_id site, unsi
     *failing = t.outside_failing;
 }
 
-/* Nothing is written there, by proof, however well the database answers: what others see of it does not matter. */
+/* The primary provably takes no writes, and its node is silent. How well the database answers probes does not matter then. */
 static bool closed_for_good(const struct state *s, const struct service *svc)
 {
     return certificate_expiry_is_proof(&svc->lease) && svc->proof.veto.epoch != svc->lease.epoch &&
@@ -98,8 +98,8 @@ enum verdict verdict_of(const struct state *s, service_id service, site_id site,
     /* The site is reachable and its own node agrees: local recovery may still help, and its own node can prove the end of a server. */
     if (t.inside_failing > 0 && majority_outside(&t))
         return t.gray == t.failing ? VERDICT_GRAY : VERDICT_FAILED;
-    /* Nobody there speaks for it, or what it says is not that it fails. Its right to be primary must have ended first; only a
-     * service with a faster proof (ACK_FENCE, DEVICE) does not wait for that when the whole site is silent. */
+    /* No node of the site confirms the failure. So its lease must have expired first. Only a service with a faster proof (ACK_FENCE, DEVICE) does not wait for
+     * that, when the whole site is silent. */
     if (svc->primary == site &&
         (svc->lease.state == LEASE_EXPIRED ||
          ((svc->partner.in_sync || service_off_proves(svc)) && t.inside_heard == 0)) &&

@@ -51,7 +51,7 @@ static void on_wake(uv_async_t *wake)
 
 static void on_idle(uv_idle_t *idle)
 {
-    (void)idle; /* its being active is its purpose: the poll does not sleep */
+    (void)idle; /* an active idle handle keeps the poll from sleeping */
 }
 
 /* A tick is acted on after the poll, so that a renewal that waits in a socket is proposed before an expiry is. */
@@ -181,8 +181,8 @@ static enum node_standing standing(void *ctx, node_id id)
     return member_removed(s, id) ? NODE_REMOVED : NODE_NOT_KNOWN;
 }
 
-/* Its data is worth nothing any more, and its id is never given again. A supervisor must not start it again. It ends in order: whoever asked it for its
- * own removal waits for the answer. */
+/* This node was removed: its data is worthless, and a supervisor must not start it again. It shuts down in order, because the operator who removed it may be
+ * waiting for its answer. */
 static void on_removed(void *ctx, node_id told_by)
 {
     struct daemon *d = ctx;
@@ -245,7 +245,7 @@ static void step_close(struct daemon *d)
         d->handles_open = 1;
         daemon_peers_close(d);
         daemon_guards_close(d, on_closed);
-        prober_close(d->prober, on_closed, d); /* may call back before it returns, and is the last for that */
+        prober_close(d->prober, on_closed, d); /* last, because it may call back before it returns */
     } else if (d->names != NULL) {
         daemon_watch_close(d, on_closed);
     } else if (d->api != NULL) {
@@ -308,7 +308,7 @@ static void on_signal(uv_signal_t *handle, int number)
         close_now(d);
 }
 
-/* A node that was removed closes from here, too: it is told while a dial of its own ends, and that must return first. */
+/* A removed node closes from here, too, and not in on_removed(), which is called from inside one of its own connection attempts. */
 static void end_when_due(struct daemon *d)
 {
     int64_t election_us = raft_timing_of(d->config->timing).election_ms * INT64_C(1000);
@@ -495,7 +495,8 @@ static enum status start_node(struct daemon *d, struct error *err)
     return STATUS_OK;
 }
 
-/* Last: who finds the socket finds a node that runs. libuv calls a missing directory "permission denied". */
+/* The API starts last, so that a client that finds the socket finds a running node. The directory is checked here because libuv reports a missing one as
+ * "permission denied". */
 static enum status start_api(struct daemon *d, struct error *err)
 {
     char directory[CONFIG_SOCKET_MAX_BYTES];

@@ -1,14 +1,13 @@
-/* What people are told of this node: by the API, which answers `coordctl`, load balancers and scrapers. Some of it the log never says: a renewal that is late, a
- * server that refuses its lease, a site that this node looks at in vain. Nothing is decided by it. */
+/* What the API reports about this node to `coordctl`, load balancers and scrapers. Some of it is not in the log: a late renewal, a server that refuses its lease,
+ * a site that this node cannot probe. No decision uses it. */
 #include "daemon/daemon.h"
 
 #include "base/text.h"
 #include "io/clock.h"
 
-#define LATE_MS_MIN 1500 /* below, a late renewal is no news */
-#define STARTING_US                                                                                                    \
-    INT64_C(                                                                                                           \
-        3000000) /* longer than it takes to hear the leader; without one, people must still learn what this node knows */
+#define LATE_MS_MIN 1500 /* a shorter delay of a renewal is not reported */
+/* A node calls itself starting for at most this long: enough to hear a leader. Without one, operators must still learn what the node knows. */
+#define STARTING_US INT64_C(3000000)
 
 static void describe_node(void *ctx, struct api_node *out)
 {
@@ -72,7 +71,7 @@ static bool lag(void *ctx, service_id service, site_id site, struct api_lag *out
 
 /* --- the lease --- */
 
-/* Which of those that were asked has not promised, and what it answered last. */
+/* Lists the nodes that were asked for a promise, each with its last answer. */
 static void name_refusals(const struct node *n, service_id service, char *out, size_t capacity)
 {
     node_id asked[SITES_MAX];
@@ -103,7 +102,7 @@ static int64_t unrenewed_ms(const struct node *n, service_id service, int64_t no
     return ms > late_ms && ms > LATE_MS_MIN ? ms : 0;
 }
 
-/* The first of the service's sites that this node looks at in vain. */
+/* Describes the first site of the service about which this node's probes learn nothing. */
 static void describe_blind(const struct daemon *d, service_id service, char *out, size_t capacity_bytes)
 {
     for (unsigned site = 0; site < SITES_MAX; site++) {
@@ -147,7 +146,7 @@ static void describe_lease(void *ctx, service_id service, struct api_promises *o
         out->names = names_view(d->names, service);
         requests_say(d->requests, service, out->requests, sizeof out->requests);
     }
-    if (!d->closing && d->prober != NULL) { /* it goes before the api */
+    if (!d->closing && d->prober != NULL) { /* the prober is closed before the API */
         out->refused_ms = prober_refused_ms(d->prober, service);
         describe_blind(d, service, out->blind, sizeof out->blind);
     }

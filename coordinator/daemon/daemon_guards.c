@@ -1,4 +1,4 @@
-/* The lease_guards beside this node: the holder's questions and orders to them, and whose guard it is that answers. Nothing is decided here. */
+/* The lease_guards on this host: sends them the holder's questions and orders, and checks that the answering guard belongs to our server. Decides nothing. */
 #include "daemon/daemon.h"
 
 #include <inttypes.h>
@@ -75,7 +75,7 @@ static void guard_answered(struct asked *a, const struct holder_guard *guard, co
 
 /* --- whether the server lets this node in: the guard needs no login, a promotion does --- */
 
-/* A server that is full, starts or is slow says nothing about the time when it is to be promoted. */
+/* The login failed for a lasting reason. A server that is full, starting or slow may well let this node in when it is promoted. */
 static bool keeps_out(const char *sqlstate, const struct error *err)
 {
     static const char authorization[] = "28", no_such_database[] = "3D";
@@ -113,7 +113,8 @@ static void look_at_login(struct daemon_guard *guard)
                      LOGIN_TIMEOUT_MS, on_login, guard);
 }
 
-/* PostgreSQL waits for whom its guard waits for. A guard under an older order is about to get the new one, or is deposed. */
+/* Makes synchronous_standby_names name the partner that the guard waits for. Not for a guard under an older order, which is about to get the new one or is
+ * deposed. */
 static void follow_partner(const struct asked *a, struct daemon_guard *guard)
 {
     const struct state *s = a->daemon->node.state;
@@ -206,7 +207,7 @@ static void note_effect(struct daemon *d, service_id service, const struct guard
     if (guard != NULL && text_equal(why, "break_glass"))
         guard->glass_broken = true;
     if (guard != NULL && guard->glass_broken && err == NULL)
-        return; /* such a server lets itself be opened, and not closed */
+        return; /* such a server accepts `open` but cannot be closed: keep the refusal */
 
     if (guard == NULL || text_equal(guard->refused, why))
         return;

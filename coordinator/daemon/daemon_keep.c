@@ -1,4 +1,4 @@
-/* What this node keeps beside its log, for the day on which the log has forgotten it or cannot be believed. */
+/* The states and reports that this node keeps on disk, for when the log has forgotten them or cannot be trusted. */
 #include "daemon/daemon.h"
 
 #include "io/clock.h"

@@ -1,5 +1,5 @@
-/* What one host alone can know, and a person at another node must learn: whether it can log in where a new services file says, and what it warns of. The messages
- * may be lost, and no failover rests on them. */
+/* Messages that tell an operator at another node what only this host knows: whether it can log in to the servers of a new services file, and its warnings. They
+ * may be lost; no failover depends on them. */
 #include "daemon/daemon.h"
 
 #include <stdlib.h>
@@ -15,7 +15,7 @@
 #define TELL_US INT64_C(2000000)
 #define TROUBLE_US (3 * TELL_US) /* a warning that is not repeated ends */
 
-struct daemon_trial { /* asked of `node`, or by it */
+struct daemon_trial { /* a trial login that this node asked of `node`, or makes for it */
     struct daemon *daemon;
     struct daemon_trial *next;
     node_id node;
@@ -57,7 +57,7 @@ static void codec_ask(struct codec *c, uint64_t *number, struct site_config *pla
     codec_record(c, &postgres_record, place);
 }
 
-/* An empty text: it was let in. */
+/* An empty text means that the login worked. */
 static void codec_answer(struct codec *c, uint64_t *number, struct error *err)
 {
     codec_u64(c, number);
@@ -180,7 +180,7 @@ static void on_trouble(struct daemon *d, node_id from, struct codec *c)
         keep_trouble(d, from, &trouble);
 }
 
-/* A warning is told when it has stood at two looks: the first looks of a node at a new service tell nothing yet. */
+/* A warning is sent only if the previous check found one, too: a node's first probes of a new service tell nothing yet. */
 static void tell_trouble(struct daemon *d)
 {
     const struct state *s = d->node.state;

@@ -1,6 +1,6 @@
-/* What this node shows to the others and whom it believes: read at start, and again on SIGHUP and within a minute after a file has changed. What
- * cannot be read is logged, and what was read before stays in force. Connections live on through all of it, also past the end of the
- * certificate that they began with: a cluster must not fall apart by the clock, and nobody can connect anew. */
+/* This node's certificate and its authority. They are read at the start, on SIGHUP, and within a minute after a file has changed. If they cannot be read, that is
+ * logged and the old ones stay in force. Open connections survive all this, even the expiry of their certificate: a cluster must not fall apart by the clock at a
+ * time when no new connection can be made. */
 #include "daemon/daemon.h"
 
 #include "base/check.h"

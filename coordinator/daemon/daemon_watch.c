@@ -1,5 +1,5 @@
-/* What this node looks at beside the databases: when clients follow a move (from action/names and action/requests into the log), and whether it could switch the
- * others' machines off and do the takeover's steps. */
+/* What this node watches besides the databases: when clients follow a move (action/names and action/requests, reported to the log), and whether it could switch
+ * other sites' machines off and run the takeover's steps. */
 #include "daemon/daemon.h"
 
 #include "base/text.h"

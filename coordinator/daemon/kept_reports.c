@@ -21,7 +21,7 @@
 struct report { /* being written */
     uv_work_t work;
     struct kept_reports *kept;
-    operation_id id, surplus; /* surplus: makes room for it; 0: there is room */
+    operation_id id, surplus; /* surplus: the old report to remove; 0: there is room */
     operation_id previous;    /* in the chain; 0: none */
     char *text;
     struct error err;
@@ -73,7 +73,7 @@ static int by_time(const void *a, const void *b)
     return x->id < y->id ? -1 : x->id > y->id ? 1 : 0;
 }
 
-/* The last ones when there are more. */
+/* Remembers the reports in `dir`; only the newest, if there are more than fit. */
 static void remember_those_in(struct kept_reports *k, DIR *dir)
 {
     struct found found[KEPT_REPORTS_MAX + 1];
@@ -179,7 +179,7 @@ static bool is_due(const struct kept_reports *k, const struct state *s, operatio
     return ended_ms != 0 && s->now_ms - ended_ms >= KEPT_REPORT_AFTER_MS && !is_there(k, id);
 }
 
-/* The first that has ended long enough ago and is not there, and drills after the operations in them; 0: none. */
+/* The oldest operation whose report is due and missing; a drill comes after its operations. 0: none. */
 static operation_id next_due(const struct kept_reports *k, const struct state *s)
 {
     uint32_t kept = s->incident_count < INCIDENTS_MAX ? s->incident_count : INCIDENTS_MAX;

@@ -49,7 +49,7 @@ static void name_of(int64_t at_s, char out[KEPT_NAME_BYTES])
 
     ASSERT(gmtime_r(&seconds, &utc) != NULL);
     if (strftime(out, KEPT_NAME_BYTES, NAME_FORMAT, &utc) == 0)
-        out[0] = '\0'; /* of the year 10000, and no name that is read */
+        out[0] = '\0'; /* from the year 10000 on: a name that is never read */
 }
 
 /* -1: no name of ours. */
@@ -211,11 +211,12 @@ void kept_states_follow(struct kept_states *k, const struct state *s, int64_t no
     k->seen = changes;
     if (k->writing || s->cluster_id == 0 || changes == k->written || now_us - k->since_us < KEPT_AFTER_US)
         return;
-    k->since_us = now_us; /* should it fail, it is tried again as long after */
+    k->since_us = now_us; /* a failed write is tried again after KEPT_AFTER_US */
     c = malloc(sizeof *c + SNAPSHOT_MAX_BYTES);
     ASSERT(c != NULL);
     *c = (struct copy){ .kept = k, .at_s = clock_wall_ms() / 1000, .changes = changes };
-    ASSERT(snapshot_encode(s, c->bytes, SNAPSHOT_MAX_BYTES, &c->length) == STATUS_OK); /* as Raft's own is */
+    ASSERT(snapshot_encode(s, c->bytes, SNAPSHOT_MAX_BYTES, &c->length) ==
+           STATUS_OK); /* Raft's snapshots must fit, too */
     shrunk = realloc(c, sizeof *c + c->length);
     c = shrunk != NULL ? shrunk : c;
     c->work.data = c;

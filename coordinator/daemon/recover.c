@@ -141,7 +141,7 @@ static void say_kept(const struct node_config *config)
     }
 }
 
-/* Its members take the place of those that the log names: whoever wrote into that could have named anybody. */
+/* Uses the kept state's members in place of the log's, which an attacker may have chosen. */
 static enum status state_take(const struct state *s, struct storage_end *end, struct error *err)
 {
     if (state_member_slot(s, end->identity.id) < 0 || s->generation > end->generation)
@@ -167,7 +167,7 @@ static int refuse(const char *text)
     return EXIT_FAILURE;
 }
 
-/* Why it is not done; "": nothing speaks against it. */
+/* Writes why the recovery is refused; "" if it is not. */
 static void objection(const struct recover_line *line, const struct storage_end *end, const char *cluster,
                       char text[ERROR_TEXT_MAX])
 {

@@ -6,7 +6,7 @@
 #include "core/partner.h"
 
 #define IDLE_US (1000 * INT64_C(1000)) /* how often a service without a lease of ours is looked at */
-#define SILENCES 2                     /* one may be a moment's stall */
+#define SILENCES 2                     /* missed answers before the guard counts as silent: one may be a short stall */
 
 void holder_init(struct holder *h, node_id self, uint64_t first_token, const struct holder_ops *ops)
 {
@@ -48,7 +48,7 @@ static bool holds(const struct holder *h, const struct service *svc, site_id sit
     return lease_live(&svc->lease) && svc->lease.site == site && svc->lease.holder == h->self;
 }
 
-/* The primary without a lease, or the one that the configuration names for the first grant. */
+/* The site may ask for a grant: it is the primary and has no live lease, or the configuration names it for the first grant. */
 static bool may_ask(const struct service *svc, site_id site)
 {
     site_id primary = svc->primary == SITE_NONE ? svc->config.primary : svc->primary;
@@ -99,8 +99,8 @@ int64_t holder_tick(struct holder *h, const struct state *s, int64_t now_us)
         if (hs->seen_epoch != svc->lease.epoch) {
             hs->unanswered = 0;
             hs->on_promises = false;
-            hs->seen_epoch =
-                svc->lease.epoch; /* the first renewal of an epoch is sent at once: until then its guard is closed */
+            /* The first renewal of an epoch is sent at once: until then the guard is closed. */
+            hs->seen_epoch = svc->lease.epoch;
             hs->due_us = now_us;
         }
         if (now_us >= hs->due_us) {
@@ -120,8 +120,8 @@ void holder_ask_now(struct holder *h, service_id service)
     h->services[service].due_us = 0;
 }
 
-/* The guard follows the applied setting: first the entry, then the bypass; first the end of the bypass, then a renewal that reports it. A
- * site that is not the primary, or no longer, has none. */
+/* Sets the guard's bypass by the applied state. Bypass begins only after the log entry that allows it, and ends before a renewal reports enforcement. Only the
+ * primary's site gets a bypass. */
 static void follow_enforcement(struct holder *h, const struct service *svc, service_id service, site_id site,
                                const struct holder_guard *guard)
 {
@@ -131,8 +131,8 @@ static void follow_enforcement(struct holder *h, const struct service *svc, serv
         h->ops.guard_bypass(h->ops.ctx, service, bypass, guard->instance, svc->lease.epoch);
 }
 
-/* An old primary that has come back starts closed and does not know why. Closing the epoch that another site holds tells it that it is
- * deposed, and it sends its clients away. It loses nothing by that: no epoch up to this one is ever granted to its site. */
+/* An old primary that has come back starts closed, but does not know why. Closing the epoch that another site holds tells it that it is deposed, and it sends its
+ * clients away. This costs nothing: no epoch up to this one is ever granted to its site. */
 static void follow_primary(struct holder *h, const struct service *svc, service_id service, site_id site,
                            const struct holder_guard *guard)
 {
@@ -141,7 +141,7 @@ static void follow_primary(struct holder *h, const struct service *svc, service_
         h->ops.guard_close(h->ops.ctx, service, svc->lease.epoch);
 }
 
-/* First the entry, then the guard. A guard that never had a partner is not told that there is none. */
+/* Sends the guard the partner order, after the log has it. A guard that never had a partner is not told that there is none. */
 static void follow_partner(struct holder *h, const struct service *svc, service_id service,
                            const struct holder_guard *guard)
 {
@@ -157,7 +157,7 @@ static void follow_partner(struct holder *h, const struct service *svc, service_
     h->services[service].partner_told = tell;
 }
 
-/* The server life that the log has seen this lease open last; no other is opened without the log. */
+/* `instance` is the last server life that the log knows for this lease. Promises may open no other. */
 static bool opened_by_log(const struct lease *lease, instance_id instance)
 {
     return lease->instance_count > 0 && lease->instances[lease->instance_count - 1] == instance;
@@ -178,7 +178,7 @@ static void ask_promises(struct holder *h, const struct state *s, struct holder_
         h->ops.ask(h->ops.ctx, sample->asked[i], &ask);
 }
 
-/* What this node has to say of its server before anybody relies on it. `guard` is NULL when it did not answer. */
+/* Finds the obstacle that this node reports for its server. `guard` is NULL if the guard did not answer. */
 static void look_for_obstacle(struct holder_service *hs, const struct service *svc, site_id site,
                               const struct holder_guard *guard)
 {
@@ -194,7 +194,7 @@ static void look_for_obstacle(struct holder_service *hs, const struct service *s
         hs->obstacle = OBSTACLE_OPEN;
     else
         hs->obstacle = mark_objection(&svc->mark, &guard->holding, guard->instance);
-    /* An old primary may hold what nobody else has: a person may take it, whatever it lacks. And one that has crashed has yet to replay. */
+    /* Lacking writes is no obstacle for an old primary, which an operator may choose anyway, nor for a server that is still replaying after a crash. */
     if (hs->obstacle == OBSTACLE_LACKS && (svc->primary != site || !service_enforced(svc) || guard->in_recovery))
         hs->obstacle = OBSTACLE_NONE;
     /* The lease needs no login, a promotion does. */
@@ -282,7 +282,7 @@ void holder_on_outcome(struct holder *h, service_id service, uint64_t token, enu
     h->ops.guard_open(h->ops.ctx, service, answered.instance, answered.epoch, answered.t0_us, answered.hold_ms);
 }
 
-/* Those that were asked are still all that could be promoted. */
+/* The nodes that were asked are still exactly those whose promises are needed. */
 static bool asked_all(const struct service *svc, const struct holder_sample *sample)
 {
     node_id now[SITES_MAX];

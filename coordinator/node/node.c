@@ -23,7 +23,7 @@ static void runner_begin(void *ctx, struct attempt *a)
 
     if (n->services[a->service].rejoin >= REJOIN_ANNOUNCED && a->site == state_site(n->state, n->config.site)) {
         text_set(a->result.detail, sizeof a->result.detail, "%s", obstacle_why(OBSTACLE_REJOINS));
-        attempt_end(a); /* whoever takes its position now would promote half a directory */
+        attempt_end(a); /* a position read now could get a half-written directory promoted */
         return;
     }
     n->ports.begin(n->ports.ctx, a);

@@ -38,7 +38,7 @@ void node_on_leadership(void *node, const struct rnode_leadership *now)
     bool cold = n->leader_known_us < 0 || now_us - n->leader_known_us > cold_after_us(n->state);
 
     if (n->closing)
-        return; /* whoever leads now is somebody else's concern */
+        return; /* a closing node ignores changes of leadership */
     if (now->leader != 0 && now->term != n->contact_term) {
         n->contact_term = now->term;
         n->leader_since_us = now_us;
@@ -139,7 +139,7 @@ void node_drive(struct node *n)
         ASSERT(p != NULL);
         *p = (struct proposal){ .node = n, .term = n->leader.term, .slot = slot };
         node_submit(n, &c, PROPOSAL_DEADLINE_MS, on_proposed, p);
-        n->nudge = false; /* that entry's message does it */
+        n->nudge = false; /* sending that entry wakes the followers, too */
     }
     if (n->nudge)
         rnode_nudge(n->rnode);
@@ -157,7 +157,7 @@ static void follow_members(struct node *n)
     struct membership_step step;
     struct error err;
 
-    if (node_recovery_due(n)) /* the state's list is that of before */
+    if (node_recovery_due(n)) /* the state still has the member list from before the recovery */
         return;
     if (!rnode_members_follow(n->rnode, n->state, n->config.self, &step, &err))
         return;

@@ -1,5 +1,4 @@
-/* The lease that this node holds: the holder's commands into the log, and what people read of its life. The holder keeps the order; here nothing is
- * decided. */
+/* The lease that this node holds: passes the holder's commands to the log and the guard, and logs what happens to the lease. holder.c makes all decisions. */
 #include "node/node_parts.h"
 
 #include <inttypes.h>
@@ -97,7 +96,7 @@ void node_lease_init(struct node *n)
     n->holder.machine = n->config.machine;
 }
 
-/* --- its life, for the log --- */
+/* --- logging --- */
 
 static void note_lease(struct node *n, service_id service)
 {

@@ -10,7 +10,7 @@
 #include "core/admission.h"
 #include "io/log.h"
 
-/* Entries that another node is waited for. */
+/* Entries that another node must act on at once. */
 static bool concerns_another(const struct command *c)
 {
     return c->kind == COMMAND_STEP_ASSIGN || c->kind == COMMAND_PROMOTE || c->kind == COMMAND_GRANT;

@@ -1,5 +1,5 @@
-/* Promises between nodes. Decided by promise.c and the holder; here are the messages, and the log entry at their end. A holder asks; a node that knows a
- * leader hands the renewal on to it, one that knows none answers whether it promises. Nobody waits for an answer: the next renewal asks again. */
+/* The messages for promises, and the PROMISES_ENDED entry; promise.c and holder.c make the decisions. A holder asks. A node that knows a leader passes the renewal
+ * on to it; a node that knows none answers whether it promises. Nobody waits for an answer: the next renewal asks again. */
 #include "node/node_parts.h"
 
 #include <inttypes.h>
@@ -104,7 +104,7 @@ static void note_refusal(struct node *n, node_id from, const struct promise_answ
     int slot = state_member_slot(n->state, from);
 
     if (!seen->asking || slot < 0 || seen->answered[slot] == answer->verdict)
-        return; /* nobody asked: whoever has a member's key could fill the disk with it */
+        return; /* log no unasked answers: a stolen member key could fill the disk */
     seen->answered[slot] = answer->verdict;
     if (answer->verdict != PROMISE_GIVEN)
         log_event(LOG_LEVEL_INFO, "promise_answer", "service=%s node=%s answer=%s",

@@ -1,6 +1,6 @@
-/* After a failover the old primary becomes a standby again. The host's part rewrites its data directory (ports.rejoin); here is decided when it may, and that is
- * asked of the log twice: before the look, and again once the log shows this node's word that it begins. That entry makes the answer as new as the log, and from it
- * on no PROMOTE to this site is accepted (core/promotion). */
+/* After a failover the old primary becomes a standby again. ports.rejoin rewrites its data directory; this file decides when. The log is consulted twice: before
+ * the server is examined, and again once the log shows this node's announcement. That entry proves that the node's state is current, and from it on no PROMOTE to
+ * this site is accepted (core/promotion). */
 #include "node/node_parts.h"
 
 #include "core/rejoin.h"
@@ -22,7 +22,7 @@ static const char *objection(const struct node *n, service_id service)
     return rejoin_objection(n->state, service, own_site(n), n->config.self);
 }
 
-/* As this node has said itself. */
+/* The log has this node's own report that its server streams. */
 static bool receives(const struct node *n, service_id service)
 {
     return n->state->services[service].views[own_site(n)].unreceived_ms == 0;
@@ -37,7 +37,7 @@ void node_rejoin_tick(struct node *n, service_id service)
     if (own->rejoin == REJOIN_NONE) {
         if (objection(n, service) != NULL || receives(n, service) ||
             rejoin_announced(n->state, service, own_site(n),
-                             n->config.self)) /* of the last try: that entry is too old */
+                             n->config.self)) /* left from the last try, and too old to count */
             return;
         scope = rejoin_scope(n->state, service, own_site(n), own->rejoin_order_ms);
         if (scope != REJOIN_ORDERED && node_now_us(n) < own->rejoin_us)

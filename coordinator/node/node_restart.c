@@ -1,10 +1,10 @@
-/* Local recovery: the server beside this node is started again when it is gone, before anybody moves the service. Which one may start is asked of the state, what
- * stands in its way of the host (ports.restart). It is safe at any time: a server starts behind a closed guard, and only a lease opens that. */
+/* Local recovery: restarts the server beside this node when it is gone, before anybody moves the service. The state says whether the server should run;
+ * ports.restart checks the host. A start is safe at any time, because a server starts behind a closed guard that only a lease opens. */
 #include "node/node_parts.h"
 
 #include "core/switchover.h"
 
-#define LIVES_WITHIN_US (600 * INT64_C(1000000)) /* RESTARTS_MAX of them: it does not live here any more */
+#define LIVES_WITHIN_US (600 * INT64_C(1000000)) /* RESTARTS_MAX starts within this time are a crash loop */
 #define MOVE_MS 30000                            /* what a failover needs, beyond local_grace, to find another site */
 
 /* The guard beside this node gave no answer. */
@@ -21,7 +21,7 @@ void node_server_silent(void *node, service_id service)
     n->ports.restart(n->ports.ctx, service, primary || switchover_returns_server(n->state, service, site));
 }
 
-/* A postmaster that stands still has a guard that answers: only the looks of this node show it. */
+/* The guard of a frozen postmaster still answers, so only this node's probes show the failure. */
 void node_restart_beat(struct node *n)
 {
     int slot = state_member_slot(n->state, n->config.self);
@@ -36,8 +36,8 @@ void node_restart_beat(struct node *n)
     }
 }
 
-/* After the third start in ten minutes the next one waits: the site stays failed for long enough that the service can move. Where it cannot, a server that comes and
- * goes is better than none. */
+/* After the third start in ten minutes the next one waits, so that the site stays failed for long enough to move the service. If it cannot move, restarts go on: a
+ * server that comes and goes is better than none. */
 void node_server_started(struct node *n, service_id service)
 {
     struct node_service *own = &n->services[service];

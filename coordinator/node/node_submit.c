@@ -1,5 +1,5 @@
-/* Commands on their way into the log. What cannot be sent now ends in the next turn, never from inside the call that submitted it; a person's waits for
- * a leader instead, for a moment: one is replaced within an election, and nothing has been done until then. */
+/* Commands on their way into the log. A command that cannot be sent fails in the next turn, never from inside the call that submitted it. An operator's command
+ * waits a moment for a leader instead: an election is short, and the command has had no effect yet. */
 #include "node/node_parts.h"
 
 #include <stdlib.h>

@@ -96,7 +96,7 @@ static void on_started(void *ctx, enum status status, const struct outcome *outc
     node_wake(n);
 }
 
-/* What was restored from a snapshot is older than what this node may have acted on before: an entry of its own marks where now is. */
+/* A state restored from a snapshot may be older than what this node acted on before its restart. So it writes an entry of its own, and acts only from there on. */
 static void announce_start(struct node *n)
 {
     struct command c;

@@ -31,7 +31,7 @@ enum promise_verdict promise_judge(const struct state *s, node_id self, bool act
                  svc->lease.holder == from && renew->node == from;
 
     if (leader_known && holds)
-        return PROMISE_LEADER_KNOWN; /* its renewal is handed on, and takes a place among this node's own commands */
+        return PROMISE_LEADER_KNOWN; /* only the holder's renewal is handed on, since it uses up this node's submissions */
     if (!acts)
         return PROMISE_STARTING;
     if (!holds)
@@ -42,7 +42,7 @@ enum promise_verdict promise_judge(const struct state *s, node_id self, bool act
         return PROMISE_OTHER_CONFIG;
     if (executes_elsewhere(svc, self) == SITE_NONE)
         return PROMISE_NOT_EXECUTOR;
-    /* After a restart of this process its promises are outwaited by the ttl that the log knows. */
+    /* After a restart this node waits only for the ttl that the log knows, so it must not promise for longer. */
     if (renew->ttl_ms > svc->lease.ttl_ms)
         return PROMISE_LONGER;
     return PROMISE_GIVEN;

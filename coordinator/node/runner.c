@@ -21,7 +21,7 @@ void runner_init(struct runner *r, node_id self, const struct runner_ops *ops)
     *r = (struct runner){ .self = self, .ops = *ops };
 }
 
-/* Its run as the state shows it now, or NULL: superseded, aborted, reassigned, or never like this. */
+/* The attempt's run in the applied state, or NULL if it was superseded, aborted or reassigned. */
 static const struct step_run *run_shown(const struct state *s, const struct attempt *a)
 {
     const struct service *svc = &s->services[a->service];
@@ -52,7 +52,7 @@ const char *runner_promotion_objection(const struct state *s, const struct attem
 void attempt_end(struct attempt *a)
 {
     ASSERT(a->phase == ATTEMPT_RUNNING && !a->ended);
-    a->ended = true; /* the caller may still stand on the step's memory: runner_follow() goes on */
+    a->ended = true; /* the caller may still use the step's memory, so runner_follow() does the rest */
     a->runner->ops.wake(a->runner->ops.ctx);
 }
 
@@ -111,7 +111,7 @@ static void on_shown(void *ctx, enum status status, const struct outcome *outcom
     (void)outcome; /* a line that the state does not show is submitted again */
 }
 
-/* People watch at any node, so what a step of the configuration says goes through the log. Its result never waits for that. */
+/* The output of a `takeover` step goes through the log, so that operators can watch it at any node. The step's result never waits for that. */
 static void show_output(struct attempt *a, const struct step_run *run, int64_t now_us)
 {
     char line[OUTPUT_MAX_BYTES];
@@ -133,7 +133,7 @@ static void show_output(struct attempt *a, const struct step_run *run, int64_t n
     a->runner->ops.submit(a->runner->ops.ctx, &c, on_shown, NULL);
 }
 
-/* Carries one attempt on. True when nothing is left of it to do. */
+/* Advances one attempt. True when it is finished and can be freed. */
 static bool attempt_over(struct attempt *a, int64_t now_us)
 {
     struct runner *r = a->runner;
@@ -230,8 +230,8 @@ static bool runs_action(enum step step)
     return step == STEP_TAKEOVER || step == STEP_CHECK_STEP || step == STEP_CHECK_BACKUP || step == STEP_REMOVE;
 }
 
-/* It is under way, or must wait: two steps of one service would get into each other's way if the first is still being cancelled. But the database's
- * move does not wait for a program of the services file that is slow to die. */
+/* The run must not begin: it is running already, or an earlier step of the service is still being cancelled and would get in its way. But the database's steps do
+ * not wait for a program of the services file that is slow to die. */
 static bool must_wait(const struct runner *r, service_id service, const struct operation *op, uint8_t index)
 {
     const struct step_run *run = &op->runs[index];
