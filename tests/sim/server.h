@@ -65,24 +65,24 @@ struct server {
     bool replaying; /* a primary that has just started: it is in recovery, too, and ends that by itself */
     bool lagging;   /* hears how far the primary is, and receives nothing of it */
     bool severed;   /* by level: survives a restart */
-    bool
-        switched_off; /* by a person who vouched for it: it does not start as what it was while anything may rest on that */
+    /* By a person who vouched for it. It does not start as a primary while a promotion may depend on that. */
+    bool switched_off;
     bool host_dead;   /* the whole site: nobody answers, not even with a refusal */
     bool application; /* it was started here, and starts again with its host */
     bool break_glass; /* of this instance: nothing but its end closes it */
-    bool
-        glass_known; /* the log has taken a report of it; before that the person who broke it answers for what follows */
-    bool sealed;     /* of a stopped one: fencing/lease_guard/seal.h */
-    bool unguarded;  /* this life has no lease_guard */
-    bool ended;      /* in order, by a switchover: it has written nothing since */
-    bool half_written; /* its node makes a standby of it, or has broken off */
+    /* The log has a report of the break-glass. Before that, the person who used it is responsible for what follows. */
+    bool glass_known;
+    bool sealed;       /* of a stopped one: fencing/lease_guard/seal.h */
+    bool unguarded;    /* this life has no lease_guard */
+    bool ended;        /* in order, by a switchover: it has written nothing since */
+    bool half_written; /* its node is making it a standby, or was interrupted at that */
     struct guard guard;
     struct wal wal;
     int64_t streamed_us;         /* own clock, when WAL last arrived; INT64_MIN: not in this life */
     uint64_t primary_lsn;        /* the primary's position, as last told with the WAL */
     uint64_t connection;         /* of its WAL receiver: rises with each one that ends */
     uint64_t acknowledged_lsn;   /* on its timeline */
-    uint64_t inherited_lsn;      /* its partner held so much when it was promoted in its place */
+    uint64_t inherited_lsn;      /* what its partner held when that was promoted in its place */
     uint64_t acknowledged_count; /* writes, ever */
     int64_t acknowledged_us;     /* simulated time of the last one */
     unsigned history_count;      /* samples, ever, of this timeline */
@@ -94,7 +94,7 @@ void server_init(struct server *s, struct world_service *service, site_id site, 
 void server_start_with_broken_glass(struct server *s);
 /* A new instance: its guard is closed. Comes back as what it was when it went. Half a directory does not start. */
 void server_start(struct server *s);
-/* By somebody whose tool has taken lease_guard out of the settings. */
+/* Starts the server without lease_guard, as after a tool has rewritten its settings. */
 void server_start_without_guard(struct server *s);
 /* Dead at once. */
 void server_kill(struct server *s);
@@ -117,7 +117,7 @@ bool server_passes(const struct server *s);
 bool server_write(struct server *s);
 /* Clients are answered, up to this position. */
 void server_acknowledge(struct server *s, uint64_t lsn);
-/* A standby tells the sender of `wal` that it holds that. */
+/* A standby confirms to its sender that it holds `wal`. */
 void server_confirm(const struct server *s, struct server *primary, const struct wal *wal);
 /* For how long it has acknowledged writes with a position above `lsn` on its timeline, as far back as its history goes. Time in which it
  * acknowledged nothing does not count. */

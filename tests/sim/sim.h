@@ -17,7 +17,7 @@ typedef void (*sim_fn)(void *ctx);
 
 struct sim_event;
 
-/* One life after another of one program. Embedded by its owner, who calls sim_process_init once. */
+/* A program that can crash and start again. Embedded by its owner, who calls sim_process_init once. */
 struct sim_process {
     uint32_t life; /* events of an earlier life are dropped */
     bool paused;   /* events wait, in their order, until it resumes: SIGSTOP */

@@ -1,4 +1,4 @@
-/* One simulated coordinator: coordinator/node on simulated time, network and disk, with the servers beside it. Nothing that coordd does is done here. */
+/* One simulated coordinator: coordinator/node on simulated time, network and disk, with the servers beside it. None of coordd's logic is copied here. */
 #ifndef COORD_SIM_SIMNODE_H
 #define COORD_SIM_SIMNODE_H
 
@@ -32,7 +32,7 @@ struct watch { /* one node's looks at one server */
 
 struct effect_slot {         /* one step under way */
     struct attempt *attempt; /* NULL: free */
-    uint64_t number;         /* answers to an earlier one are not ours */
+    uint64_t number;         /* answers with an earlier number are ignored */
     instance_id asked;       /* the server's life that was asked; its end breaks the connection; 0: not asked */
 };
 
@@ -53,7 +53,7 @@ struct simnode {
     struct arena arena;
     struct command_cluster_init first;
 
-    /* One life. The state is kept behind its end, for who looks at the world. */
+    /* One life of the process. The state is kept after it ends, for the checks. */
     struct node node;
     struct raft_io *io;
     struct rnode *rnode;
@@ -67,7 +67,7 @@ struct simnode {
 
 struct simnode *simnode_create(struct world *w, unsigned number, site_id site, unsigned host);
 void simnode_destroy(struct simnode *n);
-/* A wiped one does not start: an empty directory is no member's. */
+/* A wiped node does not start: an empty directory belongs to no member. */
 void simnode_start(struct simnode *n);
 /* Its data directory is lost with it. */
 void simnode_wipe(struct simnode *n);

@@ -32,20 +32,20 @@ struct world_options {
     unsigned snapshot_threshold;
     unsigned snapshot_trailing;
     int32_t clock_ppm_max;
-    bool clock_ppm_extreme;    /* each is as fast or as slow as it may be */
-    uint32_t step_fails_ppm;   /* for a reason of its own */
+    bool clock_ppm_extreme;    /* each clock runs at the fastest or slowest rate allowed */
+    uint32_t step_fails_ppm;   /* how often a step fails by itself */
     bool ask;                  /* the application is started when a person says so */
     bool early;                /* the application is started with the move, and a runbook follows an abort */
     bool ladder;               /* nodes know their machines, so that "off" is a proof; and they have watchdogs */
     bool switch_off;           /* a failover waits until the machine of the old primary is off */
     uint16_t first_port;       /* of the servers of site 0, as the configuration names it */
-    bool leaders_only;         /* no fault but in who leads: nothing may move */
-    uint32_t step_strange_ppm; /* answers late, not at all, or with nonsense */
+    bool leaders_only;         /* the only faults change the leader: no service may move */
+    uint32_t step_strange_ppm; /* how often a step answers late, never, or with nonsense */
 };
 
 enum { TAKEOVER_DNS, TAKEOVER_APP, TAKEOVER_HEALTH }; /* in each service's configuration */
 
-struct dns_register { /* the sentinel: takes nothing older than what it holds */
+struct dns_register { /* the sentinel record: refuses an older epoch */
     epoch_t epoch;
     site_id site;
 };
@@ -56,8 +56,8 @@ struct timeline {
     uint64_t begin_lsn;
 };
 
-/* One service: its servers, its DNS record, and what the log says of it, taken from whoever applied an entry first. Its number here is its
- * number in the replicated state. */
+/* One service: its servers, its DNS record, and what the log says of it, taken from the first node that applies each entry. It has the same number here as in the
+ * replicated state. */
 #define WORLD_SERVICES_MAX 50
 
 struct world_service {
@@ -71,20 +71,20 @@ struct world_service {
     site_id primary; /* SITE_NONE before the first grant */
     int64_t primary_since_us;
     enum operation_state operation_state;
-    int64_t operation_us; /* simulated time at which it moved into this state */
+    int64_t operation_us; /* simulated time of the operation's last change of state */
     uint64_t operation_count;
     uint64_t promoted_count;
-    epoch_t expired_epoch; /* the last one that ran out under a reported guard; a sighting takes it back */
-    epoch_t ended_epoch;   /* the last one that was fenced, or that a person vouched for */
-    struct holding told;   /* the most that a server that led has held, as the log was told */
-    bool glass_broken;     /* somebody broke it, once */
+    epoch_t expired_epoch; /* the last epoch that expired under an enforcing guard; a sighting clears it */
+    epoch_t ended_epoch;   /* the last epoch that was fenced, or that a person vouched for */
+    struct holding told;   /* the furthest position that a primary has reported to the log */
+    bool glass_broken;     /* break-glass was used at some time */
     unsigned glass_grants; /* since the last time */
     bool in_sync;          /* status has said that a standby holds every acknowledged write */
     bool lossless;         /* it is strictly synchronous, or in_sync */
     bool enforced;         /* as the last renewal of the lease says */
     bool proven; /* a certificate that is no person's word counts: nobody may acknowledge before the next grant */
-    bool
-        changed; /* since it was last checked: something that lets a server acknowledge, or the log's word about who may */
+    /* Since the last check, a server's ability to acknowledge has changed, or the log's word on which one may. */
+    bool changed;
 };
 
 struct world {
@@ -100,7 +100,7 @@ struct world {
     struct world_service services[WORLD_SERVICES_MAX];
     struct command *scratch; /* a command is large */
     int64_t thawed_us;       /* when the last frozen host went on, or will */
-    bool changed;            /* one of the services has */
+    bool changed;            /* some service has `changed` set */
 
     uint64_t applied_index;
     uint64_t *digests;    /* of state and outcome, by index; 0: nobody applied it yet */
@@ -125,7 +125,7 @@ bool world_run_until(struct world *w, bool (*done)(struct world *w), int64_t lim
 
 /* A person's command, given to any node that is up; false when none took it. Filled by the caller in w->scratch. */
 bool world_operator(struct world *w);
-/* The same, through that node. */
+/* The same, through the given node. */
 bool world_operator_at(struct world *w, unsigned node);
 
 /* Every service's configuration with w->options as they are now, by a person. */
@@ -133,7 +133,7 @@ bool world_configure(struct world *w);
 
 /* The state of the node that has applied most. */
 const struct state *world_state(const struct world *w);
-/* What it says of the service. */
+/* The service in that state. */
 const struct service *world_service(const struct world_service *ws);
 /* The primaries are spread over the data sites. */
 site_id world_first_primary(const struct world *w, unsigned service);
@@ -141,7 +141,7 @@ site_id world_first_primary(const struct world *w, unsigned service);
 struct server *world_server(struct world_service *ws, site_id site);
 /* The healthy end: no operation is open, the primary acknowledges writes, DNS and application stand there. */
 bool world_service_settled(struct world_service *ws);
-/* All of them. */
+/* The same for every service. */
 bool world_settled(struct world *w);
 uint64_t world_operation_count(const struct world *w);
 uint64_t world_promoted_count(const struct world *w);
