@@ -68,12 +68,13 @@ def a_primary_that_crashes_again_and_again_is_replaced(stage: Stage) -> None:
     stage.moved(timeout_s=60)
 
 
-@scenario(profile="region", restarts=True)
+@scenario(profile="region", timing={"local_grace": "10s"}, restarts=True)
 def a_stop_for_maintenance_lasts_until_the_service_is_resumed(stage: Stage) -> None:
     lab, server, node = stage.lab, stage.lab.server("site-a"), stage.lab.node("site-a")
     node.ctl_text("pause", "app", "--reason", "a new disk")
     stop_in_order(server)
-    time.sleep(5)  # it would be back by now
+    stage.lab.until(lambda: next(site for site in node.service()["sites"] if site["site"] == "site-a")["verdict"] == "failed", 60, "site-a found failed")
+    time.sleep(10)  # local_grace, which must not pass during the pause
     stage.expect(not (server.data_dir / "postmaster.pid").exists(), "a server that was stopped while the service is paused stays stopped")
     node.ctl_text("resume", "app")
     stage.client.await_acks(20, lab.a.address, AT_SITE_S)

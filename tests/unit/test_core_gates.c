@@ -179,6 +179,19 @@ static void a_reachable_site_gets_its_local_grace_instead(struct core *k)
     assert_int_equal(automatic(k, B), 0);
 }
 
+static void local_grace_begins_when_a_pause_ends(struct core *k)
+{
+    core_app(k)->config.timing.local_grace_ms = 7000;
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    for (node_id n = NODE_A; n <= NODE_C; n++)
+        assert_accepted(core_opinion(k, n, A, OPINION_FAILED, ROLE_UNKNOWN, 1), k);
+    core_pass(k, 600000);
+    assert_accepted(core_set(k, SERVICE_RESUME), k);
+    assert_reason(k, B, GATE_HOLD_DOWN, "failover starts in 7 s if site-a stays failed (local_grace)");
+    core_pass(k, 7000);
+    assert_int_equal(automatic(k, B) & BIT(GATE_HOLD_DOWN), 0);
+}
+
 static void a_silent_coordinator_gets_hold_down_and_time_to_restart(struct core *k)
 {
     core_app(k)->config.timing.hold_down_ms = 20000;
@@ -382,6 +395,7 @@ int main(void)
         TEST(a_virtual_machine_that_may_be_paused_is_said_to_be_accepted),
         TEST(the_verdict_stands_for_hold_down),
         TEST(a_reachable_site_gets_its_local_grace_instead),
+        TEST(local_grace_begins_when_a_pause_ends),
         TEST(a_silent_coordinator_gets_hold_down_and_time_to_restart),
         TEST(patience_does_not_overflow),
         TEST(a_second_failover_waits_for_the_lockout),
