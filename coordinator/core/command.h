@@ -246,7 +246,6 @@ struct command {
     char who[WHO_MAX_BYTES];
     union {
         struct command_cluster_init cluster_init;
-        struct command_service_put service_put;
         struct command_service_remove service_remove;
         struct command_service_set service_set;
         struct command_rejoin rejoin;
@@ -282,10 +281,12 @@ struct command {
         struct command_followed followed;
         struct command_notified notified;
     };
+    /* Fifty times the size of the others. It stands apart and last, so that a renewal need not clear it. */
+    struct command_service_put service_put;
 };
 const char *command_word(enum command_kind kind);
 
-/* Zeroes the command and sets its kind. */
+/* Zeroes what a command of this kind uses, and sets its kind. */
 void command_clear(struct command *c, enum command_kind kind);
 /* The same for the start of an operation from the service's primary to `to`, in the epoch of its lease. */
 void command_start(struct command *c, const struct state *s, service_id service, enum operation_kind kind, site_id to);

@@ -304,7 +304,7 @@ static void (*const visitors[COMMAND_KIND_COUNT])(struct codec *c, struct comman
 
 void command_clear(struct command *c, enum command_kind kind)
 {
-    memset(c, 0, sizeof(*c));
+    memset(c, 0, kind == COMMAND_SERVICE_PUT ? sizeof *c : offsetof(struct command, service_put));
     c->kind = kind;
 }
 
