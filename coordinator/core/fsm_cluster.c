@@ -294,5 +294,4 @@ void fsm_gates_noted(struct state *s, const struct command *c, struct outcome *o
     if (in->gates == 0)
         event_add(s, FACT_GATES_CLEAR, in->service, in->target, 0, "");
     svc->gates_noted = in->gates;
-    svc->gates_noted_ms = s->now_ms;
 }

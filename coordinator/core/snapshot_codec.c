@@ -246,7 +246,6 @@ static void visit_service(struct codec *c, struct service *svc)
     visit_schedule(c, &svc->schedule);
     codec_i64(c, &svc->last_failover_ms);
     codec_mask32(c, &svc->gates_noted, GATE_COUNT);
-    codec_i64(c, &svc->gates_noted_ms);
     if (codec_present(c, svc->outage.id != 0))
         visit_outage(c, &svc->outage);
 }

@@ -96,8 +96,7 @@ struct service {
     struct schedule schedule;
     int64_t last_failover_ms; /* start of the last automatic failover that promoted; 0: none */
     uint32_t gates_noted;     /* the gates that stand in the way now, as last recorded; bit per gate */
-    int64_t gates_noted_ms;
-    struct outage outage; /* the one that lasts, or the last one */
+    struct outage outage;     /* the one that lasts, or the last one */
 };
 
 struct state {
