@@ -459,7 +459,8 @@ struct rfc2136 *rfc2136_begin(uv_loop_t *loop, struct resolver *resolver, const 
 
 void rfc2136_cancel(struct rfc2136 *r)
 {
+    if (r->phase == PHASE_OVER)
+        return;
     error_set(&r->err, STATUS_CANCELED, "%.100s: canceled", r->name);
-    if (r->phase != PHASE_OVER)
-        finish(r);
+    finish(r);
 }

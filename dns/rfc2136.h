@@ -47,7 +47,7 @@ typedef void (*rfc2136_cb)(void *ctx, const char *server, const struct error *er
 /* Copies `request` with its key and texts. `done` fires exactly once, later. Never NULL. */
 struct rfc2136 *rfc2136_begin(uv_loop_t *loop, struct resolver *resolver, const struct rfc2136_request *request,
                               rfc2136_cb done, void *ctx);
-/* `done` still fires, with STATUS_CANCELED; a change that is already on its way may still happen. */
+/* `done` still fires, with STATUS_CANCELED unless the publish has ended already; a change that is already on its way may still happen. */
 void rfc2136_cancel(struct rfc2136 *r);
 
 /* OK when `name` is `zone` or ends in ".zone", without regard to case and final dots; else INVALID. */
