@@ -27,7 +27,8 @@ static void begin(struct attempt *a)
     if (!step_has_local(a))
         return;
     step_waits(a, "%s to receive what the old primary wrote before it ended", a->site_name);
-    a->self = position_await_begin(step_session(a, on_position), a->fenced_lsn, a->deadline_ms);
+    /* The wait ends before the session does, so that a failure can say how much is missing. */
+    a->self = position_await_begin(step_session(a, on_position), a->fenced_lsn, step_left_ms(a) / 10 * 9);
 }
 
 const struct step_method step_receive = { .begin = begin, .cancel = step_session_cancel };

@@ -10,7 +10,7 @@ def history(directory, number):
 
 
 def keep(standby, *numbers, text="# reserved\n"):
-    """As coordd does before a promotion (fencing/data_dir.h, data_dir_reserve)."""
+    """As coordd does before a promotion (fencing/data_dir.h, DATA_DIR_RESERVE)."""
     for number in numbers:
         with open(history(os.path.join(standby.data, "pg_wal"), number), "w", encoding="ascii") as file:
             file.write(text)
