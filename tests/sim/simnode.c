@@ -234,8 +234,11 @@ static void start_raft(struct simnode *n)
 {
     struct world *w = n->world;
     struct raft_timing timing = raft_timing_of(w->options.profile);
+    struct rnode_fsm fsm = node_fsm(&n->node);
     struct error err = ERROR_NONE;
 
+    /* Room for this world's services: the sanitizer would poison 17 MiB for each snapshot. */
+    fsm.snapshot_bytes_max = fsm.snapshot_bytes_max / SERVICES_MAX * (w->options.service_count + 16);
     n->io = raft_calloc(1, sizeof(*n->io));
     raft_io_mem_init(n->io, &(struct raft_io_mem_setup){ .sim = w->sim,
                                                          .net = &w->net,
@@ -252,7 +255,7 @@ static void start_raft(struct simnode *n)
                                                                 .install_snapshot_ms = 1000,
                                                                 .snapshot_threshold = w->options.snapshot_threshold,
                                                                 .snapshot_trailing = w->options.snapshot_trailing },
-                                                    .fsm = node_fsm(&n->node),
+                                                    .fsm = fsm,
                                                     .ctx = n,
                                                     .on_leadership = on_leadership,
                                                     .on_tick = on_raft_tick,
@@ -282,8 +285,6 @@ struct simnode *simnode_create(struct world *w, unsigned number, site_id site, u
     n->site = site;
     n->host = host;
     n->has_servers = site < w->server_count;
-    n->node.state = calloc(1, sizeof(struct state));
-    ASSERT(n->node.state != NULL);
     n->clock.offset_us = sim_between(w->sim, 1, 1000 * (int64_t)SIM_US_PER_S);
     n->clock.rate_ppm = world_draw_ppm(w);
     sim_process_init(&n->process);
