@@ -178,8 +178,8 @@ static void judge_lost(const struct state *s, service_id service, site_id target
     if ((no & ((1u << GATE_STANDBY) | (1u << GATE_TARGET) | (1u << GATE_ABLE))) != 0)
         api_way_out(out, "start %scoordd at %s", silence ? "" : "PostgreSQL and ", primary);
     else if (svc->paused || only_lockout(s, service, now_ms))
-        text_add(out->way_out, sizeof out->way_out, "coordctl resume %s: then the failover starts%s", svc->config.name,
-                 then);
+        text_add(out->way_out, sizeof out->way_out, "coordctl resume %s: then the failover may start%s",
+                 svc->config.name, then);
     else
         text_add(out->way_out, sizeof out->way_out, "coordctl promote %s -s %s", to, svc->config.name);
 }

@@ -95,8 +95,6 @@ void fsm_service_set(struct state *s, const struct command *c, struct outcome *o
         svc->paused_until_ms = in->for_ms != 0 ? s->now_ms + in->for_ms : 0;
         text_set(svc->paused_why, sizeof svc->paused_why, "by %s%s%s", c->who, in->reason[0] != '\0' ? ": " : "",
                  in->reason);
-    } else if (in->change != SERVICE_ARM) {
-        svc->resumed_ms = s->now_ms;
     }
     if (enforced != service_enforced(svc))
         fsm_enforcement_switched(s, svc);

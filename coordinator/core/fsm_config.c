@@ -161,6 +161,7 @@ static bool is_as_seen(const struct state *s, const char *name, uint64_t replace
 void fsm_enforcement_switched(struct state *s, struct service *svc)
 {
     svc->enforced_index = s->applied_index;
+    svc->enforced_ms = s->now_ms;
     svc->lease.enforcement.enforcing = false;
     certificate_void_all(&svc->proof);
     partner_choose(s, svc, FACT_UNSYNCED_PAUSED);

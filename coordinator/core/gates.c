@@ -73,9 +73,9 @@ int64_t gate_hold_down_left_ms(const struct service *svc, int64_t now_ms)
     int64_t since_ms = svc->primary < SITES_MAX ? svc->views[svc->primary].verdict_ms : now_ms;
     int64_t left_ms;
 
-    /* No node starts the server of a paused service, so the time for a start begins when the pause ends. */
-    if (gets_local_grace(svc) && svc->resumed_ms > since_ms)
-        since_ms = svc->resumed_ms;
+    /* A node starts its server only while the service is enforced, so local_grace does not pass during a pause or in shadow. */
+    if (gets_local_grace(svc) && svc->enforced_ms > since_ms)
+        since_ms = svc->enforced_ms;
     left_ms = patience_ms(svc) - (now_ms - since_ms);
     return left_ms > 0 ? left_ms : 0;
 }

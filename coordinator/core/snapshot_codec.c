@@ -217,7 +217,7 @@ static void visit_service(struct codec *c, struct service *svc)
     codec_bool(c, &svc->armed);
     codec_bool(c, &svc->paused);
     codec_i64(c, &svc->paused_until_ms);
-    codec_i64(c, &svc->resumed_ms);
+    codec_i64(c, &svc->enforced_ms);
     codec_text(c, svc->paused_why, sizeof(svc->paused_why));
     codec_u64(c, &svc->enforced_index);
     codec_site_or_none(c, &svc->primary);

@@ -80,9 +80,9 @@ struct service {
     uint8_t leave_owed;      /* bit per site that the service has left, and where `on_leave` has not run to its end */
     uint8_t leave_due;       /* those where the leader starts `on_leave`; at the others an operator must */
     int64_t paused_until_ms; /* when the pause ends; 0: when an operator resumes */
-    int64_t resumed_ms;      /* when the last pause ended; 0: never */
     char paused_why[DETAIL_MAX_BYTES]; /* "by alice via c1: kernel update" */
     uint64_t enforced_index;           /* the entry that last switched service_enforced(); 0: never */
+    int64_t enforced_ms;               /* the time of that entry */
     site_id primary;                   /* SITE_NONE before the first grant */
     struct mark mark;
     struct partner partner;

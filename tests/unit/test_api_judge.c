@@ -107,7 +107,7 @@ static void a_lost_primary_is_told_with_what_happens_next(void **state)
     assert_string_equal(judge(k)->summary,
                         "primary site-a is down; unless it recovers, a failover to site-b starts now");
     core_app(k)->paused = true;
-    assert_string_equal(judge(k)->way_out, "coordctl resume app: then the failover starts");
+    assert_string_equal(judge(k)->way_out, "coordctl resume app: then the failover may start");
     core_app(k)->paused = false;
     core_app(k)->config.mode = MODE_SHADOW;
     assert_string_equal(
@@ -131,7 +131,8 @@ static void a_coordinator_that_stays_dead_is_named_first(void **state)
     assert_string_equal(judge(k)->way_out, "start coordd at site-a; or wait; to fail over now: coordctl promote site-b "
                                            "-s app; to prevent the failover: coordctl pause app");
     core_app(k)->paused = true;
-    assert_string_equal(judge(k)->way_out, "start coordd at site-a; or coordctl resume app: then the failover starts");
+    assert_string_equal(judge(k)->way_out,
+                        "start coordd at site-a; or coordctl resume app: then the failover may start");
     assert_accepted(core_opinion(k, NODE_B, B, OPINION_FAILED, ROLE_UNKNOWN, 1), k);
     assert_string_equal(judge(k)->way_out, "start coordd at site-a");
 }
@@ -284,7 +285,7 @@ static void a_lockout_names_its_end_and_who_ends_it(void **state)
     assert_string_equal(judge(k)->way_out, "coordctl resume app");
     core_lose_a(k);
     core_app(k)->last_failover_ms = k->now_ms;
-    assert_string_equal(judge(k)->way_out, "coordctl resume app: then the failover starts");
+    assert_string_equal(judge(k)->way_out, "coordctl resume app: then the failover may start");
 }
 
 static void a_standby_whose_node_is_silent_or_has_just_started_is_not_ready(void **state)
