@@ -48,6 +48,7 @@ struct api_node {
     struct space space;                    /* on the disk of the log */
     const char *data_dir;                  /* on that disk; borrowed */
     uint64_t refused_commands;             /* other nodes' commands that this node refused as the leader */
+    uint64_t snapshot_bytes, snapshot_us;  /* of the last snapshot that this node made; 0: none yet */
     const struct allowed *allowed;         /* what this host's file lists; borrowed */
     const struct machines *machines;       /* which machines it could switch off; borrowed; NULL: not known */
     const struct checks *checks;           /* which steps would fail here; likewise */

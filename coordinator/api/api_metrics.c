@@ -238,6 +238,13 @@ static void identities(FILE *out, const struct api_node *node)
     }
 }
 
+static void snapshot(FILE *out, const struct api_node *node)
+{
+    one(out, "coord_snapshot_bytes", "gauge", "The size of this node's last snapshot.", node->snapshot_bytes);
+    head(out, "coord_snapshot_seconds", "gauge", "How long this node did nothing else to encode its last snapshot.");
+    (void)fprintf(out, "coord_snapshot_seconds %.6f\n", (double)node->snapshot_us / 1e6);
+}
+
 char *api_metrics(const struct api *api)
 {
     const struct state *s = api_state(api);
@@ -269,6 +276,7 @@ char *api_metrics(const struct api *api)
     connections(out, &node);
     certificates(out, &node);
     identities(out, &node);
+    snapshot(out, &node);
     one(out, "coord_disk_free_bytes", "gauge", "Free on the disk of this node's log.", node.space.free_bytes);
     one(out, "coord_names_missing", "gauge",
         "Programs and secrets that the services file names and this node's own file does not list, and steps whose "

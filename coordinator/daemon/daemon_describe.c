@@ -29,6 +29,8 @@ static void describe_node(void *ctx, struct api_node *out)
     out->tls_error = d->tls_error;
     out->data_dir = d->config->data_dir;
     out->refused_commands = d->node.refused_commands;
+    out->snapshot_bytes = d->node.snapshot_bytes;
+    out->snapshot_us = d->node.snapshot_us;
     out->allowed = &d->config->allowed;
     out->machines = d->machines;
     out->checks = d->checks;

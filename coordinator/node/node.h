@@ -148,11 +148,12 @@ struct node {
     struct submission *waiting; /* commands that could not be sent */
     struct refusals refusals;   /* of commands, as they were logged */
     uint64_t refused_commands;
-    uint64_t events_seen;    /* the last event that this node has logged, or skipped as a follower */
-    uint64_t contact_term;   /* of the leader that became known last */
-    bool warm;               /* the previous leader was known until recently, so there was a quorum */
-    int64_t leader_since_us; /* when the current leader became known */
-    int64_t leader_known_us; /* when a leader was last known; -1: never in this life */
+    uint64_t snapshot_bytes, snapshot_us; /* of the last snapshot that this node made; 0: none yet */
+    uint64_t events_seen;                 /* the last event that this node has logged, or skipped as a follower */
+    uint64_t contact_term;                /* of the leader that became known last */
+    bool warm;                            /* the previous leader was known until recently, so there was a quorum */
+    int64_t leader_since_us;              /* when the current leader became known */
+    int64_t leader_known_us;              /* when a leader was last known; -1: never in this life */
     int64_t transferred_us;
     uint64_t acts_from; /* the entry with its NODE_STARTED: nothing is done on an older state; 0: not known yet */
     bool starting;      /* NODE_STARTED is on its way */

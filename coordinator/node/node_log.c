@@ -82,8 +82,12 @@ static size_t apply(void *ctx, uint64_t index, uint64_t term, const uint8_t *byt
 static enum status snapshot(void *ctx, uint8_t *out, size_t capacity, size_t *used)
 {
     struct node *n = ctx;
+    int64_t began_us = node_now_us(n);
+    enum status status = snapshot_encode(n->state, out, capacity, used);
 
-    return snapshot_encode(n->state, out, capacity, used);
+    n->snapshot_us = (uint64_t)(node_now_us(n) - began_us);
+    n->snapshot_bytes = status == STATUS_OK ? *used : 0;
+    return status;
 }
 
 /* Gives a state, or NULL with the reason. */
