@@ -58,20 +58,19 @@ static const struct field fields[] = {
     FIELD(cloudflare_keys, name, "name", TEXT, .required = true, .shape = &shape_domain, .example = "app.example.org",
           .help = "The name whose address follows the service."),
     FIELD(cloudflare_keys, ttl_s, "ttl", INT, .unit = "seconds", .min = 30, .max = 86400, .fallback = "60",
-          .help =
-              "Of the record: how long a resolver may still send clients to the old site. Cloudflare takes less than "
-              "60 for Enterprise zones only, and sets it itself where the record is proxied."),
+          .help = "The record's TTL: how long a resolver may still send clients to the old site. Cloudflare accepts "
+                  "less than 60 only for Enterprise zones, and sets the TTL of a proxied record itself."),
     FIELD(cloudflare_keys, proxied, "proxied", BOOL, .fallback = "false",
-          .help =
-              "Cloudflare's proxy stands before the service: what DNS answers is Cloudflare's own address, and is not "
-              "compared. A record that exists keeps its proxy, or none, in any case."),
+          .help = "true: Cloudflare's proxy is in front of the service, so DNS answers with Cloudflare's own address "
+                  "and coord does not compare the answer. An existing record always keeps its proxy setting."),
     FIELD(cloudflare_keys, token, "token", TEXT, .required = true, .shape = &shape_key, .example = "cloudflare",
           .hint = "where it is stands in each node's file, under secrets: - { name: cloudflare, from: \"file:/PATH\", "
                   "for: [ \"api.cloudflare.com\" ] }; here write token: cloudflare",
           .help = "The name of the secret that the nodes of the service's sites list under `secrets`, for "
                   "`api.cloudflare.com`: an API token that may edit the zone's DNS."),
     FIELD(cloudflare_keys, endpoint, "endpoint", TEXT, .shape = &shape_endpoint,
-          .fallback = "https://api.cloudflare.com/client/v4", .help = "Another one for a test."),
+          .fallback = "https://api.cloudflare.com/client/v4",
+          .help = "The URL of Cloudflare's API. Change it only for a test."),
 };
 static const struct record record = {
     .name = "cloudflare", .fields = fields, .field_count = sizeof fields / sizeof fields[0], .needs_address = true
@@ -363,8 +362,8 @@ static void by_hand(const void *with, const char *address, char *out, size_t cap
 const struct action action_cloudflare = {
     .with = &record,
     .with_bytes = sizeof(struct cloudflare_keys),
-    .help = "Points a name at the `address` of the new site in a zone at Cloudflare. A writer of an older epoch is "
-            "refused there, however late.",
+    .help = "Points a name at the `address` of the new site in a zone at Cloudflare. Cloudflare refuses a writer of an "
+            "older epoch, however late it comes.",
     .patience_ms = 15000,
     .ready = ready,
     .writes_sentinel = true,

@@ -33,22 +33,25 @@ static const struct shape shape_status = { is_status, "an HTTP status (204), or 
 
 static const struct field fields[] = {
     FIELD(http_keys, url, "url", TEXT, .shape = &shape_url,
-          .help =
-              "The page. Left out: `health` of the new site, or nothing to do where it has none. It stands in the "
-              "log: a hook whose address is a secret belongs to `action: notify`, or into a program (`action: run`)."),
+          .help = "The page to ask. Left out: `health` of the new site; if that site has none, the step does nothing. "
+                  "The URL is stored in the log, so use `action: notify` or a program (`action: run`) for a hook whose "
+                  "address is a secret."),
     FIELD(http_keys, method, "method", ENUM, .words = methods, .fallback = "GET",
-          .help = "How it is asked. Any other than GET and HEAD is sent once in each attempt, always with the same "
-                  "header Idempotency-Key."),
-    FIELD(http_keys, body, "body", TEXT, .help = "What is sent with it. No secret: it stands in the log."),
+          .help = "The HTTP method. A method other than GET and HEAD is sent once per attempt, always with the same "
+                  "Idempotency-Key header."),
+    FIELD(http_keys, body, "body", TEXT,
+          .help = "The request's body. It is stored in the log, so it must hold no secret."),
     FIELD(http_keys, status, "status", TEXT, .shape = &shape_status, .fallback = "2xx",
           .help = "The status that is expected."),
     FIELD(http_keys, contains, "contains", TEXT, .help = "A text that the first 64 KiB of the answer must hold."),
     FIELD(http_keys, at_site, "at_site", BOOL, .fallback = "false",
-          .help = "true: asks at the `address` of the new site, also while resolvers still name the old one."),
+          .help =
+              "true: the request goes to the `address` of the new site, even while resolvers still name the old site."),
     FIELD(http_keys, unchecked, "unchecked", BOOL,
-          .help = "true: its server or its name exists only after a move, so no check asks it before (docs/steps.md)."),
+          .help = "true: the page's server or name exists only after a move, so no check asks for the page before then "
+                  "(docs/steps.md)."),
     FIELD(http_keys, faster_than_ms, "faster_than", DURATION, .min = 1, .max = LOOK_TIMEOUT_MS, .fallback = "2s",
-          .help = "An answer that takes as long is none."),
+          .help = "An answer that takes this long counts as no answer."),
 };
 
 static enum status sound(const void *at, struct error *err)

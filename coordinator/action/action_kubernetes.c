@@ -75,16 +75,16 @@ static const struct field fields[] = {
                   "production, config: /PATH/TO/KUBECONFIG, manifests: /FOLDER }; here write cluster: production",
           .help = "The name under which the nodes of each site list that site's cluster, under `kubernetes`."),
     FIELD(kubernetes_keys, name_space, "namespace", TEXT, .shape = &shape_label,
-          .help = "Where its objects are. Left out: as the kubeconfig or the manifests say."),
+          .help = "The namespace of the step's objects. Left out: as the kubeconfig or the manifests say."),
     FIELD(kubernetes_keys, apply, "apply", TEXT, .shape = &shape_inside, .example = "overlays/production",
-          .help = "A folder with a kustomization, or a file (.yaml, .yml, .json), inside of `manifests` on those "
-                  "hosts. It is applied by the server, and wins where others have changed the same fields."),
+          .help = "A folder with a kustomization, or a file (.yaml, .yml, .json), inside `manifests` on the site's "
+                  "hosts. It is applied server-side, and overrides others' changes to the same fields."),
     FIELD_LIST(kubernetes_keys, workloads, workload_count, "workloads", TEXTS, .shape = &shape_workload,
                .example = "[ deployment/api, deployment/worker ]",
-               .help = "What the step waits for: their newest version runs, with all replicas."),
+               .help = "The workloads that the step waits for, until their newest version runs with all replicas."),
     FIELD(kubernetes_keys, replicas, "replicas", INT, .min = 1, .max = 10000,
-          .help = "How many of each workload shall run: for an application that stands ready with none. Left out: as "
-                  "many as the cluster has been told."),
+          .help = "How many replicas of each workload to run, for an application that stands by with none. Left out: "
+                  "as many as the cluster is already set to."),
     FIELD(kubernetes_keys, stop, "stop", BOOL,
           .help = "true: the workloads are scaled to no replicas. Their pods may still be in their grace period when "
                   "the step ends."),
@@ -92,7 +92,7 @@ static const struct field fields[] = {
           .help = "true: the workloads get new pods, to read a new secret for example. This happens once in an "
                   "operation, however often the step is tried."),
     FIELD(kubernetes_keys, delete, "delete", TEXT, .shape = &shape_inside,
-          .help = "Like `apply`, but the objects that stand there are deleted. Objects that are gone already are no "
+          .help = "Like `apply`, but deletes the objects in those manifests. An object that is already gone is not a "
                   "failure."),
     FIELD(kubernetes_keys, wait, "wait", TEXT, .shape = &shape_object,
           .help = "Another object that the step waits for at its end, until the object has `condition`."),

@@ -23,20 +23,19 @@ static const struct field fields[] = {
               "the mail server, `smtps://USER:PASSWORD@mail.example.org`."),
     FIELD(notify_keys, text, "text", TEXT, .required = true,
           .example = "\"{service} is served from {site} since {time}.\"",
-          .help = "What is said. {service}, {site}, {operation}, {epoch} and {time} are filled in."),
+          .help = "The message. {service}, {site}, {operation}, {epoch} and {time} are filled in."),
     FIELD_LIST(notify_keys, receiver.recipients, receiver.recipient_count, "recipients", TEXTS,
-               .shape = &shape_mail_address, .help = "For a mail: who gets it."),
-    FIELD(notify_keys, receiver.from, "from", TEXT, .shape = &shape_mail_address, .help = "For a mail: who sends it."),
+               .shape = &shape_mail_address, .help = "For a mail: the recipients."),
+    FIELD(notify_keys, receiver.from, "from", TEXT, .shape = &shape_mail_address, .help = "For a mail: the sender."),
     FIELD(notify_keys, subject, "subject", TEXT, .shape = &shape_line, .fallback = "{service} is at {site}",
-          .help = "Of a mail, or the title of an incident; filled in as `text` is."),
-    FIELD(
-        notify_keys, receiver.kind, "kind", ENUM, .words = receiver_kind_words, .fallback = "plain",
-        .help =
-            "As under the service's `notify`. For all but plain, a blank and the key follow the URL (docs/notify.md)."),
+          .help = "The subject of a mail, or the title of an incident; filled in like `text`."),
+    FIELD(notify_keys, receiver.kind, "kind", ENUM, .words = receiver_kind_words, .fallback = "plain",
+          .help = "The kind of receiver, as under the service's `notify`. For every kind but plain, a space and the "
+                  "key follow the URL (docs/notify.md)."),
     FIELD(notify_keys, receiver.component, "component", TEXT,
           .help = "For Statuspage: the ID of the component that shows the incident."),
     FIELD(notify_keys, resolves, "resolves", BOOL,
-          .help = "true: it ends the incident that a step with the same `subject` has opened."),
+          .help = "true: the step ends the incident that a step with the same `subject` has opened."),
 };
 
 static const char *const words[] = { "service", "site", "operation", "epoch", "time", NULL };

@@ -9,7 +9,8 @@ struct person_keys {
 static const struct field fields[] = {
     FIELD(person_keys, does, "does", TEXT, .required = true,
           .example = "\"Add the new address at the payment provider\"",
-          .help = "What he does, as `coordctl status` tells him. No secret: it stands in the log."),
+          .help = "What the person must do; `coordctl status` shows this text. It is stored in the log, so it must "
+                  "hold no secret."),
 };
 static const struct record record = {
     .name = "person", .fields = fields, .field_count = sizeof fields / sizeof fields[0], .needs_person = true
@@ -33,7 +34,7 @@ const struct action action_person = {
     .with = &record,
     .with_bytes = sizeof(struct person_keys),
     .help =
-        "Asks a person for what coord cannot do, and waits for his word that it is done (`coordctl approve ID STEP`).",
+        "Asks a person to do what coord cannot, and waits until the person confirms it (`coordctl approve ID STEP`).",
     .by_hand = by_hand,
     .begin = begin,
 };

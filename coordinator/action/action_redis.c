@@ -34,18 +34,18 @@ struct redis_keys {
 
 static const struct field fields[] = {
     FIELD(redis_keys, command, "command", ENUM, .words = commands, .fallback = "promote",
-          .help = "promote: it is no replica any more, and takes writes. ping: it answers, and has loaded its data. "
-                  "flush: every key of the URL's database is deleted, once more if the step is tried again: let what "
-                  "writes there begin `after` it. follow, for `on_leave`: it drops its data and becomes a replica of "
-                  "the Redis at the primary's site, whose URL is in the secret LOGIN-SITE (`redis-site-b`). Attempts "
-                  "fail until it has the copy."),
+          .help = "promote: Redis stops being a replica and takes writes. ping: Redis answers and has loaded its data. "
+                  "flush: deletes every key of the URL's database, and does so again on a retry, so steps that write "
+                  "there must come `after` this step. follow, for `on_leave`: Redis drops its data and becomes a "
+                  "replica of the Redis at the primary's site, whose URL is in the secret LOGIN-SITE (`redis-site-b`). "
+                  "Attempts fail until the replica has the copy."),
     FIELD(redis_keys, login, "login", TEXT, .required = true, .shape = &shape_key, .example = "redis",
           .hint = "where it is stands in the file of each node of the service's sites, under secrets: - { name: redis, "
                   "from: \"file:/PATH\" }; here write login: redis",
           .help = "The name of the secret that the nodes of the service's sites list under `secrets`. Its file holds "
                   "one line, the URL of that site's Redis: `redis://USER:PASSWORD@10.2.0.9:6379/0`, or `rediss://` for "
-                  "TLS, with a certificate that the host's own store (/etc/ssl/certs) believes. They need `redis-cli`, "
-                  "7.0 or newer."),
+                  "TLS, with a certificate that the host's own store (/etc/ssl/certs) trusts. The nodes need "
+                  "`redis-cli`, 7.0 or newer."),
 };
 static const struct record record = {
     .name = "redis", .fields = fields, .field_count = sizeof fields / sizeof fields[0], .target = "login"
@@ -173,8 +173,8 @@ static void check(struct attempt *a)
 const struct action action_redis = {
     .with = &record,
     .with_bytes = sizeof(struct redis_keys),
-    .help = "Makes the new site's Redis a primary, or the old site's its replica; or waits until it answers, or "
-            "empties a cache.",
+    .help = "Makes the new site's Redis a primary, makes the old site's Redis its replica, waits until Redis answers, "
+            "or empties a cache.",
     .ready = ready,
     .check = check,
     .by_hand = by_hand,

@@ -22,10 +22,10 @@ static const struct field fields[] = {
     FIELD(dns_keys, name, "name", TEXT, .required = true, .shape = &shape_domain, .example = "app.example.org",
           .help = "The name whose address records follow the service. It must be in the zone."),
     FIELD(dns_keys, ttl_s, "ttl", INT, .unit = "seconds", .max = 86400, .fallback = "5",
-          .help = "Of the records: how long a resolver may still send clients to the old site."),
+          .help = "The records' TTL: how long a resolver may still send clients to the old site."),
     FIELD_LIST(dns_keys, servers, server_count, "servers", TEXTS, .required = true, .shape = &shape_address,
-               .help = "The zone's authorities, and first of all the one that takes updates. Each is asked what it "
-                       "answers, before a disaster and after it."),
+               .help = "The zone's authoritative servers; list first the one that takes updates. coord checks each "
+                       "server's answer before and after a disaster."),
     FIELD(dns_keys, key, "key", TEXT, .required = true, .shape = &shape_key,
           .hint = "where it is stands in each node's file, under secrets: - { name: tsig, from: \"file:/PATH\" }; here "
                   "write key: tsig",

@@ -30,30 +30,31 @@ static const struct shape shape_record_name = { is_record_name, "a DNS name (app
 
 static const struct field fields[] = {
     FIELD(route53_keys, zone, "zone", TEXT, .required = true, .shape = &shape_zone, .example = "Z2FDTNDATAQYW2",
-          .help = "The hosted zone's id. Never looked up by name: a private zone may have the same."),
+          .help = "The hosted zone's id. coord never looks a zone up by name, because a private zone may have the same "
+                  "name."),
     FIELD(route53_keys, name, "name", TEXT, .required = true, .shape = &shape_record_name, .example = "app.example.org",
-          .help = "The name that follows the service. Others can be aliases of it."),
+          .help = "The name that follows the service. Other names can be aliases of it."),
     FIELD_LIST(route53_keys, also, also_count, "also", TEXTS, .shape = &shape_record_name,
                .help = "More names in this zone. They change together with `name`, all or none."),
     FIELD(route53_keys, credentials, "credentials", TEXT, .shape = &shape_key, .fallback = "aws",
           .hint = "where they are stands in each node's file, under secrets: - { name: aws, from: \"aws:\" }; here "
                   "write credentials: aws, or nothing",
           .help = "The name of the secret that the nodes of the service's sites list under `secrets`. `from: \"aws:\"` "
-                  "there is the host's own identity; a file holds one line, ACCESS_KEY_ID:SECRET_ACCESS_KEY, and "
-                  ":SESSION_TOKEN where there is one."),
+                  "there is the host's own identity; a file holds one line, ACCESS_KEY_ID:SECRET_ACCESS_KEY, followed "
+                  "by :SESSION_TOKEN if there is one."),
     FIELD(route53_keys, endpoint, "endpoint", TEXT, .shape = &shape_endpoint,
           .fallback = "https://route53.amazonaws.com",
-          .help =
-              "Another one in China, GovCloud, or a test. A host that is not Route 53's must stand under `for` of that "
-              "secret."),
+          .help = "The URL of Route 53's API; change it for China, GovCloud or a test. A host that is not Route 53's "
+                  "must be listed under `for` of the secret."),
     FIELD(route53_keys, region, "region", TEXT, .shape = &shape_name, .fallback = "us-east-1",
-          .help = "That requests are signed for, wherever the service is."),
+          .help = "The region that requests are signed for, wherever the service runs."),
     FIELD(route53_keys, ttl_s, "ttl", INT, .unit = "seconds", .max = 86400, .fallback = "60",
-          .help = "Of the record: how long a resolver may still send clients to the old site. route53_sets changes no "
-                  "ttl, and warns of a longer one."),
-    FIELD_LIST(route53_keys, servers, server_count, "servers", TEXTS, .shape = &shape_address,
-               .help = "The name servers that are asked what they answer, where the nodes find another delegation than "
-                       "clients do. Left out: those of the delegation, and the zone is compared with it."),
+          .help = "The record's TTL: how long a resolver may still send clients to the old site. route53_sets changes "
+                  "no TTL, and warns of a longer one."),
+    FIELD_LIST(
+        route53_keys, servers, server_count, "servers", TEXTS, .shape = &shape_address,
+        .help = "The name servers whose answers coord checks. Set them if the nodes find a different delegation than "
+                "clients do. Left out: the delegation's servers, and the zone is compared with the delegation."),
 };
 #define FIELD_COUNT (sizeof fields / sizeof fields[0])
 
@@ -140,8 +141,8 @@ static void sets_by_hand(const void *with, const char *site, char *out, size_t c
 const struct action action_route53 = {
     .with = &record,
     .with_bytes = sizeof(struct route53_keys),
-    .help = "Points names at the `address` of the new site in a hosted zone of Amazon's Route 53. A writer of an "
-            "older epoch is refused there, however late.",
+    .help = "Points names at the `address` of the new site in a hosted zone of Amazon's Route 53. Route 53 refuses a "
+            "writer of an older epoch, however late it comes.",
     .patience_ms = 15000,
     .ready = ready,
     .writes_sentinel = true,
@@ -155,9 +156,9 @@ const struct action action_route53 = {
 const struct action action_route53_sets = {
     .with = &sets_record,
     .with_bytes = sizeof(struct route53_keys),
-    .help = "For load balancers and other targets without a fixed address: the name has a weighted record set for each "
-            "site, with the site's name as SetIdentifier, or two for failover. The new site's gets the traffic, the "
-            "others none.",
+    .help =
+        "For load balancers and other targets without a fixed address: the name has a weighted record set for each "
+        "site, with the site's name as SetIdentifier, or two for failover. The new site's set gets all the traffic.",
     .patience_ms = 15000,
     .by_site = true,
     .ready = sets_ready,

@@ -13,18 +13,16 @@ struct run_keys {
 };
 
 static const struct field fields[] = {
-    FIELD(
-        run_keys, program, "program", TEXT, .required = true, .shape = &shape_program,
-        .hint = "what it runs stands in the file of each node of the site, under programs: - { name: start-app, run: "
-                "[ \"/path/to/program\", \"argument\" ] }; here write program: start-app",
-        .example = "start-app",
-        .help =
-            "The name of a program that the file of each node there lists under `programs`. It must tolerate being run "
-            "twice."),
+    FIELD(run_keys, program, "program", TEXT, .required = true, .shape = &shape_program,
+          .hint = "what it runs stands in the file of each node of the site, under programs: - { name: start-app, run: "
+                  "[ \"/path/to/program\", \"argument\" ] }; here write program: start-app",
+          .example = "start-app",
+          .help = "The name of a program that each node at the site lists under `programs`. The program must tolerate "
+                  "being run twice."),
     FIELD(run_keys, check, "check", TEXT, .shape = &shape_program,
           .help =
               "Another listed program that changes nothing, and fails if `program` would: a dry run. Every site runs "
-              "it every ten minutes, for at most 15 s. Left out: the check is that `program` can be executed."),
+              "it every ten minutes, for at most 15 s. Left out: coord only checks that `program` can be executed."),
 };
 
 static enum status sound(const void *at, struct error *err)
@@ -124,7 +122,7 @@ static void check(struct attempt *a)
 const struct action action_run = {
     .with = &record,
     .with_bytes = sizeof(struct run_keys),
-    .help = "Runs a program at the new site, by the node that leads the takeover there.",
+    .help = "Runs a program at the new site, on the node that leads the takeover there.",
     .ready = ready,
     .check = check,
     .begin = begin,

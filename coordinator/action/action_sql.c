@@ -20,15 +20,14 @@ static const struct field fields[] = {
           .hint = "where it is stands in the file of each node of the service's sites, under secrets: - { name: "
                   "app-database, from: \"file:/PATH\" }; here write login: app-database",
           .help = "The name of the secret that the nodes of the service's sites list under `secrets`. Its file holds "
-                  "one line, how libpq reaches that host's own server: `host=/run/postgresql dbname=app user=NAME "
-                  "password=...`. Whoever may apply this file can run any statement as that role: give it only the "
-                  "rights that the step needs."),
+                  "one line, the libpq connection string for that host's own server: `host=/run/postgresql dbname=app "
+                  "user=NAME password=...`. Whoever may apply this file can run any statement as that role: give it "
+                  "only the rights that the step needs."),
     FIELD(sql_keys, statement, "statement", TEXT, .required = true, .example = "SELECT count(*) FROM public.users",
-          .help =
-              "One statement, whose answer has at most 32 rows. Tables are written with their schema. It must tolerate "
-              "being run twice: `current_setting('coord.operation')` gives the number of the operation, and "
-              "`coord.epoch`, "
-              "`coord.service` and `coord.site` are there, too. No secret: it stands in the log."),
+          .help = "One statement, whose answer has at most 32 rows. Write tables with their schema. The statement must "
+                  "tolerate being run twice: `current_setting('coord.operation')` gives the number of the operation, "
+                  "and `coord.epoch`, `coord.service` and `coord.site` are set too. The statement is stored in the "
+                  "log, so it must hold no secret."),
     FIELD(sql_keys, expect, "expect", TEXT,
           .help = "What the first column of the first row must be, as psql shows it. Left out: any answer will do."),
 };
@@ -105,7 +104,7 @@ static void begin(struct attempt *a)
 const struct action action_sql = {
     .with = &record,
     .with_bytes = sizeof(struct sql_keys),
-    .help = "Runs a statement at the new primary, or compares what one answers.",
+    .help = "Runs a statement at the new primary, and can compare the answer with an expected value.",
     .ready = ready,
     .check = begin,
     .begin = begin,

@@ -8,7 +8,8 @@ struct wait_keys {
 
 static const struct field fields[] = {
     FIELD(wait_keys, for_ms, "for", DURATION, .required = true, .min = 1, .max = 86400000, .example = "30s",
-          .help = "How long. The step's `within` must be longer. A node that is restarted waits the whole time again."),
+          .help = "How long to wait. The step's `within` must be longer. After a restart the node waits the whole time "
+                  "again."),
 };
 static const struct record record = RECORD("wait", fields);
 

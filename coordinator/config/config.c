@@ -21,18 +21,19 @@ static const struct shape word = { NULL, "a word of a command" };
 
 static const struct field member_fields[] = {
     FIELD(config_member, id, "id", INT, .required = true, .min = 1, .max = INT32_MAX, .example = "1",
-          .help = "The node's number in Raft. Never given to another node, also after this one is gone."),
+          .help = "The node's number in Raft. Never give it to another node, even after this node is gone."),
     FIELD(config_member, node, "node", TEXT, .required = true, .shape = &shape_name, .example = "a1",
-          .help = "The node's name; each once."),
+          .help = "The node's name. No two nodes may share a name."),
     FIELD(config_member, site, "site", TEXT, .required = true, .shape = &shape_name, .example = "site-a",
-          .help = "The site that it fails with."),
+          .help = "The node's site: when that site fails, the node fails with it."),
     FIELD(config_member, address, "address", TEXT, .required = true, .shape = &shape_node_address,
           .example = "\"127.10.1.1:7400\"",
-          .help = "Where the other nodes reach it. Numeric: byte for byte what stands in its own `listen`. A DNS name "
-                  "is looked up at each connection; a cluster that must not depend on DNS uses addresses."),
-    FIELD(config_member, witness, "witness", BOOL, .fallback = "false",
           .help =
-              "It votes at a site without a database. Leadership prefers witnesses: they do not fail with a primary."),
+              "Where the other nodes reach this node. A numeric address must match the node's own `listen` byte for "
+              "byte. A DNS name is looked up at each connection; use addresses if the cluster must not depend on DNS."),
+    FIELD(config_member, witness, "witness", BOOL, .fallback = "false",
+          .help = "true: the node votes from a site without a database. Witnesses are preferred as leader, because "
+                  "they do not fail with a primary."),
 };
 static const struct record member_record = RECORD("cluster", member_fields);
 
@@ -47,11 +48,12 @@ static const struct shape shape_drill_dir = {
 
 static const struct field local_fields[] = {
     FIELD(config_local, service, "service", TEXT, .required = true, .shape = &shape_name, .example = "app",
-          .help = "The service, as the services file names it."),
+          .help = "The service's name in the services file."),
     FIELD(config_local, data_dir, "data_dir", TEXT, .required = true, .shape = &shape_path,
           .example = "/var/lib/postgresql/15/main", .help = "PostgreSQL's data directory."),
     FIELD(config_local, bin_dir, "bin_dir", TEXT, .required = true, .shape = &shape_path,
-          .example = "/usr/lib/postgresql/15/bin", .help = "Where this server's `postgres` is: `pg_config --bindir`."),
+          .example = "/usr/lib/postgresql/15/bin",
+          .help = "The directory of this server's `postgres` program: `pg_config --bindir`."),
     FIELD(config_local, conninfo, "conninfo", TEXT, .required = true, .shape = &conninfo,
           .example = "\"host=/run/postgresql port=5432 user=coord_local dbname=postgres\"",
           .help =
@@ -59,99 +61,98 @@ static const struct field local_fields[] = {
               "address. The role needs the rights that `coord_local` has (examples/setup.sql), and no more."),
     FIELD(config_local, guard_socket, "guard_socket", TEXT, .shape = &shape_path,
           .example = "/run/postgresql/lease_guard.sock",
-          .help = "Where lease_guard listens inside that server. Without it nothing proves by itself that a lost "
-                  "primary has stopped."),
+          .help = "The socket on which lease_guard listens inside this server. Without this key there is no automatic "
+                  "proof that a lost primary has stopped."),
     FIELD(config_local, start, "start", TEXT, .shape = &shape_name, .example = "start-postgres",
-          .help = "The program under `programs` that starts this server. With it coordd starts the server again when "
-                  "it is gone: after a crash, a reboot, or a stop at the service's primary. For maintenance `coordctl "
-                  "pause` comes first."),
+          .help = "The program under `programs` that starts this server. With this key coordd restarts a server that "
+                  "is gone: after a crash, a reboot, or a stop at the service's primary. Run `coordctl pause` before "
+                  "maintenance."),
     FIELD(config_local, rejoin, "rejoin", TEXT, .shape = &conninfo,
           .example = "\"host=10.2.0.5 user=replicator passfile=/var/lib/postgresql/.pgpass\"",
-          .help = "How this server streams from a new primary; `host` lists all that it may follow, with commas "
-                  "between them. With it coordd makes it a standby again when the service has moved (docs/rejoin.md); "
-                  "without it a person does."),
+          .help = "How this server streams from a new primary; `host` lists every server that it may follow, separated "
+                  "by commas. With this key coordd makes the server a standby again after the service has moved "
+                  "(docs/rejoin.md); without the key a person must."),
     FIELD(config_local, drill_dir, "drill_dir", TEXT, .shape = &shape_drill_dir,
           .example = "/var/lib/postgresql/drill-app",
           .help = "Where an isolated drill puts its clone of this server (docs/isolated-drill.md). The drill makes and "
                   "removes the directory. Left out: this host makes no clone."),
     FIELD(config_local, drill_rate_bytes, "drill_rate", SIZE, .min = 32768, .max = 1073741824, .fallback = "32MiB",
-          .help = "How much of the standby is copied for a clone in a second."),
+          .help = "How much of the standby is copied per second for a clone."),
     FIELD(config_local, drill_listen, "drill_listen", TEXT, .shape = &shape_address, .example = "10.1.0.5:5439",
           .help = "An address of this host where the Kubernetes pods of an isolated drill reach the clone. Needs socat "
                   "and openssl. Left out: no other host reaches the clone."),
     FIELD(config_local, drill_user, "drill_user", TEXT, .example = "app",
-          .help = "The one role that may log in at `drill_listen`, with a password that is made for each clone. It "
+          .help = "The only role that may log in at `drill_listen`. Each clone gets a new password for it. The role "
                   "must not be a superuser."),
 };
 static const struct record local_record = RECORD("local", local_fields);
 
 static const struct field program_fields[] = {
     FIELD(allowed_program, name, "name", TEXT, .required = true, .shape = &shape_name, .example = "start-app",
-          .help = "What `program` in the services file calls it."),
+          .help = "The name by which `program` in the services file refers to this program."),
     FIELD_LIST(allowed_program, run, word_count, "run", TEXTS, .required = true, .shape = &word,
                .example = "[ \"/usr/local/bin/start-application\", \"--site\", \"site-a\" ]",
                .help = "The program's absolute path and its arguments; no shell reads them."),
     FIELD_LIST(allowed_program, environment, variable_count, "environment", TEXTS, .shape = &shape_variable,
                .example = "[ \"KUBECONFIG=/etc/coord/kubeconfig\" ]",
-               .help = "Variables for it, beside COORD_SERVICE, COORD_SITE, COORD_EPOCH, COORD_OPERATION, "
-                       "COORD_ARGUMENT (of a runbook) and coordd's "
-                       "PATH, HOME, LANG and LC_ALL. It is given no others."),
+               .help =
+                   "Variables for the program. It also gets COORD_SERVICE, COORD_SITE, COORD_EPOCH, COORD_OPERATION, "
+                   "COORD_ARGUMENT (in a runbook) and coordd's PATH, HOME, LANG and LC_ALL, and no others."),
     FIELD_LIST(allowed_program, options, option_count, "options", TEXTS, .shape = &shape_variable,
-               .help = "Of a fence agent: the lines key=value that it reads on standard input, after `action=off` or "
-                       "`action=status` (docs/switch-off.md). `run` is then its path alone."),
-    FIELD(
-        allowed_program, show_output, "show_output", BOOL, .fallback = "false",
-        .help =
-            "true: `coordctl status` shows its last line while a step runs it, and the step's result keeps the end of "
-            "its output. Both enter the replicated log, reports and messages, so the program must print no secret."),
+               .help = "For a fence agent: the key=value lines that it reads on standard input, after `action=off` or "
+                       "`action=status` (docs/switch-off.md). `run` then holds only the agent's path."),
+    FIELD(allowed_program, show_output, "show_output", BOOL, .fallback = "false",
+          .help = "true: `coordctl status` shows the program's last line while a step runs it, and the step's result "
+                  "keeps the end of the output. Both enter the replicated log, reports and messages, so the program "
+                  "must print no secret."),
 };
 static const struct record program_record = RECORD("programs", program_fields);
 
 static const struct field secret_fields[] = {
     FIELD(allowed_secret, name, "name", TEXT, .required = true, .shape = &shape_name, .example = "postgres",
-          .help = "What `password`, `key`, `login` and the like in the services file call it."),
+          .help =
+              "The name by which `password`, `key`, `login` and the like in the services file refer to this secret."),
     FIELD(allowed_secret, from, "from", TEXT, .required = true, .shape = &shape_secret,
           .example = "\"file:/etc/coord/postgres.password\"",
-          .help = "Where it is: the first line of a file that only coordd's user can read, or a variable of coordd's "
-                  "environment. `aws:` is this host's identity for Amazon's services, found as their own tools find it "
-                  "(docs/route53.md); `aws:NAME` that of a profile."),
+          .help = "Where the secret is: the first line of a file that only coordd's user can read, or a variable of "
+                  "coordd's environment. `aws:` is this host's identity for Amazon's services, found the way Amazon's "
+                  "tools find it (docs/route53.md); `aws:NAME` is the identity of a profile."),
     FIELD_LIST(allowed_secret, hosts, host_count, "for", TEXTS, .shape = &shape_host,
                .example = "[ \"10.1.0.5\", \"10.2.0.5\" ]",
-               .help = "The servers that a password may be sent to, as `postgres.host` in the services file writes "
-                       "them. None: it is sent nowhere, which is right for a TSIG key."),
+               .help = "The servers that a password may be sent to, written as in `postgres.host` of the services "
+                       "file. With no server the secret is sent nowhere, which is right for a TSIG key."),
 };
 static const struct record secret_record = RECORD("secrets", secret_fields);
 
 static const struct field kubernetes_fields[] = {
     FIELD(allowed_kubernetes, name, "name", TEXT, .required = true, .shape = &shape_name, .example = "production",
-          .help = "What `cluster` in the services file calls it."),
+          .help = "The name by which `cluster` in the services file refers to this Kubernetes cluster."),
     FIELD(allowed_kubernetes, kubectl, "kubectl", TEXT, .shape = &shape_path, .fallback = "/usr/bin/kubectl",
           .help = "Kubernetes' own client on this host, 1.20 or newer."),
     FIELD(allowed_kubernetes, config, "config", TEXT, .required = true, .shape = &shape_path,
           .example = "/etc/coord/kubeconfig",
-          .help = "A kubeconfig that coordd's user can read: where this site's cluster is, and who changes it there. "
-                  "That account needs no more rights than its steps."),
+          .help = "A kubeconfig that coordd's user can read. It names this site's cluster and the account that coord "
+                  "uses there. The account needs only the rights that the steps need."),
     FIELD(allowed_kubernetes, manifests, "manifests", TEXT, .shape = &shape_path, .example = "/srv/manifests",
-          .help = "A folder that only this host's administrator writes. What stands in there may be applied, and "
-                  "nothing else. Left out: nothing."),
+          .help = "A folder that only this host's administrator can write to. Steps may apply only what is in this "
+                  "folder. Left out: they may apply nothing."),
 };
 static const struct record kubernetes_record = RECORD("kubernetes", kubernetes_fields);
 
 static const struct field tls_fields[] = {
     FIELD(config_tls, certificate, "certificate", TEXT, .required = true, .shape = &shape_path,
           .example = "/etc/coord/tls/node.crt",
-          .help = "This node's certificate (PEM), with intermediate ones after it. It names the URI coord:node:ID, "
-                  "with the id of the member list."),
+          .help = "This node's certificate (PEM), followed by any intermediate certificates. It must name the URI "
+                  "coord:node:ID, with the node's id from the member list."),
     FIELD(config_tls, key, "key", TEXT, .required = true, .shape = &shape_path, .example = "/etc/coord/tls/node.key",
-          .help = "Its private key (PEM, no passphrase), readable by coordd's user only."),
+          .help = "The certificate's private key (PEM, no passphrase), readable by coordd's user only."),
     FIELD(config_tls, authority, "authority", TEXT, .required = true, .shape = &shape_path,
           .example = "/etc/coord/tls/authority.crt",
-          .help = "The certificates (PEM) of the authority whose nodes and people are believed: it signs for this "
-                  "cluster only. Two while one replaces the other."),
-    FIELD(
-        config_tls, postgres_authority, "postgres_authority", TEXT, .shape = &shape_path,
-        .help =
-            "The certificates (PEM) of whoever signs those of the PostgreSQL servers, where that is not `authority`."),
+          .help = "The certificates (PEM) of the authority that signs for this cluster's nodes and people, and for no "
+                  "other cluster. The file holds two while one replaces the other."),
+    FIELD(config_tls, postgres_authority, "postgres_authority", TEXT, .shape = &shape_path,
+          .help = "The certificates (PEM) of the authority that signs the PostgreSQL servers' certificates, if that is "
+                  "not `authority`."),
 };
 static const struct record tls_record = RECORD("tls", tls_fields);
 
@@ -159,54 +160,53 @@ static const struct field fields[] = {
     FIELD(node_config, node, "node", TEXT, .required = true, .shape = &shape_name, .example = "a1",
           .help = "This node's name."),
     FIELD(node_config, site, "site", TEXT, .required = true, .shape = &shape_name, .example = "site-a",
-          .help = "The site that this node fails with."),
+          .help = "This node's site: when that site fails, the node fails with it."),
     FIELD(node_config, data_dir, "data_dir", TEXT, .required = true, .shape = &shape_path,
           .example = "/var/lib/coord/a1",
-          .help = "The Raft log and snapshots; made by `coordd bootstrap`. Never copy or restore it: a node that "
-                  "forgot what it acknowledged breaks the cluster."),
+          .help = "The directory of the Raft log and snapshots, made by `coordd bootstrap`. Never copy or restore it: "
+                  "a node that forgot what it acknowledged breaks the cluster."),
     FIELD(node_config, socket, "socket", TEXT, .shape = &shape_path, .fallback = "/run/coord/coordd.sock",
-          .help = "The local API, for coordctl; mode 0660."),
+          .help = "The Unix socket of the local API, for coordctl; mode 0660."),
     FIELD(node_config, listen, "listen", TEXT, .required = true, .shape = &shape_address,
-          .example = "\"127.10.1.1:7400\"", .help = "Where this node takes the other nodes' connections."),
+          .example = "\"127.10.1.1:7400\"", .help = "Where this node accepts connections from the other nodes."),
     FIELD(node_config, api, "api", TEXT, .shape = &shape_address, .example = "\"127.10.1.1:7401\"",
-          .help = "Where this node answers coordctl --server, load balancers and scrapers: HTTPS with the certificates "
-                  "of tls. Operators do everything, viewers and nodes look (a scraper of /metrics is a viewer); "
-                  "without a certificate only /healthz, .../primary and /v1/dns are answered. With insecure_loopback: "
-                  "HTTP on a "
-                  "loopback address, and those alone. Left out: the socket alone."),
+          .help =
+              "Where this node answers coordctl --server, load balancers and scrapers: HTTPS with the certificates of "
+              "tls. Operators may do everything; viewers and nodes may only read (a scraper of /metrics is a viewer). "
+              "Without a certificate only /healthz, .../primary and /v1/dns are answered. With insecure_loopback: HTTP "
+              "on a loopback address, and only those three. Left out: only the socket answers."),
     FIELD(node_config, checks, "checks", TEXT, .shape = &shape_address, .example = "\"0.0.0.0:7402\"",
-          .help = "Where Route 53's health checkers ask this node which site has a service: "
-                  "HTTP in the open, for the Internet, and the pages alone that need no certificate. Left out: "
-                  "nowhere."),
+          .help = "Where Route 53's health checkers ask this node which site has a service: plain HTTP, open to the "
+                  "Internet, with only the pages that need no certificate. Left out: no such port."),
     FIELD(node_config, machine_id, "machine_id", TEXT, .shape = &shape_path,
-          .help = "A file in which the hardware or the platform names this machine: its instance id or UUID. With it a "
-                  "failover does not wait for the lease once a fence agent has read this machine back as off "
+          .help = "A file in which the hardware or the platform names this machine: its instance id or UUID. With this "
+                  "key a failover does not wait for the lease once a fence agent has read this machine back as off "
                   "(docs/switch-off.md)."),
     FIELD(node_config, timing, "timing", ENUM, .words = timing_profile_words, .fallback = "region",
           .help = "Raft's heartbeat and election: metro 60 ms and 300 ms, region 250 ms and 1 s, cautious 500 ms and 3 "
-                  "s. The same at every node."),
+                  "s. Must be the same at every node."),
     FIELD(node_config, log_level, "log_level", ENUM, .words = log_words, .fallback = "info",
-          .help = "What is written to standard error."),
+          .help = "How much coordd logs to standard error."),
     FIELD(node_config, tls, "tls", RECORD, .record = &tls_record, .example = "",
-          .help = "What this node shows to the others, and whom it believes. Required, but for insecure_loopback. Read "
-                  "again on SIGHUP, and by itself within a minute after a file has changed."),
+          .help = "This node's certificate, and the authority that it trusts. Required unless insecure_loopback is "
+                  "set. The files are read again on SIGHUP, and automatically within a minute after one has changed."),
     FIELD(node_config, insecure_loopback, "insecure_loopback", BOOL, .fallback = "false",
           .help = "Plain TCP between nodes, in place of tls: whoever reaches the port controls the cluster. Every "
                   "address of the cluster must be a loopback address. For a demonstration on one machine."),
     FIELD_LIST(node_config, cluster, cluster_count, "cluster", RECORDS, .required = true, .record = &member_record,
-               .help = "The first members, the same list at each node. Read by `coordd bootstrap` and, for this node's "
-                       "own entry, at each start. A node that joins later needs its own entry alone."),
+               .help = "The first members; the list is the same at each node. `coordd bootstrap` reads it, and each "
+                       "start reads this node's own entry. A node that joins later needs only its own entry."),
     FIELD_LIST(node_config, local, local_count, "local", RECORDS, .record = &local_record,
                .help = "The PostgreSQL servers on this host."),
     FIELD_LIST(node_config, resolvers, resolver_count, "resolvers", TEXTS, .shape = &shape_ip, .example = "",
-               .help = "Others' DNS resolvers (9.9.9.9): coordctl status shows what they give for the services' names. "
-                       "Nothing waits for them."),
+               .help = "Outside DNS resolvers (9.9.9.9): coordctl status shows what they answer for the services' "
+                       "names. Nothing waits for them."),
     FIELD_LIST(node_config, allowed.programs, allowed.program_count, "programs", RECORDS, .record = &program_record,
-               .help = "What the cluster may run on this host. The services file only names them: no operator and no "
-                       "other node can run anything else."),
+               .help = "The programs that the cluster may run on this host. The services file only names them, so no "
+                       "operator and no other node can run anything else."),
     FIELD_LIST(node_config, allowed.secrets, allowed.secret_count, "secrets", RECORDS, .record = &secret_record,
-               .help = "Passwords and keys that this node uses for the cluster. The services file only names them: no "
-                       "operator and no other node can have it send anything else, or send it elsewhere."),
+               .help = "Passwords and keys that this node uses for the cluster. The services file only names them, so "
+                       "no operator and no other node can make this node send another secret, or send one elsewhere."),
     FIELD_LIST(node_config, allowed.kubernetes, allowed.kubernetes_count, "kubernetes", RECORDS,
                .record = &kubernetes_record,
                .help = "The Kubernetes clusters of this site where the application can be started. The services file "
