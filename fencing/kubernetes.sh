@@ -1,7 +1,7 @@
 #!/bin/bash
 # coord-fence-kubernetes: a fence agent for one pod (docs/switch-off.md). Standard input: action=status|off|on, kubeconfig=FILE, namespace=NAME, pod=NAME.
 # Only the kubelet knows that a container has ended. So `off` deletes the pod behind a finalizer, which keeps the kubelet's report readable and the pod's
-# successor from starting; `on` removes the finalizer. A pod that is not found is never off: it may run on a node that is cut off.
+# successor from starting; `on` removes the finalizer. A pod that is not found never counts as off: it may still run on a node that is cut off.
 set -eu
 finalizer=coord.failover/fenced
 action='' kubeconfig='' namespace='' pod='' power_timeout=40

@@ -1,6 +1,6 @@
 #!/bin/bash
-# coord-fence-watchdog: has this machine reset by its own watchdog (docs/switch-off.md). Standard input: action=status|off, device=/dev/watchdogN.
-# `status` does not open the device, since that arms it. It never says OFF: nothing on a machine can read that machine's end back.
+# coord-fence-watchdog: makes this machine's own watchdog reset the machine (docs/switch-off.md). Standard input: action=status|off, device=/dev/watchdogN.
+# `status` does not open the device, since that arms it. `status` never says OFF: a program cannot confirm that its own machine has stopped.
 set -eu
 action='' device='' sysfs=/sys/class/watchdog
 
@@ -19,7 +19,7 @@ state=$sysfs/${device##*/}/state
 case $action in
 status) echo "Status: ON" ;;
 off)
-    printf 1 >"$device" # closed without a "V", it counts on
+    printf 1 >"$device" # closed without a "V", the watchdog keeps counting down
     [[ $(<"$state") == active ]] || fail "$device has stopped when it was closed: load its driver with nowayout=1"
     ;;
 *) fail "expected action=status or off" ;;

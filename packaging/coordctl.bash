@@ -1,4 +1,4 @@
-# Completion of coordctl for bash: coordctl itself says which words there are.
+# Completion of coordctl for bash: coordctl itself lists the possible words.
 _coordctl() {
     local words
     words=$(coordctl complete "${COMP_WORDS[@]:1:COMP_CWORD-1}" 2>/dev/null)

@@ -1,16 +1,17 @@
 #!/bin/bash
 # The server of an isolated drill: `coord-clone make DIRECTORY DATA_DIR BIN_DIR LOCAL RATE` copies the standby of this host into a new directory, promotes the copy and
-# writes to it; `coord-clone drop DIRECTORY` removes it. LOCAL is how the standby is reached, RATE how many kB/s are read of it. coordd runs both as PostgreSQL's account; a person may, too.
+# writes to it; `coord-clone drop DIRECTORY` removes the copy. LOCAL is the standby's connection string, RATE the limit for copying, in kB/s.
+# coordd runs both as PostgreSQL's account. A person may run them too.
 # `coord-clone run DIRECTORY PROGRAM...` runs a program in the copy's network, where it finds the copy at 127.0.0.1:5432 and no other host.
-# With ADDRESS:PORT and ROLE behind RATE, pods may log in there. `coord-clone admit|clear DIRECTORY KUBECTL NAMESPACE [--kustomize=FOLDER]` prepares and empties their namespace.
+# With ADDRESS:PORT and ROLE after RATE, pods may log in to the copy. `coord-clone admit|clear DIRECTORY KUBECTL NAMESPACE [--kustomize=FOLDER]` prepares and empties their namespace.
 #
-#   room for it -> the mark -> pg_basebackup from the standby, with its WAL -> settings of its own -> it starts without a network -> pg_promote -> a first write
+#   check for room -> write the mark -> pg_basebackup from the standby, with its WAL -> write new settings -> start without a network -> pg_promote -> a first write
 #
-# What keeps the service out of it:
-#   - `coord.clone` is there before any other file, and goes after every other: lease_guard gives such a server no lease, wherever it is found (docs/decisions/0036)
-#   - only the standby is read. The WAL that the copy needs is kept by a slot that ends with its session; where the disk gets full, the copy is given up
-#   - none of the standby's settings comes along, so it follows, archives and subscribes to nothing; and nothing that runs in it reaches a network
-#   - `drop` deletes nothing without the mark. It may be broken off, like `make`, and begun again
+# Why the copy cannot affect the service:
+#   - the mark `coord.clone` is written first and removed last: lease_guard gives a marked server no lease, wherever its directory lies (docs/decisions/0036)
+#   - only the standby is read. The WAL that the copy needs is kept by a slot that ends with its session; if the disk gets full, the copy is given up
+#   - the standby's configuration files are not copied, so the copy follows, archives and subscribes to nothing; and nothing that runs in the copy reaches a network
+#   - `drop` deletes nothing without the mark. Both `drop` and `make` may be interrupted and started again
 set -euo pipefail
 [ "${1:-}" = run ] || export LC_ALL=C PGCONNECT_TIMEOUT=10
 umask 077
@@ -21,7 +22,7 @@ fail() { echo "$*" >&2; exit 1; }
 
 # --- the end ---
 
-# Of the copy, whoever started them, and what `run` has started.
+# Prints the pids of the copy's processes, whoever started them, and of the programs that `run` has started.
 processes() {
     { find /proc/[0-9]*/cwd -maxdepth 0 -lname "$copy*" || true; grep -lzxF "COORD_CLONE_DIR=$home" /proc/[0-9]*/environ || true; } 2>/dev/null | cut -d/ -f3
 }
@@ -33,7 +34,7 @@ drop() {
     SECONDS=0
     while pids=$(processes) && [ -n "$pids$(files)" ]; do
         [ $SECONDS -lt 60 ] || fail "it cannot be removed: $pids $(files | head -1)"
-        [ -z "$pids" ] || kill -KILL $pids 2>/dev/null || true # nobody will miss what it has not written
+        [ -z "$pids" ] || kill -KILL $pids 2>/dev/null || true # the copy's unwritten data does not matter
         find "$copy" -mindepth 1 ! -path "$mark" -delete 2>/dev/null || sleep 0.1
     done
     rm -rf "$copy" "$run" "$log"
@@ -56,7 +57,7 @@ sockets_to_hide() {
         done
 }
 
-# No program in it reaches another host or what $hidden lists, nor leaves shared memory behind.
+# Runs a program in new namespaces, where it cannot reach another host or the paths in $hidden, and leaves no shared memory behind.
 own_network() {
     unshare --user --map-current-user --net --ipc --mount --propagation slave --keep-caps bash -ec '
         while read -r place; do
@@ -90,7 +91,7 @@ prepare() {
     [ "$has" -gt "$needs" ] || fail "there is no room in $home: the copy needs $needs kB, and $has kB may be used"
 }
 
-# pg_basebackup makes its own directory, which could hold no mark before it is complete. So it hands over the files.
+# pg_basebackup wants an empty directory, but the mark must be there first. So pg_basebackup writes a tar stream, which is unpacked beside the mark.
 copy_standby() {
     local keeper said
     mkdir "$copy" "$run"
@@ -118,7 +119,7 @@ END
     kill "$keeper" 2>/dev/null || true
 }
 
-# What a server needs to replay this WAL, and what its clients notice, is as at the standby. All else is a small server's that nobody will miss.
+# Settings that are needed to replay this WAL, or that clients notice, come from the standby. The rest suit a small, disposable server.
 configure() {
     at_standby "SELECT format('%s = %L', name, setting) FROM pg_settings WHERE name IN ('max_connections', 'max_worker_processes', 'max_wal_senders',
         'max_prepared_transactions', 'max_locks_per_transaction', 'TimeZone', 'DateStyle', 'IntervalStyle', 'default_text_search_config')" >"$copy/postgresql.conf"
@@ -135,7 +136,7 @@ full_page_writes = off
 shared_buffers = 64MB
 dynamic_shared_memory_type = mmap
 END
-    printf '%s trust\n' 'local all all' 'host all all 127.0.0.1/32' >"$copy/pg_hba.conf" # whoever reaches $run or its network is this account
+    printf '%s trust\n' 'local all all' 'host all all 127.0.0.1/32' >"$copy/pg_hba.conf" # only this account can reach $run or the copy's network
     touch "$copy/pg_ident.conf" "$copy/standby.signal"
 }
 
@@ -196,7 +197,7 @@ END
 
 kube() { "$kubectl" "--namespace=$space" --request-timeout=30s "$@"; }
 
-# Of the lines that $traits prints, the first object that reaches beyond the namespace. Policies add up, so any other rule for egress is a way out.
+# `leak` reads lines in the format $traits and prints the first object that reaches beyond the namespace. Policies add up, so any other rule for egress is a way out.
 traits='{.kind}/{.metadata.name}|{.metadata.namespace}|{.spec.egress}|{..hostNetwork}{"\n"}'
 leak() {
     awk -F'|' -v space="$space" '!why && NF {
@@ -214,7 +215,8 @@ admit_pods() {
     kube apply --server-side --force-conflicts "--filename=$run/pods.yaml"
 }
 
-# Manifests with a leak were never applied, and what they name may be production's. The policy goes after the last pod, which has COORD_PODS_END_S seconds to end.
+# Manifests with a leak were never applied, and may name production's objects, so nothing is deleted by them.
+# The policy is deleted after the last pod has ended; the pods get COORD_PODS_END_S seconds.
 clear_pods() {
     local found
     found=$(leak_in_manifests)

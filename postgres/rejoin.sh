@@ -1,17 +1,17 @@
 #!/bin/bash
 # Makes an old primary a standby of the new one: `coord-rejoin DATA_DIR BIN_DIR PRIMARY LOCAL SLOTS START...`. PRIMARY and LOCAL are libpq connection strings, START is the
-# program that starts the server. coordd runs it beside the server, as PostgreSQL's account, and only when the log says that another site leads; a person may, too.
-# SLOTS is this site's replication slot, and behind it, with commas, those of the other sites.
+# program that starts the server. coordd runs it beside the server, as PostgreSQL's account, and only when the log says that another site leads. A person may run it too.
+# SLOTS is a list with commas: this site's replication slot, then the slots of the other sites.
 #
-#   the server ends without a checkpoint, which would remove WAL -> what only it has is saved and listed beside DATA_DIR -> pg_rewind, or a new copy -> it starts and streams
+#   stop the server without a checkpoint (which would remove WAL) -> save and list its own writes beside DATA_DIR -> pg_rewind, or a new copy -> start and stream
 #
-# A server that a switchover has shut down in order has no writes of its own, and only has to be told which primary to follow.
+# A server that a switchover has shut down cleanly has no writes of its own, and only has to be told which primary to follow.
 #
-# The order is what makes it safe, and a run that breaks off is begun again, at any point:
+# The order of the steps keeps the data safe. A run may break off at any point and be started again:
 #   - nothing is changed before the new primary has answered, is the same database, and has a checkpoint on a later timeline
-#   - but for the old server's own recovery no file of DATA_DIR is changed before `ledger` is complete
-#   - while it is written, the directory lies in DATA_DIR.rejoining: whoever starts the server then finds none
-#   - it comes back with standby.signal in it, and what a new copy replaces is deleted only when the copy streams
+#   - except by the old server's own recovery, no file of DATA_DIR is changed before `ledger` is complete
+#   - while the data directory is rewritten it lies in DATA_DIR.rejoining, so nobody can start the server on it
+#   - the directory comes back with standby.signal in it; a directory that a new copy replaces is deleted only when the copy streams
 set -euo pipefail
 export LC_ALL=C PGCONNECT_TIMEOUT=10
 umask 077
@@ -49,7 +49,8 @@ ask_primary() {
     [ "$(at_primary 'SELECT pg_is_in_recovery()')" = f ] || fail "the server that should be the new primary is a standby"
 }
 
-# Without a checkpoint on its timeline pg_rewind of PostgreSQL 15 finds nothing to do, and rows stay here that nobody else has. coord orders one after each promotion.
+# Until the new primary has a checkpoint on its own timeline, pg_rewind of PostgreSQL 15 finds nothing to do, and the old server keeps rows that no other has.
+# coord orders a checkpoint after each promotion.
 may_rewrite() {
     ! mountpoint -q --nofollow "$data" || fail "$data is a mount point and cannot be moved aside: this server is made a standby by hand"
     [ "$(at_primary 'SELECT timeline_id FROM pg_control_checkpoint()')" = "$timeline" ] || fail "the new primary has not finished its first checkpoint"
@@ -57,7 +58,8 @@ may_rewrite() {
 
 # --- the old server, and what only it has ---
 
-# A start that was killed at a bad moment leaves the file empty, and then no server starts there again. A server that is starting right now has the directory as its working directory.
+# A start that was killed at a bad moment leaves postmaster.pid empty, and then no server starts there again.
+# A server that is starting right now is recognised by its working directory, which is DATA_DIR.
 forget_empty_lock() {
     local lock=$data/postmaster.pid
     [ -e "$lock" ] && [ ! -s "$lock" ] || return 0
@@ -71,7 +73,7 @@ stop_server() {
         kill -CONT "$(head -1 "$data/postmaster.pid")" # a postmaster that stands still would not hear the order to stop
         "$bin/pg_ctl" stop -w -t 60 -m immediate -D "$data" >/dev/null
     fi
-    # No checkpoint of ours removes what pg_rewind has to read.
+    # wal_keep_size keeps our own checkpoints from removing WAL that pg_rewind has to read.
     settings=(-c wal_keep_size=1TB -c exit_on_error=on -c lc_messages=C)
     local file
     file=$(grep -o '"config_file=[^"]*' "$data/postmaster.opts" 2>/dev/null) && settings+=(-c "${file#\"}")
@@ -79,13 +81,13 @@ stop_server() {
     alone template1 </dev/null
 }
 
-# SQL on standard input, by the old server without its postmaster: nobody can connect, and it commits nothing. The first error ends it.
+# Runs the SQL on standard input in the old server, in single-user mode: nobody can connect, and nothing is committed. The first error ends the run.
 alone() {
     "$bin/postgres" --single -j -D "$data" "${settings[@]}" "$1" >/dev/null 2>"$lost/log" ||
         fail "the old server cannot be read: $(grep -m1 'FATAL\|PANIC' "$lost/log" || tail -1 "$lost/log")"
 }
 
-# "TIMELINE BEGIN END" of each timeline that led to this server's end, from where the new primary's history parted from it; END is "-" for the last one.
+# Prints "TIMELINE BEGIN END" for each of this server's timelines since its history parted from the new primary's. END is "-" for the last timeline.
 branch() {
     local own
     own=$(control "$data" "Latest checkpoint's TimeLineID")
@@ -105,8 +107,8 @@ branch() {
         }'
 }
 
-# "DATABASE TABLESPACE FILE BLOCKS ROWS" of what was committed in the records on standard input; the transactions and the position of the last record go to files in $1.
-# BLOCKS is an array of those where new rows lie, or {} when they are many.
+# Prints "DATABASE TABLESPACE FILE BLOCKS ROWS" for the changes committed in the WAL records on standard input. The transactions and the position of the last record go to files in $1.
+# BLOCKS is an array of the blocks that hold new rows, or {} when there are 10000 or more.
 committed() {
     awk -v save="$1" '
         match($0, /tx: +[0-9]+/) { x = substr($0, RSTART + 3, RLENGTH - 3) + 0 }
@@ -134,7 +136,7 @@ committed() {
         }' | sort
 }
 
-# By then all is written. The postmaster may still wait for an archive or another receiver; that can take for ever, so it gets only a moment.
+# In the state "shut down" everything is written. The postmaster may still wait for an archive or another receiver, possibly for ever, so it gets only 20 s.
 was_ended_in_order() {
     [ "$(control "$data" 'Database cluster state')" = 'shut down' ] || return 1
     "$bin/pg_ctl" status -D "$data" >/dev/null || return 0
@@ -142,7 +144,7 @@ was_ended_in_order() {
     ! "$bin/pg_ctl" status -D "$data" >/dev/null && [ "$(control "$data" 'Database cluster state')" = 'shut down' ] # and nobody was just starting it
 }
 
-# The old server's last record is part of the new primary's history, and the new primary still has the WAL from there on.
+# True when the old server's last record is part of the new primary's history, and the new primary still has the WAL from there on.
 has_nothing_of_its_own() {
     local begin last
     was_ended_in_order || return 1
@@ -165,7 +167,7 @@ save_segments() { # TIMELINE BEGIN END
 }
 segment() { printf %08X%08X $(($1 / 4294967296)) $(($1 % 4294967296 / $2)); }
 
-# The old server itself knows the names of its tables, and which rows stand there by one of these transactions. This script puts no table name into SQL: any user may have chosen it.
+# Asks the old server for the names of its tables and for the rows that the saved transactions wrote. The shell puts no table name into SQL: any user may have chosen the name.
 save_rows() {
     local database name
     settings+=(-c coord.save="$save")
@@ -219,7 +221,7 @@ save_tail() {
         if [ "$end" != - ]; then
             "$bin/pg_waldump" -p "$data/pg_wal" -t "$line" -s "$begin" -e "$end"
         else
-            "$bin/pg_waldump" -p "$data/pg_wal" -t "$line" -s "$begin" 2>"$save/end" || true # it says where the WAL ends by an error
+            "$bin/pg_waldump" -p "$data/pg_wal" -t "$line" -s "$begin" 2>"$save/end" || true # pg_waldump reports the end of the WAL as an error
         fi
     done | committed "$save" >"$save/changes"
     [ "$(number "$(cat "$save/last")")" = "$(number "$last")" ] || fail "what only it has cannot be read to its end: $(tail -1 "$save/end")"
@@ -232,7 +234,7 @@ save_tail() {
 
 # --- the directory ---
 
-# What somebody has put into the directory beside PostgreSQL's own files, its settings above all, stays this server's.
+# Keeps this server's settings, and any other files that somebody has put beside PostgreSQL's own.
 keep_own_files() {
     local name
     rm -rf "$own_files.new" "$own_files"
@@ -273,7 +275,7 @@ move_aside() {
     [ ! -e "$written/postmaster.pid" ] || { mv -T "$written" "$data"; fail "somebody has started the old server again meanwhile"; }
 }
 
-# pg_rewind does not look whether the new primary still has the WAL since their histories parted, which a standby needs.
+# A standby needs the WAL since the two histories parted. pg_rewind does not check that the new primary still has that WAL.
 has_wal() {
     local line begin file
     read -r line begin _ <<<"${parts[0]}"
@@ -311,7 +313,7 @@ await_streaming() {
 
 start_server() { "$bin/pg_ctl" status -D "$data" >/dev/null || "${start[@]}" 9>&- >&2; }
 
-# The server runs, and for 20 s it neither streams nor replays.
+# True when the server runs and for 20 s neither streams nor replays.
 stands_still() {
     local seen position before=
     SECONDS=0
@@ -326,14 +328,14 @@ stands_still() {
     [ -n "$before" ]
 }
 
-# A standby that has received more than the new primary can never follow it, and only has to be told from one that cannot for another reason.
+# A standby that has received more than the new primary can never follow it. A dry run of pg_rewind tells that case from other reasons for standing still.
 has_parted() {
     local plan
     "$bin/pg_ctl" stop -w -t 60 -m fast -D "$data" >/dev/null || fail "the standby does not stop"
     plan=$(rewind "$data" --dry-run 2>&1) && ! grep -q 'no rewind required' <<<"$plan"
 }
 
-# A primary has that file, too (fencing/lease_guard/seal.h); its time tells them apart.
+# A primary has a standby.signal too (fencing/lease_guard/seal.h); the file's modification time tells the two apart.
 is_standby() { [ -e "$data/standby.signal" ] && [ "$(stat -c %Y "$data/standby.signal")" != 946684800 ]; }
 
 ask_primary
@@ -344,13 +346,13 @@ flock -n 9 || fail "another coord-rejoin is at work in $data"
 at_primary "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = '$slot' AND NOT active AND restart_lsn IS NULL" >/dev/null
 at_primary "SELECT pg_create_physical_replication_slot('$slot', true) WHERE NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = '$slot')" >/dev/null
 why='an earlier try broke off' how=copied
-if is_standby; then # the last try came so far, perhaps towards another primary
+if is_standby; then # an earlier run got this far, perhaps following another primary
     how='it is a standby'
     follow_primary "$data"
     "$bin/pg_ctl" reload -D "$data" >/dev/null 2>&1 || start_server
     if stands_still; then
         may_rewrite
-        ! has_parted || rm "$data/standby.signal" # from here on it is an old primary, whoever goes on with it
+        ! has_parted || rm "$data/standby.signal" # from here on, this run and any later one treat the server as an old primary
     fi
 fi
 if is_standby; then
@@ -383,7 +385,7 @@ elif [ -d "$data" ]; then
         fi
     else
         why=$(tail -1 <<<"$plan")
-        # A new copy of everything is no answer to a right that is missing, or to a network.
+        # A new copy would not cure a missing privilege or a network failure.
         ! grep -q 'permission denied\|could not fetch\|connection to server\|on source server' <<<"$plan" || fail "pg_rewind: $why"
         copy_anew "$data"
     fi
@@ -392,7 +394,7 @@ else
 fi
 start_server
 await_streaming
-save=$(readlink "$begun/saved" || true) # by an earlier try, perhaps
+save=$(readlink "$begun/saved" || true) # an earlier run may have saved it
 said=$([ -z "$save" ] || head -1 "$save/ledger")
 [ -z "$save" ] || [ -s "$save/transactions" ] || rm -rf "$save"
 rm -rf "$begun" "$lost/log"
