@@ -1,6 +1,6 @@
-"""Starts, stops and asks after one site's application, as an init system would: `appctl start|stop|status`.
+"""Starts, stops and checks one site's application, as an init system would: `appctl start|stop|status`.
 
-`start` ends well only when the application answers /health with 200, and may be repeated: starting a running application succeeds.
+`start` succeeds only when the application answers /health with 200, and may be repeated: starting a running application succeeds.
 """
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def running_pid(config: dict) -> int | None:
 
 
 def healthy(config: dict) -> tuple[bool, str]:
-    """Asks by hand: the HTTP library takes longer to load than the application to answer."""
+    """Speaks HTTP over a plain socket: loading the HTTP library takes longer than the application takes to answer."""
     try:
         with socket.create_connection((config["listen"], config["port"]), timeout=2) as sock:
             sock.sendall(b"GET /health HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")

@@ -98,7 +98,7 @@ class Handler(BaseHTTPRequestHandler):
             self.close_connection = True  # a client that gave up waiting
 
     def log_message(self, format: str, *args) -> None:
-        pass  # one line per write would tell nothing
+        pass  # a log line for each write would be noise
 
 
 class Server(ThreadingHTTPServer):
@@ -110,7 +110,7 @@ class Server(ThreadingHTTPServer):
 
 
 def end_with(pid: int) -> None:
-    """Ends this process when the lab ends: its parent is not the lab, so no signal of the kernel would tell it."""
+    """Ends this process when the lab ends. The lab is not its parent, so it gets no parent-death signal."""
     handle = os.pidfd_open(pid)
     select.select([handle], [], [])
     os._exit(0)

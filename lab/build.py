@@ -1,4 +1,4 @@
-"""Builds a preset of the project, with one progress line where somebody looks."""
+"""Builds a preset of the project, and shows one progress line on a terminal."""
 from __future__ import annotations
 
 import fcntl
@@ -13,7 +13,7 @@ class BuildFailed(Exception):
     """The text holds the first error and says where the whole output is."""
 
 
-# What runs; the tests' own programs need libraries that only tests/run installs.
+# The product's programs. The tests' own programs need libraries that only tests/run installs.
 PROGRAMS = ("coordd", "coordctl", "coord-supervise", "lease_guard")
 
 

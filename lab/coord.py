@@ -16,7 +16,7 @@ from lab.processes import Child, LabError, Processes
 
 
 class CtlError(LabError):
-    """coordctl ended with another code than 0; `code` is that code, `answer` what it printed."""
+    """coordctl exited with a code other than 0; `code` is that code, `answer` what it printed."""
 
     def __init__(self, code: int, answer: str, text: str) -> None:
         super().__init__(text)
@@ -56,9 +56,9 @@ class CoordNode:
     postgres: PostgresSite | None
     authority: Path  # made by `coordctl pki init`
     namespace: int | None = None
-    allowed: str = ""  # what its host lets the cluster use: lines for its file
-    starts: bool = False  # it starts its PostgreSQL again when that is gone
-    rejoins: bool = False  # and makes it a standby when it was the primary
+    allowed: str = ""  # lines for the node's file: what its host lets the cluster use
+    starts: bool = False  # coordd restarts its PostgreSQL when that is gone
+    rejoins: bool = False  # coordd makes its PostgreSQL a standby when that was the primary
     program: str = "coordd"
     child: Child | None = None
 
@@ -76,12 +76,12 @@ class CoordNode:
 
     @property
     def api(self) -> str:
-        """Where it answers over the network."""
+        """The address of the node's network API."""
         return f"{self.me.address}:{API_PORT}"
 
     @property
     def checks(self) -> str:
-        """Where it answers Route 53's health checkers."""
+        """The address at which the node answers Route 53's health checkers."""
         return f"{self.me.address}:{CHECKS_PORT}"
 
     @property
@@ -103,12 +103,12 @@ class CoordNode:
         self.processes.run([str(self.programs / "coordd"), "bootstrap", "-c", str(self.config_file)], user=USER)
 
     def join(self, *options: str) -> None:
-        """The same for a node that `coordctl members add` has named."""
+        """Like `bootstrap`, for a node that `coordctl members add` has added."""
         self._write_files()
         self.processes.run([str(self.programs / "coordd"), "join", "-c", str(self.config_file), *options], user=USER)
 
     def recover_text(self, *options: str, code: int = 0) -> str:
-        """What `coordd recover` says; it must end with that code."""
+        """The output of `coordd recover`, which must exit with the given code."""
         argv = ["runuser", "-u", USER, "--", str(self.programs / "coordd"), "recover", "-c", str(self.config_file), *options]
         done = subprocess.run(argv, capture_output=True, text=True, timeout=30, check=False, cwd="/")
         if done.returncode != code:
@@ -116,7 +116,7 @@ class CoordNode:
         return done.stdout + done.stderr
 
     def exit_code(self, timeout_s: float = 10) -> int:
-        """Waits for its end."""
+        """Waits until coordd ends, and returns its exit code."""
         assert self.child is not None
         code = self.child.popen.wait(timeout_s)
         self.child = None
@@ -141,7 +141,7 @@ class CoordNode:
         return self.child is not None and self.child.alive()
 
     def ctl_text(self, *arguments: str, timeout_s: float = 20) -> str:
-        """What `coordctl ARGUMENTS` prints; raises CtlError when it ends with another code than 0."""
+        """What `coordctl ARGUMENTS` prints; raises CtlError when it exits with a code other than 0."""
         argv = self.ctl_argv(*arguments)
         try:
             done = subprocess.run(argv, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=timeout_s, check=False, cwd="/")
@@ -180,11 +180,11 @@ class CoordNode:
             link.close()
 
     def check(self, path: str) -> tuple[int, str]:
-        """The same as a health checker asks: on its own port, in the open, without a certificate."""
+        """Like `get`, but as a health checker asks: plain HTTP on the port for checks, without a certificate."""
         return self._read(http.client.HTTPConnection(self.checks, timeout=2), path)
 
     def status(self) -> dict:
-        """What `coordctl status --json` prints, without a process for each of twenty looks a second."""
+        """What `coordctl status --json` prints, read from the socket: callers poll too often to start a process each time."""
         try:
             code, body = self.get("/v1/status")
         except (OSError, http.client.HTTPException) as error:
@@ -203,7 +203,7 @@ class CoordNode:
         """The leader's name as this node knows it; None while it knows none or does not answer."""
         try:
             cluster = self.status()["cluster"]
-            return cluster["leader"] if cluster["nodes"] else None  # without its first entry a cluster takes no other
+            return cluster["leader"] if cluster["nodes"] else None  # a cluster takes no commands before its first log entry
         except LabError:
             return None
 

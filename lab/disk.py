@@ -1,4 +1,4 @@
-"""Disks that do what they are told: under the data_dir of one coordd (tests/faultfs), and under a database."""
+"""Disks that fail on command: for the data_dir of one coordd (tests/faultfs), and for a database."""
 from __future__ import annotations
 
 import errno
@@ -20,7 +20,7 @@ def possible() -> bool:
 
 
 class FaultDisk:
-    """From `put_under` until `close`. The orders stand at the top of tests/faultfs/faultfs.c."""
+    """A faultfs under a node's data_dir, from `put_under` until `close`. Its commands are listed at the top of tests/faultfs/faultfs.c."""
 
     def __init__(self, processes: Processes, node: CoordNode, program: Path) -> None:
         self.processes, self.node = processes, node
@@ -49,7 +49,7 @@ class FaultDisk:
         self.order("go")
 
     def close(self) -> None:
-        self.mend()  # or a process that waits for it cannot end
+        self.mend()  # otherwise a process that waits for the disk cannot end
         self.node.kill()
         self.program.stdin.close()
         self.program.wait(10)
@@ -62,9 +62,8 @@ class FaultDisk:
 
 
 class LoopDisk:
-    """A real file system of its own, for one database: it loses power, fills up, or hangs. Made in a mount namespace of the caller's, with which it goes.
-
-    Processes that wait for a hanging disk cannot be killed: the program that made it hang calls `go` or `close`, however it ends."""
+    """A real file system for one database, which can lose power, fill up or hang. It is mounted in the caller's mount namespace and disappears with it.
+    Processes that wait for a hanging disk cannot be killed, so a program that makes the disk hang must call `go` or `close` on every way out."""
 
     SIZE = 512 << 20
     CUT_POWER = 0x8004587D  # EXT4_IOC_SHUTDOWN, with 2: what was not synced is lost
@@ -91,7 +90,7 @@ class LoopDisk:
         self._order(self.CUT_POWER, struct.pack("I", 2))
 
     def fill(self) -> None:
-        """To the last byte; `free` undoes it."""
+        """Fills the disk to the last byte; `free` undoes that."""
         with open(self.directory / "ballast", "wb", buffering=0) as ballast:
             try:
                 while True:
@@ -114,7 +113,7 @@ class LoopDisk:
             self.hanging = False
 
     def close(self) -> None:
-        """Nobody finds it any more; a process that uses it still keeps it until the process ends."""
+        """Unmounts lazily: a process that still uses the disk keeps it until that process ends."""
         self.processes.run(["umount", "--lazy", str(self.directory)])
         self.image.unlink()
 

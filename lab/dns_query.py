@@ -1,4 +1,4 @@
-"""A client's look at one name server: one question over UDP, no cache, no search list."""
+"""Asks one name server as a client would: one question over UDP, no cache, no search list."""
 from __future__ import annotations
 
 import secrets

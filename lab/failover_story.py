@@ -1,5 +1,4 @@
-"""The quickstart's story: prepare the sites, kill one, watch the service move, start the old server again and see it
-refuse, and follow once its coordinator is back."""
+"""The quickstart's story: prepare the sites, kill one, and watch the service move. Then start the old server again: it refuses writes, and follows once its coordinator is back."""
 from __future__ import annotations
 
 import queue
@@ -111,7 +110,7 @@ class FailoverStory:
             self.moments["ended"] = now_us()
 
     def start_old_server_by_hand(self) -> None:
-        """PostgreSQL of site-a again, and nothing else of it: the worst thing that a well-meaning person can do."""
+        """Starts only PostgreSQL at site-a again: the worst thing that a well-meaning person can do."""
         lab = self.lab
         screen.heading("PostgreSQL of site-a is started again by hand, as a primary that knows nothing")
         server = lab.server("site-a")
@@ -132,7 +131,7 @@ class FailoverStory:
         self.old_server = OldServer(read_write, refused, acknowledged, refusal)
 
     def return_old_coordinator(self) -> None:
-        """It makes a standby of its server, which lacks what was written since."""
+        """Starts coordd at site-a again. It makes the old server, which lacks the later writes, a standby."""
         lab, started_us = self.lab, now_us()
         screen.heading("coordd of site-a is started again")
         lab.node("site-a").start()

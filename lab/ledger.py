@@ -1,4 +1,4 @@
-"""The writers' records held against what the servers keep: which acknowledged writes are lost, which were acknowledged by two primaries."""
+"""Compares the writers' records with the servers' rows: which acknowledged writes are lost, and which were acknowledged by two primaries."""
 from __future__ import annotations
 
 import subprocess
@@ -20,7 +20,7 @@ class Ack:
 
 
 class Writer:
-    """The lab's end of one writer process."""
+    """The lab's handle on one writer process."""
 
     def __init__(self, processes: Processes, name: str, kind: list[str], record: Path, log: Path, first_id: int, *, library: Path,
                  threads: int = 2, pause_ms: float = 10, timeout_ms: float = 500, netns: int | None = None) -> None:
@@ -34,14 +34,14 @@ class Writer:
         self._expect("ready")
 
     def hold(self) -> None:
-        """Returns when none of its writes is under way."""
+        """Pauses the writer; returns when none of its writes is under way."""
         self._tell("hold", "held")
 
     def release(self) -> None:
         self._tell("release", "released")
 
     def stop(self) -> int:
-        """Ends it; gives the number of attempts that were not acknowledged."""
+        """Ends the writer; returns the number of attempts that were not acknowledged."""
         answer = self._tell("stop", "stopped")
         self.processes.end(self.child)
         return int(answer.partition("failed=")[2])
@@ -52,7 +52,7 @@ class Writer:
         return sorted(self.known, key=lambda ack: ack.acknowledged_us)
 
     def _read(self) -> None:
-        """Only what is new: after half an hour the record is long."""
+        """Reads only the new lines: after half an hour the record is long."""
         if not self.record.exists():
             return
         with open(self.record, "rb") as record:
@@ -64,7 +64,7 @@ class Writer:
         self.read_bytes += len(whole) + 1 if whole else 0
 
     def await_acks(self, count: int, server: str | None = None, timeout_s: float = 20) -> None:
-        """Until this many more writes than now were acknowledged (by `server`, when one is named)."""
+        """Waits until `count` more writes are acknowledged (by `server`, when one is named)."""
         def seen() -> int:
             self._read()
             return sum(1 for ack in self.known if server in (None, ack.server))

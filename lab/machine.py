@@ -15,7 +15,7 @@ PORT = 16230
 GUID = "a123456789abcdefa123456789abcdef"
 USER, PASSWORD = "coord", "not-so-secret"
 
-# The simulator asks it for the state and gives it the orders: `chassis 0x20 get power`, `chassis 0x20 set power 0`. The lab does what `off` asks for.
+# The simulator calls this script to read and set the power: `chassis 0x20 get power`, `chassis 0x20 set power 0`. The lab carries out an `off`.
 CHASSIS = """#!/bin/bash
 cd "$(dirname "$0")" || exit
 case "$2 $3 $4" in
@@ -42,7 +42,7 @@ AGENT = f'#!/bin/sh\necho "Machine: $({IDENTIFY})"\nexec /usr/sbin/fence_ipmilan
 
 
 def switched_off_by(directory: Path) -> str:
-    """How the nodes of other sites reach it: the keys of a program. No secret is among them."""
+    """The keys of the program by which nodes of other sites switch this machine off. They hold no secret."""
     return (f'run: [ "{directory}/agent" ], options: [ ip=127.0.0.1, ipport={PORT}, username={USER}, "password_script={directory}/password", '
             "lanplus=1, cipher=3 ]")
 

@@ -73,13 +73,13 @@ class NameServer:
 
     @property
     def step(self) -> str:
-        """How the services file has it."""
+        """The DNS step, as written in the services file."""
         return (f'{{ step: dns, action: rfc2136, with: {{ zone: {ZONE}, name: {SERVICE_NAME}, ttl: 1, '
                 f'servers: [ "{self.address}:{self.port}" ], key: tsig }} }}')
 
     @property
     def allowed(self) -> str:
-        """How the file of a node has it."""
+        """The entry of the TSIG key under `secrets` in a node's file."""
         return f'{{ name: tsig, from: "file:{self.key_file}" }}'
 
     def start(self, service_address: str) -> None:
@@ -101,7 +101,7 @@ class NameServer:
             time.sleep(0.05)
 
     def close(self) -> None:
-        """Its process ends with the lab."""
+        """Nothing to do: knotd ends with the lab."""
 
     def addresses(self) -> list[str]:
         """What the authority answers for the service now; empty also when it does not answer."""

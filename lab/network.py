@@ -30,7 +30,7 @@ class LoopbackNetwork:
     """127.10.1.1, 127.10.2.1, 127.10.3.1, ...: the same ports at each, so the address alone decides where a client goes."""
 
     name_server = "127.0.0.1"
-    open = False  # to others than this machine
+    open = False  # no other machine can listen in
     client_addresses = "127.0.0.0/8"
 
     def __init__(self, hosts: list[tuple[str, int]]) -> None:
@@ -43,7 +43,7 @@ class LoopbackNetwork:
         return None
 
     def start(self) -> None:
-        """Nothing to make; but somebody else, another lab for instance, may be there already."""
+        """Checks that the ports are free: another lab, for instance, may already use them."""
         for site, host in self.hosts:
             for port in PORTS:
                 with socket.socket() as sock:
@@ -60,7 +60,7 @@ class NamespaceNetwork:
     delay, duplicate and reorder it, each direction by itself."""
 
     name_server = "198.18.0.53"
-    open = True  # whoever is in a site could listen
+    open = True  # anybody in a site could listen in
     client_addresses = "198.18.0.0/16"
 
     def __init__(self, hosts: list[tuple[str, int]], processes: Processes, relay: Path, log: Path) -> None:
@@ -94,12 +94,12 @@ class NamespaceNetwork:
                 self._ip(holder, command)
 
     def shape(self, source: str, target: str, **link: int) -> None:
-        """One direction from now on: cut=1, loss=, duplicate=, reorder= (percent), delay_ms=, jitter_ms=; unnamed is 0."""
+        """Shapes one direction of a link: cut=1, loss=, duplicate=, reorder= (percent), delay_ms=, jitter_ms=. A key that is left out is 0."""
         words = " ".join(f"{key}={value}" for key, value in link.items())
         self._tell(f"link {_port(source)} {_port(target)} {words}", "ok")
 
     def shape_sites(self, **link: int) -> None:
-        """The same for both directions between any two sites; the clients outside are not touched."""
+        """Like `shape`, for both directions between all sites; the clients outside are not affected."""
         for source, target in permutations(self.sites, 2):
             self.shape(source, target, **link)
 
@@ -114,7 +114,7 @@ class NamespaceNetwork:
             self.shape(other, site, cut=1)
 
     def mute(self, site: str) -> None:
-        """Nothing that the site sends arrives; it is reached."""
+        """Nothing that the site sends arrives; packets to the site still do."""
         for other in self._others(site):
             self.shape(site, other, cut=1)
 

@@ -20,7 +20,7 @@ def now_us() -> int:
 
 @dataclass(frozen=True)
 class Seen:
-    """One thing that was seen: an event of the coordinators (`event` is the whole object) or a look of our own."""
+    """One observation: an event of the coordinators (`event` is the whole object) or the result of our own polling."""
 
     at_us: int
     kind: str
@@ -50,7 +50,7 @@ class Events:
 
 
 class Watch:
-    """Looks again and again at what the client would meet, and reports the first moment of each: two threads, until `close`."""
+    """Polls DNS and the application as a client would, and reports when each first leads to the new site: two threads, until `close`."""
 
     INTERVAL_S = 0.01
 

@@ -1,4 +1,4 @@
-"""What the quickstart has measured, and whether all of it really happened. A value that is missing is missing, never assumed."""
+"""What the quickstart has measured, and whether all of it really happened. A missing value is reported as missing, never assumed."""
 from __future__ import annotations
 
 from dataclasses import dataclass, field

@@ -1,4 +1,4 @@
-"""Python programs of other people, pinned in a list, each list in a virtual environment of its own beside the builds."""
+"""Third-party Python programs, pinned in lists. Each list gets its own virtual environment beside the builds."""
 from __future__ import annotations
 
 import fcntl
@@ -13,7 +13,7 @@ BUILDS = Path(__file__).resolve().parent.parent / "build"
 
 
 def installed(packages: Path) -> Path:
-    """The folder of their programs; made when it is missing or others are wanted, by one of those who ask at the same time."""
+    """Returns the folder of the packages' programs. Installs them if they are missing or the list has changed; a lock lets only one caller do so."""
     place = BUILDS / packages.stem
     wanted = hashlib.sha256(packages.read_bytes()).hexdigest()
     made = place / "made"
@@ -22,7 +22,7 @@ def installed(packages: Path) -> Path:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not made.exists() or made.read_text(encoding="utf-8") != wanted:
             print(f"installs the packages of {packages.name} into {place}", file=sys.stderr, flush=True)
-            # Python compiles the few modules that are used when it first loads them; to compile all of them takes most of a minute.
+            # --no-compile: compiling all modules takes most of a minute, and Python compiles the few that are used when it first loads them.
             for command in ([sys.executable, "-m", "venv", "--clear", str(place)],
                             [str(place / "bin/pip"), "install", "--quiet", "--no-compile", "--requirement", str(packages)]):
                 if subprocess.run(command, stdout=sys.stderr, check=False).returncode != 0:

@@ -51,7 +51,7 @@ shared_preload_libraries = '{library}'
 lease_guard.socket = '{socket}'
 """
 
-# Who is there before coord comes; it brings its own roles (examples/setup.sql). The rewinder has what pg_rewind needs of its source.
+# The roles that exist before coord comes; coord brings its own (examples/setup.sql). The rewinder has the rights that pg_rewind needs at its source.
 ROLES = """\
 CREATE ROLE replicator LOGIN REPLICATION;
 CREATE ROLE app LOGIN;
@@ -61,8 +61,8 @@ GRANT EXECUTE ON FUNCTION pg_ls_dir(text, boolean, boolean), pg_stat_file(text, 
     pg_read_binary_file(text, bigint, bigint, boolean) TO rewinder;
 """
 SETUP = Path(__file__).resolve().parent.parent / "examples/setup.sql"
-CONNECTIONS_BEFORE = 40  # of the first start; CONFIG has coord's 20 more
-SEAL_TIME = 946684800  # of the standby.signal that lease_guard gives a primary: fencing/lease_guard/seal.h
+CONNECTIONS_BEFORE = 40  # max_connections at the first start; CONFIG adds 20 for coord
+SEAL_TIME = 946684800  # mtime of the standby.signal that lease_guard gives a primary: fencing/lease_guard/seal.h
 
 TABLES = """\
 CREATE TABLE ledger (
@@ -82,7 +82,7 @@ class PostgresSite:
     directory: Path
     library: Path | None
     client_addresses: str
-    certificates: Path | None = None  # of `coordctl pki server`: coord looks over TLS
+    certificates: Path | None = None  # made by `coordctl pki server`; with them coord probes over TLS
     namespace: int | None = None
     child: Child | None = None
 
@@ -128,7 +128,7 @@ class PostgresSite:
         self._write_config()
 
     def rejoin(self, primary: "PostgresSite") -> str:
-        """From whatever it was to a running standby of `primary`: rewound, or copied anew when that does not work. Says which."""
+        """Makes this server a running standby of `primary`: rewound, or copied anew if the rewind fails. Returns which."""
         self.stop()
         primary.execute("CHECKPOINT", "postgres")
         source = f"host={primary.address} port={PORT} user=rewinder dbname=postgres"
@@ -187,7 +187,7 @@ class PostgresSite:
         return self.child is not None and self.child.alive()
 
     def starts_as_standby(self) -> bool:
-        """A start makes a standby of it, not the old primary that it may have been."""
+        """True if the server would start as a standby. The standby.signal that seals a primary does not count."""
         signal_file = self.data_dir / "standby.signal"
         return signal_file.exists() and signal_file.stat().st_mtime != SEAL_TIME
 
@@ -195,14 +195,14 @@ class PostgresSite:
         return self.processes.tree(self.child.pid) if self.child is not None and self.child.alive() else []
 
     def forget_dead(self) -> None:
-        """After a kill: the lock files of the dead server may name a pid that somebody else has by now."""
+        """After a kill: waits for the dead server's process and forgets it. Its lock files stay, and may name a pid that another process has by now."""
         if self.child is not None:
             self.child.popen.wait(10)
             self.processes.end(self.child)
             self.child = None
 
     def execute(self, sql: str, dbname: str = "app", user: str = USER) -> list[tuple]:
-        """Runs sql through the site's own socket, each statement for itself; gives the rows of the last one that has rows."""
+        """Runs sql through the site's own socket, in autocommit mode; returns the rows of the last statement, if it has any."""
         connection = psycopg2.connect(self.conninfo(user, dbname, local=True), connect_timeout=5)
         try:
             connection.autocommit = True
@@ -223,7 +223,7 @@ class PostgresSite:
         return bool(self.execute("SELECT pg_is_in_recovery()")[0][0])
 
     def await_streaming(self, standby: "PostgresSite", timeout_s: float = 30) -> None:
-        """Called on the primary."""
+        """Waits until `standby` streams from this primary."""
         deadline = time.monotonic() + timeout_s
         sql = f"SELECT state FROM pg_stat_replication WHERE application_name = '{standby.site}'"
         while self.execute(sql, "postgres") != [("streaming",)]:
@@ -232,7 +232,7 @@ class PostgresSite:
             time.sleep(0.05)
 
     def await_replayed(self, standby: "PostgresSite", timeout_s: float = 10) -> None:
-        """Until the standby has everything that this primary holds now."""
+        """Waits until the standby has replayed everything that this primary holds now."""
         position = self.execute("SELECT pg_current_wal_insert_lsn()", "postgres")[0][0]
         deadline = time.monotonic() + timeout_s
         while not standby.execute(f"SELECT pg_last_wal_replay_lsn() >= '{position}'", "postgres")[0][0]:
@@ -259,7 +259,7 @@ class PostgresSite:
             shutil.chown(path, USER, USER)
 
     def _write_access(self) -> None:
-        """As examples/pg_hba.conf has it for coord; the lab's own people need no password."""
+        """Lets coord in as examples/pg_hba.conf does; the lab's own roles need no password."""
         hba, ident = self.data_dir / "pg_hba.conf", self.data_dir / "pg_ident.conf"
         own = "local all coord_local peer map=coord\n"
         if self.certificates is not None:

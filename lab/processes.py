@@ -25,7 +25,7 @@ _libc = ctypes.CDLL(None, use_errno=True)
 
 
 class LabError(Exception):
-    """Something in the lab did not come about; the text says what and where to look."""
+    """Something in the lab failed; the text says what, and where to look."""
 
 
 def leave_on_signals() -> None:
@@ -37,7 +37,7 @@ def leave_on_signals() -> None:
 
 
 def ignore_signals() -> None:
-    """From here on the program is ending already."""
+    """Ignores further signals: the program is already ending."""
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, signal.SIG_IGN)
 
@@ -86,7 +86,7 @@ class Processes:
 
     def __post_init__(self) -> None:
         self.marker = f"lab{os.getpid()}."
-        # Whoever is orphaned below us (an application whose starter has ended) becomes our child and is reaped here.
+        # An orphaned descendant (an application whose starter has ended) becomes our child and is reaped here.
         if _libc.prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) != 0:
             raise OSError(ctypes.get_errno(), "prctl(PR_SET_CHILD_SUBREAPER)")
 
@@ -134,7 +134,7 @@ class Processes:
         return done.stdout
 
     def of_site(self, site: str) -> list[int]:
-        """Every live process of a site: its children with all their descendants, and whoever carries the site's mark."""
+        """Every live process of a site: its children with all their descendants, and any process that carries the site's mark."""
         wanted = (self.marker + site).encode()
         parents, states = _process_table()
         found = {pid for pid in parents if _environment_mark(pid) == wanted}
@@ -142,7 +142,7 @@ class Processes:
         return _with_descendants(found | self._adopted(site, parents), parents, states)
 
     def _adopted(self, site: str, parents: dict[int, int]) -> set[int]:
-        """A server that coordd has started has no mark, and outlives its starter. It stands in its site's directory."""
+        """The servers that coordd has started. They have no mark and outlive their starter, so they are found by a working directory inside the site's."""
         return {pid for pid, parent in parents.items() if parent == os.getpid() and self.homes.get(site) in _directory_of(pid).parents}
 
     def tree(self, pid: int) -> list[int]:
@@ -164,7 +164,7 @@ class Processes:
             child.popen.poll()
 
     def end(self, child: Child, how: int = signal.SIGTERM, patience_s: float = 5) -> None:
-        """Ends one child: asks first, insists after `patience_s`."""
+        """Ends one child: sends `how`, and kills it after `patience_s`."""
         if child.alive():
             pids = self.tree(child.pid)
             send(how, [child.pid])
@@ -209,7 +209,7 @@ def send(how: int, pids: list[int]) -> None:
 
 
 def stop_at_once(find) -> list[int]:
-    """SIGSTOP for every process that find() names, again until it names no running one: a fork may have been under way."""
+    """Sends SIGSTOP to every process that find() names, and repeats until none of them runs: a fork may have been under way."""
     stopped: list[int] = []
     for _ in range(20):
         fresh = [pid for pid in find() if pid not in stopped]

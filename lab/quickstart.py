@@ -47,7 +47,7 @@ def parse() -> argparse.Namespace:
 
 
 def become_root() -> None:
-    """The lab runs servers as several users; building needs none of that and has been done as whoever called."""
+    """Runs this program again under sudo, since the lab runs servers as several users. The build needs no root and was done as the caller."""
     if os.geteuid() != 0:
         if shutil.which("sudo") is None:
             raise LabError("needs root: run it as root, or install sudo")
@@ -66,7 +66,7 @@ def work_directory(wanted: Path | None) -> Path:
 
 
 def tidy_up(work: Path) -> None:
-    """What a reader may want stays: the report and the logs."""
+    """Removes all but what a reader may want: the reports, the logs and the services file."""
     for path in work.iterdir():
         if path.name not in ("log", "report.json", "report.txt", "drill.html", "services.yaml"):
             shutil.rmtree(path) if path.is_dir() else path.unlink()

@@ -26,10 +26,10 @@ from lab.dns_query import TYPE_A
 from lab.nameserver import SERVICE_NAME, ZONE
 from lab.processes import Child, LabError, Processes
 
-CHECKERS = 16         # who ask each endpoint, one after the other within its interval
-HEALTHY_SHARE = 0.18  # it is healthy when more of them find it so
+CHECKERS = 16         # they ask each endpoint one after the other within its interval
+HEALTHY_SHARE = 0.18  # an endpoint is healthy when more than this share of the checkers find it so
 CONNECT_S = 4
-COPY_S = {"ministack": 0.2, "moto_server": 2}  # between two looks of the name servers at the API; moto computes long for each
+COPY_S = {"ministack": 0.2, "moto_server": 2}  # how often the name servers copy from the API; moto is slow to answer
 API = "https://route53.amazonaws.com/doc/2013-04-01/"
 NAMESPACE = re.compile(r"^\{.*\}")
 
@@ -82,7 +82,7 @@ def answer(copy: Copy, name: str, kind: str, seen: Callable[[str], float | None]
         sets = [second if not is_healthy(first) and is_healthy(second) else first]
     if not sets:
         return []
-    if "Weight" in sets[0]:  # one with weight 0 is thought of while the others are unhealthy; when all are, all count as healthy
+    if "Weight" in sets[0]:  # a set with weight 0 is used only while the others are unhealthy; when all are unhealthy, all count as healthy
         sets = [one for one in sets if is_healthy(one)] or sets
         sets = [one for one in sets if one["Weight"] != "0"] or sets
     if "AliasTarget" in sets[0]:
@@ -91,7 +91,7 @@ def answer(copy: Copy, name: str, kind: str, seen: Callable[[str], float | None]
 
 
 class Checkers:
-    """They ask every endpoint without end, and without the API."""
+    """Route 53's health checkers. They ask every endpoint continuously, and do not need the API."""
 
     def __init__(self, ended: threading.Event) -> None:
         self.ended = ended
@@ -129,7 +129,7 @@ class Checkers:
 
 
 class Route53:
-    """In the place of lab/nameserver.py. `record` is the name that coord changes; clients ask for SERVICE_NAME. Both have an address from the start.
+    """Replaces lab/nameserver.py. `record` is the name that coord changes; clients ask for SERVICE_NAME. Both have an address from the start.
 
     `emulator` is a program: ministack changes a batch of records whole or not at all, as Amazon does; moto_server forgets nothing of a health check.
     """
@@ -148,7 +148,7 @@ class Route53:
 
     @property
     def step(self) -> str:
-        """How the services file has it."""
+        """The DNS step, as written in the services file."""
         return (f"{{ step: dns, action: route53, with: {{ zone: {self.zone}, name: {self.record}, ttl: 1, credentials: aws, "
                 f'endpoint: "http://{self.address}:{self.port}", servers: [ "{self.address}:{self.port}" ] }} }}')
 
@@ -165,7 +165,7 @@ class Route53:
             shutil.chown(path, self.user, self.user)
         self.child = self._start_emulator()
         deadline = time.monotonic() + 60
-        while not self.zone.startswith("Z"):  # the emulator takes any letter, Amazon this one
+        while not self.zone.startswith("Z"):  # the emulator's ids begin with any letter, Amazon's with Z
             if time.monotonic() > deadline or not self.child.alive():
                 raise LabError(f"the emulator of Route 53 gives no zone:\n{self.child.log_tail()}")
             self._make_zone()
@@ -192,7 +192,7 @@ class Route53:
         return answer(self.checkers.copy, SERVICE_NAME, "A", self.checkers.share)
 
     def away(self) -> None:
-        """The API takes connections and says nothing."""
+        """Makes the API accept connections and never answer."""
         assert self.child is not None
         os.kill(self.child.pid, signal.SIGSTOP)
 
@@ -234,7 +234,7 @@ class Route53:
             time.sleep(0.1)
 
     def _call(self, method: str, path: str, body: str = "") -> dict:
-        """The emulator knows by the signature's first words which service is meant, and checks none."""
+        """Calls the API with a dummy signature: the emulator reads the service's name from it, but does not verify it."""
         request = urllib.request.Request(f"http://{self.address}:{self.port}/2013-04-01/{path}", body.encode() or None, method=method, headers={
             "Content-Type": "text/xml", "Authorization": "AWS4-HMAC-SHA256 Credential=x/20260101/us-east-1/route53/aws4_request, SignedHeaders=host, Signature=0"})
         with urllib.request.urlopen(request, timeout=30) as response:
@@ -245,7 +245,7 @@ class Route53:
             try:
                 self.look()
             except (OSError, http.client.HTTPException):
-                pass  # the API is away: the copy counts
+                pass  # the API is away: keep the last copy
 
     def _serve(self) -> None:
         while not self.ended.is_set():

@@ -8,7 +8,7 @@ _start_s = time.time()
 
 
 def begin(started_s: float) -> None:
-    """Clocks count from here: the moment the command was given."""
+    """Sets the moment from which the clocks count: when the command was given."""
     global _start_s
     _start_s = started_s
 
@@ -27,7 +27,7 @@ def heading(text: str) -> None:
 
 
 def moment(after_us: int, kind: str, text: str, strong: bool = False) -> None:
-    """One thing that happened, so long after the kill."""
+    """Shows one thing that happened `after_us` after the kill."""
     line = f"  {after_us / 1e6:+7.3f} s  {kind:<11} {text}"
     write(bold(line) if strong else line)
 

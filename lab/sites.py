@@ -1,7 +1,7 @@
 """The lab: three sites or more, the name server outside them, and what can be done to a site.
 
-site-a holds the primary and the running application, site-b the standby and the same application stopped, site-c the witness; so it is
-unless `Lab` is told of other nodes and databases.
+site-a holds the primary and the running application, site-b the standby and the same application stopped, site-c the witness,
+unless `Lab` is given other nodes and databases.
 """
 from __future__ import annotations
 
@@ -91,7 +91,7 @@ class Lab:
     `nodes` are named by site and number (c2 is the second at site-c); a site is wherever a node is, and one that is not among
     `databases` holds witnesses. `databases` begins with the primary's site. Only the nodes in `first` (default: all) are in the first
     cluster; the others are there to be started later. `dns` is what the name servers are (lab/route53.py has others).
-    `restarts`: coordd starts a PostgreSQL that is gone. `rejoins`: and makes an old primary a standby.
+    `restarts`: coordd starts a PostgreSQL that is gone. `rejoins`: coordd makes an old primary a standby.
     """
 
     def __init__(self, work: Path, build: Path | None, *, source: Path, profile: str = "metro", isolated: bool = False,
@@ -205,7 +205,7 @@ class Lab:
         return self.until(look, timeout_s, "the leader where it is wanted")
 
     def await_ready(self, timeout_s: float = 30, serving: bool = True) -> None:
-        """The service is at site-a, its lease live, its guard open; `serving`: its application runs, and a failover would be possible."""
+        """Waits until the service is at site-a, its lease live and its guard open. With `serving`, also until its application runs and a failover is possible."""
         def look() -> bool:
             service = self.node("site-c").service()
             return (service["primary"] == "site-a" and service["lease"]["state"] == "live"
@@ -235,7 +235,7 @@ class Lab:
             return False
 
     def until(self, look: Callable[[], object], timeout_s: float, what: str):
-        """Calls look() until it gives something true, and gives that."""
+        """Calls look() until it returns a true value, and returns that value."""
         deadline, last = time.monotonic() + timeout_s, ""
         while True:
             try:
@@ -253,8 +253,8 @@ class Lab:
         return self._writer("http", ["http", f"{self.dns.address}:{self.dns.port}", SERVICE_NAME, str(APPLICATION_PORT)], **options)
 
     def sql_writer(self, site: str, inside: bool = False, **options) -> Writer:
-        """A client of one PostgreSQL server; `inside`: it stands in the site and is not cut off with it. An administrator, whom an old
-        primary lets in: there only the refusal of his commits is left."""
+        """A client of one PostgreSQL server. With `inside` it runs in the site, so a cut does not separate it from the server.
+        It logs in as an administrator, whom an old primary still lets in: only the refusal of commits stops it."""
         netns = self.sites[site].namespace if inside else None
         return self.conninfo_writer(f"sql-{site}", self.server(site).conninfo(postgres.USER, "app"), netns=netns, **options)
 
@@ -335,7 +335,7 @@ class Lab:
         self.processes.homes[name] = site.directory.resolve()
 
     def _server_certificate(self, site: Site) -> Path | None:
-        """On loopback addresses coord needs none."""
+        """Makes a certificate for the site's PostgreSQL; on loopback addresses coord needs none."""
         if self.build is None or not self.network.open:
             return None
         authority = self.work / "pki/authority"
@@ -362,7 +362,7 @@ class Lab:
         script.chmod(0o755)
 
     def _allowed(self, site: Site) -> str:
-        """What the host of a node lets the cluster use there."""
+        """The programs and secrets that a node's file lets the cluster use on its host."""
         if site.postgres is None:
             return ""
         off = switched_off_by(self.work / "machine")

@@ -10,14 +10,14 @@ from pathlib import Path
 from tests import side_by_side
 from tests.result import Result
 
-ONCE_ONLY = ("lease_guard", "test_raft", "cloudflare")  # what they find may be a race: a write that nobody should have acknowledged, a name with two sites
-ON_DISK = ("test_raft", "test_kept", "coordd_disk")  # their subject is what a file system keeps
-OUTSIDE = ("test_fence_container",)  # it compares what is seen outside of all namespaces with what is seen in one
-LONGEST = ("dns_plan", "rejoin", "coordd_flood", "coordd_sigterm", "test_raft_cluster", "test_coordctl")  # they begin first
+ONCE_ONLY = ("lease_guard", "test_raft", "cloudflare")  # never retried: a failure may be a real race, such as a wrongly acknowledged write or a name with two sites
+ON_DISK = ("test_raft", "test_kept", "coordd_disk")  # these test what a file system keeps
+OUTSIDE = ("test_fence_container",)  # compares the view from outside all namespaces with the view from inside one
+LONGEST = ("dns_plan", "rejoin", "coordd_flood", "coordd_sigterm", "test_raft_cluster", "test_coordctl")  # started first
 TIMEOUT_S = 1800
 PASSED = re.compile(r"^\[\s+OK \] ", re.MULTILINE)
 SKIPPED = re.compile(r"^\[\s+SKIPPED \] (\S+)$", re.MULTILINE)
-# The same of Python's unittest, for the tests that drive a server.
+# The same patterns for Python's unittest, which the tests that drive a server use.
 RAN = re.compile(r"^Ran (\d+) tests? in ", re.MULTILINE)
 RAN_SKIPPED = re.compile(r"^(?:OK|FAILED) \(.*?skipped=(\d+)", re.MULTILINE)
 RAN_FAILED = re.compile(r"^(?:FAIL|ERROR): (\S+) \(", re.MULTILINE)
@@ -42,7 +42,7 @@ class Program(side_by_side.Job):
         return result
 
     def count(self, code: int, output: str) -> Result:
-        """A program that tells no numbers counts as one test; one that dies half-way has failed whatever its lines say."""
+        """A program that prints no counts is one test. A program that dies half-way has failed, whatever it printed."""
         passed, skipped = len(PASSED.findall(output)), len(set(SKIPPED.findall(output)))
         failed = sorted(set(FAILED.findall(output)) | set(RAN_FAILED.findall(output)))
         if RAN.search(output):
@@ -59,7 +59,7 @@ def run_kind(directory: Path, kind: str) -> Result:
 
 
 def run(directory: Path, name: str, *selection: str) -> Result:
-    """Those that ctest selects; `name` is for the reader."""
+    """Runs the tests that ctest selects by `selection`; `name` is only for messages."""
     command = ["ctest", "--test-dir", str(directory), *selection, "--show-only=json-v1"]
     tests = json.loads(subprocess.run(command, stdout=subprocess.PIPE, check=True).stdout)["tests"]
     if not tests:

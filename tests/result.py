@@ -1,4 +1,4 @@
-"""What became of tests: counted, and told in one line."""
+"""The results of tests: counted, and summed up in one line."""
 from __future__ import annotations
 
 from dataclasses import dataclass, field
@@ -9,7 +9,7 @@ class Result:
     passed: int = 0
     skipped: int = 0
     failed: list[str] = field(default_factory=list)
-    # How a failed test runs by itself, by its name in `failed`. Left out: whatever shows a lost write or a second primary.
+    # The command that runs a failed test again alone, by its name in `failed`. A test that showed a lost write or a second primary has none.
     alone: dict[str, tuple[str, ...]] = field(default_factory=dict)
 
     def add(self, other: "Result") -> None:

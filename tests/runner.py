@@ -1,4 +1,4 @@
-"""Behind tests/run: which kind needs which build, in which order, and the closing line."""
+"""The program behind tests/run: which kind of test needs which build, their order, and the closing line."""
 from __future__ import annotations
 
 import argparse
@@ -47,9 +47,9 @@ def soak_command(built: Path, minutes: float, seed: int | None) -> list[str]:
 
 
 def run_e2e() -> Result:
-    """The longest first."""
+    """Runs the end-to-end jobs, the longest first."""
     built = build(SOURCE, "release", (*PROGRAMS, "coordd_next", "lab_relay", "faultfs"))
-    installed(EMULATOR)  # first: the network of its own that a job gets cannot fetch packages
+    installed(EMULATOR)  # do this first: a job's own network cannot fetch packages
     long = [Quickstart("e2e: quickstart", "the quickstart does what it says, and leaves no server running",
                        ["sh", "-c", "./quickstart --json && ! grep -sqx postgres /proc/[0-9]*/comm"], on_disk=True),
             side_by_side.Job("e2e: quickstart route53", "the quickstart at an emulator of Route 53", [str(SOURCE / "quickstart"), "--dns", "route53"]),
@@ -60,7 +60,7 @@ def run_e2e() -> Result:
 
 
 class Quickstart(side_by_side.Job):
-    """The main job, as a person starts it. It has no second chance."""
+    """Runs the quickstart as a person would. A failure is never retried."""
 
     def run(self) -> Result:
         done = self.execute(stderr=subprocess.PIPE)
@@ -85,7 +85,7 @@ def run_hostile_member(seconds: int) -> Result:
 
 
 def run_kube() -> Result:
-    """What otherwise meets a stand-in for Kubernetes meets the real one."""
+    """Runs the tests that otherwise use a fake Kubernetes against the real one."""
     subprocess.run([str(SOURCE / "packaging/install-deps"), "kube"], check=True)
     real_kubernetes.fetch()
     folder = real_kubernetes.folder()
@@ -114,7 +114,7 @@ def run_programs(kind: str) -> Result:
 
 
 def run_integration() -> Result:
-    emulators.environment()  # first: the network of its own that a test gets cannot fetch packages
+    emulators.environment()  # do this first: a test's own network cannot fetch packages
     return run_programs("integration").plus(versions.run_short())
 
 
@@ -123,7 +123,7 @@ def run_sim(count: int) -> Result:
 
 
 def run_again(total: Result) -> Result:
-    """What failed beside other tests runs once more, by itself; when it passes, it is named as unsteady, since something in it is still wrong."""
+    """Runs each test that failed beside others once more, alone. If it passes it is reported as unsteady, since something in it is still wrong."""
     passed = {argv: subprocess.run(argv, cwd=SOURCE, stdin=subprocess.DEVNULL, check=False).returncode == 0 for argv in set(total.alone.values())}
     unsteady = [name for name in total.failed if passed.get(total.alone.get(name))]
     for name in unsteady:
@@ -148,7 +148,7 @@ KINDS: dict[str, Callable[[], Result]] = {
     "fuzz-short": lambda: fuzzing.run(FUZZ_SHORT_S),
 }
 DEFAULT = ("e2e", "integration", "unit", "sim", "tidy", *(() if real_kubernetes.missing() else ("kube",)))  # e2e first: the build with the sanitizers is made beside it
-COMPUTING = ("sim", "tidy")  # they read no clock, so they can take the time that the others spend waiting
+COMPUTING = ("sim", "tidy")  # these do not depend on timing, so they can run while the others wait
 
 
 def run_kinds(kinds: dict[str, Callable[[], Result]]) -> Result:
@@ -167,7 +167,7 @@ def run_kinds(kinds: dict[str, Callable[[], Result]]) -> Result:
 
 
 def run_all(kinds: dict[str, Callable[[], Result]]) -> Result:
-    """Beside a benchmark nothing runs."""
+    """Runs the COMPUTING kinds beside the others, unless a benchmark is among the kinds."""
     beside = {kind: run for kind, run in kinds.items() if kind in COMPUTING and "bench" not in kinds}
     with ThreadPoolExecutor(1, initializer=os.nice, initargs=(side_by_side.LAST_IN_LINE,)) as pool:  # on Linux each thread has its own niceness
         computed = pool.submit(run_kinds, beside)
@@ -187,8 +187,8 @@ def main() -> int:
     wrong = [kind for kind in options.kinds if kind not in kinds]
     if wrong:
         parser.error(f"unknown kind {wrong[0]!r}; expected one of {', '.join(kinds)}")
-    signal.signal(signal.SIGINT, signal.SIG_DFL)  # no thread begins another test; those that run end with us
-    for folder in ("lab", "tests"):  # once, not in each of some hundred processes that may not write here
+    signal.signal(signal.SIGINT, signal.SIG_DFL)  # Ctrl-C ends us at once: no thread starts another test, and running tests end with us
+    for folder in ("lab", "tests"):  # compile once here, not in each of hundreds of processes that may not write here
         compileall.compile_dir(SOURCE / folder, maxlevels=1, quiet=1)
     total = run_all({kind: kinds[kind] for kind in options.kinds or DEFAULT})
     if options.again:

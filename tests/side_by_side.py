@@ -11,20 +11,20 @@ from pathlib import Path
 from tests.result import Result
 
 SOURCE = Path(__file__).resolve().parent.parent
-SKIPPED = 77  # the exit codes
-BREACH = 3  # a write is lost, or there was a second primary: never a matter of time
-LAST_IN_LINE = 5  # the niceness of what only computes; with 19 it would never end on a machine that is busy with other things
+SKIPPED = 77  # SKIPPED and BREACH are exit codes
+BREACH = 3  # a write was lost, or there was a second primary: timing never excuses that
+LAST_IN_LINE = 5  # the niceness of jobs that only compute; at 19 they would never end on a busy machine
 
 
 def in_own_namespaces(argv: list[str], logs: Path | None = None) -> list[str]:
-    """Whatever the program starts ends with it, and it ends with us. `logs`: see tests/own_machine."""
+    """Wraps argv so that its children end with it, and it ends with us. For `logs`, see tests/own_machine."""
     return ["setpriv", "--pdeathsig", "KILL", "unshare", "--net", "--ipc", "--pid", "--fork", "--kill-child", "--mount-proc",
             str(SOURCE / "tests/own_machine"), str(logs or ""), *argv]
 
 
 @dataclass
 class Job:
-    name: str  # of the result
+    name: str  # the job's name in the result
     title: str
     argv: list[str]
     on_disk: bool = False  # otherwise its /tmp is in memory
@@ -38,7 +38,7 @@ class Job:
         return tuple(in_own_namespaces(self.argv, None if self.on_disk else self.logs))
 
     def execute(self, stderr: int = subprocess.STDOUT) -> subprocess.CompletedProcess:
-        # Linux shares the processors among sessions first, so what is last in line must not get a session of its own.
+        # Linux shares the processors among sessions first, so a low-priority job must not get its own session.
         return subprocess.run(self.command, cwd=SOURCE, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=stderr,
                               text=True, errors="replace", check=False, start_new_session=os.nice(0) < LAST_IN_LINE)
 
@@ -53,7 +53,7 @@ class Job:
 
 
 def run(jobs: list[Job], per_core: int = 2) -> Result:
-    """The first in the list begin first. A lab of three sites takes a third of a core even while it waits."""
+    """Starts the jobs in list order, `per_core` at a time on each core. A lab of three sites takes a third of a core even while it waits."""
     total = Result()
     with ThreadPoolExecutor(per_core * (os.cpu_count() or 1)) as pool:
         for result in pool.map(lambda job: job.run(), jobs):

@@ -19,7 +19,7 @@ ROOMS = ("coordinator/base", "coordinator/core", "coordinator/io", "coordinator/
          "coordinator/daemon", "coordinator/api", "coordinator/ctl", "coordinator/config", "raft", "postgres", "dns", "fencing/lease_guard", "fencing", "deploy", "coordinator")
 BELOW = {"coordinator/base", "coordinator/core", "coordinator/io"}
 ADAPTERS = {"coordinator/probe", "postgres", "dns", "fencing", "deploy"}
-# Whom each room may include besides itself.
+# The rooms that each room may include besides itself.
 MAY_INCLUDE: dict[str, set[str]] = {
     "coordinator/base": set(),
     "coordinator/core": {"coordinator/base"},
@@ -34,9 +34,9 @@ MAY_INCLUDE: dict[str, set[str]] = {
     "coordinator/daemon": set(ROOMS),
     "coordinator": set(ROOMS),
     **{room: BELOW for room in ADAPTERS},
-    "fencing": BELOW | {"fencing/lease_guard"},  # what both write into a data directory
+    "fencing": BELOW | {"fencing/lease_guard"},  # for the files that both write into a data directory
 }
-# The headers of other people's libraries, and the only places that know them (a room, or files of io by their first word).
+# The headers of third-party libraries, and the only places that may include them (a room, or files of io by their first word).
 LIBRARIES: dict[str, set[str]] = {
     r"raft(/|\.h)": {"raft"},
     r"libpq": {"coordinator/io"},
@@ -50,7 +50,7 @@ LIBRARIES: dict[str, set[str]] = {
     r"openssl/": {"coordinator/io"},
 }
 IMPURE = re.compile(r"^(uv|time|stdio|unistd|sys/.*|pthread|locale|math|fcntl|poll|signal|netdb|arpa/.*|netinet/.*|stdlib|errno)(\.h|$)")
-# What the release objects of core/ may ask of others, beside the symbols of coord_base and their own.
+# The outside symbols that the release objects of core/ may use, besides those of coord_base.
 CORE_MAY_CALL = {"memcpy", "memset", "memcmp", "memmove", "memchr", "strlen", "strnlen", "strcmp", "strncmp", "strchr", "memrchr",
                  "__memcpy_chk", "__memset_chk", "__memmove_chk", "__stack_chk_fail", "_GLOBAL_OFFSET_TABLE_"}
 WORDS = re.compile(r"\b(TODO|FIXME|XXX|HACK)\b")

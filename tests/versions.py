@@ -1,4 +1,4 @@
-"""PostgreSQL's other versions: what concerns a server runs with each that this machine's own tests do not use, from conda-forge, beside the builds."""
+"""Runs the tests that involve a server with the other supported versions of PostgreSQL, installed from conda-forge beside the builds."""
 from __future__ import annotations
 
 import os
@@ -55,13 +55,13 @@ def run(targets: tuple[str, ...], tests: str, names: tuple[str, ...]) -> Result:
 
 
 def others() -> list[str]:
-    """All but the one that everything else is tested with."""
+    """The supported versions, except the one that all other tests use."""
     own = subprocess.run(["pg_config", "--version"], stdout=subprocess.PIPE, text=True, check=True).stdout.split()[1].split(".")[0]
     return [version for version in SUPPORTED if version != own]
 
 
 def installed(version: str) -> Path | None:
-    """Its pg_config; None: it cannot be had, and the lines above say why."""
+    """Installs that version if needed and returns its pg_config. None: the installation failed, and its output says why."""
     place = SOURCE / f"build/postgresql-{version}"
     made = place / "made"
     if not made.exists():
@@ -70,7 +70,7 @@ def installed(version: str) -> Path | None:
         command = ["micromamba", "create", "--yes", "--quiet", "--prefix", str(place), "--channel", "conda-forge", f"postgresql={version}"]
         if subprocess.run(command, stdout=sys.stderr, check=False).returncode != 0:
             return None
-        # Its headers may ask for one that the C library had until 2017.
+        # PostgreSQL's headers may include xlocale.h, which the C library dropped in 2017.
         (place / "include/server/xlocale.h").write_text("#include <locale.h>\n", encoding="ascii")
         made.touch()
     return place / "bin/pg_config"

@@ -91,7 +91,7 @@ def moves(stage: Stage) -> bool:
 
 
 def boot(stage: Stage, site: str) -> None:
-    """What the host's init system starts: coordd alone."""
+    """Starts what the host's init system would start: only coordd."""
     stage.lab.node(site).start()
 
 
@@ -142,7 +142,7 @@ def disk_full(stage: Stage) -> int:
     stage.lab.disk.fill()
     since = now_us()
     try:
-        while True:  # somebody writes much: the segments that were kept for later are used up
+        while True:  # heavy writing uses up the WAL segments that were kept for reuse
             server.execute("INSERT INTO health VALUES ('much', now()) ON CONFLICT (server) DO UPDATE SET checked_at = now()")
             server.execute("SELECT pg_switch_wal()")
     except psycopg2.Error as error:
@@ -246,7 +246,7 @@ def measure(lab: Lab, row: Disaster, say: Callable[[str], None]) -> Row:
         missing = "; ".join([service["summary"], *(f"{site['site']}: {site['obstacle']}" for site in service["sites"] if site["obstacle"])])
         if not lab.try_write(primary):
             missing += "; a new client gets no answer"
-        lab.a.resume()  # or nobody could ask it for its rows
+        lab.a.resume()  # otherwise its rows cannot be read
     stage.client.await_acks(20, lab.sites[primary].address)
     other = "site-a" if primary == "site-b" else "site-b"
     counted = lab.count(old=other, new=primary)

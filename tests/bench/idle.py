@@ -30,7 +30,7 @@ def idle_cost(lab: Lab) -> dict:
 
 
 def cpu_seconds(pid: int) -> float:
-    """Its own, and its ended children's: what it does through a child it does too."""
+    """The processor time of the process and of its ended children: work done through a child counts too."""
     fields = Path(f"/proc/{pid}/stat").read_text(encoding="utf-8").rpartition(")")[2].split()
     return sum(int(fields[at]) for at in range(11, 15)) / os.sysconf("SC_CLK_TCK")
 

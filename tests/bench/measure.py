@@ -60,8 +60,8 @@ def one_failover(lab: Lab, case: str, place: str) -> Sample:
 
 
 def lead_from_site_a(lab: Lab, election_s: float = 0.7) -> None:
-    """`election_s`: longer than any node waits before it wants to lead. Leadership leaves the primary's site by itself, so a1 leads only for a moment: c1 is killed and b1 stands still until a1 asks for
-    its vote; then c1 comes back, and as soon as it follows a1 the moment is there."""
+    """Makes a1 the leader. That lasts only a moment, since leadership leaves the primary's site by itself. c1 is killed and b1 is stopped until a1 asks for
+    its vote; then c1 comes back, and this returns as soon as c1 follows a1. `election_s` must be longer than any node's election timeout."""
     a, b, c = (lab.node(site) for site in ("site-a", "site-b", "site-c"))
     for _ in range(20):
         assert b.child is not None

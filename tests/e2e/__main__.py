@@ -26,7 +26,7 @@ LOG_LINES = 12
 
 
 def run(scenario: Scenario, build: Path) -> int:
-    """Its exit code."""
+    """Runs one scenario and returns its exit code."""
     work = Path(tempfile.mkdtemp(prefix="coord-e2e-", dir="/tmp"))
     started = time.monotonic()
     said: list[str] = []
@@ -81,7 +81,7 @@ def jobs(suite: str, build: Path, words: list[str]) -> list[side_by_side.Job]:
     wanted = [found for found in ALL if found.suite == suite and all(word in found.name for word in words)]
     wanted.sort(key=lambda found: found.dns is NameServer)  # those with an emulator take longest
     if any(found.dns is not NameServer for found in wanted):
-        emulators.environment()  # first: the network of its own that a scenario gets cannot fetch packages
+        emulators.environment()  # do this first: a scenario's own network cannot fetch packages
     return [side_by_side.Job(f"{suite}: {found.name}", found.name.replace("_", " "),
                              [sys.executable, "-m", "tests.e2e", "--build", str(build), "--alone", found.name]) for found in wanted]
 

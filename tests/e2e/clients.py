@@ -60,7 +60,7 @@ def start_program(lab: Lab, name: str, argv: list[str], text: str) -> None:
 
 
 class Clients:
-    """Of each kind one that writes all the time and one that has a session and says nothing."""
+    """Two clients of each kind: one writes all the time, the other holds an idle session."""
 
     def __init__(self, stage: Stage) -> None:
         self.stage, lab = stage, stage.lab
@@ -85,7 +85,7 @@ class Clients:
             self.started_us[kind] = now_us()
 
     def write_of_idle(self, kind: str) -> str | None:
-        """Where it arrives; None: nowhere. Only a session that has ended is opened anew, as a pool of connections does it."""
+        """Writes through the idle client; returns the server's address, or None on failure. Like a connection pool, it reconnects only when the session has ended."""
         try:
             if kind not in self.idle or self.idle[kind].closed:
                 self.idle[kind] = psycopg2.connect(self.conninfos[kind])

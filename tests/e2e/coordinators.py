@@ -69,7 +69,7 @@ def nothing_moves_when_the_witness_dies(stage: Stage) -> None:
 
 @scenario()
 def nothing_moves_without_a_quorum(stage: Stage) -> None:
-    """site-a may close when its lease ends; it goes on as soon as there is a majority again, and site-b never takes over."""
+    """site-a may close when its lease ends; site-a goes on as soon as there is a majority again, and site-b never takes over."""
     lab = stage.lab
     for site in ("site-b", "site-c"):
         lab.node(site).kill()
@@ -88,7 +88,7 @@ def nothing_moves_without_a_quorum(stage: Stage) -> None:
 
 @scenario()
 def nothing_moves_when_the_primarys_own_coordinator_dies(stage: Stage) -> None:
-    """Its lease ends, and with it the writes; nobody may call the site down: its database and its application answer."""
+    """site-a's lease ends, and the writes stop. But no node may call the site down, because its database and its application answer."""
     lab = stage.lab
     lab.node("site-a").kill()
     time.sleep(4)
@@ -100,7 +100,7 @@ def nothing_moves_when_the_primarys_own_coordinator_dies(stage: Stage) -> None:
 
 @scenario(restarts=True, rejoins=True)
 def the_service_moves_when_the_primarys_own_coordinator_stays_dead(stage: Stage) -> None:
-    """PostgreSQL lives and is seen to live, but nobody can open it again: the other site takes over, and the old primary follows when coordd is back."""
+    """PostgreSQL runs and answers probes, but no node can open its guard again. The other site takes over, and the old primary follows when coordd is back."""
     lab = stage.lab
     lab.node("site-a").kill()
     died_us = now_us()

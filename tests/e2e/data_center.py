@@ -184,11 +184,11 @@ class Plan:
         return str(self.stage.operations()[0]["id"])
 
     def states(self) -> dict[str, str]:
-        """Of its steps, by their names."""
+        """The states of the operation's steps, by name."""
         return {step["step"]: step["state"] for step in self.lab.node("site-c").ctl("report", self.operation)["operation"]["steps"]}
 
     def mails(self, news: str) -> dict[str, str]:
-        """Their texts, by Message-ID."""
+        """The texts of the mails with this news, by Message-ID."""
         return {mail["Message-ID"]: mail.get_payload() for mail in self.box.mails if mail["Subject"] == f"Service {news}: app"}
 
     def await_status(self, *texts: str) -> None:
@@ -207,7 +207,7 @@ class Plan:
         return re.sub(r"\033\[\d*\w|\r", "", drawn.decode())
 
     def is_as_planned(self, vouched_for: str = "") -> None:
-        """The one end that there is, whoever died on the way."""
+        """Checks the end state, which must be the same whichever node died on the way."""
         stage, lab = self.stage, self.lab
         stage.moved(60)
         states = self.states()
@@ -236,7 +236,7 @@ def begin(stage: Stage, every_step_asks: bool) -> Plan:
         raise Skipped(f"the user {postgres.USER} cannot read {environment()}, where Amazon's client is")
     writers = (stage.client, *stage.direct.values())
     for writer in writers:
-        writer.hold()  # they would only slow the preparation down
+        writer.hold()  # the writers would only slow the preparation down
     plan = Plan(stage)
     plan.prepare(every_step_asks)
     for writer in writers:
@@ -289,7 +289,7 @@ def a_customers_plan_for_a_lost_data_center_is_carried_out(stage: Stage) -> None
 
 @scenario(dns=by_route53)
 def a_customers_plan_ends_the_same_when_the_leader_dies_at_each_of_its_steps(stage: Stage) -> None:
-    """Each step waits for a person here, so that each has a moment of its own: it begins, and the leader dies."""
+    """Each step waits for approval here, so the test can kill the leader just after each step begins."""
     lab, killed = stage.lab, []
     plan = begin(stage, True)
     try:

@@ -12,7 +12,7 @@ PATIENCE_S = 5  # a dead primary would be replaced by then
 
 
 def take_connections(server: PostgresSite) -> list:
-    """Every connection that an ordinary user gets."""
+    """Opens as many connections as an ordinary user can get."""
     taken = []
     while True:
         try:

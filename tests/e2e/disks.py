@@ -12,7 +12,7 @@ from lab.processes import LabError
 from tests.e2e.scenario import Skipped, Stage, scenario
 
 EXIT_FATAL = 42
-COMMANDS = 8  # of a person, before each power loss
+COMMANDS = 8  # an operator's commands before each power loss
 
 
 @contextmanager
@@ -108,7 +108,7 @@ def no_command_is_forgotten_when_all_coordinators_lose_power(stage: Stage) -> No
 
 
 class Applied:
-    """Changes of the services file, each another; every acknowledged one has raised the configuration's version by one."""
+    """Applies a different services file each time. Every acknowledged change has raised the configuration's version by one."""
 
     def __init__(self, stage: Stage, chance: random.Random) -> None:
         self.stage, self.lab, self.chance = stage, stage.lab, chance
@@ -118,7 +118,7 @@ class Applied:
         return self.lab.node("site-b").ctl("status")["cluster"]["config_version"]
 
     def next(self) -> list[str]:
-        """The command's words behind coordctl."""
+        """Writes the next file, and returns the arguments for coordctl that apply it."""
         self.number += 1
         file = self.lab.work / f"services.{self.number}.yaml"
         text = self.lab.services_file.read_text(encoding="utf-8")
@@ -126,13 +126,13 @@ class Applied:
         return ["apply", "-f", str(file)]
 
     def some(self) -> None:
-        """Through any node; one more is under way when this returns."""
+        """Applies changes through random nodes; one more change is under way when this returns."""
         for _ in range(COMMANDS):
             try:
                 self.chance.choice(self.lab.nodes).ctl_text(*self.next())
                 self.acknowledged += 1
             except LabError:
-                pass  # unknown: it need not be there
+                pass  # outcome unknown: the change may be missing
         node = self.chance.choice(self.lab.nodes)
         self.lab.processes.start("caller", node.ctl_argv(*self.next()), node.log.parent / "callers.log")
         time.sleep(self.chance.random() * 0.02)

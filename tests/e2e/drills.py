@@ -28,7 +28,7 @@ def await_phase(stage: Stage, *phases: str, site: str = "site-b") -> dict:
 
 
 def came_home(stage: Stage, lost: int | None) -> None:
-    """It passed, clients are served at home, and only one site at a time has acknowledged."""
+    """Checks that the drill passed, clients are served at home, and only one site at a time has acknowledged writes."""
     lab = stage.lab
     drill = await_phase(stage, "passed", "failed", "stopped")
     stage.expect(drill["phase"] == "passed", f"the drill has {drill['phase']}: {drill['detail']}")

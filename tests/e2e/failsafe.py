@@ -1,4 +1,4 @@
-"""Without a quorum: a healthy primary goes on while the other site's node promises not to take over, and stops at its deadline without."""
+"""Without a quorum: a healthy primary goes on while the other site's node promises not to take over, and stops at its deadline without that promise."""
 from __future__ import annotations
 
 import os
@@ -32,7 +32,7 @@ def a_primary_goes_on_without_a_quorum_while_the_other_site_promises(stage: Stag
     for name in WITNESSES:
         lab.node(name).start()
     lab.node("a1").await_log("event=renewed_by_log")
-    expect_no_gap(stage, begun_us)  # into the promises and back into the log
+    expect_no_gap(stage, begun_us)  # across the change to promises and back to the log
 
     for name in WITNESSES:
         lab.node(name).kill()
@@ -43,7 +43,7 @@ def a_primary_goes_on_without_a_quorum_while_the_other_site_promises(stage: Stag
     last_us = max(ack.acknowledged_us for ack in stage.direct["site-a"].acks())
     stage.expect(lab.node("a1").get(PRIMARY)[0] == 503, "and a load balancer goes away")
     stage.expect(last_us - killed_us < TTL_US, f"without the promise the last write was acknowledged {(last_us - killed_us) / 1e3:.0f} ms later")
-    lab.node("b1").start()  # it has written no entry of its own: it does not promise
+    lab.node("b1").start()  # b1 has written no log entry since its start, so it does not promise
     refused = lab.sql_writer("site-a", threads=1)
     time.sleep(2)
     stage.expect(not refused.acks() and refused.stop() > 0, "nothing is acknowledged while b1 has started anew without a leader")
@@ -76,7 +76,7 @@ def a_server_that_is_opened_by_hand_is_called_so(stage: Stage) -> None:
     time.sleep(3)
     stage.expect(a1.log.read_text(encoding="utf-8").count("reason=break_glass") == 1, "and the log says it once")
     glass.unlink()
-    a1.ctl_text("pause", "app", "--reason", "the glass is mended")  # or a restart that takes long is a failover
+    a1.ctl_text("pause", "app", "--reason", "the glass is mended")  # otherwise a slow restart causes a failover
     server.stop()
     server.start()
     lab.until(lambda: lab.try_write("site-a"), 20, "a write after the restart")

@@ -16,7 +16,7 @@ DRILL_NAME = f"drill.{ZONE}"
 
 
 def change_node_file(stage: Stage, changes: dict[str, str]) -> None:
-    """Of the standby's node."""
+    """Adds lines to the file of the standby's node, and restarts that node."""
     node = stage.lab.node("site-b")
     text = node.config_file.read_text(encoding="utf-8")
     for line, more in changes.items():

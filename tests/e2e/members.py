@@ -10,7 +10,7 @@ def roles(node: CoordNode) -> dict[str, str]:
 
 
 def add(stage: Stage, at: CoordNode, name: str) -> None:
-    """Types what `members add` prints, and waits until the new one votes."""
+    """Adds a node, runs what `members add` prints, and waits until the new node votes."""
     new = stage.lab.node(name)
     answer = at.ctl("members", "add", name, "--site", new.site, "--address", new.raft_address, "--witness")
     stage.expect(answer["id"] == new.me.id, f"{name} is given the id {new.me.id}, which nobody had before")

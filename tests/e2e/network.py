@@ -1,7 +1,7 @@
 """The network between the sites is bad in every way that lab/relay.c knows: one direction is cut, two sites do not see each other, packets
 are lost, late, doubled and out of order, a link comes and goes. Short in e2e, each for minutes in `tests/run network`.
 
-What is bad and no loss of a site moves nothing, and costs the clients at the primary not one refused write while its lease can be renewed.
+A bad network that does not lose a site must move nothing, and the primary must refuse no write while its lease can be renewed.
 """
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def a_site_that_nobody_hears_is_replaced(stage: Stage) -> None:
 
 
 def replaced(stage: Stage, break_it: Callable[[str], None]) -> None:
-    """The site lives and its own clients go on writing, until its lease has ended; then the other takes over, and this one stays closed."""
+    """site-a stays alive, and its own clients write until its lease has ended. Then site-b takes over, and site-a stays closed."""
     lab = stage.lab
     inside = inside_writer(stage)
     for writer in (inside, stage.client, stage.direct["site-a"]):
@@ -35,7 +35,7 @@ def replaced(stage: Stage, break_it: Callable[[str], None]) -> None:
     break_it("site-a")
     broken_us = time.monotonic_ns() // 1000
     inside.release()
-    # An answer that cannot leave would arrive when all is over: the application's client gives up waiting for it, the other one would not.
+    # A blocked answer would arrive after the network heals. The application's client gives up waiting for it; the direct client would not, so it stays held.
     stage.client.release()
     stage.moved()
     late = [ack for ack in inside.acks() if ack.acknowledged_us > broken_us]
@@ -49,7 +49,7 @@ def replaced(stage: Stage, break_it: Callable[[str], None]) -> None:
 
 @scenario(profile="region", isolated=True)
 def a_bad_network_moves_nothing(stage: Stage) -> None:
-    """The short cut of all those below, in one lab."""
+    """A short version of all the scenarios below, in one lab."""
     for bad, seconds in ((apart, 5), (slow, 6), (shuffled, 4), (lossy, 6)):
         bad(stage, seconds)
         stage.lab.network.heal()
@@ -98,7 +98,7 @@ def three_minutes_of_a_link_that_comes_and_goes_move_nothing(stage: Stage) -> No
 
 @scenario(isolated=True, suite="network")
 def three_minutes_of_a_link_that_comes_and_goes_move_the_service_at_most_once(stage: Stage) -> None:
-    """On metro timing three seconds are a lost site. The service moves, and then stays where it is, whatever the link does: `lockout`."""
+    """On metro timing, three seconds of silence count as a lost site. The service moves once; then `lockout` keeps it there, whatever the link does."""
     flapping(stage, FLAPPING_LONG_S)
     stage.moved()
     stage.expect(len(stage.operations()) == 1, "one operation")
@@ -121,7 +121,7 @@ def shuffled(stage: Stage, seconds: float) -> None:
 
 
 def lossy(stage: Stage, seconds: float) -> None:
-    """A renewal may be late by several of TCP's patiences: the guard may close for a moment."""
+    """A renewal may be late by several TCP retransmission timeouts, so the guard may close for a moment."""
     harm(stage, seconds, lambda: stage.lab.network.shape_sites(loss=30), "lost")
     stage.lab.network.heal()
     goes_on(stage)

@@ -1,4 +1,4 @@
-"""The rows of docs/runbook.md that no other scenario comes to: `coordctl status` says what the page quotes, and what the page has typed helps."""
+"""The rows of docs/runbook.md that no other scenario covers: `coordctl status` says what the page quotes, and the command that the page gives helps."""
 from __future__ import annotations
 
 import re
@@ -21,7 +21,7 @@ class Reader:
         self.stage, self.node, self.advice = stage, stage.lab.node("site-c"), ""
 
     def sees(self, quoted: str) -> "Reader":
-        """`quoted` is part of a quotation in the left column. All of that must show, with any numbers and sites."""
+        """Waits until status shows the whole quotation of the left column that contains `quoted`. Numbers and sites may differ."""
         whole, self.advice = next((words, advice) for seen, advice in ROWS for words in re.findall("`(.*?)`", seen) if quoted in words)
         pattern = ".*".join(re.escape(part) for part in re.split(r" ?\.\.\. ?|\d+|site-.", whole))
         self.stage.lab.until(lambda: re.search(pattern, " ".join(self.node.ctl_text("status").split())), 60, f"status says `{whole}`")
@@ -29,7 +29,7 @@ class Reader:
         return self
 
     def types(self, beginning: str) -> None:
-        """The command of that row which begins so."""
+        """Runs the command of the last seen row that starts with `beginning`."""
         command = next(words for words in re.findall("`coordctl (.*?)`", self.advice) if words.startswith(beginning))
         newest = self.node.ctl("incidents")["incidents"][:1]
         filled = {"ID": str(newest[0]["id"]) if newest else "", "SERVICE": "app"}

@@ -7,7 +7,7 @@ from tests.e2e.scenario import Stage, scenario
 
 
 def await_whole(stage: Stage, site: str = "site-a") -> None:
-    """What was the primary is a standby that may take over."""
+    """Waits until the old primary is a standby that may take over."""
     lab, since = stage.lab, time.monotonic()
     lab.until(lambda: next(place for place in lab.node("site-c").service()["sites"] if place["site"] == site)["ready"], 60, f"{site} ready")
     stage.say(f"  {site} is a standby and ready after {time.monotonic() - since:.1f} s")
@@ -56,7 +56,7 @@ def a_person_has_it_tried_again_when_the_obstacle_is_gone(stage: Stage) -> None:
     lab.node("site-a").await_log("event=rejoin_failed", logged, 60)
     lab.server("site-b").execute("ALTER ROLE replicator LOGIN")
     logged = lab.node("site-a").log.stat().st_size
-    lab.until(lambda: lab.node("site-b").ctl_text("rejoin", "site-a"), 10, "the order taken")  # the log may still have the last try
-    lab.node("site-a").await_log("event=rejoin_begins", logged, 15)  # by itself after half a minute
+    lab.until(lambda: lab.node("site-b").ctl_text("rejoin", "site-a"), 10, "the order taken")  # the log may still show the last attempt as running
+    lab.node("site-a").await_log("event=rejoin_begins", logged, 15)  # without the order it would begin after half a minute
     await_whole(stage)
     stage.expect("receives from the primary already" in stage.ctl_refused("site-b", "rejoin", "site-a"), "and then there is nothing to do")

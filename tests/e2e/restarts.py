@@ -14,7 +14,7 @@ AT_SITE_S = 15  # a failover would take longer: local_grace alone is 20 s
 
 
 def kill_postmaster(server: PostgresSite) -> int:
-    """As the kernel does it when memory runs out. Gives the moment in microseconds of the monotonic clock."""
+    """Kills the postmaster, as the kernel does when memory runs out. Returns the moment in microseconds of the monotonic clock."""
     pid = int((server.data_dir / "postmaster.pid").read_text(encoding="ascii").split()[0])
     os.kill(pid, signal.SIGKILL)
     killed_us = time.monotonic_ns() // 1000
@@ -30,7 +30,7 @@ def stop_in_order(server: PostgresSite) -> None:
 
 
 def silence_s(stage: Stage, since_us: int) -> float:
-    """The longest time without an acknowledgement after that moment. What is under way then may still be acknowledged."""
+    """The longest gap between acknowledgements after `since_us`. A write under way at that moment may still be acknowledged."""
     times = [since_us, *sorted(ack.acknowledged_us for ack in stage.client.acks() if ack.acknowledged_us > since_us)]
     return max(after - before for before, after in itertools.pairwise(times)) / 1e6
 
@@ -74,7 +74,7 @@ def a_stop_for_maintenance_lasts_until_the_service_is_resumed(stage: Stage) -> N
     node.ctl_text("pause", "app", "--reason", "a new disk")
     stop_in_order(server)
     stage.lab.until(lambda: next(site for site in node.service()["sites"] if site["site"] == "site-a")["verdict"] == "failed", 60, "site-a found failed")
-    time.sleep(10)  # local_grace, which must not pass during the pause
+    time.sleep(10)  # as long as local_grace, which must not run out during the pause
     stage.expect(not (server.data_dir / "postmaster.pid").exists(), "a server that was stopped while the service is paused stays stopped")
     node.ctl_text("resume", "app")
     stage.client.await_acks(20, lab.a.address, AT_SITE_S)
@@ -108,7 +108,7 @@ def a_primary_starts_when_its_settings_are_mended(stage: Stage) -> None:
 
 @scenario(timing={"local_grace": "3s"}, restarts=True)
 def a_server_that_lost_its_guard_takes_no_writes(stage: Stage) -> None:
-    """Somebody's tool has written the configuration anew, and then somebody starts the old primary, which would take writes beside the new one."""
+    """A tool has rewritten the configuration without lease_guard. Then a person starts the old primary, which must not take writes beside the new one."""
     server = stage.lab.server("site-a")
     with open(server.data_dir / "lab.conf", "a", encoding="utf-8") as config:
         config.write("shared_preload_libraries = ''\n")

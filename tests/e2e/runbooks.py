@@ -88,7 +88,7 @@ def old_site_stands_by(stage: Stage, plan: Plan) -> None:
 
 
 def restore(stage: Stage, plan: Plan, *until: str) -> list[tuple]:
-    """The users afterwards."""
+    """Runs the runbook `restore`, and returns the rows of `users` afterwards."""
     running = type_in(plan, "run", "restore", *until)
     approve(plan, "decide")
     plan.await_status("waits for 30 s to pass")

@@ -133,7 +133,7 @@ class Stage:
                            f"{counted.acknowledged} writes acknowledged, {counted.lost} lost, {counted.at_old} by site-b")
 
     def counts(self, lost: int | None = 0) -> Count:
-        """Split-brain must be 0; lost as told (None: asynchronous replication may lose what was under way). Both are said."""
+        """Prints and checks the counts: split-brain must be 0, and lost must equal `lost` (None: asynchronous replication may lose writes under way)."""
         counted = self.lab.count()
         self.say(f"  acknowledged {counted.acknowledged} (site-a {counted.at_old}, site-b {counted.at_new}), lost {counted.lost}, "
                  f"split-brain {counted.split_brain}")
@@ -153,7 +153,7 @@ class Stage:
         self.expect_writes(len(self.direct["site-a"].acks()) == before, "nor has it acknowledged any to its own clients")
 
     def ctl_refused(self, site: str, *arguments: str) -> str:
-        """coordctl must end with 1; gives its whole text."""
+        """Runs coordctl, which must exit with 1; returns its whole output."""
         try:
             self.lab.node(site).ctl_text(*arguments)
         except CtlError as error:

@@ -103,9 +103,9 @@ def an_address_that_dns_does_not_give_is_told_before_the_disaster(stage: Stage) 
     stage.nothing_moved()
 
 
-@scenario(timing={"local_grace": "15s"})  # for its restart
+@scenario(timing={"local_grace": "15s"})  # time for the server's restart
 def a_server_that_knows_a_later_epoch_is_named_until_it_is_restarted(stage: Stage) -> None:
-    """As after a trial: the cluster was made anew, the server ran on."""
+    """This happens after a trial, when the cluster is made anew while the server keeps running."""
     lab, a = stage.lab, stage.lab.server("site-a")
     with socket.socket(socket.AF_UNIX) as guard:
         guard.connect(str(a.guard_socket))

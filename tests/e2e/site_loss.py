@@ -72,7 +72,7 @@ def a_site_cut_off_alive_is_replaced_and_stays_closed_when_healed(stage: Stage) 
     inside.await_acks(20)
     # An answer that is under way at the cut arrives when the network has healed: acknowledged before, received after. None is under way here.
     def cut() -> int:
-        moment = time.monotonic_ns() // 1000  # before the writers go on: whatever they get acknowledged is of the cut-off site
+        moment = time.monotonic_ns() // 1000  # taken before the writers go on: every later acknowledgement comes from the cut-off site
         lab.network.cut("site-a")
         return moment
     cut_us = lab.with_nothing_under_way(cut)

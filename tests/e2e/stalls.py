@@ -1,4 +1,4 @@
-"""A coordinator that stalls now and then is no false accusation: on `region` timing nothing moves."""
+"""A coordinator that stalls now and then causes no false alarm: on `region` timing nothing moves."""
 from __future__ import annotations
 
 import signal

@@ -1,4 +1,4 @@
-"""A planned move: nothing is lost, the old primary follows without a rewind, and until the point of no return it goes on whatever happens."""
+"""A planned move: nothing is lost, and the old primary follows without a rewind. If anything fails before the point of no return, the old primary goes on serving."""
 from __future__ import annotations
 
 import signal
@@ -18,7 +18,7 @@ def followed_as_it_was(stage: Stage, site: str) -> None:
 
 
 def ended(stage: Stage, site: str) -> dict:
-    """The operation, as soon as it is done or aborted, as the node there knows it."""
+    """Waits until that site's node shows the operation as done or aborted, and returns the operation."""
     def look() -> dict | None:
         last = stage.lab.node(site).ctl("incidents")["incidents"][0]
         return last if last["state"] in ("done", "aborted") else None
@@ -61,9 +61,9 @@ def a_switchover_loses_nothing_and_the_old_primary_follows_without_a_rewind(stag
 
 @scenario(restarts=True, rejoins=True)
 def a_switchover_waits_for_no_backup_that_hangs(stage: Stage) -> None:
-    """The old primary cannot end before its receivers do; it is closed, and that is enough."""
+    """The old primary cannot shut down before its WAL receivers end. Its guard is closed, and that is enough."""
     lab, server = stage.lab, stage.lab.server("site-a")
-    server.execute("ALTER SYSTEM SET wal_sender_timeout = '60s'", "postgres")  # PostgreSQL's default; with the lab's it may give the backup up first
+    server.execute("ALTER SYSTEM SET wal_sender_timeout = '60s'", "postgres")  # PostgreSQL's default; with the lab's value the server may drop the backup first
     server.execute("SELECT pg_reload_conf()", "postgres")
     backup = lab.processes.start("backup", [str(BIN / "pg_receivewal"), "-D", str(server.directory), "-d", server.conninfo("replicator", "postgres")],
                                  lab.work / "log/backup.log", user=USER)
@@ -102,7 +102,7 @@ def a_switchover_to_a_site_that_dies_is_undone(stage: Stage) -> None:
 
 @scenario(restarts=True, rejoins=True)
 def a_switchover_outlives_the_leader(stage: Stage) -> None:
-    """The next one carries it on, or gives it up; somebody serves in both cases, and nothing is lost."""
+    """The next leader continues the switchover or aborts it. In both cases one site serves, and nothing is lost."""
     lab = stage.lab
     lab.node("site-b").ctl_text("switchover", "site-b", "--no-wait")
     lab.c.kill()
@@ -114,9 +114,9 @@ def a_switchover_outlives_the_leader(stage: Stage) -> None:
     stage.expect_writes(counted.lost == 0 and counted.split_brain == 0, f"{primary} is the primary, {counted.acknowledged} writes acknowledged, {counted.lost} lost")
 
 
-@scenario(restarts=True, rejoins=True, timing={"local_grace": "60s"})  # for its restart
+@scenario(restarts=True, rejoins=True, timing={"local_grace": "60s"})  # time for the server's restart
 def a_primary_whose_archive_hangs_is_brought_back_when_a_switchover_is_undone(stage: Stage) -> None:
-    """It has written everything, and would wait for its archive before it could start again."""
+    """The old primary has written everything, but would wait for its archive before it could start again."""
     lab, server = stage.lab, stage.lab.server("site-a")
     server.execute("ALTER SYSTEM SET archive_mode = on", "postgres")
     server.execute("ALTER SYSTEM SET archive_command = 'sleep 600'", "postgres")

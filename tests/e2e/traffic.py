@@ -18,7 +18,7 @@ Said = dict[tuple[str, str], bool]  # by the address of a node and the name of a
 
 
 def say(stage: Stage) -> Said:
-    """Which node says yes to which site, now."""
+    """For each node and site: does the node now tell health checkers that the site has the service?"""
     return {(node.me.address, site): node.check(f"/v1/dns/app/{site}")[0] == 200 for node in stage.lab.nodes for site in ("site-a", "site-b")}
 
 
@@ -33,13 +33,13 @@ def told(stage: Stage, copy: Copy, said: Said, reached: tuple[str, ...]) -> str:
 
 
 def column(stage: Stage, copy: Copy, said: Said) -> list[str]:
-    """By how many coordinators are reached, whichever they are: 3, 2, 1, none."""
+    """Where clients are sent when the checkers reach any 3, 2, 1 or none of the coordinators."""
     everybody = sorted({address for address, _ in said})
     return ["/".join(sorted({told(stage, copy, said, some) for some in combinations(everybody, count)})) for count in (3, 2, 1, 0)]
 
 
 def page(stage: Stage) -> list[list[str]]:
-    """The columns of its table, without their headings."""
+    """The columns of the table in PAGE, without their headings."""
     lines = (stage.lab.source / PAGE).read_text(encoding="utf-8").splitlines()
     first = next(at for at, line in enumerate(lines) if line.startswith("| 3 |"))
     rows = [[cell.strip(" *") for cell in line.strip("|").split("|")][1:] for line in lines[first : first + 4]]

@@ -13,7 +13,7 @@ NEXT = "coordd_next"  # the same program, of cluster version 2
 
 
 def replace(stage: Stage, site: str, program: str) -> int:
-    """Ends the node's coordd as a service manager does and starts another program; gives where its log goes on."""
+    """Ends the node's coordd as a service manager does, and starts `program` instead. Returns the offset at which the log continues."""
     node = stage.lab.node(site)
     logged = node.log.stat().st_size
     assert node.child is not None

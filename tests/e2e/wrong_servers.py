@@ -21,7 +21,7 @@ def await_obstacle(stage: Stage, site: str, words: str) -> None:
 
 
 def nobody_moves_it(stage: Stage, repair: str) -> None:
-    """Refused before anything is fenced, with the repair first, and by no override; clients notice nothing."""
+    """Checks that a promotion is refused before anything is fenced, even with an override; that the refusal names the repair; and that clients notice nothing."""
     for force in ((), FORCE):
         text = stage.ctl_refused("site-c", "promote", "site-b", "-s", "app", *force)
         stage.expect(repair in text, f"the refusal says: {repair}")
@@ -33,16 +33,16 @@ def nobody_moves_it(stage: Stage, repair: str) -> None:
 
 
 def copy_of(server: PostgresSite, name: str) -> Path:
-    """Of the running primary, as a nightly backup is made and restored: it starts read-write."""
+    """Copies the running primary, like a nightly backup that is restored: the copy starts read-write."""
     target = server.directory / name
     server.processes.run([str(BIN / "pg_basebackup"), "-h", server.address, "-p", str(PORT), "-U", "replicator", "-D", str(target),
                           "-X", "stream", "--checkpoint=fast", "--no-sync"], user=USER, netns=server.namespace)
-    (target / "standby.signal").unlink()  # lease_guard's: docs/lease_guard.md, 2
+    (target / "standby.signal").unlink()  # lease_guard's seal: docs/lease_guard.md, 2
     return target
 
 
 def refuses(server: PostgresSite, stage: Stage, seconds: float = 4) -> None:
-    """Through its own socket, so that whoever answers there is meant."""
+    """Checks that the server refuses writes. Uses the site's own socket, so it tests whichever server runs there."""
     end = time.monotonic() + seconds
     while time.monotonic() < end:
         stage.expect(not stage.lab.try_write(server.site), "the server at site-a refuses a write")
@@ -69,7 +69,7 @@ def a_standby_without_lease_guard_is_not_ready(stage: Stage) -> None:
 
 @scenario()
 def a_standby_that_does_not_let_its_coordinator_in_is_not_ready(stage: Stage) -> None:
-    """pg_ident.conf without coord's line, for example: its guard answers, others may look at it, and nobody could promote it."""
+    """For example, pg_ident.conf lacks coord's line. The standby's guard answers and other nodes can probe it, but nobody could promote it."""
     primary = stage.lab.server("site-a")
     primary.execute("ALTER ROLE coord_local NOLOGIN")
     await_obstacle(stage, "site-b", "PostgreSQL does not let coordd in")
@@ -86,14 +86,14 @@ def a_standby_that_has_branched_off_is_not_ready(stage: Stage) -> None:
     """Somebody has promoted it by hand and made it a standby again: its timeline is not in the primary's history."""
     standby, c = stage.lab.server("site-b"), stage.lab.node("site-c")
     file = stage.lab.services_file
-    file.write_text(file.read_text(encoding="utf-8").replace("max_lag_seconds: 10", "max_lag_seconds: 600"), encoding="utf-8")  # lag does not tell
+    file.write_text(file.read_text(encoding="utf-8").replace("max_lag_seconds: 10", "max_lag_seconds: 600"), encoding="utf-8")  # so that lag is not what refuses the standby
     c.ctl_text("apply", "-f", str(file))
     standby.execute("SELECT pg_promote()")
     standby.stop()
     (standby.data_dir / "standby.signal").touch()
     standby.start()
     stage.lab.until(lambda: "branched off" in c.service()["summary"], 60, "site-b is not ready")
-    time.sleep(3)  # in which its lag would be measured anew, and found small
+    time.sleep(3)  # long enough for its lag to be measured again, and found small
     stage.expect("make site-b stream" in stage.ctl_refused("site-c", "promote", "site-b"), "the refusal names the repair")
     stage.nothing_moved()
 

@@ -1,4 +1,4 @@
-"""Other people's emulators of services that cannot run here, in a virtual environment beside the build."""
+"""Third-party emulators of services that cannot run here, in a virtual environment beside the build."""
 from __future__ import annotations
 
 import json
@@ -18,12 +18,12 @@ PACKAGES = Path(__file__).with_name("emulators.txt")
 
 
 def environment() -> Path:
-    """The folder of its programs."""
+    """The folder of the emulators' programs."""
     return installed(PACKAGES)
 
 
 def inside() -> None:
-    """The rest of the program runs in that environment."""
+    """Starts this program again inside the emulators' environment, unless it runs in a virtual environment already."""
     if "VIRTUAL_ENV" not in os.environ:
         programs = environment()
         os.environ["VIRTUAL_ENV"] = str(programs.parent)
@@ -37,7 +37,7 @@ def free_port() -> int:
 
 
 class Amazon(unittest.TestCase):
-    """A test beside an emulator of Amazon's services that checks signatures of everybody but its owner."""
+    """A test with an emulator of Amazon's services. The emulator checks every signature except its owner's."""
 
     OWNER = {"aws_access_key_id": "AKIACOORDTEST000001", "aws_secret_access_key": "x"}
     POLICY = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Action": ["route53:*", "sts:*"], "Resource": "*"}]}
@@ -82,5 +82,5 @@ class Amazon(unittest.TestCase):
 
     @classmethod
     def allow(cls, policy: dict) -> None:
-        """What the user with `key` may do."""
+        """Sets the policy of the user that `key` belongs to."""
         cls.client("iam").put_user_policy(UserName="tests", PolicyName="coord", PolicyDocument=json.dumps(policy))

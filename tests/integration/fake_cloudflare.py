@@ -28,8 +28,8 @@ class Zone:
         self.records: dict[str, dict[str, object]] = {}
         self.lock = threading.Lock()
         self.batches: list[dict[str, object]] = []
-        self.swallow = False  # the answer to the next batch
-        self.before_batch = lambda: None  # another writer that is quicker
+        self.swallow = False  # true: the next batch gets no answer
+        self.before_batch = lambda: None  # lets another writer come first
         self.after_list = lambda: None
 
     def find(self, id: object) -> dict[str, object]:

@@ -83,7 +83,7 @@ class Fake(ThreadingHTTPServer):
         return self.objects.get((namespace, kind, name))
 
     def seen(self, thing: dict) -> dict:
-        """With the status that the cluster's controllers would have written by now."""
+        """The object, with the status that the cluster's controllers would have written by now."""
         thing = copy.deepcopy(thing)
         if thing["kind"] in ("Deployment", "StatefulSet"):
             wanted = thing["spec"].get("replicas", 1)
@@ -150,7 +150,7 @@ class Handler(BaseHTTPRequestHandler):
                 self.answer(200, self.server.seen(thing))
 
     def list(self, namespace: str, kind: str, query: dict[str, str]) -> None:
-        """Now, or each change until the client has seen enough."""
+        """Lists the objects; for a watch, sends each change until the client hangs up."""
         name = query.get("fieldSelector", "").removeprefix("metadata.name=")
 
         def now() -> list[dict]:
@@ -173,7 +173,7 @@ class Handler(BaseHTTPRequestHandler):
                     told = things
                 time.sleep(0.02)
         except OSError:
-            pass  # it has seen enough
+            pass  # the client has hung up
         self.close_connection = True
 
     def do_PATCH(self) -> None:

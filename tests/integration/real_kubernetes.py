@@ -52,7 +52,7 @@ def rules_in(page: str) -> list[dict]:
 
 
 def cluster(directory: Path) -> Fake | Real:
-    """The real one under `tests/run kube`, else the stand-in. Its kubeconfig is `config` in `directory`."""
+    """The real cluster under `tests/run kube`, otherwise the fake. Its kubeconfig is `config` in `directory`."""
     return Real(directory) if PROGRAMS in os.environ else Fake(directory)
 
 
@@ -117,7 +117,7 @@ class Real:
         self.ask("POST", "/api/v1/nodes", {"metadata": {"name": "dr-1"}, "status": {"allocatable": {"cpu": "8", "memory": "16Gi", "pods": "110"}}})
 
     def ask(self, method: str, path: str, body: dict | None = None) -> bytes:
-        """JSON's null: there is no such object."""
+        """Asks the API server as its administrator. Returns JSON's null if there is no such object."""
         headers = {"Authorization": f"Bearer {ADMIN}", "Content-Type": "application/merge-patch+json" if method == "PATCH" else "application/json"}
         request = urllib.request.Request(f"https://127.0.0.1:{self.port}{path}", json.dumps(body).encode() if body else None, headers, method=method)
         try:

@@ -41,7 +41,7 @@ class Identity(Amazon):
         return path
 
     def keys(self, source: str = "aws:", count: int = 1, **variables: str) -> list[list[str]]:
-        """[id of the key, who, source, does it end, error], each time that it has changed."""
+        """Returns [key id, who, source, whether it expires, error] for each change of the credentials."""
         settings = {"HOME": str(self.home), "PATH": "/usr/bin:/bin", "AWS_ENDPOINT_URL_STS": self.endpoint, "SUPERVISE": str(BUILD / "coordinator/coord-supervise"),
                     "AWS_EC2_METADATA_SERVICE_ENDPOINT": self.endpoint, "ASAN_OPTIONS": "detect_leaks=0", **variables}
         said = subprocess.run([TOOL, "keys", source, str(count)], env=settings, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60, check=True)

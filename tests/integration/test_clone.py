@@ -109,7 +109,7 @@ class CloneTest(unittest.TestCase):
         self.clone("make")
         self.ask("CREATE EXTENSION dblink")
         self.ask(f"SELECT dblink_connect('{self.standby.dsn(host=self.home + '/run')}')")
-        for place in (self.standby.directory, apart):  # the first one holds the clone, too
+        for place in (self.standby.directory, apart):  # the first directory holds the clone, too
             psycopg2.connect(self.standby.dsn(host=place)).close()
             self.assertRaisesRegex(psycopg2.Error, "could not establish", self.ask, f"SELECT dblink_connect('{self.standby.dsn(host=place)}')")
 

@@ -144,7 +144,7 @@ class Cloudflare(unittest.TestCase):
         self.assertEqual(len(self.zone.batches), 1)
 
     def late(self) -> tuple[bool, str]:
-        """What becomes of epoch 4, which has read, and whose change arrives after that of epoch 5."""
+        """The result for a writer of epoch 4 that has read the records, but whose change arrives after that of epoch 5."""
         def overtaken() -> None:
             self.zone.before_batch = lambda: None
             self.assertTrue(self.point_at("site-b", 5)[0])
@@ -176,7 +176,7 @@ class Cloudflare(unittest.TestCase):
         refused = 0
         for epoch in range(2, 2 + 2 * ROUNDS, 2):
             if epoch % 4 == 0:
-                self.setUp()  # the first write of all
+                self.setUp()  # start again with an empty zone
             writers = [self.begin("site-a", epoch), self.begin("site-b", epoch + 1)]
             said = [writer.communicate(timeout=30)[0] for writer in writers]
             refused += sum(writer.returncode != 0 for writer in writers)
@@ -191,7 +191,7 @@ class Cloudflare(unittest.TestCase):
         self.assertTrue(self.point_at("site-b", 4)[0])
         ours = self.zone.batches[-1]
         with self.assertRaises(self.refused):
-            self.official.dns.records.batch(zone_id=self.zone.id, **ours)  # its ids are gone
+            self.official.dns.records.batch(zone_id=self.zone.id, **ours)  # the ids in that batch no longer exist
         self.assertEqual(self.zone.batches[-1], ours)
         self.assert_published("site-b", 4)
 

@@ -11,7 +11,7 @@ import time
 
 import yaml
 
-import test_coordd_support as support  # also finds lab
+import test_coordd_support as support  # also puts lab on the import path
 from lab import postgres
 from lab.network import SITES
 
@@ -106,7 +106,7 @@ class Api(support.LabTest):
         self.assertEqual(answers["/v1/dns/app/site-a"][1], "not known: no site has had the lease yet\n")
 
     def test_what_is_answered_stands_in_the_document(self):
-        """Each path with names that there are and that there are not, with every method, and with a query and a body that nobody can use."""
+        """Tries each path with names that exist and names that do not, with every method, and with an unusable query and body."""
         self.start(*self.nodes)
         document = yaml.safe_load((support.SOURCE / "docs/openapi.yaml").read_text(encoding="utf-8"))
         (self.work / "services.yaml").write_text(support.SERVICES, encoding="utf-8")
@@ -148,7 +148,7 @@ class Api(support.LabTest):
         self.pki("client", str(other), "carol", "--role", "operator")
         code, _, err = self.ctl("carol", [node], "status", pki=other)
         self.assertEqual(code, 1)
-        self.assertIn("is not accepted", err)  # it is none of carol's cluster
+        self.assertIn("is not accepted", err)  # carol belongs to another cluster
         node.await_log("event=api_connection_refused ")
         self.pki("node", str(other), node.name, "--id", str(node.me.id), "--address", node.me.address)
         for file in ("node.crt", "node.key", "authority.crt"):

@@ -2,7 +2,7 @@
 import shutil
 import time
 
-import test_coordd_support as support  # also finds lab
+import test_coordd_support as support  # also puts lab on the import path
 from lab.network import SITES
 
 
@@ -14,7 +14,7 @@ class Clock(support.LabTest):
         b.start()
         self.lab.until(lambda: a.leader() is not None, 20, "a leader")
         ahead = shutil.copy2(support.BUILD / "tests/libclock_ahead.so", self.work)  # coordd's account may not reach the source tree
-        c.start(env={"LD_PRELOAD": ahead, "ASAN_OPTIONS": "verify_asan_link_order=0"})  # the witness: it would lead else
+        c.start(env={"LD_PRELOAD": ahead, "ASAN_OPTIONS": "verify_asan_link_order=0"})  # c is the witness, which would otherwise lead
         for node in (a, b, c):
             warnings = self.lab.until(lambda node=node: node.ctl("status")["cluster"]["warnings"], 20, f"a warning at {node.name}")
             self.assertRegex(warnings[0], r"^c1's clock is (3599|3600) s ahead of the others")

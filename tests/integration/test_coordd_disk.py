@@ -1,5 +1,5 @@
-"""coordd before a data_dir that must not be started from: exit 3 with the file and the way out, the way out, and what remains. And before a
-disk that fills, and when its directory is worth nothing any more because the node was removed.
+"""coordd with a data_dir that it must not start from: it exits with 3 and names the file and the way out. Also tested: that way out and what
+it leaves, a disk that fills up, and a directory that is useless because its node was removed.
 
 Environment: COORD_BUILD (the build directory).
 """
@@ -246,7 +246,7 @@ cluster:
             self.assertNotIn(word, lines)
         self.file = self.work / f"{node}.yaml"
         child, log = self.start(node)
-        self.assertEqual(child.wait(10), 4, log.read_text(encoding="utf-8"))  # whoever was down is told when it starts
+        self.assertEqual(child.wait(10), 4, log.read_text(encoding="utf-8"))  # a node that was down learns of its removal when it starts
 
     def test_too_little_room_to_start_ends_with_1(self):
         self.small_disk("120m")

@@ -5,14 +5,14 @@ import subprocess
 import sys
 from pathlib import Path
 
-import test_coordd_support as support  # also finds lab
+import test_coordd_support as support  # also puts lab on the import path
 from lab import postgres
 from lab.network import SITES
 from lab.processes import LabError
 
 HELD, RATE = 1000, 500  # connections, and new ones in a second, at each port
 STREAMS = 70  # more than a port has places
-PATIENCE_S = 60  # for what takes a second or two
+PATIENCE_S = 60  # a limit for things that take a second or two
 
 
 class Flood(support.LabTest):

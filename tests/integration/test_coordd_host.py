@@ -8,7 +8,7 @@ import struct
 import subprocess
 import threading
 
-import test_coordd_support as support  # also finds lab
+import test_coordd_support as support  # also puts lab on the import path
 from as_node import AsNode, Refused, last_configuration
 from lab import postgres
 from lab.network import POSTGRES_PORT, SITES
@@ -18,7 +18,7 @@ TRAP = "127.10.9.9"
 
 
 class Trap(threading.Thread):
-    """Stands where PostgreSQL is expected, has no TLS, and asks everybody for a password in the clear."""
+    """Listens where PostgreSQL is expected, offers no TLS, and asks every client for a cleartext password."""
 
     def __init__(self):
         super().__init__(daemon=True)
@@ -67,9 +67,8 @@ class Host(support.LabTest):
         return done.returncode, done.stdout + done.stderr
 
     def forge(self, thief, words):
-        """The last applied configuration with other words of the same length in it, given to the leader in the name of `thief`: no reader of YAML
-        has seen it. The leader may refuse to take it from that node.
-        """
+        """Sends the leader the last applied configuration in the name of `thief`, with words replaced by others of the same length.
+        This bypasses the YAML reader's checks. The leader may refuse the entry from that node."""
         entry = last_configuration(thief)
         for old, new in words.items():
             self.assertEqual((len(old), old.encode() in entry), (len(new), True))
@@ -89,7 +88,7 @@ class Host(support.LabTest):
         thief.start()
 
     def promote(self, node):
-        """As soon as the standby is ready."""
+        """Promotes site-b as soon as the standby is ready."""
         self.lab.until(lambda: node.ctl_text("promote", "site-b", "-s", "app", "--no-wait"), 30, "a promotion that is not refused")
 
     def test_a_host_runs_only_what_its_own_file_lists(self):
@@ -99,7 +98,7 @@ class Host(support.LabTest):
         self.operator()
         b, honest, ran = self.lab.node("site-b"), self.lab.services_file.read_text(encoding="utf-8"), self.lab.b.directory / "ran"
         code, said = self.apply(honest.replace("program: start-app", f'program: [ /bin/sh, -c, "id > {ran}" ]'))
-        if code == 0:  # then it is carried out
+        if code == 0:  # if the file was accepted, have its steps run
             self.promote(b)
             self.lab.until(ran.exists, 60, "the operator's command at site-b")
         self.assertFalse(ran.exists(), f"site-b ran the operator's command: {ran.read_text() if ran.exists() else ''}")
@@ -125,7 +124,7 @@ class Host(support.LabTest):
         secret.write_text("geheim\n", encoding="utf-8")
         shutil.chown(secret, postgres.USER)
         secret.chmod(0o600)
-        passfile = self.work / "pgpass"  # such as PostgreSQL's own account has for the standby's connection
+        passfile = self.work / "pgpass"  # like the one that PostgreSQL's account has for the standby's connection
         passfile.write_text("*:*:*:*:replication\n", encoding="utf-8")
         shutil.chown(passfile, postgres.USER)
         passfile.chmod(0o600)

@@ -6,7 +6,7 @@ import itertools
 import struct
 
 import as_node
-import test_coordd_support as support  # also finds lab
+import test_coordd_support as support  # also puts lab on the import path
 from lab import postgres
 from lab.network import SITES
 
@@ -17,7 +17,7 @@ class Hostile(support.LabTest):
         self.make_nodes()
         for site in SITES:
             self.lab.node(site).start()
-        self.lab.await_leader_at(lambda name: name == "c1")  # the witness: it stays
+        self.lab.await_leader_at(lambda name: name == "c1")  # the witness keeps the lead
         self.stolen, self.other, self.leader = (self.lab.node(site) for site in SITES)
         self.cluster = int(self.leader.ctl("members", "list")["cluster"], 16)
 
@@ -47,7 +47,7 @@ class Hostile(support.LabTest):
         self.expect_all_alive(self.leader, self.other)
 
     def test_what_cannot_be_read_is_not_stored_whoever_seems_to_lead(self):
-        """Stored, it would end the node now and at each start."""
+        """If the node stored such an entry, it would crash now and at each start."""
         for node in self.lab.nodes:  # then the log grows no more
             node.await_log("event=acting")
         cluster = self.leader.ctl("status")["cluster"]
@@ -65,7 +65,7 @@ class Hostile(support.LabTest):
         self.expect_all_alive(self.leader, self.other)
 
     def test_the_leader_s_word_alone_condemns_no_directory(self):
-        """Its key is the stolen one here: whoever leads can tell a node that it forgot something."""
+        """Here the leader's key is the stolen one: any leader can tell a node that it has forgotten something."""
         self.stolen, victim = self.leader, self.other
         self.insist(lambda: self.speak(as_node.MESSAGES, victim),
                     lambda link: link.send(as_node.FORGOT, struct.pack("<QQ", self.term(), 1 << 40) + bytes(32)),
@@ -86,18 +86,18 @@ class Hostile(support.LabTest):
                     pass
             for node in (self.stolen, self.other):
                 node.await_log("event=removal_not_proven ")
-        self.lab.await_leader()  # of the two
+        self.lab.await_leader()  # one of the two remaining nodes
         self.expect_all_alive(self.stolen, self.other)
 
     def test_a_node_that_both_others_call_removed_ends(self):
-        self.other.kill()  # its own state does not know it
+        self.other.kill()  # so that its own state does not record the removal
         self.lab.until(lambda: self.leader.ctl("members", "remove", self.other.name), 20, "its removal, which needs a quorum that is heard")
         self.lab.until(lambda: all(m["name"] != self.other.name for m in self.leader.ctl("members", "list")["members"]), 20, "its removal")
         self.other.start()
         self.assertEqual(self.other.exit_code(20), 4)
 
     def test_a_node_that_was_never_added_commands_nothing(self):
-        """Its id is above all others, so it may be one that this node has not heard of yet."""
+        """The stranger's id is above all others, so it could be a new member that this node has not heard of yet."""
         self.lab.services_file.write_text(self.lab._services(), encoding="utf-8")
         self.leader.ctl("apply", "-f", str(self.lab.services_file))
         stranger = dataclasses.replace(self.stolen, me=dataclasses.replace(self.stolen.me, id=77, name="a7"))

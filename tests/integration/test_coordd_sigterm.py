@@ -11,7 +11,7 @@ import socket
 import subprocess
 import time
 
-import test_coordd_support as support  # also finds lab
+import test_coordd_support as support  # also puts lab on the import path
 from lab.network import SITES
 from lab.observe import Events
 from lab.processes import LabError, send
@@ -104,7 +104,7 @@ class Sigterm(support.LabTest):
             self.assertEqual(manager.recv(64), b"STOPPING=1")
 
     def end_while_it_starts(self):
-        """Before the first line of main() has run the kernel ends the process; from then on it ends by itself."""
+        """A SIGTERM before main() runs kills the process; after that coordd exits by itself."""
         node = self.lab.node("site-a")
         node.start()
         child, node.child = node.child, None
@@ -144,7 +144,7 @@ class Sigterm(support.LabTest):
         self.resume(lab, chosen)
 
     def end_without_a_peer(self, lab):
-        """Two nodes and a server stand still: nothing is committed, looks and connections hang. Those that live end, then those that stood."""
+        """Two nodes and a server are stopped, so nothing commits, and probes and connections hang. Ends the running node first, then the stopped ones."""
         stopped = self.random.sample(SITES, 2)
         pids = [lab.node(site).child.pid for site in stopped] + lab.server("site-b").pids()
         send(signal.SIGSTOP, pids)

@@ -31,7 +31,7 @@ SERVICES = """services:
 
 
 class LabTest(unittest.TestCase):
-    note = ""  # said with where the logs are
+    note = ""  # printed with the path of the logs
     profile = "metro"
 
     def setUp(self):
@@ -47,7 +47,7 @@ class LabTest(unittest.TestCase):
             shutil.rmtree(self.work)
 
     def insist(self, connect, speak, seen, what):
-        """Speaks in the name of a node that runs until it shows: that node takes its connection back within a second, and what nobody had read by then is lost."""
+        """Impersonates a running node until `seen` is true. The real node takes its connection back within a second, and messages unread by then are lost."""
         def attempt():
             try:
                 with contextlib.closing(connect()) as link:

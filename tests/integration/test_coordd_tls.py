@@ -5,7 +5,7 @@ import shutil
 import signal
 import time
 
-import test_coordd_support as support  # also finds lab
+import test_coordd_support as support  # also puts lab on the import path
 from lab import postgres
 from lab.network import SITES
 
@@ -68,7 +68,7 @@ class Certificates(support.LabTest):
         certificates = node.ctl("status")["node"]["certificates"]
         self.assertEqual(certificates["certificate_end_s"], int(after))
         self.assertIn("the next start of coordd would fail: ", certificates["summary"])
-        other = self.lab.node("site-b")  # it comes back, and is let in by what site-a had read before
+        other = self.lab.node("site-b")  # site-b restarts, and site-a admits it with the certificates that it read earlier
         other.kill()
         self.start("site-b")
         self.await_leader(*SITES)

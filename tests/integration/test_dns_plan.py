@@ -3,7 +3,7 @@ Environment: COORD_BUILD."""
 import json
 import subprocess
 
-import test_coordd_support as support  # also finds lab
+import test_coordd_support as support  # also puts lab on the import path
 from emulators import environment
 from lab.coord import CtlError
 from lab.nameserver import SERVICE_NAME, ZONE
@@ -127,5 +127,5 @@ class DnsPlan(support.LabTest):
 
 
 if __name__ == "__main__":
-    environment()  # first: the network of its own that the test gets cannot fetch packages
+    environment()  # do this first: the test's own network cannot fetch packages
     support.main()

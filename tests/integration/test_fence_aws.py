@@ -29,7 +29,7 @@ class FenceAws(emulators.Amazon):
         return done.returncode, done.stdout.strip()
 
     def test_a_stopped_instance_reads_as_off_and_a_terminated_one_does_not(self) -> None:
-        """One instance, since the emulator shows all of them to whoever asks for one."""
+        """Uses a single instance, since the emulator lists all instances even when asked for one."""
         self.assertEqual(self.agent("status"), (0, "Status: ON"))
         self.assertEqual(self.agent("off"), (0, "Success: Powered OFF"))
         self.assertEqual(self.agent("status"), (2, "Status: OFF"))
@@ -40,7 +40,7 @@ class FenceAws(emulators.Amazon):
 
 if __name__ == "__main__":
     if os.environ.get("COORD_OWN_NETWORK") != "1":
-        emulators.environment()  # first: it is fetched from the network
+        emulators.environment()  # do this first: it needs the outside network
         os.environ["COORD_OWN_NETWORK"] = "1"
         os.execvp("unshare", ["unshare", "--net", sys.executable, "-B", *sys.argv])
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)

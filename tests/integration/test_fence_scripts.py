@@ -53,7 +53,7 @@ class Watchdog(Agent):
 
 
 class ApiAlone(Real):
-    """kwok would report for a node that this test wants cut off."""
+    """Only etcd and the API server: kwok would report for a node that this test wants cut off."""
 
     def run(self, program: str, *options: str) -> None:
         if program in ("etcd", "kube-apiserver"):

@@ -21,7 +21,7 @@ from lab.processes import CLONE_NEWNET, LabError, Processes, leave_on_signals  #
 
 BUILD = Path(os.environ["COORD_BUILD"])
 COUNT = 500
-QUIET_S = 0.4  # so long without a packet: the rest is lost
+QUIET_S = 0.4  # after this long without a packet, the rest count as lost
 libc = ctypes.CDLL(None, use_errno=True)
 
 
@@ -52,7 +52,7 @@ class Relay(unittest.TestCase):
         try:
             made = socket.socket(socket.AF_INET, kind)
         finally:
-            enter(f"/proc/{self.network.child.pid}/ns/net")  # the relay has stayed where this program is
+            enter(f"/proc/{self.network.child.pid}/ns/net")  # back to this program's namespace, which the relay never left
         self.addCleanup(made.close)
         made.bind((self.network.address(site), 0))
         return made

@@ -156,7 +156,7 @@ class AfterFlushTest(unittest.TestCase):
         self.assert_alive(rows=1)
 
     def test_an_encrypted_connection_gets_no_answer(self):
-        """Its bytes cannot be counted; the driver must see a connection that ends, and no error of the server."""
+        """Encrypted bytes cannot be counted, so the driver must see the connection end without an error from the server."""
         with socket.socket() as probe:
             probe.bind(("127.0.0.1", 0))
             port = probe.getsockname()[1]
@@ -215,7 +215,7 @@ class AfterFlushTest(unittest.TestCase):
         client.close()
 
     def test_the_deadline_inside_the_flush_itself(self):
-        """No standby: the deadline passes while XLogFlush waits. The first check may come too late on a busy machine: then again."""
+        """No standby: the deadline passes while XLogFlush waits. The first check may come too late on a busy machine; then the test tries again."""
         for _ in range(20):
             client = RawClient(self.server)
             client.query("SET commit_siblings = 0")
@@ -301,8 +301,8 @@ class FreezeTest(unittest.TestCase):
         self.fail("in 20 attempts the server was never frozen before its deadline")
 
     def test_nothing_is_acknowledged_after_a_freeze_past_the_deadline(self):
-        """A commit that had passed its second check just before the freeze is a packet under way: its bytes may come later. That takes a
-        freeze within some microseconds of a commit of 50 ms, so it does not happen twice running; a missing check does every time."""
+        """A commit that passed its second check just before the freeze is like a packet under way: its answer may come later. That needs a freeze within
+        a window of some microseconds in a 50 ms commit, so it does not happen twice in a row. A missing check would show every time."""
         late = self.freeze()
         if late > 0:
             late = self.freeze()
@@ -310,7 +310,7 @@ class FreezeTest(unittest.TestCase):
         self.assertNotIn("PANIC", self.server.log())
         self.server.must_open()
         held = dict(self.server.sql("SELECT writer, count(*) FROM t GROUP BY writer"))
-        for writer, count in enumerate(self.acknowledged):  # of the last freeze; the rows of earlier ones count too
+        for writer, count in enumerate(self.acknowledged):  # counts of the last freeze; the table also has the rows of earlier freezes
             self.assertGreaterEqual(held.get(writer, 0), count)
 
 

@@ -1,4 +1,4 @@
-"""A copy that was made for a drill is none of the service's servers: whoever starts it, wherever it lies, and whatever is asked of its guard."""
+"""A copy made for a drill never acts as one of the service's servers, no matter who starts it, where it lies, or what its guard is asked."""
 import os
 import shutil
 import signal
@@ -45,7 +45,7 @@ class CloneTest(unittest.TestCase):
         server.running = True
 
     def assert_closed(self, server):
-        """Whoever asks, and for whatever epoch."""
+        """Checks that the clone's guard refuses to open, for any epoch and for a bypass too."""
         now = fields(server.ask("now"))
         self.assertEqual(server.open(epoch=1), "refused reason=clone")
         self.assertEqual(server.open(epoch=2**63), "refused reason=clone")
@@ -73,7 +73,7 @@ class CloneTest(unittest.TestCase):
         clone.sql("INSERT INTO words VALUES ('drill')")
         self.assertEqual((clone.status()["sealed"], clone.status()["obstacle"]), ("1", "clone"))
         self.assertEqual(clone.open(), "refused reason=clone")
-        for order in ("bypass off", "close epoch=1"):  # whoever is told "ok" may rely on it
+        for order in ("bypass off", "close epoch=1"):  # a caller that is told "ok" may rely on it
             self.assertEqual(clone.ask(order), "ok")
             self.assert_closed(clone)
             clone.stop("immediate")

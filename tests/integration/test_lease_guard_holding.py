@@ -1,4 +1,4 @@
-"""What a server says that it holds: the coordinators' log lets nobody lead who lacks what was acknowledged."""
+"""What a server reports about the WAL that it holds. The coordinators let no server lead that lacks acknowledged writes."""
 import os
 import threading
 import unittest
@@ -45,7 +45,7 @@ class HoldingTest(unittest.TestCase):
 
     @staticmethod
     def write_to_the_border_of_a_page(server):
-        """The next record would begin behind the next page's header, and the last one has ended before it."""
+        """Writes until the last WAL record ends exactly at a page border, so the next record would begin after the next page's header."""
         def emit(length):
             server.sql("SELECT pg_logical_emit_message(false, '', repeat('x', %s))", length)
             return lsn(server.sql("SELECT pg_current_wal_insert_lsn()")[0][0])
@@ -76,7 +76,7 @@ class HoldingTest(unittest.TestCase):
             psycopg2.connect(primary.dsn(replication="true"))
         opening = threading.Timer(0.5, primary.must_open)
         opening.start()
-        psycopg2.connect(primary.dsn(replication="true")).close()  # it waits for the lease, and need not come again and again
+        psycopg2.connect(primary.dsn(replication="true")).close()  # the connection waits for the lease, so the standby need not retry
         opening.join()
         standby = self.server(copy_of=primary)
         primary.let_lease_end()

@@ -105,7 +105,7 @@ class PartnerTest(unittest.TestCase):
         first, second = self.committed(), self.committed()
         wait_until(lambda: self.standby.sql("SELECT count(*) FROM t") == [(self.rows(),)], "the standby has both")
         self.assertEqual(self.primary.status()["confirmed"], "0")
-        self.primary.ask(f"open instance={before['instance']} epoch=1 t0_us={before['now_us']} hold_ms=3600000")  # comes late
+        self.primary.ask(f"open instance={before['instance']} epoch=1 t0_us={before['now_us']} hold_ms=3600000")  # this renewal arrives late
         self.unanswered(first)
         self.renew()
         self.assertEqual(second.read_until_ready(), "CZ")

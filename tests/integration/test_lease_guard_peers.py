@@ -101,7 +101,7 @@ class SubscriptionTest(PeersTest):
 
     @staticmethod
     def refusals(subscriber):
-        """Of the worker that applies; PostgreSQL 17 has another name for it."""
+        """Counts the refusals of the apply worker, which has another name in PostgreSQL 17."""
         return len(re.findall("logical replication (?:apply )?worker LG001", subscriber.log()))
 
     def test_an_apply_worker_is_refused_and_goes_on_when_open(self):

@@ -1,4 +1,4 @@
-"""Somebody takes lease_guard out of the settings and starts the server: it must take no writes. Whoever has the library, a pause or a copy is not in the way."""
+"""Somebody takes lease_guard out of the settings and starts the server: it must take no writes. The seal must not hinder a server with the library, a paused service or a copy."""
 import os
 import shutil
 import signal
@@ -92,7 +92,7 @@ class SealTest(unittest.TestCase):
         server = self.primary()
         connection, slow = server.connect(), os.path.join(server.data, "lease_guard.seal")
         server.ask(f"bypass on instance={server.status()['instance']} epoch=1")
-        run_as_account("mkfifo", slow)  # the writing of the seal takes as long as nobody reads here
+        run_as_account("mkfifo", slow)  # writing the seal blocks until somebody reads this FIFO
         with ThreadPoolExecutor(2) as pool:
             pool.submit(server.ask, "bypass off")
             time.sleep(0.5)

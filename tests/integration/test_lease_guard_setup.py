@@ -134,12 +134,12 @@ class SetupTest(unittest.TestCase):
 
         os.unlink(glass)
         server.reload()
-        server.sql("INSERT INTO t VALUES (1)")  # read at the start only
+        server.sql("INSERT INTO t VALUES (1)")  # the file is read only at the start
         victim = server.connect()
         kill(victim.info.backend_pid)
         wait_until(lambda: re.search("reinitializing.*ready to accept", server.log(), re.DOTALL), "the server recovers")
         victim.close()
-        server.sql("INSERT INTO t VALUES (1)")  # and by the postmaster, which has not started anew
+        server.sql("INSERT INTO t VALUES (1)")  # only the postmaster reads it, and the postmaster has not restarted
         self.assertEqual(server.status()["state"], "bypass")
 
         server.restart()

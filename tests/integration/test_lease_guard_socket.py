@@ -1,4 +1,4 @@
-"""The guard's socket: what is opened, refused and closed, and how it bears clients that misbehave."""
+"""The guard's socket: what is opened, refused and closed, and how it handles clients that misbehave."""
 import os
 import stat
 import subprocess
@@ -189,7 +189,7 @@ class LeaseTest(unittest.TestCase):
         execute(connection, "CREATE ROLE monitor LOGIN IN ROLE pg_monitor")
         execute(connection, "SELECT lease_guard.bypass_off()")
         connection.close()
-        self.open(3)  # after the close, others than administrators may log in again
+        self.open(3)  # after the close, this lets users other than administrators log in again
         for user, call, allowed in (("monitor", "status()", True), ("monitor", "now()", True), ("monitor", "close(9)", False),
                                     ("monitor", "bypass_off()", False),
                                     ("monitor", f"open('{instance}', 9, 1, 1)", False), ("nobody", "now()", False), ("nobody", "status()", False)):
@@ -249,7 +249,7 @@ class ClientsTest(unittest.TestCase):
         self.assertIn("now_us=", guard.ask("now"))
         for _ in range(40):
             leaked.append(self.server.guard())
-            self.assertIn("now_us=", guard.ask("now"))  # the one that talks is kept
+            self.assertIn("now_us=", guard.ask("now"))  # the active connection is kept
         self.assertIsNone(leaked[0].receive())
         for connection in (*leaked, guard):
             connection.close()

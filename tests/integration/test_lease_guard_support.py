@@ -44,7 +44,7 @@ def root():
 
 
 def _clean_up():
-    """Whatever a failed test has left; what cannot be stopped is told, and does not keep the rest."""
+    """Stops the servers that a failed test has left. A server that cannot be stopped is reported, and the rest are still stopped."""
     for server in _servers:
         try:
             server.stop(mode="immediate")
@@ -142,7 +142,7 @@ class Server:
             "shared_buffers": "16MB", "max_connections": "20", "max_prepared_transactions": "5", "wal_level": "logical",
             "log_min_messages": "info", "log_line_prefix": "'%m [%p] %b %e '", "log_error_verbosity": "verbose",
             "shared_preload_libraries": f"'{self.library}'" if preload else "''", **(settings or {})})
-        self.port = 5432  # of sockets in its own directory: nobody else's
+        self.port = 5432  # no conflict: the socket is in the server's own directory
         self.running = False
         _servers.append(self)
         if start:
@@ -213,7 +213,7 @@ class Server:
         return fields(self.ask("status"))
 
     def open(self, epoch=1, hold_ms=3_600_000):
-        """A lease from now on; the answer."""
+        """Asks the guard for a lease that starts now; returns the answer."""
         now = fields(self.ask("now"))
         return self.ask(f"open instance={now['instance']} epoch={epoch} t0_us={now['now_us']} hold_ms={hold_ms}")
 
@@ -221,7 +221,7 @@ class Server:
         return int(fields(self.open(epoch, hold_ms))["deadline_us"])
 
     def let_lease_end(self):
-        """Shortens the running lease until it is over, by the newest sample deciding; no waiting for a clock."""
+        """Ends the running lease at once by renewing it for 1 ms: the newest sample decides."""
         status = self.status()
         self.must_open(epoch=int(status["epoch"]), hold_ms=1)
         wait_until(lambda: self.status()["state"] == "closed", "the lease is over")

@@ -10,7 +10,7 @@ def history(directory, number):
 
 
 def keep(standby, *numbers, text="# reserved\n"):
-    """As coordd does before a promotion (fencing/data_dir.h, DATA_DIR_RESERVE)."""
+    """Reserves timeline numbers, as coordd does before a promotion (fencing/data_dir.h, DATA_DIR_RESERVE)."""
     for number in numbers:
         with open(history(os.path.join(standby.data, "pg_wal"), number), "w", encoding="ascii") as file:
             file.write(text)
@@ -52,7 +52,7 @@ class TimelinesTest(unittest.TestCase):
         self.primary.sql("CREATE TABLE words AS SELECT 'both' AS word")
 
     def standbys(self, count):
-        """All at the same position, and cut off from the primary there. They have the last checkpoint: pg_rewind begins at it."""
+        """Makes standbys at the same position, then stops the primary. They have the last checkpoint, at which pg_rewind begins."""
         standbys = [self.server(copy_of=self.primary) for _ in range(count)]
         self.primary.sql("CHECKPOINT")
         end = self.primary.sql("SELECT pg_current_wal_lsn()")[0][0]
@@ -122,7 +122,7 @@ class TimelinesTest(unittest.TestCase):
         keep(standby, 2, 3)
         standby.sql("SELECT pg_promote()")
         self.assertEqual(standby.status()["timeline"], "4")
-        standby.restart()  # whoever follows it asks for them
+        standby.restart()  # the files must stay: the server's standbys ask for them
         self.assertEqual(([os.path.exists(path) for path in kept], standby.status()["timeline"]), ([True, True], "4"))
 
 

@@ -177,7 +177,7 @@ class Notify(unittest.TestCase):
         threading.Thread(target=names.serve_forever, daemon=True).start()
         self.addCleanup(names.shutdown)
         self.enterContext(mock.patch.dict(os.environ, RESOLVER=f"127.0.0.1:{names.server_address[1]}"))
-        for host in ("0.0.0.0", "127.mail.test"):  # both lead here, and nobody could tell
+        for host in ("0.0.0.0", "127.mail.test"):  # both reach this host, but neither looks like a loopback address
             done, said = self.do(f"smtp://coord:top%20secret@{host}:{port}", **MAIL)
             self.assertFalse(done)
             self.assertRegex(said, "STARTTLS|SSL")

@@ -13,7 +13,7 @@ from unittest import mock
 from emulators import free_port
 
 BUILD = Path(os.environ["COORD_BUILD"])
-USER, PASSWORD = "coord", "p@ss:/word"  # URLs write it in another way
+USER, PASSWORD = "coord", "p@ss:/word"  # these characters must be escaped in a URL
 ENCODED = "p%40ss%3A%2Fword"
 
 

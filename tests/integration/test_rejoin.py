@@ -106,7 +106,7 @@ class RejoinTest(unittest.TestCase):
         self.assertRegex(again.stdout, "it is a standby; it streams on timeline 2")
 
     def test_one_that_was_ended_in_order_follows_as_it_is(self):
-        """Also from a mount point, and before the new primary has made a checkpoint: nothing is rewritten."""
+        """Nothing is rewritten, so this also works on a mount point and before the new primary has made a checkpoint."""
         self.part(lost=False)
         done = self.rejoin(pg_rewind="exit 1")
         self.assertEqual(done.returncode, 0, done.stdout)
@@ -115,7 +115,7 @@ class RejoinTest(unittest.TestCase):
         self.assertFalse(os.path.exists(f"{self.old.data}.lost"))
 
     def test_one_that_was_ended_in_order_and_waits_for_its_archive(self):
-        """All is written, and its postmaster stays for as long as the archive hangs."""
+        """The old server has written everything, but its postmaster stays for as long as the archive hangs."""
         self.old.stop()
         self.old.configure({"archive_mode": "on", "archive_command": "'sleep 600'"})
         self.old.start()
@@ -134,7 +134,7 @@ class RejoinTest(unittest.TestCase):
         self.assert_whole()
 
     def test_one_that_was_ended_in_order_long_ago(self):
-        """The new primary no longer has the WAL that it would begin with."""
+        """The new primary no longer has the WAL that the old server would need first."""
         self.part(lost=False)
         for _ in range(4):
             self.new.sql("INSERT INTO orders SELECT max(id) + 1 FROM orders")
@@ -146,7 +146,7 @@ class RejoinTest(unittest.TestCase):
         self.assert_whole()
 
     def test_one_that_wrote_after_it_was_ended_in_order(self):
-        """Somebody has started it since, and its end lies behind the fork."""
+        """Somebody has started the old server since, so its WAL ends after the fork."""
         self.part(lost=False)
         self.old.start()
         self.old.sql("CHECKPOINT")
@@ -234,7 +234,7 @@ class RejoinTest(unittest.TestCase):
         connection.close()
 
     def test_names_that_somebody_chose_with_care(self):
-        """Whoever may make a table becomes no superuser by its name, and its rows are saved, too."""
+        """A crafted table name must not give its creator superuser rights, and the table's rows are saved too."""
         table = """"a' CSV; COPY (SELECT 1) TO PROGRAM 'touch made #\""""
         self.old.sql(f"CREATE TABLE {table} (word text)")
         self.old.sql('CREATE DATABASE "our db"')
@@ -294,7 +294,7 @@ class RejoinTest(unittest.TestCase):
         self.assertIn("2003,later", self.saved("*orders.*.csv"))
 
     def test_the_new_primary_has_gone_on_for_long(self):
-        """What a standby would begin with is no longer there; pg_rewind does not mind."""
+        """The new primary no longer has the WAL that a standby would need first; pg_rewind does not notice that."""
         self.part()
         for _ in range(4):
             self.new.sql("INSERT INTO orders SELECT max(id) + 1 FROM orders")
@@ -351,7 +351,7 @@ class RejoinTest(unittest.TestCase):
 
 
     def test_a_standby_that_has_more_than_the_new_primary(self):
-        """It was out of reach when the others were asked what they hold."""
+        """The standby was unreachable when the others were asked what they hold."""
         third = self.server(copy_of=self.old)
         self.part(also=lambda: wait_until(lambda: third.sql("SELECT count(*) FROM orders WHERE id > 2000")[0][0] == 2, "the third server has them"))
         self.old = third

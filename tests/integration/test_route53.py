@@ -33,7 +33,7 @@ ERROR = "<ErrorResponse><Error><Type>Sender</Type><Code>{}</Code><Message>{}</Me
 
 
 def known(policy: dict) -> dict:
-    """What the emulator understands of a printed policy: it has no values for the condition's keys, so `Null` would refuse all."""
+    """The part of a printed policy that the emulator understands. It has no values for the condition's keys, so `Null` would refuse everything."""
     for statement in policy["Statement"]:
         statement.get("Condition", {}).pop("Null", None)
     return policy
@@ -44,9 +44,9 @@ class Between(BaseHTTPRequestHandler):
 
     trouble: list[str | Callable[[], object]] = []  # a function: another writer comes first
     target = 0
-    changes = 0  # under way
+    changes = 0  # changes under way
     most_changes = 0
-    pause_s = 0.0  # of each change, for others to come
+    pause_s = 0.0  # delays each change, so that others can overlap it
     lock = threading.Lock()
     protocol_version = "HTTP/1.1"
 

@@ -22,7 +22,7 @@ from tests.pages.page import Block, sections
 from tests.pages.pair import NAME_SERVER, PASSWORD, PRIMARY, STANDBY, VERSION
 
 SOURCE = Path(__file__).resolve().parent.parent.parent
-PATIENCE_S = 120  # a bound, not an expectation
+PATIENCE_S = 120  # an upper limit, not the expected time
 ADOPT, REJOIN = "examples/README.md", "docs/rejoin.md"
 CLIENT = "host=10.1.0.5,10.2.0.5 target_session_attrs=read-write connect_timeout=2 user=app dbname=postgres"
 ADDRESSES = {"a1": "10.1.0.5", "b1": "10.2.0.5", "c1": "10.3.0.5", "other": "10.3.0.53"}
@@ -52,7 +52,7 @@ class Reader:
                 "the old primary": [self.standby]}[block.where.removeprefix("on ")]
 
     def _own(self, page: str, name: str, commands: str) -> str:
-        """Both pages are written for site-a: the one for its host, the other for its server as the old primary."""
+        """Adapts the commands to this host. Both pages are written for site-a: ADOPT for its host, REJOIN for its server as the old primary."""
         if page == REJOIN and self.standby == "b1":
             other = {"a": "b", "b": "a", "1": "2", "2": "1"}
             commands = re.sub(r"(?<=site[-_])[ab]|(?<=10\.)[12](?=\.0\.5)", lambda found: other[found[0]], commands)
@@ -131,7 +131,7 @@ class Story:
         self.crash("b1")
 
     def crash(self, primary: str) -> None:
-        """There is no other server yet that could take over."""
+        """Kills the primary's postmaster while no other server could take over yet."""
         self.hosts[primary].run(f"kill -9 $(head -1 /var/lib/postgresql/{VERSION}/main/postmaster.pid)")
         self.write()
 
@@ -154,9 +154,9 @@ class Story:
         self.adopt()
         read = self.reader.read
         until(lambda: self.ready(self.reader.standby), "the old primary a ready standby, by itself")
-        for name in ("a1", "b1"):  # the rest of the page is for those who have no such line
+        for name in ("a1", "b1"):  # the rest of the page is for node files without `rejoin`
             self.hosts[name].run("sed -i '/^ *rejoin:/d' /etc/coord/node.yaml; systemctl disable --now coordd; systemctl enable --now coordd")
-        for name in ("a1", "b1"):  # it answers when the log knows that it has started
+        for name in ("a1", "b1"):  # a node answers once the log has recorded its start
             until(lambda name=name: self.hosts[name].run("coordctl status"), f"{name} again")
         until(lambda: self.ready(self.reader.standby), "a ready standby after that")
         self.moved(read(REJOIN, "Going home"), "a1", "b1")

@@ -8,7 +8,7 @@ from pathlib import Path
 from lab.processes import Child, LabError, Processes
 
 HERE = Path(__file__).resolve().parent
-COMMAND_S = 120  # a bound, not an expectation
+COMMAND_S = 120  # an upper limit, not the expected time
 PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 
@@ -20,7 +20,7 @@ class Host:
     log: Path
 
     def run(self, commands: str) -> str:
-        """Types them into a root shell; gives what they print. The first that fails ends it."""
+        """Runs the commands in a root shell and returns their output. Stops at the first command that fails."""
         argv = ["nsenter", "--target", str(self.pid), "--mount", "--uts", "--ipc", "--net", "--pid", "--root", "--wd", "--",
                 "env", "-i", f"PATH={PATH}", "HOME=/root", "LC_ALL=C.UTF-8", "bash", "-euo", "pipefail", "-c", commands]
         try:
@@ -38,7 +38,7 @@ class Host:
 
 
 class Hosts:
-    """Made in the network namespace of this process, which holds the cable."""
+    """Makes hosts, joined by the bridge `cable` in this process's network namespace."""
 
     def __init__(self, processes: Processes, work: Path, installed: Path, files: Path) -> None:
         self.processes, self.work, self.installed, self.files = processes, work, installed, files

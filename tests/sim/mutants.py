@@ -1,5 +1,5 @@
 """Breaks one safety check at a time in a copy of its source file, links the simulator anew, and looks for the first seed that finds it.
-A mutant that is not found is a hole in the simulator, or a check that nothing needs: both want a look. `tests/run mutants` runs all;
+A mutant that is not found is a hole in the simulator, or a check that nothing needs: both need a look. `tests/run mutants` runs all;
 python3 -m tests.sim.mutants NAME... only those. The table that it prints stands in docs/simulation.md."""
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ FAILED_TEST = re.compile(r"^\[  FAILED  \] (\w+)$", re.MULTILINE)
 
 
 class Stale(Exception):
-    """The sources have no such text any more: the mutant must follow them."""
+    """The text that a mutant replaces is not in the sources exactly once any more: update the mutant."""
 
 
 @dataclass
@@ -39,7 +39,7 @@ class Found:
 
 
 def edited(name: str, mutant: Mutant) -> dict[str, str]:
-    """The files that it changes, as they are then."""
+    """The contents of the files that the mutant changes, after the change."""
     files: dict[str, str] = {}
     for file, text, replacement in mutant.edits:
         content = files.get(file) or (SOURCE / file).read_text(encoding="utf-8")
@@ -51,7 +51,7 @@ def edited(name: str, mutant: Mutant) -> dict[str, str]:
 
 
 def stale() -> list[str]:
-    """What of the mutants does not fit the sources any more."""
+    """One message for each mutant that no longer fits the sources."""
     wrong = []
     for name, mutant in {**BY_SEEDS, **BY_RAFT_ROOM, **BY_FAILSAFE, **COVERED}.items():
         try:

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True)
 class Mutant:
-    what: str  # is broken
+    what: str  # what the mutant breaks
     edits: tuple[tuple[str, str, str], ...]
 
 

@@ -13,8 +13,8 @@ from lab.build import build
 from tests.result import Result
 
 SOURCE = Path(__file__).resolve().parents[2]
-SEEDS = 2000  # when nobody says how many
-CHUNK = 250  # seeds of one process: large worlds are rare, and no core waits for another for long
+SEEDS = 2000  # the default
+CHUNK = 250  # seeds per process: large worlds are rare, so no core waits long for another
 
 CLOSING = re.compile(r"^(\d+) seeds, (\d+) failed; ([\d.]+) simulated hours.*\); (.*)$", re.MULTILINE)
 
@@ -49,7 +49,7 @@ def run(count: int = SEEDS) -> Result:
             result.add(Result(failed=[f"sim: seeds {chunk.seeds}"]))
         else:
             result.add(Result(passed=1))
-    again = run_chunk(program, 1, min(CHUNK, count))  # at other addresses: whoever reads what nobody wrote does something else
+    again = run_chunk(program, 1, min(CHUNK, count))  # a second run gets other addresses, so a read of uninitialised memory changes the result
     if again.did != chunks[0].did:
         print(f"- sim_world {again.seeds}: once {chunks[0].did}, then {again.did}", flush=True)
         result.add(Result(failed=["sim: the same seeds do the same again"]))

@@ -97,7 +97,7 @@ def run(world: World, minutes: float, only: str) -> list[Round]:
 
 
 def compare(world: World) -> None:
-    """In the end both servers hold the same."""
+    """Checks at the end that both servers hold the same rows."""
     for writer in world.lab.writers:
         writer.hold()
     primary, standby = world.lab.server(world.primary), world.lab.server(world.standby)

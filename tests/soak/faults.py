@@ -196,7 +196,7 @@ def fifth_of_a_second_of_delay(w: World) -> None:
 
 
 def leader_dies_too(w: World) -> None:
-    """Half the time, before the operation begins, in the middle, or after it; it comes back after a while: only then is there a majority."""
+    """Half the time, kills the witness's node before, during or after the operation. It comes back after a while; only then is there a majority."""
     if w.random.random() < 0.5:
         node = w.lab.node(w.witness)
         w.sleep(0, 3)
@@ -206,7 +206,7 @@ def leader_dies_too(w: World) -> None:
 
 
 def old_server_started_by_hand(w: World) -> None:
-    """Half the time: as it is, read-write, by somebody who knows nothing; its own client tries to write there."""
+    """Half the time, starts the old primary as it is, read-write, as an unaware person would. Its own client tries to write there."""
     if w.random.random() < 0.5:
         w.lab.server(w.primary).start()
         refused = w.inside[w.primary]

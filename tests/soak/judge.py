@@ -1,4 +1,4 @@
-"""The ledger of a soak: every acknowledged write held against who was primary when, and against what the primary holds in the end."""
+"""The ledger of a soak: checks every acknowledged write against which site was primary at the time, and against the primary's final rows."""
 from __future__ import annotations
 
 from dataclasses import dataclass, field
@@ -43,9 +43,9 @@ class Judge:
         self.lost: set[int] = set()
 
     def look(self, played: Round, held: Callable[[], set[int]], old_address: str, new_address: str, lossless: bool) -> None:
-        """After the round, with the service at rest: `held` gives the ids that its primary holds. Raises Broken."""
+        """Judges a round once the service is at rest. `held` returns the ids that the primary holds. Raises Broken."""
         fresh = self._fresh()
-        rows = held()  # after the records: a write that is acknowledged between the two would seem lost
+        rows = held()  # read after the records: in the other order, a write acknowledged between the two reads would seem lost
         played.acknowledged = len(fresh)
         self.acknowledged |= {ack.id for ack in fresh}
         by_new = [ack.acknowledged_us for ack in fresh if ack.server == new_address]

@@ -12,7 +12,7 @@ from lab.processes import LabError, send
 from lab.sites import Lab, Site
 
 SETTLE_S = 90
-REST_S = 3  # longer than metro needs to see a fault: what was begun by it shows within this time
+REST_S = 3  # longer than metro needs to see a fault, so any operation that a fault causes shows within this time
 
 
 class World:
@@ -98,7 +98,7 @@ class World:
         return how
 
     def _await_rest(self) -> str:
-        """The site that for REST_S has been the primary, in one epoch."""
+        """Waits until one site has been the primary for REST_S in one epoch, and returns that site."""
         found, since, deadline = None, 0.0, time.monotonic() + SETTLE_S
         while found is None or time.monotonic() - since < REST_S:
             now = self.lab.until(self._at_rest, SETTLE_S, "a primary with a live lease and an open guard, and no open operation")
