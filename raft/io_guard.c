@@ -7,6 +7,7 @@
 #include "raft/io_guard_peers.h"
 #include "raft/lone_voter.h"
 #include "raft/recv_check.h"
+#include "raft/wire.h"
 
 #include "base/check.h"
 
@@ -131,24 +132,6 @@ static void at_rest(struct io_guard *g)
         g->config.after(g->config.ctx);
 }
 
-/* Frees what a message carries when libraft does not get it. */
-static void drop_message(struct raft_message *m)
-{
-    if (m->type == RAFT_INSTALL_SNAPSHOT) {
-        raft_configuration_close(&m->install_snapshot.conf);
-        raft_free(m->install_snapshot.data.base);
-    } else if (m->type == RAFT_APPEND_ENTRIES) {
-        void *batch = NULL;
-        for (unsigned i = 0; i < m->append_entries.n_entries; i++)
-            if (m->append_entries.entries[i].batch != batch) {
-                batch = m->append_entries.entries[i].batch;
-                raft_free(batch);
-            }
-        if (m->append_entries.n_entries > 0)
-            raft_free(m->append_entries.entries);
-    }
-}
-
 /* A pre-vote tells the term of its sender, and libraft neither takes it over nor answers one of a lower term with its own: two nodes of
  * which one has the longer log and the other the higher term refuse each other for ever. So the term is told by a vote request that
  * cannot be granted. Nothing is disturbed by it: there is no leader. */
@@ -173,12 +156,12 @@ static void on_recv(struct raft_io *inner, struct raft_message *m)
 {
     struct io_guard *g = guard_behind(inner);
     if (g->dead || g->closing) {
-        drop_message(m);
+        wire_free(m);
         return;
     }
     io_guard_peer_heard(g, m->server_id);
     if (!io_guard_peer_trusted(g, m)) {
-        drop_message(m);
+        wire_free(m);
         return;
     }
     if (m->type == RAFT_REQUEST_VOTE_RESULT && (int)raft_state(g->config.raft) != RAFT_CANDIDATE)
@@ -186,7 +169,7 @@ static void on_recv(struct raft_io *inner, struct raft_message *m)
     if (m->type == RAFT_INSTALL_SNAPSHOT &&
         (g->snapshots_writing > 0 || m->install_snapshot.term < g->config.raft->current_term)) {
         g->install_snapshots_dropped++;
-        drop_message(m);
+        wire_free(m);
         return;
     }
     mirror(g);

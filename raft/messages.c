@@ -1,6 +1,7 @@
-/* Happy path: a sweep finds a member without a connection and dials it; send() frames into it. An accepted stream is read frame by frame.
- * Failure modes: an outgoing connection that ends, errs or is closed by the peer is dropped and dialed again at the next sweep; an incoming
- * one with a broken frame is closed, because nothing behind it can be trusted. */
+/* Happy path: a sweep finds a peer without a connection and dials it; link_send writes frames into that connection. An accepted connection is
+ * read frame by frame.
+ * Failure modes: an outgoing connection that ends is dialed again at the next sweep. An incoming one with a broken frame is closed, because
+ * nothing behind that frame can be trusted. */
 #include "raft/messages.h"
 
 #include "base/bytes.h"
@@ -13,354 +14,440 @@
 #include <string.h>
 
 #define FRAME_HEADER_BYTES 12
-#define SWEEP_IDLE_MS 1000 /* when all are connected: how soon a new member is dialed */
+#define RETRY_MS 150                     /* between two attempts to connect */
+#define SWEEP_IDLE_MS 1000               /* between two sweeps while all peers are connected */
+#define WRITE_BYTES ((size_t)128 * 1024) /* TLS keeps a buffer as large as its largest write */
+#define KEPT_BYTES ((size_t)256 * 1024)  /* a larger input buffer is freed when it is empty */
 
-struct outgoing {
+struct peer {
     struct messages *messages;
     node_id id; /* 0: free slot */
     char address[ADDRESS_MAX_BYTES];
-    struct channel *channel; /* connected */
+    bool wanted; /* it is to be dialed */
     struct dial *dial;
-    bool wanted;        /* a member at the last sweep */
-    enum status logged; /* the last result that was logged */
-};
-
-struct incoming {
-    struct messages *messages;
-    node_id from;
-    struct channel *channel;
-    size_t used;
-    uint8_t frame[FRAME_HEADER_BYTES + MESSAGE_MAX_BYTES];
+    enum status dialed; /* the result of the last dial: only changes are logged */
+    struct channel *out, *in;
+    uint8_t *input; /* read from `in` and not yet delivered */
+    size_t used, capacity;
+    unsigned burst; /* messages delivered since `in` was last paused */
+    bool paused;    /* until the next turn of the loop */
 };
 
 struct messages {
     struct messages_config config;
     struct message_link link;
-    uv_timer_t timer;
-    struct outgoing outgoing[NODES_MAX];
-    struct incoming *incoming[MESSAGES_INBOUND_MAX];
-    unsigned open; /* timer, sockets, dials: what must end before `closed` */
+    uv_timer_t timer; /* of the next sweep */
+    bool retry_due;   /* that sweep comes within RETRY_MS */
+    uv_idle_t next_turn;
+    struct peer peers[MESSAGES_PEERS_MAX];
+    unsigned open; /* handles, closing channels and dials: what must end before `closed` */
     bool closing;
     void (*closed)(void *ctx);
     void *closed_ctx;
-    struct messages_counters counters;
-    uint8_t frame[FRAME_HEADER_BYTES + MESSAGE_MAX_BYTES]; /* scratch: the one being sent */
 };
 
-static void part_closed(struct messages *m)
+static void part_closed(void *ctx)
 {
+    struct messages *m = ctx;
     ASSERT(m->open > 0);
     if (--m->open > 0)
         return;
     ASSERT(m->closing);
     void (*closed)(void *) = m->closed;
-    void *ctx = m->closed_ctx;
+    void *closed_ctx = m->closed_ctx;
     free(m);
-    closed(ctx);
+    closed(closed_ctx);
 }
 
-static void on_channel_closed(void *ctx)
+static void channel_drop(struct messages *m, struct channel **channel)
 {
-    part_closed(ctx);
-}
-
-static void channel_drop(struct messages *m, struct channel *channel)
-{
+    if (*channel == NULL)
+        return;
     m->open++;
-    channel_close(channel, on_channel_closed, m);
+    channel_close(*channel, part_closed, m);
+    *channel = NULL;
+}
+
+/* With id 0: a free slot. */
+static struct peer *peer_find(struct messages *m, node_id id)
+{
+    for (size_t i = 0; i < MESSAGES_PEERS_MAX; i++)
+        if (m->peers[i].id == id)
+            return &m->peers[i];
+    return NULL;
+}
+
+static const char *kind_word(const struct peer *p)
+{
+    return p->messages->config.kind == HELLO_RAFT ? "raft" : "messages";
+}
+
+static void log_end(const struct peer *p, const char *direction, const struct error *err)
+{
+    if (err != NULL)
+        log_event(LOG_LEVEL_INFO, "node_connection_ended", "node=%" PRIu64 " connection=%s direction=%s reason=%s",
+                  p->id, kind_word(p), direction, err->text);
 }
 
 /* ---- out ---- */
 
-static void sweep(struct messages *m);
-
-static void on_timer(uv_timer_t *timer)
-{
-    sweep(timer->data);
-}
+static void on_sweep(uv_timer_t *timer);
 
 static void sweep_in(struct messages *m, uint64_t ms)
 {
-    if (m->closing)
-        return;
-    int rv = uv_timer_start(&m->timer, on_timer, ms, 0);
+    int rv = uv_timer_start(&m->timer, on_sweep, ms, 0);
     ASSERT(rv == 0);
 }
 
-static void outgoing_drop(struct outgoing *o)
+/* A retry that is due is never postponed: a peer that keeps hanging up must not delay the dials to the others. */
+static void retry(struct messages *m)
 {
-    struct channel *channel = o->channel;
-    o->channel = NULL;
-    if (channel == NULL)
+    if (m->closing || m->retry_due)
         return;
-    channel_drop(o->messages, channel);
-    sweep_in(o->messages, MESSAGES_RETRY_MS);
+    m->retry_due = true;
+    sweep_in(m, RETRY_MS);
 }
 
-/* The peer says nothing here. */
+static void out_drop(struct peer *p)
+{
+    if (p->out != NULL)
+        retry(p->messages);
+    channel_drop(p->messages, &p->out);
+}
+
 static void on_out_bytes(void *ctx, const uint8_t *bytes, size_t length)
 {
+    struct peer *p = ctx;
     (void)bytes, (void)length;
-    outgoing_drop(ctx);
+    out_drop(p);
+    p->messages->config.refused(p->messages->config.ctx, p->id, "it wrote into a connection that it may only read");
 }
 
 static void on_out_ended(void *ctx, const struct error *err)
 {
-    (void)err; /* the next dial says what is wrong now */
-    outgoing_drop(ctx);
+    log_end(ctx, "out", err);
+    out_drop(ctx);
 }
 
-static void log_dial(struct outgoing *o, const struct error *err)
+static void log_dial(struct peer *p, const struct error *err)
 {
     enum status status = err != NULL ? err->status : STATUS_OK;
-    bool news = o->logged != status;
-    o->logged = status;
+    bool news = p->dialed != status;
+    p->dialed = status;
     if (!news || status == STATUS_CANCELED)
         return;
     if (err != NULL)
-        log_event(LOG_LEVEL_WARNING, "node_unreachable", "node=%" PRIu64 " reason=%s", o->id, err->text);
+        log_event(LOG_LEVEL_WARNING, "node_unreachable", "node=%" PRIu64 " connection=%s reason=%s", p->id,
+                  kind_word(p), err->text);
     else
-        log_event(LOG_LEVEL_INFO, "node_connected", "node=%" PRIu64 " address=%s", o->id, o->address);
+        log_event(LOG_LEVEL_INFO, "node_connected", "node=%" PRIu64 " connection=%s address=%s", p->id, kind_word(p),
+                  p->address);
 }
 
 static void on_dialed(void *ctx, struct channel *channel, const struct error *err)
 {
-    struct outgoing *o = ctx;
-    struct messages *m = o->messages;
-    struct channel_events events = { .ctx = o, .bytes = on_out_bytes, .ended = on_out_ended };
-    o->dial = NULL;
-    log_dial(o, err);
-    if (err == NULL)
-        channel_set_events(channel, &events);
-    if (err == NULL && (m->closing || channel_resume(channel) != STATUS_OK)) {
-        channel_drop(m, channel);
-    } else if (err == NULL) {
-        o->channel = channel;
-        m->counters.connections++;
+    struct peer *p = ctx;
+    struct messages *m = p->messages;
+    bool removed = dial_verdict(p->dial) == HELLO_UNKNOWN_NODE;
+    p->dial = NULL;
+    p->out = channel;
+    log_dial(p, err);
+    if (channel != NULL) {
+        channel_set_events(channel, &(struct channel_events){ .ctx = p, .bytes = on_out_bytes, .ended = on_out_ended });
+        if (m->closing || channel_resume(channel) != STATUS_OK)
+            out_drop(p);
     }
-    sweep_in(m, MESSAGES_RETRY_MS);
+    if (p->out == NULL)
+        retry(m);
+    if (removed && !m->closing && m->config.removed != NULL)
+        m->config.removed(m->config.ctx, p->id);
     part_closed(m);
 }
 
-static struct outgoing *outgoing_find(struct messages *m, node_id id)
+static void peer_dial(struct peer *p)
 {
-    for (size_t i = 0; i < NODES_MAX; i++)
-        if (m->outgoing[i].id == id)
-            return &m->outgoing[i];
-    return NULL;
-}
-
-static void want(struct messages *m, const struct rnode_member *member)
-{
-    struct outgoing *o = outgoing_find(m, member->id);
-    if (o == NULL)
-        o = outgoing_find(m, 0);
-    if (o == NULL)
-        return; /* a removed member's slot is still closing; the next sweep has it */
-    if (o->id == member->id && strcmp(o->address, member->address) != 0)
-        outgoing_drop(o);
-    o->messages = m;
-    o->id = member->id;
-    o->wanted = true;
-    memcpy(o->address, member->address, sizeof o->address);
-    if (o->channel != NULL || o->dial != NULL)
+    struct messages *m = p->messages;
+    if (!p->wanted || p->out != NULL || p->dial != NULL)
         return;
-    o->dial = transport_dial(m->config.transport, HELLO_MESSAGES, o->id, o->address, on_dialed, o);
-    if (o->dial != NULL)
+    p->dial = transport_dial(m->config.transport, m->config.kind, p->id, p->address, on_dialed, p);
+    if (p->dial != NULL)
         m->open++;
 }
 
-static bool listed(const struct rnode_member *members, size_t count, node_id id)
+static enum status frame_write(struct channel *channel, uint8_t type, const uint8_t *bytes, size_t length)
 {
-    for (size_t i = 0; i < count; i++)
-        if (members[i].id == id)
-            return true;
-    return false;
-}
-
-static void incoming_drop(struct incoming *in)
-{
-    struct messages *m = in->messages;
-    for (size_t i = 0; i < MESSAGES_INBOUND_MAX; i++)
-        if (m->incoming[i] == in)
-            m->incoming[i] = NULL;
-    channel_drop(m, in->channel);
-    free(in);
-}
-
-static void sweep(struct messages *m)
-{
-    struct rnode_member members[NODES_MAX];
-    size_t count = m->config.members(m->config.ctx, members, NODES_MAX);
-    bool complete = true;
-    for (size_t i = 0; i < NODES_MAX; i++)
-        m->outgoing[i].wanted = false;
-    for (size_t i = 0; i < count; i++)
-        want(m, &members[i]);
-    for (size_t i = 0; i < NODES_MAX; i++) {
-        struct outgoing *o = &m->outgoing[i];
-        if (o->id != 0 && !o->wanted) {
-            outgoing_drop(o);
-            if (o->dial != NULL)
-                dial_cancel(o->dial);
-            else
-                *o = (struct outgoing){ 0 };
-        }
-        if (o->id != 0 && o->channel == NULL)
-            complete = false;
-    }
-    for (size_t i = 0; i < MESSAGES_INBOUND_MAX; i++)
-        if (m->incoming[i] != NULL && !listed(members, count, m->incoming[i]->from))
-            incoming_drop(m->incoming[i]); /* no member any more */
-    sweep_in(m, complete ? SWEEP_IDLE_MS : MESSAGES_RETRY_MS);
+    size_t frame_bytes = FRAME_HEADER_BYTES + length;
+    uint8_t *frame = malloc(frame_bytes);
+    enum status status = STATUS_OK;
+    struct writer w;
+    if (frame == NULL)
+        return STATUS_FAILED;
+    writer_init(&w, frame, frame_bytes);
+    writer_u32(&w, (uint32_t)length);
+    writer_u8(&w, type);
+    writer_u8(&w, 0);
+    writer_u16(&w, 0);
+    writer_u32(&w, crc32c(crc32c(0, frame, w.used), bytes, length));
+    writer_bytes(&w, bytes, length);
+    ASSERT(writer_ok(&w) && w.used == frame_bytes);
+    for (size_t at = 0; at < frame_bytes && status == STATUS_OK; at += WRITE_BYTES)
+        status = channel_write(channel, frame + at, frame_bytes - at < WRITE_BYTES ? frame_bytes - at : WRITE_BYTES);
+    free(frame);
+    return status;
 }
 
 static enum status link_send(void *ctx, node_id to, uint8_t type, const uint8_t *bytes, size_t length)
 {
     struct messages *m = ctx;
-    if (length > MESSAGE_MAX_BYTES)
+    if (length > m->config.payload_max_bytes)
         return STATUS_INVALID;
-    struct outgoing *o = to != 0 ? outgoing_find(m, to) : NULL;
-    if (o == NULL || o->channel == NULL || m->closing) {
-        m->counters.dropped_unconnected++;
+    if (!messages_connected(m, to))
         return STATUS_UNREACHABLE;
-    }
-    size_t frame_bytes = FRAME_HEADER_BYTES + length;
-    if (channel_queue_bytes(o->channel) + frame_bytes > MESSAGES_QUEUE_MAX_BYTES) {
-        m->counters.dropped_full++;
+    struct peer *p = peer_find(m, to);
+    if (channel_queue_bytes(p->out) > m->config.queue_max_bytes)
         return STATUS_FULL;
-    }
-    struct writer out;
-    writer_init(&out, m->frame, frame_bytes);
-    writer_u32(&out, (uint32_t)length);
-    writer_u8(&out, type);
-    writer_u8(&out, 0);
-    writer_u16(&out, 0);
-    writer_u32(&out, crc32c(crc32c(0, m->frame, FRAME_HEADER_BYTES - 4), bytes, length));
-    writer_bytes(&out, bytes, length);
-    ASSERT(writer_ok(&out) && out.used == frame_bytes);
-    if (channel_write(o->channel, m->frame, frame_bytes) != STATUS_OK) {
-        outgoing_drop(o); /* also when out of memory: half of a frame may have been encrypted */
-        return STATUS_UNREACHABLE;
-    }
-    m->counters.sent++;
-    return STATUS_OK;
+    if (frame_write(p->out, type, bytes, length) == STATUS_OK)
+        return STATUS_OK;
+    out_drop(p); /* also when out of memory: half of the frame may have been written */
+    return STATUS_UNREACHABLE;
 }
 
 /* ---- in ---- */
 
-/* Delivers the frame at `offset`; returns its length, 0 when it is not complete yet, -1 when it is broken. */
-static ssize_t deliver(struct incoming *in, size_t offset)
+static void input_free(struct peer *p)
 {
-    struct messages *m = in->messages;
-    const uint8_t *frame = in->frame + offset;
-    size_t available = in->used - offset;
+    free(p->input);
+    p->input = NULL;
+    p->used = p->capacity = 0;
+}
+
+static void in_drop(struct peer *p)
+{
+    channel_drop(p->messages, &p->in);
+    input_free(p);
+    p->paused = false;
+}
+
+static void in_fail(struct peer *p, const struct error *err)
+{
+    in_drop(p);
+    if (err->status == STATUS_CORRUPT)
+        p->messages->config.refused(p->messages->config.ctx, p->id, err->text);
+    else
+        log_end(p, "in", err);
+}
+
+/* Reads the frame at `offset` of the input. `out->bytes` is NULL while the frame is not complete. */
+static enum status frame_read(const struct peer *p, size_t offset, struct message *out, struct error *err)
+{
+    const uint8_t *frame = p->input + offset;
     struct reader r;
-    if (available < FRAME_HEADER_BYTES)
-        return 0;
-    reader_init(&r, frame, FRAME_HEADER_BYTES);
-    uint32_t length = reader_u32(&r);
-    uint8_t type = reader_u8(&r);
+    *out = (struct message){ .from = p->id, .address = p->address };
+    reader_init(&r, frame, p->used - offset);
+    out->length = reader_u32(&r);
+    out->type = reader_u8(&r);
     uint8_t zero = reader_u8(&r);
     uint16_t zeros = reader_u16(&r);
     uint32_t crc = reader_u32(&r);
-    if (length > MESSAGE_MAX_BYTES || zero != 0 || zeros != 0)
-        return -1;
-    if (available < FRAME_HEADER_BYTES + length)
-        return 0;
-    if (crc != crc32c(crc32c(0, frame, FRAME_HEADER_BYTES - 4), frame + FRAME_HEADER_BYTES, length))
-        return -1;
-    m->counters.received++;
-    m->config.receive(m->config.ctx, in->from, type, frame + FRAME_HEADER_BYTES, length);
-    return (ssize_t)(FRAME_HEADER_BYTES + length);
+    if (!reader_ok(&r))
+        return STATUS_OK;
+    if (out->length > p->messages->config.payload_max_bytes)
+        return error_set(err, STATUS_CORRUPT, "it announces %zu bytes", out->length);
+    if (zero != 0 || zeros != 0)
+        return error_set(err, STATUS_CORRUPT, "the header of its frame is broken");
+    if (out->length > r.length - r.used)
+        return STATUS_OK;
+    if (crc != crc32c(crc32c(0, frame, FRAME_HEADER_BYTES - 4), frame + FRAME_HEADER_BYTES, out->length))
+        return error_set(err, STATUS_CORRUPT, "the checksum of its frame is wrong");
+    out->bytes = frame + FRAME_HEADER_BYTES;
+    return STATUS_OK;
 }
 
-/* Delivers each complete frame and keeps the rest. False: `in` is gone. */
-static bool deliver_all(struct incoming *in)
+static void on_next_turn(uv_idle_t *idle);
+
+static void in_pause(struct peer *p)
 {
-    struct messages *m = in->messages;
-    size_t offset = 0;
-    ssize_t taken = 0;
-    do {
-        taken = deliver(in, offset);
-        if (m->closing)
-            return false; /* messages_close, called by a receiver, has dropped `in` */
-        if (taken > 0)
-            offset += (size_t)taken;
-    } while (taken > 0);
-    if (taken < 0) {
-        m->counters.broken_frames++;
-        log_event(LOG_LEVEL_ERROR, "broken_message", "node=%" PRIu64 " action=%s", in->from, "connection closed");
-        incoming_drop(in);
-        return false;
-    }
-    memmove(in->frame, in->frame + offset, in->used - offset);
-    in->used -= offset;
-    return true;
+    p->paused = true;
+    p->burst = 0;
+    channel_pause(p->in);
+    int rv = uv_idle_start(&p->messages->next_turn, on_next_turn);
+    ASSERT(rv == 0);
 }
 
-/* A frame that is not complete leaves room: it is shorter than the buffer. */
+/* Delivers the complete frames, up to the end of a burst, and keeps the rest. */
+static void deliver(struct peer *p)
+{
+    const struct messages_config *config = &p->messages->config;
+    struct message message;
+    struct error err;
+    size_t offset = 0;
+    while (offset < p->used && !p->paused) {
+        enum status status = frame_read(p, offset, &message, &err);
+        if (status == STATUS_OK && message.bytes == NULL)
+            break;
+        if (status == STATUS_OK)
+            status = config->receive(config->ctx, &message, &err);
+        if (p->messages->closing)
+            return; /* the receiver has called messages_close, which freed the input */
+        if (status != STATUS_OK) {
+            in_fail(p, &err);
+            return;
+        }
+        offset += FRAME_HEADER_BYTES + message.length;
+        if (config->burst_max > 0 && ++p->burst == config->burst_max)
+            in_pause(p);
+    }
+    p->used -= offset;
+    if (offset > 0)
+        memmove(p->input, p->input + offset, p->used);
+    if (p->used == 0 && p->capacity > KEPT_BYTES)
+        input_free(p);
+}
+
+static void on_next_turn(uv_idle_t *idle)
+{
+    struct messages *m = idle->data;
+    uv_idle_stop(idle);
+    for (struct peer *p = m->peers; p < m->peers + MESSAGES_PEERS_MAX; p++) {
+        if (!p->paused)
+            continue;
+        p->paused = false;
+        deliver(p);
+        if (p->in != NULL && !p->paused && channel_resume(p->in) != STATUS_OK)
+            in_drop(p);
+    }
+}
+
+/* The input grows with the bytes that come, not with the length that a frame announces. It holds one frame and one read at most. */
 static void on_in_bytes(void *ctx, const uint8_t *bytes, size_t length)
 {
-    struct incoming *in = ctx;
-    while (length > 0) {
-        size_t room = sizeof in->frame - in->used, now = length < room ? length : room;
-        ASSERT(now > 0);
-        memcpy(in->frame + in->used, bytes, now);
-        in->used += now;
-        bytes += now;
-        length -= now;
-        if (!deliver_all(in))
+    struct peer *p = ctx;
+    if (length > p->capacity - p->used) {
+        size_t capacity = 2 * p->used + length;
+        uint8_t *input = realloc(p->input, capacity);
+        if (input == NULL) {
+            in_fail(p, &(struct error){ .status = STATUS_FULL, .text = "out of memory" });
             return;
+        }
+        p->input = input;
+        p->capacity = capacity;
     }
+    memcpy(p->input + p->used, bytes, length);
+    p->used += length;
+    deliver(p);
 }
 
 static void on_in_ended(void *ctx, const struct error *err)
 {
-    (void)err; /* the peer's own log has it: it dials again */
-    incoming_drop(ctx);
+    log_end(ctx, "in", err);
+    in_drop(ctx);
 }
 
-void messages_accept(struct messages *m, node_id from, struct channel *channel)
+/* ---- who the peers are ---- */
+
+/* Finds the peer or gives it a slot. NULL: all slots are taken. */
+static struct peer *peer_add(struct messages *m, node_id id, const char *address)
 {
-    size_t slot = MESSAGES_INBOUND_MAX;
-    struct incoming *in = NULL;
-    for (size_t i = 0; i < MESSAGES_INBOUND_MAX; i++)
-        if (m->incoming[i] != NULL && m->incoming[i]->from == from)
-            incoming_drop(m->incoming[i]); /* it dialed again: the old one is dead */
-    for (size_t i = 0; i < MESSAGES_INBOUND_MAX && slot == MESSAGES_INBOUND_MAX; i++)
-        if (m->incoming[i] == NULL)
-            slot = i;
-    if (slot < MESSAGES_INBOUND_MAX && !m->closing)
-        in = malloc(sizeof *in);
-    if (in == NULL) {
-        channel_drop(m, channel);
-        return;
+    struct peer *p = peer_find(m, id);
+    if (p == NULL)
+        p = peer_find(m, 0);
+    if (p == NULL)
+        return NULL;
+    if (strcmp(p->address, address) != 0)
+        out_drop(p);
+    p->id = id;
+    text_copy(p->address, sizeof p->address, address);
+    return p;
+}
+
+/* A dial keeps the slot until it has ended. */
+static void peer_remove(struct peer *p)
+{
+    in_drop(p);
+    out_drop(p);
+    if (p->dial != NULL)
+        dial_cancel(p->dial);
+    else
+        *p = (struct peer){ .messages = p->messages };
+}
+
+static bool perhaps_newer(const struct peer *p)
+{
+    const struct messages_config *config = &p->messages->config;
+    return p->in != NULL && config->perhaps_newer != NULL && config->perhaps_newer(config->ctx, p->id);
+}
+
+void messages_follow_members(struct messages *m)
+{
+    struct rnode_member members[2 * NODES_MAX];
+    size_t count = m->config.members(m->config.ctx, members, sizeof members / sizeof members[0]);
+    for (struct peer *p = m->peers; p < m->peers + MESSAGES_PEERS_MAX; p++)
+        p->wanted = false;
+    for (size_t i = 0; i < count; i++) {
+        bool is_new = peer_find(m, members[i].id) == NULL;
+        struct peer *p = peer_add(m, members[i].id, members[i].address);
+        if (p == NULL)
+            continue;
+        p->wanted = true;
+        if (is_new)
+            peer_dial(p);
     }
-    in->messages = m;
-    in->from = from;
-    in->channel = channel;
-    in->used = 0;
-    m->incoming[slot] = in;
-    channel_set_events(channel, &(struct channel_events){ .ctx = in, .bytes = on_in_bytes, .ended = on_in_ended });
+    for (struct peer *p = m->peers; p < m->peers + MESSAGES_PEERS_MAX; p++) {
+        p->wanted = p->wanted || perhaps_newer(p);
+        if (p->id != 0 && !p->wanted)
+            peer_remove(p);
+    }
+}
+
+static void on_sweep(uv_timer_t *timer)
+{
+    struct messages *m = timer->data;
+    bool complete = true;
+    messages_follow_members(m);
+    for (struct peer *p = m->peers; p < m->peers + MESSAGES_PEERS_MAX; p++) {
+        peer_dial(p);
+        complete = complete && (p->id == 0 || p->out != NULL);
+    }
+    m->retry_due = !complete;
+    sweep_in(m, complete ? SWEEP_IDLE_MS : RETRY_MS);
+}
+
+bool messages_has_room(struct messages *m, node_id from)
+{
+    return from != 0 && (peer_find(m, from) != NULL || peer_find(m, 0) != NULL);
+}
+
+void messages_accept(struct messages *m, const struct hello *hello, struct channel *channel)
+{
+    struct peer *p = peer_add(m, hello->from, hello->from_address);
+    ASSERT(p != NULL && !m->closing);
+    in_drop(p); /* the peer dialed again, so its old connection is dead */
+    p->in = channel;
+    channel_set_events(channel, &(struct channel_events){ .ctx = p, .bytes = on_in_bytes, .ended = on_in_ended });
     if (channel_resume(channel) != STATUS_OK)
-        incoming_drop(in);
+        in_drop(p);
+    p->wanted = p->wanted || perhaps_newer(p);
+    peer_dial(p); /* the peer is reachable, and will want answers */
 }
 
 /* ---- life ---- */
 
 struct messages *messages_create(const struct messages_config *config)
 {
-    ASSERT(config->receive != NULL && config->members != NULL);
+    ASSERT(config->members != NULL && config->receive != NULL && config->refused != NULL);
     struct messages *m = calloc(1, sizeof *m);
     if (m == NULL)
         return NULL;
     m->config = *config;
     m->link = (struct message_link){ .ctx = m, .send = link_send };
+    for (size_t i = 0; i < MESSAGES_PEERS_MAX; i++)
+        m->peers[i].messages = m;
     int rv = uv_timer_init(config->loop, &m->timer);
     ASSERT(rv == 0);
-    m->timer.data = m;
-    m->open = 1;
+    rv = uv_idle_init(config->loop, &m->next_turn);
+    ASSERT(rv == 0);
+    m->timer.data = m->next_turn.data = m;
+    m->open = 2;
     return m;
 }
 
@@ -369,7 +456,7 @@ void messages_start(struct messages *m)
     sweep_in(m, 0);
 }
 
-static void on_timer_closed(uv_handle_t *handle)
+static void on_handle_closed(uv_handle_t *handle)
 {
     part_closed(handle->data);
 }
@@ -380,15 +467,10 @@ void messages_close(struct messages *m, void (*closed)(void *ctx), void *ctx)
     m->closing = true;
     m->closed = closed;
     m->closed_ctx = ctx;
-    uv_close((uv_handle_t *)&m->timer, on_timer_closed);
-    for (size_t i = 0; i < NODES_MAX; i++) {
-        outgoing_drop(&m->outgoing[i]);
-        if (m->outgoing[i].dial != NULL)
-            dial_cancel(m->outgoing[i].dial);
-    }
-    for (size_t i = 0; i < MESSAGES_INBOUND_MAX; i++)
-        if (m->incoming[i] != NULL)
-            incoming_drop(m->incoming[i]);
+    uv_close((uv_handle_t *)&m->timer, on_handle_closed);
+    uv_close((uv_handle_t *)&m->next_turn, on_handle_closed);
+    for (size_t i = 0; i < MESSAGES_PEERS_MAX; i++)
+        peer_remove(&m->peers[i]);
 }
 
 const struct message_link *messages_link(struct messages *m)
@@ -396,15 +478,8 @@ const struct message_link *messages_link(struct messages *m)
     return &m->link;
 }
 
-bool messages_connected(const struct messages *m, node_id to)
+bool messages_connected(struct messages *m, node_id to)
 {
-    for (size_t i = 0; i < NODES_MAX; i++)
-        if (m->outgoing[i].id == to && to != 0)
-            return m->outgoing[i].channel != NULL;
-    return false;
-}
-
-struct messages_counters messages_counters(const struct messages *m)
-{
-    return m->counters;
+    const struct peer *p = peer_find(m, to);
+    return p != NULL && p->out != NULL;
 }

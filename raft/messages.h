@@ -1,5 +1,6 @@
-/* Messages from node to node beside Raft (see message_link.h): one outgoing connection per member, kept and made again.
- * Decides what is dropped: everything for a node that is not connected, everything above MESSAGES_QUEUE_MAX_BYTES waiting for a slow one.
+/* Framed messages from node to node: one connection to each peer, dialed again when it ends, and one from each peer. A node has two of these
+ * objects, one for Raft and one for our own messages (message_link.h), so that a snapshot does not hold up a renewal.
+ * Decides what is dropped: every message to a peer that is not connected, or for which too much is waiting already.
  *
  * On the wire: u32 payload length, u8 type, u8 zero, u16 zero, u32 CRC-32C of these 8 bytes and the payload, then the payload. */
 #ifndef COORD_RAFT_MESSAGES_H
@@ -9,34 +10,50 @@
 #include "raft/rnode.h"
 #include "raft/transport.h"
 
-#define MESSAGES_QUEUE_MAX_BYTES (1u << 20)  /* waiting for one node */
-#define MESSAGES_RETRY_MS 150                /* between two attempts to connect */
-#define MESSAGES_INBOUND_MAX (2 * NODES_MAX) /* accepted connections; an older one of the same node makes room first */
+#define MESSAGES_PEERS_MAX (3 * NODES_MAX) /* the members, and nodes that may be newer than this node's list */
 
 struct messages; /* opaque */
 
-struct messages_counters {
-    uint64_t sent, received, dropped_unconnected, dropped_full, broken_frames, connections;
+/* Borrowed for the call of `receive`. */
+struct message {
+    node_id from;        /* proved by the certificate of the connection */
+    const char *address; /* the sender's: from the member list, or from its hello if it is not in the list */
+    uint8_t type;
+    const uint8_t *bytes;
+    size_t length;
 };
 
 struct messages_config {
     uv_loop_t *loop;
-    struct transport *transport; /* dials with its identity; hands over what it accepted by messages_accept */
+    struct transport *transport; /* dials */
+    enum hello_kind kind;
+    size_t payload_max_bytes; /* of one message, in both directions */
+    size_t queue_max_bytes;   /* while more than this waits for a peer, messages to it are dropped */
+    unsigned burst_max;       /* after so many messages of one peer the loop turns once; 0: no limit */
     void *ctx;
-    /* Whom to keep connections to: the current members, asked again every retry interval. */
+    /* The members, without this node. */
     size_t (*members)(void *ctx, struct rnode_member *out, size_t capacity);
-    message_receive_cb receive;
+    /* Is this node, which has connected and is no member, to be heard and answered? NULL: no such node is. */
+    bool (*perhaps_newer)(void *ctx, node_id id);
+    /* A failure closes the connection. CORRUPT is also told to `refused`. */
+    enum status (*receive)(void *ctx, const struct message *message, struct error *err);
+    /* The peer sent what no coordd sends, and its connection was closed. */
+    void (*refused)(void *ctx, node_id from, const char *reason);
+    /* A dialed peer says that no member has this node's id. May be NULL. */
+    void (*removed)(void *ctx, node_id told_by);
 };
 
 struct messages *messages_create(const struct messages_config *config);
 void messages_start(struct messages *m);
-/* Takes the channel (ready, paused) of a peer whose hello was accepted. */
-void messages_accept(struct messages *m, node_id from, struct channel *channel);
+/* Dials new members and disconnects removed ones. Without this call that happens within a second. */
+void messages_follow_members(struct messages *m);
+bool messages_has_room(struct messages *m, node_id from);
+/* Takes the channel (ready, paused) of a peer whose hello was accepted. Needs messages_has_room. */
+void messages_accept(struct messages *m, const struct hello *hello, struct channel *channel);
 /* `closed` fires later, once; the object is freed then. */
 void messages_close(struct messages *m, void (*closed)(void *ctx), void *ctx);
 
 const struct message_link *messages_link(struct messages *m);
-bool messages_connected(const struct messages *m, node_id to);
-struct messages_counters messages_counters(const struct messages *m);
+bool messages_connected(struct messages *m, node_id to);
 
 #endif

@@ -1,5 +1,5 @@
-/* Order of life: storage (lock), transport, uv raft_io, rnode, messages, forward; closed in reverse: forward answers what is open, messages and
- * rnode close side by side (rnode's io closes the transport), then everything is freed. */
+/* Order of life: storage (lock), transport, libraft's io, rnode, connections, forward. At the end forward first answers what is open; then the
+ * other parts close side by side, and everything is freed. */
 #include "raft/node_uv.h"
 
 #include "base/check.h"
@@ -13,20 +13,24 @@
 #include "raft/loop_watch.h"
 #include "raft/messages.h"
 #include "raft/space_watch.h"
-
-#include <stdarg.h>
-
-#include <raft/uv.h>
+#include "raft/storage_files.h"
+#include "raft/wire.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define CONNECT_RETRY_MS 150
+#define QUEUE_MAX_BYTES (1u << 20)
+#define RAFT_QUEUE_MAX_BYTES (2 * WIRE_MAX_BYTES)
+#define RAFT_BURST_MAX 16 /* each message can cost a synced write of the term; a flood must not stop the loop */
 #define TOLD_INTERVAL_US 5000000
 
 struct node_uv {
+    struct raft_io io; /* libraft's own for the disk, with io_start and io_send of ours */
+    struct raft_uv_transport no_transport;
+    int (*disk_start)(struct raft_io *io, unsigned tick_ms, raft_io_tick_cb tick, raft_io_recv_cb recv);
+    raft_io_recv_cb io_recv;
     struct node_uv_config config;
     struct storage_uv storage;
     struct receipt receipt;
@@ -35,12 +39,11 @@ struct node_uv {
     int64_t forgot_told_us, withheld_told_us; /* so that the log is not full of it */
     node_id removed_by[2 * NODES_MAX];        /* who said that this node was removed; 0: free */
     struct refusals refusals;
-    uint64_t lies; /* refused above Raft */
+    uint64_t lies; /* messages that were refused before or above Raft */
     struct amnesia amnesia;
     struct transport *transport;
-    struct raft_io io;
     struct rnode *rnode;
-    struct messages *messages;
+    struct messages *messages, *raft_messages; /* NULL once the node closes */
     struct forward *forward;
     unsigned closing_parts;
     void (*closed)(void *ctx);
@@ -56,6 +59,11 @@ static int64_t now_us(void *ctx)
 {
     (void)ctx;
     return clock_now_us();
+}
+
+static size_t snapshot_bytes_max(const struct node_uv *n)
+{
+    return entry_frame_bytes(n->config.fsm.snapshot_bytes_max);
 }
 
 static const char *member_address(void *ctx, node_id id)
@@ -121,18 +129,19 @@ static void on_removed(void *ctx, node_id told_by)
                   "coordctl members list at another node: if this one is not in it, stop it");
 }
 
-static void on_channel_dropped(void *ctx)
+static struct messages *connections_for(struct node_uv *n, const struct hello *hello)
 {
-    (void)ctx;
+    return hello->kind == HELLO_RAFT ? n->raft_messages : n->messages;
 }
 
-static void on_messages_channel(void *ctx, node_id from, struct channel *channel)
+static bool has_room(void *ctx, const struct hello *hello)
 {
-    struct node_uv *n = ctx;
-    if (n->messages != NULL)
-        messages_accept(n->messages, from, channel);
-    else
-        channel_close(channel, on_channel_dropped, NULL); /* this node is closing */
+    return messages_has_room(connections_for(ctx, hello), hello->from);
+}
+
+static void on_accepted(void *ctx, const struct hello *hello, struct channel *channel)
+{
+    messages_accept(connections_for(ctx, hello), hello, channel);
 }
 
 static void on_fatal(void *ctx, const char *reason);
@@ -197,18 +206,66 @@ static void on_lie(void *ctx, node_id from, const char *reason)
     on_refused(n, from, reason);
 }
 
-static void on_message(void *ctx, node_id from, uint8_t type, const uint8_t *bytes, size_t length)
+static enum status on_message(void *ctx, const struct message *m, struct error *err)
 {
     struct node_uv *n = ctx;
-    if (rnode_address(n->rnode, from) == NULL)
-        return; /* no member, or not yet: this node learns of new ones through Raft's streams alone */
-    if (type == MESSAGE_FORWARD_REQUEST || type == MESSAGE_FORWARD_ANSWER)
-        forward_receive(n->forward, from, type, bytes, length);
-    else if (type == MESSAGE_FORGOT || type == MESSAGE_STATEMENT)
-        amnesia_receive(&n->amnesia, from, type, bytes, length);
-    else if (type >= MESSAGE_APPLICATION && n->config.on_message != NULL)
-        n->config.on_message(n->config.ctx, from, type, bytes, length);
+    (void)err;
+    if (rnode_address(n->rnode, m->from) == NULL)
+        return STATUS_OK; /* no member, or not yet: this node learns of new members through Raft alone */
+    if (m->type == MESSAGE_FORWARD_REQUEST || m->type == MESSAGE_FORWARD_ANSWER)
+        forward_receive(n->forward, m->from, m->type, m->bytes, m->length);
+    else if (m->type == MESSAGE_FORGOT || m->type == MESSAGE_STATEMENT)
+        amnesia_receive(&n->amnesia, m->from, m->type, m->bytes, m->length);
+    else if (m->type >= MESSAGE_APPLICATION && n->config.on_message != NULL)
+        n->config.on_message(n->config.ctx, m->from, m->type, m->bytes, m->length);
+    return STATUS_OK;
 }
+
+/* ---- the network half of libraft's io ---- */
+
+static struct node_uv *node_of(struct raft_io *io)
+{
+    return (struct node_uv *)(void *)io; /* the first member */
+}
+
+static enum status on_raft_message(void *ctx, const struct message *m, struct error *err)
+{
+    struct node_uv *n = ctx;
+    struct raft_message message;
+    if (wire_decode(m->type, m->bytes, m->length, snapshot_bytes_max(n), &message, err) != STATUS_OK)
+        return err->status;
+    message.server_id = m->from;
+    message.server_address = m->address;
+    n->io_recv(&n->io, &message);
+    return STATUS_OK;
+}
+
+/* A message that cannot be sent is lost, and Raft repeats it. Never returns an error: libraft would skip the rest of its step, and free
+ * received entries twice. The message is copied or lost when this returns, so `cb`, which only frees it, is called at once. */
+static int io_send(struct raft_io *io, struct raft_io_send *request, const struct raft_message *m, raft_io_send_cb cb)
+{
+    struct node_uv *n = node_of(io);
+    enum status status = STATUS_UNREACHABLE;
+    size_t length = 0;
+    bool connected = n->raft_messages != NULL && messages_connected(n->raft_messages, m->server_id);
+    uint8_t *bytes = connected ? wire_encode(m, &length) : NULL;
+    if (bytes != NULL) {
+        const struct message_link *link = messages_link(n->raft_messages);
+        status = link->send(link->ctx, m->server_id, (uint8_t)m->type, bytes, length);
+    }
+    free(bytes);
+    cb(request, status == STATUS_OK ? 0 : RAFT_NOCONNECTION);
+    return 0;
+}
+
+static int io_start(struct raft_io *io, unsigned tick_ms, raft_io_tick_cb tick, raft_io_recv_cb recv)
+{
+    struct node_uv *n = node_of(io);
+    n->io_recv = recv;
+    return n->disk_start(io, tick_ms, tick, recv);
+}
+
+/* ---- life ---- */
 
 static void on_leadership(void *ctx, const struct rnode_leadership *now)
 {
@@ -231,7 +288,8 @@ static void on_tick(void *ctx)
         forward_tick(n->forward);
     if (n->messages != NULL)
         amnesia_tick(&n->amnesia, messages_link(n->messages), clock_now_us());
-    transport_follow_members(n->transport);
+    if (n->raft_messages != NULL)
+        messages_follow_members(n->raft_messages);
     if (n->config.on_tick != NULL)
         n->config.on_tick(n->config.ctx);
 }
@@ -311,24 +369,23 @@ static enum status transport_make(struct node_uv *n, struct error *err)
                                        .cluster = n->storage.identity.cluster,
                                        .id = n->storage.identity.id,
                                        .address = n->storage.identity.address,
-                                       .snapshot_bytes_max = entry_frame_bytes(n->config.fsm.snapshot_bytes_max),
                                        .ctx = n,
                                        .generation = n->storage.generation.number,
                                        .member_address = member_address,
                                        .perhaps_newer = perhaps_newer,
-                                       .on_removed = on_removed,
-                                       .on_messages = on_messages_channel };
+                                       .has_room = has_room,
+                                       .on_accepted = on_accepted };
     n->transport = transport_create(&config, err);
     return n->transport != NULL ? STATUS_OK : err->status;
 }
 
 static enum status io_make(struct node_uv *n, struct error *err)
 {
-    int rv = raft_uv_init(&n->io, n->config.loop, n->storage.raft_dir, transport_raft(n->transport));
-    if (rv != 0)
-        return error_set(err, STATUS_FAILED, "%s: %s: %s", n->storage.raft_dir, raft_strerror(rv), n->io.errmsg);
-    raft_uv_set_auto_recovery(&n->io, false); /* it renames a damaged segment and forgets what was acknowledged */
-    raft_uv_set_connect_retry_delay(&n->io, CONNECT_RETRY_MS);
+    if (storage_io_init(&n->io, &n->no_transport, n->config.loop, n->storage.raft_dir, err) != STATUS_OK)
+        return err->status;
+    n->disk_start = n->io.start;
+    n->io.start = io_start;
+    n->io.send = io_send;
     return STATUS_OK;
 }
 
@@ -358,6 +415,30 @@ static enum status admit(void *ctx, node_id from, uint8_t *bytes, size_t *length
     return n->config.admit(n->config.ctx, from, bytes, length, capacity);
 }
 
+/* Our own messages have no limit on a burst: every renewal that waits must be proposed before the leader's next tick. */
+static enum status connections_make(struct node_uv *n, struct error *err)
+{
+    struct messages_config config = { .loop = n->config.loop,
+                                      .transport = n->transport,
+                                      .kind = HELLO_MESSAGES,
+                                      .payload_max_bytes = MESSAGE_MAX_BYTES,
+                                      .queue_max_bytes = QUEUE_MAX_BYTES,
+                                      .ctx = n,
+                                      .members = peers,
+                                      .receive = on_message,
+                                      .refused = on_lie };
+    n->messages = messages_create(&config);
+    config.kind = HELLO_RAFT;
+    config.payload_max_bytes = WIRE_MAX_BYTES + snapshot_bytes_max(n);
+    config.queue_max_bytes = RAFT_QUEUE_MAX_BYTES;
+    config.burst_max = RAFT_BURST_MAX;
+    config.perhaps_newer = perhaps_newer;
+    config.receive = on_raft_message;
+    config.removed = on_removed;
+    n->raft_messages = messages_create(&config);
+    return n->messages != NULL && n->raft_messages != NULL ? STATUS_OK : error_set(err, STATUS_FAILED, "out of memory");
+}
+
 static enum status layers_make(struct node_uv *n, struct error *err)
 {
     struct amnesia_config amnesia = { .node = n->rnode,
@@ -369,12 +450,6 @@ static enum status layers_make(struct node_uv *n, struct error *err)
                                       .condemned = on_condemned,
                                       .refused = on_lie };
     amnesia_init(&n->amnesia, &amnesia);
-    struct messages_config messages = {
-        .loop = n->config.loop, .transport = n->transport, .ctx = n, .members = peers, .receive = on_message
-    };
-    n->messages = messages_create(&messages);
-    if (n->messages == NULL)
-        return error_set(err, STATUS_FAILED, "out of memory");
     struct forward_config forward = { .node = n->rnode,
                                       .id = n->storage.identity.id,
                                       .link = messages_link(n->messages),
@@ -404,7 +479,8 @@ struct node_uv *node_uv_create(const struct node_uv_config *config, struct error
         free(n);
         return NULL;
     }
-    if (io_make(n, err) == STATUS_OK && rnode_make(n, err) == STATUS_OK && layers_make(n, err) == STATUS_OK)
+    if (io_make(n, err) == STATUS_OK && rnode_make(n, err) == STATUS_OK && connections_make(n, err) == STATUS_OK &&
+        layers_make(n, err) == STATUS_OK)
         return n;
     /* Handles of libraft may be open on the loop; the process is about to end with `err`, so only the lock matters. */
     storage_uv_close(&n->storage);
@@ -421,6 +497,7 @@ enum status node_uv_start(struct node_uv *n, struct error *err)
                           ", directory %.200s (if it is damaged: move it away, remove this node from the "
                           "cluster and add it under a new id)",
                           n->storage.identity.id, n->storage.raft_dir);
+    messages_start(n->raft_messages);
     messages_start(n->messages);
     return STATUS_OK;
 }
@@ -448,13 +525,15 @@ void node_uv_close(struct node_uv *n, void (*closed)(void *ctx), void *ctx)
     n->watch = NULL;
     n->closed = closed;
     n->closed_ctx = ctx;
-    n->closing_parts = 3;
+    n->closing_parts = 5;
     space_watch_close(n->space, on_part_closed, n);
     n->space = NULL;
     forward_destroy(n->forward);
     n->forward = NULL;
     messages_close(n->messages, on_part_closed, n);
-    n->messages = NULL;
+    messages_close(n->raft_messages, on_part_closed, n);
+    n->messages = n->raft_messages = NULL;
+    transport_close(n->transport, on_part_closed, n);
     rnode_close(n->rnode, on_rnode_closed, n);
 }
 
@@ -507,9 +586,4 @@ struct transport_counters node_uv_counters(const struct node_uv *n)
 struct space node_uv_space(const struct node_uv *n)
 {
     return space_watch_last(n->space);
-}
-
-bool node_uv_connected(const struct node_uv *n, node_id to)
-{
-    return n->messages != NULL && messages_connected(n->messages, to);
 }

@@ -57,8 +57,6 @@ const struct message_link *node_uv_link(struct node_uv *n);
 node_id node_uv_id(const struct node_uv *n); /* from the directory's identity */
 uint64_t node_uv_cluster(const struct node_uv *n);
 const struct storage_generation *node_uv_generation(const struct node_uv *n);
-/* Is there a connection for messages to that node now? */
-bool node_uv_connected(const struct node_uv *n, node_id to);
 
 struct transport_counters node_uv_counters(const struct node_uv *n);
 struct space

@@ -1,5 +1,5 @@
 /* libraft 0.22.1 asserts what a message of a peer must be like, and Debian builds it without assertions: what it would have stopped at, it does.
- * Decides whether it may have a message. Leaves to it what it refuses by itself, and to raft/wire_check.h lengths that do not add up.
+ * Decides whether it may have a message. Leaves to it what it refuses by itself, and to raft/wire.h lengths that do not add up.
  *
  * Refused, and what would come of it:
  *

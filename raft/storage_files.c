@@ -185,9 +185,26 @@ static int no_init(struct raft_uv_transport *t, raft_id id, const char *address)
     return 0;
 }
 
+static int no_listen(struct raft_uv_transport *t, raft_uv_accept_cb cb)
+{
+    (void)t, (void)cb;
+    return 0;
+}
+
 static void no_close(struct raft_uv_transport *t, raft_uv_transport_close_cb cb)
 {
     cb(t);
+}
+
+enum status storage_io_init(struct raft_io *io, struct raft_uv_transport *transport, uv_loop_t *loop,
+                            const char *raft_dir, struct error *err)
+{
+    *transport = (struct raft_uv_transport){ .version = 1, .init = no_init, .listen = no_listen, .close = no_close };
+    int rv = raft_uv_init(io, loop, raft_dir, transport);
+    if (rv != 0)
+        return error_set(err, STATUS_FAILED, "%s: %s: %s", raft_dir, raft_strerror(rv), io->errmsg);
+    raft_uv_set_auto_recovery(io, false); /* it renames a damaged segment and forgets what was acknowledged */
+    return STATUS_OK;
 }
 
 static void on_io_closed(struct raft_io *io)
@@ -206,19 +223,13 @@ enum status closed_io_begin(struct closed_io *c, const char *raft_dir, node_id i
                             struct error *err)
 {
     memset(c, 0, sizeof *c);
-    c->transport.version = 1;
-    c->transport.init = no_init; /* nothing else is called before start */
-    c->transport.close = no_close;
     if (uv_loop_init(&c->loop) != 0)
         return error_set(err, STATUS_FAILED, "no event loop");
-    int rv = raft_uv_init(&c->io, &c->loop, raft_dir, &c->transport);
-    if (rv != 0) {
-        error_set(err, STATUS_FAILED, "%s: %s: %s", raft_dir, raft_strerror(rv), c->io.errmsg);
+    if (storage_io_init(&c->io, &c->transport, &c->loop, raft_dir, err) != STATUS_OK) {
         uv_loop_close(&c->loop);
         return err->status;
     }
-    raft_uv_set_auto_recovery(&c->io, false);
-    rv = c->io.init(&c->io, id, address);
+    int rv = c->io.init(&c->io, id, address);
     if (rv == 0)
         return STATUS_OK;
     error_set(err, STATUS_FAILED, "%s: %s: %s", raft_dir, raft_strerror(rv), c->io.errmsg);

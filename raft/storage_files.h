@@ -34,6 +34,11 @@ enum status storage_generation_write(const char *node_dir, const struct storage_
 /* data_dir/lock; *fd is to be closed. REFUSED: another process has it. */
 enum status storage_lock(const char *data_dir, int *fd, struct error *err);
 
+/* libraft's io for the disk alone. `transport` is filled with one that does nothing, and must live as long as `io`. The io receives
+ * nothing, and its `send` must be replaced before raft_start. */
+enum status storage_io_init(struct raft_io *io, struct raft_uv_transport *transport, uv_loop_t *loop,
+                            const char *raft_dir, struct error *err);
+
 /* libraft's io of a directory that no node runs, on a loop of its own. */
 struct closed_io {
     uv_loop_t loop;

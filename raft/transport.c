@@ -1,8 +1,5 @@
-/* Happy path in: accept, a place at the door, TLS and hello within HELLO_TIMEOUT_MS, judge it, answer, hand the channel on. Out: libraft or messages
- * ask, dial does it.
- * Failure modes: a bad certificate, no hello, a refused one, too many at once: closed and counted; the other side tries again.
- *
- * `open` counts what must close before this object may go: listener, hellos, channels being closed, pumps, dials. */
+/* Happy path: accept, a place at the door, TLS and hello within HELLO_TIMEOUT_MS, judge the hello, answer, hand the channel on.
+ * Failure modes: a bad certificate, no hello, a refused hello, too many at once. The connection is closed and counted; the peer tries again. */
 #include "raft/transport.h"
 
 #include "base/check.h"
@@ -11,13 +8,11 @@
 #include "io/door.h"
 #include "io/log.h"
 #include "io/refusals.h"
-#include "raft/pump.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define DIALS_MAX (2 * NODES_MAX) /* libraft keeps one per peer; a removed peer's may be among them */
 #define BACKLOG 1024 /* what comes while the loop does something else; a member in a full one waits for a second */
 #define TLS_HANDSHAKE 0x16 /* the first byte of one who begins to speak TLS */
 _Static_assert(DOOR_KNOWN_MAX >= NODES_MAX, "each member has places of its own");
@@ -32,141 +27,34 @@ struct incoming {
     bool talks; /* it has sent more than a hello, and was not answered yet: no node does */
 };
 
-struct raft_dial {
-    struct transport *transport;
-    struct raft_uv_connect *request; /* NULL: free slot */
-    struct dial *dial;
-    node_id to;
-};
-
-struct peer_note {
-    node_id id;
-    enum status status; /* of the last dial: only changes are logged */
-};
-
 struct transport {
     struct transport_config config;
     char address[ADDRESS_MAX_BYTES];
     struct sockaddr_storage listen;
-    struct raft_uv_transport raft;
-    raft_uv_accept_cb accept_cb;
     uv_tcp_t listener;
     struct door door;
-    struct raft_stream {
-        struct pump *pump; /* NULL: free slot */
-        enum pump_direction direction;
-        node_id peer;
-    } streams[TRANSPORT_PUMPS_MAX];
-    struct raft_dial dials[DIALS_MAX];
-    struct peer_note notes[NODES_MAX + 1];
     struct refusals refusals;
-    unsigned open;
+    unsigned open; /* the listener, incoming connections and closing channels: what must end before `closed` */
     bool closing;
-    raft_uv_transport_close_cb closed_raft;
     void (*closed)(void *ctx);
     void *closed_ctx;
     struct transport_counters counters;
 };
 
-static void part_closed(struct transport *t)
+static void part_closed(void *ctx)
 {
+    struct transport *t = ctx;
     ASSERT(t->open > 0);
     if (--t->open > 0)
         return;
     ASSERT(t->closing);
-    if (t->closed_raft != NULL)
-        t->closed_raft(&t->raft);
-    else
-        t->closed(t->closed_ctx);
-}
-
-static void on_channel_closed(void *ctx)
-{
-    part_closed(ctx);
+    t->closed(t->closed_ctx);
 }
 
 static void channel_drop(struct transport *t, struct channel *channel)
 {
     t->open++;
-    channel_close(channel, on_channel_closed, t);
-}
-
-/* ---- Raft's streams ---- */
-
-static void on_pump_closed(void *ctx, struct pump *pump, const struct error *err)
-{
-    struct transport *t = ctx;
-    for (size_t i = 0; i < TRANSPORT_PUMPS_MAX; i++) {
-        struct raft_stream *s = &t->streams[i];
-        if (s->pump != pump)
-            continue;
-        s->pump = NULL;
-        if (err == NULL)
-            continue;
-        bool wrong = err->status == STATUS_CORRUPT;
-        t->counters.bad_raft_messages += wrong;
-        log_event(wrong ? LOG_LEVEL_ERROR : LOG_LEVEL_INFO, wrong ? "raft_stream_refused" : "raft_stream_ended",
-                  "node=%" PRIu64 " direction=%s reason=%s", s->peer, s->direction == PUMP_IN ? "in" : "out",
-                  err->text);
-    }
-    part_closed(t);
-}
-
-static struct raft_stream *free_stream(struct transport *t)
-{
-    for (size_t i = 0; i < TRANSPORT_PUMPS_MAX; i++)
-        if (t->streams[i].pump == NULL)
-            return &t->streams[i];
-    return NULL;
-}
-
-/* Takes the channel in any case. libraft's end; NULL: logged. */
-static uv_stream_t *stream_begin(struct transport *t, enum pump_direction direction, node_id peer,
-                                 struct channel *channel)
-{
-    struct pump_config config = { .loop = t->config.loop,
-                                  .direction = direction,
-                                  .peer = peer,
-                                  .snapshot_bytes_max = t->config.snapshot_bytes_max,
-                                  .ctx = t,
-                                  .closed = on_pump_closed };
-    struct raft_stream *s = free_stream(t);
-    uv_stream_t *stream = NULL;
-    struct error err;
-    t->open++;
-    if (s == NULL) {
-        error_set(&err, STATUS_FULL, "too many streams");
-        channel_close(channel, on_channel_closed, t);
-    } else {
-        s->pump = pump_begin(&config, channel, &stream, on_channel_closed, &err);
-    }
-    if (s == NULL || s->pump == NULL) {
-        log_event(LOG_LEVEL_ERROR, "raft_stream_failed", "node=%" PRIu64 " reason=%s", peer, err.text);
-        return NULL;
-    }
-    s->direction = direction;
-    s->peer = peer;
-    return stream;
-}
-
-static bool perhaps_newer(const struct transport *t, node_id id)
-{
-    return t->config.perhaps_newer != NULL && t->config.perhaps_newer(t->config.ctx, id);
-}
-
-/* Of the member list, or perhaps only not in it yet. */
-static bool acceptable(const struct transport *t, node_id id)
-{
-    return t->config.member_address(t->config.ctx, id) != NULL || perhaps_newer(t, id);
-}
-
-void transport_follow_members(struct transport *t)
-{
-    for (size_t i = 0; i < TRANSPORT_PUMPS_MAX; i++) {
-        struct raft_stream *s = &t->streams[i];
-        if (s->pump != NULL && !acceptable(t, s->peer))
-            pump_cancel(s->pump);
-    }
+    channel_close(channel, part_closed, t);
 }
 
 /* ---- in ---- */
@@ -224,21 +112,6 @@ static void on_incoming_timeout(uv_timer_t *timer)
     incoming_drop(in);
 }
 
-static void accept_raft(struct transport *t, const struct hello *h, struct channel *channel)
-{
-    const char *address = t->config.member_address(t->config.ctx, h->from);
-    node_id from = h->from;
-    for (size_t i = 0; i < TRANSPORT_PUMPS_MAX;
-         i++) { /* it has one outgoing stream: a new one means that the old one is dead */
-        struct raft_stream *s = &t->streams[i];
-        if (s->pump != NULL && s->direction == PUMP_IN && s->peer == from)
-            pump_cancel(s->pump);
-    }
-    uv_stream_t *stream = stream_begin(t, PUMP_IN, from, channel);
-    if (stream != NULL) /* libraft compares addresses by their bytes: it is given the member list's */
-        t->accept_cb(&t->raft, from, address != NULL ? address : h->from_address, stream);
-}
-
 static enum hello_verdict judge(struct transport *t, const struct incoming *in, struct hello *h)
 {
     if (in->hello[0] == TLS_HANDSHAKE && t->config.tls == NULL)
@@ -252,12 +125,10 @@ static enum hello_verdict judge(struct transport *t, const struct incoming *in, 
                                  .self_address = t->address,
                                  .generation = t->config.generation,
                                  .member_address = t->config.member_address(t->config.ctx, h->from),
-                                 .perhaps_newer = perhaps_newer(t, h->from),
+                                 .perhaps_newer = t->config.perhaps_newer(t->config.ctx, h->from),
                                  .certificate = channel_peer(in->channel) };
     enum hello_verdict verdict = hello_judge(h, &facts);
-    if (verdict == HELLO_ACCEPTED && h->kind == HELLO_RAFT && (t->accept_cb == NULL || free_stream(t) == NULL))
-        return HELLO_FULL;
-    return verdict;
+    return verdict == HELLO_ACCEPTED && !t->config.has_room(t->config.ctx, h) ? HELLO_FULL : verdict;
 }
 
 static void on_hello(struct incoming *in)
@@ -280,10 +151,7 @@ static void on_hello(struct incoming *in)
     }
     t->counters.accepted++;
     door_know(&t->door, h.from, DOOR_PROVED, in->guest.host);
-    if (h.kind == HELLO_RAFT)
-        accept_raft(t, &h, channel);
-    else
-        t->config.on_messages(t->config.ctx, h.from, channel);
+    t->config.on_accepted(t->config.ctx, &h, channel);
 }
 
 static void refuse_full(struct incoming *in, const char *reason)
@@ -415,123 +283,26 @@ struct dial *transport_dial(struct transport *t, enum hello_kind kind, node_id t
         return NULL;
     strcpy(request.hello.from_address, t->address);
     strcpy(request.hello.to_address, address);
-    t->counters.dials++;
     return dial_begin(&request, done, ctx);
 }
 
-static void note_dial(struct transport *t, node_id to, const struct error *err)
-{
-    struct peer_note *note = &t->notes[0];
-    for (size_t i = 0; i < sizeof t->notes / sizeof t->notes[0]; i++)
-        if (t->notes[i].id == to || t->notes[i].id == 0) {
-            note = &t->notes[i];
-            break;
-        }
-    enum status status = err != NULL ? err->status : STATUS_OK;
-    bool news = note->id != to || note->status != status;
-    *note = (struct peer_note){ .id = to, .status = status };
-    if (err != NULL)
-        t->counters.dials_failed++;
-    if (!news || status == STATUS_CANCELED)
-        return;
-    if (err != NULL)
-        log_event(LOG_LEVEL_WARNING, "raft_peer_unreachable", "node=%" PRIu64 " reason=%s", to, err->text);
-    else
-        log_event(LOG_LEVEL_INFO, "raft_peer_connected", "node=%" PRIu64, to);
-}
-
-static void on_raft_dialed(void *ctx, struct channel *channel, const struct error *err)
-{
-    struct raft_dial *d = ctx;
-    struct transport *t = d->transport;
-    struct raft_uv_connect *request = d->request;
-    uv_stream_t *stream = NULL;
-    bool removed = err != NULL && dial_verdict(d->dial) == HELLO_UNKNOWN_NODE;
-    note_dial(t, d->to, err);
-    d->request = NULL;
-    d->dial = NULL;
-    if (err == NULL)
-        stream = stream_begin(t, PUMP_OUT, d->to, channel);
-    bool canceled = err != NULL && err->status == STATUS_CANCELED;
-    request->cb(request, stream, stream != NULL ? 0 : canceled ? RAFT_CANCELED : RAFT_NOCONNECTION);
-    if (removed && !t->closing && t->config.on_removed != NULL)
-        t->config.on_removed(t->config.ctx, d->to);
-    part_closed(t);
-}
-
-static int raft_transport_init(struct raft_uv_transport *raft, raft_id id, const char *address)
-{
-    struct transport *t = raft->impl;
-    return id == t->config.id && strcmp(address, t->address) == 0 ? 0 : RAFT_INVALID;
-}
-
-static int raft_transport_listen(struct raft_uv_transport *raft, raft_uv_accept_cb cb)
-{
-    struct transport *t = raft->impl;
-    t->accept_cb = cb;
-    return 0;
-}
-
-static int raft_transport_connect(struct raft_uv_transport *raft, struct raft_uv_connect *request, raft_id id,
-                                  const char *address, raft_uv_connect_cb cb)
-{
-    struct transport *t = raft->impl;
-    if (t->closing)
-        return RAFT_CANCELED;
-    if (!acceptable(t, id))
-        return RAFT_NOCONNECTION; /* libraft tries for ever to reach one that was removed */
-    for (size_t i = 0; i < DIALS_MAX; i++) {
-        struct raft_dial *d = &t->dials[i];
-        if (d->request != NULL)
-            continue;
-        request->cb = cb;
-        *d = (struct raft_dial){ .transport = t, .request = request, .to = id };
-        d->dial = transport_dial(t, HELLO_RAFT, id, address, on_raft_dialed, d);
-        if (d->dial == NULL) {
-            d->request = NULL;
-            return RAFT_NOMEM;
-        }
-        t->open++;
-        return 0;
-    }
-    return RAFT_TOOMANY;
-}
+/* ---- life ---- */
 
 static void on_listener_closed(uv_handle_t *handle)
 {
     part_closed(handle->data);
 }
 
-static void close_begin(struct transport *t)
+void transport_close(struct transport *t, void (*closed)(void *ctx), void *ctx)
 {
     ASSERT(!t->closing);
     t->closing = true;
+    t->closed = closed;
+    t->closed_ctx = ctx;
     uv_close((uv_handle_t *)&t->listener, on_listener_closed);
     while (t->door.guest_count > 0)
         incoming_drop(t->door.guests[0]->owner);
-    for (size_t i = 0; i < TRANSPORT_PUMPS_MAX; i++)
-        if (t->streams[i].pump != NULL)
-            pump_cancel(t->streams[i].pump);
-    for (size_t i = 0; i < DIALS_MAX; i++)
-        if (t->dials[i].dial != NULL)
-            dial_cancel(t->dials[i].dial);
 }
-
-static void raft_transport_close(struct raft_uv_transport *raft, raft_uv_transport_close_cb cb)
-{
-    struct transport *t = raft->impl;
-    t->closed_raft = cb;
-    close_begin(t);
-}
-
-void transport_close(struct transport *t, void (*closed)(void *ctx), void *ctx)
-{
-    t->closed = closed;
-    t->closed_ctx = ctx;
-    close_begin(t);
-}
-
-/* ---- life ---- */
 
 struct transport *transport_create(const struct transport_config *config, struct error *err)
 {
@@ -558,12 +329,6 @@ struct transport *transport_create(const struct transport_config *config, struct
     ASSERT(rv == 0);
     t->listener.data = t;
     t->open = 1;
-    t->raft.version = 1;
-    t->raft.impl = t;
-    t->raft.init = raft_transport_init;
-    t->raft.listen = raft_transport_listen;
-    t->raft.connect = raft_transport_connect;
-    t->raft.close = raft_transport_close;
     return t;
 }
 
@@ -577,11 +342,6 @@ enum status transport_listen(struct transport *t, struct error *err)
         return error_set(err, STATUS_FAILED, "cannot listen at %s: %s",
                          address_text(&t->listen, true, text, sizeof text), uv_strerror(rv));
     return STATUS_OK;
-}
-
-struct raft_uv_transport *transport_raft(struct transport *t)
-{
-    return &t->raft;
 }
 
 struct transport_counters transport_counters(const struct transport *t)

@@ -10,8 +10,7 @@ struct transport_counters {
     uint64_t refused_hello;       /* who it is, or says it is, may not connect */
     uint64_t refused_slow;        /* no hello in time */
     uint64_t refused_full;        /* made room for another one, or spoke at the same time as too many: io/door.h */
-    uint64_t bad_raft_messages;   /* raft/wire_check.h, raft/recv_check.h */
-    uint64_t dials, dials_failed;
+    uint64_t bad_raft_messages;   /* raft/messages.h, raft/wire.h, raft/recv_check.h */
 };
 
 #endif

@@ -12,7 +12,7 @@ static void fuzz_channel_close(struct channel *c, void (*closed)(void *ctx), voi
 #define STREAM_MAX_BYTES (256 * 1024)
 
 struct delivered {
-    uint64_t count;
+    uint64_t count, refused;
     size_t bytes;
     uint32_t sum;
 };
@@ -27,14 +27,22 @@ static void fuzz_channel_close(struct channel *c, void (*closed)(void *ctx), voi
     dropped = true;
 }
 
-static void receive(void *ctx, node_id from, uint8_t type, const uint8_t *bytes, size_t length)
+static enum status receive(void *ctx, const struct message *m, struct error *err)
 {
     struct delivered *d = ctx;
 
-    ASSERT(from == 3 && length <= MESSAGE_MAX_BYTES);
+    (void)err;
+    ASSERT(m->from == 3 && m->length <= MESSAGE_MAX_BYTES);
     d->count++;
-    d->bytes += length;
-    d->sum = crc32c(crc32c(d->sum, &type, 1), bytes, length);
+    d->bytes += m->length;
+    d->sum = crc32c(crc32c(d->sum, &m->type, 1), m->bytes, m->length);
+    return STATUS_OK;
+}
+
+static void refused(void *ctx, node_id from, const char *reason)
+{
+    ASSERT(from == 3 && reason[0] != '\0');
+    ((struct delivered *)ctx)->refused++;
 }
 
 static void checksums_set(uint8_t *stream, size_t size)
@@ -59,15 +67,12 @@ static struct delivered run(const uint8_t *stream, size_t size, size_t chunk, bo
 {
     static struct messages m;
     struct delivered d = { 0 };
-    struct incoming *in = malloc(sizeof *in);
+    struct peer *in = &m.peers[0];
 
-    ASSERT(in != NULL);
-    m = (struct messages){ .config = { .ctx = &d, .receive = receive } };
-    in->messages = &m;
-    in->from = 3;
-    in->channel = NULL;
-    in->used = 0;
-    m.incoming[0] = in;
+    m = (struct messages){
+        .config = { .payload_max_bytes = MESSAGE_MAX_BYTES, .ctx = &d, .receive = receive, .refused = refused }
+    };
+    *in = (struct peer){ .messages = &m, .id = 3, .in = (struct channel *)(void *)&d /* only closed */ };
     dropped = false;
     for (size_t at = 0; at < size && !dropped;) {
         size_t n = size - at < chunk ? size - at : chunk;
@@ -76,25 +81,9 @@ static struct delivered run(const uint8_t *stream, size_t size, size_t chunk, bo
         at += n;
     }
     *broken = dropped;
-    ASSERT(m.counters.received == d.count && m.counters.broken_frames == (dropped ? 1 : 0));
-    if (!dropped)
-        incoming_drop(in);
+    ASSERT(d.refused == (dropped ? 1 : 0));
+    in_drop(in);
     return d;
-}
-
-static void no_log(void *ctx, enum log_level level, const char *line)
-{
-    (void)ctx;
-    (void)level;
-    (void)line;
-}
-
-int LLVMFuzzerInitialize(int *argc, char ***argv)
-{
-    (void)argc;
-    (void)argv;
-    log_set_sink(no_log, NULL);
-    return 0;
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -14,6 +14,7 @@
 #include "core/version.h"
 #include "node/promise.h"
 #include "raft/hello.h"
+#include "raft/wire.h"
 #include "tests/fuzz/live.h"
 
 #define LOG_MAX_BYTES (64 * 1024)
@@ -237,37 +238,30 @@ static void hellos(void)
     save("hello", "answer", out, HELLO_ANSWER_BYTES);
 }
 
-static void stream(const char *name, uint8_t type, uint8_t version, const uint64_t *words, size_t count, size_t payload)
+static void raft_messages(void)
 {
-    uint8_t out[1024];
-    struct writer w;
+    static char text[32];
+    struct raft_entry entries[] = { { .term = 3, .type = RAFT_COMMAND, .buf = { text, 16 } },
+                                    { .term = 3, .type = RAFT_CHANGE, .buf = { text, 8 } } };
+    struct raft_server server = { 7, (char[]){ "a:1" }, RAFT_VOTER };
 
-    writer_init(&w, out, sizeof out);
-    writer_u8(&w, 6); /* the size of the pieces */
-    writer_u64(&w, (uint64_t)version << 16 | type);
-    writer_u64(&w, count * 8);
-    for (size_t i = 0; i < count; i++)
-        writer_u64(&w, words[i]);
-    for (size_t i = 0; i < payload; i++)
-        writer_u8(&w, 'x');
-    ASSERT(writer_ok(&w));
-    save("wire_check", name, out, w.used);
-}
+    for (uint8_t type = RAFT_APPEND_ENTRIES; type <= RAFT_TIMEOUT_NOW; type++) {
+        struct raft_message m;
+        uint8_t out[256] = { type };
+        size_t length = 0;
 
-static void streams(void)
-{
-    /* The words of a header; entries are (term, type | bytes << 32), a member is id, address, role. */
-    stream("append", 1, 0, (const uint64_t[]){ 3, 3, 3, 3, 2, 3, 1 | UINT64_C(16) << 32, 3, 1 | UINT64_C(8) << 32, 0 },
-           10, 24);
-    stream("heartbeat", 1, 0, (const uint64_t[]){ 3, 3, 3, 3, 0 }, 5, 0);
-    stream("result", 2, 1, (const uint64_t[]){ 3, 3, 3, 0 }, 4, 0);
-    stream("vote", 3, 1, (const uint64_t[]){ 3, 3, 3, 3, 1 }, 5, 0);
-    stream("vote_result", 4, 1, (const uint64_t[]){ 3, 1, 0 }, 3, 0);
-    stream("timeout_now", 6, 0, (const uint64_t[]){ 3, 3, 3 }, 3, 0);
-    stream("snapshot", 5, 0,
-           (const uint64_t[]){ 3, 3, 3, 3, 24, 1 | UINT64_C(1) << 8, UINT64_C(7) << 8 | UINT64_C(0x61) << 16 << 48,
-                               1 << 8, 64, 0 },
-           10, 64);
+        memset(&m, 0, sizeof m);
+        m.type = (enum raft_message_type)type;
+        if (type == RAFT_APPEND_ENTRIES)
+            m.append_entries = (struct raft_append_entries){ .entries = entries, .n_entries = 2 };
+        if (type == RAFT_INSTALL_SNAPSHOT)
+            m.install_snapshot = (struct raft_install_snapshot){ .conf = { &server, 1 }, .data = { text, 32 } };
+        uint8_t *encoded = wire_encode(&m, &length);
+        ASSERT(encoded != NULL && length < sizeof out);
+        memcpy(out + 1, encoded, length);
+        free(encoded);
+        save("wire", (char[]){ (char)('0' + type), '\0' }, out, 1 + length);
+    }
 }
 
 int main(int argc, char **argv)
@@ -281,6 +275,6 @@ int main(int argc, char **argv)
     outcomes();
     promises();
     hellos();
-    streams();
+    raft_messages();
     return 0;
 }

@@ -1,6 +1,6 @@
 """Speaks to a node as another one, with that one's certificate and key: what somebody can do who has stolen them.
 
-The formats are those of raft/hello.h, raft/messages.h and core/command_codec.c. Whoever connects as a node takes the place of its own connection,
+The formats are those of raft/hello.h, raft/messages.h, raft/wire.h and core/command_codec.c. Whoever connects as a node takes the place of its own connection,
 which that node, if it runs, takes back within a second.
 """
 from __future__ import annotations
@@ -17,6 +17,7 @@ UNKNOWN_NODE = 3  # of HELLO_VERDICT_LIST
 RAFT, MESSAGES = 0, 1  # what the connection is for
 FORWARD_REQUEST, FORWARD_ANSWER, FORGOT, STATEMENT = 1, 2, 3, 4  # message types
 PROMISE_ANSWER = 66
+APPEND_ENTRIES, INSTALL_SNAPSHOT = 1, 5  # message types on a connection of the kind RAFT
 
 
 def crc32c(data: bytes) -> int:
@@ -31,6 +32,11 @@ def crc32c(data: bytes) -> int:
 def text(value: str) -> bytes:
     """A string as the commands hold it."""
     return struct.pack("<H", len(value.encode())) + value.encode()
+
+
+def sized(data: bytes) -> bytes:
+    """An entry's data, a member list or a snapshot in one of Raft's messages."""
+    return struct.pack("<I", len(data)) + data
 
 
 COMMAND_H = Path(__file__).resolve().parent.parent.parent / "coordinator/core/command.h"
@@ -128,7 +134,7 @@ class AsNode:
         self.send(FORWARD_REQUEST, struct.pack("<QI", request, len(entry)) + entry)
 
     def raw(self, data: bytes) -> None:
-        """Bytes as they are, for a connection of the kind RAFT."""
+        """Bytes as they are, without a frame."""
         self.link.sendall(data)
 
     def close(self) -> None:

@@ -39,7 +39,7 @@ class Hostile(support.LabTest):
         self.stolen.kill()
         link = self.speak(as_node.RAFT)
         for _ in range(4):
-            link.raw(struct.pack("<BBBBIQ", 1, 0, 1, 0, 0, 40) + struct.pack("<QQQQQ", self.term(), 1, 1, 0, 0))
+            link.send(as_node.APPEND_ENTRIES, struct.pack("<QQQQI", self.term(), 1, 1, 0, 0))
         self.leader.await_log("event=raft_message_refused ")
         self.assertIn("this node leads that term", self.leader.log.read_text(encoding="utf-8"))
         self.leader.ctl("members", "add", "c2", "--site", "site-c", "--address", "127.10.3.2:7400")
@@ -55,12 +55,11 @@ class Hostile(support.LabTest):
         self.stolen.kill()
         link = self.speak(as_node.RAFT, self.other)
         for end, end_term in itertools.product(range(last, last + 12), range(1, term + 1)):  # one of them is the end of the log
-            link.raw(struct.pack("<BBBBIQ", 1, 0, 1, 0, 0, 56) + struct.pack("<QQQQQ", term + 1, end, end_term, end + 1, 1)
-                     + struct.pack("<QBBHI", term + 1, 1, 0, 0, 64) + bytes(64))
+            link.send(as_node.APPEND_ENTRIES, struct.pack("<QQQQI", term + 1, end, end_term, end + 1, 1)
+                      + struct.pack("<QB", term + 1, 1) + as_node.sized(bytes(64)))
         self.other.await_log("reason=\"it has an entry whose frame is broken\"")
         members = struct.pack("<BQQ", 1, 1, self.stolen.me.id) + b"a:1\0" + struct.pack("<BH", 1, 0)
-        link.raw(struct.pack("<BBBBIQ", 5, 0, 1, 0, 0, 48 + len(members)) + struct.pack("<QQQQQ", term + 1, last + 1000, term + 1, 1, len(members))
-                 + members + struct.pack("<Q", 64) + bytes(64))
+        link.send(as_node.INSTALL_SNAPSHOT, struct.pack("<QQQQ", term + 1, last + 1000, term + 1, 1) + as_node.sized(members) + as_node.sized(bytes(64)))
         self.other.await_log("reason=\"its snapshot is broken\"")
         self.expect_all_alive(self.leader, self.other)
 

@@ -37,8 +37,7 @@ def install(term: int, last: int, me: tuple[int, str], state: bytes) -> bytes:
     frame += bytes(-len(frame) % 8)
     members = struct.pack("<BQQ", 1, 1, me[0]) + me[1].encode() + b"\0\1"
     members += bytes(-len(members) % 8)
-    body = struct.pack("<QQQQQ", term, last, term, last, len(members)) + members + struct.pack("<Q", len(frame))
-    return struct.pack("<BBBBIQ", 5, 0, 0, 0, 0, len(body)) + body + frame
+    return struct.pack("<QQQQ", term, last, term, last) + as_node.sized(members) + as_node.sized(frame)
 
 
 def way_back() -> list[list[str]]:
@@ -71,7 +70,7 @@ class FalseLeader(support.LabTest):
     def lead(self, node, term, last, state):
         link = as_node.AsNode(self.thief.certificates, self.cluster, self.me, (node.me.id, node.raft_address), as_node.RAFT)
         try:
-            link.raw(install(term, last, self.me, state))
+            link.send(as_node.INSTALL_SNAPSHOT, install(term, last, self.me, state))
             time.sleep(0.5)
         finally:
             link.close()

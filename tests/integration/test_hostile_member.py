@@ -90,41 +90,44 @@ class Generator:
             return kind, b"\1" + words[0] + b"\1" * self.seldom((0, 251), (250,))
         return kind, self.noise(200)
 
-    def entries(self) -> tuple[bytes, bytes]:
-        """Heads and payloads. The last one is a command without a frame, so none of them is taken."""
-        heads, payloads = b"", b""
-        for _ in range(self.random.randrange(4)):
-            length = self.seldom((0, 12, 70000), (8, 32, 64))
-            heads += struct.pack("<QBBHI", self.random.choice((self.old_term(), self.term, self.term)), self.seldom((0, 9), (1, 1, 2, 3)), 0, 0, length)
-            payloads += self.random.randbytes(length if length < 100 else 0)
-        return heads + struct.pack("<QBBHI", self.term, 1, 0, 0, 32), payloads + self.random.randbytes(32)
+    def sized(self, data: bytes) -> bytes:
+        return struct.pack("<I", self.seldom((0, 8, 1 << 21, (1 << 32) - 1), (len(data),))) + data
 
-    def snapshot(self, term: int) -> tuple[bytes, bytes]:
+    def entries(self) -> bytes:
+        """The last one is a command without a frame, so none of them is taken."""
+        entries = [struct.pack("<QB", self.random.choice((self.old_term(), self.term, self.term)), self.seldom((0, 9), (1, 1, 2, 3)))
+                   + self.sized(self.random.randbytes(self.seldom((0, 12, 70000), (8, 32, 64)))) for _ in range(self.random.randrange(4))]
+        entries.append(struct.pack("<QB", self.term, 1) + as_node.sized(self.random.randbytes(32)))
+        return struct.pack("<I", self.seldom((9, 1 << 30), (len(entries),))) + b"".join(entries)
+
+    def snapshot(self, term: int) -> bytes:
         members = struct.pack("<BQQ", 1, self.seldom((0, 2, 1 << 40), (1,)), self.seldom((0,), (self.me, 77))) + b"a:1\0" + bytes([self.seldom((3,), (0, 1, 2))])
         members += bytes(-len(members) % 8)
         state = self.random.randbytes(self.seldom((0,), (8, 40, 160)))
-        return (struct.pack("<QQQQQ", term, self.index(), self.old_term(), self.index(), len(members)) + members + struct.pack("<Q", len(state))), state
+        return struct.pack("<QQQQ", term, self.index(), self.old_term(), self.index()) + self.sized(members) + self.sized(state)
 
-    def frame(self) -> bytes:
-        """One of Raft's, with a length that fits in most cases."""
-        kind = self.random.randrange(1, 7)
-        rest, term = b"", self.old_term()
+    def flags(self) -> bytes:
+        return bytes(self.seldom((2, 255), (0, 1)) for _ in range(2))
+
+    def raft_message(self) -> tuple[int, bytes]:
+        """Its length fits in most cases."""
+        kind, term = self.seldom((0, 7, 255), range(1, 7)), self.old_term()
         if kind == 1 and self.random.random() < 0.7:
-            heads, rest = self.entries()
-            head = struct.pack("<QQQQQ", self.random.choice((term, self.term + 1)), self.index(), self.old_term(), self.index(), len(heads) // 16) + heads
+            body = struct.pack("<QQQQ", self.random.choice((term, self.term + 1)), self.index(), self.old_term(), self.index()) + self.entries()
         elif kind == 1:
-            head = struct.pack("<QQQQQ", term, self.index(), self.old_term(), min(self.index(), self.last), 0)
+            body = struct.pack("<QQQQI", term, self.index(), self.old_term(), min(self.index(), self.last), 0)
         elif kind == 2:
             rejected, last = (self.index(), self.index()) if term != self.term else (0, self.stored)
-            head = struct.pack("<QQQQ", term, rejected, last, self.random.randrange(1 << 64))
+            body = struct.pack("<QQQ", term, rejected, last) + self.random.randbytes(4)
         elif kind == 3:
-            head = struct.pack("<QQQQQ", term, self.random.choice((self.me, self.node())), self.index(), self.old_term(), self.random.randrange(4))
+            body = struct.pack("<QQQQ", term, self.random.choice((self.me, self.node())), self.index(), self.old_term()) + self.flags()
+        elif kind == 4:
+            body = struct.pack("<Q", term) + self.flags() + self.random.randbytes(4)
         elif kind == 5:
-            head, rest = self.snapshot(self.random.choice((term, self.term + 1)))
+            body = self.snapshot(self.random.choice((term, self.term + 1)))
         else:
-            head = struct.pack("<QQQ", term, self.index(), self.old_term())
-        length = self.seldom((0, 8, 1 << 21, *HUGE), (len(head),))
-        return struct.pack("<BBBBIQ", kind, 0, self.random.randrange(3), 0, 0, length) + head + rest
+            body = struct.pack("<QQQ", term, self.index(), self.old_term())
+        return kind, self.seldom((b"", body[:8], body[:-1], body + bytes(8)), (body,))
 
 
 class HostileMember(support.LabTest):
@@ -159,12 +162,9 @@ class HostileMember(support.LabTest):
         link = as_node.AsNode(self.witness.certificates, cluster, me, to, kind, generation)
         try:
             for _ in range(said.random.randrange(1, 40)):
-                if kind == as_node.RAFT:
-                    link.raw(said.frame())
-                else:
-                    link.send(*said.message())
+                link.send(*(said.raft_message() if kind == as_node.RAFT else said.message()))
                 time.sleep(0.001)  # the others live on the same machine
-            if kind == as_node.RAFT and said.random.random() < 0.2:
+            if said.random.random() < 0.2:
                 link.raw(said.noise(100))
         finally:
             link.close()

@@ -18,9 +18,9 @@
 #include <cmocka.h>
 
 #include "base/bytes.h"
+#include "base/crc32c.h"
 #include "raft/hello.h"
 #include "raft/storage_uv.h"
-#include "raft/wire_check.h"
 #include "test_raft_harness.h"
 
 static struct cluster cluster;
@@ -399,10 +399,11 @@ static void strangers_are_told_why_and_disturb_nobody(void **state)
     assert_int_equal(cluster_quit(&cluster, 2), 0);
 }
 
-/* A member that speaks Raft wrongly: the header's check ends its stream, and the node lives on. */
+/* A member that speaks Raft wrongly: its connection is closed, and the node lives on. */
 static void a_member_that_sends_nonsense_is_cut_off(void **state)
 {
-    uint8_t bytes[HELLO_BYTES], answer[64], message[16 + 48];
+    uint8_t bytes[HELLO_BYTES], answer[64], message[12 + 36];
+    const uint8_t entries[36] = { [0] = 1, [35] = 0x40 }; /* term 1; 2^30 entries in no bytes */
     struct writer w;
     (void)state;
     cluster_start(&cluster, 1);
@@ -416,14 +417,12 @@ static void a_member_that_sends_nonsense_is_cut_off(void **state)
         assert_int_equal(write(fd, bytes, sizeof bytes), sizeof bytes);
         assert_int_equal(read(fd, answer, HELLO_ANSWER_BYTES), HELLO_ANSWER_BYTES);
         writer_init(&w, message, sizeof message);
-        writer_u64(&w, 1); /* AppendEntries; to messages: a frame that is longer than any */
-        writer_u64(&w, 48);
-        for (int i = 0; i < 4; i++)
-            writer_u64(&w, 1);
-        writer_u64(&w, 1u << 30); /* so many entries in 8 bytes */
-        writer_u64(&w, 0);
+        writer_u32(&w, 36);
+        writer_u32(&w, 1); /* AppendEntries */
+        writer_u32(&w, crc32c(crc32c(0, message, w.used), entries, sizeof entries));
+        writer_bytes(&w, entries, sizeof entries);
         if (kind == HELLO_MESSAGES)
-            memset(message, 0xff, sizeof message);
+            memset(message, 0xff, sizeof message); /* a frame that is longer than any */
         assert_int_equal(write(fd, message, sizeof message), sizeof message);
         assert_int_equal(until_closed(fd, answer, sizeof answer), 0);
         close(fd);

@@ -5,7 +5,6 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -13,31 +12,28 @@
 
 #include "io/log.h"
 #include "raft/messages.h"
-#include "raft/transport.h"
 #include "tls_fixture.h"
 
 #define BULK_BYTES (3u << 20)
-#define BULK_CHUNK 50000u
+#define REFUSED_BYTES 13 /* the receiver refuses a message of this length */
+#define BURST 16
 
 struct node {
     struct tls_context *tls;
     struct transport *transport;
-    struct channel *channel;  /* a connection for messages, from two to one */
-    struct channel *backward; /* from one to two */
-    bool closed;
+    struct channel *channel;   /* from two to one */
+    struct messages *messages; /* if set, it takes the connections */
 };
 
 static uv_loop_t loop;
 static struct node one, two;
 static char address[2][ADDRESS_MAX_BYTES];
 static char logged[8192];
-static bool two_is_member;
+static bool two_is_member, two_is_newer, full, told_removed;
 static struct error dialed; /* the dialer's result */
-static unsigned dials_done, channels_closed;
-static uint64_t received, sent;
-static bool in_order;
-static uv_stream_t *raft_in, *raft_out;
-static bool raft_in_ended;
+static bool dial_done;
+static uint64_t sent, received, received_bytes, refusals;
+static uint8_t bulk[BULK_BYTES];
 
 /* ---- the two nodes ---- */
 
@@ -54,11 +50,26 @@ static const char *member_address(void *ctx, node_id id)
     return id == 1 ? address[0] : id == 2 && two_is_member ? address[1] : NULL;
 }
 
-static void on_messages(void *ctx, node_id from, struct channel *channel)
+static bool perhaps_newer(void *ctx, node_id id)
+{
+    (void)ctx;
+    return id == 2 && two_is_newer;
+}
+
+static bool has_room(void *ctx, const struct hello *hello)
+{
+    (void)ctx, (void)hello;
+    return !full;
+}
+
+static void on_accepted(void *ctx, const struct hello *hello, struct channel *channel)
 {
     struct node *n = ctx;
-    assert_int_equal(from, n == &one ? 2 : 1);
-    *(n == &one ? &n->channel : &n->backward) = channel;
+    assert_int_equal(hello->from, n == &one ? 2 : 1);
+    if (n->messages != NULL)
+        messages_accept(n->messages, hello, channel);
+    else
+        n->channel = channel;
 }
 
 static struct tls_context *context(const char *name, const char *authority)
@@ -74,10 +85,11 @@ static void node_open(struct node *n, node_id id, struct tls_context *tls)
                                        .id = id,
                                        .address = address[id - 1],
                                        .tls = tls,
-                                       .snapshot_bytes_max = 1 << 20,
                                        .ctx = n,
                                        .member_address = member_address,
-                                       .on_messages = on_messages };
+                                       .perhaps_newer = perhaps_newer,
+                                       .has_room = has_room,
+                                       .on_accepted = on_accepted };
     *n = (struct node){ .tls = tls };
     n->transport = transport_create(&config, &err);
     assert_non_null(n->transport);
@@ -85,36 +97,42 @@ static void node_open(struct node *n, node_id id, struct tls_context *tls)
         fail_msg("%s", err.text);
 }
 
-static void on_channel_closed(void *ctx)
-{
-    (void)ctx;
-    channels_closed++;
-}
-
 static void on_closed(void *ctx)
 {
     *(bool *)ctx = true;
 }
 
+static void await(const bool *flag)
+{
+    while (!*flag)
+        uv_run(&loop, UV_RUN_ONCE);
+}
+
 static void close_channel(struct channel *channel)
 {
-    unsigned before = channels_closed;
-    if (channel == NULL)
-        return;
-    channel_close(channel, on_channel_closed, NULL);
-    while (channels_closed == before)
-        uv_run(&loop, UV_RUN_ONCE);
+    bool closed = channel == NULL;
+    if (!closed)
+        channel_close(channel, on_closed, &closed);
+    await(&closed);
 }
 
 static void node_close(struct node *n)
 {
+    bool messages_closed = n->messages == NULL, closed = false;
     close_channel(n->channel);
-    close_channel(n->backward);
-    transport_close(n->transport, on_closed, &n->closed);
-    while (!n->closed)
-        uv_run(&loop, UV_RUN_ONCE);
+    if (!messages_closed)
+        messages_close(n->messages, on_closed, &messages_closed);
+    transport_close(n->transport, on_closed, &closed);
+    await(&messages_closed);
+    await(&closed);
     transport_destroy(n->transport);
     tls_context_destroy(n->tls);
+}
+
+static void close_both(void)
+{
+    node_close(&two);
+    node_close(&one);
 }
 
 static void on_dialed(void *ctx, struct channel *channel, const struct error *err)
@@ -122,16 +140,15 @@ static void on_dialed(void *ctx, struct channel *channel, const struct error *er
     struct node *n = ctx;
     n->channel = channel;
     dialed = err != NULL ? *err : ERROR_NONE;
-    dials_done++;
+    dial_done = true;
 }
 
-/* Node 2 dials node 1, as `kind`. Afterwards both are still open. */
+/* Node 2 dials node 1. Afterwards both are still open. */
 static void dial(void)
 {
-    dials_done = 0;
+    dial_done = false;
     assert_non_null(transport_dial(two.transport, HELLO_MESSAGES, 1, address[0], on_dialed, &two));
-    while (dials_done == 0)
-        uv_run(&loop, UV_RUN_ONCE);
+    await(&dial_done);
     for (unsigned turn = 0; turn < 20; turn++) /* what the other side still has to read */
         uv_run(&loop, UV_RUN_NOWAIT);
 }
@@ -160,8 +177,7 @@ static void expect_refusal(struct tls_context *listens, struct tls_context *dial
     assert_int_equal(counters.refused_certificate + counters.refused_hello, 1);
     assert_null(one.channel);
     assert_null(two.channel);
-    node_close(&two);
-    node_close(&one);
+    close_both();
 }
 
 /* ---- who is refused ---- */
@@ -223,6 +239,13 @@ static void a_stranger_to_the_member_list_is_refused(void **state)
     expect_refusal(NULL, NULL, "no member of this cluster has that id", "certificate=\"no certificate\" node=2");
 }
 
+static void a_node_for_which_there_is_no_room_is_refused(void **state)
+{
+    (void)state;
+    full = true;
+    expect_refusal(NULL, NULL, "too many connections", "too many connections");
+}
+
 /* The tenth refusal of the same peer says no more than the first; each is counted. */
 static void repeated_refusals_are_counted_and_logged_once(void **state)
 {
@@ -237,8 +260,7 @@ static void repeated_refusals_are_counted_and_logged_once(void **state)
     const char *first = strstr(logged, "connection_refused");
     assert_non_null(first);
     assert_null(strstr(first + 1, "connection_refused"));
-    node_close(&two);
-    node_close(&one);
+    close_both();
 }
 
 /* ---- who says nothing ---- */
@@ -257,17 +279,15 @@ static void on_plain_connected(uv_connect_t *connect, int uv_status)
 /* A socket without our protocol, connected to node 1. */
 static void plain_open(uv_tcp_t *tcp)
 {
-    uv_connect_t connect;
+    bool connected = false;
+    uv_connect_t connect = { .data = &connected };
     struct sockaddr_in to;
     char host[ADDRESS_MAX_BYTES];
-    bool connected = false;
     snprintf(host, sizeof host, "%.*s", (int)strcspn(address[0], ":"), address[0]);
     assert_int_equal(uv_ip4_addr(host, 7400, &to), 0);
-    connect.data = &connected;
     assert_int_equal(uv_tcp_init(&loop, tcp), 0);
     assert_int_equal(uv_tcp_connect(&connect, tcp, (struct sockaddr *)&to, on_plain_connected), 0);
-    while (!connected)
-        uv_run(&loop, UV_RUN_ONCE);
+    await(&connected);
 }
 
 static void plain_close(uv_tcp_t *tcp)
@@ -275,8 +295,7 @@ static void plain_close(uv_tcp_t *tcp)
     bool closed = false;
     tcp->data = &closed;
     uv_close((uv_handle_t *)tcp, on_plain_closed);
-    while (!closed)
-        uv_run(&loop, UV_RUN_ONCE);
+    await(&closed);
     for (unsigned turn = 0; turn < 20; turn++)
         uv_run(&loop, UV_RUN_NOWAIT);
 }
@@ -310,8 +329,7 @@ static void silent_strangers_keep_no_member_out(void **state)
     assert_string_equal(dialed.text, "");
     for (uv_tcp_t *stranger = strangers; stranger < end; stranger++)
         plain_close(stranger);
-    node_close(&two);
-    node_close(&one);
+    close_both();
 }
 
 /* Bytes behind a hello would be lost when the connection changes hands: who sends them before it is answered is no node. */
@@ -345,194 +363,170 @@ static void who_goes_on_before_the_answer_is_refused(void **state)
 
 /* ---- who is let in ---- */
 
-static void on_bulk_bytes(void *ctx, const uint8_t *bytes, size_t length)
+static size_t members(void *ctx, struct rnode_member *out, size_t capacity)
 {
-    (void)ctx;
-    for (size_t i = 0; i < length; i++)
-        in_order = in_order && bytes[i] == (uint8_t)((received + i) * 2654435761u >> 24);
-    received += length;
+    assert_true(capacity > 0);
+    out[0] = (struct rnode_member){ .id = ctx == &one ? 2 : 1, .voter = true };
+    strcpy(out[0].address, address[out[0].id - 1]);
+    return ctx == &two || two_is_member ? 1 : 0;
 }
 
-static void no_bytes(void *ctx, const uint8_t *bytes, size_t length)
+/* The type of a message is its number, and its bytes are the first ones of `bulk`. */
+static enum status on_message(void *ctx, const struct message *m, struct error *err)
 {
-    (void)ctx, (void)bytes, (void)length;
-    fail();
+    assert_int_equal(m->from, ctx == &one ? 2 : 1);
+    assert_string_equal(m->address, address[m->from - 1]);
+    if (m->length == REFUSED_BYTES)
+        return error_set(err, STATUS_CORRUPT, "nonsense");
+    assert_int_equal(m->type, (uint8_t)received++);
+    assert_true(memcmp(m->bytes, bulk, m->length) == 0);
+    received_bytes += m->length;
+    return STATUS_OK;
 }
 
-static void on_drained(void *ctx)
+static void on_refused(void *ctx, node_id from, const char *reason)
 {
-    struct node *n = ctx;
-    static uint8_t chunk[BULK_CHUNK];
-    if (sent == BULK_BYTES)
-        return;
-    size_t now = BULK_BYTES - sent < BULK_CHUNK ? BULK_BYTES - sent : BULK_CHUNK;
-    for (size_t i = 0; i < now; i++)
-        chunk[i] = (uint8_t)((sent + i) * 2654435761u >> 24);
-    sent += now;
-    assert_int_equal(channel_write(n->channel, chunk, now), STATUS_OK);
+    assert_true(ctx == &one && from == 2);
+    assert_string_equal(reason, "nonsense");
+    refusals++;
 }
 
-static void on_end(void *ctx, const struct error *err)
+static void on_removed(void *ctx, node_id told_by)
 {
-    (void)ctx;
-    if (received < BULK_BYTES)
-        fail_msg("%s", err != NULL ? err->text : "ended");
+    assert_true(ctx == &two && told_by == 1);
+    told_removed = true;
+}
+
+static void connect_both(struct tls_context *tls_one, struct tls_context *tls_two)
+{
+    node_open(&one, 1, tls_one);
+    node_open(&two, 2, tls_two);
+    for (struct node *n = &one; n != NULL; n = n == &one ? &two : NULL) {
+        struct messages_config config = { .loop = &loop,
+                                          .transport = n->transport,
+                                          .kind = HELLO_RAFT,
+                                          .payload_max_bytes = BULK_BYTES,
+                                          .queue_max_bytes = BULK_BYTES,
+                                          .burst_max = BURST,
+                                          .ctx = n,
+                                          .members = members,
+                                          .perhaps_newer = perhaps_newer,
+                                          .receive = on_message,
+                                          .refused = on_refused,
+                                          .removed = on_removed };
+        n->messages = messages_create(&config);
+        messages_start(n->messages);
+    }
+    sent = received = received_bytes = refusals = 0;
+    while (!messages_connected(one.messages, 2) || !messages_connected(two.messages, 1))
+        uv_run(&loop, UV_RUN_ONCE);
+}
+
+static enum status send_from(struct node *n, size_t length)
+{
+    const struct message_link *link = messages_link(n->messages);
+    enum status status = link->send(link->ctx, n == &one ? 2 : 1, (uint8_t)sent, bulk, length);
+    sent += status == STATUS_OK;
+    return status;
+}
+
+static void receive_all(void)
+{
+    while (received < sent)
+        uv_run(&loop, UV_RUN_ONCE);
 }
 
 static void expect_let_in(struct tls_context *listens, struct tls_context *dials)
 {
-    node_open(&one, 1, listens);
-    node_open(&two, 2, dials);
-    dial();
-    assert_string_equal(dialed.text, "");
-    assert_non_null(one.channel);
+    connect_both(listens, dials);
     assert_int_equal(transport_counters(one.transport).accepted, 1);
-    struct channel_events in = { .ctx = &one, .bytes = on_bulk_bytes, .ended = on_end };
-    struct channel_events out = { .ctx = &two, .bytes = no_bytes, .drained = on_drained, .ended = on_end };
-    channel_set_events(one.channel, &in);
-    channel_set_events(two.channel, &out);
-    sent = received = 0;
-    in_order = true;
-    on_drained(&two);
-    for (unsigned turn = 0; turn < 20; turn++) /* it is paused: nothing comes before it is resumed */
-        uv_run(&loop, UV_RUN_NOWAIT);
-    assert_int_equal(received, 0);
-    assert_int_equal(channel_resume(one.channel), STATUS_OK);
-    while (received < BULK_BYTES)
-        uv_run(&loop, UV_RUN_ONCE);
-    assert_true(in_order);
-    assert_int_equal(received, BULK_BYTES);
-    node_close(&two);
-    node_close(&one);
+    assert_int_equal(send_from(&two, BULK_BYTES), STATUS_OK);
+    assert_int_equal(send_from(&two, 0), STATUS_OK);
+    receive_all();
+    close_both();
+    assert_int_equal(received_bytes, BULK_BYTES);
 }
 
-static void members_of_one_authority_talk(void **state)
+static void members_talk_in_tls_and_without(void **state)
 {
     (void)state;
     expect_let_in(context("node1", "ca"), context("node2", "ca"));
-}
-
-static void without_tls_they_talk_as_well(void **state)
-{
-    (void)state;
     expect_let_in(NULL, NULL);
 }
 
-/* ---- Raft's streams ---- */
-
-static void on_raft_accepted(struct raft_uv_transport *transport, raft_id id, const char *from,
-                             struct uv_stream_s *stream)
-{
-    (void)transport;
-    assert_int_equal(id, 2);
-    assert_string_equal(from, address[1]);
-    raft_in = (uv_stream_t *)stream;
-}
-
-static void on_raft_connected(struct raft_uv_connect *request, struct uv_stream_s *stream, int status)
-{
-    (void)request;
-    assert_int_equal(status, 0);
-    raft_out = (uv_stream_t *)stream;
-}
-
-static void on_raft_alloc(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
-{
-    static char bytes[100];
-    (void)handle, (void)suggested;
-    *buf = uv_buf_init(bytes, sizeof bytes);
-}
-
-static void on_raft_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
-{
-    (void)stream, (void)buf;
-    raft_in_ended = n < 0;
-}
-
-static void on_raft_closed(uv_handle_t *handle)
-{
-    raft_free(handle);
-}
-
-static void a_removed_members_raft_stream_is_ended(void **state)
+static void a_removed_member_loses_both_connections_and_is_told(void **state)
 {
     (void)state;
-    struct raft_uv_connect request = { 0 };
-    node_open(&one, 1, context("node1", "ca"));
-    node_open(&two, 2, context("node2", "ca"));
-    raft_in = raft_out = NULL;
-    raft_in_ended = false;
-    struct raft_uv_transport *listening = transport_raft(one.transport), *dialing = transport_raft(two.transport);
-    assert_int_equal(listening->listen(listening, on_raft_accepted), 0);
-    assert_int_equal(dialing->connect(dialing, &request, 1, address[0], on_raft_connected), 0);
-    while (raft_in == NULL || raft_out == NULL)
-        uv_run(&loop, UV_RUN_ONCE);
-    assert_int_equal(uv_read_start(raft_in, on_raft_alloc, on_raft_read), 0);
-    transport_follow_members(one.transport);
-    for (unsigned turn = 0; turn < 20; turn++)
-        uv_run(&loop, UV_RUN_NOWAIT);
-    assert_false(raft_in_ended);
+    connect_both(context("node1", "ca"), context("node2", "ca"));
+    messages_follow_members(one.messages);
+    assert_true(messages_connected(one.messages, 2));
     two_is_member = false;
-    transport_follow_members(one.transport);
-    while (!raft_in_ended)
-        uv_run(&loop, UV_RUN_ONCE);
-    uv_close((uv_handle_t *)raft_in, on_raft_closed);
-    uv_close((uv_handle_t *)raft_out, on_raft_closed);
-    node_close(&two);
-    node_close(&one);
+    await(&told_removed); /* the sweep finds it; node 2 dials again and is refused */
+    assert_int_equal(send_from(&one, 8), STATUS_UNREACHABLE);
+    assert_int_equal(send_from(&two, 8), STATUS_UNREACHABLE);
+    close_both();
 }
 
-/* ---- messages ---- */
-
-static size_t members(void *ctx, struct rnode_member *out, size_t capacity)
-{
-    (void)ctx;
-    assert_true(capacity > 0);
-    out[0] = (struct rnode_member){ .id = 2, .voter = true };
-    strcpy(out[0].address, address[1]);
-    return two_is_member ? 1 : 0;
-}
-
-static void on_message(void *ctx, node_id from, uint8_t type, const uint8_t *bytes, size_t length)
-{
-    (void)ctx, (void)from, (void)type, (void)bytes, (void)length;
-    fail();
-}
-
-static void on_cut_off(void *ctx, const struct error *err)
-{
-    (void)err;
-    *(bool *)ctx = true;
-}
-
-static void a_removed_members_messages_are_taken_no_more(void **state)
+static void a_node_that_may_be_newer_than_the_list_is_heard_and_answered(void **state)
 {
     (void)state;
-    bool cut_off = false, closed = false;
-    node_open(&one, 1, context("node1", "ca"));
-    node_open(&two, 2, context("node2", "ca"));
-    dial();
-    struct messages_config config = {
-        .loop = &loop, .transport = one.transport, .members = members, .receive = on_message
-    };
-    struct messages *messages = messages_create(&config);
-    messages_start(messages);
-    messages_accept(messages, 2, one.channel);
-    one.channel = NULL;
-    channel_set_events(two.channel,
-                       &(struct channel_events){ .ctx = &cut_off, .bytes = no_bytes, .ended = on_cut_off });
-    assert_int_equal(channel_resume(two.channel), STATUS_OK);
-    while (!messages_connected(messages, 2)) /* a sweep has been */
-        uv_run(&loop, UV_RUN_ONCE);
-    assert_false(cut_off);
     two_is_member = false;
-    while (!cut_off)
+    two_is_newer = true;
+    connect_both(NULL, NULL);
+    messages_follow_members(one.messages);
+    assert_int_equal(send_from(&two, 8), STATUS_OK);
+    receive_all();
+    assert_int_equal(send_from(&one, 8), STATUS_OK);
+    receive_all();
+    two_is_newer = false;
+    messages_follow_members(one.messages);
+    assert_int_equal(send_from(&one, 8), STATUS_UNREACHABLE);
+    close_both();
+}
+
+static void large_messages_arrive_whole_and_the_queue_is_bounded(void **state)
+{
+    (void)state;
+    connect_both(NULL, NULL);
+    assert_int_equal(send_from(&two, BULK_BYTES + 1), STATUS_INVALID);
+    while (send_from(&two, BULK_BYTES) == STATUS_OK) /* nobody reads meanwhile */
+        assert_true(sent < 20);
+    assert_int_equal(send_from(&two, 8), STATUS_FULL);
+    receive_all();
+    close_both();
+    assert_int_equal(received_bytes, sent * BULK_BYTES);
+}
+
+static void a_flood_is_delivered_in_bursts_and_in_order(void **state)
+{
+    (void)state;
+    connect_both(NULL, NULL);
+    while (sent < 5000)
+        assert_int_equal(send_from(&two, 8), STATUS_OK);
+    while (received < sent) {
+        uint64_t before = received;
         uv_run(&loop, UV_RUN_ONCE);
-    messages_close(messages, on_closed, &closed);
-    while (!closed)
+        assert_true(received - before <= BURST);
+    }
+    close_both();
+}
+
+static void a_message_that_is_refused_ends_its_connection(void **state)
+{
+    (void)state;
+    connect_both(NULL, NULL);
+    assert_int_equal(send_from(&two, REFUSED_BYTES), STATUS_OK);
+    assert_int_equal(send_from(&two, 8), STATUS_OK);
+    while (messages_connected(two.messages, 1))
         uv_run(&loop, UV_RUN_ONCE);
-    node_close(&two);
-    node_close(&one);
+    assert_int_equal(refusals, 1);
+    assert_int_equal(received, 0);
+    while (!messages_connected(two.messages, 1))
+        uv_run(&loop, UV_RUN_ONCE);
+    sent = 0;
+    assert_int_equal(send_from(&two, 8), STATUS_OK);
+    receive_all();
+    close_both();
 }
 
 /* ---- fixture ---- */
@@ -549,6 +543,8 @@ static int open_all(void **state)
     unsigned place = (unsigned)getpid();
     for (unsigned i = 0; i < 2; i++)
         snprintf(address[i], sizeof address[i], "127.%u.%u.%u:7400", 30 + (place >> 8) % 60, place % 250, i + 1);
+    for (size_t i = 0; i < sizeof bulk; i++)
+        bulk[i] = (uint8_t)(i * 2654435761u >> 24);
     (void)tls_fixture_open();
     tls_fixture_authority("ca");
     tls_fixture_authority("other-ca");
@@ -573,6 +569,7 @@ static int begin(void **state)
 {
     (void)state;
     two_is_member = true;
+    two_is_newer = full = told_removed = false;
     return 0;
 }
 
@@ -580,8 +577,7 @@ int main(void)
 {
 #define TRANSPORT_TEST(name) cmocka_unit_test_setup(name, begin)
     const struct CMUnitTest tests[] = {
-        TRANSPORT_TEST(members_of_one_authority_talk),
-        TRANSPORT_TEST(without_tls_they_talk_as_well),
+        TRANSPORT_TEST(members_talk_in_tls_and_without),
         TRANSPORT_TEST(a_certificate_of_another_node_is_refused),
         TRANSPORT_TEST(a_certificate_of_another_authority_is_refused),
         TRANSPORT_TEST(a_dialer_whom_only_its_own_authority_knows_is_refused),
@@ -593,8 +589,12 @@ int main(void)
         TRANSPORT_TEST(who_is_silent_is_dropped_and_who_only_knocks_is_not_logged),
         TRANSPORT_TEST(silent_strangers_keep_no_member_out),
         TRANSPORT_TEST(who_goes_on_before_the_answer_is_refused),
-        TRANSPORT_TEST(a_removed_members_raft_stream_is_ended),
-        TRANSPORT_TEST(a_removed_members_messages_are_taken_no_more),
+        TRANSPORT_TEST(a_node_for_which_there_is_no_room_is_refused),
+        TRANSPORT_TEST(a_removed_member_loses_both_connections_and_is_told),
+        TRANSPORT_TEST(a_node_that_may_be_newer_than_the_list_is_heard_and_answered),
+        TRANSPORT_TEST(large_messages_arrive_whole_and_the_queue_is_bounded),
+        TRANSPORT_TEST(a_flood_is_delivered_in_bursts_and_in_order),
+        TRANSPORT_TEST(a_message_that_is_refused_ends_its_connection),
     };
     return cmocka_run_group_tests_name("transport", tests, open_all, close_all);
 }

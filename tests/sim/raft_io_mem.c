@@ -7,8 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/bytes.h"
 #include "base/check.h"
-#include "tests/sim/raft_message.h"
+#include "raft/wire.h"
 
 #define SNAPSHOT_WRITE_FACTOR 20 /* a snapshot takes this many times as long as an append */
 #define CAPACITY_KIB 32768       /* what libraft believes to be free; it refuses entries below 4096 */
@@ -39,17 +40,9 @@ struct raft_io_mem {
     struct operation *first;
     struct operation *last;
     struct operation *own_snapshot; /* being written beside the queue */
-    struct send_done *sends;        /* sent, not yet told; the newest first */
     bool working;
     bool closing;
     unsigned pending_count;
-};
-
-struct send_done {
-    struct raft_io_mem *m;
-    struct send_done *next;
-    struct raft_io_send *send;
-    int status;
 };
 
 struct get_done {
@@ -411,47 +404,29 @@ static int mem_snapshot_get(struct raft_io *io, struct raft_io_snapshot_get *req
     return 0;
 }
 
-static void forget_send(struct send_done *s)
-{
-    struct send_done **at = &s->m->sends;
-
-    while (*at != s)
-        at = &(*at)->next;
-    *at = s->next;
-    raft_free(s);
-}
-
-static void on_sent(void *ctx)
-{
-    struct send_done *s = ctx;
-    struct raft_io_mem *m = s->m;
-    struct raft_io_send *send = s->send;
-    int status = s->status;
-
-    arena_enter(m->setup.arena);
-    forget_send(s);
-    send->cb(send, status);
-    fire_requests(m);
-}
-
+/* A packet is the sender's id, the type and what raft/wire.h makes of the message. */
 static void on_message(void *receiver, unsigned from, const void *data, size_t size_bytes)
 {
     struct raft_io_peer *self = receiver;
     struct raft_io_mem *m = self->io;
     const char *address = NULL;
     struct raft_message message;
+    struct reader r;
 
     (void)from;
     if (m == NULL || m->recv == NULL || m->closing)
         return;
-    memcpy(&message, data, sizeof message);
+    reader_init(&r, data, size_bytes);
+    raft_id sender = reader_u64(&r);
+    uint8_t type = reader_u8(&r);
     for (unsigned i = 0; i < m->setup.peers->count; i++)
-        if (m->setup.peers->list[i].id == message.server_id)
+        if (m->setup.peers->list[i].id == sender)
             address = m->setup.peers->list[i].address;
     if (address == NULL)
         return; /* that id is gone for good, and its connections with it */
     arena_enter(m->setup.arena);
-    raft_message_decode(&message, data, size_bytes);
+    ASSERT(wire_decode(type, r.base + r.used, r.length - r.used, SIZE_MAX, &message, NULL) == STATUS_OK);
+    message.server_id = sender;
     message.server_address = address;
     m->recv(m->io, &message);
     fire_requests(m);
@@ -464,32 +439,30 @@ static bool transmit(struct raft_io_mem *m, const struct raft_message *message)
 
     for (unsigned i = 0; i < peers->count; i++) {
         struct raft_io_peer *to = &peers->list[i];
-        size_t size_bytes;
-        void *bytes;
-        bool sent;
+        struct writer w;
+        size_t length = 0;
 
         if (to->id != message->server_id)
             continue;
-        bytes = raft_message_encode(message, self->id, &size_bytes);
-        sent = net_send_stream(m->setup.net, self->host, to->host, to->process, on_message, to, bytes, size_bytes);
+        uint8_t *bytes = wire_encode(message, &length), *packet = malloc(9 + length);
+        ASSERT(bytes != NULL && packet != NULL);
+        writer_init(&w, packet, 9 + length);
+        writer_u64(&w, self->id);
+        writer_u8(&w, (uint8_t)message->type);
+        writer_bytes(&w, bytes, length);
+        bool sent = net_send_stream(m->setup.net, self->host, to->host, to->process, on_message, to, packet, w.used);
         free(bytes);
+        free(packet);
         return sent && to->io != NULL;
     }
     return false;
 }
 
+/* Calls back at once, as raft/node_uv.c does. */
 static int mem_send(struct raft_io *io, struct raft_io_send *req, const struct raft_message *message,
                     raft_io_send_cb cb)
 {
-    struct raft_io_mem *m = io->impl;
-    struct send_done *done = raft_malloc(sizeof(*done));
-
-    req->cb = cb;
-    *done = (struct send_done){
-        .m = m, .next = m->sends, .send = req, .status = transmit(m, message) ? 0 : RAFT_NOCONNECTION
-    };
-    m->sends = done;
-    schedule(m, 0, on_sent, done);
+    cb(req, transmit(io->impl, message) ? 0 : RAFT_NOCONNECTION);
     return 0;
 }
 
@@ -528,11 +501,6 @@ static void mem_close(struct raft_io *io, raft_io_close_cb cb)
     }
     if (m->own_snapshot != NULL)
         cancel_operation(m->own_snapshot);
-    while (m->sends != NULL) {
-        struct raft_io_send *send = m->sends->send;
-        forget_send(m->sends);
-        send->cb(send, RAFT_CANCELED);
-    }
     m->last = NULL;
     m->own_snapshot = NULL;
     if (cb != NULL)

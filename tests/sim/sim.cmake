@@ -5,7 +5,7 @@ function(sim_library name)
   target_compile_options(${name} PRIVATE "SHELL:-iquote ${CMAKE_SOURCE_DIR}" "SHELL:-iquote ${CMAKE_SOURCE_DIR}/coordinator")
 endfunction()
 
-sim_library(sim_raft sim/sim.c sim/net.c sim/disk.c sim/arena.c sim/raft_io_mem.c sim/raft_message.c sim/cluster.c sim/chaos.c
+sim_library(sim_raft sim/sim.c sim/net.c sim/disk.c sim/arena.c sim/raft_io_mem.c sim/cluster.c sim/chaos.c
             sim/member_chaos.c)
 target_link_libraries(sim_raft PUBLIC coord_raft_core)
 coord_test(test_raft_io_mem sim SOURCES sim/test_raft_io_mem.c LINKS sim_raft)
