@@ -64,7 +64,7 @@ void io_guard_fail(struct io_guard *g, const char *format, ...)
     vsnprintf(reason, sizeof reason, format, args);
     va_end(args);
     g->dead = true;
-    g->config.fatal(g->config.ctx, reason);
+    g->config.fatal(g->config.owner, reason);
 }
 
 static void fail_write(struct io_guard *g, const char *what, int rv)
@@ -82,7 +82,7 @@ static void receipt_term(struct io_guard *g, raft_term term, raft_id vote)
 {
     g->stored_term = term;
     if (g->config.receipt.term != NULL)
-        fail_receipt(g, g->config.receipt.term(g->config.receipt_ctx, term, vote));
+        fail_receipt(g, g->config.receipt.term(g->config.owner, term, vote));
 }
 
 /* The log is about to end at `last` and to go on from there with other entries. */
@@ -93,13 +93,13 @@ static void receipt_lower(struct io_guard *g, raft_index last)
         if (a->last > last)
             a->last = last;
     if (g->config.receipt.lower != NULL)
-        fail_receipt(g, g->config.receipt.lower(g->config.receipt_ctx, last));
+        fail_receipt(g, g->config.receipt.lower(g->config.owner, last));
 }
 
 static void receipt_stored(struct io_guard *g, raft_index last)
 {
     if (g->config.receipt.stored != NULL)
-        g->config.receipt.stored(g->config.receipt_ctx, last);
+        g->config.receipt.stored(g->config.owner, last);
 }
 
 /* libraft reads errmsg and the reserved capacity from what it was given. */
@@ -190,7 +190,7 @@ static void on_recv(struct raft_io *inner, struct raft_message *m)
 /* Time counts at most two heartbeats per tick: a process that was stopped or starved is not a disk that hangs. */
 static void watch_appends(struct io_guard *g)
 {
-    int64_t now = g->config.now_us(g->config.ctx);
+    int64_t now = g->config.now_us(g->config.owner);
     int64_t span_us = now - g->ticked_us;
     int64_t most_us = 2000LL * g->config.heartbeat_ms;
     int64_t patience_us = 2000LL * g->config.election_ms;
@@ -228,7 +228,7 @@ static int guard_start(struct raft_io *outer, unsigned msecs, raft_io_tick_cb ti
     struct io_guard *g = guard_of(outer);
     g->tick = tick;
     g->recv = recv;
-    g->ticked_us = g->config.now_us(g->config.ctx);
+    g->ticked_us = g->config.now_us(g->config.owner);
     return mirrored(g, g->config.inner->start(g->config.inner, msecs, on_tick, on_recv));
 }
 

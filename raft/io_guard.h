@@ -48,21 +48,22 @@ struct io_guard_config {
     struct raft *raft;     /* only read */
     unsigned heartbeat_ms;
     unsigned election_ms;
-    void *ctx;
-    void (*after)(void *ctx);  /* libraft has just returned from a tick, a message or a completed write; may be NULL */
-    void (*ticked)(void *ctx); /* after `after`, for ticks only; may be NULL */
-    void (*stalled)(
-        void *ctx); /* once per stall: the oldest append is older than 2 election timeouts: stop leading; may be NULL */
+
+    void *ctx;                  /* of the next four, each of which may be NULL */
+    void (*after)(void *ctx);   /* libraft has just returned from a tick, a message or a completed write */
+    void (*ticked)(void *ctx);  /* after `after`, for ticks only */
+    void (*stalled)(void *ctx); /* once per stall: an append has taken 2 election timeouts; stop leading */
+    /* Why this snapshot must not be installed; NULL: it may be. */
+    const char *(*objection)(void *ctx, const struct raft_buffer *snapshot);
+
+    void *owner; /* the ctx of all that follow */
     void (*fatal)(void *ctx, const char *reason);
     int64_t (*now_us)(void *ctx);
     struct io_guard_receipt receipt;
-    void *receipt_ctx;
-    void (*forgot)(void *ctx, node_id id, uint64_t acknowledged,
-                   uint64_t has); /* NULL: answers may overtake each other, as no real stream lets them */
+    /* NULL turns this check off, for a simulated network in which answers overtake each other. */
+    void (*forgot)(void *ctx, node_id id, uint64_t acknowledged, uint64_t has);
     void (*withheld)(void *ctx, node_id candidate);               /* may be NULL */
-    void (*refused)(void *ctx, node_id from, const char *reason); /* of each message; may be NULL */
-    const char *(*objection)(void *ctx,
-                             const struct raft_buffer *snapshot); /* why not to install it; NULL: there is none */
+    void (*refused)(void *ctx, node_id from, const char *reason); /* for each message; may be NULL */
 };
 
 struct io_guard_append;   /* one append under way */
@@ -104,7 +105,6 @@ struct io_guard {
     raft_io_close_cb close_cb;
     struct io_guard_peer peers[NODES_MAX + 1];
     uint64_t install_snapshots_dropped;
-    uint64_t votes_withheld;
     uint64_t messages_refused;
 };
 

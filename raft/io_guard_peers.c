@@ -26,7 +26,7 @@ void io_guard_peer_heard(struct io_guard *g, node_id id)
                 slot = &g->peers[i]; /* a free one, else that of the longest silence: a member that was replaced */
         *slot = (struct io_guard_peer){ .id = id };
     }
-    slot->heard_us = g->config.now_us(g->config.ctx);
+    slot->heard_us = g->config.now_us(g->config.owner);
 }
 
 int64_t io_guard_last_heard_us(const struct io_guard *g, node_id id)
@@ -78,7 +78,7 @@ static bool acceptable(struct io_guard *g, const struct raft_message *m)
     if (wrong != NULL) {
         g->messages_refused++;
         if (g->config.refused != NULL)
-            g->config.refused(g->config.ctx, m->server_id, wrong);
+            g->config.refused(g->config.owner, m->server_id, wrong);
         return false;
     }
     raft_term led = m->type == RAFT_APPEND_ENTRIES     ? m->append_entries.term
@@ -101,13 +101,12 @@ bool io_guard_peer_trusted(struct io_guard *g, const struct raft_message *m)
     if (m->type == RAFT_APPEND_ENTRIES_RESULT && !peer->forgot && g->config.forgot != NULL)
         note_answer(g, peer, &m->append_entries_result);
     if (peer->forgot) {
-        g->config.forgot(g->config.ctx, peer->id, peer->acked_index, peer->has_index);
+        g->config.forgot(g->config.owner, peer->id, peer->acked_index, peer->has_index);
         return false;
     }
     if (m->type == RAFT_REQUEST_VOTE && m->request_vote.last_log_index > 1 && g->next_index <= 2) {
-        g->votes_withheld++;
         if (g->config.withheld != NULL)
-            g->config.withheld(g->config.ctx, peer->id);
+            g->config.withheld(g->config.owner, peer->id);
         return false;
     }
     return true;

@@ -96,8 +96,6 @@ static void publish(struct rnode *node)
     struct rnode_leadership now = leadership_now(node);
     if (now.role == node->published.role && now.term == node->published.term && now.leader == node->published.leader)
         return;
-    if (now.role == RNODE_LEADER)
-        node->counters.terms_led++;
     node->published = now;
     node->config.on_leadership(node->config.ctx, &now);
 }
@@ -135,38 +133,6 @@ static void on_stalled(void *ctx)
     struct rnode *node = ctx;
     if (raft_leads(node))
         rnode_transfer(node, 0, NULL);
-}
-
-static int64_t now_us(void *ctx)
-{
-    struct rnode *node = ctx;
-    return node->config.now_us(node->config.ctx);
-}
-
-static void on_fatal(void *ctx, const char *reason)
-{
-    struct rnode *node = ctx;
-    node->config.fatal(node->config.ctx, reason);
-}
-
-static void on_forgot(void *ctx, node_id id, uint64_t acknowledged, uint64_t has)
-{
-    struct rnode *node = ctx;
-    node->config.on_forgot(node->config.ctx, id, acknowledged, has);
-}
-
-static void on_withheld(void *ctx, node_id candidate)
-{
-    struct rnode *node = ctx;
-    if (node->config.on_withheld != NULL)
-        node->config.on_withheld(node->config.ctx, candidate);
-}
-
-static void on_refused(void *ctx, node_id from, const char *reason)
-{
-    struct rnode *node = ctx;
-    if (node->config.on_refused != NULL)
-        node->config.on_refused(node->config.ctx, from, reason);
 }
 
 static void configure(struct rnode *node)
@@ -216,13 +182,13 @@ struct rnode *rnode_create(const struct rnode_config *config, struct error *err)
                                      .after = at_rest,
                                      .ticked = on_tick,
                                      .stalled = on_stalled,
-                                     .fatal = on_fatal,
-                                     .now_us = now_us,
-                                     .receipt_ctx = config->ctx,
-                                     .forgot = config->on_forgot != NULL ? on_forgot : NULL,
-                                     .withheld = on_withheld,
-                                     .refused = on_refused,
-                                     .objection = rnode_fsm_objection };
+                                     .objection = rnode_fsm_objection,
+                                     .owner = config->ctx,
+                                     .fatal = config->fatal,
+                                     .now_us = config->now_us,
+                                     .forgot = config->on_forgot,
+                                     .withheld = config->on_withheld,
+                                     .refused = config->on_refused };
     if (config->receipt != NULL)
         guard.receipt = *config->receipt;
     io_guard_init(&node->guard, &guard);
@@ -286,16 +252,6 @@ bool rnode_leads(const struct rnode *node, uint64_t term)
            raft_leads(node) && !node->guard.dead && !node->closing;
 }
 
-uint64_t rnode_applied_index(const struct rnode *node)
-{
-    return node->applied_index;
-}
-
-uint64_t rnode_commit_index(const struct rnode *node)
-{
-    return node->raft.commit_index;
-}
-
 uint64_t rnode_last_index(const struct rnode *node)
 {
     return raft_last_index((struct raft *)&node->raft);
@@ -308,10 +264,9 @@ uint64_t rnode_acknowledged(const struct rnode *node)
 
 struct rnode_counters rnode_counters(const struct rnode *node)
 {
-    struct rnode_counters counters = node->counters;
-    counters.install_snapshots_dropped = node->guard.install_snapshots_dropped;
-    counters.messages_refused = node->guard.messages_refused;
-    return counters;
+    return (struct rnode_counters){ .snapshots_restored = node->snapshots_restored,
+                                    .install_snapshots_dropped = node->guard.install_snapshots_dropped,
+                                    .messages_refused = node->guard.messages_refused };
 }
 
 static void on_transferred(struct raft_transfer *request)

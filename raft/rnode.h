@@ -101,8 +101,7 @@ struct rnode_member {
 };
 
 struct rnode_counters {
-    uint64_t proposed, applied, snapshots_taken, snapshots_restored, install_snapshots_dropped, messages_refused,
-        terms_led;
+    uint64_t snapshots_restored, install_snapshots_dropped, messages_refused;
 };
 
 /* Takes nothing, borrows config->io. NULL and `err` on failure. */
@@ -134,8 +133,6 @@ void rnode_nudge(struct rnode *node);
 struct rnode_leadership rnode_leadership(const struct rnode *node);
 /* Is this node the published leader of exactly this term, now? What every completion asks. */
 bool rnode_leads(const struct rnode *node, uint64_t term);
-uint64_t rnode_applied_index(const struct rnode *node);
-uint64_t rnode_commit_index(const struct rnode *node);
 uint64_t rnode_last_index(const struct rnode *node); /* where the log ends, committed or not */
 /* How far this node has acknowledged the log to the leader of its current term; 0: not at all. */
 uint64_t rnode_acknowledged(const struct rnode *node);
@@ -144,19 +141,6 @@ struct rnode_counters rnode_counters(const struct rnode *node);
 /* Hands leadership to `target` (0: the voter that is furthest). STATUS_OK only says that it began: on_leadership tells the end. Until
  * then, at most one election_ms, proposals are refused with NO_LEADER. REFUSED: not the leader, unknown or no voter, or under way. */
 enum status rnode_transfer(struct rnode *node, node_id target, struct error *err);
-
-/* Changes of the member list: at the leader, one at a time. STATUS_OK: it began, and rnode_members() shows it (an assignment to voter only when
- * the member has caught up); at its end, or when leadership is lost, rnode_changing() is false again: compare the list, a change may be undone
- * by a later leader. NO_LEADER, and FULL while another change is under way: later. REFUSED: the text says why. */
-enum rnode_change {
-    RNODE_ADD,     /* as a spare; `address` counts */
-    RNODE_STANDBY, /* gets entries, has no vote */
-    RNODE_VOTER, /* fails after some seconds when the member does not catch up; until then no other change is possible */
-    RNODE_REMOVE, /* the member is not told; the leader removes itself by handing over first */
-};
-enum status rnode_change(struct rnode *node, enum rnode_change change, node_id id, const char *address,
-                         struct error *err);
-bool rnode_changing(const struct rnode *node);
 
 /* The members of the cluster as this node's log says; returns the count, at most `capacity`. */
 size_t rnode_members(const struct rnode *node, struct rnode_member *out, size_t capacity);

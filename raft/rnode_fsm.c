@@ -37,7 +37,6 @@ static int on_apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void **
     ASSERT(used <= OUTCOME_MAX_BYTES);
     node->applied_index = entry.index;
     node->applied_term = entry.term;
-    node->counters.applied++;
     if (p != NULL) {
         p->applied = true;
         p->outcome_bytes = used;
@@ -78,7 +77,6 @@ static int on_snapshot(struct raft_fsm *fsm, struct raft_buffer *bufs[], unsigne
     *list = (struct raft_buffer){ .base = shrunk != NULL ? shrunk : frame, .len = entry_frame_bytes(used) };
     *bufs = list;
     *n_bufs = 1;
-    node->counters.snapshots_taken++;
     return 0;
 }
 
@@ -104,7 +102,7 @@ static int on_restore(struct raft_fsm *fsm, struct raft_buffer *buf)
     node->applied_index = snapshot.index;
     node->applied_term = snapshot.term;
     node->restored_index = snapshot.index;
-    node->counters.snapshots_restored++;
+    node->snapshots_restored++;
     raft_free(buf->base);
     return 0;
 }

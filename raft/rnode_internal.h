@@ -58,7 +58,7 @@ struct rnode {
     bool closed;
     void (*closed_cb)(void *ctx);
     void *closed_ctx;
-    struct rnode_counters counters;
+    uint64_t snapshots_restored;
     uint8_t outcome_unasked[OUTCOME_MAX_BYTES]; /* of entries that somebody else proposed */
 };
 

@@ -16,37 +16,31 @@ static void on_changed(struct raft_change *request, int status)
         node->changing = false;
 }
 
-static int change_begin(struct rnode *node, struct raft_change *request, enum rnode_change change, node_id id,
-                        const char *address)
+static int change_submit(struct rnode *node, struct raft_change *request, const struct membership_step *step,
+                         const char *address)
 {
-    switch (change) {
-    case RNODE_ADD:
-        return raft_add(&node->raft, request, id, address, on_changed);
-    case RNODE_STANDBY:
-        return raft_assign(&node->raft, request, id, RAFT_STANDBY, on_changed);
-    case RNODE_VOTER:
-        return raft_assign(&node->raft, request, id, RAFT_VOTER, on_changed);
-    case RNODE_REMOVE:
-        return raft_remove(&node->raft, request, id, on_changed);
-    }
-    return RAFT_INVALID;
+    if (step->act == MEMBERSHIP_ADD) /* as a spare */
+        return raft_add(&node->raft, request, step->node, address, on_changed);
+    if (step->act == MEMBERSHIP_REMOVE) /* the member is not told */
+        return raft_remove(&node->raft, request, step->node, on_changed);
+    return raft_assign(&node->raft, request, step->node, step->act == MEMBERSHIP_VOTER ? RAFT_VOTER : RAFT_STANDBY,
+                       on_changed);
 }
 
-enum status rnode_change(struct rnode *node, enum rnode_change change, node_id id, const char *address,
-                         struct error *err)
+/* STATUS_OK: the change has begun; a later leader may still undo it. A member becomes a voter only when it has caught up. If it does not, the
+ * change fails after some seconds, and no other one is possible until then. NO_LEADER, FULL: try later. REFUSED: the text says why. */
+static enum status change_begin(struct rnode *node, const struct membership_step *step, const char *address,
+                                struct error *err)
 {
+    node_id id = step->node;
     ASSERT(!node->in_fsm);
-    if (!rnode_leads(node, node->published.term) || node->transferring)
-        return error_set(err, STATUS_NO_LEADER, "this node does not lead, or is handing over");
-    if (node->changing)
-        return error_set(err, STATUS_FULL, "another change of the members is under way");
-    if (id == node->config.id && (change == RNODE_REMOVE || change == RNODE_STANDBY))
+    if (id == node->config.id && (step->act == MEMBERSHIP_REMOVE || step->act == MEMBERSHIP_STANDBY))
         return error_set(err, STATUS_REFUSED, "the leader hands over before it leaves");
     struct raft_change *request = &node->changes[++node->change_number % RNODE_CHANGES_KEPT];
     memset(request, 0, sizeof *request);
     request->data = node;
     node->changing = true;
-    int rv = change_begin(node, request, change, id, address);
+    int rv = change_submit(node, request, step, address);
     if (rv == 0)
         return STATUS_OK;
     node->changing = false;
@@ -84,11 +78,6 @@ bool rnode_lag(struct rnode *node, node_id id, uint64_t *entries)
     return true;
 }
 
-bool rnode_changing(const struct rnode *node)
-{
-    return node->changing;
-}
-
 static size_t seats_of(const struct rnode *node, struct raft_seat *out, size_t capacity)
 {
     int64_t since_us = node->config.now_us(node->config.ctx) - 2 * (int64_t)node->config.timing.election_ms * 1000;
@@ -108,10 +97,6 @@ static size_t seats_of(const struct rnode *node, struct raft_seat *out, size_t c
 bool rnode_members_follow(struct rnode *node, const struct state *s, node_id self, struct membership_step *step,
                           struct error *err)
 {
-    static const enum rnode_change changes[] = { [MEMBERSHIP_ADD] = RNODE_ADD,
-                                                 [MEMBERSHIP_STANDBY] = RNODE_STANDBY,
-                                                 [MEMBERSHIP_VOTER] = RNODE_VOTER,
-                                                 [MEMBERSHIP_REMOVE] = RNODE_REMOVE };
     struct raft_seat seats[2 * NODES_MAX];
     *err = ERROR_NONE;
     if (node->changing || node->transferring || !rnode_leads(node, node->published.term))
@@ -121,6 +106,6 @@ bool rnode_members_follow(struct rnode *node, const struct state *s, node_id sel
         return false;
     int slot = state_member_slot(s, step->node);
     const char *address = slot >= 0 ? s->members[slot].address : "";
-    enum status status = rnode_change(node, changes[step->act], step->node, address, err);
+    enum status status = change_begin(node, step, address, err);
     return status == STATUS_OK || status == STATUS_REFUSED; /* else not now: the next tick asks again */
 }

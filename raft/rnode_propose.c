@@ -137,8 +137,5 @@ enum status rnode_propose(struct rnode *node, const uint8_t *bytes, size_t lengt
     p->index = raft_last_index(&node->raft) + 1;
     p->term = node->raft.current_term;
     entry_seal(ENTRY_COMMAND, p->index, p->term, frame.base, length);
-    enum status status = submit(node, p, &frame);
-    if (status == STATUS_OK)
-        node->counters.proposed++;
-    return status;
+    return submit(node, p, &frame);
 }

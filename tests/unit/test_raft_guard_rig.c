@@ -255,7 +255,7 @@ int rig_setup(void **state)
         .fatal = on_fatal,
         .now_us = now_us,
         .receipt = { .term = on_receipt_term, .lower = on_receipt_lower, .stored = on_receipt_stored },
-        .receipt_ctx = r,
+        .owner = r,
         .forgot = on_forgot,
         .withheld = on_withheld,
         .refused = on_refused,
