@@ -79,20 +79,20 @@ static bool newer(const struct amnesia_statement *s, const struct amnesia_statem
     return s->term > than->term || (s->term == than->term && s->last_index > than->last_index);
 }
 
-/* The greatest of each member counts: one that has forgotten goes on to state less. */
+/* Keeps each member's highest statement, because a member that has forgotten entries goes on to state less. */
 static void hear(struct amnesia *a, node_id from, const struct amnesia_statement *s)
 {
     struct amnesia_heard *slot = &a->heard[0];
     for (size_t i = 0; i < sizeof a->heard / sizeof a->heard[0] && slot->id != from; i++)
         if (a->heard[i].id == from || newer(&slot->statement, &a->heard[i].statement))
-            slot = &a->heard[i]; /* its own, else the oldest one: that of a member that was removed */
+            slot = &a->heard[i]; /* the sender's slot, else the oldest, which is a removed member's */
     if (slot->id != from)
         *slot = (struct amnesia_heard){ .id = from };
     if (newer(s, &slot->statement))
         slot->statement = *s;
 }
 
-/* In a time that says nothing about where they differ. */
+/* Takes the same time wherever the bytes differ. */
 static bool equal(const uint8_t *a, const uint8_t *b, size_t length)
 {
     uint8_t differs = 0;
@@ -101,7 +101,7 @@ static bool equal(const uint8_t *a, const uint8_t *b, size_t length)
     return differs == 0;
 }
 
-/* This node has forgotten something, says somebody. */
+/* A peer claims that this node has forgotten something. */
 static void judge(struct amnesia *a, node_id from, const struct amnesia_statement *s)
 {
     struct rnode_leadership now = rnode_leadership(a->config.node);
@@ -109,7 +109,7 @@ static void judge(struct amnesia *a, node_id from, const struct amnesia_statemen
     uint8_t ours[TLS_SEAL_BYTES];
     char reason[ERROR_TEXT_MAX];
     if (now.leader != from || s->term != now.term)
-        return; /* another one leads by now; it will find out as well */
+        return; /* another node leads by now, and will notice as well */
     seal(a, s->term, s->last_index, ours);
     if (s->last_index <= has || !equal(ours, s->seal, sizeof ours)) {
         a->config.refused(a->config.ctx, from, "it says that this node forgot something, and cannot prove it");

@@ -1,9 +1,10 @@
-/* A member whose directory was wiped, or came back from a backup, has forgotten what it acknowledged, and its files cannot show it: they are
- * consistent. The leader finds it (raft/io_guard_peers.c) and tells it, and it must never be started from there again.
+/* A member whose directory was wiped, or came back from a backup, has forgotten what it acknowledged, and its files cannot show that: they are
+ * consistent. The leader notices (raft/io_guard_peers.c) and tells the member, which must never start from that directory again.
  *
- * Decides whether such a word is believed: whoever leads could end any node for good with it. So each member tells its leader about once a second what
- * it has acknowledged in this term, under a seal that only its own key makes (io/tls.h), and believes nothing but its own last statement: of this
- * term, in which a log never gets shorter than that, and of more than it has now. Without keys (insecure_loopback) any statement counts. */
+ * Decides whether the leader is believed, because a false leader could end any node for good that way. About once a second each member tells its
+ * leader what it has acknowledged in this term, under a seal that only the member's key can make (io/tls.h). The member believes only such a
+ * statement of its own, and only if it is of this term and names more than the log holds now. Within a term a log never loses acknowledged
+ * entries. Without keys (insecure_loopback) any statement counts. */
 #ifndef COORD_RAFT_AMNESIA_H
 #define COORD_RAFT_AMNESIA_H
 
@@ -34,12 +35,12 @@ struct amnesia {
     struct amnesia_heard {
         node_id id; /* 0: free */
         struct amnesia_statement statement;
-    } heard[NODES_MAX + 1]; /* by this node, which leads or led */
+    } heard[NODES_MAX + 1]; /* the statements that this node got as leader */
 };
 
 void amnesia_init(struct amnesia *a, const struct amnesia_config *config);
 void amnesia_tick(struct amnesia *a, const struct message_link *link, int64_t now_us);
-/* At the leader: that member has less than it acknowledged. False: it cannot be told, there is no statement of it from this term. */
+/* At the leader: tells a member that it has less than it acknowledged. False: the leader has no statement of that member from this term. */
 bool amnesia_tell(const struct amnesia *a, const struct message_link *link, node_id id);
 /* MESSAGE_STATEMENT and MESSAGE_FORGOT. */
 void amnesia_receive(struct amnesia *a, node_id from, uint8_t type, const uint8_t *bytes, size_t length);

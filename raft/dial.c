@@ -55,7 +55,7 @@ static void drop_channel(struct dial *d)
     }
 }
 
-/* The end, good or bad; later calls change nothing but a success into a failure. */
+/* Ends the dial. A later call can only turn a success into a failure. */
 static void finish(struct dial *d, const struct error *err)
 {
     if (err != NULL && d->err.status == STATUS_OK)

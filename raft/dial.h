@@ -20,19 +20,19 @@ struct dial_request {
     /* AF_UNSPEC: the system's choice, also for a peer of another family. Its port is ignored. */
     struct sockaddr_storage source;
     struct hello hello; /* to_address is dialed */
-    /* Where the node is, before it is connected to. */
+    /* Tells the peer's resolved address, before the connect. */
     void (*found)(void *ctx, node_id to, const struct sockaddr_storage *address);
     void *found_ctx;
 };
 
-/* `channel` is NULL unless `err` is. It is given: ready, paused, its events still to be set. REFUSED: the peer's verdict, or who it is;
- * UNREACHABLE, TIMED_OUT, CANCELED, INVALID. */
+/* Either `channel` or `err` is NULL. The callback takes the channel, which is ready and paused; its events are still to be set.
+ * REFUSED: the peer refused this node, or is not the dialed node. Else UNREACHABLE, TIMED_OUT, CANCELED, INVALID. */
 typedef void (*dial_cb)(void *ctx, struct channel *channel, const struct error *err);
 
 /* `done` fires exactly once, later. NULL only when out of memory; then it never fires. */
 struct dial *dial_begin(const struct dial_request *request, dial_cb done, void *ctx);
 void dial_cancel(struct dial *d);
-/* What the peer answered to the hello; HELLO_ACCEPTED when it did not come to that. For the time of `done`. */
+/* What the peer answered to the hello; HELLO_ACCEPTED if it gave no answer. Only for use within `done`. */
 enum hello_verdict dial_verdict(const struct dial *d);
 
 #endif

@@ -1,6 +1,6 @@
 /* Happy path at a follower: forward_submit sends REQUEST to the leader, which admits and proposes it and sends ANSWER when it is applied.
  * Failures: not sent (a status from forward_submit); refused there (a status in `done`); term changed, answer lost or late: UNKNOWN.
- * The leader keeps an answer that the link does not take: a submitter that has just started is connected to it before it is to the submitter. */
+ * The leader keeps an answer that the link does not take: a submitter that has just started can reach the leader before the leader can reach it. */
 #include "raft/forward.h"
 
 #include "base/bytes.h"
@@ -46,7 +46,7 @@ struct forward {
     uint64_t request_next;
     struct submission submissions[FORWARD_OUTSTANDING_MAX];
     struct served served[FORWARD_SERVED_MAX];
-    struct served refusal; /* of the last request for which none of these was free */
+    struct served refusal; /* for the last request that found no slot in `served` */
     bool destroyed;        /* rnode still owes us callbacks */
     unsigned owed;
     uint8_t scratch[MESSAGE_MAX_BYTES];
@@ -187,8 +187,8 @@ static void on_served_done(void *ctx, enum status status, uint64_t index, const 
     release(f);
 }
 
-/* A free slot, else the one whose kept answer has waited longest, else, when all wait for rnode, the one for the refusal. Of its own alone, when
- * the sender has as many as a node can wait for. */
+/* Gives a free slot, else the slot whose kept answer is oldest, else (all wait for rnode) the slot for a refusal. A sender that already has
+ * FORWARD_OUTSTANDING_MAX slots can only reuse one of its own. */
 static struct served *served_slot(struct forward *f, node_id from)
 {
     struct served *unused = NULL, *kept = &f->refusal, *kept_own = &f->refusal;

@@ -1,5 +1,5 @@
 /* A command from any node into the log: proposed here when this node leads, else sent to the leader, whose answer brings back the
- * outcome. Decides what the submitter may conclude; leaves retrying to it.
+ * outcome. Decides what the submitter may conclude; leaves retrying to the submitter.
  *
  * Works on a message_link and on rnode alone, so the same code runs in the simulator. Time comes through rnode's on_tick: the owner
  * calls forward_tick from it, hands every MESSAGE_FORWARD_* it receives to forward_receive, and calls forward_leadership from on_leadership. */
@@ -9,10 +9,10 @@
 #include "raft/message_link.h"
 #include "raft/rnode.h"
 
-#define FORWARD_OUTSTANDING_MAX 64 /* submissions of one node that wait for an answer: the leader takes no more of it */
+#define FORWARD_OUTSTANDING_MAX 64 /* unanswered submissions of one node; the leader takes no more */
 #define FORWARD_GRACE_MS 50        /* a leader that was replaced may have answered already: its answer is waited for */
 #define FORWARD_SERVED_MAX                                                                                             \
-    (2 * FORWARD_OUTSTANDING_MAX)    /* proposals made here for other nodes: one that floods us leaves room */
+    (2 * FORWARD_OUTSTANDING_MAX)    /* proposals made for others; a node that floods leaves half of them free */
 #define FORWARD_ANSWER_KEPT_MS 10000 /* from the request: no submitter waits longer */
 
 struct forward; /* opaque */
@@ -29,7 +29,7 @@ struct forward_config {
     enum status (*admit)(void *ctx, node_id from, uint8_t *bytes, size_t *length, size_t capacity);
 };
 
-/* OK: applied, with its outcome (borrowed for the call). UNKNOWN: sent and then lost sight of; it may be in the log, now or later.
+/* OK: applied, with its outcome (borrowed for the call). UNKNOWN: the command was sent and no answer came; it may be in the log, now or later.
  * Anything else: surely not in the log. */
 typedef void (*forward_cb)(void *ctx, enum status status, uint64_t index, const uint8_t *outcome, size_t length);
 

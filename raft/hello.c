@@ -60,7 +60,7 @@ enum status hello_decode(const uint8_t in[HELLO_BYTES], struct hello *out)
 
 enum hello_verdict hello_judge(const struct hello *h, const struct hello_facts *facts)
 {
-    /* First of all: nothing that follows is worth more than the proof of who says it. */
+    /* The certificate comes first: without it the other fields prove nothing. */
     if (facts->certificate != NULL && (facts->certificate->kind != TLS_NODE || facts->certificate->id != h->from))
         return HELLO_OTHER_CERTIFICATE;
     if (h->cluster != facts->cluster)

@@ -1,4 +1,4 @@
-/* What the one who dials says first, and what it is answered. Decides whether a connection may go on; the reason goes both ways, so that
+/* The dialing node's first message, and the answer to it. Decides whether a connection may go on; the reason goes both ways, so that
  * either log explains a cluster that does not come together. */
 #ifndef COORD_RAFT_HELLO_H
 #define COORD_RAFT_HELLO_H
@@ -54,14 +54,14 @@ struct hello {
 void hello_encode(const struct hello *h, uint8_t out[HELLO_BYTES]);
 enum status hello_decode(const uint8_t in[HELLO_BYTES], struct hello *out);
 
-/* What the one who is dialed knows of itself and of the one who dials. */
+/* What the dialed node knows about itself and about the dialing node. */
 struct hello_facts {
     uint64_t cluster;
     node_id self;
     const char *self_address;
     uint64_t generation;
     const char *member_address;             /* the member list's, for hello.from; NULL: no member */
-    bool perhaps_newer;                     /* no member here, but perhaps only not yet: this node's list may be old */
+    bool perhaps_newer;                     /* not in this node's member list, which may be out of date */
     const struct tls_identity *certificate; /* the dialer's; NULL: plain TCP, where nobody proves anything */
 };
 

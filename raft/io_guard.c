@@ -22,7 +22,7 @@ struct io_guard_append {
     struct raft_io_append *user;
     raft_io_append_cb cb;
     struct io_guard_append *next;
-    raft_index last; /* of its entries, as far as they still count */
+    raft_index last; /* its last entry that has not been cut off since */
     bool held;       /* inner is done with it or never had it; libraft has not been told, because the guard is dead */
 };
 
@@ -32,7 +32,7 @@ struct io_guard_snapshot {
     struct raft_io_snapshot_put *user;
     raft_io_snapshot_put_cb cb;
     struct io_guard_snapshot *next;
-    raft_index installed; /* the log goes on behind it; 0: one of our own, the log stays */
+    raft_index installed; /* the index of a leader's snapshot; 0: this node's own, and the log stays */
 };
 
 struct io_guard_load {
@@ -47,7 +47,7 @@ static struct io_guard *guard_of(struct raft_io *outer)
     return (struct io_guard *)(void *)outer; /* outer is the first member */
 }
 
-/* libuv's backend takes its io's `data` for the struct raft (it fires the callbacks of requests through it), so the way back goes there. */
+/* libuv's backend takes its io's `data` for the struct raft (it fires the callbacks of requests through it), so the guard is found through that. */
 static struct io_guard *guard_behind(struct raft_io *inner)
 {
     struct raft *raft = inner->data;
@@ -132,9 +132,9 @@ static void at_rest(struct io_guard *g)
         g->config.after(g->config.ctx);
 }
 
-/* A pre-vote tells the term of its sender, and libraft neither takes it over nor answers one of a lower term with its own: two nodes of
- * which one has the longer log and the other the higher term refuse each other for ever. So the term is told by a vote request that
- * cannot be granted. Nothing is disturbed by it: there is no leader. */
+/* libraft neither adopts the term of a pre-vote nor tells its own term to a pre-vote of a lower one. If one node has the longer log and the
+ * other the higher term, they refuse each other for ever. So the guard passes the term to libraft in a vote request that cannot be granted.
+ * That disturbs nothing, because there is no leader. */
 static void learn_term(struct io_guard *g, const struct raft_message *m)
 {
     raft_id leader = 0;
@@ -464,7 +464,7 @@ static int guard_snapshot_put(struct raft_io *outer, unsigned trailing, struct r
     return 0;
 }
 
-/* libraft sends what was loaded, which may be newer than what it asked for, and corrects the index but not the term. */
+/* The loaded snapshot may be newer than the one that libraft asked for. libraft corrects the index in its message, but not the term. */
 static void on_snapshot_loaded(struct raft_io_snapshot_get *request, struct raft_snapshot *snapshot, int status)
 {
     struct io_guard_load *load = request->data;

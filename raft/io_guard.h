@@ -11,16 +11,16 @@
  *  7. the time of the last message of each peer is kept;
  *  8. a snapshot that is sent carries its own term (libraft may send that of an older one with it);
  *  9. a peer's higher term is learned from its pre-vote (or a longer log behind a higher term would never be elected);
- * 10. what this node tells others that it holds is told to `receipt` first: term and vote before libraft acts on them, the end of the log when
- *     it is stored, and before it is cut;
+ * 10. `receipt` records what this node promises to others: term and vote before libraft acts on them, and the end of the log after an append
+ *     and before a cut;
  * 11. a change of the members comes as the first entry of its message (raft/append_cut.h);
  * 12. the only voter begins a new term at its start (raft/lone_voter.h);
  * 13. a message that libraft only asserts against is refused (raft/recv_check.h), and none moves the commit index back;
- * 14. an append of an older term is rejected with a number: libraft sends what the stack holds, and the sender, which may lead the new term by then, could take it for an
- *     acknowledgement of all up to there;
- *     A message of its own term begins behind what is committed here (raft/append_cut.h);
- * 15. only a candidate hears of votes: libraft looks at `in_pre_vote` before it looks at its state. In a follower a part of a pointer stands there, and one time in 256 a
- *     late answer to a pre-vote ends the term of a healthy leader.
+ * 14. an append of an older term gets a proper rejection. libraft would answer with uninitialised numbers, and the sender, which may lead the
+ *     new term by then, could take them for an acknowledgement. Any other append is made to begin behind what is committed here
+ *     (raft/append_cut.h);
+ * 15. only a candidate hears of votes: libraft looks at `in_pre_vote` before it looks at its state. In a follower that byte is part
+ *     of a pointer, and one time in 256 a late answer to a pre-vote ends the term of a healthy leader.
  *
  * After `fatal` returned (it does so only in a simulator or a test) the guard is dead: nothing passes in either direction until close. */
 #ifndef COORD_RAFT_IO_GUARD_H
@@ -73,9 +73,9 @@ struct io_guard_peer {
     node_id id;
     int64_t heard_us;
     raft_term acked_term;
-    raft_index acked_index; /* what it has acknowledged to this node, the leader of that term */
-    raft_index has_index;   /* what it says that it has, when that is less */
-    unsigned answers_short; /* in a row, that said so */
+    raft_index acked_index; /* what the peer acknowledged to this node in that term */
+    raft_index has_index;   /* what the peer now says that it has, if that is less */
+    unsigned answers_short; /* answers in a row that said less */
     int64_t short_since_us;
     bool forgot;
 };
@@ -88,10 +88,10 @@ struct io_guard {
     struct io_guard_append *oldest, *newest;  /* appends under way, in order */
     struct io_guard_snapshot *held_snapshots; /* finished after the guard died; told to libraft at close */
     unsigned snapshots_writing;               /* our own and installed ones */
-    raft_term stored_term;                    /* the last that was loaded or set */
-    raft_term led_term;                       /* the last in which somebody was seen to lead, and who */
+    raft_term stored_term;                    /* the last term that was loaded or set */
+    raft_term led_term;                       /* the last term in which a leader was seen, and that leader */
     node_id led_by;
-    raft_term told_term; /* the last in which this node has acknowledged something to its leader, and how far */
+    raft_term told_term; /* the last term in which this node acknowledged entries, and up to which */
     raft_index told_index;
     raft_index next_index;   /* where the next append begins */
     raft_index loaded_index; /* of the snapshot that was last read in order to be sent */
@@ -112,7 +112,7 @@ struct io_guard {
 void io_guard_init(struct io_guard *guard, const struct io_guard_config *config);
 /* INT64_MIN: never. */
 int64_t io_guard_last_heard_us(const struct io_guard *guard, node_id id);
-/* Something above found what must not be (an entry that cannot be decoded): as a failed write. */
+/* Ends the node as a failed write does. For faults found above the guard, such as an entry that cannot be decoded. */
 void io_guard_fail(struct io_guard *guard, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 #endif

@@ -1,12 +1,12 @@
-/* A node that was wiped, or whose directory came back from a backup, acknowledges less than it did before, and its files cannot show it: they are
- * consistent. Two others can. The leader knows what each acknowledged to it in this term; 0.22.1 takes no notice of a member that has less and
- * leaves it behind for ever. And a log with nothing in it but the cluster's first entry is one that was wiped and bootstrapped again, or one that
- * never held anything: it must not help somebody to lead who may lack what this node has forgotten. */
+/* A node that was wiped, or whose directory came back from a backup, acknowledges less than it did before, and its files cannot show that: they
+ * are consistent. There are two other signs. First, the leader knows what each member acknowledged in this term; libraft 0.22.1 ignores a
+ * member that has less, and leaves it behind for ever. Second, a log that holds only the cluster's first entry may have been wiped and
+ * bootstrapped again. Such a node must not vote for a candidate that may lack what the node has forgotten. */
 #include "raft/io_guard_peers.h"
 #include "raft/recv_check.h"
 
-#define FORGOT_ANSWERS 3 /* in a row, and over */
-#define FORGOT_BEATS 2   /* heartbeats: what was under way on an old connection is read at once */
+#define FORGOT_ANSWERS 3 /* short answers in a row, over at least FORGOT_BEATS */
+#define FORGOT_BEATS 2   /* heartbeats; late answers from an old connection come all at once */
 
 static struct io_guard_peer *peer_find(struct io_guard *g, node_id id)
 {
@@ -23,7 +23,7 @@ void io_guard_peer_heard(struct io_guard *g, node_id id)
         slot = &g->peers[0];
         for (size_t i = 1; i < sizeof g->peers / sizeof g->peers[0] && slot->id != 0; i++)
             if (g->peers[i].id == 0 || g->peers[i].heard_us < slot->heard_us)
-                slot = &g->peers[i]; /* a free one, else that of the longest silence: a member that was replaced */
+                slot = &g->peers[i]; /* a free slot, else the longest silent one: a replaced member */
         *slot = (struct io_guard_peer){ .id = id };
     }
     slot->heard_us = g->config.now_us(g->config.owner);
@@ -47,7 +47,7 @@ static void note_answer(struct io_guard *g, struct io_guard_peer *peer, const st
         peer->acked_index = 0;
         peer->answers_short = 0;
     }
-    /* Whether it rejects or not: what the leader sends it begins where it acknowledged, or later. */
+    /* This holds for a rejection too: the leader sends nothing that begins before what the peer acknowledged. */
     if (answer->last_log_index >= peer->acked_index) {
         if (answer->rejected == 0)
             peer->acked_index = answer->last_log_index;
@@ -61,7 +61,7 @@ static void note_answer(struct io_guard *g, struct io_guard_peer *peer, const st
     peer->has_index = answer->last_log_index;
 }
 
-/* Whoever is believed to lead a term leads it to its end. */
+/* The first node that is seen to lead a term is the only leader accepted for that term. */
 static bool acceptable(struct io_guard *g, const struct raft_message *m)
 {
     raft_term ours = g->config.raft->current_term;
@@ -71,7 +71,7 @@ static bool acceptable(struct io_guard *g, const struct raft_message *m)
                                                                 : 0,
                                 .acknowledged = g->told_term == ours ? g->told_index : 0 };
     const char *wrong = recv_check(g->config.raft, &facts, m);
-    /* libraft ignores one that ends where this node has committed: a leader may send it twice. */
+    /* libraft ignores a snapshot that ends where this node has committed: a leader may send it twice. */
     if (wrong == NULL && m->type == RAFT_INSTALL_SNAPSHOT && m->install_snapshot.term >= ours &&
         m->install_snapshot.last_index > g->config.raft->commit_index && g->config.objection != NULL)
         wrong = g->config.objection(g->config.ctx, &m->install_snapshot.data);
@@ -121,7 +121,7 @@ static void note_told(struct io_guard *g, const struct raft_append_entries_resul
         g->told_index = answer->last_log_index;
 }
 
-/* With a snapshot it begins anew. */
+/* Notes what this node acknowledges. Sending a snapshot to a peer resets what that peer has acknowledged. */
 void io_guard_peer_sent(struct io_guard *g, const struct raft_message *m)
 {
     if (m->type == RAFT_APPEND_ENTRIES_RESULT && m->append_entries_result.rejected == 0 &&

@@ -1,5 +1,5 @@
-/* libraft makes the only voter of a list leader at its start, in the term that it led before: entries of that term which were sent but are not
- * on its own disk would get a second meaning at the others. So such a node begins a new term first. Decides whether a log says so. */
+/* libraft makes the only voter of a list leader at its start, in the term that it led before: the node may have sent entries of that term
+ * that never reached its own disk, and would give other entries the same index and term. So such a node begins a new term first. */
 #ifndef COORD_RAFT_LONE_VOTER_H
 #define COORD_RAFT_LONE_VOTER_H
 

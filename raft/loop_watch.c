@@ -17,7 +17,7 @@
 static const struct disk_call {
     long number;
     const char *word;
-    bool on_descriptor; /* the first argument is one: it may be no file */
+    bool on_descriptor; /* the first argument is a descriptor, perhaps not of a file */
 } disk_calls[] = {
     { SYS_fsync, "fsync", true },         { SYS_fdatasync, "fdatasync", true }, { SYS_write, "write", true },
     { SYS_writev, "write", true },        { SYS_pwrite64, "write", true },      { SYS_pwritev, "write", true },
@@ -45,7 +45,7 @@ static bool is_file(unsigned descriptor)
     return readlink(link, target, sizeof target) > 0 && target[0] == '/';
 }
 
-/* The call on a disk that the thread is in; NULL: none. `doing` gets what it does instead, and `locked` whether that is to wait for another. */
+/* The disk call that the thread is in. If there is none: NULL, `doing` says what the thread does, and `locked` whether it waits for another thread. */
 static const struct disk_call *disk_call_of(pid_t thread, bool *locked, char *doing, size_t capacity)
 {
     char path[64], line[64] = "";

@@ -1,5 +1,6 @@
 /* A thread that notices when the event loop stands still: libraft writes term and vote, and waits for its last writes to a log file, on the loop,
- * and a disk that hangs then holds everything. Decides: it has stood for too long, and says what it stands in. Counts only time in which this thread ran, too: a process
+ * and a disk that hangs then holds everything. Decides that the loop has stood for too long, and says what it is waiting in.
+ * Counts only time in which the watching thread ran: a process
  * that was stopped or starved is not a disk that hangs. */
 #ifndef COORD_RAFT_LOOP_WATCH_H
 #define COORD_RAFT_LOOP_WATCH_H

@@ -1,4 +1,4 @@
-/* How one node's layers above Raft reach another node: unordered with respect to Raft's own stream, not acknowledged, may be lost or
+/* How one node's layers above Raft reach another node: unordered with respect to Raft's messages, not acknowledged, may be lost or
  * (after a reconnection) delayed, never corrupted, never duplicated. Implemented by raft/messages.h over TCP and by the simulator's network. */
 #ifndef COORD_RAFT_MESSAGE_LINK_H
 #define COORD_RAFT_MESSAGE_LINK_H
@@ -16,7 +16,7 @@
 enum message_type {
     MESSAGE_FORWARD_REQUEST = 1,
     MESSAGE_FORWARD_ANSWER = 2,
-    MESSAGE_FORGOT = 3,       /* the leader to a member that has less than it acknowledged: that one's last statement */
+    MESSAGE_FORGOT = 3,       /* leader to a member that lost entries: the member's last statement */
     MESSAGE_STATEMENT = 4,    /* a member to its leader: what it has acknowledged (raft/amnesia.h) */
     MESSAGE_APPLICATION = 64, /* first one for the layers above: opinions, renewals, promises */
     MESSAGE_TYPE_MAX = 255,

@@ -36,7 +36,7 @@ struct node_uv {
     struct receipt receipt;
     struct loop_watch *watch;
     struct space_watch *space;
-    int64_t forgot_told_us, withheld_told_us; /* so that the log is not full of it */
+    int64_t forgot_told_us, withheld_told_us; /* when each was last logged */
     node_id removed_by[2 * NODES_MAX];        /* who said that this node was removed; 0: free */
     struct refusals refusals;
     uint64_t lies; /* messages that were refused before or above Raft */
@@ -72,7 +72,7 @@ static const char *member_address(void *ctx, node_id id)
     return n->rnode != NULL ? rnode_address(n->rnode, id) : NULL;
 }
 
-/* This node's list may be old: it has been away, or has only just joined. Ids rise, so one that is above all it knows is newer. */
+/* This node's member list may be old, if the node was away or has just joined. Ids rise, so an id above all listed ones may be a new member. */
 static bool perhaps_newer(void *ctx, node_id id)
 {
     struct node_uv *n = ctx;
@@ -98,7 +98,7 @@ static size_t peers(void *ctx, struct rnode_member *out, size_t capacity)
     return count;
 }
 
-/* How many of these nodes have said in this life that this one was removed. */
+/* How many of these members have said, since this process started, that this node was removed. */
 static unsigned removers(const struct node_uv *n, const struct rnode_member *members, size_t count)
 {
     unsigned said = 0;
@@ -108,7 +108,7 @@ static unsigned removers(const struct node_uv *n, const struct rnode_member *mem
     return said;
 }
 
-/* A member says that this node was removed, and a removed node ends for good: so one of them is not believed alone. */
+/* A member says that this node was removed. A removed node ends for good, so one member alone is not believed. */
 static void on_removed(void *ctx, node_id told_by)
 {
     struct node_uv *n = ctx;
@@ -332,7 +332,7 @@ static void on_receipt_failed(void *ctx, const char *reason)
     on_fatal(ctx, text);
 }
 
-/* What libraft wrote just before a crash is told to the receipt before anybody is told. */
+/* Brings the receipt up to what libraft wrote just before a crash, before this node talks to any peer. */
 static enum status receipt_make(struct node_uv *n, struct error *err)
 {
     const struct receipt_content *found = &n->storage.metadata;

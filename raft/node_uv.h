@@ -35,9 +35,9 @@ struct node_uv_config {
     void (*on_tick)(void *ctx);                   /* each heartbeat; may be NULL */
     message_receive_cb on_message;                /* types >= MESSAGE_APPLICATION */
     void (*fatal)(void *ctx, const char *reason); /* log it and _exit(42): the supervisor starts the node again */
-    /* What the applied state knows of a node that Raft's own list does not have. */
+    /* What the applied state knows about a node that is not in Raft's member list. */
     enum node_standing (*standing)(void *ctx, node_id id);
-    /* This node was removed and must end: more than half of the other members say so, or one of them and `standing`. */
+    /* This node was removed and must end: more than half of the other members say so, or one member does and `standing` agrees. */
     void (*on_removed)(void *ctx, node_id told_by);
     enum status (*admit)(void *ctx, node_id from, uint8_t *bytes, size_t *length,
                          size_t capacity); /* see forward.h; may be NULL */
@@ -59,8 +59,7 @@ uint64_t node_uv_cluster(const struct node_uv *n);
 const struct storage_generation *node_uv_generation(const struct node_uv *n);
 
 struct transport_counters node_uv_counters(const struct node_uv *n);
-struct space
-node_uv_space(const struct node_uv *n); /* on the disk of the log, seconds ago at most while the disk answers */
+struct space node_uv_space(const struct node_uv *n); /* on the log's disk; a few seconds old, unless the disk hangs */
 
 /* libuv's thread pool carries libraft's disk work only, but must never be short: sets UV_THREADPOOL_SIZE=8 unless it is set. Call first in main. */
 void node_uv_prepare_process(void);

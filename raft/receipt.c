@@ -45,7 +45,7 @@ static bool record_decode(const uint8_t in[RECORD_BYTES], struct receipt_content
            crc == crc32c(0, in, RECORD_BYTES - 4);
 }
 
-/* 0 or an errno. In place: the slot is there, so that nothing but its bytes needs the sync. */
+/* 0 or an errno. Overwrites an existing slot, so that no file metadata needs a sync. */
 static int slot_write(int fd, const struct receipt_content *content, uint64_t sequence)
 {
     uint8_t record[RECORD_BYTES];
@@ -209,5 +209,5 @@ void receipt_close(struct receipt *r, uv_loop_t *loop, void (*closed)(void *ctx)
     r->closed = closed;
     r->ctx = ctx;
     if (!r->work_runs)
-        work_begin(r, loop); /* so that a node that was stopped has told all of it */
+        work_begin(r, loop); /* after a clean stop the receipt names the whole log */
 }

@@ -1,5 +1,5 @@
-/* libraft 0.22.1 asserts what a message of a peer must be like, and Debian builds it without assertions: what it would have stopped at, it does.
- * Decides whether it may have a message. Leaves to it what it refuses by itself, and to raft/wire.h lengths that do not add up.
+/* libraft 0.22.1 checks a peer's message with assertions, and Debian builds it without them, so it acts on messages that it should stop at.
+ * Decides whether libraft may have a message. Leaves to libraft what libraft refuses by itself, and to raft/wire.h lengths that do not add up.
  *
  * Refused, and what would come of it:
  *
@@ -14,9 +14,9 @@
  *                                ends RECV_INDEX_STEP_MAX above our log                   no place is left for an entry
  *   RequestVote                  for another one than its sender                          a second vote in one term
  *
- * A snapshot whose state cannot be read, or takes back what was applied, would be on the disk by then: io_guard_config.objection.
+ * A snapshot whose state cannot be read, or takes back what was applied, is refused before it is stored, by io_guard_config.objection.
  *
- * libraft itself ignores a TimeoutNow of anybody but the leader, results of nodes that are no members, and votes of those that have none. What a
+ * libraft itself ignores a TimeoutNow of anybody but the leader, results of nodes that are no members, and votes of nodes that are no voters. What a
  * voter can do by Raft's own design is not refused: call elections, lead, grant its vote to anybody, confirm entries that it does not store. */
 #ifndef COORD_RAFT_RECV_CHECK_H
 #define COORD_RAFT_RECV_CHECK_H
@@ -35,14 +35,14 @@
 
 /* What this node knows of its current term, beside libraft's own memory. */
 struct recv_facts {
-    node_id leader;          /* whom it has seen lead, itself included; 0: nobody */
-    raft_index acknowledged; /* to that leader, in whose log nothing changes */
+    node_id leader;          /* the term's leader, which may be this node; 0: none was seen */
+    raft_index acknowledged; /* to that leader; a leader never changes its own entries */
 };
 
 /* 0: the entry is not in this log, nor the last one of its snapshot. */
 raft_term recv_term_at(const struct raft *raft, raft_index index);
 
-/* NULL: libraft may have it. Else why not. Only reads. */
+/* NULL: libraft may have the message. Else the reason why not. Changes nothing. */
 const char *recv_check(const struct raft *raft, const struct recv_facts *facts, const struct raft_message *message);
 
 #endif

@@ -40,7 +40,7 @@ static struct rnode_leadership leadership_now(struct rnode *node)
     return now;
 }
 
-/* An empty entry. False: not now (a transfer runs, or disks are full), or never more. */
+/* An empty entry. False: refused for now (a transfer runs, or disks are full), or the node has failed. */
 static bool barrier_submit(struct rnode *node, raft_barrier_cb released, uint64_t *index)
 {
     struct raft_barrier *request = calloc(1, sizeof *request);
@@ -65,7 +65,8 @@ static void on_barrier_released(struct raft_barrier *request, int status)
     free(request);
 }
 
-/* An entry of the new term at once: before it is committed nobody knows what of the log is. When it is refused, the next tick tries again. */
+/* A new leader proposes an empty entry at once: until that is committed, the leader does not know which entries are committed.
+ * If libraft refuses, the next tick tries again. */
 static void barrier_begin(struct rnode *node)
 {
     if (barrier_submit(node, on_barrier_released, &node->barrier_index))
@@ -75,7 +76,7 @@ static void barrier_begin(struct rnode *node)
 static void on_nudged(struct raft_barrier *request, int status)
 {
     struct rnode *node = request->data;
-    (void)status; /* committed or not: its sending was its purpose */
+    (void)status; /* it only had to be sent, not committed */
     node->nudging = false;
     free(request);
 }
@@ -109,7 +110,7 @@ static void at_rest(void *ctx)
     uint64_t term = node->raft.current_term;
     if (raft_leads(node) && node->barrier_sent_term != term)
         barrier_begin(node);
-    /* Whoever leads a term wrote all entries of that term itself, so what stands at that index is this barrier. */
+    /* The leader of a term wrote all entries of that term itself, so the entry at that index is this barrier. */
     if (raft_leads(node) && node->barrier_sent_term == term && raft_last_applied(&node->raft) >= node->barrier_index)
         node->barrier_committed_term = term;
     rnode_members_at_rest(node);

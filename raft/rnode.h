@@ -40,7 +40,7 @@ struct rnode_fsm {
     /* Replaces the state by that of a snapshot taken after `index`. The checksum has already been verified. A failure is fatal. */
     enum status (*restore)(void *ctx, uint64_t index, uint64_t term, const uint8_t *bytes, size_t length);
     /* NULL, or why these bytes must not take the place of the state: `restore` could not read them, or they take back what was applied. Asked before
-     * another node's snapshot is stored: afterwards this node could not start any more. May be NULL: nothing is wrong with any. */
+     * another node's snapshot is stored: with a bad one on the disk this node could not start again. May be NULL: every snapshot is accepted. */
     const char *(*objection)(void *ctx, const uint8_t *bytes, size_t length);
     size_t snapshot_bytes_max; /* capacity given to `snapshot` */
 };
@@ -64,7 +64,7 @@ struct rnode_timing {
     unsigned heartbeat_ms; /* also the interval of on_tick */
     unsigned election_ms;  /* a follower's patience is drawn from [1, 2] times this */
     unsigned
-        install_snapshot_ms; /* 0: 5000. Must exceed a snapshot's transfer: only after it a lost one is sent again */
+        install_snapshot_ms; /* 0: 5000. Longer than a snapshot's transfer; a lost snapshot is sent again after it */
     unsigned snapshot_threshold; /* 0: 1024 entries between two snapshots */
     unsigned
         snapshot_trailing; /* 0: 8192 entries kept behind a snapshot, so that a restarted peer catches up from the log */
@@ -77,16 +77,16 @@ struct rnode_config {
     struct rnode_timing timing;
     struct rnode_fsm fsm;
     void *ctx; /* of the callbacks below */
-    /* Something in rnode_leadership changed. A completion of one's own compares terms; it does not rely on having been called here. */
+    /* Something in rnode_leadership changed. The owner's completions must compare terms themselves, and not rely on this call. */
     void (*on_leadership)(void *ctx, const struct rnode_leadership *now);
     void (*on_tick)(void *ctx); /* each heartbeat_ms; may be NULL */
     int64_t (*now_us)(void *ctx);
     /* Must end the process, or in a simulator mark the node as crashed. If it returns, the node does nothing any more: it sends,
      * stores and answers nothing until it is closed. */
     void (*fatal)(void *ctx, const char *reason);
-    /* A member has less than it acknowledged to this node, which leads or led: with each of its messages; it is heard no more. NULL: not looked at. */
+    /* A member has less than it acknowledged to this node as leader. Called for each of that member's messages, which are dropped. NULL: no check. */
     void (*on_forgot)(void *ctx, node_id id, uint64_t acknowledged, uint64_t has);
-    /* This node's log is new, and a candidate's is not: it got no vote (raft/io_guard.h). May be NULL. */
+    /* This node withheld its vote, because its own log is new and the candidate's is not (raft/io_guard.h). May be NULL. */
     void (*on_withheld)(void *ctx, node_id candidate);
     /* A message that no member sends (raft/recv_check.h) did not reach libraft. May be NULL. */
     void (*on_refused)(void *ctx, node_id from, const char *reason);
@@ -123,11 +123,11 @@ typedef void (*rnode_propose_cb)(void *ctx, enum status status, uint64_t index, 
  * RNODE_PAYLOAD_MAX_BYTES). Copies `bytes`. */
 enum status rnode_propose(struct rnode *node, const uint8_t *bytes, size_t length, rnode_propose_cb done, void *ctx);
 
-/* Proposals of this node that are neither applied nor out of its sight. */
+/* Proposals of this node whose outcome is still open: neither applied nor ended as UNKNOWN. */
 unsigned rnode_undecided(const struct rnode *node);
 
 /* Followers learn that an entry is committed with the leader's next message, up to a heartbeat later. This sends one now (an empty entry), for
- * an entry that a follower is waited for. Does nothing unless this node leads; at most one is under way. */
+ * an entry that a follower must act on soon. Does nothing unless this node leads; at most one is under way. */
 void rnode_nudge(struct rnode *node);
 
 struct rnode_leadership rnode_leadership(const struct rnode *node);

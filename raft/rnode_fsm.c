@@ -1,5 +1,5 @@
-/* libraft's state machine callbacks: from frames to the owner's bytes and back. Apply always returns 0: on an error one version applies the
- * entry twice and the other never answers. What cannot be applied ends the node instead. */
+/* libraft's state machine callbacks: from frames to the owner's bytes and back. Apply always returns 0: after an error libraft 0.15 applies
+ * the entry twice, and 0.22 never answers. What cannot be applied ends the node instead. */
 #include "raft/rnode_internal.h"
 
 #include "base/check.h"

@@ -31,8 +31,8 @@ struct rnode {
     struct io_guard guard;
 
     struct rnode_leadership published;
-    uint64_t barrier_sent_term;      /* the last term in which it was submitted */
-    uint64_t barrier_index;          /* where it stands */
+    uint64_t barrier_sent_term;      /* the last term in which the barrier was submitted */
+    uint64_t barrier_index;          /* that barrier's index */
     uint64_t barrier_committed_term; /* the last term in which it was committed here */
 
     struct proposal proposals[RNODE_INFLIGHT_MAX];
@@ -73,9 +73,9 @@ void rnode_members_at_rest(struct rnode *node);
 /* rnode_propose.c */
 /* The proposal of this node that became this entry, or NULL. */
 struct proposal *rnode_proposal_find(struct rnode *node, uint64_t index, uint64_t term);
-/* It has been applied, or (not applied) its fate is out of this node's sight. */
+/* The proposal has been applied, or this node can no longer learn its outcome. */
 void rnode_proposal_decide(struct proposal *p);
-/* This node leads no more, or another term: what it proposed before and has not applied is out of its sight. */
+/* Gives up the unapplied proposals of any term that this node does not lead now: their outcome is unknown. */
 void rnode_proposals_lose(struct rnode *node, bool leads, uint64_t term);
 /* Calls `done` for all that are decided. libraft is at rest. */
 void rnode_proposals_finish(struct rnode *node);

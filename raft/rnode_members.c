@@ -11,7 +11,7 @@
 static void on_changed(struct raft_change *request, int status)
 {
     struct rnode *node = request->data;
-    (void)status; /* the list says what came of it */
+    (void)status; /* the member list shows the result */
     if (request == &node->changes[node->change_number % RNODE_CHANGES_KEPT])
         node->changing = false;
 }
@@ -51,9 +51,9 @@ static enum status change_begin(struct rnode *node, const struct membership_step
     return error_set(err, STATUS_REFUSED, "node %" PRIu64 ": %s: %s", id, raft_strerror(rv), raft_errmsg(&node->raft));
 }
 
-/* When a later leader removes a change from the log, libraft goes back to the last list that it has seen committed. Of two that came before
- * their commitment was known, it has not seen the first: the list would be one too old. What stands in the log is right, so the node starts
- * again, as soon as the log on the disk is without the removed one. */
+/* When a later leader removes a change from the log, libraft goes back to the last list that it has seen committed. If two changes
+ * arrived before either was known to be committed, libraft never saw the first one committed, and its list would be one change too old. The log
+ * is right, so the node restarts and reads the list from there, as soon as the removed change is gone from the disk. */
 void rnode_members_at_rest(struct rnode *node)
 {
     uint64_t index = node->raft.configuration_uncommitted_index;

@@ -1,4 +1,4 @@
-/* The leader's hand on the member list: brings Raft's list in line with the state's (core/membership.h decides what comes next).
+/* The leader brings Raft's member list in line with the state's (core/membership.h decides what comes next).
  * A leader change in the middle leaves nothing behind: the next leader compares again. */
 #ifndef COORD_RAFT_RNODE_MEMBERS_H
 #define COORD_RAFT_RNODE_MEMBERS_H

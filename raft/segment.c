@@ -93,8 +93,8 @@ static enum segment_end batch_read(const uint8_t *bytes, size_t length, struct b
     return SEGMENT_WHOLE;
 }
 
-/* Each command names the index and term for which it was made (raft/entry.h). A frame that this program cannot read is left to whoever applies
- * it: the checksums are good, so it is what was written. */
+/* Each command names the index and term for which it was made (raft/entry.h). A frame that this program cannot read is left to the code
+ * that applies it: the checksums are good, so the frame is what was written. */
 static bool batch_belongs(const struct batch *batch, uint64_t first_index)
 {
     struct reader r;

@@ -3,7 +3,7 @@
  *   u64 format 1, then batches:   u32 CRC of the header  u32 CRC of the data  header: u64 n, n x { u64 term  u8 type  3 x 0  u32 length }  data
  *
  * libraft takes the first batch that it cannot read for the end of an open segment, whatever follows it, and goes on with the next file as if
- * nothing were missing. This says what is really there: where it ends and how, and that each command stands at the index that it names. */
+ * nothing were missing. This module finds where the file really ends and how, and that each command stands at the index that it names. */
 #ifndef COORD_RAFT_SEGMENT_H
 #define COORD_RAFT_SEGMENT_H
 
@@ -14,7 +14,7 @@ enum segment_end {
     SEGMENT_WHOLE,   /* the last batch ends where the file ends */
     SEGMENT_ZEROS,   /* only zeros behind the last batch: room for more */
     SEGMENT_TORN,    /* something that is no batch behind the last one: a write that did not finish, or damage */
-    SEGMENT_SHORT,   /* the file ends inside a batch: no write leaves that */
+    SEGMENT_SHORT,   /* the file ends inside a batch, which no interrupted write causes */
     SEGMENT_FOREIGN, /* a whole batch, and a command in it stands at another index than it names */
 };
 

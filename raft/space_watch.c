@@ -85,7 +85,7 @@ static void on_looked(uv_work_t *request, int status)
         uv_close((uv_handle_t *)&w->timer, on_timer_closed);
 }
 
-/* A look that has not ended, because the disk hangs, is not joined by another. */
+/* While a look is stuck on a hanging disk, no second one starts. */
 static void on_timer(uv_timer_t *timer)
 {
     struct space_watch *w = timer->data;

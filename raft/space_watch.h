@@ -1,5 +1,5 @@
 /* What is free for the directory of the Raft log, looked at every few seconds while the node runs. Off the loop's thread: a disk that hangs must
- * not hold the loop. Decides: what is too little, and that it is said once. */
+ * not hold the loop. Decides how much is too little, and logs each change of level once. */
 #ifndef COORD_RAFT_SPACE_WATCH_H
 #define COORD_RAFT_SPACE_WATCH_H
 

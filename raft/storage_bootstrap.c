@@ -1,4 +1,4 @@
-/* A new node's directory, complete in node.new before it gets its name. */
+/* Makes a new node's directory. Everything is written in node.new, which is then renamed. */
 #include "raft/storage_check.h"
 #include "raft/storage_files.h"
 
@@ -147,7 +147,7 @@ static enum status node_write(const char *new_dir, const struct storage_identity
     return status;
 }
 
-/* data_dir/name was put aside here: it has voted and acknowledged under its id, and what is made now knows nothing of that. */
+/* data_dir/name holds a node that was put aside. That node has voted and acknowledged under its id, so a new directory must not get the same id. */
 static enum status aside_check(const char *data_dir, const char *name, const struct storage_identity *identity,
                                bool joins, struct error *err)
 {
@@ -187,7 +187,7 @@ static enum status asides_check(const char *data_dir, const struct storage_ident
     for (struct dirent *e; status == STATUS_OK && (errno = 0, e = readdir(dir)) != NULL;)
         if (strncmp(e->d_name, "quarantine-", 11) == 0)
             status = aside_check(data_dir, e->d_name, identity, joins, err);
-    if (status == STATUS_OK && errno != 0) /* what was not read may be the one that refuses */
+    if (status == STATUS_OK && errno != 0) /* an unread name may be a quarantine that forbids this id */
         status = error_set(err, STATUS_FAILED, "%s: %m", data_dir);
     closedir(dir);
     return status;

@@ -131,7 +131,7 @@ static enum status metadata_check(struct check *c, struct receipt_content *found
                          c->dir, found->term, told->term);
     if (found->metadata_version == told->metadata_version && found->term == told->term && found->vote == told->vote)
         return STATUS_OK;
-    /* One newer: written, and nobody was told before the crash. */
+    /* One version newer: libraft wrote it, and the node crashed before it told any peer. */
     if (found->metadata_version == told->metadata_version + 1 && found->term >= told->term &&
         found->term - told->term <= STORAGE_TERM_JUMP_MAX)
         return STATUS_OK;

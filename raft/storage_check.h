@@ -1,4 +1,4 @@
-/* libraft's files, looked at before libraft is: it believes its files, forgets what it cannot read, and ends the process on some of them.
+/* Checks libraft's files before libraft reads them. libraft trusts its files, forgets what it cannot read, and aborts on some damage.
  *
  * Decides: may a node go on from these files, given what it has told others (raft/receipt.h). What was acknowledged must be there, whole and
  * in its place. What lies behind that and cannot be read is a write or a removal that a crash interrupted: libraft cuts a torn end by itself,
@@ -9,10 +9,10 @@
 #include "base/status.h"
 #include "raft/receipt.h"
 
-#define STORAGE_TERM_JUMP_MAX 1000000u /* no election counts so far in one step: a flipped bit does */
+#define STORAGE_TERM_JUMP_MAX 1000000u /* a larger step of the term is a flipped bit, not an election */
 
-/* `told` NULL: a new directory, which has no receipt yet. OK: *found is what the files hold. CORRUPT: never start from it. FAILED: the disk
- * does not give it, another try may. */
+/* `told` NULL: a new directory, which has no receipt yet. OK: *found is what the files hold. CORRUPT: never start from it. FAILED: a file
+ * cannot be read; another try may work. */
 enum status storage_check(const char *raft_dir, const struct receipt_content *told, struct receipt_content *found,
                           struct error *err);
 

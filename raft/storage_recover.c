@@ -239,7 +239,7 @@ enum status storage_uv_recover(const char *data_dir, const struct storage_recove
                            end.first_cut, end.last_index, before);
     if (status == STATUS_OK)
         status = generation_begin(&storage, recovery, err);
-    /* One behind the end: it was cut before, and then interrupted. */
+    /* If `before` is just past the end, an interrupted recovery has already cut the log. */
     if (status == STATUS_OK && before != 0 && before <= end.last_index)
         status = log_cut(&storage, before, err);
     if (status == STATUS_OK && recovery->state != NULL)

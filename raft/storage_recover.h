@@ -20,9 +20,8 @@ enum status storage_uv_end(const char *data_dir, struct storage_end *out, struct
 
 struct storage_recovery {
     const char *who, *reason;
-    uint64_t before; /* the log's first entry that is forgotten, because no node gets past it; 0: none */
-    const void *
-        state; /* what rnode_fsm.restore takes: all that the log holds is forgotten, and it goes on behind this; NULL: it stays */
+    uint64_t before;   /* drop this entry and all later ones, because no node can apply it; 0: none */
+    const void *state; /* for rnode_fsm.restore; replaces all that the log holds. NULL: the log stays */
     size_t state_bytes;
 };
 /* From now on the node is the only member, in the next generation, whose first entry says who did this and why. The state stands at the place of

@@ -65,10 +65,10 @@ enum status storage_uv_join(const char *data_dir, const struct storage_identity 
 enum status storage_uv_open(struct storage_uv *storage, const char *data_dir, struct error *err);
 void storage_uv_close(struct storage_uv *storage);
 
-/* From now on CORRUPT, with this reason; synced. The directory is open. */
+/* Marks the open directory, synced, so that every later storage_uv_open fails with CORRUPT and this reason. */
 enum status storage_uv_condemn(const struct storage_uv *storage, const char *reason, struct error *err);
 
-/* Renames node/ to a quarantine-* (given) beside it; nothing is removed. `identity` is what it was, zero when that cannot be read. REFUSED: a
+/* Renames node/ to a quarantine-* (given) beside it; nothing is removed. `identity` gets the node's, or zeros if that cannot be read. REFUSED: a
  * process runs it; NOT_FOUND: there is none. */
 enum status storage_uv_quarantine(const char *data_dir, struct storage_identity *identity, char *moved_to,
                                   size_t capacity, struct error *err);

@@ -13,8 +13,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define BACKLOG 1024 /* what comes while the loop does something else; a member in a full one waits for a second */
-#define TLS_HANDSHAKE 0x16 /* the first byte of one who begins to speak TLS */
+#define BACKLOG 1024       /* connections that come while the loop is busy; if it is full, a dial waits a second */
+#define TLS_HANDSHAKE 0x16 /* the first byte of a TLS handshake */
 _Static_assert(DOOR_KNOWN_MAX >= NODES_MAX, "each member has places of its own");
 
 struct incoming {
@@ -24,7 +24,7 @@ struct incoming {
     struct door_guest guest;
     uint8_t hello[HELLO_BYTES];
     size_t used;
-    bool talks; /* it has sent more than a hello, and was not answered yet: no node does */
+    bool talks; /* the peer sent more than a hello before it was answered; no node does that */
 };
 
 struct transport {
@@ -67,7 +67,7 @@ static void on_incoming_timer_closed(uv_handle_t *handle)
     part_closed(t);
 }
 
-/* Gives its channel; NULL if it has been given already. */
+/* Gives the connection's channel; NULL if that has been given already. */
 static struct channel *incoming_end(struct incoming *in)
 {
     struct transport *t = in->transport;
@@ -142,7 +142,7 @@ static void on_hello(struct incoming *in)
         t->counters.refused_hello++;
         log_refusal(t, in, &h, hello_verdict_text(verdict));
     }
-    /* The first bytes of this side, or nearly: they fit, or the peer is gone. */
+    /* Almost nothing was written before, so the answer fits the socket unless the peer is gone. */
     enum status written = channel_write(in->channel, answer, sizeof answer);
     struct channel *channel = incoming_end(in);
     if (verdict != HELLO_ACCEPTED || written != STATUS_OK) {
@@ -172,7 +172,7 @@ static bool on_incoming_heard(void *ctx)
 
 static void on_incoming_ready(void *ctx)
 {
-    (void)ctx; /* its hello is next, and the time runs on */
+    (void)ctx; /* the hello comes next, within the same timeout */
 }
 
 static void on_incoming_bytes(void *ctx, const uint8_t *bytes, size_t length)

@@ -7,9 +7,9 @@
 struct transport_counters {
     uint64_t accepted;
     uint64_t refused_certificate; /* the handshake failed */
-    uint64_t refused_hello;       /* who it is, or says it is, may not connect */
+    uint64_t refused_hello;       /* the hello was refused: raft/hello.h */
     uint64_t refused_slow;        /* no hello in time */
-    uint64_t refused_full;        /* made room for another one, or spoke at the same time as too many: io/door.h */
+    uint64_t refused_full;        /* too many connections at once: io/door.h */
     uint64_t bad_raft_messages;   /* raft/messages.h, raft/wire.h, raft/recv_check.h */
 };
 
