@@ -201,11 +201,10 @@ static enum status link_send(void *ctx, node_id to, uint8_t type, const uint8_t 
     struct messages *m = ctx;
     if (length > m->config.payload_max_bytes)
         return STATUS_INVALID;
-    if (!messages_connected(m, to))
-        return STATUS_UNREACHABLE;
+    enum status status = messages_can_send(m, to);
+    if (status != STATUS_OK)
+        return status;
     struct peer *p = peer_find(m, to);
-    if (channel_queue_bytes(p->out) > m->config.queue_max_bytes)
-        return STATUS_FULL;
     if (frame_write(p->out, type, bytes, length) == STATUS_OK)
         return STATUS_OK;
     out_drop(p); /* also when out of memory: half of the frame may have been written */
@@ -339,8 +338,13 @@ static void on_in_bytes(void *ctx, const uint8_t *bytes, size_t length)
 
 static void on_in_ended(void *ctx, const struct error *err)
 {
-    log_end(ctx, "in", err);
-    in_drop(ctx);
+    struct peer *p = ctx;
+    log_end(p, "in", err);
+    if (p->paused) { /* the last words of a peer that shuts down may follow the end of a burst */
+        p->paused = false;
+        deliver(p);
+    }
+    in_drop(p);
 }
 
 /* ---- who the peers are ---- */
@@ -478,8 +482,10 @@ const struct message_link *messages_link(struct messages *m)
     return &m->link;
 }
 
-bool messages_connected(struct messages *m, node_id to)
+enum status messages_can_send(struct messages *m, node_id to)
 {
     const struct peer *p = peer_find(m, to);
-    return p != NULL && p->out != NULL;
+    if (p == NULL || p->out == NULL)
+        return STATUS_UNREACHABLE;
+    return channel_queue_bytes(p->out) > m->config.queue_max_bytes ? STATUS_FULL : STATUS_OK;
 }

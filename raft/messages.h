@@ -54,6 +54,7 @@ void messages_accept(struct messages *m, const struct hello *hello, struct chann
 void messages_close(struct messages *m, void (*closed)(void *ctx), void *ctx);
 
 const struct message_link *messages_link(struct messages *m);
-bool messages_connected(struct messages *m, node_id to);
+/* UNREACHABLE: the peer is not connected. FULL: too much is waiting for it. */
+enum status messages_can_send(struct messages *m, node_id to);
 
 #endif

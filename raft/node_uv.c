@@ -247,8 +247,8 @@ static int io_send(struct raft_io *io, struct raft_io_send *request, const struc
     struct node_uv *n = node_of(io);
     enum status status = STATUS_UNREACHABLE;
     size_t length = 0;
-    bool connected = n->raft_messages != NULL && messages_connected(n->raft_messages, m->server_id);
-    uint8_t *bytes = connected ? wire_encode(m, &length) : NULL;
+    bool can_send = n->raft_messages != NULL && messages_can_send(n->raft_messages, m->server_id) == STATUS_OK;
+    uint8_t *bytes = can_send ? wire_encode(m, &length) : NULL;
     if (bytes != NULL) {
         const struct message_link *link = messages_link(n->raft_messages);
         status = link->send(link->ctx, m->server_id, (uint8_t)m->type, bytes, length);

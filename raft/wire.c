@@ -10,6 +10,7 @@
 
 #define HEAD_MAX_BYTES 48   /* all of a message but its entries, member list and snapshot */
 #define ENTRY_HEAD_BYTES 13 /* term, type and length */
+#define ENTRIES_MAX 1024    /* of one message; all of them are appended in one turn of the loop */
 #define MEMBER_LIST_MAX_BYTES 4096
 #define VOTE_RESULT_VERSION 2 /* below it libraft takes a pre-vote for a vote; it reads no other message's version */
 
@@ -153,7 +154,7 @@ static enum status entries_read(struct reader *r, struct raft_append_entries *ar
 {
     uint32_t count = reader_u32(r);
     size_t left = r->length - r->used;
-    if (count > left / ENTRY_HEAD_BYTES || left > WIRE_MAX_BYTES)
+    if (count > ENTRIES_MAX || count > left / ENTRY_HEAD_BYTES || left > WIRE_MAX_BYTES)
         return error_set(err, STATUS_CORRUPT, "it announces %" PRIu32 " entries in %zu bytes", count, left);
     if (count == 0)
         return STATUS_OK;

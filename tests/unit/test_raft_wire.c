@@ -163,6 +163,7 @@ static void entries_beyond_their_limits_are_refused(void **state)
     } cases[] = {
         { 32, 32, ENTRY_MAX_BYTES, RAFT_COMMAND, NULL }, /* the most that libraft sends */
         { 64, 64, ENTRY_MAX_BYTES, RAFT_COMMAND, "announces 64 entries" },
+        { 1025, 1025, 8, RAFT_COMMAND, "announces 1025 entries" },
         { UINT32_MAX, 1, 8, RAFT_COMMAND, "announces 4294967295 entries" },
         { 4, 3, 8, RAFT_COMMAND, "ends within an entry" },
         { 2, 3, 8, RAFT_COMMAND, "no message of type 1" },
