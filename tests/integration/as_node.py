@@ -105,7 +105,25 @@ class Refused(Exception):
         self.verdict = verdict
 
 
-class AsNode:
+class Messages:
+    """Collects messages in `said`, so that they can be sent at once."""
+
+    said = b""
+
+    def send(self, kind: int, body: bytes) -> None:
+        """One message of raft/messages.h."""
+        head = struct.pack("<IBBH", len(body), kind, 0, 0)
+        self.raw(head + struct.pack("<I", crc32c(head + body)) + body)
+
+    def forward(self, entry: bytes, request: int = 1) -> None:
+        """A command to the leader. The answer goes to the real node's address."""
+        self.send(FORWARD_REQUEST, struct.pack("<QI", request, len(entry)) + entry)
+
+    def raw(self, data: bytes) -> None:
+        self.said += data
+
+
+class AsNode(Messages):
     """One connection. `me` and `to` are (id, "address:port") as in the member list."""
 
     def __init__(self, certificates: Path, cluster: int, me: tuple[int, str], to: tuple[int, str], kind: int = MESSAGES,
@@ -123,15 +141,6 @@ class AsNode:
         if verdict != 0:
             self.close()
             raise Refused(verdict)
-
-    def send(self, kind: int, body: bytes) -> None:
-        """One message of raft/messages.h."""
-        head = struct.pack("<IBBH", len(body), kind, 0, 0)
-        self.link.sendall(head + struct.pack("<I", crc32c(head + body)) + body)
-
-    def forward(self, entry: bytes, request: int = 1) -> None:
-        """A command to the leader. The answer goes to the real node's address."""
-        self.send(FORWARD_REQUEST, struct.pack("<QI", request, len(entry)) + entry)
 
     def raw(self, data: bytes) -> None:
         """Bytes as they are, without a frame."""

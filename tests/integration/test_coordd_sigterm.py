@@ -168,6 +168,7 @@ class Sigterm(support.LabTest):
 
     def end_in_an_operation(self, lab):
         """PostgreSQL at site-a dies; while the operation runs each node is ended and started again and again, until it is done."""
+        lab.until(lambda: all(site["ready"] for node in lab.nodes for site in node.service()["sites"] if site["site"] == "site-b"), 60, "site-b ready")
         lab.a.kill_postgres()
         deadline = time.monotonic() + 120
         while not self.operation_done(lab):

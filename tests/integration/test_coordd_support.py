@@ -11,6 +11,7 @@ from pathlib import Path
 
 SOURCE = Path(__file__).resolve().parent.parent.parent
 sys.path.insert(0, str(SOURCE))
+from as_node import Messages  # noqa: E402
 from lab.network import SITES  # noqa: E402
 from lab.processes import CLONE_NEWNET, leave_on_signals  # noqa: E402
 from lab.sites import Lab  # noqa: E402
@@ -49,9 +50,11 @@ class LabTest(unittest.TestCase):
     def insist(self, connect, speak, seen, what):
         """Impersonates a running node until `seen` is true. The real node takes its connection back within a second, and messages unread by then are lost."""
         def attempt():
+            messages = Messages()
+            speak(messages)  # before connecting: on a busy machine this takes longer than the connection lasts
             try:
                 with contextlib.closing(connect()) as link:
-                    speak(link)
+                    link.raw(messages.said)
                     return self.lab.until(seen, 1, what)
             except OSError:
                 return None
