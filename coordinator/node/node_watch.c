@@ -28,8 +28,9 @@ void node_look_changed(struct node *n, service_id service, site_id site)
         now.opinion.ready = view->opinions[slot].ready; /* the primary may be dead: what was true before stands */
     if (site == state_site(n->state, n->config.site)) {
         now.opinion.obstacle = node_rejoin_obstacle(n, service, holder_obstacle(&n->holder, service));
+        /* The WAL receiver of a branched standby starts and fails again and again, and may be seen streaming in between. */
         if (mark_branched(&n->state->services[service].mark, n->holder.services[service].timeline))
-            now.opinion.ready = false;
+            now.opinion.ready = now.opinion.streaming = false;
     }
     if (now.opinion.obstacle == OBSTACLE_UNKNOWN)
         now.opinion.obstacle = view->opinions[slot].obstacle; /* likewise */
