@@ -25,6 +25,10 @@ def ended(stage: Stage, site: str) -> dict:
     return stage.lab.until(look, PATIENCE_S, "the end of the switchover")
 
 
+def await_up_for_all(stage: Stage) -> None:
+    stage.lab.until(lambda: stage.lab.node("site-a").service()["sites"][0]["evidence"].count(" up") == 3, PATIENCE_S, "site-a up for all nodes")
+
+
 def old_primary_goes_on(stage: Stage) -> None:
     """The operation was given up, and clients are served where they were before."""
     lab, node, operation = stage.lab, stage.lab.node("site-a"), ended(stage, "site-a")
@@ -84,8 +88,7 @@ def a_switchover_to_a_standby_that_stands_still_is_undone(stage: Stage) -> None:
     lab.node("site-a").ctl_text("switchover", "site-b", "--no-wait")
     send(signal.SIGSTOP, frozen)
     old_primary_goes_on(stage)
-    lab.until(lambda: lab.node("site-c").service()["sites"][0]["evidence"].count(" up") == 3, PATIENCE_S,
-              "site-a up for all: else the standby that comes back takes over at once")
+    await_up_for_all(stage)  # else the standby that comes back takes over at once
     send(signal.SIGCONT, frozen)
     await_whole(stage, "site-b")
     lab.node("site-a").ctl_text("switchover", "site-b", timeout_s=2 * PATIENCE_S)
@@ -124,6 +127,7 @@ def a_primary_whose_archive_hangs_is_brought_back_when_a_switchover_is_undone(st
     lab.until(lambda: lab.try_write("site-a"), PATIENCE_S, "a write at the server that was started again")
     server.execute("SELECT pg_switch_wal()", "postgres")
     lab.await_ready(PATIENCE_S)
+    await_up_for_all(stage)
     lab.node("site-a").ctl_text("switchover", "site-b", "--no-wait")
     lab.b.kill()
     old_primary_goes_on(stage)
