@@ -267,7 +267,8 @@ drop_slots() {
     done
 }
 
-rewind() { "$bin/pg_rewind" -D "$1" --source-server="$primary dbname=postgres" "${@:2}"; }
+# The new primary would compile the query that lists its files, which takes half a second, far longer than running it.
+rewind() { PGOPTIONS="-c jit=off" "$bin/pg_rewind" -D "$1" --source-server="$primary dbname=postgres" "${@:2}"; }
 
 # From now on nobody can start a server in DATA_DIR; a server that was started a moment ago goes on running.
 move_aside() {
