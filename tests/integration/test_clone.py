@@ -166,6 +166,8 @@ class CloneTest(unittest.TestCase):
             time.sleep(random.uniform(0, takes_s))
             os.killpg(child.pid, signal.SIGKILL)
             child.wait()
+            wait_until(lambda: subprocess.run(["pgrep", "--pgroup", str(child.pid), "--runstates", "D,R,S"], stdout=subprocess.DEVNULL).returncode == 1,
+                       "the end of the killed processes, which hold the lock")
             found = os.path.join(self.home, "data")
             if os.path.exists(found) and os.listdir(found):
                 self.assertIn("coord.clone", os.listdir(found))
