@@ -221,6 +221,7 @@ def run(source: Path, build: Path) -> Result:
         "the examples pass `coordctl config check`": lambda: check_examples(source, build),
         "each reader of bytes has its fuzz program": lambda: decoders.check(source),
         "the model names C functions that exist": model.check_names,
+        "the model knows every command": model.check_commands,
         "the mutants fit the sources": mutants.stale,
         "core has no writable data": lambda: check_core_has_no_state(build),
     }
