@@ -209,6 +209,23 @@ def check_examples(source: Path, build: Path) -> list[str]:
     return wrong
 
 
+def check_phrases(source: Path) -> list:
+    """No compiler sees whether a phrase is given as many values as its sentence names."""
+    core = source / "coordinator/core"
+    rows = re.findall(r'X\((PHRASE_\w+), "(\w+)", "(.*)"\)', (core / "phrases.h").read_text())
+    names = {name: sentence.count("{") for name, _, sentence in rows}
+    words = [word for _, word, _ in rows] + re.findall(r'X\(OBSTACLE_\w+, "(\w+)"', (core / "obstacle.h").read_text())
+    wrong, unused = [f"the word {word} stands twice" for word in set(words) if words.count(word) > 1], set(names)
+    for path in sorted(core.glob("*.c")):
+        for kinds, given in re.findall(r'\b(?:phrase_of|because)\(([^";{]*)((?:"[^"]*"|\s|PRI\w+)+)', path.read_text()):
+            values = 0 if given.strip() == '""' else given.count("\\t") + 1
+            for name in set(re.findall(r"PHRASE_\w+", kinds)) & set(names):
+                unused.discard(name)
+                if names[name] != values:
+                    wrong.append(f"{path.name}: {name} is given {values} values, and its sentence names {names[name]}")
+    return wrong + [f"{name} is not used" for name in sorted(unused)]
+
+
 def run(source: Path, build: Path) -> Result:
     checks = {
         "a room includes only what its row names": lambda: check_includes(source),
@@ -219,6 +236,7 @@ def run(source: Path, build: Path) -> Result:
         "formatted by clang-format": lambda: check_format(source),
         "core calls nothing impure": lambda: check_core_purity(source, build),
         "the examples pass `coordctl config check`": lambda: check_examples(source, build),
+        "each phrase is given the values that its sentence names": lambda: check_phrases(source),
         "each reader of bytes has its fuzz program": lambda: decoders.check(source),
         "the model names C functions that exist": model.check_names,
         "the model knows every command": model.check_commands,

@@ -34,7 +34,7 @@ struct json_t *api_view_drill(const struct state *s, service_id service, int64_t
     api_put_number(o, "operation", (int64_t)d->operation);
     drill_waits(s, service, now_ms, waits, sizeof waits);
     api_put_text(o, "waits_for", waits);
-    json_put_text(o, "detail", d->detail);
+    json_put_text(o, "detail", phrase_say(d->detail).text);
     return o;
 }
 
@@ -55,7 +55,7 @@ struct json_t *api_view_schedule(const struct service *svc, int64_t now_ms)
         json_append(rows, one);
     }
     for (unsigned i = 0; i < svc->schedule.finding_count && i < FINDINGS_KEPT; i++)
-        json_append_text(findings, svc->schedule.findings[i]);
+        json_append_text(findings, phrase_say(svc->schedule.findings[i]).text);
     json_put(o, "drills", rows);
     if (svc->schedule.checked_ms != 0)
         json_put_int(o, "score", schedule_score(svc->schedule.finding_count));
@@ -72,7 +72,8 @@ static void judge_schedule(const struct service *svc, int64_t now_ms, struct api
 
     if (svc->schedule.finding_count > 0) {
         mode = "check";
-        text_add(out->summary, sizeof out->summary, "; the last check found: %s", svc->schedule.findings[0]);
+        text_add(out->summary, sizeof out->summary, "; the last check found: %s",
+                 phrase_say(svc->schedule.findings[0]).text);
     }
     for (unsigned i = 0; mode == NULL && i < SCHEDULE_ROWS; i++)
         if (schedule_row(svc, i, now_ms).overdue) {

@@ -223,9 +223,9 @@ struct api_body {
 bool api_read_record(const struct api_call *c, const struct record *record, void *out);
 /* Accepts only the keys named, with blanks between them. Keys that are absent are zero in `out`. */
 bool api_read_body(const struct api_call *c, const char *required, const char *optional, struct api_body *out);
-/* `out` gets a bit for each gate in `force`. Each must be in `overridable`, and needs a reason and `name` as confirmation. */
-bool api_overrides(const struct api_call *c, const struct api_body *in, const char *const *words, size_t gate_count,
-                   uint32_t overridable, const char *name, uint32_t *out);
+/* `out` gets a bit for each gate in `force`. Each must be one of `gates` that may be overridden, and needs a reason and `name` as confirmation. */
+bool api_overrides(const struct api_call *c, const struct api_body *in, uint32_t gates, const char *name,
+                   uint32_t *out);
 /* The site of the path's service that is called `name`; `otherwise` when the name is "". */
 bool api_choose_site(const struct api_call *c, const char *name, site_id otherwise, site_id *out);
 

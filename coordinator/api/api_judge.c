@@ -88,19 +88,15 @@ static void judge_operation(const struct state *s, const struct operation *op, s
 static void gate_in_words(const struct state *s, service_id service, site_id target, int64_t now_ms, char *out,
                           size_t capacity)
 {
-    uint32_t no = standing_gates(s, service, target, now_ms);
+    uint32_t no = target != SITE_NONE ? standing_gates(s, service, target, now_ms) : 0;
 
-    text_set(out, capacity, "no other site is configured");
-    for (int g = 0; target != SITE_NONE && g < GATE_COUNT; g++)
-        if (((no >> g) & 1u) != 0) {
-            gate_reason(s, service, target, (enum gate)g, now_ms, out, capacity);
-            return;
-        }
+    text_set(out, capacity, "%s",
+             no != 0 ? gates_say(s, service, target, no, now_ms).text : "no other site is configured");
 }
 
 bool api_too_few_left(const struct state *s, site_id lost, char *why, size_t capacity)
 {
-    unsigned voters = member_voter_count(s), left = 0;
+    unsigned voters = member_voters(s, 0).count, left = 0;
     const char *silent = NULL;
 
     for (unsigned i = 0; i < NODES_MAX; i++) {
@@ -190,13 +186,12 @@ static bool judge_server(const struct state *s, const struct service *svc, struc
     const struct site_view *view = &svc->views[svc->primary];
     int slot = state_member_slot(s, view->executor);
     enum obstacle obstacle = slot >= 0 ? view->opinions[slot].obstacle : OBSTACLE_UNKNOWN;
-    char text[GATE_TEXT_MAX_BYTES];
 
     if (lease_live(&svc->lease) || obstacle == OBSTACLE_NONE || obstacle == OBSTACLE_UNKNOWN ||
         view->opinions[slot].word == OPINION_FAILED)
         return false;
-    obstacle_text(obstacle, state_site_name(s, svc->primary), text, sizeof text);
-    api_say(out, API_CRITICAL, "nothing is written: %s", text);
+    api_say(out, API_CRITICAL, "nothing is written: %s",
+            phrase_say(phrase_of_obstacle(obstacle, state_site_name(s, svc->primary))).text);
     api_way_out(out, "coordctl promote SITE -s %s", svc->config.name);
     if (obstacle == OBSTACLE_LACKS || obstacle == OBSTACLE_DATABASE)
         text_add(out->way_out, sizeof out->way_out,
@@ -319,12 +314,11 @@ static void judge_application(const struct state *s, const struct service *svc, 
 static bool judge_address(const struct state *s, service_id service, int64_t now_ms, struct api_judgement *out)
 {
     const struct service *svc = &s->services[service];
-    char why[sizeof out->summary];
 
     if (!service_misplaced(svc) || !verdict_accuses(svc->views[svc->primary].verdict))
         return false;
-    gate_reason(s, service, svc->primary, GATE_ADDRESS, now_ms, why, sizeof why);
-    api_say(out, API_WARNING, "no automatic failover is possible: %s", why);
+    api_say(out, API_WARNING, "no automatic failover is possible: %s",
+            gates_say(s, service, svc->primary, 1u << GATE_ADDRESS, now_ms).text);
     api_way_out(out, "correct host and port of %s under sites: of %s, then coordctl apply",
                 state_site_name(s, svc->primary), svc->config.name);
     return true;

@@ -2,6 +2,7 @@
 #include "api/api_internal.h"
 
 #include "base/text.h"
+#include "core/gates.h"
 #include "core/membership.h"
 
 #include <inttypes.h>
@@ -181,30 +182,22 @@ static void on_changed(struct api_submission *submission)
 static void way_out(const struct state *s, const struct member *m, bool leaves, const char *action, char *out,
                     size_t capacity)
 {
-    uint32_t no = member_gates_check(s, m->id, leaves, 0);
-    char force[80] = "";
+    uint32_t no = gates_check_member(s, m->id, leaves, 0);
 
-    out[0] = '\0';
-    if ((no >> MEMBER_GATE_QUORUM & 1u) != 0) {
+    if ((no >> GATE_QUORUM & 1u) != 0)
         text_set(out, capacity, "coordctl members list; start the nodes that are not heard, or remove those first");
-        return;
-    }
-    if ((no >> MEMBER_GATE_VOTERS & 1u) != 0) {
+    else if ((no >> GATE_VOTERS & 1u) != 0)
         text_set(out, capacity, "first add another voter: coordctl members add");
-        return;
-    }
-    for (int g = 0; g < MEMBER_GATE_COUNT; g++)
-        if ((no >> g & 1u) != 0)
-            text_add(force, sizeof force, "%s%s", force[0] != '\0' ? "," : "", member_gate_word((enum member_gate)g));
-    if (no != 0)
+    else if (no != 0)
         text_set(out, capacity, "coordctl members %s %s --force=%s --reason \"WHY\" --confirm %s", action, m->name,
-                 force, m->name);
+                 gates_words(no).text, m->name);
+    else
+        out[0] = '\0';
 }
 
 static void change(const struct api_call *c, const struct member *m, const char *action)
 {
     bool leaves = strcmp(action, "remove") == 0;
-    static const char *const words[] = { MEMBER_GATE_LIST(ENUM_WORD) };
     struct api_submission submission = { .command.kind = leaves ? COMMAND_MEMBER_REMOVE : COMMAND_MEMBER_SET,
                                          .done = on_changed };
     struct command_member_change *set = &submission.command.member_set; /* both kinds share their fields */
@@ -212,7 +205,7 @@ static void change(const struct api_call *c, const struct member *m, const char 
 
     *set = (struct command_member_change){ .node = m->id, .voter = strcmp(action, "promote") == 0 };
     if (!api_read_body(c, "", "force reason confirm", &in) ||
-        !api_overrides(c, &in, words, MEMBER_GATE_COUNT, MEMBER_GATES_OVERRIDABLE, m->name, &set->overrides))
+        !api_overrides(c, &in, GATES_OF_MEMBERS, m->name, &set->overrides))
         return;
     way_out(api_state(c->api), m, leaves, action, submission.fix, sizeof submission.fix);
     text_set(set->reason, sizeof set->reason, "%s", in.reason);

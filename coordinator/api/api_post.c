@@ -33,34 +33,23 @@ static void override_command(const struct state *s, service_id service, site_id 
     const char *name = s->services[service].config.name;
     uint32_t firm = no & gates_check(s, service, site, OPERATION_PROMOTE, UINT32_MAX, s->now_ms);
     bool old_primary = ((no >> GATE_STANDBY) & 1u) != 0; /* else that gate is firm */
-    char force[160] = "", why[GATE_TEXT_MAX_BYTES];
+    uint32_t first_firm = firm & -firm;
+    operation_id operation = s->services[service].operation.id;
 
-    for (int g = 0; g < GATE_COUNT; g++) {
-        bool stands = ((no >> g) & 1u) != 0;
-        if (stands && g == GATE_ARMED) {
-            text_set(out, capacity, "coordctl arm %s", name);
-            return;
-        }
-        if (stands && g == GATE_OPERATION && s->services[service].operation.state != OPERATION_PROMOTED) {
-            text_set(out, capacity, "coordctl abort %" PRIu64 ", or wait for it: coordctl report %" PRIu64,
-                     s->services[service].operation.id, s->services[service].operation.id);
-            return;
-        }
-        if (((firm >> g) & 1u) != 0) {
-            gate_reason(s, service, site, (enum gate)g, s->now_ms, why, sizeof why);
-            text_set(out, capacity, "%s (nobody can override this)", why);
-            return;
-        }
-        if (stands || ((overrides >> g) & 1u) != 0)
-            text_add(force, sizeof force, "%s%s", force[0] != '\0' ? "," : "", gate_word((enum gate)g));
-    }
     if (no == 0)
         out[0] = '\0'; /* the log refused for another reason */
+    else if (first_firm == 1u << GATE_ARMED)
+        text_set(out, capacity, "coordctl arm %s", name);
+    else if (first_firm == 1u << GATE_OPERATION)
+        text_set(out, capacity, "coordctl abort %" PRIu64 ", or wait for it: coordctl report %" PRIu64, operation,
+                 operation);
+    else if (firm != 0)
+        text_set(out, capacity, "%s (nobody can override this)", gates_say(s, service, site, firm, s->now_ms).text);
     else
         text_set(out, capacity, "%s%s%scoordctl promote %s -s %s --force=%s --reason \"WHY\" --confirm %s",
                  old_primary ? "only if no newer server is left (all that was written since " : "",
                  old_primary ? state_site_name(s, site) : "", old_primary ? " was the primary is lost): " : "",
-                 state_site_name(s, site), name, force, name);
+                 state_site_name(s, site), name, gates_words(no | overrides).text, name);
 }
 
 static void answer_gates(const struct state *s, struct http_exchange *x, const struct command_operation_start *start,
@@ -123,7 +112,6 @@ static enum operation_kind kind_of_move(const struct state *s, service_id servic
 
 void api_promote(const struct api_call *c)
 {
-    static const char *const words[] = { GATE_LIST(ENUM_WORD) };
     const struct state *s = api_state(c->api);
     const struct service *svc = &s->services[c->service];
     struct api_submission submission = start_of(c, OPERATION_PROMOTE);
@@ -133,7 +121,7 @@ void api_promote(const struct api_call *c)
     char fix[200];
 
     if (!api_read_body(c, "site", switchover ? "reason dry_run" : "reason dry_run force confirm", &in) ||
-        !api_overrides(c, &in, words, GATE_COUNT, GATES_OVERRIDABLE, svc->config.name, &start->overrides) ||
+        !api_overrides(c, &in, GATES_OF_SERVICES, svc->config.name, &start->overrides) ||
         !api_choose_site(c, in.site, SITE_NONE, &start->to))
         return;
     start->kind = kind_of_move(s, c->service, start->overrides);

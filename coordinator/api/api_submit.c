@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "core/gates.h"
 #include "io/clock.h"
 
 #include <stdlib.h>
@@ -71,22 +72,18 @@ bool api_read_body(const struct api_call *c, const char *required, const char *o
     return api_read_record(c, &record, out);
 }
 
-bool api_overrides(const struct api_call *c, const struct api_body *in, const char *const *words, size_t gate_count,
-                   uint32_t overridable, const char *name, uint32_t *out)
+bool api_overrides(const struct api_call *c, const struct api_body *in, uint32_t gates, const char *name, uint32_t *out)
 {
-    char names[200] = "";
+    uint32_t overridable = gates & GATES_OVERRIDABLE;
 
     *out = 0;
-    for (size_t g = 0; g < gate_count; g++)
-        if ((overridable >> g & 1u) != 0)
-            text_add(names, sizeof names, "%s%s", names[0] != '\0' ? ", " : "", words[g]);
     for (uint32_t i = 0; i < in->force_count; i++) {
-        size_t gate = 0;
-        while (gate < gate_count && ((overridable >> gate & 1u) == 0 || strcmp(words[gate], in->force[i]) != 0))
+        enum gate gate = 0;
+        while (gate < GATE_COUNT && strcmp(gate_word(gate), in->force[i]) != 0)
             gate++;
-        if (gate == gate_count) {
+        if ((overridable >> gate & 1u) == 0) {
             api_refuse(c->x, STATUS_INVALID, NULL, "gate '%s' cannot be overridden; these can: %s", in->force[i],
-                       names);
+                       gates_words(overridable).text);
             return false;
         }
         *out |= 1u << gate;

@@ -52,7 +52,7 @@ static void put_fact(void *facts, const char *name, const char *value)
 struct json_t *api_view_event(const struct state *s, const struct event *event)
 {
     struct json_t *o = json_make_object(), *facts = json_make_object();
-    char text[EVENT_TEXT_MAX_BYTES];
+    struct sentence said = event_say(s, event, put_fact, facts);
 
     json_put_int(o, "number", (int64_t)event->number);
     json_put_int(o, "index", (int64_t)event->index);
@@ -61,10 +61,9 @@ struct json_t *api_view_event(const struct state *s, const struct event *event)
     put_service(o, s, event->service);
     put_site(o, "site", s, event->site);
     api_put_number(o, "operation", (int64_t)event->operation);
-    event_say(s, event, text, put_fact, facts);
     json_put_text(o, "fact", event_fact_word(event));
     json_put(o, "facts", facts);
-    json_put_text(o, "text", text);
+    json_put_text(o, "text", said.text);
     return o;
 }
 
@@ -78,7 +77,7 @@ static void say_by_hand(const struct state *s, const struct operation *op, const
 
     out[0] = '\0';
     if (run->step == STEP_TAKEOVER && !run_ended(run) && service_config_has_step(config, run->takeover) &&
-        (run->detail[0] != '\0' || (action != NULL && action->with->needs_person)))
+        (phrase_given(&run->detail) || (action != NULL && action->with->needs_person)))
         action_by_hand(config, step, run->site, state_site_name(s, run->site), out, capacity_bytes);
 }
 
@@ -129,7 +128,7 @@ static struct json_t *view_run(const struct state *s, const struct operation *op
     json_put_int(o, "attempt", run->attempt);
     api_put_number(o, "started_ms", run->assigned_ms);
     api_put_number(o, "ended_ms", run_ended(run) ? run->ended_ms : 0);
-    json_put_text(o, "detail", run->detail);
+    json_put_text(o, "detail", phrase_say(run->detail).text);
     json_put_text(o, "waited_for", waited_for(&s->services[op->service].config, op, run));
     if (operation_active(op) && !run_ended(run))
         json_put(o, "progress", view_progress(s, op, run));
@@ -203,16 +202,16 @@ struct json_t *api_view_gates(const struct state *s, service_id service, site_id
 {
     struct json_t *list = json_make_array();
     uint32_t no = gates_check(s, service, target, kind, overrides, now_ms);
-    char reason[GATE_TEXT_MAX_BYTES];
 
-    for (int g = 0; g < GATE_COUNT; g++) {
-        bool passed = ((no >> g) & 1u) == 0;
+    for (enum gate g = 0; g < GATE_COUNT; g++) {
+        uint32_t bit = 1u << g;
 
-        if (passed) /* gate_reason puts a no into words; a yes needs none */
-            text_set(reason, sizeof reason, "%s", ((overrides >> g) & 1u) != 0 ? "overridden" : "");
-        else
-            gate_reason(s, service, target, (enum gate)g, now_ms, reason, sizeof reason);
-        add_gate(list, gate_word((enum gate)g), passed, reason, (GATES_OVERRIDABLE >> g & 1) != 0);
+        if ((no & bit) != 0)
+            add_gate(list, gate_word(g), false, gates_say(s, service, target, bit, now_ms).text,
+                     (GATES_OVERRIDABLE & bit) != 0);
+        else if ((GATES_OF_SERVICES & bit) != 0)
+            add_gate(list, gate_word(g), true, (overrides & bit) != 0 ? "overridden" : "",
+                     (GATES_OVERRIDABLE & bit) != 0);
     }
     return list;
 }
@@ -409,7 +408,7 @@ struct json_t *api_view_service(const struct api *api, service_id service, int64
     json_put_bool(o, "armed", svc->armed);
     json_put_bool(o, "paused", svc->paused);
     api_put_number(o, "paused_until_ms", svc->paused ? svc->paused_until_ms : 0);
-    json_put_text(o, "paused_why", svc->paused ? svc->paused_why : NULL);
+    json_put_text(o, "paused_why", svc->paused ? phrase_say(svc->paused_why).text : NULL);
     json_put_int(o, "epoch", (int64_t)svc->lease.epoch);
     put_site(o, "primary", s, svc->primary);
     put_site(o, "home", s, svc->config.primary);

@@ -9,8 +9,6 @@
 
 #define ENUM_NAME(name, ...) name,
 #define ENUM_WORD(name, word, ...) [name] = (word),
-/* With a third column that is a bool: enum { ROLES_THAT_WRITE = 0 ROLE_LIST(ENUM_BIT) }; has a bit for each row with true. */
-#define ENUM_BIT(name, word, flag) | ((flag) ? 1 << (name) : 0)
 
 /* A number that is no enumerator gives `none`: never NULL. */
 #define ENUM_WORDS(function, type, LIST, none)                                                                         \

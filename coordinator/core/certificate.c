@@ -22,7 +22,7 @@ static bool covers_instances(const struct lease *lease, const struct step_result
 static struct judgement servers_ended(const struct step_success *in)
 {
     if (!covers_instances(&in->svc->lease, in->result))
-        return (struct judgement){ .refused = "the fence does not cover every server that was opened in this epoch" };
+        return (struct judgement){ .refused = phrase_of(PHRASE_UNCOVERED, "") };
     return (struct judgement){ .proves = true };
 }
 
@@ -43,9 +43,7 @@ static struct judgement partner_is_severed(const struct step_success *in)
     if (!partner_is_severed_by(in->svc, in->run))
         return (struct judgement){ .proves = false };
     if (holds->timeline < in->svc->mark.timeline || holds->lsn < in->svc->partner.confirmed_lsn)
-        return (struct judgement){
-            .refused = "the standby holds less than it has confirmed: it still replays, or an older copy was put there"
-        };
+        return (struct judgement){ .refused = phrase_of(PHRASE_HOLDS_LESS, "") };
     return (struct judgement){ .proves = true };
 }
 
@@ -100,14 +98,13 @@ static bool given_by(const struct certificate_row *row, enum step step)
 static struct judgement judge(const struct certificate_row *row, const struct step_success *in)
 {
     if (row->giver == GIVER_HOLDER && !lease_ended(&in->svc->lease))
-        return (struct judgement){ .refused = "the lease can still be extended" };
+        return (struct judgement){ .refused = phrase_of(PHRASE_LEASE_RUNS, "") };
     if (row->giver == GIVER_HOLDER && in->run->node != in->svc->lease.holder)
-        return (struct judgement){ .refused =
-                                       "only the lease's holder can prove that its servers are stopped or closed" };
+        return (struct judgement){ .refused = phrase_of(PHRASE_NOT_HOLDER, "") };
     return row->judge(in);
 }
 
-const char *certificate_judge(const struct step_success *success, uint32_t *proven)
+struct phrase certificate_judge(const struct step_success *success, uint32_t *proven)
 {
     *proven = 0;
     for (int k = 0; k < CERTIFICATE_KIND_COUNT; k++) {
@@ -116,11 +113,11 @@ const char *certificate_judge(const struct step_success *success, uint32_t *prov
         if (!given_by(&certificate_rows[k], success->run->step))
             continue;
         judgement = judge(&certificate_rows[k], success);
-        if (judgement.refused != NULL)
+        if (phrase_given(&judgement.refused))
             return judgement.refused;
         *proven |= judgement.proves ? 1u << k : 0;
     }
-    return NULL;
+    return (struct phrase){ 0 };
 }
 
 bool certificate_needs_holder(enum step step)

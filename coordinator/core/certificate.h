@@ -37,7 +37,7 @@ struct step_success {
 /* What such a success is worth. With neither member set, the step is done and proves nothing. */
 struct judgement {
     bool proves;
-    const char *refused; /* why the attempt counts as failed */
+    struct phrase refused; /* why the attempt counts as failed */
 };
 
 struct certificate_row {
@@ -76,8 +76,8 @@ struct proof {
 
 const char *certificate_kind_word(enum certificate_kind kind);
 
-/* Sets `proven` to a bit for each kind that the success proves. Returns NULL, or why the attempt counts as failed. */
-const char *certificate_judge(const struct step_success *success, uint32_t *proven);
+/* Sets `proven` to a bit for each kind that the success proves. Returns why the attempt counts as failed; empty if it does not. */
+struct phrase certificate_judge(const struct step_success *success, uint32_t *proven);
 /* The step gives a certificate that only the lease's holder may give. */
 bool certificate_needs_holder(enum step step);
 

@@ -4,6 +4,18 @@
 
 #include "base/text.h"
 
+/* A phrase appears as <word|value|value>: its sentence may be reworded, and the hash must stay. */
+static char in_ascii(char c)
+{
+    if (c == PHRASE_OPENS)
+        return '<';
+    if (c == PHRASE_CLOSES)
+        return '>';
+    if (c == '\t')
+        return '|';
+    return c == '\n' || (c >= ' ' && c <= '~') ? c : '?';
+}
+
 /* Sites, nodes and services appear by number, because their names may be gone when the text is made again. */
 void chain_text(const struct state *s, uint32_t number, char out[CHAIN_TEXT_MAX_BYTES])
 {
@@ -25,10 +37,9 @@ void chain_text(const struct state *s, uint32_t number, char out[CHAIN_TEXT_MAX_
                  "step=%s state=%s node=%" PRIu64 " attempt=%" PRIu32 " started_ms=%" PRId64 " ended_ms=%" PRId64
                  " lsn=%" PRIx64 " detail=%s\n",
                  run->name, run_state_word(run->state), run->node, run->attempt, run->assigned_ms, run->ended_ms,
-                 run->position.lsn, run->detail);
+                 run->position.lsn, run->detail.facts);
     for (char *c = out; *c != '\0'; c++)
-        if (*c != '\n' && (*c < ' ' || *c > '~'))
-            *c = '?';
+        *c = in_ascii(*c);
 }
 
 void chain_add(struct state *s, const struct operation *op)

@@ -5,7 +5,7 @@
 
 #include "core/state.h"
 
-#define CHAIN_TEXT_MAX_BYTES (1024 + RUNS_MAX * (DETAIL_MAX_BYTES + 256))
+#define CHAIN_TEXT_MAX_BYTES (1024 + RUNS_MAX * (PHRASE_MAX_BYTES + 256))
 
 /* The text, in ASCII, of the incident with this number (counted from 1). The incident must still be kept. */
 void chain_text(const struct state *s, uint32_t number, char out[CHAIN_TEXT_MAX_BYTES]);

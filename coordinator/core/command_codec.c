@@ -247,7 +247,7 @@ static void visit_member_change(struct codec *c, struct command *m)
 {
     codec_u64(c, &m->member_remove.node);
     codec_bool(c, &m->member_remove.voter);
-    codec_mask32(c, &m->member_remove.overrides, MEMBER_GATE_COUNT);
+    codec_mask32(c, &m->member_remove.overrides, GATE_COUNT);
     codec_text(c, m->member_remove.reason, sizeof(m->member_remove.reason));
 }
 

@@ -52,12 +52,9 @@ bool drill_expects(const struct drill *d, enum operation_kind kind, site_id from
 static bool gate_stands(const struct state *s, service_id service, site_id to, uint32_t no, int64_t now_ms, char *why,
                         size_t capacity_bytes)
 {
-    for (int g = 0; g < GATE_COUNT; g++)
-        if (((no >> g) & 1u) != 0) {
-            gate_reason(s, service, to, (enum gate)g, now_ms, why, capacity_bytes);
-            return true;
-        }
-    return false;
+    if (no != 0)
+        text_set(why, capacity_bytes, "%s", gates_say(s, service, to, no, now_ms).text);
+    return no != 0;
 }
 
 /* Only one service fails over at a time, so a simulated loss during another move would stop the writes and then fail. A drill that has already begun waits only
@@ -108,7 +105,7 @@ static bool loss_refused(const struct state *s, service_id service, site_id to, 
     for (unsigned i = 0; i < NODES_MAX; i++)
         left +=
             s->members[i].id != 0 && s->members[i].voter && s->members[i].heard && s->members[i].site != svc->primary;
-    if (2 * left <= member_voter_count(s))
+    if (2 * left <= member_voters(s, 0).count)
         text_set(why, capacity_bytes, "without %s no majority of the coordinators is in contact",
                  state_site_name(s, svc->primary));
     else if (!svc->lease.enforcement.enforcing)

@@ -4,6 +4,7 @@
 #define COORD_CORE_DRILL_H
 
 #include "core/operation.h"
+#include "core/phrase.h"
 
 #include <stddef.h>
 
@@ -52,7 +53,7 @@ struct drill {
     int64_t due_ms; /* the next operation begins no sooner */
     char who[WHO_MAX_BYTES];
     char reason[DETAIL_MAX_BYTES];
-    char detail[DETAIL_MAX_BYTES]; /* how the drill ended; while it is active: why it will fail, or "" */
+    struct phrase detail; /* how the drill ended; while it is active: why it will fail, if it will */
 };
 
 struct state;

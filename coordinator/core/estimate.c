@@ -37,7 +37,7 @@ struct estimate estimate_of(const struct state *s, const struct operation *op, i
             continue;
         last_ms = estimate_step_ms(s, op, run);
         e.known = last_ms >= 0;
-        e.overdue = e.overdue || run->detail[0] != '\0' || spent_ms > last_ms + last_ms / 2 + SLACK_MS;
+        e.overdue = e.overdue || phrase_given(&run->detail) || spent_ms > last_ms + last_ms / 2 + SLACK_MS;
         for (unsigned k = 0; k < i; k++)
             if (ends_in_ms[k] > ends_in_ms[i] && plan_run_follows(&s->services[op->service].config, run, &op->runs[k]))
                 ends_in_ms[i] = ends_in_ms[k];

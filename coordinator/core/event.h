@@ -5,12 +5,12 @@
 #include "base/ids.h"
 #include "base/words.h"
 #include "core/facts.h"
+#include "core/phrase.h"
 
 #include <stdint.h>
 
 #define EVENTS_MAX 1024
 #define EVENT_FACTS_MAX_BYTES 240
-#define EVENT_TEXT_MAX_BYTES 400 /* as a sentence */
 
 #define EVENT_KIND_LIST(X)                                                                                             \
     X(EVENT_CLUSTER, "cluster")                                                                                        \
@@ -53,10 +53,8 @@ const char *event_fact_word(const struct event *e);
 /* Takes index and time from the entry that is being applied. `format` has the facts in the sentence's order, with tabs between them. */
 void event_add(struct state *s, enum fact fact, service_id service, site_id site, operation_id operation,
                const char *format, ...) __attribute__((format(printf, 6, 7)));
-/* Writes the event's sentence. `each` (may be NULL) is called with the name and value of every fact except service, site and operation. */
-typedef void (*event_each)(void *ctx, const char *name, const char *value);
-void event_say(const struct state *s, const struct event *e, char out[EVENT_TEXT_MAX_BYTES], event_each each,
-               void *ctx);
+/* The event's sentence. For `each` (may be NULL) see struct sentence_frame. */
+struct sentence event_say(const struct state *s, const struct event *e, sentence_each each, void *ctx);
 /* Event `number`, or NULL when it is not kept (any more). */
 const struct event *event_get(const struct state *s, uint64_t number);
 

@@ -1,7 +1,8 @@
 /* Every event of the replicated state: X(enumerator, word for programs, kind, sentence for people). The state holds the enumerator and the values; the sentence is
  * made when somebody reads the event. Rows with the same word are the same event for a program, with different causes.
  *
- * {service}, {site} and {operation} are members of the event. The other values follow the order of event_add()'s arguments. [...] is left out when its value is empty. */
+ * {service}, {site} and {operation} are members of the event. The other values follow the order of event_add()'s arguments. A value is a name, a number, a text that came
+ * in an entry, or a phrase; core/phrases.h also explains [...] and _ms. */
 #ifndef COORD_CORE_FACTS_H
 #define COORD_CORE_FACTS_H
 
@@ -13,7 +14,7 @@
     X(FACT_LOCKOUT_ENDED, "lockout_ended", EVENT_SERVICE, "{service} may fail over again: its lockout was ended by {who}") \
     X(FACT_PAUSE_OVER, "pause_over", EVENT_SERVICE, "{service} resumed: the time of its pause is up ({reason})") \
     X(FACT_REJOIN, "rejoin", EVENT_SERVICE, "{service}: {who} has ordered that the server at {site} be made a standby now") \
-    X(FACT_PAUSED, "paused", EVENT_SERVICE, "{service} paused [for {span} ]{reason}") \
+    X(FACT_PAUSED, "paused", EVENT_SERVICE, "{service} paused [for {span_ms} ]{reason}") \
     X(FACT_SERVICE_SET, "service_set", EVENT_SERVICE, "{service} {change} by {who}") \
     X(FACT_NODE_STARTED, "node_started", EVENT_NODE, "node {node} has started") \
     X(FACT_VERSION, "version", EVENT_NODE, "every node runs a coordd of cluster version {version}: older ones can no longer be started") \
@@ -31,7 +32,8 @@
     X(FACT_REMOVED, "removed", EVENT_CONFIG, "service {name} removed by {who}: configuration version {version}") \
     X(FACT_DATABASE, "database", EVENT_ALARM, "{service}: {site} has another database now (system identifier {system}, it was {before}): every other site needs a new copy") \
     X(FACT_GLASS_BROKEN, "glass_broken", EVENT_ALARM, "{service}: PostgreSQL at {site} takes writes without a lease (lease_guard.break_glass?): no failover before it is restarted without that file, or fenced") \
-    X(FACT_GRANTED, "granted", EVENT_LEASE, "{service}: lease granted to {site}, epoch {epoch}, held by node {node}[ ({note})]") \
+    X(FACT_GRANTED, "granted", EVENT_LEASE, "{service}: lease granted to {site}, epoch {epoch}, held by node {node}") \
+    X(FACT_GRANTED_UNENFORCED, "granted", EVENT_LEASE, "{service}: lease granted to {site}, epoch {epoch}, held by node {node} (not enforcing)") \
     X(FACT_WITHDRAWN, "withdrawn", EVENT_OPERATION, "operation {operation} withdrawn: {site} is back") \
     X(FACT_ENFORCED, "enforced", EVENT_LEASE, "{service}: PostgreSQL at {site} enforces the lease") \
     X(FACT_NOT_ENFORCED, "not_enforced", EVENT_LEASE, "{service}: PostgreSQL at {site} does NOT enforce the lease: if it is lost, a failover needs a person") \
@@ -54,7 +56,8 @@
     X(FACT_SIGHTING, "sighting", EVENT_ALARM, "{service}: node {node} wrote at {site} after its lease had ended: lease_guard does not work there. A failover needs a fence or `approve --fenced`") \
     X(FACT_VOUCHED, "vouched", EVENT_ALARM, "{service}: {who} vouches that {site} is fenced: {reason}") \
     X(FACT_PROMOTED, "promoted", EVENT_PROMOTE, "{service}: point of no return: {site} is primary in epoch {epoch} (certificate {certificate}, candidate at timeline {timeline} {lsn})") \
-    X(FACT_MEMBER_ADDED, "member_added", EVENT_NODE, "node {node} (id {id}, {address}) at {site} added {with} a vote by {who}") \
+    X(FACT_VOTER_ADDED, "member_added", EVENT_NODE, "node {node} (id {id}, {address}) at {site} added with a vote by {who}") \
+    X(FACT_MEMBER_ADDED, "member_added", EVENT_NODE, "node {node} (id {id}, {address}) at {site} added without a vote by {who}") \
     X(FACT_MEMBER_FORCED, "member_forced", EVENT_ALARM, "gate {gate} overridden for node {node} by {who}: {reason}") \
     X(FACT_MEMBER_REMOVED, "member_removed", EVENT_NODE, "node {node} (id {id}) removed by {who}") \
     X(FACT_VOTE_GIVEN, "vote", EVENT_NODE, "node {node} gets a vote as soon as it is heard and has caught up, by {who}") \
@@ -77,7 +80,9 @@
     X(FACT_STEP_GIVEN_UP, "step_skipped", EVENT_ALARM, "step {step} at {site} is skipped: on_failure is `continue`") \
     X(FACT_STEP_HELD, "step_held", EVENT_ALARM, "{service}: operation {operation} waits for a person: coordctl {word} {operation} {step}") \
     X(FACT_STEP_BEGUN, "step_begun", EVENT_STEP, "step {step} at {site} begins, by {who}[: {reason}]") \
-    X(FACT_NOTIFIED, "notified", EVENT_SERVICE, "{service}: {receiver} was told that the outage {news}") \
+    X(FACT_TOLD_BEGAN, "notified", EVENT_SERVICE, "{service}: {receiver} was told that the outage has begun") \
+    X(FACT_TOLD_UPDATE, "notified", EVENT_SERVICE, "{service}: {receiver} was told that the outage goes on") \
+    X(FACT_TOLD_RESOLVED, "notified", EVENT_SERVICE, "{service}: {receiver} was told that the outage is over") \
     X(FACT_NOT_NOTIFIED, "not_notified", EVENT_ALARM, "{service}: {receiver} was not told of the outage; coord tries again: {detail}") \
     X(FACT_NAMES_MOVED, "names_moved", EVENT_OPERATION, "{service}: all authoritative name servers now point at {site}: {detail}") \
     X(FACT_REQUESTS_MOVED, "requests_moved", EVENT_OPERATION, "{service}: 9 of 10 requests arrive at {site}: {detail}") \
@@ -93,7 +98,8 @@
     X(FACT_DISARMED, "disarmed", EVENT_ALARM, "{service}: automatic failover is off: the check scores {score}, and the threshold is {threshold} (coordctl drill check {service})") \
     X(FACT_REARMED, "rearmed", EVENT_SERVICE, "{service}: automatic failover is on again: the check scores {score}, and the threshold is {threshold}") \
     X(FACT_BEHIND, "behind", EVENT_ALARM, "{service}: {site} has received nothing for {ms} ms while {primary} wrote: it may take over when it streams again") \
-    X(FACT_MACHINE_OFF, "machine_off", EVENT_ALARM, "{service}: the machine of {site} {certainty} off: operation {operation} ordered it off and was then aborted. Make sure that the machine is on")
+    X(FACT_MACHINE_OFF, "machine_off", EVENT_ALARM, "{service}: the machine of {site} is off: operation {operation} ordered it off and was then aborted. Make sure that the machine is on") \
+    X(FACT_MACHINE_MAYBE_OFF, "machine_off", EVENT_ALARM, "{service}: the machine of {site} may be off: operation {operation} ordered it off and was then aborted. Make sure that the machine is on")
 /* clang-format on */
 
 #endif

@@ -52,13 +52,11 @@ static void say_service_set(struct state *s, const struct command *c, const stru
 {
     static const char *const words[SERVICE_CHANGE_COUNT] = { "armed", "paused", "resumed", "resumed" };
     const struct command_service_set *in = &c->service_set;
-    char span[TEXT_SPAN_MAX_BYTES] = "";
 
     if (in->change == SERVICE_PAUSE_OVER)
-        event_add(s, FACT_PAUSE_OVER, in->service, SITE_NONE, 0, "%.110s", svc->paused_why);
-    else if (in->change == SERVICE_PAUSE)
-        event_add(s, FACT_PAUSED, in->service, SITE_NONE, 0, "%s\t%.110s",
-                  in->for_ms != 0 ? text_span(span, in->for_ms) : "", svc->paused_why);
+        event_add(s, FACT_PAUSE_OVER, in->service, SITE_NONE, 0, "%s", svc->paused_why.facts);
+    else if (in->change == SERVICE_PAUSE) /* %.0 prints nothing for 0, which is a pause without end */
+        event_add(s, FACT_PAUSED, in->service, SITE_NONE, 0, "%.0" PRIu32 "\t%s", in->for_ms, svc->paused_why.facts);
     else
         event_add(s, FACT_SERVICE_SET, in->service, SITE_NONE, 0, "%s\t%s", words[in->change], c->who);
 }
@@ -93,8 +91,8 @@ void fsm_service_set(struct state *s, const struct command *c, struct outcome *o
     svc->paused = in->change == SERVICE_PAUSE || (svc->paused && in->change == SERVICE_ARM);
     if (in->change == SERVICE_PAUSE) {
         svc->paused_until_ms = in->for_ms != 0 ? s->now_ms + in->for_ms : 0;
-        text_set(svc->paused_why, sizeof svc->paused_why, "by %s%s%s", c->who, in->reason[0] != '\0' ? ": " : "",
-                 in->reason);
+        /* Cut here, so that the gate's reason has room for the command that ends the pause. */
+        svc->paused_why = phrase_of(PHRASE_BY, "%.60s\t%.100s", c->who, in->reason);
     }
     if (enforced != service_enforced(svc))
         fsm_enforcement_switched(s, svc);
@@ -205,15 +203,14 @@ static void obstacle_changed(struct state *s, const struct command_opinion *in, 
 {
     enum obstacle now = in->opinion.obstacle;
     bool alarm = now == OBSTACLE_DATABASE || now == OBSTACLE_LACKS || now == OBSTACLE_STRANDED;
-    char text[GATE_TEXT_MAX_BYTES];
 
     if (now == OBSTACLE_UNKNOWN || (now == OBSTACLE_NONE && before == OBSTACLE_UNKNOWN))
         return;
-    obstacle_text(now, state_site_name(s, in->site), text, sizeof text);
     if (now == OBSTACLE_NONE)
         event_add(s, FACT_SERVER_FIT, in->service, in->site, 0, "");
     else
-        event_add(s, alarm ? FACT_SERVER_UNFIT : FACT_SERVER, in->service, in->site, 0, "%.160s", text);
+        event_add(s, alarm ? FACT_SERVER_UNFIT : FACT_SERVER, in->service, in->site, 0, "%s",
+                  phrase_of_obstacle(now, state_site_name(s, in->site)).facts);
 }
 
 void fsm_opinion(struct state *s, const struct command *c, struct outcome *o)
@@ -276,19 +273,15 @@ void fsm_gates_noted(struct state *s, const struct command *c, struct outcome *o
 
     if (svc == NULL || in->gates == svc->gates_noted)
         return;
-    fresh = in->gates & ~svc->gates_noted;
+    fresh = in->gates & GATES_OF_SERVICES & ~svc->gates_noted;
     if (in->gates == 1u << GATE_MODE) { /* nothing else stands in the way any more */
         event_add(s, FACT_SHADOW, in->service, in->target, 0, "");
         fresh = 0;
     }
-    for (int g = 0; g < GATE_COUNT; g++) {
-        char why[GATE_TEXT_MAX_BYTES];
-
-        if (((fresh >> g) & 1u) == 0)
-            continue;
-        gate_reason(s, in->service, in->target, (enum gate)g, s->now_ms, why, sizeof why);
-        event_add(s, FACT_GATE, in->service, in->target, 0, "%s\t%s", gate_word((enum gate)g), why);
-    }
+    for (enum gate g = 0; g < GATE_COUNT; g++)
+        if (((fresh >> g) & 1u) != 0)
+            event_add(s, FACT_GATE, in->service, in->target, 0, "%s\t%s", gate_word(g),
+                      gates_reason(s, in->service, in->target, 1u << g, s->now_ms).facts);
     if (in->gates == 0)
         event_add(s, FACT_GATES_CLEAR, in->service, in->target, 0, "");
     svc->gates_noted = in->gates;

@@ -13,18 +13,18 @@ static void enter(struct state *s, struct drill *d, enum drill_phase phase)
     d->phase_ms = s->now_ms;
 }
 
-static void end_drill(struct state *s, struct service *svc, enum drill_phase phase, const char *detail)
+static void end_drill(struct state *s, struct service *svc, enum drill_phase phase, struct phrase detail)
 {
     struct drill *d = &svc->drill;
 
     enter(s, d, phase);
     d->operation = 0;
     d->ended_ms = s->now_ms;
-    text_set(d->detail, sizeof d->detail, "%s", detail);
+    d->detail = detail;
     if (phase == DRILL_PASSED)
         svc->drill_passed_ms[d->mode] = s->now_ms;
     event_add(s, phase == DRILL_PASSED ? FACT_DRILL_PASSED : FACT_DRILL_ENDED, (service_id)(svc - s->services),
-              svc->primary, d->id, "%s\t%s", drill_phase_word(phase), d->detail);
+              svc->primary, d->id, "%s\t%s", drill_phase_word(phase), detail.facts);
 }
 
 void fsm_drill_start(struct state *s, const struct command *c, struct outcome *o)
@@ -58,7 +58,6 @@ void fsm_drill_start(struct state *s, const struct command *c, struct outcome *o
 void fsm_drill_stop(struct state *s, const struct command *c, struct outcome *o)
 {
     const struct command_drill_stop *in = &c->drill_stop;
-    char detail[DETAIL_MAX_BYTES];
 
     for (unsigned i = 0; i < s->service_end; i++) {
         struct service *svc = &s->services[i];
@@ -66,18 +65,16 @@ void fsm_drill_stop(struct state *s, const struct command *c, struct outcome *o)
         if (!svc->present || svc->drill.id != in->drill || !drill_active(&svc->drill))
             continue;
         if (in->failed)
-            text_set(detail, sizeof detail, "%s", in->reason);
+            end_drill(s, svc, DRILL_FAILED, phrase_quote(in->reason));
         else
-            text_set(detail, sizeof detail, "by %s: %s", c->who, in->reason);
-        end_drill(s, svc, in->failed ? DRILL_FAILED : DRILL_STOPPED, detail);
+            end_drill(s, svc, DRILL_STOPPED, phrase_of(PHRASE_BY, "%s\t%s", c->who, in->reason));
         if (svc->operation.drill != in->drill || !operation_active(&svc->operation) ||
             drill_part_of(svc->operation.runbook) == PART_TEARDOWN)
             return;
         if (in->failed && svc->operation.kind == OPERATION_FAILOVER)
             svc->operation.drill = 0; /* the service may need the failover, which goes on as a real one */
-        else
-            (void)fsm_abort(s, svc, c->who,
-                            "its drill was stopped"); /* refused past the point of no return: the move then goes on */
+        else                          /* past the point of no return the abort is refused, and the move goes on */
+            (void)fsm_abort(s, svc, c->who, phrase_of(PHRASE_DRILL_STOPPED, ""));
         return;
     }
     fsm_refuse(o, "no drill is under way that could be stopped");
@@ -85,16 +82,13 @@ void fsm_drill_stop(struct state *s, const struct command *c, struct outcome *o)
 
 void fsm_drill_meets(struct state *s, struct service *svc, const struct command_operation_start *next)
 {
-    char detail[DETAIL_MAX_BYTES];
-
     if (operation_active(&svc->operation) && drill_part_of(svc->operation.runbook) == PART_TEARDOWN)
         svc->operation.drill = 0; /* it is interrupted and does not count: another teardown follows */
     if (!drill_active(&svc->drill) || drill_expects(&svc->drill, next->kind, next->from, next->to))
         return;
-    text_set(detail, sizeof detail, "a %s from %s to %s begins that is no part of it (operation %" PRIu64 ")",
-             operation_kind_word(next->kind), state_site_name(s, next->from), state_site_name(s, next->to),
-             s->applied_index);
-    end_drill(s, svc, DRILL_STOPPED, detail);
+    end_drill(s, svc, DRILL_STOPPED,
+              phrase_of(PHRASE_OTHER_MOVE, "%s\t%s\t%s\t%" PRIu64, operation_kind_word(next->kind),
+                        state_site_name(s, next->from), state_site_name(s, next->to), s->applied_index));
 }
 
 void fsm_drill_operation_began(struct state *s, struct service *svc)
@@ -106,9 +100,6 @@ void fsm_drill_operation_began(struct state *s, struct service *svc)
         return;
     op->drill = d->id;
     d->operation = op->id;
-    if (op->kind == OPERATION_FAILOVER)
-        text_set(op->reason, sizeof op->reason, "drill %" PRIu64 " treats %s as lost", d->id,
-                 state_site_name(s, d->home));
     if (d->phase == DRILL_AWAY)
         enter(s, d, DRILL_RETURNS);
 }
@@ -119,22 +110,19 @@ static void judge_move(const struct state *s, struct service *svc)
     int64_t recovery_ms = operation_recovery_ms(op);
 
     if (svc->config.objective_ms != 0 && recovery_ms < 0)
-        text_set(svc->drill.detail, sizeof svc->drill.detail,
-                 "the move to %s does not show that the objective is met: a step was skipped",
-                 state_site_name(s, op->to));
+        svc->drill.detail = phrase_of(PHRASE_UNMEASURED, "%s", state_site_name(s, op->to));
     if (svc->config.objective_ms != 0 && recovery_ms > svc->config.objective_ms)
-        text_set(svc->drill.detail, sizeof svc->drill.detail,
-                 "the move to %s missed the objective: it took %" PRId64 " ms, and %" PRIu32 " ms are allowed",
-                 state_site_name(s, op->to), recovery_ms, svc->config.objective_ms);
+        svc->drill.detail = phrase_of(PHRASE_TOO_SLOW, "%s\t%" PRId64 "\t%" PRIu32, state_site_name(s, op->to),
+                                      recovery_ms, svc->config.objective_ms);
 }
 
 /* The drill has done all its work. It passes unless something was found on the way. */
-static void complete(struct state *s, struct service *svc, const char *well)
+static void complete(struct state *s, struct service *svc, struct phrase well)
 {
-    char found[DETAIL_MAX_BYTES];
-
-    (void)text_copy(found, sizeof found, svc->drill.detail);
-    end_drill(s, svc, found[0] != '\0' ? DRILL_FAILED : DRILL_PASSED, found[0] != '\0' ? found : well);
+    if (phrase_given(&svc->drill.detail))
+        end_drill(s, svc, DRILL_FAILED, svc->drill.detail);
+    else
+        end_drill(s, svc, DRILL_PASSED, well);
 }
 
 bool fsm_drill_part_refused(const struct service *svc, const struct command_operation_start *in)
@@ -167,11 +155,11 @@ void fsm_drill_step_failed(struct service *svc, struct step_run *run)
     (void)run_move(run, RUN_EV_SKIP);
     if (drill_part_of(op->runbook) != PART_ISOLATED)
         return;
-    text_set(svc->drill.detail, sizeof svc->drill.detail, "step %s failed: %s", run->name, run->detail);
+    svc->drill.detail = phrase_of(PHRASE_STEP_FAILED, "%s\t%s", run->name, run->detail.facts);
     for (unsigned i = 0; i < op->run_count; i++)
         if (!run_ended(&op->runs[i])) {
             (void)run_move(&op->runs[i], RUN_EV_SKIP);
-            text_set(op->runs[i].detail, DETAIL_MAX_BYTES, "given up: step %s failed", run->name);
+            op->runs[i].detail = phrase_of(PHRASE_FOR_STEP, "%s", run->name);
         }
 }
 
@@ -182,20 +170,20 @@ static void part_ended(struct state *s, struct service *svc)
     bool teardown = drill_part_of(op->runbook) == PART_TEARDOWN;
 
     for (const struct step_run *run = op->runs; run < op->runs + op->run_count; run++) {
-        if (run->state != RUN_DONE && d->detail[0] == '\0')
-            text_set(d->detail, sizeof d->detail, "step %s was not done: %s", run->name, run->detail);
+        if (run->state != RUN_DONE && !phrase_given(&d->detail))
+            d->detail = phrase_of(PHRASE_STEP_NOT_DONE, "%s\t%s", run->name, run->detail.facts);
         if (run->state != RUN_DONE && teardown)
-            event_add(s, FACT_DRILL_LEFT, op->service, op->to, d->id, "%s\t%s", run->name, run->detail);
+            event_add(s, FACT_DRILL_LEFT, op->service, op->to, d->id, "%s\t%s", run->name, run->detail.facts);
     }
     d->operation = 0;
     d->owes_teardown = !teardown;
     if (!drill_active(d)) {
         d->ended_ms = s->now_ms; /* its report covers the teardown, too */
     } else if (teardown) {
-        complete(s, svc, "a clone of the standby was promoted, tested and removed");
+        complete(s, svc, phrase_of(PHRASE_CLONE_TESTED, ""));
     } else {
         enter(s, d, DRILL_AWAY);
-        d->due_ms = s->now_ms + (d->detail[0] == '\0' ? d->soak_ms : 0);
+        d->due_ms = s->now_ms + (phrase_given(&d->detail) ? 0 : d->soak_ms);
     }
 }
 
@@ -218,7 +206,6 @@ void fsm_drill_operation_ended(struct state *s, struct service *svc)
     const struct operation *op = &svc->operation;
     struct drill *d = &svc->drill;
     bool done = op->state == OPERATION_DONE;
-    char detail[DETAIL_MAX_BYTES];
 
     if (op->kind == OPERATION_RUNBOOK && op->drill != 0) {
         part_ended(s, svc);
@@ -229,8 +216,7 @@ void fsm_drill_operation_ended(struct state *s, struct service *svc)
     d->operation = 0;
     judge_move(s, svc);
     if (d->phase == DRILL_RETURNS && done) {
-        text_set(detail, sizeof detail, "%s is the primary again", state_site_name(s, svc->primary));
-        complete(s, svc, detail);
+        complete(s, svc, phrase_of(PHRASE_HOME, "%s", state_site_name(s, svc->primary)));
     } else if (d->phase == DRILL_RETURNS && d->scheduled) {
         enter(s, d, DRILL_AWAY);
         wait_for_person(s, svc, FACT_DRILL_UNDONE);
@@ -242,8 +228,7 @@ void fsm_drill_operation_ended(struct state *s, struct service *svc)
         event_add(s, FACT_DRILL_AWAY, (service_id)(svc - s->services), svc->primary, d->id, "%s",
                   state_site_name(s, d->home));
     } else {
-        text_set(detail, sizeof detail, "operation %" PRIu64 " was undone, and the service has not left %s", op->id,
-                 state_site_name(s, svc->primary));
-        end_drill(s, svc, DRILL_FAILED, detail);
+        end_drill(s, svc, DRILL_FAILED,
+                  phrase_of(PHRASE_NEVER_LEFT, "%" PRIu64 "\t%s", op->id, state_site_name(s, svc->primary)));
     }
 }

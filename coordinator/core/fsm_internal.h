@@ -42,7 +42,7 @@ void fsm_ask_after(struct state *s, const struct service *svc, const struct step
 void fsm_ask_for(struct state *s, const struct service *svc, const struct step_run *run);
 
 /* Aborts the operation, which must be before its point of no return. Returns NULL, or why it cannot be aborted. */
-const char *fsm_abort(struct state *s, struct service *svc, const char *who, const char *reason);
+const char *fsm_abort(struct state *s, struct service *svc, const char *who, struct phrase reason);
 
 /* An operation is about to begin. Ends the drill, unless the operation is the drill's next one. */
 void fsm_drill_meets(struct state *s, struct service *svc, const struct command_operation_start *next);

@@ -151,8 +151,8 @@ void fsm_grant(struct state *s, const struct command *c, struct outcome *o)
     svc->proof = (struct proof){ 0 };
     o->value = s->epoch_counter;
     svc->renewed_ms = s->now_ms;
-    event_add(s, FACT_GRANTED, in->service, in->site, 0, "%" PRIu64 "\t%s\t%s", svc->lease.epoch,
-              state_node_name(s, in->node), service_enforced(svc) ? "" : "not enforcing");
+    event_add(s, service_enforced(svc) ? FACT_GRANTED : FACT_GRANTED_UNENFORCED, in->service, in->site, 0,
+              "%" PRIu64 "\t%s", svc->lease.epoch, state_node_name(s, in->node));
     if (svc->operation.state == OPERATION_PROPOSED) {
         (void)operation_move(&svc->operation, OPERATION_EV_ABORT); /* a proposed operation has nothing to undo */
         event_add(s, FACT_WITHDRAWN, in->service, in->site, svc->operation.id, "");

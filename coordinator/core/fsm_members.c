@@ -5,6 +5,7 @@
 
 #include "base/shape.h"
 #include "base/text.h"
+#include "core/gates.h"
 #include "core/membership.h"
 #include "core/partner.h"
 
@@ -98,8 +99,8 @@ void fsm_member_add(struct state *s, const struct command *c, struct outcome *o)
     text_set(m->name, sizeof m->name, "%s", in->name);
     text_set(m->address, sizeof m->address, "%s", in->address);
     o->value = m->id;
-    event_add(s, FACT_MEMBER_ADDED, SERVICE_NONE, site, 0, "%s\t%" PRIu64 "\t%s\t%s\t%s", m->name, m->id, m->address,
-              m->voter ? "with" : "without", c->who);
+    event_add(s, m->voter ? FACT_VOTER_ADDED : FACT_MEMBER_ADDED, SERVICE_NONE, site, 0, "%s\t%" PRIu64 "\t%s\t%s",
+              m->name, m->id, m->address, c->who);
 }
 
 /* Removes the member with its opinions and roles, so that the next member in this slot inherits nothing. */
@@ -123,27 +124,19 @@ static void forget(struct state *s, unsigned slot)
 static bool change_refused(const struct state *s, const struct command_member_change *in, bool leaves,
                            struct outcome *o)
 {
-    uint32_t no = member_gates_check(s, in->node, leaves, in->overrides);
+    uint32_t no = gates_check_member(s, in->node, leaves, in->overrides);
 
-    for (int g = 0; g < MEMBER_GATE_COUNT; g++) {
-        char why[MEMBER_GATE_TEXT_MAX_BYTES];
-
-        if (((no >> g) & 1u) == 0)
-            continue;
-        member_gate_reason(s, in->node, (enum member_gate)g, why, sizeof why);
-        fsm_refuse(o, "gate %s: %s", member_gate_word((enum member_gate)g), why);
-        return true;
-    }
-    return false;
+    if (no != 0)
+        fsm_refuse(o, "gate %s: %s", gates_words(no & -no).text, gates_say_member(s, in->node, no).text);
+    return no != 0;
 }
 
 static void note_overrides(struct state *s, const struct command *c, const struct command_member_change *in,
                            const char *name)
 {
-    for (int g = 0; g < MEMBER_GATE_COUNT; g++)
-        if (((in->overrides >> g) & 1u) != 0)
-            event_add(s, FACT_MEMBER_FORCED, SERVICE_NONE, SITE_NONE, 0, "%s\t%s\t%s\t%.80s",
-                      member_gate_word((enum member_gate)g), name, c->who, in->reason);
+    if (in->overrides != 0)
+        event_add(s, FACT_MEMBER_FORCED, SERVICE_NONE, SITE_NONE, 0, "%s\t%s\t%s\t%.80s",
+                  gates_words(in->overrides).text, name, c->who, in->reason);
 }
 
 void fsm_member_remove(struct state *s, const struct command *c, struct outcome *o)

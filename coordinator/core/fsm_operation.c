@@ -69,19 +69,11 @@ void fsm_begin_fencing(struct state *s, struct service *svc)
 
 static void refuse_gates(const struct state *s, service_id service, site_id to, uint32_t no, struct outcome *o)
 {
-    const struct service *svc = &s->services[service];
-    char words[80] = "";
-    char why[GATE_TEXT_MAX_BYTES] = "";
     uint32_t firm = no & gates_check(s, service, to, OPERATION_PROMOTE, UINT32_MAX, s->now_ms);
 
-    for (int g = 0; g < GATE_COUNT; g++) {
-        if (((no >> g) & 1u) == 0)
-            continue;
-        if (why[0] == '\0' && (firm == 0 || ((firm >> g) & 1u) != 0)) /* prefer a gate that cannot be forced */
-            gate_reason(s, service, to, (enum gate)g, s->now_ms, why, sizeof why);
-        text_add(words, sizeof words, "%s%s", words[0] ? "," : "", gate_word((enum gate)g));
-    }
-    fsm_refuse(o, "gate %s of %s: %.130s", words, svc->config.name, why);
+    fsm_refuse(
+        o, "gate %s of %s: %s", gates_words(no).text, s->services[service].config.name,
+        gates_say(s, service, to, firm != 0 ? firm : no, s->now_ms).text); /* prefer a gate that cannot be forced */
     o->value = no;
 }
 
@@ -99,7 +91,7 @@ static const char *start_refused(const struct state *s, const struct command_ope
 }
 
 /* Ends the operation without undoing anything. The nodes cancel the steps that are running. */
-static void end_at_once(struct state *s, struct service *svc, const char *why)
+static void end_at_once(struct state *s, struct service *svc, struct phrase why)
 {
     struct operation *op = &svc->operation;
 
@@ -107,7 +99,7 @@ static void end_at_once(struct state *s, struct service *svc, const char *why)
         if (!run_ended(&op->runs[i])) {
             (void)run_move(&op->runs[i], RUN_EV_SKIP);
             if (op->runs[i].step == STEP_TAKEOVER)
-                text_set(op->runs[i].detail, sizeof op->runs[i].detail, "given up: %s", why);
+                op->runs[i].detail = why;
         }
     fsm_archive(s, svc);
 }
@@ -121,14 +113,14 @@ static void supersede(struct state *s, struct service *svc)
     if (op->state == OPERATION_WORKING && operation_move(op, OPERATION_EV_ABORT) == NULL) {
         if (text_equal(op->runbook, svc->config.on_abort))
             stand_down_owe_undo(svc, op->to, true);
-        end_at_once(s, svc, "a failover takes priority");
+        end_at_once(s, svc, phrase_of(PHRASE_FOR_FAILOVER, ""));
         return;
     }
     for (unsigned i = 0; i < op->run_count; i++)
         if (!run_ended(&op->runs[i])) {
             svc->takeover_owed = svc->takeover_owed || op->runs[i].step == STEP_TAKEOVER;
             (void)run_move(&op->runs[i], RUN_EV_SKIP);
-            text_set(op->runs[i].detail, sizeof op->runs[i].detail, "given up: another promotion follows");
+            op->runs[i].detail = phrase_of(PHRASE_FOR_PROMOTION, "");
         }
     fsm_settle(s, svc);
 }
@@ -295,21 +287,23 @@ void fsm_operation_approve(struct state *s, const struct command *c, struct outc
 /* An abort ends a running fence agent, but its order may have arrived already. Without this alarm nobody would know why the machine is off. */
 static void tell_of_machines(struct state *s, const struct operation *op)
 {
-    for (unsigned i = 0; i < op->run_count; i++)
-        if ((op->runs[i].step == STEP_SWITCH_OFF || op->runs[i].step == STEP_WATCHDOG) && op->runs[i].attempt > 0)
-            event_add(s, FACT_MACHINE_OFF, op->service, op->runs[i].site, op->id, "%s",
-                      op->runs[i].step == STEP_SWITCH_OFF && op->runs[i].state == RUN_DONE ? "is" : "may be");
+    for (const struct step_run *run = op->runs; run < op->runs + op->run_count; run++)
+        if ((run->step == STEP_SWITCH_OFF || run->step == STEP_WATCHDOG) && run->attempt > 0)
+            event_add(
+                s, run->step == STEP_SWITCH_OFF && run->state == RUN_DONE ? FACT_MACHINE_OFF : FACT_MACHINE_MAYBE_OFF,
+                op->service, run->site, op->id, "");
 }
 
-const char *fsm_abort(struct state *s, struct service *svc, const char *who, const char *reason)
+const char *fsm_abort(struct state *s, struct service *svc, const char *who, struct phrase reason)
 {
     const char *why = operation_move(&svc->operation, OPERATION_EV_ABORT);
 
     if (why != NULL)
         return why;
-    event_add(s, FACT_ABORTED, svc->operation.service, svc->operation.to, svc->operation.id, "%s\t%s", who, reason);
+    event_add(s, FACT_ABORTED, svc->operation.service, svc->operation.to, svc->operation.id, "%s\t%s", who,
+              reason.facts);
     if (svc->operation.state == OPERATION_ABORTED) { /* no server was touched */
-        end_at_once(s, svc, "it was aborted");
+        end_at_once(s, svc, phrase_of(PHRASE_FOR_ABORT, ""));
         return NULL;
     }
     certificate_void_all(&svc->proof); /* first this entry, then the world is touched */
@@ -326,7 +320,7 @@ void fsm_operation_abort(struct state *s, const struct command *c, struct outcom
 
     if (svc == NULL || svc->operation.state == OPERATION_UNDOING) /* it was aborted already */
         return;
-    why = fsm_abort(s, svc, c->who, c->operation_abort.reason);
+    why = fsm_abort(s, svc, c->who, phrase_quote(c->operation_abort.reason));
     if (why != NULL)
         fsm_refuse(o, "operation %" PRIu64 ": %s", svc->operation.id, why);
 }

@@ -60,14 +60,14 @@ void fsm_step_output(struct state *s, const struct command *c, struct outcome *o
         fsm_refuse(o, "stale: attempt %" PRIu32 " of step %s is not open", in->attempt, run->name);
 }
 
-/* NULL, or why a reported success counts as a failure. `proven` gets a bit for each kind of certificate that the success gives. */
-static const char *success_refused(const struct step_success *in, uint32_t *proven)
+/* Why a reported success counts as a failure; empty if it does not. `proven` gets a bit for each kind of certificate that the success gives. */
+static struct phrase success_refused(const struct step_success *in, uint32_t *proven)
 {
     enum step step = in->run->step;
     bool ends_a_switchover = step == STEP_FENCE && in->svc->operation.kind == OPERATION_SWITCHOVER;
 
     if ((step == STEP_SEVER || step == STEP_RECEIVE || ends_a_switchover) && !in->result->position.known)
-        return "the step reported no position in the WAL";
+        return phrase_of(PHRASE_NO_POSITION, "");
     return certificate_judge(in, proven);
 }
 
@@ -87,7 +87,7 @@ static void give_up(struct state *s, struct service *svc, struct step_run *run)
     if (then == ON_FAILURE_ABORT &&
         (svc->operation.state == OPERATION_WORKING || svc->operation.state == OPERATION_PREPARING)) {
         (void)run_move(run, RUN_EV_SKIP); /* before the abort, which would overwrite its detail */
-        (void)fsm_abort(s, svc, run->name, "the step has failed, and on_failure is `abort`");
+        (void)fsm_abort(s, svc, run->name, phrase_of(PHRASE_ON_FAILURE, ""));
         return;
     }
     if (then != ON_FAILURE_CONTINUE) {
@@ -102,19 +102,19 @@ static void give_up(struct state *s, struct service *svc, struct step_run *run)
 }
 
 /* A step that fails for hours must not push everything else out of the events and the log: the pause grows, and only news is recorded. */
-static void attempt_failed(struct state *s, struct service *svc, struct step_run *run, const char *why)
+static void attempt_failed(struct state *s, struct service *svc, struct step_run *run, struct phrase why)
 {
     const struct plan_step *step = plan_step_of(run->step);
     int64_t first_ms = plan_retry_ms(&svc->config, run), most_ms = first_ms > RETRY_MS_MAX ? first_ms : RETRY_MS_MAX;
     int64_t pause_ms = first_ms * (1 + run->attempt / RETRY_SAME_PAUSE);
-    bool news = !text_equal(run->detail, why);
+    bool news = !text_equal(run->detail.facts, why.facts);
 
     run->retry_after_ms = s->now_ms + (pause_ms < most_ms ? pause_ms : most_ms);
-    (void)text_copy(run->detail, sizeof run->detail, why);
+    run->detail = why;
     if (!news && (run->attempt & (run->attempt - 1)) != 0)
         return; /* the same again: recorded at attempts 1, 2, 4, 8 ... */
     event_add(s, step->on_failure == PLAN_ALERT ? FACT_ACTION_FAILED : FACT_STEP_FAILED, svc->operation.service,
-              run->site, svc->operation.id, "%s\t%" PRIu32 "\t%.120s", run->name, run->attempt, run->detail);
+              run->site, svc->operation.id, "%s\t%" PRIu32 "\t%s", run->name, run->attempt, why.facts);
 }
 
 void fsm_steps_interrupted(struct state *s, node_id node)
@@ -127,7 +127,7 @@ void fsm_steps_interrupted(struct state *s, node_id node)
                 continue;
             (void)run_move(run, RUN_EV_FAILED);
             run->ended_ms = s->now_ms;
-            attempt_failed(s, svc, run, "coordd was restarted during the step: look whether the step had its effect");
+            attempt_failed(s, svc, run, phrase_of(PHRASE_INTERRUPTED, ""));
             give_up(s, svc, run);
         }
 }
@@ -139,7 +139,8 @@ void fsm_step_result(struct state *s, const struct command *c, struct outcome *o
     struct step_run *run = svc == NULL ? NULL : run_of(svc, in->run, o);
     const struct step_success success = { s, svc, run, &in->result };
     uint32_t proven = 0;
-    const char *why;
+    struct phrase why;
+    bool failed;
 
     if (run == NULL)
         return;
@@ -149,21 +150,22 @@ void fsm_step_result(struct state *s, const struct command *c, struct outcome *o
                    in->epoch);
         return;
     }
-    why = in->result.ok ? success_refused(&success, &proven) : in->result.detail;
-    (void)run_move(run, why == NULL ? RUN_EV_OK : RUN_EV_FAILED); /* an assigned run accepts both events */
+    why = in->result.ok ? success_refused(&success, &proven) : phrase_quote(in->result.detail);
+    failed = !in->result.ok || phrase_given(&why);
+    (void)run_move(run, failed ? RUN_EV_FAILED : RUN_EV_OK); /* an assigned run accepts both events */
     run->ended_ms = s->now_ms;
-    if (why != NULL) {
+    if (failed) {
         attempt_failed(s, svc, run, why);
         give_up(s, svc, run);
         return;
     }
-    (void)text_copy(run->detail, sizeof run->detail, in->result.detail);
+    run->detail = phrase_quote(in->result.detail);
     run->position = in->result.position;
     event_add(s, FACT_STEP_DONE, svc->operation.service, run->site, svc->operation.id, "%s\t%" PRId64 "\t%.120s",
-              run->name, run->ended_ms - run->assigned_ms, run->detail);
+              run->name, run->ended_ms - run->assigned_ms, in->result.detail);
     for (int k = 0; k < CERTIFICATE_KIND_COUNT; k++)
         if ((proven >> k & 1u) != 0)
-            fsm_certify(s, svc, (enum certificate_kind)k, run->detail);
+            fsm_certify(s, svc, (enum certificate_kind)k, in->result.detail);
     fsm_ask_after(s, svc, run);
     if (run->step == STEP_PREPARE) {
         (void)operation_move(&svc->operation, OPERATION_EV_START);
@@ -192,7 +194,7 @@ void fsm_step_skip(struct state *s, const struct command *c, struct outcome *o)
         }
         (void)run_move(run, RUN_EV_SKIP);
         run->ended_ms = s->now_ms;
-        text_set(run->detail, sizeof run->detail, "skipped by %.40s: %.90s", c->who, in->reason);
+        run->detail = phrase_of(PHRASE_SKIPPED, "%s\t%s", c->who, in->reason);
         event_add(s, FACT_STEP_SKIPPED, svc->operation.service, run->site, svc->operation.id, "%s\t%.40s\t%.90s",
                   run->name, c->who, in->reason);
         fsm_ask_after(s, svc, run);

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "core/membership.h"
 #include "core/partner.h"
 #include "core/stand_down.h"
 #include "core/standby.h"
@@ -87,27 +88,22 @@ static int target_slot(const struct state *s, const struct service *svc, site_id
     return state_member_slot(s, executor != 0 ? executor : state_site_node(s, target));
 }
 
-/* The opinion of the target's own executor, which is kept when that node falls silent. NULL: there is no such node. */
+/* The opinion of the target's own executor, which is kept when that node falls silent. Without such a node, all of it is unknown. */
 static const struct opinion *target_opinion(const struct state *s, const struct service *svc, site_id target)
 {
+    static const struct opinion unknown = { .word = OPINION_UNKNOWN,
+                                            .role = ROLE_UNKNOWN,
+                                            .obstacle = OBSTACLE_UNKNOWN };
     int slot = target_slot(s, svc, target);
 
-    return slot >= 0 && target < SITES_MAX ? &svc->views[target].opinions[slot] : NULL;
+    return slot >= 0 && target < SITES_MAX ? &svc->views[target].opinions[slot] : &unknown;
 }
 
 static bool is_old_primary(const struct state *s, const struct service *svc, site_id target)
 {
     const struct opinion *o = target_opinion(s, svc, target);
 
-    return o != NULL && o->role == ROLE_PRIMARY && o->word == OPINION_UP;
-}
-
-/* A second kind of evidence is available. The database is always probed; the second is a health page, or a node at the site that can fall silent. */
-static bool two_kinds(const struct state *s, const struct service *svc)
-{
-    const struct site_config *at = service_config_site(&svc->config, svc->primary);
-
-    return at != NULL && (at->health_url[0] != '\0' || state_site_node(s, svc->primary) != 0);
+    return o->role == ROLE_PRIMARY && o->word == OPINION_UP;
 }
 
 static bool in_contact(const struct state *s, site_id site)
@@ -115,273 +111,319 @@ static bool in_contact(const struct state *s, site_id site)
     return state_heard(s, state_site_node(s, site));
 }
 
-static bool gate_says_no(const struct state *s, service_id service, site_id target, enum gate gate,
-                         enum operation_kind kind, int64_t now_ms)
-{
-    bool automatic = kind == OPERATION_FAILOVER;
-    const struct service *svc = &s->services[service];
-    const struct opinion *at_target;
+/* --- the gates: each returns true if it says no --- */
 
-    switch (gate) {
-    case GATE_OPERATION: /* DNS that cannot be changed, a step that waits for a person, or a runbook must not leave the service without protection */
-        return operation_active(&svc->operation) && !(automatic && operation_only_follows(&svc->operation)) &&
-               !(kind == OPERATION_PROMOTE && stand_down_is(&svc->config, svc->operation.runbook)) &&
-               drill_part_of(svc->operation.runbook) == PART_NONE; /* a drill's runbook yields to a person, too */
-    case GATE_TARGET:
-        return target == svc->primary || service_config_site(&svc->config, target) == NULL || !in_contact(s, target);
-    case GATE_STANDBY:
-        at_target = target_opinion(s, svc, target);
-        return at_target == NULL || at_target->role != ROLE_STANDBY || at_target->word != OPINION_UP;
-    case GATE_ABLE: /* if PostgreSQL is silent as well as its guard, GATE_STANDBY says so */
-        at_target = target_opinion(s, svc, target);
-        return at_target == NULL || (at_target->obstacle != OBSTACLE_NONE &&
-                                     (at_target->obstacle != OBSTACLE_SILENT || at_target->word != OPINION_FAILED));
-    case GATE_ARMED:
-        return !svc->armed;
-    case GATE_PAUSED:
-        return svc->paused;
-    case GATE_MODE:
-        return automatic && svc->config.mode == MODE_SHADOW;
-    case GATE_VM_PAUSE:
-        return automatic && !svc->config.accept_vm_pause && !service_switches_off(svc, svc->primary) &&
-               !partner_required(svc);
-    case GATE_READY:
-        return target >= SITES_MAX || !standby_ready(svc, target, target_slot(s, svc, target));
-    case GATE_GAP: /* core/promotion asks again, once it is measured */
-        return kind != OPERATION_SWITCHOVER && partner_forbids(svc, target);
-    case GATE_LOCKOUT:
-        return automatic && ((svc->last_failover_ms != 0 &&
-                              now_ms - svc->last_failover_ms < (int64_t)svc->config.timing.lockout_ms) ||
-                             aborted_just_now(svc, now_ms));
-    case GATE_HOLD_DOWN:
-        return automatic && (svc->primary == SITE_NONE || gate_hold_down_left_ms(svc, now_ms) > 0);
-    case GATE_EVIDENCE:
-        return automatic && !two_kinds(s, svc);
-    case GATE_PARALLEL:
-        return automatic && moving(s, service, now_ms) >= PARALLEL_MAX;
-    case GATE_CHECK:
-        return automatic && schedule_disarms(svc);
-    case GATE_ADDRESS:
-        return automatic && service_misplaced(svc);
-    case GATE_BOOT: /* computed by the leader, which stores the result in gates_noted */
-        return automatic && ((svc->gates_noted >> GATE_BOOT) & 1u) != 0;
-    case GATE_COUNT:
-        break;
+struct question {
+    const struct state *s;
+    /* about a move */
+    service_id service;
+    const struct service *svc;
+    site_id target;
+    enum operation_kind kind;
+    int64_t now_ms;
+    /* about a member */
+    node_id node;
+    /* If not NULL, the gate writes its reason here, even when it says yes: the leader may have noted a no that has passed since. */
+    struct phrase *why;
+};
+
+__attribute__((format(printf, 3, 4))) static void because(const struct question *q, enum phrase_kind kind,
+                                                          const char *format, ...)
+{
+    va_list args;
+
+    if (q->why == NULL)
+        return;
+    va_start(args, format);
+    *q->why = phrase_of_list(kind, format, args);
+    va_end(args);
+}
+
+static const char *target_name(const struct question *q)
+{
+    return state_site_name(q->s, q->target);
+}
+
+static const char *primary_name(const struct question *q)
+{
+    return state_site_name(q->s, q->svc->primary);
+}
+
+/* DNS that cannot be changed, a step that waits for a person, or a runbook must not leave the service without protection. A drill's runbook yields to a person, too. */
+static bool operation_is_under_way(const struct question *q)
+{
+    const struct operation *op = &q->svc->operation;
+
+    because(q, PHRASE_UNDER_WAY, "%" PRIu64 "\t%s", op->id, operation_state_word(op->state));
+    return operation_active(op) && !(q->kind == OPERATION_FAILOVER && operation_only_follows(op)) &&
+           !(q->kind == OPERATION_PROMOTE && stand_down_is(&q->svc->config, op->runbook)) &&
+           drill_part_of(op->runbook) == PART_NONE;
+}
+
+static bool target_is_wrong(const struct question *q)
+{
+    bool primary = q->target == q->svc->primary, listed = service_config_site(&q->svc->config, q->target) != NULL;
+
+    because(q, primary ? PHRASE_IS_PRIMARY : listed ? PHRASE_NO_CONTACT : PHRASE_NO_SITE, "%s", target_name(q));
+    return primary || !listed || !in_contact(q->s, q->target);
+}
+
+/* If PostgreSQL is silent as well as its guard, GATE_STANDBY says so. */
+static bool target_has_obstacle(const struct question *q)
+{
+    const struct opinion *o = target_opinion(q->s, q->svc, q->target);
+
+    if (q->why != NULL)
+        *q->why = phrase_of_obstacle(o->obstacle, target_name(q));
+    return o->obstacle != OBSTACLE_NONE && (o->obstacle != OBSTACLE_SILENT || o->word != OPINION_FAILED);
+}
+
+static bool target_is_no_standby(const struct question *q)
+{
+    const struct opinion *o = target_opinion(q->s, q->svc, q->target);
+
+    if (is_old_primary(q->s, q->svc, q->target))
+        because(q, in_contact(q->s, q->target) ? PHRASE_OLD_PRIMARY : PHRASE_WAS_OLD_PRIMARY, "%s", target_name(q));
+    else
+        because(q, PHRASE_NO_STANDBY, "%s\t%s\t%s", target_name(q), role_word(o->role), opinion_word(o->word));
+    return o->role != ROLE_STANDBY || o->word != OPINION_UP;
+}
+
+static bool is_not_armed(const struct question *q)
+{
+    because(q, PHRASE_NOT_ARMED, "%s", q->svc->config.name);
+    return !q->svc->armed;
+}
+
+static bool is_paused(const struct question *q)
+{
+    const struct service *svc = q->svc;
+    int64_t left_ms = svc->paused_until_ms != 0 ? svc->paused_until_ms - q->now_ms : 0;
+
+    /* %.0 prints nothing for 0, which is a pause without end. */
+    because(q, PHRASE_PAUSED, "%.0" PRId64 "\t%s\t%s", left_ms, svc->paused_why.facts, svc->config.name);
+    return svc->paused;
+}
+
+static bool is_in_shadow(const struct question *q)
+{
+    because(q, PHRASE_MODE, "%s", mode_word(q->svc->config.mode));
+    return q->svc->config.mode == MODE_SHADOW;
+}
+
+static bool fears_vm_pause(const struct question *q)
+{
+    because(q, PHRASE_VM_PAUSE, "%s", primary_name(q));
+    return !q->svc->config.accept_vm_pause && !service_switches_off(q->svc, q->svc->primary) &&
+           !partner_required(q->svc);
+}
+
+static bool target_is_not_ready(const struct question *q)
+{
+    const struct service *svc = q->svc;
+
+    if (q->target < SITES_MAX && svc->views[q->target].behind)
+        because(q, PHRASE_UNRECEIVED, "%s\t%" PRId64 "\t%" PRIu32, target_name(q),
+                q->s->now_ms - svc->views[q->target].unreceived_ms, svc->config.max_lag_ms);
+    else
+        because(q, target_opinion(q->s, svc, q->target)->streaming ? PHRASE_LAGS : PHRASE_LAGGED, "%s\t%" PRIu32,
+                target_name(q), svc->config.max_lag_ms);
+    return q->target >= SITES_MAX || !standby_ready(svc, q->target, target_slot(q->s, svc, q->target));
+}
+
+/* core/promotion asks again, once the gap is measured. */
+static bool target_may_lack_writes(const struct question *q)
+{
+    if (q->svc->partner.in_sync)
+        because(q, PHRASE_ONLY_PARTNER, "%s", state_site_name(q->s, q->svc->partner.site));
+    else
+        because(q, PHRASE_NO_PARTNER, "");
+    return q->kind != OPERATION_SWITCHOVER && partner_forbids(q->svc, q->target);
+}
+
+static bool is_locked_out(const struct question *q)
+{
+    const struct service *svc = q->svc;
+    int64_t until_ms = svc->last_failover_ms + svc->config.timing.lockout_ms, minute = until_ms / 60000 % 1440;
+
+    if (aborted_just_now(svc, q->now_ms)) {
+        because(q, PHRASE_JUST_ABORTED, "%" PRId64, svc->operation.ended_ms + ABORT_PAUSE_MS - q->now_ms);
+        return true;
+    }
+    because(q, PHRASE_LOCKOUT, "%02" PRId64 ":%02" PRId64 "\t%" PRId64 "\t%s", minute / 60, minute % 60,
+            until_ms - q->now_ms, svc->config.name);
+    return svc->last_failover_ms != 0 && q->now_ms < until_ms;
+}
+
+static bool is_held_down(const struct question *q)
+{
+    const struct service *svc = q->svc;
+    enum verdict v = svc->primary < SITES_MAX ? svc->views[svc->primary].verdict : VERDICT_UNKNOWN;
+    int64_t left_ms = gate_hold_down_left_ms(svc, q->now_ms);
+
+    if (verdict_accuses(v))
+        because(q, PHRASE_HOLD_DOWN, "%" PRId64 "\t%s\t%s\t%s", left_ms, primary_name(q), verdict_word(v),
+                gets_local_grace(svc) ? "local_grace" : "");
+    else
+        because(q, PHRASE_NOT_DOWN, "%s\t%s\t%" PRId64, primary_name(q), verdict_word(v), patience_ms(svc));
+    return svc->primary == SITE_NONE || left_ms > 0;
+}
+
+/* The database is always probed. The second kind is a health page, or a node at the site that can fall silent. */
+static bool has_one_kind_of_evidence(const struct question *q)
+{
+    const struct site_config *at = service_config_site(&q->svc->config, q->svc->primary);
+
+    because(q, PHRASE_ONE_EVIDENCE, "%s", primary_name(q));
+    return at == NULL || (at->health_url[0] == '\0' && state_site_node(q->s, q->svc->primary) == 0);
+}
+
+static bool another_moves(const struct question *q)
+{
+    because(q, PHRASE_PARALLEL, "");
+    return moving(q->s, q->service, q->now_ms) >= PARALLEL_MAX;
+}
+
+static bool check_scores_low(const struct question *q)
+{
+    because(q, PHRASE_LOW_SCORE, "%u\t%" PRIu32 "\t%s", schedule_score(q->svc->schedule.finding_count),
+            q->svc->config.drills.threshold, q->svc->config.name);
+    return schedule_disarms(q->svc);
+}
+
+/* Computed by the leader, which stores the result in gates_noted. */
+static bool primary_may_be_booting(const struct question *q)
+{
+    because(q, PHRASE_BOOT, "%s\t%d\t%s\t%s", primary_name(q), BOOT_GRACE_MIN, target_name(q), q->svc->config.name);
+    return ((q->svc->gates_noted >> GATE_BOOT) & 1u) != 0;
+}
+
+static bool address_may_be_wrong(const struct question *q)
+{
+    const struct service *svc = q->svc;
+    const struct site_config *at = service_config_site(&svc->config, svc->primary);
+
+    if (at == NULL) /* the service has no primary yet */
+        return false;
+    because(q, PHRASE_NEW_ADDRESS, "%s\t%.60s\t%u\t%" PRIu64, primary_name(q), at->host, at->port,
+            svc->views[svc->primary].unseen_version);
+    return service_misplaced(svc);
+}
+
+static bool no_majority_remains(const struct question *q)
+{
+    struct voters rest = member_voters(q->s, q->node);
+
+    because(q, PHRASE_NO_QUORUM, "%s\t%u\t%u\t%u", state_node_name(q->s, q->node), rest.count, rest.heard, rest.needed);
+    return rest.heard < rest.needed;
+}
+
+static bool one_voter_remains(const struct question *q)
+{
+    struct voters rest = member_voters(q->s, q->node);
+
+    because(q, PHRASE_ONE_VOTER, "%s\t%u", state_node_name(q->s, q->node), rest.count);
+    return rest.count < 2;
+}
+
+/* The node holds a lease that it may still act on, or an open step is assigned to it. */
+static bool member_is_busy(const struct question *q)
+{
+    for (const struct service *svc = q->s->services; svc < q->s->services + q->s->service_end; svc++) {
+        const struct operation *op = &svc->operation;
+        bool busy = lease_runs(&svc->lease) && svc->lease.holder == q->node;
+
+        for (unsigned r = 0; operation_active(op) && r < op->run_count; r++)
+            busy = busy || (op->runs[r].state == RUN_ASSIGNED && op->runs[r].node == q->node);
+        if (svc->present && busy) {
+            because(q, PHRASE_HOLDS_LEASE, "%s\t%s", state_node_name(q->s, q->node), svc->config.name);
+            return true;
+        }
     }
     return false;
+}
+
+static bool (*const says_no[GATE_COUNT])(const struct question *q) = {
+#define ASK(name, word, overridable, scope, function) [name] = (function),
+    GATE_LIST(ASK)
+#undef ASK
+};
+
+/* --- asking them --- */
+
+static uint32_t ask(const struct question *q, uint32_t gates)
+{
+    uint32_t no = 0;
+
+    for (unsigned g = 0; g < GATE_COUNT; g++)
+        if (((gates >> g) & 1u) != 0 && says_no[g](q))
+            no |= 1u << g;
+    return no;
+}
+
+static struct phrase reason_of_first(struct question q, uint32_t gates)
+{
+    struct phrase why = { 0 };
+
+    q.why = &why;
+    (void)ask(&q, gates & -gates);
+    return why;
+}
+
+struct sentence gates_words(uint32_t gates)
+{
+    struct sentence out = { "" };
+
+    for (enum gate g = 0; g < GATE_COUNT; g++)
+        if (((gates >> g) & 1u) != 0)
+            text_add(out.text, sizeof out.text, "%s%s", out.text[0] != '\0' ? "," : "", gate_word(g));
+    return out;
+}
+
+static struct question about_move(const struct state *s, service_id service, site_id target, enum operation_kind kind,
+                                  int64_t now_ms)
+{
+    ASSERT(service < SERVICES_MAX);
+    return (struct question){ s, service, &s->services[service], target, kind, now_ms, .why = NULL };
 }
 
 uint32_t gates_check(const struct state *s, service_id service, site_id target, enum operation_kind kind,
                      uint32_t overrides, int64_t now_ms)
 {
-    uint32_t no = 0;
+    const struct question q = about_move(s, service, target, kind, now_ms);
+    uint32_t asked = kind == OPERATION_FAILOVER ? GATES_OF_SERVICES : GATES_OF_SERVICES - GATES_OF_FAILOVERS;
 
-    ASSERT(service < SERVICES_MAX);
-    overrides &= GATES_OVERRIDABLE;
-    for (int g = 0; g < GATE_COUNT; g++) {
-        bool overridden = ((overrides >> g) & 1u) != 0;
-
-        /* Before the point of no return there is `coordctl abort`; after it a dead target must not hold the service for ever. */
-        if (g == GATE_OPERATION && s->services[service].operation.state != OPERATION_PROMOTED)
-            overridden = false;
-        /* An old primary behind a closed guard may be the only one that has every write; a server that does not answer can't be promoted. */
-        if (g == GATE_STANDBY && !is_old_primary(s, &s->services[service], target))
-            overridden = false;
-        if (!overridden && gate_says_no(s, service, target, (enum gate)g, kind, now_ms))
-            no |= 1u << g;
-    }
-    return no;
+    /* Before the point of no return there is `coordctl abort`; after it a dead target must not hold the service for ever. */
+    if (q.svc->operation.state != OPERATION_PROMOTED)
+        overrides &= ~(1u << GATE_OPERATION);
+    /* An old primary behind a closed guard may be the only one that has every write; a server that does not answer can't be promoted. */
+    if (!is_old_primary(s, q.svc, target))
+        overrides &= ~(1u << GATE_STANDBY);
+    return ask(&q, asked & ~(overrides & GATES_OVERRIDABLE));
 }
 
-static void paused_reason(const struct service *svc, int64_t now_ms, char *out, size_t capacity_bytes)
+struct phrase gates_reason(const struct state *s, service_id service, site_id target, uint32_t gates, int64_t now_ms)
 {
-    char span[TEXT_SPAN_MAX_BYTES];
-
-    text_set(out, capacity_bytes, "it is paused %s%s%s (coordctl resume %s)",
-             svc->paused_until_ms != 0 ? text_span(span, svc->paused_until_ms - now_ms) : "",
-             svc->paused_until_ms != 0 ? " longer, " : "", svc->paused_why, svc->config.name);
+    return reason_of_first(about_move(s, service, target, OPERATION_FAILOVER, now_ms), gates & GATES_OF_SERVICES);
 }
 
-static void lockout_reason(const struct service *svc, int64_t now_ms, char *out, size_t capacity_bytes)
+struct sentence gates_say(const struct state *s, service_id service, site_id target, uint32_t gates, int64_t now_ms)
 {
-    int64_t until_ms = svc->last_failover_ms + svc->config.timing.lockout_ms;
-    int64_t minute = until_ms / 60000 % 1440;
-    char span[TEXT_SPAN_MAX_BYTES];
-
-    if (aborted_just_now(svc, now_ms))
-        text_set(out, capacity_bytes, "a failover was aborted; the next may begin in %s",
-                 text_span(span, svc->operation.ended_ms + ABORT_PAUSE_MS - now_ms));
-    else
-        text_set(out, capacity_bytes,
-                 "lockout after a failover until %02" PRId64 ":%02" PRId64 " UTC (%s left): coordctl resume %s ends it",
-                 minute / 60, minute % 60, text_span(span, until_ms - now_ms), svc->config.name);
+    return phrase_say(gates_reason(s, service, target, gates, now_ms));
 }
 
-static void hold_down_reason(const struct state *s, const struct service *svc, int64_t now_ms, char *out,
-                             size_t capacity_bytes)
+uint32_t gates_check_member(const struct state *s, node_id node, bool leaves, uint32_t overrides)
 {
-    const char *primary = state_site_name(s, svc->primary);
-    enum verdict v = svc->primary < SITES_MAX ? svc->views[svc->primary].verdict : VERDICT_UNKNOWN;
-    const char *key = gets_local_grace(svc) ? " (local_grace)" : "";
-    char span[TEXT_SPAN_MAX_BYTES];
+    int slot = state_member_slot(s, node);
+    uint32_t asked;
 
-    if (verdict_accuses(v))
-        text_set(out, capacity_bytes, "failover starts in %s if %s stays %s%s",
-                 text_span(span, gate_hold_down_left_ms(svc, now_ms)), primary, verdict_word(v), key);
-    else
-        text_set(out, capacity_bytes, "%s is %s; a failover waits until it is down for %s", primary, verdict_word(v),
-                 text_span(span, patience_ms(svc)));
+    if (slot < 0)
+        return 0;
+    asked = (s->members[slot].voter ? 1u << GATE_QUORUM | 1u << GATE_VOTERS : 0) | (leaves ? 1u << GATE_LEASE : 0);
+    return ask(&(struct question){ .s = s, .node = node }, asked & ~(overrides & GATES_OVERRIDABLE));
 }
 
-static void ready_reason(const struct state *s, const struct service *svc, site_id target, char *out,
-                         size_t capacity_bytes)
+struct sentence gates_say_member(const struct state *s, node_id node, uint32_t gates)
 {
-    const struct opinion *at_target = target_opinion(s, svc, target);
-    const char *to = state_site_name(s, target);
-    char allowed[TEXT_SPAN_MAX_BYTES], silent[TEXT_SPAN_MAX_BYTES];
-
-    (void)text_span(allowed, svc->config.max_lag_ms);
-    if (target < SITES_MAX && svc->views[target].behind)
-        text_set(out, capacity_bytes,
-                 "make %s stream from the primary: it has received nothing for %s while the primary wrote; %s are "
-                 "allowed",
-                 to, text_span(silent, s->now_ms - svc->views[target].unreceived_ms), allowed);
-    else if (at_target != NULL && at_target->streaming)
-        text_set(out, capacity_bytes, "wait until %s is within %s of the primary: it streams and lags", to, allowed);
-    else
-        text_set(out, capacity_bytes,
-                 "make %s stream from the primary: when last measured it lagged by more than %s, or it has "
-                 "branched off",
-                 to, allowed);
-}
-
-static void standby_reason(const struct state *s, const struct service *svc, site_id target, char *out,
-                           size_t capacity_bytes)
-{
-    const struct opinion *at_target = target_opinion(s, svc, target);
-    const char *to = state_site_name(s, target);
-
-    if (is_old_primary(s, svc, target))
-        text_set(out, capacity_bytes, "%s %s an old primary; to make it a standby again: docs/rejoin.md", to,
-                 in_contact(s, target) ? "still runs as" : "was last seen as");
-    else
-        text_set(out, capacity_bytes, "no standby answers at %s (%s, %s): start PostgreSQL there as a standby", to,
-                 role_word(at_target ? at_target->role : ROLE_UNKNOWN),
-                 opinion_word(at_target ? at_target->word : OPINION_UNKNOWN));
-}
-
-static void target_reason(const struct state *s, const struct service *svc, site_id target, char *out,
-                          size_t capacity_bytes)
-{
-    text_set(out, capacity_bytes, "%s is %s", state_site_name(s, target),
-             target == svc->primary ? "the primary already"
-             : service_config_site(&svc->config, target) == NULL
-                 ? "no site of the service: add it under `sites` of the services file"
-                 : "not in contact: start coordd there, or mend its network");
-}
-
-static void able_reason(const struct state *s, const struct service *svc, site_id target, char *out,
-                        size_t capacity_bytes)
-{
-    const struct opinion *at_target = target_opinion(s, svc, target);
-
-    obstacle_text(at_target ? at_target->obstacle : OBSTACLE_UNKNOWN, state_site_name(s, target), out, capacity_bytes);
-}
-
-static void address_reason(const struct state *s, const struct service *svc, char *out, size_t capacity_bytes)
-{
-    const struct site_config *at = service_config_site(&svc->config, svc->primary);
-
-    text_set(out, capacity_bytes,
-             "nobody reaches PostgreSQL of %s at %.60s port %u, which is new in configuration %" PRIu64
-             ", and the node beside it finds it alive: correct host and port, coordctl apply",
-             state_site_name(s, svc->primary), at->host, at->port, svc->views[svc->primary].unseen_version);
-}
-
-static void vm_pause_reason(const struct state *s, const struct service *svc, char *out, size_t capacity_bytes)
-{
-    text_set(
-        out, capacity_bytes,
-        "the services file says neither accept_vm_pause: true (a server that a hypervisor pauses may wake with its "
-        "clock behind) nor, for %s, switch_off_program",
-        state_site_name(s, svc->primary));
-}
-
-static void check_reason(const struct service *svc, char *out, size_t capacity_bytes)
-{
-    text_set(out, capacity_bytes,
-             "the last check scores %u, below the threshold of %" PRIu32
-             ": mend what it found, then coordctl drill start %s --mode check",
-             schedule_score(svc->schedule.finding_count), svc->config.drills.threshold, svc->config.name);
-}
-
-void gate_reason(const struct state *s, service_id service, site_id target, enum gate gate, int64_t now_ms, char *out,
-                 size_t capacity_bytes)
-{
-    const struct service *svc = &s->services[service];
-    const char *to = state_site_name(s, target);
-
-    switch (gate) {
-    case GATE_OPERATION:
-        text_set(out, capacity_bytes, "operation %" PRIu64 " is under way (%s)", svc->operation.id,
-                 operation_state_word(svc->operation.state));
-        return;
-    case GATE_TARGET:
-        target_reason(s, svc, target, out, capacity_bytes);
-        return;
-    case GATE_STANDBY:
-        standby_reason(s, svc, target, out, capacity_bytes);
-        return;
-    case GATE_ABLE:
-        able_reason(s, svc, target, out, capacity_bytes);
-        return;
-    case GATE_ARMED:
-        text_set(out, capacity_bytes, "it was never armed: coordctl arm %s", svc->config.name);
-        return;
-    case GATE_PAUSED:
-        paused_reason(svc, now_ms, out, capacity_bytes);
-        return;
-    case GATE_MODE:
-        text_set(out, capacity_bytes, "mode is %s: coord watches, and moves nothing", mode_word(svc->config.mode));
-        return;
-    case GATE_VM_PAUSE:
-        vm_pause_reason(s, svc, out, capacity_bytes);
-        return;
-    case GATE_READY:
-        ready_reason(s, svc, target, out, capacity_bytes);
-        return;
-    case GATE_LOCKOUT:
-        lockout_reason(svc, now_ms, out, capacity_bytes);
-        return;
-    case GATE_HOLD_DOWN:
-        hold_down_reason(s, svc, now_ms, out, capacity_bytes);
-        return;
-    case GATE_EVIDENCE:
-        text_set(out, capacity_bytes,
-                 "a failover needs a second kind of evidence that %s is down: add `health` to the site, or a "
-                 "coordinator there",
-                 state_site_name(s, svc->primary));
-        return;
-    case GATE_PARALLEL:
-        text_set(out, capacity_bytes, "another service is being moved: this one is next");
-        return;
-    case GATE_BOOT:
-        text_set(out, capacity_bytes,
-                 "the coordinators have just come back, and %s may still be starting: waits up to %d min, or coordctl "
-                 "promote %s -s %s",
-                 state_site_name(s, svc->primary), BOOT_GRACE_MIN, to, svc->config.name);
-        return;
-    case GATE_CHECK:
-        check_reason(svc, out, capacity_bytes);
-        return;
-    case GATE_ADDRESS:
-        address_reason(s, svc, out, capacity_bytes);
-        return;
-    case GATE_GAP:
-        partner_forbids_text(s, svc, out, capacity_bytes);
-        return;
-    case GATE_COUNT:
-        break;
-    }
-    text_set(out, capacity_bytes, "no such gate");
+    return phrase_say(reason_of_first((struct question){ .s = s, .node = node }, gates & GATES_OF_MEMBERS));
 }

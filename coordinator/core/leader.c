@@ -404,7 +404,9 @@ static void why_lost(const struct state *s, service_id service, int64_t now_ms, 
     unsigned needed, failing;
 
     verdict_votes(s, service, svc->primary, &needed, &failing);
-    if (verdict_is_silence(view))
+    if (drill_expects(&svc->drill, OPERATION_FAILOVER, svc->primary, svc->drill.away))
+        text_set(out, capacity_bytes, "drill %" PRIu64 " treats %s as lost", svc->drill.id, primary);
+    else if (verdict_is_silence(view))
         text_set(out, capacity_bytes,
                  "nothing is written at %s: its lease has ended and its coordinator is silent, for %" PRId64 " ms",
                  primary, now_ms - view->verdict_ms);

@@ -4,100 +4,22 @@
 
 #include "base/text.h"
 
-ENUM_WORDS(member_gate_word, enum member_gate, MEMBER_GATE_LIST, "no_gate");
-
 static unsigned majority(unsigned voters)
 {
     return voters / 2 + 1;
 }
 
-static void count_voters(const struct state *s, node_id without, unsigned *voters, unsigned *heard)
+struct voters member_voters(const struct state *s, node_id without)
 {
-    *voters = *heard = 0;
-    for (unsigned i = 0; i < NODES_MAX; i++) {
-        const struct member *m = &s->members[i];
+    struct voters v = { 0 };
 
-        if (m->id == 0 || m->id == without || !m->voter)
-            continue;
-        (*voters)++;
-        *heard += m->heard;
-    }
-}
-
-unsigned member_voter_count(const struct state *s)
-{
-    unsigned voters, heard;
-
-    count_voters(s, 0, &voters, &heard);
-    return voters;
-}
-
-/* The service whose lease this node holds and may still act on, or whose open step is assigned to it; SERVICE_NONE. */
-static service_id busy_with(const struct state *s, node_id node)
-{
-    for (unsigned i = 0; i < s->service_end; i++) {
-        const struct service *svc = &s->services[i];
-        const struct operation *op = &svc->operation;
-
-        if (!svc->present)
-            continue;
-        if (lease_runs(&svc->lease) && svc->lease.holder == node)
-            return (service_id)i;
-        for (unsigned r = 0; operation_active(op) && r < op->run_count; r++)
-            if (op->runs[r].state == RUN_ASSIGNED && op->runs[r].node == node)
-                return (service_id)i;
-    }
-    return SERVICE_NONE;
-}
-
-uint32_t member_gates_check(const struct state *s, node_id node, bool leaves, uint32_t overrides)
-{
-    int slot = state_member_slot(s, node);
-    unsigned voters, heard;
-    uint32_t no = 0;
-
-    if (slot < 0)
-        return 0;
-    if (s->members[slot].voter) {
-        count_voters(s, node, &voters, &heard);
-        no |= heard < majority(voters) ? 1u << MEMBER_GATE_QUORUM : 0;
-        no |= voters < 2 ? 1u << MEMBER_GATE_VOTERS : 0;
-    }
-    if (leaves && busy_with(s, node) != SERVICE_NONE)
-        no |= 1u << MEMBER_GATE_LEASE;
-    return no & ~(overrides & MEMBER_GATES_OVERRIDABLE);
-}
-
-void member_gate_reason(const struct state *s, node_id node, enum member_gate gate, char *out, size_t capacity_bytes)
-{
-    const char *name = state_node_name(s, node);
-    service_id busy = busy_with(s, node);
-    unsigned voters, heard;
-
-    count_voters(s, node, &voters, &heard);
-    switch (gate) {
-    case MEMBER_GATE_QUORUM:
-        text_set(
-            out, capacity_bytes,
-            "without %s there are %u voters, of which %u are heard and %u are needed: nothing could be decided any "
-            "more; start the silent ones, or remove those first",
-            name, voters, heard, majority(voters));
-        return;
-    case MEMBER_GATE_VOTERS:
-        text_set(out, capacity_bytes,
-                 "without %s only %u voter remains: losing that one would lose the cluster; add another node first",
-                 name, voters);
-        return;
-    case MEMBER_GATE_LEASE:
-        text_set(out, capacity_bytes,
-                 "%s holds the lease of service %s, or runs a step for it: without it the primary refuses writes until "
-                 "another node of its site has the lease",
-                 name, busy != SERVICE_NONE ? s->services[busy].config.name : "none");
-        return;
-    case MEMBER_GATE_COUNT:
-        break;
-    }
-    text_set(out, capacity_bytes, "no such gate");
+    for (const struct member *m = s->members; m < s->members + NODES_MAX; m++)
+        if (m->id != 0 && m->id != without && m->voter) {
+            v.count++;
+            v.heard += m->heard;
+        }
+    v.needed = majority(v.count);
+    return v;
 }
 
 bool member_removed(const struct state *s, node_id id)
@@ -116,7 +38,7 @@ static unsigned voters_at(const struct state *s, site_id site)
 
 bool member_warning(const struct state *s, unsigned number, char *out, size_t capacity_bytes)
 {
-    unsigned voters = member_voter_count(s);
+    unsigned voters = member_voters(s, 0).count;
 
     if (voters == 0)
         return false;

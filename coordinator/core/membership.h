@@ -1,6 +1,6 @@
 /* Who belongs to the cluster and who votes. The state has the wanted list (struct member), and Raft has the actual one. The leader brings Raft's list in line, one
- * change at a time. Decides the next change, and which changes an operator cannot make or must force. raft/ carries out a change; core/fsm_members applies the
- * entries. */
+ * change at a time. Decides the next change. raft/ carries it out, core/gates says which changes an operator cannot make or must force, and core/fsm_members
+ * applies the entries. */
 #ifndef COORD_CORE_MEMBERSHIP_H
 #define COORD_CORE_MEMBERSHIP_H
 
@@ -8,25 +8,13 @@
 
 #include <stddef.h>
 
-/* X(enumerator, word, a person may override it) */
-#define MEMBER_GATE_LIST(X)                                                                                            \
-    X(MEMBER_GATE_QUORUM, "quorum", false) /* of the voters that remain, no majority is heard */                       \
-    X(MEMBER_GATE_VOTERS, "voters", false) /* fewer than two voters remain */                                          \
-    X(MEMBER_GATE_LEASE, "lease", true)    /* the node holds a running lease, or has a step assigned */
-enum member_gate { MEMBER_GATE_LIST(ENUM_NAME) MEMBER_GATE_COUNT };
-enum { MEMBER_GATES_OVERRIDABLE = 0 MEMBER_GATE_LIST(ENUM_BIT) };
-
-#define MEMBER_GATE_TEXT_MAX_BYTES 200
-
-const char *member_gate_word(enum member_gate gate);
-/* A bit for each gate that says no to removing this member (`leaves`), or to taking its vote. A gate in `overrides` says yes if it may be overridden. */
-uint32_t member_gates_check(const struct state *s, node_id node, bool leaves, uint32_t overrides);
-/* Why `gate` says no, for an operator. */
-void member_gate_reason(const struct state *s, node_id node, enum member_gate gate, char *out, size_t capacity_bytes);
-
+struct voters {
+    unsigned count, heard, needed; /* needed: their majority */
+};
+/* The voters other than `without` (0: all). */
+struct voters member_voters(const struct state *s, node_id without);
 /* The node was a member and was removed. Its data is worthless, and its id is never reused. */
 bool member_removed(const struct state *s, node_id id);
-unsigned member_voter_count(const struct state *s);
 /* Writes warning `number` (from 0) about how the voters are placed, with its remedy. False: there are no more warnings. */
 bool member_warning(const struct state *s, unsigned number, char *out, size_t capacity_bytes);
 /* The best leader among the voters in `candidates` (a bit per member slot): a witness, else a node at a site without a primary, else (if `anyone`) the first. 0: none. */

@@ -3,9 +3,9 @@
 #include "base/text.h"
 
 static const struct {
-    const char *word, *repair, *why;
+    const char *word, *why;
 } obstacles[OBSTACLE_COUNT] = {
-#define ROW(name, text, how, reason) [name] = { (text), (how), (reason) },
+#define ROW(name, text, how, reason) [name] = { (text), (reason) },
     OBSTACLE_LIST(ROW)
 #undef ROW
 };
@@ -21,9 +21,4 @@ enum obstacle obstacle_from_word(const char *word)
 const char *obstacle_why(enum obstacle obstacle)
 {
     return (unsigned)obstacle < OBSTACLE_COUNT ? obstacles[obstacle].why : "";
-}
-
-void obstacle_text(enum obstacle obstacle, const char *site, char *out, size_t capacity_bytes)
-{
-    text_set(out, capacity_bytes, "%s at %s: %s", obstacles[obstacle].repair, site, obstacles[obstacle].why);
 }

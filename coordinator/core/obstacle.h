@@ -4,9 +4,7 @@
 
 #include "base/words.h"
 
-#include <stddef.h>
-
-/* X(enumerator, word, repair, reason); operators read "REPAIR at SITE: REASON". For obstacles that lease_guard reports, the word is the one that it sends. */
+/* X(enumerator, word, repair, reason); operators read "REPAIR at SITE: REASON" (core/phrase.h). For obstacles that lease_guard reports, the word is the one that it sends. */
 #define OBSTACLE_LIST(X)                                                                                               \
     X(OBSTACLE_UNKNOWN, "unknown", "start coordd", "no coordinator there has asked lease_guard yet")                   \
     X(OBSTACLE_NONE, "none", "", "")                                                                                   \
@@ -39,7 +37,5 @@ enum obstacle { OBSTACLE_LIST(ENUM_NAME) OBSTACLE_COUNT };
 /* OBSTACLE_UNKNOWN when there is no such word. */
 enum obstacle obstacle_from_word(const char *word);
 const char *obstacle_why(enum obstacle obstacle);
-/* The repair first: "put ... at site-b: lease_guard does not answer". */
-void obstacle_text(enum obstacle obstacle, const char *site, char *out, size_t capacity_bytes);
 
 #endif

@@ -179,7 +179,7 @@ void run_begin_anew(struct step_run *run, const struct takeover_step *step)
     run->ended_ms = 0;
     run->retry_after_ms = held ? RUN_HELD_MS : 0;
     run->mended = run->attempt; /* `attempt` keeps counting, so that a late result cannot match a new attempt */
-    run->detail[0] = '\0';
+    run->detail = (struct phrase){ 0 };
 }
 
 const struct step_run *operation_run(const struct operation *op, enum step step, site_id site)

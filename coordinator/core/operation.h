@@ -7,6 +7,7 @@
 #include "base/limits.h"
 #include "base/words.h"
 #include "core/certificate.h"
+#include "core/phrase.h"
 #include "core/policy.h"
 #include "core/rule.h"
 #include "core/step.h"
@@ -104,8 +105,8 @@ struct step_run {
     node_id node;
     epoch_t epoch; /* the service's epoch at assignment; sent with every outside effect */
     int64_t assigned_ms, ended_ms;
-    int64_t retry_after_ms; /* patience only */
-    char detail[DETAIL_MAX_BYTES];
+    int64_t retry_after_ms;        /* patience only */
+    struct phrase detail;          /* how the last attempt ended, or why the step was left out */
     char output[OUTPUT_MAX_BYTES]; /* the last line of the attempt that is open, for people */
     struct position position;
 };

@@ -92,8 +92,8 @@ enum notice outage_due(const struct service *svc, unsigned receiver, int64_t now
 
 void fsm_notified(struct state *s, const struct command *c, struct outcome *o)
 {
-    static const char *const words[NOTICE_COUNT] = {
-        [NOTICE_BEGAN] = "has begun", [NOTICE_UPDATE] = "goes on", [NOTICE_RESOLVED] = "is over"
+    static const enum fact facts[NOTICE_COUNT] = {
+        [NOTICE_BEGAN] = FACT_TOLD_BEGAN, [NOTICE_UPDATE] = FACT_TOLD_UPDATE, [NOTICE_RESOLVED] = FACT_TOLD_RESOLVED
     };
     const struct command_notified *in = &c->notified;
     struct service *svc = fsm_service(s, in->service, o);
@@ -107,6 +107,6 @@ void fsm_notified(struct state *s, const struct command *c, struct outcome *o)
     } else {
         svc->outage.told[receiver] = in->told;
         svc->outage.told[receiver].at_ms = s->now_ms;
-        event_add(s, FACT_NOTIFIED, in->service, svc->outage.site, 0, "%s\t%s", in->to, words[in->told.notice]);
+        event_add(s, facts[in->told.notice], in->service, svc->outage.site, 0, "%s", in->to);
     }
 }

@@ -7,15 +7,6 @@
 
 #define INDEX_BITS 48 /* a forced recovery may take the log's index back; an order must still rise */
 
-void partner_forbids_text(const struct state *s, const struct service *svc, char *out, size_t capacity_bytes)
-{
-    if (svc->partner.in_sync)
-        text_set(out, capacity_bytes, "only %s is known to hold every acknowledged write: promote that site",
-                 state_site_name(s, svc->partner.site));
-    else
-        text_set(out, capacity_bytes, "replication is sync, and no standby is known to hold every acknowledged write");
-}
-
 bool partner_fences(const struct service *svc)
 {
     const struct operation *op = &svc->operation;

@@ -32,8 +32,6 @@ static inline bool partner_forbids(const struct service *svc, site_id site)
 {
     return partner_required(svc) && !(svc->partner.in_sync && svc->partner.site == site);
 }
-/* Says why, when partner_forbids(). */
-void partner_forbids_text(const struct state *s, const struct service *svc, char *out, size_t capacity_bytes);
 /* The service's operation promotes the partner and nobody else, so that severing the partner fences the old primary. */
 bool partner_fences(const struct service *svc);
 static inline bool partner_is_severed_by(const struct service *svc, const struct step_run *run)

@@ -264,8 +264,8 @@ void plan_promoted(const struct state *s, struct operation *op)
         } else if (run->step != STEP_TAKEOVER && !run_ended(run)) {
             (void)run_move(run, RUN_EV_SKIP);
             run->ended_ms = s->now_ms;
-            if (run->detail[0] == '\0')
-                text_set(run->detail, sizeof run->detail, "not needed: another proof or candidate was first");
+            if (!phrase_given(&run->detail))
+                run->detail = phrase_of(PHRASE_NOT_NEEDED, "");
         }
     }
     for (unsigned i = 0; i < sizeof rest / sizeof rest[0]; i++)
@@ -459,15 +459,16 @@ static void wait_for_run(const struct state *s, const struct operation *op, cons
 {
     if (run_held(run)) {
         text_set(out->what, sizeof out->what, "a person (step %s at %s)%s%s", run->name, state_site_name(s, run->site),
-                 run->detail[0] != '\0' ? "; last try: " : "", run->detail);
+                 phrase_given(&run->detail) ? "; last try: " : "", phrase_say(run->detail).text);
         text_set(out->way_out, sizeof out->way_out,
                  "coordctl %s %" PRIu64 " %s, or coordctl skip %" PRIu64 " %s --reason \"WHY\"",
-                 run->detail[0] != '\0' ? "retry" : "approve", op->id, run->name, op->id, run->name);
+                 phrase_given(&run->detail) ? "retry" : "approve", op->id, run->name, op->id, run->name);
         return;
     }
     text_set(out->what, sizeof out->what, "%s (step %s at %s)%s%s", steps[run->step].what, run->name,
-             state_site_name(s, run->site), run->detail[0] ? "; last try: " : "", run->detail);
-    if (run->detail[0] == '\0') /* its first try is under way */
+             state_site_name(s, run->site), phrase_given(&run->detail) ? "; last try: " : "",
+             phrase_say(run->detail).text);
+    if (!phrase_given(&run->detail)) /* its first try is under way */
         text_set(out->way_out, sizeof out->way_out, "wait; if it hangs: ");
     way_out(s, op, run->step, run->name, out);
 }
@@ -510,10 +511,11 @@ void plan_wait(const struct state *s, const struct operation *op, struct plan_wa
     }
     if (op->state == OPERATION_RUNNING && !certificate_any(&svc->proof, &svc->lease, NULL)) {
         bool soon = proof_by_itself(s, svc, waiting, sizeof waiting);
+        struct phrase failure = fence != NULL ? fence->detail : (struct phrase){ 0 };
 
         text_set(out->what, sizeof out->what, "certainty that %s takes no more writes: %s%s%s",
-                 state_site_name(s, op->from), waiting,
-                 fence != NULL && fence->detail[0] ? "; fencing it failed: " : "", fence != NULL ? fence->detail : "");
+                 state_site_name(s, op->from), waiting, phrase_given(&failure) ? "; fencing it failed: " : "",
+                 phrase_say(failure).text);
         if (soon)
             text_set(out->way_out, sizeof out->way_out, "wait, or coordctl abort %" PRIu64, op->id);
         else
@@ -538,7 +540,7 @@ void plan_wait(const struct state *s, const struct operation *op, struct plan_wa
             continue; /* all else that leads to the promotion is there */
         if (op->state == OPERATION_PROMOTED && run->step == STEP_TAKEOVER && !operation_only_follows(op))
             continue; /* an early step: the first write matters more */
-        if (!run_ended(run) && (run->state == RUN_ASSIGNED || run->detail[0] != '\0' ||
+        if (!run_ended(run) && (run->state == RUN_ASSIGNED || phrase_given(&run->detail) ||
                                 plan_run_due(svc, op, run, run_held(run) ? RUN_HELD_MS : s->now_ms))) {
             wait_for_run(s, op, run, out);
             return;

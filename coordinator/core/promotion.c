@@ -89,10 +89,11 @@ static enum chance chance_of(const struct state *s, const struct operation *op, 
     if (!heard)
         text_set(why, capacity_bytes, "%s: its coordinator is not in contact", state_site_name(s, run->site));
     else if (own->obstacle != OBSTACLE_NONE)
-        obstacle_text(own->obstacle, state_site_name(s, run->site), why, capacity_bytes);
+        text_set(why, capacity_bytes, "%s",
+                 phrase_say(phrase_of_obstacle(own->obstacle, state_site_name(s, run->site))).text);
     else
         text_set(why, capacity_bytes, "%s: %s%s%s", state_site_name(s, run->site), plan_step_of(run->step)->what,
-                 run->detail[0] ? "; last: " : "", run->detail);
+                 phrase_given(&run->detail) ? "; last: " : "", phrase_say(run->detail).text);
     if (operation_by_hand(op) && run->site == op->to)
         return CHANCE_OPEN;
     return fit && !tried ? CHANCE_OPEN : CHANCE_GONE;
@@ -179,7 +180,7 @@ site_id promotion_candidate(const struct state *s, const struct operation *op, c
     }
     if (best == NULL) {
         if (why[0] == '\0' && partner_required(svc))
-            partner_forbids_text(s, svc, why, capacity_bytes);
+            text_set(why, capacity_bytes, "%s", gates_say(s, op->service, op->to, 1u << GATE_GAP, s->now_ms).text);
         else if (why[0] == '\0')
             text_set(why, capacity_bytes, "the service has no standby");
         return SITE_NONE;

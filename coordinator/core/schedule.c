@@ -174,12 +174,12 @@ void schedule_check_ended(struct state *s, struct service *svc)
         if (run->state == RUN_DONE)
             continue;
         if (own->finding_count < FINDINGS_KEPT)
-            text_set(own->findings[own->finding_count], FINDING_MAX_BYTES, "step %s at %s: %s", run->name,
-                     state_site_name(s, run->site), run->detail);
+            own->findings[own->finding_count] =
+                phrase_of(PHRASE_FINDING, "%s\t%s\t%s", run->name, state_site_name(s, run->site), run->detail.facts);
         own->finding_count++;
     }
-    event_add(s, FACT_CHECKED, op->service, op->to, op->id, "%u\t%.180s", schedule_score(own->finding_count),
-              own->findings[0]);
+    event_add(s, FACT_CHECKED, op->service, op->to, op->id, "%u\t%s", schedule_score(own->finding_count),
+              own->findings[0].facts);
 }
 
 void schedule_follow(struct state *s, service_id service)

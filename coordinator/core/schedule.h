@@ -4,13 +4,13 @@
 #define COORD_CORE_SCHEDULE_H
 
 #include "core/drill.h"
+#include "core/phrase.h"
 
 #define SCHEDULE_CHECK DRILL_MODE_COUNT /* the rows of a schedule: the modes, and then the check */
 #define SCHEDULE_ROWS (SCHEDULE_CHECK + 1)
 #define SCHEDULE_DAY_MS INT64_C(86400000)
 #define SCHEDULE_QUIET_MS INT64_C(900000) /* no scheduled drill or check starts this soon after an operation */
 #define FINDINGS_KEPT 9                   /* more do not lower the score */
-#define FINDING_MAX_BYTES 240
 
 struct schedule {
     int64_t since_ms[SCHEDULE_ROWS]; /* since when the row has a period; 0: it has none */
@@ -19,7 +19,7 @@ struct schedule {
     int64_t checked_ms;              /* when the last check came to its end; 0: none has */
     int64_t low_since_ms;            /* since when the score is below the threshold; 0: it is not */
     uint8_t finding_count;
-    char findings[FINDINGS_KEPT][FINDING_MAX_BYTES]; /* the first ones */
+    struct phrase findings[FINDINGS_KEPT]; /* the first ones */
 };
 
 struct schedule_row {

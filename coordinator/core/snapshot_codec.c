@@ -106,7 +106,7 @@ static void visit_run(struct codec *c, struct step_run *run)
     codec_i64(c, &run->assigned_ms);
     codec_i64(c, &run->ended_ms);
     codec_i64(c, &run->retry_after_ms);
-    codec_text(c, run->detail, sizeof(run->detail));
+    codec_text(c, run->detail.facts, PHRASE_MAX_BYTES);
     codec_text(c, run->output, sizeof(run->output));
     codec_position(c, &run->position);
 }
@@ -164,7 +164,7 @@ static void visit_drill(struct codec *c, struct drill *d)
     codec_i64(c, &d->due_ms);
     codec_text(c, d->who, sizeof(d->who));
     codec_text(c, d->reason, sizeof(d->reason));
-    codec_text(c, d->detail, sizeof(d->detail));
+    codec_text(c, d->detail.facts, PHRASE_MAX_BYTES);
 }
 
 /* A time with bounds, so that adding a period to it cannot overflow. */
@@ -185,7 +185,7 @@ static void visit_schedule(struct codec *c, struct schedule *schedule)
     visit_time(c, &schedule->low_since_ms);
     codec_count(c, &schedule->finding_count, RUNS_MAX);
     for (unsigned i = 0; i < FINDINGS_KEPT; i++)
-        codec_text(c, schedule->findings[i], sizeof(schedule->findings[i]));
+        codec_text(c, schedule->findings[i].facts, PHRASE_MAX_BYTES);
 }
 
 static void visit_outage(struct codec *c, struct outage *outage)
@@ -218,7 +218,7 @@ static void visit_service(struct codec *c, struct service *svc)
     codec_bool(c, &svc->paused);
     codec_i64(c, &svc->paused_until_ms);
     codec_i64(c, &svc->enforced_ms);
-    codec_text(c, svc->paused_why, sizeof(svc->paused_why));
+    codec_text(c, svc->paused_why.facts, PHRASE_MAX_BYTES);
     codec_u64(c, &svc->enforced_index);
     codec_site_or_none(c, &svc->primary);
     codec_u64(c, &svc->mark.system);

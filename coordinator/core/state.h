@@ -75,15 +75,15 @@ struct service {
     char configured_by[WHO_MAX_BYTES];
     bool armed; /* set once by an operator; until then nothing starts and nothing is enforced */
     bool paused;
-    bool takeover_owed;      /* a new promotion interrupted the `takeover` steps of the last one */
-    uint8_t undo_owed;       /* bit per site where early steps began, until it is promoted or `on_abort` runs */
-    uint8_t leave_owed;      /* bit per site that the service has left, and where `on_leave` has not run to its end */
-    uint8_t leave_due;       /* those where the leader starts `on_leave`; at the others an operator must */
-    int64_t paused_until_ms; /* when the pause ends; 0: when an operator resumes */
-    char paused_why[DETAIL_MAX_BYTES]; /* "by alice via c1: kernel update" */
-    uint64_t enforced_index;           /* the entry that last switched service_enforced(); 0: never */
-    int64_t enforced_ms;               /* the time of that entry */
-    site_id primary;                   /* SITE_NONE before the first grant */
+    bool takeover_owed;       /* a new promotion interrupted the `takeover` steps of the last one */
+    uint8_t undo_owed;        /* bit per site where early steps began, until it is promoted or `on_abort` runs */
+    uint8_t leave_owed;       /* bit per site that the service has left, and where `on_leave` has not run to its end */
+    uint8_t leave_due;        /* those where the leader starts `on_leave`; at the others an operator must */
+    int64_t paused_until_ms;  /* when the pause ends; 0: when an operator resumes */
+    struct phrase paused_why; /* "by alice via c1: kernel update" */
+    uint64_t enforced_index;  /* the entry that last switched service_enforced(); 0: never */
+    int64_t enforced_ms;      /* the time of that entry */
+    site_id primary;          /* SITE_NONE before the first grant */
     struct mark mark;
     struct partner partner;
     struct lease lease;

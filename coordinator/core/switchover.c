@@ -96,7 +96,8 @@ bool switchover_fails(const struct state *s, const struct operation *op, int64_t
     else if (switchover_target_lost(s, op))
         text_set(why, capacity_bytes, "%s does not answer", state_site_name(s, op->to));
     else if (prepare->state == RUN_PENDING && prepare->attempt > 0)
-        text_set(why, capacity_bytes, "%s is not ready for it: %s", state_site_name(s, op->from), prepare->detail);
+        text_set(why, capacity_bytes, "%s is not ready for it: %s", state_site_name(s, op->from),
+                 phrase_say(prepare->detail).text);
     else if (fence != NULL && !run_ended(fence) && !state_heard(s, svc->lease.holder))
         text_set(why, capacity_bytes, "the node beside %s does not answer", state_site_name(s, op->from));
     else if (waited_us > REFUSES_S_MAX * INT64_C(1000000)) {

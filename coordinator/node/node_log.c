@@ -23,18 +23,18 @@ static void log_events(struct node *n)
 
     for (uint64_t number = n->events_seen + 1; n->leader.leading && number <= s->events.last_number; number++) {
         const struct event *e = event_get(s, number);
-        char text[EVENT_TEXT_MAX_BYTES];
+        struct sentence said;
 
         if (e == NULL)
             continue; /* the ring has moved on */
-        event_say(s, e, text, NULL, NULL);
+        said = event_say(s, e, NULL, NULL);
         if (e->service < SERVICES_MAX)
             log_event(event_kind(e) == EVENT_ALARM ? LOG_LEVEL_ERROR : LOG_LEVEL_INFO, "cluster",
                       "fact=%s service=%s index=%" PRIu64 " text=%s", event_fact_word(e),
-                      s->services[e->service].config.name, e->index, text);
+                      s->services[e->service].config.name, e->index, said.text);
         else
             log_event(event_kind(e) == EVENT_ALARM ? LOG_LEVEL_ERROR : LOG_LEVEL_INFO, "cluster",
-                      "fact=%s index=%" PRIu64 " text=%s", event_fact_word(e), e->index, text);
+                      "fact=%s index=%" PRIu64 " text=%s", event_fact_word(e), e->index, said.text);
     }
     n->events_seen = s->events.last_number;
 }

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "core/gates.h"
 #include "raft/rnode_members.h"
 
 #define WISH_EVERY_MAX_US (900 * SIM_US_PER_MS)
@@ -78,7 +79,7 @@ static void take_away(struct run *r, bool vote_only)
     struct member *m = any_member(r);
     unsigned leader = cluster_leader(r->c);
 
-    if (m == NULL || (vote_only && !m->voter) || member_gates_check(r->wanted, m->id, !vote_only, 0) != 0)
+    if (m == NULL || (vote_only && !m->voter) || gates_check_member(r->wanted, m->id, !vote_only, 0) != 0)
         return;
     sim_note(r->c->sim, "%s shall %s", m->name, vote_only ? "lose its vote" : "leave");
     r->counts->demoted += vote_only;

@@ -131,12 +131,12 @@ BY_SEEDS = {
         'a paused service is moved all the same',
         (
             ('coordinator/core/gates.c', 'return svc->paused;', 'return false;'),
-            ('coordinator/core/gates.c', 'return !svc->armed;', 'return false;'),
+            ('coordinator/core/gates.c', 'return !q->svc->armed;', 'return false;'),
         )),
     'shadow_moves': Mutant(
         'a service in mode shadow is moved all the same',
         (
-            ('coordinator/core/gates.c', 'return automatic && svc->config.mode == MODE_SHADOW;', 'return false;'),
+            ('coordinator/core/gates.c', 'return q->svc->config.mode == MODE_SHADOW;', 'return false;'),
         )),
     'wait_without_a_way_out': Mutant(
         'an operation that waits for approval names no command that ends it',

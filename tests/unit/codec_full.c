@@ -118,7 +118,7 @@ static void full_operation(struct operation *op)
         op->runs[i].state = RUN_SKIPPED;
         op->runs[i].takeover = STEP_PLACES - 1;
         END(op->runs[i].name);
-        END(op->runs[i].detail);
+        END(op->runs[i].detail.facts);
         END(op->runs[i].output);
     }
 }
@@ -133,14 +133,14 @@ static void full_drill(struct drill *d)
     d->scheduled = true;
     END(d->who);
     END(d->reason);
-    END(d->detail);
+    END(d->detail.facts);
 }
 
 static void full_service(struct service *svc)
 {
     full_config(&svc->config);
     END(svc->configured_by);
-    END(svc->paused_why);
+    END(svc->paused_why.facts);
     svc->takeover_owed = true;
     svc->lease.state = LEASE_EXPIRED;
     svc->lease.instance_count = INSTANCES_MAX;
@@ -157,7 +157,7 @@ static void full_service(struct service *svc)
     full_operation(&svc->operation);
     full_drill(&svc->drill);
     for (unsigned i = 0; i < FINDINGS_KEPT; i++)
-        END(svc->schedule.findings[i]);
+        END(svc->schedule.findings[i].facts);
     svc->gates_noted = GATES_ALL;
     for (unsigned i = 0; i < NOTIFY_MAX; i++)
         svc->outage.told[i].notice = NOTICE_COUNT - 1;

@@ -33,7 +33,6 @@
 
 #define END(text) ((text)[sizeof(text) - 1] = '\0')
 #define GATES_ALL ((UINT32_C(1) << GATE_COUNT) - 1)
-#define MEMBER_GATES_ALL ((UINT32_C(1) << MEMBER_GATE_COUNT) - 1)
 #define KINDS_ALL ((uint8_t)((1u << EVIDENCE_KIND_COUNT) - 1))
 
 void full_member(struct member *m, node_id id);

@@ -19,25 +19,55 @@ static size_t encoded(const struct state *s, uint8_t *out, size_t capacity_bytes
 
 static void count_name(void *ctx, const char *name, const char *value)
 {
-    (void)name;
     (void)value;
-    (*(unsigned *)ctx)++;
+    *(unsigned *)ctx += !text_equal(name, "cause");
+}
+
+/* Every text in `facts` came in an entry; fsm_apply() has made none (core/phrase.h). "read, write" is a list of words. */
+static void expect_no_own_sentence(const struct core *k, const char *facts)
+{
+    for (const char *p = facts; *p != '\0'; p += strspn(p, "\t\002\003")) {
+        size_t length = strcspn(p, "\t\002\003");
+        const char *blank = memchr(p, ' ', length);
+
+        if (blank != NULL && (blank == p || blank[-1] != ',') &&
+            memmem(k->entries, k->entries_bytes, p, length) == NULL)
+            fail_msg("%s has put a sentence into the state: %.*s", command_word(k->command.kind), (int)length, p);
+        p += length;
+    }
 }
 
 /* The sentence names as many facts as event_add() was given: no compiler sees that. */
-static void expect_whole_events(const struct state *s, uint64_t since)
+static void expect_whole_event(const struct state *s, const struct event *e)
 {
-    for (uint64_t n = since + 1; n <= s->events.last_number; n++) {
-        const struct event *e = event_get(s, n);
-        char text[EVENT_TEXT_MAX_BYTES];
-        unsigned names = 0, given = 0;
+    unsigned names = 0, given = 0;
+    int depth = 0;
 
-        event_say(s, e, text, count_name, &names);
-        for (const char *p = e->facts; *p != '\0'; p++)
-            given += *p == '\t';
-        if (given != (names > 0 ? names : 1))
-            fail_msg("fact %s has %u facts, and its sentence names %u", event_fact_word(e), given, names);
+    (void)event_say(s, e, count_name, &names);
+    for (const char *p = e->facts; *p != '\0'; p++) {
+        depth += (*p == PHRASE_OPENS) - (*p == PHRASE_CLOSES);
+        given += *p == '\t' && depth == 0;
     }
+    if (given != (names > 0 ? names : 1))
+        fail_msg("fact %s has %u facts, and its sentence names %u", event_fact_word(e), given, names);
+}
+
+static void expect_facts(struct core *k)
+{
+    const struct service *app = core_app(k);
+    size_t length = 0;
+
+    if (command_encode(&k->command, 1, k->entries + k->entries_bytes, sizeof k->entries - k->entries_bytes, &length) ==
+        STATUS_OK)
+        k->entries_bytes += length;
+    for (uint64_t n = k->before.events.last_number + 1; n <= k->state.events.last_number; n++) {
+        expect_whole_event(&k->state, event_get(&k->state, n));
+        expect_no_own_sentence(k, event_get(&k->state, n)->facts);
+    }
+    expect_no_own_sentence(k, app->operation.reason);
+    expect_no_own_sentence(k, app->drill.detail.facts);
+    for (unsigned i = 0; i < app->operation.run_count; i++)
+        expect_no_own_sentence(k, app->operation.runs[i].detail.facts);
 }
 
 /* Without the slots that no service has, which are nearly all of its 16 MiB. */
@@ -60,7 +90,7 @@ bool core_apply(struct core *k)
     fsm_apply(&k->state, k->state.applied_index + 1, &k->command, &k->outcome);
     if (state_check(&k->state, &err) != STATUS_OK)
         fail_msg("%s breaks an invariant: %s", command_word(k->command.kind), err.text);
-    expect_whole_events(&k->state, k->before.events.last_number);
+    expect_facts(k);
     if (k->outcome.status == STATUS_OK)
         return true;
     assert_int_equal(k->outcome.status, STATUS_REFUSED);
@@ -93,11 +123,8 @@ bool core_event_says(const struct core *k, enum event_kind kind, const char *par
 {
     for (uint64_t n = k->state.events.last_number; n > 0 && n + 10 > k->state.events.last_number; n--) {
         const struct event *e = event_get(&k->state, n);
-        char text[EVENT_TEXT_MAX_BYTES] = "";
 
-        if (e != NULL)
-            event_say(&k->state, e, text, NULL, NULL);
-        if (e != NULL && event_kind(e) == kind && strstr(text, part) != NULL)
+        if (e != NULL && event_kind(e) == kind && strstr(event_say(&k->state, e, NULL, NULL).text, part) != NULL)
             return true;
     }
     return false;

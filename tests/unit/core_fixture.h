@@ -34,6 +34,8 @@ struct core {
     struct partner_report partner; /* likewise */
     machine_id machine;            /* likewise; and the one that a step reads as off */
     uint8_t bytes[2][1024 * 1024];
+    uint8_t entries[1024 * 1024]; /* all that were applied */
+    size_t entries_bytes;
 };
 
 /* A configured, unarmed service whose nodes are all heard and have not said anything yet. Freed by core_free. */

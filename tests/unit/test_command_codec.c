@@ -62,7 +62,7 @@ static void full_texts(struct command *c)
     } else if (c->kind == COMMAND_RECOVER) {
         END(c->recover.reason);
     } else {
-        c->member_set.overrides = MEMBER_GATES_ALL;
+        c->member_set.overrides = GATES_ALL;
         END(c->member_set.reason);
     }
 }

@@ -203,7 +203,7 @@ static void a_skipped_step_spares_the_old_application_and_meets_no_objective(str
     assert_accepted(core_promote(k, B) && core_skip(k, "dns"), k);
     finish(k);
     follow(k, B, A);
-    assert_non_null(strstr(drill(k)->detail, "a step was skipped"));
+    assert_non_null(strstr(phrase_say(drill(k)->detail).text, "a step was skipped"));
     only_a_person_lets_it_stand_down(k);
 }
 
@@ -237,7 +237,7 @@ static void a_drill_that_misses_the_objective_comes_home_and_fails(struct core *
     follow(k, B, A);
     come_home(k);
     assert_int_equal(drill(k)->phase, DRILL_FAILED);
-    assert_non_null(strstr(drill(k)->detail, "to site-b missed the objective"));
+    assert_non_null(strstr(phrase_say(drill(k)->detail).text, "to site-b missed the objective"));
 }
 
 static void a_loss_is_simulated_only_while_a_failover_can_follow(struct core *k)
@@ -331,7 +331,7 @@ static void a_failed_test_is_torn_down_and_what_is_left_is_told(struct core *k)
     finish(k);
     assert_accepted(core_configure(k, &config), k);
     assert_int_equal(drill(k)->phase, DRILL_FAILED);
-    assert_non_null(strstr(drill(k)->detail, "step make_clone failed"));
+    assert_non_null(strstr(phrase_say(drill(k)->detail).text, "step make_clone failed"));
     assert_true(core_event_says(k, EVENT_ALARM, "may have left something at site-b"));
 }
 

@@ -312,7 +312,7 @@ static void a_pause_ends_when_its_time_is_up_and_not_before(struct core *k)
     text_set(c->service_set.reason, sizeof c->service_set.reason, "kernel update");
     assert_accepted(core_apply(k), k);
     assert_true(core_event_says(k, EVENT_SERVICE, "app paused for 30 min by test: kernel update"));
-    assert_string_equal(core_app(k)->paused_why, "by test: kernel update");
+    assert_string_equal(phrase_say(core_app(k)->paused_why).text, "by test: kernel update");
     core_pass(k, 1799999);
     assert_refused(core_set(k, SERVICE_PAUSE_OVER), k);
     assert_true(core_app(k)->paused);

@@ -15,11 +15,10 @@ static uint32_t by_hand(struct core *k, site_id target)
 
 static void assert_reason(struct core *k, site_id target, enum gate gate, const char *part)
 {
-    char why[GATE_TEXT_MAX_BYTES];
+    struct sentence why = gates_say(&k->state, APP, target, BIT(gate), k->now_ms);
 
-    gate_reason(&k->state, APP, target, gate, k->now_ms, why, sizeof why);
-    if (strstr(why, part) == NULL)
-        fail_msg("gate %s: \"%s\" does not say \"%s\"", gate_word(gate), why, part);
+    if (strstr(why.text, part) == NULL)
+        fail_msg("gate %s: \"%s\" does not say \"%s\"", gate_word(gate), why.text, part);
 }
 
 /* Both ways of starting hear this no, and a person may or may not override it. */
@@ -369,11 +368,18 @@ static void a_wrong_address_protects_no_primary_whose_lease_ends(struct core *k)
 
 static void what_is_no_gate_has_no_word(struct core *k)
 {
-    char why[GATE_TEXT_MAX_BYTES];
-
     assert_string_equal(gate_word(GATE_COUNT), "no_gate");
-    gate_reason(&k->state, APP, B, GATE_COUNT, 0, why, sizeof why);
-    assert_string_equal(why, "no such gate");
+    assert_string_equal(gates_say(&k->state, APP, B, BIT(GATE_COUNT), 0).text, "");
+}
+
+/* A leader with a stolen key may note anything, and every node has to apply it. */
+static void any_gate_may_be_noted_before_there_is_a_primary(struct core *k)
+{
+    struct command *c = core_command(k, COMMAND_GATES_NOTED);
+
+    assert_int_equal(core_app(k)->primary, SITE_NONE);
+    c->gates_noted = (struct command_gates_noted){ APP, SITES_MAX - 1, BIT(GATE_COUNT) - 1 };
+    assert_accepted(core_apply(k), k);
 }
 
 #define TEST(name) CORE_TEST(name, core_setup)
@@ -410,6 +416,7 @@ int main(void)
         TEST(a_server_that_is_seen_at_its_new_address_is_told_of),
         TEST(a_wrong_address_protects_no_primary_whose_lease_ends),
         TEST(what_is_no_gate_has_no_word),
+        CORE_TEST(any_gate_may_be_noted_before_there_is_a_primary, core_setup_bare),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -92,16 +92,16 @@ static void let_it(struct core *k, enum command_kind kind)
 
 static void a_cold_leader_waits_for_a_site_that_it_never_heard(struct core *k)
 {
-    char why[GATE_TEXT_MAX_BYTES];
+    struct sentence why;
 
     lose_a(k);
     leader_begin(&leader, 2, true, now_us);
     let_it(k, COMMAND_GATES_NOTED);
     assert_int_equal(next.gates_noted.gates, 1u << GATE_BOOT);
     assert_false(leader_proposes(k, COMMAND_GATES_NOTED)); /* once */
-    gate_reason(&k->state, APP, B, GATE_BOOT, k->now_ms, why, sizeof why);
-    assert_non_null(strstr(why, "site-a may still be starting"));
-    assert_non_null(strstr(why, "coordctl promote site-b -s app"));
+    why = gates_say(&k->state, APP, B, 1u << GATE_BOOT, k->now_ms);
+    assert_non_null(strstr(why.text, "site-a may still be starting"));
+    assert_non_null(strstr(why.text, "coordctl promote site-b -s app"));
     assert_refused(core_start(k, OPERATION_FAILOVER, B, 0), k);
     assert_false(leader_proposes(k, COMMAND_QUORUM_BACK)); /* another node may know better */
     hear(k, NODE_B, SECOND_US);

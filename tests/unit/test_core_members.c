@@ -120,7 +120,7 @@ static void the_place_of_one_that_left_knows_nothing_of_it(struct core *k)
 static void a_change_that_leaves_no_heard_majority_is_refused_for_good(struct core *k)
 {
     assert_accepted(core_heard(k, NODE_C, false), k);
-    assert_refused(leave(k, NODE_B, 1u << MEMBER_GATE_QUORUM), k);
+    assert_refused(leave(k, NODE_B, 1u << GATE_QUORUM), k);
     core_expect_reason(k, "gate quorum: without b1 there are 2 voters, of which 1 are heard");
     assert_refused(set_vote(k, NODE_B, false), k);
     assert_accepted(leave(k, NODE_C, 0), k); /* the silent one is no loss */
@@ -129,7 +129,7 @@ static void a_change_that_leaves_no_heard_majority_is_refused_for_good(struct co
 static void the_last_two_voters_stay_whatever_is_typed(struct core *k)
 {
     assert_accepted(leave(k, NODE_C, 0), k);
-    assert_refused(leave(k, NODE_B, 1u << MEMBER_GATE_VOTERS), k);
+    assert_refused(leave(k, NODE_B, 1u << GATE_VOTERS), k);
     core_expect_reason(k, "gate voters");
     assert_refused(set_vote(k, NODE_B, false), k);
 }
@@ -150,8 +150,8 @@ static void a_node_with_an_open_step_stays(struct core *k)
     assert_accepted(core_assign(k, STEP_SEVER, B), k);
     assert_refused(leave(k, NODE_B, 0), k);
     core_expect_reason(k, "gate");
-    assert_int_equal(member_gates_check(&k->state, NODE_B, true, 0) >> MEMBER_GATE_LEASE & 1, 1);
-    assert_int_equal(member_gates_check(&k->state, NODE_C, true, 0) >> MEMBER_GATE_LEASE & 1, 0);
+    assert_int_equal(gates_check_member(&k->state, NODE_B, true, 0) >> GATE_LEASE & 1, 1);
+    assert_int_equal(gates_check_member(&k->state, NODE_C, true, 0) >> GATE_LEASE & 1, 0);
 }
 
 static void whoever_has_no_vote_outside_is_no_voice_in_a_verdict(struct core *k)
@@ -317,7 +317,7 @@ static void a_recovery_leaves_one_member_and_no_right_of_before(struct core *k)
     assert_accepted(recover(k, 2, NODE_A), k);
     assert_int_equal(k->state.generation, 2);
     assert_int_equal(state_member_count(&k->state), 1);
-    assert_int_equal(member_voter_count(&k->state), 1);
+    assert_int_equal(member_voters(&k->state, 0).count, 1);
     assert_true(member_removed(&k->state, NODE_B));
     assert_int_equal(core_app(k)->lease.state, LEASE_REVOKED);
     assert_refused(core_renew(k, true), k);

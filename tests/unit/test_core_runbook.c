@@ -79,7 +79,7 @@ static void assert_given_up(struct core *k, enum operation_kind next)
     assert_int_equal(last->kind, OPERATION_RUNBOOK);
     assert_int_equal(last->state, OPERATION_ABORTED);
     assert_int_equal(last->runs[0].state, RUN_SKIPPED);
-    assert_non_null(strstr(last->runs[0].detail, "given up: a failover takes priority"));
+    assert_non_null(strstr(phrase_say(last->runs[0].detail).text, "given up: a failover takes priority"));
     assert_int_equal(core_operation(k)->kind, next);
     assert_false(core_app(k)->takeover_owed);
 }

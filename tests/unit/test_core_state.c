@@ -147,12 +147,12 @@ static void the_last_events_are_kept(struct core *k)
     assert_string_equal(event_kind_word(EVENT_KIND_COUNT), "no_kind");
 }
 
-static const char *said(struct core *k, event_each each, void *ctx)
+static const char *said(struct core *k, sentence_each each, void *ctx)
 {
-    static char text[EVENT_TEXT_MAX_BYTES];
+    static struct sentence last;
 
-    event_say(&k->state, event_get(&k->state, k->state.events.last_number), text, each, ctx);
-    return text;
+    last = event_say(&k->state, event_get(&k->state, k->state.events.last_number), each, ctx);
+    return last.text;
 }
 
 static void note(void *ctx, const char *name, const char *value)
@@ -175,6 +175,32 @@ static void an_event_becomes_a_sentence_where_it_is_read(struct core *k)
     assert_string_equal(said(k, NULL, NULL), "operation 12 withdrawn: site-a is back");
 }
 
+static void a_reason_stays_facts_inside_an_event(struct core *k)
+{
+    struct phrase by = phrase_of(PHRASE_BY, "%s\t%s", "alice", "new\tkernel");
+    struct phrase paused = phrase_of(PHRASE_PAUSED, "%d\t%s\t%s", 14000, by.facts, "app");
+    char facts[200] = "";
+
+    assert_string_equal(paused.facts, "\002paused\t14000\t\002by\talice\tnew\tkernel\003\tapp\003");
+    event_add(&k->state, FACT_GATE, APP, B, 0, "paused\t%s", paused.facts);
+    assert_string_equal(said(k, note, facts), "app is not moved to site-b: gate paused: it is paused 14 s longer, by "
+                                              "alice: new\tkernel (coordctl resume app)");
+    assert_non_null(strstr(facts, ";cause=paused;"));
+}
+
+static void a_phrase_that_is_cut_or_unknown_is_said_as_far_as_it_goes(struct core *k)
+{
+    struct phrase p = phrase_quote("disk full");
+
+    (void)k;
+    assert_string_equal(phrase_say(phrase_quote("\002newer\t7\003")).text, " newer 7 ");
+    assert_string_equal(phrase_say(phrase_quote("\002skipped\talice")).text, "skipped by alice: ");
+    for (int i = 0; i < PHRASE_MAX_BYTES; i++) {
+        p = phrase_of(PHRASE_BY, "a\t%s", p.facts);
+        assert_null(strpbrk(phrase_say(p).text, "\002\003"));
+    }
+}
+
 /* Or a reader would see the marks. */
 static void every_sentence_closes_what_it_opens(struct core *k)
 {
@@ -182,11 +208,13 @@ static void every_sentence_closes_what_it_opens(struct core *k)
         event_add(&k->state, (enum fact)fact, APP, A, 7, "1\t2\t3\t4\t5\t6\t7");
         assert_null(strpbrk(said(k, NULL, NULL), "{}[]"));
     }
+    for (int kind = 0; kind < PHRASE_COUNT; kind++)
+        assert_null(strpbrk(phrase_say(phrase_of((enum phrase_kind)kind, "1\t2\t3\t4")).text, "{}[]\002"));
 }
 
 static void an_event_is_cut_rather_than_overrun(struct core *k)
 {
-    char text[EVENT_TEXT_MAX_BYTES * 2];
+    char text[SENTENCE_TEXT_MAX_BYTES * 2];
 
     memset(text, 'x', sizeof text - 1);
     text[sizeof text - 1] = '\0';
@@ -261,6 +289,8 @@ int main(void)
         TEST(only_an_armed_unpaused_service_out_of_shadow_is_enforced),
         TEST(the_last_events_are_kept),
         TEST(an_event_becomes_a_sentence_where_it_is_read),
+        TEST(a_reason_stays_facts_inside_an_event),
+        TEST(a_phrase_that_is_cut_or_unknown_is_said_as_far_as_it_goes),
         TEST(every_sentence_closes_what_it_opens),
         TEST(an_event_is_cut_rather_than_overrun),
         TEST(a_state_that_takes_something_back_is_not_taken),

@@ -66,7 +66,7 @@ static void small_state(struct state *s)
     svc->operation.run_count = 1;
     run = &svc->operation.runs[0];
     run->state = RUN_ASSIGNED;
-    (void)text_copy(run->detail, DETAIL_MAX_BYTES, "severed at 0/5A001F8");
+    run->detail = phrase_quote("severed at 0/5A001F8");
     s->incidents[5].id = 12;
     s->events.last_number = 2;
     s->events.slots[1].number = 1;

@@ -1,0 +1,68 @@
+/* Every reason that the replicated state can hold: X(enumerator, word, sentence for people). The state holds the word and the values (core/phrase.h).
+ *
+ * A sentence may be reworded at any time, but its word and the order of its values must stay. [...] is left out when its value is empty. A name that ends with _ms
+ * is said as a span ("14 s"). */
+#ifndef COORD_CORE_PHRASES_H
+#define COORD_CORE_PHRASES_H
+
+/* clang-format off */
+#define PHRASE_LIST(X) \
+    X(PHRASE_BY, "by", "by {who}[: {reason}]") \
+    /* Why a gate says no */ \
+    X(PHRASE_UNDER_WAY, "under_way", "operation {operation} is under way ({state})") \
+    X(PHRASE_IS_PRIMARY, "is_primary", "{site} is the primary already") \
+    X(PHRASE_NO_SITE, "no_site", "{site} is no site of the service: add it under `sites` of the services file") \
+    X(PHRASE_NO_CONTACT, "no_contact", "{site} is not in contact: start coordd there, or mend its network") \
+    X(PHRASE_OLD_PRIMARY, "old_primary", "{site} still runs as an old primary; to make it a standby again: docs/rejoin.md") \
+    X(PHRASE_WAS_OLD_PRIMARY, "was_old_primary", "{site} was last seen as an old primary; to make it a standby again: docs/rejoin.md") \
+    X(PHRASE_NO_STANDBY, "no_standby", "no standby answers at {site} ({role}, {opinion}): start PostgreSQL there as a standby") \
+    X(PHRASE_NOT_ARMED, "not_armed", "it was never armed: coordctl arm {service}") \
+    X(PHRASE_PAUSED, "paused", "it is paused [{left_ms} longer, ]{why} (coordctl resume {service})") \
+    X(PHRASE_MODE, "mode", "mode is {mode}: coord watches, and moves nothing") \
+    X(PHRASE_VM_PAUSE, "vm_pause", "the services file says neither accept_vm_pause: true (a server that a hypervisor pauses may wake with its clock behind) nor, for {site}, switch_off_program") \
+    X(PHRASE_UNRECEIVED, "unreceived", "make {site} stream from the primary: it has received nothing for {silent_ms} while the primary wrote; {allowed_ms} are allowed") \
+    X(PHRASE_LAGS, "lags", "wait until {site} is within {allowed_ms} of the primary: it streams and lags") \
+    X(PHRASE_LAGGED, "lagged", "make {site} stream from the primary: when last measured it lagged by more than {allowed_ms}, or it has branched off") \
+    X(PHRASE_ONLY_PARTNER, "only_partner", "only {site} is known to hold every acknowledged write: promote that site") \
+    X(PHRASE_NO_PARTNER, "no_partner", "replication is sync, and no standby is known to hold every acknowledged write") \
+    X(PHRASE_JUST_ABORTED, "just_aborted", "a failover was aborted; the next may begin in {left_ms}") \
+    X(PHRASE_LOCKOUT, "lockout", "lockout after a failover until {time} UTC ({left_ms} left): coordctl resume {service} ends it") \
+    X(PHRASE_HOLD_DOWN, "hold_down", "failover starts in {left_ms} if {site} stays {verdict}[ ({key})]") \
+    X(PHRASE_NOT_DOWN, "not_down", "{site} is {verdict}; a failover waits until it is down for {wait_ms}") \
+    X(PHRASE_ONE_EVIDENCE, "one_evidence", "a failover needs a second kind of evidence that {site} is down: add `health` to the site, or a coordinator there") \
+    X(PHRASE_PARALLEL, "parallel", "another service is being moved: this one is next") \
+    X(PHRASE_LOW_SCORE, "low_score", "the last check scores {score}, below the threshold of {threshold}: mend what it found, then coordctl drill start {service} --mode check") \
+    X(PHRASE_BOOT, "boot", "the coordinators have just come back, and {site} may still be starting: waits up to {minutes} min, or coordctl promote {target} -s {service}") \
+    X(PHRASE_NEW_ADDRESS, "new_address", "nobody reaches PostgreSQL of {site} at {host} port {port}, which is new in configuration {version}, and the node beside it finds it alive: correct host and port, coordctl apply") \
+    X(PHRASE_NO_QUORUM, "no_quorum", "without {node} there are {voters} voters, of which {heard} are heard and {needed} are needed: nothing could be decided any more; start the silent ones, or remove those first") \
+    X(PHRASE_ONE_VOTER, "one_voter", "without {node} only {voters} voter remains: losing that one would lose the cluster; add another node first") \
+    X(PHRASE_HOLDS_LEASE, "holds_lease", "{node} holds the lease of service {service}, or runs a step for it: without it the primary refuses writes until another node of its site has the lease") \
+    /* Why a step that reported success counts as failed */ \
+    X(PHRASE_NO_POSITION, "no_position", "the step reported no position in the WAL") \
+    X(PHRASE_UNCOVERED, "uncovered", "the fence does not cover every server that was opened in this epoch") \
+    X(PHRASE_HOLDS_LESS, "holds_less", "the standby holds less than it has confirmed: it still replays, or an older copy was put there") \
+    X(PHRASE_LEASE_RUNS, "lease_runs", "the lease can still be extended") \
+    X(PHRASE_NOT_HOLDER, "not_holder", "only the lease's holder can prove that its servers are stopped or closed") \
+    /* Why a step or an operation ended early */ \
+    X(PHRASE_INTERRUPTED, "interrupted", "coordd was restarted during the step: look whether the step had its effect") \
+    X(PHRASE_SKIPPED, "skipped", "skipped by {who}: {reason}") \
+    X(PHRASE_NOT_NEEDED, "not_needed", "not needed: another proof or candidate was first") \
+    X(PHRASE_FOR_FAILOVER, "for_failover", "given up: a failover takes priority") \
+    X(PHRASE_FOR_PROMOTION, "for_promotion", "given up: another promotion follows") \
+    X(PHRASE_FOR_ABORT, "for_abort", "given up: it was aborted") \
+    X(PHRASE_FOR_STEP, "for_step", "given up: step {step} failed") \
+    X(PHRASE_ON_FAILURE, "on_failure", "the step has failed, and on_failure is `abort`") \
+    X(PHRASE_DRILL_STOPPED, "drill_stopped", "its drill was stopped") \
+    /* How a drill or a check ended */ \
+    X(PHRASE_HOME, "home", "{site} is the primary again") \
+    X(PHRASE_CLONE_TESTED, "clone_tested", "a clone of the standby was promoted, tested and removed") \
+    X(PHRASE_OTHER_MOVE, "other_move", "a {kind} from {from} to {to} begins that is no part of it (operation {operation})") \
+    X(PHRASE_NEVER_LEFT, "never_left", "operation {operation} was undone, and the service has not left {site}") \
+    X(PHRASE_UNMEASURED, "unmeasured", "the move to {site} does not show that the objective is met: a step was skipped") \
+    X(PHRASE_TOO_SLOW, "too_slow", "the move to {site} missed the objective: it took {took} ms, and {allowed} ms are allowed") \
+    X(PHRASE_STEP_FAILED, "step_failed", "step {step} failed: {detail}") \
+    X(PHRASE_STEP_NOT_DONE, "step_not_done", "step {step} was not done: {detail}") \
+    X(PHRASE_FINDING, "finding", "step {step} at {site}: {detail}")
+/* clang-format on */
+
+#endif
