@@ -106,18 +106,32 @@ void api_judge_drill(const struct state *s, service_id service, struct api_judge
     }
 }
 
+/* Takes `view`. NULL: the hold has ended (api_submit.c), and this node's state lacks what the command started. */
+static void answer_view(const struct api_submission *submission, struct json_t *view)
+{
+    if (view != NULL)
+        api_answer(submission->x, 200, view);
+    else
+        api_refuse(submission->x, STATUS_UNKNOWN, "coordctl status at another node",
+                   "the cluster has accepted the command, but this node cannot show its result yet");
+}
+
 static void on_drill_changed(struct api_submission *submission)
 {
-    const struct api *api = submission->api;
+    const struct state *s = api_state(submission->api);
+    const struct command *c = &submission->command;
+    operation_id id = c->kind == COMMAND_DRILL_START ? submission->outcome.value : c->drill_stop.drill;
+    bool known = s->services[submission->service].drill.id == id;
 
-    api_answer(submission->x, 200, api_view_drill(api_state(api), submission->service, api_now_ms(api)));
+    answer_view(submission, known ? api_view_drill(s, submission->service, api_now_ms(submission->api)) : NULL);
 }
 
 static void on_check_started(struct api_submission *submission)
 {
     const struct state *s = api_state(submission->api);
+    const struct operation *op = api_find_operation(s, submission->outcome.value);
 
-    api_answer(submission->x, 200, api_view_operation(s, &s->services[submission->service].operation, true));
+    answer_view(submission, op != NULL ? api_view_operation(s, op, true) : NULL);
 }
 
 static bool choose_site(const struct api_call *c, const char *name, site_id *site)

@@ -287,13 +287,13 @@ static bool serve(struct waiting *w)
     }
     if (child.mode == FIXTURE_OVERTAKEN && child.served == 2)
         apply(&child.overtaken);
-    if (child.mode == FIXTURE_LAGGING && !w->answered) {
+    if ((child.mode == FIXTURE_LAGGING || child.mode == FIXTURE_BEHIND) && !w->answered) {
         *child.ahead = *child.state;
         w->outcome = apply_to(child.ahead, w->command);
         w->answered = true;
         w->apply_at_us = clock_now_us() + LAG_MS * 1000;
         w->done(w->ctx, STATUS_OK, &w->outcome);
-        return false;
+        return child.mode == FIXTURE_BEHIND;
     }
     if (w->answered) {
         if (clock_now_us() < w->apply_at_us)

@@ -524,6 +524,16 @@ static void the_way_back_to_an_old_primary_says_what_is_lost(void **state)
 }
 
 /* The server that is to be the primary is no standby, and must not be made one. */
+static void a_follower_that_lacks_the_drill_says_so(void **state)
+{
+    (void)state;
+    api_fixture_begin(FIXTURE_BEHIND);
+    assert_int_equal(call("POST", "/v1/services/app/drill", "{\"mode\":\"switchover\"}"), 504);
+    assert_says(answer_text("message"), "the cluster has accepted the command, but this node");
+    assert_int_equal(call("POST", "/v1/services/app/drill/check", NULL), 504);
+    api_fixture_end();
+}
+
 static void before_the_first_lease_no_gate_speaks_of_a_failover(void **state)
 {
     (void)state;
@@ -558,6 +568,7 @@ int main(void)
         cmocka_unit_test(an_empty_cluster_says_what_to_do),
         cmocka_unit_test(why_tells_the_gates_and_what_happened),
         cmocka_unit_test(the_way_back_to_an_old_primary_says_what_is_lost),
+        cmocka_unit_test(a_follower_that_lacks_the_drill_says_so),
         cmocka_unit_test(before_the_first_lease_no_gate_speaks_of_a_failover),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
