@@ -32,7 +32,7 @@ static void describe_node(void *ctx, struct api_node *out)
     out->snapshot_bytes = d->node.snapshot_bytes;
     out->snapshot_us = d->node.snapshot_us;
     out->allowed = &d->config->allowed;
-    out->machines = d->machines;
+    out->machines = d->closing ? NULL : d->machines; /* they are freed before the API closes */
     out->checks = d->checks;
     out->troubles = d->troubles;
     out->aws = d->aws;
@@ -63,9 +63,10 @@ static size_t seats(void *ctx, struct api_seat *out, size_t capacity)
 
 static bool lag(void *ctx, service_id service, site_id site, struct api_lag *out)
 {
+    const struct daemon *d = ctx;
     struct prober_lag seen;
 
-    if (!prober_lag(((struct daemon *)ctx)->prober, service, site, &seen))
+    if (d->closing || !prober_lag(d->prober, service, site, &seen)) /* the prober is freed before the API closes */
         return false;
     *out = (struct api_lag){ .bytes = seen.bytes, .ms = seen.ms };
     return true;
