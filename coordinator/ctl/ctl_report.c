@@ -138,7 +138,9 @@ static int compare(const struct ctl *ctl, const char *path, const char *file, co
                              path);
     else if (strcmp(file, pem) != 0 && (page[same] != '\0' || file[same] != '\0'))
         exit_code = ctl_fail(ctl, STATUS_REFUSED, "coordctl report verify FILE --format html shows what was signed",
-                             "%s: the page was changed: line %zu does not say what was signed", path, line);
+                             "%s: its record is signed, but line %zu of the page is not what this coordctl makes of "
+                             "it: the page was changed, or an earlier coordctl made it in other words",
+                             path, line);
     free(page);
     return exit_code;
 }

@@ -69,7 +69,8 @@ static void a_page_is_checked_by_coordctl_and_its_record_by_openssl_alone(void *
 
     write_file("changed", replaced(page, "Data lost: none.", "Data lost: None."));
     assert_int_equal(verify("changed"), 1);
-    assert_says(err, "changed.html: the page was changed: line ");
+    assert_says(err, "changed.html: its record is signed, but line ");
+    assert_says(err, ": the page was changed, or an earlier coordctl made it in other words\n");
     write_file("changed", replaced(page, "</body>", "<p>and more</p></body>"));
     assert_int_equal(verify("changed"), 1);
     write_file("changed", replaced(page, "<!DOCTYPE html>", "<!DOCTYPE html><p>and before</p>"));
