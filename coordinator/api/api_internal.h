@@ -139,10 +139,10 @@ bool api_standby_ready(const struct state *s, service_id service, site_id site);
 site_id api_likely_target(const struct state *s, service_id service, int64_t now_ms);
 
 /* api_trouble.c: what only the node itself can see. */
-void api_judge_certificates(const struct api_node *node, int64_t now_ms, struct api_judgement *out);
-void api_judge_disk(const struct api_node *node, struct api_judgement *out);
+struct api_judgement api_judge_certificates(const struct api_node *node);
+struct api_judgement api_judge_disk(const struct api_node *node);
 /* Judges one of this host's identities for Amazon's services. */
-void api_judge_identity(const struct aws_look *look, int64_t now_s, struct api_judgement *out);
+struct api_judgement api_judge_identity(const struct aws_look *look);
 /* Judges whether the node's file lists what the configuration names. Returns how many things are missing. */
 unsigned api_judge_missing(const struct state *s, const struct api_node *node, struct api_judgement *out);
 /* False: this node has no trouble setting synchronous_standby_names, and `out` is as it was. */

@@ -5,7 +5,6 @@
 #include "base/text.h"
 #include "core/gates.h"
 #include "core/partner.h"
-#include "io/clock.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -226,16 +225,14 @@ static void certificates(FILE *out, const struct api_node *node)
 
 static void identities(FILE *out, const struct api_node *node)
 {
-    struct api_judgement judgement;
     struct aws_look look;
 
     if (node->aws == NULL || !aws_look(node->aws, 0, &look))
         return;
     head(out, "coord_aws_identity_ok", "gauge", "1 while this host has keys for Amazon's services and can renew them.");
-    for (unsigned i = 0; aws_look(node->aws, i, &look); i++) {
-        api_judge_identity(&look, clock_wall_ms() / 1000, &judgement);
-        (void)fprintf(out, "coord_aws_identity_ok{from=\"%s\"} %d\n", look.from, judgement.health == API_OK);
-    }
+    for (unsigned i = 0; aws_look(node->aws, i, &look); i++)
+        (void)fprintf(out, "coord_aws_identity_ok{from=\"%s\"} %d\n", look.from,
+                      api_judge_identity(&look).health == API_OK);
 }
 
 static void snapshot(FILE *out, const struct api_node *node)

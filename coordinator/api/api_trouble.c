@@ -9,52 +9,53 @@
 #include <inttypes.h>
 #include <string.h>
 
-void api_judge_certificates(const struct api_node *node, int64_t now_ms, struct api_judgement *out)
+struct api_judgement api_judge_certificates(const struct api_node *node)
 {
     char summary[TLS_EXPIRY_TEXT_MAX_BYTES] = "", way_out[TLS_EXPIRY_TEXT_MAX_BYTES] = "";
-    enum tls_expiry expiry = TLS_EXPIRY_FAR;
+    int64_t now_s = clock_wall_ms() / 1000; /* TLS goes by this host's clock */
+    enum tls_expiry expiry = node->tls ? tls_expiry_say(&node->validity, now_s, summary, way_out) : TLS_EXPIRY_FAR;
+    enum api_health health = expiry == TLS_EXPIRY_FAR ? API_OK : expiry == TLS_EXPIRY_NOW ? API_CRITICAL : API_WARNING;
+    struct api_judgement out;
 
-    memset(out, 0, sizeof *out);
-    if (node->tls)
-        expiry = tls_expiry_say(&node->validity, now_ms / 1000, summary, way_out);
-    out->health = expiry == TLS_EXPIRY_FAR ? API_OK : expiry == TLS_EXPIRY_NOW ? API_CRITICAL : API_WARNING;
-    text_set(out->summary, sizeof out->summary, "%s", node->tls ? summary : "none: the nodes talk in plain TCP");
-    api_way_out(out, "%s", way_out);
-    if (node->tls_error != NULL && node->tls_error[0] != '\0' && out->health != API_CRITICAL) {
+    api_say(&out, health, "%s", node->tls ? summary : "none: the nodes talk in plain TCP");
+    api_way_out(&out, "%s", way_out);
+    if (node->tls_error != NULL && node->tls_error[0] != '\0' && health != API_CRITICAL) {
         api_say(
-            out, API_WARNING,
+            &out, API_WARNING,
             "the new certificate cannot be used: the old one is in force, and the next start of coordd would fail: %s",
             node->tls_error);
-        api_way_out(out, "install the files that coordctl pki node makes; coordd reads them within a minute");
+        api_way_out(&out, "install the files that coordctl pki node makes; coordd reads them within a minute");
     }
+    return out;
 }
 
-void api_judge_disk(const struct api_node *node, struct api_judgement *out)
+struct api_judgement api_judge_disk(const struct api_node *node)
 {
-    uint64_t free_mib = node->space.free_bytes >> 20;
+    struct api_judgement out = { .health = API_OK };
 
-    memset(out, 0, sizeof *out);
     if (node->space.level == SPACE_ENOUGH)
-        return;
-    api_say(out, node->space.level == SPACE_SHORT ? API_CRITICAL : API_WARNING,
-            "%" PRIu64 " MiB free on the disk of %s: %s", free_mib, node->data_dir,
+        return out;
+    api_say(&out, node->space.level == SPACE_SHORT ? API_CRITICAL : API_WARNING,
+            "%" PRIu64 " MiB free on the disk of %s: %s", node->space.free_bytes >> 20, node->data_dir,
             node->space.level == SPACE_SHORT ? "this node would not start again" : "a full disk ends this node");
-    api_way_out(out, "make room there: at least %llu MiB", SPACE_ALARM_BYTES >> 20);
+    api_way_out(&out, "make room there: at least %llu MiB", SPACE_ALARM_BYTES >> 20);
+    return out;
 }
 
-void api_judge_identity(const struct aws_look *look, int64_t now_s, struct api_judgement *out)
+struct api_judgement api_judge_identity(const struct aws_look *look)
 {
-    bool none = look->who[0] == '\0', over = look->expires_s != 0 && look->expires_s <= now_s;
+    bool none = look->who[0] == '\0', over = look->expires_s != 0 && look->expires_s <= clock_wall_ms() / 1000;
+    struct api_judgement out = { .health = API_OK };
 
-    memset(out, 0, sizeof *out);
     if (look->error[0] == '\0' && !over)
-        return; /* none and no error: they are being fetched for the first time */
-    api_say(out, API_WARNING, "%s: %s",
+        return out; /* none and no error: they are being fetched for the first time */
+    api_say(&out, API_WARNING, "%s: %s",
             none   ? "this host has no keys for Amazon's services, so it could not move a name there"
             : over ? "this host's keys for Amazon's services have ended, and may be refused"
                    : "this host's keys for Amazon's services cannot be renewed",
             look->error);
-    api_way_out(out, "fix the cause named here; coordd tries again within 2 minutes (docs/route53.md, The keys)");
+    api_way_out(&out, "fix the cause named here; coordd tries again within 2 minutes (docs/route53.md, The keys)");
+    return out;
 }
 
 bool api_judge_standby_names(const struct api_promises *promises, struct api_judgement *out)
@@ -66,129 +67,119 @@ bool api_judge_standby_names(const struct api_promises *promises, struct api_jud
     return true;
 }
 
-/* Everything that would keep a step from working at this host. */
-static void lacks(const struct state *s, const struct api_node *node, action_lack emit, void *ctx)
-{
-    for (unsigned i = 0; i < s->service_end; i++)
-        if (s->services[i].present)
-            actions_lack(&s->services[i].config, state_site(s, node->site), node->allowed, emit, ctx);
-    if (node->machines != NULL)
-        machines_lack(node->machines, emit, ctx);
-    if (node->checks != NULL)
-        checks_lack(node->checks, false, emit, ctx);
-}
-
-struct missing {
-    struct api_judgement *out;
-    unsigned count;
-};
-
-static void on_missing(void *ctx, const struct service_config *service, const struct allowed_lack *lack)
-{
-    struct missing *m = ctx;
-
-    if (m->count++ > 0)
-        return;
-    api_say(m->out, API_WARNING, "service %s: %s", service->name, lack->what);
-    api_way_out(m->out, "%s", lack->fix);
-}
-
-unsigned api_judge_missing(const struct state *s, const struct api_node *node, struct api_judgement *out)
-{
-    struct missing m = { .out = out };
-
-    memset(out, 0, sizeof *out);
-    lacks(s, node, on_missing, &m);
-    if (m.count > 1)
-        text_add(out->summary, sizeof out->summary, " (and %u more: event=not_listed in its log)", m.count - 1);
-    return m.count;
-}
-
-struct search {
-    const char *service;
-    struct api_judgement *found;
-};
-
-static void on_lack_of_service(void *ctx, const struct service_config *service, const struct allowed_lack *lack)
-{
-    const struct search *search = ctx;
-
-    if (search->found->health != API_OK || !text_equal(service->name, search->service))
-        return;
-    api_say(search->found, API_WARNING, "%s", lack->what);
-    api_way_out(search->found, "%s", lack->fix);
-}
-
-void api_host_finding(const struct api *api, const char *service, char *out, size_t capacity_bytes)
-{
-    struct api_judgement found;
-    struct api_node node = api_self(api);
-    struct aws_look look;
-
-    api_judge_certificates(&node, clock_wall_ms(), &found);
-    if (found.health == API_OK)
-        api_judge_disk(&node, &found);
-    /* The drill checks each step anew, so an older result must not count a second time. Of DNS it tries only the sentinel. */
-    if (node.checks != NULL)
-        checks_lack(node.checks, true, on_lack_of_service, &(struct search){ service, &found });
-    node.checks = NULL;
-    lacks(api_state(api), &node, on_lack_of_service, &(struct search){ service, &found });
-    for (unsigned i = 0; found.health == API_OK && node.aws != NULL && aws_look(node.aws, i, &look); i++)
-        api_judge_identity(&look, clock_wall_ms() / 1000, &found);
-    out[0] = '\0';
-    if (found.health != API_OK)
-        text_set(out, capacity_bytes, "%s; %s", found.summary, found.way_out);
-}
-
-struct gathering {
+struct lacks {
     const struct state *s;
-    struct api_trouble *out;
+    const char *only; /* the one service that is asked about; NULL: all */
+    unsigned count;
+    struct api_judgement first;
+    bool services[SERVICES_MAX]; /* those that lack something */
 };
 
 static void on_lack(void *ctx, const struct service_config *service, const struct allowed_lack *lack)
 {
-    const struct gathering *g = ctx;
+    struct lacks *found = ctx;
 
-    g->out->services[state_service(g->s, service->name)] = true;
-    if (g->out->text[0] == '\0')
-        text_set(g->out->text, sizeof g->out->text, "service %s: %s", service->name, lack->what);
+    if (found->only != NULL && !text_equal(service->name, found->only))
+        return;
+    found->services[state_service(found->s, service->name)] = true;
+    if (found->count++ > 0)
+        return;
+    if (found->only != NULL)
+        api_say(&found->first, API_WARNING, "%s", lack->what);
+    else
+        api_say(&found->first, API_WARNING, "service %s: %s", service->name, lack->what);
+    api_way_out(&found->first, "%s", lack->fix);
 }
 
-static void take(struct api_trouble *out, bool wrong, const char *text)
+/* Adds everything that would keep a step from working at this host. */
+static void find_lacks(const struct api_node *node, struct lacks *found)
 {
-    if (wrong && out->text[0] == '\0')
+    const struct state *s = found->s;
+
+    for (unsigned i = 0; i < s->service_end; i++)
+        if (s->services[i].present)
+            actions_lack(&s->services[i].config, state_site(s, node->site), node->allowed, on_lack, found);
+    if (node->machines != NULL)
+        machines_lack(node->machines, on_lack, found);
+    if (node->checks != NULL)
+        checks_lack(node->checks, false, on_lack, found);
+}
+
+unsigned api_judge_missing(const struct state *s, const struct api_node *node, struct api_judgement *out)
+{
+    struct lacks found = { .s = s };
+
+    find_lacks(node, &found);
+    *out = found.first;
+    if (found.count > 1)
+        text_add(out->summary, sizeof out->summary, " (and %u more: event=not_listed in its log)", found.count - 1);
+    return found.count;
+}
+
+/* The first that is not well of: the certificates, the disk, `lack`, the identities for Amazon's services. */
+static struct api_judgement judge_host(const struct api_node *node, struct api_judgement lack)
+{
+    struct api_judgement out = api_judge_certificates(node);
+    struct aws_look look;
+
+    if (out.health == API_OK)
+        out = api_judge_disk(node);
+    if (out.health == API_OK)
+        out = lack;
+    for (unsigned i = 0; out.health == API_OK && node->aws != NULL && aws_look(node->aws, i, &look); i++)
+        out = api_judge_identity(&look);
+    return out;
+}
+
+void api_host_finding(const struct api *api, const char *service, char *out, size_t capacity_bytes)
+{
+    struct lacks found = { .s = api_state(api), .only = service };
+    struct api_node node = api_self(api);
+    struct api_judgement host;
+
+    /* The drill checks each step anew, so an older result must not count a second time. Of DNS it tries only the sentinel. */
+    if (node.checks != NULL)
+        checks_lack(node.checks, true, on_lack, &found);
+    node.checks = NULL;
+    find_lacks(&node, &found);
+    host = judge_host(&node, found.first);
+    out[0] = '\0';
+    if (host.health != API_OK)
+        text_set(out, capacity_bytes, "%s; %s", host.summary, host.way_out);
+}
+
+/* The first text stays. */
+static void take(struct api_trouble *out, const char *text)
+{
+    if (out->text[0] == '\0')
         text_set(out->text, sizeof out->text, "%s", text);
 }
 
 void api_own_trouble(const struct api *api, struct api_trouble *out)
 {
-    struct gathering g = { api_state(api), out };
-    struct api_judgement judgement;
-    struct api_promises now;
+    struct lacks found = { .s = api_state(api) };
     struct api_node node = api_self(api);
-    struct aws_look look;
+    struct api_judgement judgement;
 
     memset(out, 0, sizeof *out);
-    lacks(g.s, &node, on_lack, &g);
-    for (unsigned i = 0; i < g.s->service_end; i++) {
-        if (!g.s->services[i].present)
+    find_lacks(&node, &found);
+    take(out, found.first.summary);
+    for (unsigned i = 0; i < found.s->service_end; i++) {
+        struct api_promises now;
+
+        if (!found.s->services[i].present)
             continue;
         now = api_promises_of(api, (service_id)i);
-        out->services[i] = out->services[i] || now.blind[0] != '\0';
-        take(out, now.blind[0] != '\0', now.blind);
+        out->services[i] = found.services[i] || now.blind[0] != '\0';
+        take(out, now.blind);
         if (api_judge_standby_names(&now, &judgement)) {
             out->services[i] = true;
-            take(out, true, judgement.summary);
+            take(out, judgement.summary);
         }
     }
-    api_judge_certificates(&node, clock_wall_ms(), &judgement);
-    take(out, judgement.health != API_OK, judgement.summary);
-    api_judge_disk(&node, &judgement);
-    take(out, judgement.health != API_OK, judgement.summary);
-    for (unsigned i = 0; node.aws != NULL && aws_look(node.aws, i, &look); i++) {
-        api_judge_identity(&look, clock_wall_ms() / 1000, &judgement);
-        take(out, judgement.health != API_OK, judgement.summary);
-    }
+    judgement = judge_host(&node, found.first);
+    if (judgement.health != API_OK)
+        take(out, judgement.summary);
 }
 
 void api_judge_troubles(const struct state *s, service_id service, const struct api_trouble *troubles,

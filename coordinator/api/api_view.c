@@ -7,7 +7,6 @@
 #include "core/gates.h"
 #include "core/partner.h"
 #include "core/plan.h"
-#include "io/clock.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -385,13 +384,15 @@ static struct json_t *view_promises(const struct api_promises *promises)
     return o;
 }
 
-static void put_judgement(struct json_t *o, const struct api_judgement *judgement)
+/* Returns `o`. */
+static struct json_t *put_judgement(struct json_t *o, struct api_judgement judgement)
 {
     static const char *const words[] = { "ok", "warning", "critical" };
 
-    json_put_text(o, "health", words[judgement->health]);
-    api_put_text(o, "summary", judgement->summary);
-    api_put_text(o, "way_out", judgement->way_out);
+    json_put_text(o, "health", words[judgement.health]);
+    api_put_text(o, "summary", judgement.summary);
+    api_put_text(o, "way_out", judgement.way_out);
+    return o;
 }
 
 struct json_t *api_view_service(const struct api *api, service_id service, int64_t now_ms)
@@ -427,8 +428,7 @@ struct json_t *api_view_service(const struct api *api, service_id service, int64
     api_judge(s, service, &promises, now_ms, &judgement);
     if (judgement.health != API_OK && judgement.way_out[0] == '\0')
         text_set(judgement.way_out, sizeof judgement.way_out, "coordctl why %s", svc->config.name);
-    put_judgement(o, &judgement);
-    return o;
+    return put_judgement(o, judgement);
 }
 
 struct json_t *api_view_why(const struct api *api, service_id service, int64_t now_ms)
@@ -513,51 +513,14 @@ static struct json_t *view_cluster(const struct state *s, const struct api_node 
     return o;
 }
 
-static struct json_t *view_disk(const struct api_node *node)
-{
-    struct json_t *o = json_make_object();
-    struct api_judgement judgement;
-
-    api_judge_disk(node, &judgement);
-    put_judgement(o, &judgement);
-    json_put_int(o, "free_bytes", (int64_t)node->space.free_bytes);
-    return o;
-}
-
-static struct json_t *view_certificates(const struct api_node *node, int64_t now_ms)
-{
-    struct json_t *o = json_make_object();
-    struct api_judgement judgement;
-
-    api_judge_certificates(node, now_ms, &judgement);
-    put_judgement(o, &judgement);
-    json_put_int(o, "certificate_end_s", node->validity.certificate_end_s);
-    json_put_int(o, "authority_end_s", node->validity.authority_end_s);
-    return o;
-}
-
-static struct json_t *view_missing(const struct state *s, const struct api_node *node)
-{
-    struct json_t *o = json_make_object();
-    struct api_judgement judgement;
-    unsigned count = api_judge_missing(s, node, &judgement);
-
-    put_judgement(o, &judgement);
-    json_put_int(o, "count", count);
-    return o;
-}
-
 static struct json_t *view_identities(const struct api_node *node)
 {
     struct json_t *list = json_make_array();
     struct aws_look look;
 
     for (unsigned i = 0; node->aws != NULL && aws_look(node->aws, i, &look); i++) {
-        struct json_t *o = json_make_object();
-        struct api_judgement judgement;
+        struct json_t *o = put_judgement(json_make_object(), api_judge_identity(&look));
 
-        api_judge_identity(&look, clock_wall_ms() / 1000, &judgement);
-        put_judgement(o, &judgement);
         json_put_text(o, "from", look.from);
         json_put_text(o, "source", look.source);
         api_put_text(o, "who", look.who);
@@ -567,24 +530,39 @@ static struct json_t *view_identities(const struct api_node *node)
     return list;
 }
 
+static struct json_t *view_self(const struct state *s, const struct api_node *node)
+{
+    struct api_judgement lack;
+    unsigned lack_count = api_judge_missing(s, node, &lack);
+    struct json_t *o = json_make_object(), *missing = put_judgement(json_make_object(), lack);
+    struct json_t *certificates = put_judgement(json_make_object(), api_judge_certificates(node));
+    struct json_t *disk = put_judgement(json_make_object(), api_judge_disk(node));
+
+    json_put_int(certificates, "certificate_end_s", node->validity.certificate_end_s);
+    json_put_int(certificates, "authority_end_s", node->validity.authority_end_s);
+    json_put_int(disk, "free_bytes", (int64_t)node->space.free_bytes);
+    json_put_int(missing, "count", lack_count);
+    json_put_int(o, "id", (int64_t)node->id);
+    json_put_text(o, "name", node->name);
+    json_put_text(o, "site", node->site);
+    json_put_text(o, "version", COORD_VERSION);
+    json_put_text(o, "role", node->role);
+    json_put(o, "certificates", certificates);
+    json_put(o, "disk", disk);
+    json_put(o, "missing", missing);
+    json_put(o, "identities", view_identities(node));
+    return o;
+}
+
 struct json_t *api_view_status(const struct api *api)
 {
     const struct state *s = api_state(api);
-    struct json_t *o = json_make_object(), *self = json_make_object(), *services = json_make_array();
+    struct json_t *o = json_make_object(), *services = json_make_array();
     struct api_node node = api_self(api);
     int64_t now_ms = api_now_ms(api);
 
     json_put_int(o, "now_ms", now_ms);
-    json_put_int(self, "id", (int64_t)node.id);
-    json_put_text(self, "name", node.name);
-    json_put_text(self, "site", node.site);
-    json_put_text(self, "version", COORD_VERSION);
-    json_put_text(self, "role", node.role);
-    json_put(self, "certificates", view_certificates(&node, clock_wall_ms())); /* TLS goes by this host's clock */
-    json_put(self, "disk", view_disk(&node));
-    json_put(self, "missing", view_missing(s, &node));
-    json_put(self, "identities", view_identities(&node));
-    json_put(o, "node", self);
+    json_put(o, "node", view_self(s, &node));
     json_put(o, "cluster", view_cluster(s, &node));
     for (unsigned i = 0; i < s->service_end; i++)
         if (s->services[i].present)

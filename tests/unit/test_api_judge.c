@@ -360,7 +360,7 @@ static void a_disk_is_judged_by_what_is_free(void **state)
 
     (void)state;
     for (unsigned i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        api_judge_disk(&(struct api_node){ .space = rows[i].space, .data_dir = "/d" }, &out);
+        out = api_judge_disk(&(struct api_node){ .space = rows[i].space, .data_dir = "/d" });
         assert_int_equal(out.health, rows[i].health);
         assert_string_equal(out.summary, rows[i].summary);
         assert_string_equal(out.way_out, rows[i].way_out);
