@@ -90,8 +90,9 @@ void api_note_refusal(struct api *api, const struct http_request *request, const
 void api_connection_refused(void *ctx, const char *address, const char *why); /* `ctx` is the api */
 
 /* api_view.c: the applied state as JSON. Each api_view_* gives. */
-void api_put_text(struct json_t *object, const char *key, const char *text); /* "" is null */
-void api_put_number(struct json_t *object, const char *key, int64_t number); /* 0 is null */
+void api_put_text(struct json_t *object, const char *key, const char *text);            /* "" is null */
+void api_put_number(struct json_t *object, const char *key, int64_t number);            /* 0 is null */
+void api_put_known(struct json_t *object, const char *key, bool known, int64_t number); /* not known is null */
 struct json_t *api_view_status(const struct api *api);
 struct json_t *api_view_service(const struct api *api, service_id service, int64_t now_ms);
 struct json_t *api_view_why(const struct api *api, service_id service, int64_t now_ms);

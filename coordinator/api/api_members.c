@@ -41,10 +41,7 @@ static struct json_t *view_member(const struct state *s, const struct member *m,
     json_put_text(o, "role", role_of(m, node, seat));
     json_put_bool(o, "witness", m->witness);
     api_put_heard(o, m, node);
-    if (seat != NULL && seat->lag_known)
-        json_put_int(o, "lag", (int64_t)seat->lag);
-    else
-        json_put(o, "lag", NULL); /* only the leader knows */
+    api_put_known(o, "lag", seat != NULL && seat->lag_known, seat != NULL ? (int64_t)seat->lag : 0); /* at the leader */
     json_put_int(o, "version", m->version);
     return o;
 }

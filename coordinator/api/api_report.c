@@ -70,48 +70,37 @@ static bool belongs(const struct event *event, const void *of)
                                           (op->ended_ms == 0 || event->at_ms <= op->ended_ms));
 }
 
-/* False: how far the old primary had come was never seen, or nothing was promoted. */
-static bool lost_bytes(const struct operation *op, uint64_t *bytes)
+/* -1: how far the old primary had come was never seen, or nothing was promoted. */
+static int64_t lost_bytes(const struct operation *op)
 {
     const struct step_run *sever = operation_candidate(op, op->to);
     bool known = false;
+    uint64_t bytes = sever != NULL && op->new_epoch != 0 && !op->synchronous ? promotion_lacks(op, sever, &known) : 0;
 
-    *bytes = sever != NULL && op->new_epoch != 0 && !op->synchronous ? promotion_lacks(op, sever, &known) : 0;
-    return known || op->synchronous;
+    return known || op->synchronous ? (int64_t)bytes : -1;
 }
 
 static void put_span(struct json_t *o, const char *key, int64_t ms)
 {
-    if (ms >= 0)
-        json_put_int(o, key, ms);
-    else
-        json_put(o, key, NULL);
+    api_put_known(o, key, ms >= 0, ms);
 }
 
 /* Each span of the operation, for people and their objectives. */
 static struct json_t *view_phases(const struct operation *op)
 {
     const int64_t written_ms = step_end(op, STEP_CANARY);
-    const bool automatic = op->kind == OPERATION_FAILOVER;
-    const struct {
-        const char *key;
-        int64_t ms;
-    } phases[] = {
-        { "detection_ms", automatic ? span(op->renewed_ms, op->detected_ms) : -1 },
-        { "decision_ms", span(op->detected_ms, op->started_ms) },
-        { "fence_ms", span(op->started_ms, op->certified_ms) },
-        { "choice_ms", span(op->certified_ms, op->promoted_ms) },
-        { "promotion_ms", span(op->promoted_ms, written_ms) },
-        { "takeover_ms", span(written_ms, takeover_end(op)) },
-        { "writable_ms", span(op->detected_ms, written_ms) },
-        { "names_ms", span(op->detected_ms, op->followed_ms[FOLLOWED_DNS]) },
-        { "requests_ms", span(op->detected_ms, op->followed_ms[FOLLOWED_REQUESTS]) },
-        { "total_ms", span(op->detected_ms, op->ended_ms) },
-    };
     struct json_t *o = json_make_object();
 
-    for (size_t i = 0; i < sizeof phases / sizeof phases[0]; i++)
-        put_span(o, phases[i].key, phases[i].ms);
+    put_span(o, "detection_ms", op->kind == OPERATION_FAILOVER ? span(op->renewed_ms, op->detected_ms) : -1);
+    put_span(o, "decision_ms", span(op->detected_ms, op->started_ms));
+    put_span(o, "fence_ms", span(op->started_ms, op->certified_ms));
+    put_span(o, "choice_ms", span(op->certified_ms, op->promoted_ms));
+    put_span(o, "promotion_ms", span(op->promoted_ms, written_ms));
+    put_span(o, "takeover_ms", span(written_ms, takeover_end(op)));
+    put_span(o, "writable_ms", span(op->detected_ms, written_ms));
+    put_span(o, "names_ms", span(op->detected_ms, op->followed_ms[FOLLOWED_DNS]));
+    put_span(o, "requests_ms", span(op->detected_ms, op->followed_ms[FOLLOWED_REQUESTS]));
+    put_span(o, "total_ms", span(op->detected_ms, op->ended_ms));
     return o;
 }
 
@@ -185,13 +174,12 @@ static struct json_t *view_link(const struct state *s, uint32_t number)
 static void put_move(struct json_t *o, const struct state *s, const struct operation *op)
 {
     int64_t written_ms = step_end(op, STEP_CANARY);
-    uint64_t bytes;
 
     json_put_int(o, "number", number_of(s, op->id));
     json_put(o, "chain", view_link(s, number_of(s, op->id)));
     json_put(o, "operation", api_view_operation(s, op, true));
     json_put_text(o, "proof", op->new_epoch != 0 ? certificate_rows[op->certificate].why : NULL);
-    put_span(o, "lost_bytes", lost_bytes(op, &bytes) ? (int64_t)bytes : -1);
+    put_span(o, "lost_bytes", lost_bytes(op));
     json_put_int(o, "closed_since_ms", op->new_epoch != 0 ? operation_closed_since(op) : 0);
     put_span(o, "recovery_ms", operation_recovery_ms(op));
     put_span(o, "closed_ms", span(operation_closed_since(op), written_ms));

@@ -18,12 +18,17 @@ void api_put_text(struct json_t *object, const char *key, const char *text)
     json_put_text(object, key, text[0] != '\0' ? text : NULL);
 }
 
+void api_put_known(struct json_t *object, const char *key, bool known, int64_t number)
+{
+    if (known)
+        json_put_int(object, key, number);
+    else
+        json_put(object, key, NULL);
+}
+
 void api_put_number(struct json_t *object, const char *key, int64_t number)
 {
-    if (number == 0)
-        json_put(object, key, NULL);
-    else
-        json_put_int(object, key, number);
+    api_put_known(object, key, number != 0, number);
 }
 
 static void put_service(struct json_t *object, const struct state *s, service_id service)
@@ -261,19 +266,6 @@ static void evidence_of(const struct state *s, const struct site_view *view, cha
     }
 }
 
-/* What would be lost if the primary were lost now; after its loss, what is. */
-static void put_lag(struct json_t *o, const struct api *api, service_id service, site_id site, bool standby)
-{
-    struct api_lag lag;
-
-    json_put(o, "lag_ms", NULL);
-    json_put(o, "lag_bytes", NULL);
-    if (!standby || !api->hooks.lag(api->hooks.ctx, service, site, &lag))
-        return;
-    json_put_int(o, "lag_ms", lag.ms);
-    json_put_int(o, "lag_bytes", (int64_t)lag.bytes);
-}
-
 static struct json_t *view_site(const struct api *api, service_id service, const struct site_config *config)
 {
     const struct state *s = api_state(api);
@@ -281,6 +273,9 @@ static struct json_t *view_site(const struct api *api, service_id service, const
     const struct site_view *view = &svc->views[config->site];
     int slot = state_member_slot(s, view->executor);
     const struct opinion *own = slot >= 0 ? &view->opinions[slot] : NULL;
+    bool standby = svc->primary != config->site && own != NULL && own->role == ROLE_STANDBY;
+    struct api_lag lag = { .ms = 0 }; /* what would be lost if the primary were lost now; after its loss, what is */
+    bool lag_known = standby && api->hooks.lag(api->hooks.ctx, service, config->site, &lag);
     struct json_t *o = json_make_object();
     char text[400];
 
@@ -309,7 +304,8 @@ static struct json_t *view_site(const struct api *api, service_id service, const
                   : own->word != OPINION_UP        ? "its server has not answered"
                                                    : NULL);
     json_put_bool(o, "streaming", own != NULL && own->streaming);
-    put_lag(o, api, service, config->site, svc->primary != config->site && own != NULL && own->role == ROLE_STANDBY);
+    api_put_known(o, "lag_ms", lag_known, lag.ms);
+    api_put_known(o, "lag_bytes", lag_known, (int64_t)lag.bytes);
     return o;
 }
 
@@ -333,7 +329,7 @@ static struct json_t *view_replication(const struct state *s, const struct servi
     struct json_t *o = json_make_object();
 
     json_put_text(o, "mode", replication_words[svc->config.replication]);
-    json_put_text(o, "partner", svc->partner.site != SITE_NONE ? state_site_name(s, svc->partner.site) : NULL);
+    put_site(o, "partner", s, svc->partner.site);
     json_put_bool(o, "in_sync", svc->partner.in_sync);
     return o;
 }
