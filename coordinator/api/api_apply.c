@@ -70,35 +70,41 @@ static const char *site_name(void *ctx, site_id site)
     return state_site_name(ctx, site);
 }
 
-struct site_names api_site_names(const struct state *s)
+static struct site_names site_names_of(const struct state *s)
 {
     return (struct site_names){ site_of, site_name, (void *)(uintptr_t)s, action_records() };
 }
 
-/* Gives: free() it. */
-static struct services_config *applied_config(const struct state *s)
+/* Of one service, or with NULL of all. Gives: free() it. */
+static struct services_config *applied_config(const struct state *s, const struct service *only)
 {
     struct services_config *config = calloc(1, sizeof *config);
 
     ASSERT(config != NULL);
     for (unsigned i = 0; i < s->service_end; i++)
-        if (s->services[i].present)
+        if (s->services[i].present && (only == NULL || only == &s->services[i]))
             config->services[config->count++] = s->services[i].config;
     return config;
 }
 
-void api_config_get(const struct api_call *c)
+char *api_config_text(const struct state *s, const struct service *only)
 {
-    const struct state *s = api_state(c->api);
-    struct services_context context = { api_site_names(s), NULL };
-    struct services_config *config = applied_config(s);
-    struct json_t *body = json_make_object();
+    struct services_context context = { site_names_of(s), NULL };
+    struct services_config *config = applied_config(s, only);
     char *yaml = services_print(config, &context);
 
-    json_put_int(body, "version", (int64_t)s->config_version);
+    free(config);
+    return yaml;
+}
+
+void api_config_get(const struct api_call *c)
+{
+    struct json_t *body = json_make_object();
+    char *yaml = api_config_text(api_state(c->api), NULL);
+
+    json_put_int(body, "version", (int64_t)api_state(c->api)->config_version);
     json_put_text(body, "yaml", yaml);
     free(yaml);
-    free(config);
     api_answer(c->x, 200, body);
 }
 
@@ -266,7 +272,7 @@ static void apply(struct applying *a, const struct services_context *context, bo
     uint64_t version = api_state(a->api)->config_version;
     struct outcome refused;
 
-    a->before = applied_config(api_state(a->api));
+    a->before = applied_config(api_state(a->api), NULL);
     compare(a, context);
     if (!allowed(a, &refused) && !dry_run) {
         api_refuse(a->x, STATUS_REFUSED, NULL, "nothing was applied: %s", refused.reason);
@@ -287,7 +293,7 @@ static void take_file(const struct api_call *c, const struct apply_request *in, 
 {
     const struct state *s = api_state(c->api);
     struct raft_timing raft = { .heartbeat_ms = s->election_ms / 5, .election_ms = s->election_ms }; /* as core/fsm */
-    struct services_context context = { api_site_names(s), &raft };
+    struct services_context context = { site_names_of(s), &raft };
     struct yaml *y = yaml_from_bytes(in->file[0] != '\0' ? in->file : "services.yaml", in->yaml, strlen(in->yaml));
     struct applying *a = calloc(1, sizeof *a);
 

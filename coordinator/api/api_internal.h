@@ -167,7 +167,8 @@ struct json_t *api_report(const struct api *api, operation_id id, const char *pr
 char *api_metrics(const struct api *api);
 
 /* api_apply.c */
-struct site_names api_site_names(const struct state *s); /* borrows `s` */
+/* The applied services file, or only one service's part of it. Gives: free() it. */
+char *api_config_text(const struct state *s, const struct service *only);
 void api_config_get(const struct api_call *c);
 void api_config_apply(const struct api_call *c);
 

@@ -2,8 +2,6 @@
  * is evidence. coordctl turns it into pages. */
 #include "api/api_internal.h"
 
-#include "base/check.h"
-#include "config/services.h"
 #include "core/chain.h"
 #include "core/promotion.h"
 #include "io/tls_signed.h"
@@ -107,21 +105,15 @@ static struct json_t *view_phases(const struct operation *op)
 /* The service's own part of the services file, and who applied it last. */
 static struct json_t *view_configuration(const struct state *s, const struct service *svc)
 {
-    struct services_context context = { api_site_names(s), NULL };
-    struct services_config *config = calloc(1, sizeof *config);
     struct json_t *o = json_make_object();
-    char *yaml, digest[SHA256_TEXT_BYTES];
+    char *yaml = api_config_text(s, svc), digest[SHA256_TEXT_BYTES];
 
-    ASSERT(config != NULL);
-    config->services[config->count++] = svc->config;
-    yaml = services_print(config, &context);
     json_put_int(o, "version", (int64_t)svc->config_version);
     json_put_text(o, "by", svc->configured_by);
     json_put_text(o, "yaml", yaml);
     sha256_text(yaml, digest);
     json_put_text(o, "sha256", digest);
     free(yaml);
-    free(config);
     return o;
 }
 
@@ -198,15 +190,6 @@ static void put_lines(struct json_t *o, const struct state *s,
     json_put(o, "lines", lines);
 }
 
-static struct json_t *operation_record(const struct api *api, const struct operation *op, const char *previous)
-{
-    struct json_t *o = begin_record(api, op->service, previous);
-
-    put_move(o, api_state(api), op);
-    put_lines(o, api_state(api), belongs, op);
-    return o;
-}
-
 /* ---- a drill: there and back ---- */
 
 /* Events of the drill, or of its service while it ran; `of` is the service. */
@@ -242,24 +225,22 @@ static struct json_t *drill_record(const struct api *api, service_id service, co
     return o;
 }
 
-/* The service whose present or last drill has this number. */
-static service_id drilled_service(const struct state *s, operation_id id)
-{
-    for (unsigned i = 0; id != 0 && i < s->service_end; i++)
-        if (s->services[i].present && s->services[i].drill.id == id)
-            return (service_id)i;
-    return SERVICE_NONE;
-}
-
 struct json_t *api_report(const struct api *api, operation_id id, const char *previous)
 {
     const struct state *s = api_state(api);
     const struct operation *op = api_find_operation(s, id);
-    service_id service = drilled_service(s, id);
 
-    if (op != NULL)
-        return operation_record(api, op, previous);
-    return service != SERVICE_NONE ? drill_record(api, service, previous) : NULL;
+    if (op != NULL) {
+        struct json_t *o = begin_record(api, op->service, previous);
+
+        put_move(o, s, op);
+        put_lines(o, s, belongs, op);
+        return o;
+    }
+    for (unsigned i = 0; id != 0 && i < s->service_end; i++)
+        if (s->services[i].present && s->services[i].drill.id == id)
+            return drill_record(api, (service_id)i, previous);
+    return NULL;
 }
 
 char *api_report_signed(const struct api *api, operation_id id, const char *previous, struct error *err)
