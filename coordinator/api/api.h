@@ -105,7 +105,7 @@ struct api_hooks {
      * `command` for the call. at_ms is not set: the leader stamps it. */
     void (*submit)(void *ctx, const struct command *command, unsigned deadline_ms, submitted_cb done, void *done_ctx);
     /* Lets node `by` try a login with settings that are not applied yet. With `leads`, a standby counts as the wrong server. `done` fires exactly once, perhaps
- * before this returns. Copies `place`. If the node does not answer, the login counts as good. */
+     * before this returns. Copies `place`. If the node does not answer, the login counts as good. */
     void (*try_place)(void *ctx, node_id by, const struct site_config *place, bool leads, api_tried done,
                       void *done_ctx);
 };

@@ -434,8 +434,7 @@ static void judge_service(const struct state *s, service_id service, const struc
                 "lease_guard",
                 state_site_name(s, svc->config.primary));
         api_way_out(out, "set shared_preload_libraries = 'lease_guard' there and restart PostgreSQL; journalctl -u "
-                         "coordd says what else is "
-                         "missing");
+                         "coordd says what else is missing");
         return;
     }
     if (judge_promises(s, service, promises, out) || judge_refusal(s, svc, promises, out) ||

@@ -93,13 +93,11 @@ static void on_started(struct api_submission *submission)
 /* The start of an operation from the present primary, in the present epoch. Its target is the primary until the caller sets another. */
 static struct api_submission start_of(const struct api_call *c, enum operation_kind kind)
 {
-    const struct service *svc = &api_state(c->api)->services[c->service];
-    const struct command_operation_start start = {
-        .service = c->service, .kind = kind, .from = svc->primary, .to = svc->primary, .epoch = svc->lease.epoch
-    };
+    const struct state *s = api_state(c->api);
+    struct api_submission submission = { .done = on_started };
 
-    return (struct api_submission){ .command = { .kind = COMMAND_OPERATION_START, .operation_start = start },
-                                    .done = on_started };
+    command_start(&submission.command, s, c->service, kind, s->services[c->service].primary);
+    return submission;
 }
 
 /* A caller who overrides the gate gap or standby does not want to wait for the present primary, and gets no switchover. */

@@ -18,10 +18,8 @@ struct trials {
 
 struct trial {
     struct trials *trials;
-    char service[NAME_MAX_BYTES], site[NAME_MAX_BYTES], host[HOST_MAX_BYTES];
-    uint16_t port;
     unsigned number;
-    char node[NAME_MAX_BYTES];
+    char what[ERROR_TEXT_MAX]; /* how the message of its failure begins */
 };
 
 static void one_ended(struct trials *trials)
@@ -39,9 +37,7 @@ static void on_tried(void *ctx, const struct error *err)
 
     if (err != NULL && (trials->failed == 0 || t->number < trials->failed)) {
         trials->failed = t->number;
-        text_set(trials->why, sizeof trials->why,
-                 "%s: PostgreSQL of %s answers now, and not as this file says (%s port %u, tried by %s): %s",
-                 t->service, t->site, t->host, t->port, t->node, err->text);
+        text_set(trials->why, sizeof trials->why, "%s: %s", t->what, err->text);
     }
     free(t);
     one_ended(trials);
@@ -66,11 +62,10 @@ static void try_from_each(struct api *api, struct trials *trials, const struct s
             continue;
         t = calloc(1, sizeof *t);
         ASSERT(t != NULL);
-        *t = (struct trial){ .trials = trials, .port = is->port, .number = ++trials->count };
-        text_set(t->service, sizeof t->service, "%s", svc->config.name);
-        text_set(t->site, sizeof t->site, "%s", state_site_name(s, is->site));
-        text_set(t->host, sizeof t->host, "%s", is->host);
-        text_set(t->node, sizeof t->node, "%s", m->name);
+        *t = (struct trial){ .trials = trials, .number = ++trials->count };
+        text_set(t->what, sizeof t->what,
+                 "%s: PostgreSQL of %s answers now, and not as this file says (%s port %u, tried by %s)",
+                 svc->config.name, state_site_name(s, is->site), is->host, is->port, m->name);
         trials->open++;
         api->hooks.try_place(api->hooks.ctx, m->id, is, is->site == svc->primary && lease_live(&svc->lease), on_tried,
                              t);
@@ -86,8 +81,8 @@ void api_trial(struct api *api, const struct services_config *config, api_trial_
     *trials = (struct trials){ .open = 1, .done = done, .ctx = ctx };
     for (unsigned i = 0; i < config->count; i++) {
         const struct service_config *next = &config->services[i];
-        const struct service *svc =
-            state_service(s, next->name) != SERVICE_NONE ? &s->services[state_service(s, next->name)] : NULL;
+        service_id service = state_service(s, next->name);
+        const struct service *svc = service != SERVICE_NONE ? &s->services[service] : NULL;
 
         for (unsigned j = 0; svc != NULL && j < next->site_count; j++) {
             const struct site_config *is = &next->sites[j];
