@@ -124,6 +124,7 @@ void ctl_table_print(struct ctl_table *table, const struct ctl *ctl, int indent)
 
 /* The text of that key; "-" when there is none. */
 const char *ctl_word(const struct json_t *object, const char *key);
+const char *ctl_word_or(const struct json_t *object, const char *key, const char *otherwise);
 const char *ctl_item(const struct json_t *list, size_t index); /* likewise, of a list of texts */
 /* Whether the text of that key is `word`. */
 bool ctl_is(const struct json_t *object, const char *key, const char *word);

@@ -42,20 +42,55 @@ void ctl_print_json(const struct ctl *ctl, const struct json_t *value)
     free(text);
 }
 
-static void say(const struct ctl *ctl, const char *status, const char *message, const char *fix)
+static void say_line(const struct ctl *ctl, const char *lead, const char *text)
 {
-    (void)fprintf(ctl->err, "coordctl: %s: ", status);
-    ctl_print_clean(ctl->err, message);
-    (void)fprintf(ctl->err, "\n");
-    if (fix != NULL) {
-        (void)fprintf(ctl->err, "  way out: ");
-        ctl_print_clean(ctl->err, fix);
-        (void)fprintf(ctl->err, "\n");
+    (void)fputs(lead, ctl->err);
+    ctl_print_clean(ctl->err, text);
+    (void)fputs("\n", ctl->err);
+}
+
+/* With gates that say no, the message is only the first one's reason: each of them gets a line instead. */
+static void say_refusal(const struct ctl *ctl, const struct json_t *body)
+{
+    const struct json_t *gates = json_look(body, "gates");
+    const char *message = ctl_word_or(body, "message", "no reason was given");
+
+    for (size_t i = 0; i < json_item_count(gates); i++)
+        if (!json_look_bool(json_item(gates, i), "passed"))
+            message = "nothing was done";
+    say_line(ctl, ctl_format("coordctl: %s: ", ctl_word_or(body, "status", "failed")).text, message);
+    for (size_t i = 0; i < json_item_count(gates); i++) {
+        const struct json_t *gate = json_item(gates, i);
+
+        if (!json_look_bool(gate, "passed"))
+            (void)fprintf(ctl->err, "  gate %s says no: %s%s\n", ctl_word_or(gate, "gate", "?"),
+                          ctl_word_or(gate, "reason", ""),
+                          json_look_bool(gate, "override") ? "" : " (cannot be overridden)");
     }
+    if (json_look_text(body, "fix") != NULL)
+        say_line(ctl, "  way out: ", ctl_word(body, "fix"));
+}
+
+/* Prints an error body, which it takes; returns the exit code that belongs to it. */
+static int say_error(const struct ctl *ctl, struct json_t *body)
+{
+    const char *message = json_look_text(body, "message");
+    int exit_code = exit_of(status_of(body));
+
+    if (ctl->json)
+        ctl_print_json(ctl, body);
+    else if (json_look(body, "errors") != NULL && message != NULL) /* already lines with file, place and caret */
+        (void)fprintf(ctl->err, "%scoordctl: invalid: %zu mistakes; nothing was changed\n", message,
+                      json_item_count(json_look(body, "errors")));
+    else
+        say_refusal(ctl, body);
+    json_free(body);
+    return exit_code;
 }
 
 int ctl_fail(const struct ctl *ctl, enum status status, const char *fix, const char *format, ...)
 {
+    struct json_t *body = json_make_object();
     char message[ERROR_TEXT_MAX];
     va_list args;
 
@@ -63,17 +98,10 @@ int ctl_fail(const struct ctl *ctl, enum status status, const char *fix, const c
     text_set_list(message, sizeof message, format, args);
     va_end(args);
     text_clean(message, strlen(message), false); /* it may quote a file or an answer */
-    if (ctl->json) {
-        struct json_t *body = json_make_object();
-        json_put_text(body, "status", status_word(status));
-        json_put_text(body, "message", message);
-        json_put_text(body, "fix", fix);
-        ctl_print_json(ctl, body);
-        json_free(body);
-    } else {
-        say(ctl, status_word(status), message, fix);
-    }
-    return exit_of(status);
+    json_put_text(body, "status", status_word(status));
+    json_put_text(body, "message", message);
+    json_put_text(body, "fix", fix);
+    return say_error(ctl, body);
 }
 
 int ctl_usage(const struct ctl *ctl, const char *format, ...)
@@ -89,57 +117,13 @@ int ctl_usage(const struct ctl *ctl, const char *format, ...)
     return CTL_USAGE;
 }
 
-/* The gates that say no, one line each. The message is the first one's reason, or that of a refusal that no gate has made. */
-static void say_gates(const struct ctl *ctl, const char *word, const char *message, const struct json_t *gates)
-{
-    bool refused = false;
-
-    for (size_t i = 0; i < json_item_count(gates); i++)
-        refused = refused || !json_look_bool(json_item(gates, i), "passed");
-    say(ctl, word, refused ? "nothing was done" : message, NULL);
-    for (size_t i = 0; i < json_item_count(gates); i++) {
-        const struct json_t *gate = json_item(gates, i);
-        const char *name = json_look_text(gate, "gate"), *reason = json_look_text(gate, "reason");
-
-        if (json_look_bool(gate, "passed"))
-            continue;
-        (void)fprintf(ctl->err, "  gate %s says no: %s%s\n", name != NULL ? name : "?", reason != NULL ? reason : "",
-                      json_look_bool(gate, "override") ? "" : " (cannot be overridden)");
-    }
-}
-
-static int say_error(const struct ctl *ctl, const struct json_t *body)
-{
-    const char *word = json_look_text(body, "status"), *message = json_look_text(body, "message");
-    const char *fix = json_look_text(body, "fix");
-
-    if (ctl->json) {
-        ctl_print_json(ctl, body);
-    } else if (json_look(body, "errors") != NULL && message != NULL) {
-        (void)fprintf(ctl->err, "%s", message); /* already lines with file, place and caret */
-        (void)fprintf(ctl->err, "coordctl: invalid: %zu mistakes; nothing was changed\n",
-                      json_item_count(json_look(body, "errors")));
-    } else if (json_item_count(json_look(body, "gates")) > 0) {
-        say_gates(ctl, word != NULL ? word : "failed", message != NULL ? message : "no reason was given",
-                  json_look(body, "gates"));
-        if (fix != NULL)
-            (void)fprintf(ctl->err, "  way out: %s\n", fix);
-    } else {
-        say(ctl, word != NULL ? word : "failed", message != NULL ? message : "no reason was given", fix);
-    }
-    return exit_of(status_of(body));
-}
-
 int ctl_say_refusal(const struct ctl *ctl, const struct http_call_answer *answer)
 {
     struct error err = ERROR_NONE;
     struct json_t *body = json_read(answer->body, answer->body_bytes, &err);
-    int exit_code;
 
     json_clean(body, false);
-    exit_code = body != NULL ? say_error(ctl, body) : ctl_fail(ctl, err.status, NULL, "%s", err.text);
-    json_free(body);
-    return exit_code;
+    return body != NULL ? say_error(ctl, body) : ctl_fail(ctl, err.status, NULL, "%s", err.text);
 }
 
 struct json_t *ctl_try(const struct ctl *ctl, const char *target, const char *body, int *code, struct error *err)
@@ -166,14 +150,12 @@ static struct json_t *judge(const struct ctl *ctl, struct json_t *answer, int co
                             int *exit_code)
 {
     *exit_code = CTL_OK;
-    if (answer == NULL) {
+    if (answer == NULL)
         *exit_code = ctl_fail(ctl, err->status, ctl_contact_fix(ctl, err->status), "%s", err->text);
-        return NULL;
-    }
-    if (code / 100 == 2)
+    else if (code / 100 == 2)
         return answer;
-    *exit_code = say_error(ctl, answer);
-    json_free(answer);
+    else
+        *exit_code = say_error(ctl, answer);
     return NULL;
 }
 

@@ -126,10 +126,7 @@ static void look_at_sites(struct survey *d)
         const char *name = ctl_word(site, "site");
 
         if (!ctl_is(site, "role", "primary") && strcmp(name, d->target) != 0 && !json_look_bool(site, "ready"))
-            add(d, false, name,
-                json_look_text(site, "obstacle") != NULL ? json_look_text(site, "obstacle")
-                                                         : "this site has no ready standby",
-                "coordctl status");
+            add(d, false, name, ctl_word_or(site, "obstacle", "this site has no ready standby"), "coordctl status");
     }
 }
 

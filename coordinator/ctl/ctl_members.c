@@ -17,9 +17,8 @@ void ctl_say_warnings(const struct ctl *ctl, const struct json_t *answer)
 static void print_done(const struct ctl *ctl, const struct json_t *answer)
 {
     const struct json_t *next = json_look(answer, "next");
-    const char *message = json_look_text(answer, "message");
 
-    ctl_print(ctl, "%s", message != NULL ? message : "done");
+    ctl_print(ctl, "%s", ctl_word_or(answer, "message", "done"));
     if (json_look_int(answer, "id", 0) != 0)
         ctl_print(ctl, ", with id %" PRId64, json_look_int(answer, "id", 0));
     ctl_print(ctl, "\n");

@@ -142,7 +142,7 @@ static void print_plan(const struct ctl *ctl, const struct json_t *plan)
     ctl_print(ctl, "\nIf nothing blocks it, it %s when %s is down%s%s. Then it waits for %s.\n",
               ctl_is(plan, "mode", "propose") ? "waits for your approval" : "starts", ctl_word(plan, "primary"),
               hold_down_ms > 0 ? " for " : "", hold_down_ms > 0 ? text_span(down, hold_down_ms) : "",
-              json_look_text(plan, "waits_for") != NULL ? json_look_text(plan, "waits_for") : "its next step");
+              ctl_word_or(plan, "waits_for", "its next step"));
     print_below(ctl, &steps, 0, 0);
     print_who_knows(ctl, &steps);
 }

@@ -37,7 +37,7 @@ static void say_time(struct following *f)
 /* What is new of one step; NULL: nothing. An attempt that fails like the one before is no news, or a DNS server that is away fills the screen. */
 static const char *news_of(struct following *f, size_t i, const struct json_t *step)
 {
-    const char *state = json_look_text(step, "state"), *detail = json_look_text(step, "detail");
+    const char *state = json_look_text(step, "state");
     int64_t attempt = json_look_int(step, "attempt", 0);
     char now[STEP_TEXT_MAX_BYTES];
 
@@ -46,7 +46,7 @@ static const char *news_of(struct following *f, size_t i, const struct json_t *s
         return NULL;
     if (strcmp(state, "pending") == 0) /* again, after an attempt */
         state = "failed";
-    text_set(now, sizeof now, "%s %s", state, detail != NULL ? detail : "");
+    text_set(now, sizeof now, "%s %s", state, ctl_word_or(step, "detail", ""));
     if (strcmp(now, f->said[i]) == 0)
         return NULL;
     text_set(f->said[i], sizeof f->said[i], "%s", now);
@@ -59,25 +59,24 @@ static void say_steps(struct following *f, const struct json_t *operation)
 
     for (size_t i = 0; i < json_item_count(steps) && i < STEPS_MAX; i++) {
         const struct json_t *step = json_item(steps, i);
-        const char *name = json_look_text(step, "step"), *site = json_look_text(step, "site");
-        const char *detail = json_look_text(step, "detail"), *node = json_look_text(step, "node");
+        const char *name = json_look_text(step, "step"), *node = json_look_text(step, "node");
+        const char *detail = ctl_word_or(step, "detail", "");
         const char *state = name != NULL ? news_of(f, i, step) : NULL;
 
         if (state == NULL)
             continue;
         say_time(f);
-        ctl_print(f->ctl, "%-11s %-10s %s%s%s", name, site != NULL ? site : "-",
-                  ctl_color_on(f->ctl, ctl_color_of(state)), strcmp(state, "assigned") == 0 ? "begins" : state,
-                  ctl_color_off(f->ctl));
+        ctl_print(f->ctl, "%-11s %-10s %s", name, ctl_word(step, "site"),
+                  ctl_paint(f->ctl, ctl_color_of(state), strcmp(state, "assigned") == 0 ? "begins" : state).text);
         if (strcmp(state, "assigned") == 0 && node != NULL)
             ctl_print(f->ctl, " on %s", node);
-        else if (detail != NULL && detail[0] != '\0')
+        else if (detail[0] != '\0')
             ctl_print(f->ctl, ": %s", detail);
         ctl_print(f->ctl, "\n");
         if (strcmp(name, "canary") == 0 && strcmp(state, "done") == 0) {
             say_time(f);
             ctl_print(f->ctl, "the database has moved: %s takes writes; DNS and the application follow\n",
-                      site != NULL ? site : "it");
+                      ctl_word_or(step, "site", "it"));
         }
     }
 }
@@ -100,10 +99,8 @@ static void say_output(struct following *f, const struct json_t *operation)
 
 static void say_waiting(struct following *f, const struct json_t *operation)
 {
-    const char *waits_for = json_look_text(operation, "waits_for"), *way_out = json_look_text(operation, "way_out");
+    const char *waits_for = ctl_word_or(operation, "waits_for", ""), *way_out = json_look_text(operation, "way_out");
 
-    if (waits_for == NULL)
-        waits_for = "";
     if (strcmp(waits_for, f->waits_for) != 0) {
         text_set(f->waits_for, sizeof f->waits_for, "%s", waits_for);
         f->waits_since_us = clock_now_us();
@@ -185,9 +182,7 @@ bool ctl_confirm(const struct ctl *ctl, const char *what, const char *name)
 
 static void print_message(const struct ctl *ctl, const struct json_t *answer)
 {
-    const char *message = json_look_text(answer, "message");
-
-    ctl_print(ctl, "%s\n", message != NULL ? message : "done");
+    ctl_print(ctl, "%s\n", ctl_word_or(answer, "message", "done"));
 }
 
 /* POSTs `body`, which it takes, to a path below the service, and follows the operation that this starts to its end. */
@@ -271,13 +266,11 @@ static bool await_ready(const struct ctl *ctl, const char *site, int64_t patienc
         int exit_code;
         struct json_t *answer = ctl_call(ctl, ctl_service_path(ctl, "").text, NULL, &exit_code);
         const struct json_t *found = ctl_find(json_look(answer, "sites"), "site", site);
-        const char *obstacle = json_look_text(found, "obstacle");
+        const char *obstacle = ctl_word_or(found, "obstacle", "its server must first become a standby of the primary");
 
         if (answer == NULL)
             return false; /* it was said why */
         ready = json_look_bool(found, "ready");
-        if (obstacle == NULL)
-            obstacle = "its server must first become a standby of the primary";
         if (!ready && !ctl->json && strcmp(said, obstacle) != 0) {
             ctl_print(ctl, "waits until %s is ready: %s\n", site, obstacle);
             (void)fflush(ctl->out);

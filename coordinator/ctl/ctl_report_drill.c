@@ -57,8 +57,7 @@ static void say_result(struct ctl_page *page, const struct json_t *record)
         ctl_report_recovery(page, json_item(moves, i), json_look(record, "objective"));
     if (json_look_bool(drill, "active"))
         ctl_page_text(page, "It has not ended: it waits for %s.",
-                      json_look_text(drill, "waits_for") != NULL ? ctl_word(drill, "waits_for")
-                                                                 : "its present operation");
+                      ctl_word_or(drill, "waits_for", "its present operation"));
     else
         ctl_page_text(page, "How it ended: %s.", ctl_word(drill, "detail"));
 }

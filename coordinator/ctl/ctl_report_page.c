@@ -380,8 +380,7 @@ static void say_sites(struct ctl_page *page, const struct json_t *record)
     ctl_page_heading(page, "What it left behind");
     ctl_page_text(page, "As node %s saw it at %s UTC: %s.", ctl_word(record, "made_by"),
                   ctl_utc(ctl_number(record, "made_ms", 0), true).text,
-                  json_look_text(service, "summary") != NULL ? json_look_text(service, "summary")
-                                                             : "the service was removed since");
+                  ctl_word_or(service, "summary", "the service was removed since"));
     if (json_item_count(sites) == 0)
         return;
     ctl_page_table(page, headings, 5);
@@ -444,8 +443,7 @@ static void say_link(struct ctl_page *page, const struct json_t *move)
 
     if (json_look_text(link, "sha256") != NULL)
         ctl_page_fact(page, ctl_format("number %" PRId64, ctl_number(move, "number", 0)).text, "%s, after %s",
-                      ctl_word(link, "sha256"),
-                      json_look_text(link, "previous") != NULL ? ctl_word(link, "previous") : "none");
+                      ctl_word(link, "sha256"), ctl_word_or(link, "previous", "none"));
 }
 
 static void say_audit(struct ctl_page *page, const struct json_t *record)

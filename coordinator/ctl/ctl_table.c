@@ -101,11 +101,16 @@ void ctl_table_print(struct ctl_table *table, const struct ctl *ctl, int indent)
     free(table);
 }
 
-const char *ctl_word(const struct json_t *object, const char *key)
+const char *ctl_word_or(const struct json_t *object, const char *key, const char *otherwise)
 {
     const char *text = json_look_text(object, key);
 
-    return text != NULL ? text : "-";
+    return text != NULL ? text : otherwise;
+}
+
+const char *ctl_word(const struct json_t *object, const char *key)
+{
+    return ctl_word_or(object, key, "-");
 }
 
 const char *ctl_item(const struct json_t *list, size_t index)
