@@ -71,6 +71,7 @@ struct ctl {
 
 /* One request, and nothing is printed. *code gets the HTTP code (0: none came), `err` what happened. */
 struct json_t *ctl_try(const struct ctl *ctl, const char *target, const char *body, int *code, struct error *err);
+struct json_t *ctl_try_get(const struct ctl *ctl, const char *target); /* NULL: no answer came */
 /* Gives the answer of a 2xx. NULL: the failure was printed (on err, or as JSON on out), and *exit_code is set. */
 struct json_t *ctl_call(const struct ctl *ctl, const char *target, struct json_t *body, int *exit_code);
 /* Prints the answer, as one JSON line or through `print`, and returns the exit code. */
@@ -170,8 +171,8 @@ int ctl_plan(const struct ctl *ctl);
 int ctl_promote(const struct ctl *ctl);
 /* Prints an operation's progress until it has ended. */
 int ctl_follow(const struct ctl *ctl, int64_t operation);
-/* Prints `what`, then asks at the terminal for `name`; false when something else was typed. */
-bool ctl_confirm(const struct ctl *ctl, const char *what, const char *name);
+/* Prints `what`, then asks at the terminal for the service's name. Any exit code but OK: something else was typed, and that was printed. */
+int ctl_confirm(const struct ctl *ctl, const char *what);
 int ctl_switchover(const struct ctl *ctl); /* and failback */
 int ctl_takeover(const struct ctl *ctl);
 int ctl_run(const struct ctl *ctl);

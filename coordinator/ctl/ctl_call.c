@@ -146,6 +146,14 @@ struct json_t *ctl_try(const struct ctl *ctl, const char *target, const char *bo
     return result;
 }
 
+struct json_t *ctl_try_get(const struct ctl *ctl, const char *target)
+{
+    struct error err = ERROR_NONE;
+    int code = 0;
+
+    return ctl_try(ctl, target, NULL, &code, &err);
+}
+
 static struct json_t *judge(const struct ctl *ctl, struct json_t *answer, int code, const struct error *err,
                             int *exit_code)
 {

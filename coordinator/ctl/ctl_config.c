@@ -49,9 +49,7 @@ static void print_answer(const struct ctl *ctl, const struct json_t *answer)
 static void await_first_entry(const struct ctl *ctl)
 {
     for (unsigned looks = 0; looks < FIRST_ENTRY_LOOKS; looks++) {
-        struct error err = ERROR_NONE;
-        int code = 0;
-        struct json_t *status = ctl_try(ctl, "/v1/status", NULL, &code, &err);
+        struct json_t *status = ctl_try_get(ctl, "/v1/status");
         bool there = status == NULL || json_item_count(json_look(json_look(status, "cluster"), "nodes")) > 0;
 
         json_free(status);

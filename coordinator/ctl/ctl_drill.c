@@ -204,15 +204,6 @@ static void look_at_objective(struct survey *d, const struct json_t *report, int
 
 /* ---- asking ---- */
 
-/* NULL: no answer came. */
-static struct json_t *get(const struct ctl *ctl, const char *path)
-{
-    struct error err = ERROR_NONE;
-    int code = 0;
-
-    return ctl_try(ctl, path, NULL, &code, &err);
-}
-
 /* Reads what is the same at every node from the first node that answers. The gates come before the summary, which repeats one of them. */
 static void look_at_cluster(struct survey *d, const struct ctl *ctl)
 {
@@ -221,14 +212,14 @@ static void look_at_cluster(struct survey *d, const struct ctl *ctl)
 
     if (json_look_text(json_look(d->first, "cluster"), "leader") == NULL)
         add(d, true, NULL, "no leader: nothing can be decided", "start coordd until a majority runs");
-    answer = get(ctl, ctl_service_path(ctl, "/why").text);
+    answer = ctl_try_get(ctl, ctl_service_path(ctl, "/why").text);
     if (json_look_text(answer, "target") != NULL)
         text_set(d->target, sizeof d->target, "%s", json_look_text(answer, "target"));
     look_at_gates(d, answer);
     json_free(answer);
     look_at_sites(d);
     look_at_schedule(d);
-    answer = get(ctl, ctl_format("/v1/incidents?service=%s", ctl->chosen_encoded).text);
+    answer = ctl_try_get(ctl, ctl_format("/v1/incidents?service=%s", ctl->chosen_encoded).text);
     last = last_move(d, json_look(answer, "incidents"));
     json_free(answer);
     if (last == 0) {
@@ -236,7 +227,7 @@ static void look_at_cluster(struct survey *d, const struct ctl *ctl)
             miss_a_drill(d);
         return;
     }
-    answer = get(ctl, ctl_format("/v1/incidents/%" PRId64, last).text);
+    answer = ctl_try_get(ctl, ctl_format("/v1/incidents/%" PRId64, last).text);
     look_at_objective(d, answer, last);
     json_free(answer);
 }
@@ -295,11 +286,6 @@ static size_t count_of(const struct json_t *findings, bool blocks)
     return count;
 }
 
-static int score_of(const struct json_t *findings)
-{
-    return count_of(findings, true) > 0 ? 0 : (int)schedule_score(count_of(findings, false));
-}
-
 static void print_findings(const struct ctl *ctl, const struct json_t *findings, bool blocks)
 {
     for (size_t i = 0; i < json_item_count(findings); i++) {
@@ -314,38 +300,34 @@ static void print_findings(const struct ctl *ctl, const struct json_t *findings,
     }
 }
 
-static void say(const struct survey *d)
+/* Takes d->findings. */
+static void say(struct survey *d)
 {
     const struct ctl *ctl = d->ctl;
-    int score = score_of(d->findings);
-
-    ctl_print(ctl, "%s: %d of 100 for a failover%s%s\n", d->ctl->service, score, d->target[0] != '\0' ? " to " : "",
-              d->target);
-    print_findings(ctl, d->findings, true);
-    print_findings(ctl, d->findings, false);
-}
-
-/* Takes d->findings. */
-static void say_json(struct survey *d)
-{
+    int score = count_of(d->findings, true) > 0 ? 0 : (int)schedule_score(count_of(d->findings, false));
     struct json_t *o = json_make_object();
 
-    json_put_text(o, "service", d->ctl->service);
+    json_put_text(o, "service", ctl->service);
     json_put_text(o, "target", d->target[0] != '\0' ? d->target : NULL);
-    json_put_int(o, "score", score_of(d->findings));
+    json_put_int(o, "score", score);
     json_put(o, "findings", d->findings);
+    if (ctl->json) {
+        ctl_print_json(ctl, o);
+    } else {
+        ctl_print(ctl, "%s: %d of 100 for a failover%s%s\n", ctl->service, score, d->target[0] != '\0' ? " to " : "",
+                  d->target);
+        print_findings(ctl, d->findings, true);
+        print_findings(ctl, d->findings, false);
+    }
     d->findings = NULL;
-    ctl_print_json(d->ctl, o);
     json_free(o);
 }
 
 int ctl_drill_look(const struct ctl *ctl, size_t *count)
 {
-    struct survey d = { .ctl = ctl };
-    int exit_code;
+    struct survey d = { .ctl = ctl, .findings = json_make_array(), .asked = json_make_object() };
+    int exit_code = CTL_OK;
 
-    d.findings = json_make_array();
-    d.asked = json_make_object();
     ask_each(&d);
     if (d.first == NULL) {
         const struct json_t *silent = json_item(d.findings, 0);
@@ -356,11 +338,7 @@ int ctl_drill_look(const struct ctl *ctl, size_t *count)
     } else {
         look_at_members(&d);
         *count = json_item_count(d.findings);
-        exit_code = CTL_OK;
-        if (ctl->json)
-            say_json(&d);
-        else
-            say(&d);
+        say(&d);
     }
     json_free(d.findings);
     json_free(d.asked);

@@ -82,29 +82,27 @@ static int follow(const struct ctl *ctl, int64_t id)
 }
 
 /* Shows the findings before the drill starts, and asks for confirmation when there are any or when a loss is simulated. */
-static bool confirmed(const struct ctl *ctl, int *exit_code)
+static int confirm(const struct ctl *ctl)
 {
     struct ctl quiet = *ctl;
     size_t count = 0;
     bool loss = strcmp(ctl->mode, "simulated-loss") == 0;
+    int exit_code;
 
     quiet.out = ctl->err; /* standard output is the drill's */
     quiet.json = false;
-    *exit_code = ctl_drill_look(&quiet, &count);
-    if (*exit_code == CTL_OK && loss)
+    exit_code = ctl_drill_look(&quiet, &count);
+    if (exit_code != CTL_OK)
+        return exit_code;
+    if (loss)
         (void)fprintf(ctl->err, "A simulated loss stops writes for as long as a real one, and switches the primary's "
                                 "machine off where a failover would.\n");
-    if (*exit_code != CTL_OK || (count == 0 && !loss) ||
-        (ctl->confirm != NULL && strcmp(ctl->confirm, ctl->service) == 0))
-        return *exit_code == CTL_OK;
+    if ((count == 0 && !loss) || (ctl->confirm != NULL && strcmp(ctl->confirm, ctl->service) == 0))
+        return CTL_OK;
     if (!ctl->interactive)
-        *exit_code = ctl_usage(ctl, "drill start: to start anyway without a terminal, add --confirm %s", ctl->service);
-    else if (!ctl_confirm(ctl,
-                          count > 0 ? "The drill may stop in the middle because of what was found."
-                                    : "Clients will notice this drill.",
-                          ctl->service))
-        *exit_code = ctl_fail(ctl, STATUS_REFUSED, NULL, "you did not type the service's name; nothing was done");
-    return *exit_code == CTL_OK;
+        return ctl_usage(ctl, "drill start: to start anyway without a terminal, add --confirm %s", ctl->service);
+    return ctl_confirm(ctl, count > 0 ? "The drill may stop in the middle because of what was found."
+                                      : "Clients will notice this drill.");
 }
 
 static struct ctl_text minute_of(const struct json_t *row, const char *key)
@@ -193,7 +191,8 @@ int ctl_drill_start(const struct ctl *ctl)
         return ctl_usage(ctl, "drill start: give --for or --stay, not both");
     if (ctl->stay && isolated)
         return ctl_usage(ctl, "drill start: an isolated drill cannot --stay; give its length, as in --for 2h");
-    if (!isolated && !confirmed(ctl, &exit_code))
+    exit_code = isolated ? CTL_OK : confirm(ctl);
+    if (exit_code != CTL_OK)
         return exit_code;
     body = ctl_body(ctl);
     json_put_text(body, "mode", ctl->mode);

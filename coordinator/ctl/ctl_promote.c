@@ -168,16 +168,18 @@ int ctl_follow(const struct ctl *ctl, int64_t id)
                     "operation %" PRId64 " has not ended yet, and continues in the cluster", id);
 }
 
-bool ctl_confirm(const struct ctl *ctl, const char *what, const char *name)
+int ctl_confirm(const struct ctl *ctl, const char *what)
 {
-    char line[128] = "";
+    char line[128];
 
     (void)fprintf(ctl->err, "%s\nType the service's name to go on: ", what);
     (void)fflush(ctl->err);
-    if (fgets(line, sizeof line, stdin) == NULL)
-        return false;
-    line[strcspn(line, "\n")] = '\0';
-    return strcmp(line, name) == 0;
+    if (fgets(line, sizeof line, stdin) != NULL) {
+        line[strcspn(line, "\n")] = '\0';
+        if (strcmp(line, ctl->service) == 0)
+            return CTL_OK;
+    }
+    return ctl_fail(ctl, STATUS_REFUSED, NULL, "you did not type the service's name; nothing was done");
 }
 
 static void print_message(const struct ctl *ctl, const struct json_t *answer)
@@ -224,8 +226,8 @@ int ctl_promote(const struct ctl *ctl)
 
         if (!ctl->interactive)
             return ctl_usage(ctl, "promote: --force without a terminal needs --confirm %s", ctl->service);
-        if (!ctl_confirm(ctl, what.text, ctl->service))
-            return ctl_fail(ctl, STATUS_REFUSED, NULL, "you did not type the service's name; nothing was done");
+        if (ctl_confirm(ctl, what.text) != CTL_OK)
+            return CTL_FAILED;
     }
     return start(ctl, "/promote", site_body(ctl, ctl->operands[0]));
 }
