@@ -129,6 +129,7 @@ const char *ctl_word_or(const struct json_t *object, const char *key, const char
 const char *ctl_item(const struct json_t *list, size_t index); /* likewise, of a list of texts */
 /* Whether the text of that key is `word`. */
 bool ctl_is(const struct json_t *object, const char *key, const char *word);
+bool ctl_lists(const struct json_t *object, const char *key, const char *word); /* or one of its texts */
 /* The first item of the list whose text of that key is `word`; NULL: none. */
 const struct json_t *ctl_find(const struct json_t *list, const char *key, const char *word);
 /* The number of that key as text; "0" when there is none. */

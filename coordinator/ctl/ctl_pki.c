@@ -53,11 +53,8 @@ static bool is_holder_name(const char *text)
 {
     size_t length = strlen(text);
 
-    for (const char *p = text; *p != '\0'; p++)
-        if (!((*p >= 'a' && *p <= 'z') || (*p >= 'A' && *p <= 'Z') || (*p >= '0' && *p <= '9') ||
-              strchr("-._@", *p) != NULL))
-            return false;
-    return length > 0 && length < NAME_MAX_BYTES && text[0] != '.' && text[0] != '-';
+    return length > 0 && length < NAME_MAX_BYTES && text[0] != '.' && text[0] != '-' &&
+           strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-._@") == length;
 }
 
 static enum status path_of(char out[PATH_MAX_BYTES], const char *directory, const char *file, struct error *err)

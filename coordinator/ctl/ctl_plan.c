@@ -11,29 +11,19 @@
 #define STEPS_MAX 64 /* a plan has 22 */
 #define KEYS_MAX_BYTES 120
 
-struct steps {
-    const struct json_t *list;
-    size_t count;
-};
-
-static const struct json_t *step_at(const struct steps *steps, size_t i)
+static size_t count_of(const struct json_t *steps)
 {
-    return json_item(steps->list, i);
+    return json_item_count(steps) < STEPS_MAX ? json_item_count(steps) : STEPS_MAX;
 }
 
 /* Step `i` waits for `other`, which stands above it. */
-static bool waits_for(const struct steps *steps, size_t i, size_t other)
+static bool waits_for(const struct json_t *steps, size_t i, size_t other)
 {
-    size_t after_count = json_item_count(json_look(step_at(steps, i), "after"));
-
-    for (size_t k = 0; other < i && k < after_count; k++)
-        if (text_equal(ctl_item(json_look(step_at(steps, i), "after"), k), ctl_word(step_at(steps, other), "step")))
-            return true;
-    return false;
+    return ctl_lists(json_item(steps, i), "after", ctl_word(json_item(steps, other), "step"));
 }
 
 /* The last step that step `i` waits for, counted from 1; 0: it waits for none. */
-static size_t parent_of(const struct steps *steps, size_t i)
+static size_t parent_of(const struct json_t *steps, size_t i)
 {
     size_t parent = i;
 
@@ -97,20 +87,21 @@ static void print_step(const struct ctl *ctl, const struct json_t *step, int ind
 }
 
 /* The recursion ends, because each step comes after its parent in the list. */
-static void print_below(const struct ctl *ctl, const struct steps *steps, size_t parent, int indent)
+static void print_below(const struct ctl *ctl, const struct json_t *steps, size_t parent, int indent)
 {
-    for (size_t i = parent; i < steps->count; i++)
+    for (size_t i = parent; i < count_of(steps); i++)
         if (parent_of(steps, i) == parent) {
-            print_step(ctl, step_at(steps, i), indent);
+            print_step(ctl, json_item(steps, i), indent);
             print_below(ctl, steps, i + 1, indent + 2);
         }
 }
 
-/* Programs and secrets are listed in the file of the node that needs them. */
-static void print_who_knows(const struct ctl *ctl, const struct steps *steps)
+/* Programs and secrets are listed in the file of the node that needs them, so a hint may follow the steps. */
+static void print_steps(const struct ctl *ctl, const struct json_t *steps)
 {
-    for (size_t i = 0; i < steps->count; i++) {
-        const struct json_t *step = step_at(steps, i);
+    print_below(ctl, steps, 0, 0);
+    for (size_t i = 0; i < count_of(steps); i++) {
+        const struct json_t *step = json_item(steps, i);
 
         if (json_look_text(step, "action") != NULL && json_look_text(step, "node") != NULL &&
             json_look_null(step, "lacks")) {
@@ -122,17 +113,8 @@ static void print_who_knows(const struct ctl *ctl, const struct steps *steps)
     }
 }
 
-static struct steps steps_of(const struct json_t *plan)
-{
-    struct steps steps = { .list = json_look(plan, "steps") };
-
-    steps.count = json_item_count(steps.list) < STEPS_MAX ? json_item_count(steps.list) : STEPS_MAX;
-    return steps;
-}
-
 static void print_plan(const struct ctl *ctl, const struct json_t *plan)
 {
-    struct steps steps = steps_of(plan);
     char down[TEXT_SPAN_MAX_BYTES];
     int64_t hold_down_ms = ctl_number(plan, "hold_down_ms", 0);
 
@@ -143,8 +125,7 @@ static void print_plan(const struct ctl *ctl, const struct json_t *plan)
               ctl_is(plan, "mode", "propose") ? "waits for your approval" : "starts", ctl_word(plan, "primary"),
               hold_down_ms > 0 ? " for " : "", hold_down_ms > 0 ? text_span(down, hold_down_ms) : "",
               ctl_word_or(plan, "waits_for", "its next step"));
-    print_below(ctl, &steps, 0, 0);
-    print_who_knows(ctl, &steps);
+    print_steps(ctl, json_look(plan, "steps"));
 }
 
 /* ---- the flowchart ---- */
@@ -164,12 +145,12 @@ static void print_label(const struct ctl *ctl, const char *text)
 
 static void print_flowchart(const struct ctl *ctl, const struct json_t *plan)
 {
-    struct steps steps = steps_of(plan);
+    const struct json_t *steps = json_look(plan, "steps");
     char span[TEXT_SPAN_MAX_BYTES];
 
     ctl_print(ctl, "flowchart TD\n");
-    for (size_t i = 0; i < steps.count; i++) {
-        const struct json_t *step = step_at(&steps, i);
+    for (size_t i = 0; i < count_of(steps); i++) {
+        const struct json_t *step = json_item(steps, i);
 
         ctl_print(ctl, "  s%zu[\"", i);
         print_label(ctl, ctl_word(step, "step"));
@@ -185,20 +166,17 @@ static void print_flowchart(const struct ctl *ctl, const struct json_t *plan)
         ctl_print(ctl, "within %s%s\"]\n", text_span(span, ctl_number(step, "within_ms", 0)),
                   json_look_bool(step, "approve") ? "<br/>waits for a person" : "");
     }
-    for (size_t i = 0; i < steps.count; i++)
+    for (size_t i = 0; i < count_of(steps); i++)
         for (size_t other = 0; other < i; other++)
-            if (waits_for(&steps, i, other))
+            if (waits_for(steps, i, other))
                 ctl_print(ctl, "  s%zu --> s%zu\n", other, i);
 }
 
 static void print_runbook(const struct ctl *ctl, const struct json_t *plan)
 {
-    struct steps steps = steps_of(plan);
-
     ctl_print(ctl, "%s: what `coordctl run %s` would do now at %s\n", ctl_word(plan, "service"),
               ctl_word(plan, "runbook"), ctl_word(plan, "site"));
-    print_below(ctl, &steps, 0, 0);
-    print_who_knows(ctl, &steps);
+    print_steps(ctl, json_look(plan, "steps"));
 }
 
 int ctl_plan(const struct ctl *ctl)

@@ -101,22 +101,12 @@ static void say_objectives(struct ctl_page *page, const struct json_t *record)
         ctl_page_fact(page, "objectives", "to lose at most %s of WAL; no recovery time objective is set", size.text);
 }
 
-static bool overridden(const struct json_t *record, const char *gate)
-{
-    const struct json_t *list = json_look(operation_of(record), "overrides");
-
-    for (size_t i = 0; i < json_item_count(list); i++)
-        if (text_equal(ctl_item(list, i), gate))
-            return true;
-    return false;
-}
-
 static void say_lost(struct ctl_page *page, const struct json_t *record)
 {
     const char *from = ctl_word(operation_of(record), "from"), *to = ctl_word(operation_of(record), "to");
     int64_t bytes = ctl_number(record, "lost_bytes", -1);
 
-    if (bytes < 0 && overridden(record, "standby"))
+    if (bytes < 0 && ctl_lists(operation_of(record), "overrides", "standby"))
         ctl_page_text(page, "Data lost: all that was written while %s was not the primary. No standby was promoted.",
                       to);
     else if (bytes < 0)

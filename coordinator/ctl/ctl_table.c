@@ -123,6 +123,16 @@ bool ctl_is(const struct json_t *object, const char *key, const char *word)
     return text_equal(ctl_word(object, key), word);
 }
 
+bool ctl_lists(const struct json_t *object, const char *key, const char *word)
+{
+    const struct json_t *list = json_look(object, key);
+
+    for (size_t i = 0; i < json_item_count(list); i++)
+        if (text_equal(ctl_item(list, i), word))
+            return true;
+    return false;
+}
+
 const struct json_t *ctl_find(const struct json_t *list, const char *key, const char *word)
 {
     for (size_t i = 0; i < json_item_count(list); i++)
