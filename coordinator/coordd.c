@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/bytes.h"
+#include "base/text.h"
 #include "config/config.h"
 #include "config/reference.h"
 #include "daemon/daemon.h"
@@ -192,16 +193,6 @@ static bool take_options(int argc, char **argv, struct command_line *line)
     return optind == argc;
 }
 
-static bool known_verb(const char *verb)
-{
-    static const char *const verbs[] = { "run", "bootstrap", "join", "quarantine", "recover" };
-
-    for (size_t i = 0; i < sizeof verbs / sizeof verbs[0]; i++)
-        if (strcmp(verbs[i], verb) == 0)
-            return true;
-    return false;
-}
-
 int main(int argc, char **argv)
 {
     static struct node_config config;
@@ -225,7 +216,7 @@ int main(int argc, char **argv)
         free(sample);
         return EXIT_SUCCESS;
     }
-    if (!take_options(argc, argv, &line) || !known_verb(verb)) {
+    if (!take_options(argc, argv, &line) || !text_has_word("run bootstrap join quarantine recover", verb)) {
         (void)fputs(usage, stderr);
         return EXIT_USAGE;
     }

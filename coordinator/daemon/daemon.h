@@ -5,6 +5,7 @@
  *   daemon_guards.c    the lease_guards beside this node
  *   daemon_describe.c  what people are told of it
  *   daemon_peers.c     what it tells the other nodes for people: logins that it tried, its warnings
+ *   daemon_watch.c     what it watches besides the databases: DNS, requests, machines, checks
  *   daemon_tls.c       the certificates: read, read again, their end
  *   daemon_notify.c    what the service manager is told
  *   daemon_keep.c      what it keeps beside its log:

@@ -215,8 +215,8 @@ void kept_states_follow(struct kept_states *k, const struct state *s, int64_t no
     c = malloc(sizeof *c + SNAPSHOT_MAX_BYTES);
     ASSERT(c != NULL);
     *c = (struct copy){ .kept = k, .at_s = clock_wall_ms() / 1000, .changes = changes };
-    ASSERT(snapshot_encode(s, c->bytes, SNAPSHOT_MAX_BYTES, &c->length) ==
-           STATUS_OK); /* Raft's snapshots must fit, too */
+    /* Raft's snapshots must fit, too. */
+    ASSERT(snapshot_encode(s, c->bytes, SNAPSHOT_MAX_BYTES, &c->length) == STATUS_OK);
     shrunk = realloc(c, sizeof *c + c->length);
     c = shrunk != NULL ? shrunk : c;
     c->work.data = c;
