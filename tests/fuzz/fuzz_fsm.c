@@ -1,11 +1,15 @@
 /* core: whole logs. The input is a list of commands, each behind its length (u16); those that can be read are applied one after the other.
- * After each the invariants hold and its outcome can be sent; a refused one has changed nothing; at the end the state survives a snapshot. */
+ * After each the invariants hold and its outcome can be sent; a refused one has changed nothing; at the end the state survives a snapshot, and can be
+ * read and led. The unit tests' logs are good first inputs: FUZZ_FSM_CORPUS=$PWD/build/fuzz/corpus/fsm build/debug/tests/test_core_drill, and so on. */
 #include <stdbool.h>
 
 #include "core/fsm.h"
+#include "core/gates.h"
+#include "core/leader.h"
+#include "core/plan.h"
 #include "tests/fuzz/fuzz.h"
 
-#define COMMANDS_MAX 64
+#define COMMANDS_MAX 128
 #define LOG_MAX_BYTES (64 * 1024)
 
 struct frame {
@@ -14,6 +18,7 @@ struct frame {
 };
 
 static struct state state, other;
+static const struct state nothing;
 static uint8_t snapshots[2][SNAPSHOT_MAX_BYTES];
 
 static size_t frames_of(const uint8_t *data, size_t size, struct frame *out)
@@ -29,6 +34,16 @@ static size_t frames_of(const uint8_t *data, size_t size, struct frame *out)
         out[count++].size = length;
     }
     return count;
+}
+
+/* Without the places that no service has, which are nearly all of a state: copying them would take most of the time. */
+static void copy_state(struct state *to, const struct state *from)
+{
+    uint32_t used = from->service_end > to->service_end ? from->service_end : to->service_end;
+    size_t rest = offsetof(struct state, services) + sizeof from->services;
+
+    memcpy(to, from, offsetof(struct state, services) + used * sizeof from->services[0]);
+    memcpy((char *)to + rest, (const char *)from + rest, sizeof *from - rest);
 }
 
 /* As bytes of a snapshot: the structs themselves have padding. */
@@ -51,7 +66,7 @@ static void apply(const struct command *c, bool compare)
     size_t length;
 
     if (compare)
-        other = state;
+        copy_state(&other, &state);
     fsm_apply(&state, index, c, &outcome);
     ASSERT(outcome_encode(&outcome, bytes, sizeof bytes, &length) == STATUS_OK);
     if (state_check(&state, &err) != STATUS_OK)
@@ -64,6 +79,41 @@ static void apply(const struct command *c, bool compare)
     ASSERT(same(&other, &state));
 }
 
+static void read_all(void)
+{
+    for (service_id i = 0; i < state.service_end; i++) {
+        struct plan_wait wait;
+
+        if (!state.services[i].present)
+            continue;
+        plan_wait(&state, &state.services[i].operation, &wait);
+        for (site_id site = 0; site < SITES_MAX; site++)
+            (void)gates_say(&state, i, site, gates_check(&state, i, site, OPERATION_FAILOVER, 0, state.now_ms),
+                            state.now_ms);
+    }
+    for (uint64_t n = state.events.last_number; event_get(&state, n) != NULL && n + 8 > state.events.last_number; n--)
+        (void)event_say(&state, event_get(&state, n), NULL, NULL);
+}
+
+/* A state that crashed its leader would crash one node after the other. */
+static void lead(void)
+{
+    static struct leader leader;
+    static struct command c;
+    unsigned slot;
+
+    leader_init(&leader, state.members[0].id, 250, 10);
+    leader_begin(&leader, 1, false, 0);
+    for (unsigned i = 0; i < NODES_MAX; i++)
+        leader_heard(&leader, &state, state.members[i].id, true);
+    leader_tick(&leader, &state, 10000);
+    for (int turn = 0; turn < 8 && leader_next(&leader, &state, state.now_ms, &c, &slot); turn++) {
+        apply(&c, false);
+        leader_proposed_done(&leader, slot);
+        leader_applied(&leader, &state);
+    }
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static struct command c;
@@ -71,14 +121,17 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     size_t count = frames_of(data, size, frames), length = 0;
     struct error err = ERROR_NONE;
 
-    state_init(&state);
+    copy_state(&state, &nothing);
+    state_init_zeroed(&state);
     for (size_t i = 0; i < count; i++)
         if (command_decode(&c, frames[i].bytes, frames[i].size, &err) == STATUS_OK)
             apply(&c, i + 1 == count);
     ASSERT(snapshot_encode(&state, snapshots[0], sizeof snapshots[0], &length) == STATUS_OK);
-    memset(&other, 0, sizeof other);
+    copy_state(&other, &nothing);
     ASSERT(snapshot_decode(&other, snapshots[0], length, &err) == STATUS_OK);
     ASSERT(same(&other, &state));
+    read_all();
+    lead();
     return 0;
 }
 
@@ -91,6 +144,16 @@ static size_t put(uint8_t *out, size_t used, size_t capacity, const uint8_t *byt
     if (size > 0)
         memcpy(out + used + 2, bytes, size);
     return used + 2 + size;
+}
+
+/* Nearly every field is a small number or a set of bits, and a command of another length is seldom read. */
+static size_t nudge(uint8_t *bytes, size_t size, unsigned seed)
+{
+    static const uint8_t values[] = { 0, 1, 2, 3, 4, 7, 0x80, 0xff };
+    uint8_t *byte = &bytes[seed / 16 % size];
+
+    *byte = seed % 16 < sizeof values ? values[seed % 16] : (uint8_t)(*byte + (seed % 2 == 0 ? 1 : -1));
+    return size;
 }
 
 /* Mutates within one command, or leaves out, doubles or moves a whole one: bytes alone would only ever break the framing. */
@@ -113,7 +176,9 @@ size_t LLVMFuzzerCustomMutator(uint8_t *data, size_t size, size_t size_max, unsi
         if (what > 3 && i == at) {
             if (length > 0)
                 memcpy(one, f->bytes, length);
-            length = LLVMFuzzerMutate(one, length, length + 64 < sizeof one ? length + 64 : sizeof one);
+            length = what == 4 || length == 0
+                         ? LLVMFuzzerMutate(one, length, length + 64 < sizeof one ? length + 64 : sizeof one)
+                         : nudge(one, length, seed / 65536);
             used = put(out, used, capacity, one, length);
             continue;
         }
@@ -124,5 +189,19 @@ size_t LLVMFuzzerCustomMutator(uint8_t *data, size_t size, size_t size_max, unsi
     if (used == 0)
         return LLVMFuzzerMutate(data, size, size_max);
     memcpy(data, out, used);
+    return used;
+}
+
+/* The beginning of one log, and then the end of another. */
+size_t LLVMFuzzerCustomCrossOver(const uint8_t *a, size_t a_size, const uint8_t *b, size_t b_size, uint8_t *out,
+                                 size_t size_max, unsigned seed)
+{
+    struct frame first[COMMANDS_MAX], second[COMMANDS_MAX];
+    size_t first_count = frames_of(a, a_size, first), second_count = frames_of(b, b_size, second), used = 0;
+
+    for (size_t i = 0; i < first_count - seed % (first_count + 1); i++)
+        used = put(out, used, size_max, first[i].bytes, first[i].size);
+    for (size_t i = seed / 256 % (second_count + 1); i < second_count; i++)
+        used = put(out, used, size_max, second[i].bytes, second[i].size);
     return used;
 }

@@ -2,6 +2,8 @@
 
 #include <stdio.h>
 
+#include "base/crc32c.h"
+
 struct command *core_command(struct core *k, enum command_kind kind)
 {
     command_clear(&k->command, kind);
@@ -52,14 +54,23 @@ static void expect_whole_event(const struct state *s, const struct event *e)
         fail_msg("fact %s has %u facts, and its sentence names %u", event_fact_word(e), given, names);
 }
 
-static void expect_facts(struct core *k)
+/* Behind its length, as tests/fuzz/fuzz_fsm.c reads it. */
+static void keep_entry(struct core *k)
 {
-    const struct service *app = core_app(k);
-    size_t length = 0;
+    uint8_t *at = k->entries + k->entries_bytes;
+    size_t room = sizeof k->entries - k->entries_bytes, length = 0;
 
-    if (command_encode(&k->command, 1, k->entries + k->entries_bytes, sizeof k->entries - k->entries_bytes, &length) ==
-        STATUS_OK)
-        k->entries_bytes += length;
+    if (room < 2 || command_encode(&k->command, 1, at + 2, room - 2, &length) != STATUS_OK)
+        return;
+    at[0] = (uint8_t)length;
+    at[1] = (uint8_t)(length >> 8);
+    k->entries_bytes += 2 + length;
+}
+
+static void expect_facts(const struct core *k)
+{
+    const struct service *app = &k->state.services[APP];
+
     for (uint64_t n = k->before.events.last_number + 1; n <= k->state.events.last_number; n++) {
         expect_whole_event(&k->state, event_get(&k->state, n));
         expect_no_own_sentence(k, event_get(&k->state, n)->facts);
@@ -90,6 +101,7 @@ bool core_apply(struct core *k)
     fsm_apply(&k->state, k->state.applied_index + 1, &k->command, &k->outcome);
     if (state_check(&k->state, &err) != STATUS_OK)
         fail_msg("%s breaks an invariant: %s", command_word(k->command.kind), err.text);
+    keep_entry(k);
     expect_facts(k);
     if (k->outcome.status == STATUS_OK)
         return true;
@@ -228,8 +240,21 @@ struct core *core_create(void)
     return k;
 }
 
+/* With FUZZ_FSM_CORPUS=DIRECTORY each test leaves its log there, as a first input for the fuzzer. */
 void core_free(struct core *k)
 {
+    const char *corpus = getenv("FUZZ_FSM_CORPUS");
+
+    if (corpus != NULL && k != NULL) {
+        char path[400];
+        FILE *file;
+
+        text_set(path, sizeof path, "%s/unit-%08x", corpus, crc32c(0, k->entries, k->entries_bytes));
+        file = fopen(path, "we");
+        assert_non_null(file);
+        assert_int_equal(fwrite(k->entries, 1, k->entries_bytes, file), k->entries_bytes);
+        assert_int_equal(fclose(file), 0);
+    }
     free(k);
 }
 
