@@ -30,7 +30,7 @@ MAY_INCLUDE: dict[str, set[str]] = {
     "fencing/lease_guard": set(),
     "coordinator/action": BELOW | ADAPTERS | {"raft", "coordinator/node"},
     "coordinator/api": BELOW | ADAPTERS | {"raft", "coordinator/node", "coordinator/action", "coordinator/config"},
-    "coordinator/config": BELOW,
+    "coordinator/config": BELOW | {"coordinator/action"},
     "coordinator/daemon": set(ROOMS),
     "coordinator": set(ROOMS),
     **{room: BELOW for room in ADAPTERS},

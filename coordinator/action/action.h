@@ -7,12 +7,19 @@
 #include "base/field.h"
 
 struct action {
-    /* The action's name and keys. An action with needs_address points DNS at a site. It must have the keys `name` and `ttl`, and may have `also` (more names)
-     * and `servers` (the authorities). action/names checks what DNS answers for those names, or for their sentinels where `proxied` is true. */
-    const struct record *with;
-    size_t with_bytes; /* size of the struct that the keys fill: attempt.with */
-    bool by_site;      /* points DNS at a site without an address: keys as above; action/names checks the sentinel */
-    const char *help;  /* one sentence for the reference */
+    const struct record *with; /* the action's name and keys */
+    size_t with_bytes;         /* size of the struct that the keys fill: attempt.with */
+    const char *help;          /* one sentence for the reference */
+
+    /* The action points DNS at a site, and `begin` knows step_sentinel_only(). It must have the keys `name` and `ttl`, and may have `also` (more names) and
+     * `servers` (the authorities). action/names checks what DNS answers for those names, or for their sentinels if `proxied` is true or it needs no address. */
+    bool points_dns;
+    bool needs_address; /* every site must have an `address` */
+    bool needs_person;  /* the step must have `approve: true` */
+    const char *target; /* the key that says what the action acts on, which a drill must not share; NULL: none */
+    /* May a step with that `target` (NULL: left out) stand in drill-isolated, or in its teardown? The reason follows "step 'NAME' ". NULL: it may. */
+    enum status (*sound_in_drill)(const char *target, const char *service, bool teardown, struct error *err);
+
     /* An attempt ends after this time and reports what it was waiting for; then another one begins. 0: only the step's own deadline applies. */
     uint32_t patience_ms;
     /* No attempt succeeds sooner, so the step's `within` must be longer. NULL: an attempt may succeed at once. */
@@ -21,13 +28,12 @@ struct action {
      * Called when the configuration is applied, so that a failover is not the first to find out. NULL: always ready. */
     bool (*ready)(const void *with, const struct site_config *here, const struct allowed *allowed,
                   struct allowed_lack *lack);
-    /* What a person would type or do in place of the action. `address` is the new site's address, or with `by_site` its name. NULL: there is no such text. */
+    /* What a person would type or do in place of the action. `address` is the new site's address, or without `needs_address` its name. NULL: there is no such text. */
     void (*by_hand)(const void *with, const char *address, char *out, size_t capacity_bytes);
     /* Begins an attempt that changes nothing: it asks the provider whether the step would work, and fails with the reason if not. `cancel` ends it.
      * action/checks runs it from time to time. NULL: the action has no check. */
     void (*check)(struct attempt *a);
-    bool writes_sentinel; /* `begin` knows step_sentinel_only() */
-    bool removes;         /* `begin` knows step_removes() */
+    bool removes; /* `begin` knows step_removes() */
     /* As in struct step_method. `cancel` NULL: step_cancel(). */
     void (*begin)(struct attempt *a);
     void (*cancel)(struct attempt *a);

@@ -72,9 +72,7 @@ static const struct field fields[] = {
           .fallback = "https://api.cloudflare.com/client/v4",
           .help = "The URL of Cloudflare's API. Change it only for a test."),
 };
-static const struct record record = {
-    .name = "cloudflare", .fields = fields, .field_count = sizeof fields / sizeof fields[0], .needs_address = true
-};
+static const struct record record = RECORD("cloudflare", fields);
 
 /* The sentinel is read first: it protects only what is read after it. */
 enum phase { READ_MARK, READ_ADDRESS, CHANGE };
@@ -366,7 +364,8 @@ const struct action action_cloudflare = {
             "older epoch, however late it comes.",
     .patience_ms = 15000,
     .ready = ready,
-    .writes_sentinel = true,
+    .points_dns = true,
+    .needs_address = true,
     .removes = true,
     .by_hand = by_hand,
     .begin = begin,

@@ -137,12 +137,9 @@ static enum status sound_in_drill(const char *name_space, const char *service, b
     return STATUS_OK;
 }
 
-static const struct record record = { .name = "kubernetes",
-                                      .fields = fields,
-                                      .field_count = sizeof fields / sizeof fields[0],
-                                      .sound = sound,
-                                      .target = "namespace",
-                                      .sound_in_drill = sound_in_drill };
+static const struct record record = {
+    .name = "kubernetes", .fields = fields, .field_count = sizeof fields / sizeof fields[0], .sound = sound
+};
 
 struct kubernetes_step {
     const struct allowed_kubernetes *cluster;
@@ -363,5 +360,7 @@ const struct action action_kubernetes = {
     .check = begin,
     .removes = true,
     .by_hand = by_hand,
+    .target = "namespace",
+    .sound_in_drill = sound_in_drill,
     .begin = begin,
 };

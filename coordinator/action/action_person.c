@@ -12,9 +12,7 @@ static const struct field fields[] = {
           .help = "What the person must do; `coordctl status` shows this text. It is stored in the log, so it must "
                   "hold no secret."),
 };
-static const struct record record = {
-    .name = "person", .fields = fields, .field_count = sizeof fields / sizeof fields[0], .needs_person = true
-};
+static const struct record record = RECORD("person", fields);
 
 static void by_hand(const void *with, const char *address, char *out, size_t capacity_bytes)
 {
@@ -36,5 +34,6 @@ const struct action action_person = {
     .help =
         "Asks a person to do what coord cannot, and waits until the person confirms it (`coordctl approve ID STEP`).",
     .by_hand = by_hand,
+    .needs_person = true,
     .begin = begin,
 };

@@ -47,9 +47,7 @@ static const struct field fields[] = {
                   "TLS, with a certificate that the host's own store (/etc/ssl/certs) trusts. The nodes need "
                   "`redis-cli`, 7.0 or newer."),
 };
-static const struct record record = {
-    .name = "redis", .fields = fields, .field_count = sizeof fields / sizeof fields[0], .target = "login"
-};
+static const struct record record = RECORD("redis", fields);
 
 static bool ready(const void *with, const struct site_config *here, const struct allowed *allowed,
                   struct allowed_lack *lack)
@@ -178,5 +176,6 @@ const struct action action_redis = {
     .ready = ready,
     .check = check,
     .by_hand = by_hand,
+    .target = "login",
     .begin = begin,
 };

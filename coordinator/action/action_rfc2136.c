@@ -41,11 +41,9 @@ static enum status sound(const void *at, struct error *err)
     return rfc2136_check_zone(keys->name, keys->zone, err);
 }
 
-static const struct record record = { .name = "rfc2136",
-                                      .fields = fields,
-                                      .field_count = sizeof fields / sizeof fields[0],
-                                      .sound = sound,
-                                      .needs_address = true };
+static const struct record record = {
+    .name = "rfc2136", .fields = fields, .field_count = sizeof fields / sizeof fields[0], .sound = sound
+};
 
 static bool ready(const void *with, const struct site_config *here, const struct allowed *allowed,
                   struct allowed_lack *lack)
@@ -137,7 +135,8 @@ const struct action action_rfc2136 = {
     .help = "Points a DNS name at the `address` of the new site, by a dynamic update signed with TSIG.",
     .patience_ms = 10000,
     .ready = ready,
-    .writes_sentinel = true,
+    .points_dns = true,
+    .needs_address = true,
     .removes = true,
     .by_hand = by_hand,
     .begin = begin,

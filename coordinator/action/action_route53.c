@@ -80,14 +80,10 @@ static enum status sets_sound_in_drill(const char *target, const char *service, 
                      "changes records that the teardown cannot put back: a drill needs `action: route53`");
 }
 
-static const struct record record = {
-    .name = "route53", .fields = fields, .field_count = FIELD_COUNT, .sound = sound, .needs_address = true
+static const struct record record = { .name = "route53", .fields = fields, .field_count = FIELD_COUNT, .sound = sound };
+static const struct record sets_record = {
+    .name = "route53_sets", .fields = fields, .field_count = FIELD_COUNT, .sound = sound
 };
-static const struct record sets_record = { .name = "route53_sets",
-                                           .fields = fields,
-                                           .field_count = FIELD_COUNT,
-                                           .sound = sound,
-                                           .sound_in_drill = sets_sound_in_drill };
 
 static bool sets_ready(const void *with, const struct site_config *here, const struct allowed *allowed,
                        struct allowed_lack *lack)
@@ -145,7 +141,8 @@ const struct action action_route53 = {
             "writer of an older epoch, however late it comes.",
     .patience_ms = 15000,
     .ready = ready,
-    .writes_sentinel = true,
+    .points_dns = true,
+    .needs_address = true,
     .removes = true,
     .by_hand = by_hand,
     .check = route53_step_begin,
@@ -160,9 +157,9 @@ const struct action action_route53_sets = {
         "For load balancers and other targets without a fixed address: the name has a weighted record set for each "
         "site, with the site's name as SetIdentifier, or two for failover. The new site's set gets all the traffic.",
     .patience_ms = 15000,
-    .by_site = true,
     .ready = sets_ready,
-    .writes_sentinel = true,
+    .points_dns = true,
+    .sound_in_drill = sets_sound_in_drill,
     .by_hand = sets_by_hand,
     .check = route53_step_begin,
     .begin = route53_step_begin,

@@ -33,11 +33,9 @@ static enum status sound(const void *at, struct error *err)
         return error_set(err, STATUS_INVALID, "`check` must change nothing: name another program than the step's");
     return STATUS_OK;
 }
-static const struct record record = { .name = "run",
-                                      .fields = fields,
-                                      .field_count = sizeof fields / sizeof fields[0],
-                                      .sound = sound,
-                                      .target = "program" };
+static const struct record record = {
+    .name = "run", .fields = fields, .field_count = sizeof fields / sizeof fields[0], .sound = sound
+};
 
 static bool ready(const void *with, const struct site_config *here, const struct allowed *allowed,
                   struct allowed_lack *lack)
@@ -125,5 +123,6 @@ const struct action action_run = {
     .help = "Runs a program at the new site, on the node that leads the takeover there.",
     .ready = ready,
     .check = check,
+    .target = "program",
     .begin = begin,
 };

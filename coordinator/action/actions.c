@@ -60,7 +60,7 @@ void action_by_hand(const struct service_config *service, const struct takeover_
 
     out[0] = '\0';
     if (with != NULL)
-        action->by_hand(with, action->by_site ? site_name : at->publish_address, out, capacity_bytes);
+        action->by_hand(with, action->needs_address ? at->publish_address : site_name, out, capacity_bytes);
     free(with);
 }
 

@@ -60,7 +60,7 @@ static void conclude(struct checks *c, const char *why)
         text_set(last->why, sizeof last->why, "check of %s %s: %s",
                  a->takeover < a->config.takeover_count ? "step" : "receiver", a->name, why);
     last->of_dns = why != NULL && a->takeover < a->config.takeover_count &&
-                   action_named(a->config.takeover[a->takeover].action)->writes_sentinel;
+                   action_named(a->config.takeover[a->takeover].action)->points_dns;
     last->ended_us = clock_now_us();
 }
 

@@ -61,7 +61,7 @@ static void begin_check(struct attempt *a)
         return;
     if (!action_ready(here, step, a->env->allowed, &lack))
         step_end_failed(a, "%s: %s", lack.what, lack.fix);
-    else if (action_named(step->action)->writes_sentinel)
+    else if (action_named(step->action)->points_dns)
         begin_action(a, false);
     else if (action_named(step->action)->check != NULL)
         begin_action(a, true);

@@ -105,12 +105,12 @@ static bool step_has_name(struct names_look *l, const struct takeover_step *step
     const char *name;
     bool has;
 
-    if (action == NULL || !(action->with->needs_address || action->by_site))
+    if (action == NULL || !action->points_dns)
         return false;
     keys = json_read(step->with, strlen(step->with), NULL);
     name = also == 0 ? json_look_text(keys, "name") : json_item_text(json_look(keys, "also"), also - 1u);
     has = name != NULL;
-    l->by_mark = action->by_site || json_look_bool(keys, "proxied");
+    l->by_mark = !action->needs_address || json_look_bool(keys, "proxied");
     if (has)
         take_name(l, name, keys);
     json_free(keys);

@@ -397,7 +397,7 @@ static void take_keys(struct attempt *a)
 
 void route53_step_begin(struct attempt *a)
 {
-    bool by_site = action_named(service_config_step(&a->config, a->takeover)->action)->by_site;
+    bool by_site = !action_named(service_config_step(&a->config, a->takeover)->action)->needs_address;
     const char *address = by_site ? NULL : step_address(a);
     const struct step_change *last = change_place(a);
     struct route53_step *r;

@@ -81,7 +81,7 @@ static void say_by_hand(const struct state *s, const struct operation *op, const
 
     out[0] = '\0';
     if (run->step == STEP_TAKEOVER && !run_ended(run) && service_config_has_step(config, run->takeover) &&
-        (phrase_given(&run->detail) || (action != NULL && action->with->needs_person)))
+        (phrase_given(&run->detail) || (action != NULL && action->needs_person)))
         action_by_hand(config, step, run->site, state_site_name(s, run->site), out, capacity_bytes);
 }
 

@@ -66,11 +66,6 @@ struct record {
     size_t field_count;
     /* Rules between members, where there are some: OK, or INVALID with the reason. */
     enum status (*sound)(const void *at, struct error *err);
-    bool needs_address; /* for an action: every site must have an `address` */
-    bool needs_person;  /* for an action: its step must have `approve: true` */
-    const char *target; /* an action's: the key that says what it acts on, which a drill must not share; NULL: none */
-    /* An action's: may a step with that `target` (NULL: left out) stand in drill-isolated, or in its teardown? The reason follows "step 'NAME' ". */
-    enum status (*sound_in_drill)(const char *target, const char *service, bool teardown, struct error *err);
 };
 
 /* Files name sites, and structs hold their numbers. A walk over a record with sites needs this mapping, and the records that a FIELD_WITH may choose

@@ -1,6 +1,8 @@
 /* yaml_walk fills the core's own structs. This file checks the rules between values, service by service. */
 #include "config/services.h"
 
+#include "action/action.h"
+#include "base/check.h"
 #include "base/text.h"
 #include "core/drill.h"
 #include "core/outage.h"
@@ -65,21 +67,20 @@ static bool may_point_dns(const struct service_config *c, const struct takeover_
  * service is there. */
 static void check_needs(const struct reading *r, const struct service_config *c, const struct takeover_step *step)
 {
-    const struct record *with = services_action(r->context, step);
+    const struct action *action = action_named(step->action);
     const struct site_names *names = &r->context->sites;
 
-    if (with == NULL)
-        return;
-    if (record_field(with, "zone") != NULL && step->early)
+    ASSERT(action != NULL); /* yaml_walk refuses any other name */
+    if (action->points_dns && step->early)
         yaml_error(r->y, step->action,
                    "step '%s' points DNS at a site: it cannot be early, since nobody writes there yet", step->name);
-    if (with->needs_person && !step->approve)
+    if (action->needs_person && !step->approve)
         yaml_error(r->y, step->action, "step '%s' asks a person: it needs `approve: true`", step->name);
-    if (record_field(with, "zone") != NULL && !may_point_dns(c, step))
+    if (action->points_dns && !may_point_dns(c, step))
         yaml_error(r->y, step->action,
                    "step '%s' points DNS at a site: it belongs to `takeover`, since a runbook moves nothing",
                    step->name);
-    for (uint32_t i = 0; with->needs_address && i < c->site_count; i++)
+    for (uint32_t i = 0; action->needs_address && i < c->site_count; i++)
         if (c->sites[i].publish_address[0] == '\0')
             yaml_error(r->y, c->sites[i].publish_address, "site '%s' needs key 'address': step '%s' points DNS at it",
                        names->name(names->ctx, c->sites[i].site), step->name);
@@ -253,7 +254,7 @@ void services_read(struct services_config *out, struct yaml *y, const struct ser
         check_sites(&r, c);
         check_takeover(&r, c);
         check_runbooks(&r, c);
-        services_check_drills(out, c, y, context);
+        services_check_drills(out, c, y);
         check_requests(&r, c);
         check_notify(&r, c);
         check_timing(&r, c);

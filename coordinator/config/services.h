@@ -43,9 +43,6 @@ size_t service_diff(const struct service_config *before, const struct service_co
                     const struct services_context *context, services_change emit, void *ctx);
 
 /* For services_read: refuses each step of this service's drill runbooks that acts on the same target as any service's takeover. */
-void services_check_drills(const struct services_config *config, const struct service_config *c, struct yaml *y,
-                           const struct services_context *context);
-/* The keys of the step's action; NULL: there is no such action. */
-const struct record *services_action(const struct services_context *context, const struct takeover_step *step);
+void services_check_drills(const struct services_config *config, const struct service_config *c, struct yaml *y);
 
 #endif

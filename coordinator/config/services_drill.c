@@ -1,6 +1,7 @@
 /* A drill's steps are often copied from the takeover. Refuses one that still names production's DNS name, namespace, program or Redis. */
 #include "config/services.h"
 
+#include "action/action.h"
 #include "base/text.h"
 #include "core/drill.h"
 #include "io/json.h"
@@ -8,19 +9,9 @@
 #include <string.h>
 #include <strings.h>
 
-const struct record *services_action(const struct services_context *context, const struct takeover_step *step)
-{
-    for (const struct record *const *with = context->sites.choices; with != NULL && *with != NULL; with++)
-        if (text_equal((*with)->name, step->action))
-            return *with;
-    return NULL;
-}
-
-/* The DNS names of a step, counted from 0; NULL: there are no more. */
+/* The names of a step that points DNS, counted from 0; NULL: there are no more. */
 static const char *name_at(const struct json_t *keys, size_t i)
 {
-    if (json_look(keys, "zone") == NULL)
-        return NULL;
     return i == 0 ? json_look_text(keys, "name") : json_item_text(json_look(keys, "also"), i - 1);
 }
 
@@ -52,14 +43,15 @@ static const char *shared_name(const struct json_t *drill, const struct json_t *
     return NULL;
 }
 
-/* `target` is that of the action of `drill`. */
-static void compare(const struct takeover_step *drill, const char *target, const struct takeover_step *real,
-                    const char *service, struct yaml *y)
+static void compare(const struct takeover_step *drill, const struct takeover_step *real, const char *service,
+                    struct yaml *y)
 {
     struct error err = ERROR_NONE;
     struct json_t *mine = json_read(drill->with, strlen(drill->with), &err);
     struct json_t *theirs = json_read(real->with, strlen(real->with), &err);
-    const char *name = shared_name(mine, theirs);
+    const struct action *action = action_named(drill->action);
+    const char *name = action->points_dns && action_named(real->action)->points_dns ? shared_name(mine, theirs) : NULL;
+    const char *target = action->target;
 
     if (name != NULL)
         yaml_error(y, drill->action, "%s is a name of service '%s': a drill needs a name of its own", name, service);
@@ -77,20 +69,19 @@ static void compare(const struct takeover_step *drill, const char *target, const
 }
 
 /* The teardown must be able to remove what a step of drill-isolated makes, and must remove nothing else. */
-static void check_removable(const struct takeover_step *step, const struct record *with, const char *service,
+static void check_removable(const struct takeover_step *step, const struct action *action, const char *service,
                             bool teardown, struct yaml *y)
 {
     struct json_t *keys = json_read(step->with, strlen(step->with), NULL);
-    const char *target = with->target != NULL ? json_look_text(keys, with->target) : NULL;
+    const char *target = action->target != NULL ? json_look_text(keys, action->target) : NULL;
     struct error err = ERROR_NONE;
 
-    if (with->sound_in_drill(target, service, teardown, &err) != STATUS_OK)
+    if (action->sound_in_drill(target, service, teardown, &err) != STATUS_OK)
         yaml_error(y, step->action, "step '%s' %s", step->name, err.text);
     json_free(keys);
 }
 
-void services_check_drills(const struct services_config *config, const struct service_config *c, struct yaml *y,
-                           const struct services_context *context)
+void services_check_drills(const struct services_config *config, const struct service_config *c, struct yaml *y)
 {
     for (unsigned book = 0; book < c->runbook_count; book++) {
         const struct runbook *runbook = &c->runbooks[book];
@@ -98,14 +89,14 @@ void services_check_drills(const struct services_config *config, const struct se
 
         for (unsigned i = 0; part != PART_NONE && i < runbook->step_count; i++) {
             const struct takeover_step *step = &runbook->steps[i];
-            const struct record *with = services_action(context, step);
+            const struct action *action = action_named(step->action);
 
             for (const struct service_config *other = config->services; other < config->services + config->count;
                  other++)
                 for (unsigned k = 0; k < other->takeover_count; k++)
-                    compare(step, with != NULL ? with->target : NULL, &other->takeover[k], other->name, y);
-            if ((part == PART_ISOLATED || part == PART_TEARDOWN) && with != NULL && with->sound_in_drill != NULL)
-                check_removable(step, with, c->name, part == PART_TEARDOWN, y);
+                    compare(step, &other->takeover[k], other->name, y);
+            if ((part == PART_ISOLATED || part == PART_TEARDOWN) && action->sound_in_drill != NULL)
+                check_removable(step, action, c->name, part == PART_TEARDOWN, y);
         }
     }
 }

@@ -297,7 +297,7 @@ static void whatever_points_dns_at_a_site_says_which_name_and_for_how_long(void 
 {
     (void)state;
     for (unsigned i = 0; actions[i] != NULL; i++)
-        if (actions[i]->with->needs_address || actions[i]->by_site) {
+        if (actions[i]->points_dns) {
             assert_int_equal(record_field(actions[i]->with, "name")->type, FIELD_TEXT);
             assert_int_equal(record_field(actions[i]->with, "ttl")->type, FIELD_INT);
         }
