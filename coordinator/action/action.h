@@ -14,9 +14,10 @@ struct action {
     /* The action points DNS at a site, and `begin` knows step_sentinel_only(). It must have the keys `name` and `ttl`, and may have `also` (more names) and
      * `servers` (the authorities). action/names checks what DNS answers for those names, or for their sentinels if `proxied` is true or it needs no address. */
     bool points_dns;
-    bool needs_address; /* every site must have an `address` */
-    bool needs_person;  /* the step must have `approve: true` */
-    const char *target; /* the key that says what the action acts on, which a drill must not share; NULL: none */
+    bool needs_address;       /* every site must have an `address` */
+    const char *default_step; /* a service without `takeover` gets a step of this name, without keys; NULL: none */
+    bool needs_person;        /* the step must have `approve: true` */
+    const char *target;       /* the key that says what the action acts on, which a drill must not share; NULL: none */
     /* May a step with that `target` (NULL: left out) stand in drill-isolated, or in its teardown? The reason follows "step 'NAME' ". NULL: it may. */
     enum status (*sound_in_drill)(const char *target, const char *service, bool teardown, struct error *err);
 

@@ -161,5 +161,6 @@ const struct action action_http = {
     .patience_ms = 10000,
     .check = begin,
     .help = "Asks a page until it answers as expected; or tells somebody of the move.",
+    .default_step = "health",
     .begin = begin,
 };

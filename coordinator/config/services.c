@@ -155,12 +155,18 @@ static void check_steps(const struct reading *r, const struct service_config *c,
     }
 }
 
-static void check_takeover(const struct reading *r, struct service_config *c)
+static void add_default_steps(struct service_config *c)
 {
-    if (c->takeover_count == 0)
-        c->takeover[c->takeover_count++] =
-            (struct takeover_step){ .name = "health", .action = "http", .within_ms = 300000, .retry_ms = 1000 };
-    check_steps(r, c, c->takeover, c->takeover_count);
+    for (const struct action *const *action = actions; *action != NULL; action++) {
+        struct takeover_step *step = &c->takeover[c->takeover_count];
+
+        if ((*action)->default_step == NULL)
+            continue;
+        *step = (struct takeover_step){ .within_ms = 300000, .retry_ms = 1000 };
+        text_set(step->name, sizeof step->name, "%s", (*action)->default_step);
+        text_set(step->action, sizeof step->action, "%s", (*action)->with->name);
+        c->takeover_count++;
+    }
 }
 
 static void check_stand_down(const struct reading *r, const struct service_config *c, const char *runbook)
@@ -252,7 +258,9 @@ void services_read(struct services_config *out, struct yaml *y, const struct ser
         struct service_config *c = &out->services[i];
 
         check_sites(&r, c);
-        check_takeover(&r, c);
+        if (c->takeover_count == 0)
+            add_default_steps(c);
+        check_steps(&r, c, c->takeover, c->takeover_count);
         check_runbooks(&r, c);
         services_check_drills(out, c, y);
         check_requests(&r, c);
