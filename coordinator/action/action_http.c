@@ -162,5 +162,6 @@ const struct action action_http = {
     .check = begin,
     .help = "Asks a page until it answers as expected; or tells somebody of the move.",
     .default_step = "health",
+    .reads_site = true,
     .begin = begin,
 };

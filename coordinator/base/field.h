@@ -64,6 +64,8 @@ struct record {
     const char *name; /* "services", for messages */
     const struct field *fields;
     size_t field_count;
+    /* So many more rows follow those. Their members are derived from the keys: the log holds them, and no file or page does. */
+    size_t derived_count;
     /* Rules between members, where there are some: OK, or INVALID with the reason. */
     enum status (*sound)(const void *at, struct error *err);
 };

@@ -63,14 +63,15 @@ static bool may_point_dns(const struct service_config *c, const struct takeover_
            (drill != NULL && step >= drill->steps && step < drill->steps + TAKEOVER_MAX);
 }
 
-/* Checks what an action needs beside its own keys. An action that points DNS at a site needs an address for each site, and may run only once the
- * service is there. */
-static void check_needs(const struct reading *r, const struct service_config *c, const struct takeover_step *step)
+/* Checks what an action needs beside its own keys, and notes what the core must know of it. An action that points DNS at a site may run only once
+ * the service is there. */
+static void check_needs(const struct reading *r, const struct service_config *c, struct takeover_step *step)
 {
     const struct action *action = action_named(step->action);
     const struct site_names *names = &r->context->sites;
 
     ASSERT(action != NULL); /* yaml_walk refuses any other name */
+    step->reads_site = action->reads_site || action->points_dns;
     if (action->points_dns && step->early)
         yaml_error(r->y, step->action,
                    "step '%s' points DNS at a site: it cannot be early, since nobody writes there yet", step->name);
@@ -135,11 +136,11 @@ static void check_once(const struct reading *r, const struct service_config *c, 
 }
 
 /* Step names are unique, and a step waits only for steps above it, so there can be no cycle. */
-static void check_steps(const struct reading *r, const struct service_config *c, const struct takeover_step *steps,
+static void check_steps(const struct reading *r, const struct service_config *c, struct takeover_step *steps,
                         uint8_t count)
 {
     for (uint8_t i = 0; i < count; i++) {
-        const struct takeover_step *step = &steps[i];
+        struct takeover_step *step = &steps[i];
 
         if (is_step_of_the_plan(step->name) || stands_above(steps, i, step->name))
             yaml_error(r->y, step->name, "another step is called '%s' already", step->name);
@@ -177,7 +178,7 @@ static void check_stand_down(const struct reading *r, const struct service_confi
         yaml_error(r->y, runbook, "runbook '%s' is part of a drill: name another one", runbook);
 }
 
-static void check_runbooks(const struct reading *r, const struct service_config *c)
+static void check_runbooks(const struct reading *r, struct service_config *c)
 {
     check_stand_down(r, c, c->on_abort);
     check_stand_down(r, c, c->on_leave);

@@ -364,7 +364,7 @@ static void codec_value(struct codec *c, const struct field *f, void *at)
 
 void codec_record(struct codec *c, const struct record *record, void *out)
 {
-    for (size_t i = 0; i < record->field_count; i++) {
+    for (size_t i = 0; i < record->field_count + record->derived_count; i++) {
         const struct field *f = &record->fields[i];
         uint8_t one = 1, *count = f->count_max > 0 ? (uint8_t *)out + f->count : &one;
 

@@ -203,18 +203,8 @@ static service_id place_for(const struct state *s, const char *name)
     return service;
 }
 
-/* Only DNS and http are told a site's address or health page. A flush or a restore must not run again because one of those was corrected. */
-static bool reads_site(const struct takeover_step *step)
-{
-    static const char key[] = "\"zone\":";
-
-    for (size_t i = 0; i + sizeof key <= sizeof step->with && step->with[i] != '\0'; i++)
-        if (memcmp(step->with + i, key, sizeof key - 1) == 0)
-            return true;
-    return text_equal(step->action, "http");
-}
-
-/* Steps whose keys were corrected begin anew, even if they had succeeded. A running attempt is given up; its node sees that in the state. */
+/* Steps whose keys were corrected begin anew, even if they had succeeded. A running attempt is given up; its node sees that in the state.
+ * A corrected address or health page repeats only the steps that read it: a flush or a restore must not run again. */
 static void begin_mended_steps(struct state *s, struct service *svc, const struct service_config *next)
 {
     const struct service_config *now = &svc->config;
@@ -228,7 +218,7 @@ static void begin_mended_steps(struct state *s, struct service *svc, const struc
         const struct takeover_step *b = service_config_step(next, run->takeover);
 
         if (run->step != STEP_TAKEOVER ||
-            (!(moved && reads_site(b)) && text_equal(a->action, b->action) && text_equal(a->with, b->with)))
+            (!(moved && b->reads_site) && text_equal(a->action, b->action) && text_equal(a->with, b->with)))
             continue;
         run_begin_anew(run, b);
         fsm_ask_for(s, svc, run);

@@ -116,9 +116,10 @@ struct takeover_step {
     uint32_t within_ms;                             /* one attempt */
     uint32_t retry_ms;                              /* pause after an attempt that failed */
     enum on_failure on_failure;
-    bool approve; /* it begins when a person says so */
-    bool early;   /* it begins with the move, before the point of no return (core/stand_down.h) */
-    bool once;    /* only a person begins it a second time */
+    bool approve;    /* it begins when a person says so */
+    bool early;      /* it begins with the move, before the point of no return (core/stand_down.h) */
+    bool once;       /* only a person begins it a second time */
+    bool reads_site; /* no key: its action uses the site's `address` or `health`; config/services sets it */
 };
 
 /* A named list of such steps, for `coordctl run`. */

@@ -128,8 +128,12 @@ static const struct field takeover_fields[] = {
     FIELD(takeover_step, early, "early", BOOL, .fallback = "false",
           .help = "true: the step begins with the move, while the database at the new site is still read-only. A "
                   "switchover waits for the step before writes stop; a failover does not wait."),
+    FIELD(takeover_step, reads_site, "reads_site", BOOL, .help = NULL),
 };
-static const struct record takeover_record = RECORD("takeover", takeover_fields);
+static const struct record takeover_record = { .name = "takeover",
+                                               .fields = takeover_fields,
+                                               .field_count = sizeof takeover_fields / sizeof takeover_fields[0] - 1,
+                                               .derived_count = 1 };
 
 static const struct field runbook_fields[] = {
     FIELD(runbook, name, "runbook", TEXT, .required = true, .shape = &shape_name, .example = "restore",

@@ -25,7 +25,7 @@ static void full_steps(struct takeover_step steps[TAKEOVER_MAX])
         END(step->with);
         END(step->name);
         step->on_failure = ON_FAILURE_COUNT - 1;
-        step->approve = true;
+        step->approve = step->reads_site = true;
         step->after_count = TAKEOVER_AFTER_MAX;
         for (unsigned k = 0; k < TAKEOVER_AFTER_MAX; k++)
             END(step->after[k]);

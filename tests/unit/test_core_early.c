@@ -63,7 +63,7 @@ static void a_corrected_address_repeats_the_step_that_points_dns(struct core *k)
     struct service_config config;
 
     config = core_app(k)->config;
-    text_set(config.takeover[0].with, WITH_MAX_BYTES, "{\"zone\":\"Z1\"}");
+    config.takeover[0].reads_site = true;
     assert_accepted(core_configure(k, &config), k);
     assert_accepted(core_start(k, OPERATION_TAKEOVER, A, 0), k);
     assert_accepted(core_step(k, STEP_DNS, A), k);

@@ -92,6 +92,7 @@ static void a_services_file_becomes_the_cores_configuration(void **state)
     assert_int_equal(app->takeover[1].within_ms, 1800000);
     assert_int_equal(app->takeover[2].after_count, 2);
     assert_string_equal(app->takeover[2].after[1], "app");
+    assert_true(app->takeover[0].reads_site && !app->takeover[1].reads_site && app->takeover[2].reads_site);
     assert_int_equal(app->runbook_count, 2);
     assert_ptr_equal(service_config_runbook(app, "restore"), &app->runbooks[1]);
     assert_string_equal(service_config_step(app, 2 * TAKEOVER_MAX + 1)->after[0], "beside");
@@ -99,6 +100,8 @@ static void a_services_file_becomes_the_cores_configuration(void **state)
     assert_false(service_config_has_step(app, TAKEOVER_MAX + 1));
     assert_int_equal(services->services[1].takeover_count, 1);
     assert_string_equal(services->services[1].takeover[0].action, "http");
+    assert_string_equal(services->services[1].takeover[0].name, "health");
+    assert_true(services->services[1].takeover[0].reads_site);
     assert_int_equal(services->services[1].profile, PROFILE_REGION);
     assert_int_equal(services->services[1].mode, MODE_PROPOSE);
 }
