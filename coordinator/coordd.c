@@ -210,7 +210,7 @@ int main(int argc, char **argv)
         return EXIT_SUCCESS;
     }
     if (strcmp(verb, "config") == 0 && argc == 3 && strcmp(argv[2], "sample") == 0) {
-        char *sample = reference_sample(&config_record);
+        char *sample = reference_sample(config_record());
 
         (void)fputs(sample, stdout);
         free(sample);

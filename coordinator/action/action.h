@@ -23,6 +23,10 @@ struct action {
     /* May a step with that `target` (NULL: left out) stand in drill-isolated, or in its teardown? The reason follows "step 'NAME' ". NULL: it may. */
     enum status (*sound_in_drill)(const char *target, const char *service, bool teardown, struct error *err);
 
+    /* The node's file has a list of these records under the action's name; allowed_item() finds one. NULL: it has none. */
+    const struct record *listed;
+    const char *listed_help;
+
     /* An attempt ends after this time and reports what it was waiting for; then another one begins. 0: only the step's own deadline applies. */
     uint32_t patience_ms;
     /* No attempt succeeds sooner, so the step's `within` must be longer. NULL: an attempt may succeed at once. */

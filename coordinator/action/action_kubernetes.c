@@ -12,12 +12,36 @@
 #define WORKLOADS_MAX 6
 #define WORKLOAD_MAX_BYTES 80
 #define APPLY_MAX_BYTES 100
-#define WORDS_BEFORE 6 /* of a command, before its workloads */
+#define FOLDER_MAX_BYTES 150 /* with a path in it, it is one word of a command */
+#define WORDS_BEFORE 6       /* of a command, before its workloads */
 #define COMMAND_TEXT_MAX 700
 #define REQUEST_TIMEOUT "--request-timeout=30s" /* a cluster that hangs is asked again, not waited for */
 
 _Static_assert(WORDS_BEFORE + WORKLOADS_MAX <= ALLOWED_WORDS_MAX, "every word of a command fits");
-_Static_assert(ALLOWED_FOLDER_MAX_BYTES + APPLY_MAX_BYTES <= ALLOWED_WORD_MAX_BYTES, "no path is cut");
+_Static_assert(FOLDER_MAX_BYTES + APPLY_MAX_BYTES <= ALLOWED_WORD_MAX_BYTES, "no path is cut");
+
+/* A cluster that the node's file lists. */
+struct cluster {
+    char name[NAME_MAX_BYTES];
+    char kubectl[FOLDER_MAX_BYTES];
+    char config[FOLDER_MAX_BYTES];    /* a kubeconfig: where the cluster is, and who changes it */
+    char manifests[FOLDER_MAX_BYTES]; /* files in this folder may be applied; "": none */
+};
+_Static_assert(sizeof(struct cluster) <= ALLOWED_ITEM_MAX_BYTES, "a cluster fits an item of its list");
+
+static const struct field cluster_fields[] = {
+    FIELD(cluster, name, "name", TEXT, .required = true, .shape = &shape_name, .example = "production",
+          .help = "The name by which `cluster` in the services file refers to this Kubernetes cluster."),
+    FIELD(cluster, kubectl, "kubectl", TEXT, .shape = &shape_path, .fallback = "/usr/bin/kubectl",
+          .help = "Kubernetes' own client on this host, 1.20 or newer."),
+    FIELD(cluster, config, "config", TEXT, .required = true, .shape = &shape_path, .example = "/etc/coord/kubeconfig",
+          .help = "A kubeconfig that coordd's user can read. It names this site's cluster and the account that coord "
+                  "uses there. The account needs only the rights that the steps need."),
+    FIELD(cluster, manifests, "manifests", TEXT, .shape = &shape_path, .example = "/srv/manifests",
+          .help = "A folder that only this host's administrator can write to. Steps may apply only what is in this "
+                  "folder. Left out: they may apply nothing."),
+};
+static const struct record cluster_record = RECORD("cluster", cluster_fields);
 
 struct kubernetes_keys {
     char cluster[NAME_MAX_BYTES];
@@ -142,11 +166,11 @@ static const struct record record = {
 };
 
 struct kubernetes_step {
-    const struct allowed_kubernetes *cluster;
+    const struct cluster *cluster;
     unsigned place; /* of the next command */
 };
 
-static void word_for_manifests(const struct kubernetes_keys *keys, const struct allowed_kubernetes *cluster,
+static void word_for_manifests(const struct kubernetes_keys *keys, const struct cluster *cluster,
                                struct allowed_program *out)
 {
     const char *end = strrchr(manifests_of(keys), '.');
@@ -192,7 +216,7 @@ static void words_for_restart(const struct attempt *a, struct allowed_program *o
 }
 
 /* Only reads: the manifests are sound, the cluster answers and takes the login. An object may be missing, since an earlier step may create it. */
-static void words_for_check(const struct kubernetes_keys *keys, const struct allowed_kubernetes *cluster,
+static void words_for_check(const struct kubernetes_keys *keys, const struct cluster *cluster,
                             struct allowed_program *out)
 {
     deploy_word(out, "get");
@@ -205,8 +229,8 @@ static void words_for_check(const struct kubernetes_keys *keys, const struct all
 }
 
 /* coord-clone isolates the namespace of an isolated drill before anything is applied there, and clears it afterwards. */
-static void words_for_drill(const struct kubernetes_keys *keys, const struct allowed_kubernetes *cluster,
-                            const struct attempt *a, struct allowed_program *out)
+static void words_for_drill(const struct kubernetes_keys *keys, const struct cluster *cluster, const struct attempt *a,
+                            struct allowed_program *out)
 {
     step_clone_program(a, out->run[out->word_count++], ALLOWED_WORD_MAX_BYTES);
     deploy_word(out, "%s", step_removes(a) ? "clear" : "admit");
@@ -218,8 +242,8 @@ static void words_for_drill(const struct kubernetes_keys *keys, const struct all
 }
 
 /* Builds command number `place`, in the order apply or delete, scale, restart, waits. `a` NULL: as a person would type it. False: there are no more. */
-static bool command_at(const struct kubernetes_keys *keys, const struct allowed_kubernetes *cluster,
-                       const struct attempt *a, unsigned place, struct allowed_program *out)
+static bool command_at(const struct kubernetes_keys *keys, const struct cluster *cluster, const struct attempt *a,
+                       unsigned place, struct allowed_program *out)
 {
     out->word_count = 0;
     if (a != NULL && (step_removes(a) || (a->part == PART_ISOLATED && place-- == 0))) {
@@ -268,7 +292,7 @@ static void say(const struct allowed_program *program, char *out, size_t capacit
 
 static void by_hand(const void *with, const char *address, char *out, size_t capacity_bytes)
 {
-    static const struct allowed_kubernetes own = { .kubectl = "kubectl", .manifests = "MANIFESTS" };
+    static const struct cluster own = { .kubectl = "kubectl", .manifests = "MANIFESTS" };
     struct allowed_program program;
 
     (void)address;
@@ -278,10 +302,20 @@ static void by_hand(const void *with, const char *address, char *out, size_t cap
     }
 }
 
-static const struct allowed_kubernetes *cluster_of(const struct kubernetes_keys *keys, const struct allowed *allowed,
-                                                   struct allowed_lack *lack)
+static const struct cluster *cluster_of(const struct kubernetes_keys *keys, const struct allowed *allowed,
+                                        struct allowed_lack *lack)
 {
-    return allowed_kubernetes(allowed, keys->cluster, manifests_of(keys)[0] != '\0', lack);
+    const struct cluster *found = allowed_item(allowed, &cluster_record, keys->cluster);
+    bool applies = manifests_of(keys)[0] != '\0';
+
+    if (found != NULL && (!applies || found->manifests[0] != '\0'))
+        return found;
+    text_set(lack->what, sizeof lack->what, "this host lists no %s %s",
+             found != NULL ? "manifests for the Kubernetes cluster" : "Kubernetes cluster", keys->cluster);
+    text_set(lack->fix, sizeof lack->fix,
+             "%s - { name: %s, config: /PATH/TO/KUBECONFIG%s } under kubernetes: in %s, and restart coordd",
+             found != NULL ? "make it" : "add", keys->cluster, applies ? ", manifests: /FOLDER" : "", allowed->file);
+    return NULL;
 }
 
 static bool ready(const void *with, const struct site_config *here, const struct allowed *allowed,
@@ -356,6 +390,9 @@ const struct action action_kubernetes = {
     .with_bytes = sizeof(struct kubernetes_keys),
     .help = "Starts the application in the new site's Kubernetes cluster, by `kubectl`, and waits until it is ready. "
             "Also stops, restarts and deletes.",
+    .listed = &cluster_record,
+    .listed_help =
+        "The Kubernetes clusters of this site where the application can be started. The services file only names them.",
     .ready = ready,
     .check = begin,
     .removes = true,

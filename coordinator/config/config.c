@@ -1,6 +1,8 @@
 /* The node's file: the table, and the rules that hold between its values. */
 #include "config/config.h"
 
+#include "action/action.h"
+#include "base/check.h"
 #include "base/shape.h"
 #include "io/pg.h"
 
@@ -124,21 +126,6 @@ static const struct field secret_fields[] = {
 };
 static const struct record secret_record = RECORD("secrets", secret_fields);
 
-static const struct field kubernetes_fields[] = {
-    FIELD(allowed_kubernetes, name, "name", TEXT, .required = true, .shape = &shape_name, .example = "production",
-          .help = "The name by which `cluster` in the services file refers to this Kubernetes cluster."),
-    FIELD(allowed_kubernetes, kubectl, "kubectl", TEXT, .shape = &shape_path, .fallback = "/usr/bin/kubectl",
-          .help = "Kubernetes' own client on this host, 1.20 or newer."),
-    FIELD(allowed_kubernetes, config, "config", TEXT, .required = true, .shape = &shape_path,
-          .example = "/etc/coord/kubeconfig",
-          .help = "A kubeconfig that coordd's user can read. It names this site's cluster and the account that coord "
-                  "uses there. The account needs only the rights that the steps need."),
-    FIELD(allowed_kubernetes, manifests, "manifests", TEXT, .shape = &shape_path, .example = "/srv/manifests",
-          .help = "A folder that only this host's administrator can write to. Steps may apply only what is in this "
-                  "folder. Left out: they may apply nothing."),
-};
-static const struct record kubernetes_record = RECORD("kubernetes", kubernetes_fields);
-
 static const struct field tls_fields[] = {
     FIELD(config_tls, certificate, "certificate", TEXT, .required = true, .shape = &shape_path,
           .example = "/etc/coord/tls/node.crt",
@@ -207,12 +194,31 @@ static const struct field fields[] = {
     FIELD_LIST(node_config, allowed.secrets, allowed.secret_count, "secrets", RECORDS, .record = &secret_record,
                .help = "Passwords and keys that this node uses for the cluster. The services file only names them, so "
                        "no operator and no other node can make this node send another secret, or send one elsewhere."),
-    FIELD_LIST(node_config, allowed.kubernetes, allowed.kubernetes_count, "kubernetes", RECORDS,
-               .record = &kubernetes_record,
-               .help = "The Kubernetes clusters of this site where the application can be started. The services file "
-                       "only names them."),
 };
-const struct record config_record = RECORD("node", fields);
+#define FIELD_COUNT (sizeof fields / sizeof fields[0])
+
+const struct record *config_record(void)
+{
+    static struct field rows[FIELD_COUNT + ALLOWED_LISTS_MAX]; /* each call writes the same values */
+    static struct record record = { .name = "node", .fields = rows };
+    size_t count = 0;
+
+    memcpy(rows, fields, sizeof fields);
+    for (const struct action *const *action = actions; *action != NULL; action++) {
+        struct field row =
+            FIELD_LIST(node_config, allowed.lists[0].items, allowed.lists[0].count, (*action)->with->name, RECORDS,
+                       .record = (*action)->listed, .help = (*action)->listed_help);
+
+        if (row.record == NULL)
+            continue;
+        ASSERT(count < ALLOWED_LISTS_MAX);
+        row.offset += count * sizeof(struct allowed_list);
+        row.count += count * sizeof(struct allowed_list);
+        rows[FIELD_COUNT + count++] = row;
+    }
+    record.field_count = FIELD_COUNT + count;
+    return &record;
+}
 
 const struct config_member *config_own(const struct node_config *config)
 {
@@ -399,7 +405,16 @@ static void check_allowed(const struct node_config *c, struct yaml *y)
             yaml_error(y, a->secrets[i].from,
                        "libpq gives PGPASSWORD to every server that asks: use a variable of another name");
     check_names(y, "secrets", "secret", a->secrets, sizeof a->secrets[0], a->secret_count);
-    check_names(y, "kubernetes", "cluster", a->kubernetes, sizeof a->kubernetes[0], a->kubernetes_count);
+}
+
+/* `record` is config_record(), whose last rows are the actions' lists. */
+static void take_lists(struct allowed_list *list, const struct record *record, struct yaml *y)
+{
+    for (const struct field *row = record->fields + FIELD_COUNT; row < record->fields + record->field_count;
+         row++, list++) {
+        list->record = row->record;
+        check_names(y, row->key, row->record->name, list->items, sizeof list->items[0], list->count);
+    }
 }
 
 static void check_sites(const struct node_config *c, struct yaml *y)
@@ -424,8 +439,10 @@ static void check_sites(const struct node_config *c, struct yaml *y)
 
 void config_read(struct node_config *out, struct yaml *y)
 {
+    const struct record *record = config_record();
+
     memset(out, 0, sizeof *out);
-    if (!yaml_walk(y, &config_record, NULL, out))
+    if (!yaml_walk(y, record, NULL, out))
         return; /* rules between values of which some are missing would only repeat the mistake */
     out->tls_given = out->tls.certificate[0] != '\0';
     if (out->tls_given && out->insecure_loopback)
@@ -439,6 +456,7 @@ void config_read(struct node_config *out, struct yaml *y)
     check_members(out, y);
     check_local(out, y);
     check_allowed(out, y);
+    take_lists(out->allowed.lists, record, y);
     check_sites(out, y);
 }
 

@@ -76,7 +76,8 @@ struct node_config {
     char resolvers[RESOLVERS_MAX][ADDRESS_MAX_BYTES];
 };
 
-extern const struct record config_record;
+/* The node's own keys, then the list of each action that has one. */
+const struct record *config_record(void);
 
 /* This node's entry of `cluster`; NULL when it is not there (config_load refuses that). */
 const struct config_member *config_own(const struct node_config *config);

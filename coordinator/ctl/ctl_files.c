@@ -163,7 +163,7 @@ int ctl_config_text(const struct ctl *ctl)
     const char *what = ctl->operands[0];
     const char *how = ctl->operand_count > 1 ? ctl->operands[1] : "";
     const struct record *record = strcmp(what, "services") == 0 ? &services_record
-                                  : strcmp(what, "node") == 0   ? &config_record
+                                  : strcmp(what, "node") == 0   ? config_record()
                                                                 : NULL;
     bool sample = strcmp(ctl->sub, "sample") == 0;
     char *text;

@@ -16,21 +16,12 @@ const struct allowed_program *allowed_program(const struct allowed *a, const cha
     return NULL;
 }
 
-const struct allowed_kubernetes *allowed_kubernetes(const struct allowed *a, const char *name, bool applies,
-                                                    struct allowed_lack *lack)
+const void *allowed_item(const struct allowed *a, const struct record *record, const char *name)
 {
-    const struct allowed_kubernetes *found = NULL;
-
-    for (uint32_t i = 0; i < a->kubernetes_count; i++)
-        if (text_equal(a->kubernetes[i].name, name))
-            found = &a->kubernetes[i];
-    if (found != NULL && (!applies || found->manifests[0] != '\0'))
-        return found;
-    text_set(lack->what, sizeof lack->what, "this host lists no %s %s",
-             found != NULL ? "manifests for the Kubernetes cluster" : "Kubernetes cluster", name);
-    text_set(lack->fix, sizeof lack->fix,
-             "%s - { name: %s, config: /PATH/TO/KUBECONFIG%s } under kubernetes: in %s, and restart coordd",
-             found != NULL ? "make it" : "add", name, applies ? ", manifests: /FOLDER" : "", a->file);
+    for (const struct allowed_list *list = a->lists; list < a->lists + ALLOWED_LISTS_MAX; list++)
+        for (uint32_t i = 0; list->record == record && i < list->count; i++)
+            if (text_equal(list->items[i], name))
+                return list->items[i];
     return NULL;
 }
 

@@ -1,4 +1,4 @@
-/* The programs, secrets and Kubernetes clusters that this host's own file lets the cluster use. The replicated configuration refers to them by name
+/* The programs, secrets and other things that this host's own file lets the cluster use. The replicated configuration refers to them by name
  * only. So a person who may change that configuration, or who holds another node's key, can choose from these lists but cannot add to them. */
 #ifndef COORD_IO_ALLOWED_H
 #define COORD_IO_ALLOWED_H
@@ -6,6 +6,7 @@
 #include "base/limits.h"
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #define ALLOWED_PROGRAMS_MAX SERVICES_MAX
@@ -14,8 +15,9 @@
 #define ALLOWED_SECRETS_MAX 64 /* a password for each service, and some keys */
 #define ALLOWED_HOSTS_MAX 24
 #define ALLOWED_HOST_MAX_BYTES 128
-#define ALLOWED_KUBERNETES_MAX 16
-#define ALLOWED_FOLDER_MAX_BYTES 150 /* with a path in it, it is one word of a command */
+#define ALLOWED_LISTS_MAX 4 /* actions that have a list of their own */
+#define ALLOWED_ITEMS_MAX 16
+#define ALLOWED_ITEM_MAX_BYTES 512
 
 struct allowed_program {
     char name[NAME_MAX_BYTES];
@@ -35,11 +37,11 @@ struct allowed_secret {
     char hosts[ALLOWED_HOSTS_MAX][ALLOWED_HOST_MAX_BYTES]; /* the only hosts it may be sent to */
 };
 
-struct allowed_kubernetes {
-    char name[NAME_MAX_BYTES];
-    char kubectl[ALLOWED_FOLDER_MAX_BYTES];
-    char config[ALLOWED_FOLDER_MAX_BYTES];    /* a kubeconfig: where the cluster is, and who changes it */
-    char manifests[ALLOWED_FOLDER_MAX_BYTES]; /* files in this folder may be applied; "": none */
+/* The list of one action (action/action.h). Each item is a struct that `record` describes, and begins with its name. */
+struct allowed_list {
+    const struct record *record; /* NULL: the place is free */
+    uint8_t count;
+    _Alignas(max_align_t) char items[ALLOWED_ITEMS_MAX][ALLOWED_ITEM_MAX_BYTES];
 };
 
 struct allowed {
@@ -48,8 +50,7 @@ struct allowed {
     struct allowed_program programs[ALLOWED_PROGRAMS_MAX];
     uint8_t secret_count;
     struct allowed_secret secrets[ALLOWED_SECRETS_MAX];
-    uint8_t kubernetes_count;
-    struct allowed_kubernetes kubernetes[ALLOWED_KUBERNETES_MAX];
+    struct allowed_list lists[ALLOWED_LISTS_MAX];
 };
 
 /* For a person: what the node's file lacks, and the line to add. */
@@ -60,9 +61,8 @@ struct allowed_lack {
 
 /* NULL: `lack` says what is missing. */
 const struct allowed_program *allowed_program(const struct allowed *a, const char *name, struct allowed_lack *lack);
-/* `applies`: the caller also needs the cluster's `manifests` folder. */
-const struct allowed_kubernetes *allowed_kubernetes(const struct allowed *a, const char *name, bool applies,
-                                                    struct allowed_lack *lack);
+/* The item of that name in the list of `record`; NULL: there is none. */
+const void *allowed_item(const struct allowed *a, const struct record *record, const char *name);
 /* Returns the secret's reference, for secret_read. `host` is where the secret will be sent, as the services file writes it, or NULL for a secret
  * that is not sent (a signing key). Returns NULL and fills `lack` when the secret is not listed or may not be sent there. */
 const char *allowed_secret(const struct allowed *a, const char *name, const char *host, struct allowed_lack *lack);

@@ -94,6 +94,15 @@ static bool run_all(struct exec *exec, struct runner *runner, uv_loop_t *loop, c
     return all;
 }
 
+static void list_cluster(struct allowed_list *list, const char *name, const char *folder)
+{
+    list->record = action_named("kubernetes")->listed;
+    list->count = 1;
+    text(list->items[0], NAME_MAX_BYTES, name);
+    for (const struct field *f = list->record->fields + 1; f < list->record->fields + list->record->field_count; f++)
+        text_set(list->items[0] + f->offset, f->size, "%s/%s", folder, f->key);
+}
+
 int main(int argc, char **argv)
 {
     static struct runner runner = { .ops = { .wake = wake } };
@@ -129,11 +138,8 @@ int main(int argc, char **argv)
         text(allowed.secrets[1].from, sizeof allowed.secrets[1].from, getenv("PRIMARY_SECRET"));
         allowed.secret_count++;
     }
-    allowed.kubernetes_count = 1;
-    text(allowed.kubernetes[0].name, NAME_MAX_BYTES, argv[6]);
-    text_set(allowed.kubernetes[0].kubectl, ALLOWED_FOLDER_MAX_BYTES, "%s/kubectl", argv[7]);
-    text_set(allowed.kubernetes[0].config, ALLOWED_FOLDER_MAX_BYTES, "%s/config", argv[7]);
-    text_set(allowed.kubernetes[0].manifests, ALLOWED_FOLDER_MAX_BYTES, "%s/manifests", argv[7]);
+    if (text_equal(argv[1], "kubernetes"))
+        list_cluster(&allowed.lists[0], argv[6], argv[7]);
     ASSERT(uv_loop_init(&loop) == 0);
     config.loop = &loop;
     config.resolver =

@@ -14,6 +14,7 @@
 #include <uv.h>
 
 #include "action/action.h"
+#include "io/json.h"
 #include "tests/integration/exec_rig.h"
 #include "tests/integration/script_server.h"
 
@@ -355,15 +356,18 @@ static void sql_says_nothing_of_a_secret_that_is_no_login(void **state)
 
 static void kubernetes_is_a_cluster_that_this_host_lists(void **state)
 {
-    static const struct allowed_kubernetes dr = { .name = "dr", .kubectl = "/bin/true", .config = "/etc/dr" };
+    static const char dr[] = "{\"name\": \"dr\", \"kubectl\": \"/bin/true\", \"config\": \"/etc/dr\"}";
+    struct json_t *cluster = json_read(dr, strlen(dr), NULL);
+    struct allowed_list *list = &allowed_here.lists[0];
 
     (void)state;
     takeover("kubernetes", THREE_WORKLOADS);
     must_fail(node_b, STEP_TAKEOVER, SITE_B,
               "this host lists no Kubernetes cluster dr: add - { name: dr, config: /PATH/TO/KUBECONFIG } under "
               "kubernetes: in /etc");
-    allowed_here.kubernetes[0] = dr;
-    allowed_here.kubernetes_count = 1;
+    *list = (struct allowed_list){ .record = action_named("kubernetes")->listed, .count = 1 };
+    assert_int_equal(json_to_record(cluster, list->record, list->items[0], NULL), STATUS_OK);
+    json_free(cluster);
     assert_says(must_succeed(node_b, STEP_TAKEOVER, SITE_B), "3 workloads ready after ");
     takeover("kubernetes", "{\"cluster\": \"dr\", \"apply\": \"production\"}");
     must_fail(node_b, STEP_TAKEOVER, SITE_B, "this host lists no manifests for the Kubernetes cluster dr: make it - {");

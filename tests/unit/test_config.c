@@ -287,7 +287,7 @@ static void names_paths_urls_and_secrets_have_a_shape(void **state)
 
 static void the_sample_is_read_without_a_mistake(void **state)
 {
-    char *text = reference_sample(&config_record);
+    char *text = reference_sample(config_record());
     (void)state;
     expect_node(text, "");
     free(text);
@@ -309,7 +309,7 @@ static void check_fallbacks(const struct record *record)
 static void the_tables_are_sound(void **state)
 {
     (void)state;
-    check_fallbacks(&config_record);
+    check_fallbacks(config_record());
     check_fallbacks(&services_record);
     for (unsigned i = 0; actions[i] != NULL; i++) {
         check_fallbacks(actions[i]->with);
@@ -330,7 +330,7 @@ static char *slurp(const char *path)
 /* The committed pages say what the tables say; docs/man/regenerate writes them. */
 static void the_committed_pages_are_printed_from_the_tables(void **state)
 {
-    const struct record *schemas[] = { &config_record, &services_record };
+    const struct record *schemas[] = { config_record(), &services_record };
     static const char *const pages[] = { COORD_SOURCE "/docs/man/coordd.yaml.5",
                                          COORD_SOURCE "/docs/man/coord-services.yaml.5" };
     char *reference = slurp(COORD_SOURCE "/docs/configuration.md");

@@ -75,13 +75,15 @@ static void the_secrets_of_a_host_say_where_they_may_go(void **state)
 
 static void the_clusters_of_a_host_have_a_kubeconfig(void **state)
 {
-    const struct allowed_kubernetes *cluster = &node.allowed.kubernetes[0];
+    const struct allowed_list *list = &node.allowed.lists[0];
+    char cluster[600];
 
     (void)state;
     expect(HEAD "kubernetes:\n  - { name: dr, config: /etc/dr, manifests: /srv/manifests }\n", "");
-    assert_int_equal(node.allowed.kubernetes_count, 1);
-    assert_string_equal(cluster->kubectl, "/usr/bin/kubectl");
-    assert_string_equal(cluster->manifests, "/srv/manifests");
+    assert_int_equal(list->count, 1);
+    record_write(list->record, allowed_item(&node.allowed, list->record, "dr"), cluster, sizeof cluster);
+    assert_string_equal(cluster, "{\"name\": \"dr\", \"kubectl\": \"/usr/bin/kubectl\", \"config\": \"/etc/dr\", "
+                                 "\"manifests\": \"/srv/manifests\"}");
     expect(HEAD "kubernetes:\n  - { name: dr, config: dr }\n",
            "8:25: key 'config': expected an absolute path, got 'dr'\n");
     expect(HEAD "kubernetes:\n  - { name: dr, config: /etc/a }\n  - { name: dr, config: /etc/b }\n",
