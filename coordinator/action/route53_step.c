@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "action/action.h"
 #include "base/check.h"
 #include "base/text.h"
 #include "io/aws_identity.h"
@@ -342,7 +341,6 @@ static void ask(struct attempt *a)
     const char *headers[] = { "Content-Type: text/xml", NULL };
     const struct sigv4 signature = { r->aws.id,       r->aws.secret, r->aws.token,
                                      r->keys->region, "route53",     aws_now_s(a->env->aws) };
-    const char *zone = r->keys->zone[0] == '/' ? r->keys->zone + sizeof ZONE_PREFIX - 1 : r->keys->zone;
     uint32_t left_ms = step_left_ms(a);
     char url[URL_MAX_BYTES + DNS_NAME_MAX + 600], body[ROUTE53_BATCH_MAX_BYTES];
     struct http_request request = { .method = "GET",
@@ -362,7 +360,8 @@ static void ask(struct attempt *a)
     if (r->question == ASK_CHANGE)
         text_add(url, sizeof url, "change/%s", r->change.id);
     else
-        text_add(url, sizeof url, "hostedzone/%s%s", zone, r->question == ASK_RECORDS ? "/rrset" : "");
+        text_add(url, sizeof url, "hostedzone/%s%s", route53_zone_id(r->keys),
+                 r->question == ASK_RECORDS ? "/rrset" : "");
     if (is_change(r)) {
         route53_write_batch(&r->batch, &r->wanted, body);
         request.method = "POST";
@@ -398,8 +397,8 @@ static void take_keys(struct attempt *a)
 void route53_step_begin(struct attempt *a)
 {
     bool by_site = !action_named(service_config_step(&a->config, a->takeover)->action)->needs_address;
-    const char *address = by_site ? NULL : step_address(a);
     const struct step_change *last = change_place(a);
+    const char *address = by_site ? NULL : step_address(a); /* last, since it may end the attempt */
     struct route53_step *r;
     struct allowed_lack lack;
     struct error err = ERROR_NONE;

@@ -4,8 +4,10 @@
 #ifndef COORD_ACTION_ROUTE53_STEP_H
 #define COORD_ACTION_ROUTE53_STEP_H
 
-#include "action/step.h"
+#include "action/action.h"
 #include "dns/route53.h"
+
+#include <string.h>
 
 #define ZONE_PREFIX "/hostedzone/" /* as Amazon's own tools print it */
 #define ALSO_MAX 4
@@ -22,6 +24,22 @@ struct route53_keys {
     uint8_t server_count;
     char servers[SERVERS_MAX][ADDRESS_MAX_BYTES];
 };
+
+/* For `coordctl dns plan` and `coordctl iam-policy`, which are tools for Route 53. Both actions have struct route53_keys. */
+extern const struct action action_route53, action_route53_sets;
+
+static inline bool route53_is_step(const struct takeover_step *step)
+{
+    const struct action *action = action_named(step->action);
+
+    return action == &action_route53 || action == &action_route53_sets;
+}
+
+/* The zone's id without ZONE_PREFIX. */
+static inline const char *route53_zone_id(const struct route53_keys *keys)
+{
+    return strrchr(keys->zone, '/') != NULL ? strrchr(keys->zone, '/') + 1 : keys->zone;
+}
 
 /* The names, counted from 0; NULL: there are no more. */
 static inline const char *name_at(const struct route53_keys *keys, unsigned i)

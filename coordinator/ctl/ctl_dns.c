@@ -2,7 +2,7 @@
  * (docs/route53-health.md). Changes nothing: prints a script of `aws` commands, or resources for Terraform. Why these records: docs/decisions/0021. */
 #include "ctl/ctl.h"
 
-#include "action/action.h"
+#include "action/route53_step.h"
 #include "base/check.h"
 #include "base/text.h"
 #include "config/services.h"
@@ -15,7 +15,6 @@
 
 #define HOME "home."     /* before the clients' name: the record that the step changes */
 #define CHECKS_PORT 7402 /* of the key `checks` in the nodes' files, as their sample has it */
-#define TTL_S 60         /* of a step that says none (action/action_route53.c) */
 #define FIX_MAX_BYTES 400
 #define DOMAIN_MAX_BYTES 300
 
@@ -344,15 +343,10 @@ static enum status plan_checks(struct plan *p, const char *service, unsigned pla
     return STATUS_OK;
 }
 
-static bool is_step(const struct takeover_step *step, const char *action)
-{
-    return strcmp(step->action, action) == 0;
-}
-
-static bool has_step(const struct service_config *service, const char *action)
+static bool has_step(const struct service_config *service, const struct action *action)
 {
     for (unsigned i = 0; i < service->takeover_count; i++)
-        if (is_step(&service->takeover[i], action))
+        if (action_named(service->takeover[i].action) == action)
             return true;
     return false;
 }
@@ -367,7 +361,7 @@ static enum status find_places(struct plan *p, const struct service_config *serv
         const struct site_config *site = &service->sites[i];
         const char *name = services_offline_name(sites, site->site);
 
-        if (has_step(service, "route53") &&
+        if (has_step(service, &action_route53) &&
             (site->publish_address[0] == '\0' || (strchr(site->publish_address, ':') == NULL) !=
                                                      (strchr(service->sites[0].publish_address, ':') == NULL))) {
             text_set(p->fix, sizeof p->fix, "write `address` for each site of %s, all IPv4 or all IPv6", service->name);
@@ -442,26 +436,26 @@ static void plan_sets(struct plan *p, const struct target *t)
 static enum status plan_step(struct plan *p, const struct service_config *service, const struct takeover_step *step,
                              struct error *err)
 {
-    bool sets = is_step(step, "route53_sets");
-    struct json_t *with = json_read(step->with, strlen(step->with), err);
-    const struct json_t *also = json_look(with, "also");
-    const char *zone = json_look_text(with, "zone"), *name = json_look_text(with, "name");
-    struct target t = { .service = service, .step = step->name, .ttl_s = json_look_int(with, "ttl", TTL_S) };
+    const struct action *action = action_named(step->action);
+    struct route53_keys *keys = action_keys(action, step, err);
+    struct target t = { .service = service, .step = step->name };
+    const char *name;
 
-    if (with == NULL)
+    if (keys == NULL)
         return err->status;
-    t.zone = strrchr(zone, '/') != NULL ? strrchr(zone, '/') + 1 : zone;
+    t.zone = route53_zone_id(keys);
+    t.ttl_s = keys->ttl_s;
     text_set(t.word, sizeof t.word, "%s", step->name);
-    for (unsigned i = 0; name != NULL && err->status == STATUS_OK; name = json_item_text(also, i++)) {
+    for (unsigned i = 0; (name = name_at(keys, i)) != NULL && err->status == STATUS_OK; i++) {
         if (i > 0)
             text_set(t.word, sizeof t.word, "%s_%u", step->name, i + 1);
         text_set(t.name, sizeof t.name, "%.*s", (int)(strlen(name) - (name[strlen(name) - 1] == '.')), name);
-        if (sets)
+        if (action == &action_route53_sets)
             plan_sets(p, &t);
         else
             (void)plan_pairs(p, &t, err);
     }
-    json_free(with);
+    free(keys);
     return err->status;
 }
 
@@ -485,7 +479,7 @@ static enum status plan_services(struct plan *p, const struct services_config *s
         const struct service_config *service = &services->services[i];
 
         if ((p->only != NULL && strcmp(p->only, service->name) != 0) ||
-            !(has_step(service, "route53") || has_step(service, "route53_sets")))
+            !(has_step(service, &action_route53) || has_step(service, &action_route53_sets)))
             continue;
         if (find_places(p, service, sites, place_now(status, service, sites), err) != STATUS_OK)
             return err->status;
@@ -495,8 +489,7 @@ static enum status plan_services(struct plan *p, const struct services_config *s
         for (unsigned k = 0; records && k < service->takeover_count; k++) {
             const struct takeover_step *step = &service->takeover[k];
 
-            if ((is_step(step, "route53") || is_step(step, "route53_sets")) &&
-                plan_step(p, service, step, err) != STATUS_OK)
+            if (route53_is_step(step) && plan_step(p, service, step, err) != STATUS_OK)
                 return err->status;
         }
         p->sites_before += p->place_count;
@@ -529,8 +522,8 @@ static enum status plan_all(struct plan *p, const struct json_t *config, const s
     free(services);
     if (result == STATUS_OK && planned == 0) {
         text_set(p->fix, sizeof p->fix, "docs/route53.md says how to write one");
-        return error_set(err, STATUS_NOT_FOUND, "%s takeover step with `action: route53`",
-                         p->only != NULL ? "the service has no" : "no service has a");
+        return error_set(err, STATUS_NOT_FOUND, "%s takeover step with `action: %s`",
+                         p->only != NULL ? "the service has no" : "no service has a", action_route53.with->name);
     }
     return result;
 }

@@ -2,7 +2,7 @@
  * keys are made before the first `apply`. */
 #include "ctl/ctl.h"
 
-#include "action/action.h"
+#include "action/route53_step.h"
 #include "base/check.h"
 #include "base/text.h"
 #include "config/services.h"
@@ -18,43 +18,30 @@ struct right {
     char name[256]; /* as conditions want it: small letters, no dot at the end */
 };
 
-static bool is_route53(const struct takeover_step *step)
-{
-    return strncmp(step->action, "route53", 7) == 0;
-}
-
 struct rights {
     struct right *items; /* owned */
     size_t count;
 };
 
-static void take_right(struct rights *rights, const char *zone, const char *region, const char *name)
-{
-    struct right *out;
-
-    rights->items = realloc(rights->items, (rights->count + 1) * sizeof *rights->items);
-    ASSERT(rights->items != NULL);
-    out = &rights->items[rights->count++];
-    text_set(out->zone, sizeof out->zone, "arn:aws%s:route53:::hostedzone/%s",
-             region != NULL && strncmp(region, "cn-", 3) == 0       ? "-cn"
-             : region != NULL && strncmp(region, "us-gov-", 7) == 0 ? "-us-gov"
-                                                                    : "",
-             strrchr(zone, '/') != NULL ? strrchr(zone, '/') + 1 : zone);
-    shape_domain_escaped(name, out->name, sizeof out->name);
-}
-
 static void take_rights(struct rights *rights, const struct takeover_step *step)
 {
-    struct json_t *with = json_read(step->with, strlen(step->with), NULL);
-    const struct json_t *also = json_look(with, "also");
-    const char *zone = json_look_text(with, "zone"), *name = json_look_text(with, "name");
-    const char *region = json_look_text(with, "region");
+    struct route53_keys *keys = action_keys(&action_route53, step, NULL);
 
-    ASSERT(zone != NULL && name != NULL); /* the reader of the file saw to it */
-    take_right(rights, zone, region, name);
-    for (size_t i = 0; i < json_item_count(also); i++)
-        take_right(rights, zone, region, json_item_text(also, i));
-    json_free(with);
+    ASSERT(keys != NULL); /* the reader of the file has checked them */
+    for (unsigned i = 0; name_at(keys, i) != NULL; i++) {
+        struct right *out;
+
+        rights->items = realloc(rights->items, (rights->count + 1) * sizeof *rights->items);
+        ASSERT(rights->items != NULL);
+        out = &rights->items[rights->count++];
+        text_set(out->zone, sizeof out->zone, "arn:aws%s:route53:::hostedzone/%s",
+                 strncmp(keys->region, "cn-", 3) == 0       ? "-cn"
+                 : strncmp(keys->region, "us-gov-", 7) == 0 ? "-us-gov"
+                                                            : "",
+                 route53_zone_id(keys));
+        shape_domain_escaped(name_at(keys, i), out->name, sizeof out->name);
+    }
+    free(keys);
 }
 
 static bool is_among(const struct right *rights, size_t count, const struct right *one, bool whole)
@@ -163,10 +150,10 @@ int ctl_iam_policy(const struct ctl *ctl)
     for (unsigned i = 0; yaml_error_count(y) == 0 && i < services->count; i++)
         for (uint8_t k = 0; k < STEP_PLACES; k++)
             if (service_config_has_step(&services->services[i], k) &&
-                is_route53(service_config_step(&services->services[i], k)))
+                route53_is_step(service_config_step(&services->services[i], k)))
                 take_rights(&rights, service_config_step(&services->services[i], k));
     if (yaml_error_count(y) == 0 && rights.count == 0)
-        yaml_error(y, NULL, "no takeover has a step with action: route53 (docs/route53.md)");
+        yaml_error(y, NULL, "no takeover has a step with action: %s (docs/route53.md)", action_route53.with->name);
     if (yaml_error_count(y) == 0) {
         print_policy(ctl, rights.items, rights.count);
         code = CTL_OK;
