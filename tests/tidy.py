@@ -53,6 +53,18 @@ IMPURE = re.compile(r"^(uv|time|stdio|unistd|sys/.*|pthread|locale|math|fcntl|po
 # The outside symbols that the release objects of core/ may use, besides those of coord_base.
 CORE_MAY_CALL = {"memcpy", "memset", "memcmp", "memmove", "memchr", "strlen", "strnlen", "strcmp", "strncmp", "strchr", "memrchr",
                  "__memcpy_chk", "__memset_chk", "__memmove_chk", "__stack_chk_fail", "_GLOBAL_OFFSET_TABLE_"}
+# Strings that are spelled like an action's name and decide nothing about an action, by the file that has them.
+NO_ACTION = {
+    ("coordinator/action/action_kubernetes.c", "wait"),  # its key, and kubectl's verb
+    ("coordinator/action/route53_step.c", "route53"),  # Amazon's name of the service, in a signature
+    ("coordinator/config/config.c", "run"),  # a program's key
+    ("coordinator/coordd.c", "run"),  # a command
+    ("coordinator/ctl/ctl_commands.c", "run"),  # a command
+    ("coordinator/core/opinion.h", "http"),  # a kind of look
+    ("coordinator/core/policy_fields.c", "http"),  # the example in `coordctl config sample`; a test reads the sample
+    ("coordinator/core/policy_fields.c", "notify"),  # a service's key
+    ("coordinator/io/http_client.c", "http"),  # the protocol
+}
 WORDS = re.compile(r"\b(TODO|FIXME|XXX|HACK)\b")
 MACHINE_PATHS = re.compile(r"(?<![\w.])/(work|home|root|Users)/\w")
 INCLUDE = re.compile(r'^\s*#\s*include\s+(["<])([^">]+)[">]')
@@ -165,6 +177,17 @@ def check_words(source: Path) -> list[str]:
     return wrong
 
 
+def check_action_names(source: Path) -> list[str]:
+    """Only the file that defines an action has its name as a string."""
+    texts = {path.as_posix(): (source / path).read_text(encoding="utf-8") for path in sources(source, ".c", ".h") if room_of(path)}
+    homes = {name: path for path, text in texts.items() for name in re.findall(r"^const struct action action_(\w+) =", text, re.MULTILINE)}
+    if not homes:
+        return ["no action was found: tests/tidy.py no longer knows how one is defined"]
+    return [f'{path}:{number}: "{name}" is an action: ask struct action instead, or list another meaning in NO_ACTION of tests/tidy.py'
+            for path, text in texts.items() for number, line in enumerate(text.splitlines(), 1) for name in re.findall(r'"(\w+)\\?"', line)
+            if homes.get(name, path) != path and (path, name) not in NO_ACTION]
+
+
 def check_format(source: Path) -> list[str]:
     files = [str(path) for path in sources(source, ".c", ".h")]
     done = subprocess.run(["clang-format", "--dry-run", "--Werror", *files], cwd=source, capture_output=True, text=True, check=False)
@@ -233,6 +256,7 @@ def run(source: Path, build: Path) -> Result:
         f"a file has at most {FILE_LINES_MAX} lines": lambda: check_file_lengths(source),
         f"a function has at most {FUNCTION_LINES_MAX} lines": lambda: check_function_lengths(source),
         "no forgotten words, no path of one machine": lambda: check_words(source),
+        "only its own file names an action": lambda: check_action_names(source),
         "formatted by clang-format": lambda: check_format(source),
         "core calls nothing impure": lambda: check_core_purity(source, build),
         "the examples pass `coordctl config check`": lambda: check_examples(source, build),
