@@ -1,38 +1,10 @@
 #include "dns/tsig_key.h"
 
-#include <errno.h>
-#include <fcntl.h>
-#include <stdio.h>
 #include <string.h>
 #include <strings.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 #include "base/bytes.h"
 #include "io/secret.h"
-
-/* Opens the file; refuses one that group or others may access. */
-static enum status key_open(const char *path, int *out, struct error *err)
-{
-    struct stat info;
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
-
-    if (fd < 0)
-        return error_set(err, errno == ENOENT ? STATUS_NOT_FOUND : STATUS_FAILED, "TSIG key %.250s: %s", path,
-                         strerror(errno));
-    if (fstat(fd, &info) != 0 || !S_ISREG(info.st_mode)) {
-        (void)close(fd);
-        return error_set(err, STATUS_INVALID, "TSIG key %.250s is not a regular file", path);
-    }
-    if ((info.st_mode & (S_IRWXG | S_IRWXO)) != 0) {
-        (void)close(fd);
-        return error_set(err, STATUS_REFUSED,
-                         "TSIG key %.250s has mode %04o, others can read it: chmod 0600 it, and change the key", path,
-                         (unsigned)(info.st_mode & 07777));
-    }
-    *out = fd;
-    return STATUS_OK;
-}
 
 /* The one line that is neither empty nor a comment; NULL for none or more than one. Cuts `text` up. */
 static char *key_line(char *text)
@@ -72,31 +44,12 @@ static enum status key_parse(char *text, struct tsig_key *out)
     return STATUS_OK;
 }
 
-static enum status key_from_file(const char *path, char *text, size_t capacity_bytes, struct error *err)
-{
-    ssize_t n;
-    int fd = -1;
-
-    if (key_open(path, &fd, err) != STATUS_OK)
-        return err != NULL ? err->status : STATUS_FAILED;
-    n = read(fd, text, capacity_bytes - 1);
-    (void)close(fd);
-    if (n < 0 || n == (ssize_t)capacity_bytes - 1)
-        return error_set(err, STATUS_INVALID, "TSIG key %.250s cannot be read or is longer than a key", path);
-    text[n] = '\0';
-    return STATUS_OK;
-}
-
-enum status tsig_key_read(const char *path, struct tsig_key *out, struct error *err)
+enum status tsig_key_read(const char *reference, struct tsig_key *out, struct error *err)
 {
     char text[TSIG_KEY_FILE_MAX];
     struct dns_message probe;
-    enum status status;
+    enum status status = secret_read_lines(reference, text, sizeof text, err);
 
-    if (strncmp(path, "file:", 5) == 0)
-        path += 5;
-    status = strncmp(path, "env:", 4) == 0 ? secret_read(path, text, sizeof text, err)
-                                           : key_from_file(path, text, sizeof text, err);
     if (status != STATUS_OK)
         return status;
     memset(out, 0, sizeof *out);
@@ -107,7 +60,8 @@ enum status tsig_key_read(const char *path, struct tsig_key *out, struct error *
         status = dns_wire_query(&probe, "key.test", DNS_TYPE_A, out, NULL);
     if (status != STATUS_OK) {
         tsig_key_wipe(out);
-        return error_set(err, STATUS_INVALID, "TSIG key %.250s: expected one line hmac-sha256:NAME:BASE64SECRET", path);
+        return error_set(err, STATUS_INVALID, "TSIG key %.250s: expected one line hmac-sha256:NAME:BASE64SECRET",
+                         reference);
     }
     return STATUS_OK;
 }

@@ -7,19 +7,6 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Cuts at the first CR or LF. A zero byte is refused: it would silently shorten the secret. */
-static enum status first_line(const char *reference, char *out, size_t length, struct error *err)
-{
-    size_t line = strcspn(out, "\r\n");
-
-    if (memchr(out, '\0', length) != NULL)
-        return error_set(err, STATUS_INVALID, "secret %s: holds a zero byte", reference);
-    explicit_bzero(out + line, length - line);
-    if (out[0] == '\0')
-        return error_set(err, STATUS_INVALID, "secret %s is empty", reference);
-    return STATUS_OK;
-}
-
 static enum status from_file(const char *reference, const char *path, char *out, size_t capacity_bytes,
                              struct error *err)
 {
@@ -36,15 +23,18 @@ static enum status from_file(const char *reference, const char *path, char *out,
     if (!S_ISREG(st.st_mode))
         return error_set(err, STATUS_INVALID, "secret %s: not a regular file", reference);
     if ((st.st_mode & 077) != 0)
-        return error_set(err, STATUS_REFUSED, "secret %s: others may read it (mode %o): chmod 600 %s", reference,
+        return error_set(err, STATUS_REFUSED,
+                         "secret %s: others may read it (mode %o): chmod 600 %s, and change the secret", reference,
                          (unsigned)(st.st_mode & 0777), path);
     if (length == capacity_bytes)
         return error_set(err, STATUS_INVALID, "secret %s: longer than %zu bytes", reference, capacity_bytes - 1);
+    if (memchr(out, '\0', length) != NULL) /* it would silently shorten the secret */
+        return error_set(err, STATUS_INVALID, "secret %s: holds a zero byte", reference);
     out[length] = '\0';
-    return first_line(reference, out, length, err);
+    return STATUS_OK;
 }
 
-enum status secret_read(const char *reference, char *out, size_t capacity_bytes, struct error *err)
+enum status secret_read_lines(const char *reference, char *out, size_t capacity_bytes, struct error *err)
 {
     const char *text;
 
@@ -64,5 +54,16 @@ enum status secret_read(const char *reference, char *out, size_t capacity_bytes,
     if (strlen(text) >= capacity_bytes)
         return error_set(err, STATUS_INVALID, "secret %s: longer than %zu bytes", reference, capacity_bytes - 1);
     memcpy(out, text, strlen(text) + 1);
-    return first_line(reference, out, strlen(text), err);
+    return STATUS_OK;
+}
+
+enum status secret_read(const char *reference, char *out, size_t capacity_bytes, struct error *err)
+{
+    enum status status = secret_read_lines(reference, out, capacity_bytes, err);
+    size_t line = strcspn(out, "\r\n");
+
+    explicit_bzero(out + line, strlen(out + line));
+    if (status == STATUS_OK && line == 0)
+        return error_set(err, STATUS_INVALID, "secret %s is empty", reference);
+    return status;
 }

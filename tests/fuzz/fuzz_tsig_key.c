@@ -4,10 +4,12 @@
 
 static enum status read_bytes(const uint8_t *data, size_t size, struct tsig_key *out, struct error *err)
 {
-    char path[64];
+    char path[64], reference[80];
     int fd = fuzz_file(data, size, path);
-    enum status status = tsig_key_read(path, out, err);
+    enum status status;
 
+    (void)snprintf(reference, sizeof reference, "file:%s", path);
+    status = tsig_key_read(reference, out, err);
     ASSERT(close(fd) == 0);
     return status;
 }

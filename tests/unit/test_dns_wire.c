@@ -230,12 +230,13 @@ static void sentinels_are_written_and_read(void **state)
 
 /* ---- key files ---- */
 
-static char path[64];
+static char path[64], reference[80];
 
 static void key_file(const char *text, mode_t mode)
 {
     int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 
+    (void)snprintf(reference, sizeof reference, "file:%s", path);
     assert_true(fd >= 0);
     assert_int_equal(write(fd, text, strlen(text)), (ssize_t)strlen(text));
     assert_int_equal(fchmod(fd, mode), 0);
@@ -244,17 +245,17 @@ static void key_file(const char *text, mode_t mode)
 
 static void a_key_file_is_read(void **state)
 {
-    char reference[80];
     struct tsig_key read_key;
 
     (void)state;
     key_file("# made by keymgr -t\n\nhmac-sha256:coord-key:" SECRET "\r\n", 0600);
-    assert_int_equal(tsig_key_read(path, &read_key, NULL), STATUS_OK);
+    assert_int_equal(tsig_key_read(reference, &read_key, NULL), STATUS_OK);
     assert_string_equal(read_key.name, "coord-key");
     assert_string_equal(read_key.secret, SECRET);
     assert_string_equal(read_key.algorithm, "hmac-sha256");
-    (void)snprintf(reference, sizeof reference, "file:%s", path);
-    assert_int_equal(tsig_key_read(reference, &read_key, NULL), STATUS_OK);
+    assert_int_equal(setenv("COORD_TEST_KEY", "hmac-sha256:other-key:" SECRET, 1), 0);
+    assert_int_equal(tsig_key_read("env:COORD_TEST_KEY", &read_key, NULL), STATUS_OK);
+    assert_string_equal(read_key.name, "other-key");
     tsig_key_wipe(&read_key);
     assert_string_equal(read_key.secret, "");
 }
@@ -268,8 +269,8 @@ static void a_key_that_others_can_read_is_refused(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof modes / sizeof *modes; i++) {
         key_file("hmac-sha256:coord-key:" SECRET "\n", modes[i]);
-        assert_int_equal(tsig_key_read(path, &read_key, &err), STATUS_REFUSED);
-        assert_non_null(strstr(err.text, "chmod 0600"));
+        assert_int_equal(tsig_key_read(reference, &read_key, &err), STATUS_REFUSED);
+        assert_non_null(strstr(err.text, "chmod 600"));
         assert_null(strstr(err.text, SECRET));
     }
 }
@@ -293,13 +294,13 @@ static void wrong_key_files_say_what_is_expected(void **state)
     (void)state;
     for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++) {
         key_file(wrong[i], 0600);
-        assert_int_equal(tsig_key_read(path, &read_key, &err), STATUS_INVALID);
+        assert_int_equal(tsig_key_read(reference, &read_key, &err), STATUS_INVALID);
         assert_non_null(strstr(err.text, "hmac-sha256:NAME:BASE64SECRET"));
         assert_null(strstr(err.text, SECRET));
         assert_string_equal(read_key.secret, "");
     }
-    assert_int_equal(tsig_key_read("/nonexistent/tsig.key", &read_key, &err), STATUS_NOT_FOUND);
-    assert_int_equal(tsig_key_read("/tmp", &read_key, &err), STATUS_INVALID);
+    assert_int_equal(tsig_key_read("file:/nonexistent/tsig.key", &read_key, &err), STATUS_NOT_FOUND);
+    assert_int_equal(tsig_key_read("file:/tmp", &read_key, &err), STATUS_INVALID);
 }
 
 static int setup(void **state)
