@@ -22,6 +22,7 @@
 
 static struct {
     int calls;
+    bool closing;
     struct error err;
     char server[80];
 } o;
@@ -375,6 +376,11 @@ static void a_server_that_freezes_in_between_leaves_a_consistent_name(void **sta
     (void)uv_run(&loop, UV_RUN_NOWAIT); /* the handle is static: let go of it before the next run */
 }
 
+static void note_closing(uv_handle_t *handle, void *publish)
+{
+    o.closing = o.closing || (handle->data == publish && uv_is_closing(handle));
+}
+
 static void wrong_requests_and_cancels_answer_later(void **state)
 {
     const struct dns_server *s = *state;
@@ -399,11 +405,40 @@ static void wrong_requests_and_cancels_answer_later(void **state)
             (void)uv_run(&loop, UV_RUN_NOWAIT);
         if (o.calls != 0)
             break;
+        uv_walk(&loop, note_closing, r);
         rfc2136_cancel(r);
         rfc2136_cancel(r);
         run();
-        assert_int_equal(o.err.status, STATUS_CANCELED);
+        assert_int_equal(o.err.status, o.closing ? STATUS_OK : STATUS_CANCELED); /* a fast server may be first */
     }
+}
+
+/* The cancel comes when the publish has ended, and its timer is closing, but `done` has not fired yet. */
+static void cancel_late(const struct rfc2136_request *request)
+{
+    struct rfc2136 *r = begin(request);
+
+    for (uv_walk(&loop, note_closing, r); !o.closing; uv_walk(&loop, note_closing, r)) {
+        (void)uv_run(&loop, UV_RUN_ONCE);
+        assert_int_equal(o.calls, 0);
+    }
+    rfc2136_cancel(r);
+    run();
+}
+
+static void a_late_cancel_leaves_the_result_as_it_is(void **state)
+{
+    struct rfc2136_request request = request_for(*state, "site-a", "198.51.100.7", 7);
+
+    clear(*state);
+    cancel_late(&request);
+    assert_int_equal(o.err.status, STATUS_OK);
+    request.epoch = 6;
+    cancel_late(&request);
+    assert_int_equal(o.err.status, STATUS_REFUSED);
+    request.name = "app.example.org";
+    cancel_late(&request);
+    assert_int_equal(o.err.status, STATUS_INVALID);
 }
 
 int main(int argc, char **argv)
@@ -424,6 +459,7 @@ int main(int argc, char **argv)
         FOR_BOTH(a_frozen_server_is_passed_over_and_alone_times_out),
         FOR_BOTH(a_server_that_freezes_in_between_leaves_a_consistent_name),
         FOR_BOTH(wrong_requests_and_cancels_answer_later),
+        FOR_BOTH(a_late_cancel_leaves_the_result_as_it_is),
     };
 
     if (argc > 1)
