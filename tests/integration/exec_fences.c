@@ -118,6 +118,22 @@ static const struct step_result *after_fence(struct rig_node *n, enum step step,
     return &last.result;
 }
 
+/* On a slow machine the deadline may pass before the step can say what is missing, so the step gets more time until it does. */
+static void receive_says_what_is_missing(uint64_t received_lsn)
+{
+    const struct step_result *r = NULL;
+
+    for (uint32_t ms = 300; ms < 10000 && (r == NULL || strstr(r->detail, "missing") == NULL); ms *= 2) {
+        struct rig_node *n = make_node(NODE_B, &local_b, ms);
+
+        r = after_fence(n, STEP_RECEIVE, 1000 * received_lsn);
+        assert_false(r->ok || r->position.known);
+        close_node(n);
+    }
+    assert_says(r, " bytes are missing");
+    assert_in_range(strtoull(r->detail, NULL, 10), 998 * received_lsn, 999 * received_lsn);
+}
+
 void the_target_receives_what_the_old_primary_wrote(void **state)
 {
     struct rig_node *patient_for_4_s = make_node(NODE_B, &local_b, 4000);
@@ -128,7 +144,7 @@ void the_target_receives_what_the_old_primary_wrote(void **state)
     assert_says(must_succeed(node_a, STEP_PREPARE, SITE_A), "the last checkpoint took");
     r = after_fence(node_b, STEP_RECEIVE, lsn);
     assert_true(r->ok && r->position.known && r->position.lsn >= lsn && r->position.gap_known);
-    assert_false(after_fence(node_b_hasty, STEP_RECEIVE, 1000 * lsn)->ok);
+    receive_says_what_is_missing(lsn);
     r = after_fence(patient_for_4_s, STEP_SEVER, 1000 * lsn); /* a failover gives up waiting, and reports the gap */
     assert_true(r->ok && r->position.gap_bytes == 1000 * lsn - r->position.lsn);
     close_node(patient_for_4_s);

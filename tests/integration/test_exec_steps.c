@@ -400,6 +400,20 @@ static void http_waits_for_the_health_page_of_the_new_site(void **state)
     script_server_stop(&health);
 }
 
+static void http_with_once_does_not_repeat_a_get(void **state)
+{
+    struct takeover_step *step = &state_now.services[0].config.takeover[0];
+
+    (void)state;
+    takeover("http", "{\"faster_than\": \"9s\"}");
+    step->once = true;
+    health_answers("HTTP/1.1 503 Starting\r\nContent-Length: 0\r\nConnection: close\r\n\r\n");
+    must_fail(node_b, STEP_TAKEOVER, SITE_B, "which answers 503");
+    step->once = false;
+    assert_int_equal(health.connection_count, 1);
+    script_server_stop(&health);
+}
+
 static void http_sends_what_is_said_and_waits_for_the_text(void **state)
 {
     char with[300];
@@ -542,6 +556,7 @@ int main(void)
         cmocka_unit_test(sql_says_nothing_of_a_secret_that_is_no_login),
         cmocka_unit_test(kubernetes_is_a_cluster_that_this_host_lists),
         cmocka_unit_test(http_waits_for_the_health_page_of_the_new_site),
+        cmocka_unit_test(http_with_once_does_not_repeat_a_get),
         cmocka_unit_test(http_sends_what_is_said_and_waits_for_the_text),
         cmocka_unit_test(http_asks_the_new_site_itself_and_bounds_the_answer),
         cmocka_unit_test(fence_of_a_stopped_server_proves_it_stopped),
