@@ -35,6 +35,32 @@ static void a_missed_objective_is_told(void **state)
     api_fixture_end();
 }
 
+/* Repeats the command until its JSON has `part`. */
+static void await(const char *command, const char *part)
+{
+    for (int tries = 0; run(command, "--json") >= 0 && strstr(out, part) == NULL; tries++)
+        assert_true(tries < 1000);
+}
+
+static void a_move_that_skipped_a_step_is_judged_by_its_database(void **state)
+{
+    char id[24];
+
+    (void)state;
+    api_fixture_begin(FIXTURE_NO_DNS);
+    change_services("objective: 1m\n", "objective: 1ms\n");
+    assert_int_equal(run("promote", "site-b", "--no-wait", "--json"), 0);
+    (void)snprintf(id, sizeof id, "%d", (int)json_look_int(parsed(), "operation", 0));
+    await("status", "dns by the fixture");
+    assert_int_equal(run("skip", id, "dns", "--reason", "done by hand"), 0);
+    await("incidents", "\"done\"");
+    assert_int_equal(run("report", id, "--json"), 0);
+    assert_int_equal(json_look_int(parsed(), "recovery_ms", -1), -1);
+    assert_int_equal(run("drill", "check"), 1);
+    assert_says(out, "  warning  when app moved last, the recovery took ");
+    api_fixture_end();
+}
+
 static void what_blocks_comes_first_and_leaves_nothing(void **state)
 {
     (void)state;
@@ -125,6 +151,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_finding_costs_and_has_its_way_out),
         cmocka_unit_test(a_missed_objective_is_told),
+        cmocka_unit_test(a_move_that_skipped_a_step_is_judged_by_its_database),
         cmocka_unit_test(what_blocks_comes_first_and_leaves_nothing),
         cmocka_unit_test(without_a_leader_nothing_would_move),
         cmocka_unit_test(every_server_is_asked),
