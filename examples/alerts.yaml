@@ -70,7 +70,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.instance }}: its {{ $labels.of }} ends in {{ $value | humanizeDuration }}"
-          action: "docs/certificates.md, renewal"
+          action: "docs/certificates.md, Replace them in time"
       - alert: CoordDiskFull
         expr: coord_disk_free_bytes < 256 * 1024 * 1024
         for: 1m

@@ -1,17 +1,17 @@
-# Node a1: what differs by node. Everything else is replicated (services.yaml).
+# The file of node a1. Settings that all nodes share are in services.yaml.
 node: a1
 site: site-a
 data_dir: /var/lib/coord/a1
 socket: /run/coord/coordd.sock
 listen: "10.1.0.5:7400"
-api: "10.1.0.5:7401"          # coordctl --server, load balancers, scrapers
-timing: region                 # Raft's heartbeat and election; the same at each node
-tls:                           # made by `coordctl pki`; see README.md
+api: "10.1.0.5:7401"          # coordctl --server, load balancers and Prometheus connect here
+timing: region                 # sets Raft's heartbeat and election times; must be the same at each node
+tls:                           # `coordctl pki` makes these files; see README.md
   certificate: /etc/coord/tls/node.crt
   key: /etc/coord/tls/node.key
   authority: /etc/coord/tls/authority.crt
 
-# The first members, the same list at each node.
+# The cluster's first members. This list is the same at each node.
 cluster:
   - { id: 1, node: a1, site: site-a, address: "10.1.0.5:7400" }
   - { id: 2, node: b1, site: site-b, address: "10.2.0.5:7400" }
@@ -24,15 +24,15 @@ local:
     bin_dir: /usr/lib/postgresql/15/bin
     conninfo: "host=/run/postgresql port=5432 user=coord_local dbname=postgres"
     guard_socket: /run/postgresql/lease_guard.sock
-    start: start-postgres      # starts PostgreSQL when it is gone: after a crash, an OOM kill, a reboot
-    rejoin: "host=10.2.0.5 user=replicator passfile=/var/lib/postgresql/.pgpass"     # how this server follows the other one after a move
+    start: start-postgres      # this program starts PostgreSQL after a crash, an OOM kill or a reboot
+    rejoin: "host=10.2.0.5 user=replicator passfile=/var/lib/postgresql/.pgpass"     # after a move, this server streams from the other one with this login
 
-# What the cluster may run on this host, and nothing else.
+# The cluster may run only these programs on this host.
 programs:
   - { name: start-postgres, run: [ "/usr/bin/sudo", "-n", "/usr/bin/systemctl", "start", "postgresql@15-main" ] }
   - { name: start-app, run: [ "/usr/local/bin/start-application", "--site", "site-a" ] }
 
-# The secrets that this node uses, and the servers that it may send each one to.
+# This node's secrets. The node sends a secret only to the servers under `for`.
 secrets:
   - { name: postgres, from: "file:/etc/coord/postgres.password", for: [ "10.1.0.5", "10.2.0.5" ] }
-  - { name: tsig, from: "file:/etc/coord/tsig.key" }     # signs DNS updates, and is never sent
+  - { name: tsig, from: "file:/etc/coord/tsig.key" }     # this key signs DNS updates; it is never sent

@@ -1,4 +1,4 @@
-# Node a1: what differs by node. Everything else is replicated (services.yaml).
+# The file of node a1. Settings that all nodes share are in services.yaml.
 node: a1
 site: site-a
 data_dir: /var/lib/coord/a1
@@ -7,7 +7,7 @@ listen: "10.1.0.5:7400"
 api: "10.1.0.5:7401"
 timing: region
 tls: { certificate: /etc/coord/tls/node.crt, key: /etc/coord/tls/node.key, authority: /etc/coord/tls/authority.crt }
-cluster:                       # the same list at each node
+cluster:                       # this list is the same at each node
   - { id: 1, node: a1, site: site-a, address: "10.1.0.5:7400" }
   - { id: 2, node: b1, site: site-b, address: "10.2.0.5:7400" }
   - { id: 3, node: c1, site: site-c, address: "10.3.0.5:7400", witness: true }
@@ -22,9 +22,9 @@ local:
     drill_dir: /var/lib/postgresql/drill-app
     drill_listen: "10.1.0.5:5439"   # where the pods of an isolated drill reach its clone
     drill_user: app
-programs:                      # what the cluster may run on this host, and nothing else
+programs:                      # the cluster may run only these programs on this host
   - { name: start-postgres, run: [ "/usr/bin/sudo", "-n", "/usr/bin/systemctl", "start", "postgresql@15-main" ] }
-  - name: restore-files        # the host's own role may read the bucket
+  - name: restore-files        # reads the bucket with this host's AWS role
     run: [ "/usr/bin/aws", "s3", "sync", "s3://app-files-backup/", "/var/lib/app/files/" ]
     show_output: true          # `coordctl status` shows the program's progress
     environment: [ "AWS_DEFAULT_REGION=eu-central-1" ]
@@ -38,12 +38,12 @@ programs:                      # what the cluster may run on this host, and noth
   - name: restore-load
     run: [ "/srv/app/scripts/restore", "load", "/var/lib/postgresql/restore" ]
     environment: [ "PGBACKREST_STANZA=app", "PGDATABASE=app", "PGBIN=/usr/lib/postgresql/15/bin" ]
-kubernetes:                    # this site's own cluster
+kubernetes:                    # the Kubernetes cluster at this site
   - { name: production, config: /etc/coord/kubeconfig, manifests: /srv/app/k8s }
 secrets:                       # each file holds one line
   - { name: postgres, from: "file:/etc/coord/postgres.password", for: [ "10.1.0.5", "10.2.0.5" ] }
-  - { name: aws, from: "aws:" }                                       # for Route 53: the host's own role
-  - { name: redis, from: "file:/etc/coord/redis" }                    # redis://USER:PASSWORD@10.1.0.9:6379/0, this site's own
+  - { name: aws, from: "aws:" }                                       # Route 53 is called with this host's AWS role
+  - { name: redis, from: "file:/etc/coord/redis" }                    # redis://USER:PASSWORD@10.1.0.9:6379/0, the Redis at this site
   - { name: redis-site-b, from: "file:/etc/coord/redis-site-b" }      # redis://10.2.0.9:6379, which this site's Redis follows after a move
   - { name: app-database, from: "file:/etc/coord/app-database" }      # host=/run/postgresql dbname=app user=app_check password=...
   - { name: mail, from: "file:/etc/coord/mail" }                      # smtps://USER:PASSWORD@mail.example.org

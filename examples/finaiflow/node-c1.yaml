@@ -1,4 +1,4 @@
-# Node c1: what differs by node. Everything else is replicated (services.yaml).
+# The file of node c1. Settings that all nodes share are in services.yaml.
 node: c1
 site: site-c
 data_dir: /var/lib/coord/c1
@@ -7,7 +7,7 @@ listen: "10.3.0.5:7400"
 api: "10.3.0.5:7401"
 timing: region
 tls: { certificate: /etc/coord/tls/node.crt, key: /etc/coord/tls/node.key, authority: /etc/coord/tls/authority.crt }
-cluster:                       # the same list at each node
+cluster:                       # this list is the same at each node
   - { id: 1, node: a1, site: site-a, address: "10.1.0.5:7400" }
   - { id: 2, node: b1, site: site-b, address: "10.2.0.5:7400" }
   - { id: 3, node: c1, site: site-c, address: "10.3.0.5:7400", witness: true }

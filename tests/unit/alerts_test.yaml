@@ -121,7 +121,7 @@ tests:
         alertname: CoordCertificateEnds
         exp_alerts:
           - exp_labels: { severity: ticket, of: certificate, instance: a }
-            exp_annotations: { summary: "a: its certificate ends in 10d 0h 0m 0s", action: "docs/certificates.md, renewal" }
+            exp_annotations: { summary: "a: its certificate ends in 10d 0h 0m 0s", action: "docs/certificates.md, Replace them in time" }
 
   - name: a synchronous service that goes on without its standby is told, a short restart is not
     interval: 1m
