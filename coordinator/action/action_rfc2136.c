@@ -92,9 +92,9 @@ static void publish(struct attempt *a, const char *address, const struct tsig_ke
 
 static void begin(struct attempt *a)
 {
-    const char *address = step_address(a);
     struct allowed_lack lack;
     const char *from = allowed_secret(a->env->allowed, ((const struct dns_keys *)a->with)->key, NULL, &lack);
+    const char *address = step_address(a); /* last, since it may end the attempt */
     struct error err = ERROR_NONE;
     struct tsig_key key;
 

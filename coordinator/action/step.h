@@ -27,9 +27,9 @@ struct exec_local {
     bool follows;                          /* this node restarts it and rejoins it as a standby */
 };
 
+/* io/http_client.h is not included: its struct http_request clashes with that of io/http_server.h. */
 struct aws;
-struct
-    http_client; /* io/http_client.h is not included: its struct http_request clashes with that of io/http_server.h */
+struct http_client;
 struct http_request;
 struct http_response;
 

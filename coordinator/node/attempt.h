@@ -5,7 +5,7 @@
 #include "core/state.h"
 
 struct runner;
-struct step_env;   /* what coordd's steps share (exec/step.h); the simulator has none */
+struct step_env;   /* what coordd's steps share (action/step.h); the simulator has none */
 struct exec_local; /* likewise */
 struct step_work;  /* likewise */
 
