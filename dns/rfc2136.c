@@ -376,16 +376,9 @@ static void step(struct rfc2136 *r, enum phase phase)
 
 /* ---- the request ---- */
 
-static size_t length_without_dot(const char *name)
-{
-    size_t length = strlen(name);
-
-    return length > 0 && name[length - 1] == '.' ? length - 1 : length;
-}
-
 enum status rfc2136_check_zone(const char *name, const char *zone, struct error *err)
 {
-    size_t n = length_without_dot(name), z = length_without_dot(zone);
+    size_t n = dns_name_length(name), z = dns_name_length(zone);
 
     if (n >= z && strncasecmp(name + (n - z), zone, z) == 0 && (n == z || name[n - z - 1] == '.'))
         return STATUS_OK;
@@ -394,7 +387,7 @@ enum status rfc2136_check_zone(const char *name, const char *zone, struct error 
 
 static enum status name_set(char *out, const char *name, struct error *err)
 {
-    size_t length = length_without_dot(name);
+    size_t length = dns_name_length(name);
 
     if (length == 0 || length + sizeof SENTINEL_LABEL >= DNS_NAME_MAX)
         return error_set(err, STATUS_INVALID, "'%.100s' cannot be published: empty or too long", name);

@@ -5,6 +5,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <string.h>
 
 #include "base/ids.h"
 #include "base/limits.h"
@@ -13,6 +14,14 @@
 #define DNS_NAME_MAX 256 /* a full name in text with its NUL */
 #define SENTINEL_LABEL "_coord."
 #define SENTINEL_TEXT_MAX 128
+
+/* The length of a DNS name without its final dot. */
+static inline size_t dns_name_length(const char *name)
+{
+    size_t length = strlen(name);
+
+    return length > 0 && name[length - 1] == '.' ? length - 1 : length;
+}
 
 struct sentinel {
     epoch_t epoch;

@@ -332,7 +332,6 @@ static void begin(struct attempt *a)
     const char *address = step_address(a);
     struct error err = ERROR_NONE;
     struct cloudflare_step *c;
-    size_t length;
 
     if (address == NULL)
         return;
@@ -340,9 +339,7 @@ static void begin(struct attempt *a)
     *c = (struct cloudflare_step){ .a = a, .keys = a->with, .address = address, .deletes = json_make_array() };
     c->proxied = c->keys->proxied;
     c->type = strchr(c->address, ':') != NULL ? "AAAA" : "A";
-    length = strlen(c->keys->name);
-    length -= c->keys->name[length - 1] == '.' ? 1 : 0;
-    (void)snprintf(c->name, sizeof c->name, "%.*s", (int)length, c->keys->name);
+    (void)snprintf(c->name, sizeof c->name, "%.*s", (int)dns_name_length(c->keys->name), c->keys->name);
     (void)snprintf(c->mark_name, sizeof c->mark_name, SENTINEL_LABEL "%.240s", c->name);
     if (sentinel_set(&c->wanted, a->epoch, a->config.name, step_sentinel_site(a), &err) != STATUS_OK ||
         take_token(c, &err) != STATUS_OK)

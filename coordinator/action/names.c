@@ -85,12 +85,9 @@ static const struct state *state_of(const struct watched *w)
 static void take_name(struct names_look *l, const char *name, const struct json_t *keys)
 {
     const struct json_t *servers = json_look(keys, "servers");
-    size_t count = json_item_count(servers), length;
+    size_t count = json_item_count(servers);
 
-    text_set(l->name, sizeof l->name, "%s", name);
-    length = strlen(l->name);
-    if (length > 0 && l->name[length - 1] == '.')
-        l->name[length - 1] = '\0';
+    text_set(l->name, sizeof l->name, "%.*s", (int)dns_name_length(name), name);
     l->ttl_s = (uint32_t)json_look_int(keys, "ttl", 0);
     l->server_count = 0;
     for (size_t i = 0; i < count && i < AUTHORITIES_MAX; i++)

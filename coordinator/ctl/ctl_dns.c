@@ -449,7 +449,7 @@ static enum status plan_step(struct plan *p, const struct service_config *servic
     for (unsigned i = 0; (name = name_at(keys, i)) != NULL && err->status == STATUS_OK; i++) {
         if (i > 0)
             text_set(t.word, sizeof t.word, "%s_%u", step->name, i + 1);
-        text_set(t.name, sizeof t.name, "%.*s", (int)(strlen(name) - (name[strlen(name) - 1] == '.')), name);
+        text_set(t.name, sizeof t.name, "%.*s", (int)dns_name_length(name), name);
         if (action == &action_route53_sets)
             plan_sets(p, &t);
         else
