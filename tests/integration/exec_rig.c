@@ -45,9 +45,11 @@ static void submit(void *ctx, const struct command *command, submitted_cb done, 
     struct operation *op = &state_now.services[0].operation;
 
     (void)ctx;
-    last = command->step_result;
-    op->runs[last.run].state = last.result.ok ? RUN_DONE : RUN_PENDING;
-    submitted = true;
+    if (command->kind == COMMAND_STEP_RESULT) { /* a slow step submits its output, too */
+        last = command->step_result;
+        op->runs[last.run].state = last.result.ok ? RUN_DONE : RUN_PENDING;
+        submitted = true;
+    }
     done(done_ctx, STATUS_OK, &accepted);
 }
 
