@@ -178,17 +178,60 @@ static void a_reachable_site_gets_its_local_grace_instead(struct core *k)
     assert_int_equal(automatic(k, B), 0);
 }
 
+static void all_say_of_a(struct core *k, enum opinion_word word)
+{
+    for (node_id n = NODE_A; n <= NODE_C; n++)
+        assert_accepted(core_opinion(k, n, A, word, ROLE_PRIMARY, word == OPINION_FAILED), k);
+}
+
+static void set_mode(struct core *k, enum mode mode)
+{
+    struct service_config config = core_app(k)->config;
+
+    config.mode = mode;
+    assert_accepted(core_configure(k, &config), k);
+}
+
+/* The server at A has failed long ago. */
+static void fail_a_for_long(struct core *k, uint32_t local_grace_ms)
+{
+    core_app(k)->config.timing.local_grace_ms = local_grace_ms;
+    all_say_of_a(k, OPINION_FAILED);
+    core_pass(k, 600000);
+}
+
+static void assert_held_down_for(struct core *k, int64_t span_ms)
+{
+    core_pass(k, span_ms - 1);
+    assert_int_equal(automatic(k, B), BIT(GATE_HOLD_DOWN));
+    core_pass(k, 1);
+    assert_int_equal(automatic(k, B), 0);
+}
+
 static void local_grace_begins_when_a_pause_ends(struct core *k)
 {
-    core_app(k)->config.timing.local_grace_ms = 7000;
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
-    for (node_id n = NODE_A; n <= NODE_C; n++)
-        assert_accepted(core_opinion(k, n, A, OPINION_FAILED, ROLE_UNKNOWN, 1), k);
-    core_pass(k, 600000);
+    fail_a_for_long(k, 7000);
     assert_accepted(core_set(k, SERVICE_RESUME), k);
     assert_reason(k, B, GATE_HOLD_DOWN, "failover starts in 7 s if site-a stays failed (local_grace)");
-    core_pass(k, 7000);
-    assert_int_equal(automatic(k, B) & BIT(GATE_HOLD_DOWN), 0);
+    assert_held_down_for(k, 7000);
+}
+
+static void local_grace_begins_when_the_service_is_armed(struct core *k)
+{
+    core_app(k)->armed = false;
+    core_app(k)->lease.enforcement.enforcing = false;
+    fail_a_for_long(k, 7000);
+    assert_accepted(core_set(k, SERVICE_ARM), k);
+    assert_held_down_for(k, 7000);
+}
+
+static void local_grace_begins_when_shadow_ends(struct core *k)
+{
+    set_mode(k, MODE_SHADOW);
+    fail_a_for_long(k, 7000);
+    set_mode(k, MODE_AUTO);
+    assert_held_down_for(k, 7000);
 }
 
 static void a_silent_coordinator_gets_hold_down_and_time_to_restart(struct core *k)
@@ -402,6 +445,8 @@ int main(void)
         TEST(the_verdict_stands_for_hold_down),
         TEST(a_reachable_site_gets_its_local_grace_instead),
         TEST(local_grace_begins_when_a_pause_ends),
+        TEST(local_grace_begins_when_the_service_is_armed),
+        TEST(local_grace_begins_when_shadow_ends),
         TEST(a_silent_coordinator_gets_hold_down_and_time_to_restart),
         TEST(patience_does_not_overflow),
         TEST(a_second_failover_waits_for_the_lockout),
