@@ -69,15 +69,31 @@ static int64_t patience_ms(const struct service *svc)
     return t->hold_down_ms;
 }
 
+/* An operator may resume the service as soon as its server runs again, while the verdict still rests on looks from before. Such a verdict must last until the
+ * server can have a lease, and the probes can have seen it write. A later verdict does not wait. */
+static int64_t probes_rise_left_ms(const struct service *svc, int64_t now_ms)
+{
+    const struct timing *t = &svc->config.timing;
+    const struct site_view *view = svc->primary < SITES_MAX ? &svc->views[svc->primary] : NULL;
+    int64_t looks_ended_ms = svc->enforced_ms + t->probe_timeout_ms;
+
+    if (view == NULL || !verdict_accuses(view->verdict) || view->verdict_ms >= looks_ended_ms)
+        return 0;
+    return looks_ended_ms + t->ttl_ms + (int64_t)t->probe_rise * t->probe_interval_ms - now_ms;
+}
+
 int64_t gate_hold_down_left_ms(const struct service *svc, int64_t now_ms)
 {
     int64_t since_ms = svc->primary < SITES_MAX ? svc->views[svc->primary].verdict_ms : now_ms;
+    int64_t rise_ms = probes_rise_left_ms(svc, now_ms);
     int64_t left_ms;
 
     /* A node starts its server only while the service is enforced, so local_grace does not pass during a pause or in shadow. */
     if (gets_local_grace(svc) && svc->enforced_ms > since_ms)
         since_ms = svc->enforced_ms;
     left_ms = patience_ms(svc) - (now_ms - since_ms);
+    if (left_ms < rise_ms)
+        left_ms = rise_ms;
     return left_ms > 0 ? left_ms : 0;
 }
 

@@ -57,7 +57,7 @@ def a_primary_goes_on_without_a_quorum_while_the_other_site_promises(stage: Stag
     stage.nothing_moved()
 
 
-@scenario(timing={"local_grace": "15s"})  # at `resume`, the probes may not have seen the restarted server yet
+@scenario()
 def a_server_that_is_opened_by_hand_is_called_so(stage: Stage) -> None:
     lab, a1, server = stage.lab, stage.lab.node("a1"), stage.lab.server("site-a")
     glass = server.data_dir / "lease_guard.break_glass"

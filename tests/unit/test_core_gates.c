@@ -234,6 +234,40 @@ static void local_grace_begins_when_shadow_ends(struct core *k)
     assert_held_down_for(k, 7000);
 }
 
+/* metro: ttl 2 s, two looks 250 ms apart, and a look's timeout of 1 s. */
+#define PROBES_RISE_MS 3500
+
+static void after_a_pause_the_probes_get_time_to_see_a_restarted_server(struct core *k)
+{
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    fail_a_for_long(k, 0);
+    assert_accepted(core_set(k, SERVICE_RESUME), k);
+    assert_refused(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    assert_held_down_for(k, PROBES_RISE_MS);
+}
+
+static void after_a_pause_a_site_that_is_down_gets_that_time_too(struct core *k)
+{
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    core_lose_a(k);
+    core_pass(k, 600000);
+    assert_accepted(core_set(k, SERVICE_RESUME), k);
+    assert_held_down_for(k, PROBES_RISE_MS);
+}
+
+static void only_looks_from_before_the_resume_delay_a_failover(struct core *k)
+{
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    assert_accepted(core_set(k, SERVICE_RESUME), k);
+    core_pass(k, 999);
+    all_say_of_a(k, OPINION_FAILED);
+    assert_int_equal(gate_hold_down_left_ms(core_app(k), k->now_ms), PROBES_RISE_MS - 999);
+    all_say_of_a(k, OPINION_UP);
+    core_pass(k, 1);
+    all_say_of_a(k, OPINION_FAILED);
+    assert_int_equal(automatic(k, B), 0);
+}
+
 static void a_silent_coordinator_gets_hold_down_and_time_to_restart(struct core *k)
 {
     core_app(k)->config.timing.hold_down_ms = 20000;
@@ -447,6 +481,9 @@ int main(void)
         TEST(local_grace_begins_when_a_pause_ends),
         TEST(local_grace_begins_when_the_service_is_armed),
         TEST(local_grace_begins_when_shadow_ends),
+        TEST(after_a_pause_the_probes_get_time_to_see_a_restarted_server),
+        TEST(after_a_pause_a_site_that_is_down_gets_that_time_too),
+        TEST(only_looks_from_before_the_resume_delay_a_failover),
         TEST(a_silent_coordinator_gets_hold_down_and_time_to_restart),
         TEST(patience_does_not_overflow),
         TEST(a_second_failover_waits_for_the_lockout),

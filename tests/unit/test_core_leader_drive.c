@@ -178,8 +178,10 @@ static void the_critical_tier_comes_first(struct core *k)
     k->state.services[3].config.tier = 1;
     core_app(k)->lease.state = LEASE_EXPIRED;
     k->state.services[3].lease.state = LEASE_EXPIRED;
-    for (unsigned s = 0; s <= 3; s += 3)
+    for (unsigned s = 0; s <= 3; s += 3) {
         k->state.services[s].views[A].verdict = VERDICT_DOWN;
+        k->state.services[s].views[A].verdict_ms = k->now_ms;
+    }
     assert_true(leader_next(&leader, &k->state, k->now_ms, &next, &slot));
     assert_int_equal(next.kind, COMMAND_OPERATION_START);
     assert_int_equal(next.operation_start.service, 3);
