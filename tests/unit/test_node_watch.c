@@ -1,0 +1,62 @@
+/* What a node makes of its probes' opinion before it reports that opinion. */
+#include "core_fixture.h"
+
+#include <stdlib.h>
+
+#include "node/node_parts.h"
+
+static bool look(void *ctx, service_id service, site_id site, struct node_look *out)
+{
+    (void)service;
+    (void)site;
+    *out = (struct node_look){ .opinion = *(const struct opinion *)ctx, .measured = true };
+    return true;
+}
+
+static void wake(void *ctx)
+{
+    (void)ctx;
+}
+
+/* The node at B probes `seen` at its own server, whose guard says `timeline`. Does it report anything that the log does not have? */
+static bool reports(struct core *k, struct opinion seen, uint32_t timeline)
+{
+    struct node *n = calloc(1, sizeof *n);
+    bool reported;
+
+    assert_non_null(n);
+    n->config = (struct node_setup){ .self = NODE_B, .site = "site-b" };
+    n->ports = (struct node_ports){ .ctx = &seen, .look = look, .wake = wake };
+    n->state = &k->state;
+    n->holder.services[APP] = (struct holder_service){ .local = true, .timeline = timeline };
+    node_look_changed(n, APP, B);
+    reported = n->services[APP].reporting[B];
+    node_submit_waiting(n);
+    free(n);
+    return reported;
+}
+
+/* Its WAL receiver is seen streaming for a moment before each failure. */
+static void a_standby_that_has_branched_off_is_neither_streaming_nor_ready(struct core *k)
+{
+    struct opinion *logged = &core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)];
+    struct opinion streams = *logged, ready = *logged;
+    uint32_t primarys = core_app(k)->mark.timeline;
+
+    logged->streaming = logged->ready = false;
+    streams.streaming = ready.ready = true;
+    streams.ready = ready.streaming = false;
+    assert_true(reports(k, streams, primarys));
+    assert_true(reports(k, ready, primarys));
+    assert_false(reports(k, streams, primarys + 1));
+    assert_false(reports(k, ready, primarys + 1));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        CORE_TEST(a_standby_that_has_branched_off_is_neither_streaming_nor_ready, core_setup),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
