@@ -66,7 +66,6 @@ struct certificate {
 struct veto {
     epoch_t epoch; /* 0: none */
     uint64_t index;
-    node_id seen_by;
 };
 
 struct proof {

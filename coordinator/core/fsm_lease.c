@@ -287,7 +287,7 @@ void fsm_sighting(struct state *s, const struct command *c, struct outcome *o)
         fsm_refuse(o, "the service is not enforced: its writes go on by design");
         return;
     }
-    svc->proof.veto = (struct veto){ .epoch = in->epoch, .index = s->applied_index, .seen_by = in->node };
+    svc->proof.veto = (struct veto){ .epoch = in->epoch, .index = s->applied_index };
     event_add(s, FACT_SIGHTING, in->service, in->site, 0, "%s", state_node_name(s, in->node));
 }
 

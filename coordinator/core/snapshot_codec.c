@@ -47,7 +47,6 @@ static void visit_proof(struct codec *c, struct proof *p)
     }
     codec_u64(c, &p->veto.epoch);
     codec_u64(c, &p->veto.index);
-    codec_u64(c, &p->veto.seen_by);
 }
 
 static bool opinion_is_set(const struct opinion *o)

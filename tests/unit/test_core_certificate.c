@@ -100,7 +100,7 @@ static void the_veto_blocks_expired_and_a_later_agent_lifts_it(void **state)
 
     (void)state;
     certificate_give(&p, CERT_AGENT, EPOCH, 11);
-    p.veto = (struct veto){ .epoch = EPOCH, .index = 20, .seen_by = 12 };
+    p.veto = (struct veto){ .epoch = EPOCH, .index = 20 };
     assert_false(certificate_any(&p, &l, NULL)); /* the agent looked before the write was seen */
     certificate_give(&p, CERT_EXPIRED, EPOCH, 21);
     assert_false(certificate_any(&p, &l, NULL)); /* time proves nothing there, whenever it is asked */
@@ -115,7 +115,7 @@ static void a_person_who_vouches_after_the_sighting_lifts_the_veto(void **state)
     struct proof p = given(CERT_OPERATOR, EPOCH, 10);
 
     (void)state;
-    p.veto = (struct veto){ .epoch = EPOCH, .index = 20, .seen_by = 12 };
+    p.veto = (struct veto){ .epoch = EPOCH, .index = 20 };
     assert_false(certificate_any(&p, &l, NULL));
     certificate_give(&p, CERT_OPERATOR, EPOCH, 21);
     assert_true(certificate_any(&p, &l, NULL));
@@ -127,7 +127,7 @@ static void a_veto_of_an_earlier_epoch_says_nothing(void **state)
     struct proof p = given(CERT_EXPIRED, EPOCH, 10);
 
     (void)state;
-    p.veto = (struct veto){ .epoch = EPOCH - 1, .index = 20, .seen_by = 12 };
+    p.veto = (struct veto){ .epoch = EPOCH - 1, .index = 20 };
     assert_true(certificate_any(&p, &l, NULL));
 }
 
@@ -139,7 +139,7 @@ static void voiding_leaves_the_sighting(void **state)
     (void)state;
     certificate_give(&p, CERT_EXPIRED, EPOCH, 10);
     certificate_give(&p, CERT_OPERATOR, EPOCH, 10);
-    p.veto = (struct veto){ .epoch = EPOCH, .index = 20, .seen_by = 12 };
+    p.veto = (struct veto){ .epoch = EPOCH, .index = 20 };
     certificate_void_all(&p);
     assert_false(certificate_any(&p, &l, NULL));
     assert_int_equal(p.veto.epoch, EPOCH);

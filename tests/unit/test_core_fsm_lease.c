@@ -272,7 +272,8 @@ static void a_write_that_began_before_the_expiry_was_applied_is_no_sighting(stru
     assert_accepted(core_expire(k), k);
     assert_refused(core_sight(k, NODE_C, core_app(k)->lease.promises_ended_index - 1), k);
     assert_accepted(core_sight(k, NODE_C, core_app(k)->lease.promises_ended_index), k);
-    assert_int_equal(core_app(k)->proof.veto.seen_by, NODE_C);
+    assert_int_equal(core_app(k)->proof.veto.epoch, core_app(k)->lease.epoch);
+    assert_true(core_event_says(k, EVENT_ALARM, state_node_name(&k->state, NODE_C)));
     assert_true(core_event_says(k, EVENT_ALARM, "lease_guard does not work there"));
 }
 
