@@ -164,22 +164,10 @@ enum status guard_answer_parse(enum guard_request_kind kind, const char *line, s
     if (strncmp(line, "invalid ", 8) == 0)
         return error_set(err, STATUS_INVALID, "lease_guard did not understand the request: %.80s", line + 8);
     (void)after(&c, "ok");
-    switch (kind) {
-    case GUARD_REQUEST_NOW:
-        answer->status.instance = read_instance(after(&c, " instance="));
-        answer->status.now_us = read_i64(after(&c, " now_us="));
-        break;
-    case GUARD_REQUEST_OPEN:
+    if (kind == GUARD_REQUEST_OPEN)
         answer->status.deadline_us = read_i64(after(&c, " deadline_us="));
-        break;
-    case GUARD_REQUEST_STATUS:
+    if (kind == GUARD_REQUEST_STATUS)
         read_status(&c, &answer->status);
-        break;
-    case GUARD_REQUEST_CLOSE:
-    case GUARD_REQUEST_BYPASS:
-    case GUARD_REQUEST_PARTNER:
-        break;
-    }
     if (c.bad || *c.at != '\0')
         return error_set(err, STATUS_CORRUPT, "lease_guard: an answer that is not of its protocol");
     return STATUS_OK;

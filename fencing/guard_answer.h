@@ -5,14 +5,8 @@
 #include "base/status.h"
 #include "fencing/guard_client.h"
 
-enum guard_request_kind {
-    GUARD_REQUEST_NOW,
-    GUARD_REQUEST_OPEN,
-    GUARD_REQUEST_CLOSE,
-    GUARD_REQUEST_STATUS,
-    GUARD_REQUEST_BYPASS,
-    GUARD_REQUEST_PARTNER
-};
+/* What follows "ok" in the answer. */
+enum guard_request_kind { GUARD_REQUEST_PLAIN, GUARD_REQUEST_OPEN, GUARD_REQUEST_STATUS };
 
 /* `line` is without its newline. STATUS_REFUSED fills answer->reason; STATUS_CORRUPT for what cannot be understood. */
 enum status guard_answer_parse(enum guard_request_kind kind, const char *line, struct guard_answer *answer,

@@ -338,11 +338,6 @@ struct guard_client *guard_client_create(uv_loop_t *loop, const char *socket_pat
     return g;
 }
 
-void guard_now_begin(struct guard_client *g, uint32_t timeout_ms, guard_cb done, void *ctx)
-{
-    begin(g, GUARD_REQUEST_NOW, timeout_ms, done, ctx, "now");
-}
-
 void guard_open_begin(struct guard_client *g, instance_id instance, epoch_t epoch, int64_t t0_us, uint32_t hold_ms,
                       uint32_t timeout_ms, guard_cb done, void *ctx)
 {
@@ -353,23 +348,23 @@ void guard_open_begin(struct guard_client *g, instance_id instance, epoch_t epoc
 
 void guard_close_begin(struct guard_client *g, epoch_t epoch, uint32_t timeout_ms, guard_cb done, void *ctx)
 {
-    begin(g, GUARD_REQUEST_CLOSE, timeout_ms, done, ctx, "close epoch=%" PRIu64, epoch);
+    begin(g, GUARD_REQUEST_PLAIN, timeout_ms, done, ctx, "close epoch=%" PRIu64, epoch);
 }
 
 void guard_bypass_begin(struct guard_client *g, bool on, instance_id instance, epoch_t epoch, uint32_t timeout_ms,
                         guard_cb done, void *ctx)
 {
     if (on)
-        begin(g, GUARD_REQUEST_BYPASS, timeout_ms, done, ctx, "bypass on instance=%016" PRIx64 " epoch=%" PRIu64,
+        begin(g, GUARD_REQUEST_PLAIN, timeout_ms, done, ctx, "bypass on instance=%016" PRIx64 " epoch=%" PRIu64,
               instance, epoch);
     else
-        begin(g, GUARD_REQUEST_BYPASS, timeout_ms, done, ctx, "bypass off");
+        begin(g, GUARD_REQUEST_PLAIN, timeout_ms, done, ctx, "bypass off");
 }
 
 void guard_partner_begin(struct guard_client *g, instance_id instance, uint64_t order, const char *slot, bool required,
                          uint32_t timeout_ms, guard_cb done, void *ctx)
 {
-    begin(g, GUARD_REQUEST_PARTNER, timeout_ms, done, ctx,
+    begin(g, GUARD_REQUEST_PLAIN, timeout_ms, done, ctx,
           "partner instance=%016" PRIx64 " order=%" PRIu64 " slot=%s required=%d", instance, order, slot, required);
 }
 

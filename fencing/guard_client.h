@@ -38,7 +38,7 @@ struct guard_status {
     uint64_t confirmed_lsn; /* by the partner; 0: the partner may lack an answered commit */
 };
 
-/* One answer; which fields are set depends on the request: now: instance, now_us · open: deadline_us · close: none · status: all of it. */
+/* One answer; which fields are set depends on the request: open: deadline_us · status: all of it · the others: none. */
 struct guard_answer {
     struct guard_status status;
     pid_t peer_pid;  /* the process that serves the socket; 0 when the system does not tell */
@@ -54,8 +54,7 @@ struct guard_client; /* opaque */
 /* Copies `socket_path`. NULL without memory or when the path is too long for a socket. */
 struct guard_client *guard_client_create(uv_loop_t *loop, const char *socket_path);
 
-void guard_now_begin(struct guard_client *g, uint32_t timeout_ms, guard_cb done, void *ctx);
-/* `t0_us` is an earlier answer's now_us of the same instance; the server computes the deadline. */
+/* `t0_us` is an earlier status's now_us of the same instance; the server computes the deadline. */
 void guard_open_begin(struct guard_client *g, instance_id instance, epoch_t epoch, int64_t t0_us, uint32_t hold_ms,
                       uint32_t timeout_ms, guard_cb done, void *ctx);
 /* Sticky: every epoch up to this one stays refused until the instance ends. */

@@ -10,9 +10,6 @@ static void print(enum guard_request_kind kind, const struct guard_status *s, ch
     static const char *const states[] = { [GUARD_OPEN] = "open", [GUARD_CLOSED] = "closed", [GUARD_BYPASS] = "bypass" };
 
     switch (kind) {
-    case GUARD_REQUEST_NOW:
-        (void)snprintf(out, capacity, "ok instance=%016" PRIx64 " now_us=%" PRId64, s->instance, s->now_us);
-        break;
     case GUARD_REQUEST_OPEN:
         (void)snprintf(out, capacity, "ok deadline_us=%" PRId64, s->deadline_us);
         break;
@@ -26,9 +23,7 @@ static void print(enum guard_request_kind kind, const struct guard_status *s, ch
                        s->refused_count, s->in_recovery, s->enforcing, s->sealed, s->system, s->timeline, s->lsn,
                        s->obstacle, s->order, s->required, s->confirmed_lsn);
         break;
-    case GUARD_REQUEST_CLOSE:
-    case GUARD_REQUEST_BYPASS:
-    case GUARD_REQUEST_PARTNER:
+    case GUARD_REQUEST_PLAIN:
         (void)snprintf(out, capacity, "ok");
         break;
     }
@@ -37,7 +32,7 @@ static void print(enum guard_request_kind kind, const struct guard_status *s, ch
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct fuzz_input in = { data, size };
-    enum guard_request_kind kind = (enum guard_request_kind)(fuzz_u8(&in) % (GUARD_REQUEST_PARTNER + 1));
+    enum guard_request_kind kind = (enum guard_request_kind)(fuzz_u8(&in) % (GUARD_REQUEST_STATUS + 1));
     char *line = fuzz_line(&in), printed[480];
     struct guard_answer answer = { .reason = "" }, again = { .reason = "" };
     struct error err = ERROR_NONE;

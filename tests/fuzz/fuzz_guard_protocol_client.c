@@ -6,16 +6,22 @@
 
 _Bool fuzz_client_understands(const char *request, const char *answer)
 {
-    static const char *const words[] = {
-        [GUARD_REQUEST_NOW] = "now",       [GUARD_REQUEST_OPEN] = "open",     [GUARD_REQUEST_CLOSE] = "close",
-        [GUARD_REQUEST_STATUS] = "status", [GUARD_REQUEST_BYPASS] = "bypass", [GUARD_REQUEST_PARTNER] = "partner"
-    };
+    static const struct {
+        const char *word;
+        enum guard_request_kind kind;
+    } requests[] = { { "open", GUARD_REQUEST_OPEN },
+                     { "status", GUARD_REQUEST_STATUS },
+                     { "close", GUARD_REQUEST_PLAIN },
+                     { "bypass", GUARD_REQUEST_PLAIN },
+                     { "partner", GUARD_REQUEST_PLAIN } };
     struct guard_answer parsed = { .reason = "" };
     struct error err = ERROR_NONE;
     size_t length = strcspn(request, " ");
 
-    for (int kind = 0; kind <= GUARD_REQUEST_PARTNER; kind++)
-        if (strlen(words[kind]) == length && strncmp(words[kind], request, length) == 0)
-            return guard_answer_parse((enum guard_request_kind)kind, answer, &parsed, &err) != STATUS_CORRUPT;
+    for (size_t i = 0; i < sizeof requests / sizeof requests[0]; i++)
+        if (strlen(requests[i].word) == length && strncmp(requests[i].word, request, length) == 0)
+            return guard_answer_parse(requests[i].kind, answer, &parsed, &err) != STATUS_CORRUPT;
+    if (strcmp(request, "now") == 0) /* for people and scripts: coordd does not ask it */
+        return strncmp(answer, "ok instance=", 12) == 0;
     return strncmp(answer, "invalid ", 8) == 0;
 }

@@ -165,7 +165,7 @@ instance_id open_guard(const char *path, epoch_t epoch)
     struct guard_wait now = { .ended = false }, open = { .ended = false };
     bool gone = false;
 
-    guard_now_begin(g, 5000, on_guard, &now);
+    guard_status_begin(g, 5000, on_guard, &now);
     loop_until(&loop, &now.ended);
     assert_int_equal(now.status, STATUS_OK);
     guard_open_begin(g, now.answer.status.instance, epoch, now.answer.status.now_us, HOLD_MS, 5000, on_guard, &open);
@@ -182,7 +182,7 @@ void bypass_guard(const char *path, bool on, epoch_t epoch)
     struct guard_wait now = { .ended = false }, bypass = { .ended = false };
     bool gone = false;
 
-    guard_now_begin(g, 5000, on_guard, &now);
+    guard_status_begin(g, 5000, on_guard, &now);
     loop_until(&loop, &now.ended);
     guard_bypass_begin(g, on, now.answer.status.instance, epoch, 5000, on_guard, &bypass);
     loop_until(&loop, &bypass.ended);

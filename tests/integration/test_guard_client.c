@@ -156,18 +156,18 @@ static void every_request_is_written_and_its_answer_read(void **state)
     struct outcome o[5] = { { .ended = false } };
 
     (void)state;
-    fake.answers[0] = "ok instance=00ff00000000000a now_us=123\n";
+    fake.answers[0] = good_status;
     fake.answers[1] = "ok deadline_us=456\n";
     fake.answers[2] = "refused reason=closed\n";
     fake.answers[3] = "ok\n";
     fake.answers[4] = good_status;
-    guard_now_begin(g, PATIENCE_MS, on_answer, &o[0]);
+    guard_status_begin(g, PATIENCE_MS, on_answer, &o[0]);
     guard_open_begin(g, 0xff00000000000a, 7, 123, 1800, PATIENCE_MS, on_answer, &o[1]);
     guard_open_begin(g, 1, 2, 0, 1, PATIENCE_MS, on_answer, &o[2]);
     guard_close_begin(g, 9, PATIENCE_MS, on_answer, &o[3]);
     guard_status_begin(g, PATIENCE_MS, on_answer, &o[4]);
     expect(&o[0], STATUS_OK);
-    assert_true(o[0].answer.status.instance == 0xff00000000000a && o[0].answer.status.now_us == 123);
+    assert_true(o[0].answer.status.instance == 0xff00000000000a && o[0].answer.status.now_us == 8999999999);
     assert_int_equal(o[0].answer.peer_pid, getpid());
     expect(&o[1], STATUS_OK);
     assert_int_equal(o[1].answer.status.deadline_us, 456);
@@ -179,7 +179,7 @@ static void every_request_is_written_and_its_answer_read(void **state)
     assert_true(o[4].answer.status.epoch == UINT64_MAX && o[4].answer.status.closed_epoch == 3);
     assert_true(o[4].answer.status.enforcing && !o[4].answer.status.in_recovery);
     assert_string_equal(fake.received,
-                        "now\nopen instance=00ff00000000000a epoch=7 t0_us=123 hold_ms=1800\n"
+                        "status\nopen instance=00ff00000000000a epoch=7 t0_us=123 hold_ms=1800\n"
                         "open instance=0000000000000001 epoch=2 t0_us=0 hold_ms=1\nclose epoch=9\nstatus\n");
     assert_int_equal(fake.connections, 1);
     destroy(g);
@@ -187,27 +187,33 @@ static void every_request_is_written_and_its_answer_read(void **state)
 
 static void what_is_not_of_the_protocol_is_refused(void **state)
 {
-    static const char *const answers[] = {
-        "ok instance=00ff00000000000a now_us=123 more=1\n",
-        "ok instance=00FF00000000000A now_us=123\n",
-        "ok instance=0000000000000000 now_us=123\n",
-        "ok instance=ff now_us=123\n",
-        "ok now_us=123 instance=00ff00000000000a\n",
-        "ok instance=00ff00000000000a now_us=9223372036854775808\n",
-        "refused reason=Because I say so\n",
-        "\n",
+    static const struct {
+        const char *right, *wrong; /* a part of good_status, and what stands there instead */
+    } faults[] = {
+        { "none\n", "none order=1 required=1 confirmed=1 more=1\n" },
+        { "00ff00000000000a", "00FF00000000000A" },
+        { "00ff00000000000a", "0000000000000000" },
+        { "00ff00000000000a", "ff" },
+        { "in_recovery=0 enforcing=1", "enforcing=1 in_recovery=0" },
+        { "8999999999", "9223372036854775808" },
+        { good_status, "refused reason=Because I say so\n" },
+        { good_status, "\n" },
     };
 
     (void)state;
-    for (size_t i = 0; i < sizeof answers / sizeof answers[0]; i++) {
+    for (size_t i = 0; i < sizeof faults / sizeof faults[0]; i++) {
+        const char *at = strstr(good_status, faults[i].right);
+        char answer[2 * sizeof good_status];
         struct guard_client *g = guard_client_create(&loop, path);
         struct outcome o = { .ended = false };
         struct outcome behind = { .ended = false };
 
+        (void)snprintf(answer, sizeof answer, "%.*s%s%s", (int)(at - good_status), good_status, faults[i].wrong,
+                       at + strlen(faults[i].right));
         fake.next = 0;
-        fake.answers[0] = answers[i];
-        guard_now_begin(g, PATIENCE_MS, on_answer, &o);
-        guard_now_begin(g, PATIENCE_MS, on_answer, &behind);
+        fake.answers[0] = answer;
+        guard_status_begin(g, PATIENCE_MS, on_answer, &o);
+        guard_status_begin(g, PATIENCE_MS, on_answer, &behind);
         expect(&o, STATUS_CORRUPT);
         expect(&behind, STATUS_UNKNOWN);
         destroy(g);
@@ -269,7 +275,7 @@ static void nobody_listening_is_unreachable(void **state)
     struct outcome o = { .ended = false };
 
     (void)state;
-    guard_now_begin(g, PATIENCE_MS, on_answer, &o);
+    guard_status_begin(g, PATIENCE_MS, on_answer, &o);
     assert_false(o.ended);
     expect(&o, STATUS_UNREACHABLE);
     destroy(g);
@@ -282,7 +288,7 @@ static void too_many_requests_are_refused_and_the_others_answered(void **state)
 
     (void)state;
     for (int i = 0; i <= GUARD_REQUESTS_MAX; i++)
-        guard_now_begin(g, PATIENCE_MS, on_answer, &o[i]);
+        guard_status_begin(g, PATIENCE_MS, on_answer, &o[i]);
     expect(&o[GUARD_REQUESTS_MAX], STATUS_FULL);
     guard_client_cancel(g);
     for (int i = 0; i < GUARD_REQUESTS_MAX; i++)
@@ -296,7 +302,7 @@ static void destroying_ends_what_waits(void **state)
     struct outcome o = { .ended = false };
 
     (void)state;
-    guard_now_begin(g, PATIENCE_MS, on_answer, &o);
+    guard_status_begin(g, PATIENCE_MS, on_answer, &o);
     destroy(g);
     assert_true(o.ended);
     assert_int_equal(o.err.status, STATUS_CANCELED);
