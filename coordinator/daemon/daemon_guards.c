@@ -409,11 +409,7 @@ void daemon_guard_ports(struct node_ports *ports)
     ports->rejoin = rejoin;
     ports->restart = restart;
     ports->guarded = guarded;
-    ports->guard_status = guard_status;
-    ports->guard_open = guard_open;
-    ports->guard_bypass = guard_bypass;
-    ports->guard_close = guard_close;
-    ports->guard_partner = guard_partner;
+    ports->guard = (struct guard_ops){ ports->ctx, guard_status, guard_open, guard_bypass, guard_close, guard_partner };
 }
 
 void daemon_guards_open(struct daemon *d, const struct child_config *child)

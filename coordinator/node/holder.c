@@ -77,7 +77,7 @@ static void sample_begin(struct holder *h, const struct state *s, service_id ser
     struct holder_sample *sample = &hs->samples[hs->next_sample++ % HOLDER_SAMPLES_MAX];
 
     *sample = (struct holder_sample){ .token = next_token(h), .known_index = s->applied_index };
-    h->ops.guard_status(h->ops.ctx, service, sample->token);
+    h->ops.guard.status(h->ops.guard.ctx, service, sample->token);
 }
 
 int64_t holder_tick(struct holder *h, const struct state *s, int64_t now_us)
@@ -128,7 +128,7 @@ static void follow_enforcement(struct holder *h, const struct service *svc, serv
     bool bypass = !service_enforced(svc) && (holds(h, svc, site) || may_ask(svc, site));
 
     if (bypass != guard->bypass)
-        h->ops.guard_bypass(h->ops.ctx, service, bypass, guard->instance, svc->lease.epoch);
+        h->ops.guard.bypass(h->ops.guard.ctx, service, bypass, guard->instance, svc->lease.epoch);
 }
 
 /* An old primary that has come back starts closed, but does not know why. Closing the epoch that another site holds tells it that it is deposed, and it sends its
@@ -137,8 +137,10 @@ static void follow_primary(struct holder *h, const struct service *svc, service_
                            const struct holder_guard *guard)
 {
     if (service_enforced(svc) && svc->primary != SITE_NONE && svc->primary != site && !guard->in_recovery &&
-        guard->closed_epoch < svc->lease.epoch)
-        h->ops.guard_close(h->ops.ctx, service, svc->lease.epoch);
+        guard->closed_epoch < svc->lease.epoch) {
+        h->ops.deposed(h->ops.ctx, service);
+        h->ops.guard.close(h->ops.guard.ctx, service, svc->lease.epoch);
+    }
 }
 
 /* Sends the guard the partner order, after the log has it. A guard that never had a partner is not told that there is none. */
@@ -151,7 +153,8 @@ static void follow_partner(struct holder *h, const struct service *svc, service_
         (partner_wanted(svc) || is->order != 0) && (is->order < svc->partner.order || (required && !is->required));
 
     if (tell)
-        h->ops.guard_partner(h->ops.ctx, service, guard->instance, svc->partner.order, svc->partner.site, required);
+        h->ops.guard.partner(h->ops.guard.ctx, service, guard->instance, svc->partner.order, svc->partner.site,
+                             required);
     if (tell && !h->services[service].partner_told)
         holder_ask_now(h, service);
     h->services[service].partner_told = tell;
@@ -265,6 +268,13 @@ void holder_on_guard(struct holder *h, const struct state *s, service_id service
     h->ops.submit(h->ops.ctx, service, token, c); /* a grant opens nothing: its first renewal does */
 }
 
+static void open_guard(struct holder *h, service_id service, const struct holder_sample *sample, bool on_promises)
+{
+    h->services[service].on_promises = on_promises;
+    h->ops.guard.open(h->ops.guard.ctx, service, sample->instance, sample->epoch, sample->t0_us, sample->hold_ms);
+    h->ops.opened(h->ops.ctx, service);
+}
+
 void holder_on_outcome(struct holder *h, service_id service, uint64_t token, enum holder_answer answer, uint64_t value)
 {
     struct holder_service *hs = &h->services[service];
@@ -278,8 +288,7 @@ void holder_on_outcome(struct holder *h, service_id service, uint64_t token, enu
     hs->unanswered = 0;
     if (answer != HOLDER_ACCEPTED || answered.epoch == 0 || value != answered.epoch)
         return; /* refused, or the answer to a grant */
-    hs->on_promises = false;
-    h->ops.guard_open(h->ops.ctx, service, answered.instance, answered.epoch, answered.t0_us, answered.hold_ms);
+    open_guard(h, service, &answered, false);
 }
 
 /* The nodes that were asked are still exactly those whose promises are needed. */
@@ -308,6 +317,5 @@ void holder_on_promise(struct holder *h, const struct state *s, service_id servi
     if (site == SITE_NONE || !holds(h, svc, site) || svc->lease.epoch != sample->epoch || !service_enforced(svc) ||
         !asked_all(svc, sample))
         return;
-    h->services[service].on_promises = true;
-    h->ops.guard_open(h->ops.ctx, service, sample->instance, sample->epoch, sample->t0_us, sample->hold_ms);
+    open_guard(h, service, sample, true);
 }

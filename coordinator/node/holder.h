@@ -32,17 +32,23 @@ struct holder_guard {
     enum obstacle obstacle;
 };
 
-struct holder_ops {
+/* Requests to the guard of the service's server beside this node. */
+struct guard_ops {
     void *ctx;
     /* The answer comes by holder_on_guard(), later or never. `token` names this transmission. */
-    void (*guard_status)(void *ctx, service_id service, uint64_t token);
+    void (*status)(void *ctx, service_id service, uint64_t token);
     /* Effects without an answer: what became of them shows in the next status. */
-    void (*guard_open)(void *ctx, service_id service, instance_id instance, epoch_t epoch, int64_t t0_us,
-                       uint32_t hold_ms);
-    void (*guard_bypass)(void *ctx, service_id service, bool on, instance_id instance, epoch_t epoch);
-    void (*guard_close)(void *ctx, service_id service, epoch_t epoch);
-    void (*guard_partner)(void *ctx, service_id service, instance_id instance, uint64_t order, site_id site,
-                          bool required);
+    void (*open)(void *ctx, service_id service, instance_id instance, epoch_t epoch, int64_t t0_us, uint32_t hold_ms);
+    void (*bypass)(void *ctx, service_id service, bool on, instance_id instance, epoch_t epoch);
+    void (*close)(void *ctx, service_id service, epoch_t epoch);
+    void (*partner)(void *ctx, service_id service, instance_id instance, uint64_t order, site_id site, bool required);
+};
+
+struct holder_ops {
+    struct guard_ops guard;
+    void *ctx;
+    void (*opened)(void *ctx, service_id service);  /* the guard was told to open */
+    void (*deposed)(void *ctx, service_id service); /* the guard is about to be told to close another site's epoch */
     void (*server_silent)(void *ctx, service_id service); /* the guard gave no answer */
     /* RENEW or GRANT into the log; the answer comes by holder_on_outcome(), later or never. */
     void (*submit)(void *ctx, service_id service, uint64_t token, const struct command *command);

@@ -51,15 +51,8 @@ struct node_ports {
     /* This node cannot go on: the process ends here. `defect`: an invariant of ours is broken. */
     void (*fatal)(void *ctx, bool defect);
 
-    /* The guard of the service's server beside this node, as struct holder_ops has it. */
-    bool (*guarded)(void *ctx, service_id service);
-    void (*guard_status)(void *ctx, service_id service, uint64_t token);
-    void (*guard_open)(void *ctx, service_id service, instance_id instance, epoch_t epoch, int64_t t0_us,
-                       uint32_t hold_ms);
-    void (*guard_bypass)(void *ctx, service_id service, bool on, instance_id instance, epoch_t epoch);
-    void (*guard_close)(void *ctx, service_id service, epoch_t epoch);
-    void (*guard_partner)(void *ctx, service_id service, instance_id instance, uint64_t order, site_id site,
-                          bool required);
+    bool (*guarded)(void *ctx, service_id service); /* this host has a server of the service with a guard */
+    struct guard_ops guard;
 
     /* The server beside this node may be gone. Starts it if so, unless somebody stopped it on purpose, and then calls node_server_started(). `primary`: the server
      * is the service's primary and must run; otherwise it is started only if it is a standby that crashed. Called repeatedly while the guard is silent. */

@@ -1,4 +1,4 @@
-/* The lease that this node holds: passes the holder's commands to the log and the guard, and logs what happens to the lease. holder.c makes all decisions. */
+/* The lease that this node holds: passes the holder's commands to the log, and logs what happens to the lease. holder.c makes all decisions. */
 #include "node/node_parts.h"
 
 #include <inttypes.h>
@@ -40,54 +40,21 @@ static void submit(void *ctx, service_id service, uint64_t token, const struct c
     node_submit(n, command, n->state->services[service].config.timing.ttl_ms, on_renewed, t);
 }
 
-static void guard_status(void *ctx, service_id service, uint64_t token)
+static void deposed(void *ctx, service_id service)
 {
-    struct node *n = ctx;
+    const struct node *n = ctx;
+    const struct service *svc = &n->state->services[service];
 
-    n->ports.guard_status(n->ports.ctx, service, token);
-}
-
-static void guard_open(void *ctx, service_id service, instance_id instance, epoch_t epoch, int64_t t0_us,
-                       uint32_t hold_ms)
-{
-    struct node *n = ctx;
-
-    n->ports.guard_open(n->ports.ctx, service, instance, epoch, t0_us, hold_ms);
-    node_promise_note(n, service);
-}
-
-static void guard_bypass(void *ctx, service_id service, bool on, instance_id instance, epoch_t epoch)
-{
-    struct node *n = ctx;
-
-    n->ports.guard_bypass(n->ports.ctx, service, on, instance, epoch);
-}
-
-static void guard_close(void *ctx, service_id service, epoch_t epoch)
-{
-    struct node *n = ctx;
-
-    log_event(LOG_LEVEL_WARNING, "old_primary_closed", "service=%s epoch=%" PRIu64 " primary=%s",
-              node_service_name(n, service), epoch, state_site_name(n->state, n->state->services[service].primary));
-    n->ports.guard_close(n->ports.ctx, service, epoch);
-}
-
-static void guard_partner(void *ctx, service_id service, instance_id instance, uint64_t order, site_id site,
-                          bool required)
-{
-    struct node *n = ctx;
-
-    n->ports.guard_partner(n->ports.ctx, service, instance, order, site, required);
+    log_event(LOG_LEVEL_WARNING, "old_primary_closed", "service=%s epoch=%" PRIu64 " primary=%s", svc->config.name,
+              svc->lease.epoch, state_site_name(n->state, svc->primary));
 }
 
 void node_lease_init(struct node *n)
 {
-    const struct holder_ops ops = { .ctx = n,
-                                    .guard_status = guard_status,
-                                    .guard_open = guard_open,
-                                    .guard_bypass = guard_bypass,
-                                    .guard_close = guard_close,
-                                    .guard_partner = guard_partner,
+    const struct holder_ops ops = { .guard = n->ports.guard,
+                                    .ctx = n,
+                                    .opened = node_promise_note,
+                                    .deposed = deposed,
                                     .server_silent = node_server_silent,
                                     .submit = submit,
                                     .ask = node_promise_ask };

@@ -48,7 +48,7 @@ enum obstacle node_rejoin_obstacle(const struct node *n, service_id service, enu
 /* node_promise.c */
 void node_promise_ask(void *node, node_id to, const struct promise_ask *ask);
 void node_promise_receive(struct node *n, node_id from, uint8_t type, const uint8_t *bytes, size_t length);
-void node_promise_tick(struct node *n);                     /* says in the log that promises are over */
-void node_promise_note(struct node *n, service_id service); /* the guard was opened: by the log, or by promises */
+void node_promise_tick(struct node *n);                 /* says in the log that promises are over */
+void node_promise_note(void *node, service_id service); /* the guard was opened: by the log, or by promises */
 
 #endif

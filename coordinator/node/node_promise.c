@@ -77,8 +77,9 @@ void node_promise_names(const struct node *n, service_id service, bool askees, c
     }
 }
 
-void node_promise_note(struct node *n, service_id service)
+void node_promise_note(void *node, service_id service)
 {
+    struct node *n = node;
     struct node_service *seen = &n->services[service];
     bool on_promises = n->holder.services[service].on_promises;
     char nodes[NODES_MAX * NAME_MAX_BYTES];

@@ -605,8 +605,8 @@ inline forget_sample(i)
 }
 
 /* The answer arrives, and the guard is opened. How long the answer and the request to the guard took is in the age.
- * c: coordinator/node/holder.c holder_on_outcome; fencing/lease_guard/guard_state.c judge_open guard_open;
- * coordinator/node/node_lease.c on_renewed guard_open */
+ * c: coordinator/node/holder.c holder_on_outcome open_guard; fencing/lease_guard/guard_state.c judge_open guard_open;
+ * coordinator/node/node_lease.c on_renewed */
 inline open(i)
 {
 #ifndef BROKEN_INSTANCE_IGNORED

@@ -265,11 +265,7 @@ static bool guarded(void *ctx, service_id service)
 void simnode_guard_ports(struct node_ports *ports)
 {
     ports->guarded = guarded;
-    ports->guard_status = port_status;
-    ports->guard_open = port_open;
-    ports->guard_bypass = port_bypass;
-    ports->guard_close = port_close;
-    ports->guard_partner = port_partner;
+    ports->guard = (struct guard_ops){ ports->ctx, port_status, port_open, port_bypass, port_close, port_partner };
     ports->restart = port_restart;
     ports->is_old = port_is_old;
     ports->rejoin = port_rejoin;

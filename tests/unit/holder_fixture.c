@@ -50,6 +50,12 @@ static void on_close(void *ctx, service_id service, epoch_t epoch)
     add(CLOSED)->epoch = epoch;
 }
 
+static void on_news(void *ctx, service_id service)
+{
+    (void)ctx;
+    assert_int_equal(service, APP);
+}
+
 static void on_silent(void *ctx, service_id service)
 {
     (void)ctx;
@@ -82,10 +88,9 @@ static void on_ask(void *ctx, node_id to, const struct promise_ask *ask)
 
 void holder_begin(node_id self)
 {
-    struct holder_ops ops = { .guard_status = on_status,
-                              .guard_open = on_open,
-                              .guard_bypass = on_bypass,
-                              .guard_close = on_close,
+    struct holder_ops ops = { .guard = { .status = on_status, .open = on_open, .bypass = on_bypass, .close = on_close },
+                              .opened = on_news,
+                              .deposed = on_news,
                               .server_silent = on_silent,
                               .submit = on_submit,
                               .ask = on_ask };
