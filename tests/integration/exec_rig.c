@@ -22,7 +22,6 @@
 
 #define HOLD_MS 60000
 
-uv_loop_t loop;
 struct pg_server primary, standby;
 struct dns_server knot;
 struct rig_node *node_a, *node_b, *node_b_hasty;

@@ -14,7 +14,6 @@ enum { SITE_A, SITE_B };
 #define OLD_EPOCH 4u
 #define NEW_EPOCH 5u
 
-extern uv_loop_t loop;
 extern struct pg_server primary, standby;
 extern struct dns_server knot;
 struct rig_node { /* what a coordd has for steps */

@@ -19,6 +19,8 @@
 #define TICK_MS 10
 #define PATIENCE_MS 60000
 
+uv_loop_t loop;
+
 static char base_dir[64];
 static struct pg_server *servers[SERVERS_MAX];
 static int server_count;
@@ -349,21 +351,27 @@ static void on_tick_closed(uv_handle_t *handle)
     handle->data = NULL;
 }
 
-void loop_until(uv_loop_t *loop, const bool *flag)
+void loop_until(uv_loop_t *running, const bool *flag)
 {
     uv_timer_t tick;
     int ticks = 0;
 
-    if (uv_timer_init(loop, &tick) != 0)
+    if (uv_timer_init(running, &tick) != 0)
         fail("start", "a timer");
     tick.data = &ticks;
-    uv_update_time(loop);
+    uv_update_time(running);
     (void)uv_timer_start(&tick, on_tick, TICK_MS, TICK_MS);
     while (!*flag && ticks < PATIENCE_MS / TICK_MS)
-        (void)uv_run(loop, UV_RUN_ONCE);
+        (void)uv_run(running, UV_RUN_ONCE);
     if (!*flag)
         fail("wait", "for the operation under test: 60 s");
     uv_close((uv_handle_t *)&tick, on_tick_closed);
     while (tick.data != NULL)
-        (void)uv_run(loop, UV_RUN_NOWAIT);
+        (void)uv_run(running, UV_RUN_NOWAIT);
+}
+
+int loop_close(void **state)
+{
+    (void)state;
+    return uv_loop_close(&loop);
 }

@@ -52,7 +52,10 @@ int pg_fixture_run(const char *const argv[]);
 /* Did a program that was run so print this? */
 bool pg_fixture_said(const char *text);
 
+extern uv_loop_t loop; /* the program initialises it */
 /* Runs the loop until *flag; fails the program after 60 s. */
-void loop_until(uv_loop_t *loop, const bool *flag);
+void loop_until(uv_loop_t *running, const bool *flag);
+/* For cmocka, as a group's teardown: fails when a handle was left open. */
+int loop_close(void **state);
 
 #endif

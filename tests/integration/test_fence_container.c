@@ -22,7 +22,6 @@
 #define INSTANCE ((instance_id)0x1234)
 #define CONTAINER "unshare --pid --fork --ipc --mount-proc --kill-child"
 
-static uv_loop_t loop;
 static struct pg_server guarded;
 static struct pg_server plain;
 static char guard_socket[200];

@@ -26,7 +26,6 @@
 #define OTHER ((instance_id)0x1234)
 
 static const struct data_dir_order inspect = { .action = DATA_DIR_INSPECT };
-static uv_loop_t loop;
 static struct pg_server guarded;
 static struct pg_server plain;
 static char guard_socket[200];
@@ -453,12 +452,6 @@ static int create(void **state)
     return uv_loop_init(&loop);
 }
 
-static int destroy(void **state)
-{
-    (void)state;
-    return uv_loop_close(&loop); /* fails when a handle was left open */
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -482,5 +475,5 @@ int main(void)
     };
 
     (void)signal(SIGPIPE, SIG_IGN); /* io/child.h */
-    return cmocka_run_group_tests(tests, create, destroy);
+    return cmocka_run_group_tests(tests, create, loop_close);
 }

@@ -15,7 +15,6 @@
 
 #define PATIENCE_MS 20000
 
-static uv_loop_t loop;
 static struct pg_server server;
 
 struct outcome {
@@ -305,12 +304,6 @@ static int create(void **state)
     return uv_loop_init(&loop);
 }
 
-static int destroy(void **state)
-{
-    (void)state;
-    return uv_loop_close(&loop); /* fails when a handle was left open */
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -327,5 +320,5 @@ int main(void)
         cmocka_unit_test(no_setting_of_a_role_or_a_database_moves_the_search_path),
     };
 
-    return cmocka_run_group_tests(tests, create, destroy);
+    return cmocka_run_group_tests(tests, create, loop_close);
 }

@@ -29,7 +29,6 @@
 #define PATIENCE_MS 20000
 #define DAY_S 86400
 
-static uv_loop_t loop;
 static struct pg_server server;
 
 struct outcome {
@@ -268,12 +267,6 @@ static int create(void **state)
     return uv_loop_init(&loop);
 }
 
-static int destroy(void **state)
-{
-    (void)state;
-    return uv_loop_close(&loop); /* fails when a handle was left open */
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -284,5 +277,5 @@ int main(void)
         cmocka_unit_test(whoever_asks_for_the_password_in_the_clear_gets_nothing),
     };
 
-    return cmocka_run_group_tests(tests, create, destroy);
+    return cmocka_run_group_tests(tests, create, loop_close);
 }

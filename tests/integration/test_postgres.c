@@ -23,7 +23,6 @@
 
 #define PATIENCE_MS 20000
 
-static uv_loop_t loop;
 static struct pg_server primary;
 static struct pg_server standby;
 static struct pg_server unsevered; /* a second standby, promoted without having been severed */
@@ -255,12 +254,6 @@ static int create(void **state)
     return uv_loop_init(&loop);
 }
 
-static int destroy(void **state)
-{
-    (void)state;
-    return uv_loop_close(&loop); /* fails when a handle was left open */
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -279,5 +272,5 @@ int main(void)
         cmocka_unit_test(a_dead_server_is_unreachable),
     };
 
-    return cmocka_run_group_tests(tests, create, destroy);
+    return cmocka_run_group_tests(tests, create, loop_close);
 }

@@ -24,7 +24,6 @@
 #define CONNECTIONS_MAX 40 /* more than the fixture's server has */
 
 static const enum postgres_look kinds[] = { POSTGRES_READ, POSTGRES_FRESH, POSTGRES_CANARY };
-static uv_loop_t loop;
 static struct pg_server server;
 
 struct seen {
@@ -471,12 +470,6 @@ static int create(void **state)
     return uv_loop_init(&loop);
 }
 
-static int destroy(void **state)
-{
-    (void)state;
-    return uv_loop_close(&loop); /* fails when a handle was left open */
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -497,5 +490,5 @@ int main(void)
         cmocka_unit_test(a_look_begun_within_an_answer_gets_its_own),
     };
 
-    return cmocka_run_group_tests(tests, create, destroy);
+    return cmocka_run_group_tests(tests, create, loop_close);
 }
