@@ -57,7 +57,7 @@ enum data_dir_action {
     DATA_DIR_WAKE,
     /* SIGKILL to every process of the server. Shared memory without its postmaster is lost anyway. */
     DATA_DIR_KILL,
-    /* For a stopped server: nobody can start it read-write without lease_guard any more (fencing/lease_guard/seal.h). The seal is on the
+    /* Nobody can start the server read-write without lease_guard any more (fencing/lease_guard/seal.h). The seal is on the
      * disk when the call returns. */
     DATA_DIR_SEAL,
     /* What `pg_ctl stop -m fast` does, if a server runs: connected standbys receive its last record, too. Waits at most `timeout_ms` until
