@@ -151,13 +151,17 @@ static void voiding_leaves_the_sighting(void **state)
 static void a_guard_that_does_not_enforce_voids_only_what_rests_on_it(void **state)
 {
     struct lease l = lease_in(LEASE_EXPIRED);
-    struct proof p = given(CERT_EXPIRED, EPOCH, 10);
 
     (void)state;
-    certificate_give(&p, CERT_AGENT, EPOCH, 10);
-    certificate_void_guarded(&p);
-    assert_true(certificate_counts(&p, CERT_AGENT, &l));
-    assert_false(certificate_counts(&p, CERT_EXPIRED, &l));
+    for (int k = 0; k < CERTIFICATE_KIND_COUNT; k++) {
+        struct proof voided = given((enum certificate_kind)k, EPOCH, 21), vetoed = voided;
+        bool stands = k == CERT_AGENT || k == CERT_OPERATOR;
+
+        certificate_void_guarded(&voided);
+        assert_int_equal(certificate_any(&voided, &l, NULL), stands);
+        vetoed.veto = (struct veto){ .epoch = EPOCH, .index = 20 };
+        assert_int_equal(certificate_any(&vetoed, &l, NULL), stands);
+    }
 }
 
 static void a_person_knows_nothing_of_promises(void **state)
@@ -180,6 +184,34 @@ static void a_kind_that_a_step_gives_has_its_condition(void **state)
         assert_int_equal(row->judge != NULL, row->giver == GIVER_HOLDER || row->giver == GIVER_NODE);
     for (int step = 0; step < STEP_COUNT; step++)
         assert_int_equal(certificate_needs_holder((enum step)step), step == STEP_FENCE);
+}
+
+/* The kinds that this success proves, when the lease's holder reports it and is silent by then. */
+static uint32_t proven_by(struct core *k, enum step step, machine_id off)
+{
+    const struct step_run run = { .step = step, .site = A, .node = NODE_A };
+    const struct step_result result = { .ok = true, .machine = off, .instance_count = 1, .instances = { INSTANCE } };
+    uint32_t proven;
+
+    assert_accepted(core_heard(k, NODE_A, false), k);
+    (void)certificate_judge(&(struct step_success){ &k->state, core_app(k), &run, &result }, &proven);
+    return proven;
+}
+
+static void a_fence_proves_nothing_while_the_lease_can_be_extended(struct core *k)
+{
+    assert_int_equal(proven_by(k, STEP_FENCE, 0), 0);
+    assert_accepted(core_expire(k), k);
+    assert_int_equal(proven_by(k, STEP_FENCE, 0), 1u << CERT_AGENT);
+}
+
+static void an_unnamed_machine_is_not_the_holders_unknown_one(struct core *k)
+{
+    assert_accepted(core_expire(k), k);
+    core_app(k)->lease.enforcement.machine = 0;
+    assert_int_equal(proven_by(k, STEP_SWITCH_OFF, 0), 0);
+    core_app(k)->lease.enforcement.machine = 7;
+    assert_int_equal(proven_by(k, STEP_SWITCH_OFF, 7), 1u << CERT_DEVICE);
 }
 
 static void only_an_expiry_that_stands_alone_rests_on_clocks(void **state)
@@ -212,6 +244,8 @@ int main(void)
         cmocka_unit_test(a_guard_that_does_not_enforce_voids_only_what_rests_on_it),
         cmocka_unit_test(a_person_knows_nothing_of_promises),
         cmocka_unit_test(a_kind_that_a_step_gives_has_its_condition),
+        CORE_TEST(a_fence_proves_nothing_while_the_lease_can_be_extended, core_setup),
+        CORE_TEST(an_unnamed_machine_is_not_the_holders_unknown_one, core_setup),
         cmocka_unit_test(only_an_expiry_that_stands_alone_rests_on_clocks),
     };
 
