@@ -7,6 +7,7 @@
 #include "core/gates.h"
 #include "core/leader.h"
 #include "core/plan.h"
+#include "core/version.h"
 #include "tests/fuzz/fuzz.h"
 
 #define COMMANDS_MAX 128
@@ -79,6 +80,12 @@ static void apply(const struct command *c, bool compare)
     ASSERT(same(&other, &state));
 }
 
+/* This program cannot read the snapshot of a newer cluster, and must not. */
+static bool leaves_us_behind(const struct command *c)
+{
+    return c->kind == COMMAND_CLUSTER_VERSION && c->cluster_version.version > program_version;
+}
+
 static void read_all(void)
 {
     for (service_id i = 0; i < state.service_end; i++) {
@@ -124,7 +131,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     copy_state(&state, &nothing);
     state_init_zeroed(&state);
     for (size_t i = 0; i < count; i++)
-        if (command_decode(&c, frames[i].bytes, frames[i].size, &err) == STATUS_OK)
+        if (command_decode(&c, frames[i].bytes, frames[i].size, &err) == STATUS_OK && !leaves_us_behind(&c))
             apply(&c, i + 1 == count);
     ASSERT(snapshot_encode(&state, snapshots[0], sizeof snapshots[0], &length) == STATUS_OK);
     copy_state(&other, &nothing);
