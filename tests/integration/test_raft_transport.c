@@ -1,5 +1,7 @@
-/* Who is refused, and what each side is told and logs. Node 1 listens, node 2 dials. */
+/* Who is refused, what each side is told and logs, and how a connection changes hands. Node 1 listens, node 2 dials. */
 #include "transport_fixture.h"
+
+#include <poll.h>
 
 static struct error dialed; /* the dialer's result */
 static bool dial_done;
@@ -230,6 +232,46 @@ static void who_goes_on_before_the_answer_is_refused(void **state)
     node_close(&one);
 }
 
+/* ---- who is let in ---- */
+
+static unsigned bytes_heard;
+
+static void on_bytes(void *ctx, const uint8_t *bytes, size_t length)
+{
+    (void)ctx, (void)bytes;
+    bytes_heard += (unsigned)length;
+}
+
+static void expect_silent_until_resumed(struct channel *from, struct channel *to)
+{
+    struct pollfd socket = { .events = POLLIN };
+    bytes_heard = 0;
+    channel_set_events(to, &(struct channel_events){ .bytes = on_bytes });
+    assert_int_equal(channel_write(from, (const uint8_t *)"early", 5), STATUS_OK);
+    assert_int_equal(uv_fileno((uv_handle_t *)channel_stream(to), &socket.fd), 0);
+    assert_int_equal(poll(&socket, 1, -1), 1);
+    uv_run(&loop, UV_RUN_NOWAIT);
+    assert_int_equal(bytes_heard, 0);
+    assert_int_equal(channel_resume(to), STATUS_OK);
+    while (bytes_heard < 5)
+        uv_run(&loop, UV_RUN_ONCE);
+    channel_pause(to);
+}
+
+/* Until its new owner resumes a channel, the channel's events point to an owner that is freed. */
+static void an_accepted_or_dialed_channel_is_silent_until_it_is_resumed(void **state)
+{
+    (void)state;
+    for (int tls = 0; tls < 2; tls++) {
+        node_open(&one, 1, context(tls ? "node1" : NULL, "ca"));
+        node_open(&two, 2, context(tls ? "node2" : NULL, "ca"));
+        dial();
+        expect_silent_until_resumed(two.channel, one.channel);
+        expect_silent_until_resumed(one.channel, two.channel);
+        close_both();
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -245,6 +287,7 @@ int main(void)
         TRANSPORT_TEST(silent_strangers_keep_no_member_out),
         TRANSPORT_TEST(who_goes_on_before_the_answer_is_refused),
         TRANSPORT_TEST(a_node_for_which_there_is_no_room_is_refused),
+        TRANSPORT_TEST(an_accepted_or_dialed_channel_is_silent_until_it_is_resumed),
     };
     return cmocka_run_group_tests_name("transport", tests, open_all, close_all);
 }
