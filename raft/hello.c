@@ -8,7 +8,7 @@
 
 #define HELLO_MAGIC 0x4f4c4843u  /* "CHLO" */
 #define ANSWER_MAGIC 0x534e4143u /* "CANS" */
-#define PROTOCOL_VERSION 1
+#define PROTOCOL_VERSION 2       /* rises when the bytes of raft/messages.h or raft/wire.h change */
 
 ENUM_WORDS(hello_verdict_text, enum hello_verdict, HELLO_VERDICT_LIST, "refused");
 

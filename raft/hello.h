@@ -21,7 +21,7 @@ enum hello_kind { HELLO_RAFT, HELLO_MESSAGES, HELLO_KIND_COUNT };
 /* X(enumerator, text): the text is for the log of both sides. */
 #define HELLO_VERDICT_LIST(X)                                                                                          \
     X(HELLO_ACCEPTED, "accepted")                                                                                      \
-    X(HELLO_MALFORMED, "not a hello of this protocol version")                                                         \
+    X(HELLO_MALFORMED, "not a hello of this protocol version: run the same coordd on both nodes")                      \
     X(HELLO_OTHER_CLUSTER, "belongs to another cluster")                                                               \
     X(HELLO_UNKNOWN_NODE, "no member of this cluster has that id: it was removed")                                     \
     X(HELLO_OTHER_ADDRESS, "its address is not the one in the member list")                                            \

@@ -11,7 +11,7 @@ import ssl
 import struct
 from pathlib import Path
 
-HELLO_MAGIC, ANSWER_MAGIC, PROTOCOL = 0x4F4C4843, 0x534E4143, 1
+HELLO_MAGIC, ANSWER_MAGIC, PROTOCOL = 0x4F4C4843, 0x534E4143, 2
 HELLO_BYTES = 172
 UNKNOWN_NODE = 3  # of HELLO_VERDICT_LIST
 RAFT, MESSAGES = 0, 1  # what the connection is for

@@ -1,6 +1,9 @@
 /* Who is refused, what each side is told and logs, and how a connection changes hands. Node 1 listens, node 2 dials. */
 #include "transport_fixture.h"
 
+#include "base/bytes.h"
+#include "base/crc32c.h"
+
 #include <poll.h>
 
 static struct error dialed; /* the dialer's result */
@@ -232,6 +235,32 @@ static void who_goes_on_before_the_answer_is_refused(void **state)
     node_close(&one);
 }
 
+/* Version 1 sent Raft's messages in libraft's own format. Such a node is refused, and is not taken for one with a stolen key. */
+static void a_node_of_an_earlier_protocol_is_refused(void **state)
+{
+    (void)state;
+    uint8_t bytes[HELLO_BYTES];
+    struct hello h = { .kind = HELLO_RAFT, .cluster = 11, .from = 2, .to = 1 };
+    uv_buf_t buf = uv_buf_init((char *)bytes, sizeof bytes);
+    struct writer w;
+    uv_tcp_t tcp;
+    strcpy(h.from_address, address[1]);
+    strcpy(h.to_address, address[0]);
+    hello_encode(&h, bytes);
+    bytes[4] = 1;
+    writer_init(&w, bytes + HELLO_BYTES - 4, 4);
+    writer_u32(&w, crc32c(0, bytes, HELLO_BYTES - 4));
+    node_open(&one, 1, NULL);
+    logged[0] = '\0';
+    plain_open(&tcp);
+    assert_int_equal(uv_try_write((uv_stream_t *)&tcp, &buf, 1), HELLO_BYTES);
+    while (one.channel == NULL && transport_counters(one.transport).refused_hello == 0)
+        uv_run(&loop, UV_RUN_ONCE);
+    plain_close(&tcp);
+    node_close(&one);
+    expect_said("the log", logged, "not a hello of this protocol version");
+}
+
 /* ---- who is let in ---- */
 
 static unsigned bytes_heard;
@@ -287,6 +316,7 @@ int main(void)
         TRANSPORT_TEST(silent_strangers_keep_no_member_out),
         TRANSPORT_TEST(who_goes_on_before_the_answer_is_refused),
         TRANSPORT_TEST(a_node_for_which_there_is_no_room_is_refused),
+        TRANSPORT_TEST(a_node_of_an_earlier_protocol_is_refused),
         TRANSPORT_TEST(an_accepted_or_dialed_channel_is_silent_until_it_is_resumed),
     };
     return cmocka_run_group_tests_name("transport", tests, open_all, close_all);
