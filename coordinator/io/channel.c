@@ -25,6 +25,7 @@ struct channel {
     } socket;
     struct tls *tls; /* NULL: plain */
     struct channel_events events;
+    size_t writes; /* whose on_written has not come yet */
     bool heard, ready, closing;
     bool over, broken; /* over: nothing more is read; broken: nor written */
     void (*closed)(void *ctx);
@@ -106,11 +107,12 @@ static void on_written(uv_write_t *write, int uv_status)
     struct channel_write *w = (struct channel_write *)(void *)write; /* the first member */
     struct channel *c = w->channel;
     free(w);
+    c->writes--;
     if (c->broken || c->closing)
         return;
     if (uv_status != 0)
         end_by_uv(c, uv_status);
-    else if (c->events.drained != NULL && channel_queue_bytes(c) == 0)
+    else if (c->events.drained != NULL && c->writes == 0)
         c->events.drained(c->events.ctx);
 }
 
@@ -130,10 +132,12 @@ static enum status put_out(struct channel *c, const uint8_t *bytes, size_t lengt
     else
         memcpy(w->bytes, bytes, length);
     uv_buf_t buf = uv_buf_init((char *)w->bytes, (unsigned)length);
-    if (uv_write(&w->write, &c->socket.stream, &buf, 1, on_written) == 0)
-        return STATUS_OK;
-    free(w);
-    return STATUS_UNREACHABLE;
+    if (uv_write(&w->write, &c->socket.stream, &buf, 1, on_written) != 0) {
+        free(w);
+        return STATUS_UNREACHABLE;
+    }
+    c->writes++;
+    return STATUS_OK;
 }
 
 enum status channel_write(struct channel *c, const uint8_t *bytes, size_t length)

@@ -301,6 +301,28 @@ static void an_accepted_or_dialed_channel_is_silent_until_it_is_resumed(void **s
     }
 }
 
+static void on_drained(void *ctx)
+{
+    ++*(unsigned *)ctx;
+}
+
+/* An owner that writes one piece at each `drained` would else have as many pieces under way as it had writes before. */
+static void several_writes_are_drained_once(void **state)
+{
+    (void)state;
+    unsigned drained = 0;
+    node_open(&one, 1, NULL);
+    node_open(&two, 2, NULL);
+    dial();
+    channel_set_events(two.channel, &(struct channel_events){ .ctx = &drained, .drained = on_drained });
+    for (unsigned i = 0; i < 3; i++)
+        assert_int_equal(channel_write(two.channel, (const uint8_t *)"x", 1), STATUS_OK);
+    while (drained == 0)
+        uv_run(&loop, UV_RUN_ONCE);
+    close_both();
+    assert_int_equal(drained, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -318,6 +340,7 @@ int main(void)
         TRANSPORT_TEST(a_node_for_which_there_is_no_room_is_refused),
         TRANSPORT_TEST(a_node_of_an_earlier_protocol_is_refused),
         TRANSPORT_TEST(an_accepted_or_dialed_channel_is_silent_until_it_is_resumed),
+        TRANSPORT_TEST(several_writes_are_drained_once),
     };
     return cmocka_run_group_tests_name("transport", tests, open_all, close_all);
 }
