@@ -1,5 +1,5 @@
-/* Happy path: a sweep finds a peer without a connection and dials it; link_send writes frames into that connection. An accepted connection is
- * read frame by frame.
+/* Happy path: a sweep finds a peer without a connection and dials it; messages_send writes frames into that connection, a piece at a
+ * time. An accepted connection is read frame by frame.
  * Failure modes: an outgoing connection that ends is dialed again at the next sweep. An incoming one with a broken frame is closed, because
  * nothing behind that frame can be trusted. */
 #include "raft/messages.h"
@@ -14,10 +14,17 @@
 #include <string.h>
 
 #define FRAME_HEADER_BYTES 12
-#define RETRY_MS 150                     /* between two attempts to connect */
-#define SWEEP_IDLE_MS 1000               /* between two sweeps while all peers are connected */
-#define WRITE_BYTES ((size_t)128 * 1024) /* TLS keeps a buffer as large as its largest write */
-#define KEPT_BYTES ((size_t)256 * 1024)  /* a larger input buffer is freed when it is empty */
+#define RETRY_MS 150       /* between two attempts to connect */
+#define SWEEP_IDLE_MS 1000 /* between two sweeps while all peers are connected */
+#define WRITE_BYTES                                                                                                    \
+    ((size_t)128 * 1024)                /* encrypted at once; a whole snapshot would hold up the loop for a heartbeat */
+#define KEPT_BYTES ((size_t)256 * 1024) /* a larger input buffer is freed when it is empty */
+
+struct frame {
+    struct frame *next;
+    size_t length, written;
+    uint8_t bytes[];
+};
 
 struct peer {
     struct messages *messages;
@@ -27,6 +34,8 @@ struct peer {
     struct dial *dial;
     enum status dialed; /* the result of the last dial: only changes are logged */
     struct channel *out, *in;
+    struct frame *first, *last; /* wait for `out` to drain */
+    size_t waiting_bytes;
     uint8_t *input; /* read from `in` and not yet delivered */
     size_t used, capacity;
     unsigned burst; /* messages delivered since `in` was last paused */
@@ -113,6 +122,33 @@ static void out_drop(struct peer *p)
     if (p->out != NULL)
         retry(p->messages);
     channel_drop(p->messages, &p->out);
+    while (p->first != NULL) {
+        struct frame *f = p->first;
+        p->first = f->next;
+        free(f);
+    }
+    p->waiting_bytes = 0;
+}
+
+/* Writes the next piece of what waits. The channel calls this again when the kernel has taken that piece. */
+static void out_write(void *ctx)
+{
+    struct peer *p = ctx;
+    for (size_t room = WRITE_BYTES; room > 0 && p->first != NULL;) {
+        struct frame *f = p->first;
+        size_t length = f->length - f->written < room ? f->length - f->written : room;
+        if (channel_write(p->out, f->bytes + f->written, length) != STATUS_OK) {
+            out_drop(p); /* also when out of memory: half of the frame may have been written */
+            return;
+        }
+        room -= length;
+        p->waiting_bytes -= length;
+        f->written += length;
+        if (f->written == f->length) {
+            p->first = f->next;
+            free(f);
+        }
+    }
 }
 
 static void on_out_bytes(void *ctx, const uint8_t *bytes, size_t length)
@@ -153,7 +189,8 @@ static void on_dialed(void *ctx, struct channel *channel, const struct error *er
     p->out = channel;
     log_dial(p, err);
     if (channel != NULL) {
-        channel_set_events(channel, &(struct channel_events){ .ctx = p, .bytes = on_out_bytes, .ended = on_out_ended });
+        struct channel_events events = { .ctx = p, .bytes = on_out_bytes, .drained = out_write, .ended = on_out_ended };
+        channel_set_events(channel, &events);
         if (m->closing || channel_resume(channel) != STATUS_OK)
             out_drop(p);
     }
@@ -174,26 +211,43 @@ static void peer_dial(struct peer *p)
         m->open++;
 }
 
-static enum status frame_write(struct channel *channel, uint8_t type, const uint8_t *bytes, size_t length)
+/* Takes `payload`, unless it returns NULL. The frame is the payload's own block, grown: a snapshot is not copied into new memory once more. */
+static struct frame *frame_create(uint8_t type, uint8_t *payload, size_t length)
 {
-    size_t frame_bytes = FRAME_HEADER_BYTES + length;
-    uint8_t *frame = malloc(frame_bytes);
-    enum status status = STATUS_OK;
+    struct frame *f = realloc(payload, sizeof *f + FRAME_HEADER_BYTES + length);
     struct writer w;
-    if (frame == NULL)
-        return STATUS_FAILED;
-    writer_init(&w, frame, frame_bytes);
+    if (f == NULL)
+        return NULL;
+    memmove(f->bytes + FRAME_HEADER_BYTES, f, length);
+    *f = (struct frame){ .length = FRAME_HEADER_BYTES + length };
+    writer_init(&w, f->bytes, FRAME_HEADER_BYTES);
     writer_u32(&w, (uint32_t)length);
     writer_u8(&w, type);
     writer_u8(&w, 0);
     writer_u16(&w, 0);
-    writer_u32(&w, crc32c(crc32c(0, frame, w.used), bytes, length));
-    writer_bytes(&w, bytes, length);
-    ASSERT(writer_ok(&w) && w.used == frame_bytes);
-    for (size_t at = 0; at < frame_bytes && status == STATUS_OK; at += WRITE_BYTES)
-        status = channel_write(channel, frame + at, frame_bytes - at < WRITE_BYTES ? frame_bytes - at : WRITE_BYTES);
-    free(frame);
-    return status;
+    writer_u32(&w, crc32c(crc32c(0, f->bytes, w.used), f->bytes + FRAME_HEADER_BYTES, length));
+    ASSERT(writer_ok(&w) && w.used == FRAME_HEADER_BYTES);
+    return f;
+}
+
+enum status messages_send(struct messages *m, node_id to, uint8_t type, uint8_t *payload, size_t length)
+{
+    struct peer *p = peer_find(m, to);
+    enum status status = length > m->config.payload_max_bytes ? STATUS_INVALID : messages_can_send(m, to);
+    struct frame *f = status == STATUS_OK ? frame_create(type, payload, length) : NULL;
+    if (f == NULL) {
+        free(payload);
+        return status != STATUS_OK ? status : STATUS_FULL;
+    }
+    p->waiting_bytes += f->length;
+    if (p->first != NULL) {
+        p->last->next = f;
+        p->last = f;
+        return STATUS_OK;
+    }
+    p->first = p->last = f;
+    out_write(p);
+    return p->out != NULL ? STATUS_OK : STATUS_UNREACHABLE;
 }
 
 static enum status link_send(void *ctx, node_id to, uint8_t type, const uint8_t *bytes, size_t length)
@@ -201,14 +255,12 @@ static enum status link_send(void *ctx, node_id to, uint8_t type, const uint8_t 
     struct messages *m = ctx;
     if (length > m->config.payload_max_bytes)
         return STATUS_INVALID;
-    enum status status = messages_can_send(m, to);
-    if (status != STATUS_OK)
-        return status;
-    struct peer *p = peer_find(m, to);
-    if (frame_write(p->out, type, bytes, length) == STATUS_OK)
-        return STATUS_OK;
-    out_drop(p); /* also when out of memory: half of the frame may have been written */
-    return STATUS_UNREACHABLE;
+    uint8_t *copy = malloc(length + 1);
+    if (copy == NULL)
+        return STATUS_FULL;
+    if (length > 0)
+        memcpy(copy, bytes, length);
+    return messages_send(m, to, type, copy, length);
 }
 
 /* ---- in ---- */
@@ -487,5 +539,5 @@ enum status messages_can_send(struct messages *m, node_id to)
     const struct peer *p = peer_find(m, to);
     if (p == NULL || p->out == NULL)
         return STATUS_UNREACHABLE;
-    return channel_queue_bytes(p->out) > m->config.queue_max_bytes ? STATUS_FULL : STATUS_OK;
+    return p->waiting_bytes + channel_queue_bytes(p->out) > m->config.queue_max_bytes ? STATUS_FULL : STATUS_OK;
 }

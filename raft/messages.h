@@ -56,5 +56,7 @@ void messages_close(struct messages *m, void (*closed)(void *ctx), void *ctx);
 const struct message_link *messages_link(struct messages *m);
 /* UNREACHABLE: the peer is not connected. FULL: too much is waiting for it. */
 enum status messages_can_send(struct messages *m, node_id to);
+/* As the link's `send`, but takes `payload`, a block of malloc, also when it fails. */
+enum status messages_send(struct messages *m, node_id to, uint8_t type, uint8_t *payload, size_t length);
 
 #endif

@@ -249,11 +249,8 @@ static int io_send(struct raft_io *io, struct raft_io_send *request, const struc
     size_t length = 0;
     bool can_send = n->raft_messages != NULL && messages_can_send(n->raft_messages, m->server_id) == STATUS_OK;
     uint8_t *bytes = can_send ? wire_encode(m, &length) : NULL;
-    if (bytes != NULL) {
-        const struct message_link *link = messages_link(n->raft_messages);
-        status = link->send(link->ctx, m->server_id, (uint8_t)m->type, bytes, length);
-    }
-    free(bytes);
+    if (bytes != NULL)
+        status = messages_send(n->raft_messages, m->server_id, (uint8_t)m->type, bytes, length);
     cb(request, status == STATUS_OK ? 0 : RAFT_NOCONNECTION);
     return 0;
 }

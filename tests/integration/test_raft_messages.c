@@ -4,6 +4,7 @@
 #define BULK_BYTES (3u << 20)
 #define REFUSED_BYTES 13 /* the receiver refuses a message of this length */
 #define BURST 16
+#define PIECE_BYTES (128 * 1024)
 
 static uint64_t sent, received, received_bytes, refusals;
 static uint8_t bulk[BULK_BYTES];
@@ -47,26 +48,30 @@ static bool connected(struct messages *m, node_id to)
     return messages_can_send(m, to) != STATUS_UNREACHABLE;
 }
 
+static void messages_open(struct node *n)
+{
+    struct messages_config config = { .loop = &loop,
+                                      .transport = n->transport,
+                                      .kind = HELLO_RAFT,
+                                      .payload_max_bytes = BULK_BYTES,
+                                      .queue_max_bytes = BULK_BYTES,
+                                      .burst_max = BURST,
+                                      .ctx = n,
+                                      .members = members,
+                                      .perhaps_newer = two_is_newer ? perhaps_newer : NULL,
+                                      .receive = on_message,
+                                      .refused = on_refused,
+                                      .removed = on_removed };
+    n->messages = messages_create(&config);
+    messages_start(n->messages);
+}
+
 static void connect_both(struct tls_context *tls_one, struct tls_context *tls_two)
 {
     node_open(&one, 1, tls_one);
     node_open(&two, 2, tls_two);
-    for (struct node *n = &one; n != NULL; n = n == &one ? &two : NULL) {
-        struct messages_config config = { .loop = &loop,
-                                          .transport = n->transport,
-                                          .kind = HELLO_RAFT,
-                                          .payload_max_bytes = BULK_BYTES,
-                                          .queue_max_bytes = BULK_BYTES,
-                                          .burst_max = BURST,
-                                          .ctx = n,
-                                          .members = members,
-                                          .perhaps_newer = two_is_newer ? perhaps_newer : NULL,
-                                          .receive = on_message,
-                                          .refused = on_refused,
-                                          .removed = on_removed };
-        n->messages = messages_create(&config);
-        messages_start(n->messages);
-    }
+    messages_open(&one);
+    messages_open(&two);
     sent = received = received_bytes = refusals = 0;
     while (!connected(one.messages, 2) || !connected(two.messages, 1))
         uv_run(&loop, UV_RUN_ONCE);
@@ -147,6 +152,39 @@ static void large_messages_arrive_whole_and_the_queue_is_bounded(void **state)
     assert_int_equal(received_bytes, sent * BULK_BYTES);
 }
 
+static void on_raw_bytes(void *ctx, const uint8_t *bytes, size_t length)
+{
+    (void)ctx, (void)bytes;
+    received_bytes += length;
+}
+
+static void on_raw_ended(void *ctx, const struct error *err)
+{
+    (void)err;
+    *(bool *)ctx = true;
+}
+
+/* The sender closes before its loop has turned, so what arrives is what it encrypted within the call. */
+static void one_call_writes_only_a_piece_of_a_large_message(void **state)
+{
+    (void)state;
+    bool ended = false;
+    node_open(&one, 1, context("node1", "ca"));
+    node_open(&two, 2, context("node2", "ca"));
+    messages_open(&two);
+    while (!connected(two.messages, 1))
+        uv_run(&loop, UV_RUN_ONCE);
+    received_bytes = 0;
+    assert_int_equal(send_from(&two, BULK_BYTES), STATUS_OK);
+    node_close(&two);
+    channel_set_events(one.channel,
+                       &(struct channel_events){ .ctx = &ended, .bytes = on_raw_bytes, .ended = on_raw_ended });
+    assert_int_equal(channel_resume(one.channel), STATUS_OK);
+    await(&ended);
+    node_close(&one);
+    assert_in_range(received_bytes, 1, PIECE_BYTES);
+}
+
 static void a_flood_is_delivered_in_bursts_and_in_order(void **state)
 {
     (void)state;
@@ -184,6 +222,7 @@ static void a_message_that_is_refused_ends_its_connection(void **state)
     connect_both(NULL, NULL);
     assert_int_equal(send_from(&two, REFUSED_BYTES), STATUS_OK);
     assert_int_equal(send_from(&two, 8), STATUS_OK);
+    assert_int_equal(send_from(&two, BULK_BYTES), STATUS_OK); /* its rest must not go into the next connection */
     while (connected(two.messages, 1))
         uv_run(&loop, UV_RUN_ONCE);
     assert_int_equal(refusals, 1);
@@ -203,6 +242,7 @@ int main(void)
         TRANSPORT_TEST(a_removed_member_loses_both_connections_and_is_told),
         TRANSPORT_TEST(a_node_that_may_be_newer_than_the_list_is_heard_and_answered),
         TRANSPORT_TEST(large_messages_arrive_whole_and_the_queue_is_bounded),
+        TRANSPORT_TEST(one_call_writes_only_a_piece_of_a_large_message),
         TRANSPORT_TEST(a_flood_is_delivered_in_bursts_and_in_order),
         TRANSPORT_TEST(a_message_that_is_refused_ends_its_connection),
         TRANSPORT_TEST(what_follows_a_burst_arrives_though_the_peer_closes),
