@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "raft/entry.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/simnode.h"
 
@@ -536,6 +537,26 @@ static void all_coordinators_restart_after_every_entry_of_a_failover_and_the_end
         (void)failover_with_death_of_the_leader_after(after, true);
 }
 
+static bool has_snapshot(struct world *w)
+{
+    return w->nodes[0]->disk.snapshot.index != 0;
+}
+
+/* That size is the metric coord_snapshot_bytes. */
+static void a_node_knows_the_size_of_its_last_snapshot(void **state)
+{
+    struct world_options options = world_options_default();
+    struct world *w;
+
+    (void)state;
+    options.snapshot_threshold = 100;
+    w = begin(1, &options);
+    assert_int_equal(w->nodes[0]->node.snapshot_bytes, 0);
+    assert_true(world_run_until(w, has_snapshot, 10 * FAILOVER_MAX_US));
+    assert_int_equal(entry_frame_bytes(w->nodes[0]->node.snapshot_bytes), w->nodes[0]->disk.snapshot.size_bytes);
+    end(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -558,6 +579,7 @@ int main(void)
         cmocka_unit_test(stalls_of_one_coordinator_move_nothing),
         cmocka_unit_test(the_leader_dies_after_every_entry_of_a_failover_and_the_end_is_the_same),
         cmocka_unit_test(all_coordinators_restart_after_every_entry_of_a_failover_and_the_end_is_the_same),
+        cmocka_unit_test(a_node_knows_the_size_of_its_last_snapshot),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -207,6 +207,8 @@ static void hook_node(void *ctx, struct api_node *out)
     out->signer = child.tls;
     out->validity = (struct tls_validity){ .certificate_end_s = 4102444800, .authority_end_s = 4102444801 };
     out->connections = (struct transport_counters){ .accepted = 4, .refused_certificate = 5, .refused_hello = 6 };
+    out->snapshot_bytes = 123456;
+    out->snapshot_us = 2400;
     out->allowed = &nothing_allowed;
     out->space = (struct space){ .level = SPACE_LOW, .free_bytes = 200u << 20 };
     out->data_dir = "/var/lib/coord";

@@ -13,6 +13,8 @@ static void health_metrics_and_primary_need_no_reading(void **state)
     assert_says(raw, "coord_certificate_expiry_seconds{of=\"certificate\"} 4102444800\n");
     assert_says(raw, "coord_certificate_expiry_seconds{of=\"authority\"} 4102444801\n");
     assert_says(raw, "coord_disk_free_bytes 209715200\n");
+    assert_says(raw, "coord_snapshot_bytes 123456\n");
+    assert_says(raw, "coord_snapshot_seconds 0.002400\n");
     assert_says(raw, "coord_names_missing 0\n");
     assert_says(raw, "coord_node_connections_accepted_total 4\n");
     assert_says(raw, "coord_node_connections_refused_total{reason=\"certificate\"} 5\n");
