@@ -2,6 +2,7 @@
 #include "ctl/ctl_report.h"
 
 #include "base/check.h"
+#include "base/sha256.h"
 #include "base/text.h"
 #include "io/http_call.h"
 #include "io/tls_signed.h"
@@ -175,7 +176,7 @@ struct link {
     const char *path;
     char node[NAME_MAX_BYTES];
     int64_t place; /* the operation's number, or when the file was made */
-    char previous[TLS_DIGEST_BYTES], digest[TLS_DIGEST_BYTES];
+    char previous[SHA256_TEXT_BYTES], digest[SHA256_TEXT_BYTES];
 };
 
 struct links {
@@ -186,7 +187,7 @@ struct links {
 static void add_link(struct links *links, struct link link, const char *previous, const char *text)
 {
     text_set(link.previous, sizeof link.previous, "%.64s", previous);
-    tls_signed_digest(text, link.digest);
+    sha256_text(text, link.digest);
     links->all = realloc(links->all, (links->count + 1) * sizeof link);
     ASSERT(links->all != NULL);
     links->all[links->count++] = link;

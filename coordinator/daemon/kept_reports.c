@@ -110,7 +110,7 @@ void kept_reports_open(struct kept_reports *k)
         ASSERT(text != NULL);
         if (disk_file_read(path, text, REPORT_MAX_BYTES, &length, &err) == STATUS_OK) {
             text[length] = '\0';
-            tls_signed_digest(text, k->digest);
+            sha256_text(text, k->digest);
         }
         free(text);
     }
@@ -160,7 +160,7 @@ static void on_written(uv_work_t *work, int status)
         if (r->surplus != 0)
             memmove(k->ids, k->ids + 1, --k->count * sizeof k->ids[0]);
         k->ids[k->count++] = r->id;
-        tls_signed_digest(r->text, k->digest);
+        sha256_text(r->text, k->digest);
     }
     free(r->text);
     free(r);

@@ -4,8 +4,8 @@
 #ifndef COORD_DAEMON_KEPT_REPORTS_H
 #define COORD_DAEMON_KEPT_REPORTS_H
 
+#include "base/sha256.h"
 #include "core/state.h"
-#include "io/tls_signed.h"
 
 #include <uv.h>
 
@@ -23,10 +23,10 @@ struct kept_reports {
     void *ctx;
     operation_id ids[KEPT_REPORTS_MAX]; /* the reports on disk, in the order of writing */
     size_t count;
-    char digest[TLS_DIGEST_BYTES]; /* of the last one; "": there is none */
-    bool writing;                  /* in the thread pool: the loop lives until it is done */
-    bool failing;                  /* the last write failed, and that was logged */
-    int64_t retry_ms;              /* after a failure: the earliest next try */
+    char digest[SHA256_TEXT_BYTES]; /* of the last one; "": there is none */
+    bool writing;                   /* in the thread pool: the loop lives until it is done */
+    bool failing;                   /* the last write failed, and that was logged */
+    int64_t retry_ms;               /* after a failure: the earliest next try */
 };
 
 /* Finds the reports on disk. Blocks: call it only at the start. */

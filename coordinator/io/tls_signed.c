@@ -1,13 +1,11 @@
 #include "io/tls_signed.h"
 
 #include "base/check.h"
-#include "base/text.h"
 #include "io/tls_internal.h"
 
 #include <openssl/cms.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
-#include <openssl/sha.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -127,14 +125,4 @@ enum status tls_signed_open(const char *pem, const char *authority, struct tls_s
     BIO_free(in);
     ERR_clear_error();
     return err->status;
-}
-
-void tls_signed_digest(const char *text, char out[TLS_DIGEST_BYTES])
-{
-    unsigned char digest[SHA256_DIGEST_LENGTH];
-
-    ASSERT(SHA256((const unsigned char *)text, strlen(text), digest) != NULL);
-    out[0] = '\0';
-    for (size_t i = 0; i < sizeof digest; i++)
-        text_add(out, TLS_DIGEST_BYTES, "%02x", digest[i]);
 }

@@ -18,8 +18,4 @@ struct tls_signed {
  * changed, or no node of this authority signed it. Blocks while it reads the file. */
 enum status tls_signed_open(const char *pem, const char *authority, struct tls_signed *out, struct error *err);
 
-/* SHA-256 as sha256sum prints it. */
-#define TLS_DIGEST_BYTES 65
-void tls_signed_digest(const char *text, char out[TLS_DIGEST_BYTES]);
-
 #endif

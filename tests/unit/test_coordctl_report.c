@@ -4,6 +4,7 @@
 #include "io/tls_signed.h"
 #include "tls_fixture.h"
 
+#include <openssl/sha.h>
 #include <unistd.h>
 
 #define HOSTILE "<script>alert(1)</script>\"'&amp;</pre><!-- [x](javascript:alert(1)) `|` -->"
@@ -160,11 +161,14 @@ static void an_operation_that_still_runs_says_what_it_waits_for(void **state)
 
 static void our_sha256_is_that_of_openssl_at_every_length(void **state)
 {
-    char text[300] = "", ours[SHA256_TEXT_BYTES], theirs[TLS_DIGEST_BYTES];
+    char text[300] = "", ours[SHA256_TEXT_BYTES], theirs[SHA256_TEXT_BYTES];
     (void)state;
     for (size_t i = 0; i < sizeof text - 1; i++) {
         sha256_text(text, ours);
-        tls_signed_digest(text, theirs);
+        unsigned char digest[SHA256_DIGEST_LENGTH];
+        assert_non_null(SHA256((const unsigned char *)text, i, digest));
+        for (size_t k = 0; k < sizeof digest; k++)
+            (void)snprintf(theirs + 2 * k, 3, "%02x", digest[k]);
         assert_string_equal(ours, theirs);
         text[i] = (char)(1 + i * 7 % 255);
     }
@@ -204,7 +208,7 @@ static void several_reports_are_held_against_each_other(void **state)
 
 static void a_kept_file_that_was_taken_out_is_missed(void **state)
 {
-    char digest[TLS_DIGEST_BYTES] = "0", record[200];
+    char digest[SHA256_TEXT_BYTES] = "0", record[200];
     (void)state;
     for (char name[] = "k1"; name[1] <= '3'; name[1]++) {
         (void)snprintf(record, sizeof record, "{\"made_by\":\"c1\",\"made_ms\":%c,\"previous\":\"%s\"}", name[1],
@@ -214,7 +218,7 @@ static void a_kept_file_that_was_taken_out_is_missed(void **state)
                                                             tls_fixture_path("node", "crt"), "-inkey",
                                                             tls_fixture_path("node", "key"), NULL }),
                          0);
-        tls_signed_digest(out, digest);
+        sha256_text(out, digest);
         write_file(name, out);
     }
     assert_int_equal(verify_two("k1", "k2"), 0);
@@ -224,7 +228,7 @@ static void a_kept_file_that_was_taken_out_is_missed(void **state)
 
 static void each_operation_is_chained_to_the_one_before(void **state)
 {
-    char digest[TLS_DIGEST_BYTES] = "", first_line[100];
+    char digest[SHA256_TEXT_BYTES] = "", first_line[100];
     (void)state;
     promote("node");
     for (int i = 0; i < 2; i++) {
@@ -239,7 +243,7 @@ static void each_operation_is_chained_to_the_one_before(void **state)
         text = json_look_text(json_look(record, "chain"), "text");
         (void)snprintf(first_line, sizeof first_line, "previous=%s\n", digest);
         assert_says(text, first_line);
-        tls_signed_digest(text, digest);
+        sha256_text(text, digest);
         assert_string_equal(json_look_text(json_look(record, "chain"), "sha256"), digest);
         json_free(record);
         free(seen.text);

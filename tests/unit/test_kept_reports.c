@@ -104,7 +104,7 @@ static void each_holds_the_digest_of_the_one_before_also_after_a_restart(void **
     /* printf "5 after ''" | sha256sum */
     static const char second[] = "9 after '90bce8ca44b9667be4c0de46275c67139ea5aa5e13a681bef69fe9f04b1ba306'";
     struct place *p = *state;
-    char digest[TLS_DIGEST_BYTES], expected[200];
+    char digest[SHA256_TEXT_BYTES], expected[200];
 
     end_operation(p, 5);
     live(p, KEPT_REPORT_AFTER_MS);
@@ -113,7 +113,7 @@ static void each_holds_the_digest_of_the_one_before_also_after_a_restart(void **
     end_operation(p, 12);
     live(p, KEPT_REPORT_AFTER_MS);
     assert_string_equal(kept(p, 9), second);
-    tls_signed_digest(second, digest);
+    sha256_text(second, digest);
     text_set(expected, sizeof expected, "12 after '%s'", digest);
     assert_string_equal(kept(p, 12), expected);
     assert_int_equal(p->made, 3);
@@ -124,7 +124,7 @@ static void a_drill_is_kept_and_the_chain_goes_on_from_it_after_a_restart(void *
 {
     struct place *p = *state;
     struct drill *d = &core_app(p->at.core)->drill;
-    char digest[TLS_DIGEST_BYTES], expected[200];
+    char digest[SHA256_TEXT_BYTES], expected[200];
 
     end_operation(p, 6);
     live(p, KEPT_REPORT_AFTER_MS);
@@ -132,7 +132,7 @@ static void a_drill_is_kept_and_the_chain_goes_on_from_it_after_a_restart(void *
     p->at.core->state.incidents[0].drill = d->id;
     live(p, KEPT_REPORT_AFTER_MS);
     assert_string_not_equal(kept(p, 5), "");
-    tls_signed_digest(kept(p, 5), digest);
+    sha256_text(kept(p, 5), digest);
     open_kept(p);
     end_operation(p, 9);
     live(p, KEPT_REPORT_AFTER_MS);
