@@ -11,8 +11,7 @@
 /* "host:port" with its NUL; libraft's configuration of all nodes must fit one 4 KiB disk block. */
 #define ADDRESS_MAX_BYTES 64
 
-#define ENTRY_MAX_BYTES (64 * 1024)              /* one Raft entry; libraft has no limit of its own */
-#define FRAME_MAX_BYTES (ENTRY_MAX_BYTES + 1024) /* one message between two nodes */
+#define ENTRY_MAX_BYTES (64 * 1024) /* one Raft entry; libraft has no limit of its own */
 
 _Static_assert(NODES_MAX *(ADDRESS_MAX_BYTES + 32) < 4096, "the configuration entry must fit one disk block");
 #define HTTP_BODY_MAX_BYTES (1280 * 1024) /* of a request: a services file as a JSON text */
