@@ -7,6 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/text.h"
 #include "io/clock.h"
 #include "postgres/saved_settings.h"
 
@@ -180,21 +181,6 @@ bool session_flag(const struct session *s, uint32_t column)
 
 bool session_alter_text(char *out, size_t capacity_bytes, const char *name, const char *value)
 {
-    int written = snprintf(out, capacity_bytes, "ALTER SYSTEM SET %s = E'", name);
-    size_t used;
-
-    if (written < 0 || (size_t)written >= capacity_bytes)
-        return false;
-    for (used = (size_t)written; *value != '\0'; value++) {
-        if (used + 4 > capacity_bytes)
-            return false;
-        if (*value == '\'' || *value == '\\')
-            out[used++] = '\\';
-        out[used++] = *value;
-    }
-    if (used + 2 > capacity_bytes)
-        return false;
-    out[used++] = '\'';
-    out[used] = '\0';
-    return true;
+    text_set(out, capacity_bytes, "ALTER SYSTEM SET %s = E", name);
+    return pg_quote(out, capacity_bytes, value);
 }

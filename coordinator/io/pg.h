@@ -82,6 +82,9 @@ void pg_close(struct pg *pg);
 /* An operation under way ends first, with STATUS_CANCELED. Then `closed` (may be NULL) fires once, later, and `pg` is gone. */
 void pg_destroy(struct pg *pg, void (*closed)(void *ctx), void *ctx);
 
+/* Appends `value` in single quotes, as a connection string and SQL's E'' both read it. False: it does not fit. */
+bool pg_quote(char *out, size_t capacity_bytes, const char *value);
+
 /* Checks `conninfo` as pg_connect_begin would. INVALID says what is wrong. */
 enum status pg_conninfo_check(const char *conninfo, struct error *err);
 

@@ -171,18 +171,12 @@ enum status pg_conninfo_check(const char *conninfo, struct error *err)
     return status;
 }
 
-/* Appends keyword='value' with libpq's quoting; false when it does not fit. */
-static bool part_add(char *out, size_t capacity_bytes, const char *keyword, const char *value)
+bool pg_quote(char *out, size_t capacity_bytes, const char *value)
 {
-    size_t used = strlen(out);
-    int written;
+    size_t used;
 
-    if (value == NULL || value[0] == '\0')
-        return true;
-    written = snprintf(out + used, capacity_bytes - used, "%s%s='", used == 0 ? "" : " ", keyword);
-    if (written < 0 || (size_t)written >= capacity_bytes - used)
-        return false;
-    used += (size_t)written;
+    text_add(out, capacity_bytes, "'");
+    used = strlen(out);
     for (; *value != '\0'; value++) {
         if (used + 4 > capacity_bytes)
             return false;
@@ -195,6 +189,15 @@ static bool part_add(char *out, size_t capacity_bytes, const char *keyword, cons
     out[used++] = '\'';
     out[used] = '\0';
     return true;
+}
+
+/* Appends keyword='value'; false when it does not fit. */
+static bool part_add(char *out, size_t capacity_bytes, const char *keyword, const char *value)
+{
+    if (value == NULL || value[0] == '\0')
+        return true;
+    text_add(out, capacity_bytes, "%s%s=", out[0] == '\0' ? "" : " ", keyword);
+    return pg_quote(out, capacity_bytes, value);
 }
 
 /* By default libpq looks for a password and a certificate in the account's home. Those may be meant for something else, or be unreadable. */
