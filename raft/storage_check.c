@@ -1,8 +1,10 @@
-/* In order: term and vote; the newest snapshot; the closed segments, which must connect; the open ones, which go on from there; then whether
- * all of that reaches as far as the receipt says. */
+/* In order: the names of the files; term and vote; the newest snapshot; the closed segments, which must connect; the open ones, which go on
+ * from there; then whether all of that reaches as far as the receipt says. */
 #include "raft/storage_check.h"
 
 #include "base/bytes.h"
+#include "base/text.h"
+#include "io/disk_file.h"
 #include "io/log.h"
 #include "raft/entry.h"
 #include "raft/segment.h"
@@ -52,27 +54,16 @@ static enum status file_read(struct check *c, const char *name, struct bytes *ou
     *out = (struct bytes){ 0 };
     if (snprintf(path, sizeof path, "%s/%s", c->dir, name) >= (int)sizeof path)
         return error_set(c->err, STATUS_INVALID, "%s: name too long", c->dir);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0 || fstat(fd, &st) != 0 || st.st_size > FILE_BYTES_MAX)
-        goto fail;
-    out->base = malloc((size_t)st.st_size + 1);
-    while (out->base != NULL && out->length < (size_t)st.st_size) {
-        ssize_t n = read(fd, out->base + out->length, (size_t)st.st_size - out->length);
-        if (n < 0)
-            goto fail;
-        if (n == 0)
-            break;
-        out->length += (size_t)n;
+    int why = stat(path, &st) != 0 ? errno : st.st_size > FILE_BYTES_MAX ? EFBIG : 0;
+    if (why == 0) {
+        out->base = malloc((size_t)st.st_size + 1);
+        why = out->base != NULL ? disk_file_load(path, out->base, (size_t)st.st_size, &out->length, &st) : ENOMEM;
     }
-    close(fd);
-    return out->base != NULL ? STATUS_OK : error_set(c->err, STATUS_FAILED, "out of memory for %s", path);
-fail:
-    error_set(c->err, STATUS_FAILED, "%s cannot be read: %s", path,
-              fd >= 0 && errno == 0 ? "too large" : strerror(errno));
+    if (why == 0 && S_ISREG(st.st_mode))
+        return STATUS_OK;
     free(out->base);
     out->base = NULL;
-    if (fd >= 0)
-        close(fd);
+    error_set(c->err, STATUS_FAILED, "%s cannot be read: %s", path, why != 0 ? strerror(why) : "it is no regular file");
     return STATUS_FAILED;
 }
 
@@ -322,15 +313,23 @@ static bool segment_name(const char *name, struct file *f)
     return f->open || (f->first > 0 && f->last >= f->first);
 }
 
-static bool snapshot_name(const char *name, struct file *f)
+static bool snapshot_name(const char *name, const char *suffix, struct file *f)
 {
     const char *p = name + 9;
     *f = (struct file){ 0 };
     if (strncmp(name, "snapshot-", 9) != 0 || !number(&p, &f->first) || *p++ != '-' || !number(&p, &f->last) ||
-        *p++ != '-' || !number(&p, &f->time) || *p != '\0')
+        *p++ != '-' || !number(&p, &f->time) || strcmp(p, suffix) != 0)
         return false;
     text_copy(f->name, sizeof f->name, name);
     return true;
+}
+
+/* The names that libraft uses besides those of segments and snapshots. */
+static bool other_name(const char *name)
+{
+    struct file f;
+    return text_has_word(". .. metadata1 metadata2", name) || strncmp(name, "tmp-", 4) == 0 ||
+           snapshot_name(name, ".meta", &f);
 }
 
 static bool snapshot_newer(const struct file *a, const struct file *b)
@@ -358,7 +357,7 @@ static enum status files_list(struct check *c)
     size_t capacity = 0;
     for (struct dirent *e; status == STATUS_OK && (e = readdir(dir)) != NULL;) {
         struct file f;
-        if (snapshot_name(e->d_name, &f)) {
+        if (snapshot_name(e->d_name, "", &f)) {
             if (snapshot_complete(dir, e->d_name) && snapshot_newer(&f, &c->snapshot))
                 c->snapshot = f;
         } else if (segment_name(e->d_name, &f)) {
@@ -372,6 +371,10 @@ static enum status files_list(struct check *c)
             }
             if (status == STATUS_OK)
                 c->files[c->count++] = f;
+        } else if (!other_name(e->d_name)) {
+            status = error_set(c->err, STATUS_INVALID,
+                               "%s holds '%.100s', which the Raft log did not put there: move it out of the directory",
+                               c->dir, e->d_name);
         }
     }
     closedir(dir);
@@ -385,9 +388,9 @@ enum status storage_check(const char *raft_dir, const struct receipt_content *to
 {
     struct error unasked;
     struct check c = { .dir = raft_dir, .told = told, .err = err != NULL ? err : &unasked };
-    enum status status = metadata_check(&c, found);
+    enum status status = files_list(&c);
     if (status == STATUS_OK)
-        status = files_list(&c);
+        status = metadata_check(&c, found);
     if (status == STATUS_OK)
         status = snapshot_check(&c);
     if (status == STATUS_OK)

@@ -12,7 +12,7 @@
 #define STORAGE_TERM_JUMP_MAX 1000000u /* a larger step of the term is a flipped bit, not an election */
 
 /* `told` NULL: a new directory, which has no receipt yet. OK: *found is what the files hold. CORRUPT: never start from it. FAILED: a file
- * cannot be read; another try may work. */
+ * cannot be read; another try may work. INVALID: the directory holds a file that is not libraft's. */
 enum status storage_check(const char *raft_dir, const struct receipt_content *told, struct receipt_content *found,
                           struct error *err);
 

@@ -5,7 +5,6 @@
 #include "raft/storage_check.h"
 #include "raft/storage_files.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -15,49 +14,6 @@
 #include <unistd.h>
 
 /* ---- checks ---- */
-
-static bool digits(const char **text)
-{
-    const char *begin = *text;
-    while (**text >= '0' && **text <= '9')
-        (*text)++;
-    return *text > begin;
-}
-
-/* metadata1 metadata2 open-N FIRST-LAST snapshot-TERM-INDEX-TIME[.meta] tmp-* */
-static bool written_by_libraft(const char *name)
-{
-    if (strcmp(name, "metadata1") == 0 || strcmp(name, "metadata2") == 0 || strncmp(name, "tmp-", 4) == 0)
-        return true;
-    bool snapshot = strncmp(name, "snapshot-", 9) == 0;
-    bool open_segment = strncmp(name, "open-", 5) == 0;
-    const char *p = name + (snapshot ? 9 : 0) + (open_segment ? 5 : 0);
-    if (!digits(&p))
-        return false;
-    if (open_segment)
-        return *p == '\0';
-    for (int more = snapshot ? 2 : 1; more > 0; more--)
-        if (*p++ != '-' || !digits(&p))
-            return false;
-    return *p == '\0' || (snapshot && strcmp(p, ".meta") == 0);
-}
-
-static enum status content_check(const char *raft_dir, struct error *err)
-{
-    DIR *dir = opendir(raft_dir);
-    if (dir == NULL)
-        return error_set(err, errno == ENOENT ? STATUS_CORRUPT : STATUS_FAILED, "%s: %m%s", raft_dir,
-                         errno == ENOENT ? STORAGE_WAY_OUT : "");
-    enum status status = STATUS_OK;
-    for (struct dirent *e; status == STATUS_OK && (e = readdir(dir)) != NULL;) {
-        if (strcmp(e->d_name, ".") != 0 && strcmp(e->d_name, "..") != 0 && !written_by_libraft(e->d_name))
-            status = error_set(err, STATUS_INVALID,
-                               "%s holds '%.100s', which the Raft log did not put there: move it out of the directory",
-                               raft_dir, e->d_name);
-    }
-    closedir(dir);
-    return status;
-}
 
 static enum status space_check(const struct storage_uv *storage, struct error *err)
 {
@@ -87,9 +43,7 @@ static enum status condemned_check(const struct storage_uv *storage, struct erro
 static enum status log_check(struct storage_uv *storage, struct error *err)
 {
     struct receipt_content told, found;
-    enum status status = content_check(storage->raft_dir, err);
-    if (status == STATUS_OK)
-        status = receipt_read(storage->receipt_path, &told, err);
+    enum status status = receipt_read(storage->receipt_path, &told, err);
     if (status == STATUS_NOT_FOUND)
         status = STATUS_CORRUPT; /* "... No such file or directory" */
     if (status == STATUS_OK)
