@@ -11,8 +11,8 @@
 
 #define FORWARD_OUTSTANDING_MAX 64 /* unanswered submissions of one node; the leader takes no more */
 #define FORWARD_GRACE_MS 50        /* a leader that was replaced may have answered already: its answer is waited for */
-#define FORWARD_SERVED_MAX                                                                                             \
-    (2 * FORWARD_OUTSTANDING_MAX)    /* proposals made for others; a node that floods leaves half of them free */
+/* Proposals made for other nodes. A node that floods leaves half of them free. */
+#define FORWARD_SERVED_MAX (2 * FORWARD_OUTSTANDING_MAX)
 #define FORWARD_ANSWER_KEPT_MS 10000 /* from the request: no submitter waits longer */
 
 struct forward; /* opaque */

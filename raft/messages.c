@@ -16,8 +16,8 @@
 #define FRAME_HEADER_BYTES 12
 #define RETRY_MS 150       /* between two attempts to connect */
 #define SWEEP_IDLE_MS 1000 /* between two sweeps while all peers are connected */
-#define WRITE_BYTES                                                                                                    \
-    ((size_t)128 * 1024)                /* encrypted at once; a whole snapshot would hold up the loop for a heartbeat */
+/* So much is encrypted at once. A whole snapshot would hold up the loop for a heartbeat. */
+#define WRITE_BYTES ((size_t)128 * 1024)
 #define KEPT_BYTES ((size_t)256 * 1024) /* a larger input buffer is freed when it is empty */
 
 struct frame {

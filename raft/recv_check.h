@@ -27,11 +27,11 @@
 
 #include <raft.h>
 
-#define RECV_TERM_STEP_MAX                                                                                             \
-    1000000u /* elections while a node was away; 2^44 such messages are needed to wrap. Not above STORAGE_TERM_JUMP_MAX */
+/* The most elections while a node was away; 2^44 such messages are needed to wrap. Not above STORAGE_TERM_JUMP_MAX. */
+#define RECV_TERM_STEP_MAX 1000000u
 
-#define RECV_INDEX_STEP_MAX                                                                                            \
-    (UINT64_C(1) << 40) /* entries while a node was away; 2^23 such messages are needed to wrap */
+/* The most entries while a node was away; 2^23 such messages are needed to wrap. */
+#define RECV_INDEX_STEP_MAX (UINT64_C(1) << 40)
 
 /* What this node knows of its current term, beside libraft's own memory. */
 struct recv_facts {

@@ -14,8 +14,8 @@ struct action {
     /* The action points DNS at a site, and `begin` knows step_sentinel_only(). It must have the keys `name` and `ttl`, and may have `also` (more names) and
      * `servers` (the authorities). action/names checks what DNS answers for those names, or for their sentinels if `proxied` is true or it needs no address. */
     bool points_dns;
-    bool
-        reads_site; /* uses the site's `address` or `health`, so the step is repeated when one is corrected; points_dns implies it */
+    /* The action uses the site's `address` or `health`, so its step is repeated when one is corrected. points_dns implies this. */
+    bool reads_site;
     bool needs_address;       /* every site must have an `address` */
     const char *default_step; /* a service without `takeover` gets a step of this name, without keys; NULL: none */
     bool needs_person;        /* the step must have `approve: true` */

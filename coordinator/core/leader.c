@@ -16,8 +16,8 @@
 #define STALL_TICKS 5 /* a tick that comes this many intervals late is a stall */
 #define STALL_WINDOW_US (60 * INT64_C(1000000))
 #define SILENT_TAKEOVER_MS 15000u
-#define ATTEMPT_SLACK_US                                                                                               \
-    (2 * INT64_C(1000000)) /* for the result of an attempt to arrive after its node's own deadline */
+/* The result of an attempt may arrive this long after its node's own deadline. */
+#define ATTEMPT_SLACK_US (2 * INT64_C(1000000))
 
 void leader_init(struct leader *l, node_id self, uint32_t beat_ms, uint32_t tick_ms)
 {

@@ -15,8 +15,8 @@ struct ctl_command {
     int (*run)(const struct ctl *ctl);
     size_t operands_min, operands_max;
     enum { AS_GIVEN, ONE_SERVICE } service; /* ONE_SERVICE: when none is named, the only one is chosen */
-    const char
-        *options; /* besides EVERYWHERE. All others are refused: a --dry-run that is ignored would do the real thing */
+    /* The options besides EVERYWHERE. All others are refused: a --dry-run that is ignored would do the real thing. */
+    const char *options;
     const char *usage, *help; /* `help` NULL: not in the help */
 };
 

@@ -14,8 +14,8 @@
 #define FOLLOW_TIMEOUT_MS_DEFAULT 600000
 #define QUIET_MS 1500          /* a wait is printed only when it has lasted this long */
 #define HOME_MS_DEFAULT 600000 /* a copy of the database may take longer: then failback is typed again */
-#define WHOLE_MS                                                                                                       \
-    20000 /* for the old primary to be a standby; it takes two or three seconds where its node may do that */
+/* The wait for the old primary to be a standby. That takes two or three seconds where its node may rebuild it. */
+#define WHOLE_MS 20000
 #define STEPS_MAX 32
 #define STEP_TEXT_MAX_BYTES 200
 

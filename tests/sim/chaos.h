@@ -9,8 +9,8 @@ struct chaos_options {
     int64_t write_every_us;
     bool crashes;
     bool pauses;
-    bool
-        stream; /* messages of one direction stay in order and come once, as over TCP; otherwise also what TCP never does */
+    /* messages of one direction stay in order and come once, as over TCP; otherwise also what TCP never does */
+    bool stream;
 };
 
 /* Runs the faults, ends them, starts everybody, waits until all are equal (a failure of the run otherwise) and checks the result. */

@@ -10,8 +10,8 @@
 
 #define WISH_EVERY_MAX_US (900 * SIM_US_PER_MS)
 #define SETTLE_STEP_US (100 * SIM_US_PER_MS)
-#define IDLE_TURNS                                                                                                     \
-    20 /* a member that lost its last entry may wait for the next one: no cluster of ours is idle for long */
+/* a member that lost its last entry may wait for the next one: no cluster of ours is idle for long */
+#define IDLE_TURNS 20
 #define SETTLE_MAX_US (90 * (int64_t)SIM_US_PER_S)
 
 struct run {

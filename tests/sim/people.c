@@ -6,8 +6,8 @@
 #include "core/partner.h"
 #include "tests/sim/simnode.h"
 
-#define BY_HAND                                                                                                        \
-    10 /* numbers that the log does not give away before it hears of this one: docs/safety.md, What remains */
+/* numbers that the log does not give away before it hears of this one: docs/safety.md, What remains */
+#define BY_HAND 10
 #define TTL_CHANGED_MAX_MS 10000                 /* a longer one is there for what its length shows */
 #define PATIENCE_US (25 * (int64_t)SIM_US_PER_S) /* with an operation that gets no further */
 

@@ -4,8 +4,8 @@
 
 #include "base/check.h"
 
-#define RESTART_PPM                                                                                                    \
-    500000 /* each time a silent server is asked: it starts, or its disk is full, or somebody else was faster */
+/* each time a silent server is asked: it starts, or its disk is full, or somebody else was faster */
+#define RESTART_PPM 500000
 
 #define REJOIN_PPM 800000
 #define ORDER_LOST_PPM 100000
