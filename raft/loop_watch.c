@@ -12,6 +12,8 @@
 #include <unistd.h>
 
 #define LOOK_MS 100
+/* A healthy loop turns only once in a heartbeat, so most looks find no new turn. /proc is read after a fifth of the patience. */
+#define QUIET_SHARE 5
 
 /* What a thread waits in while a disk hangs. */
 static const struct disk_call {
@@ -109,7 +111,7 @@ static void watch(void *arg)
         (void)uv_cond_timedwait(&w->ending, &w->lock, LOOK_MS * 1000000ull);
         stood_ms = w->turns == seen && seen > 0 ? stood_ms + LOOK_MS : 0;
         seen = w->turns;
-        if (stood_ms == 0 || w->end) {
+        if (stood_ms <= w->patience_ms / QUIET_SHARE || w->end) {
             disk_ms = 0;
             continue;
         }
@@ -120,8 +122,9 @@ static void watch(void *arg)
             continue;
         char reason[160];
         if (call != NULL)
-            snprintf(reason, sizeof reason, "the event loop has stood still for %u ms: the disk hangs, for %u ms (%s)",
-                     stood_ms, disk_ms, call->word);
+            snprintf(reason, sizeof reason,
+                     "the event loop has stood still for %u ms: the disk hangs, for at least %u ms (%s)", stood_ms,
+                     disk_ms, call->word);
         else
             snprintf(reason, sizeof reason, "the event loop has stood still for %u ms: %s", stood_ms, doing);
         w->stuck(w->ctx, reason);
