@@ -441,7 +441,7 @@ void config_read(struct node_config *out, struct yaml *y)
 {
     const struct record *record = config_record();
 
-    memset(out, 0, sizeof *out);
+    ASSERT(out->node[0] == '\0');
     if (!yaml_walk(y, record, NULL, out))
         return; /* rules between values of which some are missing would only repeat the mistake */
     out->tls_given = out->tls.certificate[0] != '\0';

@@ -252,7 +252,7 @@ void services_read(struct services_config *out, struct yaml *y, const struct ser
 {
     struct reading r = { .y = y, .context = context, .config = out };
 
-    memset(out, 0, sizeof *out);
+    ASSERT(out->count == 0);
     if (!yaml_walk(y, &services_record, &context->sites, out))
         return; /* rules between values of which some are missing would only repeat the mistake */
     for (uint32_t i = 0; i < out->count; i++) {

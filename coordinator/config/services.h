@@ -21,7 +21,8 @@ struct services_context {
 
 extern const struct record services_record;
 
-/* Mistakes stay in `y`; with one, `out` is only partly filled. `out` is about 1 MiB: on the heap, please. */
+/* Mistakes stay in `y`; with one, `out` is only partly filled. `out` must be all zero, as from calloc: it has some 20 MiB, and its unused services
+ * then take no memory. */
 void services_read(struct services_config *out, struct yaml *y, const struct services_context *context);
 
 /* For an offline check: gives each new site name the next number. Use as ctx of services_offline_site / _name. */

@@ -40,6 +40,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     free(bytes); /* it was copied */
     for (size_t i = 0; i < size; i++)
         lines += data[i] == '\n' || data[i] == '\r' ? 1 : 0;
+    memset(&config, 0, sizeof config);
     config_read(&config, y);
     report = yaml_report(y);
     ASSERT((yaml_result(y, &err) == STATUS_OK) == (report[0] == '\0'));

@@ -17,6 +17,7 @@ static void prints_as_the_same(const struct services_config *config, const struc
     char *text = services_print(config, context), *report;
     struct yaml *y = yaml_from_bytes("printed.yaml", text, strlen(text));
 
+    memset(&again, 0, sizeof again);
     services_read(&again, y, context);
     report = yaml_report(y);
     if (report[0] != '\0')
@@ -54,6 +55,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct yaml *y = yaml_from_bytes("services.yaml", bytes, size);
 
     free(bytes);
+    memset(&config, 0, sizeof config);
     services_read(&config, y, &context);
     report = yaml_report(y);
     ASSERT((yaml_error_count(y) == 0) == (report[0] == '\0'));

@@ -19,6 +19,7 @@ static void expect(const char *text, const char *mistakes)
 {
     struct yaml *y = yaml_from_bytes("n.yaml", text, strlen(text));
 
+    memset(&node, 0, sizeof node);
     config_read(&node, y);
     assert_string_equal(mistakes_of(y), mistakes);
 }

@@ -50,6 +50,7 @@ static const char *read_services(struct services_config *into, const char *text,
     struct services_context context = { { services_offline_site, services_offline_name, &offline, action_records() },
                                         raft };
 
+    memset(into, 0, sizeof *into);
     services_read(into, y, &context);
     return mistakes_of(y);
 }
