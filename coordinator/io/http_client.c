@@ -244,6 +244,8 @@ static size_t on_body(char *data, size_t size, size_t count, void *ctx)
         taken = room;
         h->response.body_cut = true;
     }
+    h->body = realloc(h->body, h->response.body_bytes + taken + 1);
+    ASSERT(h->body != NULL);
     if (taken > 0)
         memcpy(h->body + h->response.body_bytes, data, taken);
     h->response.body_bytes += taken;
@@ -509,7 +511,7 @@ struct http *http_begin(struct http_client *client, const struct http_request *r
     h->timeout_ms = request->timeout_ms;
     h->begun_us = clock_now_us();
     h->body_bytes_max = request->response_bytes_max;
-    h->body = malloc(h->body_bytes_max + 1);
+    h->body = malloc(1); /* for the NUL; on_body makes it longer */
     ASSERT(h->body != NULL);
     h->done = done;
     h->ctx = ctx;
