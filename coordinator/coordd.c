@@ -2,6 +2,7 @@
 #include <getopt.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,6 +19,7 @@
 
 #define EXIT_USAGE 2 /* docs/man/coordd.8 lists all of them; 42 is daemon.h's */
 #define DEFAULT_CONFIG "/etc/coord/node.yaml"
+#define OWN_PAGES_BYTES (128 * 1024) /* glibc's own first threshold */
 
 static const char usage[] =
     "usage: coordd run [-c FILE]         run this node in the foreground; logs go to stderr\n"
@@ -220,6 +222,9 @@ int main(int argc, char **argv)
         (void)fputs(usage, stderr);
         return EXIT_USAGE;
     }
+    /* A large block gets pages of its own, which take no memory while unused and go back when it is freed. Unless the threshold is set, glibc raises it at
+     * the first free() of such a block; then calloc touches all of the next ones, and the heap keeps them. */
+    (void)mallopt(M_MMAP_THRESHOLD, OWN_PAGES_BYTES);
     node_uv_prepare_process();
     if (load(&config, line.path) != EXIT_SUCCESS)
         return EXIT_FAILURE;
