@@ -380,7 +380,8 @@ void pg_query_begin(struct pg *pg, const char *sql, const char *const *params, u
         finish_later(pg);
         return; /* on_timer continues, and drops the connection */
     }
-    if (watch_start(pg, UV_READABLE | UV_WRITABLE) != STATUS_OK)
+    /* A statement nearly always goes out at once. Otherwise query_step sends the rest, or finds the failure. */
+    if (watch_start(pg, PQflush(pg->conn) == 0 ? UV_READABLE : UV_READABLE | UV_WRITABLE) != STATUS_OK)
         finish_later(pg);
 }
 
