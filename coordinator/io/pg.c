@@ -35,7 +35,7 @@ struct pg {
     bool destroying;
     void (*closed)(void *ctx);
     void *closed_ctx;
-    struct pg_collect collect;
+    struct pg_collect collect; /* last: see pg_create */
 };
 
 static void on_timer(uv_timer_t *timer);
@@ -325,9 +325,11 @@ static void on_notice(void *arg, const PGresult *notice)
 
 struct pg *pg_create(uv_loop_t *loop)
 {
-    struct pg *pg = calloc(1, sizeof *pg);
+    struct pg *pg = malloc(sizeof *pg);
 
-    ASSERT(pg != NULL && uv_timer_init(loop, &pg->timer) == 0);
+    ASSERT(pg != NULL);
+    memset(pg, 0, offsetof(struct pg, collect.texts)); /* the room for texts takes no memory until an answer fills it */
+    ASSERT(uv_timer_init(loop, &pg->timer) == 0);
     pg->timer.data = pg;
     return pg;
 }

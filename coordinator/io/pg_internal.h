@@ -27,7 +27,7 @@ struct pg_collect {
     struct pg_result result;
     struct error err; /* the first failure: the server's, or a limit */
     size_t used_bytes;
-    char texts[PG_RESULT_BYTES_MAX];
+    char texts[PG_RESULT_BYTES_MAX]; /* last: pg_create does not clear it */
 };
 
 void pg_collect_reset(struct pg_collect *c);
