@@ -215,12 +215,15 @@ static enum status check_versions(const struct state *s, struct error *err)
 
 enum status state_check(const struct state *s, struct error *err)
 {
+    epoch_t epochs[SERVICES_MAX]; /* side by side: the services lie 100 KB apart, and each is compared with each */
+
     if (check_versions(s, err) != STATUS_OK)
         return STATUS_FAILED;
     for (unsigned i = 0; i < s->service_end; i++) {
         const struct service *svc = &s->services[i];
         const char *name = svc->config.name;
 
+        epochs[i] = svc->present ? svc->lease.epoch : 0;
         if (!svc->present)
             continue;
         if (svc->lease.epoch > s->epoch_counter)
@@ -233,8 +236,8 @@ enum status state_check(const struct state *s, struct error *err)
             return error_set(err, STATUS_FAILED, "service %s: a certificate counts while the lease is live", name);
         if (lease_live(&svc->lease) && (svc->lease.ttl_ms == 0 || svc->lease.holder == 0))
             return error_set(err, STATUS_FAILED, "service %s: a live lease without ttl or holder", name);
-        for (unsigned j = 0; j < i; j++) /* an epoch belongs to one grant */
-            if (s->services[j].present && svc->lease.epoch != 0 && s->services[j].lease.epoch == svc->lease.epoch)
+        for (unsigned j = 0; epochs[i] != 0 && j < i; j++) /* an epoch belongs to one grant */
+            if (epochs[j] == epochs[i])
                 return error_set(err, STATUS_FAILED, "services %s and %s share epoch %" PRIu64, name,
                                  s->services[j].config.name, svc->lease.epoch);
         if (check_promises(s, svc, err) != STATUS_OK || check_operation(s, svc, err) != STATUS_OK)
