@@ -1,5 +1,5 @@
 /* Commands on their way into the log. A command that cannot be sent fails in the next turn, never from inside the call that submitted it. An operator's command
- * waits a moment for a leader instead: an election is short, and the command has had no effect yet. */
+ * waits a moment for a leader, or for room, instead: an election is short, and the command has had no effect yet. */
 #include "node/node_parts.h"
 
 #include <stdlib.h>
@@ -23,7 +23,8 @@ struct submission {
 
 static bool is_patient(const struct submission *sub)
 {
-    bool untouched = sub->status == STATUS_NO_LEADER || sub->status == STATUS_UNREACHABLE; /* surely not in the log */
+    /* These are surely not in the log. FULL is common during a large apply, when every new service brings its opinions. */
+    bool untouched = sub->status == STATUS_NO_LEADER || sub->status == STATUS_UNREACHABLE || sub->status == STATUS_FULL;
 
     return untouched && !sub->node->closing && node_now_us(sub->node) < sub->until_us;
 }
@@ -82,7 +83,7 @@ static void submit(struct node *n, const struct command *c, unsigned deadline_ms
     if (status == STATUS_OK)
         send(sub);
     else
-        wait(sub, status);
+        wait(sub, STATUS_INVALID);
 }
 
 void node_submit(struct node *n, const struct command *c, unsigned deadline_ms, submitted_cb done, void *ctx)

@@ -1,0 +1,52 @@
+/* A node that has more to submit than the leader takes at once. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "raft/forward.h"
+#include "tests/sim/simnode.h"
+
+static void on_answer(void *ctx, enum status status, const struct outcome *outcome)
+{
+    (void)outcome;
+    *(enum status *)ctx = status;
+}
+
+/* As during an apply of many services, each of which brings its opinions. */
+static void an_operators_command_waits_for_room_and_a_nodes_own_does_not(void **state)
+{
+    struct world_options options = world_options_default();
+    struct sim *sim = sim_create(1, false);
+    struct world *w = world_create(sim, &options);
+    struct simnode *n = w->nodes[1];
+    enum status own = STATUS_COUNT, operators = STATUS_COUNT;
+
+    (void)state;
+    world_boot(w);
+    world_run(w, 3 * SIM_US_PER_S);
+    command_clear(w->scratch, COMMAND_SERVICE_SET);
+    w->scratch->service_set.change = SERVICE_ARM;
+    arena_enter(&n->arena);
+    for (unsigned i = 0; i < FORWARD_OUTSTANDING_MAX; i++)
+        node_submit_unheeded(&n->node, w->scratch, 1000, NULL);
+    node_submit(&n->node, w->scratch, 1000, on_answer, &own);
+    node_submit_patiently(&n->node, w->scratch, 1000, on_answer, &operators);
+    world_run(w, 3 * SIM_US_PER_S);
+    assert_int_equal(own, STATUS_FULL);
+    assert_int_equal(operators, STATUS_OK);
+    assert_false(sim->failed);
+    world_destroy(w);
+    sim_destroy(sim);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_operators_command_waits_for_room_and_a_nodes_own_does_not),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
