@@ -195,7 +195,10 @@ static void on_submitted(void *ctx, enum status status, const struct outcome *ou
         submit_next(a);
         return;
     }
-    if (status != STATUS_OK) {
+    if (status == STATUS_UNKNOWN && a->done > 0) {
+        api_refuse(a->x, status, AGAIN, "contact with the leader was lost at service %s; %s", a->changes[a->done].name,
+                   before);
+    } else if (status != STATUS_OK) {
         api_refuse_submission(a->x, status, before);
     } else if (outcome->status != STATUS_OK) {
         api_refuse(a->x, outcome->status, AGAIN, "%s; %s", outcome->reason, before);

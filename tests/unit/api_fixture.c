@@ -282,6 +282,10 @@ static bool serve(struct waiting *w)
         w->done(w->ctx, child.served == 1 ? STATUS_UNKNOWN : STATUS_NO_LEADER, NULL);
         return true;
     }
+    if (child.mode == FIXTURE_HALFWAY && ++child.served == 2) {
+        w->done(w->ctx, STATUS_UNKNOWN, NULL);
+        return true;
+    }
     if (child.mode == FIXTURE_OVERTAKEN && child.served++ == 0) {
         child.overtaken = *w->command;
         w->done(w->ctx, STATUS_UNKNOWN, NULL);

@@ -66,6 +66,17 @@ static void who_was_faster_is_named_and_how_far_it_went(void **state)
     api_fixture_end();
 }
 
+static void a_lost_leader_does_not_hide_how_far_it_went(void **state)
+{
+    (void)state;
+    api_fixture_begin(FIXTURE_HALFWAY);
+    assert_int_equal(
+        send("/v1/config/apply", SERVICE("app", "2MiB", "1", "5432") SERVICE("two", "1MiB", "9", "5432"), ""), 504);
+    assert_string_equal(json_look_text(answer, "message"),
+                        "contact with the leader was lost at service two; 1 of 2 services were applied before");
+    api_fixture_end();
+}
+
 static void a_server_that_does_not_answer_at_its_new_place_keeps_the_old_one(void **state)
 {
     (void)state;
@@ -87,6 +98,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_file_is_applied_whole_or_not_at_all),
         cmocka_unit_test(who_was_faster_is_named_and_how_far_it_went),
+        cmocka_unit_test(a_lost_leader_does_not_hide_how_far_it_went),
         cmocka_unit_test(a_server_that_does_not_answer_at_its_new_place_keeps_the_old_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
