@@ -221,6 +221,7 @@ static struct json_t *call_until_known(const struct ctl *ctl, const char *target
         if (open == NULL) {
             (void)fprintf(ctl->err, "coordctl: the leader was lost before it answered; the command is sent again\n");
             open = answer;
+            until_us = clock_now_us() + PATIENCE_US; /* the first try may have used it up */
         } else {
             json_free(answer);
         }
