@@ -130,7 +130,7 @@ struct api_hooks daemon_describe(struct daemon *d);
  * follow a move, and tells people of outages. */
 void daemon_watch_open(struct daemon *d, const struct child_config *child);
 void daemon_watch_close(struct daemon *d, void (*closed)(void *ctx));
-/* Once for each configuration: logs the programs and secrets that it names and this node's file does not list. */
+/* Once for each version of a service's configuration: logs the programs and secrets that it names and this node's file does not list. */
 void daemon_say_missing(struct daemon *d);
 
 /* daemon_peers.c; the daemon is ctx. */

@@ -59,10 +59,10 @@ void daemon_say_missing(struct daemon *d)
 
     if (d->missing_said == s->config_version || !node_acts(&d->node))
         return;
-    d->missing_said = s->config_version;
     for (unsigned i = 0; i < s->service_end; i++)
-        if (s->services[i].present)
+        if (s->services[i].present && s->services[i].config_version > d->missing_said)
             actions_lack(&s->services[i].config, own, &d->config->allowed, on_lack, NULL);
+    d->missing_said = s->config_version;
 }
 
 /* A node that still applies its old log would tell of outages that are long over. */
