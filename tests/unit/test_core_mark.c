@@ -126,6 +126,32 @@ static void while_nothing_is_enforced_the_service_is_what_runs_at_its_primary(st
     assert_refused(ask_as(k, INSTANCE), k);
 }
 
+static void an_older_copy_that_is_put_back_in_a_pause_takes_the_mark_back(struct core *k)
+{
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    k->holding.lsn = 0x800;
+    assert_accepted(ask_as(k, SECOND), k);
+    assert_int_equal(core_app(k)->mark.lsn, 0x800);
+    k->holding = (struct holding){ .system = 8, .timeline = 1, .in_recovery = true, .lsn = 0x10 };
+    assert_accepted(ask_as(k, 0xc3), k);
+    assert_accepted(core_set(k, SERVICE_RESUME), k);
+    assert_accepted(renew_as(k, 0xc3), k);
+}
+
+/* A standby was promoted on timeline 2, and has not yet said where timeline 3 begins. */
+static void during_a_promotion_the_mark_refuses_only_a_primary_of_an_older_timeline(struct core *k)
+{
+    struct mark *mark = &core_app(k)->mark;
+    struct holding has = { .system = 7, .timeline = 1, .lsn = 0x9000 };
+
+    mark_promoted(mark, 2);
+    assert_int_equal(mark_objection(mark, &has, SECOND), OBSTACLE_LACKS);
+    assert_int_equal(mark_objection(mark, &has, 0), OBSTACLE_LACKS); /* two unknown lives are not the same */
+    has.in_recovery = true; /* it has received timeline 2, and still replays timeline 1 */
+    assert_int_equal(mark_objection(mark, &has, SECOND), OBSTACLE_NONE);
+    assert_false(mark_branched(mark, 3));
+}
+
 #define TEST(name) CORE_TEST(name, core_setup)
 
 int main(void)
@@ -139,6 +165,8 @@ int main(void)
         TEST(each_promotion_gets_a_timeline_of_its_own),
         TEST(a_server_that_recovers_gets_the_lease_when_it_has_replayed_everything),
         TEST(while_nothing_is_enforced_the_service_is_what_runs_at_its_primary),
+        TEST(an_older_copy_that_is_put_back_in_a_pause_takes_the_mark_back),
+        TEST(during_a_promotion_the_mark_refuses_only_a_primary_of_an_older_timeline),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

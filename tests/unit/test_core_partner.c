@@ -160,6 +160,170 @@ static void a_pause_ends_what_was_known_and_another_key_does_not(struct core *k)
     assert_false(partner->in_sync);
 }
 
+static void only_a_running_move_to_the_partner_in_sync_is_fenced_by_severing_it(struct core *k)
+{
+    static const struct {
+        bool in_sync;
+        enum operation_state state;
+        enum operation_kind kind;
+        site_id to;
+        uint32_t overrides;
+        bool fences;
+    } rows[] = {
+        { true, OPERATION_RUNNING, OPERATION_FAILOVER, B, 0, true },
+        { true, OPERATION_RUNNING, OPERATION_PROMOTE, B, 0, true },
+        { false, OPERATION_RUNNING, OPERATION_FAILOVER, B, 0, false },
+        { true, OPERATION_UNDOING, OPERATION_FAILOVER, B, 0, false },
+        { true, OPERATION_RUNNING, OPERATION_SWITCHOVER, B, 0, false },
+        { true, OPERATION_RUNNING, OPERATION_FAILOVER, C, 0, false },
+        { true, OPERATION_RUNNING, OPERATION_PROMOTE, B, 1u << GATE_GAP, false },
+    };
+
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        core_app(k)->partner = (struct partner){ .site = B, .in_sync = rows[i].in_sync };
+        *core_operation(k) = (struct operation){
+            .state = rows[i].state, .kind = rows[i].kind, .to = rows[i].to, .overrides = rows[i].overrides
+        };
+        assert_int_equal(partner_fences(core_app(k)), rows[i].fences);
+    }
+}
+
+/* The old primary may be acknowledging without it. */
+static void severing_a_partner_that_is_not_in_sync_proves_nothing(struct core *k)
+{
+    configure(k, REPLICATION_DEGRADABLE);
+    renew(k, false, 1);
+    assert_int_equal(core_app(k)->partner.site, B);
+    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_refused(core_assign(k, STEP_SEVER, B), k);
+}
+
+static void what_the_partner_lacks_was_not_acknowledged_and_holds_nothing_up(struct core *k)
+{
+    in_sync(k, REPLICATION_SYNC);
+    fail_over(k);
+    assert_accepted(core_severed(k, B, 1, k->holding.lsn), k);
+    assert_accepted(core_assign(k, STEP_FENCE, A) && core_done_at(k, STEP_FENCE, A, k->holding.lsn + 0x9000), k);
+    assert_accepted(core_promote(k, B), k);
+}
+
+static void a_person_who_accepts_the_loss_promotes_another_than_the_partner(struct core *k)
+{
+    core_add_c(k);
+    in_sync(k, REPLICATION_SYNC);
+    assert_accepted(core_start(k, OPERATION_PROMOTE, C, 1u << GATE_GAP), k);
+    assert_accepted(core_step(k, STEP_FENCE, A) && core_step(k, STEP_SEVER, B) && core_step(k, STEP_SEVER, C), k);
+    assert_accepted(core_promote(k, C), k);
+    assert_false(core_operation(k)->synchronous);
+}
+
+static void a_partner_that_stays_behind_is_not_credited_with_newer_writes(struct core *k)
+{
+    const struct partner *partner = in_sync(k, REPLICATION_DEGRADABLE);
+
+    for (unsigned i = 0; i <= PARTNER_PATIENCE; i++) {
+        assert_true(partner->in_sync);
+        assert_true(partner->confirmed_lsn <= k->partner.confirmed_lsn);
+        k->holding.lsn += 0x100;
+        assert_accepted(core_renew(k, true), k);
+    }
+    assert_false(partner->in_sync);
+}
+
+static void a_guard_that_does_not_enforce_brings_no_partner_in_sync(struct core *k)
+{
+    configure(k, REPLICATION_SYNC);
+    k->partner = (struct partner_report){ core_app(k)->partner.order, true, k->holding.lsn };
+    assert_accepted(core_renew(k, false), k);
+    assert_false(core_app(k)->partner.in_sync);
+    assert_accepted(core_renew(k, true), k); /* the order still stands */
+    assert_true(core_app(k)->partner.in_sync);
+}
+
+static void the_first_standby_that_streams_becomes_the_partner_at_once(struct core *k)
+{
+    const struct partner *partner = &core_app(k)->partner;
+
+    core_add_c(k);
+    assert_accepted(core_ready(k, B, false) && core_ready(k, C, false), k);
+    assert_accepted(core_ready(k, A, true), k); /* its node's last word from before the promotion */
+    configure(k, REPLICATION_SYNC);
+    renew(k, true, 1);
+    assert_int_equal(partner->site, SITE_NONE);
+    assert_false(partner->in_sync);
+    assert_accepted(core_ready(k, C, true), k);
+    renew(k, false, 1);
+    assert_int_equal(partner->site, C);
+}
+
+/* It holds every acknowledged write, so a failover to it stays possible. */
+static void a_strict_service_keeps_a_partner_that_no_longer_streams(struct core *k)
+{
+    const struct partner *partner = in_sync(k, REPLICATION_SYNC);
+
+    assert_accepted(core_ready(k, B, false), k);
+    renew(k, false, PARTNER_PATIENCE);
+    assert_true(partner->in_sync && partner_blocks(core_app(k)));
+}
+
+static void a_partner_that_still_catches_up_keeps_its_order(struct core *k)
+{
+    uint64_t order;
+
+    configure(k, REPLICATION_DEGRADABLE);
+    order = core_app(k)->partner.order;
+    k->partner = (struct partner_report){ order, false, 0 };
+    for (unsigned i = 0; i < PARTNER_PATIENCE; i++)
+        assert_accepted(core_renew(k, true), k);
+    assert_int_equal(core_app(k)->partner.order, order);
+    assert_int_equal(core_app(k)->partner.waited_count, 0);
+}
+
+static void a_partner_whose_server_is_rewritten_is_given_up_at_once(struct core *k)
+{
+    const struct partner *partner = in_sync(k, REPLICATION_SYNC);
+
+    core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)].obstacle = OBSTACLE_REJOINS;
+    renew(k, true, 1);
+    assert_false(partner->in_sync);
+    assert_int_equal(partner->site, SITE_NONE);
+}
+
+/* No failover follows a typo, so to wait for one would stop the writes for good. */
+static void a_primary_at_a_wrong_address_lets_go_of_a_silent_partner(struct core *k)
+{
+    const struct partner *partner = in_sync(k, REPLICATION_DEGRADABLE);
+    struct service_config config = core_app(k)->config;
+
+    config.sites[0].port++;
+    assert_accepted(core_configure(k, &config), k);
+    for (node_id node = NODE_A; node <= NODE_C; node++)
+        assert_accepted(core_opinion(k, node, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
+    assert_true(partner->in_sync);
+    renew(k, false, PARTNER_PATIENCE);
+    assert_false(partner->in_sync);
+}
+
+/* Only the silence of the whole site lets `down` come before the lease's end. */
+static void a_primary_whose_node_is_heard_is_not_down_while_its_lease_runs(struct core *k)
+{
+    in_sync(k, REPLICATION_SYNC);
+    assert_accepted(core_opinion(k, NODE_A, A, OPINION_UNKNOWN, ROLE_UNKNOWN, 0), k);
+    for (node_id node = NODE_B; node <= NODE_C; node++)
+        assert_accepted(core_opinion(k, node, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE | 1u << KIND_PATH),
+                        k);
+    assert_int_equal(core_app(k)->views[A].verdict, VERDICT_DEGRADED);
+}
+
+static void a_slot_has_only_the_characters_that_postgresql_allows(struct core *k)
+{
+    char slot[NAME_MAX_BYTES];
+
+    text_set(k->state.sites[B].name, NAME_MAX_BYTES, "AZ-az.09_~");
+    partner_slot(&k->state, B, slot);
+    assert_string_equal(slot, "az_az_09__");
+}
+
 #define TEST(name) CORE_TEST(name, core_setup)
 
 int main(void)
@@ -174,6 +338,19 @@ int main(void)
         TEST(a_primary_that_fails_keeps_its_partner),
         TEST(a_strict_service_keeps_a_silent_partner_until_there_is_another),
         TEST(a_pause_ends_what_was_known_and_another_key_does_not),
+        TEST(only_a_running_move_to_the_partner_in_sync_is_fenced_by_severing_it),
+        TEST(severing_a_partner_that_is_not_in_sync_proves_nothing),
+        TEST(what_the_partner_lacks_was_not_acknowledged_and_holds_nothing_up),
+        TEST(a_person_who_accepts_the_loss_promotes_another_than_the_partner),
+        TEST(a_partner_that_stays_behind_is_not_credited_with_newer_writes),
+        TEST(a_guard_that_does_not_enforce_brings_no_partner_in_sync),
+        TEST(the_first_standby_that_streams_becomes_the_partner_at_once),
+        TEST(a_strict_service_keeps_a_partner_that_no_longer_streams),
+        TEST(a_partner_that_still_catches_up_keeps_its_order),
+        TEST(a_partner_whose_server_is_rewritten_is_given_up_at_once),
+        TEST(a_primary_at_a_wrong_address_lets_go_of_a_silent_partner),
+        TEST(a_primary_whose_node_is_heard_is_not_down_while_its_lease_runs),
+        TEST(a_slot_has_only_the_characters_that_postgresql_allows),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -111,6 +111,29 @@ static void a_person_orders_it_for_a_minute(struct core *k)
     assert_int_not_equal(rejoin_scope(&k->state, APP, B, 0), REJOIN_ORDERED);
 }
 
+static void a_standby_that_receives_is_not_stuck(struct core *k)
+{
+    assert_int_equal(rejoin_scope(&k->state, APP, B, 0), REJOIN_OLD_PRIMARY);
+}
+
+static void a_site_that_the_service_does_not_list_is_left_alone(struct core *k)
+{
+    assert_non_null(strstr(rejoin_objection(&k->state, APP, C, NODE_C), "no database"));
+    core_app(k)->present = false;
+    assert_non_null(strstr(objection(k), "no database"));
+}
+
+/* DNS that cannot be changed must not leave the service without a standby. */
+static void it_does_not_wait_for_the_steps_that_follow_the_first_write(struct core *k)
+{
+    core_ready_to_follow(k);
+    k->holding.timeline = 2;
+    assert_accepted(core_renew(k, true), k);
+    assert_accepted(core_heard(k, NODE_A, true), k);
+    assert_true(operation_active(core_operation(k)));
+    assert_null(rejoin_objection(&k->state, APP, A, NODE_A));
+}
+
 #define TEST(name) CORE_TEST(name, core_setup)
 
 int main(void)
@@ -122,6 +145,9 @@ int main(void)
         TEST(what_is_rewritten_is_not_promoted),
         TEST(a_standby_that_receives_nothing_is_looked_at_too),
         TEST(a_person_orders_it_for_a_minute),
+        TEST(a_standby_that_receives_is_not_stuck),
+        TEST(a_site_that_the_service_does_not_list_is_left_alone),
+        TEST(it_does_not_wait_for_the_steps_that_follow_the_first_write),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -80,6 +80,27 @@ static void a_silent_site_must_say_anew_that_it_receives(struct core *k)
     assert_false(no(k));
 }
 
+static void the_primary_is_never_behind_itself(struct core *k)
+{
+    pass_lag(k);
+    assert_accepted(core_renew(k, true), k);
+    assert_false(core_app(k)->views[A].behind);
+    assert_int_equal(core_app(k)->views[A].unreceived_ms, 0);
+}
+
+/* An alarm with each renewal would push all other events out. */
+static void a_standby_that_stays_behind_is_reported_once(struct core *k)
+{
+    uint64_t events;
+
+    assert_accepted(b_says(k, false), k);
+    pass_lag(k);
+    assert_accepted(core_renew(k, true), k);
+    events = k->state.events.last_number;
+    assert_accepted(core_renew(k, true), k);
+    assert_int_equal(k->state.events.last_number, events);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -87,6 +108,8 @@ int main(void)
         CORE_TEST(what_it_misses_of_a_dead_primary_is_nothing, core_setup),
         CORE_TEST(a_short_interruption_costs_nothing, core_setup),
         CORE_TEST(a_silent_site_must_say_anew_that_it_receives, core_setup),
+        CORE_TEST(the_primary_is_never_behind_itself, core_setup),
+        CORE_TEST(a_standby_that_stays_behind_is_reported_once, core_setup),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

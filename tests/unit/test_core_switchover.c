@@ -24,6 +24,37 @@ static void prepare(struct core *k)
     prepared(k);
 }
 
+static void receive_all(struct core *k)
+{
+    prepare(k);
+    assert_accepted(core_assign(k, STEP_FENCE, A), k);
+    assert_accepted(core_done_at(k, STEP_FENCE, A, END), k);
+    assert_accepted(core_assign(k, STEP_RECEIVE, B), k);
+    assert_accepted(core_done_at(k, STEP_RECEIVE, B, END), k);
+}
+
+static void lose_b(struct core *k)
+{
+    uint8_t kinds = 1u << KIND_DATABASE | 1u << KIND_PATH;
+
+    assert_accepted(core_heard(k, NODE_B, false), k);
+    assert_accepted(core_opinion(k, NODE_A, B, OPINION_FAILED, ROLE_UNKNOWN, kinds), k);
+    assert_accepted(core_opinion(k, NODE_C, B, OPINION_FAILED, ROLE_UNKNOWN, kinds), k);
+    assert_accepted(core_expire_alone(k), k);
+}
+
+/* The switchover is over, and A's server has not followed yet. */
+static void finish(struct core *k)
+{
+    static const enum step rest[] = { STEP_PROMOTE, STEP_CHECKPOINT, STEP_CANARY, STEP_DNS, STEP_APP, STEP_VERIFY };
+
+    receive_all(k);
+    assert_accepted(core_promote(k, B), k);
+    for (size_t i = 0; i < sizeof rest / sizeof rest[0]; i++)
+        assert_accepted(core_step(k, rest[i], B), k);
+    assert_int_equal(core_operation(k)->state, OPERATION_DONE);
+}
+
 static bool undone(struct core *k, const char *why)
 {
     if (!leader_proposes(k, COMMAND_OPERATION_ABORT))
@@ -163,19 +194,10 @@ static void its_server_stays_down_until_it_is_known_as_what_it_starts(struct cor
 /* It is closed, and holds all but what the new primary wrote. */
 static void it_starts_when_the_new_primary_is_lost_before_it_could_follow(struct core *k)
 {
-    uint8_t kinds = 1u << KIND_DATABASE | 1u << KIND_PATH;
-
-    prepare(k);
-    assert_accepted(core_assign(k, STEP_FENCE, A), k);
-    assert_accepted(core_done_at(k, STEP_FENCE, A, END), k);
-    assert_accepted(core_assign(k, STEP_RECEIVE, B), k);
-    assert_accepted(core_done_at(k, STEP_RECEIVE, B, END), k);
+    receive_all(k);
     assert_accepted(core_promote(k, B), k);
     assert_false(switchover_returns_server(&k->state, APP, A));
-    assert_accepted(core_heard(k, NODE_B, false), k);
-    assert_accepted(core_opinion(k, NODE_A, B, OPINION_FAILED, ROLE_UNKNOWN, kinds), k);
-    assert_accepted(core_opinion(k, NODE_C, B, OPINION_FAILED, ROLE_UNKNOWN, kinds), k);
-    assert_accepted(core_expire_alone(k), k);
+    lose_b(k);
     assert_true(switchover_returns_server(&k->state, APP, A));
     assert_false(switchover_returns_server(&k->state, APP, B));
 }
@@ -183,11 +205,7 @@ static void it_starts_when_the_new_primary_is_lost_before_it_could_follow(struct
 /* The target answers as the standby that it still is, so nobody accuses it; and nothing but a person ends that. */
 static void a_promotion_that_fails_leaves_a_way_back(struct core *k)
 {
-    prepare(k);
-    assert_accepted(core_assign(k, STEP_FENCE, A), k);
-    assert_accepted(core_done_at(k, STEP_FENCE, A, END), k);
-    assert_accepted(core_assign(k, STEP_RECEIVE, B), k);
-    assert_accepted(core_done_at(k, STEP_RECEIVE, B, END), k);
+    receive_all(k);
     assert_accepted(core_promote(k, B), k);
     assert_accepted(core_assign(k, STEP_PROMOTE, B), k);
     assert_false(switchover_returns_server(&k->state, APP, A));
@@ -206,11 +224,7 @@ static void its_server_follows_also_when_something_else_begins_first(struct core
 {
     struct operation *op = core_operation(k);
 
-    prepare(k);
-    assert_accepted(core_assign(k, STEP_FENCE, A), k);
-    assert_accepted(core_done_at(k, STEP_FENCE, A, END), k);
-    assert_accepted(core_assign(k, STEP_RECEIVE, B), k);
-    assert_accepted(core_done_at(k, STEP_RECEIVE, B, END), k);
+    receive_all(k);
     assert_accepted(core_promote(k, B), k);
     assert_accepted(core_opinion(k, NODE_A, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
     assert_int_equal(rejoin_scope(&k->state, APP, A, 0), REJOIN_ENDED);
@@ -221,6 +235,76 @@ static void its_server_follows_also_when_something_else_begins_first(struct core
     assert_int_equal(rejoin_scope(&k->state, APP, A, 0), REJOIN_ENDED);
     core_app(k)->views[A].unreceived_ms = k->state.now_ms + 1; /* it has received in between */
     assert_int_equal(rejoin_scope(&k->state, APP, A, 0), REJOIN_OLD_PRIMARY);
+}
+
+static void the_same_position_on_another_timeline_is_not_all(struct core *k)
+{
+    receive_all(k);
+    core_operation(k)->runs[core_run(k, STEP_FENCE, A)].position.timeline = 2;
+    assert_refused(core_promote(k, B), k);
+    assert_true(undone(k, "site-b has not received all that site-a wrote"));
+}
+
+static void a_primary_that_is_paused_closed_or_failed_is_not_moved(struct core *k)
+{
+    assert_accepted(core_opinion(k, NODE_A, A, OPINION_FAILED, ROLE_UNKNOWN, 1), k);
+    assert_non_null(strstr(switchover_objection(&k->state, APP), "does not see it write"));
+    for (node_id node = NODE_B; node <= NODE_C; node++)
+        assert_accepted(core_opinion(k, node, A, OPINION_FAILED, ROLE_UNKNOWN, 1), k);
+    assert_string_equal(switchover_objection(&k->state, APP), "the primary does not serve");
+    assert_accepted(core_opinion(k, NODE_A, A, OPINION_UP, ROLE_PRIMARY, 0) && core_expire(k), k);
+    assert_refused(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
+    core_expect_reason(k, "the primary does not serve");
+    assert_accepted(core_grant(k, A, true) && core_set(k, SERVICE_PAUSE), k);
+    assert_non_null(strstr(switchover_objection(&k->state, APP), "nothing would stop writes"));
+}
+
+/* No failover can begin while the switchover is under way. */
+static void a_primary_that_is_lost_while_it_prepares_ends_it(struct core *k)
+{
+    begin(k);
+    assert_false(undone(k, ""));
+    assert_accepted(core_heard(k, NODE_A, false), k);
+    assert_true(undone(k, "the node beside the primary is not in contact"));
+}
+
+static void the_old_primarys_node_is_not_needed_after_the_fence(struct core *k)
+{
+    char why[DETAIL_MAX_BYTES];
+
+    prepare(k);
+    assert_accepted(core_assign(k, STEP_FENCE, A) && core_done_at(k, STEP_FENCE, A, END), k);
+    assert_accepted(core_heard(k, NODE_A, false), k);
+    assert_false(undone(k, ""));
+    assert_accepted(core_assign(k, STEP_RECEIVE, B) && core_done_at(k, STEP_RECEIVE, B, END), k);
+    assert_false(switchover_fails(&k->state, core_operation(k), 60 * SECOND_US, why, sizeof why)); /* however late */
+}
+
+/* A person may have stopped that server on purpose. */
+static void the_server_that_a_failover_has_left_is_neither_started_nor_rewritten(struct core *k)
+{
+    core_ready_to_follow(k);
+    assert_false(switchover_ends_server(core_app(k), A));
+    assert_int_equal(rejoin_scope(&k->state, APP, A, 0), REJOIN_OLD_PRIMARY);
+    assert_accepted(core_heard(k, NODE_A, true), k);
+    lose_b(k);
+    assert_false(switchover_returns_server(&k->state, APP, A));
+}
+
+static void only_the_server_that_it_has_shut_down_counts_as_ended(struct core *k)
+{
+    core_add_c(k);
+    assert_accepted(core_ready(k, C, false), k);
+    finish(k);
+    assert_true(switchover_ends_server(core_app(k), A));
+    assert_true(switchover_ended_server(&k->state, APP, A));
+    assert_false(switchover_ended_server(&k->state, APP, C));
+    k->state.services[APP + 1].views[A] = core_app(k)->views[A];
+    assert_false(switchover_ended_server(&k->state, APP + 1, A));
+    assert_accepted(core_ready(k, A, false), k); /* it runs as a standby */
+    assert_int_equal(rejoin_scope(&k->state, APP, A, 0), REJOIN_OLD_PRIMARY);
+    assert_accepted(core_ready(k, A, true), k);
+    assert_false(switchover_ended_server(&k->state, APP, A));
 }
 
 #define TEST(name) CORE_TEST(name, leader_setup)
@@ -241,6 +325,12 @@ int main(void)
         TEST(its_server_stays_down_until_it_is_known_as_what_it_starts),
         TEST(it_starts_when_the_new_primary_is_lost_before_it_could_follow),
         TEST(a_promotion_that_fails_leaves_a_way_back),
+        TEST(the_same_position_on_another_timeline_is_not_all),
+        TEST(a_primary_that_is_paused_closed_or_failed_is_not_moved),
+        TEST(a_primary_that_is_lost_while_it_prepares_ends_it),
+        TEST(the_old_primarys_node_is_not_needed_after_the_fence),
+        TEST(the_server_that_a_failover_has_left_is_neither_started_nor_rewritten),
+        TEST(only_the_server_that_it_has_shut_down_counts_as_ended),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

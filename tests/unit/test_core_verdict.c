@@ -210,6 +210,37 @@ static void a_verdict_that_stands_is_recorded_once(struct core *k)
     assert_true(core_event_says(k, EVENT_VERDICT, "app: site-a is degraded (was up); evidence: database"));
 }
 
+static void what_closes_the_primary_accuses_no_standby(struct core *k)
+{
+    assert_accepted(core_heard(k, NODE_A, false) && core_expire(k), k);
+    assert_int_equal(verdict(k), VERDICT_GRAY);
+    assert_int_equal(core_app(k)->views[B].verdict, VERDICT_UP);
+    core_app(k)->drill = (struct drill){ .mode = DRILL_LOSS, .phase = DRILL_LEAVES, .home = A };
+    assert_int_equal(verdict_of(&k->state, APP, A, &(uint8_t){ 0 }), VERDICT_DOWN);
+    assert_int_equal(verdict_of(&k->state, APP, B, &(uint8_t){ 0 }), VERDICT_UP);
+}
+
+static void the_sites_own_node_counts_without_a_vote(struct core *k)
+{
+    for (node_id n = NODE_A; n <= NODE_C; n++)
+        says(k, n, OPINION_FAILED, DATABASE);
+    k->state.members[0].voter = false;
+    assert_int_equal(verdict_of(&k->state, APP, A, &(uint8_t){ 0 }), VERDICT_FAILED);
+}
+
+static void a_site_without_a_node_is_not_a_silent_one(struct core *k)
+{
+    uint8_t evidence;
+
+    k->state.members[0] = (struct member){ .site = A }; /* a free slot */
+    assert_int_equal(verdict_of(&k->state, APP, A, &evidence), VERDICT_UP);
+    for (unsigned slot = 1; slot <= 2; slot++)
+        core_app(k)->views[A].opinions[slot] = (struct opinion){ .word = OPINION_FAILED, .kinds_failed = DATABASE };
+    core_app(k)->lease.state = LEASE_EXPIRED;
+    assert_int_equal(verdict_of(&k->state, APP, A, &evidence), VERDICT_DEGRADED);
+    assert_int_equal(evidence, DATABASE);
+}
+
 #define TEST(name) CORE_TEST(name, core_setup)
 
 int main(void)
@@ -233,6 +264,9 @@ int main(void)
         TEST(the_standby_site_is_never_down),
         TEST(an_accusation_that_changes_its_word_keeps_its_time),
         TEST(a_verdict_that_stands_is_recorded_once),
+        TEST(what_closes_the_primary_accuses_no_standby),
+        TEST(the_sites_own_node_counts_without_a_vote),
+        TEST(a_site_without_a_node_is_not_a_silent_one),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,185 @@
+/* What PROMOTE refuses, how far an operator's override reaches, and how much a standby is known to lack. */
+#include "core_fixture.h"
+
+static char why[DETAIL_MAX_BYTES];
+
+static site_id candidate(struct core *k)
+{
+    return promotion_candidate(&k->state, core_operation(k), why, sizeof why);
+}
+
+static void sever_at(struct core *k, site_id site, uint32_t timeline, uint64_t lsn)
+{
+    assert_accepted(core_assign(k, STEP_SEVER, site) && core_severed(k, site, timeline, lsn), k);
+}
+
+/* B and C are standbys, the target is B, and the fence has found the end of A's WAL at `end_lsn`. */
+static void begin(struct core *k, enum operation_kind kind, uint32_t overrides, uint64_t end_lsn)
+{
+    core_add_c(k);
+    core_lose_a(k);
+    assert_accepted(core_start(k, kind, B, overrides), k);
+    assert_accepted(core_assign(k, STEP_FENCE, A) && core_done_at(k, STEP_FENCE, A, end_lsn), k);
+}
+
+/* The standby is being reconnected, so its position is no longer true. */
+static void an_aborted_operation_promotes_nobody_even_with_a_new_proof(struct core *k)
+{
+    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_accepted(core_step(k, STEP_FENCE, A) && core_step(k, STEP_SEVER, B), k);
+    assert_accepted(core_abort(k) && core_expire(k), k);
+    assert_true(certificate_any(&core_app(k)->proof, &core_app(k)->lease, NULL));
+    assert_refused(core_promote(k, B), k);
+    core_expect_reason(k, "is not before its point of no return");
+}
+
+static void the_entry_the_operation_and_the_lease_must_name_one_epoch(struct core *k)
+{
+    struct operation op;
+    enum certificate_kind kind;
+    epoch_t epoch = core_app(k)->lease.epoch;
+
+    core_ready_to_promote(k);
+    op = *core_operation(k);
+    for (op.old_epoch = epoch - 1; op.old_epoch <= epoch; op.old_epoch++)
+        for (epoch_t named = epoch - 1; named <= epoch; named++)
+            assert_int_equal(promotion_allowed(&k->state, &op, named, B, &kind, why, sizeof why),
+                             named == epoch && op.old_epoch == epoch);
+}
+
+static void an_entry_that_names_no_site_is_refused_while_there_is_no_candidate(struct core *k)
+{
+    core_begin_failover(k);
+    assert_refused(core_promote(k, SITE_NONE), k);
+    core_expect_reason(k, "is not the candidate");
+}
+
+static void a_site_without_an_executor_gets_no_lease(struct core *k)
+{
+    core_ready_to_promote(k);
+    core_app(k)->views[B].executor = 0;
+    core_app(k)->views[B].executor_index = 0;
+    assert_refused(core_promote(k, B), k);
+    core_expect_reason(k, "the site has no executor");
+}
+
+static void the_target_does_not_win_against_a_standby_that_holds_more(struct core *k)
+{
+    core_add_c(k);
+    core_lose_a(k);
+    assert_accepted(core_start(k, OPERATION_FAILOVER, C, 0), k);
+    sever_at(k, B, 1, 101);
+    sever_at(k, C, 1, 100);
+    assert_int_equal(candidate(k), B);
+}
+
+static void the_last_attempt_to_sever_a_standby_is_waited_for(struct core *k)
+{
+    begin(k, OPERATION_FAILOVER, 0, 0);
+    sever_at(k, B, 1, 100);
+    for (unsigned i = 1; i < SEVER_TRIES; i++) {
+        assert_accepted(core_assign(k, STEP_SEVER, C) && core_failed(k, STEP_SEVER, C), k);
+        core_pass(k, 1000);
+    }
+    assert_accepted(core_assign(k, STEP_SEVER, C), k);
+    assert_int_equal(candidate(k), SITE_NONE);
+}
+
+static void a_standby_that_has_branched_off_is_promoted_only_as_a_forced_target(struct core *unused)
+{
+    static const struct {
+        enum operation_kind kind;
+        uint32_t overrides;
+        site_id branched, candidate;
+    } rows[] = {
+        { OPERATION_FAILOVER, 0, B, C },
+        { OPERATION_PROMOTE, 0, B, SITE_NONE },
+        { OPERATION_PROMOTE, 1u << GATE_READY, B, B },
+        { OPERATION_PROMOTE, 1u << GATE_READY, C, B },
+    };
+
+    (void)unused;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct core *k = core_create();
+
+        core_primary(k);
+        begin(k, rows[i].kind, rows[i].overrides, 0);
+        for (site_id site = B; site <= C; site++)
+            sever_at(k, site, site == rows[i].branched ? 2 : 1, 100);
+        assert_int_equal(candidate(k), rows[i].candidate);
+        core_free(k);
+    }
+}
+
+static void forcing_the_target_does_not_make_another_old_primary_a_candidate(struct core *k)
+{
+    begin(k, OPERATION_PROMOTE, 1u << GATE_STANDBY, 0);
+    sever_at(k, B, 1, 100);
+    sever_at(k, C, 1, 200);
+    assert_accepted(core_opinion(k, NODE_C, C, OPINION_UP, ROLE_PRIMARY, 0), k);
+    assert_int_equal(candidate(k), B);
+}
+
+static void a_standby_lacks_the_greater_of_what_it_saw_and_what_the_fence_found(struct core *k)
+{
+    static const struct {
+        struct position fence, standby;
+        bool known;
+        uint64_t bytes;
+    } rows[] = {
+        { { true, 1, 500, false, 0 }, { true, 1, 400, true, 30 }, true, 100 },
+        { { true, 1, 500, false, 0 }, { true, 1, 400, true, 300 }, true, 300 },
+        { { true, 1, 500, false, 0 }, { true, 1, 400, false, 0 }, true, 100 },
+        { { true, 1, 500, false, 0 }, { true, 1, 600, false, 0 }, true, 0 }, /* written behind the closed guard */
+        { { false, 1, 500, false, 0 }, { true, 1, 400, true, 30 }, true, 30 },
+        { { false, 1, 500, false, 0 }, { true, 1, 400, false, 0 }, false, 0 },
+        { { false, 0, 0, false, 0 }, { false, 0, 0, true, 0 }, false, 0 },
+    };
+
+    begin(k, OPERATION_FAILOVER, 0, 0);
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        const struct step_run standby = { .position = rows[i].standby };
+        bool known;
+
+        core_operation(k)->runs[core_run(k, STEP_FENCE, A)].position = rows[i].fence;
+        assert_int_equal(promotion_lacks(core_operation(k), &standby, &known), rows[i].bytes);
+        assert_int_equal(known, rows[i].known);
+    }
+}
+
+static void a_move_by_hand_is_not_undone_for_a_loss_that_the_policy_allows(struct core *k)
+{
+    begin(k, OPERATION_PROMOTE, 0, 100 + core_app(k)->config.max_lag_bytes);
+    sever_at(k, B, 1, 100);
+    assert_false(promotion_lacks_too_much(&k->state, core_operation(k)));
+}
+
+static void a_failover_whose_target_lacks_too_much_waits_for_the_other_standby(struct core *k)
+{
+    begin(k, OPERATION_FAILOVER, 0, 0x9000);
+    sever_at(k, B, 1, 100);
+    assert_false(promotion_lacks_too_much(&k->state, core_operation(k)));
+    sever_at(k, C, 1, 0x9000);
+    assert_accepted(core_promote(k, C), k);
+}
+
+#define TEST(name) CORE_TEST(name, core_setup)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(an_aborted_operation_promotes_nobody_even_with_a_new_proof),
+        TEST(the_entry_the_operation_and_the_lease_must_name_one_epoch),
+        TEST(an_entry_that_names_no_site_is_refused_while_there_is_no_candidate),
+        TEST(a_site_without_an_executor_gets_no_lease),
+        TEST(the_target_does_not_win_against_a_standby_that_holds_more),
+        TEST(the_last_attempt_to_sever_a_standby_is_waited_for),
+        TEST(a_standby_that_has_branched_off_is_promoted_only_as_a_forced_target),
+        TEST(forcing_the_target_does_not_make_another_old_primary_a_candidate),
+        TEST(a_standby_lacks_the_greater_of_what_it_saw_and_what_the_fence_found),
+        TEST(a_move_by_hand_is_not_undone_for_a_loss_that_the_policy_allows),
+        TEST(a_failover_whose_target_lacks_too_much_waits_for_the_other_standby),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
