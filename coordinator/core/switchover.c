@@ -62,8 +62,8 @@ bool switchover_ended_server(const struct state *s, service_id service, site_id 
 bool switchover_returns_server(const struct state *s, service_id service, site_id site)
 {
     const struct service *svc = &s->services[service];
-    bool ended = svc->operation.kind == OPERATION_RUNBOOK ? switchover_ended_server(s, service, site)
-                                                          : switchover_ends_server(svc, site);
+    bool moves_nothing = svc->operation.kind == OPERATION_RUNBOOK || svc->operation.kind == OPERATION_TAKEOVER;
+    bool ended = moves_nothing ? switchover_ended_server(s, service, site) : switchover_ends_server(svc, site);
     const struct step_run *promote = unfinished_promotion(svc);
 
     return svc->primary != site && ended &&

@@ -307,6 +307,15 @@ static void only_the_server_that_it_has_shut_down_counts_as_ended(struct core *k
     assert_false(switchover_ended_server(&k->state, APP, A));
 }
 
+static void it_starts_also_when_the_takeover_steps_were_run_again_meanwhile(struct core *k)
+{
+    finish(k);
+    assert_accepted(core_start(k, OPERATION_TAKEOVER, B, 0), k);
+    assert_false(switchover_returns_server(&k->state, APP, A));
+    lose_b(k);
+    assert_true(switchover_returns_server(&k->state, APP, A));
+}
+
 #define TEST(name) CORE_TEST(name, leader_setup)
 
 int main(void)
@@ -331,6 +340,7 @@ int main(void)
         TEST(the_old_primarys_node_is_not_needed_after_the_fence),
         TEST(the_server_that_a_failover_has_left_is_neither_started_nor_rewritten),
         TEST(only_the_server_that_it_has_shut_down_counts_as_ended),
+        TEST(it_starts_also_when_the_takeover_steps_were_run_again_meanwhile),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
