@@ -101,6 +101,12 @@ static void a_standby_that_stays_behind_is_reported_once(struct core *k)
     assert_int_equal(k->state.events.last_number, events);
 }
 
+static void a_late_word_of_a_silent_node_does_not_show_that_it_receives(struct core *k)
+{
+    assert_accepted(core_heard(k, NODE_B, false) && b_says(k, true), k);
+    assert_false(standby_receives(&k->state, core_app(k), B));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -110,6 +116,7 @@ int main(void)
         CORE_TEST(a_silent_site_must_say_anew_that_it_receives, core_setup),
         CORE_TEST(the_primary_is_never_behind_itself, core_setup),
         CORE_TEST(a_standby_that_stays_behind_is_reported_once, core_setup),
+        CORE_TEST(a_late_word_of_a_silent_node_does_not_show_that_it_receives, core_setup),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -316,6 +316,19 @@ static void it_starts_also_when_the_takeover_steps_were_run_again_meanwhile(stru
     assert_true(switchover_returns_server(&k->state, APP, A));
 }
 
+static void it_starts_also_when_a_runbook_has_begun_meanwhile(struct core *k)
+{
+    struct command *c;
+
+    finish(k);
+    c = core_command(k, COMMAND_OPERATION_START);
+    c->operation_start = (struct command_operation_start){ .service = APP, .kind = OPERATION_RUNBOOK, .to = B };
+    text_set(c->operation_start.runbook, sizeof c->operation_start.runbook, "%s", drill_part_word(PART_CHECK));
+    assert_accepted(core_apply(k), k);
+    lose_b(k);
+    assert_true(switchover_returns_server(&k->state, APP, A));
+}
+
 #define TEST(name) CORE_TEST(name, leader_setup)
 
 int main(void)
@@ -341,6 +354,7 @@ int main(void)
         TEST(the_server_that_a_failover_has_left_is_neither_started_nor_rewritten),
         TEST(only_the_server_that_it_has_shut_down_counts_as_ended),
         TEST(it_starts_also_when_the_takeover_steps_were_run_again_meanwhile),
+        TEST(it_starts_also_when_a_runbook_has_begun_meanwhile),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
