@@ -57,6 +57,13 @@ static void keep_entry(struct core *k)
     k->entries_bytes += 2 + length;
 }
 
+static void expect_facts_in(const struct core *k, const struct operation *op)
+{
+    expect_no_own_sentence(k, op->reason);
+    for (unsigned i = 0; i < op->run_count; i++)
+        expect_no_own_sentence(k, op->runs[i].detail.facts);
+}
+
 static void expect_facts(const struct core *k)
 {
     const struct service *app = &k->state.services[APP];
@@ -65,10 +72,9 @@ static void expect_facts(const struct core *k)
         expect_whole_event(&k->state, event_get(&k->state, n));
         expect_no_own_sentence(k, event_get(&k->state, n)->facts);
     }
-    expect_no_own_sentence(k, app->operation.reason);
+    expect_facts_in(k, &app->operation);
+    expect_facts_in(k, &k->state.incidents[(k->state.incident_count - 1) % INCIDENTS_MAX]);
     expect_no_own_sentence(k, app->drill.detail.facts);
-    for (unsigned i = 0; i < app->operation.run_count; i++)
-        expect_no_own_sentence(k, app->operation.runs[i].detail.facts);
 }
 
 /* Without the slots that no service has, which are nearly all of its 16 MiB. */
