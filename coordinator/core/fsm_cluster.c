@@ -2,12 +2,15 @@
 #include "core/fsm_internal.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 #include "base/text.h"
 #include "core/gates.h"
 #include "core/rejoin.h"
 
 #define REJOIN_ORDER_MS 60000 /* an order to rejoin lapses after this; a node that can act has done so by then */
+/* Who paused and why, together. The gate's event must have room behind them for the command that ends the pause. */
+#define PAUSE_WHY_BYTES 140
 
 void fsm_cluster_init(struct state *s, const struct command *c, struct outcome *o)
 {
@@ -91,8 +94,7 @@ void fsm_service_set(struct state *s, const struct command *c, struct outcome *o
     svc->paused = in->change == SERVICE_PAUSE || (svc->paused && in->change == SERVICE_ARM);
     if (in->change == SERVICE_PAUSE) {
         svc->paused_until_ms = in->for_ms != 0 ? s->now_ms + in->for_ms : 0;
-        /* Cut here, so that the gate's reason has room for the command that ends the pause. */
-        svc->paused_why = phrase_of(PHRASE_BY, "%.60s\t%.100s", c->who, in->reason);
+        svc->paused_why = phrase_of(PHRASE_BY, "%s\t%.*s", c->who, PAUSE_WHY_BYTES - (int)strlen(c->who), in->reason);
     }
     if (enforced != service_enforced(svc))
         fsm_enforcement_switched(s, svc);

@@ -61,6 +61,20 @@ static void a_paused_service_is_not_moved(struct core *k)
     assert_no(k, GATE_PAUSED, "coordctl resume app");
 }
 
+static void the_longest_pause_leaves_room_for_the_command_that_ends_it(struct core *k)
+{
+    struct command *c = core_command(k, COMMAND_SERVICE_SET);
+
+    text_set(core_app(k)->config.name, NAME_MAX_BYTES, "%0*d", NAME_MAX_BYTES - 1, 7);
+    c->service_set = (struct command_service_set){ APP, SERVICE_PAUSE, UINT32_MAX, "" };
+    memset(c->who, 'w', WHO_MAX_BYTES - 1);
+    memset(c->service_set.reason, 'r', DETAIL_MAX_BYTES - 1);
+    assert_accepted(core_apply(k), k);
+    core_command(k, COMMAND_GATES_NOTED)->gates_noted = (struct command_gates_noted){ APP, B, BIT(GATE_PAUSED) };
+    assert_accepted(core_apply(k), k);
+    assert_true(core_event_says(k, EVENT_GATE, "07)"));
+}
+
 static void the_target_is_another_eligible_site(struct core *k)
 {
     assert_int_equal(automatic(k, A) & BIT(GATE_TARGET), BIT(GATE_TARGET));
@@ -467,6 +481,7 @@ int main(void)
         TEST(every_gate_says_yes_when_the_primary_is_lost),
         TEST(only_an_armed_service_is_moved),
         TEST(a_paused_service_is_not_moved),
+        TEST(the_longest_pause_leaves_room_for_the_command_that_ends_it),
         TEST(the_target_is_another_eligible_site),
         TEST(the_target_has_a_node_in_contact),
         TEST(the_target_has_a_standby_that_answers),
