@@ -103,6 +103,21 @@ static void an_order_names_the_person_and_the_node_that_passed_it_on(struct core
     assert_non_null(strstr(read_back.who, "x via b1"));
 }
 
+static void no_name_hides_the_node_that_passed_a_pause_on(struct core *k)
+{
+    static const char *const names[] = { "alice via c1\003",
+                                         "alice via c1                                                  ." };
+
+    for (unsigned i = 0; i < 2; i++) {
+        core_command(k, COMMAND_SERVICE_SET)->service_set.change = SERVICE_PAUSE;
+        text_set(k->command.who, WHO_MAX_BYTES, "%s", names[i]);
+        assert_int_equal(judge(k, NODE_B), STATUS_OK);
+        k->command = read_back;
+        assert_accepted(core_apply(k), k);
+        assert_non_null(strstr(phrase_say(core_app(k)->paused_why).text, " via b1"));
+    }
+}
+
 static void a_failover_is_started_by_the_leader_alone(struct core *k)
 {
     core_command(k, COMMAND_OPERATION_START)->operation_start.kind = OPERATION_FAILOVER;
@@ -199,6 +214,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(every_command_has_a_sender_and_nobody_else_may_send_it),
         TEST(an_order_names_the_person_and_the_node_that_passed_it_on),
+        TEST(no_name_hides_the_node_that_passed_a_pause_on),
         TEST(a_failover_is_started_by_the_leader_alone),
         TEST(who_is_no_member_says_nothing),
         TEST(what_no_node_could_read_stays_outside),
