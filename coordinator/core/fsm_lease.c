@@ -295,21 +295,19 @@ void fsm_operator_certificate(struct state *s, const struct command *c, struct o
 {
     struct service *svc = fsm_operation(s, c->operator_certificate.operation, o);
     node_id waiting;
-    bool vetoed;
 
     if (svc == NULL)
         return;
-    vetoed = svc->proof.veto.epoch != 0 && svc->proof.veto.epoch == svc->lease.epoch;
     if (svc->operation.state != OPERATION_RUNNING || !lease_ended(&svc->lease)) {
         fsm_refuse(o, "operation %" PRIu64 " does not wait for a proof", svc->operation.id);
         return;
     }
-    if (!vetoed && svc->lease.state == LEASE_REVOKED && svc->lease.enforcement.enforcing) {
+    if (svc->lease.state == LEASE_REVOKED && svc->lease.enforcement.enforcing) {
         fsm_refuse(o, "--fenced is not needed: the lease is running out, which gives proof within %" PRIu32 " ms",
                    svc->lease.ttl_ms);
         return;
     }
-    waiting = !vetoed && svc->lease.promises_ended_index == 0 ? state_promiser_heard(s, svc) : 0;
+    waiting = svc->lease.promises_ended_index == 0 ? state_promiser_heard(s, svc) : 0;
     if (waiting != 0) {
         fsm_refuse(o, "node %s has yet to say that its promises are over: it does so by itself, within %" PRIu32 " ms",
                    state_node_name(s, waiting), svc->lease.ttl_ms);

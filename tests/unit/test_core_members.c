@@ -363,6 +363,17 @@ static void an_expiry_of_before_the_recovery_proves_nothing_after_it(struct core
     assert_refused(core_promote(k, B), k);
 }
 
+static void after_a_recovery_a_person_waits_for_promises_even_against_a_sighting(struct core *k)
+{
+    core_lose_a(k);
+    assert_accepted(core_sight(k, NODE_B, k->state.applied_index), k);
+    assert_accepted(recover(k, 2, NODE_B), k);
+    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_refused(core_vouch(k), k);
+    assert_accepted(core_promises_ended(k, NODE_B), k);
+    assert_accepted(core_vouch(k), k);
+}
+
 #define TEST(name) CORE_TEST(name, leader_setup)
 
 int main(void)
@@ -391,6 +402,7 @@ int main(void)
         TEST(what_had_expired_before_the_recovery_runs_out_anew),
         TEST(a_new_node_at_the_primarys_site_is_granted_after_a_recovery),
         TEST(an_expiry_of_before_the_recovery_proves_nothing_after_it),
+        TEST(after_a_recovery_a_person_waits_for_promises_even_against_a_sighting),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
