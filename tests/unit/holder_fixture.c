@@ -50,6 +50,18 @@ static void on_close(void *ctx, service_id service, epoch_t epoch)
     add(CLOSED)->epoch = epoch;
 }
 
+static void on_partner(void *ctx, service_id service, instance_id instance, uint64_t order, site_id site, bool required)
+{
+    struct effect *e = add(ORDERED);
+
+    (void)ctx;
+    (void)service;
+    e->instance = instance;
+    e->order = order;
+    e->partner = site;
+    e->on = required;
+}
+
 static void on_news(void *ctx, service_id service)
 {
     (void)ctx;
@@ -88,7 +100,11 @@ static void on_ask(void *ctx, node_id to, const struct promise_ask *ask)
 
 void holder_begin(node_id self)
 {
-    struct holder_ops ops = { .guard = { .status = on_status, .open = on_open, .bypass = on_bypass, .close = on_close },
+    struct holder_ops ops = { .guard = { .status = on_status,
+                                         .open = on_open,
+                                         .bypass = on_bypass,
+                                         .close = on_close,
+                                         .partner = on_partner },
                               .opened = on_news,
                               .deposed = on_news,
                               .server_silent = on_silent,
@@ -98,7 +114,6 @@ void holder_begin(node_id self)
     holder_init(&holder, self, FIRST_TOKEN, &ops);
     holder_set_local(&holder, APP, true);
     holder_act_from(&holder, 1);
-    effect_count = 0;
 }
 
 int holder_setup(void **state)
@@ -106,6 +121,7 @@ int holder_setup(void **state)
     (void)core_setup(state);
     now_us = 5000000;
     guard = (struct holder_guard){ .instance = INSTANCE, .now_us = 900, .enforcing = true, .obstacle = OBSTACLE_NONE };
+    effect_count = 0;
     holder_begin(NODE_A);
     return 0;
 }

@@ -9,7 +9,7 @@
 #define EFFECTS_MAX 64
 #define FIRST_TOKEN UINT64_C(1000)
 
-enum effect_kind { ASKED, OPENED, BYPASSED, CLOSED, SILENT, SUBMITTED, PROMISE };
+enum effect_kind { ASKED, OPENED, BYPASSED, CLOSED, SILENT, SUBMITTED, PROMISE, ORDERED };
 
 struct effect {
     enum effect_kind kind;
@@ -22,6 +22,8 @@ struct effect {
     enum command_kind command;
     struct command_renew renew;
     struct command_grant grant;
+    uint64_t order;
+    site_id partner;
     node_id to;
     struct promise_ask ask;
 };
@@ -33,7 +35,7 @@ extern int64_t now_us;
 extern struct holder_guard guard; /* what the guard answers */
 
 int holder_setup(void **state);  /* for cmocka: core_setup() and the holder at node A, which acts */
-void holder_begin(node_id self); /* another life, or another node's */
+void holder_begin(node_id self); /* another life, or another node's; the effects so far are kept */
 /* The last effect of a kind, or NULL. */
 struct effect *holder_last(enum effect_kind kind);
 unsigned holder_count(enum effect_kind kind);

@@ -14,6 +14,7 @@ static void a_renewal_is_sampled_sent_and_opens_the_guard(struct core *k)
     assert_true(sent->renew.enforcement.enforcing);
     assert_int_equal(sent->renew.enforcement.instance, INSTANCE);
     assert_int_equal(sent->renew.enforcement.known_index, k->state.applied_index);
+    assert_int_equal(holder_count(SILENT), 0);
     assert_int_equal(holder_count(OPENED), 0); /* not before the log has answered */
     holder_on_outcome(&holder, APP, token, HOLDER_ACCEPTED, holder_epoch(k));
     assert_int_equal(holder_count(OPENED), 1);
@@ -26,6 +27,7 @@ static void a_renewal_is_sampled_sent_and_opens_the_guard(struct core *k)
 static void a_refused_renewal_opens_nothing(struct core *k)
 {
     holder_on_outcome(&holder, APP, holder_transmit(k), HOLDER_REFUSED, holder_epoch(k));
+    holder_on_outcome(&holder, APP, 0, HOLDER_ACCEPTED, holder_epoch(k)); /* the token of its slot, now free */
     assert_int_equal(holder_count(OPENED), 0);
 }
 
@@ -129,6 +131,7 @@ static void the_token_of_a_free_slot_is_never_given(struct core *k)
 static void renewals_are_sent_each_interval_and_no_more_often(struct core *k)
 {
     assert_int_equal(holder_tick(&holder, &k->state, now_us), now_us + 300000);
+    holder_on_guard(&holder, &k->state, APP, holder_last(ASKED)->token, &guard);
     (void)holder_tick(&holder, &k->state, now_us + 299999);
     assert_int_equal(holder_count(ASKED), 1);
     (void)holder_tick(&holder, &k->state, now_us + 300000);
@@ -198,6 +201,41 @@ static void an_answer_of_the_guard_to_a_removed_service_is_dropped(struct core *
     assert_int_equal(effect_count, 1);
 }
 
+static void a_node_that_is_no_longer_the_executor_starts_no_server(struct core *k)
+{
+    (void)holder_tick(&holder, &k->state, now_us);
+    k->state.members[4] = (struct member){ .id = 15, .site = A, .heard = true };
+    assert_accepted(core_expire(k), k);
+    assert_accepted(core_executor(k, A, 15), k);
+    holder_on_guard(&holder, &k->state, APP, holder_last(ASKED)->token, NULL);
+    assert_int_equal(holder_count(SILENT), 0);
+}
+
+/* The holder was removed by force, and its server may be open still. */
+static void a_new_executor_leaves_the_live_lease_of_another_node_alone(struct core *k)
+{
+    struct service_config config = core_app(k)->config;
+
+    k->state.members[4] = (struct member){ .id = 15, .site = A, .heard = true };
+    core_command(k, COMMAND_MEMBER_REMOVE)->member_remove =
+        (struct command_member_change){ .node = NODE_A, .overrides = 1u << GATE_LEASE };
+    assert_accepted(core_apply(k), k);
+    assert_accepted(core_configure(k, &config), k); /* names the site's other node */
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    holder_begin(15);
+    (void)holder_transmit(k);
+    assert_int_equal(holder_count(SUBMITTED) + holder_count(BYPASSED), 0);
+}
+
+static void a_drill_that_treats_the_site_as_lost_ends_its_renewals(struct core *k)
+{
+    core_command(k, COMMAND_DRILL_START)->drill_start =
+        (struct command_drill_start){ .service = APP, .mode = DRILL_LOSS, .to = B };
+    assert_accepted(core_apply(k), k);
+    (void)holder_transmit(k);
+    assert_int_equal(holder_count(SUBMITTED), 0);
+}
+
 /* --- asking for a grant --- */
 
 static void the_primarys_node_asks_again_after_an_expiry(struct core *k)
@@ -209,7 +247,9 @@ static void the_primarys_node_asks_again_after_an_expiry(struct core *k)
     assert_int_equal(holder_last(SUBMITTED)->command, COMMAND_GRANT);
     assert_int_equal(holder_last(SUBMITTED)->grant.last_epoch, holder_epoch(k));
     assert_int_equal(holder_last(SUBMITTED)->grant.site, A);
+    assert_int_equal(holder_tick(&holder, &k->state, now_us), now_us + 300000); /* as often as it would renew */
     holder_on_outcome(&holder, APP, token, HOLDER_ACCEPTED, holder_epoch(k) + 1);
+    holder_on_outcome(&holder, APP, holder_transmit(k), HOLDER_ACCEPTED, 0);
     assert_int_equal(holder_count(OPENED), 0); /* a grant opens nothing: its first renewal does */
 }
 
@@ -341,6 +381,15 @@ static void only_the_primarys_own_server_must_hold_everything(struct core *k)
     assert_int_equal(answered(k, &guard), OBSTACLE_NONE);
 }
 
+static void a_pause_allows_an_open_guard_and_an_older_copy_at_the_primary(struct core *k)
+{
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    guard.holding = (struct holding){ .system = 7, .timeline = 1, .lsn = 1 };
+    guard.instance = INSTANCE + 1;
+    guard.bypass = true;
+    assert_int_equal(answered(k, &guard), OBSTACLE_NONE);
+}
+
 /* Another server answers at the guard's socket: it is neither renewed nor opened. */
 static void a_guard_of_another_server_is_not_renewed(struct core *k)
 {
@@ -360,6 +409,81 @@ static void a_site_that_is_not_the_primary_has_no_bypass(struct core *k)
     (void)holder_transmit(k);
     assert_false(holder_last(BYPASSED)->on);
     assert_int_equal(holder_count(SUBMITTED), 0);
+}
+
+static void the_end_of_the_primarys_lease_opens_no_other_site(struct core *k)
+{
+    holder_begin(NODE_B);
+    assert_accepted(core_expire(k), k);
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    (void)holder_transmit(k);
+    assert_int_equal(holder_count(SUBMITTED) + holder_count(BYPASSED), 0);
+}
+
+/* --- the partner --- */
+
+static void replicate(struct core *k, enum replication replication)
+{
+    struct service_config config = core_app(k)->config;
+
+    config.replication = replication;
+    assert_accepted(core_configure(k, &config), k);
+}
+
+/* The guard is sent the order in force, and obeys it from then on. */
+static void assert_ordered(struct core *k, site_id partner, bool required)
+{
+    effect_count = 0;
+    (void)holder_transmit(k);
+    assert_int_equal(holder_count(ORDERED), 1);
+    assert_int_equal(holder_last(ORDERED)->order, core_app(k)->partner.order);
+    assert_int_equal(holder_last(ORDERED)->partner, partner);
+    assert_int_equal(holder_last(ORDERED)->on, required);
+    guard.partner = (struct partner_report){ core_app(k)->partner.order, required, 0 };
+    (void)holder_transmit(k);
+    assert_int_equal(holder_count(ORDERED), 1);
+}
+
+static void the_guard_is_sent_each_order_until_it_obeys(struct core *k)
+{
+    (void)holder_transmit(k);
+    assert_int_equal(holder_count(ORDERED), 0); /* it never had a partner */
+    replicate(k, REPLICATION_DEGRADABLE);
+    assert_ordered(k, B, false);
+    replicate(k, REPLICATION_SYNC); /* under the same order */
+    assert_ordered(k, B, true);
+    replicate(k, REPLICATION_ASYNC);
+    assert_ordered(k, SITE_NONE, false);
+}
+
+static void a_guard_that_does_not_wait_for_the_partner_gets_no_renewal_or_promise(struct core *k)
+{
+    replicate(k, REPLICATION_SYNC);
+    (void)holder_transmit(k);
+    (void)holder_transmit(k);
+    assert_int_equal(holder_count(SUBMITTED) + holder_count(PROMISE), 0);
+    guard.partner = (struct partner_report){ core_app(k)->partner.order, true, 0 };
+    (void)holder_transmit(k);
+    assert_int_equal(holder_count(SUBMITTED), 1);
+}
+
+static void a_guard_that_is_sent_an_order_is_asked_again_at_once_but_only_once(struct core *k)
+{
+    replicate(k, REPLICATION_SYNC);
+    (void)holder_transmit(k);
+    (void)holder_tick(&holder, &k->state, now_us);
+    assert_int_equal(holder_count(ASKED), 2);
+    holder_on_guard(&holder, &k->state, APP, holder_last(ASKED)->token, &guard);
+    (void)holder_tick(&holder, &k->state, now_us);
+    assert_int_equal(holder_count(ASKED), 2);
+}
+
+static void only_the_primarys_guard_is_sent_an_order(struct core *k)
+{
+    replicate(k, REPLICATION_SYNC);
+    holder_begin(NODE_B);
+    (void)holder_transmit(k);
+    assert_int_equal(holder_count(ORDERED), 0);
 }
 
 /* --- an old primary --- */
@@ -417,6 +541,9 @@ int main(void)
         TEST(an_answer_of_the_guard_before_an_entry_of_this_life_is_dropped),
         TEST(a_lease_that_was_lost_meanwhile_is_not_renewed),
         TEST(an_answer_of_the_guard_to_a_removed_service_is_dropped),
+        TEST(a_node_that_is_no_longer_the_executor_starts_no_server),
+        TEST(a_new_executor_leaves_the_live_lease_of_another_node_alone),
+        TEST(a_drill_that_treats_the_site_as_lost_ends_its_renewals),
         TEST(the_primarys_node_asks_again_after_an_expiry),
         TEST(a_server_in_recovery_asks_for_nothing),
         TEST(a_server_in_recovery_keeps_the_lease_that_it_was_given),
@@ -428,8 +555,14 @@ int main(void)
         TEST(a_guard_in_bypass_never_counts_as_enforcing),
         TEST(a_standby_that_could_not_take_over_is_told),
         TEST(only_the_primarys_own_server_must_hold_everything),
+        TEST(a_pause_allows_an_open_guard_and_an_older_copy_at_the_primary),
         TEST(a_guard_of_another_server_is_not_renewed),
         TEST(a_site_that_is_not_the_primary_has_no_bypass),
+        TEST(the_end_of_the_primarys_lease_opens_no_other_site),
+        TEST(the_guard_is_sent_each_order_until_it_obeys),
+        TEST(a_guard_that_does_not_wait_for_the_partner_gets_no_renewal_or_promise),
+        TEST(a_guard_that_is_sent_an_order_is_asked_again_at_once_but_only_once),
+        TEST(only_the_primarys_guard_is_sent_an_order),
         TEST(an_old_primary_is_told_that_another_site_is_the_primary),
         TEST(the_primary_and_a_standby_are_never_closed),
         TEST(nobody_is_closed_while_the_service_is_not_enforced),

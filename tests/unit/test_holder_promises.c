@@ -160,6 +160,35 @@ static void promises_for_a_lease_that_is_over_open_nothing(struct core *k)
     assert_int_equal(holder_count(OPENED), 0);
 }
 
+static void a_promise_for_the_epoch_before_opens_nothing(struct core *k)
+{
+    uint64_t token = transmit_unanswered(k);
+
+    assert_accepted(core_expire_alone(k), k);
+    assert_accepted(core_grant(k, A, true), k);
+    holder_on_promise(&holder, &k->state, APP, token, NODE_B);
+    assert_int_equal(holder_count(OPENED), 0);
+}
+
+static void the_promise_of_a_node_that_was_removed_meanwhile_opens_nothing(struct core *k)
+{
+    uint64_t token = transmit_unanswered(k);
+
+    core_command(k, COMMAND_MEMBER_REMOVE)->member_remove.node = NODE_B;
+    assert_accepted(core_apply(k), k);
+    holder_on_promise(&holder, &k->state, APP, token, NODE_B);
+    assert_int_equal(holder_count(OPENED), 0);
+}
+
+static void a_promise_opens_nothing_while_the_state_may_be_old(struct core *k)
+{
+    uint64_t token = transmit_unanswered(k);
+
+    holder_act_from(&holder, k->state.applied_index + 1);
+    holder_on_promise(&holder, &k->state, APP, token, NODE_B);
+    assert_int_equal(holder_count(OPENED), 0);
+}
+
 static void promises_from_before_a_switch_or_another_executor_open_nothing(struct core *k)
 {
     uint64_t token = transmit_unanswered(k);
@@ -202,6 +231,9 @@ int main(void)
         TEST(what_the_log_has_refused_no_promise_opens),
         TEST(a_renewal_that_reached_nobody_still_waits_for_promises),
         TEST(promises_for_a_lease_that_is_over_open_nothing),
+        TEST(a_promise_for_the_epoch_before_opens_nothing),
+        TEST(the_promise_of_a_node_that_was_removed_meanwhile_opens_nothing),
+        TEST(a_promise_opens_nothing_while_the_state_may_be_old),
         TEST(promises_from_before_a_switch_or_another_executor_open_nothing),
         TEST(a_new_epoch_asks_anew),
     };
