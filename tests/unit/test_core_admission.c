@@ -125,6 +125,9 @@ static void a_failover_is_started_by_the_leader_alone(struct core *k)
     assert_int_equal(judge(k, NODE_B), STATUS_REFUSED);
     assert_int_equal(judge(k, NODE_C), STATUS_OK);
     assert_string_equal(read_back.who, "leader c1");
+    k->command.operation_start.kind = OPERATION_PROMOTE; /* no other move passes for the leader's */
+    assert_int_equal(judge(k, NODE_B), STATUS_OK);
+    assert_string_equal(read_back.who, "leader c1 via b1");
 }
 
 static void who_is_no_member_says_nothing(struct core *k)
@@ -175,6 +178,8 @@ static void a_renewal_that_is_handed_on_says_nothing_new(struct core *k)
     assert_accepted(core_apply(k), k);
 
     assert_int_equal(judge(k, 77), STATUS_REFUSED);
+    k->state.members[4] = (struct member){ .id = 15, .site = C };
+    assert_int_equal(judge(k, 15), STATUS_REFUSED); /* a member that the holder never asks */
     renew->enforcement.instance++;
     assert_int_equal(judge(k, NODE_B), STATUS_REFUSED);
     renew->enforcement.instance--;
@@ -183,6 +188,20 @@ static void a_renewal_that_is_handed_on_says_nothing_new(struct core *k)
     renew->enforcement.enforcing = true;
     renew->ttl_ms++;
     assert_int_equal(judge(k, NODE_B), STATUS_REFUSED);
+}
+
+/* The lease of this promotion knows no server and no enforcement, so a command that is all zeros would pass for its renewal. */
+static void nothing_but_a_renewal_is_handed_on(struct core *k)
+{
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 1u << GATE_PAUSED), k);
+    assert_accepted(core_step(k, STEP_FENCE, A), k);
+    assert_accepted(core_step(k, STEP_SEVER, B), k);
+    assert_accepted(core_promote(k, B), k);
+    speak_for_b(k, COMMAND_RENEW);
+    assert_int_equal(judge(k, NODE_A), STATUS_OK);
+    speak_for_b(k, COMMAND_PROMISES_ENDED);
+    assert_int_equal(judge(k, NODE_A), STATUS_REFUSED);
 }
 
 static void an_entry_that_nobody_can_read_is_refused_by_all(struct core *k)
@@ -219,6 +238,7 @@ int main(void)
         TEST(who_is_no_member_says_nothing),
         TEST(what_no_node_could_read_stays_outside),
         TEST(a_renewal_that_is_handed_on_says_nothing_new),
+        TEST(nothing_but_a_renewal_is_handed_on),
         TEST(an_entry_that_nobody_can_read_is_refused_by_all),
     };
 #undef TEST

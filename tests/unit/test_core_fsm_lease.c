@@ -17,6 +17,7 @@ static void the_first_grant_goes_to_the_configured_primary(struct core *k)
     assert_accepted(core_grant(k, A, true), k);
     assert_int_equal(k->outcome.value, core_app(k)->lease.epoch);
     assert_int_equal(core_app(k)->primary, A);
+    assert_false(core_event_says(k, EVENT_ALARM, "another database"));
 }
 
 static void the_first_grant_needs_the_others_in_recovery(struct core *k)
@@ -52,6 +53,9 @@ static void a_grant_needs_the_sites_executor(struct core *k)
     core_expect_reason(k, "not the site's executor");
     c->grant.node = 0;
     assert_refused(core_apply(k), k);
+    c->grant.site = C;
+    assert_refused(core_apply(k), k);
+    core_expect_reason(k, "not one of the service's");
     c->grant.site = SITE_NONE;
     assert_refused(core_apply(k), k);
     core_expect_reason(k, "not one of the service's");
@@ -169,6 +173,25 @@ static void a_report_of_an_old_setting_confesses_nothing(struct core *k)
     assert_true(proven(k));
 }
 
+/* Any node could otherwise void the proof, and so stop every failover. */
+static void only_the_executor_of_the_lease_that_has_ended_confesses(struct core *k)
+{
+    struct command_grant *grant = &k->command.grant;
+
+    assert_refused(core_grant(k, A, false), k); /* while it is live, its renewals report */
+    assert_accepted(core_expire(k), k);
+    assert_refused(core_grant(k, B, false), k);
+    grant->site = A;
+    assert_refused(core_apply(k), k);
+    grant->node = NODE_A;
+    grant->last_epoch--;
+    assert_refused(core_apply(k), k);
+    assert_true(proven(k));
+    grant->last_epoch++;
+    assert_accepted(core_apply(k), k);
+    assert_false(proven(k));
+}
+
 /* --- renewal and expiry --- */
 
 static void a_renewal_answers_with_its_epoch(struct core *k)
@@ -196,6 +219,18 @@ static void a_holder_cannot_hold_up_the_next_failover(struct core *k)
     assert_refused(core_renew_as(k, NODE_A, epoch, INSTANCE, ttl_ms + 1), k);
     assert_accepted(core_renew_as(k, NODE_A, epoch, INSTANCE, ttl_ms), k);
     assert_int_equal(core_app(k)->lease.ttl_ms, ttl_ms);
+}
+
+static void a_holder_that_does_not_know_the_shorter_ttl_yet_is_renewed(struct core *k)
+{
+    struct service_config config = core_app(k)->config;
+
+    config.timing.ttl_ms = 3000;
+    assert_accepted(core_configure(k, &config), k);
+    assert_accepted(core_renew(k, true), k);
+    config.timing.ttl_ms = 2000;
+    assert_accepted(core_configure(k, &config), k);
+    assert_accepted(core_renew_as(k, NODE_A, core_app(k)->lease.epoch, INSTANCE, 3000), k);
 }
 
 static void a_renewal_of_another_epoch_or_node_is_refused(struct core *k)
@@ -306,6 +341,8 @@ static void a_sighting_of_an_epoch_that_is_over_is_refused(struct core *k)
     c = core_command(k, COMMAND_SIGHTING);
     c->sighting = (struct command_sighting){ APP, A, core_app(k)->lease.epoch - 1, NODE_C, k->state.applied_index };
     assert_refused(core_apply(k), k);
+    c->sighting = (struct command_sighting){ APP, B, core_app(k)->lease.epoch, NODE_C, k->state.applied_index };
+    assert_refused(core_apply(k), k); /* nor one at another site */
 }
 
 /* --- a person vouches --- */
@@ -419,6 +456,28 @@ static void a_target_that_dies_right_after_its_promotion_is_proven_by_its_expiry
     assert_true(certificate_counts(&core_app(k)->proof, CERT_EXPIRED, &core_app(k)->lease));
 }
 
+static void the_expiry_of_a_target_that_was_promoted_in_a_pause_proves_nothing(struct core *k)
+{
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 1u << GATE_PAUSED), k);
+    assert_accepted(core_step(k, STEP_FENCE, A), k);
+    assert_accepted(core_step(k, STEP_SEVER, B), k);
+    assert_accepted(core_promote(k, B), k);
+    assert_accepted(core_expire(k), k);
+    assert_false(proven(k));
+}
+
+static void a_fence_interrupts_no_sever_and_keeps_the_time_of_the_first_proof(struct core *k)
+{
+    core_begin_failover(k);
+    assert_accepted(core_assign(k, STEP_SEVER, B), k);
+    core_pass(k, 500);
+    assert_accepted(core_heard(k, NODE_A, true), k);
+    assert_accepted(core_step(k, STEP_FENCE, A), k);
+    assert_accepted(core_done(k, STEP_SEVER, B), k);
+    assert_int_equal(core_operation(k)->certified_ms, k->now_ms - 500);
+}
+
 #define BARE(name) CORE_TEST(name, core_setup_bare)
 #define TEST(name) CORE_TEST(name, core_setup)
 
@@ -438,9 +497,11 @@ int main(void)
         TEST(a_site_that_is_back_withdraws_what_was_only_proposed),
         TEST(a_site_whose_guard_was_opened_by_break_glass_says_so),
         TEST(a_report_of_an_old_setting_confesses_nothing),
+        TEST(only_the_executor_of_the_lease_that_has_ended_confesses),
         TEST(a_renewal_answers_with_its_epoch),
         TEST(a_ttl_out_of_bounds_is_refused),
         TEST(a_holder_cannot_hold_up_the_next_failover),
+        TEST(a_holder_that_does_not_know_the_shorter_ttl_yet_is_renewed),
         TEST(a_renewal_of_another_epoch_or_node_is_refused),
         TEST(a_report_from_before_a_pause_says_nothing_after_it),
         TEST(a_report_made_while_nothing_is_enforced_is_not_believed),
@@ -461,6 +522,8 @@ int main(void)
         TEST(promote_of_another_epoch_or_operation_is_refused),
         TEST(a_promotion_is_one_entry_with_a_new_epoch_and_its_lease),
         TEST(a_target_that_dies_right_after_its_promotion_is_proven_by_its_expiry),
+        TEST(the_expiry_of_a_target_that_was_promoted_in_a_pause_proves_nothing),
+        TEST(a_fence_interrupts_no_sever_and_keeps_the_time_of_the_first_proof),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

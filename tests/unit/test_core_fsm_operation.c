@@ -99,6 +99,39 @@ static void a_duplicate_start_is_refused(struct core *k)
     core_expect_reason(k, "gate operation");
 }
 
+static void a_proof_from_before_the_start_lets_the_standby_be_severed(struct core *k)
+{
+    int64_t down_ms;
+
+    core_lose_a(k);
+    down_ms = k->now_ms;
+    core_pass(k, 5000);
+    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_accepted(core_assign(k, STEP_SEVER, B), k);
+    assert_int_equal(core_operation(k)->detected_ms, down_ms);
+}
+
+static void a_command_about_no_service_or_operation_is_refused(struct core *k)
+{
+    static const enum command_kind kinds[] = {
+        COMMAND_GRANT,           COMMAND_RENEW,
+        COMMAND_LEASE_EXPIRED,   COMMAND_PROMISES_ENDED,
+        COMMAND_SIGHTING,        COMMAND_FOLLOWED,
+        COMMAND_OPERATION_START, COMMAND_OPERATION_APPROVE,
+        COMMAND_OPERATION_ABORT, COMMAND_OPERATOR_CERTIFICATE,
+        COMMAND_PROMOTE,         COMMAND_STEP_ASSIGN,
+        COMMAND_STEP_RESULT,     COMMAND_STEP_OUTPUT,
+        COMMAND_STEP_SKIP,       COMMAND_STEP_BEGIN,
+    };
+
+    assert_accepted(core_remove(k), k);
+    for (unsigned i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+        (void)core_command(k, kinds[i]);
+        assert_refused(core_apply(k), k);
+        core_expect_reason(k, "there is no ");
+    }
+}
+
 /* --- propose and approve --- */
 
 static void propose(struct core *k)
@@ -153,6 +186,7 @@ static void a_withdrawn_proposal_is_kept_as_an_incident(struct core *k)
     assert_int_equal(core_operation(k)->state, OPERATION_ABORTED);
     assert_int_equal(k->state.incident_count, 1);
     assert_refused(core_approve(k), k);
+    assert_refused(core_abort(k), k); /* or it would be kept twice */
 }
 
 /* --- abort --- */
@@ -237,12 +271,15 @@ static void a_stale_step_result_is_refused(struct core *k)
     r = result_of(k, STEP_SEVER, B);
     r->node = NODE_C;
     assert_refused(core_apply(k), k);
+    r->result.ok = false; /* nor may another node make it fail */
+    assert_refused(core_apply(k), k);
     r = result_of(k, STEP_SEVER, B);
     r->operation++;
     assert_refused(core_apply(k), k);
     r = result_of(k, STEP_SEVER, B);
     r->run = RUNS_MAX - 1;
     assert_refused(core_apply(k), k);
+    core_expect_reason(k, "has no run");
     (void)result_of(k, STEP_SEVER, B);
     assert_accepted(core_apply(k), k);
     (void)result_of(k, STEP_SEVER, B);
@@ -297,6 +334,16 @@ static void a_sever_brings_a_position(struct core *k)
     assert_accepted(core_apply(k), k); /* recorded, as a failure */
     assert_int_equal(core_operation(k)->runs[core_run(k, STEP_SEVER, B)].state, RUN_PENDING);
     assert_true(core_event_says(k, EVENT_STEP, "reported no position"));
+}
+
+static void the_target_of_a_switchover_brings_a_position(struct core *k)
+{
+    assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
+    assert_accepted(core_step(k, STEP_PREPARE, A), k);
+    assert_accepted(core_assign(k, STEP_FENCE, A), k);
+    assert_accepted(core_done_at(k, STEP_FENCE, A, 0x1000), k);
+    assert_accepted(core_step(k, STEP_RECEIVE, B), k);
+    assert_int_equal(core_operation(k)->runs[core_run(k, STEP_RECEIVE, B)].state, RUN_PENDING);
 }
 
 static void agent_certificate_needs_every_instance(struct core *k)
@@ -473,6 +520,8 @@ int main(void)
         BARE(a_service_without_a_primary_is_not_moved),
         TEST(a_start_revokes_the_lease),
         TEST(a_duplicate_start_is_refused),
+        TEST(a_proof_from_before_the_start_lets_the_standby_be_severed),
+        BARE(a_command_about_no_service_or_operation_is_refused),
         TEST(a_proposal_touches_nothing),
         TEST(a_promotion_by_hand_is_not_proposed),
         TEST(an_approval_asks_the_gates_again),
@@ -486,6 +535,7 @@ int main(void)
         TEST(the_leader_reports_no_success_for_a_silent_node),
         TEST(a_step_is_assigned_to_its_node_once_and_when_due),
         TEST(a_sever_brings_a_position),
+        TEST(the_target_of_a_switchover_brings_a_position),
         TEST(agent_certificate_needs_every_instance),
         TEST(agent_certificate_is_the_holders_alone),
         TEST(safety_steps_cannot_be_skipped),

@@ -99,6 +99,10 @@ static void the_target_has_a_standby_that_answers(struct core *k)
     assert_int_equal(automatic(k, B) & BIT(GATE_STANDBY), BIT(GATE_STANDBY));
     assert_reason(k, B, GATE_STANDBY, "no standby answers at site-b (standby, failed): start PostgreSQL there");
     assert_int_equal(gates_check(&k->state, APP, B, OPERATION_PROMOTE, forced, k->now_ms) & forced, forced);
+    assert_accepted(core_opinion(k, NODE_B, B, OPINION_FAILED, ROLE_PRIMARY, 1), k);
+    assert_int_equal(gates_check(&k->state, APP, B, OPERATION_PROMOTE, forced, k->now_ms) & forced, forced);
+    assert_accepted(core_opinion(k, NODE_B, B, OPINION_UP, ROLE_UNKNOWN, 0), k);
+    assert_int_equal(gates_check(&k->state, APP, B, OPERATION_PROMOTE, forced, k->now_ms) & forced, forced);
 }
 
 static void an_old_primary_that_answers_is_taken_only_by_force(struct core *k)
@@ -150,6 +154,13 @@ static void readiness_is_what_the_targets_own_node_said(struct core *k)
         (struct opinion){ .word = OPINION_UP, .role = ROLE_STANDBY, .ready = true, .obstacle = OBSTACLE_NONE };
     assert_accepted(core_apply(k), k);
     assert_int_equal(automatic(k, B) & BIT(GATE_READY), BIT(GATE_READY));
+}
+
+static void a_switchover_needs_no_partner_since_it_has_its_own_proof(struct core *k)
+{
+    core_app(k)->config.replication = REPLICATION_SYNC;
+    assert_no(k, GATE_GAP, "no standby is known to hold every acknowledged write");
+    assert_int_equal(gates_check(&k->state, APP, B, OPERATION_SWITCHOVER, 0, k->now_ms), 0);
 }
 
 static void shadow_decides_and_does_nothing(struct core *k)
@@ -248,6 +259,13 @@ static void local_grace_begins_when_shadow_ends(struct core *k)
     assert_held_down_for(k, 7000);
 }
 
+static void a_primary_that_is_gray_gets_its_local_grace_too(struct core *k)
+{
+    core_app(k)->config.timing.local_grace_ms = 7000;
+    all_say_of_a(k, OPINION_GRAY);
+    assert_held_down_for(k, 7000);
+}
+
 /* metro: ttl 2 s, two looks 250 ms apart, and a look's timeout of 1 s. */
 #define PROBES_RISE_MS 3500
 
@@ -262,6 +280,7 @@ static void after_a_pause_the_probes_get_time_to_see_a_restarted_server(struct c
 
 static void after_a_pause_a_site_that_is_down_gets_that_time_too(struct core *k)
 {
+    core_app(k)->config.timing.hold_down_ms = 20000; /* which has passed, and does not begin anew */
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     core_lose_a(k);
     core_pass(k, 600000);
@@ -339,6 +358,24 @@ static void who_aborts_a_failover_gets_time_before_the_next(struct core *k)
     assert_int_equal(automatic(k, B), 0);
 }
 
+static void an_aborted_move_by_hand_delays_no_failover(struct core *k)
+{
+    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_accepted(core_abort(k), k);
+    core_lose_a(k);
+    assert_int_equal(automatic(k, B), 0);
+}
+
+static void a_failover_that_was_finished_is_not_taken_for_an_aborted_one(struct core *k)
+{
+    core_ready_to_follow(k);
+    for (unsigned i = 0; i < core_operation(k)->run_count; i++)
+        (void)core_skip(k, core_operation(k)->runs[i].name);
+    assert_int_equal(core_operation(k)->state, OPERATION_DONE);
+    assert_accepted(core_set(k, SERVICE_RESUME), k);
+    assert_int_equal(automatic(k, A) & BIT(GATE_LOCKOUT), 0);
+}
+
 static void a_second_kind_of_evidence_can_be_had(struct core *k)
 {
     core_app(k)->config.sites[A].health_url[0] = '\0';
@@ -394,6 +431,8 @@ static void a_service_that_writes_again_holds_up_no_other(struct core *k)
     (void)operation_add_run(op, STEP_TAKEOVER, B); /* may take minutes, or be retried for ever */
     assert_int_equal(automatic(k, B), BIT(GATE_PARALLEL));
     op->runs[0].state = RUN_DONE;
+    assert_int_equal(automatic(k, B), 0);
+    other(k, OPERATION_PROMOTED)->kind = OPERATION_TAKEOVER; /* it has written all the time */
     assert_int_equal(automatic(k, B), 0);
 }
 
@@ -489,6 +528,7 @@ int main(void)
         TEST(a_server_that_could_not_take_over_is_no_target),
         TEST(the_target_was_ready),
         TEST(readiness_is_what_the_targets_own_node_said),
+        TEST(a_switchover_needs_no_partner_since_it_has_its_own_proof),
         TEST(shadow_decides_and_does_nothing),
         TEST(a_virtual_machine_that_may_be_paused_is_said_to_be_accepted),
         TEST(the_verdict_stands_for_hold_down),
@@ -496,6 +536,7 @@ int main(void)
         TEST(local_grace_begins_when_a_pause_ends),
         TEST(local_grace_begins_when_the_service_is_armed),
         TEST(local_grace_begins_when_shadow_ends),
+        TEST(a_primary_that_is_gray_gets_its_local_grace_too),
         TEST(after_a_pause_the_probes_get_time_to_see_a_restarted_server),
         TEST(after_a_pause_a_site_that_is_down_gets_that_time_too),
         TEST(only_looks_from_before_the_resume_delay_a_failover),
@@ -504,6 +545,8 @@ int main(void)
         TEST(a_second_failover_waits_for_the_lockout),
         TEST(a_person_who_resumes_ends_the_lockout),
         TEST(who_aborts_a_failover_gets_time_before_the_next),
+        TEST(an_aborted_move_by_hand_delays_no_failover),
+        TEST(a_failover_that_was_finished_is_not_taken_for_an_aborted_one),
         TEST(a_second_kind_of_evidence_can_be_had),
         TEST(one_operation_at_a_time),
         TEST(one_service_is_moved_at_a_time),

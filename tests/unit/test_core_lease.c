@@ -196,6 +196,45 @@ static void a_late_renewal_of_an_earlier_server_life_is_refused(void **state)
     assert_int_equal(l.renewed_index, 107);
 }
 
+static void an_earlier_life_does_not_come_back_with_a_later_index(void **state)
+{
+    struct lease l = granted();
+
+    (void)state;
+    assert_null(
+        lease_renew(&l, HOLDER, EPOCH, 107, 2000, (struct enforcement){ .instance = 0xb2, .known_index = 102 }));
+    assert_non_null(lease_renew(&l, HOLDER, EPOCH, 108, 2000,
+                                (struct enforcement){ .enforcing = true, .instance = 0xa1, .known_index = 107 }));
+}
+
+static void only_another_life_on_another_machine_has_moved(void **state)
+{
+    static const struct {
+        instance_id instance;
+        machine_id machine;
+        bool moved;
+    } reports[] = {
+        { 1, 7, false }, /* the first after a promotion */
+        { 2, 7, false }, { 2, 8, false }, { 3, 7, true }, { 3, 7, true },
+    };
+    struct lease l = { .state = LEASE_NONE };
+
+    (void)state;
+    assert_null(lease_grant(&l, A, HOLDER, EPOCH, 100, 2000, (struct enforcement){ 0 }));
+    for (unsigned i = 0; i < sizeof reports / sizeof reports[0]; i++) {
+        struct enforcement report = { .instance = reports[i].instance,
+                                      .known_index = 101 + i,
+                                      .machine = reports[i].machine };
+
+        assert_null(lease_renew(&l, HOLDER, EPOCH, 102 + i, 2000, report));
+        assert_int_equal(l.moved, reports[i].moved);
+    }
+    assert_null(lease_revoke(&l, EPOCH, 110));
+    assert_null(lease_grant(&l, B, HOLDER + 1, EPOCH + 1, 111, 1000, (struct enforcement){ 0 }));
+    assert_false(l.moved); /* another site inherits nothing */
+    assert_int_equal(l.ttl_ms, 1000);
+}
+
 /* Its first renewal was under way for so long that the next life, with broken glass, was first. */
 static void an_earlier_life_that_is_new_to_the_log_does_not_speak_for_the_next_one(void **state)
 {
@@ -317,6 +356,8 @@ int main(void)
         cmocka_unit_test(the_count_runs_on_after_a_revocation),
         cmocka_unit_test(each_server_life_is_remembered_once),
         cmocka_unit_test(a_late_renewal_of_an_earlier_server_life_is_refused),
+        cmocka_unit_test(an_earlier_life_does_not_come_back_with_a_later_index),
+        cmocka_unit_test(only_another_life_on_another_machine_has_moved),
         cmocka_unit_test(an_earlier_life_that_is_new_to_the_log_does_not_speak_for_the_next_one),
         cmocka_unit_test(a_server_that_cannot_be_remembered_is_not_renewed),
         cmocka_unit_test(a_lease_never_gets_shorter_while_it_may_be_acted_on),

@@ -154,6 +154,19 @@ static void a_node_with_an_open_step_stays(struct core *k)
     assert_int_equal(gates_check_member(&k->state, NODE_C, true, 0) >> GATE_LEASE & 1, 0);
 }
 
+static void a_node_whose_step_is_done_may_leave(struct core *k)
+{
+    core_ready_to_promote(k);
+    assert_int_equal(gates_check_member(&k->state, NODE_B, true, 0) >> GATE_LEASE & 1, 0);
+}
+
+static void a_site_whose_node_has_left_is_granted_nothing(struct core *k)
+{
+    assert_accepted(core_expire(k), k);
+    assert_accepted(leave(k, NODE_A, 0), k);
+    assert_refused(core_grant(k, A, true), k);
+}
+
 static void whoever_has_no_vote_outside_is_no_voice_in_a_verdict(struct core *k)
 {
     core_lose_a(k);
@@ -341,6 +354,15 @@ static void what_had_expired_before_the_recovery_runs_out_anew(struct core *k)
     assert_accepted(core_grant(k, A, true), k);
 }
 
+static void after_a_recovery_the_first_grant_still_needs_every_site(struct core *k)
+{
+    assert_accepted(core_ready(k, B, true), k);
+    assert_accepted(recover(k, 2, NODE_A), k);
+    assert_int_equal(core_app(k)->lease.state, LEASE_NONE);
+    assert_refused(core_grant(k, A, true), k);
+    core_expect_reason(k, "no coordinator in contact");
+}
+
 /* The old holder and all that may have promised it something are given up with the old generation: nobody is left to say that it is over. */
 static void a_new_node_at_the_primarys_site_is_granted_after_a_recovery(struct core *k)
 {
@@ -349,6 +371,16 @@ static void a_new_node_at_the_primarys_site_is_granted_after_a_recovery(struct c
     assert_accepted(add(k, "a2", "site-a", "10.0.0.9:7400"), k);
     assert_accepted(core_executor(k, A, NODE_C + 1), k);
     assert_accepted(core_grant(k, A, true), k);
+}
+
+static void a_lease_from_after_the_recovery_passes_to_another_node_only_with_a_proof(struct core *k)
+{
+    a_new_node_at_the_primarys_site_is_granted_after_a_recovery(k);
+    assert_accepted(core_expire_alone(k), k);
+    assert_accepted(add(k, "a3", "site-a", "10.0.0.8:7400"), k);
+    assert_accepted(core_executor(k, A, NODE_C + 2), k);
+    assert_refused(core_grant(k, A, true), k);
+    core_expect_reason(k, "the last holder may go on");
 }
 
 static void an_expiry_of_before_the_recovery_proves_nothing_after_it(struct core *k)
@@ -388,6 +420,8 @@ int main(void)
         TEST(the_last_two_voters_stay_whatever_is_typed),
         TEST(the_holder_of_a_running_lease_stays_unless_a_person_types_it),
         TEST(a_node_with_an_open_step_stays),
+        TEST(a_node_whose_step_is_done_may_leave),
+        TEST(a_site_whose_node_has_left_is_granted_nothing),
         TEST(whoever_has_no_vote_outside_is_no_voice_in_a_verdict),
         TEST(what_is_unwise_is_said),
         TEST(a_person_s_wish_who_leads_stands_for_a_while),
@@ -400,7 +434,9 @@ int main(void)
         TEST(the_leader_removes_everybody_but_itself),
         TEST(a_recovery_leaves_one_member_and_no_right_of_before),
         TEST(what_had_expired_before_the_recovery_runs_out_anew),
+        CORE_TEST(after_a_recovery_the_first_grant_still_needs_every_site, core_setup_bare),
         TEST(a_new_node_at_the_primarys_site_is_granted_after_a_recovery),
+        TEST(a_lease_from_after_the_recovery_passes_to_another_node_only_with_a_proof),
         TEST(an_expiry_of_before_the_recovery_proves_nothing_after_it),
         TEST(after_a_recovery_a_person_waits_for_promises_even_against_a_sighting),
     };

@@ -118,6 +118,16 @@ static void the_same_node_is_granted_again_at_once(struct core *k)
     assert_accepted(core_grant(k, A, true), k);
 }
 
+static void a_service_of_one_site_waits_for_no_promises(struct core *k)
+{
+    struct service_config config = core_app(k)->config;
+
+    config.site_count = 1;
+    assert_accepted(core_configure(k, &config), k);
+    assert_accepted(core_expire_alone(k), k);
+    assert_accepted(core_remove(k), k);
+}
+
 /* A second database host at the primary's site: its grant would make the end of *its* lease the proof, and say nothing about the first host. */
 static struct member *second_node(struct core *k, site_id site)
 {
@@ -212,6 +222,7 @@ int main(void)
         TEST(a_person_may_vouch_when_nobody_can_end_the_promises),
         TEST(another_node_at_the_site_is_granted_nothing_before_promises_are_over),
         TEST(the_same_node_is_granted_again_at_once),
+        TEST(a_service_of_one_site_waits_for_no_promises),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -114,6 +114,14 @@ static void a_move_by_hand_waits_until_a_person_has_ended_it(struct core *k)
     assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
 }
 
+static void the_runbook_that_stands_a_site_down_yields_to_a_promotion_but_to_no_switchover(struct core *k)
+{
+    text_set(core_app(k)->config.on_leave, NAME_MAX_BYTES, "restore");
+    assert_accepted(run_at(k, "restore", B), k);
+    assert_refused(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
+    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+}
+
 /* To start the application there before a planned move, for example. */
 static void it_may_act_at_another_site(struct core *k)
 {
@@ -147,6 +155,7 @@ int main(void)
         TEST(its_steps_are_done_and_nothing_moves),
         TEST(a_failover_does_not_wait_for_it),
         TEST(a_move_by_hand_waits_until_a_person_has_ended_it),
+        TEST(the_runbook_that_stands_a_site_down_yields_to_a_promotion_but_to_no_switchover),
         TEST(it_may_act_at_another_site),
         TEST(a_step_that_was_corrected_begins_anew),
     };

@@ -214,7 +214,7 @@ static void a_lease_that_was_used_on_two_machines_has_to_run_out(struct core *k)
     assert_int_equal(certificate_machine(lease), 8);
 }
 
-static void the_watchdog_is_the_last_level_and_proves_nothing(struct core *k)
+static void reset_by_watchdog(struct core *k)
 {
     text_set(core_app(k)->config.sites[A].watchdog_program, NAME_MAX_BYTES, "reset");
     assert_accepted(core_renew(k, false), k);
@@ -228,6 +228,18 @@ static void the_watchdog_is_the_last_level_and_proves_nothing(struct core *k)
     assert_accepted(core_assign(k, STEP_WATCHDOG, A), k);
     assert_int_equal(core_operation(k)->runs[core_run(k, STEP_WATCHDOG, A)].node, NODE_A);
     assert_accepted(core_done(k, STEP_WATCHDOG, A), k);
+}
+
+static void whoever_undoes_a_failover_hears_of_a_reset(struct core *k)
+{
+    reset_by_watchdog(k);
+    assert_accepted(core_abort(k), k);
+    assert_true(core_event_says(k, EVENT_ALARM, "the machine of site-a may be off"));
+}
+
+static void the_watchdog_is_the_last_level_and_proves_nothing(struct core *k)
+{
+    reset_by_watchdog(k);
     assert_refused(core_promote(k, B), k);
     assert_accepted(core_step(k, STEP_FENCE, A), k);
     assert_accepted(core_promote(k, B), k);
@@ -254,6 +266,7 @@ int main(void)
         TEST(a_machine_that_comes_back_with_broken_glass_voids_the_proof),
         TEST(a_known_machine_stays_on_while_the_target_is_lost),
         TEST(a_lease_that_was_used_on_two_machines_has_to_run_out),
+        TEST(whoever_undoes_a_failover_hears_of_a_reset),
         TEST(the_watchdog_is_the_last_level_and_proves_nothing),
     };
 

@@ -78,6 +78,57 @@ static void after_three_attempts_others_may_go_on_without_it(struct core *k)
     assert_int_equal(core_operation(k)->state, OPERATION_DONE);
 }
 
+static void on_failure_gives_up_none_of_the_plans_own_steps(struct core *k)
+{
+    core_app(k)->config.takeover[0].on_failure = ON_FAILURE_CONTINUE;
+    core_ready_to_promote(k);
+    assert_accepted(core_promote(k, B), k);
+    fail_times(k, STEP_PROMOTE, TAKEOVER_ATTEMPTS + 1);
+}
+
+static void an_early_step_that_may_be_left_out_aborts_no_switchover(struct core *k)
+{
+    core_app(k)->config.takeover[1].early = true;
+    core_app(k)->config.takeover[1].on_failure = ON_FAILURE_CONTINUE;
+    assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
+    fail_times(k, STEP_APP, TAKEOVER_ATTEMPTS);
+    assert_int_equal(core_operation(k)->state, OPERATION_PREPARING);
+}
+
+static void the_same_failure_is_recorded_ever_more_rarely(struct core *k)
+{
+    core_ready_to_follow(k);
+    fail_times(k, STEP_DNS, 4);
+    assert_false(core_event_says(k, EVENT_ALARM, "(attempt 3)"));
+    assert_true(core_event_says(k, EVENT_ALARM, "(attempt 4)"));
+    assert_accepted(core_assign(k, STEP_DNS, B), k);
+    core_command(k, COMMAND_STEP_RESULT)->step_result = (struct command_step_result){
+        core_operation(k)->id, core_run(k, STEP_DNS, B), 5, core_app(k)->lease.epoch, NODE_B, { .detail = "news" }
+    };
+    assert_accepted(core_apply(k), k);
+    assert_true(core_event_says(k, EVENT_ALARM, "(attempt 5): news"));
+}
+
+static void a_restart_does_not_interrupt_a_step_that_is_done(struct core *k)
+{
+    core_app(k)->config.takeover[0].once = true;
+    core_ready_to_follow(k);
+    assert_accepted(core_begin(k, "dns"), k);
+    assert_accepted(core_step(k, STEP_DNS, B), k);
+    core_command(k, COMMAND_NODE_STARTED)->node_started =
+        (struct command_node_started){ NODE_B, k->state.cluster_version };
+    assert_accepted(core_apply(k), k);
+    assert_false(core_event_says(k, EVENT_ALARM, "was restarted during the step"));
+}
+
+static void a_late_order_to_run_the_steps_again_is_refused(struct core *k)
+{
+    core_command(k, COMMAND_OPERATION_START)->operation_start = (struct command_operation_start){
+        .service = APP, .kind = OPERATION_TAKEOVER, .from = A, .to = A, .epoch = core_app(k)->lease.epoch - 1
+    };
+    assert_refused(core_apply(k), k);
+}
+
 static void takes(struct core *k, enum step step, int64_t span_ms)
 {
     assert_accepted(core_assign(k, step, A), k);
@@ -114,7 +165,11 @@ static void output_belongs_to_the_attempt_that_is_open(struct core *k)
     core_command(k, COMMAND_STEP_OUTPUT)->step_output = first;
     assert_accepted(core_apply(k), k);
     assert_string_equal(core_operation(k)->runs[first.run].output, "1 of 2");
+    k->command.step_output.node = NODE_C;
+    assert_refused(core_apply(k), k);
     assert_accepted(core_failed(k, STEP_APP, B), k);
+    core_command(k, COMMAND_STEP_OUTPUT)->step_output = first;
+    assert_refused(core_apply(k), k);
     core_pass(k, 60000);
     assert_accepted(core_assign(k, STEP_APP, B), k);
     core_command(k, COMMAND_STEP_OUTPUT)->step_output = first;
@@ -168,6 +223,11 @@ int main(void)
         TEST(a_person_is_asked_when_the_steps_before_have_ended),
         TEST(after_three_attempts_a_step_may_ask),
         TEST(after_three_attempts_others_may_go_on_without_it),
+        TEST(on_failure_gives_up_none_of_the_plans_own_steps),
+        TEST(an_early_step_that_may_be_left_out_aborts_no_switchover),
+        TEST(the_same_failure_is_recorded_ever_more_rarely),
+        TEST(a_restart_does_not_interrupt_a_step_that_is_done),
+        TEST(a_late_order_to_run_the_steps_again_is_refused),
         TEST(the_expected_end_is_the_longest_chain_of_the_last_run),
         TEST(output_belongs_to_the_attempt_that_is_open),
         TEST(a_step_that_failed_need_not_wait_for_its_next_attempt),
