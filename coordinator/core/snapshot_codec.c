@@ -14,6 +14,14 @@
 #define SNAPSHOT_MAGIC 0x53524f43u /* "CORS" */
 #define SNAPSHOT_HEAD_BYTES 16u
 
+/* A time with bounds, so that adding a period to it cannot overflow. */
+static void visit_time(struct codec *c, int64_t *ms)
+{
+    codec_i64(c, ms);
+    if (*ms < 0 || *ms > INT64_MAX / 2)
+        codec_refuse(c);
+}
+
 static void visit_lease(struct codec *c, struct lease *l)
 {
     CODEC_ENUM(c, &l->state, LEASE_STATE_COUNT);
@@ -83,8 +91,8 @@ static void visit_view(struct codec *c, struct site_view *v)
     }
     CODEC_ENUM(c, &v->verdict, VERDICT_COUNT);
     codec_mask8(c, &v->evidence, EVIDENCE_KIND_COUNT);
-    codec_i64(c, &v->verdict_ms);
-    codec_i64(c, &v->unreceived_ms);
+    visit_time(c, &v->verdict_ms);
+    visit_time(c, &v->unreceived_ms);
     codec_bool(c, &v->behind);
     codec_bool(c, &v->left_behind);
     codec_i64(c, &v->rejoin_until_ms);
@@ -126,10 +134,10 @@ static void visit_operation(struct codec *c, struct operation *op)
     codec_bool(c, &op->synchronous);
     codec_i64(c, &op->detected_ms);
     codec_i64(c, &op->renewed_ms);
-    codec_i64(c, &op->started_ms);
+    visit_time(c, &op->started_ms);
     codec_i64(c, &op->certified_ms);
     codec_i64(c, &op->promoted_ms);
-    codec_i64(c, &op->ended_ms);
+    visit_time(c, &op->ended_ms);
     for (unsigned i = 0; i < FOLLOWED_COUNT; i++)
         codec_i64(c, &op->followed_ms[i]);
     codec_text(c, op->who, sizeof(op->who));
@@ -164,14 +172,6 @@ static void visit_drill(struct codec *c, struct drill *d)
     codec_text(c, d->who, sizeof(d->who));
     codec_text(c, d->reason, sizeof(d->reason));
     codec_text(c, d->detail.facts, PHRASE_MAX_BYTES);
-}
-
-/* A time with bounds, so that adding a period to it cannot overflow. */
-static void visit_time(struct codec *c, int64_t *ms)
-{
-    codec_i64(c, ms);
-    if (*ms < 0 || *ms > INT64_MAX / 2)
-        codec_refuse(c);
 }
 
 static void visit_schedule(struct codec *c, struct schedule *schedule)
@@ -215,8 +215,8 @@ static void visit_service(struct codec *c, struct service *svc)
     codec_text(c, svc->configured_by, sizeof(svc->configured_by));
     codec_bool(c, &svc->armed);
     codec_bool(c, &svc->paused);
-    codec_i64(c, &svc->paused_until_ms);
-    codec_i64(c, &svc->enforced_ms);
+    visit_time(c, &svc->paused_until_ms);
+    visit_time(c, &svc->enforced_ms);
     codec_text(c, svc->paused_why.facts, PHRASE_MAX_BYTES);
     codec_u64(c, &svc->enforced_index);
     codec_site_or_none(c, &svc->primary);
@@ -243,7 +243,7 @@ static void visit_service(struct codec *c, struct service *svc)
     for (unsigned i = 0; i < DRILL_MODE_COUNT; i++)
         visit_time(c, &svc->drill_passed_ms[i]);
     visit_schedule(c, &svc->schedule);
-    codec_i64(c, &svc->last_failover_ms);
+    visit_time(c, &svc->last_failover_ms);
     codec_mask32(c, &svc->gates_noted, GATE_COUNT);
     if (codec_present(c, svc->outage.id != 0))
         visit_outage(c, &svc->outage);
@@ -308,7 +308,7 @@ static void visit_state(struct codec *c, struct state *s)
     uint64_t incidents = 0;
 
     codec_u64(c, &s->applied_index);
-    codec_i64(c, &s->now_ms);
+    visit_time(c, &s->now_ms);
     codec_u64(c, &s->cluster_id);
     codec_u8(c, &s->cluster_version);
     codec_u64(c, &s->generation);

@@ -193,6 +193,21 @@ static void a_state_with_a_wrong_byte_is_refused_or_in_bounds(void **state)
     assert_true(accepted > 1000);
 }
 
+static void a_time_that_a_gate_computes_with_has_bounds(void **state)
+{
+    struct service *svc = &f->a.services[3];
+    int64_t *times[] = { &f->a.now_ms,           &svc->paused_until_ms,     &svc->enforced_ms,
+                         &svc->last_failover_ms, &svc->views[1].verdict_ms, &svc->operation.ended_ms };
+    size_t length;
+
+    (void)state;
+    for (size_t i = 0; i < sizeof times / sizeof times[0]; i++) {
+        small_state(&f->a);
+        *times[i] = INT64_MAX;
+        assert_int_not_equal(snapshot_encode(&f->a, f->bytes, sizeof f->bytes, &length), STATUS_OK);
+    }
+}
+
 static void a_broken_state_is_not_written(void **state)
 {
     size_t length;
@@ -217,6 +232,7 @@ int main(void)
         cmocka_unit_test(a_snapshot_that_is_cut_or_changed_is_refused),
         cmocka_unit_test(a_snapshot_of_a_newer_cluster_is_named),
         cmocka_unit_test(a_state_with_a_wrong_byte_is_refused_or_in_bounds),
+        cmocka_unit_test(a_time_that_a_gate_computes_with_has_bounds),
         cmocka_unit_test(a_broken_state_is_not_written),
     };
 
