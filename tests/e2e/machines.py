@@ -51,7 +51,7 @@ def fence_site_a_by(stage: Stage, program: str, machine_id: Path) -> None:
     text = text.replace("    accept_vm_pause: true\n", "").replace("      - site: site-a\n", f"      - site: site-a\n        switch_off_program: {program}\n")
     lab.services_file.write_text(text, encoding="utf-8")
     lab.node("site-c").ctl_text("apply", "-f", str(lab.services_file))
-    stage.expect(lab.node("site-c").service()["health"] == "ok", "with a way to switch site-a off the service may move by itself")
+    lab.until(lambda: lab.node("site-c").service()["health"] == "ok", 60, "a service that may move by itself, with a way to switch site-a off")
 
 
 def moved_by_device(stage: Stage) -> None:
