@@ -1,6 +1,6 @@
 /* raft: the identity file of a data directory, its checksum made right, and the names of files beside libraft's. The file itself is included. */
+#include "raft/storage_check.c" /* NOLINT: its static functions are what is tested */
 #include "raft/storage_files.c" /* NOLINT: for its format */
-#include "raft/storage_uv.c"    /* NOLINT: its static functions are what is tested */
 
 #include "tests/fuzz/fuzz.h"
 
@@ -11,11 +11,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct writer w;
     uint32_t format;
     char *name = fuzz_text(data, size);
-    const char *digits_end = name;
+    struct file file;
 
-    if (digits(&digits_end))
-        ASSERT(digits_end > name);
-    if (written_by_libraft(name))
+    if (segment_name(name, &file) || snapshot_name(name, "", &file) || other_name(name))
         ASSERT(strchr(name, '/') == NULL || strncmp(name, "tmp-", 4) == 0);
     free(name);
     if (storage_identity_decode(data, size, &identity, &format) == STATUS_OK)
