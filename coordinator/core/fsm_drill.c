@@ -214,7 +214,8 @@ void fsm_drill_operation_ended(struct state *s, struct service *svc)
     if (!drill_active(d) || d->operation != op->id)
         return;
     d->operation = 0;
-    judge_move(s, svc);
+    if (done)
+        judge_move(s, svc);
     if (d->phase == DRILL_RETURNS && done) {
         complete(s, svc, phrase_of(PHRASE_HOME, "%s", state_site_name(s, svc->primary)));
     } else if (d->phase == DRILL_RETURNS && d->scheduled) {

@@ -80,6 +80,17 @@ static void a_way_out_that_is_undone_fails_it_and_a_way_home_is_tried_again(stru
     assert_true(leader_does(k, COMMAND_OPERATION_START));
 }
 
+static void a_way_home_that_was_undone_has_missed_no_objective(struct core *k)
+{
+    core_app(k)->config.objective_ms = 60000;
+    go_away(k);
+    core_pass(k, SOAK_MS);
+    assert_true(leader_does(k, COMMAND_OPERATION_START));
+    assert_accepted(core_abort(k), k);
+    come_home(k);
+    assert_int_equal(drill(k)->phase, DRILL_PASSED);
+}
+
 static void one_that_is_stopped_undoes_what_can_be_undone(struct core *k)
 {
     assert_accepted(start(k), k);
@@ -388,6 +399,7 @@ int main(void)
         TEST(a_failed_test_is_torn_down_and_what_is_left_is_told),
         TEST(a_failover_does_not_wait_for_a_clone_and_the_teardown_follows),
         TEST(a_teardown_that_a_move_interrupts_is_done_again),
+        TEST(a_way_home_that_was_undone_has_missed_no_objective),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
