@@ -38,6 +38,19 @@ static inline bool stop(struct core *k)
     return core_apply(k);
 }
 
+static inline bool run(struct core *k, const char *runbook, site_id site)
+{
+    command_start(core_command(k, COMMAND_OPERATION_START), &k->state, APP, OPERATION_RUNBOOK, site);
+    text_set(k->command.operation_start.runbook, NAME_MAX_BYTES, "%s", runbook);
+    return core_apply(k);
+}
+
+static inline void fail_beside_a_live_lease(struct core *k, site_id site)
+{
+    for (node_id n = NODE_A; n <= NODE_C; n++)
+        assert_accepted(core_opinion(k, n, site, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
+}
+
 /* What the leader proposes next is done. */
 static inline bool leader_does(struct core *k, enum command_kind kind)
 {

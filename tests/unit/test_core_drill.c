@@ -1,6 +1,8 @@
 /* A drill is driven by the operations that there are anyway: away, a while there, and home. Whatever else moves the service ends it. */
 #include "core_drill_fixture.h"
 
+#include "core/stand_down.h"
+
 static void it_goes_away_stays_for_a_while_and_comes_home(struct core *k)
 {
     assert_accepted(start(k), k);
@@ -34,7 +36,7 @@ static void home_it_goes_when_that_is_ready(struct core *k)
     assert_false(leader_does(k, COMMAND_OPERATION_START));
     drill_waits(&k->state, APP, k->state.now_ms, what, sizeof what);
     assert_non_null(strstr(what, "site-a"));
-    core_pass(k, DRILL_BEGIN_MS);
+    core_pass(k, 2 * DRILL_LATE_MS);
     assert_false(leader_does(k, COMMAND_DRILL_STOP)); /* however long it takes */
     assert_accepted(core_ready(k, A, true), k);
     assert_true(leader_does(k, COMMAND_OPERATION_START));
@@ -292,6 +294,132 @@ static void a_stopped_simulation_delays_no_real_failover(struct core *k)
     assert_int_equal(gates_check(&k->state, APP, B, OPERATION_FAILOVER, 0, k->now_ms) & (1u << GATE_LOCKOUT), 0);
 }
 
+static bool stands_down(struct core *k)
+{
+    return stand_down_next(&k->state, APP, k->now_ms, &next);
+}
+
+static void a_move_to_a_third_site_is_no_part_of_it(struct core *k)
+{
+    core_add_c(k);
+    assert_accepted(start(k), k);
+    assert_accepted(core_start(k, OPERATION_SWITCHOVER, C, 0) && core_abort(k), k);
+    assert_int_equal(drill(k)->phase, DRILL_STOPPED);
+    go_away(k);
+    assert_accepted(core_start(k, OPERATION_SWITCHOVER, C, 0), k);
+    assert_int_equal(drill(k)->phase, DRILL_STOPPED);
+}
+
+static void the_work_of_a_person_and_the_drill_do_not_end_each_other(struct core *k)
+{
+    go_away(k);
+    assert_accepted(run(k, "drill-check", A), k);
+    core_command(k, COMMAND_DRILL_STOP)->drill_stop.drill = drill(k)->id - 1; /* meant for an earlier one */
+    assert_refused(core_apply(k), k);
+    assert_accepted(stop(k), k);
+    assert_int_equal(core_operation(k)->state, OPERATION_WORKING);
+    assert_accepted(core_abort(k), k);
+    configure_leave(k);
+    assert_accepted(start_as(k, DRILL_SWITCHOVER, A, false), k);
+    assert_accepted(run(k, "leave", A) && core_abort(k), k);
+    assert_int_equal(drill(k)->phase, DRILL_LEAVES);
+}
+
+static void no_drill_moves_a_service_whose_lease_is_not_enforced(struct core *k)
+{
+    assert_accepted(core_renew(k, false), k);
+    assert_refused(start_as(k, DRILL_LOSS, B, false), k);
+    core_expect_reason(k, "does not enforce the lease");
+    assert_accepted(core_renew(k, true) && start_as(k, DRILL_LOSS, B, false), k);
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    assert_true(leader_does(k, COMMAND_DRILL_STOP));
+    assert_accepted(core_set(k, SERVICE_RESUME) && core_expire(k), k);
+    assert_refused(start(k), k);
+    core_expect_reason(k, "the primary does not serve");
+}
+
+static void a_real_failover_after_a_simulated_loss_is_no_practice(struct core *k)
+{
+    simulate_loss(k);
+    fail_over(k);
+    come_home(k);
+    follow(k, A, B);
+    core_begin_failover(k);
+    assert_int_equal(core_operation(k)->drill, 0);
+    assert_int_equal(drill(k)->phase, DRILL_PASSED);
+}
+
+static void a_simulated_loss_may_end_at_another_standby_which_gets_its_lease(struct core *k)
+{
+    core_add_c(k);
+    assert_accepted(start_as(k, DRILL_LOSS, C, false) && core_expire(k), k);
+    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    assert_accepted(core_step(k, STEP_SEVER, B) && core_step(k, STEP_SEVER, C) && core_promote(k, B), k);
+    assert_int_equal(drill(k)->phase, DRILL_LEAVES);
+    assert_false(drill_simulates_loss(core_app(k)));
+}
+
+static void a_simulated_loss_ends_when_the_server_really_fails(struct core *k)
+{
+    simulate_loss(k);
+    assert_accepted(core_opinion(k, NODE_A, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
+    assert_true(leader_does(k, COMMAND_DRILL_STOP));
+}
+
+static void a_machine_that_the_drill_switches_off_has_not_really_failed(struct core *k)
+{
+    core_app(k)->config.accept_vm_pause = false;
+    text_set(core_app(k)->config.sites[A].switch_off_program, NAME_MAX_BYTES, "off-a1");
+    simulate_loss(k);
+    assert_accepted(core_step(k, STEP_SEVER, B) && core_heard(k, NODE_A, false), k);
+    assert_true(leader_proposes(k, COMMAND_DRILL_STOP));
+    assert_accepted(core_assign(k, STEP_SWITCH_OFF, A), k);
+    assert_false(leader_proposes(k, COMMAND_DRILL_STOP));
+}
+
+static void a_site_stands_down_only_while_the_new_primary_serves_undisturbed(struct core *k)
+{
+    configure_leave(k);
+    go_away(k);
+    assert_accepted(stop(k) && run(k, "drill-teardown", A), k); /* any other runbook */
+    finish(k);
+    core_pass(k, SETTLE_MS);
+    assert_refused(start_as(k, DRILL_SWITCHOVER, A, false), k);
+    core_expect_reason(k, "`on_leave` has yet to run");
+    assert_true(stands_down(k));
+    assert_accepted(core_heard(k, NODE_A, false), k);
+    assert_false(stands_down(k));
+    assert_accepted(core_heard(k, NODE_A, true) && core_set(k, SERVICE_PAUSE), k);
+    assert_false(stands_down(k));
+    assert_accepted(core_set(k, SERVICE_RESUME) && start_as(k, DRILL_ISOLATED, A, false), k);
+    assert_false(stands_down(k));
+    assert_accepted(stop(k), k);
+    fail_beside_a_live_lease(k, B);
+    assert_false(stands_down(k));
+    follow(k, B, A);
+    assert_true(stands_down(k));
+    assert_accepted(core_expire(k), k);
+    assert_false(stands_down(k));
+}
+
+static void only_the_site_that_was_left_stands_down_and_only_by_a_runbook_that_exists(struct core *k)
+{
+    struct service_config config;
+
+    core_add_c(k);
+    configure_leave(k);
+    go_away(k);
+    assert_accepted(core_heard(k, NODE_A, false), k);
+    core_pass(k, SETTLE_MS);
+    assert_false(stands_down(k));
+    config = core_app(k)->config;
+    config.runbook_count = 0;
+    config.on_leave[0] = '\0';
+    assert_accepted(core_heard(k, NODE_A, true) && core_ready(k, A, true) && core_configure(k, &config), k);
+    assert_true(leader_does(k, COMMAND_OPERATION_START));
+    assert_int_equal(drill(k)->phase, DRILL_RETURNS);
+}
+
 /* ---- isolated ---- */
 
 static void isolate(struct core *k)
@@ -335,6 +463,10 @@ static void a_failed_test_is_torn_down_and_what_is_left_is_told(struct core *k)
     assert_accepted(core_configure(k, &config), k);
     isolate(k);
     fail_for_good(k, STEP_MAKE_CLONE);
+    assert_accepted(core_configure(k, &config), k);
+    config.runbook_count = 0;
+    assert_refused(core_configure(k, &config), k);
+    config.runbook_count = 1;
     text_set(config.runbooks[0].steps[0].with, WITH_MAX_BYTES, "{\"name\":\"another\"}");
     assert_refused(core_configure(k, &config), k);
     teardown_begins(k);
@@ -354,6 +486,7 @@ static void a_failover_does_not_wait_for_a_clone_and_the_teardown_follows(struct
     fail_over(k);
     assert_refused(start_as(k, DRILL_ISOLATED, A, false), k);
     core_expect_reason(k, "is not removed yet");
+    assert_false(leader_does(k, COMMAND_OPERATION_START)); /* the clients come first */
     core_pass(k, SETTLE_MS);
     teardown_begins(k);
     finish(k);
@@ -372,7 +505,45 @@ static void a_teardown_that_a_move_interrupts_is_done_again(struct core *k)
     teardown_begins(k);
 }
 
-/* ---- the schedule ---- */
+static void a_clone_is_given_up_when_the_service_may_need_the_standby(struct core *k)
+{
+    isolate(k);
+    assert_false(leader_does(k, COMMAND_DRILL_STOP));
+    fail_beside_a_live_lease(k, A);
+    assert_true(leader_does(k, COMMAND_DRILL_STOP));
+    assert_int_equal(core_operation(k)->state, OPERATION_ABORTED);
+    assert_false(drill_next(&k->state, APP, k->now_ms, &next));
+    follow(k, A, B);
+    assert_accepted(core_heard(k, NODE_B, false), k);
+    assert_false(drill_next(&k->state, APP, k->now_ms, &next));
+    assert_accepted(core_heard(k, NODE_B, true), k);
+    teardown_begins(k);
+}
+
+static void only_a_teardown_at_the_site_of_the_clone_counts_and_a_stop_spares_it(struct core *k)
+{
+    assert_accepted(start_as(k, DRILL_ISOLATED, B, false), k);
+    assert_refused(run(k, "drill-isolated", A), k);
+    assert_accepted(run(k, "drill-isolated", B), k);
+    finish(k);
+    assert_accepted(run(k, "drill-teardown", A), k);
+    finish(k);
+    assert_accepted(run(k, "drill-teardown", B), k);
+    assert_int_equal(drill(k)->phase, DRILL_RETURNS);
+    assert_accepted(stop(k), k);
+    finish(k);
+    assert_accepted(start(k), k);
+    assert_refused(run(k, "drill-isolated", B), k);
+}
+
+static void a_test_that_was_aborted_does_not_pass(struct core *k)
+{
+    isolate(k);
+    assert_accepted(core_abort(k), k);
+    teardown_begins(k);
+    finish(k);
+    assert_int_equal(drill(k)->phase, DRILL_FAILED);
+}
 
 int main(void)
 {
@@ -400,6 +571,18 @@ int main(void)
         TEST(a_failover_does_not_wait_for_a_clone_and_the_teardown_follows),
         TEST(a_teardown_that_a_move_interrupts_is_done_again),
         TEST(a_way_home_that_was_undone_has_missed_no_objective),
+        TEST(a_move_to_a_third_site_is_no_part_of_it),
+        TEST(the_work_of_a_person_and_the_drill_do_not_end_each_other),
+        TEST(no_drill_moves_a_service_whose_lease_is_not_enforced),
+        TEST(a_real_failover_after_a_simulated_loss_is_no_practice),
+        TEST(a_simulated_loss_may_end_at_another_standby_which_gets_its_lease),
+        TEST(a_simulated_loss_ends_when_the_server_really_fails),
+        TEST(a_machine_that_the_drill_switches_off_has_not_really_failed),
+        TEST(a_site_stands_down_only_while_the_new_primary_serves_undisturbed),
+        TEST(only_the_site_that_was_left_stands_down_and_only_by_a_runbook_that_exists),
+        TEST(a_clone_is_given_up_when_the_service_may_need_the_standby),
+        TEST(only_a_teardown_at_the_site_of_the_clone_counts_and_a_stop_spares_it),
+        TEST(a_test_that_was_aborted_does_not_pass),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

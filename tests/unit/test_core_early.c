@@ -72,6 +72,20 @@ static void a_corrected_address_repeats_the_step_that_points_dns(struct core *k)
     assert_accepted(core_assign(k, STEP_DNS, A), k);
 }
 
+static void a_corrected_page_or_action_repeats_the_step_and_another_correction_does_not(struct core *k)
+{
+    struct service_config config = core_app(k)->config;
+
+    config.takeover[0].reads_site = true;
+    assert_accepted(core_configure(k, &config) && core_start(k, OPERATION_TAKEOVER, A, 0), k);
+    assert_accepted(core_step(k, STEP_DNS, A) && core_step(k, STEP_APP, A), k);
+    text_set(config.takeover[1].action, sizeof config.takeover[1].action, "http");
+    assert_accepted(core_configure(k, &config) && core_assign(k, STEP_APP, A), k);
+    assert_refused(core_assign(k, STEP_DNS, A), k);
+    text_set(config.sites[A].health_url, URL_MAX_BYTES, "http://127.0.0.1/ready");
+    assert_accepted(core_configure(k, &config) && core_assign(k, STEP_DNS, A), k);
+}
+
 static void no_step_aborts_a_failover(struct core *k)
 {
     configure(k);
@@ -176,6 +190,7 @@ int main(void)
         TEST(an_abort_is_followed_once_by_the_runbook_and_never_at_the_primary),
         TEST(an_undoing_that_a_failover_interrupts_is_still_owed),
         TEST(early_steps_begin_anew_where_another_standby_is_promoted),
+        TEST(a_corrected_page_or_action_repeats_the_step_and_another_correction_does_not),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -106,6 +106,15 @@ static void what_no_file_can_say_is_refused(struct core *k)
     config.takeover[1].after_count = 1;
     assert_refused(core_configure(k, &config), k);
     core_expect_reason(k, "the value of 'after' is not allowed");
+    for (unsigned i = 0; i < 2; i++) {
+        core_config(&config);
+        *(i == 0 ? &config.takeover[0].within_ms : &config.takeover[0].retry_ms) = 0;
+        assert_refused(core_configure(k, &config), k);
+    }
+    core_config(&config);
+    config.sites[0].switch_off_else_count = 1;
+    assert_refused(core_configure(k, &config), k);
+    core_expect_reason(k, "no switch_off_program to try first");
 }
 
 static void a_service_has_a_name_of_its_own_and_sites_of_the_cluster(struct core *k)
@@ -168,6 +177,8 @@ static void a_service_whose_primary_may_go_on_by_promises_is_not_removed(struct 
 
 static void a_service_that_comes_back_remembers_nothing(struct core *k)
 {
+    static const enum command_kind late[] = { COMMAND_SERVICE_SET, COMMAND_REJOIN, COMMAND_EXECUTOR_SET,
+                                              COMMAND_GATES_NOTED, COMMAND_DRILL_START };
     struct service_config config;
     epoch_t epoch;
 
@@ -175,6 +186,10 @@ static void a_service_that_comes_back_remembers_nothing(struct core *k)
     epoch = core_app(k)->lease.epoch;
     assert_accepted(core_expire(k), k);
     assert_accepted(core_remove(k), k);
+    for (size_t i = 0; i < sizeof late / sizeof late[0]; i++) {
+        (void)core_command(k, late[i]);
+        assert_refused(core_apply(k), k);
+    }
     core_config(&config);
     assert_accepted(core_configure(k, &config), k);
     assert_int_equal(core_app(k)->primary, SITE_NONE);
@@ -195,6 +210,9 @@ static void nothing_changes_under_an_active_operation(struct core *k)
     config.tier = 3;
     core_begin_failover(k);
     assert_refused(core_configure(k, &config), k);
+    core_expect_reason(k, "an operation is active");
+    assert_accepted(core_step(k, STEP_SEVER, B) && core_promote(k, B), k);
+    assert_refused(core_remove(k), k);
     core_expect_reason(k, "an operation is active");
 }
 
@@ -289,6 +307,30 @@ static void a_change_of_mode_switches_the_enforcement(struct core *k)
     assert_int_not_equal(core_app(k)->enforced_index, k->state.applied_index);
 }
 
+static void a_removal_takes_the_service_that_its_author_saw_and_no_other(struct core *k)
+{
+    struct service_config config = core_app(k)->config;
+
+    text_set(config.name, sizeof config.name, "other");
+    assert_accepted(core_configure(k, &config), k);
+    core_command(k, COMMAND_SERVICE_REMOVE)->service_remove = (struct command_service_remove){ 2, "app" };
+    assert_refused(core_apply(k), k);
+    assert_accepted(core_remove(k), k);
+    assert_int_equal(state_service(&k->state, "other"), APP + 1);
+    assert_refused(core_remove(k), k);
+    core_expect_reason(k, "there is no service app");
+}
+
+static void a_new_host_is_unseen_until_a_node_has_an_answer_there(struct core *k)
+{
+    struct service_config config = core_app(k)->config;
+
+    core_primary(k);
+    text_set(config.sites[A].host, HOST_MAX_BYTES, "127.0.0.2");
+    assert_accepted(core_configure(k, &config), k);
+    assert_true(service_misplaced(core_app(k)));
+}
+
 /* --- arm, pause, resume --- */
 
 static void a_pause_voids_what_was_proven_and_reported(struct core *k)
@@ -325,11 +367,20 @@ static void a_pause_ends_when_its_time_is_up_and_not_before(struct core *k)
     assert_refused(core_set(k, SERVICE_PAUSE_OVER), k);
 }
 
+static void arming_does_not_end_a_pause(struct core *k)
+{
+    assert_accepted(core_set(k, SERVICE_PAUSE) && core_set(k, SERVICE_ARM), k);
+    assert_true(core_app(k)->paused);
+}
+
 static void a_person_ends_a_lockout(struct core *k)
 {
     core_primary(k);
     core_app(k)->last_failover_ms = k->now_ms;
     assert_accepted(core_set(k, SERVICE_RESUME), k);
+    assert_int_equal(core_app(k)->last_failover_ms, 0);
+    core_app(k)->last_failover_ms = k->now_ms;
+    assert_accepted(core_set(k, SERVICE_PAUSE) && core_set(k, SERVICE_RESUME), k);
     assert_int_equal(core_app(k)->last_failover_ms, 0);
 }
 
@@ -348,10 +399,12 @@ static void what_is_so_already_is_success_and_changes_nothing(struct core *k)
 static void enforcement_is_not_switched_under_a_running_operation(struct core *k)
 {
     core_primary(k);
+    assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
+    assert_refused(core_set(k, SERVICE_PAUSE), k);
+    assert_accepted(core_abort(k), k);
     core_begin_failover(k);
     assert_refused(core_set(k, SERVICE_PAUSE), k);
     core_expect_reason(k, "coordctl abort it first");
-    assert_refused(core_set(k, SERVICE_PAUSE), k);
     assert_accepted(core_assign(k, STEP_SEVER, B), k);
     assert_accepted(core_abort(k), k);
     assert_int_equal(core_operation(k)->state, OPERATION_UNDOING);
@@ -536,6 +589,9 @@ int main(void)
         TEST(the_executor_stays_while_only_its_host_knows_what_was_done),
         TEST(shadow_says_when_it_would_have_promoted),
         TEST(a_gate_that_says_no_is_recorded_when_it_is_new),
+        TEST(a_removal_takes_the_service_that_its_author_saw_and_no_other),
+        TEST(a_new_host_is_unseen_until_a_node_has_an_answer_there),
+        TEST(arming_does_not_end_a_pause),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -149,6 +149,15 @@ static void silence_is_no_sign_of_life(struct core *k)
     assert_true(a->heard_index > k->state.quorum_index);
 }
 
+static void a_node_that_was_never_silent_is_heard_anew_after_the_quorum_is_back(struct core *k)
+{
+    core_command(k, COMMAND_QUORUM_BACK)->quorum_back.term = 1;
+    assert_accepted(core_apply(k), k);
+    assert_refused(core_apply(k), k); /* a second one would prolong the grace */
+    assert_accepted(core_heard(k, NODE_A, true), k);
+    assert_true(k->state.members[A].heard_index > k->state.quorum_index);
+}
+
 static void a_node_that_was_in_contact_tells_a_cold_leader_that_there_was_a_quorum(struct core *k)
 {
     lose_a(k);
@@ -514,6 +523,7 @@ int main(void)
         TEST(an_operation_that_can_end_is_not_given_up),
         TEST(a_planned_move_to_a_site_that_is_lost_gives_the_primary_back_at_once),
         TEST(a_planned_move_that_would_lose_too_much_is_undone),
+        TEST(a_node_that_was_never_silent_is_heard_anew_after_the_quorum_is_back),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -73,10 +73,14 @@ static void a_new_site_is_made_and_an_unused_one_gives_its_place(struct core *k)
     }
     assert_refused(add(k, "y1", "site-y", "10.0.0.9:7400"), k);
     core_expect_reason(k, "sites");
+    for (node_id n = NODE_C + 1; n <= NODE_C + 3; n++)
+        assert_accepted(core_heard(k, n, true), k);
     assert_accepted(leave(k, NODE_C + 2, 0), k);
     assert_accepted(add(k, "y1", "site-y", "10.0.0.9:7400"), k);
     assert_int_equal(state_site(&k->state, "site-y"), 4);
     assert_int_equal(state_site(&k->state, "x4"), SITE_NONE);
+    assert_accepted(leave(k, NODE_B, 0), k);
+    assert_refused(add(k, "z1", "site-z", "10.0.0.8:7400"), k); /* the service still has a database at site-b */
 }
 
 static void a_name_or_address_that_is_taken_is_refused(struct core *k)
@@ -87,6 +91,7 @@ static void a_name_or_address_that_is_taken_is_refused(struct core *k)
     assert_refused(add(k, "d2", "site-d", "10.0.0.4:7400"), k);
     assert_refused(add(k, "", "site-d", "10.0.0.5:7400"), k);
     assert_refused(add(k, "d2\"} 1\nup", "site-d", "10.0.0.5:7400"), k); /* it would write into /metrics */
+    assert_refused(add(k, "d2", "site\n", "10.0.0.5:7400"), k);
     assert_refused(add(k, "d2", "site-d", "nowhere"), k);
 }
 
@@ -221,6 +226,25 @@ static void only_a_voter_that_is_heard_may_be_asked_to_lead(struct core *k)
     assert_refused(want_lead(k, NODE_C), k);
 }
 
+static void a_member_without_vote_is_no_part_of_a_majority_and_never_leads(struct core *k)
+{
+    assert_accepted(want_lead(k, NODE_C) && set_vote(k, NODE_C, false), k);
+    assert_int_equal(k->state.lead_wanted, 0);
+    assert_refused(leave(k, NODE_B, 0), k);
+    assert_int_equal(member_successor(&k->state, NODE_B), NODE_A);
+    assert_accepted(core_heard(k, NODE_A, false), k);
+    assert_int_equal(member_successor(&k->state, NODE_B), 0);
+}
+
+static void a_node_that_has_left_is_not_changed_or_wanted(struct core *k)
+{
+    assert_accepted(want_lead(k, NODE_B) && leave(k, NODE_B, 0), k);
+    assert_int_equal(k->state.lead_wanted, 0);
+    assert_refused(leave(k, NODE_B, 0), k);
+    assert_refused(set_vote(k, NODE_B, true), k);
+    core_expect_reason(k, "is no member");
+}
+
 static void a_leader_that_shall_not_vote_hands_over_at_once(struct core *k)
 {
     for (node_id n = NODE_A; n <= NODE_C; n++)
@@ -273,6 +297,9 @@ static void a_new_one_goes_from_spare_to_standby_and_votes_when_it_is_heard(stru
     seats[3].kind = SEAT_STANDBY;
     step_is(k, 4, MEMBERSHIP_SETTLED, 0);
     assert_accepted(core_heard(k, d, true), k);
+    seats[3].heard = false;
+    step_is(k, 4, MEMBERSHIP_SETTLED, 0);
+    seats[3].heard = true;
     step_is(k, 4, MEMBERSHIP_VOTER, d);
     assert_accepted(set_vote(k, d, false), k);
     step_is(k, 4, MEMBERSHIP_SETTLED, 0);
@@ -315,6 +342,28 @@ static void the_leader_removes_everybody_but_itself(struct core *k)
     memcpy(seats, first_seats, sizeof seats);
     assert_accepted(leave(k, NODE_C, 0), k);
     step_is(k, 3, MEMBERSHIP_SETTLED, 0);
+}
+
+static void a_seat_without_vote_makes_no_majority_and_leaves_without_one(struct core *k)
+{
+    node_id d = NODE_C + 1;
+
+    memcpy(seats, first_seats, sizeof seats);
+    assert_accepted(add(k, "d1", "site-d", "10.0.0.4:7400") && set_vote(k, d, false) && leave(k, NODE_B, 0), k);
+    seats[3] = (struct raft_seat){ d, SEAT_STANDBY, true };
+    seats[0].heard = false;
+    step_is(k, 4, MEMBERSHIP_SETTLED, 0);
+    assert_accepted(leave(k, d, 0), k);
+    seats[1].heard = false;
+    step_is(k, 4, MEMBERSHIP_REMOVE, d);
+}
+
+static void nobody_joins_or_leaves_before_the_cluster_is_initialised(struct core *k)
+{
+    memcpy(seats, first_seats, sizeof seats);
+    state_init(&k->state);
+    step_is(k, 3, MEMBERSHIP_SETTLED, 0);
+    assert_refused(add(k, "d1", "site-d", "10.0.0.4:7400"), k);
 }
 
 /* --- recovery --- */
@@ -439,6 +488,10 @@ int main(void)
         TEST(a_lease_from_after_the_recovery_passes_to_another_node_only_with_a_proof),
         TEST(an_expiry_of_before_the_recovery_proves_nothing_after_it),
         TEST(after_a_recovery_a_person_waits_for_promises_even_against_a_sighting),
+        TEST(a_member_without_vote_is_no_part_of_a_majority_and_never_leads),
+        TEST(a_node_that_has_left_is_not_changed_or_wanted),
+        TEST(a_seat_without_vote_makes_no_majority_and_leaves_without_one),
+        TEST(nobody_joins_or_leaves_before_the_cluster_is_initialised),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -324,6 +324,21 @@ static void a_slot_has_only_the_characters_that_postgresql_allows(struct core *k
     assert_string_equal(slot, "az_az_09__");
 }
 
+static void a_partner_whose_site_is_removed_is_replaced(struct core *k)
+{
+    struct service_config config;
+
+    core_add_c(k);
+    assert_int_equal(in_sync(k, REPLICATION_SYNC)->site, B);
+    config = core_app(k)->config;
+    assert_accepted(core_configure(k, &config), k);
+    assert_true(core_app(k)->partner.in_sync);
+    config.sites[1] = config.sites[--config.site_count];
+    assert_accepted(core_configure(k, &config), k);
+    assert_false(core_app(k)->partner.in_sync);
+    assert_int_equal(core_app(k)->partner.site, C);
+}
+
 #define TEST(name) CORE_TEST(name, core_setup)
 
 int main(void)
@@ -351,6 +366,7 @@ int main(void)
         TEST(a_primary_at_a_wrong_address_lets_go_of_a_silent_partner),
         TEST(a_primary_whose_node_is_heard_is_not_down_while_its_lease_runs),
         TEST(a_slot_has_only_the_characters_that_postgresql_allows),
+        TEST(a_partner_whose_site_is_removed_is_replaced),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

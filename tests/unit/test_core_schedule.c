@@ -197,6 +197,69 @@ static void no_move_begins_within_a_day_after_a_real_failover(struct core *k)
     assert_true(leader_does(k, COMMAND_DRILL_START));
 }
 
+static void a_check_that_a_failed_server_has_spoiled_stops_nothing(struct core *k)
+{
+    score_low(k);
+    fail_beside_a_live_lease(k, A);
+    serve(k, 60000);
+    assert_false(schedule_disarms(core_app(k)));
+    follow(k, A, B);
+    assert_true(schedule_disarms(core_app(k)));
+}
+
+static void nothing_begins_while_the_service_is_paused_or_not_well(struct core *k)
+{
+    plan_drills(k, (struct drills_config){ .check = PERIOD_DAILY });
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    assert_false(schedule_next(&k->state, APP, k->now_ms, &next));
+    assert_accepted(core_set(k, SERVICE_RESUME) && core_heard(k, NODE_B, false), k);
+    assert_false(schedule_next(&k->state, APP, k->now_ms, &next));
+    assert_accepted(core_heard(k, NODE_B, true), k);
+    fail_beside_a_live_lease(k, A);
+    assert_false(schedule_next(&k->state, APP, k->now_ms, &next));
+    follow(k, A, B);
+    assert_true(schedule_next(&k->state, APP, k->now_ms, &next));
+}
+
+static void a_silent_node_aborts_a_check_and_no_other_runbook(struct core *k)
+{
+    assert_accepted(run(k, "drill-check", B), k);
+    assert_false(schedule_ends(&k->state, APP, &next));
+    assert_accepted(core_heard(k, NODE_A, false), k);
+    assert_true(leader_does(k, COMMAND_OPERATION_ABORT));
+    assert_false(schedule_ends(&k->state, APP, &next));
+    assert_accepted(run(k, "drill-teardown", B), k);
+    assert_false(schedule_ends(&k->state, APP, &next));
+}
+
+static void an_isolated_drill_that_failed_is_tried_again_the_next_day(struct core *k)
+{
+    plan_drills(k, (struct drills_config){ .isolated = PERIOD_WEEKLY });
+    serve(k, 7 * SCHEDULE_DAY_MS);
+    assert_true(leader_does(k, COMMAND_DRILL_START) && stop(k));
+    serve(k, SCHEDULE_DAY_MS - 1);
+    assert_false(leader_does(k, COMMAND_DRILL_START));
+    serve(k, 1);
+    assert_true(leader_does(k, COMMAND_DRILL_START));
+}
+
+static void no_move_begins_that_needs_a_person_or_follows_a_low_score(struct core *k)
+{
+    struct service *svc = core_app(k);
+    int64_t due_ms;
+
+    plan_drills(k, (struct drills_config){ .loss = PERIOD_MONTHLY, .move_day = DAY_SUNDAY });
+    text_set(svc->config.sites[A].switch_off_program, NAME_MAX_BYTES, "off-a1");
+    due_ms = schedule_row(svc, DRILL_LOSS, k->now_ms).due_ms;
+    assert_true(schedule_next(&k->state, APP, due_ms, &next));
+    svc->schedule.low_since_ms = due_ms;
+    assert_true(schedule_next(&k->state, APP, due_ms, &next));
+    assert_string_equal(next.operation_start.runbook, "drill-check");
+    svc->schedule.low_since_ms = 0;
+    svc->config.accept_vm_pause = false; /* the machine would be switched off */
+    assert_false(schedule_next(&k->state, APP, schedule_row(svc, DRILL_LOSS, k->now_ms).due_ms, &next));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -209,6 +272,11 @@ int main(void)
         TEST(a_way_home_that_is_late_waits_for_a_person),
         TEST(one_service_moves_at_a_time),
         TEST(no_move_begins_within_a_day_after_a_real_failover),
+        TEST(a_check_that_a_failed_server_has_spoiled_stops_nothing),
+        TEST(nothing_begins_while_the_service_is_paused_or_not_well),
+        TEST(a_silent_node_aborts_a_check_and_no_other_runbook),
+        TEST(an_isolated_drill_that_failed_is_tried_again_the_next_day),
+        TEST(no_move_begins_that_needs_a_person_or_follows_a_low_score),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
