@@ -165,8 +165,8 @@ struct membership_step membership_next(const struct state *s, node_id self, cons
 {
     struct membership_step step = { MEMBERSHIP_SETTLED, 0 };
 
-    if (s->cluster_id == 0 || next_leaving(s, self, seats, count, false, &step) ||
-        next_joining(s, seats, count, &step) || next_leaving(s, self, seats, count, true, &step))
-        return step;
+    if (s->cluster_id != 0 && !next_leaving(s, self, seats, count, false, &step) &&
+        !next_joining(s, seats, count, &step))
+        (void)next_leaving(s, self, seats, count, true, &step);
     return step;
 }
