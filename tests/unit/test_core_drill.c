@@ -259,6 +259,9 @@ static void a_loss_is_simulated_only_while_a_failover_can_follow(struct core *k)
     assert_refused(start_as(k, DRILL_LOSS, B, false), k);
     core_expect_reason(k, "no majority");
     assert_accepted(core_heard(k, NODE_C, true), k);
+    k->state.members[C].voter = false;
+    assert_refused(start_as(k, DRILL_LOSS, B, false), k);
+    k->state.members[C].voter = true;
     assert_accepted(start_as(k, DRILL_LOSS, B, false), k);
     assert_accepted(core_expire(k), k);
     assert_accepted(core_ready(k, B, false), k);
@@ -299,11 +302,14 @@ static bool stands_down(struct core *k)
     return stand_down_next(&k->state, APP, k->now_ms, &next);
 }
 
-static void a_move_to_a_third_site_is_no_part_of_it(struct core *k)
+static void a_move_that_it_does_not_expect_is_no_part_of_it(struct core *k)
 {
     core_add_c(k);
     assert_accepted(start(k), k);
     assert_accepted(core_start(k, OPERATION_SWITCHOVER, C, 0) && core_abort(k), k);
+    assert_int_equal(drill(k)->phase, DRILL_STOPPED);
+    assert_accepted(start_as(k, DRILL_ISOLATED, B, false), k);
+    assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0) && core_abort(k), k);
     assert_int_equal(drill(k)->phase, DRILL_STOPPED);
     go_away(k);
     assert_accepted(core_start(k, OPERATION_SWITCHOVER, C, 0), k);
@@ -571,7 +577,7 @@ int main(void)
         TEST(a_failover_does_not_wait_for_a_clone_and_the_teardown_follows),
         TEST(a_teardown_that_a_move_interrupts_is_done_again),
         TEST(a_way_home_that_was_undone_has_missed_no_objective),
-        TEST(a_move_to_a_third_site_is_no_part_of_it),
+        TEST(a_move_that_it_does_not_expect_is_no_part_of_it),
         TEST(the_work_of_a_person_and_the_drill_do_not_end_each_other),
         TEST(no_drill_moves_a_service_whose_lease_is_not_enforced),
         TEST(a_real_failover_after_a_simulated_loss_is_no_practice),

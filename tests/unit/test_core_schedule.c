@@ -234,7 +234,9 @@ static void a_silent_node_aborts_a_check_and_no_other_runbook(struct core *k)
 
 static void an_isolated_drill_that_failed_is_tried_again_the_next_day(struct core *k)
 {
+    serve(k, 30 * SCHEDULE_DAY_MS);
     plan_drills(k, (struct drills_config){ .isolated = PERIOD_WEEKLY });
+    assert_false(leader_does(k, COMMAND_DRILL_START)); /* the period counts from now */
     serve(k, 7 * SCHEDULE_DAY_MS);
     assert_true(leader_does(k, COMMAND_DRILL_START) && stop(k));
     serve(k, SCHEDULE_DAY_MS - 1);
