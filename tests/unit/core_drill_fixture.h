@@ -133,6 +133,15 @@ static inline void fail_for_good(struct core *k, enum step step)
     }
 }
 
+static inline void fail_over(struct core *k)
+{
+    assert_accepted(core_assign(k, STEP_SEVER, B), k);
+    assert_accepted(core_done_at(k, STEP_SEVER, B, END), k);
+    assert_accepted(core_promote(k, B), k);
+    finish(k);
+    follow(k, B, A);
+}
+
 #define TEST(name) CORE_TEST(name, leader_setup)
 
 #endif

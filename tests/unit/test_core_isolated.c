@@ -1,0 +1,141 @@
+/* An isolated drill tests a clone of the standby, and its teardown follows whatever happens. */
+#include "core_drill_fixture.h"
+
+#include "core/stand_down.h"
+
+static void isolate(struct core *k)
+{
+    assert_accepted(start_as(k, DRILL_ISOLATED, B, false), k);
+    assert_true(leader_does(k, COMMAND_OPERATION_START));
+    assert_string_equal(core_operation(k)->runbook, "drill-isolated");
+}
+
+static void teardown_begins(struct core *k)
+{
+    assert_true(leader_does(k, COMMAND_OPERATION_START));
+    assert_string_equal(core_operation(k)->runbook, "drill-teardown");
+}
+
+static void an_isolated_drill_passes_when_its_clone_is_gone(struct core *k)
+{
+    epoch_t epoch = core_app(k)->lease.epoch;
+    struct command again;
+
+    isolate(k);
+    again = next;
+    finish(k);
+    assert_false(leader_does(k, COMMAND_OPERATION_START));
+    core_pass(k, SOAK_MS);
+    teardown_begins(k);
+    finish(k);
+    assert_int_equal(drill(k)->phase, DRILL_PASSED);
+    assert_int_equal(core_app(k)->lease.epoch, epoch);
+    assert_false(leader_does(k, COMMAND_OPERATION_START));
+    *core_command(k, COMMAND_OPERATION_START) = again;
+    assert_refused(core_apply(k), k); /* no clone outside a drill */
+}
+
+static void a_failed_test_is_torn_down_and_what_is_left_is_told(struct core *k)
+{
+    struct service_config config = core_app(k)->config;
+
+    config.runbooks[0] = (struct runbook){ .name = "drill-isolated", .step_count = 1, .steps = { config.takeover[0] } };
+    config.runbook_count = 1;
+    assert_accepted(core_configure(k, &config), k);
+    isolate(k);
+    fail_for_good(k, STEP_MAKE_CLONE);
+    assert_accepted(core_configure(k, &config), k);
+    config.runbook_count = 0;
+    assert_refused(core_configure(k, &config), k);
+    config.runbook_count = 1;
+    text_set(config.runbooks[0].steps[0].with, WITH_MAX_BYTES, "{\"name\":\"another\"}");
+    assert_refused(core_configure(k, &config), k);
+    teardown_begins(k);
+    fail_for_good(k, STEP_REMOVE);
+    finish(k);
+    assert_accepted(core_configure(k, &config), k);
+    assert_int_equal(drill(k)->phase, DRILL_FAILED);
+    assert_non_null(strstr(phrase_say(drill(k)->detail).text, "step make_clone failed"));
+    assert_true(core_event_says(k, EVENT_ALARM, "may have left something at site-b"));
+}
+
+static void a_failover_does_not_wait_for_a_clone_and_the_teardown_follows(struct core *k)
+{
+    isolate(k);
+    assert_accepted(core_assign(k, STEP_MAKE_CLONE, B), k);
+    core_begin_failover(k);
+    fail_over(k);
+    assert_refused(start_as(k, DRILL_ISOLATED, A, false), k);
+    core_expect_reason(k, "is not removed yet");
+    assert_false(leader_does(k, COMMAND_OPERATION_START)); /* the clients come first */
+    core_pass(k, SETTLE_MS);
+    teardown_begins(k);
+    finish(k);
+    assert_false(drill(k)->owes_teardown);
+    assert_int_equal(drill(k)->phase, DRILL_STOPPED);
+}
+
+static void a_teardown_that_a_move_interrupts_is_done_again(struct core *k)
+{
+    isolate(k);
+    assert_accepted(stop(k), k);
+    teardown_begins(k);
+    assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
+    move(k, A, B);
+    core_pass(k, SETTLE_MS);
+    teardown_begins(k);
+}
+
+static void a_clone_is_given_up_when_the_service_may_need_the_standby(struct core *k)
+{
+    isolate(k);
+    assert_false(leader_does(k, COMMAND_DRILL_STOP));
+    fail_beside_a_live_lease(k, A);
+    assert_true(leader_does(k, COMMAND_DRILL_STOP));
+    assert_int_equal(core_operation(k)->state, OPERATION_ABORTED);
+    assert_false(drill_next(&k->state, APP, k->now_ms, &next));
+    follow(k, A, B);
+    assert_accepted(core_heard(k, NODE_B, false), k);
+    assert_false(drill_next(&k->state, APP, k->now_ms, &next));
+    assert_accepted(core_heard(k, NODE_B, true), k);
+    teardown_begins(k);
+}
+
+static void only_a_teardown_at_the_site_of_the_clone_counts_and_a_stop_spares_it(struct core *k)
+{
+    assert_accepted(start_as(k, DRILL_ISOLATED, B, false), k);
+    assert_refused(run(k, "drill-isolated", A), k);
+    assert_accepted(run(k, "drill-isolated", B), k);
+    finish(k);
+    assert_accepted(run(k, "drill-teardown", A), k);
+    finish(k);
+    assert_accepted(run(k, "drill-teardown", B), k);
+    assert_int_equal(drill(k)->phase, DRILL_RETURNS);
+    assert_accepted(stop(k), k);
+    finish(k);
+    assert_accepted(start(k), k);
+    assert_refused(run(k, "drill-isolated", B), k);
+}
+
+static void a_test_that_was_aborted_does_not_pass(struct core *k)
+{
+    isolate(k);
+    assert_accepted(core_abort(k), k);
+    teardown_begins(k);
+    finish(k);
+    assert_int_equal(drill(k)->phase, DRILL_FAILED);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(an_isolated_drill_passes_when_its_clone_is_gone),
+        TEST(a_failed_test_is_torn_down_and_what_is_left_is_told),
+        TEST(a_failover_does_not_wait_for_a_clone_and_the_teardown_follows),
+        TEST(a_teardown_that_a_move_interrupts_is_done_again),
+        TEST(a_clone_is_given_up_when_the_service_may_need_the_standby),
+        TEST(only_a_teardown_at_the_site_of_the_clone_counts_and_a_stop_spares_it),
+        TEST(a_test_that_was_aborted_does_not_pass),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
