@@ -93,6 +93,7 @@
     X(FACT_DRILL_PASSED, "drill_passed", EVENT_OPERATION, "{service}: drill {operation} {result}: {detail}") \
     X(FACT_DRILL_ENDED, "drill_ended", EVENT_ALARM, "{service}: drill {operation} {result}, and {site} is the primary: {detail}") \
     X(FACT_DRILL_LEFT, "drill_left", EVENT_ALARM, "{service}: drill {operation} may have left something at {site}; do step {step} by hand: {detail}") \
+    X(FACT_CLONE_FORGOTTEN, "drill_left", EVENT_ALARM, "{service}: the clone of drill {operation} may still run at {site}, and coord can no longer remove it: coord-clone drop DRILL_DIR there") \
     X(FACT_DRILL_OVERDUE, "drill_overdue", EVENT_ALARM, "{service}: a drill is overdue: coordctl drill start {service} --mode {mode}") \
     X(FACT_CHECKED, "checked", EVENT_OPERATION, "{service}: the check for {site} scores {score} of 100[: {finding}]") \
     X(FACT_DISARMED, "disarmed", EVENT_ALARM, "{service}: automatic failover is off: the check scores {score}, and the threshold is {threshold} (coordctl drill check {service})") \

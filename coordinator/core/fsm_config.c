@@ -186,6 +186,17 @@ static void note_new_places(const struct state *s, struct service *svc, const st
     }
 }
 
+/* A clone holds the service's data. `next` NULL: the service is removed. */
+static void tell_of_forgotten_clone(struct state *s, service_id service, const struct service_config *next)
+{
+    const struct service *svc = &s->services[service];
+    const struct drill *d = &svc->drill;
+
+    if (d->owes_teardown && service_config_site(&svc->config, d->away) != NULL &&
+        (next == NULL || service_config_site(next, d->away) == NULL))
+        event_add(s, FACT_CLONE_FORGOTTEN, service, d->away, d->id, "");
+}
+
 void fsm_name_executor(struct state *s, struct site_view *view, node_id node)
 {
     view->executor = node;
@@ -251,6 +262,7 @@ void fsm_service_put(struct state *s, const struct command *c, struct outcome *o
     if (operation_active(&svc->operation))
         begin_mended_steps(s, svc, next);
     note_new_places(s, svc, next);
+    tell_of_forgotten_clone(s, service, next);
     outage_configure(svc, next);
     svc->config = *next;
     svc->config_version = s->config_version;
@@ -274,6 +286,7 @@ void fsm_service_remove(struct state *s, const struct command *c, struct outcome
 
     if (!is_as_seen(s, in->name, in->replaces, o) || !fsm_config_allowed(s, in->name, NULL, o))
         return;
+    tell_of_forgotten_clone(s, state_service(s, in->name), NULL);
     s->services[state_service(s, in->name)] = (struct service){ 0 };
     while (s->service_end > 0 && !s->services[s->service_end - 1].present)
         s->service_end--;

@@ -126,6 +126,28 @@ static void a_test_that_was_aborted_does_not_pass(struct core *k)
     assert_int_equal(drill(k)->phase, DRILL_FAILED);
 }
 
+static void a_clone_that_no_teardown_can_reach_any_more_is_an_alarm(struct core *k)
+{
+    const char *alarm = "app: the clone of drill";
+    struct service_config config = core_app(k)->config;
+
+    isolate(k);
+    assert_accepted(stop(k), k);
+    assert_accepted(core_configure(k, &config), k);
+    assert_false(core_event_says(k, EVENT_ALARM, alarm));
+    config.site_count = 1;
+    assert_accepted(core_configure(k, &config), k);
+    assert_true(core_event_says(k, EVENT_ALARM, alarm));
+}
+
+static void so_is_the_clone_of_a_service_that_is_removed(struct core *k)
+{
+    isolate(k);
+    assert_accepted(stop(k), k);
+    assert_accepted(core_expire(k) && core_remove(k), k);
+    assert_true(core_event_says(k, EVENT_ALARM, "may still run at site-b"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -136,6 +158,8 @@ int main(void)
         TEST(a_clone_is_given_up_when_the_service_may_need_the_standby),
         TEST(only_a_teardown_at_the_site_of_the_clone_counts_and_a_stop_spares_it),
         TEST(a_test_that_was_aborted_does_not_pass),
+        TEST(a_clone_that_no_teardown_can_reach_any_more_is_an_alarm),
+        TEST(so_is_the_clone_of_a_service_that_is_removed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
