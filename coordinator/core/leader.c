@@ -207,7 +207,7 @@ static bool next_executor(const struct state *s, service_id service, struct comm
         site_id site = svc->config.sites[i].site;
         node_id other = due_executor(s, svc, site);
 
-        if (other == 0 || other == svc->views[site].executor || !state_heard(s, other))
+        if (other == svc->views[site].executor || !state_heard(s, other))
             continue;
         if (lease_runs(&svc->lease) && svc->lease.site == site)
             continue;
@@ -336,9 +336,9 @@ static bool next_promote(const struct state *s, service_id service, struct comma
     const struct operation *op = &svc->operation;
     enum certificate_kind kind;
     char why[DETAIL_MAX_BYTES];
-    site_id site = op->state == OPERATION_RUNNING ? promotion_candidate(s, op, why, sizeof why) : SITE_NONE;
+    site_id site = promotion_candidate(s, op, why, sizeof why);
 
-    if (site == SITE_NONE || !promotion_allowed(s, op, svc->lease.epoch, site, &kind, why, sizeof why))
+    if (!promotion_allowed(s, op, svc->lease.epoch, site, &kind, why, sizeof why))
         return false;
     command_clear(out, COMMAND_PROMOTE);
     out->promote = (struct command_promote){ svc->operation.id, svc->lease.epoch, site };
