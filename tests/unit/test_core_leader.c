@@ -34,8 +34,9 @@ static void an_expiry_is_proposed_after_a_ttl_and_names_its_renewal(struct core 
 
 static void a_renewal_starts_the_count_anew(struct core *k)
 {
-    leader_run(k, ttl_us(k));
+    leader_run(k, ttl_us(k) + TICK_US);
     renew_as(k, 2000);
+    assert_false(expires(k)); /* nothing is counted before the next tick */
     leader_run(k, ttl_us(k) - TICK_US);
     assert_false(expires(k));
     leader_run(k, 2 * TICK_US);
@@ -93,6 +94,13 @@ static void counts_start_anew_with_a_term(struct core *k)
     leader_run(k, ttl_us(k) - TICK_US);
     assert_false(expires(k));
     leader_run(k, 2 * TICK_US);
+    assert_true(expires(k));
+}
+
+static void a_new_leader_counts_although_no_entry_is_applied(struct core *k)
+{
+    leader_begin(&leader, 2, false, now_us);
+    leader_run(k, ttl_us(k) + TICK_US);
     assert_true(expires(k));
 }
 
@@ -200,6 +208,20 @@ static void nobody_is_heard_by_a_leader_that_did_not_hear_them(struct core *k)
     assert_true(leader_proposes(k, COMMAND_NODE_HEARD));
 }
 
+/* Or the next leader would give a site that was back, and is lost, five minutes to start. */
+static void who_is_heard_after_a_time_without_quorum_is_recorded_again(struct core *k)
+{
+    k->state.quorum_index = k->state.applied_index;
+    leader_heard(&leader, &k->state, NODE_B, false);
+    assert_true(leader_proposes(k, COMMAND_NODE_HEARD));
+    assert_int_equal(next.node_heard.node, NODE_B); /* not A, which this leader has not heard */
+    assert_true(next.node_heard.heard);
+    leader_run_deaf(k, SECOND_US);
+    assert_accepted(core_heard(k, NODE_A, false), k);
+    assert_true(leader_proposes(k, COMMAND_NODE_HEARD));
+    assert_false(next.node_heard.heard);
+}
+
 static void a_second_node_of_the_site_takes_over_from_a_silent_one(struct core *k)
 {
     k->state.members[4] = (struct member){ .id = 15, .site = A, .heard = true };
@@ -236,7 +258,27 @@ static void the_last_holder_keeps_the_place_while_nobody_else_could_be_given_the
     k->state.members[1].heard = false;
     assert_true(leader_proposes(k, COMMAND_EXECUTOR_SET));
     assert_int_equal(next.executor_set.node, 15);
+    core_app(k)->views[A].executor = 15;
+    k->state.members[4].heard = false;
+    assert_true(leader_proposes(k, COMMAND_EXECUTOR_SET)); /* unless it is silent itself */
+    k->state.members[0].heard = false;
+    assert_false(leader_proposes(k, COMMAND_EXECUTOR_SET)); /* and then only for a node that is heard */
+    k->state.members[0].heard = true;
+    core_app(k)->views[A].executor = NODE_A;
+    k->state.members[4].heard = true;
     core_app(k)->lease.promises_ended_index = k->state.applied_index;
+    assert_false(leader_proposes(k, COMMAND_EXECUTOR_SET));
+}
+
+/* The log would refuse it, and the leader would propose nothing else for the service. */
+static void a_standbys_executor_is_replaced_unless_it_has_severed(struct core *k)
+{
+    k->state.members[4] = (struct member){ .id = 15, .site = B, .heard = true };
+    assert_accepted(core_heard(k, NODE_B, false), k);
+    assert_true(leader_proposes(k, COMMAND_EXECUTOR_SET)); /* the live lease is another site's */
+    assert_accepted(core_heard(k, NODE_B, true), k);
+    core_ready_to_promote(k);
+    assert_accepted(core_heard(k, NODE_B, false), k);
     assert_false(leader_proposes(k, COMMAND_EXECUTOR_SET));
 }
 
@@ -265,6 +307,32 @@ static void a_leader_hands_over_only_to_one_that_it_hears(struct core *k)
 static void a_leader_where_it_should_be_stays(struct core *k)
 {
     leader_run(k, 10 * SECOND_US);
+    assert_int_equal(leader_transfer_to(&leader, &k->state), 0);
+}
+
+static void a_witness_takes_the_lead_from_any_other_and_keeps_it(struct core *k)
+{
+    leader_init(&leader, NODE_B, BEAT_MS, TICK_MS);
+    leader_begin(&leader, 1, true, now_us);
+    leader_run(k, 2 * SECOND_US);
+    assert_int_equal(leader_transfer_to(&leader, &k->state), 0); /* QUORUM_BACK first */
+    leader_heard(&leader, &k->state, NODE_C, true);
+    assert_int_equal(leader_transfer_to(&leader, &k->state), NODE_C);
+    k->state.members[1].witness = true; /* two would hand over to each other for ever */
+    assert_int_equal(leader_transfer_to(&leader, &k->state), 0);
+}
+
+static void a_leader_without_a_vote_hands_over_at_once_to_a_voter_that_it_hears(struct core *k)
+{
+    k->state.members[2].voter = false;
+    k->state.lead_wanted = NODE_A;
+    k->state.lead_wanted_ms = INT64_MAX;
+    assert_int_equal(leader_transfer_to(&leader, &k->state), 0);
+    leader_run(k, TICK_US);
+    assert_int_equal(leader_transfer_to(&leader, &k->state), NODE_A);
+    k->state.members[0].voter = false;
+    assert_int_equal(leader_transfer_to(&leader, &k->state), NODE_B);
+    leader_run_deaf(k, SECOND_US);
     assert_int_equal(leader_transfer_to(&leader, &k->state), 0);
 }
 
@@ -328,6 +396,8 @@ static void a_pause_is_ended_when_its_time_is_up(struct core *k)
     assert_true(leader_proposes(k, COMMAND_SERVICE_SET));
     assert_int_equal(next.service_set.change, SERVICE_PAUSE_OVER);
     core_operation(k)->state = OPERATION_RUNNING; /* the log would refuse it, again and again */
+    assert_false(leader_proposes(k, COMMAND_SERVICE_SET));
+    core_operation(k)->state = OPERATION_UNDOING;
     assert_false(leader_proposes(k, COMMAND_SERVICE_SET));
 }
 
@@ -402,6 +472,7 @@ int main(void)
         TEST(an_expiry_is_never_proposed_early),
         TEST(a_shorter_ttl_waits_for_the_longer_one_before_it),
         TEST(counts_start_anew_with_a_term),
+        TEST(a_new_leader_counts_although_no_entry_is_applied),
         TEST(time_asleep_is_not_counted),
         TEST(a_clock_that_goes_back_counts_nothing),
         TEST(the_count_runs_on_after_a_revocation),
@@ -411,12 +482,16 @@ int main(void)
         TEST(a_node_is_silent_after_three_beats_or_two_elections),
         TEST(a_new_leader_gives_everybody_the_time_to_be_heard),
         TEST(nobody_is_heard_by_a_leader_that_did_not_hear_them),
+        TEST(who_is_heard_after_a_time_without_quorum_is_recorded_again),
         TEST(a_second_node_of_the_site_takes_over_from_a_silent_one),
         TEST(the_first_node_of_the_site_comes_back_to_its_place),
         TEST(the_last_holder_keeps_the_place_while_nobody_else_could_be_given_the_lease),
+        TEST(a_standbys_executor_is_replaced_unless_it_has_severed),
         TEST(a_leader_at_a_primarys_site_hands_over_to_the_witness),
         TEST(a_leader_hands_over_only_to_one_that_it_hears),
         TEST(a_leader_where_it_should_be_stays),
+        TEST(a_witness_takes_the_lead_from_any_other_and_keeps_it),
+        TEST(a_leader_without_a_vote_hands_over_at_once_to_a_voter_that_it_hears),
         TEST(a_node_whose_clock_is_wrong_does_not_lead),
         TEST(a_leader_that_ends_is_followed_by_the_best_that_is_heard),
         TEST(three_stalls_in_a_minute_make_the_leader_hand_over),

@@ -28,6 +28,7 @@ static void a_failover_is_started_when_every_gate_says_yes(struct core *k)
     assert_true(leader_proposes(k, COMMAND_OPERATION_START));
     assert_int_equal(next.operation_start.kind, OPERATION_FAILOVER);
     assert_int_equal(next.operation_start.from, A);
+    assert_string_equal(next.who, "leader c1");
     assert_int_equal(next.operation_start.to, B);
     assert_non_null(strstr(next.operation_start.reason, "site-a is down: 2 voters outside say so (2 needed)"));
 }
@@ -68,6 +69,8 @@ static void the_target_with_the_fewest_gates_is_chosen(struct core *k)
     lose_a(k);
     assert_true(leader_proposes(k, COMMAND_OPERATION_START));
     assert_int_equal(next.operation_start.to, C);
+    core_app(k)->config.site_count = 1; /* the primary's own site is no target */
+    assert_false(leader_proposes(k, COMMAND_OPERATION_START) || leader_proposes(k, COMMAND_GATES_NOTED));
 }
 
 /* --- after a time without quorum --- */
@@ -194,6 +197,14 @@ static void the_critical_tier_comes_first(struct core *k)
     assert_true(leader_next(&leader, &k->state, k->now_ms, &next, &slot));
     assert_int_equal(next.kind, COMMAND_OPERATION_START);
     assert_int_equal(next.operation_start.service, 3);
+    leader_proposed_done(&leader, slot);
+    k->state.services[3].config.tier = 3;
+    assert_true(leader_next(&leader, &k->state, k->now_ms, &next, &slot));
+    assert_int_equal(slot, APP);
+    core_app(k)->present = false;
+    leader_proposed_done(&leader, slot);
+    assert_true(leader_next(&leader, &k->state, k->now_ms, &next, &slot));
+    assert_int_equal(slot, 3);
 }
 
 static void a_proposal_whose_reason_is_gone_is_withdrawn(struct core *k)
@@ -251,6 +262,28 @@ static void an_attempt_without_a_result_ends_after_its_deadline(struct core *k)
     assert_false(leader_proposes(k, COMMAND_STEP_RESULT));
 }
 
+static void each_attempt_of_each_operation_gets_its_whole_time(struct core *k)
+{
+    lose_a(k);
+    carry_on(k);
+    for (unsigned i = 0; i < 2; i++) {
+        leader_run(k, 10 * SECOND_US);
+        assert_true(leader_proposes(k, COMMAND_STEP_RESULT));
+        core_operation(k)->id += i == 0;
+        core_operation(k)->runs[core_run(k, STEP_SEVER, B)].attempt += i == 1;
+        assert_false(leader_proposes(k, COMMAND_STEP_RESULT));
+    }
+    leader_run(k, 10 * SECOND_US);
+    assert_true(leader_proposes(k, COMMAND_STEP_RESULT));
+}
+
+static void the_leader_has_a_switchover_prepared(struct core *k)
+{
+    assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
+    let_it(k, COMMAND_STEP_ASSIGN);
+    assert_int_equal(next.step_assign.run, core_run(k, STEP_PREPARE, A));
+}
+
 /* It may take ten minutes, and a node that is gone would keep its site's executor from being named for so long. */
 static void a_checkpoint_of_a_silent_node_is_given_up_soon(struct core *k)
 {
@@ -288,6 +321,15 @@ static void what_only_follows_holds_up_no_next_failover(struct core *k)
     assert_true(operation_only_follows(core_operation(k)));
     assert_int_equal(gates_check(&k->state, APP, A, OPERATION_FAILOVER, 0, k->now_ms) & 1u << GATE_OPERATION, 0);
     assert_int_not_equal(gates_check(&k->state, APP, A, OPERATION_PROMOTE, 0, k->now_ms) & 1u << GATE_OPERATION, 0);
+}
+
+static void nothing_is_decided_for_a_service_without_a_primary(struct core *k)
+{
+    struct service_config config = core_app(k)->config;
+
+    text_set(config.name, sizeof config.name, "new");
+    assert_accepted(core_configure(k, &config), k);
+    assert_false(leader_proposes(k, COMMAND_GATES_NOTED));
 }
 
 /* A mail to every customer may wait for its approval for days. */
@@ -328,6 +370,9 @@ static void what_an_aborted_failover_interrupted_is_done_after_all(struct core *
     leader_applied(&leader, &k->state);
     assert_false(leader_proposes(k, COMMAND_OPERATION_START)); /* its lease was revoked */
     assert_accepted(core_grant(k, B, true), k);
+    core_app(k)->config.takeover_count = 0; /* the log would refuse it, again and again */
+    assert_false(leader_proposes(k, COMMAND_OPERATION_START));
+    core_app(k)->config.takeover_count = 3;
     let_it(k, COMMAND_OPERATION_START);
     assert_int_equal(core_operation(k)->kind, OPERATION_TAKEOVER);
     assert_int_equal(core_operation(k)->state, OPERATION_PROMOTED);
@@ -443,6 +488,10 @@ static void an_operation_in_vain_waits_when_the_primary_is_dead(struct core *k)
     assert_accepted(core_opinion(k, NODE_A, A, OPINION_FAILED, ROLE_UNKNOWN, 1), k);
     leader_run(k, 10 * GIVE_UP_US);
     assert_false(gives_up(k));
+    assert_accepted(core_opinion(k, NODE_A, A, OPINION_FAILED, ROLE_PRIMARY, 1), k); /* the role that it last saw */
+    assert_false(gives_up(k));
+    assert_accepted(core_opinion(k, NODE_A, A, OPINION_UP, ROLE_STANDBY, 0), k);
+    assert_false(gives_up(k));
     assert_accepted(core_opinion(k, NODE_A, A, OPINION_GRAY, ROLE_PRIMARY, 1), k);
     assert_true(gives_up(k));
     assert_accepted(core_heard(k, NODE_A, false), k);
@@ -457,6 +506,12 @@ static void an_operation_that_can_end_is_not_given_up(struct core *k)
     assert_accepted(core_heard(k, NODE_B, true), k);
     assert_accepted(core_step(k, STEP_SEVER, B), k); /* a candidate */
     leader_run(k, GIVE_UP_US);
+    assert_false(gives_up(k));
+    assert_accepted(core_heard(k, NODE_B, false), k); /* the wait begins anew */
+    assert_false(gives_up(k));
+    leader_run(k, 2 * GIVE_UP_US);
+    assert_true(gives_up(k));
+    assert_accepted(core_heard(k, NODE_B, true), k);
     assert_false(gives_up(k));
 }
 
@@ -509,8 +564,11 @@ int main(void)
         TEST(a_failover_is_carried_to_its_point_of_no_return_and_beyond),
         TEST(no_promotion_is_proposed_without_proof),
         TEST(an_attempt_without_a_result_ends_after_its_deadline),
+        TEST(each_attempt_of_each_operation_gets_its_whole_time),
+        TEST(the_leader_has_a_switchover_prepared),
         TEST(a_checkpoint_of_a_silent_node_is_given_up_soon),
         TEST(what_only_follows_holds_up_no_next_failover),
+        TEST(nothing_is_decided_for_a_service_without_a_primary),
         TEST(a_site_that_dies_is_proposed_while_a_step_waits_for_a_person),
         TEST(what_an_aborted_failover_interrupted_is_done_after_all),
         TEST(a_promotion_owes_nothing_of_the_one_before),

@@ -117,6 +117,40 @@ static void active_is_what_has_begun_and_not_ended(void **state)
     }
 }
 
+static void an_executor_is_bound_by_an_open_step_and_by_what_may_have_to_be_undone(void **state)
+{
+    static const struct {
+        enum operation_state state;
+        enum run_state run;
+        bool binds;
+    } rows[] = {
+        { OPERATION_RUNNING, RUN_DONE, true },      { OPERATION_UNDOING, RUN_DONE, true },
+        { OPERATION_PROMOTED, RUN_ASSIGNED, true }, { OPERATION_PROMOTED, RUN_PENDING, false },
+        { OPERATION_ABORTED, RUN_ASSIGNED, false },
+    };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct operation op = { .state = rows[i].state, .run_count = 1 };
+
+        op.runs[0] = (struct step_run){ .site = B, .state = rows[i].run, .attempt = 1 };
+        assert_int_equal(operation_binds_executor(&op, B), rows[i].binds);
+        assert_false(operation_binds_executor(&op, A));
+    }
+}
+
+static void a_mended_step_with_once_waits_only_if_it_was_begun_or_held(void **state)
+{
+    static const struct takeover_step once = { .once = true };
+    struct step_run runs[] = { { .attempt = 0 }, { .attempt = 1 }, { .retry_after_ms = RUN_HELD_MS } };
+
+    (void)state;
+    for (size_t i = 0; i < sizeof runs / sizeof runs[0]; i++) {
+        run_begin_anew(&runs[i], &once);
+        assert_int_equal(run_held(&runs[i]), i > 0);
+    }
+}
+
 static void runs_are_bounded_and_found(void **state)
 {
     struct operation op = { .id = 1 };
@@ -154,6 +188,8 @@ int main(void)
         cmocka_unit_test(one_attempt_is_open_at_a_time),
         cmocka_unit_test(what_is_done_or_skipped_stays_so_until_its_keys_are_mended),
         cmocka_unit_test(active_is_what_has_begun_and_not_ended),
+        cmocka_unit_test(an_executor_is_bound_by_an_open_step_and_by_what_may_have_to_be_undone),
+        cmocka_unit_test(a_mended_step_with_once_waits_only_if_it_was_begun_or_held),
         cmocka_unit_test(runs_are_bounded_and_found),
         cmocka_unit_test(words_are_never_missing),
     };

@@ -92,6 +92,16 @@ static void one_that_reads_and_does_not_write_is_gray(void **state)
     assert_int_equal(word(), OPINION_UP);
 }
 
+static void a_failed_write_is_evidence_and_gray_only_with_a_read(void **state)
+{
+    (void)state;
+    looks(LOOK_CANARY, LOOK_FAILED, 3);
+    assert_int_equal(word(), OPINION_UNKNOWN);
+    assert_int_equal(observer_opinion(&observer).kinds_failed, 1u << KIND_DATABASE);
+    looks(LOOK_READ_PERSISTENT, LOOK_OK, 2);
+    assert_int_equal(word(), OPINION_GRAY);
+}
+
 static void a_closed_guard_that_refuses_the_canary_says_nothing(void **state)
 {
     (void)state;
@@ -130,6 +140,9 @@ static void looks_of_one_kind_are_one_kind_of_evidence(void **state)
     o = observer_opinion(&observer);
     assert_int_equal(o.kinds_failed, 1u << KIND_DATABASE | 1u << KIND_PATH);
     assert_int_equal(o.kinds_up, 1u << KIND_APPLICATION);
+    for (enum look look = 0; look < LOOK_COUNT; look++)
+        looks(look, LOOK_OK, 2);
+    assert_int_equal(observer_opinion(&observer).kinds_up, o.kinds_up | o.kinds_failed);
 }
 
 static void what_is_forgotten_says_nothing(void **state)
@@ -202,6 +215,15 @@ static void readiness_needs_a_measured_lag(void **state)
     for (unsigned i = 0; i < 5; i++)
         read_standby(5000, -1);
     assert_false(observer_opinion(&observer).ready);
+    assert_false(observer_measured(&observer)); /* or a node that restarts would take "ready" out of the log */
+    observer_init(&observer);
+    for (unsigned i = 0; i < 5; i++)
+        read_standby(-1, 5000);
+    assert_false(observer_measured(&observer));
+    for (unsigned i = 0; i < 5; i++)
+        observer_read(&observer, ROLE_PRIMARY, false, -1, -1, LAG_MS, &timing);
+    assert_true(observer_measured(&observer));
+    assert_false(observer_opinion(&observer).streaming);
 }
 
 static void readiness_stands_still_when_the_primary_dies(void **state)
@@ -264,6 +286,8 @@ static void opinions_differ_in_every_field(void **state)
     assert_false(opinion_equal(&a, &b));
     b = a, b.ready = true;
     assert_false(opinion_equal(&a, &b));
+    b = a, b.obstacle = OBSTACLE_DATABASE;
+    assert_false(opinion_equal(&a, &b));
     b = a, b.streaming = true;
     assert_false(opinion_equal(&a, &b));
 }
@@ -295,6 +319,7 @@ int main(void)
         TEST(up_needs_rise_looks_in_a_row),
         TEST(the_largest_fall_is_reached),
         TEST(one_that_reads_and_does_not_write_is_gray),
+        TEST(a_failed_write_is_evidence_and_gray_only_with_a_read),
         TEST(a_closed_guard_that_refuses_the_canary_says_nothing),
         TEST(a_primary_that_writes_is_up_whatever_else_fails),
         TEST(looks_of_one_kind_are_one_kind_of_evidence),

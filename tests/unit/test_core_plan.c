@@ -115,6 +115,7 @@ static void the_largest_operation_has_room(struct core *k)
 
 static void nothing_that_needs_the_promotion_is_due_before_it(struct core *k)
 {
+    core_app(k)->config.takeover[0].once = true; /* its first attempt needs no person */
     core_ready_to_promote(k);
     for (unsigned i = 0; i < core_operation(k)->run_count; i++)
         assert_false(plan_step_of(core_operation(k)->runs[i].step)->after_promote);
@@ -177,6 +178,32 @@ static void whoever_has_to_switch_a_server_off_is_told_how(struct core *k)
     assert_non_null(strstr(wait.way_out, "switch the old primary off (vCenter, VM db-a1), then coordctl approve "));
 }
 
+static void assert_waits(struct core *k, const char *what, const char *way_out)
+{
+    struct plan_wait wait;
+
+    plan_wait(&k->state, core_operation(k), &wait);
+    assert_non_null(strstr(wait.what, what));
+    assert_non_null(strstr(wait.way_out, way_out));
+}
+
+static void a_person_is_asked_to_vouch_only_when_waiting_gives_no_proof(struct core *k)
+{
+    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_waits(k, "by itself within", "wait, or");
+    core_app(k)->lease.enforcement.enforcing = false;
+    assert_waits(k, "does not enforce", "--fenced");
+    core_app(k)->lease.enforcement.enforcing = true;
+    assert_accepted(core_expire_alone(k), k);
+    assert_waits(k, "by itself within", "wait, or");
+    assert_accepted(core_heard(k, NODE_B, false), k);
+    assert_waits(k, "no coordinator is in contact", "--fenced");
+    assert_accepted(core_heard(k, NODE_B, true), k);
+    assert_accepted(core_promises_ended(k, NODE_B), k);
+    assert_accepted(core_sight(k, NODE_C, k->state.applied_index), k);
+    assert_waits(k, "it wrote after", "--fenced");
+}
+
 static void a_failed_step_waits_before_it_is_due_again(struct core *k)
 {
     uint32_t pause_ms = plan_step_of(STEP_SEVER)->retry_ms;
@@ -231,6 +258,15 @@ static void a_fence_is_the_holders(struct core *k)
     begin_three(k);
     core_app(k)->views[A].executor = 15; /* took over when the lease had expired, and has opened nothing */
     assert_int_equal(plan_run_node(&k->state, op, &op->runs[core_run(k, STEP_FENCE, A)]), NODE_A);
+}
+
+static void other_steps_do_not_wait_for_a_holder_that_was_replaced(struct core *k)
+{
+    struct operation *op = core_operation(k);
+
+    core_ready_to_follow(k);
+    core_app(k)->views[B].executor = 15;
+    assert_int_equal(plan_run_node(&k->state, op, &op->runs[core_run(k, STEP_DNS, B)]), 15);
 }
 
 /* --- the candidate --- */
@@ -421,6 +457,7 @@ static void a_promotion_by_hand_waits_for_its_target(struct core *k)
 static void a_promotion_by_hand_severs_after_the_proof(struct core *k)
 {
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_accepted(core_promises_ended(k, NODE_B), k); /* the lease itself still runs */
     assert_false(due(k, STEP_SEVER));
     assert_true(due(k, STEP_FENCE));
     assert_accepted(core_step(k, STEP_FENCE, A), k);
@@ -496,11 +533,13 @@ int main(void)
         TEST(no_step_is_due_on_the_other_side_of_the_point_of_no_return),
         TEST(the_configuration_says_how_long_its_own_steps_may_take),
         TEST(whoever_has_to_switch_a_server_off_is_told_how),
+        TEST(a_person_is_asked_to_vouch_only_when_waiting_gives_no_proof),
         TEST(a_failed_step_waits_before_it_is_due_again),
         TEST(a_promotion_ends_what_is_not_needed_any_more),
         TEST(an_undo_reverses_what_may_have_been_touched_and_no_more),
         TEST(the_executor_of_the_site_runs_a_step),
         TEST(a_fence_is_the_holders),
+        TEST(other_steps_do_not_wait_for_a_holder_that_was_replaced),
         TEST(there_is_no_candidate_before_all_in_contact_are_severed),
         TEST(the_greatest_position_is_the_candidate),
         TEST(the_primarys_timeline_comes_before_the_position),

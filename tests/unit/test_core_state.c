@@ -89,6 +89,42 @@ static void a_promoted_operation_without_a_new_epoch_is_noticed(struct core *k)
     assert_accepted(core_promote(k, B), k);
     core_operation(k)->new_epoch = core_operation(k)->old_epoch;
     assert_broken(k, "without a new epoch");
+    core_operation(k)->state = OPERATION_DONE;
+    assert_broken(k, "without a new epoch");
+}
+
+static void a_promotion_to_another_site_than_the_primary_is_noticed(struct core *k)
+{
+    core_ready_to_follow(k);
+    core_operation(k)->to = A;
+    assert_broken(k, "promoted to site-a, primary is site-b");
+    core_operation(k)->run_count = RUNS_MAX + 1;
+    assert_broken(k, " runs");
+}
+
+static void a_member_that_cannot_read_the_log_is_noticed(struct core *k)
+{
+    k->state.members[0].version = k->state.cluster_version++;
+    assert_broken(k, "node a1 reads up to version");
+}
+
+static void a_service_that_was_removed_counts_for_nothing(struct core *k)
+{
+    core_app(k)->present = false;
+    core_app(k)->lease.holder = 0;
+    assert_int_equal(state_check(&k->state, NULL), STATUS_OK);
+    assert_int_equal(state_service(&k->state, "app"), SERVICE_NONE);
+    assert_false(state_site_is_primary(&k->state, A));
+}
+
+static void services_that_never_had_a_lease_share_no_epoch(struct core *k)
+{
+    struct service_config config = core_app(k)->config;
+
+    for (unsigned i = 0; i < 2; i++) {
+        text_set(config.name, sizeof config.name, "new%u", i);
+        assert_accepted(core_configure(k, &config), k); /* which checks the state */
+    }
 }
 
 static void names_lead_to_numbers_and_back(struct core *k)
@@ -284,6 +320,10 @@ int main(void)
         TEST(a_holder_that_knows_the_future_is_noticed),
         TEST(a_running_operation_over_a_live_lease_is_noticed),
         TEST(a_promoted_operation_without_a_new_epoch_is_noticed),
+        TEST(a_promotion_to_another_site_than_the_primary_is_noticed),
+        TEST(a_member_that_cannot_read_the_log_is_noticed),
+        TEST(a_service_that_was_removed_counts_for_nothing),
+        TEST(services_that_never_had_a_lease_share_no_epoch),
         TEST(names_lead_to_numbers_and_back),
         TEST(a_sites_node_is_the_first_that_is_heard),
         TEST(only_an_armed_unpaused_service_out_of_shadow_is_enforced),

@@ -69,6 +69,14 @@ static void nothing_is_switched_off_while_nobody_can_take_over(struct core *k)
     assert_int_equal(plan_run_node(&k->state, core_operation(k), off), 0);
 }
 
+static void nothing_is_switched_off_after_the_proof_before_a_standby_is_severed(struct core *k)
+{
+    core_app(k)->config.accept_vm_pause = false;
+    text_set(core_app(k)->config.sites[A].switch_off_program, NAME_MAX_BYTES, "off-a1");
+    core_begin_failover(k);
+    assert_refused(core_assign(k, STEP_SWITCH_OFF, A), k); /* it may turn out to lack too much */
+}
+
 /* Its lease has run out with its node's silence, and it takes writes without one. */
 static void the_machine_stays_on_for_a_paused_service_that_answers(struct core *k)
 {
@@ -77,11 +85,50 @@ static void the_machine_stays_on_for_a_paused_service_that_answers(struct core *
 
     *other = *core_app(k);
     k->state.service_end = APP + 2;
-    assert_int_equal(plan_run_node(&k->state, core_operation(k), off), NODE_B);
+    other->views[A].verdict = VERDICT_DEGRADED;
+    assert_int_equal(plan_run_node(&k->state, core_operation(k), off), NODE_B); /* its guard is closed */
+    other->views[A].verdict = VERDICT_DOWN;
     other->paused = true;
     assert_int_equal(plan_run_node(&k->state, core_operation(k), off), NODE_B); /* it is down, too */
     other->views[A].verdict = VERDICT_DEGRADED;
     assert_int_equal(plan_run_node(&k->state, core_operation(k), off), 0);
+}
+
+static void a_third_site_switches_off_when_the_target_is_silent(struct core *k)
+{
+    struct step_run *off;
+
+    core_add_c(k);
+    off = begin_with_a_machine_to_switch_off(k);
+    assert_accepted(core_step(k, STEP_SEVER, C), k);
+    assert_int_equal(plan_run_node(&k->state, core_operation(k), off), NODE_B);
+    assert_accepted(core_heard(k, NODE_A, true), k); /* never the machine's own node */
+    assert_accepted(core_heard(k, NODE_B, false), k);
+    assert_int_equal(plan_run_node(&k->state, core_operation(k), off), NODE_C);
+}
+
+static void only_a_failover_that_needs_it_plans_to_end_a_machine(struct core *k)
+{
+    static const struct {
+        enum operation_kind kind;
+        bool accept_vm_pause, has_program, switches_off;
+    } rows[] = {
+        { OPERATION_FAILOVER, false, true, true },    { OPERATION_FAILOVER, true, true, false },
+        { OPERATION_FAILOVER, false, false, false },  { OPERATION_PROMOTE, false, true, false },
+        { OPERATION_SWITCHOVER, false, true, false },
+    };
+    struct service_config *config = &core_app(k)->config;
+
+    text_set(config->sites[A].watchdog_program, NAME_MAX_BYTES, "reset");
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct operation op = { .kind = rows[i].kind, .from = A, .to = B };
+
+        config->accept_vm_pause = rows[i].accept_vm_pause;
+        text_set(config->sites[A].switch_off_program, NAME_MAX_BYTES, "%s", rows[i].has_program ? "off-a1" : "");
+        plan_begin(&k->state, &op);
+        assert_int_equal(operation_run(&op, STEP_SWITCH_OFF, A) != NULL, rows[i].switches_off);
+        assert_int_equal(operation_run(&op, STEP_WATCHDOG, A) != NULL, op.kind == OPERATION_FAILOVER);
+    }
 }
 
 /* Its agent is ended with the operation; the device may have its order by then. */
@@ -122,6 +169,11 @@ static void race_the_lease(struct core *k)
 static bool proven(struct core *k)
 {
     return certificate_any(&core_app(k)->proof, &core_app(k)->lease, NULL);
+}
+
+static bool due(struct core *k, enum step step)
+{
+    return plan_run_due(core_app(k), core_operation(k), operation_run(core_operation(k), step, A), k->now_ms);
 }
 
 static void promote_by(struct core *k, enum certificate_kind kind)
@@ -199,6 +251,34 @@ static void a_known_machine_stays_on_while_the_target_is_lost(struct core *k)
     assert_refused(core_assign(k, STEP_SWITCH_OFF, A), k);
 }
 
+static void a_known_machine_stays_on_while_a_milder_proof_is_there_or_near(struct core *k)
+{
+    lose_a_known_machine(k, true);
+    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    assert_true(due(k, STEP_SWITCH_OFF));
+    core_app(k)->partner = (struct partner){ .site = B, .in_sync = true };
+    assert_false(due(k, STEP_SWITCH_OFF));
+    core_app(k)->partner = (struct partner){ .site = SITE_NONE };
+    assert_accepted(core_heard(k, NODE_A, true), k);
+    assert_false(due(k, STEP_SWITCH_OFF));
+    assert_accepted(core_expire_alone(k), k);
+    assert_accepted(core_opinion(k, NODE_B, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE | 1u << KIND_PATH), k);
+    assert_accepted(core_opinion(k, NODE_A, A, OPINION_UNKNOWN, ROLE_UNKNOWN, 0), k);
+    assert_int_equal(core_app(k)->views[A].verdict, VERDICT_DOWN);
+    assert_false(due(k, STEP_SWITCH_OFF)); /* its node is heard, and may fence it */
+    assert_accepted(core_heard(k, NODE_A, false), k);
+    assert_accepted(core_promises_ended(k, NODE_B), k);
+    assert_false(due(k, STEP_SWITCH_OFF)); /* the service has accept_vm_pause */
+}
+
+static void a_machine_whose_server_answers_again_stays_on(struct core *k)
+{
+    lose_a_known_machine(k, true);
+    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    assert_accepted(core_opinion(k, NODE_C, A, OPINION_UP, ROLE_PRIMARY, 0), k);
+    assert_false(due(k, STEP_SWITCH_OFF));
+}
+
 static void a_lease_that_was_used_on_two_machines_has_to_run_out(struct core *k)
 {
     struct lease *lease = &core_app(k)->lease;
@@ -214,7 +294,7 @@ static void a_lease_that_was_used_on_two_machines_has_to_run_out(struct core *k)
     assert_int_equal(certificate_machine(lease), 8);
 }
 
-static void reset_by_watchdog(struct core *k)
+static void fail_to_fence(struct core *k)
 {
     text_set(core_app(k)->config.sites[A].watchdog_program, NAME_MAX_BYTES, "reset");
     assert_accepted(core_renew(k, false), k);
@@ -225,6 +305,11 @@ static void reset_by_watchdog(struct core *k)
         assert_accepted(core_failed(k, STEP_FENCE, A), k);
         core_pass(k, 1000);
     }
+}
+
+static void reset_by_watchdog(struct core *k)
+{
+    fail_to_fence(k);
     assert_accepted(core_assign(k, STEP_WATCHDOG, A), k);
     assert_int_equal(core_operation(k)->runs[core_run(k, STEP_WATCHDOG, A)].node, NODE_A);
     assert_accepted(core_done(k, STEP_WATCHDOG, A), k);
@@ -245,6 +330,28 @@ static void the_watchdog_is_the_last_level_and_proves_nothing(struct core *k)
     assert_accepted(core_promote(k, B), k);
 }
 
+static void a_machine_is_reset_once_and_only_when_nothing_else_is_left(struct core *k)
+{
+    fail_to_fence(k);
+    assert_true(due(k, STEP_WATCHDOG));
+    core_app(k)->lease.state = LEASE_REVOKED;
+    assert_false(due(k, STEP_WATCHDOG));
+    core_app(k)->lease.state = LEASE_EXPIRED;
+    core_app(k)->lease.promises_ended_index = 0;
+    assert_false(due(k, STEP_WATCHDOG));
+    assert_accepted(core_promises_ended(k, NODE_B), k);
+    certificate_give(&core_app(k)->proof, CERT_OPERATOR, core_app(k)->lease.epoch, k->state.applied_index);
+    assert_false(due(k, STEP_WATCHDOG));
+    certificate_void_all(&core_app(k)->proof);
+    assert_accepted(core_heard(k, NODE_B, false), k); /* no standby can take over */
+    assert_refused(core_assign(k, STEP_WATCHDOG, A), k);
+    assert_accepted(core_heard(k, NODE_B, true), k);
+    assert_accepted(core_assign(k, STEP_WATCHDOG, A), k);
+    assert_accepted(core_failed(k, STEP_WATCHDOG, A), k);
+    core_pass(k, 60000);
+    assert_false(due(k, STEP_WATCHDOG));
+}
+
 #define TEST(name) CORE_TEST(name, core_setup)
 
 int main(void)
@@ -254,7 +361,10 @@ int main(void)
         TEST(a_person_who_vouches_for_it_needs_no_machine),
         TEST(the_machine_stays_on_while_it_may_serve_or_its_node_can_fence),
         TEST(nothing_is_switched_off_while_nobody_can_take_over),
+        TEST(nothing_is_switched_off_after_the_proof_before_a_standby_is_severed),
         TEST(the_machine_stays_on_for_a_paused_service_that_answers),
+        TEST(a_third_site_switches_off_when_the_target_is_silent),
+        TEST(only_a_failover_that_needs_it_plans_to_end_a_machine),
         TEST(whoever_undoes_a_failover_hears_of_the_machine),
         TEST(a_machine_that_was_not_told_is_no_news),
         TEST(a_known_machine_that_is_off_ends_the_wait_for_the_lease),
@@ -265,9 +375,12 @@ int main(void)
         TEST(a_machine_that_would_start_open_gives_no_proof),
         TEST(a_machine_that_comes_back_with_broken_glass_voids_the_proof),
         TEST(a_known_machine_stays_on_while_the_target_is_lost),
+        TEST(a_known_machine_stays_on_while_a_milder_proof_is_there_or_near),
+        TEST(a_machine_whose_server_answers_again_stays_on),
         TEST(a_lease_that_was_used_on_two_machines_has_to_run_out),
         TEST(whoever_undoes_a_failover_hears_of_a_reset),
         TEST(the_watchdog_is_the_last_level_and_proves_nothing),
+        TEST(a_machine_is_reset_once_and_only_when_nothing_else_is_left),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
