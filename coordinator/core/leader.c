@@ -338,7 +338,7 @@ static bool next_promote(const struct state *s, service_id service, struct comma
     char why[DETAIL_MAX_BYTES];
     site_id site = promotion_candidate(s, op, why, sizeof why);
 
-    if (!promotion_allowed(s, op, svc->lease.epoch, site, &kind, why, sizeof why))
+    if (site == SITE_NONE || !promotion_allowed(s, op, svc->lease.epoch, site, &kind, why, sizeof why))
         return false;
     command_clear(out, COMMAND_PROMOTE);
     out->promote = (struct command_promote){ svc->operation.id, svc->lease.epoch, site };
