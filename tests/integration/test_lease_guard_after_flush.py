@@ -37,11 +37,6 @@ class AfterFlushTest(unittest.TestCase):
         for word in CRASH_WORDS:
             self.assertNotIn(word, log)
 
-    def hold_commits(self):
-        self.server.configure({"synchronous_standby_names": "'nobody'"})
-        self.server.reload()
-        wait_until(lambda: self.server.sql("SHOW synchronous_standby_names") == [("nobody",)], "the reload")
-
     def let_commits_go(self):
         self.server.configure({"synchronous_standby_names": "''"})
         self.server.reload()
@@ -56,7 +51,7 @@ class AfterFlushTest(unittest.TestCase):
     def answer_of_held_commit(self, begin, end_lease=True):
         """What the client of `begin(client)` reads, when its lease ends while the commit is held after the flush."""
         client = RawClient(self.server)
-        self.hold_commits()
+        self.server.hold_commits()
         begin(client)
         self.wait_for_held()
         if end_lease:
@@ -115,7 +110,7 @@ class AfterFlushTest(unittest.TestCase):
         self.server.sql("CREATE PROCEDURE slow() LANGUAGE plpgsql AS $$ BEGIN INSERT INTO t VALUES (1); COMMIT; "
                         "PERFORM pg_sleep(3); INSERT INTO t VALUES (2); COMMIT; END $$")
         client = RawClient(self.server)
-        self.hold_commits()
+        self.server.hold_commits()
         client.query("CALL slow()")
         self.wait_for_held()
         self.server.let_lease_end()
@@ -168,7 +163,7 @@ class AfterFlushTest(unittest.TestCase):
         self.server.must_open()
         client = self.server.connect(host="127.0.0.1", sslmode="require")
         self.assertTrue(client.info.ssl_in_use)
-        self.hold_commits()
+        self.server.hold_commits()
         failure = []
 
         def insert():
@@ -190,7 +185,7 @@ class AfterFlushTest(unittest.TestCase):
 
     def test_many_connections_at_once(self):
         clients = [RawClient(self.server) for _ in range(8)]
-        self.hold_commits()
+        self.server.hold_commits()
         for client in clients:
             client.query("INSERT INTO t VALUES (1)")
         self.wait_for_held(len(clients))
@@ -205,7 +200,7 @@ class AfterFlushTest(unittest.TestCase):
 
     def test_a_renewal_during_the_wait_keeps_the_answer(self):
         client = RawClient(self.server)
-        self.hold_commits()
+        self.server.hold_commits()
         client.query("INSERT INTO t VALUES (1)")
         self.wait_for_held()
         self.server.let_lease_end()

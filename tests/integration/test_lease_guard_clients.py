@@ -123,9 +123,7 @@ class ClientsTest(unittest.TestCase):
     def test_a_commit_that_waits_for_a_standby_is_not_acknowledged_by_the_end_of_its_session(self):
         server = self.primary()
         server.sql("CREATE TABLE t (i int); GRANT INSERT ON t TO app")
-        server.configure({"synchronous_standby_names": "'nobody'"})
-        server.reload()
-        wait_until(lambda: server.sql("SHOW synchronous_standby_names") == [("nobody",)], "the setting is read")
+        server.hold_commits()
         client = RawClient(server, user="app")
         self.addCleanup(client.close)
         client.query("INSERT INTO t VALUES (1)")

@@ -128,9 +128,7 @@ class SubscriptionTest(PeersTest):
 
     def test_a_commit_whose_lease_ends_after_the_flush_is_not_confirmed_to_the_publisher(self):
         publisher, subscriber = self.subscribe()
-        subscriber.configure({"synchronous_standby_names": "'nobody'"})
-        subscriber.reload()
-        wait_until(lambda: subscriber.sql("SHOW synchronous_standby_names") == [("nobody",)], "the reload")
+        subscriber.hold_commits()
         before = self.confirmed(publisher)
         publisher.sql("INSERT INTO t VALUES (2)")
         commit_lsn = publisher.sql("SELECT pg_current_wal_lsn()")[0][0]

@@ -174,6 +174,13 @@ class Server:
     def reload(self):
         run("pg_ctl", "-D", self.data, "reload")
 
+    def hold_commits(self):
+        """From now on each commit waits for a standby that does not exist."""
+        self.configure({"synchronous_standby_names": "'nobody'"})
+        self.reload()
+        wait_until(lambda: self.sql("SHOW synchronous_standby_names") == [("nobody",)], "the reload")
+        self.sql("CHECKPOINT")  # commits wait only once the checkpointer has read the setting, too
+
     def dsn(self, **more):
         parts = {"host": self.directory, "port": self.port, "user": "postgres", "dbname": "postgres", **more}
         return " ".join(f"{key}={value}" for key, value in parts.items())

@@ -198,6 +198,7 @@ static void only_a_clients_canary_waits_for_a_lost_standby(void **state)
     (void)pg_server_sql(&server, "ALTER SYSTEM SET synchronous_standby_names = 'nobody'");
     (void)pg_server_sql(&server, "SELECT pg_reload_conf()");
     pg_server_await(&server, "SHOW synchronous_standby_names", "nobody");
+    (void)pg_server_sql(&server, "CHECKPOINT"); /* commits wait only once the checkpointer has read the setting, too */
     expect(look(local, PATIENCE_MS), PROBE_OK);
     expect(look(client, SHORT_MS), PROBE_FAILED);
     (void)pg_server_sql(&server, "ALTER SYSTEM RESET synchronous_standby_names");
