@@ -277,7 +277,9 @@ static bool is_held_down(const struct question *q)
     enum verdict v = svc->primary < SITES_MAX ? svc->views[svc->primary].verdict : VERDICT_UNKNOWN;
     int64_t left_ms = gate_hold_down_left_ms(svc, q->now_ms);
 
-    if (verdict_accuses(v))
+    if (left_ms > 0 && left_ms == probes_rise_left_ms(svc, q->now_ms))
+        because(q, PHRASE_LOOKS_AGAIN, "%" PRId64 "\t%s\t%s", left_ms, primary_name(q), verdict_word(v));
+    else if (verdict_accuses(v))
         because(q, PHRASE_HOLD_DOWN, "%" PRId64 "\t%s\t%s\t%s", left_ms, primary_name(q), verdict_word(v),
                 gets_local_grace(svc) ? "local_grace" : "");
     else

@@ -28,6 +28,7 @@
     X(PHRASE_JUST_ABORTED, "just_aborted", "a failover was aborted; the next may begin in {left_ms}") \
     X(PHRASE_LOCKOUT, "lockout", "lockout after a failover until {time} UTC ({left_ms} left): coordctl resume {service} ends it") \
     X(PHRASE_HOLD_DOWN, "hold_down", "failover starts in {left_ms} if {site} stays {verdict}[ ({key})]") \
+    X(PHRASE_LOOKS_AGAIN, "looks_again", "failover starts in {left_ms} if {site} stays {verdict}: the service was just resumed or armed, and the probes look again") \
     X(PHRASE_NOT_DOWN, "not_down", "{site} is {verdict}; a failover waits until it is down for {wait_ms}") \
     X(PHRASE_ONE_EVIDENCE, "one_evidence", "a failover needs a second kind of evidence that {site} is down: add `health` to the site, or a coordinator there") \
     X(PHRASE_PARALLEL, "parallel", "another service is being moved: this one is next") \

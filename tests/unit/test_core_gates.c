@@ -275,6 +275,8 @@ static void after_a_pause_the_probes_get_time_to_see_a_restarted_server(struct c
     fail_a_for_long(k, 0);
     assert_accepted(core_set(k, SERVICE_RESUME), k);
     assert_refused(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    assert_reason(k, B, GATE_HOLD_DOWN,
+                  "stays failed: the service was just resumed or armed, and the probes look again");
     assert_held_down_for(k, PROBES_RISE_MS);
 }
 
