@@ -8,6 +8,7 @@
 #include "core/leader.h"
 #include "core/plan.h"
 #include "core/version.h"
+#include "tests/copy_state.h"
 #include "tests/fuzz/fuzz.h"
 
 #define COMMANDS_MAX 128
@@ -35,16 +36,6 @@ static size_t frames_of(const uint8_t *data, size_t size, struct frame *out)
         out[count++].size = length;
     }
     return count;
-}
-
-/* Without the places that no service has, which are nearly all of a state: copying them would take most of the time. */
-static void copy_state(struct state *to, const struct state *from)
-{
-    uint32_t used = from->service_end > to->service_end ? from->service_end : to->service_end;
-    size_t rest = offsetof(struct state, services) + sizeof from->services;
-
-    memcpy(to, from, offsetof(struct state, services) + used * sizeof from->services[0]);
-    memcpy((char *)to + rest, (const char *)from + rest, sizeof *from - rest);
 }
 
 /* As bytes of a snapshot: the structs themselves have padding. */

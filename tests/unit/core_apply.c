@@ -1,6 +1,8 @@
 /* One entry of the fixture's log, and what must hold after each. */
 #include "core_fixture.h"
 
+#include "tests/copy_state.h"
+
 static size_t encoded(const struct state *s, uint8_t *out, size_t capacity_bytes)
 {
     size_t length = 0;
@@ -75,16 +77,6 @@ static void expect_facts(const struct core *k)
     expect_facts_in(k, &app->operation);
     expect_facts_in(k, &k->state.incidents[(k->state.incident_count - 1) % INCIDENTS_MAX]);
     expect_no_own_sentence(k, app->drill.detail.facts);
-}
-
-/* Without the slots that no service has, which are nearly all of its 16 MiB. */
-static void copy_state(struct state *to, const struct state *from)
-{
-    uint32_t used = from->service_end > to->service_end ? from->service_end : to->service_end;
-    size_t rest = offsetof(struct state, services) + sizeof from->services;
-
-    memcpy(to, from, offsetof(struct state, services) + used * sizeof from->services[0]);
-    memcpy((char *)to + rest, (const char *)from + rest, sizeof *from - rest);
 }
 
 bool core_apply(struct core *k)
