@@ -18,7 +18,7 @@ const char *const position_sql =
     " (SELECT setting::numeric FROM pg_settings WHERE name = 'wal_segment_size') AS segment),"
     " p AS (SELECT *, coalesce(current, greatest(received, replayed)) AS held FROM l),"
     " n AS (SELECT *, greatest(held - '0/0'::pg_lsn - 1, 0) AS last FROM p)"
-    " SELECT r, held - '0/0'::pg_lsn,"
+    " SELECT r, held - '0/0'::pg_lsn, replayed - '0/0'::pg_lsn,"
     " (SELECT max(left(f.name, 8)) FROM pg_ls_waldir() f WHERE f.name ~ '^[0-9A-F]{24}$' AND"
     "  right(f.name, 16) = upper(lpad(to_hex(div(last, 4294967296)::bigint), 8, '0') ||"
     "  lpad(to_hex(div(mod(last, 4294967296), segment)::bigint), 8, '0'))),"
@@ -33,6 +33,7 @@ const char *const position_sql =
 enum column {
     IN_RECOVERY,
     HELD_LSN,
+    REPLAYED_LSN,
     SEGMENT_TIMELINE,
     CURRENT_TIMELINE,
     RECEIVED_TIMELINE,
@@ -80,7 +81,7 @@ enum status position_read(struct session *s)
         if (timeline > position.timeline)
             position.timeline = (uint32_t)timeline;
     }
-    if (!read_number(s, HELD_LSN, 10, &position.lsn))
+    if (!read_number(s, HELD_LSN, 10, &position.lsn) || !read_number(s, REPLAYED_LSN, 10, &position.replayed_lsn))
         return error_set(&s->err, STATUS_CORRUPT, "PostgreSQL: a position is not a number");
     s->result.position = position;
     s->result.in_recovery = session_flag(s, IN_RECOVERY);

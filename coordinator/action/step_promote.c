@@ -118,6 +118,11 @@ static void on_guard(void *ctx, const struct guard_answer *answer, const struct 
                     " already, and was then started without lease_guard, which made it a standby; run there: SELECT "
                     "pg_promote()",
                     a->site_name, a->timeline);
+    else if (a->enforced && answer->status.lsn < a->target_lsn) /* the log would give it no lease */
+        step_failed(a,
+                    "%s has replayed to " LSN_FORMAT " and must reach " LSN_FORMAT
+                    " again. To use an older copy and lose the rest: coordctl pause %s",
+                    a->site_name, LSN_ARGS(answer->status.lsn), LSN_ARGS(a->target_lsn), a->config.name);
     else if (a->cancelled)
         step_failed(a, "canceled");
     else {

@@ -332,6 +332,7 @@ void fsm_promote(struct state *s, const struct command *c, struct outcome *o)
     const struct command_promote *in = &c->promote;
     struct service *svc = fsm_operation(s, in->operation, o);
     struct operation *op;
+    const struct position *target;
     enum certificate_kind kind;
     char why[DETAIL_MAX_BYTES];
     const char *refused;
@@ -363,7 +364,8 @@ void fsm_promote(struct state *s, const struct command *c, struct outcome *o)
     op->certificate = kind;
     for (unsigned i = 0; i < op->run_count; i++)
         mark_seen(&svc->mark, op->runs[i].position.timeline);
-    mark_promoted(&svc->mark, operation_candidate(op, in->site)->position.timeline);
+    target = &operation_candidate(op, in->site)->position;
+    mark_promoted(&svc->mark, target->timeline, target->replayed_lsn);
     op->promoted_ms = s->now_ms;
     svc->takeover_owed = false;
     stand_down_moved(svc, op->from, in->site);
@@ -375,7 +377,6 @@ void fsm_promote(struct state *s, const struct command *c, struct outcome *o)
         svc->schedule.failover_ms = s->now_ms;
     o->value = op->new_epoch;
     event_add(s, FACT_PROMOTED, op->service, op->to, op->id, "%" PRIu64 "\t%s\t%" PRIu32 "\t0x%" PRIx64, op->new_epoch,
-              certificate_kind_word(kind), operation_candidate(op, op->to)->position.timeline,
-              operation_candidate(op, op->to)->position.lsn);
+              certificate_kind_word(kind), target->timeline, target->lsn);
     fsm_ask_people(s, svc);
 }

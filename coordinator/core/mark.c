@@ -13,6 +13,8 @@ enum obstacle mark_objection(const struct mark *mark, const struct holding *has,
         return OBSTACLE_DATABASE;
     if (same_life(mark, instance))
         return OBSTACLE_NONE;
+    if (has->lsn < mark->target_lsn) /* an older copy was put in the place of the standby that was chosen */
+        return OBSTACLE_LACKS;
     if (mark->lsn == 0) /* a promotion is under way: the lease is granted before pg_promote */
         return has->in_recovery || has->timeline >= mark->timeline ? OBSTACLE_NONE : OBSTACLE_LACKS;
     /* On another timeline its position says nothing: it has branched off, and nobody knows where. */
@@ -39,7 +41,8 @@ void mark_follow(struct mark *mark, const struct holding *has, instance_id insta
     if (has->in_recovery)
         mark->instance = instance; /* it holds everything, also when it ends recovery on a new timeline */
     else if (!late)
-        *mark = (struct mark){ has->system, has->timeline, newest, has->lsn, instance };
+        *mark =
+            (struct mark){ .system = has->system, .timeline = has->timeline, .lsn = has->lsn, .instance = instance };
     mark->newest_timeline = newest;
 }
 
@@ -48,9 +51,10 @@ void mark_seen(struct mark *mark, uint32_t timeline)
     mark->newest_timeline = greater(mark->newest_timeline, timeline);
 }
 
-void mark_promoted(struct mark *mark, uint32_t timeline)
+void mark_promoted(struct mark *mark, uint32_t timeline, uint64_t replayed_lsn)
 {
     *mark = (struct mark){ .system = mark->system,
                            .timeline = timeline,
+                           .target_lsn = replayed_lsn,
                            .newest_timeline = greater(mark->newest_timeline, timeline) + 1 };
 }

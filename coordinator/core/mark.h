@@ -24,6 +24,7 @@ struct mark {
      * promoted one after the other from the same position. */
     uint32_t newest_timeline;
     uint64_t lsn;         /* 0: a standby was promoted, and has not yet reported where its timeline begins */
+    uint64_t target_lsn;  /* while `lsn` is 0: how far that standby had replayed when it was chosen */
     instance_id instance; /* a server life that holds everything up to the mark */
 };
 
@@ -35,7 +36,7 @@ bool mark_branched(const struct mark *mark, uint32_t timeline);
 void mark_follow(struct mark *mark, const struct holding *has, instance_id instance);
 /* Notes that some server of the service is on this timeline. */
 void mark_seen(struct mark *mark, uint32_t timeline);
-/* A standby on `timeline` is promoted. What it lacks is given up, and newest_timeline becomes the number of its new timeline. */
-void mark_promoted(struct mark *mark, uint32_t timeline);
+/* A standby on `timeline`, which has replayed up to `replayed_lsn`, is promoted. What it lacks is given up, and newest_timeline becomes the number of its new timeline. */
+void mark_promoted(struct mark *mark, uint32_t timeline, uint64_t replayed_lsn);
 
 #endif

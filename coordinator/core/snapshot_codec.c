@@ -224,6 +224,7 @@ static void visit_service(struct codec *c, struct service *svc)
     codec_u32(c, &svc->mark.timeline);
     codec_u32(c, &svc->mark.newest_timeline);
     codec_u64(c, &svc->mark.lsn);
+    codec_u64(c, &svc->mark.target_lsn);
     codec_u64(c, &svc->mark.instance);
     visit_partner(c, &svc->partner);
     visit_lease(c, &svc->lease);

@@ -37,6 +37,7 @@ struct attempt {
     bool in_order;             /* fence: a switchover, whose old primary follows without a rewind */
     char slot[NAME_MAX_BYTES]; /* sever: the server must be the partner, which streams from this slot; "": any */
     uint32_t timeline;         /* promote: the number that the new one gets */
+    uint64_t target_lsn;       /* promote: the server must have replayed up to here (core/mark.h) */
     uint64_t fenced_lsn;       /* sever: where the old primary's WAL ended when it was proven closed; 0: not known */
     int64_t t0_us;             /* from which the deadline counts */
     uint32_t deadline_ms;

@@ -192,6 +192,7 @@ static void fill(struct attempt *a, const struct state *s, const struct service 
     a->enforced = service_enforced(svc);
     a->in_order = run->step == STEP_FENCE && svc->operation.kind == OPERATION_SWITCHOVER;
     a->timeline = svc->mark.newest_timeline;
+    a->target_lsn = svc->mark.target_lsn;
     if (partner_is_severed_by(svc, run))
         partner_slot(s, run->site, a->slot);
     a->config = svc->config;

@@ -134,6 +134,34 @@ def last_nights_copy_at_the_primary_is_not_led_by(stage: Stage) -> None:
 
 
 @scenario(timing=QUIET)
+def last_nights_copy_at_a_target_is_promoted_only_on_purpose(stage: Stage) -> None:
+    """pg_promote fails after the point of no return, and somebody repairs the target from a backup."""
+    lab, c = stage.lab, stage.lab.node("site-c")
+    primary, target = lab.server("site-a"), lab.server("site-b")
+    target.stop()
+    backup = target.directory / "backup"
+    target.processes.run(["cp", "-a", str(target.data_dir), str(backup)], user=USER)
+    target.start()
+    primary.execute("ALTER FUNCTION pg_promote RENAME TO pg_promote_gone", "postgres")
+    primary.await_replayed(target)
+    lab.await_ready()
+    c.ctl_text("promote", "site-b", "-s", "app", "--no-wait")
+    lab.until(lambda: "does not exist" in str(c.service()), 30, "pg_promote fails")
+    primary.stop()  # or the backup would catch up
+    target.stop()
+    shutil.rmtree(target.data_dir)
+    backup.rename(target.data_dir)
+    target.start()
+    lab.until(lambda: "lose the rest: coordctl pause app" in str(c.service()), 30, "the backup is refused")
+    stage.expect(target.in_recovery(), "the backup is not promoted")
+    c.ctl_text("pause", "app", "--reason", "the backup is all there is")
+    lab.until(lambda: lab.try_write("site-b"), 60, "the backup leads")
+    lab.until(lambda: c.service()["lease"]["state"] == "live", 30, "its lease is live")
+    c.ctl_text("resume", "app")
+    stage.moved()
+
+
+@scenario(timing=QUIET)
 def a_clone_that_takes_over_the_guards_socket_is_not_led_by(stage: Stage) -> None:
     lab = stage.lab
     server = lab.server("site-a")

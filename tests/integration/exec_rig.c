@@ -282,7 +282,7 @@ void promote_in_state(void)
     svc->lease = (struct lease){ .state = LEASE_LIVE, .site = SITE_B, .holder = NODE_B, .epoch = NEW_EPOCH };
     svc->operation.state = OPERATION_PROMOTED;
     svc->operation.new_epoch = NEW_EPOCH;
-    mark_promoted(&svc->mark, 1);
+    mark_promoted(&svc->mark, 1, 0);
 }
 
 static void begin(void *ctx, struct attempt *a)

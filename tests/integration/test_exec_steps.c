@@ -34,6 +34,7 @@ static void sever_reports_the_frozen_position_and_its_gap(void **state)
     assert_true(r->position.known);
     assert_false(r->position.gap_known);
     assert_int_equal(r->position.timeline, 1);
+    assert_in_range(r->position.replayed_lsn, 1, r->position.lsn);
     assert_string_equal(pg_server_sql(&standby, "SELECT count(*) FROM pg_stat_wal_receiver"), "0");
 
     primary_lsn = r->position.lsn + 4096;
@@ -119,6 +120,9 @@ static void a_promotion_that_does_not_stand_is_not_begun(void **state)
     must_fail(node_b, STEP_PROMOTE, SITE_B,
               "lease_guard is bypassed at site site-b: promotion would accept writes without a lease");
     bypass_guard(guard_b, false, NEW_EPOCH);
+    state_now.services[0].mark.target_lsn = UINT64_C(0x500000010); /* so this server is an older copy */
+    must_fail(node_b, STEP_PROMOTE, SITE_B, "and must reach 5/10 again");
+    state_now.services[0].mark.target_lsn = 0;
     assert_string_equal(pg_server_sql(&standby, "SELECT pg_is_in_recovery()"), "t");
 }
 

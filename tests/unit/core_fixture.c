@@ -449,6 +449,7 @@ bool core_severed(struct core *k, site_id site, uint32_t timeline, uint64_t lsn)
 
     r->result.ok = true;
     r->result.position = (struct position){ .known = true, .timeline = timeline, .lsn = lsn, .gap_known = true };
+    r->result.position.replayed_lsn = lsn > CORE_TORN_BYTES ? lsn - CORE_TORN_BYTES : 0;
     return core_apply(k);
 }
 

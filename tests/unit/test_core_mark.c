@@ -67,19 +67,37 @@ static void a_server_that_left_recovery_by_itself_does_not_lead(struct core *k)
 
 static void a_promoted_server_begins_a_new_timeline(struct core *k)
 {
+    k->holding.lsn = 0x2000;
+    assert_accepted(core_renew(k, true), k);
     core_ready_to_promote(k);
     assert_accepted(core_promote(k, B), k);
     assert_int_equal(core_app(k)->mark.lsn, 0);
     k->holding.in_recovery = true; /* its lease runs before pg_promote, and it acknowledges nothing yet */
-    k->holding.lsn = 0x10;
+    k->holding.lsn = 0x1000;
     assert_accepted(renew_as(k, SECOND), k);
     assert_int_equal(core_app(k)->mark.lsn, 0);
-    k->holding = (struct holding){ .system = 7, .timeline = 2, .lsn = 0x800 }; /* what it lacked is given up */
+    k->holding = (struct holding){ .system = 7, .timeline = 2, .lsn = 0x1800 }; /* what it lacked is given up */
     assert_accepted(renew_as(k, SECOND), k);
     assert_int_equal(core_app(k)->mark.timeline, 2);
     k->holding =
         (struct holding){ .system = 7, .timeline = 1, .lsn = 0x9000 }; /* a copy of the old primary in its place */
     assert_refused(renew_as(k, 0xc3), k);
+}
+
+static void an_older_copy_in_the_place_of_the_chosen_standby_does_not_lead(struct core *k)
+{
+    core_begin_failover(k);
+    assert_accepted(core_assign(k, STEP_SEVER, B) && core_severed(k, B, 1, 0x9000), k);
+    assert_accepted(core_promote(k, B), k);
+    k->holding =
+        (struct holding){ .system = 7, .timeline = 1, .in_recovery = true, .lsn = 0x9000 - CORE_TORN_BYTES - 1 };
+    assert_refused(renew_as(k, SECOND), k);
+    core_expect_reason(k, "it lacks writes that were acknowledged");
+    k->holding.timeline = 2; /* `pg_ctl promote`, by a person */
+    k->holding.in_recovery = false;
+    assert_refused(renew_as(k, SECOND), k);
+    k->holding.lsn++; /* the chosen one, restarted: the record that did not arrive whole is gone */
+    assert_accepted(renew_as(k, SECOND), k);
 }
 
 /* Whether the first one has made its timeline before it was lost, nobody knows. */
@@ -88,12 +106,12 @@ static void each_promotion_gets_a_timeline_of_its_own(struct core *k)
     core_ready_to_promote(k);
     assert_accepted(core_promote(k, B), k);
     assert_int_equal(core_app(k)->mark.newest_timeline, 2);
-    mark_promoted(&core_app(k)->mark, 1);
+    mark_promoted(&core_app(k)->mark, 1, 0);
     assert_int_equal(core_app(k)->mark.newest_timeline, 3);
     k->holding = (struct holding){ .system = 7, .timeline = 5, .lsn = 0x800 }; /* a person has promoted it, twice */
     assert_accepted(renew_as(k, SECOND), k);
     assert_int_equal(core_app(k)->mark.newest_timeline, 5);
-    mark_promoted(&core_app(k)->mark, 5);
+    mark_promoted(&core_app(k)->mark, 5, 0);
     assert_int_equal(core_app(k)->mark.newest_timeline, 6);
 }
 
@@ -139,12 +157,12 @@ static void an_older_copy_that_is_put_back_in_a_pause_takes_the_mark_back(struct
 }
 
 /* A standby was promoted on timeline 2, and has not yet said where timeline 3 begins. */
-static void during_a_promotion_the_mark_refuses_only_a_primary_of_an_older_timeline(struct core *k)
+static void during_a_promotion_the_mark_refuses_a_primary_of_an_older_timeline(struct core *k)
 {
     struct mark *mark = &core_app(k)->mark;
     struct holding has = { .system = 7, .timeline = 1, .lsn = 0x9000 };
 
-    mark_promoted(mark, 2);
+    mark_promoted(mark, 2, 0x9000);
     assert_int_equal(mark_objection(mark, &has, SECOND), OBSTACLE_LACKS);
     assert_int_equal(mark_objection(mark, &has, 0), OBSTACLE_LACKS); /* two unknown lives are not the same */
     has.in_recovery = true; /* it has received timeline 2, and still replays timeline 1 */
@@ -161,12 +179,13 @@ int main(void)
         TEST(an_older_copy_does_not_lead),
         TEST(another_database_does_not_lead),
         TEST(a_server_that_left_recovery_by_itself_does_not_lead),
+        TEST(an_older_copy_in_the_place_of_the_chosen_standby_does_not_lead),
         TEST(a_promoted_server_begins_a_new_timeline),
         TEST(each_promotion_gets_a_timeline_of_its_own),
         TEST(a_server_that_recovers_gets_the_lease_when_it_has_replayed_everything),
         TEST(while_nothing_is_enforced_the_service_is_what_runs_at_its_primary),
         TEST(an_older_copy_that_is_put_back_in_a_pause_takes_the_mark_back),
-        TEST(during_a_promotion_the_mark_refuses_only_a_primary_of_an_older_timeline),
+        TEST(during_a_promotion_the_mark_refuses_a_primary_of_an_older_timeline),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
