@@ -120,12 +120,14 @@ static bool primary_fails(const struct service *svc)
     return svc->primary == SITE_NONE || verdict_accuses(svc->views[svc->primary].verdict);
 }
 
-/* There is no standby to copy at `to`, or the service may need it soon. */
+/* There is no standby to copy at `to`, or the service may need it soon. An operation delays the drill that has begun, and a move ends it (fsm_drill_meets). */
 static bool clone_refused(const struct state *s, service_id service, site_id to, int64_t now_ms, char *why,
                           size_t capacity_bytes)
 {
-    const uint32_t asked = 1u << GATE_OPERATION | 1u << GATE_TARGET | 1u << GATE_STANDBY;
+    uint32_t asked = 1u << GATE_TARGET | 1u << GATE_STANDBY;
 
+    if (!drill_active(&s->services[service].drill))
+        asked |= 1u << GATE_OPERATION;
     if (!primary_fails(&s->services[service]))
         return gate_stands(s, service, to, gates_check(s, service, to, OPERATION_RUNBOOK, 0, now_ms) & asked, now_ms,
                            why, capacity_bytes);

@@ -101,6 +101,27 @@ static void a_clone_is_given_up_when_the_service_may_need_the_standby(struct cor
     teardown_begins(k);
 }
 
+static void a_runbook_does_not_end_the_drill(struct core *k)
+{
+    struct service_config config = core_app(k)->config;
+
+    config.runbooks[0] = (struct runbook){ .name = "look", .step_count = 1, .steps = { config.takeover[0] } };
+    config.runbook_count = 1;
+    assert_accepted(core_configure(k, &config), k);
+    assert_accepted(run(k, "look", B), k);
+    assert_refused(start_as(k, DRILL_ISOLATED, B, false), k);
+    finish(k);
+    isolate(k);
+    finish(k);
+    assert_accepted(run(k, "look", B), k);
+    assert_false(leader_does(k, COMMAND_DRILL_STOP));
+    finish(k);
+    core_pass(k, SOAK_MS);
+    teardown_begins(k);
+    finish(k);
+    assert_int_equal(drill(k)->phase, DRILL_PASSED);
+}
+
 static void only_a_teardown_at_the_site_of_the_clone_counts_and_a_stop_spares_it(struct core *k)
 {
     assert_accepted(start_as(k, DRILL_ISOLATED, B, false), k);
@@ -156,6 +177,7 @@ int main(void)
         TEST(a_failover_does_not_wait_for_a_clone_and_the_teardown_follows),
         TEST(a_teardown_that_a_move_interrupts_is_done_again),
         TEST(a_clone_is_given_up_when_the_service_may_need_the_standby),
+        TEST(a_runbook_does_not_end_the_drill),
         TEST(only_a_teardown_at_the_site_of_the_clone_counts_and_a_stop_spares_it),
         TEST(a_test_that_was_aborted_does_not_pass),
         TEST(a_clone_that_no_teardown_can_reach_any_more_is_an_alarm),
