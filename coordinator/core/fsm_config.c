@@ -43,8 +43,11 @@ static bool misleads_teardown(const struct service *svc, const struct service_co
     const struct runbook *was = service_config_runbook(&svc->config, drill_part_word(PART_ISOLATED));
     const struct runbook *is = service_config_runbook(next, drill_part_word(PART_ISOLATED));
 
-    return svc->drill.owes_teardown && was != NULL && service_config_site(next, svc->drill.away) != NULL &&
-           (is == NULL || !record_equal(record_field(&service_record, "runbooks")->record, was, is));
+    if (!svc->drill.owes_teardown || service_config_site(next, svc->drill.away) == NULL)
+        return false;
+    if (was == NULL || is == NULL)
+        return was != is;
+    return !record_equal(record_field(&service_record, "runbooks")->record, was, is);
 }
 
 /* NULL if the service's configuration may be replaced by `next` now (NULL: removed). Else why not. */

@@ -59,6 +59,19 @@ static void a_failed_test_is_torn_down_and_what_is_left_is_told(struct core *k)
     assert_true(core_event_says(k, EVENT_ALARM, "may have left something at site-b"));
 }
 
+static void a_teardown_removes_nothing_of_a_test_that_never_ran(struct core *k)
+{
+    struct service_config config = core_app(k)->config;
+
+    isolate(k);
+    finish(k);
+    assert_accepted(core_configure(k, &config), k);
+    config.runbooks[0] = (struct runbook){ .name = "drill-isolated", .step_count = 1, .steps = { config.takeover[0] } };
+    config.runbook_count = 1;
+    assert_refused(core_configure(k, &config), k);
+    core_expect_reason(k, "drill-isolated");
+}
+
 static void a_failover_does_not_wait_for_a_clone_and_the_teardown_follows(struct core *k)
 {
     isolate(k);
@@ -174,6 +187,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(an_isolated_drill_passes_when_its_clone_is_gone),
         TEST(a_failed_test_is_torn_down_and_what_is_left_is_told),
+        TEST(a_teardown_removes_nothing_of_a_test_that_never_ran),
         TEST(a_failover_does_not_wait_for_a_clone_and_the_teardown_follows),
         TEST(a_teardown_that_a_move_interrupts_is_done_again),
         TEST(a_clone_is_given_up_when_the_service_may_need_the_standby),
