@@ -232,8 +232,9 @@ enum status state_check(const struct state *s, struct error *err)
         if (svc->lease.state != LEASE_NONE && svc->lease.site != svc->primary)
             return error_set(err, STATUS_FAILED, "service %s: the lease is %s's, the primary is %s", name,
                              state_site_name(s, svc->lease.site), state_site_name(s, svc->primary));
-        if (lease_live(&svc->lease) && certificate_any(&svc->proof, &svc->lease, NULL))
-            return error_set(err, STATUS_FAILED, "service %s: a certificate counts while the lease is live", name);
+        for (int k = 0; lease_live(&svc->lease) && k < CERTIFICATE_KIND_COUNT; k++)
+            if (svc->proof.kinds[k].epoch == svc->lease.epoch) /* it would count as soon as the lease ends */
+                return error_set(err, STATUS_FAILED, "service %s: a certificate was given under a live lease", name);
         if (lease_live(&svc->lease) && (svc->lease.ttl_ms == 0 || svc->lease.holder == 0))
             return error_set(err, STATUS_FAILED, "service %s: a live lease without ttl or holder", name);
         for (unsigned j = 0; epochs[i] != 0 && j < i; j++) /* an epoch belongs to one grant */

@@ -39,6 +39,12 @@ static void a_live_lease_without_holder_or_ttl_is_noticed(struct core *k)
     assert_broken(k, "without ttl or holder");
 }
 
+static void a_certificate_under_a_live_lease_is_noticed(struct core *k)
+{
+    certificate_give(&core_app(k)->proof, CERT_OPERATOR, core_app(k)->lease.epoch, k->state.applied_index);
+    assert_broken(k, "a certificate was given under a live lease");
+}
+
 static void two_services_with_one_epoch_are_noticed(struct core *k)
 {
     k->state.services[5] = *core_app(k);
@@ -314,6 +320,7 @@ int main(void)
         TEST(an_epoch_above_the_counter_is_noticed),
         TEST(a_lease_of_another_site_than_the_primary_is_noticed),
         TEST(a_live_lease_without_holder_or_ttl_is_noticed),
+        TEST(a_certificate_under_a_live_lease_is_noticed),
         TEST(two_services_with_one_epoch_are_noticed),
         TEST(promises_that_end_under_a_live_lease_are_noticed),
         TEST(an_executor_whose_entry_is_not_applied_is_noticed),
