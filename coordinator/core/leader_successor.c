@@ -4,6 +4,7 @@
 #include "core/membership.h"
 
 #define SETTLED_ELECTIONS 4 /* a new leader leads this many election timeouts before it hands over */
+#define LATE_RENEWALS 2     /* a lease that has missed so many is probably running out */
 
 /* The node that an operator asked to lead, until that request runs out; 0: none. */
 static node_id wanted_leader(const struct state *s)
@@ -38,6 +39,20 @@ static node_id best_successor(const struct leader *l, const struct state *s, boo
     return member_best_leader(s, candidates, anyone);
 }
 
+/* A successor would count the whole ttl anew, and a failover may be waiting for its end. */
+static bool counts_a_lease_down(const struct leader *l, const struct state *s)
+{
+    for (unsigned i = 0; i < s->service_end; i++) {
+        const struct service *svc = &s->services[i];
+        int64_t since_us = l->counts[i].since_us;
+
+        if (svc->present && lease_runs(&svc->lease) && since_us != LEADER_NOT_YET &&
+            l->counted_us - since_us > LATE_RENEWALS * (int64_t)svc->config.timing.renew_ms * 1000)
+            return true;
+    }
+    return false;
+}
+
 node_id leader_successor(const struct leader *l, const struct state *s)
 {
     return best_successor(l, s, true);
@@ -65,7 +80,7 @@ node_id leader_transfer_to(const struct leader *l, const struct state *s)
         return 0;
     if (best == wanted)
         return best;
-    if (s->members[self].witness)
+    if (s->members[self].witness || counts_a_lease_down(l, s))
         return 0;
     return s->members[slot].witness || state_site_is_primary(s, s->members[self].site) ? best : 0;
 }

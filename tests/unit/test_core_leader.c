@@ -289,11 +289,27 @@ static void a_leader_at_a_primarys_site_hands_over_to_the_witness(struct core *k
     leader_init(&leader, NODE_A, BEAT_MS, TICK_MS);
     leader_begin(&leader, 1, false, now_us);
     leader_run(k, SECOND_US);
+    renew_as(k, 2000);
     assert_int_equal(leader_transfer_to(&leader, &k->state), 0); /* it has not led for long */
     leader_run(k, SECOND_US);
+    renew_as(k, 2000);
     assert_int_equal(leader_transfer_to(&leader, &k->state), NODE_C);
     k->state.members[2].witness = false;
     assert_int_equal(leader_transfer_to(&leader, &k->state), NODE_B);
+}
+
+static void a_leader_that_counts_a_lease_down_hands_over_when_it_has_ended(struct core *k)
+{
+    leader_init(&leader, NODE_B, BEAT_MS, TICK_MS);
+    leader_begin(&leader, 1, false, now_us);
+    leader_run(k, 2 * SECOND_US);
+    renew_as(k, 2000);
+    leader_run(k, (int64_t)core_app(k)->config.timing.renew_ms * 1000 + 2 * TICK_US); /* the renewal is a little late */
+    assert_int_equal(leader_transfer_to(&leader, &k->state), NODE_C);
+    leader_run(k, SECOND_US);
+    assert_int_equal(leader_transfer_to(&leader, &k->state), 0);
+    assert_accepted(core_expire(k), k);
+    assert_int_equal(leader_transfer_to(&leader, &k->state), NODE_C);
 }
 
 static void a_leader_hands_over_only_to_one_that_it_hears(struct core *k)
@@ -301,12 +317,14 @@ static void a_leader_hands_over_only_to_one_that_it_hears(struct core *k)
     leader_init(&leader, NODE_A, BEAT_MS, TICK_MS);
     leader_begin(&leader, 1, false, now_us);
     leader_run_deaf(k, 5 * SECOND_US);
+    renew_as(k, 2000);
     assert_int_equal(leader_transfer_to(&leader, &k->state), 0);
 }
 
 static void a_leader_where_it_should_be_stays(struct core *k)
 {
     leader_run(k, 10 * SECOND_US);
+    renew_as(k, 2000);
     assert_int_equal(leader_transfer_to(&leader, &k->state), 0);
 }
 
@@ -315,6 +333,7 @@ static void a_witness_takes_the_lead_from_any_other_and_keeps_it(struct core *k)
     leader_init(&leader, NODE_B, BEAT_MS, TICK_MS);
     leader_begin(&leader, 1, true, now_us);
     leader_run(k, 2 * SECOND_US);
+    renew_as(k, 2000);
     assert_int_equal(leader_transfer_to(&leader, &k->state), 0); /* QUORUM_BACK first */
     leader_heard(&leader, &k->state, NODE_C, true);
     assert_int_equal(leader_transfer_to(&leader, &k->state), NODE_C);
@@ -345,6 +364,7 @@ static void a_node_whose_clock_is_wrong_does_not_lead(struct core *k)
     leader_begin(&leader, 2, false, now_us);
     leader_clocks(&leader, 1u << state_member_slot(&k->state, NODE_C)); /* the witness, which would lead else */
     leader_run(k, 2 * SECOND_US);
+    renew_as(k, 2000);
     assert_int_equal(leader_transfer_to(&leader, &k->state), 0);
 }
 
@@ -488,6 +508,7 @@ int main(void)
         TEST(the_last_holder_keeps_the_place_while_nobody_else_could_be_given_the_lease),
         TEST(a_standbys_executor_is_replaced_unless_it_has_severed),
         TEST(a_leader_at_a_primarys_site_hands_over_to_the_witness),
+        TEST(a_leader_that_counts_a_lease_down_hands_over_when_it_has_ended),
         TEST(a_leader_hands_over_only_to_one_that_it_hears),
         TEST(a_leader_where_it_should_be_stays),
         TEST(a_witness_takes_the_lead_from_any_other_and_keeps_it),

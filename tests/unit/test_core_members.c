@@ -211,6 +211,8 @@ static void a_person_s_wish_who_leads_stands_for_a_while(struct core *k)
     leader_init(&leader, NODE_A, BEAT_MS, TICK_MS); /* a1 leads: it stays, though a witness could */
     leader_lead(k, 2);
     leader_run(k, 10 * SECOND_US);
+    assert_accepted(core_renew(k, true), k);
+    leader_applied(&leader, &k->state);
     assert_int_equal(leader_transfer_to(&leader, &k->state), 0);
     core_pass(k, 600001);
     assert_accepted(core_renew(k, true), k);
