@@ -225,7 +225,8 @@ void requests_say(const struct requests *r, service_id service, char *out, size_
         if (c->rate_known)
             text_add(out, capacity_bytes, "%.1f a second", c->rate);
         else
-            text_add(out, capacity_bytes, "not known: %s", c->why);
+            text_add(out, capacity_bytes, "not known: %s",
+                     c->why[0] != '\0' ? c->why : "the page has not answered yet");
     }
 }
 

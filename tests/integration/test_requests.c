@@ -167,8 +167,11 @@ static void a_counter_that_cannot_be_read_is_told_before_it_is_needed(void **sta
 {
     struct site_config *site = &app()->config.sites[A];
     char *long_page = calloc(1, HTTP_BODY_MAX + 100);
+    char said[300];
 
     (void)state;
+    say(said);
+    assert_string_equal(said, "site-a not known: the page has not answered yet");
     assert_non_null(long_page);
     (void)snprintf(long_page, 100, "HTTP/1.1 200 X\r\nConnection: close\r\n\r\nhits 1\n");
     memset(long_page + strlen(long_page), '#', HTTP_BODY_MAX);
@@ -188,7 +191,6 @@ static void a_counter_that_cannot_be_read_is_told_before_it_is_needed(void **sta
     text_set(site->requests_url, URL_MAX_BYTES, "http://127.0.0.1:%u/", sites[A].server.port);
     turn_until_said("site-a not known: the page has no number");
     app()->present = false;
-    char said[300];
     say(said);
     assert_string_equal(said, "");
     free(long_page);
