@@ -112,6 +112,35 @@ static void a_site_dies_and_the_service_moves(void **state)
     }
 }
 
+static bool is_promoted(struct world *w)
+{
+    return service(w)->primary == 1;
+}
+
+/* The standby's node wins some of these elections, and must not hand over to the witness in the middle of its count. */
+static void when_the_leader_dies_with_the_site_the_lease_is_counted_once(void **state)
+{
+    struct world_options options = world_options_default();
+    unsigned led_by_standby = 0;
+
+    (void)state;
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        struct world *w = begin(seed, &options);
+
+        command_clear(w->scratch, COMMAND_LEAD);
+        w->scratch->lead.node = world_state(w)->members[0].id;
+        assert_true(world_operator(w));
+        world_run(w, 5 * SIM_US_PER_S);
+        assert_int_equal(leader(w), 0);
+        site_kill(w, 0);
+        assert_true(world_run_until(w, has_leader, FAILOVER_MAX_US));
+        led_by_standby += leader(w) == 1;
+        assert_true(world_run_until(w, is_promoted, (options.timing.ttl_ms + 500) * (int64_t)SIM_US_PER_MS));
+        end(w);
+    }
+    assert_true(led_by_standby > 0);
+}
+
 static void a_frozen_site_goes_on_after_the_failover_and_acknowledges_nothing(void **state)
 {
     struct world_options options = world_options_default();
@@ -561,6 +590,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_site_dies_and_the_service_moves),
+        cmocka_unit_test(when_the_leader_dies_with_the_site_the_lease_is_counted_once),
         cmocka_unit_test(a_frozen_site_goes_on_after_the_failover_and_acknowledges_nothing),
         cmocka_unit_test(a_site_that_is_cut_off_stops_before_the_other_starts),
         cmocka_unit_test(postgresql_dies_alone_and_its_own_node_gives_the_proof),
