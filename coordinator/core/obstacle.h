@@ -31,7 +31,12 @@
     X(OBSTACLE_REJOINS, "rejoins", "wait for the server", "it is being made a standby again")                          \
     X(OBSTACLE_STRANDED, "stranded", "see event=rejoin_failed in coordd's log",                                        \
       "it could not be made a standby again, and is tried again")                                                      \
-    X(OBSTACLE_CLONE, "clone", "make a new copy of the primary", "its server is a copy that was made for a drill")
+    X(OBSTACLE_CLONE, "clone", "make a new copy of the primary", "its server is a copy that was made for a drill")     \
+    X(OBSTACLE_RIGHTS, "no_rights",                                                                                    \
+      "repeat the GRANTs of setup.sql at the primary, for the role and dbname of coordd",                              \
+      "coordd lacks a right that a promotion needs")                                                                   \
+    X(OBSTACLE_ALTER_SYSTEM, "no_alter_system", "set allow_alter_system = on and reload PostgreSQL",                   \
+      "a promotion needs ALTER SYSTEM")
 enum obstacle { OBSTACLE_LIST(ENUM_NAME) OBSTACLE_COUNT };
 
 /* OBSTACLE_UNKNOWN when there is no such word. */

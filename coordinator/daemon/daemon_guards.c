@@ -73,7 +73,28 @@ static void guard_answered(struct asked *a, const struct holder_guard *guard, co
     free(a);
 }
 
-/* --- whether the server lets this node in: the guard needs no login, a promotion does --- */
+/* --- whether the server lets this node in and promote: the guard needs no login, a promotion does --- */
+
+/* The word of an obstacle. Rights cannot be granted at a standby, so a missing one must be found while there is a primary. allow_alter_system came with
+ * PostgreSQL 17. */
+static const char rights_sql[] =
+    "SELECT CASE WHEN NOT (has_function_privilege('pg_promote(boolean, integer)', 'EXECUTE')"
+    " AND has_function_privilege('pg_reload_conf()', 'EXECUTE') AND has_function_privilege('pg_ls_waldir()', 'EXECUTE')"
+    " AND pg_has_role('pg_read_all_settings', 'USAGE') AND pg_has_role('pg_read_all_stats', 'USAGE')"
+    " AND has_parameter_privilege('primary_conninfo', 'ALTER SYSTEM')"
+    " AND has_parameter_privilege('wal_retrieve_retry_interval', 'ALTER SYSTEM')"
+    " AND has_parameter_privilege('synchronous_standby_names', 'ALTER SYSTEM')) THEN 'no_rights'"
+    " WHEN current_setting('allow_alter_system', true) = 'off' THEN 'no_alter_system' ELSE 'none' END";
+
+/* Without an answer the last one stands, as after a login that a busy server has refused. */
+static void on_rights(void *ctx, const struct pg_result *result, const struct error *err)
+{
+    struct daemon_guard *guard = ctx;
+
+    if (err == NULL && result->row_count == 1 && result->column_count == 1 && result->cells[0][0] != NULL)
+        guard->login_found = obstacle_from_word(result->cells[0][0]);
+    pg_close(guard->login);
+}
 
 /* The login failed for a lasting reason. A server that is full, starting or slow may well let this node in when it is promoted. */
 static bool keeps_out(const char *sqlstate, const struct error *err)
@@ -91,8 +112,10 @@ static void on_login(void *ctx, const char *sqlstate, const struct error *err)
     const char *service = guard->daemon->config->local[guard - guard->daemon->guards].service;
 
     if (err == NULL)
-        pg_close(guard->login);
-    if (err != NULL && !keeps_out(sqlstate, err))
+        pg_query_begin(guard->login, rights_sql, NULL, 0, LOGIN_TIMEOUT_MS, on_rights, guard);
+    else if (keeps_out(sqlstate, err))
+        guard->login_found = OBSTACLE_LOGIN;
+    else
         return;
     if (err != NULL && !text_equal(guard->no_login, err->text))
         log_event(LOG_LEVEL_WARNING, "login_refused", "service=%s error=%s fix=%s", service, err->text,
@@ -132,7 +155,7 @@ static void own_guard_answered(struct asked *a, struct daemon_guard *guard)
 {
     look_at_login(guard);
     follow_partner(a, guard);
-    a->guard.no_login = guard->no_login[0] != '\0';
+    a->guard.login = guard->login_found;
     guard_answered(a, &a->guard, NULL);
 }
 

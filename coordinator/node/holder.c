@@ -201,8 +201,8 @@ static void look_for_obstacle(struct holder_service *hs, const struct service *s
     if (hs->obstacle == OBSTACLE_LACKS && (svc->primary != site || !service_enforced(svc) || guard->in_recovery))
         hs->obstacle = OBSTACLE_NONE;
     /* The lease needs no login, a promotion does. */
-    if (hs->obstacle == OBSTACLE_NONE && guard->no_login && svc->primary != site)
-        hs->obstacle = OBSTACLE_LOGIN;
+    if (hs->obstacle == OBSTACLE_NONE && guard->login != OBSTACLE_UNKNOWN && svc->primary != site)
+        hs->obstacle = guard->login;
 }
 
 enum obstacle holder_obstacle(const struct holder *h, service_id service)

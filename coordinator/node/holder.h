@@ -27,7 +27,7 @@ struct holder_guard {
     epoch_t closed_epoch; /* no epoch up to it opens it again */
     struct holding holding;
     struct partner_report partner;
-    bool no_login; /* the server does not let this node in */
+    enum obstacle login; /* what a login at the server has found; OBSTACLE_UNKNOWN: none has ended yet */
     /* As the guard reports it. OBSTACLE_ELSEWHERE: another server's guard answered, and the rest is not filled. */
     enum obstacle obstacle;
 };

@@ -81,6 +81,23 @@ def a_standby_that_does_not_let_its_coordinator_in_is_not_ready(stage: Stage) ->
     stage.counts(lost=0)
 
 
+@scenario()
+def a_standby_that_its_coordinator_may_not_promote_is_not_ready(stage: Stage) -> None:
+    """A planned move would stop the primary and then fail for good, since nobody can grant a right at a standby."""
+    primary, standby = stage.lab.server("site-a"), stage.lab.server("site-b")
+    primary.execute("REVOKE EXECUTE ON FUNCTION pg_promote FROM coord_local", "postgres")
+    await_obstacle(stage, "site-b", "coordd lacks a right that a promotion needs")
+    nobody_moves_it(stage, "repeat the GRANTs of setup.sql at the primary")
+    primary.execute("GRANT EXECUTE ON FUNCTION pg_promote TO coord_local", "postgres")
+    if standby.execute("SELECT FROM pg_settings WHERE name = 'allow_alter_system'"):  # since PostgreSQL 17
+        with (standby.data_dir / "postgresql.conf").open("a", encoding="utf-8") as settings:
+            settings.write("allow_alter_system = off\n")
+        standby.execute("SELECT pg_reload_conf()")
+        await_obstacle(stage, "site-b", "a promotion needs ALTER SYSTEM")
+    else:
+        stage.lab.await_ready()
+
+
 @scenario(timing=QUIET)
 def a_standby_that_has_branched_off_is_not_ready(stage: Stage) -> None:
     """Somebody has promoted it by hand and made it a standby again: its timeline is not in the primary's history."""

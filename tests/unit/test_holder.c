@@ -359,7 +359,7 @@ static void a_standby_that_could_not_take_over_is_told(struct core *k)
     guard.obstacle = OBSTACLE_TARGET;
     assert_int_equal(answered(k, &guard), OBSTACLE_TARGET);
     guard.obstacle = OBSTACLE_NONE;
-    guard.no_login = true;
+    guard.login = OBSTACLE_LOGIN;
     assert_int_equal(answered(k, &guard), OBSTACLE_LOGIN);
     core_app(k)->primary = B; /* the lease needs no login */
     assert_int_equal(answered(k, &guard), OBSTACLE_NONE);
