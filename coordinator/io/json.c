@@ -156,7 +156,7 @@ static enum status wrong_type(const struct field *field, const json_t *value, st
     return field_refuse(field, expected, got[json_typeof(value)], err);
 }
 
-/* In a request, an empty text means that the value was left out. */
+/* An empty text means that the value was left out: json_to_record() then stores the key's default. */
 static enum status store_text(const struct field *field, const json_t *value, char *out, struct error *err)
 {
     const char *text = json_string_value(value);
@@ -226,7 +226,8 @@ enum status json_to_record(const struct json_t *object, const struct record *rec
     for (size_t i = 0; i < record->field_count; i++) {
         const struct field *field = &record->fields[i];
 
-        if (json_object_get(object, field->key) != NULL)
+        value = json_object_get(object, field->key);
+        if (value != NULL && (!json_is_string(value) || json_string_length(value) > 0))
             continue;
         if (field->required)
             return error_set(err, STATUS_INVALID, "missing key '%s'", field->key);

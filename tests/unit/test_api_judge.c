@@ -404,6 +404,24 @@ static void a_name_that_this_host_does_not_list_is_told_with_the_line_to_add(voi
                                      "in its log)");
 }
 
+/* No services file can say an empty endpoint, but a member's forged entry can. Each node reads the step when it applies the entry, and at every start. */
+static void an_empty_key_of_a_step_has_its_default(void **state)
+{
+    static struct allowed allowed;
+    struct core *k = *state;
+    struct service_config *config = &core_app(k)->config;
+    struct api_node node = { .site = "site-a", .allowed = &allowed };
+    struct api_judgement out;
+
+    text_set(config->sites[0].publish_address, ADDRESS_MAX_BYTES, "10.1.0.5");
+    config->takeover_count = 1;
+    config->takeover[0] =
+        (struct takeover_step){ .action = "route53",
+                                .with = "{\"zone\": \"Z1\", \"name\": \"a.org\", \"endpoint\": \"\"}" };
+    assert_int_equal(api_judge_missing(&k->state, &node, &out), 1);
+    assert_string_equal(out.summary, "service app: this host lists no secret aws");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, core_setup, core_teardown)
 
 int main(void)
@@ -431,6 +449,7 @@ int main(void)
         TEST(without_a_leader_what_this_node_does_is_the_news),
         cmocka_unit_test(a_disk_is_judged_by_what_is_free),
         TEST(a_name_that_this_host_does_not_list_is_told_with_the_line_to_add),
+        TEST(an_empty_key_of_a_step_has_its_default),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
