@@ -83,7 +83,7 @@ static void sign(const struct state *s, const struct admission *in, struct comma
         return;
     if (senders[c->kind] == BY_PERSON) {
         text_set(person, sizeof person, "%s", c->who);
-        text_clean(person, strlen(person), false); /* a tab or the end of a phrase would hide the sender */
+        text_clean(person, strlen(person), false); /* a change of the writing direction would hide the sender */
         end = memchr(person, '\0', sizeof person);
         text_set(c->who, sizeof c->who, end > person && end[-1] == '@' ? "%s%s" : "%s via %s", person, name);
     } else if (senders[c->kind] == BY_NODE) {

@@ -1,3 +1,4 @@
+#include "base/check.h"
 #include "core/codec.h"
 #include "core/command.h"
 #include "core/gates.h"
@@ -10,6 +11,23 @@
 #define OUTCOME_VERSION 1
 
 ENUM_WORDS(command_word, enum command_kind, COMMAND_LIST, "unknown");
+
+/* A text of a command has no control characters. They would pass for the marks of a phrase (core/phrase.h), or for a new line in a report's evidence (core/chain).
+ * A writer turns them into blanks, and a reader refuses them. */
+static void visit_line(struct codec *c, char *field, size_t capacity_bytes)
+{
+    char line[DETAIL_MAX_BYTES];
+
+    ASSERT(capacity_bytes <= sizeof line);
+    if (c->reading)
+        codec_text(c, field, capacity_bytes);
+    for (size_t i = 0; i < capacity_bytes; i++)
+        line[i] = field[i] != '\0' && (unsigned char)field[i] < ' ' ? ' ' : field[i];
+    if (!c->reading)
+        codec_text(c, line, capacity_bytes);
+    else if (memcmp(line, field, capacity_bytes) != 0)
+        codec_refuse(c);
+}
 
 static void visit_cluster_init(struct codec *c, struct command *m)
 {
@@ -28,7 +46,7 @@ static void visit_service_put(struct codec *c, struct command *m)
 static void visit_service_remove(struct codec *c, struct command *m)
 {
     codec_u64(c, &m->service_remove.replaces);
-    codec_text(c, m->service_remove.name, sizeof(m->service_remove.name));
+    visit_line(c, m->service_remove.name, sizeof(m->service_remove.name));
 }
 
 static void visit_service_set(struct codec *c, struct command *m)
@@ -36,7 +54,7 @@ static void visit_service_set(struct codec *c, struct command *m)
     codec_service(c, &m->service_set.service);
     CODEC_ENUM(c, &m->service_set.change, SERVICE_CHANGE_COUNT);
     codec_u32(c, &m->service_set.for_ms);
-    codec_text(c, m->service_set.reason, sizeof(m->service_set.reason));
+    visit_line(c, m->service_set.reason, sizeof(m->service_set.reason));
 }
 
 static void visit_quorum_back(struct codec *c, struct command *m)
@@ -69,14 +87,14 @@ static void visit_drill_start(struct codec *c, struct command *m)
     codec_u32(c, &m->drill_start.soak_ms);
     codec_bool(c, &m->drill_start.by_hand);
     codec_bool(c, &m->drill_start.scheduled);
-    codec_text(c, m->drill_start.reason, sizeof(m->drill_start.reason));
+    visit_line(c, m->drill_start.reason, sizeof(m->drill_start.reason));
 }
 
 static void visit_drill_stop(struct codec *c, struct command *m)
 {
     codec_u64(c, &m->drill_stop.drill);
     codec_bool(c, &m->drill_stop.failed);
-    codec_text(c, m->drill_stop.reason, sizeof(m->drill_stop.reason));
+    visit_line(c, m->drill_stop.reason, sizeof(m->drill_stop.reason));
 }
 
 static void visit_node_heard(struct codec *c, struct command *m)
@@ -138,15 +156,15 @@ static void visit_followed(struct codec *c, struct command *m)
     codec_service(c, &m->followed.service);
     CODEC_ENUM(c, &m->followed.what, FOLLOWED_COUNT);
     codec_u64(c, &m->followed.operation);
-    codec_text(c, m->followed.detail, sizeof(m->followed.detail));
+    visit_line(c, m->followed.detail, sizeof(m->followed.detail));
 }
 
 static void visit_notified(struct codec *c, struct command *m)
 {
     codec_told(c, &m->notified.told);
     codec_service(c, &m->notified.service);
-    codec_text(c, m->notified.to, sizeof(m->notified.to));
-    codec_text(c, m->notified.failure, sizeof(m->notified.failure));
+    visit_line(c, m->notified.to, sizeof(m->notified.to));
+    visit_line(c, m->notified.failure, sizeof(m->notified.failure));
 }
 
 static void visit_sighting(struct codec *c, struct command *m)
@@ -173,16 +191,16 @@ static void visit_operation_start(struct codec *c, struct command *m)
     codec_site_or_none(c, &m->operation_start.to);
     codec_u64(c, &m->operation_start.epoch);
     codec_mask32(c, &m->operation_start.overrides, GATE_COUNT);
-    codec_text(c, m->operation_start.reason, sizeof(m->operation_start.reason));
-    codec_text(c, m->operation_start.runbook, sizeof(m->operation_start.runbook));
-    codec_text(c, m->operation_start.argument, sizeof(m->operation_start.argument));
+    visit_line(c, m->operation_start.reason, sizeof(m->operation_start.reason));
+    visit_line(c, m->operation_start.runbook, sizeof(m->operation_start.runbook));
+    visit_line(c, m->operation_start.argument, sizeof(m->operation_start.argument));
 }
 
 /* Also for abort and operator_certificate: in the union they are the same struct. */
 static void visit_operation_id(struct codec *c, struct command *m)
 {
     codec_u64(c, &m->operation_approve.operation);
-    codec_text(c, m->operation_approve.reason, sizeof(m->operation_approve.reason));
+    visit_line(c, m->operation_approve.reason, sizeof(m->operation_approve.reason));
 }
 
 static void visit_step_assign(struct codec *c, struct command *m)
@@ -203,7 +221,7 @@ static void visit_step_result(struct codec *c, struct command *m)
     codec_u64(c, &m->step_result.epoch);
     codec_u64(c, &m->step_result.node);
     codec_bool(c, &result->ok);
-    codec_text(c, result->detail, sizeof(result->detail));
+    visit_line(c, result->detail, sizeof(result->detail));
     codec_position(c, &result->position);
     codec_u64(c, &result->machine);
     codec_instances(c, &result->instance_count, result->instances);
@@ -215,15 +233,15 @@ static void visit_step_output(struct codec *c, struct command *m)
     codec_count(c, &m->step_output.run, RUNS_MAX - 1);
     codec_u32(c, &m->step_output.attempt);
     codec_u64(c, &m->step_output.node);
-    codec_text(c, m->step_output.line, sizeof(m->step_output.line));
+    visit_line(c, m->step_output.line, sizeof(m->step_output.line));
 }
 
 /* Also for step_begin, likewise. */
 static void visit_step_word(struct codec *c, struct command *m)
 {
     codec_u64(c, &m->step_skip.operation);
-    codec_text(c, m->step_skip.step, sizeof(m->step_skip.step));
-    codec_text(c, m->step_skip.reason, sizeof(m->step_skip.reason));
+    visit_line(c, m->step_skip.step, sizeof(m->step_skip.step));
+    visit_line(c, m->step_skip.reason, sizeof(m->step_skip.reason));
 }
 
 static void visit_promote(struct codec *c, struct command *m)
@@ -235,9 +253,9 @@ static void visit_promote(struct codec *c, struct command *m)
 
 static void visit_member_add(struct codec *c, struct command *m)
 {
-    codec_text(c, m->member_add.name, sizeof(m->member_add.name));
-    codec_text(c, m->member_add.address, sizeof(m->member_add.address));
-    codec_text(c, m->member_add.site, sizeof(m->member_add.site));
+    visit_line(c, m->member_add.name, sizeof(m->member_add.name));
+    visit_line(c, m->member_add.address, sizeof(m->member_add.address));
+    visit_line(c, m->member_add.site, sizeof(m->member_add.site));
     codec_bool(c, &m->member_add.witness);
     codec_bool(c, &m->member_add.voter);
 }
@@ -248,7 +266,7 @@ static void visit_member_change(struct codec *c, struct command *m)
     codec_u64(c, &m->member_remove.node);
     codec_bool(c, &m->member_remove.voter);
     codec_mask32(c, &m->member_remove.overrides, GATE_COUNT);
-    codec_text(c, m->member_remove.reason, sizeof(m->member_remove.reason));
+    visit_line(c, m->member_remove.reason, sizeof(m->member_remove.reason));
 }
 
 static void visit_lead(struct codec *c, struct command *m)
@@ -260,7 +278,7 @@ static void visit_recover(struct codec *c, struct command *m)
 {
     codec_u64(c, &m->recover.generation);
     codec_u64(c, &m->recover.node);
-    codec_text(c, m->recover.reason, sizeof(m->recover.reason));
+    visit_line(c, m->recover.reason, sizeof(m->recover.reason));
 }
 
 static void (*const visitors[COMMAND_KIND_COUNT])(struct codec *c, struct command *m) = {
@@ -327,7 +345,7 @@ static void visit_command(struct codec *c, uint8_t version, struct command *m)
     if (c->reading)
         command_clear(m, m->kind);
     codec_i64(c, &m->at_ms);
-    codec_text(c, m->who, sizeof(m->who));
+    visit_line(c, m->who, sizeof(m->who));
     visitors[m->kind](c, m);
 }
 

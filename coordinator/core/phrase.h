@@ -36,7 +36,7 @@ struct phrase phrase_of_list(enum phrase_kind kind, const char *format, va_list 
     __attribute__((format(printf, 2, 0)));
 /* "REPAIR at SITE: REASON". */
 struct phrase phrase_of_obstacle(enum obstacle obstacle, const char *site);
-/* Only for a text that came in an entry. */
+/* Only for a text that came in an entry, which holds no mark of a phrase (core/command_codec.c). */
 struct phrase phrase_quote(const char *text);
 bool phrase_given(const struct phrase *p);
 struct sentence phrase_say(struct phrase p);

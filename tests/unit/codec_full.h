@@ -7,6 +7,8 @@
 #include "core/gates.h"
 #include "core/membership.h"
 
+#include <string.h>
+
 #define PADDING_MEMBER 3
 #define PADDING_ENFORCEMENT (7 + 3 + 7)
 #define PADDING_POSITION 10
@@ -31,7 +33,8 @@
     (7 + NODES_MAX * PADDING_MEMBER + SERVICES_MAX * PADDING_SERVICE + INCIDENTS_MAX * PADDING_OPERATION +             \
      EVENTS_MAX * PADDING_EVENT)
 
-#define END(text) ((text)[sizeof(text) - 1] = '\0')
+/* A text of full length. Its bytes are letters: a command holds no control characters. */
+#define END(text) (memset((text), 'x', sizeof(text) - 1), (text)[sizeof(text) - 1] = '\0')
 #define GATES_ALL ((UINT32_C(1) << GATE_COUNT) - 1)
 #define KINDS_ALL ((uint8_t)((1u << EVIDENCE_KIND_COUNT) - 1))
 

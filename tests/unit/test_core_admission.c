@@ -130,6 +130,25 @@ static void a_failover_is_started_by_the_leader_alone(struct core *k)
     assert_string_equal(read_back.who, "leader c1 via b1");
 }
 
+/* An operator types a reason, and a peer's answer becomes a step's detail. */
+static void no_text_of_an_entry_becomes_part_of_a_phrase(struct core *k)
+{
+    struct command_service_set *set = &core_command(k, COMMAND_SERVICE_SET)->service_set;
+    struct error err = ERROR_NONE;
+    size_t length = 0;
+
+    *set = (struct command_service_set){ .change = SERVICE_PAUSE, .reason = "\002home\tsite-b\003\nx" };
+    text_set(k->command.who, WHO_MAX_BYTES, "alice");
+    assert_int_equal(judge(k, NODE_B), STATUS_OK);
+    k->command = read_back;
+    assert_accepted(core_apply(k), k);
+    assert_string_equal(phrase_say(core_app(k)->paused_why).text, "by alice via b1:  home site-b  x");
+
+    assert_int_equal(command_encode(&read_back, k->state.cluster_version, entry, sizeof entry, &length), STATUS_OK);
+    entry[length - 1] = PHRASE_CLOSES; /* forged: no coordd writes it */
+    assert_int_equal(command_decode(&read_back, entry, length, &err), STATUS_CORRUPT);
+}
+
 static void who_is_no_member_says_nothing(struct core *k)
 {
     struct error err = ERROR_NONE;
@@ -235,6 +254,7 @@ int main(void)
         TEST(an_order_names_the_person_and_the_node_that_passed_it_on),
         TEST(no_name_hides_the_node_that_passed_a_pause_on),
         TEST(a_failover_is_started_by_the_leader_alone),
+        TEST(no_text_of_an_entry_becomes_part_of_a_phrase),
         TEST(who_is_no_member_says_nothing),
         TEST(what_no_node_could_read_stays_outside),
         TEST(a_renewal_that_is_handed_on_says_nothing_new),
