@@ -195,7 +195,7 @@ void fsm_step_skip(struct state *s, const struct command *c, struct outcome *o)
         (void)run_move(run, RUN_EV_SKIP);
         run->ended_ms = s->now_ms;
         run->detail = phrase_of(PHRASE_SKIPPED, "%s\t%s", c->who, in->reason);
-        event_add(s, FACT_STEP_SKIPPED, svc->operation.service, run->site, svc->operation.id, "%s\t%.40s\t%.90s",
+        event_add(s, FACT_STEP_SKIPPED, svc->operation.service, run->site, svc->operation.id, "%s\t%s\t%.90s",
                   run->name, c->who, in->reason);
         fsm_ask_after(s, svc, run);
         found = true;

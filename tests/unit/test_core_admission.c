@@ -149,6 +149,20 @@ static void no_text_of_an_entry_becomes_part_of_a_phrase(struct core *k)
     assert_int_equal(command_decode(&read_back, entry, length, &err), STATUS_CORRUPT);
 }
 
+static void no_name_hides_the_node_that_passed_a_skip_on(struct core *k)
+{
+    struct command *c;
+
+    assert_accepted(core_start(k, OPERATION_TAKEOVER, A, 0), k);
+    c = core_command(k, COMMAND_STEP_SKIP);
+    c->step_skip = (struct command_step_word){ .operation = core_operation(k)->id, .step = "dns" };
+    text_set(c->who, WHO_MAX_BYTES, "%-63s", "alice via c1");
+    assert_int_equal(judge(k, NODE_B), STATUS_OK);
+    k->command = read_back;
+    assert_accepted(core_apply(k), k);
+    assert_true(core_event_says(k, EVENT_ALARM, " via b1"));
+}
+
 static void who_is_no_member_says_nothing(struct core *k)
 {
     struct error err = ERROR_NONE;
@@ -255,6 +269,7 @@ int main(void)
         TEST(no_name_hides_the_node_that_passed_a_pause_on),
         TEST(a_failover_is_started_by_the_leader_alone),
         TEST(no_text_of_an_entry_becomes_part_of_a_phrase),
+        TEST(no_name_hides_the_node_that_passed_a_skip_on),
         TEST(who_is_no_member_says_nothing),
         TEST(what_no_node_could_read_stays_outside),
         TEST(a_renewal_that_is_handed_on_says_nothing_new),
