@@ -60,6 +60,8 @@ static enum status judge_sender(const struct state *s, const struct admission *i
     case BY_PERSON:
         if (c->kind == COMMAND_OPERATION_START && c->operation_start.kind == OPERATION_FAILOVER)
             break;
+        if (c->kind == COMMAND_DRILL_STOP && c->drill_stop.failed)
+            break;
         return STATUS_OK;
     case BY_NODE:
         if (speaks_for(c) == in->from || (c->kind == COMMAND_RENEW && may_hand_on(s, in->from, &c->renew)))

@@ -13,7 +13,7 @@
 
 enum sender { BY_NOBODY, BY_LEADER, BY_NODE, BY_PERSON };
 
-/* Who may send this kind of command; never BY_NOBODY. One exception: only the leader may start an operation of kind `failover`. */
+/* Who may send this kind of command; never BY_NOBODY. Two exceptions: only the leader may start an operation of kind `failover`, or stop a drill as failed. */
 enum sender command_sender(enum command_kind kind);
 
 struct admission {

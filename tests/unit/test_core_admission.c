@@ -163,6 +163,14 @@ static void no_name_hides_the_node_that_passed_a_skip_on(struct core *k)
     assert_true(core_event_says(k, EVENT_ALARM, " via b1"));
 }
 
+/* Its reason is recorded as the cluster's own finding, without a name. */
+static void a_drill_is_called_failed_by_the_leader_alone(struct core *k)
+{
+    core_command(k, COMMAND_DRILL_STOP)->drill_stop.failed = true;
+    assert_int_equal(judge(k, NODE_B), STATUS_REFUSED);
+    assert_int_equal(judge(k, NODE_C), STATUS_OK);
+}
+
 static void who_is_no_member_says_nothing(struct core *k)
 {
     struct error err = ERROR_NONE;
@@ -270,6 +278,7 @@ int main(void)
         TEST(a_failover_is_started_by_the_leader_alone),
         TEST(no_text_of_an_entry_becomes_part_of_a_phrase),
         TEST(no_name_hides_the_node_that_passed_a_skip_on),
+        TEST(a_drill_is_called_failed_by_the_leader_alone),
         TEST(who_is_no_member_says_nothing),
         TEST(what_no_node_could_read_stays_outside),
         TEST(a_renewal_that_is_handed_on_says_nothing_new),
