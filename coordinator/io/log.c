@@ -43,28 +43,25 @@ static void line_text(struct line *l, const char *text)
         line_char(l, *text);
 }
 
-static bool needs_quotes(const char *value)
-{
-    for (const unsigned char *c = (const unsigned char *)value; *c != '\0'; c++)
-        if (*c <= ' ' || *c == 0x7f || *c == '"' || *c == '=' || *c == '\\')
-            return true;
-    return value[0] == '\0';
-}
-
+/* A byte that text_clean() would replace could control a terminal, and is escaped. */
 static void line_value(struct line *l, const char *value)
 {
-    if (!needs_quotes(value)) {
+    char clean[LOG_LINE_MAX];
+
+    text_set(clean, sizeof clean, "%s", value);
+    text_clean(clean, strlen(clean), false);
+    if (value[0] != '\0' && text_equal(clean, value) && strpbrk(value, " \"=\\") == NULL) {
         line_text(l, value);
         return;
     }
     line_char(l, '"');
-    for (const unsigned char *c = (const unsigned char *)value; *c != '\0'; c++) {
-        char escaped[8] = { (char)*c };
+    for (size_t i = 0; value[i] != '\0'; i++) {
+        char escaped[8] = { value[i] };
 
-        if (*c == '"' || *c == '\\' || *c == '\n')
-            text_set(escaped, sizeof escaped, "\\%c", *c == '\n' ? 'n' : *c);
-        else if (*c < ' ' || *c == 0x7f)
-            text_set(escaped, sizeof escaped, "\\x%02x", *c);
+        if (value[i] == '"' || value[i] == '\\' || value[i] == '\n')
+            text_set(escaped, sizeof escaped, "\\%c", value[i] == '\n' ? 'n' : value[i]);
+        else if (value[i] != clean[i])
+            text_set(escaped, sizeof escaped, "\\x%02x", (unsigned char)value[i]);
         line_text(l, escaped);
     }
     line_char(l, '"');

@@ -64,10 +64,18 @@ static void an_event_without_keys_is_a_line(void **state)
 static void values_that_could_forge_are_quoted(void **state)
 {
     const char *values[][2] = {
-        { "no route to host", "\"no route to host\"" }, { "say \"hi\"", "\"say \\\"hi\\\"\"" },
-        { "a\nlevel=error", "\"a\\nlevel=error\"" },    { "x=y", "\"x=y\"" },
-        { "tab\tbell\a", "\"tab\\x09bell\\x07\"" },     { "back\\slash", "\"back\\\\slash\"" },
-        { "gr\xc3\xbc\xc3\x9f", "gr\xc3\xbc\xc3\x9f" }, { NULL, "(null)" },
+        { "no route to host", "\"no route to host\"" },
+        { "say \"hi\"", "\"say \\\"hi\\\"\"" },
+        { "a\nlevel=error", "\"a\\nlevel=error\"" },
+        { "x=y", "\"x=y\"" },
+        { "tab\tbell\a", "\"tab\\x09bell\\x07\"" },
+        { "back\\slash", "\"back\\\\slash\"" },
+        { "gr\xc3\xbc\xc3\x9f", "gr\xc3\xbc\xc3\x9f" },
+        { NULL, "(null)" },
+        { "\xc2\x9b"
+          "2J",
+          "\"\\xc2\\x9b2J\"" },
+        { "a\x9b", "\"a\\x9b\"" },
     };
     char expected[128];
 
