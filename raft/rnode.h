@@ -39,9 +39,9 @@ struct rnode_fsm {
     enum status (*snapshot)(void *ctx, uint8_t *out, size_t capacity, size_t *used);
     /* Replaces the state by that of a snapshot taken after `index`. The checksum has already been verified. A failure is fatal. */
     enum status (*restore)(void *ctx, uint64_t index, uint64_t term, const uint8_t *bytes, size_t length);
-    /* NULL, or why these bytes must not take the place of the state: `restore` could not read them, or they take back what was applied. Asked before
+    /* NULL, or why these bytes must not become the state after `index`: `restore` could not read them, or they take back what was applied. Asked before
      * another node's snapshot is stored: with a bad one on the disk this node could not start again. May be NULL: every snapshot is accepted. */
-    const char *(*objection)(void *ctx, const uint8_t *bytes, size_t length);
+    const char *(*objection)(void *ctx, uint64_t index, const uint8_t *bytes, size_t length);
     size_t snapshot_bytes_max; /* capacity given to `snapshot` */
 };
 

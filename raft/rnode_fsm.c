@@ -114,9 +114,9 @@ const char *rnode_fsm_objection(void *ctx, const struct raft_buffer *buf)
     struct error err;
     if (entry_open(ENTRY_SNAPSHOT, buf->base, buf->len, &snapshot, &err) != STATUS_OK)
         return "its snapshot is broken";
-    return node->config.fsm.objection != NULL
-               ? node->config.fsm.objection(node->config.fsm.ctx, snapshot.payload, snapshot.payload_bytes)
-               : NULL;
+    return node->config.fsm.objection != NULL ? node->config.fsm.objection(node->config.fsm.ctx, snapshot.index,
+                                                                           snapshot.payload, snapshot.payload_bytes)
+                                              : NULL;
 }
 
 void rnode_fsm_init(struct rnode *node)

@@ -102,7 +102,7 @@ static struct state *decode(const uint8_t *bytes, size_t length, struct error *e
     return NULL;
 }
 
-static const char *objection(void *ctx, const uint8_t *bytes, size_t length)
+static const char *objection(void *ctx, uint64_t index, const uint8_t *bytes, size_t length)
 {
     const struct node *n = ctx;
     struct error err = ERROR_NONE;
@@ -114,6 +114,8 @@ static const char *objection(void *ctx, const uint8_t *bytes, size_t length)
         sound = !s->services[i].present || record_wrong(&service_record, &s->services[i].config) == NULL;
     if (sound && n->config.recovery.generation != 0 && s->generation > n->config.recovery.generation)
         why = "its snapshot is of a generation that has not begun";
+    else if (sound && s->applied_index > index)
+        why = "its snapshot holds a state of a later entry than its own";
     else if (sound)
         why = state_takes_back(n->state, s);
     free(s);

@@ -98,6 +98,8 @@ class FalseLeader(support.LabTest):
         since = self.a.log.stat().st_size
         self.lead(self.a, term, last, forged(state, last, number(state, EPOCHS), number(state, CONFIGURATION) - 1))
         self.a.await_log("only rises is lower in it than here", since)
+        self.lead(self.a, term, last, forged(state, last + 1, number(state, EPOCHS), number(state, CONFIGURATION)))
+        self.a.await_log("a state of a later entry than its own", since)
         self.assertEqual(self.a.service()["primary"], "site-a")
         for node in (self.a, self.b):
             self.lead(node, term + 1, last, forged(state, last, number(state, EPOCHS) + 7, number(state, CONFIGURATION) + 1))
