@@ -1,9 +1,13 @@
-/* The API answers until late in a node's shutdown. It must not be led to the parts that were freed before. */
+/* What a node says about itself, to the API and in its log. */
 #include "daemon/daemon.h"
+
+#include "base/text.h"
+#include "io/log.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include <cmocka.h>
 
@@ -27,6 +31,7 @@ void daemon_try_place(void *ctx, node_id by, const struct site_config *place, bo
     abort();
 }
 
+/* The API answers until late in a node's shutdown, when these parts are freed. */
 static void a_closing_node_does_not_use_its_prober_or_its_machines(void **state)
 {
     static struct node_config config;
@@ -45,9 +50,61 @@ static void a_closing_node_does_not_use_its_prober_or_its_machines(void **state)
     assert_false(hooks.lag(&d, 0, 0, &lag));
 }
 
+static void the_size_and_time_of_the_last_snapshot_are_told(void **state)
+{
+    static struct node_config config;
+    static struct daemon d;
+    struct api_node node;
+
+    (void)state;
+    d.config = &config;
+    d.node.snapshot_bytes = 4711;
+    d.node.snapshot_us = 2800;
+    daemon_describe(&d).node(&d, &node);
+    assert_int_equal(node.snapshot_bytes, 4711);
+    assert_int_equal(node.snapshot_us, 2800);
+}
+
+static void count_not_listed(void *count, enum log_level level, const char *line)
+{
+    (void)level;
+    *(unsigned *)count += strstr(line, "event=not_listed") != NULL;
+}
+
+/* An apply has one entry for each service, and the node looks after each of them. */
+static void what_the_host_does_not_list_is_logged_once_for_each_changed_service(void **state)
+{
+    static struct node_config config;
+    static struct daemon d;
+    static struct state s;
+    unsigned count = 0;
+
+    (void)state;
+    d.config = &config;
+    d.node.state = &s;
+    d.node.acts_from = s.applied_index = 1;
+    log_set_sink(count_not_listed, &count);
+    for (unsigned i = 0; i < 3; i++) {
+        struct service *svc = &s.services[s.service_end++];
+
+        svc->present = true;
+        svc->config_version = ++s.config_version;
+        svc->config.notify_count = 1;
+        text_set(svc->config.notify[0].receiver.to, NAME_MAX_BYTES, "chat");
+        daemon_say_missing(&d);
+        daemon_say_missing(&d);
+        assert_int_equal(count, i + 1);
+    }
+    log_set_sink(NULL, NULL);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = { cmocka_unit_test(a_closing_node_does_not_use_its_prober_or_its_machines) };
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_closing_node_does_not_use_its_prober_or_its_machines),
+        cmocka_unit_test(the_size_and_time_of_the_last_snapshot_are_told),
+        cmocka_unit_test(what_the_host_does_not_list_is_logged_once_for_each_changed_service),
+    };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
