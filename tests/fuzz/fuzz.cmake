@@ -41,7 +41,7 @@ if(COORD_FUZZ)
   target_compile_options(fuzz_guard_protocol PRIVATE "SHELL:-iquote ${CMAKE_SOURCE_DIR}/fencing/lease_guard" -fno-strict-aliasing -fwrapv)
   coord_fuzz(postmaster_pid LINKS coord_base)
 
-  foreach(target config services value)
+  foreach(target config services step value)
     coord_fuzz(${target} LINKS coord_config coord_action coord_io_net coord_io_dns)
   endforeach()
   foreach(target dns_reply dns_build route53 sentinel tsig_key)
