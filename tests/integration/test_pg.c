@@ -113,6 +113,25 @@ static void parameters_rows_and_nulls_come_back_as_text(void **state)
     destroy_pg(pg);
 }
 
+/* The server reads nothing at first, so most of the statement stays in libpq when the call returns. */
+static void a_statement_that_does_not_fit_into_the_socket_is_sent_in_parts(void **state)
+{
+    static char large[16000001];
+    struct pg *pg = pg_create(&loop);
+    struct outcome o = { .ended = false };
+
+    (void)state;
+    memset(large, 'x', sizeof large - 1);
+    (void)connect_to(pg, server.socket_conninfo, PATIENCE_MS, STATUS_OK);
+    pg_server_signal_all(&server, SIGSTOP);
+    pg_query_begin(pg, "SELECT octet_length($1::text)", (const char *[]){ large }, 1, PATIENCE_MS, on_answer, &o);
+    pg_server_signal_all(&server, SIGCONT);
+    loop_until(&loop, &o.ended);
+    expect(&o, STATUS_OK);
+    assert_string_equal(o.first, "16000000");
+    destroy_pg(pg);
+}
+
 static void an_sql_error_leaves_the_connection_open(void **state)
 {
     struct pg *pg = pg_create(&loop);
@@ -309,6 +328,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(conninfo_parts_are_quoted),
         cmocka_unit_test(parameters_rows_and_nulls_come_back_as_text),
+        cmocka_unit_test(a_statement_that_does_not_fit_into_the_socket_is_sent_in_parts),
         cmocka_unit_test(an_sql_error_leaves_the_connection_open),
         cmocka_unit_test(answers_beyond_the_limits_are_refused),
         cmocka_unit_test(what_could_block_or_leak_is_refused),
