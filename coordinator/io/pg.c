@@ -3,6 +3,7 @@
  * `err`, and a timer of zero delivers it. */
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 
 #include "base/check.h"
 #include "io/pg_internal.h"
@@ -187,6 +188,14 @@ static void password_withheld(struct pg *pg)
     drop(pg);
 }
 
+/* libpq's status does not tell: asked at a deadline, it takes a connection that is still under way for one that is made. */
+static bool has_peer(const struct pg *pg)
+{
+    struct sockaddr_storage peer;
+
+    return getpeername(PQsocket(pg->conn), (struct sockaddr *)&peer, &(socklen_t){ sizeof peer }) == 0;
+}
+
 /* True when the operation has ended. */
 static bool connect_step(struct pg *pg)
 {
@@ -194,7 +203,7 @@ static bool connect_step(struct pg *pg)
 
     watch_stop(pg);
     next = PQconnectPoll(pg->conn);
-    if (next == PGRES_POLLING_OK || (next != PGRES_POLLING_FAILED && PQstatus(pg->conn) != CONNECTION_STARTED))
+    if (next == PGRES_POLLING_OK || (next != PGRES_POLLING_FAILED && has_peer(pg)))
         pg->reached = true;
     switch (next) {
     case PGRES_POLLING_READING:
@@ -304,7 +313,9 @@ static void on_timer(uv_timer_t *timer)
     if (pg->err.status == STATUS_OK && !step(pg))
         (void)error_set(&pg->err, STATUS_TIMED_OUT,
                         pg->operation == PG_CONNECT ? "no connection in time" : "no answer in time");
-    if (pg->err.status == STATUS_TIMED_OUT && pg->patient && pg->reached && pg->conn != NULL) {
+    /* In CONNECTION_MADE it is our turn to speak, so the server would never end a wait. */
+    if (pg->err.status == STATUS_TIMED_OUT && pg->patient && pg->reached && pg->conn != NULL &&
+        PQstatus(pg->conn) != CONNECTION_MADE) {
         pg->open = false;
         pg->late = true;
     } else if (pg->err.status != STATUS_OK && pg->err.status != STATUS_FAILED) {

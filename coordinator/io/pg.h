@@ -60,7 +60,7 @@ void pg_query_begin(struct pg *pg, const char *sql, const char *const *params, u
  * carried out by the server. */
 void pg_cancel(struct pg *pg);
 
-/* From now on, an operation that times out keeps its connection if the server had accepted it. A server process may still be working for that
+/* From now on, an operation that times out keeps its connection if the server owes an answer there. A server process may still be working for that
  * connection, and opening another one would make a slow server slower. */
 void pg_set_patient(struct pg *pg);
 /* True while such a timed-out connection is kept. Any connect, close or destroy ends it. */

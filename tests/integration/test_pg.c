@@ -5,9 +5,12 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+#include <netinet/in.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 #include <uv.h>
 
 #include "io/pg.h"
@@ -229,6 +232,41 @@ static void a_stopped_server_ends_at_our_deadline(void **state)
     destroy_pg(other);
 }
 
+/* A listener whose queue is full ignores further connections, as a host that is cut off does. */
+static void a_host_that_ignores_the_connection_was_not_reached(void **state)
+{
+    struct sockaddr_in address = { AF_INET, htons(pg_fixture_free_port()), { htonl(INADDR_LOOPBACK) }, { 0 } };
+    int listener = socket(AF_INET, SOCK_STREAM, 0), first = socket(AF_INET, SOCK_STREAM, 0);
+    struct pg *pg = pg_create(&loop);
+    char conninfo[100];
+
+    (void)state;
+    assert_true(bind(listener, (struct sockaddr *)&address, sizeof address) == 0 && listen(listener, 0) == 0);
+    assert_int_equal(connect(first, (struct sockaddr *)&address, sizeof address), 0);
+    assert_int_equal(poll(&(struct pollfd){ .fd = listener, .events = POLLIN }, 1, PATIENCE_MS), 1);
+    (void)snprintf(conninfo, sizeof conninfo, "host=127.0.0.1 port=%u user=coord", ntohs(address.sin_port));
+    pg_set_patient(pg);
+    (void)connect_to(pg, conninfo, 20, STATUS_TIMED_OUT);
+    assert_false(pg_was_reached(pg) || pg_is_late(pg));
+    destroy_pg(pg);
+    assert_true(close(first) == 0 && close(listener) == 0);
+}
+
+/* As after a stall of this process: the deadline comes before the login was sent, so the server will never say anything. */
+static void a_connection_on_which_nothing_was_sent_is_not_waited_for(void **state)
+{
+    struct pg *pg = pg_create(&loop);
+    struct outcome o = { .ended = false };
+
+    (void)state;
+    pg_set_patient(pg);
+    pg_connect_begin(pg, server.tcp_conninfo, NULL, 0, on_connected, &o);
+    (void)uv_run(&loop, UV_RUN_DEFAULT); /* in this mode every libuv begins with the timers */
+    expect(&o, STATUS_TIMED_OUT);
+    assert_false(pg_is_late(pg));
+    destroy_pg(pg);
+}
+
 static void a_session_ended_by_the_server_is_unknown(void **state)
 {
     struct pg *pg = pg_create(&loop);
@@ -334,6 +372,8 @@ int main(void)
         cmocka_unit_test(what_could_block_or_leak_is_refused),
         cmocka_unit_test(a_refusal_by_the_server_has_its_sqlstate),
         cmocka_unit_test(a_stopped_server_ends_at_our_deadline),
+        cmocka_unit_test(a_host_that_ignores_the_connection_was_not_reached),
+        cmocka_unit_test(a_connection_on_which_nothing_was_sent_is_not_waited_for),
         cmocka_unit_test(a_session_ended_by_the_server_is_unknown),
         cmocka_unit_test(cancel_and_destroy_end_what_is_under_way),
         cmocka_unit_test(an_answer_that_waited_for_us_counts),
