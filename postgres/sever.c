@@ -164,7 +164,8 @@ static void unsever_step(struct session *s)
         session_query(s, look_sql);
         return;
     case BACK_CONNINFO:
-        if (session_cell(s, CONNINFO)[0] == '\0')
+        /* While the saved value is still in force, the file may hold the empty one already: the sever broke off before its reload. */
+        if (session_cell(s, CONNINFO)[0] == '\0' || text_equal(session_cell(s, CONNINFO), v->saved.primary_conninfo))
             session_alter(s, "primary_conninfo", v->saved.primary_conninfo);
         else
             session_next(s); /* somebody has set it since, and that value is newer */

@@ -124,6 +124,22 @@ static void a_severed_standby_stays_where_it_is_until_it_is_reversed(void **stat
     unsever(&standby); /* nothing is saved: nothing to do */
 }
 
+/* The sever is canceled when it has written the empty primary_conninfo, and has not reloaded yet. */
+static void a_sever_that_broke_off_before_its_reload_is_reversed(void **state)
+{
+    struct session *s = sever_begin(at(&standby), saved_path, "");
+    static const char written[] = "SELECT setting = '' FROM pg_file_settings WHERE name = 'primary_conninfo'";
+
+    (void)state;
+    while (strcmp(pg_server_sql(&standby, written), "t") != 0)
+        (void)uv_run(&loop, UV_RUN_NOWAIT);
+    session_cancel(s);
+    (void)ends(s, STATUS_CANCELED);
+    unsever(&standby);
+    assert_string_equal(pg_server_sql(&standby, written), "f");
+    pg_server_await(&standby, "SELECT status FROM pg_stat_wal_receiver", "streaming");
+}
+
 static void a_position_is_awaited_for_the_given_time_and_at_a_standby_only(void **state)
 {
     int64_t begun_us = clock_now_us();
@@ -259,6 +275,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(positions_of_a_pair_agree),
         cmocka_unit_test(a_severed_standby_stays_where_it_is_until_it_is_reversed),
+        cmocka_unit_test(a_sever_that_broke_off_before_its_reload_is_reversed),
         cmocka_unit_test(a_position_is_awaited_for_the_given_time_and_at_a_standby_only),
         cmocka_unit_test(a_primary_is_not_severed),
         cmocka_unit_test(only_the_standby_with_the_partners_slot_is_severed_as_the_partner),
