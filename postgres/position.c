@@ -48,6 +48,7 @@ struct position_query {
     struct session session;
     uint64_t awaited_lsn;
     uint32_t wait_ms;
+    bool cut_short; /* by the deadline or a cancel, after a reading */
 };
 
 /* A whole number of the given base, or 0 for SQL's null. */
@@ -94,19 +95,29 @@ static void position_step(struct session *s)
 {
     const struct position_query *p = (struct position_query *)s;
 
-    if (s->answer == NULL)
+    if (s->answer == NULL && !p->cut_short)
         session_query(s, position_sql);
-    else if (position_read(s) == STATUS_OK && s->result.in_recovery && s->result.position.lsn < p->awaited_lsn &&
-             clock_left_ms(s->t0_us, p->wait_ms) > 0)
+    else if (!p->cut_short && position_read(s) == STATUS_OK && s->result.in_recovery &&
+             s->result.position.lsn < p->awaited_lsn && clock_left_ms(s->t0_us, p->wait_ms) > 0)
         session_wait(s, AWAIT_POLL_MS);
     else
         session_end(s);
+}
+
+static void on_error(struct session *s)
+{
+    struct position_query *p = (struct position_query *)s;
+
+    p->cut_short = s->result.position.known && (s->err.status == STATUS_TIMED_OUT || s->err.status == STATUS_CANCELED);
+    if (p->cut_short)
+        s->err = ERROR_NONE;
 }
 
 struct session *position_await_begin(struct session_request request, uint64_t lsn, uint32_t wait_ms)
 {
     struct position_query *p = session_begin(request, sizeof *p, position_step);
 
+    p->session.on_error = on_error;
     p->awaited_lsn = lsn;
     p->wait_ms = wait_ms;
     return &p->session;

@@ -15,7 +15,8 @@
 
 /* Fills `position`, `in_recovery` and the receiver's two members. */
 struct session *position_begin(struct session_request request);
-/* The same, but a standby is read again until it has received up to `lsn` or `wait_ms` have passed. The caller must compare the result. */
+/* The same, but a standby is read again until it has received up to `lsn` or `wait_ms` have passed. The caller must compare the result.
+ * After the first reading, the deadline and a cancel only end the wait: the result is the last reading. */
 struct session *position_await_begin(struct session_request request, uint64_t lsn, uint32_t wait_ms);
 
 /* For other operations: the query, and how its answer gets into the session's result. An unexpected answer sets the session's `err` to

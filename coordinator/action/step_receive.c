@@ -13,7 +13,9 @@ static void on_position(void *ctx, const struct session_result *result, const st
     } else if (!result->in_recovery) {
         step_end_failed(a, "the server at %s is no standby", a->site_name);
     } else if (result->position.lsn < a->fenced_lsn) {
-        step_end_failed(a, "%" PRIu64 " bytes are missing", a->fenced_lsn - result->position.lsn);
+        step_failed(a, "%" PRIu64 " bytes are missing", a->fenced_lsn - result->position.lsn);
+        step_waits(a, "%s to receive the rest: %s", a->site_name, a->result.detail); /* shown if the attempt is late */
+        attempt_end(a);
     } else {
         a->result.position = result->position;
         a->result.position.gap_known = true;
@@ -27,8 +29,7 @@ static void begin(struct attempt *a)
     if (!step_has_local(a))
         return;
     step_waits(a, "%s to receive what the old primary wrote before it ended", a->site_name);
-    /* The wait ends before the session does, so that a failure can say how much is missing. */
-    a->self = position_await_begin(step_session(a, on_position), a->fenced_lsn, step_left_ms(a) / 10 * 9);
+    a->self = position_await_begin(step_session(a, on_position), a->fenced_lsn, a->deadline_ms);
 }
 
 const struct step_method step_receive = { .begin = begin, .cancel = step_session_cancel };

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "action/fence_program.h"
+#include "postgres/session.h"
 #include "tests/integration/exec_rig.h"
 
 static void switches_off(const char *program)
@@ -101,8 +102,8 @@ void only_the_holders_own_machine_is_a_proof(void **state)
     *lease = before;
 }
 
-/* Runs the step at site-b after a fence that has found the old primary's WAL to end at `lsn`. */
-static const struct step_result *after_fence(struct rig_node *n, enum step step, uint64_t lsn)
+/* Begins the step at site-b after a fence that has found the old primary's WAL to end at `lsn`. */
+static void begin_after_fence(struct rig_node *n, enum step step, uint64_t lsn)
 {
     struct operation *op = operation();
 
@@ -113,25 +114,30 @@ static const struct step_result *after_fence(struct rig_node *n, enum step step,
     };
     submitted = false;
     follow(n);
+}
+
+static const struct step_result *result_of(struct rig_node *n)
+{
     while (!submitted || n->runner.count > 0)
         turn(n);
     return &last.result;
 }
 
-/* On a slow machine the deadline may pass before the step can say what is missing, so the step gets more time until it does. */
-static void receive_says_what_is_missing(uint64_t received_lsn)
+/* After the first reading the time is over: that of the step's session, or at once that of the attempt, as after a stall. */
+static void receive_says_what_is_missing(uint64_t received_lsn, bool stalled)
 {
-    const struct step_result *r = NULL;
+    const struct step_result *r;
+    struct session *s;
 
-    for (uint32_t ms = 300; ms < 10000 && (r == NULL || strstr(r->detail, "missing") == NULL); ms *= 2) {
-        struct rig_node *n = make_node(NODE_B, &local_b, ms);
-
-        r = after_fence(n, STEP_RECEIVE, 1000 * received_lsn);
-        assert_false(r->ok || r->position.known);
-        close_node(n);
-    }
+    begin_after_fence(node_b, STEP_RECEIVE, 1000 * received_lsn);
+    for (s = node_b->runner.attempts->self; !s->result.position.known;)
+        turn(node_b);
+    *(stalled ? &node_b->runner.attempts->deadline_ms : &s->timeout_ms) = 0;
+    r = result_of(node_b);
+    assert_false(r->ok || r->position.known);
     assert_says(r, " bytes are missing");
-    assert_in_range(strtoull(r->detail, NULL, 10), 998 * received_lsn, 999 * received_lsn);
+    assert_in_range(strtoull(stalled ? strrchr(r->detail, ':') + 1 : r->detail, NULL, 10), 998 * received_lsn,
+                    999 * received_lsn);
 }
 
 void the_target_receives_what_the_old_primary_wrote(void **state)
@@ -142,10 +148,13 @@ void the_target_receives_what_the_old_primary_wrote(void **state)
 
     (void)state;
     assert_says(must_succeed(node_a, STEP_PREPARE, SITE_A), "the last checkpoint took");
-    r = after_fence(node_b, STEP_RECEIVE, lsn);
+    begin_after_fence(node_b, STEP_RECEIVE, lsn);
+    r = result_of(node_b);
     assert_true(r->ok && r->position.known && r->position.lsn >= lsn && r->position.gap_known);
-    receive_says_what_is_missing(lsn);
-    r = after_fence(patient_for_4_s, STEP_SEVER, 1000 * lsn); /* a failover gives up waiting, and reports the gap */
+    receive_says_what_is_missing(lsn, false);
+    receive_says_what_is_missing(lsn, true);
+    begin_after_fence(patient_for_4_s, STEP_SEVER, 1000 * lsn); /* a failover gives up waiting, and reports the gap */
+    r = result_of(patient_for_4_s);
     assert_true(r->ok && r->position.gap_bytes == 1000 * lsn - r->position.lsn);
     close_node(patient_for_4_s);
     (void)must_succeed(node_b, STEP_RECONNECT, SITE_B);
