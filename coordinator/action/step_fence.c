@@ -10,13 +10,14 @@
 #include "base/text.h"
 #include "fencing/data_dir_job.h"
 #include "fencing/local_fence.h"
+#include "postgres/checkpoint.h"
 #include "postgres/position.h"
 
 #define POSITION_MS_MAX 1000u
 
 struct fence_step { /* exactly one of them is under way, the others are NULL */
     struct local_fence *fence;
-    struct session *position;
+    struct session *session;
     struct data_dir_job *job;
 };
 
@@ -63,13 +64,13 @@ static void on_server_ended(void *ctx, const struct data_dir_state *state, const
     end(a);
 }
 
-/* Shuts the server down for a switchover. A running server is left running if this node would not start it again. */
+/* Shuts the server down for a switchover. A running server is left running if this node would not start it again, or if the switchover is undone. */
 static void end_server(struct attempt *a, bool runs)
 {
     struct fence_step *f = a->self;
     struct data_dir_order order = { DATA_DIR_END, .timeout_ms = step_left_ms(a) / 2 };
 
-    if (!a->in_order || (runs && !a->local->follows)) {
+    if (!a->in_order || a->cancelled || (runs && !a->local->follows)) {
         end(a);
         return;
     }
@@ -77,27 +78,49 @@ static void end_server(struct attempt *a, bool runs)
     f->job = data_dir_job_begin(a->env->loop, &order, a->local->data_dir, on_server_ended, a);
 }
 
-/* Every acknowledged write was flushed before this position, so a standby that has received up to here lacks none of them. */
+/* A standby that has received up to this position lacks no acknowledged write that was flushed. In a switchover all of them were. */
 static void on_position(void *ctx, const struct session_result *result, const struct error *err)
 {
     struct attempt *a = ctx;
     struct fence_step *f = a->self;
 
-    f->position = NULL;
-    if (err != NULL && err->status == STATUS_CANCELED) {
-        end(a); /* the switchover is undone: its server goes on */
-        return;
-    }
+    f->session = NULL;
     if (err == NULL && !result->in_recovery)
         a->result.position = result->position;
     end_server(a, true); /* the proof needs no position; only the standby's catching up does */
+}
+
+static void read_position(struct attempt *a)
+{
+    struct fence_step *f = a->self;
+    struct session_request request = step_session(a, on_position);
+
+    if (request.timeout_ms > POSITION_MS_MAX) {
+        request.timeout_ms = POSITION_MS_MAX;
+        f->session = position_begin(request);
+    } else {
+        end_server(a, true);
+    }
+}
+
+static void on_flushed(void *ctx, const struct session_result *result, const struct error *err)
+{
+    struct attempt *a = ctx;
+    struct fence_step *f = a->self;
+
+    (void)result;
+    f->session = NULL;
+    if (err == NULL)
+        read_position(a);
+    else
+        end_server(a, true); /* only the shutdown can give a position now */
 }
 
 static void on_fenced(void *ctx, const struct fence_result *result, const struct error *err)
 {
     struct attempt *a = ctx;
     struct fence_step *f = a->self;
-    struct session_request request = step_session(a, on_position);
+    struct session_request request = step_session(a, on_flushed);
 
     f->fence = NULL;
     if (err != NULL || !result->proven) {
@@ -109,11 +132,14 @@ static void on_fenced(void *ctx, const struct fence_result *result, const struct
         a->result.instances[a->result.instance_count++] = a->instances[i];
     a->result.ok = true;
     describe(a, result);
-    if (result->running != 0 && request.timeout_ms > POSITION_MS_MAX) {
-        request.timeout_ms = POSITION_MS_MAX;
-        f->position = position_begin(request);
+    if (result->running == 0) {
+        end_server(a, false);
+    } else if (a->in_order) {
+        /* With synchronous_commit = off a commit is acknowledged before it is written, and lies beyond the server's position until then. */
+        request.timeout_ms /= 2;
+        f->session = checkpoint_begin(request);
     } else {
-        end_server(a, result->running != 0);
+        read_position(a);
     }
 }
 
@@ -139,8 +165,8 @@ static void cancel(struct attempt *a)
 
     if (f->fence != NULL) {
         local_fence_cancel(f->fence);
-    } else if (f->position != NULL) {
-        session_cancel(f->position);
+    } else if (f->session != NULL) {
+        session_cancel(f->session);
     } else {
         data_dir_job_abandon(f->job);
         end(a); /* the proof counts all the same */

@@ -1,5 +1,6 @@
 /* The part of test_exec_steps that runs fence agents, and the steps around a fence. */
 #include <setjmp.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -159,4 +160,26 @@ void the_target_receives_what_the_old_primary_wrote(void **state)
     close_node(patient_for_4_s);
     (void)must_succeed(node_b, STEP_RECONNECT, SITE_B);
     pg_server_await(&standby, "SELECT status FROM pg_stat_wal_receiver", "streaming");
+}
+
+/* With synchronous_commit = off a commit is acknowledged before it is written. The WAL writer is stopped, so that it stays so. */
+void a_switchover_waits_for_commits_that_were_not_written_yet(void **state)
+{
+    pid_t writer = (pid_t)strtol(
+        pg_server_sql(&primary, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'walwriter'"), NULL, 10);
+    uint64_t committed;
+    struct position fenced;
+
+    (void)state;
+    pg_server_await(&primary, "SELECT wait_event FROM pg_stat_activity WHERE backend_type = 'walwriter'",
+                    "WalWriterMain");
+    assert_true(writer > 0 && kill(writer, SIGSTOP) == 0);
+    assert_true(write_is_acknowledged(&primary, "SET synchronous_commit = off; INSERT INTO t VALUES (1)"));
+    committed = strtoull(pg_server_sql(&primary, "SELECT pg_current_wal_insert_lsn() - '0/0'"), NULL, 10);
+    operation()->kind = OPERATION_SWITCHOVER;
+    fenced = must_succeed(node_a, STEP_FENCE, SITE_A)->position;
+    operation()->kind = OPERATION_FAILOVER;
+    assert_int_equal(kill(writer, SIGCONT), 0);
+    assert_true(fenced.known);
+    assert_in_range(fenced.lsn, committed, UINT64_MAX);
 }

@@ -94,7 +94,6 @@ static void fence_lists_what_is_proven(void **state)
     char expected[100];
 
     (void)state;
-    assert_true(write_is_acknowledged(&primary, "INSERT INTO t VALUES (1)"));
     lease->instances[lease->instance_count++] = 0x1234; /* an earlier life of the server */
     r = must_succeed(node_a, STEP_FENCE, SITE_A);
     (void)snprintf(expected, sizeof expected,
@@ -543,6 +542,7 @@ int main(void)
         cmocka_unit_test(sever_reports_the_frozen_position_and_its_gap),
         cmocka_unit_test(reconnect_lets_it_stream_again),
         cmocka_unit_test(sql_waits_for_a_primary),
+        cmocka_unit_test(a_switchover_waits_for_commits_that_were_not_written_yet),
         cmocka_unit_test(fence_lists_what_is_proven),
         cmocka_unit_test(a_promotion_that_does_not_stand_is_not_begun),
         cmocka_unit_test(a_service_without_a_server_here_is_a_failure_that_names_the_file),
