@@ -10,11 +10,14 @@
 #include "common/controldata_utils.h"
 #include "miscadmin.h"
 #include "storage/fd.h"
+#include "storage/ipc.h"
 
 #include "guard_state.h"
 #include "seal.h"
 
 #define SEAL_FILE_NEW "lease_guard.seal"
+
+static bool lifted = false; /* by this instance; the postmaster's children inherit it */
 
 static bool is_ours(void)
 {
@@ -39,21 +42,6 @@ static bool has_followed(void)
     return followed;
 }
 
-void guard_seal_lift(void)
-{
-    bool follows;
-
-    if (!is_ours())
-        return;
-    follows = has_followed();
-    if (follows ? utime(SEAL_FILE, NULL) != 0 : unlink(SEAL_FILE) != 0)
-        ereport(FATAL, (errcode_for_file_access(), errmsg("lease_guard: cannot lift \"%s\": %m", SEAL_FILE)));
-    if (follows)
-        ereport(WARNING,
-                (errmsg("lease_guard: this server was started without lease_guard, and is a standby since"),
-                 errhint("If it is the service's primary still, \"SELECT pg_promote()\" makes it take writes again.")));
-}
-
 /* The file appears complete or not at all: without its special time it would make this server a standby. */
 static bool seal_write(void)
 {
@@ -70,6 +58,38 @@ static bool seal_write(void)
     if (fd >= 0)
         (void)CloseTransientFile(fd);
     return written && durable_rename(SEAL_FILE_NEW, SEAL_FILE, LOG) == 0;
+}
+
+bool guard_seal_owed(void)
+{
+    return lifted && !guard->bypass && !guard->break_glass && !guard_seal_present();
+}
+
+/* The instance ends, perhaps before anybody has asked its guard: a single-user server, or a start that failed. */
+static void put_back(int code, Datum arg)
+{
+    (void)code;
+    (void)arg;
+    if (guard_seal_owed())
+        (void)seal_write();
+}
+
+void guard_seal_lift(void)
+{
+    bool follows;
+
+    lifted = false;
+    if (!is_ours())
+        return;
+    follows = has_followed();
+    if (follows ? utime(SEAL_FILE, NULL) != 0 : unlink(SEAL_FILE) != 0)
+        ereport(FATAL, (errcode_for_file_access(), errmsg("lease_guard: cannot lift \"%s\": %m", SEAL_FILE)));
+    lifted = !follows;
+    on_shmem_exit(put_back, (Datum)0);
+    if (follows)
+        ereport(WARNING,
+                (errmsg("lease_guard: this server was started without lease_guard, and is a standby since"),
+                 errhint("If it is the service's primary still, \"SELECT pg_promote()\" makes it take writes again.")));
 }
 
 /* A standby's own standby.signal is removed when its recovery ends, so it does not count as a seal. In any other recovery our seal stays. The seal must

@@ -19,11 +19,13 @@
 #include "storage/ipc.h"
 
 #include "guard_protocol.h"
+#include "guard_seal.h"
 
 #define READS_PER_TURN_MAX 64 /* of one connection; more than all requests that a node has under way */
 #define CONNECTIONS_MAX 16
 #define BACKLOG 128 /* a client that does not wait finds no room in a full one */
 #define RESTART_SECONDS 1
+#define SEAL_SECONDS 1 /* between two tries to put the seal back while nobody asks */
 
 enum { POLL_POSTMASTER, POLL_LISTEN, POLL_CONNECTIONS };
 
@@ -236,13 +238,18 @@ static void on_stop(SIGNAL_ARGS)
 static void turn(struct worker *w)
 {
     struct pollfd fds[POLL_CONNECTIONS + CONNECTIONS_MAX];
+    const struct timespec pause = { .tv_sec = SEAL_SECONDS };
+    int ready;
 
     fds[POLL_POSTMASTER] = (struct pollfd){ .fd = postmaster_alive_fds[POSTMASTER_FD_WATCH], .events = POLLIN };
     fds[POLL_LISTEN] = (struct pollfd){ .fd = w->listen_fd, .events = POLLIN };
     for (int i = 0; i < CONNECTIONS_MAX; i++)
         fds[POLL_CONNECTIONS + i] = (struct pollfd){ .fd = w->connections[i].fd, .events = POLLIN };
 
-    if (ppoll(fds, lengthof(fds), NULL, &UnBlockSig) < 0) {
+    ready = ppoll(fds, lengthof(fds), guard_seal_owed() ? &pause : NULL, &UnBlockSig);
+    if (ready == 0)
+        guard_seal_follow();
+    if (ready < 0) {
         if (errno != EINTR)
             ereport(FATAL, (errmsg("lease_guard: ppoll failed: %m")));
         return;

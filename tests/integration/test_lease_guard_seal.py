@@ -7,7 +7,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 import psycopg2
-from test_lease_guard_support import Server, execute, kill, run_as_account, wait_until
+from test_lease_guard_support import Server, execute, kill, run, run_as_account, wait_until
 
 SEAL = "standby.signal"
 
@@ -53,6 +53,20 @@ class SealTest(unittest.TestCase):
             server.must_open()
             server.sql("INSERT INTO words VALUES ('second')")
             self.assertEqual((server.status()["timeline"], server.status()["sealed"]), ("1", "1"))
+
+    def test_the_seal_comes_back_although_nobody_asks_the_guard(self):
+        """coordd is not running: after a single-user server, a start that failed, a short life, and while the server runs."""
+        server = self.primary()
+        seal = os.path.join(server.data, SEAL)
+        server.stop("immediate")
+        for name, life in (("single", lambda: run("postgres", "--single", "-D", server.data, "postgres")),
+                           ("failed", lambda: run("postgres", "-D", server.data, "-k", "/nowhere", check=False)),
+                           ("short", lambda: (server.start(), server.stop("immediate")))):
+            life()
+            self.assertTrue(os.path.exists(seal), name)
+        server.start()
+        wait_until(lambda: os.path.exists(seal), "the seal of a server that runs")
+        self.assertEqual(server.sql("SELECT pg_is_in_recovery()"), [(False,)])
 
     def test_no_commit_passes_before_it_is_sealed(self):
         standby = self.server(copy_of=self.primary())

@@ -269,6 +269,7 @@ class RejoinTest(unittest.TestCase):
         done = self.rejoin(primary=f"host={self.new.directory} port=5432 user=replicator")
         self.assertNotEqual(done.returncode, 0, done.stdout)
         self.assertIn("permission denied", done.stdout)
+        self.assertTrue(os.path.exists(f"{self.old.data}/standby.signal"), "the seal")
 
     def test_its_settings_may_be_mended_between_two_tries(self):
         run_as_account("touch", f"{self.old.data}/a file of ours")
