@@ -210,6 +210,8 @@ save_tail() {
     save=$lost/timeline-$line-from-${begin/\//-}
     ln -sfn "$save" "$begun/saved"
     [ ! "$save/ledger" -nt "$data/postmaster.opts" ] || return 0 # and the server has not run since
+    # The server may have removed WAL since an earlier try, so what that try has saved stays until this one is complete.
+    [ ! -e "$save/ledger" ] || { rm -rf "$save.earlier"; mv -T "$save" "$save.earlier"; }
     rm -rf "$save"
     last=$(control "$data" 'Latest checkpoint location')
     room $((($(number "$last") - $(number "$begin")) / 512 + 65536)) # the WAL, and as much for the rows
@@ -230,6 +232,8 @@ save_tail() {
     rm -f "$save"/{changes,databases,end,last} "$save"/tables*
     sync "$save"/*
     mv "$save/ledger.new" "$save/ledger"
+    sync "$save" "$lost"
+    rm -rf "$save.earlier"
 }
 
 # --- the directory ---

@@ -294,6 +294,16 @@ class RejoinTest(unittest.TestCase):
         self.assert_whole()
         self.assertIn("2003,later", self.saved("*orders.*.csv"))
 
+    def test_what_a_try_has_saved_stays_when_it_cannot_be_saved_again(self):
+        """Somebody has started the old server since, and its checkpoint has removed the WAL of the lost writes."""
+        self.part()
+        self.assertNotEqual(self.rejoin(pg_rewind="echo connection to server at b1 failed >&2; exit 1").returncode, 0)
+        self.old.start()
+        self.old.sql("SELECT pg_switch_wal()")
+        self.old.stop()
+        self.assertIn("cannot be read to its end", self.rejoin().stdout)
+        self.assert_saved()
+
     def test_the_new_primary_has_gone_on_for_long(self):
         """The new primary no longer has the WAL that a standby would need first; pg_rewind does not notice that."""
         self.part()
