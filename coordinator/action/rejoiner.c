@@ -61,8 +61,6 @@ static bool is_meant(const struct data_dir_state *state, enum rejoin_scope scope
 {
     bool runs = state->life == DATA_DIR_RUNNING;
 
-    if (state->glass_broken)
-        return false;
     if (scope == REJOIN_ORDERED)
         return true;
     return state->standby ? runs && scope == REJOIN_STUCK : runs || state->broke_off || scope == REJOIN_ENDED;
@@ -73,7 +71,9 @@ static void on_looked(void *ctx, const struct data_dir_state *state, const struc
     struct rejoiner *r = ctx;
 
     r->look = NULL;
-    r->config.looked(r->config.ctx, (err == NULL && is_meant(state, r->scope)) || state->rejoining);
+    /* A person may have broken the glass since a try that failed. */
+    r->config.looked(r->config.ctx,
+                     !state->glass_broken && (state->rejoining || (err == NULL && is_meant(state, r->scope))));
 }
 
 void rejoiner_look(struct rejoiner *r, enum rejoin_scope scope)
