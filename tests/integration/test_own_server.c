@@ -17,7 +17,7 @@
 #include "io/log.h"
 #include "tests/integration/pg_fixture.h"
 
-static char data_dir[200];
+static char data_dir[200], logged[LOG_LINE_MAX];
 
 /* `suffix` follows the path of the data directory. */
 static void file_with(const char *suffix, const char *text)
@@ -58,9 +58,36 @@ static void a_rejoin_that_broke_off_goes_on_unless_the_glass_is_broken(void **st
     assert_false(old);
 }
 
+static void on_log(void *ctx, enum log_level level, const char *line)
+{
+    (void)ctx;
+    (void)level;
+    text_set(logged, sizeof logged, "%s", line);
+}
+
+/* No process stands in the directory, so there is none to kill. */
+static void shared_memory_that_keeps_the_server_from_starting_is_told(void **state)
+{
+    int memory = shmget(IPC_PRIVATE, 64, 0600);
+    struct starter *s =
+        starter_create(&(struct starter_config){ .loop = &loop, .service = "app", .data_dir = data_dir });
+    char lock[100];
+
+    (void)state;
+    assert_true((intptr_t)shmat(memory, NULL, 0) != -1 && shmctl(memory, IPC_RMID, NULL) == 0);
+    text_set(lock, sizeof lock, "%d\n\n\n\n\n\n0 %d\n", (int)getpid(), memory);
+    file_with("/postmaster.pid", lock);
+    log_set_sink(on_log, NULL);
+    starter_begin(s, true);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    starter_close(s, on_closed, NULL);
+    assert_non_null(strstr(logged, "shared memory"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(shared_memory_that_keeps_the_server_from_starting_is_told),
         cmocka_unit_test(a_rejoin_that_broke_off_goes_on_unless_the_glass_is_broken),
     };
 
