@@ -222,6 +222,17 @@ static void who_is_heard_after_a_time_without_quorum_is_recorded_again(struct co
     assert_false(next.node_heard.heard);
 }
 
+/* The QUORUM_BACK that it may still propose would undo the record. */
+static void a_cold_leader_does_not_record_again_whom_it_hears(struct core *k)
+{
+    k->state.quorum_index = k->state.applied_index;
+    leader_begin(&leader, 2, true, now_us);
+    leader_heard(&leader, &k->state, NODE_B, false);
+    assert_false(leader_proposes(k, COMMAND_NODE_HEARD));
+    leader_heard(&leader, &k->state, NODE_B, true);
+    assert_true(leader_proposes(k, COMMAND_NODE_HEARD));
+}
+
 static void a_second_node_of_the_site_takes_over_from_a_silent_one(struct core *k)
 {
     k->state.members[4] = (struct member){ .id = 15, .site = A, .heard = true };
@@ -503,6 +514,7 @@ int main(void)
         TEST(a_new_leader_gives_everybody_the_time_to_be_heard),
         TEST(nobody_is_heard_by_a_leader_that_did_not_hear_them),
         TEST(who_is_heard_after_a_time_without_quorum_is_recorded_again),
+        TEST(a_cold_leader_does_not_record_again_whom_it_hears),
         TEST(a_second_node_of_the_site_takes_over_from_a_silent_one),
         TEST(the_first_node_of_the_site_comes_back_to_its_place),
         TEST(the_last_holder_keeps_the_place_while_nobody_else_could_be_given_the_lease),

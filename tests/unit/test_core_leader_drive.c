@@ -373,6 +373,11 @@ static void what_an_aborted_failover_interrupted_is_done_after_all(struct core *
     core_app(k)->config.takeover_count = 0; /* the log would refuse it, again and again */
     assert_false(leader_proposes(k, COMMAND_OPERATION_START));
     core_app(k)->config.takeover_count = 3;
+    core_app(k)->views[B].verdict = VERDICT_FAILED; /* clients must not be sent to a primary that has failed */
+    core_app(k)->gates_noted = gates_check(&k->state, APP, A, OPERATION_FAILOVER, 0, k->now_ms);
+    assert_false(leader_proposes(k, COMMAND_OPERATION_START));
+    core_app(k)->views[B].verdict = VERDICT_UP;
+    core_app(k)->gates_noted = 0;
     let_it(k, COMMAND_OPERATION_START);
     assert_int_equal(core_operation(k)->kind, OPERATION_TAKEOVER);
     assert_int_equal(core_operation(k)->state, OPERATION_PROMOTED);

@@ -111,6 +111,16 @@ static void a_person_orders_it_for_a_minute(struct core *k)
     assert_int_not_equal(rejoin_scope(&k->state, APP, B, 0), REJOIN_ORDERED);
 }
 
+static void it_is_not_ordered_while_the_node_says_that_it_has_begun(struct core *k)
+{
+    k->holding.lsn = 0x9000;
+    assert_accepted(core_renew(k, true), k);
+    assert_accepted(receives(k, false), k);
+    core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)].obstacle = OBSTACLE_REJOINS;
+    assert_refused(order(k, B), k);
+    core_expect_reason(k, "it is being made a standby already");
+}
+
 static void a_standby_that_receives_is_not_stuck(struct core *k)
 {
     assert_int_equal(rejoin_scope(&k->state, APP, B, 0), REJOIN_OLD_PRIMARY);
@@ -145,6 +155,7 @@ int main(void)
         TEST(what_is_rewritten_is_not_promoted),
         TEST(a_standby_that_receives_nothing_is_looked_at_too),
         TEST(a_person_orders_it_for_a_minute),
+        TEST(it_is_not_ordered_while_the_node_says_that_it_has_begun),
         TEST(a_standby_that_receives_is_not_stuck),
         TEST(a_site_that_the_service_does_not_list_is_left_alone),
         TEST(it_does_not_wait_for_the_steps_that_follow_the_first_write),

@@ -16,6 +16,26 @@ static void a_healthy_state_is_sound(struct core *k)
     assert_int_equal(state_check(&k->state, NULL), STATUS_OK);
 }
 
+/* Without core_apply(), which would copy and check all services after each. */
+static bool put_service(struct core *k, unsigned number)
+{
+    struct service_config *config = &core_command(k, COMMAND_SERVICE_PUT)->service_put.config;
+
+    core_config(config);
+    text_set(config->name, sizeof config->name, "app%u", number);
+    fsm_apply(&k->state, k->state.applied_index + 1, &k->command, &k->outcome);
+    return k->outcome.status == STATUS_OK;
+}
+
+static void a_cluster_has_room_for_250_services(struct core *k)
+{
+    for (unsigned number = 2; number <= 250; number++)
+        assert_accepted(put_service(k, number), k);
+    assert_refused(put_service(k, 251), k);
+    core_expect_reason(k, "service app251: a cluster has room for 250 services");
+    assert_int_equal(state_check(&k->state, NULL), STATUS_OK);
+}
+
 static void an_epoch_above_the_counter_is_noticed(struct core *k)
 {
     k->state.epoch_counter--;
@@ -317,6 +337,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_healthy_state_is_sound),
+        TEST(a_cluster_has_room_for_250_services),
         TEST(an_epoch_above_the_counter_is_noticed),
         TEST(a_lease_of_another_site_than_the_primary_is_noticed),
         TEST(a_live_lease_without_holder_or_ttl_is_noticed),
