@@ -1,0 +1,73 @@
+/* How long coordctl repeats a request. The node and the clock are the test's own, so no time passes. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "ctl/ctl.h"
+#include "io/http_call.h"
+
+#define SECOND_US INT64_C(1000000)
+
+static int64_t now_us, leader_us; /* the latter: from when on there is a leader again */
+static unsigned asked;
+
+int64_t __wrap_clock_now_us(void);
+int __wrap_usleep(unsigned span_us);
+enum status __wrap_ctl_request(const struct ctl *ctl, struct http_call_request *request,
+                               struct http_call_answer *answer, struct error *err);
+
+int64_t __wrap_clock_now_us(void)
+{
+    return now_us;
+}
+
+int __wrap_usleep(unsigned span_us)
+{
+    now_us += span_us;
+    return 0;
+}
+
+/* The first request takes 10 s, and the leader is lost at its end. */
+enum status __wrap_ctl_request(const struct ctl *ctl, struct http_call_request *request,
+                               struct http_call_answer *answer, struct error *err)
+{
+    const char *body = asked == 0           ? "{\"status\": \"unknown\"}"
+                       : now_us < leader_us ? "{\"status\": \"no_leader\"}"
+                                            : "{}";
+
+    (void)ctl;
+    (void)request;
+    (void)err;
+    if (asked++ == 0)
+        now_us += 10 * SECOND_US;
+    *answer = (struct http_call_answer){ strlen(body) > 2 ? 503 : 200, strdup(body), strlen(body) };
+    return STATUS_OK;
+}
+
+static int apply_with_a_leader_from(int64_t from_us)
+{
+    const struct ctl ctl = { .json = true, .out = stdout, .err = stdout };
+
+    now_us = asked = 0;
+    leader_us = from_us;
+    return ctl_show_until_known(&ctl, "/v1/config", json_make_object(), NULL);
+}
+
+static void the_patience_begins_when_the_leader_is_lost(void **state)
+{
+    (void)state;
+    assert_int_equal(apply_with_a_leader_from(13 * SECOND_US), CTL_OK);
+    assert_int_equal(apply_with_a_leader_from(15 * SECOND_US), CTL_TIMED_OUT); /* it may have been done */
+    assert_int_equal(now_us, 14 * SECOND_US);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = { cmocka_unit_test(the_patience_begins_when_the_leader_is_lost) };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
