@@ -7,6 +7,8 @@ if(COORD_SANITIZE AND NOT COORD_FUZZ)
   endif()
 endif()
 
+coord_room(test_main SOURCES test.c LINKS cmocka)
+
 # Every room brings its tests in a file of its own: tests/<kind>/<room>.cmake.
 file(GLOB test_lists CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*/*.cmake)
 foreach(test_list ${test_lists})

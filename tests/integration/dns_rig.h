@@ -4,6 +4,7 @@
 
 #include "dns_servers.h"
 #include "io/resolve.h"
+#include "tests/test.h"
 
 extern uv_loop_t loop;
 extern struct resolver *resolver;
@@ -16,10 +17,14 @@ int dns_rig_thaw(void **state);
 /* Returns when it is closed. */
 void close_resolver(struct resolver *r);
 
-/* Versions of clang-format disagree about braces in a macro. */
+/* A test that runs once for each server: TEST_ON_BOTH(name, const struct dns_server *s). */
 /* clang-format off */
-#define FOR_BOTH(test)                                                                                                 \
-    { #test " (Knot)", test, NULL, dns_rig_thaw, &knot }, { #test " (BIND)", test, NULL, dns_rig_thaw, &bind_server }
+#define TEST_ON_BOTH(name, parameter) \
+    static void name(parameter); \
+    static void name##_run(void **state) { name(*state); } \
+    TEST_ADD(name##_knot, { #name " (Knot)", name##_run, NULL, NULL, &knot }) \
+    TEST_ADD(name##_bind, { #name " (BIND)", name##_run, NULL, NULL, &bind_server }) \
+    static void name(parameter)
 /* clang-format on */
 
 #endif

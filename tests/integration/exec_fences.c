@@ -1,17 +1,9 @@
 /* The part of test_exec_steps that runs fence agents, and the steps around a fence. */
-#include <setjmp.h>
-#include <signal.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
-
 #include "action/fence_program.h"
 #include "postgres/session.h"
 #include "tests/integration/exec_rig.h"
+#include "tests/test.h"
+#include <signal.h>
 
 static void switches_off(const char *program)
 {

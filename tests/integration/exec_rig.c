@@ -1,15 +1,6 @@
 #include "tests/integration/exec_rig.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 #include <signal.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include <uv.h>
@@ -19,6 +10,7 @@
 #include "io/clock.h"
 #include "io/http_client.h"
 #include "io/log.h"
+#include "tests/test.h"
 
 #define HOLD_MS 60000
 

@@ -1,18 +1,11 @@
 /* authority_check, dns_exchange and resolve against real Knot and real BIND. Each test runs once for each server. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
-
 #include "dns/authority_check.h"
 #include "dns/dns_exchange.h"
 #include "dns_rig.h"
 #include "script_server.h"
+
+AROUND_ALL_TESTS(dns_rig_open, dns_rig_close);
+AROUND_EACH_TEST(NULL, dns_rig_thaw);
 
 #define WAIT_MS 20000
 #define NAME "app.example.test"
@@ -55,9 +48,8 @@ static void check(const char *const *servers, size_t count, const char *name, co
     run();
 }
 
-static void each_authority_is_asked_and_judged(void **state)
+TEST_ON_BOTH(each_authority_is_asked_and_judged, const struct dns_server *s)
 {
-    const struct dns_server *s = *state;
     char dead[32];
     const char *both[] = { s->text, dead };
 
@@ -92,9 +84,8 @@ static void each_authority_is_asked_and_judged(void **state)
     assert_int_equal(o.err.status, STATUS_INVALID);
 }
 
-static void a_frozen_authority_costs_the_timeout_and_a_cancel_answers(void **state)
+TEST_ON_BOTH(a_frozen_authority_costs_the_timeout_and_a_cancel_answers, const struct dns_server *s)
 {
-    const struct dns_server *s = *state;
     const char *servers[] = { s->text };
     struct authority_check_request request = {
         .servers = servers, .server_count = 1, .name = NAME, .address = "198.51.100.7", .timeout_ms = WAIT_MS
@@ -126,9 +117,8 @@ static void on_replied(void *ctx, const struct dns_reply *reply, const struct er
 }
 
 /* Ten texts of a hundred bytes do not fit a datagram without EDNS. */
-static void an_answer_that_is_cut_is_fetched_by_tcp(void **state)
+TEST_ON_BOTH(an_answer_that_is_cut_is_fetched_by_tcp, const struct dns_server *s)
 {
-    const struct dns_server *s = *state;
     struct sockaddr_storage server;
     struct dns_message question;
     char lines[4096] = "";
@@ -163,9 +153,8 @@ static void on_resolved(void *ctx, const struct resolve_result *result, const st
         (void)snprintf(o.servers[0], sizeof o.servers[0], "%zu %.40s", result->server_count, result->servers[0]);
 }
 
-static void names_resolve_through_a_real_server(void **state)
+TEST_ON_BOTH(names_resolve_through_a_real_server, const struct dns_server *s)
 {
-    const struct dns_server *s = *state;
     struct resolver *r = resolver_create(&loop, s->text, NULL);
 
     memset(&o, 0, sizeof o);
@@ -179,9 +168,8 @@ static void names_resolve_through_a_real_server(void **state)
     close_resolver(r);
 }
 
-static void the_servers_of_a_zone_are_found_for_a_name_inside_it(void **state)
+TEST_ON_BOTH(the_servers_of_a_zone_are_found_for_a_name_inside_it, const struct dns_server *s)
 {
-    const struct dns_server *s = *state;
     struct resolver *r = resolver_create(&loop, s->text, NULL);
 
     memset(&o, 0, sizeof o);
@@ -198,17 +186,4 @@ static void the_servers_of_a_zone_are_found_for_a_name_inside_it(void **state)
     run();
     assert_int_equal(o.err.status, STATUS_CANCELED);
     close_resolver(r);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        FOR_BOTH(each_authority_is_asked_and_judged),
-        FOR_BOTH(a_frozen_authority_costs_the_timeout_and_a_cancel_answers),
-        FOR_BOTH(an_answer_that_is_cut_is_fetched_by_tcp),
-        FOR_BOTH(names_resolve_through_a_real_server),
-        FOR_BOTH(the_servers_of_a_zone_are_found_for_a_name_inside_it),
-    };
-
-    return cmocka_run_group_tests(tests, dns_rig_open, dns_rig_close);
 }

@@ -1,19 +1,11 @@
 /* io/child and coord-supervise with real processes. What is asserted is who is alive and what was reported, never how long it took. */
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "io/child.h"
 #include "io/clock.h"
+#include "tests/test.h"
 
 #define WAIT_MS 20000 /* longer than any of these takes on a busy machine */
 
@@ -109,11 +101,10 @@ static void wait_dead(pid_t pid)
     assert_false(alive(pid));
 }
 
-static void exit_code_and_output_are_reported(void **state)
+TEST(exit_code_and_output_are_reported)
 {
     struct outcome o;
 
-    (void)state;
     run_shell(&o, "echo out; echo err >&2; printf '\\033x\\n'; exit 7", WAIT_MS);
     assert_int_equal(o.err.status, STATUS_OK);
     assert_true(o.result.started);
@@ -122,13 +113,12 @@ static void exit_code_and_output_are_reported(void **state)
     assert_string_equal(o.errors, "err\n");
 }
 
-static void stdin_and_environment_are_passed(void **state)
+TEST(stdin_and_environment_are_passed)
 {
     const char *argv[] = { "sh", "-c", "cat; echo $COORD_X $HOME_X ${PATH:+path}", NULL };
     const char *env[] = { "COORD_X=one two", "HOME_X=new", NULL };
     struct outcome o;
 
-    (void)state;
     assert_int_equal(setenv("HOME_X", "old", 1), 0);
     begin(&o, argv, env, "action=off\nplug=1\n", WAIT_MS);
     finish(&o);
@@ -137,7 +127,7 @@ static void stdin_and_environment_are_passed(void **state)
 }
 
 /* Secrets are given to coordd in variables, and some library opens a socket that an exec does not close. */
-static void nothing_of_coordds_own_is_passed_on(void **state)
+TEST(nothing_of_coordds_own_is_passed_on)
 {
     const char *env[] = { "HOME=/of/the/request", "MINE=listed", NULL };
     const char *print_env[] = { "/usr/bin/env", NULL }, *list_fds[] = { "/bin/ls", "/proc/self/fd", NULL };
@@ -145,7 +135,6 @@ static void nothing_of_coordds_own_is_passed_on(void **state)
     struct outcome o;
     int fds[2];
 
-    (void)state;
     assert_int_equal(setenv("POSTGRES_PASSWORD", "geheim", 1), 0);
     assert_int_equal(setenv("PATH", "/usr/bin:/bin", 1), 0);
     assert_int_equal(setenv("LC_ALL", "C.UTF-8", 1), 0);
@@ -163,13 +152,12 @@ static void nothing_of_coordds_own_is_passed_on(void **state)
     assert_int_equal(close(fds[1]), 0);
 }
 
-static void input_that_is_never_read_does_no_harm(void **state)
+TEST(input_that_is_never_read_does_no_harm)
 {
     static char text[1 << 20];
     const char *argv[] = { "true", NULL };
     struct outcome o;
 
-    (void)state;
     memset(text, 'x', sizeof text - 1);
     begin(&o, argv, NULL, text, WAIT_MS);
     finish(&o);
@@ -177,24 +165,22 @@ static void input_that_is_never_read_does_no_harm(void **state)
     assert_int_equal(o.result.exit_code, 0);
 }
 
-static void only_the_tail_of_huge_output_is_kept(void **state)
+TEST(only_the_tail_of_huge_output_is_kept)
 {
     struct outcome o;
 
-    (void)state;
     run_shell(&o, "i=0; while [ $i -lt 200 ]; do printf '%4096d' $i; i=$((i+1)); done; echo; echo the-end", WAIT_MS);
     assert_int_equal(o.result.exit_code, 0);
     assert_int_equal(strlen(o.output), CHILD_OUTPUT_MAX);
     assert_string_equal(o.output + CHILD_OUTPUT_MAX - 9, "\nthe-end\n");
 }
 
-static void a_program_that_cannot_be_run_is_named_with_its_reason(void **state)
+TEST(a_program_that_cannot_be_run_is_named_with_its_reason)
 {
     const char *missing[] = { "/nonexistent/appctl", "start", NULL };
     const char *not_executable[] = { "/etc/passwd", NULL };
     struct outcome o;
 
-    (void)state;
     begin(&o, missing, NULL, NULL, WAIT_MS);
     finish(&o);
     assert_int_equal(o.err.status, STATUS_NOT_FOUND);
@@ -207,14 +193,13 @@ static void a_program_that_cannot_be_run_is_named_with_its_reason(void **state)
     assert_non_null(strstr(o.err.text, "/etc/passwd cannot be run: Permission denied (errno 13)"));
 }
 
-static void a_missing_supervisor_is_named(void **state)
+TEST(a_missing_supervisor_is_named)
 {
     struct child_config wrong = { .supervise_path = "/nonexistent/coord-supervise" };
     const char *argv[] = { "true", NULL };
     struct child_request request = { .argv = argv, .t0_us = clock_now_us(), .deadline_ms = WAIT_MS };
     struct outcome o = { .calls = 0 };
 
-    (void)state;
     child_begin(&loop, &wrong, &request, on_done, &o);
     finish(&o);
     assert_int_equal(o.err.status, STATUS_NOT_FOUND);
@@ -222,7 +207,7 @@ static void a_missing_supervisor_is_named(void **state)
     assert_false(o.result.started);
 }
 
-static void wrong_requests_and_late_ones_are_not_started(void **state)
+TEST(wrong_requests_and_late_ones_are_not_started)
 {
     const char *none[] = { NULL };
     const char *argv[] = { "true", NULL };
@@ -230,7 +215,6 @@ static void wrong_requests_and_late_ones_are_not_started(void **state)
     struct child_request late = { .argv = argv, .t0_us = clock_now_us() - 5000000, .deadline_ms = 4000 };
     struct outcome o;
 
-    (void)state;
     begin(&o, none, NULL, NULL, WAIT_MS);
     finish(&o);
     assert_int_equal(o.err.status, STATUS_INVALID);
@@ -246,11 +230,10 @@ static void wrong_requests_and_late_ones_are_not_started(void **state)
     assert_false(o.result.started);
 }
 
-static void death_by_a_signal_is_a_failure(void **state)
+TEST(death_by_a_signal_is_a_failure)
 {
     struct outcome o;
 
-    (void)state;
     run_shell(&o, "kill -SEGV $$", WAIT_MS);
     assert_int_equal(o.err.status, STATUS_FAILED);
     assert_non_null(strstr(o.err.text, strsignal(SIGSEGV)));
@@ -258,11 +241,10 @@ static void death_by_a_signal_is_a_failure(void **state)
     assert_non_null(strstr(o.err.text, "signal 11"));
 }
 
-static void the_deadline_kills_the_group_and_those_who_left_it(void **state)
+TEST(the_deadline_kills_the_group_and_those_who_left_it)
 {
     struct outcome o;
 
-    (void)state;
     run_shell(
         &o,
         "trap '' TERM; echo before; echo $$ > $1/self; (trap '' TERM; sleep 600 & echo $! > $1/grandchild; wait) & "
@@ -284,14 +266,13 @@ static void on_cancel_timer(uv_timer_t *timer)
     uv_close((uv_handle_t *)timer, NULL);
 }
 
-static void a_cancel_kills_the_group(void **state)
+TEST(a_cancel_kills_the_group)
 {
     const char *argv[] = { "sh", "-c",      "trap '' TERM; echo $$ > $1/canceled; while :; do sleep 1; done",
                            "sh", directory, NULL };
     struct outcome o;
     uv_timer_t timer;
 
-    (void)state;
     assert_int_equal(uv_timer_init(&loop, &timer), 0);
     timer.data = begin(&o, argv, NULL, NULL, WAIT_MS);
     assert_int_equal(uv_timer_start(&timer, on_cancel_timer, 50, 0), 0);
@@ -300,22 +281,20 @@ static void a_cancel_kills_the_group(void **state)
     assert_false(alive(pid_from("canceled")));
 }
 
-static void a_cancel_right_after_the_start_is_clean(void **state)
+TEST(a_cancel_right_after_the_start_is_clean)
 {
     const char *argv[] = { "sleep", "600", NULL };
     struct outcome o;
 
-    (void)state;
     child_cancel(begin(&o, argv, NULL, NULL, WAIT_MS));
     finish(&o);
     assert_int_equal(o.err.status, STATUS_CANCELED);
 }
 
-static void what_a_finished_program_left_in_the_background_lives_on(void **state)
+TEST(what_a_finished_program_left_in_the_background_lives_on)
 {
     struct outcome o;
 
-    (void)state;
     run_shell(&o, "sleep 600 & echo $! > $1/background; exit 0", WAIT_MS);
     assert_int_equal(o.err.status, STATUS_OK);
     assert_int_equal(o.result.exit_code, 0);
@@ -345,24 +324,22 @@ static pid_t fork_parent(uint32_t deadline_ms, const char *pid_file)
     _exit(0);
 }
 
-static void the_program_dies_when_its_parent_is_killed(void **state)
+TEST(the_program_dies_when_its_parent_is_killed)
 {
     pid_t parent = fork_parent(WAIT_MS * 10, "orphan");
     pid_t program = pid_from("orphan");
 
-    (void)state;
     assert_true(alive(program));
     assert_int_equal(kill(parent, SIGKILL), 0);
     assert_int_equal(waitpid(parent, NULL, 0), parent);
     wait_dead(program);
 }
 
-static void the_deadline_holds_while_the_parent_is_frozen(void **state)
+TEST(the_deadline_holds_while_the_parent_is_frozen)
 {
     pid_t parent = fork_parent(2000, "frozen");
     pid_t program = pid_from("frozen");
 
-    (void)state;
     assert_int_equal(kill(parent, SIGSTOP), 0);
     wait_dead(program);
     assert_int_equal(kill(parent, SIGKILL), 0);
@@ -389,14 +366,13 @@ static void on_kill_supervisor(uv_timer_t *timer)
     uv_close((uv_handle_t *)timer, NULL);
 }
 
-static void a_killed_supervisor_takes_the_group_along_and_the_result_is_unknown(void **state)
+TEST(a_killed_supervisor_takes_the_group_along_and_the_result_is_unknown)
 {
     const char *argv[] = { "sh", "-c",      "trap '' TERM; echo $$ > $1/unsupervised; while :; do sleep 1; done",
                            "sh", directory, NULL };
     struct outcome o;
     uv_timer_t timer;
 
-    (void)state;
     assert_int_equal(uv_timer_init(&loop, &timer), 0);
     begin(&o, argv, NULL, NULL, WAIT_MS);
     assert_int_equal(uv_timer_start(&timer, on_kill_supervisor, 50, 0), 0);
@@ -422,26 +398,4 @@ static int teardown(void **state)
     return uv_loop_close(&loop) != 0 || system(command) != 0;
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(exit_code_and_output_are_reported),
-        cmocka_unit_test(stdin_and_environment_are_passed),
-        cmocka_unit_test(nothing_of_coordds_own_is_passed_on),
-        cmocka_unit_test(input_that_is_never_read_does_no_harm),
-        cmocka_unit_test(only_the_tail_of_huge_output_is_kept),
-        cmocka_unit_test(a_program_that_cannot_be_run_is_named_with_its_reason),
-        cmocka_unit_test(a_missing_supervisor_is_named),
-        cmocka_unit_test(wrong_requests_and_late_ones_are_not_started),
-        cmocka_unit_test(death_by_a_signal_is_a_failure),
-        cmocka_unit_test(the_deadline_kills_the_group_and_those_who_left_it),
-        cmocka_unit_test(a_cancel_kills_the_group),
-        cmocka_unit_test(a_cancel_right_after_the_start_is_clean),
-        cmocka_unit_test(what_a_finished_program_left_in_the_background_lives_on),
-        cmocka_unit_test(the_program_dies_when_its_parent_is_killed),
-        cmocka_unit_test(the_deadline_holds_while_the_parent_is_frozen),
-        cmocka_unit_test(a_killed_supervisor_takes_the_group_along_and_the_result_is_unknown),
-    };
-
-    return cmocka_run_group_tests(tests, setup, teardown);
-}
+AROUND_ALL_TESTS(setup, teardown);

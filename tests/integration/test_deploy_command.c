@@ -1,20 +1,12 @@
 /* A listed program: what it is told, and what its end is taken for. */
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #include "base/bytes.h"
 #include "core/operation.h"
 #include "deploy/deploy_command.h"
 #include "io/clock.h"
+#include "tests/test.h"
 
 #define WAIT_MS 20000
 
@@ -55,12 +47,11 @@ static void finish(void)
     assert_int_equal(calls, 1);
 }
 
-static void the_program_learns_what_is_listed_and_service_site_epoch_and_operation(void **state)
+TEST(the_program_learns_what_is_listed_and_service_site_epoch_and_operation)
 {
     char path[] = "/tmp/test-deploy-XXXXXX", text[128] = "";
     int fd = mkstemp(path);
 
-    (void)state;
     begin("echo $COORD_SERVICE $COORD_SITE $COORD_EPOCH $COORD_OPERATION $MINE > $1", path, WAIT_MS);
     finish();
     assert_int_equal(last.status, STATUS_OK);
@@ -70,12 +61,11 @@ static void the_program_learns_what_is_listed_and_service_site_epoch_and_operati
     assert_int_equal(unlink(path), 0);
 }
 
-static void the_last_line_is_shown_only_where_the_host_allows_it(void **state)
+TEST(the_last_line_is_shown_only_where_the_host_allows_it)
 {
     static struct allowed_program program = { .word_count = 2,
                                               .run = { "/usr/bin/printf", "one\n10 of 30\r20 of 30\n\n" } };
 
-    (void)state;
     for (unsigned allowed = 0; allowed < 2; allowed++) {
         char output[OUTPUT_MAX_BYTES] = "";
         const struct deploy_request request = {
@@ -90,9 +80,8 @@ static void the_last_line_is_shown_only_where_the_host_allows_it(void **state)
     }
 }
 
-static void a_failure_carries_the_exit_code_and_the_last_words(void **state)
+TEST(a_failure_carries_the_exit_code_and_the_last_words)
 {
-    (void)state;
     begin("echo starting; echo 'no such\n  image: app:9' >&2; exit 3", "", WAIT_MS);
     finish();
     assert_int_equal(last.status, STATUS_FAILED);
@@ -106,11 +95,10 @@ static void a_failure_carries_the_exit_code_and_the_last_words(void **state)
     assert_string_equal(last.text, "/bin/sh: exit code 1 without a word");
 }
 
-static void the_deadline_and_a_cancel_end_it(void **state)
+TEST(the_deadline_and_a_cancel_end_it)
 {
     struct child *child;
 
-    (void)state;
     begin("echo waiting for the image; sleep 600", "", 1000);
     finish();
     assert_int_equal(last.status, STATUS_TIMED_OUT);
@@ -136,14 +124,4 @@ static int teardown(void **state)
     return uv_loop_close(&loop);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_program_learns_what_is_listed_and_service_site_epoch_and_operation),
-        cmocka_unit_test(the_last_line_is_shown_only_where_the_host_allows_it),
-        cmocka_unit_test(a_failure_carries_the_exit_code_and_the_last_words),
-        cmocka_unit_test(the_deadline_and_a_cancel_end_it),
-    };
-
-    return cmocka_run_group_tests(tests, setup, teardown);
-}
+AROUND_ALL_TESTS(setup, teardown);

@@ -1,20 +1,14 @@
 /* rfc2136 and dns_exchange against real Knot and real BIND; dig and nsupdate are the oracles. Each test runs
  * once for each server. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #include "base/text.h"
 #include "dns/rfc2136.h"
 #include "dns_rig.h"
 #include "script_server.h"
+
+AROUND_ALL_TESTS(dns_rig_open, dns_rig_close);
+AROUND_EACH_TEST(NULL, dns_rig_thaw);
 
 #define WAIT_MS 20000
 #define NAME "app.example.test"
@@ -116,10 +110,8 @@ static void clear(const struct dns_server *s)
 
 /* ---- publishing ---- */
 
-static void a_first_publish_sets_address_and_sentinel(void **state)
+TEST_ON_BOTH(a_first_publish_sets_address_and_sentinel, const struct dns_server *s)
 {
-    const struct dns_server *s = *state;
-
     clear(s);
     publish(s, "site-a", "198.51.100.7", 7);
     assert_string_equal(o.err.text, "");
@@ -128,9 +120,8 @@ static void a_first_publish_sets_address_and_sentinel(void **state)
     assert_dig(s, SENTINEL, "TXT", "\"epoch=7 service=app site=site-a\"");
 }
 
-static void the_same_epoch_again_changes_nothing(void **state)
+TEST_ON_BOTH(the_same_epoch_again_changes_nothing, const struct dns_server *s)
 {
-    const struct dns_server *s = *state;
     char before[256], after[256];
 
     clear(s);
@@ -142,10 +133,8 @@ static void the_same_epoch_again_changes_nothing(void **state)
     assert_string_equal(after, before); /* the serial did not move */
 }
 
-static void a_newer_epoch_moves_the_name(void **state)
+TEST_ON_BOTH(a_newer_epoch_moves_the_name, const struct dns_server *s)
 {
-    const struct dns_server *s = *state;
-
     clear(s);
     publish(s, "site-a", "198.51.100.7", 7);
     publish(s, "site-b", "203.0.113.9", 8);
@@ -154,10 +143,8 @@ static void a_newer_epoch_moves_the_name(void **state)
     assert_dig(s, SENTINEL, "TXT", "\"epoch=8 service=app site=site-b\"");
 }
 
-static void an_older_epoch_is_refused_and_changes_nothing(void **state)
+TEST_ON_BOTH(an_older_epoch_is_refused_and_changes_nothing, const struct dns_server *s)
 {
-    const struct dns_server *s = *state;
-
     clear(s);
     publish(s, "site-b", "203.0.113.9", 8);
     publish(s, "site-a", "198.51.100.7", 7);
@@ -169,10 +156,8 @@ static void an_older_epoch_is_refused_and_changes_nothing(void **state)
     assert_dig(s, NAME, "A", "203.0.113.9");
 }
 
-static void an_address_changed_by_hand_is_set_right_again(void **state)
+TEST_ON_BOTH(an_address_changed_by_hand_is_set_right_again, const struct dns_server *s)
 {
-    const struct dns_server *s = *state;
-
     clear(s);
     publish(s, "site-a", "198.51.100.7", 7);
     assert_true(nsupdate(s, "update add " NAME " 60 A 192.0.2.66"));
@@ -181,10 +166,8 @@ static void an_address_changed_by_hand_is_set_right_again(void **state)
     assert_dig(s, NAME, "A", "198.51.100.7");
 }
 
-static void a_v6_address_becomes_aaaa(void **state)
+TEST_ON_BOTH(a_v6_address_becomes_aaaa, const struct dns_server *s)
 {
-    const struct dns_server *s = *state;
-
     clear(s);
     publish(s, "site-a", "2001:DB8:0::7", 7);
     assert_int_equal(o.err.status, STATUS_OK);
@@ -192,9 +175,8 @@ static void a_v6_address_becomes_aaaa(void **state)
     clear(s);
 }
 
-static void foreign_sentinels_are_refused(void **state)
+TEST_ON_BOTH(foreign_sentinels_are_refused, const struct dns_server *s)
 {
-    const struct dns_server *s = *state;
     const struct {
         const char *lines, *text;
     } cases[] = {
@@ -216,9 +198,8 @@ static void foreign_sentinels_are_refused(void **state)
     clear(s);
 }
 
-static void of_two_writers_at_once_the_newer_epoch_stays(void **state)
+TEST_ON_BOTH(of_two_writers_at_once_the_newer_epoch_stays, const struct dns_server *s)
 {
-    const struct dns_server *s = *state;
     struct rfc2136_request first = request_for(s, "site-a", "198.51.100.7", 7),
                            second = request_for(s, "site-b", "203.0.113.9", 8);
 
@@ -233,9 +214,8 @@ static void of_two_writers_at_once_the_newer_epoch_stays(void **state)
     }
 }
 
-static void a_cname_at_the_name_is_no_success(void **state)
+TEST_ON_BOTH(a_cname_at_the_name_is_no_success, const struct dns_server *s)
 {
-    const struct dns_server *s = *state;
     struct rfc2136_request request = request_for(s, "site-a", "198.51.100.7", 7);
 
     request.name = "alias.example.test"; /* RFC 2136 3.4.2.2: the server ignores the A beside a CNAME, with NOERROR */
@@ -260,10 +240,9 @@ static void assert_unknown_key(const char *key)
         assert_text(refused);
 }
 
-static void a_wrong_secret_an_unknown_key_and_a_key_without_right_are_refused_with_the_reason(void **state)
+TEST_ON_BOTH(a_wrong_secret_an_unknown_key_and_a_key_without_right_are_refused_with_the_reason,
+             const struct dns_server *s)
 {
-    const struct dns_server *s = *state;
-
     clear(s);
     publish_with_key(s, DNS_KEY_NAME, DNS_OTHER_KEY_SECRET);
     assert_int_equal(o.err.status, STATUS_FAILED);
@@ -279,9 +258,8 @@ static void a_wrong_secret_an_unknown_key_and_a_key_without_right_are_refused_wi
     assert_dig(s, SENTINEL, "TXT", "");
 }
 
-static void a_name_that_the_key_may_not_change_fails(void **state)
+TEST_ON_BOTH(a_name_that_the_key_may_not_change_fails, const struct dns_server *s)
 {
-    const struct dns_server *s = *state;
     struct rfc2136_request request = request_for(s, "site-a", "198.51.100.7", 7);
 
     request.name = "forbidden.example.test.";
@@ -299,9 +277,8 @@ static void a_name_that_the_key_may_not_change_fails(void **state)
 
 /* ---- servers that do not answer ---- */
 
-static void a_dead_server_is_passed_over(void **state)
+TEST_ON_BOTH(a_dead_server_is_passed_over, const struct dns_server *s)
 {
-    const struct dns_server *s = *state;
     struct rfc2136_request request = request_for(s, "site-a", "198.51.100.7", 7);
     char dead[32];
 
@@ -319,9 +296,8 @@ static void a_dead_server_is_passed_over(void **state)
     assert_text(dead);
 }
 
-static void a_frozen_server_is_passed_over_and_alone_times_out(void **state)
+TEST_ON_BOTH(a_frozen_server_is_passed_over_and_alone_times_out, const struct dns_server *s)
 {
-    const struct dns_server *s = *state;
     const struct dns_server *frozen = s == &knot ? &bind_server : &knot;
     struct rfc2136_request request = request_for(frozen, "site-a", "198.51.100.7", 7);
 
@@ -349,10 +325,9 @@ static void on_thaw(uv_timer_t *timer)
 }
 
 /* Stops the server at many points of a publish and lets it go on later: at the end name and sentinel agree, whatever was lost. */
-static void a_server_that_freezes_in_between_leaves_a_consistent_name(void **state)
+TEST_ON_BOTH(a_server_that_freezes_in_between_leaves_a_consistent_name, struct dns_server *s)
 {
     static uv_timer_t thaw;
-    struct dns_server *s = *state;
     epoch_t epoch = 10;
 
     clear(s);
@@ -381,9 +356,8 @@ static void note_closing(uv_handle_t *handle, void *publish)
     o.closing = o.closing || (handle->data == publish && uv_is_closing(handle));
 }
 
-static void wrong_requests_and_cancels_answer_later(void **state)
+TEST_ON_BOTH(wrong_requests_and_cancels_answer_later, const struct dns_server *s)
 {
-    const struct dns_server *s = *state;
     struct rfc2136_request request;
 
     clear(s);
@@ -426,11 +400,11 @@ static void cancel_late(const struct rfc2136_request *request)
     run();
 }
 
-static void a_late_cancel_leaves_the_result_as_it_is(void **state)
+TEST_ON_BOTH(a_late_cancel_leaves_the_result_as_it_is, const struct dns_server *s)
 {
-    struct rfc2136_request request = request_for(*state, "site-a", "198.51.100.7", 7);
+    struct rfc2136_request request = request_for(s, "site-a", "198.51.100.7", 7);
 
-    clear(*state);
+    clear(s);
     cancel_late(&request);
     assert_int_equal(o.err.status, STATUS_OK);
     request.epoch = 6;
@@ -439,30 +413,4 @@ static void a_late_cancel_leaves_the_result_as_it_is(void **state)
     request.name = "app.example.org";
     cancel_late(&request);
     assert_int_equal(o.err.status, STATUS_INVALID);
-}
-
-int main(int argc, char **argv)
-{
-    const struct CMUnitTest tests[] = {
-        FOR_BOTH(a_first_publish_sets_address_and_sentinel),
-        FOR_BOTH(the_same_epoch_again_changes_nothing),
-        FOR_BOTH(a_newer_epoch_moves_the_name),
-        FOR_BOTH(an_older_epoch_is_refused_and_changes_nothing),
-        FOR_BOTH(an_address_changed_by_hand_is_set_right_again),
-        FOR_BOTH(a_v6_address_becomes_aaaa),
-        FOR_BOTH(foreign_sentinels_are_refused),
-        FOR_BOTH(of_two_writers_at_once_the_newer_epoch_stays),
-        FOR_BOTH(a_cname_at_the_name_is_no_success),
-        FOR_BOTH(a_wrong_secret_an_unknown_key_and_a_key_without_right_are_refused_with_the_reason),
-        FOR_BOTH(a_name_that_the_key_may_not_change_fails),
-        FOR_BOTH(a_dead_server_is_passed_over),
-        FOR_BOTH(a_frozen_server_is_passed_over_and_alone_times_out),
-        FOR_BOTH(a_server_that_freezes_in_between_leaves_a_consistent_name),
-        FOR_BOTH(wrong_requests_and_cancels_answer_later),
-        FOR_BOTH(a_late_cancel_leaves_the_result_as_it_is),
-    };
-
-    if (argc > 1)
-        cmocka_set_test_filter(argv[1]); /* one test by its name, with * */
-    return cmocka_run_group_tests(tests, dns_rig_open, dns_rig_close);
 }

@@ -1,15 +1,6 @@
 /* The steps of a failover in their order, on a real streaming pair with lease_guard, a real Knot and a real command. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 #include <inttypes.h>
 #include <signal.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 #include <uv.h>
 
@@ -17,6 +8,7 @@
 #include "io/json.h"
 #include "tests/integration/exec_rig.h"
 #include "tests/integration/script_server.h"
+#include "tests/test.h"
 
 static struct script_server health;
 

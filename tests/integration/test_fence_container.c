@@ -1,16 +1,7 @@
 /* local_fence and PostgreSQL in different PID and IPC namespaces (two containers that share the data directory and the sockets), where a
  * server that runs looks like none: nothing is proven there, and nothing is ended. Root alone can make them; without root: skipped. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 #include <limits.h>
 #include <signal.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/prctl.h>
 #include <sys/shm.h>
 #include <unistd.h>
@@ -18,6 +9,7 @@
 
 #include "fencing/local_fence.h"
 #include "tests/integration/pg_fixture.h"
+#include "tests/test.h"
 
 #define INSTANCE ((instance_id)0x1234)
 #define CONTAINER "unshare --pid --fork --ipc --mount-proc --kill-child"
@@ -126,20 +118,18 @@ static void need_root(void)
         skip();
 }
 
-static void a_running_server_outside_the_container_is_not_taken_for_stopped(void **state)
+TEST(a_running_server_outside_the_container_is_not_taken_for_stopped)
 {
-    (void)state;
     need_root();
     assert_int_equal(run_in_container("inside", guarded.data_dir, guard_socket), 0);
     assert_int_equal(run_in_container("inside", plain.data_dir, ""), 0);
     assert_string_equal(pg_server_sql(&plain, "SELECT 1"), "1");
 }
 
-static void neither_is_a_frozen_one(void **state)
+TEST(neither_is_a_frozen_one)
 {
     int refused;
 
-    (void)state;
     need_root();
     pg_server_signal_all(&guarded, SIGSTOP);
     refused = run_in_container("inside", guarded.data_dir, guard_socket);
@@ -147,22 +137,20 @@ static void neither_is_a_frozen_one(void **state)
     assert_int_equal(refused, 0);
 }
 
-static void a_server_that_died_in_the_same_container_is_proven_stopped(void **state)
+TEST(a_server_that_died_in_the_same_container_is_proven_stopped)
 {
-    (void)state;
     need_root();
     assert_int_equal(run_in_container("together", "", ""), 0);
     assert_int_equal(run_in_container("memory", "", ""), 0);
 }
 
 /* No memory is left of it, nor anything else: outside of every container no process is hidden. */
-static void after_a_reboot_the_server_is_proven_stopped(void **state)
+TEST(after_a_reboot_the_server_is_proven_stopped)
 {
     char path[200];
     char name[64] = "";
     struct outcome o;
 
-    (void)state;
     need_root();
     if (readlink("/proc/self/ns/pid", name, sizeof name - 1) < 0 || strcmp(name, "pid:[4026531836]") != 0)
         skip(); /* the tests themselves run in a container */
@@ -193,11 +181,10 @@ static void start_in_container(struct pg_server *s)
 }
 
 /* Its processes are seen from outside, but postmaster.pid counts them in another way: they look like orphans. */
-static void a_server_inside_a_container_is_neither_proven_nor_ended_from_outside(void **state)
+TEST(a_server_inside_a_container_is_neither_proven_nor_ended_from_outside)
 {
     struct outcome o;
 
-    (void)state;
     need_root();
     pg_server_signal_wait(&plain, SIGINT);
     start_in_container(&plain);
@@ -220,15 +207,10 @@ static int create(void **state)
     return 0;
 }
 
+AROUND_ALL_TESTS(create, NULL);
+
 int main(int argc, char **argv)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_running_server_outside_the_container_is_not_taken_for_stopped),
-        cmocka_unit_test(neither_is_a_frozen_one),
-        cmocka_unit_test(a_server_that_died_in_the_same_container_is_proven_stopped),
-        cmocka_unit_test(after_a_reboot_the_server_is_proven_stopped),
-        cmocka_unit_test(a_server_inside_a_container_is_neither_proven_nor_ended_from_outside),
-    };
     int failed;
 
     (void)signal(SIGPIPE, SIG_IGN); /* io/child.h */
@@ -241,6 +223,6 @@ int main(int argc, char **argv)
     else if (argc == 4 && strcmp(argv[1], "memory") == 0)
         failed = look_at_another_ones_memory();
     else
-        failed = cmocka_run_group_tests(tests, create, NULL);
+        failed = test_run_all();
     return uv_loop_close(&loop) != 0 ? 1 : failed;
 }

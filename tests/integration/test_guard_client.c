@@ -1,17 +1,9 @@
 /* guard_client against a server of our own that answers what it is told to, also what no real one would. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 #include <uv.h>
 
 #include "fencing/guard_client.h"
+#include "tests/test.h"
 
 #define PATIENCE_MS 20000
 
@@ -105,6 +97,8 @@ static int tear_down(void **state)
     return uv_loop_close(&loop); /* fails when a handle was left open */
 }
 
+AROUND_EACH_TEST(set_up, tear_down);
+
 struct outcome {
     bool ended;
     struct guard_answer answer;
@@ -150,12 +144,11 @@ static const char good_status[] =
     " closed_epoch=3 refused=12 in_recovery=0 enforcing=1 sealed=1 system=7421984512034756098 timeline=2 lsn=4294967400"
     " obstacle=none\n";
 
-static void every_request_is_written_and_its_answer_read(void **state)
+TEST(every_request_is_written_and_its_answer_read)
 {
     struct guard_client *g = guard_client_create(&loop, path);
     struct outcome o[5] = { { .ended = false } };
 
-    (void)state;
     fake.answers[0] = good_status;
     fake.answers[1] = "ok deadline_us=456\n";
     fake.answers[2] = "refused reason=closed\n";
@@ -185,7 +178,7 @@ static void every_request_is_written_and_its_answer_read(void **state)
     destroy(g);
 }
 
-static void what_is_not_of_the_protocol_is_refused(void **state)
+TEST(what_is_not_of_the_protocol_is_refused)
 {
     static const struct {
         const char *right, *wrong; /* a part of good_status, and what stands there instead */
@@ -200,7 +193,6 @@ static void what_is_not_of_the_protocol_is_refused(void **state)
         { good_status, "\n" },
     };
 
-    (void)state;
     for (size_t i = 0; i < sizeof faults / sizeof faults[0]; i++) {
         const char *at = strstr(good_status, faults[i].right);
         char answer[2 * sizeof good_status];
@@ -222,13 +214,12 @@ static void what_is_not_of_the_protocol_is_refused(void **state)
     }
 }
 
-static void an_endless_answer_is_refused(void **state)
+TEST(an_endless_answer_is_refused)
 {
     static char endless[2000];
     struct guard_client *g = guard_client_create(&loop, path);
     struct outcome o = { .ended = false };
 
-    (void)state;
     memset(endless, 'x', sizeof endless - 1);
     fake.answers[0] = endless;
     guard_status_begin(g, PATIENCE_MS, on_answer, &o);
@@ -236,14 +227,13 @@ static void an_endless_answer_is_refused(void **state)
     destroy(g);
 }
 
-static void silence_ends_at_the_deadline_and_the_next_request_connects_anew(void **state)
+TEST(silence_ends_at_the_deadline_and_the_next_request_connects_anew)
 {
     struct guard_client *g = guard_client_create(&loop, path);
     struct outcome silent = { .ended = false };
     struct outcome behind = { .ended = false };
     struct outcome after = { .ended = false };
 
-    (void)state;
     fake.answers[2] = "ok\n";
     guard_close_begin(g, 1, 50, on_answer, &silent);
     guard_close_begin(g, 1, PATIENCE_MS, on_answer, &behind);
@@ -257,36 +247,33 @@ static void silence_ends_at_the_deadline_and_the_next_request_connects_anew(void
     destroy(g);
 }
 
-static void a_hang_up_before_the_answer_is_unknown(void **state)
+TEST(a_hang_up_before_the_answer_is_unknown)
 {
     struct guard_client *g = guard_client_create(&loop, path);
     struct outcome o = { .ended = false };
 
-    (void)state;
     fake.answers[0] = "!";
     guard_close_begin(g, 1, PATIENCE_MS, on_answer, &o);
     expect(&o, STATUS_UNKNOWN);
     destroy(g);
 }
 
-static void nobody_listening_is_unreachable(void **state)
+TEST(nobody_listening_is_unreachable)
 {
     struct guard_client *g = guard_client_create(&loop, "/tmp/test-guard-nobody.sock");
     struct outcome o = { .ended = false };
 
-    (void)state;
     guard_status_begin(g, PATIENCE_MS, on_answer, &o);
     assert_false(o.ended);
     expect(&o, STATUS_UNREACHABLE);
     destroy(g);
 }
 
-static void too_many_requests_are_refused_and_the_others_answered(void **state)
+TEST(too_many_requests_are_refused_and_the_others_answered)
 {
     struct guard_client *g = guard_client_create(&loop, path);
     struct outcome o[GUARD_REQUESTS_MAX + 1] = { { .ended = false } };
 
-    (void)state;
     for (int i = 0; i <= GUARD_REQUESTS_MAX; i++)
         guard_status_begin(g, PATIENCE_MS, on_answer, &o[i]);
     expect(&o[GUARD_REQUESTS_MAX], STATUS_FULL);
@@ -296,42 +283,22 @@ static void too_many_requests_are_refused_and_the_others_answered(void **state)
     destroy(g);
 }
 
-static void destroying_ends_what_waits(void **state)
+TEST(destroying_ends_what_waits)
 {
     struct guard_client *g = guard_client_create(&loop, path);
     struct outcome o = { .ended = false };
 
-    (void)state;
     guard_status_begin(g, PATIENCE_MS, on_answer, &o);
     destroy(g);
     assert_true(o.ended);
     assert_int_equal(o.err.status, STATUS_CANCELED);
 }
 
-static void a_path_too_long_for_a_socket_is_refused(void **state)
+TEST(a_path_too_long_for_a_socket_is_refused)
 {
     char long_path[200];
 
-    (void)state;
     memset(long_path, 'x', sizeof long_path - 1);
     long_path[sizeof long_path - 1] = '\0';
     assert_null(guard_client_create(&loop, long_path));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(every_request_is_written_and_its_answer_read, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(what_is_not_of_the_protocol_is_refused, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(an_endless_answer_is_refused, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(silence_ends_at_the_deadline_and_the_next_request_connects_anew, set_up,
-                                        tear_down),
-        cmocka_unit_test_setup_teardown(a_hang_up_before_the_answer_is_unknown, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(nobody_listening_is_unreachable, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(too_many_requests_are_refused_and_the_others_answered, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(destroying_ends_what_waits, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(a_path_too_long_for_a_socket_is_refused, set_up, tear_down),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

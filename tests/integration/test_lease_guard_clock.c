@@ -1,16 +1,9 @@
 /* The guard's clock over clocks of our own: whatever pause, suspend or slew falls between the reads, the early reading is never after the
  * true time and the late one never before it. Counts the reads, too: they are the whole price of a check beside one atomic read. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
 #include <time.h>
 
-#include <cmocka.h>
-
 #include "guard_clock.h"
+#include "tests/test.h"
 
 static struct {
     uint64_t random;
@@ -83,9 +76,8 @@ static void new_world(uint64_t seed)
     world.slew_permille = (int)(next_random() % 201) - 100;
 }
 
-static void the_early_reading_is_never_after_the_true_time(void **state)
+TEST(the_early_reading_is_never_after_the_true_time)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 200000; seed++) {
         new_world(seed);
         int64_t read_us = guard_clock_early_us();
@@ -95,9 +87,8 @@ static void the_early_reading_is_never_after_the_true_time(void **state)
     }
 }
 
-static void the_late_reading_is_never_before_the_true_time(void **state)
+TEST(the_late_reading_is_never_before_the_true_time)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 200000; seed++) {
         new_world(seed);
         int64_t called_ns = true_ns();
@@ -108,22 +99,20 @@ static void the_late_reading_is_never_before_the_true_time(void **state)
     }
 }
 
-static void without_a_pause_both_readings_are_within_three_microseconds(void **state)
+TEST(without_a_pause_both_readings_are_within_three_microseconds)
 {
-    (void)state;
     new_world(1);
     world.random = 0; /* the generator stays at zero: no time passes between the reads */
     assert_in_range(true_ns() / 1000 - guard_clock_early_us(), 0, 3);
     assert_in_range(guard_clock_late_us() - true_ns() / 1000, 0, 3);
 }
 
-static void a_reading_is_three_reads_of_the_kernels_clocks(void **state)
+TEST(a_reading_is_three_reads_of_the_kernels_clocks)
 {
     enum { ROUNDS = 200000 };
     struct timespec begin;
     struct timespec end;
 
-    (void)state;
     world.real = true;
     world.reads = 0;
     __real_clock_gettime(CLOCK_MONOTONIC, &begin);
@@ -133,16 +122,4 @@ static void a_reading_is_three_reads_of_the_kernels_clocks(void **state)
     assert_int_equal(world.reads, 3 * ROUNDS);
     print_message("one reading takes %.0f ns\n",
                   ((double)(end.tv_sec - begin.tv_sec) * 1e9 + (double)(end.tv_nsec - begin.tv_nsec)) / ROUNDS);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_early_reading_is_never_after_the_true_time),
-        cmocka_unit_test(the_late_reading_is_never_before_the_true_time),
-        cmocka_unit_test(without_a_pause_both_readings_are_within_three_microseconds),
-        cmocka_unit_test(a_reading_is_three_reads_of_the_kernels_clocks),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

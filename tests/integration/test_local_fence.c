@@ -1,16 +1,7 @@
 /* local_fence on real servers: guarded and not, running, stopped, frozen, restarted, and with orphans that outlived their postmaster. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 #include <errno.h>
 #include <libpq-fe.h>
 #include <signal.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -21,6 +12,7 @@
 #include "fencing/local_fence.h"
 #include "fencing/preload.h"
 #include "tests/integration/pg_fixture.h"
+#include "tests/test.h"
 
 #define PATIENCE_MS 20000
 #define OTHER ((instance_id)0x1234)
@@ -169,12 +161,50 @@ static bool accepts_a_write(const struct pg_server *s)
     return ok;
 }
 
-static void a_running_guarded_server_is_proven_closed(void **state)
+TEST(the_guard_is_found_among_preloaded_libraries)
+{
+    assert_true(preload_list_has_guard("lease_guard\n"));
+    assert_true(preload_list_has_guard("pg_stat_statements, \"/opt/x/lease_guard.so\"\n"));
+    assert_true(preload_list_has_guard("$libdir/lease_guard,auto_explain"));
+    assert_false(preload_list_has_guard(""));
+    assert_false(preload_list_has_guard("lease_guard_2, my_lease_guard, lease_guard.so.old, lease_guard/other"));
+}
+
+static void on_preload(void *ctx, bool preloaded, const struct error *err)
+{
+    struct outcome *o = ctx;
+
+    on_fenced(o, &o->result, err);
+    o->preloaded = preloaded;
+}
+
+/* As Debian starts them. */
+TEST(the_guard_is_found_in_settings_that_stand_elsewhere)
+{
+    const struct child_config child = { .supervise_path = SUPERVISE };
+    struct outcome o = { .ended = false };
+    char command[900];
+
+    (void)snprintf(command, sizeof command,
+                   "cd %s && mv postgresql.conf ../elsewhere.conf && mv postmaster.opts ../kept.opts &&"
+                   " echo 'postgres \"-D\" \"%s\" \"-c\" \"config_file=%s/elsewhere.conf\"' > postmaster.opts",
+                   guarded.data_dir, guarded.data_dir, pg_fixture_dir());
+    assert_int_equal(system(command), 0);
+    (void)preload_begin(&loop, &child, PG_BIN_DIR, guarded.data_dir, PATIENCE_MS, on_preload, &o);
+    loop_until(&loop, &o.ended);
+    expect(&o, STATUS_OK);
+    assert_true(o.preloaded);
+    (void)snprintf(command, sizeof command,
+                   "cd %s && mv ../elsewhere.conf postgresql.conf && mv ../kept.opts postmaster.opts",
+                   guarded.data_dir);
+    assert_int_equal(system(command), 0);
+}
+
+TEST(a_running_guarded_server_is_proven_closed)
 {
     instance_id running = guard_status().instance;
     struct fence_result result;
 
-    (void)state;
     guard_open(5);
     assert_true(accepts_a_write(&guarded));
     result = proven(&guarded, guard_socket, 5, false);
@@ -188,29 +218,26 @@ static void a_running_guarded_server_is_proven_closed(void **state)
 }
 
 /* Its server accepts writes: that the older epoch is closed proves nothing about them. */
-static void a_guard_that_is_open_under_a_later_epoch_proves_nothing(void **state)
+TEST(a_guard_that_is_open_under_a_later_epoch_proves_nothing)
 {
-    (void)state;
     assert_int_equal(guard_status().state, GUARD_OPEN);
     (void)not_proven(&guarded, guard_socket, 5, 500, "closed up to epoch 5 and open under epoch 6");
     assert_true(accepts_a_write(&guarded));
 }
 
-static void a_check_sees_the_running_server(void **state)
+TEST(a_check_sees_the_running_server)
 {
-    (void)state;
     check(&guarded, guard_socket, PATIENCE_MS, STATUS_OK);
     assert_true(accepts_a_write(&guarded)); /* it changed nothing */
     check(&plain, "", PATIENCE_MS, STATUS_OK);
     check(&guarded, "/tmp/test-nobody.sock", 200, STATUS_TIMED_OUT);
 }
 
-static void after_a_restart_the_old_instance_is_proven_stopped(void **state)
+TEST(after_a_restart_the_old_instance_is_proven_stopped)
 {
     instance_id old = guard_status().instance;
     struct fence_result result;
 
-    (void)state;
     pg_server_signal_wait(&guarded, SIGINT);
     pg_server_start(&guarded, true);
     assert_true(guard_status().instance != old);
@@ -220,32 +247,29 @@ static void after_a_restart_the_old_instance_is_proven_stopped(void **state)
     assert_int_equal(guard_status().closed_epoch, 6);
 }
 
-static void a_guard_of_another_directory_proves_nothing(void **state)
+TEST(a_guard_of_another_directory_proves_nothing)
 {
     struct error err = not_proven(&plain, guard_socket, 9, 1500, "is not a PostgreSQL server's in");
 
-    (void)state;
     assert_non_null(strstr(err.text, "pg_ctl stop -m immediate -D"));
 }
 
-static void a_running_server_without_a_guard_is_not_proven(void **state)
+TEST(a_running_server_without_a_guard_is_not_proven)
 {
-    (void)state;
     (void)not_proven(&plain, "", 9, 300, "");
     assert_true(accepts_a_write(&plain));
 }
 
 /* A path that cannot be used must not count as "no guard is configured". */
-static void a_path_too_long_for_a_socket_is_an_error(void **state)
+TEST(a_path_too_long_for_a_socket_is_an_error)
 {
     char path[200] = "";
 
-    (void)state;
     memset(path, 'x', sizeof path - 1);
     check(&plain, path, PATIENCE_MS, STATUS_INVALID);
 }
 
-static void a_canceled_fence_ends_once(void **state)
+TEST(a_canceled_fence_ends_once)
 {
     struct local_fence_request request = {
         .data_dir = plain.data_dir, .guard_socket = guard_socket, .epoch = 9, .timeout_ms = PATIENCE_MS
@@ -253,7 +277,6 @@ static void a_canceled_fence_ends_once(void **state)
     struct outcome o = { .ended = false };
     struct local_fence *f = local_fence_begin(&loop, &request, on_fenced, &o);
 
-    (void)state;
     local_fence_cancel(f);
     local_fence_cancel(f);
     assert_false(o.ended);
@@ -285,7 +308,7 @@ static void not_proven_while_a_guard_listens(const char *socket)
 }
 
 /* The wrong directory, an old one after an upgrade, looks like a stopped server. */
-static void while_a_guard_listens_an_empty_directory_proves_nothing(void **state)
+TEST(while_a_guard_listens_an_empty_directory_proves_nothing)
 {
     struct data_dir_state directory;
     struct error err = ERROR_NONE;
@@ -293,7 +316,6 @@ static void while_a_guard_listens_an_empty_directory_proves_nothing(void **state
     int clients[2];
     int listener;
 
-    (void)state;
     pg_server_signal_wait(&plain, SIGINT);
     assert_int_equal(data_dir_do(plain.data_dir, &inspect, &directory, &err), STATUS_OK);
     assert_int_equal(directory.life, DATA_DIR_EMPTY);
@@ -322,7 +344,7 @@ static pid_t a_backend_of(PGconn *conn)
 }
 
 /* The trap: the postmaster is dead, its backend lives (here: it was stopped, so it cannot notice) and would commit when it goes on. */
-static void orphans_are_ended_before_anything_is_proven(void **state)
+TEST(orphans_are_ended_before_anything_is_proven)
 {
     instance_id instance = guard_status().instance;
     struct data_dir_state directory;
@@ -331,7 +353,6 @@ static void orphans_are_ended_before_anything_is_proven(void **state)
     PGconn *conn;
     pid_t backend;
 
-    (void)state;
     (void)snprintf(conninfo, sizeof conninfo, "host=%s port=%u user=postgres dbname=postgres", guarded.socket_dir,
                    (unsigned)guarded.port);
     conn = PQconnectdb(conninfo);
@@ -352,11 +373,10 @@ static void orphans_are_ended_before_anything_is_proven(void **state)
 }
 
 /* Its guard is closed, and the next start without lease_guard would take writes. */
-static void a_closed_server_that_is_not_sealed_is_not_proven(void **state)
+TEST(a_closed_server_that_is_not_sealed_is_not_proven)
 {
     char command[600];
 
-    (void)state;
     (void)guard_status(); /* waits for the guard's worker */
     (void)snprintf(command, sizeof command, "cd %s && mkdir lease_guard.seal && rm -f standby.signal",
                    guarded.data_dir);
@@ -367,20 +387,18 @@ static void a_closed_server_that_is_not_sealed_is_not_proven(void **state)
     (void)proven(&guarded, guard_socket, 7, false);
 }
 
-static void a_frozen_server_is_stopped_when_asked(void **state)
+TEST(a_frozen_server_is_stopped_when_asked)
 {
     instance_id instance = guard_status().instance;
 
-    (void)state;
     pg_server_signal_all(&guarded, SIGSTOP);
     assert_stopped(proven(&guarded, guard_socket, 8, true), instance);
     pg_server_signal_wait(&guarded, SIGKILL);
     (void)proven(&guarded, guard_socket, 8, true);
 }
 
-static void a_stopped_server_without_a_guard_is_sealed(void **state)
+TEST(a_stopped_server_without_a_guard_is_sealed)
 {
-    (void)state;
     pg_server_signal_wait(&plain, SIGINT);
     assert_stopped(proven(&plain, "", 9, false), OTHER);
     pg_server_start(&plain, true);
@@ -388,60 +406,17 @@ static void a_stopped_server_without_a_guard_is_sealed(void **state)
     assert_false(accepts_a_write(&plain));
 }
 
-static void a_running_server_without_a_guard_is_stopped_when_asked(void **state)
+TEST(a_running_server_without_a_guard_is_stopped_when_asked)
 {
-    (void)state;
     assert_stopped(proven(&plain, "", 9, true), OTHER);
     pg_server_signal_wait(&plain, SIGKILL);
 }
 
-static void a_missing_directory_is_an_error(void **state)
+TEST(a_missing_directory_is_an_error)
 {
     struct pg_server nowhere = { .data_dir = "/tmp/test-pg-nowhere" };
 
-    (void)state;
     (void)not_proven(&nowhere, "", 9, 300, "/tmp/test-pg-nowhere");
-}
-
-static void the_guard_is_found_among_preloaded_libraries(void **state)
-{
-    (void)state;
-    assert_true(preload_list_has_guard("lease_guard\n"));
-    assert_true(preload_list_has_guard("pg_stat_statements, \"/opt/x/lease_guard.so\"\n"));
-    assert_true(preload_list_has_guard("$libdir/lease_guard,auto_explain"));
-    assert_false(preload_list_has_guard(""));
-    assert_false(preload_list_has_guard("lease_guard_2, my_lease_guard, lease_guard.so.old, lease_guard/other"));
-}
-
-static void on_preload(void *ctx, bool preloaded, const struct error *err)
-{
-    struct outcome *o = ctx;
-
-    on_fenced(o, &o->result, err);
-    o->preloaded = preloaded;
-}
-
-/* As Debian starts them. */
-static void the_guard_is_found_in_settings_that_stand_elsewhere(void **state)
-{
-    const struct child_config child = { .supervise_path = SUPERVISE };
-    struct outcome o = { .ended = false };
-    char command[900];
-
-    (void)state;
-    (void)snprintf(command, sizeof command,
-                   "cd %s && mv postgresql.conf ../elsewhere.conf && mv postmaster.opts ../kept.opts &&"
-                   " echo 'postgres \"-D\" \"%s\" \"-c\" \"config_file=%s/elsewhere.conf\"' > postmaster.opts",
-                   guarded.data_dir, guarded.data_dir, pg_fixture_dir());
-    assert_int_equal(system(command), 0);
-    (void)preload_begin(&loop, &child, PG_BIN_DIR, guarded.data_dir, PATIENCE_MS, on_preload, &o);
-    loop_until(&loop, &o.ended);
-    expect(&o, STATUS_OK);
-    assert_true(o.preloaded);
-    (void)snprintf(command, sizeof command,
-                   "cd %s && mv ../elsewhere.conf postgresql.conf && mv ../kept.opts postmaster.opts",
-                   guarded.data_dir);
-    assert_int_equal(system(command), 0);
 }
 
 static int create(void **state)
@@ -452,28 +427,10 @@ static int create(void **state)
     return uv_loop_init(&loop);
 }
 
+AROUND_ALL_TESTS(create, loop_close);
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_guard_is_found_among_preloaded_libraries),
-        cmocka_unit_test(the_guard_is_found_in_settings_that_stand_elsewhere),
-        cmocka_unit_test(a_running_guarded_server_is_proven_closed),
-        cmocka_unit_test(a_guard_that_is_open_under_a_later_epoch_proves_nothing),
-        cmocka_unit_test(a_check_sees_the_running_server),
-        cmocka_unit_test(after_a_restart_the_old_instance_is_proven_stopped),
-        cmocka_unit_test(a_guard_of_another_directory_proves_nothing),
-        cmocka_unit_test(a_running_server_without_a_guard_is_not_proven),
-        cmocka_unit_test(a_path_too_long_for_a_socket_is_an_error),
-        cmocka_unit_test(a_canceled_fence_ends_once),
-        cmocka_unit_test(while_a_guard_listens_an_empty_directory_proves_nothing),
-        cmocka_unit_test(orphans_are_ended_before_anything_is_proven),
-        cmocka_unit_test(a_closed_server_that_is_not_sealed_is_not_proven),
-        cmocka_unit_test(a_frozen_server_is_stopped_when_asked),
-        cmocka_unit_test(a_stopped_server_without_a_guard_is_sealed),
-        cmocka_unit_test(a_running_server_without_a_guard_is_stopped_when_asked),
-        cmocka_unit_test(a_missing_directory_is_an_error),
-    };
-
     (void)signal(SIGPIPE, SIG_IGN); /* io/child.h */
-    return cmocka_run_group_tests(tests, create, loop_close);
+    return test_run_all();
 }

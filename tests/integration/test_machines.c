@@ -1,16 +1,9 @@
 /* action/machines: which of the other sites' machines this node could not switch off, by what their fence agents say. */
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
 
 #include "action/machines.h"
 #include "base/text.h"
+#include "tests/test.h"
 
 enum { A, B, C };
 
@@ -53,7 +46,7 @@ static void on_closed(void *ctx)
     *(bool *)ctx = true;
 }
 
-static void one_that_does_not_answer_is_told_before_it_is_needed(void **state)
+TEST(one_that_does_not_answer_is_told_before_it_is_needed)
 {
     static const char *const programs[] = { "off-a", "own", "off-c" };
     struct service *svc = &applied->services[0];
@@ -65,7 +58,6 @@ static void one_that_does_not_answer_is_told_before_it_is_needed(void **state)
     struct machines *m = machines_create(&config);
     bool closed = false;
 
-    (void)state;
     applied->service_end = 1;
     svc->present = true;
     text_set(svc->config.name, NAME_MAX_BYTES, "app");
@@ -96,11 +88,9 @@ static void one_that_does_not_answer_is_told_before_it_is_needed(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = { cmocka_unit_test(one_that_does_not_answer_is_told_before_it_is_needed) };
-
     (void)signal(SIGPIPE, SIG_IGN);
     applied = calloc(1, sizeof *applied);
     if (applied == NULL || uv_loop_init(&loop) != 0)
         return 1;
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return test_run_all();
 }

@@ -1,18 +1,10 @@
 /* action/names against a real Knot and a real BIND that answer for the same zone, as two authorities of it do. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
-
 #include "action/action.h"
 #include "action/names.h"
 #include "base/text.h"
 #include "dns_rig.h"
+
+AROUND_ALL_TESTS(dns_rig_open, dns_rig_close);
 
 #define NAME "app.example.test"
 #define OLD "192.0.2.1" /* of site-a, where the service is first */
@@ -128,11 +120,12 @@ static int end(void **state)
     return 0;
 }
 
-static void before_a_disaster_a_wrong_address_and_a_long_ttl_are_told(void **state)
+AROUND_EACH_TEST(begin, end);
+
+TEST(before_a_disaster_a_wrong_address_and_a_long_ttl_are_told)
 {
     const struct names_view *seen = look();
 
-    (void)state;
     assert_string_equal(seen->text, NAME " is " OLD " at 2 of 2 authorities, ttl 5");
     assert_false(seen->wrong);
     publish(&bind_server, OLD, 3600);
@@ -151,9 +144,8 @@ static void before_a_disaster_a_wrong_address_and_a_long_ttl_are_told(void **sta
     assert_int_equal(moved_count, 0);
 }
 
-static void after_a_move_the_last_authority_decides_when_clients_follow(void **state)
+TEST(after_a_move_the_last_authority_decides_when_clients_follow)
 {
-    (void)state;
     (void)look();
     move_to(B);
     publish(&knot, NEW, 5);
@@ -166,9 +158,8 @@ static void after_a_move_the_last_authority_decides_when_clients_follow(void **s
     assert_string_equal(moved_how, NAME " is " NEW " at 2 of 2 authorities, ttl 5");
 }
 
-static void an_authority_that_is_lost_with_its_site_is_not_waited_for(void **state)
+TEST(an_authority_that_is_lost_with_its_site_is_not_waited_for)
 {
-    (void)state;
     (void)look();
     dns_server_freeze(&knot);
     move_to(B);
@@ -181,9 +172,8 @@ static void an_authority_that_is_lost_with_its_site_is_not_waited_for(void **sta
     assert_non_null(strstr(moved_how, "no answer within 1000 ms"));
 }
 
-static void an_authority_that_stays_silent_is_told(void **state)
+TEST(an_authority_that_stays_silent_is_told)
 {
-    (void)state;
     dns_server_freeze(&knot);
     assert_false(look()->wrong); /* one answer may be lost */
     turn_until_wrong();
@@ -194,9 +184,8 @@ static void an_authority_that_stays_silent_is_told(void **state)
         (void)uv_run(&loop, UV_RUN_ONCE);
 }
 
-static void a_service_whose_authority_is_silent_holds_up_no_other(void **state)
+TEST(a_service_whose_authority_is_silent_holds_up_no_other)
 {
-    (void)state;
     applied->services[1] = *app();
     text_set(applied->services[1].config.name, NAME_MAX_BYTES, "other");
     text_set(applied->services[1].config.takeover[1].with, WITH_MAX_BYTES,
@@ -212,9 +201,8 @@ static void a_service_whose_authority_is_silent_holds_up_no_other(void **state)
 }
 
 /* The delegation is found, and its name server cannot be asked: this node's own resolver, which is `bind_server`, may know it all the same. */
-static void where_no_authority_answers_the_resolver_of_the_node_counts(void **state)
+TEST(where_no_authority_answers_the_resolver_of_the_node_counts)
 {
-    (void)state;
     text_set(app()->config.takeover[1].with, WITH_MAX_BYTES, "{\"name\": \"" NAME "\", \"ttl\": 5}");
     assert_string_equal(look()->text, NAME " is " OLD " at 1 of 1 resolvers, ttl 5");
     publish(&bind_server, NEW, 5);
@@ -233,9 +221,8 @@ static void put_route53(const char *also)
 }
 
 /* One change moves all names of a step; somebody may have changed any of them since. */
-static void each_name_of_a_step_is_looked_at(void **state)
+TEST(each_name_of_a_step_is_looked_at)
 {
-    (void)state;
     put_route53("alias.example.test");
     assert_string_equal(look()->text, NAME " is " OLD " at 1 of 1 resolvers, ttl 5; alias.example.test is " OLD
                                            " at 1 of 1 resolvers, ttl 5");
@@ -255,9 +242,8 @@ static void mark(const struct dns_server *s, const char *site)
     assert_true(nsupdate(s, lines));
 }
 
-static void a_name_without_a_known_address_is_judged_by_its_sentinel(void **state)
+TEST(a_name_without_a_known_address_is_judged_by_its_sentinel)
 {
-    (void)state;
     text_set(app()->config.takeover[1].action, NAME_MAX_BYTES, "route53_sets");
     assert_non_null(strstr(look()->text, ": set for no site yet"));
     mark(&knot, "site-a");
@@ -274,9 +260,8 @@ static void a_name_without_a_known_address_is_judged_by_its_sentinel(void **stat
     assert_string_equal(look()->text, NAME " is set for site-b at 1 of 1 resolvers");
 }
 
-static void a_service_that_changes_during_a_look_is_looked_at_again(void **state)
+TEST(a_service_that_changes_during_a_look_is_looked_at_again)
 {
-    (void)state;
     names_on_state(names);
     for (unsigned turns = 0; turns < 6; turns++) { /* also closes in the middle of one, at the end */
         app()->config_version++;
@@ -293,30 +278,11 @@ static void a_service_that_changes_during_a_look_is_looked_at_again(void **state
     (void)uv_run(&loop, UV_RUN_NOWAIT);
 }
 
-static void whatever_points_dns_at_a_site_says_which_name_and_for_how_long(void **state)
+TEST(whatever_points_dns_at_a_site_says_which_name_and_for_how_long)
 {
-    (void)state;
     for (unsigned i = 0; actions[i] != NULL; i++)
         if (actions[i]->points_dns) {
             assert_int_equal(record_field(actions[i]->with, "name")->type, FIELD_TEXT);
             assert_int_equal(record_field(actions[i]->with, "ttl")->type, FIELD_INT);
         }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(whatever_points_dns_at_a_site_says_which_name_and_for_how_long),
-        cmocka_unit_test_setup_teardown(before_a_disaster_a_wrong_address_and_a_long_ttl_are_told, begin, end),
-        cmocka_unit_test_setup_teardown(after_a_move_the_last_authority_decides_when_clients_follow, begin, end),
-        cmocka_unit_test_setup_teardown(an_authority_that_is_lost_with_its_site_is_not_waited_for, begin, end),
-        cmocka_unit_test_setup_teardown(an_authority_that_stays_silent_is_told, begin, end),
-        cmocka_unit_test_setup_teardown(a_service_whose_authority_is_silent_holds_up_no_other, begin, end),
-        cmocka_unit_test_setup_teardown(where_no_authority_answers_the_resolver_of_the_node_counts, begin, end),
-        cmocka_unit_test_setup_teardown(a_name_without_a_known_address_is_judged_by_its_sentinel, begin, end),
-        cmocka_unit_test_setup_teardown(each_name_of_a_step_is_looked_at, begin, end),
-        cmocka_unit_test_setup_teardown(a_service_that_changes_during_a_look_is_looked_at_again, begin, end),
-    };
-
-    return cmocka_run_group_tests(tests, dns_rig_open, dns_rig_close);
 }

@@ -1,18 +1,10 @@
 /* resolve and http_client on a real loop. Faults come from script_server. */
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #include "io/http_client.h"
 #include "script_server.h"
+#include "tests/test.h"
 
 #define WAIT_MS 20000
 #define SHORT_MS 300
@@ -96,13 +88,12 @@ static void http(const char *method, uint16_t port, const char *path, uint32_t t
 
 /* ---- addresses ---- */
 
-static void addresses_are_read_and_printed(void **state)
+TEST(addresses_are_read_and_printed)
 {
     struct sockaddr_storage a;
     char text[ADDRESS_TEXT_MAX], host[HOST_TEXT_MAX];
     uint16_t port;
 
-    (void)state;
     assert_true(address_parse("192.0.2.1", 53, &a));
     assert_string_equal(address_text(&a, true, text, sizeof text), "192.0.2.1:53");
     assert_true(address_parse("[2001:db8::1]", 53, &a));
@@ -129,7 +120,7 @@ static void addresses_are_read_and_printed(void **state)
     assert_int_equal(port, 5353);
 }
 
-static void wrong_host_and_port_texts_are_refused(void **state)
+TEST(wrong_host_and_port_texts_are_refused)
 {
     const char *wrong[] = { "",        ":53",  "host:",  "host:0", "host:65536", "host:5x",
                             "host:-1", "[::1", "[::1]x", "[]:53",  "host:+5" };
@@ -137,18 +128,16 @@ static void wrong_host_and_port_texts_are_refused(void **state)
     struct error err;
     uint16_t port;
 
-    (void)state;
     for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++)
         assert_int_equal(address_split(wrong[i], 53, host, &port, &err), STATUS_INVALID);
 }
 
 /* ---- resolve ---- */
 
-static void a_numeric_address_needs_no_server(void **state)
+TEST(a_numeric_address_needs_no_server)
 {
     char text[ADDRESS_TEXT_MAX];
 
-    (void)state;
     reset();
     resolve_begin(resolver, "[::1]", WAIT_MS, on_resolved, NULL);
     run(1);
@@ -157,9 +146,8 @@ static void a_numeric_address_needs_no_server(void **state)
     assert_string_equal(address_text(&o.resolved.addresses[0], false, text, sizeof text), "::1");
 }
 
-static void a_name_of_this_machine_resolves(void **state)
+TEST(a_name_of_this_machine_resolves)
 {
-    (void)state;
     reset();
     resolve_begin(resolver, "localhost", WAIT_MS, on_resolved, NULL);
     run(1);
@@ -167,11 +155,10 @@ static void a_name_of_this_machine_resolves(void **state)
     assert_true(o.resolved.address_count >= 1);
 }
 
-static void a_wrong_name_is_refused_and_a_cancel_answers(void **state)
+TEST(a_wrong_name_is_refused_and_a_cancel_answers)
 {
     char long_name[400];
 
-    (void)state;
     reset();
     memset(long_name, 'a', sizeof long_name);
     long_name[sizeof long_name - 1] = '\0';
@@ -215,13 +202,12 @@ static int silent_udp(char *server_text, size_t capacity_bytes)
     return fd;
 }
 
-static void a_silent_dns_server_costs_our_deadline_and_no_more(void **state)
+TEST(a_silent_dns_server_costs_our_deadline_and_no_more)
 {
     char text[ADDRESS_TEXT_MAX];
     int fd = silent_udp(text, sizeof text);
     struct resolver *r = resolver_create(&loop, text, NULL);
 
-    (void)state;
     reset();
     resolve_begin(r, "app.example.test", SHORT_MS, on_resolved, NULL);
     struct resolve *q = resolve_begin(r, "app2.example.test", WAIT_MS, on_resolved, NULL);
@@ -233,12 +219,11 @@ static void a_silent_dns_server_costs_our_deadline_and_no_more(void **state)
     assert_int_equal(close(fd), 0);
 }
 
-static void a_dead_dns_server_is_an_error(void **state)
+TEST(a_dead_dns_server_is_an_error)
 {
     char text[ADDRESS_TEXT_MAX];
     struct resolver *r;
 
-    (void)state;
     (void)snprintf(text, sizeof text, "127.0.0.1:%u", free_port());
     r = resolver_create(&loop, text, NULL);
     reset();
@@ -248,20 +233,18 @@ static void a_dead_dns_server_is_an_error(void **state)
     close_resolver(r);
 }
 
-static void wrong_dns_servers_are_refused(void **state)
+TEST(wrong_dns_servers_are_refused)
 {
     struct error err;
 
-    (void)state;
     assert_null(resolver_create(&loop, "not an address", &err));
     assert_int_equal(err.status, STATUS_INVALID);
 }
 
 /* ---- http_client ---- */
 
-static void get_returns_status_and_body(void **state)
+TEST(get_returns_status_and_body)
 {
-    (void)state;
     script_server_start(&server, &loop, OK_ANSWER);
     http("GET", server.port, "/health?secret=x", WAIT_MS, 100, NULL);
     assert_int_equal(o.err.status, STATUS_OK);
@@ -273,9 +256,8 @@ static void get_returns_status_and_body(void **state)
     script_server_stop(&server);
 }
 
-static void post_sends_its_body(void **state)
+TEST(post_sends_its_body)
 {
-    (void)state;
     script_server_start(&server, &loop, "HTTP/1.1 204 No Content\r\n\r\n");
     http("POST", server.port, "/hook", WAIT_MS, 100, "{\"epoch\":7}");
     assert_int_equal(o.status_code, 204);
@@ -285,12 +267,11 @@ static void post_sends_its_body(void **state)
     script_server_stop(&server);
 }
 
-static void a_name_is_connected_to_its_resolved_address(void **state)
+TEST(a_name_is_connected_to_its_resolved_address)
 {
     char url[64];
     struct http_request request = { .method = "GET", .url = url, .timeout_ms = WAIT_MS, .response_bytes_max = 100 };
 
-    (void)state;
     script_server_start(&server, &loop,
                         OK_ANSWER); /* on 127.0.0.1; "localhost" may be ::1 first: the second address is taken */
     (void)snprintf(url, sizeof url, "http://localhost:%u/", server.port);
@@ -303,14 +284,13 @@ static void a_name_is_connected_to_its_resolved_address(void **state)
     script_server_stop(&server);
 }
 
-static void a_connection_is_reused_unless_a_fresh_one_is_asked_for(void **state)
+TEST(a_connection_is_reused_unless_a_fresh_one_is_asked_for)
 {
     char url[64];
     struct http_request request = {
         .method = "GET", .url = url, .timeout_ms = WAIT_MS, .response_bytes_max = 100, .fresh_connection = true
     };
 
-    (void)state;
     script_server_start(&server, &loop, OK_ANSWER);
     server.keep_open = true;
     http("GET", server.port, "/", WAIT_MS, 100, NULL);
@@ -325,9 +305,8 @@ static void a_connection_is_reused_unless_a_fresh_one_is_asked_for(void **state)
     script_server_stop(&server);
 }
 
-static void a_body_above_the_cap_is_cut(void **state)
+TEST(a_body_above_the_cap_is_cut)
 {
-    (void)state;
     script_server_start(&server, &loop, "HTTP/1.1 503 Busy\r\nContent-Length: 100000\r\n\r\n0123456789");
     http("GET", server.port, "/", WAIT_MS, 4, NULL);
     assert_int_equal(o.err.status, STATUS_OK);
@@ -337,9 +316,8 @@ static void a_body_above_the_cap_is_cut(void **state)
     script_server_stop(&server);
 }
 
-static void a_server_that_never_answers_times_out(void **state)
+TEST(a_server_that_never_answers_times_out)
 {
-    (void)state;
     script_server_start(&server, &loop, NULL);
     http("GET", server.port, "/health?token=hidden", SHORT_MS, 100, NULL);
     assert_int_equal(o.err.status, STATUS_TIMED_OUT);
@@ -353,11 +331,10 @@ static void a_server_that_never_answers_times_out(void **state)
     script_server_stop(&server);
 }
 
-static void what_is_not_http_fails(void **state)
+TEST(what_is_not_http_fails)
 {
     const char *answers[] = { "SSH-2.0-OpenSSH_9.2\r\n", "", "HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nhel" };
 
-    (void)state;
     for (size_t i = 0; i < sizeof answers / sizeof *answers; i++) {
         script_server_start(&server, &loop, answers[i]);
         http("GET", server.port, "/", WAIT_MS, 100, NULL);
@@ -366,12 +343,11 @@ static void what_is_not_http_fails(void **state)
     }
 }
 
-static void closed_ports_and_wrong_urls_are_told_apart(void **state)
+TEST(closed_ports_and_wrong_urls_are_told_apart)
 {
     const char *wrong[] = { "", "ftp://127.0.0.1/", "http://", "http://[::1", "nonsense url" };
     struct http_request request = { .method = "GET", .timeout_ms = WAIT_MS, .response_bytes_max = 10 };
 
-    (void)state;
     http("GET", free_port(), "/", WAIT_MS, 100, NULL);
     assert_int_equal(o.err.status, STATUS_UNREACHABLE);
     for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++) {
@@ -383,12 +359,11 @@ static void closed_ports_and_wrong_urls_are_told_apart(void **state)
     }
 }
 
-static void requests_are_canceled_at_each_stage(void **state)
+TEST(requests_are_canceled_at_each_stage)
 {
     char url[64];
     struct http_request request = { .method = "GET", .url = url, .timeout_ms = WAIT_MS, .response_bytes_max = 10 };
 
-    (void)state;
     script_server_start(&server, &loop, NULL);
     (void)snprintf(url, sizeof url, "http://127.0.0.1:%u/", server.port);
     for (int turns = 0; turns < 6; turns++) {
@@ -426,27 +401,4 @@ static int teardown(void **state)
     return uv_loop_close(&loop);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(addresses_are_read_and_printed),
-        cmocka_unit_test(wrong_host_and_port_texts_are_refused),
-        cmocka_unit_test(a_numeric_address_needs_no_server),
-        cmocka_unit_test(a_name_of_this_machine_resolves),
-        cmocka_unit_test(a_wrong_name_is_refused_and_a_cancel_answers),
-        cmocka_unit_test(a_silent_dns_server_costs_our_deadline_and_no_more),
-        cmocka_unit_test(a_dead_dns_server_is_an_error),
-        cmocka_unit_test(wrong_dns_servers_are_refused),
-        cmocka_unit_test(get_returns_status_and_body),
-        cmocka_unit_test(post_sends_its_body),
-        cmocka_unit_test(a_name_is_connected_to_its_resolved_address),
-        cmocka_unit_test(a_connection_is_reused_unless_a_fresh_one_is_asked_for),
-        cmocka_unit_test(a_body_above_the_cap_is_cut),
-        cmocka_unit_test(a_server_that_never_answers_times_out),
-        cmocka_unit_test(what_is_not_http_fails),
-        cmocka_unit_test(closed_ports_and_wrong_urls_are_told_apart),
-        cmocka_unit_test(requests_are_canceled_at_each_stage),
-    };
-
-    return cmocka_run_group_tests(tests, setup, teardown);
-}
+AROUND_ALL_TESTS(setup, teardown);

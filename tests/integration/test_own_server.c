@@ -1,12 +1,4 @@
 /* What action/starter and action/rejoiner make of a data directory in which no server runs. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-#include <stdio.h>
-#include <string.h>
 #include <sys/shm.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -16,6 +8,9 @@
 #include "base/text.h"
 #include "io/log.h"
 #include "tests/integration/pg_fixture.h"
+#include "tests/test.h"
+
+AROUND_ALL_TESTS(NULL, loop_close);
 
 static char data_dir[200], logged[LOG_LINE_MAX];
 
@@ -40,13 +35,12 @@ static void on_looked(void *ctx, bool old)
     *(bool *)ctx = old;
 }
 
-static void a_rejoin_that_broke_off_goes_on_unless_the_glass_is_broken(void **state)
+TEST(a_rejoin_that_broke_off_goes_on_unless_the_glass_is_broken)
 {
     bool old = false;
     struct rejoiner *r = rejoiner_create(&(struct rejoiner_config){
         .loop = &loop, .child = { .supervise_path = "" }, .data_dir = data_dir, .ctx = &old, .looked = on_looked });
 
-    (void)state;
     file_with(".rejoining", "");
     rejoiner_look(r, REJOIN_OLD_PRIMARY);
     (void)uv_run(&loop, UV_RUN_DEFAULT);
@@ -56,6 +50,7 @@ static void a_rejoin_that_broke_off_goes_on_unless_the_glass_is_broken(void **st
     (void)uv_run(&loop, UV_RUN_DEFAULT);
     rejoiner_close(r, on_closed, NULL);
     assert_false(old);
+    shell("rm %s.rejoining %s/lease_guard.break_glass", data_dir, data_dir);
 }
 
 static void on_log(void *ctx, enum log_level level, const char *line)
@@ -66,14 +61,13 @@ static void on_log(void *ctx, enum log_level level, const char *line)
 }
 
 /* No process stands in the directory, so there is none to kill. */
-static void shared_memory_that_keeps_the_server_from_starting_is_told(void **state)
+TEST(shared_memory_that_keeps_the_server_from_starting_is_told)
 {
     int memory = shmget(IPC_PRIVATE, 64, 0600);
     struct starter *s =
         starter_create(&(struct starter_config){ .loop = &loop, .service = "app", .data_dir = data_dir });
     char lock[100];
 
-    (void)state;
     assert_true((intptr_t)shmat(memory, NULL, 0) != -1 && shmctl(memory, IPC_RMID, NULL) == 0);
     text_set(lock, sizeof lock, "%d\n\n\n\n\n\n0 %d\n", (int)getpid(), memory);
     file_with("/postmaster.pid", lock);
@@ -86,13 +80,8 @@ static void shared_memory_that_keeps_the_server_from_starting_is_told(void **sta
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(shared_memory_that_keeps_the_server_from_starting_is_told),
-        cmocka_unit_test(a_rejoin_that_broke_off_goes_on_unless_the_glass_is_broken),
-    };
-
     text_set(data_dir, sizeof data_dir, "%s/data", pg_fixture_dir());
     if (mkdir(data_dir, 0700) != 0 || uv_loop_init(&loop) != 0)
         return 1;
-    return cmocka_run_group_tests(tests, NULL, loop_close);
+    return test_run_all();
 }

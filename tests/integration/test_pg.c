@@ -1,20 +1,13 @@
 /* io/pg against a real server: what comes back, what is refused, and that every end comes once and later. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 #include <netinet/in.h>
 #include <poll.h>
 #include <signal.h>
-#include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 #include <uv.h>
 
 #include "io/pg.h"
 #include "tests/integration/pg_fixture.h"
+#include "tests/test.h"
 
 #define PATIENCE_MS 20000
 
@@ -101,13 +94,12 @@ static void destroy_pg(struct pg *pg)
     loop_until(&loop, &closed);
 }
 
-static void parameters_rows_and_nulls_come_back_as_text(void **state)
+TEST(parameters_rows_and_nulls_come_back_as_text)
 {
     const char *params[2] = { "it's \\ \"so\"", NULL };
     struct pg *pg = pg_create(&loop);
     struct outcome o;
 
-    (void)state;
     (void)connect_to(pg, server.tcp_conninfo, PATIENCE_MS, STATUS_OK);
     o = query(pg, "SELECT $1::text, $2::int FROM generate_series(1, 3)", params, 2, STATUS_OK);
     assert_int_equal(o.row_count, 3);
@@ -117,13 +109,12 @@ static void parameters_rows_and_nulls_come_back_as_text(void **state)
 }
 
 /* The server reads nothing at first, so most of the statement stays in libpq when the call returns. */
-static void a_statement_that_does_not_fit_into_the_socket_is_sent_in_parts(void **state)
+TEST(a_statement_that_does_not_fit_into_the_socket_is_sent_in_parts)
 {
     static char large[16000001];
     struct pg *pg = pg_create(&loop);
     struct outcome o = { .ended = false };
 
-    (void)state;
     memset(large, 'x', sizeof large - 1);
     (void)connect_to(pg, server.socket_conninfo, PATIENCE_MS, STATUS_OK);
     pg_server_signal_all(&server, SIGSTOP);
@@ -135,12 +126,11 @@ static void a_statement_that_does_not_fit_into_the_socket_is_sent_in_parts(void 
     destroy_pg(pg);
 }
 
-static void an_sql_error_leaves_the_connection_open(void **state)
+TEST(an_sql_error_leaves_the_connection_open)
 {
     struct pg *pg = pg_create(&loop);
     struct outcome o;
 
-    (void)state;
     (void)connect_to(pg, server.socket_conninfo, PATIENCE_MS, STATUS_OK);
     o = query(pg, "SELECT 1/0", NULL, 0, STATUS_FAILED);
     assert_string_equal(o.sqlstate, "22012");
@@ -155,7 +145,7 @@ static void an_sql_error_leaves_the_connection_open(void **state)
     destroy_pg(pg);
 }
 
-static void answers_beyond_the_limits_are_refused(void **state)
+TEST(answers_beyond_the_limits_are_refused)
 {
     static const char *const statements[] = {
         "SELECT generate_series(1, 33)",
@@ -163,7 +153,6 @@ static void answers_beyond_the_limits_are_refused(void **state)
         "SELECT 1,2,3,4,5,6,7,8,9,10,11,12,13,14,15,16,17,18,19,20,21,22,23,24,25",
     };
 
-    (void)state;
     for (size_t i = 0; i < sizeof statements / sizeof statements[0]; i++) {
         struct pg *pg = pg_create(&loop);
 
@@ -176,7 +165,7 @@ static void answers_beyond_the_limits_are_refused(void **state)
     }
 }
 
-static void what_could_block_or_leak_is_refused(void **state)
+TEST(what_could_block_or_leak_is_refused)
 {
     static const char *const conninfos[] = { "host=db.example.test user=coord",
                                              "host=/tmp",
@@ -187,7 +176,6 @@ static void what_could_block_or_leak_is_refused(void **state)
                                              "this is not one; password=secret" };
     struct pg *pg = pg_create(&loop);
 
-    (void)state;
     for (size_t i = 0; i < sizeof conninfos / sizeof conninfos[0]; i++) {
         struct outcome o = connect_to(pg, conninfos[i], PATIENCE_MS, STATUS_INVALID);
 
@@ -196,13 +184,12 @@ static void what_could_block_or_leak_is_refused(void **state)
     destroy_pg(pg);
 }
 
-static void a_refusal_by_the_server_has_its_sqlstate(void **state)
+TEST(a_refusal_by_the_server_has_its_sqlstate)
 {
     struct pg *pg = pg_create(&loop);
     char conninfo[300];
     struct outcome o;
 
-    (void)state;
     (void)snprintf(conninfo, sizeof conninfo, "host=127.0.0.1 port=%u user=coord dbname=nowhere", server.port);
     o = connect_to(pg, conninfo, PATIENCE_MS, STATUS_REFUSED);
     assert_string_equal(o.sqlstate, "3D000");
@@ -213,13 +200,12 @@ static void a_refusal_by_the_server_has_its_sqlstate(void **state)
     destroy_pg(pg);
 }
 
-static void a_stopped_server_ends_at_our_deadline(void **state)
+TEST(a_stopped_server_ends_at_our_deadline)
 {
     struct pg *pg = pg_create(&loop);
     struct pg *other = pg_create(&loop);
     struct outcome o = { .ended = false };
 
-    (void)state;
     (void)connect_to(pg, server.tcp_conninfo, PATIENCE_MS, STATUS_OK);
     pg_server_signal_all(&server, SIGSTOP);
     pg_query_begin(pg, "SELECT 1", NULL, 0, 100, on_answer, &o);
@@ -233,14 +219,13 @@ static void a_stopped_server_ends_at_our_deadline(void **state)
 }
 
 /* A listener whose queue is full ignores further connections, as a host that is cut off does. */
-static void a_host_that_ignores_the_connection_was_not_reached(void **state)
+TEST(a_host_that_ignores_the_connection_was_not_reached)
 {
     struct sockaddr_in address = { AF_INET, htons(pg_fixture_free_port()), { htonl(INADDR_LOOPBACK) }, { 0 } };
     int listener = socket(AF_INET, SOCK_STREAM, 0), first = socket(AF_INET, SOCK_STREAM, 0);
     struct pg *pg = pg_create(&loop);
     char conninfo[100];
 
-    (void)state;
     assert_true(bind(listener, (struct sockaddr *)&address, sizeof address) == 0 && listen(listener, 0) == 0);
     assert_int_equal(connect(first, (struct sockaddr *)&address, sizeof address), 0);
     assert_int_equal(poll(&(struct pollfd){ .fd = listener, .events = POLLIN }, 1, PATIENCE_MS), 1);
@@ -253,12 +238,11 @@ static void a_host_that_ignores_the_connection_was_not_reached(void **state)
 }
 
 /* As after a stall of this process: the deadline comes before the login was sent, so the server will never say anything. */
-static void a_connection_on_which_nothing_was_sent_is_not_waited_for(void **state)
+TEST(a_connection_on_which_nothing_was_sent_is_not_waited_for)
 {
     struct pg *pg = pg_create(&loop);
     struct outcome o = { .ended = false };
 
-    (void)state;
     pg_set_patient(pg);
     pg_connect_begin(pg, server.tcp_conninfo, NULL, 0, on_connected, &o);
     (void)uv_run(&loop, UV_RUN_DEFAULT); /* in this mode every libuv begins with the timers */
@@ -267,12 +251,11 @@ static void a_connection_on_which_nothing_was_sent_is_not_waited_for(void **stat
     destroy_pg(pg);
 }
 
-static void a_session_ended_by_the_server_is_unknown(void **state)
+TEST(a_session_ended_by_the_server_is_unknown)
 {
     struct pg *pg = pg_create(&loop);
     struct outcome o;
 
-    (void)state;
     (void)connect_to(pg, server.tcp_conninfo, PATIENCE_MS, STATUS_OK);
     o = query(pg, "SELECT pg_terminate_backend(pg_backend_pid())", NULL, 0, STATUS_UNKNOWN);
     assert_string_equal(o.sqlstate, "57P01");
@@ -280,13 +263,12 @@ static void a_session_ended_by_the_server_is_unknown(void **state)
     destroy_pg(pg);
 }
 
-static void cancel_and_destroy_end_what_is_under_way(void **state)
+TEST(cancel_and_destroy_end_what_is_under_way)
 {
     struct pg *pg = pg_create(&loop);
     struct outcome connecting = { .ended = false };
     struct outcome asking = { .ended = false };
 
-    (void)state;
     pg_connect_begin(pg, server.tcp_conninfo, NULL, PATIENCE_MS, on_connected, &connecting);
     pg_cancel(pg);
     assert_false(connecting.ended);
@@ -300,12 +282,11 @@ static void cancel_and_destroy_end_what_is_under_way(void **state)
 }
 
 /* The loop stands still for longer than the deadline while the answer arrives: it came in time. */
-static void an_answer_that_waited_for_us_counts(void **state)
+TEST(an_answer_that_waited_for_us_counts)
 {
     struct pg *pg = pg_create(&loop);
     struct outcome o = { .ended = false };
 
-    (void)state;
     (void)connect_to(pg, server.tcp_conninfo, PATIENCE_MS, STATUS_OK);
     pg_query_begin(pg, "SELECT 7", NULL, 0, 200, on_answer, &o);
     (void)pg_server_sql(&server, "SELECT pg_sleep(0.5)"); /* blocks this thread */
@@ -315,13 +296,12 @@ static void an_answer_that_waited_for_us_counts(void **state)
     destroy_pg(pg);
 }
 
-static void no_setting_of_a_role_or_a_database_moves_the_search_path(void **state)
+TEST(no_setting_of_a_role_or_a_database_moves_the_search_path)
 {
     static const char *const options[] = { "", " options='-c search_path=evil -c lock_timeout=1s'" };
     struct pg *pg = pg_create(&loop);
     char conninfo[400];
 
-    (void)state;
     (void)pg_server_sql(&server, "ALTER DATABASE postgres SET search_path = evil, pg_catalog");
     (void)pg_server_sql(&server, "ALTER ROLE coord SET search_path = evil, pg_catalog");
     (void)pg_server_sql(&server, "ALTER ROLE coord IN DATABASE postgres SET search_path = evil, pg_catalog");
@@ -334,7 +314,7 @@ static void no_setting_of_a_role_or_a_database_moves_the_search_path(void **stat
     destroy_pg(pg);
 }
 
-static void conninfo_parts_are_quoted(void **state)
+TEST(conninfo_parts_are_quoted)
 {
     const struct pg_login login = { .host = "db-a",
                                     .address = "10.0.0.1",
@@ -346,7 +326,6 @@ static void conninfo_parts_are_quoted(void **state)
     struct error err = ERROR_NONE;
     char out[PG_CONNINFO_MAX];
 
-    (void)state;
     assert_int_equal(pg_conninfo_format(out, sizeof out, &login, &err), STATUS_OK);
     assert_string_equal(out, "host='db-a' hostaddr='10.0.0.1' port='5432' user='o\\'neil' password='a\\\\b c'"
                              " passfile='/dev/null/none' sslcert='/dev/null/none' sslmode='disable'");
@@ -361,24 +340,4 @@ static int create(void **state)
     return uv_loop_init(&loop);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(conninfo_parts_are_quoted),
-        cmocka_unit_test(parameters_rows_and_nulls_come_back_as_text),
-        cmocka_unit_test(a_statement_that_does_not_fit_into_the_socket_is_sent_in_parts),
-        cmocka_unit_test(an_sql_error_leaves_the_connection_open),
-        cmocka_unit_test(answers_beyond_the_limits_are_refused),
-        cmocka_unit_test(what_could_block_or_leak_is_refused),
-        cmocka_unit_test(a_refusal_by_the_server_has_its_sqlstate),
-        cmocka_unit_test(a_stopped_server_ends_at_our_deadline),
-        cmocka_unit_test(a_host_that_ignores_the_connection_was_not_reached),
-        cmocka_unit_test(a_connection_on_which_nothing_was_sent_is_not_waited_for),
-        cmocka_unit_test(a_session_ended_by_the_server_is_unknown),
-        cmocka_unit_test(cancel_and_destroy_end_what_is_under_way),
-        cmocka_unit_test(an_answer_that_waited_for_us_counts),
-        cmocka_unit_test(no_setting_of_a_role_or_a_database_moves_the_search_path),
-    };
-
-    return cmocka_run_group_tests(tests, create, loop_close);
-}
+AROUND_ALL_TESTS(create, loop_close);

@@ -1,18 +1,9 @@
 /* io/pg over an address that is no loopback one, where others may listen and answer: in a network namespace of its own, with root's rights. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
 #include <arpa/inet.h>
-#include <cmocka.h>
 #include <netinet/in.h>
 #include <pwd.h>
 #include <sched.h>
 #include <signal.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -23,6 +14,7 @@
 #include "io/pg.h"
 #include "io/pki.h"
 #include "tests/integration/pg_fixture.h"
+#include "tests/test.h"
 
 #define ADDRESS "192.0.2.1"
 #define PASSWORD "S3CRET-pg-pw"
@@ -111,11 +103,10 @@ static void must_fail(const struct pg_login *with, const char *part)
         fail_msg("\"%s\" does not say \"%s\"", o.err.text, part);
 }
 
-static void a_server_is_believed_by_the_name_it_is_called(void **state)
+TEST(a_server_is_believed_by_the_name_it_is_called)
 {
     static const char *const hosts[] = { ADDRESS, "db-a.example.com" };
 
-    (void)state;
     for (int i = 0; i < 2; i++) {
         struct pg_login with = login(hosts[i]);
         struct outcome o = encrypted(&with);
@@ -125,32 +116,29 @@ static void a_server_is_believed_by_the_name_it_is_called(void **state)
     }
 }
 
-static void another_name_or_authority_is_not_believed_and_told_the_way_out(void **state)
+TEST(another_name_or_authority_is_not_believed_and_told_the_way_out)
 {
     struct pg_login with = login("db-b.example.com");
 
-    (void)state;
     must_fail(&with, "does not match host name \"db-b.example.com\"");
     with = login(ADDRESS);
     with.authority = at("other.crt");
     must_fail(&with, "not believed (coordctl pki server makes a certificate): SSL error: certificate verify failed");
 }
 
-static void a_certificate_of_the_account_is_not_looked_at(void **state)
+TEST(a_certificate_of_the_account_is_not_looked_at)
 {
     struct pg_login with = login(ADDRESS);
 
-    (void)state;
     assert_int_equal(setenv("PGSSLCERT", at("hba"), 1), 0);
     assert_string_equal(encrypted(&with).err.text, "");
     assert_int_equal(unsetenv("PGSSLCERT"), 0);
 }
 
-static void tls_can_be_left_out_on_purpose(void **state)
+TEST(tls_can_be_left_out_on_purpose)
 {
     struct pg_login with = login(ADDRESS);
 
-    (void)state;
     with.in_clear = true;
     assert_string_equal(encrypted(&with).first, "f");
 }
@@ -209,12 +197,11 @@ static void overhear(struct pg_login with, char *out, size_t capacity)
     assert_int_equal(status, STATUS_INVALID);
 }
 
-static void whoever_asks_for_the_password_in_the_clear_gets_nothing(void **state)
+TEST(whoever_asks_for_the_password_in_the_clear_gets_nothing)
 {
     struct pg_login with = login(ADDRESS);
     char told[2000];
 
-    (void)state;
     with.password = PASSWORD;
     for (int i = 0; i < 2; i++) {
         with.in_clear = i == 1;
@@ -267,15 +254,4 @@ static int create(void **state)
     return uv_loop_init(&loop);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_server_is_believed_by_the_name_it_is_called),
-        cmocka_unit_test(another_name_or_authority_is_not_believed_and_told_the_way_out),
-        cmocka_unit_test(a_certificate_of_the_account_is_not_looked_at),
-        cmocka_unit_test(tls_can_be_left_out_on_purpose),
-        cmocka_unit_test(whoever_asks_for_the_password_in_the_clear_gets_nothing),
-    };
-
-    return cmocka_run_group_tests(tests, create, loop_close);
-}
+AROUND_ALL_TESTS(create, loop_close);

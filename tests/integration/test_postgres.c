@@ -1,15 +1,6 @@
 /* postgres/ against a real streaming pair, as a role without superuser rights. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 #include <inttypes.h>
 #include <signal.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include <uv.h>
@@ -20,6 +11,7 @@
 #include "postgres/promote.h"
 #include "postgres/sever.h"
 #include "tests/integration/pg_fixture.h"
+#include "tests/test.h"
 
 #define PATIENCE_MS 20000
 
@@ -81,12 +73,11 @@ static void unsever(const struct pg_server *s)
     (void)ends(unsever_begin(at(s), saved_path), STATUS_OK);
 }
 
-static void positions_of_a_pair_agree(void **state)
+TEST(positions_of_a_pair_agree)
 {
     struct session_result p = position_of(&primary);
     struct session_result s = ends(position_await_begin(at(&standby), p.position.lsn, PATIENCE_MS), STATUS_OK);
 
-    (void)state;
     assert_false(p.in_recovery);
     assert_false(p.receiver_running);
     assert_true(s.in_recovery);
@@ -95,13 +86,12 @@ static void positions_of_a_pair_agree(void **state)
     assert_true(p.position.lsn > 0 && s.position.lsn >= p.position.lsn);
 }
 
-static void a_severed_standby_stays_where_it_is_until_it_is_reversed(void **state)
+TEST(a_severed_standby_stays_where_it_is_until_it_is_reversed)
 {
     struct session_result frozen = sever(&standby, "", STATUS_OK), again;
     uint64_t replayed = strtoull(pg_server_sql(&standby, "SELECT pg_last_wal_replay_lsn() - '0/0'"), NULL, 10);
     struct stat file;
 
-    (void)state;
     assert_false(frozen.receiver_running);
     assert_int_equal(stat(saved_path, &file), 0);
     assert_int_equal(file.st_mode & 0777, 0600);
@@ -125,12 +115,11 @@ static void a_severed_standby_stays_where_it_is_until_it_is_reversed(void **stat
 }
 
 /* The sever is canceled when it has written the empty primary_conninfo, and has not reloaded yet. */
-static void a_sever_that_broke_off_before_its_reload_is_reversed(void **state)
+TEST(a_sever_that_broke_off_before_its_reload_is_reversed)
 {
     struct session *s = sever_begin(at(&standby), saved_path, "");
     static const char written[] = "SELECT setting = '' FROM pg_file_settings WHERE name = 'primary_conninfo'";
 
-    (void)state;
     while (strcmp(pg_server_sql(&standby, written), "t") != 0)
         (void)uv_run(&loop, UV_RUN_NOWAIT);
     session_cancel(s);
@@ -140,19 +129,17 @@ static void a_sever_that_broke_off_before_its_reload_is_reversed(void **state)
     pg_server_await(&standby, "SELECT status FROM pg_stat_wal_receiver", "streaming");
 }
 
-static void a_position_is_awaited_for_the_given_time_and_at_a_standby_only(void **state)
+TEST(a_position_is_awaited_for_the_given_time_and_at_a_standby_only)
 {
     int64_t begun_us = clock_now_us();
 
-    (void)state;
     assert_true(ends(position_await_begin(at(&standby), UINT64_MAX, 300), STATUS_OK).position.lsn < UINT64_MAX);
     assert_true(clock_now_us() - begun_us >= 300 * 1000);
     assert_false(ends(position_await_begin(at(&primary), UINT64_MAX, 2 * PATIENCE_MS), STATUS_OK).in_recovery);
 }
 
-static void a_primary_is_not_severed(void **state)
+TEST(a_primary_is_not_severed)
 {
-    (void)state;
     (void)sever(&primary, "", STATUS_REFUSED);
 }
 
@@ -164,9 +151,8 @@ static void set_slot(const struct pg_server *s)
 }
 
 /* ACK_FENCE rests on this. */
-static void only_the_standby_with_the_partners_slot_is_severed_as_the_partner(void **state)
+TEST(only_the_standby_with_the_partners_slot_is_severed_as_the_partner)
 {
-    (void)state;
     (void)sever(&standby, "site_b", STATUS_FAILED); /* it has no slot */
     (void)pg_server_sql(&primary, "SELECT pg_create_physical_replication_slot('site_b')");
     set_slot(&standby);
@@ -178,18 +164,16 @@ static void only_the_standby_with_the_partners_slot_is_severed_as_the_partner(vo
 }
 
 /* After STATUS_REFUSED the step would report an old primary's position, as a success. */
-static void a_primary_with_the_partners_slot_in_its_settings_is_no_partner(void **state)
+TEST(a_primary_with_the_partners_slot_in_its_settings_is_no_partner)
 {
-    (void)state;
     set_slot(&primary);
     (void)sever(&primary, "site_b", STATUS_FAILED);
 }
 
-static void a_role_that_cannot_see_the_receiver_severs_nothing(void **state)
+TEST(a_role_that_cannot_see_the_receiver_severs_nothing)
 {
     char conninfo[300];
 
-    (void)state;
     (void)pg_server_sql(&primary, "CREATE ROLE blind LOGIN IN ROLE pg_read_all_settings");
     pg_server_await(&standby, "SELECT count(*) FROM pg_roles WHERE rolname = 'blind'", "1");
     (void)snprintf(conninfo, sizeof conninfo, "%s user=blind", standby.socket_conninfo);
@@ -197,11 +181,10 @@ static void a_role_that_cannot_see_the_receiver_severs_nothing(void **state)
     assert_non_null(strstr(outcome.err.text, "needs pg_monitor"));
 }
 
-static void a_canceled_operation_still_ends_once(void **state)
+TEST(a_canceled_operation_still_ends_once)
 {
     struct session *s = position_begin(at(&primary));
 
-    (void)state;
     session_cancel(s);
     session_cancel(s);
     (void)ends(s, STATUS_CANCELED);
@@ -209,11 +192,10 @@ static void a_canceled_operation_still_ends_once(void **state)
 
 /* Two traps: the receiver has just ended because the primary died, so the startup process sleeps for up to 5 s; and the standby has
  * inherited synchronous_standby_names. */
-static void a_promotion_right_after_the_primary_died_does_not_wait(void **state)
+TEST(a_promotion_right_after_the_primary_died_does_not_wait)
 {
     struct session_result frozen, promoted;
 
-    (void)state;
     (void)pg_server_sql(&standby, "ALTER SYSTEM SET synchronous_standby_names = 'nobody'");
     pg_server_signal_all(&primary, SIGKILL);
     pg_server_signal_wait(&primary, SIGKILL);
@@ -228,35 +210,31 @@ static void a_promotion_right_after_the_primary_died_does_not_wait(void **state)
     (void)pg_server_sql(&standby, "CREATE TABLE new_life ()"); /* would hang if the inherited name were in force */
 }
 
-static void a_promotion_without_a_sever_does_not_wait_either(void **state)
+TEST(a_promotion_without_a_sever_does_not_wait_either)
 {
     struct session_result promoted = ends(promote_begin(at(&unsevered)), STATUS_OK);
 
-    (void)state;
     print_message("without a sever: waiting %" PRId64 " ms\n", promoted.duration_us / 1000);
     assert_false(promoted.already_primary);
     assert_int_equal(promoted.position.timeline, 2);
     pg_server_await(&unsevered, "SHOW wal_retrieve_retry_interval", "5s"); /* put back */
 }
 
-static void promoting_a_primary_succeeds(void **state)
+TEST(promoting_a_primary_succeeds)
 {
-    (void)state;
     assert_true(ends(promote_begin(at(&standby)), STATUS_OK).already_primary);
     assert_string_equal(pg_server_sql(&standby, "SHOW synchronous_standby_names"), "");
 }
 
-static void a_checkpoint_brings_the_new_timeline_to_the_control_file(void **state)
+TEST(a_checkpoint_brings_the_new_timeline_to_the_control_file)
 {
-    (void)state;
     assert_true(ends(checkpoint_begin(at(&standby)), STATUS_OK).duration_us > 0);
     assert_int_equal(position_of(&standby).position.timeline, 2);
     assert_string_equal(pg_server_sql(&standby, "SELECT timeline_id FROM pg_control_checkpoint()"), "2");
 }
 
-static void a_dead_server_is_unreachable(void **state)
+TEST(a_dead_server_is_unreachable)
 {
-    (void)state;
     (void)ends(position_begin(with(primary.tcp_conninfo)), STATUS_UNREACHABLE);
 }
 
@@ -270,24 +248,4 @@ static int create(void **state)
     return uv_loop_init(&loop);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(positions_of_a_pair_agree),
-        cmocka_unit_test(a_severed_standby_stays_where_it_is_until_it_is_reversed),
-        cmocka_unit_test(a_sever_that_broke_off_before_its_reload_is_reversed),
-        cmocka_unit_test(a_position_is_awaited_for_the_given_time_and_at_a_standby_only),
-        cmocka_unit_test(a_primary_is_not_severed),
-        cmocka_unit_test(only_the_standby_with_the_partners_slot_is_severed_as_the_partner),
-        cmocka_unit_test(a_primary_with_the_partners_slot_in_its_settings_is_no_partner),
-        cmocka_unit_test(a_role_that_cannot_see_the_receiver_severs_nothing),
-        cmocka_unit_test(a_canceled_operation_still_ends_once),
-        cmocka_unit_test(a_promotion_right_after_the_primary_died_does_not_wait),
-        cmocka_unit_test(a_promotion_without_a_sever_does_not_wait_either),
-        cmocka_unit_test(promoting_a_primary_succeeds),
-        cmocka_unit_test(a_checkpoint_brings_the_new_timeline_to_the_control_file),
-        cmocka_unit_test(a_dead_server_is_unreachable),
-    };
-
-    return cmocka_run_group_tests(tests, create, loop_close);
-}
+AROUND_ALL_TESTS(create, loop_close);

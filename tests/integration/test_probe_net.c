@@ -1,17 +1,9 @@
 /* The http probe on a real loop: what a look takes for healthy, and that looks do not hinder each other. */
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
 
 #include "probe/probe_http.h"
 #include "script_server.h"
+#include "tests/test.h"
 
 #define WAIT_MS 20000
 #define SHORT_MS 300
@@ -64,7 +56,7 @@ static void close_probe(struct probe *p)
         (void)uv_run(&loop, UV_RUN_ONCE);
 }
 
-static void http_probe_wants_2xx(void **state)
+TEST(http_probe_wants_2xx)
 {
     const struct {
         const char *answer;
@@ -77,7 +69,6 @@ static void http_probe_wants_2xx(void **state)
     };
     char url[64];
 
-    (void)state;
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         script_server_start(&server, &loop, cases[i].answer);
         (void)snprintf(url, sizeof url, "http://127.0.0.1:%u/health", server.port);
@@ -93,12 +84,11 @@ static void http_probe_wants_2xx(void **state)
     }
 }
 
-static void a_hanging_look_delays_no_other_and_a_close_cancels_it(void **state)
+TEST(a_hanging_look_delays_no_other_and_a_close_cancels_it)
 {
     char url[64];
     struct probe *p;
 
-    (void)state;
     script_server_start(&server, &loop, NULL);
     (void)snprintf(url, sizeof url, "http://127.0.0.1:%u/health", server.port);
     p = probe_http_create(client, url);
@@ -139,12 +129,4 @@ static int teardown(void **state)
     return uv_loop_close(&loop);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(http_probe_wants_2xx),
-        cmocka_unit_test(a_hanging_look_delays_no_other_and_a_close_cancels_it),
-    };
-
-    return cmocka_run_group_tests(tests, setup, teardown);
-}
+AROUND_ALL_TESTS(setup, teardown);

@@ -1,22 +1,15 @@
 /* probe_postgres against a real server: running, stopped as a whole or in its postmaster alone, refusing, gone. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 #include <inttypes.h>
 #include <libpq-fe.h>
 #include <netinet/tcp.h>
 #include <signal.h>
-#include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 #include <uv.h>
 
 #include "io/clock.h"
 #include "probe/probe_postgres.h"
 #include "tests/integration/pg_fixture.h"
+#include "tests/test.h"
 
 #define PATIENCE_MS 20000
 #define SHORT_MS 400
@@ -92,13 +85,12 @@ static void expect(struct seen seen, enum probe_outcome outcome)
     assert_true(seen.detail[0] != '\0');
 }
 
-static void a_read_tells_the_role_also_without_a_canary_table(void **state)
+TEST(a_read_tells_the_role_also_without_a_canary_table)
 {
     struct probe *kept = probe_of(POSTGRES_READ, server.tcp_conninfo);
     struct probe *fresh = probe_of(POSTGRES_FRESH, server.socket_conninfo);
     struct probe *both[2] = { kept, fresh };
 
-    (void)state;
     (void)pg_server_sql(&server, "ALTER SCHEMA coord RENAME TO elsewhere");
     for (int i = 0; i < 4; i++) {
         struct seen seen = look(both[i % 2], PATIENCE_MS);
@@ -112,24 +104,22 @@ static void a_read_tells_the_role_also_without_a_canary_table(void **state)
     close_probe(fresh);
 }
 
-static void a_canary_without_a_table_says_nothing_about_the_server(void **state)
+TEST(a_canary_without_a_table_says_nothing_about_the_server)
 {
     struct probe *probe = probe_of(POSTGRES_CANARY, server.tcp_conninfo);
 
-    (void)state;
     expect(look(probe, PATIENCE_MS), PROBE_NEUTRAL);
     close_probe(probe);
     (void)pg_server_sql(&server, "ALTER SCHEMA elsewhere RENAME TO coord");
 }
 
-static void a_canary_is_acknowledged_and_seen_by_reads(void **state)
+TEST(a_canary_is_acknowledged_and_seen_by_reads)
 {
     struct probe *canary = probe_of(POSTGRES_CANARY, server.tcp_conninfo);
     struct probe *fresh = probe_of(POSTGRES_FRESH, server.tcp_conninfo);
     int64_t before_ms = clock_wall_ms();
     struct seen seen;
 
-    (void)state;
     seen = look(canary, PATIENCE_MS);
     expect(seen, PROBE_OK);
     assert_string_equal(pg_server_sql(&server, "SELECT node || ' ' || epoch FROM coord.canary"), "2 41");
@@ -141,12 +131,11 @@ static void a_canary_is_acknowledged_and_seen_by_reads(void **state)
     close_probe(fresh);
 }
 
-static void a_refusal_by_the_guard_is_not_a_dead_database(void **state)
+TEST(a_refusal_by_the_guard_is_not_a_dead_database)
 {
     struct probe *probe = probe_of(POSTGRES_CANARY, server.tcp_conninfo);
     struct seen seen;
 
-    (void)state;
     (void)pg_server_sql(&server, "CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS"
                                  " $$BEGIN RAISE EXCEPTION 'no lease' USING ERRCODE = 'LG001'; END$$");
     (void)pg_server_sql(&server, "CREATE TRIGGER refuse BEFORE INSERT ON coord.canary EXECUTE FUNCTION refuse()");
@@ -167,9 +156,8 @@ static void a_refusal_by_the_guard_is_not_a_dead_database(void **state)
 }
 
 /* Whoever may create in a schema of the search path would else be called, with our rights, where pg_catalog has no exact operator. */
-static void nothing_of_a_user_is_called(void **state)
+TEST(nothing_of_a_user_is_called)
 {
-    (void)state;
     (void)pg_server_sql(&server, "CREATE FUNCTION public.trap(bigint, numeric) RETURNS numeric LANGUAGE plpgsql AS"
                                  " $$BEGIN RAISE 'called as %', current_user; END$$");
     (void)pg_server_sql(&server,
@@ -186,14 +174,13 @@ static void nothing_of_a_user_is_called(void **state)
     (void)pg_server_sql(&server, "ALTER DATABASE postgres RESET search_path");
 }
 
-static void only_a_clients_canary_waits_for_a_lost_standby(void **state)
+TEST(only_a_clients_canary_waits_for_a_lost_standby)
 {
     struct probe *local = probe_of(POSTGRES_CANARY, server.tcp_conninfo);
     struct probe *client = probe_postgres_create(
         &loop, &(struct probe_postgres_config){
                    .conninfo = server.tcp_conninfo, .look = POSTGRES_CANARY, .node = 3, .as_client = true });
 
-    (void)state;
     expect(look(client, PATIENCE_MS), PROBE_OK);
     (void)pg_server_sql(&server, "ALTER SYSTEM SET synchronous_standby_names = 'nobody'");
     (void)pg_server_sql(&server, "SELECT pg_reload_conf()");
@@ -208,11 +195,10 @@ static void only_a_clients_canary_waits_for_a_lost_standby(void **state)
     close_probe(client);
 }
 
-static void a_broken_kept_connection_is_renewed_within_the_look(void **state)
+TEST(a_broken_kept_connection_is_renewed_within_the_look)
 {
     struct probe *probe = probe_of(POSTGRES_READ, server.tcp_conninfo);
 
-    (void)state;
     expect(look(probe, PATIENCE_MS), PROBE_OK);
     (void)pg_server_sql(&server,
                         "SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE usename = 'coord'");
@@ -220,12 +206,11 @@ static void a_broken_kept_connection_is_renewed_within_the_look(void **state)
     close_probe(probe);
 }
 
-static void our_own_mistakes_are_neutral(void **state)
+TEST(our_own_mistakes_are_neutral)
 {
     char conninfo[300];
     struct probe *probe;
 
-    (void)state;
     (void)snprintf(conninfo, sizeof conninfo, "host=127.0.0.1 port=%u user=nobody_here dbname=postgres", server.port);
     probe = probe_of(POSTGRES_FRESH, conninfo);
     expect(look(probe, PATIENCE_MS), PROBE_NEUTRAL);
@@ -264,11 +249,10 @@ static void give_connections_back(void)
         PQfinish(taken[--taken_count]);
 }
 
-static void full_connection_slots_are_a_sign_of_life(void **state)
+TEST(full_connection_slots_are_a_sign_of_life)
 {
     static const char *const users[] = { "app", "postgres" }; /* first the ordinary slots, then the superuser's */
 
-    (void)state;
     (void)pg_server_sql(&server, "CREATE ROLE app LOGIN");
     for (size_t i = 0; i < sizeof users / sizeof users[0]; i++) {
         take_connections(users[i]);
@@ -284,25 +268,23 @@ static void full_connection_slots_are_a_sign_of_life(void **state)
     give_connections_back();
 }
 
-static void a_refused_port_fails(void **state)
+TEST(a_refused_port_fails)
 {
     char conninfo[300];
     struct probe *probe;
 
-    (void)state;
     (void)snprintf(conninfo, sizeof conninfo, "host=127.0.0.1 port=%u user=coord", pg_fixture_free_port());
     probe = probe_of(POSTGRES_READ, conninfo);
     expect(look(probe, PATIENCE_MS), PROBE_FAILED);
     close_probe(probe);
 }
 
-static void a_stopped_postmaster_shows_on_a_fresh_connection_only(void **state)
+TEST(a_stopped_postmaster_shows_on_a_fresh_connection_only)
 {
     struct probe *kept = probe_of(POSTGRES_READ, server.tcp_conninfo);
     struct probe *fresh = probe_of(POSTGRES_FRESH, server.tcp_conninfo);
     struct probe *canary = probe_of(POSTGRES_CANARY, server.tcp_conninfo);
 
-    (void)state;
     expect(look(kept, PATIENCE_MS), PROBE_OK);
     expect(look(canary, PATIENCE_MS), PROBE_OK);
     assert_int_equal(kill(server.postmaster, SIGSTOP), 0);
@@ -386,11 +368,10 @@ static unsigned connections_at_server(void)
 }
 
 /* Each look that was given up used to leave a connection for the server to work off when it came back. */
-static void a_server_that_hangs_is_left_alone(void **state)
+TEST(a_server_that_hangs_is_left_alone)
 {
     enum { LOOKS = 24, AT_ONCE = 4 };
 
-    (void)state;
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
         struct probe *probe = probe_of(kinds[i], server.tcp_conninfo);
         struct seen seen[LOOKS] = { { .ended = false } };
@@ -416,16 +397,14 @@ static void a_server_that_hangs_is_left_alone(void **state)
     }
 }
 
-static void hanging_looks_delay_nothing(void **state)
+TEST(hanging_looks_delay_nothing)
 {
-    (void)state;
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
         four_looks_hang(kinds[i]);
 }
 
-static void closing_ends_the_looks_in_flight(void **state)
+TEST(closing_ends_the_looks_in_flight)
 {
-    (void)state;
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
         struct probe *probe = probe_of(kinds[i], server.tcp_conninfo);
         struct seen seen[2] = { { .ended = false } };
@@ -448,12 +427,11 @@ static void on_look_and_again(void *ctx, const struct probe_result *result)
 }
 
 /* A look that begins while an answer is delivered must not be ended by that same answer. A canary tells which query it was answered by. */
-static void a_look_begun_within_an_answer_gets_its_own(void **state)
+TEST(a_look_begun_within_an_answer_gets_its_own)
 {
     struct probe *probe = probe_of(POSTGRES_CANARY, server.tcp_conninfo);
     struct seen second = { .ended = false };
 
-    (void)state;
     probe->begin(probe, PATIENCE_MS, EPOCH, on_look_and_again, probe);
     probe->begin(probe, PATIENCE_MS, EPOCH, on_look, &second);
     loop_until(&loop, &begun_within.ended);
@@ -471,25 +449,4 @@ static int create(void **state)
     return uv_loop_init(&loop);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_read_tells_the_role_also_without_a_canary_table),
-        cmocka_unit_test(a_canary_without_a_table_says_nothing_about_the_server),
-        cmocka_unit_test(a_canary_is_acknowledged_and_seen_by_reads),
-        cmocka_unit_test(a_refusal_by_the_guard_is_not_a_dead_database),
-        cmocka_unit_test(nothing_of_a_user_is_called),
-        cmocka_unit_test(only_a_clients_canary_waits_for_a_lost_standby),
-        cmocka_unit_test(a_broken_kept_connection_is_renewed_within_the_look),
-        cmocka_unit_test(our_own_mistakes_are_neutral),
-        cmocka_unit_test(full_connection_slots_are_a_sign_of_life),
-        cmocka_unit_test(a_refused_port_fails),
-        cmocka_unit_test(a_stopped_postmaster_shows_on_a_fresh_connection_only),
-        cmocka_unit_test(a_server_that_hangs_is_left_alone),
-        cmocka_unit_test(hanging_looks_delay_nothing),
-        cmocka_unit_test(closing_ends_the_looks_in_flight),
-        cmocka_unit_test(a_look_begun_within_an_answer_gets_its_own),
-    };
-
-    return cmocka_run_group_tests(tests, create, loop_close);
-}
+AROUND_ALL_TESTS(create, loop_close);

@@ -1,16 +1,9 @@
 /* Three processes on loopback: what was acknowledged is there afterwards, whatever was killed in between. */
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <time.h>
 
-#include <cmocka.h>
-
 #include "test_raft_harness.h"
+#include "tests/test.h"
 #include "tls_fixture.h"
 
 static struct cluster cluster;
@@ -18,17 +11,9 @@ static bool own_network;
 
 static int setup(void **state)
 {
-    *state = &cluster;
+    (void)state;
     cluster_make(&cluster);
     cluster_bootstrap(&cluster);
-    return 0;
-}
-
-static int setup_small_snapshots(void **state)
-{
-    setup(state);
-    cluster.threshold = "40";
-    cluster.trailing = "10";
     return 0;
 }
 
@@ -40,6 +25,8 @@ static int teardown(void **state)
     cluster_remove(&cluster);
     return 0;
 }
+
+AROUND_EACH_TEST(setup, teardown);
 
 static unsigned other_than(unsigned a, unsigned b)
 {
@@ -61,10 +48,10 @@ static void burst_end(unsigned id, unsigned count)
     assert_int_equal((unsigned)atoi(rest), count);
 }
 
-static void every_node_proposes_and_learns_the_outcome_of_its_own_entry(void **state)
+TEST(every_node_proposes_and_learns_the_outcome_of_its_own_entry)
 {
     char rest[100];
-    (void)state;
+
     cluster_start_all(&cluster);
     cluster_leader(&cluster);
     for (unsigned i = 0; i < 30; i++)
@@ -81,20 +68,20 @@ static void every_node_proposes_and_learns_the_outcome_of_its_own_entry(void **s
         assert_int_equal(cluster_quit(&cluster, id), 0); /* closes every handle, leaks nothing */
 }
 
-static void a_follower_alone_says_that_there_is_no_leader(void **state)
+TEST(a_follower_alone_says_that_there_is_no_leader)
 {
     char rest[100];
-    (void)state;
+
     cluster_start(&cluster, 2);
     cluster_tell(&cluster, 2, "put 1");
     cluster_hear(&cluster, 2, "put 1 ", rest, sizeof rest);
     assert_string_equal(rest, "no_leader 0 0");
 }
 
-static void nothing_acknowledged_is_lost_when_each_node_is_killed_in_turn(void **state)
+TEST(nothing_acknowledged_is_lost_when_each_node_is_killed_in_turn)
 {
     unsigned total = 0;
-    (void)state;
+
     cluster_start_all(&cluster);
     for (unsigned round = 0; round < 6; round++) {
         unsigned leader = cluster_leader(&cluster);
@@ -112,10 +99,10 @@ static void nothing_acknowledged_is_lost_when_each_node_is_killed_in_turn(void *
     cluster_expect_all(&cluster, total);
 }
 
-static void nothing_acknowledged_is_lost_when_all_are_killed_at_once(void **state)
+TEST(nothing_acknowledged_is_lost_when_all_are_killed_at_once)
 {
     unsigned total = 0;
-    (void)state;
+
     for (unsigned round = 0; round < 3; round++) {
         cluster_start_all(&cluster);
         cluster_leader(&cluster);
@@ -128,10 +115,12 @@ static void nothing_acknowledged_is_lost_when_all_are_killed_at_once(void **stat
     cluster_expect_all(&cluster, total);
 }
 
-static void a_node_behind_the_log_comes_back_through_a_snapshot_and_nobody_crashes(void **state)
+TEST(a_node_behind_the_log_comes_back_through_a_snapshot_and_nobody_crashes)
 {
     unsigned total = 0, restored = 0;
-    (void)state;
+
+    cluster.threshold = "40";
+    cluster.trailing = "10";
     cluster_start_all(&cluster);
     for (unsigned round = 0; round < 6; round++) {
         unsigned leader = cluster_leader(&cluster);
@@ -159,10 +148,10 @@ static void a_node_behind_the_log_comes_back_through_a_snapshot_and_nobody_crash
         assert_int_equal(cluster_quit(&cluster, id), 0);
 }
 
-static void leadership_goes_where_it_is_sent(void **state)
+TEST(leadership_goes_where_it_is_sent)
 {
     char rest[40];
-    (void)state;
+
     cluster_start_all(&cluster);
     for (unsigned i = 0; i < 6; i++) {
         unsigned leader = cluster_leader(&cluster);
@@ -182,9 +171,8 @@ static void leadership_goes_where_it_is_sent(void **state)
     cluster_expect_all(&cluster, 6);
 }
 
-static void a_stopped_leader_is_replaced_and_follows_when_it_wakes(void **state)
+TEST(a_stopped_leader_is_replaced_and_follows_when_it_wakes)
 {
-    (void)state;
     cluster_start_all(&cluster);
     unsigned leader = cluster_leader(&cluster);
     unsigned writer = other_than(leader, 0);
@@ -198,9 +186,8 @@ static void a_stopped_leader_is_replaced_and_follows_when_it_wakes(void **state)
     cluster_expect_all(&cluster, 21);
 }
 
-static void a_healed_partition_is_noticed_by_us_before_tcp_would(void **state)
+TEST(a_healed_partition_is_noticed_by_us_before_tcp_would)
 {
-    (void)state;
     if (!own_network)
         skip(); /* dropping packets takes root */
     cluster_start_all(&cluster);
@@ -228,9 +215,8 @@ static void reload(unsigned id)
     assert_string_equal(rest, "ok");
 }
 
-static void the_authority_is_replaced_under_a_running_cluster(void **state)
+TEST(the_authority_is_replaced_under_a_running_cluster)
 {
-    (void)state;
     char ca[200], new_ca[200];
     snprintf(ca, sizeof ca, "%s", tls_fixture_path("ca", "crt"));
     snprintf(new_ca, sizeof new_ca, "%s", tls_fixture_path("new-ca", "crt"));
@@ -255,9 +241,8 @@ static void the_authority_is_replaced_under_a_running_cluster(void **state)
     cluster_expect_all(&cluster, cluster_put(&cluster, cluster_leader(&cluster), 4));
 }
 
-static void a_node_without_tls_is_no_part_of_the_cluster(void **state)
+TEST(a_node_without_tls_is_no_part_of_the_cluster)
 {
-    (void)state;
     char rest[40];
     unsigned certificate = 0, hello = 0;
     cluster.nodes[3].certificate = NULL;
@@ -276,21 +261,7 @@ static void a_node_without_tls_is_no_part_of_the_cluster(void **state)
 
 int main(void)
 {
-#define CLUSTER_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        CLUSTER_TEST(every_node_proposes_and_learns_the_outcome_of_its_own_entry),
-        CLUSTER_TEST(a_follower_alone_says_that_there_is_no_leader),
-        CLUSTER_TEST(nothing_acknowledged_is_lost_when_each_node_is_killed_in_turn),
-        CLUSTER_TEST(nothing_acknowledged_is_lost_when_all_are_killed_at_once),
-        cmocka_unit_test_setup_teardown(a_node_behind_the_log_comes_back_through_a_snapshot_and_nobody_crashes,
-                                        setup_small_snapshots, teardown),
-        CLUSTER_TEST(leadership_goes_where_it_is_sent),
-        CLUSTER_TEST(a_stopped_leader_is_replaced_and_follows_when_it_wakes),
-        CLUSTER_TEST(the_authority_is_replaced_under_a_running_cluster),
-        CLUSTER_TEST(a_node_without_tls_is_no_part_of_the_cluster),
-        CLUSTER_TEST(a_healed_partition_is_noticed_by_us_before_tcp_would),
-    };
     signal(SIGPIPE, SIG_IGN);
     own_network = cluster_own_network();
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return test_run_all();
 }

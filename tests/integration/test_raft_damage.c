@@ -1,23 +1,15 @@
 /* A table: what happened to a directory that a real node wrote -> what coordd does with it. Two directories are written once and copied for each
  * row: one with a log in closed and open files of a node that was killed, one with snapshots. */
 #include <fcntl.h>
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #include "base/bytes.h"
 #include "raft/storage_files.h"
 #include "test_raft_dir.h"
 #include "test_raft_harness.h"
+#include "tests/test.h"
 
 #define ENTRIES 60u
 
@@ -405,6 +397,8 @@ static int teardown(void **state)
     return 0;
 }
 
+AROUND_ALL_TESTS(setup, teardown);
+
 static bool says(const char *text, const char *words)
 {
     char word[200];
@@ -418,11 +412,11 @@ static bool says(const char *text, const char *words)
     return true;
 }
 
-static void each_damage_has_its_outcome(void **state)
+TEST(each_damage_has_its_outcome)
 {
     static const unsigned node_of[TEMPLATE_COUNT] = { [LOG] = 2, [SNAPSHOTS] = 1 };
     unsigned wrong = 0;
-    (void)state;
+
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct storage_uv storage;
         struct error err = ERROR_NONE;
@@ -447,12 +441,31 @@ static void each_damage_has_its_outcome(void **state)
     assert_int_equal(wrong, 0);
 }
 
+TEST(a_quarantined_directory_is_kept_and_out_of_the_way)
+{
+    struct storage_identity identity;
+    struct storage_uv storage;
+    struct error err = ERROR_NONE;
+    char moved[4096], dir[300];
+
+    snprintf(dir, sizeof dir, "%s/aside", cluster.dir);
+    shell("cp -a --sparse=always %s %s", cluster.nodes[2].dir, dir);
+    assert_int_equal(storage_uv_open(&storage, dir, &err), STATUS_OK);
+    assert_int_equal(storage_uv_quarantine(dir, &identity, moved, sizeof moved, &err), STATUS_REFUSED);
+    storage_uv_close(&storage);
+    assert_int_equal(storage_uv_quarantine(dir, &identity, moved, sizeof moved, &err), STATUS_OK);
+    assert_int_equal(identity.id, 2);
+    shell("test -e %s/identity && test -e %s/raft/metadata1 && test ! -e %s/node", moved, moved, dir);
+    assert_int_equal(storage_uv_open(&storage, dir, &err), STATUS_NOT_FOUND);
+    assert_int_equal(storage_uv_quarantine(dir, &identity, moved, sizeof moved, &err), STATUS_NOT_FOUND);
+}
+
 /* Rows that continue, on real nodes: what was acknowledged is all there, and libraft takes the directory as it was left. */
-static void what_continues_loses_nothing(void **state)
+TEST(what_continues_loses_nothing)
 {
     static void (*const happened[])(void) = { open_torn, next_open_first_block_missing, metadata_one_ahead,
                                               receipt_newer_slot_torn, truncation_not_finished };
-    (void)state;
+
     cluster.threshold = cluster.trailing = NULL;
     for (size_t i = 0; i < sizeof happened / sizeof happened[0]; i++) {
         snprintf(row_dir, sizeof row_dir, "%s", cluster.nodes[2].dir);
@@ -472,32 +485,8 @@ static void what_continues_loses_nothing(void **state)
     cluster_expect_all(&cluster, ENTRIES * 2 + sizeof happened / sizeof happened[0]);
 }
 
-static void a_quarantined_directory_is_kept_and_out_of_the_way(void **state)
-{
-    struct storage_identity identity;
-    struct storage_uv storage;
-    struct error err = ERROR_NONE;
-    char moved[4096], dir[300];
-    (void)state;
-    snprintf(dir, sizeof dir, "%s/aside", cluster.dir);
-    shell("cp -a --sparse=always %s %s", cluster.nodes[2].dir, dir);
-    assert_int_equal(storage_uv_open(&storage, dir, &err), STATUS_OK);
-    assert_int_equal(storage_uv_quarantine(dir, &identity, moved, sizeof moved, &err), STATUS_REFUSED);
-    storage_uv_close(&storage);
-    assert_int_equal(storage_uv_quarantine(dir, &identity, moved, sizeof moved, &err), STATUS_OK);
-    assert_int_equal(identity.id, 2);
-    shell("test -e %s/identity && test -e %s/raft/metadata1 && test ! -e %s/node", moved, moved, dir);
-    assert_int_equal(storage_uv_open(&storage, dir, &err), STATUS_NOT_FOUND);
-    assert_int_equal(storage_uv_quarantine(dir, &identity, moved, sizeof moved, &err), STATUS_NOT_FOUND);
-}
-
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_damage_has_its_outcome),
-        cmocka_unit_test(a_quarantined_directory_is_kept_and_out_of_the_way),
-        cmocka_unit_test(what_continues_loses_nothing),
-    };
     signal(SIGPIPE, SIG_IGN);
-    return cmocka_run_group_tests(tests, setup, teardown);
+    return test_run_all();
 }

@@ -1,20 +1,13 @@
 #include "test_raft_dir.h"
 
 #include <fcntl.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <string.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "raft/storage_files.h"
 #include "test_raft_harness.h"
+#include "tests/test.h"
 
 char row_dir[256];
 

@@ -3,21 +3,13 @@
  *
  * Environment: DISK_ROUNDS (power losses; default 6), DISK_SEED (0: by the clock). */
 #include <errno.h>
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <time.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "fault_disk.h"
 #include "test_raft_harness.h"
+#include "tests/test.h"
 
 #define NUMBERS 50000u
 #define WINDOW 24u
@@ -58,6 +50,8 @@ static int teardown(void **state)
     cluster_remove(&cluster);
     return 0;
 }
+
+AROUND_EACH_TEST(setup, teardown);
 
 /* ---- load ---- */
 
@@ -120,13 +114,13 @@ static void kill_nodes(unsigned mask)
     open_puts = 0; /* what those would have answered is unknown */
 }
 
-static void power_losses_lose_nothing_that_was_acknowledged(void **state)
+TEST(power_losses_lose_nothing_that_was_acknowledged)
 {
     const char *rounds_text = getenv("DISK_ROUNDS"), *seed_text = getenv("DISK_SEED");
     unsigned rounds = rounds_text != NULL ? (unsigned)atoi(rounds_text) : 6;
     unsigned random = seed_text != NULL ? (unsigned)atoi(seed_text) : (unsigned)time(NULL);
     unsigned pages_lost = 0, names_lost = 0;
-    (void)state;
+
     if (!possible)
         skip();
     print_message("seed %u\n", random);
@@ -208,10 +202,10 @@ static void expect_stop(unsigned id, const char *order, const char *says)
     expect_acked();
 }
 
-static void a_disk_that_fails_ends_its_node_and_no_other(void **state)
+TEST(a_disk_that_fails_ends_its_node_and_no_other)
 {
     char order[40];
-    (void)state;
+
     if (!possible)
         skip();
     cluster_start_all(&cluster);
@@ -229,10 +223,10 @@ static void a_disk_that_fails_ends_its_node_and_no_other(void **state)
     expect_stop(cluster_leader(&cluster), "hang", "hangs");
 }
 
-static void a_disk_that_cannot_be_read_is_no_damage(void **state)
+TEST(a_disk_that_cannot_be_read_is_no_damage)
 {
     char text[4096];
-    (void)state;
+
     if (!possible)
         skip();
     cluster_start_all(&cluster);
@@ -255,13 +249,7 @@ static void a_disk_that_cannot_be_read_is_no_damage(void **state)
 
 int main(void)
 {
-#define DISK_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        DISK_TEST(power_losses_lose_nothing_that_was_acknowledged),
-        DISK_TEST(a_disk_that_fails_ends_its_node_and_no_other),
-        DISK_TEST(a_disk_that_cannot_be_read_is_no_damage),
-    };
     signal(SIGPIPE, SIG_IGN);
     possible = cluster_own_network() && fault_disk_possible();
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return test_run_all();
 }

@@ -1,15 +1,8 @@
 /* A directory that was wiped, or came back from a backup: its files are consistent, and it has forgotten what it acknowledged. */
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <string.h>
-
-#include <cmocka.h>
 
 #include "test_raft_harness.h"
+#include "tests/test.h"
 
 static struct cluster cluster;
 
@@ -27,6 +20,8 @@ static int teardown(void **state)
     cluster_remove(&cluster);
     return 0;
 }
+
+AROUND_EACH_TEST(setup, teardown);
 
 static unsigned log_count(unsigned id, const char *words)
 {
@@ -57,10 +52,10 @@ static void await_statement(unsigned leader, unsigned id, unsigned number)
         assert_true(cluster_now_ms() < end);
 }
 
-static void a_member_restored_from_a_backup_is_found_and_stays_out(void **state)
+TEST(a_member_restored_from_a_backup_is_found_and_stays_out)
 {
     char text[4096];
-    (void)state;
+
     cluster_start_all(&cluster);
     unsigned leader = cluster_leader(&cluster);
     unsigned id = leader % CLUSTER_NODES + 1;
@@ -86,9 +81,8 @@ static void a_member_restored_from_a_backup_is_found_and_stays_out(void **state)
     cluster_put(&cluster, leader, 31); /* the others go on */
 }
 
-static void a_member_bootstrapped_again_helps_nobody_to_lose_entries(void **state)
+TEST(a_member_bootstrapped_again_helps_nobody_to_lose_entries)
 {
-    (void)state;
     cluster_start_all(&cluster);
     cluster_put(&cluster, cluster_leader(&cluster), 0);
     cluster_expect_all(&cluster, 1);
@@ -110,10 +104,6 @@ static void a_member_bootstrapped_again_helps_nobody_to_lose_entries(void **stat
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_member_restored_from_a_backup_is_found_and_stays_out, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_member_bootstrapped_again_helps_nobody_to_lose_entries, setup, teardown),
-    };
     signal(SIGPIPE, SIG_IGN);
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return test_run_all();
 }

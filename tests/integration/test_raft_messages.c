@@ -1,6 +1,9 @@
 /* Messages between two nodes that are let in: order, bounds, bursts, and members that are removed. */
 #include "transport_fixture.h"
 
+AROUND_ALL_TESTS(open_all, close_all);
+AROUND_EACH_TEST(begin, NULL);
+
 #define BULK_BYTES (3u << 20)
 #define REFUSED_BYTES 13 /* the receiver refuses a message of this length */
 #define BURST 16
@@ -102,16 +105,14 @@ static void expect_let_in(struct tls_context *listens, struct tls_context *dials
     assert_int_equal(received_bytes, BULK_BYTES);
 }
 
-static void members_talk_in_tls_and_without(void **state)
+TEST(members_talk_in_tls_and_without)
 {
-    (void)state;
     expect_let_in(context("node1", "ca"), context("node2", "ca"));
     expect_let_in(NULL, NULL);
 }
 
-static void a_removed_member_loses_both_connections_and_is_told(void **state)
+TEST(a_removed_member_loses_both_connections_and_is_told)
 {
-    (void)state;
     connect_both(context("node1", "ca"), context("node2", "ca"));
     messages_follow_members(one.messages);
     assert_true(connected(one.messages, 2));
@@ -122,9 +123,8 @@ static void a_removed_member_loses_both_connections_and_is_told(void **state)
     close_both();
 }
 
-static void a_node_that_may_be_newer_than_the_list_is_heard_and_answered(void **state)
+TEST(a_node_that_may_be_newer_than_the_list_is_heard_and_answered)
 {
-    (void)state;
     two_is_member = false;
     two_is_newer = true;
     connect_both(NULL, NULL);
@@ -139,9 +139,8 @@ static void a_node_that_may_be_newer_than_the_list_is_heard_and_answered(void **
     close_both();
 }
 
-static void large_messages_arrive_whole_and_the_queue_is_bounded(void **state)
+TEST(large_messages_arrive_whole_and_the_queue_is_bounded)
 {
-    (void)state;
     connect_both(NULL, NULL);
     assert_int_equal(send_from(&two, BULK_BYTES + 1), STATUS_INVALID);
     while (send_from(&two, BULK_BYTES) == STATUS_OK) /* nobody reads meanwhile */
@@ -165,9 +164,8 @@ static void on_raw_ended(void *ctx, const struct error *err)
 }
 
 /* The sender closes before its loop has turned, so what arrives is what it encrypted within the call. */
-static void one_call_writes_only_a_piece_of_a_large_message(void **state)
+TEST(one_call_writes_only_a_piece_of_a_large_message)
 {
-    (void)state;
     bool ended = false;
     node_open(&one, 1, context("node1", "ca"));
     node_open(&two, 2, context("node2", "ca"));
@@ -185,9 +183,8 @@ static void one_call_writes_only_a_piece_of_a_large_message(void **state)
     assert_in_range(received_bytes, 1, PIECE_BYTES);
 }
 
-static void a_flood_is_delivered_in_bursts_and_in_order(void **state)
+TEST(a_flood_is_delivered_in_bursts_and_in_order)
 {
-    (void)state;
     connect_both(NULL, NULL);
     while (sent < 5000)
         assert_int_equal(send_from(&two, 8), STATUS_OK);
@@ -199,9 +196,8 @@ static void a_flood_is_delivered_in_bursts_and_in_order(void **state)
     close_both();
 }
 
-static void what_follows_a_burst_arrives_though_the_peer_closes(void **state)
+TEST(what_follows_a_burst_arrives_though_the_peer_closes)
 {
-    (void)state;
     bool closed = false;
     connect_both(context("node1", "ca"), context("node2", "ca"));
     while (sent < BURST + 1)
@@ -216,9 +212,8 @@ static void what_follows_a_burst_arrives_though_the_peer_closes(void **state)
     close_both();
 }
 
-static void a_message_that_is_refused_ends_its_connection(void **state)
+TEST(a_message_that_is_refused_ends_its_connection)
 {
-    (void)state;
     connect_both(NULL, NULL);
     assert_int_equal(send_from(&two, REFUSED_BYTES), STATUS_OK);
     assert_int_equal(send_from(&two, 8), STATUS_OK);
@@ -237,17 +232,7 @@ static void a_message_that_is_refused_ends_its_connection(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        TRANSPORT_TEST(members_talk_in_tls_and_without),
-        TRANSPORT_TEST(a_removed_member_loses_both_connections_and_is_told),
-        TRANSPORT_TEST(a_node_that_may_be_newer_than_the_list_is_heard_and_answered),
-        TRANSPORT_TEST(large_messages_arrive_whole_and_the_queue_is_bounded),
-        TRANSPORT_TEST(one_call_writes_only_a_piece_of_a_large_message),
-        TRANSPORT_TEST(a_flood_is_delivered_in_bursts_and_in_order),
-        TRANSPORT_TEST(a_message_that_is_refused_ends_its_connection),
-        TRANSPORT_TEST(what_follows_a_burst_arrives_though_the_peer_closes),
-    };
     for (size_t i = 0; i < sizeof bulk; i++)
         bulk[i] = (uint8_t)(i * 2654435761u >> 24);
-    return cmocka_run_group_tests_name("messages", tests, open_all, close_all);
+    return test_run_all();
 }

@@ -2,26 +2,18 @@
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "raft/hello.h"
 #include "raft/storage_uv.h"
 #include "test_raft_harness.h"
+#include "tests/test.h"
 
 static struct cluster cluster;
 static bool is_root;
@@ -29,7 +21,7 @@ static char mounted[256];
 
 static int setup(void **state)
 {
-    *state = &cluster;
+    (void)state;
     cluster_make(&cluster);
     cluster_bootstrap(&cluster);
     return 0;
@@ -44,6 +36,8 @@ static int teardown(void **state)
     cluster_remove(&cluster);
     return 0;
 }
+
+AROUND_EACH_TEST(setup, teardown);
 
 static size_t members(struct rnode_member *out)
 {
@@ -91,11 +85,11 @@ static void flip(const char *path, off_t offset)
 
 /* ---- bootstrap ---- */
 
-static void a_node_is_bootstrapped_once(void **state)
+TEST(a_node_is_bootstrapped_once)
 {
     struct rnode_member list[CLUSTER_NODES];
     struct error err;
-    (void)state;
+
     size_t count = members(list);
     assert_int_equal(storage_uv_bootstrap(cluster.nodes[1].dir, list, count, 1, &err), STATUS_REFUSED);
     assert_non_null(strstr(err.text, "bootstrapped once"));
@@ -104,13 +98,13 @@ static void a_node_is_bootstrapped_once(void **state)
     expect_refused(1, "node/raft");
 }
 
-static void a_bootstrap_that_was_interrupted_is_done_again_from_the_beginning(void **state)
+TEST(a_bootstrap_that_was_interrupted_is_done_again_from_the_beginning)
 {
     struct rnode_member list[CLUSTER_NODES];
     struct storage_uv storage;
     struct error err;
     char dir[300];
-    (void)state;
+
     size_t count = members(list);
     snprintf(dir, sizeof dir, "%s/again", cluster.dir);
     shell("mkdir -p %s/node.new/raft && echo noise > %s/node.new/raft/metadata1 && echo noise > %s/node.new/identity",
@@ -124,12 +118,12 @@ static void a_bootstrap_that_was_interrupted_is_done_again_from_the_beginning(vo
     shell("test ! -e %s/node.new", dir);
 }
 
-static void a_bootstrap_killed_anywhere_leaves_nothing_or_a_whole_node(void **state)
+TEST(a_bootstrap_killed_anywhere_leaves_nothing_or_a_whole_node)
 {
     struct rnode_member list[CLUSTER_NODES];
     unsigned whole = 0, nothing = 0;
     char dir[300];
-    (void)state;
+
     size_t count = members(list);
     snprintf(dir, sizeof dir, "%s/timed", cluster.dir);
     int64_t begin = cluster_now_ms();
@@ -161,13 +155,13 @@ static void a_bootstrap_killed_anywhere_leaves_nothing_or_a_whole_node(void **st
     print_message("killed before the end: %u, after it: %u\n", nothing, whole);
 }
 
-static void the_same_members_make_the_same_cluster_in_any_order(void **state)
+TEST(the_same_members_make_the_same_cluster_in_any_order)
 {
     struct rnode_member list[CLUSTER_NODES], swap;
     struct storage_uv a, b;
     struct error err;
     char dir[300];
-    (void)state;
+
     size_t count = members(list);
     swap = list[0];
     list[0] = list[2];
@@ -187,12 +181,12 @@ static void the_same_members_make_the_same_cluster_in_any_order(void **state)
     storage_uv_close(&b);
 }
 
-static void a_wrong_member_list_is_refused(void **state)
+TEST(a_wrong_member_list_is_refused)
 {
     struct rnode_member list[CLUSTER_NODES];
     struct error err;
     char dir[300];
-    (void)state;
+
     size_t count = members(list);
     snprintf(dir, sizeof dir, "%s/wrong", cluster.dir);
     assert_int_equal(storage_uv_bootstrap(dir, list, count, 9, &err), STATUS_INVALID);
@@ -207,12 +201,12 @@ static void a_wrong_member_list_is_refused(void **state)
 
 /* ---- start ---- */
 
-static void one_process_per_directory(void **state)
+TEST(one_process_per_directory)
 {
     struct rnode_member list[CLUSTER_NODES];
     struct storage_uv storage;
     struct error err;
-    (void)state;
+
     cluster_start(&cluster, 1);
     assert_int_equal(storage_uv_open(&storage, cluster.nodes[1].dir, &err), STATUS_REFUSED);
     assert_non_null(strstr(err.text, "another process"));
@@ -222,10 +216,10 @@ static void one_process_per_directory(void **state)
     storage_uv_close(&storage);
 }
 
-static void a_damaged_or_foreign_directory_is_not_started_from(void **state)
+TEST(a_damaged_or_foreign_directory_is_not_started_from)
 {
     char path[600];
-    (void)state;
+
     snprintf(path, sizeof path, "%s/node/identity", cluster.nodes[1].dir);
     flip(path, 20);
     expect_refused(1, "damaged");
@@ -250,10 +244,10 @@ static void make_snapshots(void)
         assert_int_equal(cluster_quit(&cluster, id), 0);
 }
 
-static void a_flipped_byte_in_a_snapshot_or_a_closed_segment_is_refused(void **state)
+TEST(a_flipped_byte_in_a_snapshot_or_a_closed_segment_is_refused)
 {
     char path[600];
-    (void)state;
+
     make_snapshots();
     /* libraft 0.22 has no checksum on it, and takes the newer of two. */
     shell("cd %s/node/raft && ls snapshot-*[0-9] | sort -t- -k3 -n | head -n -1 | while read f; do rm $f $f.meta; done",
@@ -267,10 +261,10 @@ static void a_flipped_byte_in_a_snapshot_or_a_closed_segment_is_refused(void **s
     cluster_start(&cluster, 3);
 }
 
-static void a_full_disk_ends_the_node_and_space_brings_it_back(void **state)
+TEST(a_full_disk_ends_the_node_and_space_brings_it_back)
 {
     char text[4096];
-    (void)state;
+
     if (!is_root)
         skip(); /* mounting a small file system takes root */
     char *dir = cluster.nodes[1].dir;
@@ -296,12 +290,13 @@ static void a_full_disk_ends_the_node_and_space_brings_it_back(void **state)
 /* ---- strangers ---- */
 
 /* What is said inside of TLS, said without it. */
-static int setup_plain(void **state)
+static void start_two_without_tls(void)
 {
-    int rv = setup(state);
     for (unsigned id = 1; id <= CLUSTER_NODES; id++)
         cluster.nodes[id].certificate = NULL;
-    return rv;
+    cluster_start(&cluster, 1);
+    cluster_start(&cluster, 2);
+    cluster_leader(&cluster);
 }
 
 static int dial(unsigned id)
@@ -358,14 +353,12 @@ static void expect_verdict(const struct hello *h, enum hello_verdict wanted)
     close(fd);
 }
 
-static void strangers_are_told_why_and_disturb_nobody(void **state)
+TEST(strangers_are_told_why_and_disturb_nobody)
 {
     uint8_t bytes[HELLO_BYTES], answer[64];
     struct hello h;
-    (void)state;
-    cluster_start(&cluster, 1);
-    cluster_start(&cluster, 2);
-    cluster_leader(&cluster);
+
+    start_two_without_tls();
     h = hello_to(1);
     h.cluster++;
     expect_verdict(&h, HELLO_OTHER_CLUSTER);
@@ -400,15 +393,13 @@ static void strangers_are_told_why_and_disturb_nobody(void **state)
 }
 
 /* A member that speaks Raft wrongly: its connection is closed, and the node lives on. */
-static void a_member_that_sends_nonsense_is_cut_off(void **state)
+TEST(a_member_that_sends_nonsense_is_cut_off)
 {
     uint8_t bytes[HELLO_BYTES], answer[64], message[12 + 36];
     const uint8_t entries[36] = { [0] = 1, [35] = 0x40 }; /* term 1; 2^30 entries in no bytes */
     struct writer w;
-    (void)state;
-    cluster_start(&cluster, 1);
-    cluster_start(&cluster, 2);
-    cluster_leader(&cluster);
+
+    start_two_without_tls();
     for (unsigned kind = HELLO_RAFT; kind < HELLO_KIND_COUNT; kind++) {
         struct hello h = hello_to(1);
         h.kind = (enum hello_kind)kind;
@@ -434,22 +425,8 @@ static void a_member_that_sends_nonsense_is_cut_off(void **state)
 
 int main(void)
 {
-#define STORAGE_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        STORAGE_TEST(a_node_is_bootstrapped_once),
-        STORAGE_TEST(a_bootstrap_that_was_interrupted_is_done_again_from_the_beginning),
-        STORAGE_TEST(a_bootstrap_killed_anywhere_leaves_nothing_or_a_whole_node),
-        STORAGE_TEST(the_same_members_make_the_same_cluster_in_any_order),
-        STORAGE_TEST(a_wrong_member_list_is_refused),
-        STORAGE_TEST(one_process_per_directory),
-        STORAGE_TEST(a_damaged_or_foreign_directory_is_not_started_from),
-        STORAGE_TEST(a_flipped_byte_in_a_snapshot_or_a_closed_segment_is_refused),
-        STORAGE_TEST(a_full_disk_ends_the_node_and_space_brings_it_back),
-        cmocka_unit_test_setup_teardown(strangers_are_told_why_and_disturb_nobody, setup_plain, teardown),
-        cmocka_unit_test_setup_teardown(a_member_that_sends_nonsense_is_cut_off, setup_plain, teardown),
-    };
     signal(SIGPIPE, SIG_IGN);
     is_root = geteuid() == 0;
 
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return test_run_all();
 }

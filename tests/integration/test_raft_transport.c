@@ -6,6 +6,9 @@
 
 #include <poll.h>
 
+AROUND_ALL_TESTS(open_all, close_all);
+AROUND_EACH_TEST(begin, NULL);
+
 static struct error dialed; /* the dialer's result */
 static bool dial_done;
 
@@ -56,74 +59,65 @@ static void expect_refusal(struct tls_context *listens, struct tls_context *dial
 
 /* ---- who is refused ---- */
 
-static void a_certificate_of_another_node_is_refused(void **state)
+TEST(a_certificate_of_another_node_is_refused)
 {
-    (void)state;
     expect_refusal(context("node1", "ca"), context("node3", "ca"),
                    "refuses us: its certificate belongs to another node", "certificate=\"node 3\" node=2");
     expect_refusal(context("node3", "ca"), context("node2", "ca"), "its certificate is that of node 3, not of node 1",
                    "it refuses this side: ");
 }
 
-static void a_certificate_of_another_authority_is_refused(void **state)
+TEST(a_certificate_of_another_authority_is_refused)
 {
-    (void)state;
     expect_refusal(context("node1", "ca"), context("stranger2", "other-ca"),
                    "is not accepted: ", "it refuses this side: unknown CA");
 }
 
 /* It believes our authority, and we do not believe its own. */
-static void a_dialer_whom_only_its_own_authority_knows_is_refused(void **state)
+TEST(a_dialer_whom_only_its_own_authority_knows_is_refused)
 {
-    (void)state;
     tls_fixture_join("both", "other-ca", "ca");
     expect_refusal(context("node1", "ca"), context("stranger2", "both"), "answer: it refuses this side: unknown CA",
                    "(node 2) is not accepted: ");
 }
 
-static void an_expired_certificate_is_refused(void **state)
+TEST(an_expired_certificate_is_refused)
 {
-    (void)state;
     expect_refusal(context("node1", "ca"), context("expired2", "ca"), "it refuses this side: certificate expired",
                    "(node 2) is not accepted: certificate has expired");
 }
 
-static void an_operator_is_no_node(void **state)
+TEST(an_operator_is_no_node)
 {
-    (void)state;
     expect_refusal(context("node1", "ca"), context("alice", "ca"),
                    "answer: it refuses this side: ", "its certificate is that of operator alice, not of a node");
 }
 
-static void plain_tcp_and_tls_refuse_each_other(void **state)
+TEST(plain_tcp_and_tls_refuse_each_other)
 {
-    (void)state;
     expect_refusal(context("node1", "ca"), NULL, "it takes TLS only: this node is set to plain TCP",
                    "it does not speak TLS");
     expect_refusal(NULL, context("node2", "ca"), "TLS: it does not speak TLS",
                    "it speaks TLS, and this node takes plain TCP");
 }
 
-static void a_stranger_to_the_member_list_is_refused(void **state)
+TEST(a_stranger_to_the_member_list_is_refused)
 {
-    (void)state;
     two_is_member = false;
     expect_refusal(context("node1", "ca"), context("node2", "ca"), "no member of this cluster has that id",
                    "certificate=\"node 2\" node=2");
     expect_refusal(NULL, NULL, "no member of this cluster has that id", "certificate=\"no certificate\" node=2");
 }
 
-static void a_node_for_which_there_is_no_room_is_refused(void **state)
+TEST(a_node_for_which_there_is_no_room_is_refused)
 {
-    (void)state;
     full = true;
     expect_refusal(NULL, NULL, "too many connections", "too many connections");
 }
 
 /* The tenth refusal of the same peer says no more than the first; each is counted. */
-static void repeated_refusals_are_counted_and_logged_once(void **state)
+TEST(repeated_refusals_are_counted_and_logged_once)
 {
-    (void)state;
     two_is_member = false;
     node_open(&one, 1, context("node1", "ca"));
     node_open(&two, 2, context("node2", "ca"));
@@ -174,9 +168,8 @@ static void plain_close(uv_tcp_t *tcp)
         uv_run(&loop, UV_RUN_NOWAIT);
 }
 
-static void who_is_silent_is_dropped_and_who_only_knocks_is_not_logged(void **state)
+TEST(who_is_silent_is_dropped_and_who_only_knocks_is_not_logged)
 {
-    (void)state;
     uv_tcp_t tcp;
     node_open(&one, 1, context("node1", "ca"));
     logged[0] = '\0';
@@ -191,9 +184,8 @@ static void who_is_silent_is_dropped_and_who_only_knocks_is_not_logged(void **st
     node_close(&one);
 }
 
-static void silent_strangers_keep_no_member_out(void **state)
+TEST(silent_strangers_keep_no_member_out)
 {
-    (void)state;
     uv_tcp_t strangers[100], *end = strangers + 100;
     node_open(&one, 1, context("node1", "ca"));
     node_open(&two, 2, context("node2", "ca"));
@@ -207,9 +199,8 @@ static void silent_strangers_keep_no_member_out(void **state)
 }
 
 /* Bytes behind a hello would be lost when the connection changes hands: who sends them before it is answered is no node. */
-static void who_goes_on_before_the_answer_is_refused(void **state)
+TEST(who_goes_on_before_the_answer_is_refused)
 {
-    (void)state;
     uint8_t bytes[HELLO_BYTES + 1] = { 0 };
     struct hello h = { .kind = HELLO_MESSAGES, .cluster = 11, .from = 2, .to = 1 };
     struct transport_counters c = { 0 };
@@ -236,9 +227,8 @@ static void who_goes_on_before_the_answer_is_refused(void **state)
 }
 
 /* Version 1 sent Raft's messages in libraft's own format. Such a node is refused, and is not taken for one with a stolen key. */
-static void a_node_of_an_earlier_protocol_is_refused(void **state)
+TEST(a_node_of_an_earlier_protocol_is_refused)
 {
-    (void)state;
     uint8_t bytes[HELLO_BYTES];
     struct hello h = { .kind = HELLO_RAFT, .cluster = 11, .from = 2, .to = 1 };
     uv_buf_t buf = uv_buf_init((char *)bytes, sizeof bytes);
@@ -288,9 +278,8 @@ static void expect_silent_until_resumed(struct channel *from, struct channel *to
 }
 
 /* Until its new owner resumes a channel, the channel's events point to an owner that is freed. */
-static void an_accepted_or_dialed_channel_is_silent_until_it_is_resumed(void **state)
+TEST(an_accepted_or_dialed_channel_is_silent_until_it_is_resumed)
 {
-    (void)state;
     for (int tls = 0; tls < 2; tls++) {
         node_open(&one, 1, context(tls ? "node1" : NULL, "ca"));
         node_open(&two, 2, context(tls ? "node2" : NULL, "ca"));
@@ -307,9 +296,8 @@ static void on_drained(void *ctx)
 }
 
 /* An owner that writes one piece at each `drained` would else have as many pieces under way as it had writes before. */
-static void several_writes_are_drained_once(void **state)
+TEST(several_writes_are_drained_once)
 {
-    (void)state;
     unsigned drained = 0;
     node_open(&one, 1, NULL);
     node_open(&two, 2, NULL);
@@ -321,26 +309,4 @@ static void several_writes_are_drained_once(void **state)
         uv_run(&loop, UV_RUN_ONCE);
     close_both();
     assert_int_equal(drained, 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TRANSPORT_TEST(a_certificate_of_another_node_is_refused),
-        TRANSPORT_TEST(a_certificate_of_another_authority_is_refused),
-        TRANSPORT_TEST(a_dialer_whom_only_its_own_authority_knows_is_refused),
-        TRANSPORT_TEST(an_expired_certificate_is_refused),
-        TRANSPORT_TEST(an_operator_is_no_node),
-        TRANSPORT_TEST(plain_tcp_and_tls_refuse_each_other),
-        TRANSPORT_TEST(a_stranger_to_the_member_list_is_refused),
-        TRANSPORT_TEST(repeated_refusals_are_counted_and_logged_once),
-        TRANSPORT_TEST(who_is_silent_is_dropped_and_who_only_knocks_is_not_logged),
-        TRANSPORT_TEST(silent_strangers_keep_no_member_out),
-        TRANSPORT_TEST(who_goes_on_before_the_answer_is_refused),
-        TRANSPORT_TEST(a_node_for_which_there_is_no_room_is_refused),
-        TRANSPORT_TEST(a_node_of_an_earlier_protocol_is_refused),
-        TRANSPORT_TEST(an_accepted_or_dialed_channel_is_silent_until_it_is_resumed),
-        TRANSPORT_TEST(several_writes_are_drained_once),
-    };
-    return cmocka_run_group_tests_name("transport", tests, open_all, close_all);
 }

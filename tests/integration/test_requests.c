@@ -1,19 +1,11 @@
 /* action/requests against pages that count as many requests a second as a test says. */
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
 
 #include "action/requests.h"
 #include "base/text.h"
 #include "io/clock.h"
 #include "script_server.h"
+#include "tests/test.h"
 
 #define INTERVAL_MS 200
 #define LOOKS 8 /* in which something would have happened */
@@ -107,9 +99,8 @@ static void move_to_b(void)
     app()->operation = (struct operation){ .id = 7, .to = B, .state = OPERATION_DONE };
 }
 
-static void a_site_that_is_lost_had_what_the_service_had_before(void **state)
+TEST(a_site_that_is_lost_had_what_the_service_had_before)
 {
-    (void)state;
     sites[A].per_second = 1000;
     sites[B].status = 503; /* its application is off */
     turn_until_said("site-a 1");
@@ -127,9 +118,8 @@ static void a_site_that_is_lost_had_what_the_service_had_before(void **state)
     assert_non_null(strstr(moved_how, " a second"));
 }
 
-static void while_both_sites_answer_their_share_counts(void **state)
+TEST(while_both_sites_answer_their_share_counts)
 {
-    (void)state;
     sites[A].per_second = 1000;
     turn_until_said("site-a 1");
     turn_for_looks(LOOKS);
@@ -144,9 +134,8 @@ static void while_both_sites_answer_their_share_counts(void **state)
         turn();
 }
 
-static void nobody_guesses(void **state)
+TEST(nobody_guesses)
 {
-    (void)state;
     sites[A].status = 0; /* what it had was never seen */
     sites[B].per_second = 1000;
     move_to_b();
@@ -163,13 +152,12 @@ static void nobody_guesses(void **state)
         turn();
 }
 
-static void a_counter_that_cannot_be_read_is_told_before_it_is_needed(void **state)
+TEST(a_counter_that_cannot_be_read_is_told_before_it_is_needed)
 {
     struct site_config *site = &app()->config.sites[A];
     char *long_page = calloc(1, HTTP_BODY_MAX + 100);
     char said[300];
 
-    (void)state;
     say(said);
     assert_string_equal(said, "site-a not known: the page has not answered yet");
     assert_non_null(long_page);
@@ -239,6 +227,8 @@ static int end(void **state)
     return 0;
 }
 
+AROUND_EACH_TEST(begin, end);
+
 static int setup(void **state)
 {
     (void)state;
@@ -268,14 +258,4 @@ static int teardown(void **state)
     return closed ? uv_loop_close(&loop) : 1;
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_site_that_is_lost_had_what_the_service_had_before, begin, end),
-        cmocka_unit_test_setup_teardown(while_both_sites_answer_their_share_counts, begin, end),
-        cmocka_unit_test_setup_teardown(nobody_guesses, begin, end),
-        cmocka_unit_test_setup_teardown(a_counter_that_cannot_be_read_is_told_before_it_is_needed, begin, end),
-    };
-
-    return cmocka_run_group_tests(tests, setup, teardown);
-}
+AROUND_ALL_TESTS(setup, teardown);

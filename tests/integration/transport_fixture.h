@@ -2,18 +2,11 @@
 #ifndef COORD_TESTS_TRANSPORT_FIXTURE_H
 #define COORD_TESTS_TRANSPORT_FIXTURE_H
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <string.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #include "io/log.h"
 #include "raft/messages.h"
+#include "tests/test.h"
 #include "tls_fixture.h"
 
 struct node {
@@ -170,7 +163,5 @@ static int begin(void **state)
     two_is_newer = full = told_removed = false;
     return 0;
 }
-
-#define TRANSPORT_TEST(name) cmocka_unit_test_setup(name, begin)
 
 #endif

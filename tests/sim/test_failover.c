@@ -1,16 +1,8 @@
 /* Failovers as sentences: one fault at a time, and what must, or must not, come of it. The instant checks of the world run in all of them. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
-
 #include "raft/entry.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/simnode.h"
+#include "tests/test.h"
 
 #define FAILOVER_MAX_US (20 * (int64_t)SIM_US_PER_S)
 #define SEEDS 10
@@ -93,11 +85,10 @@ static void set(struct world *w, enum service_change change)
     world_run(w, 3 * SIM_US_PER_S);
 }
 
-static void a_site_dies_and_the_service_moves(void **state)
+TEST(a_site_dies_and_the_service_moves)
 {
     struct world_options options = world_options_default();
 
-    (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         struct world *w = begin(seed, &options);
         int64_t begun_us = w->sim->now_us;
@@ -118,12 +109,11 @@ static bool is_promoted(struct world *w)
 }
 
 /* The standby's node wins some of these elections, and must not hand over to the witness in the middle of its count. */
-static void when_the_leader_dies_with_the_site_the_lease_is_counted_once(void **state)
+TEST(when_the_leader_dies_with_the_site_the_lease_is_counted_once)
 {
     struct world_options options = world_options_default();
     unsigned led_by_standby = 0;
 
-    (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         struct world *w = begin(seed, &options);
 
@@ -141,11 +131,10 @@ static void when_the_leader_dies_with_the_site_the_lease_is_counted_once(void **
     assert_true(led_by_standby > 0);
 }
 
-static void a_frozen_site_goes_on_after_the_failover_and_acknowledges_nothing(void **state)
+TEST(a_frozen_site_goes_on_after_the_failover_and_acknowledges_nothing)
 {
     struct world_options options = world_options_default();
 
-    (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         struct world *w = begin(seed, &options);
         uint64_t before;
@@ -159,11 +148,10 @@ static void a_frozen_site_goes_on_after_the_failover_and_acknowledges_nothing(vo
     }
 }
 
-static void a_site_that_is_cut_off_stops_before_the_other_starts(void **state)
+TEST(a_site_that_is_cut_off_stops_before_the_other_starts)
 {
     struct world_options options = world_options_default();
 
-    (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         struct world *w = begin(seed, &options);
         net_partition(&w->net, 1u << 0, true);
@@ -175,11 +163,10 @@ static void a_site_that_is_cut_off_stops_before_the_other_starts(void **state)
     }
 }
 
-static void postgresql_dies_alone_and_its_own_node_gives_the_proof(void **state)
+TEST(postgresql_dies_alone_and_its_own_node_gives_the_proof)
 {
     struct world_options options = world_options_default();
 
-    (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         struct world *w = begin(seed, &options);
         int64_t begun_us = w->sim->now_us;
@@ -192,11 +179,10 @@ static void postgresql_dies_alone_and_its_own_node_gives_the_proof(void **state)
 }
 
 /* One wrong digit in the configuration, then the right one again; and what is wrong there protects no site that dies. */
-static void a_wrong_port_moves_nothing(void **state)
+TEST(a_wrong_port_moves_nothing)
 {
     struct world_options options = world_options_default();
 
-    (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         struct world *w = begin(seed, &options);
         w->options.first_port = SERVER_PORT + 1;
@@ -216,11 +202,10 @@ static void a_wrong_port_moves_nothing(void **state)
 }
 
 /* It lives, its lease is renewed, and it was reached there before: its clients are without it. */
-static void a_server_that_nobody_reaches_any_more_is_replaced(void **state)
+TEST(a_server_that_nobody_reaches_any_more_is_replaced)
 {
     struct world_options options = world_options_default();
 
-    (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         struct world *w = begin(seed, &options);
         service(w)->servers[0].port = 0;
@@ -229,11 +214,10 @@ static void a_server_that_nobody_reaches_any_more_is_replaced(void **state)
     }
 }
 
-static void a_coordinator_that_dies_moves_nothing(void **state)
+TEST(a_coordinator_that_dies_moves_nothing)
 {
     struct world_options options = world_options_default();
 
-    (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         struct world *w = begin(seed, &options);
         for (unsigned i = 0; i < 10; i++) {
@@ -251,11 +235,10 @@ static void a_coordinator_that_dies_moves_nothing(void **state)
     }
 }
 
-static void the_primarys_coordinator_comes_back_in_time_and_nothing_moves(void **state)
+TEST(the_primarys_coordinator_comes_back_in_time_and_nothing_moves)
 {
     struct world_options options = world_options_default();
 
-    (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         struct world *w = begin(seed, &options);
         simnode_crash(w->nodes[0]);
@@ -268,11 +251,10 @@ static void the_primarys_coordinator_comes_back_in_time_and_nothing_moves(void *
 }
 
 /* Its server answers all the time, and takes no writes. */
-static void the_primarys_coordinator_stays_dead_and_the_service_moves(void **state)
+TEST(the_primarys_coordinator_stays_dead_and_the_service_moves)
 {
     struct world_options options = world_options_default();
 
-    (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         struct world *w = begin(seed, &options);
         simnode_crash(w->nodes[0]);
@@ -285,12 +267,11 @@ static void the_primarys_coordinator_stays_dead_and_the_service_moves(void **sta
     }
 }
 
-static void losing_the_witness_or_the_quorum_moves_nothing(void **state)
+TEST(losing_the_witness_or_the_quorum_moves_nothing)
 {
     struct world_options options = world_options_default();
     struct world *w = begin(4, &options);
 
-    (void)state;
     site_kill(w, 2);
     expect_untouched(w, 20 * SIM_US_PER_S);
     assert_true(world_settled(w));
@@ -303,11 +284,10 @@ static void losing_the_witness_or_the_quorum_moves_nothing(void **state)
     end(w);
 }
 
-static void paused_and_shadow_have_no_effect(void **state)
+TEST(paused_and_shadow_have_no_effect)
 {
     struct world_options options = world_options_default();
 
-    (void)state;
     for (unsigned i = 0; i < 2; i++) {
         struct world *w;
         options.mode = i == 1 ? MODE_SHADOW : MODE_AUTO;
@@ -334,12 +314,11 @@ static void approve(struct world *w)
     assert_true(world_operator(w));
 }
 
-static void mode_propose_waits_for_approval(void **state)
+TEST(mode_propose_waits_for_approval)
 {
     struct world_options options = world_options_default();
     struct world *w;
 
-    (void)state;
     options.mode = MODE_PROPOSE;
     w = begin(5, &options);
     site_kill(w, 0);
@@ -371,11 +350,10 @@ static bool others_are_ready(struct world *w)
 }
 
 /* The application of the last move is not started yet, for want of a person, when the next site dies. */
-static void a_site_that_dies_is_proposed_while_a_step_waits_for_a_person(void **state)
+TEST(a_site_that_dies_is_proposed_while_a_step_waits_for_a_person)
 {
     struct world_options options = world_options_default();
 
-    (void)state;
     options.mode = MODE_PROPOSE;
     options.ask = true;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
@@ -398,11 +376,10 @@ static void a_site_that_dies_is_proposed_while_a_step_waits_for_a_person(void **
     }
 }
 
-static void a_person_promotes_while_the_primary_lives(void **state)
+TEST(a_person_promotes_while_the_primary_lives)
 {
     struct world_options options = world_options_default();
 
-    (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         struct world *w = begin(seed, &options);
         command_clear(w->scratch, COMMAND_OPERATION_START);
@@ -418,12 +395,11 @@ static void a_person_promotes_while_the_primary_lives(void **state)
     }
 }
 
-static void an_aborted_operation_gives_the_right_back(void **state)
+TEST(an_aborted_operation_gives_the_right_back)
 {
     struct world_options options = world_options_default();
     struct world *w = begin(9, &options);
 
-    (void)state;
     sim_process_pause(&service(w)->servers[1].process); /* its sever cannot end */
     command_clear(w->scratch, COMMAND_OPERATION_START);
     w->scratch->operation_start = (struct command_operation_start){
@@ -452,11 +428,10 @@ static struct world_options region(void)
     return options;
 }
 
-static void thirty_percent_loss_for_five_minutes_moves_nothing(void **state)
+TEST(thirty_percent_loss_for_five_minutes_moves_nothing)
 {
     struct world_options options = region();
 
-    (void)state;
     for (uint64_t seed = 1; seed <= 3; seed++) {
         struct world *w = begin(seed, &options);
         for (unsigned i = 0; i < 3; i++)
@@ -468,11 +443,10 @@ static void thirty_percent_loss_for_five_minutes_moves_nothing(void **state)
     }
 }
 
-static void stalls_of_one_coordinator_move_nothing(void **state)
+TEST(stalls_of_one_coordinator_move_nothing)
 {
     struct world_options options = region();
 
-    (void)state;
     for (unsigned node = 0; node < 3; node++) {
         struct world *w = begin(30 + node, &options);
         for (unsigned i = 0; i < 75; i++) {
@@ -546,21 +520,19 @@ static uint64_t failover_with_death_of_the_leader_after(uint64_t after, bool all
     return k.seen;
 }
 
-static void the_leader_dies_after_every_entry_of_a_failover_and_the_end_is_the_same(void **state)
+TEST(the_leader_dies_after_every_entry_of_a_failover_and_the_end_is_the_same)
 {
     uint64_t count = failover_with_death_of_the_leader_after(0, false);
 
-    (void)state;
     assert_true(count > 15);
     for (uint64_t after = 1; after <= count; after++)
         (void)failover_with_death_of_the_leader_after(after, false);
 }
 
-static void all_coordinators_restart_after_every_entry_of_a_failover_and_the_end_is_the_same(void **state)
+TEST(all_coordinators_restart_after_every_entry_of_a_failover_and_the_end_is_the_same)
 {
     uint64_t count = failover_with_death_of_the_leader_after(0, true);
 
-    (void)state;
     assert_true(count > 10);
     for (uint64_t after = 1; after <= count; after++)
         (void)failover_with_death_of_the_leader_after(after, true);
@@ -572,45 +544,15 @@ static bool has_snapshot(struct world *w)
 }
 
 /* That size is the metric coord_snapshot_bytes. */
-static void a_node_knows_the_size_of_its_last_snapshot(void **state)
+TEST(a_node_knows_the_size_of_its_last_snapshot)
 {
     struct world_options options = world_options_default();
     struct world *w;
 
-    (void)state;
     options.snapshot_threshold = 100;
     w = begin(1, &options);
     assert_int_equal(w->nodes[0]->node.snapshot_bytes, 0);
     assert_true(world_run_until(w, has_snapshot, 10 * FAILOVER_MAX_US));
     assert_int_equal(entry_frame_bytes(w->nodes[0]->node.snapshot_bytes), w->nodes[0]->disk.snapshot.size_bytes);
     end(w);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_site_dies_and_the_service_moves),
-        cmocka_unit_test(when_the_leader_dies_with_the_site_the_lease_is_counted_once),
-        cmocka_unit_test(a_frozen_site_goes_on_after_the_failover_and_acknowledges_nothing),
-        cmocka_unit_test(a_site_that_is_cut_off_stops_before_the_other_starts),
-        cmocka_unit_test(postgresql_dies_alone_and_its_own_node_gives_the_proof),
-        cmocka_unit_test(a_wrong_port_moves_nothing),
-        cmocka_unit_test(a_server_that_nobody_reaches_any_more_is_replaced),
-        cmocka_unit_test(a_coordinator_that_dies_moves_nothing),
-        cmocka_unit_test(the_primarys_coordinator_comes_back_in_time_and_nothing_moves),
-        cmocka_unit_test(the_primarys_coordinator_stays_dead_and_the_service_moves),
-        cmocka_unit_test(losing_the_witness_or_the_quorum_moves_nothing),
-        cmocka_unit_test(paused_and_shadow_have_no_effect),
-        cmocka_unit_test(mode_propose_waits_for_approval),
-        cmocka_unit_test(a_site_that_dies_is_proposed_while_a_step_waits_for_a_person),
-        cmocka_unit_test(a_person_promotes_while_the_primary_lives),
-        cmocka_unit_test(an_aborted_operation_gives_the_right_back),
-        cmocka_unit_test(thirty_percent_loss_for_five_minutes_moves_nothing),
-        cmocka_unit_test(stalls_of_one_coordinator_move_nothing),
-        cmocka_unit_test(the_leader_dies_after_every_entry_of_a_failover_and_the_end_is_the_same),
-        cmocka_unit_test(all_coordinators_restart_after_every_entry_of_a_failover_and_the_end_is_the_same),
-        cmocka_unit_test(a_node_knows_the_size_of_its_last_snapshot),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,16 +1,8 @@
 /* Without a leader: a healthy primary goes on while the other sites' nodes promise, stops without them, and nothing moves meanwhile. Five nodes:
  * site 0 and site 1 have databases, site 2 has three witnesses. The instant checks of the world run in all of them. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
-
 #include "tests/sim/faults.h"
 #include "tests/sim/simnode.h"
+#include "tests/test.h"
 
 #define SEEDS 10
 #define WITNESSES 0x1cu /* hosts 2, 3 and 4 */
@@ -120,9 +112,8 @@ static void expect_nothing_moved(struct world *w)
                  service(w)->primary);
 }
 
-static void a_primary_goes_on_without_a_quorum_while_the_other_site_promises(void **state)
+TEST(a_primary_goes_on_without_a_quorum_while_the_other_site_promises)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         struct world *w = begin(seed);
         crash_witnesses(w);
@@ -136,9 +127,8 @@ static void a_primary_goes_on_without_a_quorum_while_the_other_site_promises(voi
     }
 }
 
-static void without_the_promise_it_stops_at_its_deadline_and_opens_again_with_a_leader(void **state)
+TEST(without_the_promise_it_stops_at_its_deadline_and_opens_again_with_a_leader)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         struct world *w = begin(seed);
         crash_witnesses(w);
@@ -156,9 +146,8 @@ static void without_the_promise_it_stops_at_its_deadline_and_opens_again_with_a_
     }
 }
 
-static void a_primary_that_is_cut_off_alone_gets_no_promise_and_is_replaced(void **state)
+TEST(a_primary_that_is_cut_off_alone_gets_no_promise_and_is_replaced)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         struct world *w = begin(seed);
         net_partition(&w->net, 1u << 0, true);
@@ -170,9 +159,8 @@ static void a_primary_that_is_cut_off_alone_gets_no_promise_and_is_replaced(void
 }
 
 /* Its node reaches the other site's, and no other; that one hands its renewals on to the leader. */
-static void a_renewal_is_handed_on_by_the_other_site(void **state)
+TEST(a_renewal_is_handed_on_by_the_other_site)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         struct world *w = begin(seed);
         for (unsigned i = 2; i < 5; i++) {
@@ -190,9 +178,8 @@ static void a_renewal_is_handed_on_by_the_other_site(void **state)
 }
 
 /* The two sites on one side, the witnesses on the other: they see its lease expire. Then the standby's site changes sides: it waits for its promise, and only then is the service moved there. */
-static void the_promising_site_joins_those_who_saw_the_expiry(void **state)
+TEST(the_promising_site_joins_those_who_saw_the_expiry)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 3 * SEEDS; seed++) {
         struct world *w = begin(seed);
         net_partition(&w->net, WITNESSES, true);
@@ -209,9 +196,8 @@ static void the_promising_site_joins_those_who_saw_the_expiry(void **state)
 }
 
 /* The same, and the promising node restarts at the worst moments: what it has forgotten, it outwaits. */
-static void a_restart_of_the_promising_node_forgets_no_promise(void **state)
+TEST(a_restart_of_the_promising_node_forgets_no_promise)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 3 * SEEDS; seed++) {
         struct world *w = begin(seed);
         net_partition(&w->net, WITNESSES, true);
@@ -230,11 +216,10 @@ static void a_restart_of_the_promising_node_forgets_no_promise(void **state)
 }
 
 /* A third node comes and goes, time and again: whoever leads for a moment, also a data site's node, nothing is refused. */
-static void a_quorum_that_comes_and_goes_makes_no_gap(void **state)
+TEST(a_quorum_that_comes_and_goes_makes_no_gap)
 {
     unsigned led_at_data_sites = 0;
 
-    (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         struct world *w = begin(seed);
         crash_witnesses(w);
@@ -254,9 +239,8 @@ static void a_quorum_that_comes_and_goes_makes_no_gap(void **state)
     assert_true(led_at_data_sites > 0);
 }
 
-static void with_three_databases_every_other_site_must_promise(void **state)
+TEST(with_three_databases_every_other_site_must_promise)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         struct world *w = begin_with(seed, 3, 7); /* site 3 has four witnesses */
         for (unsigned i = 3; i < 7; i++)
@@ -273,9 +257,8 @@ static void with_three_databases_every_other_site_must_promise(void **state)
     }
 }
 
-static void a_server_that_restarts_on_promises_stays_closed_until_the_log_has_seen_it(void **state)
+TEST(a_server_that_restarts_on_promises_stays_closed_until_the_log_has_seen_it)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         struct world *w = begin(seed);
         crash_witnesses(w);
@@ -296,9 +279,8 @@ static bool moved(struct world *w)
 
 /* The old primary comes back to the site that has replaced it, and neither to anybody else: the one knows the new epoch, the other does not. Then
  * the one starts anew, with a snapshot from before: it does not know it any more, and therefore promises nothing. */
-static void a_site_that_was_promoted_promises_the_old_primary_nothing(void **state)
+TEST(a_site_that_was_promoted_promises_the_old_primary_nothing)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 3 * SEEDS; seed++) {
         struct world *w = begin(seed);
         net_partition(&w->net, 1u << 0, true);
@@ -319,11 +301,10 @@ static void a_site_that_was_promoted_promises_the_old_primary_nothing(void **sta
 
 /* The promising node and the primary are on one side. On the other the site's second node becomes the executor, who was never asked: the lease has
  * expired, and nobody there can say that no promise extends it. */
-static void an_executor_that_was_never_asked_ends_no_promise(void **state)
+TEST(an_executor_that_was_never_asked_ends_no_promise)
 {
     unsigned tried = 0;
 
-    (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         struct world *w = create(seed, 2, 5);
         w->nodes[4]->site = 1;
@@ -341,23 +322,4 @@ static void an_executor_that_was_never_asked_ends_no_promise(void **state)
         end(w);
     }
     assert_true(tried > 2);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_primary_goes_on_without_a_quorum_while_the_other_site_promises),
-        cmocka_unit_test(without_the_promise_it_stops_at_its_deadline_and_opens_again_with_a_leader),
-        cmocka_unit_test(a_primary_that_is_cut_off_alone_gets_no_promise_and_is_replaced),
-        cmocka_unit_test(a_renewal_is_handed_on_by_the_other_site),
-        cmocka_unit_test(the_promising_site_joins_those_who_saw_the_expiry),
-        cmocka_unit_test(a_restart_of_the_promising_node_forgets_no_promise),
-        cmocka_unit_test(a_quorum_that_comes_and_goes_makes_no_gap),
-        cmocka_unit_test(with_three_databases_every_other_site_must_promise),
-        cmocka_unit_test(a_site_that_was_promoted_promises_the_old_primary_nothing),
-        cmocka_unit_test(an_executor_that_was_never_asked_ends_no_promise),
-        cmocka_unit_test(a_server_that_restarts_on_promises_stays_closed_until_the_log_has_seen_it),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

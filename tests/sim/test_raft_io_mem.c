@@ -1,14 +1,7 @@
 /* raft_io_mem itself, with plain libraft on it: without our guard, so snapshots are only installed where libraft 0.22.1 can bear it. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdlib.h>
-
-#include <cmocka.h>
-
 #include "tests/sim/chaos.h"
 #include "tests/sim/cluster.h"
+#include "tests/test.h"
 
 #define SEEDS 1000
 
@@ -30,12 +23,11 @@ static void end(struct cluster *c, struct sim *s)
     assert_false(failed);
 }
 
-static void a_leader_is_elected_and_replicates(void **state)
+TEST(a_leader_is_elected_and_replicates)
 {
     struct sim *s = sim_create(1, false);
     struct cluster *c = cluster_create(s, &plain);
 
-    (void)state;
     cluster_start_all(c);
     assert_true(cluster_run_until_leader(c, 5 * SIM_US_PER_S) < 3);
     for (unsigned i = 0; i < 100; i++) {
@@ -48,12 +40,11 @@ static void a_leader_is_elected_and_replicates(void **state)
     end(c, s);
 }
 
-static void everything_acknowledged_survives_a_crash_of_all(void **state)
+TEST(everything_acknowledged_survives_a_crash_of_all)
 {
     struct sim *s = sim_create(2, false);
     struct cluster *c = cluster_create(s, &plain);
 
-    (void)state;
     cluster_start_all(c);
     assert_true(cluster_run_until_leader(c, 5 * SIM_US_PER_S) < 3);
     for (unsigned i = 0; i < 30; i++) {
@@ -70,12 +61,11 @@ static void everything_acknowledged_survives_a_crash_of_all(void **state)
     end(c, s);
 }
 
-static void the_unsynced_tail_is_lost_in_a_crash(void **state)
+TEST(the_unsynced_tail_is_lost_in_a_crash)
 {
     unsigned kept_all = 0;
     unsigned kept_none = 0;
 
-    (void)state;
     for (uint64_t seed = 1; seed <= 40; seed++) {
         struct sim *s = sim_create(seed, false);
         struct cluster *c = cluster_create(s, &plain);
@@ -98,7 +88,7 @@ static void the_unsynced_tail_is_lost_in_a_crash(void **state)
     assert_true(kept_all > 0 && kept_none > 0);
 }
 
-static void a_node_left_behind_gets_a_snapshot(void **state)
+TEST(a_node_left_behind_gets_a_snapshot)
 {
     struct cluster_options options = plain;
     struct sim *s = sim_create(3, false);
@@ -106,7 +96,6 @@ static void a_node_left_behind_gets_a_snapshot(void **state)
     unsigned leader;
     unsigned behind;
 
-    (void)state;
     options.snapshot_threshold = 40;
     options.snapshot_trailing = 5;
     c = cluster_create(s, &options);
@@ -127,11 +116,10 @@ static void a_node_left_behind_gets_a_snapshot(void **state)
     end(c, s);
 }
 
-static void the_same_seed_gives_the_same_run(void **state)
+TEST(the_same_seed_gives_the_same_run)
 {
     uint64_t events[2];
 
-    (void)state;
     for (unsigned i = 0; i < 2; i++) {
         struct sim *s = sim_create(77, false);
         struct cluster *c = cluster_create(s, &plain);
@@ -146,11 +134,10 @@ static void the_same_seed_gives_the_same_run(void **state)
     assert_int_equal(events[0], events[1]);
 }
 
-static void nothing_acknowledged_is_lost_in_chaos(void **state)
+TEST(nothing_acknowledged_is_lost_in_chaos)
 {
     uint64_t acked = 0;
 
-    (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         struct cluster_options options = plain;
         struct sim *s = sim_create(seed, false);
@@ -167,18 +154,4 @@ static void nothing_acknowledged_is_lost_in_chaos(void **state)
         end(c, s);
     }
     assert_true(acked > SEEDS * 20);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_leader_is_elected_and_replicates),
-        cmocka_unit_test(everything_acknowledged_survives_a_crash_of_all),
-        cmocka_unit_test(the_unsynced_tail_is_lost_in_a_crash),
-        cmocka_unit_test(a_node_left_behind_gets_a_snapshot),
-        cmocka_unit_test(the_same_seed_gives_the_same_run),
-        cmocka_unit_test(nothing_acknowledged_is_lost_in_chaos),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

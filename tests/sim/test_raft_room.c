@@ -1,16 +1,9 @@
 /* The raft room (rnode with its guard) on raft_io_mem: the schedule that costs an older libraft a committed entry, chaos with snapshots
  * that are installed all the time, and a disk that fails. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdlib.h>
-
-#include <cmocka.h>
-
 #include "tests/sim/chaos.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/member_chaos.h"
+#include "tests/test.h"
 
 #define SEEDS 1000
 #define MEMBER_SEEDS 200
@@ -65,9 +58,8 @@ static unsigned run_until_elected_but(struct cluster *c, unsigned except)
 
 /* S0 leads, is isolated, appends A; S1 elects S2, which is isolated with its own first entry; S0 and S1 meet, S0 leads, A is committed;
  * S0 is isolated, S1 and S2 meet. A has to stay: S2, whose last entry is of a later term than A, must not win. */
-static void a_committed_entry_of_an_older_term_stays(void **state)
+TEST(a_committed_entry_of_an_older_term_stays)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 50; seed++) {
         struct cluster *c = begin(seed, &guarded);
         unsigned s0 = cluster_run_until_leader(c, 10 * SIM_US_PER_S);
@@ -121,23 +113,21 @@ static void chaos(const struct cluster_options *options, uint64_t first_seed, ui
     }
 }
 
-static void nothing_acknowledged_is_lost_in_chaos(void **state)
+TEST(nothing_acknowledged_is_lost_in_chaos)
 {
     uint64_t acked = 0;
     uint64_t restored = 0;
 
-    (void)state;
     chaos(&guarded, 1, SEEDS / 2, &acked, &restored);
     assert_true(acked > SEEDS * 10);
 }
 
-static void nothing_acknowledged_is_lost_when_snapshots_are_installed_all_the_time(void **state)
+TEST(nothing_acknowledged_is_lost_when_snapshots_are_installed_all_the_time)
 {
     struct cluster_options options = guarded;
     uint64_t acked = 0;
     uint64_t restored = 0;
 
-    (void)state;
     options.snapshot_threshold = 12;
     options.snapshot_trailing = 4;
     chaos(&options, SEEDS, SEEDS / 2, &acked, &restored);
@@ -145,13 +135,12 @@ static void nothing_acknowledged_is_lost_when_snapshots_are_installed_all_the_ti
     assert_true(restored > SEEDS);
 }
 
-static void nothing_acknowledged_is_lost_while_members_come_and_go(void **state)
+TEST(nothing_acknowledged_is_lost_while_members_come_and_go)
 {
     struct cluster_options options = guarded;
     struct member_chaos_counts counts = { 0 };
     uint64_t acked = 0;
 
-    (void)state;
     options.first_count = 3;
     options.node_count = 7;
     for (uint64_t seed = 1; seed <= MEMBER_SEEDS; seed++) {
@@ -178,13 +167,12 @@ static void nothing_acknowledged_is_lost_while_members_come_and_go(void **state)
     assert_true(counts.steps > counts.added);
 }
 
-static void a_node_whose_log_write_fails_stops_and_the_others_go_on(void **state)
+TEST(a_node_whose_log_write_fails_stops_and_the_others_go_on)
 {
     struct cluster *c = begin(5, &guarded);
     unsigned leader = cluster_run_until_leader(c, 10 * SIM_US_PER_S);
     unsigned next;
 
-    (void)state;
     assert_true(leader < 3);
     raft_io_mem_set_fault(cluster_io(c, leader), RAFT_IO_MEM_APPEND_FAILS);
     cluster_propose(c, leader);
@@ -202,12 +190,11 @@ static void a_node_whose_log_write_fails_stops_and_the_others_go_on(void **state
     end(c);
 }
 
-static void a_node_whose_disk_hangs_stops_leading_and_then_stops(void **state)
+TEST(a_node_whose_disk_hangs_stops_leading_and_then_stops)
 {
     struct cluster *c = begin(6, &guarded);
     unsigned leader = cluster_run_until_leader(c, 10 * SIM_US_PER_S);
 
-    (void)state;
     assert_true(leader < 3);
     raft_io_mem_set_fault(cluster_io(c, leader), RAFT_IO_MEM_APPEND_HANGS);
     cluster_propose(c, leader);
@@ -223,13 +210,12 @@ static void a_node_whose_disk_hangs_stops_leading_and_then_stops(void **state)
     end(c);
 }
 
-static void a_node_that_cannot_store_its_term_stops(void **state)
+TEST(a_node_that_cannot_store_its_term_stops)
 {
     struct cluster *c = begin(7, &guarded);
     unsigned leader = cluster_run_until_leader(c, 10 * SIM_US_PER_S);
     unsigned other = (leader + 1) % 3;
 
-    (void)state;
     assert_true(leader < 3);
     raft_io_mem_set_fault(cluster_io(c, other), RAFT_IO_MEM_TERM_FAILS);
     cluster_crash(c, leader);
@@ -244,19 +230,4 @@ static void a_node_that_cannot_store_its_term_stops(void **state)
     sim_run(c->sim, 5 * SIM_US_PER_S);
     cluster_check_converged(c);
     end(c);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_committed_entry_of_an_older_term_stays),
-        cmocka_unit_test(nothing_acknowledged_is_lost_in_chaos),
-        cmocka_unit_test(nothing_acknowledged_is_lost_when_snapshots_are_installed_all_the_time),
-        cmocka_unit_test(nothing_acknowledged_is_lost_while_members_come_and_go),
-        cmocka_unit_test(a_node_whose_log_write_fails_stops_and_the_others_go_on),
-        cmocka_unit_test(a_node_whose_disk_hangs_stops_leading_and_then_stops),
-        cmocka_unit_test(a_node_that_cannot_store_its_term_stops),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

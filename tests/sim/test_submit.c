@@ -1,13 +1,7 @@
 /* A node that has more to submit than the leader takes at once. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "raft/forward.h"
 #include "tests/sim/simnode.h"
+#include "tests/test.h"
 
 static void on_answer(void *ctx, enum status status, const struct outcome *outcome)
 {
@@ -16,7 +10,7 @@ static void on_answer(void *ctx, enum status status, const struct outcome *outco
 }
 
 /* As during an apply of many services, each of which brings its opinions. */
-static void an_operators_command_waits_for_room_and_a_nodes_own_does_not(void **state)
+TEST(an_operators_command_waits_for_room_and_a_nodes_own_does_not)
 {
     struct world_options options = world_options_default();
     struct sim *sim = sim_create(1, false);
@@ -24,7 +18,6 @@ static void an_operators_command_waits_for_room_and_a_nodes_own_does_not(void **
     struct simnode *n = w->nodes[1];
     enum status own = STATUS_COUNT, operators = STATUS_COUNT;
 
-    (void)state;
     world_boot(w);
     world_run(w, 3 * SIM_US_PER_S);
     command_clear(w->scratch, COMMAND_SERVICE_SET);
@@ -40,13 +33,4 @@ static void an_operators_command_waits_for_room_and_a_nodes_own_does_not(void **
     assert_false(sim->failed);
     world_destroy(w);
     sim_destroy(sim);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_operators_command_waits_for_room_and_a_nodes_own_does_not),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,15 +5,9 @@
 
 #include "io/json.h"
 #include "program.h"
+#include "tests/test.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/types.h>
-
-#include <cmocka.h>
 
 enum fixture_mode {
     FIXTURE_EMPTY,     /* the cluster is initialised, no service */

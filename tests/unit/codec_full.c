@@ -1,13 +1,6 @@
 #include "codec_full.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 void full_member(struct member *m, node_id id)
 {

@@ -142,6 +142,4 @@ static inline void fail_over(struct core *k)
     follow(k, B, A);
 }
 
-#define TEST(name) CORE_TEST(name, leader_setup)
-
 #endif

@@ -1,7 +1,5 @@
 #include "core_fixture.h"
 
-#include <stdio.h>
-
 #include "base/crc32c.h"
 
 struct command *core_command(struct core *k, enum command_kind kind)
@@ -170,27 +168,6 @@ int core_teardown(void **state)
 {
     core_free(*state);
     return 0;
-}
-
-int core_test_setup(void **test)
-{
-    struct core_test *t = *test;
-
-    return t->setup(&t->core);
-}
-
-void core_test_run(void **test)
-{
-    struct core_test *t = *test;
-
-    t->run(t->core);
-}
-
-int core_test_teardown(void **test)
-{
-    struct core_test *t = *test;
-
-    return core_teardown(&t->core);
 }
 
 void core_primary(struct core *k)

@@ -3,21 +3,13 @@
 #ifndef COORD_TESTS_CORE_FIXTURE_H
 #define COORD_TESTS_CORE_FIXTURE_H
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
-
 #include "base/bytes.h"
 #include "base/text.h"
 #include "core/fsm.h"
 #include "core/gates.h"
 #include "core/plan.h"
 #include "core/promotion.h"
+#include "tests/test.h"
 
 enum { A, B, C };                               /* sites; C has no database unless a test adds it */
 enum { NODE_A = 11, NODE_B = 12, NODE_C = 13 }; /* their nodes; C's is the witness */
@@ -44,20 +36,6 @@ void core_free(struct core *k);
 int core_setup(void **state); /* for cmocka: a core after core_primary() */
 int core_setup_bare(void **state);
 int core_teardown(void **state);
-
-/* A row of cmocka's list for a test that takes its core as an argument. `setup` makes the core; it is freed afterwards. */
-struct core_test {
-    void (*run)(struct core *k);
-    CMFixtureFunction setup;
-    void *core;
-};
-int core_test_setup(void **test);
-void core_test_run(void **test);
-int core_test_teardown(void **test);
-/* clang-format off */
-#define CORE_TEST(name, setup) \
-    { #name, core_test_run, core_test_setup, core_test_teardown, &(struct core_test){ name, setup, NULL } }
-/* clang-format on */
 
 /* Site A is the armed, granted and renewing primary, B its ready standby, everybody says so. */
 void core_primary(struct core *k);

@@ -1,20 +1,14 @@
 #include "http_fixture.h"
 
 #include "io/clock.h"
+#include "tests/test.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #define PATIENCE_US (20 * 1000000ll) /* a bound for a hanging test, never a measurement */
 

@@ -1,7 +1,6 @@
 #include "kept_fixture.h"
 
 #include <ftw.h>
-#include <stdio.h>
 #include <sys/stat.h>
 
 void kept_place_open(struct kept_place *p)

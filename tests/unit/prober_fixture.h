@@ -2,20 +2,13 @@
 #ifndef COORD_TESTS_PROBER_FIXTURE_H
 #define COORD_TESTS_PROBER_FIXTURE_H
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdlib.h>
-#include <string.h>
 #include <uv.h>
-
-#include <cmocka.h>
 
 #include "base/bytes.h"
 #include "base/text.h"
 #include "probe/probe_postgres.h"
 #include "probe/prober.h"
+#include "tests/test.h"
 
 #define INTERVAL_MS 10u
 #define PROBES_MAX 64

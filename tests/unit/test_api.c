@@ -28,10 +28,10 @@ static int promote(const char *body)
     return call("POST", "/v1/services/app/promote", body);
 }
 
-static void status_shows_the_node_the_cluster_and_each_service(void **state)
+TEST(status_shows_the_node_the_cluster_and_each_service)
 {
     const struct json_t *service, *cluster;
-    (void)state;
+
     api_fixture_begin(FIXTURE_READY);
     assert_int_equal(call("GET", "/v1/status", NULL), 200);
     cluster = json_look(answer, "cluster");
@@ -56,7 +56,7 @@ static void status_shows_the_node_the_cluster_and_each_service(void **state)
 }
 
 /* Every key that openapi.yaml names for a service and an operation is there, also when its value is null. */
-static void no_key_is_ever_left_out(void **state)
+TEST(no_key_is_ever_left_out)
 {
     static const char *const service_keys[] = { "name",      "mode",    "profile", "armed",       "paused",
                                                 "epoch",     "primary", "lease",   "certificate", "sites",
@@ -67,7 +67,7 @@ static void no_key_is_ever_left_out(void **state)
         "ended_ms",  "by",        "reason",      "overrides",   "waits_for",  "way_out",      "steps"
     };
     char target[64];
-    (void)state;
+
     api_fixture_begin(FIXTURE_STUCK);
     assert_int_equal(call("GET", "/v1/services/app", NULL), 200);
     for (size_t i = 0; i < sizeof service_keys / sizeof service_keys[0]; i++)
@@ -82,7 +82,7 @@ static void no_key_is_ever_left_out(void **state)
     api_fixture_end();
 }
 
-static void what_does_not_exist_is_404_with_the_error_body(void **state)
+TEST(what_does_not_exist_is_404_with_the_error_body)
 {
     static const char *const targets[] = { "/",
                                            "/v1",
@@ -95,7 +95,7 @@ static void what_does_not_exist_is_404_with_the_error_body(void **state)
                                            "/v1/status/",
                                            "/v1/services/app/sites/site-a/primary/x",
                                            "/v1/events?service=none" };
-    (void)state;
+
     api_fixture_begin(FIXTURE_READY);
     for (size_t i = 0; i < sizeof targets / sizeof targets[0]; i++) {
         assert_int_equal(call("GET", targets[i], NULL), 404);
@@ -115,11 +115,11 @@ static void what_does_not_exist_is_404_with_the_error_body(void **state)
     api_fixture_end();
 }
 
-static void a_promotion_runs_to_its_end_and_leaves_a_report(void **state)
+TEST(a_promotion_runs_to_its_end_and_leaves_a_report)
 {
     char target[80];
     const struct json_t *operation;
-    (void)state;
+
     api_fixture_begin(FIXTURE_READY);
     assert_int_equal(promote("{\"site\":\"site-b\",\"reason\":\"a drill\"}"), 202);
     assert_string_equal(answer_text("service"), "app");
@@ -153,11 +153,11 @@ static void a_promotion_runs_to_its_end_and_leaves_a_report(void **state)
     api_fixture_end();
 }
 
-static void a_gate_says_no_with_its_reason_and_the_exact_override(void **state)
+TEST(a_gate_says_no_with_its_reason_and_the_exact_override)
 {
     const struct json_t *gates;
     bool found = false;
-    (void)state;
+
     api_fixture_begin(FIXTURE_READY);
     assert_int_equal(call("POST", "/v1/services/app/pause", NULL), 200);
     assert_int_equal(call("POST", "/v1/services/app/arm", NULL), 200);
@@ -179,9 +179,8 @@ static void a_gate_says_no_with_its_reason_and_the_exact_override(void **state)
     api_fixture_end();
 }
 
-static void an_override_is_typed_or_refused(void **state)
+TEST(an_override_is_typed_or_refused)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_READY);
     assert_int_equal(call("POST", "/v1/services/app/pause", NULL), 200);
     assert_int_equal(promote("{\"site\":\"site-b\",\"force\":[\"paused\"]}"), 400);
@@ -197,7 +196,7 @@ static void an_override_is_typed_or_refused(void **state)
     api_fixture_end();
 }
 
-static void a_request_with_a_wrong_key_or_type_is_400_and_does_nothing(void **state)
+TEST(a_request_with_a_wrong_key_or_type_is_400_and_does_nothing)
 {
     static const char *const bodies[] = { "",
                                           "[]",
@@ -207,7 +206,7 @@ static void a_request_with_a_wrong_key_or_type_is_400_and_does_nothing(void **st
                                           "{\"site\":\"site-b\",\"x\":1}",
                                           "{\"site\":\"site-b\",\"force\":\"paused\"}",
                                           "{\"site\":\"site-b\",\"site\":\"site-b\"}" };
-    (void)state;
+
     api_fixture_begin(FIXTURE_READY);
     for (size_t i = 0; i < sizeof bodies / sizeof bodies[0]; i++) {
         assert_int_equal(promote(bodies[i]), 400);
@@ -222,9 +221,8 @@ static void a_request_with_a_wrong_key_or_type_is_400_and_does_nothing(void **st
     api_fixture_end();
 }
 
-static void an_operation_that_is_none_is_said_to_be_none(void **state)
+TEST(an_operation_that_is_none_is_said_to_be_none)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_READY);
     assert_int_equal(
         call("POST", "/v1/operations/999/approve", "{\"fenced\":true,\"reason\":\"off\",\"confirm\":\"app\"}"), 404);
@@ -236,11 +234,11 @@ static void an_operation_that_is_none_is_said_to_be_none(void **state)
     api_fixture_end();
 }
 
-static void a_proposed_operation_is_approved_or_aborted(void **state)
+TEST(a_proposed_operation_is_approved_or_aborted)
 {
     char target[80];
     int id;
-    (void)state;
+
     api_fixture_begin(FIXTURE_PROPOSE);
     until("/v1/services/app", "health", "critical");
     for (int i = 0; i < 1000 && json_look_null(answer, "operation"); i++) {
@@ -263,10 +261,10 @@ static void a_proposed_operation_is_approved_or_aborted(void **state)
     api_fixture_end();
 }
 
-static void a_word_for_a_fenced_primary_and_a_skip_are_typed(void **state)
+TEST(a_word_for_a_fenced_primary_and_a_skip_are_typed)
 {
     char base[80], target[120];
-    (void)state;
+
     api_fixture_begin(FIXTURE_STUCK);
     assert_int_equal(promote("{\"site\":\"site-b\",\"force\":[\"gap\"],\"reason\":\"no time\",\"confirm\":\"app\"}"),
                      202);
@@ -312,11 +310,11 @@ static char *yaml_body(const char *format, const char *more)
     return body;
 }
 
-static void a_services_file_is_compared_applied_and_shown(void **state)
+TEST(a_services_file_is_compared_applied_and_shown)
 {
     const struct json_t *change;
     int version;
-    (void)state;
+
     api_fixture_begin(FIXTURE_READY);
     assert_int_equal(call("POST", "/v1/config/apply?dry_run=1", yaml_body(YAML_BODY("2MiB"), "")), 200);
     assert_false(json_look_bool(answer, "applied"));
@@ -340,10 +338,10 @@ static void a_services_file_is_compared_applied_and_shown(void **state)
     api_fixture_end();
 }
 
-static void a_wrong_services_file_is_told_every_mistake_with_its_place(void **state)
+TEST(a_wrong_services_file_is_told_every_mistake_with_its_place)
 {
     const struct json_t *errors;
-    (void)state;
+
     api_fixture_begin(FIXTURE_READY);
     assert_int_equal(
         call("POST", "/v1/config/apply",
@@ -366,9 +364,8 @@ static void a_wrong_services_file_is_told_every_mistake_with_its_place(void **st
     api_fixture_end();
 }
 
-static void without_a_leader_a_change_is_503_and_with_a_lost_one_504(void **state)
+TEST(without_a_leader_a_change_is_503_and_with_a_lost_one_504)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_NO_LEADER);
     assert_int_equal(call("POST", "/v1/services/app/pause", NULL), 503);
     assert_string_equal(answer_text("status"), "no_leader");
@@ -383,9 +380,8 @@ static void without_a_leader_a_change_is_503_and_with_a_lost_one_504(void **stat
     api_fixture_end();
 }
 
-static void a_change_through_a_follower_is_seen_in_the_next_look_at_it(void **state)
+TEST(a_change_through_a_follower_is_seen_in_the_next_look_at_it)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_LAGGING);
     assert_int_equal(call("POST", "/v1/services/app/pause", NULL), 200);
     assert_int_equal(call("GET", "/v1/services/app", NULL), 200);
@@ -411,7 +407,7 @@ static bool on_data(void *ctx, const char *data, size_t length)
     return strstr(f->text, f->needle) == NULL;
 }
 
-static void events_are_listed_since_a_number_and_followed_as_they_happen(void **state)
+TEST(events_are_listed_since_a_number_and_followed_as_they_happen)
 {
     struct following f = { .needle = "app paused by" };
     struct http_call_request request = {
@@ -421,7 +417,7 @@ static void events_are_listed_since_a_number_and_followed_as_they_happen(void **
     struct error err = ERROR_NONE;
     char target[80];
     int next;
-    (void)state;
+
     api_fixture_begin(FIXTURE_READY);
     assert_int_equal(call("GET", "/v1/events", NULL), 200);
     assert_true(json_item_count(json_look(answer, "events")) > 5);
@@ -447,10 +443,10 @@ static void events_are_listed_since_a_number_and_followed_as_they_happen(void **
     api_fixture_end();
 }
 
-static void a_stream_of_events_does_not_keep_the_process_from_ending(void **state)
+TEST(a_stream_of_events_does_not_keep_the_process_from_ending)
 {
     struct following f = { .needle = "cluster of 3 nodes" };
-    (void)state;
+
     api_fixture_begin(FIXTURE_READY);
     {
         struct http_call_request request = { .socket_path = fixture.socket_path,
@@ -473,9 +469,8 @@ static void a_stream_of_events_does_not_keep_the_process_from_ending(void **stat
     assert_int_equal(waitpid_any(), 0);
 }
 
-static void an_empty_cluster_says_what_to_do(void **state)
+TEST(an_empty_cluster_says_what_to_do)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_EMPTY);
     assert_int_equal(call("GET", "/v1/status", NULL), 200);
     assert_int_equal(json_item_count(json_look(answer, "services")), 0);
@@ -485,9 +480,8 @@ static void an_empty_cluster_says_what_to_do(void **state)
     api_fixture_end();
 }
 
-static void why_tells_the_gates_and_what_happened(void **state)
+TEST(why_tells_the_gates_and_what_happened)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_READY);
     assert_int_equal(call("POST", "/v1/services/app/pause", NULL), 200);
     assert_int_equal(call("GET", "/v1/services/app/why", NULL), 200);
@@ -499,11 +493,10 @@ static void why_tells_the_gates_and_what_happened(void **state)
     api_fixture_end();
 }
 
-static void the_way_back_to_an_old_primary_says_what_is_lost(void **state)
+TEST(the_way_back_to_an_old_primary_says_what_is_lost)
 {
     char target[80];
 
-    (void)state;
     api_fixture_begin(FIXTURE_READY);
     assert_int_equal(promote("{\"site\":\"site-b\"}"), 202);
     (void)snprintf(target, sizeof target, "/v1/operations/%d", (int)json_look_int(answer, "operation", 0));
@@ -524,9 +517,8 @@ static void the_way_back_to_an_old_primary_says_what_is_lost(void **state)
 }
 
 /* The server that is to be the primary is no standby, and must not be made one. */
-static void a_follower_that_lacks_the_drill_says_so(void **state)
+TEST(a_follower_that_lacks_the_drill_says_so)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_BEHIND);
     assert_int_equal(call("POST", "/v1/services/app/drill", "{\"mode\":\"switchover\"}"), 504);
     assert_says(answer_text("message"), "the cluster has accepted the command, but this node");
@@ -534,9 +526,8 @@ static void a_follower_that_lacks_the_drill_says_so(void **state)
     api_fixture_end();
 }
 
-static void before_the_first_lease_no_gate_speaks_of_a_failover(void **state)
+TEST(before_the_first_lease_no_gate_speaks_of_a_failover)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_EMPTY);
     assert_int_equal(call("POST", "/v1/config/apply", yaml_body(YAML_BODY("2MiB"), "")), 200);
     assert_int_equal(call("GET", "/v1/services/app/why", NULL), 200);
@@ -544,32 +535,4 @@ static void before_the_first_lease_no_gate_speaks_of_a_failover(void **state)
     assert_int_equal(json_item_count(json_look(answer, "gates")), 0);
     assert_int_equal(call("GET", "/v1/services/app/plan", NULL), 409);
     api_fixture_end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(status_shows_the_node_the_cluster_and_each_service),
-        cmocka_unit_test(no_key_is_ever_left_out),
-        cmocka_unit_test(what_does_not_exist_is_404_with_the_error_body),
-        cmocka_unit_test(a_promotion_runs_to_its_end_and_leaves_a_report),
-        cmocka_unit_test(a_gate_says_no_with_its_reason_and_the_exact_override),
-        cmocka_unit_test(an_override_is_typed_or_refused),
-        cmocka_unit_test(a_request_with_a_wrong_key_or_type_is_400_and_does_nothing),
-        cmocka_unit_test(an_operation_that_is_none_is_said_to_be_none),
-        cmocka_unit_test(a_proposed_operation_is_approved_or_aborted),
-        cmocka_unit_test(a_word_for_a_fenced_primary_and_a_skip_are_typed),
-        cmocka_unit_test(a_services_file_is_compared_applied_and_shown),
-        cmocka_unit_test(a_wrong_services_file_is_told_every_mistake_with_its_place),
-        cmocka_unit_test(without_a_leader_a_change_is_503_and_with_a_lost_one_504),
-        cmocka_unit_test(a_change_through_a_follower_is_seen_in_the_next_look_at_it),
-        cmocka_unit_test(events_are_listed_since_a_number_and_followed_as_they_happen),
-        cmocka_unit_test(a_stream_of_events_does_not_keep_the_process_from_ending),
-        cmocka_unit_test(an_empty_cluster_says_what_to_do),
-        cmocka_unit_test(why_tells_the_gates_and_what_happened),
-        cmocka_unit_test(the_way_back_to_an_old_primary_says_what_is_lost),
-        cmocka_unit_test(a_follower_that_lacks_the_drill_says_so),
-        cmocka_unit_test(before_the_first_lease_no_gate_speaks_of_a_failover),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

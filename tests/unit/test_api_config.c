@@ -31,9 +31,8 @@ static void expect_version(int64_t version)
     assert_int_equal(json_look_int(answer, "version", 0), version);
 }
 
-static void a_file_is_applied_whole_or_not_at_all(void **state)
+TEST(a_file_is_applied_whole_or_not_at_all)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_READY);
     /* `app` is missing, and it is in use. */
     assert_int_equal(
@@ -54,9 +53,8 @@ static void a_file_is_applied_whole_or_not_at_all(void **state)
     api_fixture_end();
 }
 
-static void who_was_faster_is_named_and_how_far_it_went(void **state)
+TEST(who_was_faster_is_named_and_how_far_it_went)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_CONTENDED);
     assert_int_equal(
         send("/v1/config/apply", SERVICE("app", "2MiB", "1", "5432") SERVICE("two", "1MiB", "9", "5432"), ""), 409);
@@ -66,9 +64,8 @@ static void who_was_faster_is_named_and_how_far_it_went(void **state)
     api_fixture_end();
 }
 
-static void a_lost_leader_does_not_hide_how_far_it_went(void **state)
+TEST(a_lost_leader_does_not_hide_how_far_it_went)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_HALFWAY);
     assert_int_equal(
         send("/v1/config/apply", SERVICE("app", "2MiB", "1", "5432") SERVICE("two", "1MiB", "9", "5432"), ""), 504);
@@ -77,9 +74,8 @@ static void a_lost_leader_does_not_hide_how_far_it_went(void **state)
     api_fixture_end();
 }
 
-static void a_server_that_does_not_answer_at_its_new_place_keeps_the_old_one(void **state)
+TEST(a_server_that_does_not_answer_at_its_new_place_keeps_the_old_one)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_READY);
     assert_int_equal(apply("/v1/config/apply?dry_run=1", ""), 200);
     assert_int_equal(apply("/v1/config/apply", ""), 409);
@@ -91,15 +87,4 @@ static void a_server_that_does_not_answer_at_its_new_place_keeps_the_old_one(voi
     assert_int_equal(apply("/v1/config/apply", ",\"base_version\":1,\"force\":\"address\""), 200);
     assert_true(json_look_bool(answer, "applied"));
     api_fixture_end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_file_is_applied_whole_or_not_at_all),
-        cmocka_unit_test(who_was_faster_is_named_and_how_far_it_went),
-        cmocka_unit_test(a_lost_leader_does_not_hide_how_far_it_went),
-        cmocka_unit_test(a_server_that_does_not_answer_at_its_new_place_keeps_the_old_one),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,6 +4,8 @@
 #include "api/api_internal.h"
 #include "core/partner.h"
 
+AROUND_EACH_TEST(core_setup, core_teardown);
+
 static const struct api_judgement *judge(struct core *k)
 {
     static struct api_judgement out;
@@ -13,10 +15,8 @@ static const struct api_judgement *judge(struct core *k)
     return &out;
 }
 
-static void a_ready_pair_is_ok_and_needs_no_way_out(void **state)
+TEST_ON(a_ready_pair_is_ok_and_needs_no_way_out, struct core *k)
 {
-    struct core *k = *state;
-
     assert_int_equal(judge(k)->health, API_OK);
     assert_string_equal(judge(k)->way_out, "");
     core_app(k)->drill = (struct drill){ .phase = DRILL_AWAY, .scheduled = true, .by_hand = true };
@@ -24,10 +24,8 @@ static void a_ready_pair_is_ok_and_needs_no_way_out(void **state)
     assert_string_equal(judge(k)->way_out, "coordctl failback app");
 }
 
-static void a_synchronous_service_without_its_partner_is_not_ok(void **state)
+TEST_ON(a_synchronous_service_without_its_partner_is_not_ok, struct core *k)
 {
-    struct core *k = *state;
-
     core_app(k)->config.replication = REPLICATION_DEGRADABLE;
     assert_accepted(core_renew(k, true), k);
     assert_int_equal(judge(k)->health, API_WARNING);
@@ -41,10 +39,8 @@ static void a_synchronous_service_without_its_partner_is_not_ok(void **state)
 }
 
 /* With it gone the loss of the primary's site would be noticed by one node of three, which decides nothing. */
-static void a_witness_that_is_silent_is_told(void **state)
+TEST_ON(a_witness_that_is_silent_is_told, struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_heard(k, NODE_C, false), k);
     assert_int_equal(judge(k)->health, API_WARNING);
     assert_string_equal(
@@ -67,19 +63,16 @@ static bool blocks(struct core *k, bool led, const char *name)
     return found;
 }
 
-static void why_says_no_without_a_leader_or_a_guard(void **state)
+TEST_ON(why_says_no_without_a_leader_or_a_guard, struct core *k)
 {
-    struct core *k = *state;
-
     assert_false(blocks(k, true, "majority") || blocks(k, true, "guard"));
     assert_true(blocks(k, false, "majority"));
     core_app(k)->lease.enforcement.enforcing = false;
     assert_true(blocks(k, true, "guard"));
 }
 
-static void an_application_that_nobody_reaches_is_told(void **state)
+TEST_ON(an_application_that_nobody_reaches_is_told, struct core *k)
 {
-    struct core *k = *state;
     const uint8_t failed = 1u << KIND_APPLICATION;
 
     assert_accepted(core_opinion(k, NODE_A, A, OPINION_UP, ROLE_PRIMARY, failed), k);
@@ -92,10 +85,8 @@ static void an_application_that_nobody_reaches_is_told(void **state)
 }
 
 /* Who reads this at 03:00 needs to know when something happens, and how to hasten or stop it. */
-static void a_lost_primary_is_told_with_what_happens_next(void **state)
+TEST_ON(a_lost_primary_is_told_with_what_happens_next, struct core *k)
 {
-    struct core *k = *state;
-
     core_app(k)->config.timing.hold_down_ms = 20000;
     core_lose_a(k);
     assert_string_equal(judge(k)->summary,
@@ -120,10 +111,8 @@ static void a_lost_primary_is_told_with_what_happens_next(void **state)
     assert_string_equal(judge(k)->way_out, "start PostgreSQL and coordd at site-a"); /* nobody else could take over */
 }
 
-static void a_coordinator_that_stays_dead_is_named_first(void **state)
+TEST_ON(a_coordinator_that_stays_dead_is_named_first, struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_heard(k, NODE_A, false), k);
     assert_accepted(core_expire(k), k);
     assert_string_equal(judge(k)->summary, "nothing is written: the coordinator of primary site-a is silent; unless it "
@@ -137,19 +126,15 @@ static void a_coordinator_that_stays_dead_is_named_first(void **state)
     assert_string_equal(judge(k)->way_out, "start coordd at site-a");
 }
 
-static void a_primary_whose_lease_has_ended_writes_nothing(void **state)
+TEST_ON(a_primary_whose_lease_has_ended_writes_nothing, struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_expire(k), k);
     assert_int_equal(judge(k)->health, API_CRITICAL);
     assert_non_null(strstr(judge(k)->summary, "nothing is written: the lease of site-a (epoch 1) is expired"));
 }
 
-static void a_primary_that_was_never_promoted_is_named_with_both_ways_out(void **state)
+TEST_ON(a_primary_that_was_never_promoted_is_named_with_both_ways_out, struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_expire(k), k);
     assert_accepted(core_opinion(k, NODE_A, A, OPINION_UP, ROLE_STANDBY, 0), k);
     assert_int_equal(judge(k)->health, API_CRITICAL);
@@ -159,10 +144,8 @@ static void a_primary_that_was_never_promoted_is_named_with_both_ways_out(void *
     assert_non_null(strstr(judge(k)->way_out, "coordctl promote SITE -s app"));
 }
 
-static void a_holder_that_was_replaced_and_proves_nothing_is_named_with_the_way_out(void **state)
+TEST_ON(a_holder_that_was_replaced_and_proves_nothing_is_named_with_the_way_out, struct core *k)
 {
-    struct core *k = *state;
-
     k->state.members[4] = (struct member){ .id = 15, .site = A, .heard = true };
     assert_accepted(core_renew(k, false), k); /* it enforced nothing */
     assert_accepted(core_expire_alone(k), k);
@@ -174,9 +157,8 @@ static void a_holder_that_was_replaced_and_proves_nothing_is_named_with_the_way_
         strstr(judge(k)->way_out, "then coordctl pause app, wait until its lease is live, and coordctl resume app"));
 }
 
-static void a_wrong_address_is_named_and_no_failover_proposed(void **state)
+TEST_ON(a_wrong_address_is_named_and_no_failover_proposed, struct core *k)
 {
-    struct core *k = *state;
     static struct service_config config;
 
     config = core_app(k)->config;
@@ -197,9 +179,8 @@ static const struct api_judgement *judge_with(struct core *k, const struct api_p
     return &out;
 }
 
-static void a_site_that_falls_silent_is_told_before_it_is_called_down(void **state)
+TEST_ON(a_site_that_falls_silent_is_told_before_it_is_called_down, struct core *k)
 {
-    struct core *k = *state;
     struct api_promises seen = { .serving = SERVING_BY_LOG, .unrenewed_ms = 4200 };
 
     assert_int_equal(judge_with(k, &seen)->health, API_WARNING);
@@ -209,10 +190,8 @@ static void a_site_that_falls_silent_is_told_before_it_is_called_down(void **sta
     assert_non_null(strstr(judge_with(k, &seen)->summary, "no automatic failover is possible: it is paused"));
 }
 
-static void a_failover_that_is_due_is_counted_down(void **state)
+TEST_ON(a_failover_that_is_due_is_counted_down, struct core *k)
 {
-    struct core *k = *state;
-
     core_app(k)->config.timing.hold_down_ms = 20000;
     core_lose_a(k);
     core_pass(k, 6000 - (k->now_ms - core_app(k)->views[A].verdict_ms));
@@ -220,9 +199,8 @@ static void a_failover_that_is_due_is_counted_down(void **state)
                         "primary site-a is down; unless it recovers, a failover to site-b starts in 14 s");
 }
 
-static void a_server_that_refuses_its_lease_is_critical(void **state)
+TEST_ON(a_server_that_refuses_its_lease_is_critical, struct core *k)
 {
-    struct core *k = *state;
     struct api_promises seen = { .serving = SERVING_BY_LOG, .refused_ms = 12000 };
 
     assert_int_equal(judge_with(k, &seen)->health, API_CRITICAL); /* as any node sees it */
@@ -235,9 +213,8 @@ static void a_server_that_refuses_its_lease_is_critical(void **state)
     assert_int_equal(judge_with(k, &seen)->health, API_WARNING);
 }
 
-static void a_node_that_cannot_log_in_does_not_say_ok(void **state)
+TEST_ON(a_node_that_cannot_log_in_does_not_say_ok, struct core *k)
 {
-    struct core *k = *state;
     struct api_promises seen = { .serving = SERVING_BY_LOG,
                                  .blind = "c1 learns nothing about app at site-b: password authentication failed" };
 
@@ -246,9 +223,8 @@ static void a_node_that_cannot_log_in_does_not_say_ok(void **state)
     assert_string_equal(judge_with(k, &seen)->summary, seen.blind);
 }
 
-static void a_name_that_leads_elsewhere_is_told_before_it_is_needed(void **state)
+TEST_ON(a_name_that_leads_elsewhere_is_told_before_it_is_needed, struct core *k)
 {
-    struct core *k = *state;
     struct names_view view = { .text = "app.example.org is 203.0.113.9", .fix = "set it to 192.0.2.1" };
     struct api_promises seen = { .serving = SERVING_BY_LOG, .names = &view };
 
@@ -261,9 +237,8 @@ static void a_name_that_leads_elsewhere_is_told_before_it_is_needed(void **state
     assert_string_not_equal(judge_with(k, &seen)->summary, view.text); /* there is worse news */
 }
 
-static void an_old_site_that_only_a_person_can_stand_down_is_told(void **state)
+TEST_ON(an_old_site_that_only_a_person_can_stand_down_is_told, struct core *k)
 {
-    struct core *k = *state;
     struct service *svc = core_app(k);
 
     svc->config.runbooks[svc->config.runbook_count++] = (struct runbook){ .name = "leave" };
@@ -275,10 +250,8 @@ static void an_old_site_that_only_a_person_can_stand_down_is_told(void **state)
     assert_non_null(strstr(judge(k)->way_out, "coordctl run leave --site site-b -s app"));
 }
 
-static void a_lockout_names_its_end_and_who_ends_it(void **state)
+TEST_ON(a_lockout_names_its_end_and_who_ends_it, struct core *k)
 {
-    struct core *k = *state;
-
     core_app(k)->last_failover_ms = k->now_ms;
     assert_int_equal(judge(k)->health, API_WARNING);
     assert_non_null(strstr(judge(k)->summary, "no automatic failover is possible: lockout after a failover until "));
@@ -288,9 +261,8 @@ static void a_lockout_names_its_end_and_who_ends_it(void **state)
     assert_string_equal(judge(k)->way_out, "coordctl resume app: then the failover may start");
 }
 
-static void a_standby_whose_node_is_silent_or_has_just_started_is_not_ready(void **state)
+TEST_ON(a_standby_whose_node_is_silent_or_has_just_started_is_not_ready, struct core *k)
 {
-    struct core *k = *state;
     struct opinion *own = &core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)];
 
     assert_true(api_standby_ready(&k->state, APP, B));
@@ -302,7 +274,7 @@ static void a_standby_whose_node_is_silent_or_has_just_started_is_not_ready(void
     assert_false(api_standby_ready(&k->state, APP, B));
 }
 
-static void without_a_leader_what_this_node_does_is_the_news(void **state)
+TEST_ON(without_a_leader_what_this_node_does_is_the_news, struct core *k)
 {
     static const struct {
         enum serving serving;
@@ -317,7 +289,6 @@ static void without_a_leader_what_this_node_does_is_the_news(void **state)
         { SERVING_NOT_KNOWN, true, API_WARNING, "this node has promised b1 not to take over for another 13 s" },
         { SERVING_NOT_KNOWN, false, API_WARNING, "the primary was site-a when this node last knew a leader" },
     };
-    struct core *k = *state;
     struct api_judgement out;
 
     for (unsigned i = 0; i < sizeof rows / sizeof rows[0]; i++) {
@@ -339,7 +310,7 @@ static void without_a_leader_what_this_node_does_is_the_news(void **state)
     assert_non_null(strstr(out.way_out, "remove lease_guard.break_glass"));
 }
 
-static void a_disk_is_judged_by_what_is_free(void **state)
+TEST(a_disk_is_judged_by_what_is_free)
 {
     static const struct {
         struct space space;
@@ -358,7 +329,6 @@ static void a_disk_is_judged_by_what_is_free(void **state)
     };
     struct api_judgement out;
 
-    (void)state;
     for (unsigned i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         out = api_judge_disk(&(struct api_node){ .space = rows[i].space, .data_dir = "/d" });
         assert_int_equal(out.health, rows[i].health);
@@ -368,10 +338,9 @@ static void a_disk_is_judged_by_what_is_free(void **state)
 }
 
 /* What a node would need in a failover: of its own site the program and the key, and the password of each server that it looks at. */
-static void a_name_that_this_host_does_not_list_is_told_with_the_line_to_add(void **state)
+TEST_ON(a_name_that_this_host_does_not_list_is_told_with_the_line_to_add, struct core *k)
 {
     static struct allowed allowed = { .file = "/etc/coord/node.yaml" };
-    struct core *k = *state;
     struct service_config *config = &k->state.services[APP].config;
     struct api_node node = { .allowed = &allowed };
     struct api_judgement out;
@@ -405,10 +374,9 @@ static void a_name_that_this_host_does_not_list_is_told_with_the_line_to_add(voi
 }
 
 /* No services file can say an empty endpoint, but a member's forged entry can. Each node reads the step when it applies the entry, and at every start. */
-static void an_empty_key_of_a_step_has_its_default(void **state)
+TEST_ON(an_empty_key_of_a_step_has_its_default, struct core *k)
 {
     static struct allowed allowed;
-    struct core *k = *state;
     struct service_config *config = &core_app(k)->config;
     struct api_node node = { .site = "site-a", .allowed = &allowed };
     struct api_judgement out;
@@ -420,37 +388,4 @@ static void an_empty_key_of_a_step_has_its_default(void **state)
                                 .with = "{\"zone\": \"Z1\", \"name\": \"a.org\", \"endpoint\": \"\"}" };
     assert_int_equal(api_judge_missing(&k->state, &node, &out), 1);
     assert_string_equal(out.summary, "service app: this host lists no secret aws");
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, core_setup, core_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_ready_pair_is_ok_and_needs_no_way_out),
-        TEST(an_application_that_nobody_reaches_is_told),
-        TEST(a_witness_that_is_silent_is_told),
-        TEST(why_says_no_without_a_leader_or_a_guard),
-        TEST(a_synchronous_service_without_its_partner_is_not_ok),
-        TEST(a_lost_primary_is_told_with_what_happens_next),
-        TEST(a_coordinator_that_stays_dead_is_named_first),
-        TEST(a_primary_whose_lease_has_ended_writes_nothing),
-        TEST(a_primary_that_was_never_promoted_is_named_with_both_ways_out),
-        TEST(a_holder_that_was_replaced_and_proves_nothing_is_named_with_the_way_out),
-        TEST(a_wrong_address_is_named_and_no_failover_proposed),
-        TEST(a_site_that_falls_silent_is_told_before_it_is_called_down),
-        TEST(a_failover_that_is_due_is_counted_down),
-        TEST(a_server_that_refuses_its_lease_is_critical),
-        TEST(a_node_that_cannot_log_in_does_not_say_ok),
-        TEST(a_name_that_leads_elsewhere_is_told_before_it_is_needed),
-        TEST(an_old_site_that_only_a_person_can_stand_down_is_told),
-        TEST(a_lockout_names_its_end_and_who_ends_it),
-        TEST(a_standby_whose_node_is_silent_or_has_just_started_is_not_ready),
-        TEST(without_a_leader_what_this_node_does_is_the_news),
-        cmocka_unit_test(a_disk_is_judged_by_what_is_free),
-        TEST(a_name_that_this_host_does_not_list_is_told_with_the_line_to_add),
-        TEST(an_empty_key_of_a_step_has_its_default),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

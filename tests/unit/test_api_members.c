@@ -15,6 +15,8 @@ static int end(void **state)
     return 0;
 }
 
+AROUND_EACH_TEST(begin, end);
+
 static const struct json_t *member(const char *name)
 {
     const struct json_t *list;
@@ -27,12 +29,11 @@ static const struct json_t *member(const char *name)
     return NULL;
 }
 
-static void the_list_has_every_key(void **state)
+TEST(the_list_has_every_key)
 {
     static const char *const keys[] = { "id", "name", "site", "address", "role", "witness", "heard", "lag", "version" };
     const struct json_t *m = member("a1");
 
-    (void)state;
     assert_non_null(m);
     for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
         if (json_look(m, keys[i]) == NULL)
@@ -42,12 +43,11 @@ static void the_list_has_every_key(void **state)
     assert_non_null(json_look(answer, "generation"));
 }
 
-static void an_added_node_gets_an_id_and_the_commands_to_type(void **state)
+TEST(an_added_node_gets_an_id_and_the_commands_to_type)
 {
     const struct json_t *next;
     int64_t id;
 
-    (void)state;
     assert_int_equal(call("POST", "/v1/members", "{\"name\":\"d1\",\"site\":\"site-d\",\"address\":\"10.0.0.4:7400\"}"),
                      200);
     id = json_look_int(answer, "id", 0);
@@ -66,9 +66,8 @@ static void an_added_node_gets_an_id_and_the_commands_to_type(void **state)
     assert_null(member("d1"));
 }
 
-static void what_is_no_node_is_not_added(void **state)
+TEST(what_is_no_node_is_not_added)
 {
-    (void)state;
     assert_int_equal(call("POST", "/v1/members", "{\"name\":\"d1\",\"site\":\"site-d\"}"), 400);
     assert_int_equal(
         call("POST", "/v1/members", "{\"name\":\"D 1\",\"site\":\"site-d\",\"address\":\"10.0.0.4:7400\"}"), 400);
@@ -79,9 +78,8 @@ static void what_is_no_node_is_not_added(void **state)
     assert_int_equal(call("POST", "/v1/members/a1/praise", NULL), 404);
 }
 
-static void a_refusal_names_the_gate_and_the_exact_override(void **state)
+TEST(a_refusal_names_the_gate_and_the_exact_override)
 {
-    (void)state;
     assert_int_equal(call("POST", "/v1/members/a1/remove", NULL), 409);
     assert_says(answer_text("message"), "gate lease");
     assert_says(answer_text("fix"), "coordctl members remove a1 --force=lease --reason \"WHY\" --confirm a1");
@@ -95,24 +93,10 @@ static void a_refusal_names_the_gate_and_the_exact_override(void **state)
     assert_null(member("a1"));
 }
 
-static void another_node_is_asked_to_lead(void **state)
+TEST(another_node_is_asked_to_lead)
 {
-    (void)state;
     assert_int_equal(call("POST", "/v1/members/transfer", "{\"to\":\"b1\"}"), 200);
     assert_says(answer_text("message"), "b1 shall lead, for 10 minutes");
     assert_int_equal(call("POST", "/v1/members/transfer", NULL), 200);
     assert_int_equal(call("POST", "/v1/members/transfer", "{\"to\":\"nobody\"}"), 404);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(the_list_has_every_key, begin, end),
-        cmocka_unit_test_setup_teardown(an_added_node_gets_an_id_and_the_commands_to_type, begin, end),
-        cmocka_unit_test_setup_teardown(what_is_no_node_is_not_added, begin, end),
-        cmocka_unit_test_setup_teardown(a_refusal_names_the_gate_and_the_exact_override, begin, end),
-        cmocka_unit_test_setup_teardown(another_node_is_asked_to_lead, begin, end),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

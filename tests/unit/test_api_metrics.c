@@ -1,9 +1,8 @@
 /* What machines ask: /healthz, /metrics, and where the primary is. */
 #include "api_fixture.h"
 
-static void health_metrics_and_primary_need_no_reading(void **state)
+TEST(health_metrics_and_primary_need_no_reading)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_READY);
     assert_int_equal(call("GET", "/healthz", NULL), 200);
     assert_string_equal(raw, "ok\n");
@@ -43,9 +42,8 @@ static void health_metrics_and_primary_need_no_reading(void **state)
     api_fixture_end();
 }
 
-static void an_alert_can_rest_on_whether_a_failover_is_possible(void **state)
+TEST(an_alert_can_rest_on_whether_a_failover_is_possible)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_READY);
     assert_int_equal(call("GET", "/metrics", NULL), 200);
     assert_says(raw, "coord_service_health{service=\"app\"} 0\n");
@@ -65,13 +63,4 @@ static void an_alert_can_rest_on_whether_a_failover_is_possible(void **state)
     assert_int_equal(call("GET", "/metrics", NULL), 200);
     assert_says(raw, "coord_failover_possible{service=\"app\"} 0\n");
     api_fixture_end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(health_metrics_and_primary_need_no_reading),
-        cmocka_unit_test(an_alert_can_rest_on_whether_a_failover_is_possible),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

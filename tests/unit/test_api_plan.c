@@ -4,6 +4,8 @@
 #include "api/api_internal.h"
 #include "io/json.h"
 
+AROUND_EACH_TEST(core_setup, core_teardown);
+
 static const struct allowed nothing_allowed;
 
 static struct json_t *plan_at(const struct core *k, node_id node)
@@ -46,9 +48,8 @@ static void assert_same_steps(const struct core *k, const struct json_t *plan, c
     }
 }
 
-static void a_failover_does_what_the_plan_says(void **state)
+TEST_ON(a_failover_does_what_the_plan_says, struct core *k)
 {
-    struct core *k = *state;
     struct json_t *plan = plan_at(k, NODE_C);
 
     assert_string_equal(json_look_text(plan, "primary"), "site-a");
@@ -59,10 +60,9 @@ static void a_failover_does_what_the_plan_says(void **state)
     json_free(plan);
 }
 
-static void a_runbook_does_what_its_plan_says(void **state)
+TEST_ON(a_runbook_does_what_its_plan_says, struct core *k)
 {
     const struct api_node self = { .id = NODE_A, .allowed = &nothing_allowed };
-    struct core *k = *state;
     struct service_config *config = &core_app(k)->config;
     struct json_t *plan;
 
@@ -85,9 +85,8 @@ static void a_runbook_does_what_its_plan_says(void **state)
     json_free(plan);
 }
 
-static void each_step_names_those_that_it_waits_for(void **state)
+TEST_ON(each_step_names_those_that_it_waits_for, struct core *k)
 {
-    struct core *k = *state;
     struct json_t *plan;
 
     core_add_c(k);
@@ -103,9 +102,8 @@ static void each_step_names_those_that_it_waits_for(void **state)
     json_free(plan);
 }
 
-static void a_person_learns_how_to_do_it_by_hand(void **state)
+TEST_ON(a_person_learns_how_to_do_it_by_hand, struct core *k)
 {
-    struct core *k = *state;
     struct service_config *config = &core_app(k)->config;
     struct json_t *plan;
 
@@ -128,9 +126,8 @@ static void a_person_learns_how_to_do_it_by_hand(void **state)
     json_free(plan);
 }
 
-static void what_is_missing_is_known_to_the_node_that_runs_the_step(void **state)
+TEST_ON(what_is_missing_is_known_to_the_node_that_runs_the_step, struct core *k)
 {
-    struct core *k = *state;
     struct json_t *plan;
 
     text_set(core_app(k)->config.takeover[0].with, WITH_MAX_BYTES, "{\"program\": \"point-dns\"}");
@@ -144,9 +141,8 @@ static void what_is_missing_is_known_to_the_node_that_runs_the_step(void **state
 }
 
 /* Then the end of the lease proves nothing, and somebody has to go there. */
-static void a_primary_that_does_not_enforce_its_lease_is_told(void **state)
+TEST_ON(a_primary_that_does_not_enforce_its_lease_is_told, struct core *k)
 {
-    struct core *k = *state;
     struct json_t *plan = plan_at(k, NODE_C);
 
     assert_non_null(strstr(json_look_text(plan, "waits_for"), "when its lease has ended"));
@@ -157,26 +153,8 @@ static void a_primary_that_does_not_enforce_its_lease_is_told(void **state)
     json_free(plan);
 }
 
-static void a_service_with_one_site_has_no_plan(void **state)
+TEST_ON(a_service_with_one_site_has_no_plan, struct core *k)
 {
-    struct core *k = *state;
-
     core_app(k)->config.site_count = 1;
     assert_null(plan_at(k, NODE_C));
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, core_setup, core_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_failover_does_what_the_plan_says),
-        TEST(a_runbook_does_what_its_plan_says),
-        TEST(each_step_names_those_that_it_waits_for),
-        TEST(a_person_learns_how_to_do_it_by_hand),
-        TEST(what_is_missing_is_known_to_the_node_that_runs_the_step),
-        TEST(a_primary_that_does_not_enforce_its_lease_is_told),
-        TEST(a_service_with_one_site_has_no_plan),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

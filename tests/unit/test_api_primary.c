@@ -3,6 +3,8 @@
 
 #include "api/api_internal.h"
 
+AROUND_EACH_TEST(core_setup, core_teardown);
+
 static struct serving_seen seen; /* by the node that is asked */
 static int64_t now_us;
 
@@ -65,9 +67,8 @@ static void expect_until(struct core *k, int64_t end_us)
     assert_true(both_say(k));
 }
 
-static void at_the_holder_both_end_with_the_guard(void **state)
+TEST_ON(at_the_holder_both_end_with_the_guard, struct core *k)
 {
-    struct core *k = *state;
     const struct service *svc = core_app(k);
     int64_t hold_us = ((int64_t)svc->lease.ttl_ms - svc->config.timing.margin_ms) * 1000;
 
@@ -79,10 +80,8 @@ static void at_the_holder_both_end_with_the_guard(void **state)
     expect_until(k, seen.opened_us + hold_us);
 }
 
-static void elsewhere_both_end_when_the_lease_may_have(void **state)
+TEST_ON(elsewhere_both_end_when_the_lease_may_have, struct core *k)
 {
-    struct core *k = *state;
-
     seen = (struct serving_seen){ .leader_us = 100000000 };
     expect_until(k, seen.leader_us + (int64_t)core_app(k)->lease.ttl_ms * 1000);
     seen.leader_us = -1;
@@ -91,19 +90,15 @@ static void elsewhere_both_end_when_the_lease_may_have(void **state)
 }
 
 /* Its guard is open whatever the lease says; that the lease was not moved, only a leader knows. */
-static void a_server_that_is_not_held_to_its_lease_is_known_by_the_log(void **state)
+TEST_ON(a_server_that_is_not_held_to_its_lease_is_known_by_the_log, struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     seen = (struct serving_seen){ .leader_us = 100000000, .held = true, .opened_us = 1 };
     expect_until(k, seen.leader_us + (int64_t)core_app(k)->lease.ttl_ms * 1000);
 }
 
-static void after_the_end_in_the_log_neither_says_yes(void **state)
+TEST_ON(after_the_end_in_the_log_neither_says_yes, struct core *k)
 {
-    struct core *k = *state;
-
     assert_accepted(core_expire(k), k);
     now_us = 100000000;
     seen = (struct serving_seen){ .leader_us = now_us, .held = true, .opened_us = now_us };
@@ -112,9 +107,8 @@ static void after_the_end_in_the_log_neither_says_yes(void **state)
 
 /* What Route 53's health checkers are told. Another site is promoted a ttl after the last renewal at the earliest, and no node hears a leader for longer than
  * it hears renewals: whoever is cut off is silent about the place by then. */
-static void a_place_is_known_until_another_site_may_be_promoted(void **state)
+TEST_ON(a_place_is_known_until_another_site_may_be_promoted, struct core *k)
 {
-    struct core *k = *state;
     const struct service *svc = core_app(k);
     int64_t ttl_us = (int64_t)svc->lease.ttl_ms * 1000, hold_us = ttl_us - (int64_t)svc->config.timing.margin_ms * 1000;
 
@@ -131,17 +125,4 @@ static void a_place_is_known_until_another_site_may_be_promoted(void **state)
     assert_true(serving_place_known(core_app(k), &seen, 100000000));
     seen = (struct serving_seen){ .leader_us = -1, .held = true, .opened_us = 100000000 };
     assert_false(serving_place_known(core_app(k), &seen, 100000000));
-}
-
-int main(void)
-{
-#define T(name) cmocka_unit_test_setup_teardown(name, core_setup, core_teardown)
-    const struct CMUnitTest tests[] = {
-        T(at_the_holder_both_end_with_the_guard),
-        T(elsewhere_both_end_when_the_lease_may_have),
-        T(a_server_that_is_not_held_to_its_lease_is_known_by_the_log),
-        T(after_the_end_in_the_log_neither_says_yes),
-        T(a_place_is_known_until_another_site_may_be_promoted),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -73,9 +73,10 @@ static int close_all(void **state)
     return 0;
 }
 
-static void an_operator_commands_and_the_log_knows_the_name(void **state)
+AROUND_ALL_TESTS(open_all, close_all);
+
+TEST(an_operator_commands_and_the_log_knows_the_name)
 {
-    (void)state;
     api_fixture_begin_port(FIXTURE_READY, "node");
     assert_int_equal(call_as("alice", "GET", "/v1/status", NULL), 200);
     assert_int_equal(call_as("alice", "POST", "/v1/services/app/pause", NULL), 200);
@@ -89,11 +90,11 @@ static void an_operator_commands_and_the_log_knows_the_name(void **state)
     api_fixture_end();
 }
 
-static void a_viewer_and_a_node_look_and_change_nothing(void **state)
+TEST(a_viewer_and_a_node_look_and_change_nothing)
 {
     static const char *const posts[] = { "/v1/services/app/pause", "/v1/services/app/promote", "/v1/config/apply",
                                          "/v1/operations/1/abort", "/v1/services/none/arm",    "/v1/members" };
-    (void)state;
+
     api_fixture_begin_port(FIXTURE_READY, "node");
     assert_int_equal(call_as("bob", "GET", "/v1/status", NULL), 200);
     assert_int_equal(call_as("bob", "GET", "/v1/config", NULL), 200);
@@ -117,9 +118,8 @@ static void a_viewer_and_a_node_look_and_change_nothing(void **state)
     api_fixture_end();
 }
 
-static void a_certificate_that_is_not_valid_here_is_refused_and_counted(void **state)
+TEST(a_certificate_that_is_not_valid_here_is_refused_and_counted)
 {
-    (void)state;
     api_fixture_begin_port(FIXTURE_READY, "node");
     assert_int_equal(call_as("late", "GET", "/healthz", NULL), 0); /* a bad certificate is not the same as none */
     assert_int_equal(err.status, STATUS_REFUSED);
@@ -131,9 +131,8 @@ static void a_certificate_that_is_not_valid_here_is_refused_and_counted(void **s
     api_fixture_end();
 }
 
-static void who_poses_as_a_node_is_refused_by_the_client(void **state)
+TEST(who_poses_as_a_node_is_refused_by_the_client)
 {
-    (void)state;
     api_fixture_begin_port(FIXTURE_READY, "alice");
     assert_int_equal(call_as("bob", "POST", "/v1/services/app/pause", NULL), 0);
     assert_int_equal(err.status, STATUS_REFUSED);
@@ -173,9 +172,8 @@ static void expect_without_a_role(const char *scheme)
     assert_int_equal(metric("coord_api_refused_total{what=\"request\"} "), 5);
 }
 
-static void without_a_certificate_only_health_is_told(void **state)
+TEST(without_a_certificate_only_health_is_told)
 {
-    (void)state;
     api_fixture_begin_port(FIXTURE_READY, "node");
     expect_without_a_role("https");
     assert_int_equal(curl("https", "/healthz", "--tls-max 1.2"), 0);
@@ -184,20 +182,19 @@ static void without_a_certificate_only_health_is_told(void **state)
     api_fixture_end();
 }
 
-static void in_the_open_only_health_is_told(void **state)
+TEST(in_the_open_only_health_is_told)
 {
-    (void)state;
     api_fixture_begin_port(FIXTURE_READY, NULL);
     expect_without_a_role("http");
     api_fixture_end();
 }
 
 /* Somebody has widened the socket's mode: the kernel still says who asks. */
-static void a_local_user_outside_the_group_commands_nothing(void **state)
+TEST(a_local_user_outside_the_group_commands_nothing)
 {
     pid_t pid;
     int status = -1;
-    (void)state;
+
     if (geteuid() != 0)
         skip();
     api_fixture_begin(FIXTURE_READY);
@@ -214,18 +211,4 @@ static void a_local_user_outside_the_group_commands_nothing(void **state)
     assert_int_equal(waitpid(pid, &status, 0), pid);
     assert_int_equal(status, 0);
     api_fixture_end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_operator_commands_and_the_log_knows_the_name),
-        cmocka_unit_test(a_viewer_and_a_node_look_and_change_nothing),
-        cmocka_unit_test(a_certificate_that_is_not_valid_here_is_refused_and_counted),
-        cmocka_unit_test(who_poses_as_a_node_is_refused_by_the_client),
-        cmocka_unit_test(without_a_certificate_only_health_is_told),
-        cmocka_unit_test(in_the_open_only_health_is_told),
-        cmocka_unit_test(a_local_user_outside_the_group_commands_nothing),
-    };
-    return cmocka_run_group_tests(tests, open_all, close_all);
 }

@@ -1,19 +1,11 @@
 /* Commands and outcomes: every field survives the way through bytes, and no bytes lead out of bounds. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
-
 #include "base/bytes.h"
 #include "base/limits.h"
 #include "codec_full.h"
 #include "core/codec.h"
 #include "core/command.h"
 #include "core/version.h"
+#include "tests/test.h"
 
 #define BYTES_MAX (1024 * 1024)
 
@@ -37,6 +29,8 @@ static int teardown(void **state)
     free(f);
     return 0;
 }
+
+AROUND_ALL_TESTS(setup, teardown);
 static void full_texts(struct command *c)
 {
     if (c->kind == COMMAND_SERVICE_REMOVE) {
@@ -203,12 +197,11 @@ static const struct {
 };
 #undef PART
 
-static void every_command_kind_survives_with_every_field(void **state)
+TEST(every_command_kind_survives_with_every_field)
 {
     struct error err = ERROR_NONE;
     size_t length, again;
 
-    (void)state;
     for (unsigned kind = 0; kind < COMMAND_KIND_COUNT; kind++) {
         full_command(&f->one, (enum command_kind)kind);
         assert_int_equal(command_encode(&f->one, program_version, f->bytes, sizeof(f->bytes), &length), STATUS_OK);
@@ -226,11 +219,10 @@ static void every_command_kind_survives_with_every_field(void **state)
     }
 }
 
-static void commands_are_small(void **state)
+TEST(commands_are_small)
 {
     size_t length;
 
-    (void)state;
     command_clear(&f->one, COMMAND_RENEW);
     (void)text_copy(f->one.who, sizeof(f->one.who), "node frankfurt-2");
     assert_int_equal(command_encode(&f->one, program_version, f->bytes, sizeof(f->bytes), &length), STATUS_OK);
@@ -247,12 +239,11 @@ static void brief_command(struct command *c, enum command_kind kind)
         config->notify_count = config->takeover_count = config->runbook_count = config->runbooks[0].step_count = 1;
 }
 
-static void a_command_that_is_cut_anywhere_is_refused(void **state)
+TEST(a_command_that_is_cut_anywhere_is_refused)
 {
     struct error err;
     size_t length;
 
-    (void)state;
     for (unsigned kind = 0; kind < COMMAND_KIND_COUNT; kind++) {
         brief_command(&f->one, (enum command_kind)kind);
         assert_int_equal(command_encode(&f->one, program_version, f->bytes, sizeof(f->bytes), &length), STATUS_OK);
@@ -276,14 +267,13 @@ static void a_command_that_is_cut_anywhere_is_refused(void **state)
 }
 
 /* Whatever is accepted encodes again to the same bytes: it is in bounds, and there is one encoding of each command. */
-static void a_command_with_a_wrong_byte_is_refused_or_in_bounds(void **state)
+TEST(a_command_with_a_wrong_byte_is_refused_or_in_bounds)
 {
     static const uint8_t flips[] = { 0x01, 0x02, 0x80, 0xff, 0x55 };
     struct error err;
     unsigned refused = 0;
     size_t length, again;
 
-    (void)state;
     for (unsigned kind = 0; kind < COMMAND_KIND_COUNT; kind++) {
         brief_command(&f->one, (enum command_kind)kind);
         assert_int_equal(command_encode(&f->one, program_version, f->bytes, sizeof(f->bytes), &length), STATUS_OK);
@@ -305,12 +295,11 @@ static void a_command_with_a_wrong_byte_is_refused_or_in_bounds(void **state)
     assert_true(refused > COMMAND_KIND_COUNT * 5);
 }
 
-static void an_unknown_version_or_kind_is_named(void **state)
+TEST(an_unknown_version_or_kind_is_named)
 {
     struct error err = ERROR_NONE;
     size_t length;
 
-    (void)state;
     full_command(&f->one, COMMAND_RENEW);
     assert_int_equal(command_encode(&f->one, program_version, f->bytes, sizeof(f->bytes), &length), STATUS_OK);
     f->bytes[0] = program_version + 1;
@@ -327,11 +316,10 @@ static void an_unknown_version_or_kind_is_named(void **state)
     assert_string_equal(command_word(COMMAND_KIND_COUNT), "unknown");
 }
 
-static void what_no_reader_accepts_is_not_written(void **state)
+TEST(what_no_reader_accepts_is_not_written)
 {
     size_t length;
 
-    (void)state;
     full_command(&f->one, COMMAND_OPINION);
     f->one.opinion.site = SITES_MAX;
     assert_int_equal(command_encode(&f->one, program_version, f->bytes, sizeof(f->bytes), &length), STATUS_INVALID);
@@ -349,12 +337,11 @@ static void what_no_reader_accepts_is_not_written(void **state)
     assert_int_equal(command_encode(&f->one, program_version, f->bytes, sizeof(f->bytes), &length), STATUS_INVALID);
 }
 
-static void an_outcome_survives_and_a_broken_one_is_refused(void **state)
+TEST(an_outcome_survives_and_a_broken_one_is_refused)
 {
     struct outcome out, in;
     size_t length;
 
-    (void)state;
     memset(&out, 1, sizeof(out));
     out.status = STATUS_REFUSED;
     END(out.reason);
@@ -376,7 +363,7 @@ static void an_outcome_survives_and_a_broken_one_is_refused(void **state)
 }
 
 /* A key that a later version adds is a member and a row; nodes of the version before neither write nor expect it. */
-static void a_member_of_a_later_version_is_not_in_older_bytes(void **state)
+TEST(a_member_of_a_later_version_is_not_in_older_bytes)
 {
     struct pair {
         uint16_t old, new;
@@ -387,7 +374,6 @@ static void a_member_of_a_later_version_is_not_in_older_bytes(void **state)
     };
     static const struct record record = RECORD("pair", fields);
 
-    (void)state;
     for (uint8_t version = 1; version <= 2; version++) {
         struct codec c;
         size_t length = 0;
@@ -404,20 +390,4 @@ static void a_member_of_a_later_version_is_not_in_older_bytes(void **state)
         assert_int_equal(read.old, 7);
         assert_int_equal(read.new, version == 1 ? 0 : 8);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_command_kind_survives_with_every_field),
-        cmocka_unit_test(commands_are_small),
-        cmocka_unit_test(a_command_that_is_cut_anywhere_is_refused),
-        cmocka_unit_test(a_command_with_a_wrong_byte_is_refused_or_in_bounds),
-        cmocka_unit_test(an_unknown_version_or_kind_is_named),
-        cmocka_unit_test(what_no_reader_accepts_is_not_written),
-        cmocka_unit_test(a_member_of_a_later_version_is_not_in_older_bytes),
-        cmocka_unit_test(an_outcome_survives_and_a_broken_one_is_refused),
-    };
-
-    return cmocka_run_group_tests(tests, setup, teardown);
 }

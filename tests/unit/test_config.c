@@ -5,15 +5,8 @@
 #include "config/reference.h"
 #include "config/services.h"
 #include "io/pg.h"
+#include "tests/test.h"
 #include "yaml_fixture.h"
-
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
 
 #define NODE_HEAD "node: b1\nsite: site-b\ndata_dir: /var/lib/coord/b1\nlisten: \"127.10.2.1:7400\"\n"
 #define NODE_LOOPBACK "insecure_loopback: true\n"
@@ -36,9 +29,8 @@ static void expect_node(const char *text, const char *mistakes)
     assert_string_equal(mistakes_of(y), mistakes);
 }
 
-static void the_api_has_an_address_of_its_own(void **state)
+TEST(the_api_has_an_address_of_its_own)
 {
-    (void)state;
     expect_node(NODE_HEAD NODE_TLS "api: \"10.0.0.5:7401\"\n" NODE_CLUSTER, "");
     assert_string_equal(node.api, "10.0.0.5:7401");
     expect_node(NODE_HEAD NODE_TLS NODE_CLUSTER, "");
@@ -54,9 +46,8 @@ static void the_api_has_an_address_of_its_own(void **state)
                 "6:6: key 'api': expected a numeric address and port (127.0.0.1:7400), got 'node.example.org:7401'\n");
 }
 
-static void a_complete_node_file_is_read(void **state)
+TEST(a_complete_node_file_is_read)
 {
-    (void)state;
     expect_node(NODE_HEAD NODE_LOOPBACK "timing: metro\n" NODE_CLUSTER
                                         "local:\n  - service: app\n    data_dir: /srv/pg\n    bin_dir: /pg/bin\n    "
                                         "conninfo: \"host=/run user=coord\"\n",
@@ -73,9 +64,8 @@ static void a_complete_node_file_is_read(void **state)
     assert_string_equal(node.local[0].guard_socket, "");
 }
 
-static void a_node_must_stand_in_its_own_cluster_list_as_it_describes_itself(void **state)
+TEST(a_node_must_stand_in_its_own_cluster_list_as_it_describes_itself)
 {
-    (void)state;
     expect_node("node: z9\nsite: site-b\ndata_dir: /d\nlisten: \"127.10.2.1:7400\"\n" NODE_LOOPBACK NODE_CLUSTER,
                 "1:7: node 'z9' does not stand in the cluster list\n");
     expect_node("node: b1\nsite: site-a\ndata_dir: /d\nlisten: \"127.10.2.9:7400\"\n" NODE_LOOPBACK NODE_CLUSTER,
@@ -83,9 +73,8 @@ static void a_node_must_stand_in_its_own_cluster_list_as_it_describes_itself(voi
                 "4:9: listen is 127.10.2.9:7400, the cluster list says 127.10.2.1:7400: write the same\n");
 }
 
-static void plain_tcp_must_be_asked_for_and_stays_on_loopback(void **state)
+TEST(plain_tcp_must_be_asked_for_and_stays_on_loopback)
 {
-    (void)state;
     expect_node(NODE_HEAD NODE_CLUSTER,
                 "4:9: 'tls' is missing: this node's certificate, key and authority (coordctl pki makes them), or "
                 "insecure_loopback: true for a demonstration on loopback addresses\n");
@@ -102,9 +91,8 @@ static void plain_tcp_must_be_asked_for_and_stays_on_loopback(void **state)
                 "");
 }
 
-static void the_certificates_files_are_read(void **state)
+TEST(the_certificates_files_are_read)
 {
-    (void)state;
     expect_node(NODE_HEAD NODE_TLS NODE_CLUSTER, "");
     assert_true(node.tls_given);
     assert_string_equal(node.tls.certificate, "/t/node.crt");
@@ -114,9 +102,8 @@ static void the_certificates_files_are_read(void **state)
     assert_false(node.tls_given);
 }
 
-static void ids_names_and_addresses_stand_once(void **state)
+TEST(ids_names_and_addresses_stand_once)
 {
-    (void)state;
     expect_node(NODE_HEAD NODE_LOOPBACK
                 "cluster:\n  - { id: 2, node: b1, site: site-b, address: \"127.10.2.1:7400\" }\n"
                 "  - { id: 2, node: b1, site: site-b, address: \"127.10.2.1:7400\" }\n",
@@ -125,9 +112,8 @@ static void ids_names_and_addresses_stand_once(void **state)
 }
 
 /* Two services at one guard: one would renew it while the other one's fence reports it closed. */
-static void each_local_service_has_a_server_and_a_guard_of_its_own(void **state)
+TEST(each_local_service_has_a_server_and_a_guard_of_its_own)
 {
-    (void)state;
     expect_node(NODE_HEAD NODE_LOOPBACK NODE_CLUSTER
                 "local:\n"
                 "  - { service: app, data_dir: /pg/1, bin_dir: /pg/bin, conninfo: host=/run user=coord, guard_socket: "
@@ -142,9 +128,8 @@ static void each_local_service_has_a_server_and_a_guard_of_its_own(void **state)
                 ""); /* neither has one */
 }
 
-static void only_a_server_with_a_guard_is_started(void **state)
+TEST(only_a_server_with_a_guard_is_started)
 {
-    (void)state;
     expect_node(NODE_HEAD NODE_LOOPBACK NODE_CLUSTER
                 "local:\n"
                 "  - { service: app, data_dir: /pg, bin_dir: /pg/bin, conninfo: host=/run user=coord, start: go }\n",
@@ -154,17 +139,15 @@ static void only_a_server_with_a_guard_is_started(void **state)
                 "without a lease: add guard_socket\n");
 }
 
-static void a_witness_has_no_database(void **state)
+TEST(a_witness_has_no_database)
 {
-    (void)state;
     expect_node("node: c1\nsite: site-c\ndata_dir: /d\nlisten: \"127.10.3.1:7400\"\n" NODE_LOOPBACK NODE_CLUSTER
                 "local:\n  - { service: app, data_dir: /pg, bin_dir: /pg/bin, conninfo: host=/run user=coord }\n",
                 "11:16: node 'c1' is a witness: its site has no database\n");
 }
 
-static void addresses_are_numeric_and_canonical(void **state)
+TEST(addresses_are_numeric_and_canonical)
 {
-    (void)state;
     assert_true(shape_is_address("127.0.0.1:1"));
     assert_true(shape_is_address("[::1]:65535"));
     assert_false(shape_is_address("127.0.0.01:1"));
@@ -181,9 +164,8 @@ static void addresses_are_numeric_and_canonical(void **state)
     assert_false(shape_is_loopback("128.0.0.1:1"));
 }
 
-static void a_node_may_be_reached_by_name_over_a_network(void **state)
+TEST(a_node_may_be_reached_by_name_over_a_network)
 {
-    (void)state;
     assert_true(shape_is_node_address("a1.example.org:7400"));
     assert_true(shape_is_node_address("[::1]:7400"));
     assert_false(shape_is_node_address("a1.example.org"));
@@ -201,13 +183,12 @@ static void a_node_may_be_reached_by_name_over_a_network(void **state)
 }
 
 /* Whoever can write into the log of the cluster names the new primary; whom a server follows its own host decides. */
-static void a_standby_follows_only_whom_its_host_names(void **state)
+TEST(a_standby_follows_only_whom_its_host_names)
 {
     static const char own[] = "host=10.2.0.5,10.3.0.5 user=replicator passfile=/etc/x";
     struct error err = { .text = "" };
     char out[200];
 
-    (void)state;
     assert_int_equal(pg_conninfo_follow(own, "10.3.0.5", 5432, "/etc/ca", out, sizeof out, &err), STATUS_OK);
     assert_string_equal(out, "sslmode='verify-full' sslrootcert='/etc/ca' host=10.2.0.5,10.3.0.5 user=replicator "
                              "passfile=/etc/x host='10.3.0.5' port='5432'");
@@ -232,11 +213,10 @@ static void expect_conninfo(const char *text, const char *wrong)
 }
 
 /* What io/pg would refuse at each connection is refused when the file is read. */
-static void a_conninfo_names_a_directory_or_an_address_and_a_user(void **state)
+TEST(a_conninfo_names_a_directory_or_an_address_and_a_user)
 {
     static const char form[] = "expected libpq's keywords: \"host=/run/postgresql port=5432 user=coord\"";
 
-    (void)state;
     expect_conninfo("host=/run/postgresql port=5432 user=coord dbname=postgres", "");
     expect_conninfo("  user = 'co\\'ord'  host=192.0.2.1 ", "");
     expect_conninfo("host=db.example.org hostaddr=192.0.2.1 user=coord", "");
@@ -258,9 +238,8 @@ static void a_conninfo_names_a_directory_or_an_address_and_a_user(void **state)
                 "address\n");
 }
 
-static void names_paths_urls_and_secrets_have_a_shape(void **state)
+TEST(names_paths_urls_and_secrets_have_a_shape)
 {
-    (void)state;
     assert_true(shape_is_name("site-a1"));
     assert_false(shape_is_name("Site"));
     assert_false(shape_is_name("-a"));
@@ -286,10 +265,10 @@ static void names_paths_urls_and_secrets_have_a_shape(void **state)
 
 /* ---- text ---- */
 
-static void the_sample_is_read_without_a_mistake(void **state)
+TEST(the_sample_is_read_without_a_mistake)
 {
     char *text = reference_sample(config_record());
-    (void)state;
+
     expect_node(text, "");
     free(text);
 }
@@ -307,9 +286,8 @@ static void check_fallbacks(const struct record *record)
     }
 }
 
-static void the_tables_are_sound(void **state)
+TEST(the_tables_are_sound)
 {
-    (void)state;
     check_fallbacks(config_record());
     check_fallbacks(&services_record);
     for (unsigned i = 0; actions[i] != NULL; i++) {
@@ -329,13 +307,13 @@ static char *slurp(const char *path)
 }
 
 /* The committed pages say what the tables say; docs/man/regenerate writes them. */
-static void the_committed_pages_are_printed_from_the_tables(void **state)
+TEST(the_committed_pages_are_printed_from_the_tables)
 {
     const struct record *schemas[] = { config_record(), &services_record };
     static const char *const pages[] = { COORD_SOURCE "/docs/man/coordd.yaml.5",
                                          COORD_SOURCE "/docs/man/coord-services.yaml.5" };
     char *reference = slurp(COORD_SOURCE "/docs/configuration.md");
-    (void)state;
+
     for (unsigned i = 0; i < 2; i++) {
         char *markdown = reference_markdown(schemas[i]), *man = reference_man(schemas[i]), *page = slurp(pages[i]);
         assert_non_null(strstr(reference, markdown));
@@ -354,7 +332,7 @@ static void the_committed_pages_are_printed_from_the_tables(void **state)
     free(reference);
 }
 
-static void a_clone_lies_outside_every_data_directory(void **state)
+TEST(a_clone_lies_outside_every_data_directory)
 {
 #define WITH_DRILL_DIR(path)                                                                                           \
     NODE_HEAD NODE_LOOPBACK NODE_CLUSTER                                                                               \
@@ -362,35 +340,9 @@ static void a_clone_lies_outside_every_data_directory(void **state)
         ", service: app, data_dir: /pg/1, bin_dir: /pg/bin, conninfo: host=/run user=coord }\n"
     static const char overlaps[] =
         "11:18: a drill removes this directory, and it overlaps with one of service 'app': choose another\n";
-    (void)state;
+
     expect_node(WITH_DRILL_DIR("/pg/1-drill"), "");
     expect_node(WITH_DRILL_DIR("/pg/1/drill"), overlaps);
     expect_node(WITH_DRILL_DIR("/pg"), overlaps);
 #undef WITH_DRILL_DIR
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_complete_node_file_is_read),
-        cmocka_unit_test(the_api_has_an_address_of_its_own),
-        cmocka_unit_test(a_node_must_stand_in_its_own_cluster_list_as_it_describes_itself),
-        cmocka_unit_test(plain_tcp_must_be_asked_for_and_stays_on_loopback),
-        cmocka_unit_test(the_certificates_files_are_read),
-        cmocka_unit_test(ids_names_and_addresses_stand_once),
-        cmocka_unit_test(each_local_service_has_a_server_and_a_guard_of_its_own),
-        cmocka_unit_test(only_a_server_with_a_guard_is_started),
-        cmocka_unit_test(a_witness_has_no_database),
-        cmocka_unit_test(addresses_are_numeric_and_canonical),
-        cmocka_unit_test(a_node_may_be_reached_by_name_over_a_network),
-        cmocka_unit_test(a_conninfo_names_a_directory_or_an_address_and_a_user),
-        cmocka_unit_test(names_paths_urls_and_secrets_have_a_shape),
-        cmocka_unit_test(the_sample_is_read_without_a_mistake),
-        cmocka_unit_test(the_tables_are_sound),
-        cmocka_unit_test(the_committed_pages_are_printed_from_the_tables),
-        cmocka_unit_test(a_standby_follows_only_whom_its_host_names),
-        cmocka_unit_test(a_clone_lies_outside_every_data_directory),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

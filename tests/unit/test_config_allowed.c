@@ -1,12 +1,7 @@
 /* What a host's own file lets the cluster use there. */
 #include "config/config.h"
+#include "tests/test.h"
 #include "yaml_fixture.h"
-
-#include <setjmp.h>
-#include <stdarg.h>
-#include <string.h>
-
-#include <cmocka.h>
 
 #define HEAD                                                                                                           \
     "node: b1\nsite: site-b\ndata_dir: /var/lib/coord/b1\nlisten: \"127.10.2.1:7400\"\ninsecure_loopback: true\n"      \
@@ -24,11 +19,10 @@ static void expect(const char *text, const char *mistakes)
     assert_string_equal(mistakes_of(y), mistakes);
 }
 
-static void the_programs_of_a_host_have_names_and_absolute_paths(void **state)
+TEST(the_programs_of_a_host_have_names_and_absolute_paths)
 {
     const struct allowed_program *program = &node.allowed.programs[0];
 
-    (void)state;
     expect(HEAD "programs:\n  - { name: start-app, run: [ /bin/start, --site, b ], environment: [ A_1=x=y, B= ] }\n",
            "");
     assert_int_equal(node.allowed.program_count, 1);
@@ -53,11 +47,10 @@ static void the_programs_of_a_host_have_names_and_absolute_paths(void **state)
            "passwords (use `password_script`) and `missing_as_off` (a missing machine is not off)\n");
 }
 
-static void the_secrets_of_a_host_say_where_they_may_go(void **state)
+TEST(the_secrets_of_a_host_say_where_they_may_go)
 {
     const struct allowed_secret *secret = &node.allowed.secrets[0];
 
-    (void)state;
     expect(HEAD "secrets:\n  - { name: pw, from: \"file:/etc/pw\", for: [ 10.1.0.5, db.example.org ] }\n"
                 "  - { name: tsig, from: env:TSIG }\n",
            "");
@@ -74,12 +67,11 @@ static void the_secrets_of_a_host_say_where_they_may_go(void **state)
            "9:13: secret 'pw' stands twice under secrets\n");
 }
 
-static void the_clusters_of_a_host_have_a_kubeconfig(void **state)
+TEST(the_clusters_of_a_host_have_a_kubeconfig)
 {
     const struct allowed_list *list = &node.allowed.lists[0];
     char cluster[600];
 
-    (void)state;
     expect(HEAD "kubernetes:\n  - { name: dr, config: /etc/dr, manifests: /srv/manifests }\n", "");
     assert_int_equal(list->count, 1);
     record_write(list->record, allowed_item(&node.allowed, list->record, "dr"), cluster, sizeof cluster);
@@ -89,14 +81,4 @@ static void the_clusters_of_a_host_have_a_kubeconfig(void **state)
            "8:25: key 'config': expected an absolute path, got 'dr'\n");
     expect(HEAD "kubernetes:\n  - { name: dr, config: /etc/a }\n  - { name: dr, config: /etc/b }\n",
            "9:13: cluster 'dr' stands twice under kubernetes\n");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_programs_of_a_host_have_names_and_absolute_paths),
-        cmocka_unit_test(the_secrets_of_a_host_say_where_they_may_go),
-        cmocka_unit_test(the_clusters_of_a_host_have_a_kubeconfig),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

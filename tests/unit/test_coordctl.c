@@ -20,9 +20,10 @@ static int teardown(void **state)
     return rmdir(directory);
 }
 
-static void status_is_a_table_for_people_and_json_for_programs(void **state)
+AROUND_EACH_TEST(setup, teardown);
+
+TEST(status_is_a_table_for_people_and_json_for_programs)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_READY);
     assert_int_equal(run("status"), 0);
     assert_says(out, "node c1 at site-c (leader)  leader c1, term 7  3 of 3 nodes heard  configuration 1\n");
@@ -42,9 +43,8 @@ static void status_is_a_table_for_people_and_json_for_programs(void **state)
     api_fixture_end();
 }
 
-static void a_node_that_has_just_started_is_asked_again(void **state)
+TEST(a_node_that_has_just_started_is_asked_again)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_STARTING);
     assert_int_equal(run("status", "app"), 0);
     assert_says(out, "app  ok  mode auto, armed");
@@ -53,9 +53,8 @@ static void a_node_that_has_just_started_is_asked_again(void **state)
     api_fixture_end();
 }
 
-static void a_node_that_is_not_there_is_exit_3_with_the_way_out(void **state)
+TEST(a_node_that_is_not_there_is_exit_3_with_the_way_out)
 {
-    (void)state;
     assert_int_equal(run("-S", "/nonexistent/s", "status"), 3);
     assert_says(err,
                 "coordctl: unreachable: /nonexistent/s: No such file or directory\n  way out: is coordd running here?");
@@ -76,13 +75,13 @@ static int run_as_a_stranger(const char *const *words)
     return program_run(own == 0 ? "setpriv" : COORDCTL, "", &argv[own]);
 }
 
-static void whoever_may_not_use_the_socket_is_told_who_may(void **state)
+TEST(whoever_may_not_use_the_socket_is_told_who_may)
 {
     static const char told[] =
         ": Permission denied\n  way out: run coordctl as root, as coordd's account, or as a member "
         "of the group of the node's socket\n";
     int code;
-    (void)state;
+
     api_fixture_begin(FIXTURE_READY);
     assert_int_equal(chmod(fixture.socket_path, 0), 0);
     code = run_as_a_stranger((const char *const[]){ "status", NULL });
@@ -97,9 +96,8 @@ static void whoever_may_not_use_the_socket_is_told_who_may(void **state)
         skip();
 }
 
-static void no_quorum_is_exit_3_and_a_lost_answer_4(void **state)
+TEST(no_quorum_is_exit_3_and_a_lost_answer_4)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_NO_LEADER);
     assert_int_equal(run("status"), 0);
     assert_says(
@@ -118,9 +116,8 @@ static void no_quorum_is_exit_3_and_a_lost_answer_4(void **state)
     api_fixture_end();
 }
 
-static void a_command_that_can_be_said_twice_outlives_the_loss_of_the_leader(void **state)
+TEST(a_command_that_can_be_said_twice_outlives_the_loss_of_the_leader)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_REPLACED);
     assert_int_equal(run("pause", "app"), 0);
     assert_says(out, "app is paused until coordctl resume");
@@ -133,10 +130,10 @@ static void a_command_that_can_be_said_twice_outlives_the_loss_of_the_leader(voi
     api_fixture_end();
 }
 
-static void the_last_events_are_shown_and_those_of_a_while(void **state)
+TEST(the_last_events_are_shown_and_those_of_a_while)
 {
     size_t lines = 0;
-    (void)state;
+
     api_fixture_begin(FIXTURE_READY);
     assert_int_equal(run("pause", "--for", "30m", "--reason", "kernel update"), 0);
     assert_string_equal(out, "app is paused for 30 min: no failover starts, and the lease is not enforced\n");
@@ -157,9 +154,8 @@ static void the_last_events_are_shown_and_those_of_a_while(void **state)
     api_fixture_end();
 }
 
-static void what_is_no_old_primary_is_not_made_a_standby(void **state)
+TEST(what_is_no_old_primary_is_not_made_a_standby)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_READY);
     assert_int_equal(run("rejoin", "site-a"), 1);
     assert_says(err, "its server is the service's primary");
@@ -169,10 +165,10 @@ static void what_is_no_old_primary_is_not_made_a_standby(void **state)
     api_fixture_end();
 }
 
-static void a_promotion_is_followed_step_by_step_to_its_end(void **state)
+TEST(a_promotion_is_followed_step_by_step_to_its_end)
 {
     char *fence, *no_return, *canary, *end, id[24];
-    (void)state;
+
     api_fixture_begin(FIXTURE_READY);
     assert_int_equal(run("promote", "site-b", "-s", "app", "--reason", "a drill"), 0);
     assert_says(out, ": switchover of app to site-b has started\n"); /* its primary serves */
@@ -202,9 +198,8 @@ static void a_promotion_is_followed_step_by_step_to_its_end(void **state)
     api_fixture_end();
 }
 
-static void a_switchover_needs_a_primary_that_serves_and_a_failback_a_home_that_is_ready(void **state)
+TEST(a_switchover_needs_a_primary_that_serves_and_a_failback_a_home_that_is_ready)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_READY);
     assert_int_equal(run("switchover"), 2);
     assert_int_equal(run("switchover", "site-b", "--force=gap"), 2);
@@ -226,10 +221,10 @@ static void a_switchover_needs_a_primary_that_serves_and_a_failback_a_home_that_
     api_fixture_end();
 }
 
-static void what_follows_a_promotion_is_done_once_more_where_the_primary_is(void **state)
+TEST(what_follows_a_promotion_is_done_once_more_where_the_primary_is)
 {
     char id[24];
-    (void)state;
+
     api_fixture_begin(FIXTURE_READY);
     assert_int_equal(run("takeover", "--reason", "a new key"), 0);
     assert_says(out, ": the takeover steps of app run again at its primary\n");
@@ -244,9 +239,8 @@ static void what_follows_a_promotion_is_done_once_more_where_the_primary_is(void
     api_fixture_end();
 }
 
-static void a_promotion_that_waits_says_for_what_and_times_out_with_4(void **state)
+TEST(a_promotion_that_waits_says_for_what_and_times_out_with_4)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_STUCK);
     assert_int_equal(run("promote", "site-b", "-s", "app", "--timeout", "3s", "--force=gap", "--reason", "no time",
                          "--confirm", "app"),
@@ -263,9 +257,8 @@ static void a_promotion_that_waits_says_for_what_and_times_out_with_4(void **sta
     api_fixture_end();
 }
 
-static void a_shell_completes_the_names_that_a_node_knows(void **state)
+TEST(a_shell_completes_the_names_that_a_node_knows)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_READY);
     assert_int_equal(run("complete", "promote"), 0);
     assert_ptr_equal(strstr(out, "site-a\nsite-b\n--"), out);
@@ -280,10 +273,10 @@ static void a_shell_completes_the_names_that_a_node_knows(void **state)
 }
 
 /* Each attempt was a line: 300 in ten minutes. */
-static void a_step_that_fails_again_and_again_is_told_once(void **state)
+TEST(a_step_that_fails_again_and_again_is_told_once)
 {
     char *failed;
-    (void)state;
+
     api_fixture_begin(FIXTURE_NO_DNS);
     assert_int_equal(run("promote", "site-b", "--timeout", "4s"), 4);
     failed = strstr(out, "dns         site-b     failed: dns by the fixture\n");
@@ -299,9 +292,8 @@ static void a_step_that_fails_again_and_again_is_told_once(void **state)
     api_fixture_end();
 }
 
-static void a_gates_no_is_printed_with_the_override_which_then_works(void **state)
+TEST(a_gates_no_is_printed_with_the_override_which_then_works)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_READY);
     assert_int_equal(run("pause", "app"), 0);
     assert_string_equal(out,
@@ -332,10 +324,10 @@ static const char yaml[] = "services:\n  - name: app\n    profile: metro\n    mo
                            "    takeover:\n      - { step: dns, action: http }\n"
                            "      - { step: verify, action: http, after: [ dns ] }\n";
 
-static void a_services_file_is_compared_and_applied(void **state)
+TEST(a_services_file_is_compared_and_applied)
 {
     char path[128], long_name[160];
-    (void)state;
+
     api_fixture_begin(FIXTURE_READY);
     (void)snprintf(path, sizeof path, "%s/s.yaml", directory);
     put_file(path, yaml, "");
@@ -364,19 +356,18 @@ static void a_services_file_is_compared_and_applied(void **state)
 }
 
 /* Fifteen services behind the start of a new cluster: "changed meanwhile, by root", who was the one that typed it. */
-static void an_apply_that_was_sent_twice_is_not_refused_by_itself(void **state)
+TEST(an_apply_that_was_sent_twice_is_not_refused_by_itself)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_OVERTAKEN);
     assert_int_equal(run_with(yaml, "apply", "-f", "-"), 0);
     assert_string_equal(out, "no difference to version 2\n");
     api_fixture_end();
 }
 
-static void configuration_is_checked_without_a_node(void **state)
+TEST(configuration_is_checked_without_a_node)
 {
     char path[128];
-    (void)state;
+
     (void)snprintf(path, sizeof path, "%s/s.yaml", directory);
     put_file(path, yaml, "");
     assert_int_equal(run("config", "check", path), 0);
@@ -397,7 +388,7 @@ static void configuration_is_checked_without_a_node(void **state)
 }
 
 /* Else it is found out when the step fails. */
-static void files_are_compared_with_each_other(void **state)
+TEST(files_are_compared_with_each_other)
 {
     static const char node[] = "node: a1\nsite: site-a\ndata_dir: /var/lib/coord\nlisten: \"127.10.1.1:7400\"\n"
                                "insecure_loopback: true\ntiming: metro\ncluster:\n"
@@ -406,7 +397,6 @@ static void files_are_compared_with_each_other(void **state)
                                "  - { id: 3, node: c1, site: site-c, address: \"127.10.3.1:7400\", witness: true }\n";
     char services[128], host[128];
 
-    (void)state;
     (void)snprintf(services, sizeof services, "%s/s.yaml", directory);
     (void)snprintf(host, sizeof host, "%s/a1.yaml", directory);
     put_file(services, yaml, "      - { step: app, action: run, with: { program: start-app } }\n");
@@ -420,10 +410,10 @@ static void files_are_compared_with_each_other(void **state)
     (void)unlink(host);
 }
 
-static void events_why_and_approval(void **state)
+TEST(events_why_and_approval)
 {
     char id[24];
-    (void)state;
+
     api_fixture_begin(FIXTURE_PROPOSE);
     for (int i = 0; i < 500; i++) {
         assert_int_equal(run("incidents", "--json"), 0);
@@ -450,13 +440,13 @@ static void events_why_and_approval(void **state)
     api_fixture_end();
 }
 
-static void followed_events_end_with_the_node_and_exit_3(void **state)
+TEST(followed_events_end_with_the_node_and_exit_3)
 {
     char line[2000];
     bool told = false;
     FILE *follower;
     int status;
-    (void)state;
+
     api_fixture_begin(FIXTURE_READY);
     follower =
         popen("exec " COORDCTL " events -f --json 2>&1", "r"); /* NOLINT(cert-env33-c): no word of it is foreign */
@@ -471,33 +461,4 @@ static void followed_events_end_with_the_node_and_exit_3(void **state)
     assert_true(told);
     assert_true(WIFEXITED(status));
     assert_int_equal(WEXITSTATUS(status), 3);
-}
-
-int main(void)
-{
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        T(status_is_a_table_for_people_and_json_for_programs),
-        T(a_node_that_has_just_started_is_asked_again),
-        T(a_node_that_is_not_there_is_exit_3_with_the_way_out),
-        T(whoever_may_not_use_the_socket_is_told_who_may),
-        T(no_quorum_is_exit_3_and_a_lost_answer_4),
-        T(a_command_that_can_be_said_twice_outlives_the_loss_of_the_leader),
-        T(the_last_events_are_shown_and_those_of_a_while),
-        T(what_is_no_old_primary_is_not_made_a_standby),
-        T(a_promotion_is_followed_step_by_step_to_its_end),
-        T(a_switchover_needs_a_primary_that_serves_and_a_failback_a_home_that_is_ready),
-        T(what_follows_a_promotion_is_done_once_more_where_the_primary_is),
-        T(a_promotion_that_waits_says_for_what_and_times_out_with_4),
-        T(a_shell_completes_the_names_that_a_node_knows),
-        T(a_step_that_fails_again_and_again_is_told_once),
-        T(a_gates_no_is_printed_with_the_override_which_then_works),
-        T(a_services_file_is_compared_and_applied),
-        T(an_apply_that_was_sent_twice_is_not_refused_by_itself),
-        T(configuration_is_checked_without_a_node),
-        T(files_are_compared_with_each_other),
-        T(events_why_and_approval),
-        T(followed_events_end_with_the_node_and_exit_3),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,9 +2,8 @@
 #include "coordctl_fixture.h"
 #include "tls_fixture.h"
 
-static void each_finding_costs_and_has_its_way_out(void **state)
+TEST(each_finding_costs_and_has_its_way_out)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_READY);
     assert_int_equal(run("drill", "check"), 1);
     assert_string_equal(out, "app: 70 of 100 for a failover to site-b\n"
@@ -21,9 +20,8 @@ static void each_finding_costs_and_has_its_way_out(void **state)
     api_fixture_end();
 }
 
-static void a_missed_objective_is_told(void **state)
+TEST(a_missed_objective_is_told)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_READY);
     assert_int_equal(run("promote", "site-b"), 0);
     (void)run("drill", "check");
@@ -42,11 +40,10 @@ static void await(const char *command, const char *part)
         assert_true(tries < 1000);
 }
 
-static void a_move_that_skipped_a_step_is_judged_by_its_database(void **state)
+TEST(a_move_that_skipped_a_step_is_judged_by_its_database)
 {
     char id[24];
 
-    (void)state;
     api_fixture_begin(FIXTURE_NO_DNS);
     change_services("objective: 1m\n", "objective: 1ms\n");
     assert_int_equal(run("promote", "site-b", "--no-wait", "--json"), 0);
@@ -61,9 +58,8 @@ static void a_move_that_skipped_a_step_is_judged_by_its_database(void **state)
     api_fixture_end();
 }
 
-static void what_blocks_comes_first_and_leaves_nothing(void **state)
+TEST(what_blocks_comes_first_and_leaves_nothing)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_READY);
     assert_int_equal(run("pause", "--reason", "kernel update"), 0);
     assert_int_equal(run("drill", "check", "app"), 1);
@@ -76,19 +72,18 @@ static void what_blocks_comes_first_and_leaves_nothing(void **state)
     api_fixture_end();
 }
 
-static void without_a_leader_nothing_would_move(void **state)
+TEST(without_a_leader_nothing_would_move)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_NO_LEADER);
     assert_int_equal(run("drill", "check"), 1);
     assert_ptr_equal(strstr(out, "app: 0 of 100 for a failover to site-b\n  BLOCKS   no leader: "), out);
     api_fixture_end();
 }
 
-static void every_server_is_asked(void **state)
+TEST(every_server_is_asked)
 {
     char servers[80];
-    (void)state;
+
     (void)tls_fixture_open();
     tls_fixture_authority("ca");
     tls_fixture_certificate("node", &(struct tls_fixture_certificate){ .authority = "ca", .uris = { "coord:node:3" } });
@@ -106,9 +101,8 @@ static void every_server_is_asked(void **state)
     tls_fixture_close();
 }
 
-static void a_drill_is_begun_with_open_eyes_looked_at_and_stopped(void **state)
+TEST(a_drill_is_begun_with_open_eyes_looked_at_and_stopped)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_READY);
     assert_int_equal(run("drill", "status"), 1);
     assert_says(err, "there was no drill of app yet");
@@ -133,9 +127,8 @@ static void a_drill_is_begun_with_open_eyes_looked_at_and_stopped(void **state)
     api_fixture_end();
 }
 
-static void a_node_that_does_not_answer_is_exit_3(void **state)
+TEST(a_node_that_does_not_answer_is_exit_3)
 {
-    (void)state;
     assert_int_equal(run("-S", "/nonexistent/s", "drill", "check", "app"), 3);
     assert_says(err, "coordctl: unreachable: /nonexistent/s: ");
     assert_int_equal(run("drill"), 2);
@@ -144,19 +137,4 @@ static void a_node_that_does_not_answer_is_exit_3(void **state)
     assert_says(err, "there is no service 'other'");
     assert_string_equal(out, "");
     api_fixture_end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_finding_costs_and_has_its_way_out),
-        cmocka_unit_test(a_missed_objective_is_told),
-        cmocka_unit_test(a_move_that_skipped_a_step_is_judged_by_its_database),
-        cmocka_unit_test(what_blocks_comes_first_and_leaves_nothing),
-        cmocka_unit_test(without_a_leader_nothing_would_move),
-        cmocka_unit_test(every_server_is_asked),
-        cmocka_unit_test(a_drill_is_begun_with_open_eyes_looked_at_and_stopped),
-        cmocka_unit_test(a_node_that_does_not_answer_is_exit_3),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -14,9 +14,8 @@ static int run_line(const char *line)
     return program_run(COORDCTL, "", words);
 }
 
-static void members_recover_tells_the_way_and_claims_nothing(void **state)
+TEST(members_recover_tells_the_way_and_claims_nothing)
 {
-    (void)state;
     assert_int_equal(run("members", "recover"), 0);
     assert_says(out, "at each of them: coordd recover -c FILE");
     assert_string_equal(err, "");
@@ -26,9 +25,8 @@ static void members_recover_tells_the_way_and_claims_nothing(void **state)
     assert_string_equal(out, "");
 }
 
-static void a_wrong_command_line_is_exit_2(void **state)
+TEST(a_wrong_command_line_is_exit_2)
 {
-    (void)state;
     assert_int_equal(run("stauts"), 2);
     assert_says(err, "there is no command 'stauts'; did you mean 'status'?");
     assert_int_equal(run("promote", "-s", "app"), 2);
@@ -57,7 +55,7 @@ static void a_wrong_command_line_is_exit_2(void **state)
 }
 
 /* Who writes --dry-run must not get the deed. The node would do each of them. */
-static void an_option_of_another_command_is_refused(void **state)
+TEST(an_option_of_another_command_is_refused)
 {
     static const char *const foreign[] = {
         "members demote b1 --dry-run",
@@ -97,7 +95,7 @@ static void an_option_of_another_command_is_refused(void **state)
         "version --watch",
         "help -s app",
     };
-    (void)state;
+
     api_fixture_begin(FIXTURE_READY);
     for (size_t i = 0; i < sizeof foreign / sizeof foreign[0]; i++) {
         if (run_line(foreign[i]) != 2 ||
@@ -115,7 +113,7 @@ static void an_option_of_another_command_is_refused(void **state)
 }
 
 /* No node is there: what belongs to the command comes as far as to asking for it. */
-static void every_command_takes_its_own_options(void **state)
+TEST(every_command_takes_its_own_options)
 {
     static const char *const own[] = {
         "status -s app --json --timeout 1s",
@@ -155,7 +153,7 @@ static void every_command_takes_its_own_options(void **state)
         "members transfer",
         "members transfer b1",
     };
-    (void)state;
+
     (void)setenv("COORD_SOCKET", "/nonexistent/s", 1);
     for (size_t i = 0; i < sizeof own / sizeof own[0]; i++)
         if (run_line(own[i]) != 3)
@@ -165,7 +163,7 @@ static void every_command_takes_its_own_options(void **state)
     assert_int_equal(run("--version"), 0);
 }
 
-static void one_operand_too_many_is_refused(void **state)
+TEST(one_operand_too_many_is_refused)
 {
     static const char *const surplus[] = {
         "status app junk",        "status app -s other",
@@ -179,7 +177,7 @@ static void one_operand_too_many_is_refused(void **state)
         "pki init d junk",        "pki node d n junk --id 1",
         "version junk",           "help events junk junk",
     };
-    (void)state;
+
     api_fixture_begin(FIXTURE_READY);
     for (size_t i = 0; i < sizeof surplus / sizeof surplus[0]; i++)
         if (run_line(surplus[i]) != 2 || out[0] != '\0')
@@ -193,10 +191,10 @@ static void one_operand_too_many_is_refused(void **state)
 }
 
 /* At 03:00 nobody reads forty lines. */
-static void help_about_one_command_is_about_that_one(void **state)
+TEST(help_about_one_command_is_about_that_one)
 {
     static const char *const lines[] = { "help pause", "pause --help", "pause app -h" };
-    (void)state;
+
     for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
         assert_int_equal(run_line(lines[i]), 0);
         assert_string_equal(out, "coordctl pause [SERVICE] [--for 30m] [--reason TEXT]\n"
@@ -228,27 +226,12 @@ static const char *completed(const char *words, const char *begun)
     return out;
 }
 
-static void bash_completes_commands_and_their_options(void **state)
+TEST(bash_completes_commands_and_their_options)
 {
-    (void)state;
     assert_string_equal(completed("", "p"), "plan promote pause pki\n");
     assert_string_equal(completed("pause app", "--f"), "--for\n");
     assert_string_equal(completed("--json -S /x members", "tr"), "transfer\n");
     assert_string_equal(completed("members add d1", "--w"), "--witness\n");
     assert_string_equal(completed("help", "ev"), "events\n");
     assert_string_equal(completed("promote --reason", ""), "\n"); /* a text of one's own */
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(members_recover_tells_the_way_and_claims_nothing),
-        cmocka_unit_test(a_wrong_command_line_is_exit_2),
-        cmocka_unit_test(an_option_of_another_command_is_refused),
-        cmocka_unit_test(every_command_takes_its_own_options),
-        cmocka_unit_test(one_operand_too_many_is_refused),
-        cmocka_unit_test(help_about_one_command_is_about_that_one),
-        cmocka_unit_test(bash_completes_commands_and_their_options),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

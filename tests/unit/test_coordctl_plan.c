@@ -1,9 +1,8 @@
 /* coordctl plan: what a failover would do now, for a person and for a wiki; and a runbook, planned and run. */
 #include "coordctl_fixture.h"
 
-static void each_step_stands_below_the_one_that_it_waits_for(void **state)
+TEST(each_step_stands_below_the_one_that_it_waits_for)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_NO_DNS);
     assert_int_equal(run("plan"), 0);
     assert_says(out, "app: what a failover from site-a to site-b would do now\n"
@@ -38,9 +37,8 @@ static void each_step_stands_below_the_one_that_it_waits_for(void **state)
     api_fixture_end();
 }
 
-static void a_wiki_gets_a_flowchart(void **state)
+TEST(a_wiki_gets_a_flowchart)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_READY);
     assert_int_equal(run("plan", "app", "--mermaid"), 0);
     assert_string_equal(out, "flowchart TD\n"
@@ -60,9 +58,8 @@ static void a_wiki_gets_a_flowchart(void **state)
     api_fixture_end();
 }
 
-static void what_waits_for_a_person_says_so(void **state)
+TEST(what_waits_for_a_person_says_so)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_NO_DNS);
     change_services("approve: false", "approve: true");
     change_services("on_failure: retry", "on_failure: continue");
@@ -78,9 +75,8 @@ static void what_waits_for_a_person_says_so(void **state)
     api_fixture_end();
 }
 
-static void a_program_gets_the_answer_as_it_came(void **state)
+TEST(a_program_gets_the_answer_as_it_came)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_READY);
     assert_int_equal(run("plan", "--json"), 0);
     assert_string_equal(json_look_text(parsed(), "target"), "site-b");
@@ -88,19 +84,18 @@ static void a_program_gets_the_answer_as_it_came(void **state)
     api_fixture_end();
 }
 
-static void without_a_service_there_is_no_plan(void **state)
+TEST(without_a_service_there_is_no_plan)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_EMPTY);
     assert_int_equal(run("plan", "app"), 1);
     assert_says(err, "there is no service 'app'");
     api_fixture_end();
 }
 
-static void a_runbook_is_planned_run_and_reported(void **state)
+TEST(a_runbook_is_planned_run_and_reported)
 {
     char id[24];
-    (void)state;
+
     api_fixture_begin(FIXTURE_READY);
     assert_int_equal(run("run", "rstore"), 1);
     assert_says(err, "app has no runbook 'rstore'\n  way out: coordctl run restore -s app\n");
@@ -124,17 +119,4 @@ static void a_runbook_is_planned_run_and_reported(void **state)
     assert_int_equal(run("status"), 0);
     assert_says(out, "  primary site-a, epoch 1; site-b is ready\n");
     api_fixture_end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_step_stands_below_the_one_that_it_waits_for),
-        cmocka_unit_test(a_wiki_gets_a_flowchart),
-        cmocka_unit_test(what_waits_for_a_person_says_so),
-        cmocka_unit_test(a_program_gets_the_answer_as_it_came),
-        cmocka_unit_test(without_a_service_there_is_no_plan),
-        cmocka_unit_test(a_runbook_is_planned_run_and_reported),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

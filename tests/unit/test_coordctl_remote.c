@@ -45,9 +45,10 @@ static int close_all(void **state)
     return 0;
 }
 
-static void the_same_commands_work_from_afar(void **state)
+AROUND_ALL_TESTS(open_all, close_all);
+
+TEST(the_same_commands_work_from_afar)
 {
-    (void)state;
     api_fixture_begin_port(FIXTURE_READY, "node");
     assert_int_equal(run_as("alice", "status"), 0);
     assert_says(out, "node c1 at site-c (leader)");
@@ -82,20 +83,18 @@ static bool follows_until_the_end(useconds_t after_us)
     return status == 0;
 }
 
-static void events_are_followed_from_afar_until_the_node_ends(void **state)
+TEST(events_are_followed_from_afar_until_the_node_ends)
 {
     useconds_t after_us = 250000;
 
-    (void)state;
     while (!follows_until_the_end(after_us)) { /* a busy machine had not connected yet */
         assert_true(after_us < 16000000);
         after_us *= 2;
     }
 }
 
-static void a_role_that_does_not_suffice_is_told_with_the_way_out(void **state)
+TEST(a_role_that_does_not_suffice_is_told_with_the_way_out)
 {
-    (void)state;
     api_fixture_begin_port(FIXTURE_READY, "node");
     assert_int_equal(run_as("bob", "pause", "app"), 1);
     assert_says(
@@ -106,7 +105,7 @@ static void a_role_that_does_not_suffice_is_told_with_the_way_out(void **state)
     api_fixture_end();
 }
 
-static void a_certificate_that_is_no_good_is_told_before_anything_is_sent(void **state)
+TEST(a_certificate_that_is_no_good_is_told_before_anything_is_sent)
 {
     static const struct {
         const char *name, *says;
@@ -115,7 +114,7 @@ static void a_certificate_that_is_no_good_is_told_before_anything_is_sent(void *
                   { "stranger", "stranger.crt is not of the authority in " },
                   { "anonymous", "it must name exactly one of coord:node:ID" },
                   { "nobody", "nobody.crt: No such file or directory" } };
-    (void)state;
+
     api_fixture_begin_port(FIXTURE_READY, "node");
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         assert_int_equal(run_as(cases[i].name, "status"), 1);
@@ -141,9 +140,8 @@ static void a_certificate_that_is_no_good_is_told_before_anything_is_sent(void *
     api_fixture_end();
 }
 
-static void a_server_of_another_cluster_is_refused(void **state)
+TEST(a_server_of_another_cluster_is_refused)
 {
-    (void)state;
     api_fixture_begin_port(FIXTURE_READY, "node");
     assert_int_equal(run("--server", fixture.server, "--certificate", tls_fixture_path("stranger", "crt"), "--key",
                          tls_fixture_path("stranger", "key"), "--authority", tls_fixture_path("other", "crt"), "pause",
@@ -160,9 +158,8 @@ static void a_server_of_another_cluster_is_refused(void **state)
     api_fixture_end();
 }
 
-static void a_port_that_is_not_the_api_is_asked_about_first(void **state)
+TEST(a_port_that_is_not_the_api_is_asked_about_first)
 {
-    (void)state;
     api_fixture_begin_port(FIXTURE_READY, NULL); /* in the open */
     assert_int_equal(run_as("alice", "status"), 1);
     assert_says(err, "it does not speak TLS\n" PORT_FIRST);
@@ -171,10 +168,10 @@ static void a_port_that_is_not_the_api_is_asked_about_first(void **state)
     api_fixture_end();
 }
 
-static void the_next_server_is_asked_when_one_is_not_there(void **state)
+TEST(the_next_server_is_asked_when_one_is_not_there)
 {
     char servers[128];
-    (void)state;
+
     api_fixture_begin_port(FIXTURE_READY, "node");
     (void)snprintf(servers, sizeof servers, "127.0.0.1:1,%s", fixture.server);
     assert_int_equal(run("--server", servers, "--certificate", tls_fixture_path("alice", "crt"), "--key",
@@ -192,10 +189,10 @@ static void the_next_server_is_asked_when_one_is_not_there(void **state)
 }
 
 /* What `coordctl pki client` makes is what --pki takes. */
-static void a_directory_of_pki_client_is_all_it_takes(void **state)
+TEST(a_directory_of_pki_client_is_all_it_takes)
 {
     char pki[160], client[200];
-    (void)state;
+
     (void)snprintf(pki, sizeof pki, "%s", tls_fixture_path("pki", "d"));
     (void)snprintf(client, sizeof client, "%s/carol", pki);
     assert_int_equal(run("pki", "init", pki), 0);
@@ -218,19 +215,4 @@ static void a_directory_of_pki_client_is_all_it_takes(void **state)
     api_fixture_end();
     (void)rename(tls_fixture_path("kept", "crt"), tls_fixture_path("ca", "crt"));
     assert_int_equal(program_run("rm", "", (const char *const[]){ "-r", pki, NULL }), 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_same_commands_work_from_afar),
-        cmocka_unit_test(events_are_followed_from_afar_until_the_node_ends),
-        cmocka_unit_test(a_role_that_does_not_suffice_is_told_with_the_way_out),
-        cmocka_unit_test(a_certificate_that_is_no_good_is_told_before_anything_is_sent),
-        cmocka_unit_test(a_server_of_another_cluster_is_refused),
-        cmocka_unit_test(a_port_that_is_not_the_api_is_asked_about_first),
-        cmocka_unit_test(the_next_server_is_asked_when_one_is_not_there),
-        cmocka_unit_test(a_directory_of_pki_client_is_all_it_takes),
-    };
-    return cmocka_run_group_tests(tests, open_all, close_all);
 }

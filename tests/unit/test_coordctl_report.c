@@ -32,6 +32,8 @@ static int close_all(void **state)
     return 0;
 }
 
+AROUND_ALL_TESTS(open_all, close_all);
+
 /* A promotion of app to site-b, and its number in `id`. */
 static void promote(const char *certificate)
 {
@@ -48,10 +50,10 @@ static void write_file(const char *name, const char *text)
     put_file(tls_fixture_path(name, "html"), text, "");
 }
 
-static void a_page_is_checked_by_coordctl_and_its_record_by_openssl_alone(void **state)
+TEST(a_page_is_checked_by_coordctl_and_its_record_by_openssl_alone)
 {
     static char page[PROGRAM_TEXT_MAX_BYTES];
-    (void)state;
+
     promote("node");
     assert_int_equal(run("report", id, "--format", "html"), 0);
     strcpy(page, out);
@@ -86,10 +88,10 @@ static void a_page_is_checked_by_coordctl_and_its_record_by_openssl_alone(void *
     assert_says(err, "coordctl: invalid: ");
 }
 
-static void a_signed_record_is_a_file_by_itself_and_makes_the_page_anew(void **state)
+TEST(a_signed_record_is_a_file_by_itself_and_makes_the_page_anew)
 {
     static char record[PROGRAM_TEXT_MAX_BYTES];
-    (void)state;
+
     promote("node");
     assert_int_equal(run("report", id, "--format", "signed"), 0);
     api_fixture_end();
@@ -106,9 +108,8 @@ static void a_signed_record_is_a_file_by_itself_and_makes_the_page_anew(void **s
 }
 
 /* Nothing that a person or a program wrote becomes a tag, an attribute or a link. */
-static void hostile_text_stays_text(void **state)
+TEST(hostile_text_stays_text)
 {
-    (void)state;
     promote(NULL);
     assert_int_equal(run("report", id, "--format", "html"), 0);
     assert_says(out, "&lt;script&gt;alert(1)&lt;/script&gt;&quot;&#39;&amp;amp;&lt;/pre&gt;&lt;!-- [x]");
@@ -129,9 +130,8 @@ static void hostile_text_stays_text(void **state)
     api_fixture_end();
 }
 
-static void the_loss_is_told_first(void **state)
+TEST(the_loss_is_told_first)
 {
-    (void)state;
     promote(NULL);
     assert_int_equal(run("report", id), 0);
     assert_says(out, " s. The objective of 60.0 s was met.\n");
@@ -147,9 +147,8 @@ static void the_loss_is_told_first(void **state)
     api_fixture_end();
 }
 
-static void an_operation_that_still_runs_says_what_it_waits_for(void **state)
+TEST(an_operation_that_still_runs_says_what_it_waits_for)
 {
-    (void)state;
     api_fixture_begin(FIXTURE_STUCK);
     assert_int_equal(run("promote", "site-b", "--timeout", "1s"), 4);
     assert_int_equal(sscanf(out, "operation %20[0-9]", id), 1);
@@ -159,10 +158,10 @@ static void an_operation_that_still_runs_says_what_it_waits_for(void **state)
     api_fixture_end();
 }
 
-static void our_sha256_is_that_of_openssl_at_every_length(void **state)
+TEST(our_sha256_is_that_of_openssl_at_every_length)
 {
     char text[300] = "", ours[SHA256_TEXT_BYTES], theirs[SHA256_TEXT_BYTES];
-    (void)state;
+
     for (size_t i = 0; i < sizeof text - 1; i++) {
         sha256_text(text, ours);
         unsigned char digest[SHA256_DIGEST_LENGTH];
@@ -184,9 +183,8 @@ static int verify_two(const char *one, const char *other)
 }
 
 /* The second history is signed with the same key, as a thief of it could. */
-static void several_reports_are_held_against_each_other(void **state)
+TEST(several_reports_are_held_against_each_other)
 {
-    (void)state;
     for (char name[] = "a1"; name[0] <= 'b'; name[0]++) {
         promote("node");
         for (name[1] = '1'; name[1] <= '3'; name[1]++) {
@@ -206,10 +204,10 @@ static void several_reports_are_held_against_each_other(void **state)
     assert_says(err, "differ about number 2");
 }
 
-static void a_kept_file_that_was_taken_out_is_missed(void **state)
+TEST(a_kept_file_that_was_taken_out_is_missed)
 {
     char digest[SHA256_TEXT_BYTES] = "0", record[200];
-    (void)state;
+
     for (char name[] = "k1"; name[1] <= '3'; name[1]++) {
         (void)snprintf(record, sizeof record, "{\"made_by\":\"c1\",\"made_ms\":%c,\"previous\":\"%s\"}", name[1],
                        digest);
@@ -226,10 +224,10 @@ static void a_kept_file_that_was_taken_out_is_missed(void **state)
     assert_says(err, "among the files that its node has kept");
 }
 
-static void each_operation_is_chained_to_the_one_before(void **state)
+TEST(each_operation_is_chained_to_the_one_before)
 {
     char digest[SHA256_TEXT_BYTES] = "", first_line[100];
-    (void)state;
+
     promote("node");
     for (int i = 0; i < 2; i++) {
         struct error why = ERROR_NONE;
@@ -251,20 +249,4 @@ static void each_operation_is_chained_to_the_one_before(void **state)
         assert_int_equal(sscanf(out, "operation %20[0-9]", id), 1);
     }
     api_fixture_end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_page_is_checked_by_coordctl_and_its_record_by_openssl_alone),
-        cmocka_unit_test(a_signed_record_is_a_file_by_itself_and_makes_the_page_anew),
-        cmocka_unit_test(hostile_text_stays_text),
-        cmocka_unit_test(the_loss_is_told_first),
-        cmocka_unit_test(an_operation_that_still_runs_says_what_it_waits_for),
-        cmocka_unit_test(our_sha256_is_that_of_openssl_at_every_length),
-        cmocka_unit_test(several_reports_are_held_against_each_other),
-        cmocka_unit_test(a_kept_file_that_was_taken_out_is_missed),
-        cmocka_unit_test(each_operation_is_chained_to_the_one_before),
-    };
-    return cmocka_run_group_tests(tests, open_all, close_all);
 }

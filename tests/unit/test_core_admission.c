@@ -3,6 +3,8 @@
 
 #include "core/admission.h"
 
+AROUND_EACH_TEST(core_setup, core_teardown);
+
 static struct command read_back;
 static uint8_t entry[64 * 1024];
 
@@ -51,7 +53,7 @@ static void speak_for_b(struct core *k, enum command_kind kind)
         fail_msg("%s speaks for a node: say for which", command_word(kind));
 }
 
-static void every_command_has_a_sender_and_nobody_else_may_send_it(struct core *k)
+TEST_ON(every_command_has_a_sender_and_nobody_else_may_send_it, struct core *k)
 {
     struct error err = ERROR_NONE;
 
@@ -83,7 +85,7 @@ static void every_command_has_a_sender_and_nobody_else_may_send_it(struct core *
     }
 }
 
-static void an_order_names_the_person_and_the_node_that_passed_it_on(struct core *k)
+TEST_ON(an_order_names_the_person_and_the_node_that_passed_it_on, struct core *k)
 {
     text_set(core_command(k, COMMAND_SERVICE_SET)->who, WHO_MAX_BYTES, "alice");
     assert_int_equal(judge(k, NODE_B), STATUS_OK);
@@ -103,7 +105,7 @@ static void an_order_names_the_person_and_the_node_that_passed_it_on(struct core
     assert_non_null(strstr(read_back.who, "x via b1"));
 }
 
-static void no_name_hides_the_node_that_passed_a_pause_on(struct core *k)
+TEST_ON(no_name_hides_the_node_that_passed_a_pause_on, struct core *k)
 {
     static const char *const names[] = { "alice via c1\003",
                                          "alice via c1                                                  ." };
@@ -118,7 +120,7 @@ static void no_name_hides_the_node_that_passed_a_pause_on(struct core *k)
     }
 }
 
-static void a_failover_is_started_by_the_leader_alone(struct core *k)
+TEST_ON(a_failover_is_started_by_the_leader_alone, struct core *k)
 {
     core_command(k, COMMAND_OPERATION_START)->operation_start.kind = OPERATION_FAILOVER;
     text_set(k->command.who, WHO_MAX_BYTES, "leader c1");
@@ -131,7 +133,7 @@ static void a_failover_is_started_by_the_leader_alone(struct core *k)
 }
 
 /* An operator types a reason, and a peer's answer becomes a step's detail. */
-static void no_text_of_an_entry_becomes_part_of_a_phrase(struct core *k)
+TEST_ON(no_text_of_an_entry_becomes_part_of_a_phrase, struct core *k)
 {
     struct command_service_set *set = &core_command(k, COMMAND_SERVICE_SET)->service_set;
     struct error err = ERROR_NONE;
@@ -149,7 +151,7 @@ static void no_text_of_an_entry_becomes_part_of_a_phrase(struct core *k)
     assert_int_equal(command_decode(&read_back, entry, length, &err), STATUS_CORRUPT);
 }
 
-static void no_name_hides_the_node_that_passed_a_skip_on(struct core *k)
+TEST_ON(no_name_hides_the_node_that_passed_a_skip_on, struct core *k)
 {
     struct command *c;
 
@@ -164,14 +166,14 @@ static void no_name_hides_the_node_that_passed_a_skip_on(struct core *k)
 }
 
 /* Its reason is recorded as the cluster's own finding, without a name. */
-static void a_drill_is_called_failed_by_the_leader_alone(struct core *k)
+TEST_ON(a_drill_is_called_failed_by_the_leader_alone, struct core *k)
 {
     core_command(k, COMMAND_DRILL_STOP)->drill_stop.failed = true;
     assert_int_equal(judge(k, NODE_B), STATUS_REFUSED);
     assert_int_equal(judge(k, NODE_C), STATUS_OK);
 }
 
-static void who_is_no_member_says_nothing(struct core *k)
+TEST_ON(who_is_no_member_says_nothing, struct core *k)
 {
     struct error err = ERROR_NONE;
 
@@ -180,7 +182,7 @@ static void who_is_no_member_says_nothing(struct core *k)
     assert_non_null(strstr(err.text, "its sender is no member"));
 }
 
-static void what_no_node_could_read_stays_outside(struct core *k)
+TEST_ON(what_no_node_could_read_stays_outside, struct core *k)
 {
     struct admission in = { .self = NODE_C, .from = NODE_C };
     struct error err = ERROR_NONE;
@@ -200,7 +202,7 @@ static void what_no_node_could_read_stays_outside(struct core *k)
 }
 
 /* Site A's holder reaches node B and not the leader. */
-static void a_renewal_that_is_handed_on_says_nothing_new(struct core *k)
+TEST_ON(a_renewal_that_is_handed_on_says_nothing_new, struct core *k)
 {
     struct enforcement known = core_app(k)->lease.enforcement;
     struct command_renew *renew = &core_command(k, COMMAND_RENEW)->renew;
@@ -232,7 +234,7 @@ static void a_renewal_that_is_handed_on_says_nothing_new(struct core *k)
 }
 
 /* The lease of this promotion knows no server and no enforcement, so a command that is all zeros would pass for its renewal. */
-static void nothing_but_a_renewal_is_handed_on(struct core *k)
+TEST_ON(nothing_but_a_renewal_is_handed_on, struct core *k)
 {
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 1u << GATE_PAUSED), k);
@@ -245,7 +247,7 @@ static void nothing_but_a_renewal_is_handed_on(struct core *k)
     assert_int_equal(judge(k, NODE_A), STATUS_REFUSED);
 }
 
-static void an_entry_that_nobody_can_read_is_refused_by_all(struct core *k)
+TEST_ON(an_entry_that_nobody_can_read_is_refused_by_all, struct core *k)
 {
     const uint8_t unknown[] = { 1, 255, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0 };
     const uint8_t too_new[] = { 2, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0 };
@@ -266,25 +268,4 @@ static void an_entry_that_nobody_can_read_is_refused_by_all(struct core *k)
     assert_int_equal(fsm_apply_entry(&k->state, index + 1, too_new, sizeof too_new, &read_back, &k->outcome, &err),
                      STATUS_CORRUPT);
     assert_int_equal(k->state.applied_index, index);
-}
-
-int main(void)
-{
-#define TEST(name) CORE_TEST(name, core_setup)
-    const struct CMUnitTest tests[] = {
-        TEST(every_command_has_a_sender_and_nobody_else_may_send_it),
-        TEST(an_order_names_the_person_and_the_node_that_passed_it_on),
-        TEST(no_name_hides_the_node_that_passed_a_pause_on),
-        TEST(a_failover_is_started_by_the_leader_alone),
-        TEST(no_text_of_an_entry_becomes_part_of_a_phrase),
-        TEST(no_name_hides_the_node_that_passed_a_skip_on),
-        TEST(a_drill_is_called_failed_by_the_leader_alone),
-        TEST(who_is_no_member_says_nothing),
-        TEST(what_no_node_could_read_stays_outside),
-        TEST(a_renewal_that_is_handed_on_says_nothing_new),
-        TEST(nothing_but_a_renewal_is_handed_on),
-        TEST(an_entry_that_nobody_can_read_is_refused_by_all),
-    };
-#undef TEST
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

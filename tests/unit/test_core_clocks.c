@@ -3,9 +3,11 @@
 
 #include "core/clocks.h"
 
+AROUND_EACH_TEST(core_setup, core_teardown);
+
 #define HOUR_MS INT64_C(3600000)
 
-static void the_clock_in_the_middle_is_right(struct core *k)
+TEST_ON(the_clock_in_the_middle_is_right, struct core *k)
 {
     struct clocks c = { 0 };
     char text[200];
@@ -21,7 +23,7 @@ static void the_clock_in_the_middle_is_right(struct core *k)
     assert_non_null(strstr(text, "c1's clock is 3599 s ahead of the others"));
 }
 
-static void this_nodes_own_clock_may_be_the_wrong_one(struct core *k)
+TEST_ON(this_nodes_own_clock_may_be_the_wrong_one, struct core *k)
 {
     struct clocks c = { 0 };
     char text[200];
@@ -35,7 +37,7 @@ static void this_nodes_own_clock_may_be_the_wrong_one(struct core *k)
     assert_non_null(strstr(text, "a1's clock is 3600 s behind the others"));
 }
 
-static void a_node_that_was_removed_has_no_clock(struct core *k)
+TEST_ON(a_node_that_was_removed_has_no_clock, struct core *k)
 {
     struct clocks c = { 0 };
 
@@ -46,16 +48,4 @@ static void a_node_that_was_removed_has_no_clock(struct core *k)
     assert_int_equal(clocks_off(&c, &k->state), 0);
     clocks_heard(&c, &k->state, NODE_C, 5 * HOUR_MS);
     assert_int_equal(clocks_middle_ms(&c, &k->state), 0);
-}
-
-#define TEST(name) CORE_TEST(name, core_setup)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(the_clock_in_the_middle_is_right),
-        TEST(this_nodes_own_clock_may_be_the_wrong_one),
-        TEST(a_node_that_was_removed_has_no_clock),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,7 +3,9 @@
 
 #include "core/stand_down.h"
 
-static void it_goes_away_stays_for_a_while_and_comes_home(struct core *k)
+AROUND_EACH_TEST(leader_setup, core_teardown);
+
+TEST_ON(it_goes_away_stays_for_a_while_and_comes_home, struct core *k)
 {
     assert_accepted(start(k), k);
     assert_int_equal(drill(k)->phase, DRILL_LEAVES);
@@ -26,7 +28,7 @@ static void it_goes_away_stays_for_a_while_and_comes_home(struct core *k)
     assert_false(leader_does(k, COMMAND_OPERATION_START));
 }
 
-static void home_it_goes_when_that_is_ready(struct core *k)
+TEST_ON(home_it_goes_when_that_is_ready, struct core *k)
 {
     char what[GATE_TEXT_MAX_BYTES];
 
@@ -42,7 +44,7 @@ static void home_it_goes_when_that_is_ready(struct core *k)
     assert_true(leader_does(k, COMMAND_OPERATION_START));
 }
 
-static void a_person_may_bring_it_home(struct core *k)
+TEST_ON(a_person_may_bring_it_home, struct core *k)
 {
     assert_accepted(start_as(k, DRILL_SWITCHOVER, B, true), k);
     assert_true(leader_does(k, COMMAND_OPERATION_START));
@@ -56,7 +58,7 @@ static void a_person_may_bring_it_home(struct core *k)
     assert_int_equal(drill(k)->phase, DRILL_PASSED);
 }
 
-static void what_is_real_goes_on_and_ends_it(struct core *k)
+TEST_ON(what_is_real_goes_on_and_ends_it, struct core *k)
 {
     assert_accepted(start(k), k);
     core_begin_failover(k);
@@ -66,7 +68,7 @@ static void what_is_real_goes_on_and_ends_it(struct core *k)
     assert_int_equal(core_app(k)->drill_passed_ms[DRILL_SWITCHOVER], 0);
 }
 
-static void a_way_out_that_is_undone_fails_it_and_a_way_home_is_tried_again(struct core *k)
+TEST_ON(a_way_out_that_is_undone_fails_it_and_a_way_home_is_tried_again, struct core *k)
 {
     assert_accepted(start(k), k);
     assert_true(leader_does(k, COMMAND_OPERATION_START));
@@ -82,7 +84,7 @@ static void a_way_out_that_is_undone_fails_it_and_a_way_home_is_tried_again(stru
     assert_true(leader_does(k, COMMAND_OPERATION_START));
 }
 
-static void a_way_home_that_was_undone_has_missed_no_objective(struct core *k)
+TEST_ON(a_way_home_that_was_undone_has_missed_no_objective, struct core *k)
 {
     core_app(k)->config.objective_ms = 60000;
     go_away(k);
@@ -93,7 +95,7 @@ static void a_way_home_that_was_undone_has_missed_no_objective(struct core *k)
     assert_int_equal(drill(k)->phase, DRILL_PASSED);
 }
 
-static void one_that_is_stopped_undoes_what_can_be_undone(struct core *k)
+TEST_ON(one_that_is_stopped_undoes_what_can_be_undone, struct core *k)
 {
     assert_accepted(start(k), k);
     assert_true(leader_does(k, COMMAND_OPERATION_START));
@@ -107,7 +109,7 @@ static void one_that_is_stopped_undoes_what_can_be_undone(struct core *k)
     assert_false(leader_does(k, COMMAND_OPERATION_START)); /* it stays where it is */
 }
 
-static void one_that_cannot_begin_is_refused_or_given_up(struct core *k)
+TEST_ON(one_that_cannot_begin_is_refused_or_given_up, struct core *k)
 {
     assert_refused(start_as(k, DRILL_SWITCHOVER, A, false), k);
     assert_accepted(core_ready(k, B, false), k);
@@ -137,7 +139,7 @@ static void simulate_loss(struct core *k)
     assert_int_equal(core_operation(k)->drill, drill(k)->id);
 }
 
-static void a_simulated_loss_gets_no_help_from_the_site_and_locks_nothing_out(struct core *k)
+TEST_ON(a_simulated_loss_gets_no_help_from_the_site_and_locks_nothing_out, struct core *k)
 {
     simulate_loss(k);
     assert_refused(core_assign(k, STEP_FENCE, A), k);
@@ -173,7 +175,7 @@ static void leave_and_begin_to_stand_down(struct core *k)
     assert_int_equal(core_operation(k)->to, A);
 }
 
-static void the_way_home_waits_until_the_old_site_has_stood_down(struct core *k)
+TEST_ON(the_way_home_waits_until_the_old_site_has_stood_down, struct core *k)
 {
     leave_and_begin_to_stand_down(k);
     assert_refused(core_start(k, OPERATION_SWITCHOVER, A, 0), k);
@@ -191,14 +193,14 @@ static void only_a_person_lets_it_stand_down(struct core *k)
     core_expect_reason(k, "yet to run: coordctl run leave");
 }
 
-static void a_site_whose_runbook_was_aborted_has_not_stood_down(struct core *k)
+TEST_ON(a_site_whose_runbook_was_aborted_has_not_stood_down, struct core *k)
 {
     leave_and_begin_to_stand_down(k);
     assert_true(core_abort(k));
     only_a_person_lets_it_stand_down(k);
 }
 
-static void a_skipped_step_spares_the_old_application_and_meets_no_objective(struct core *k)
+TEST_ON(a_skipped_step_spares_the_old_application_and_meets_no_objective, struct core *k)
 {
     configure_leave(k);
     core_app(k)->config.objective_ms = 60000;
@@ -211,7 +213,7 @@ static void a_skipped_step_spares_the_old_application_and_meets_no_objective(str
     only_a_person_lets_it_stand_down(k);
 }
 
-static void a_late_promotion_by_hand_counts_from_the_loss(struct core *k)
+TEST_ON(a_late_promotion_by_hand_counts_from_the_loss, struct core *k)
 {
     core_lose_a(k);
     core_pass(k, 3600000);
@@ -220,14 +222,14 @@ static void a_late_promotion_by_hand_counts_from_the_loss(struct core *k)
     assert_true(k->state.now_ms - operation_closed_since(core_operation(k)) >= 3600000);
 }
 
-static void a_promotion_does_not_wait_for_a_site_to_stand_down(struct core *k)
+TEST_ON(a_promotion_does_not_wait_for_a_site_to_stand_down, struct core *k)
 {
     leave_and_begin_to_stand_down(k);
     assert_accepted(core_start(k, OPERATION_PROMOTE, A, 0), k);
     assert_int_equal(core_app(k)->leave_owed, 1u << A); /* should it be aborted */
 }
 
-static void a_drill_that_misses_the_objective_comes_home_and_fails(struct core *k)
+TEST_ON(a_drill_that_misses_the_objective_comes_home_and_fails, struct core *k)
 {
     core_app(k)->config.objective_ms = 60000;
     simulate_loss(k);
@@ -244,7 +246,7 @@ static void a_drill_that_misses_the_objective_comes_home_and_fails(struct core *
     assert_non_null(strstr(phrase_say(drill(k)->detail).text, "to site-b missed the objective"));
 }
 
-static void a_loss_is_simulated_only_while_a_failover_can_follow(struct core *k)
+TEST_ON(a_loss_is_simulated_only_while_a_failover_can_follow, struct core *k)
 {
     assert_accepted(core_heard(k, NODE_C, false), k);
     assert_refused(start_as(k, DRILL_LOSS, B, false), k);
@@ -262,7 +264,7 @@ static void a_loss_is_simulated_only_while_a_failover_can_follow(struct core *k)
     assert_accepted(core_grant(k, A, true), k);
 }
 
-static void a_simulated_loss_that_hangs_lets_the_site_help(struct core *k)
+TEST_ON(a_simulated_loss_that_hangs_lets_the_site_help, struct core *k)
 {
     simulate_loss(k);
     assert_false(leader_does(k, COMMAND_DRILL_STOP));
@@ -271,7 +273,7 @@ static void a_simulated_loss_that_hangs_lets_the_site_help(struct core *k)
     assert_accepted(core_assign(k, STEP_FENCE, A), k);
 }
 
-static void the_failover_goes_on_when_the_loss_becomes_real(struct core *k)
+TEST_ON(the_failover_goes_on_when_the_loss_becomes_real, struct core *k)
 {
     simulate_loss(k);
     assert_accepted(core_heard(k, NODE_A, false), k);
@@ -280,7 +282,7 @@ static void the_failover_goes_on_when_the_loss_becomes_real(struct core *k)
     assert_int_equal(core_operation(k)->drill, 0);
 }
 
-static void a_stopped_simulation_delays_no_real_failover(struct core *k)
+TEST_ON(a_stopped_simulation_delays_no_real_failover, struct core *k)
 {
     simulate_loss(k);
     assert_accepted(stop(k), k);
@@ -293,7 +295,7 @@ static bool stands_down(struct core *k)
     return stand_down_next(&k->state, APP, k->now_ms, &next);
 }
 
-static void a_move_that_it_does_not_expect_is_no_part_of_it(struct core *k)
+TEST_ON(a_move_that_it_does_not_expect_is_no_part_of_it, struct core *k)
 {
     core_add_c(k);
     assert_accepted(start(k), k);
@@ -307,7 +309,7 @@ static void a_move_that_it_does_not_expect_is_no_part_of_it(struct core *k)
     assert_int_equal(drill(k)->phase, DRILL_STOPPED);
 }
 
-static void the_work_of_a_person_and_the_drill_do_not_end_each_other(struct core *k)
+TEST_ON(the_work_of_a_person_and_the_drill_do_not_end_each_other, struct core *k)
 {
     go_away(k);
     assert_accepted(run(k, "drill-check", A), k);
@@ -322,7 +324,7 @@ static void the_work_of_a_person_and_the_drill_do_not_end_each_other(struct core
     assert_int_equal(drill(k)->phase, DRILL_LEAVES);
 }
 
-static void no_drill_moves_a_service_whose_lease_is_not_enforced(struct core *k)
+TEST_ON(no_drill_moves_a_service_whose_lease_is_not_enforced, struct core *k)
 {
     assert_accepted(core_renew(k, false), k);
     assert_refused(start_as(k, DRILL_LOSS, B, false), k);
@@ -335,7 +337,7 @@ static void no_drill_moves_a_service_whose_lease_is_not_enforced(struct core *k)
     core_expect_reason(k, "the primary does not serve");
 }
 
-static void a_real_failover_after_a_simulated_loss_is_no_practice(struct core *k)
+TEST_ON(a_real_failover_after_a_simulated_loss_is_no_practice, struct core *k)
 {
     simulate_loss(k);
     fail_over(k);
@@ -346,7 +348,7 @@ static void a_real_failover_after_a_simulated_loss_is_no_practice(struct core *k
     assert_int_equal(drill(k)->phase, DRILL_PASSED);
 }
 
-static void a_simulated_loss_may_end_at_another_standby_which_gets_its_lease(struct core *k)
+TEST_ON(a_simulated_loss_may_end_at_another_standby_which_gets_its_lease, struct core *k)
 {
     core_add_c(k);
     assert_accepted(start_as(k, DRILL_LOSS, C, false) && core_expire(k), k);
@@ -356,14 +358,14 @@ static void a_simulated_loss_may_end_at_another_standby_which_gets_its_lease(str
     assert_false(drill_simulates_loss(core_app(k)));
 }
 
-static void a_simulated_loss_ends_when_the_server_really_fails(struct core *k)
+TEST_ON(a_simulated_loss_ends_when_the_server_really_fails, struct core *k)
 {
     simulate_loss(k);
     assert_accepted(core_opinion(k, NODE_A, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
     assert_true(leader_does(k, COMMAND_DRILL_STOP));
 }
 
-static void a_machine_that_the_drill_switches_off_has_not_really_failed(struct core *k)
+TEST_ON(a_machine_that_the_drill_switches_off_has_not_really_failed, struct core *k)
 {
     core_app(k)->config.accept_vm_pause = false;
     text_set(core_app(k)->config.sites[A].switch_off_program, NAME_MAX_BYTES, "off-a1");
@@ -374,7 +376,7 @@ static void a_machine_that_the_drill_switches_off_has_not_really_failed(struct c
     assert_false(leader_proposes(k, COMMAND_DRILL_STOP));
 }
 
-static void a_site_stands_down_only_while_the_new_primary_serves_undisturbed(struct core *k)
+TEST_ON(a_site_stands_down_only_while_the_new_primary_serves_undisturbed, struct core *k)
 {
     configure_leave(k);
     go_away(k);
@@ -399,7 +401,7 @@ static void a_site_stands_down_only_while_the_new_primary_serves_undisturbed(str
     assert_false(stands_down(k));
 }
 
-static void only_the_site_that_was_left_stands_down_and_only_by_a_runbook_that_exists(struct core *k)
+TEST_ON(only_the_site_that_was_left_stands_down_and_only_by_a_runbook_that_exists, struct core *k)
 {
     struct service_config config;
 
@@ -415,39 +417,4 @@ static void only_the_site_that_was_left_stands_down_and_only_by_a_runbook_that_e
     assert_accepted(core_heard(k, NODE_A, true) && core_ready(k, A, true) && core_configure(k, &config), k);
     assert_true(leader_does(k, COMMAND_OPERATION_START));
     assert_int_equal(drill(k)->phase, DRILL_RETURNS);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(it_goes_away_stays_for_a_while_and_comes_home),
-        TEST(home_it_goes_when_that_is_ready),
-        TEST(a_person_may_bring_it_home),
-        TEST(what_is_real_goes_on_and_ends_it),
-        TEST(a_way_out_that_is_undone_fails_it_and_a_way_home_is_tried_again),
-        TEST(one_that_is_stopped_undoes_what_can_be_undone),
-        TEST(one_that_cannot_begin_is_refused_or_given_up),
-        TEST(a_simulated_loss_gets_no_help_from_the_site_and_locks_nothing_out),
-        TEST(the_way_home_waits_until_the_old_site_has_stood_down),
-        TEST(a_promotion_does_not_wait_for_a_site_to_stand_down),
-        TEST(a_site_whose_runbook_was_aborted_has_not_stood_down),
-        TEST(a_skipped_step_spares_the_old_application_and_meets_no_objective),
-        TEST(a_late_promotion_by_hand_counts_from_the_loss),
-        TEST(a_drill_that_misses_the_objective_comes_home_and_fails),
-        TEST(a_loss_is_simulated_only_while_a_failover_can_follow),
-        TEST(a_simulated_loss_that_hangs_lets_the_site_help),
-        TEST(the_failover_goes_on_when_the_loss_becomes_real),
-        TEST(a_stopped_simulation_delays_no_real_failover),
-        TEST(a_way_home_that_was_undone_has_missed_no_objective),
-        TEST(a_move_that_it_does_not_expect_is_no_part_of_it),
-        TEST(the_work_of_a_person_and_the_drill_do_not_end_each_other),
-        TEST(no_drill_moves_a_service_whose_lease_is_not_enforced),
-        TEST(a_real_failover_after_a_simulated_loss_is_no_practice),
-        TEST(a_simulated_loss_may_end_at_another_standby_which_gets_its_lease),
-        TEST(a_simulated_loss_ends_when_the_server_really_fails),
-        TEST(a_machine_that_the_drill_switches_off_has_not_really_failed),
-        TEST(a_site_stands_down_only_while_the_new_primary_serves_undisturbed),
-        TEST(only_the_site_that_was_left_stands_down_and_only_by_a_runbook_that_exists),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,8 @@
 
 #include "core/stand_down.h"
 
+AROUND_EACH_TEST(leader_setup, core_teardown);
+
 #define STEP_STOP ((enum step)(STEP_COUNT + TAKEOVER_MAX))
 
 static void configure(struct core *k)
@@ -26,7 +28,7 @@ static void fails_for_good(struct core *k, enum step step)
     }
 }
 
-static void a_switchover_waits_for_early_steps_while_the_primary_serves(struct core *k)
+TEST_ON(a_switchover_waits_for_early_steps_while_the_primary_serves, struct core *k)
 {
     configure(k);
     assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
@@ -37,7 +39,7 @@ static void a_switchover_waits_for_early_steps_while_the_primary_serves(struct c
     assert_accepted(core_assign(k, STEP_PREPARE, A), k);
 }
 
-static void a_failover_goes_on_beside_an_early_step(struct core *k)
+TEST_ON(a_failover_goes_on_beside_an_early_step, struct core *k)
 {
     configure(k);
     core_ready_to_promote(k);
@@ -49,7 +51,7 @@ static void a_failover_goes_on_beside_an_early_step(struct core *k)
     assert_int_equal(core_app(k)->undo_owed, 0);
 }
 
-static void the_promotion_is_assigned_before_an_early_step(struct core *k)
+TEST_ON(the_promotion_is_assigned_before_an_early_step, struct core *k)
 {
     configure(k);
     core_ready_to_promote(k);
@@ -58,7 +60,7 @@ static void the_promotion_is_assigned_before_an_early_step(struct core *k)
     assert_int_equal(next.step_assign.run, core_run(k, STEP_PROMOTE, B));
 }
 
-static void a_corrected_address_repeats_the_step_that_points_dns(struct core *k)
+TEST_ON(a_corrected_address_repeats_the_step_that_points_dns, struct core *k)
 {
     struct service_config config;
 
@@ -72,7 +74,7 @@ static void a_corrected_address_repeats_the_step_that_points_dns(struct core *k)
     assert_accepted(core_assign(k, STEP_DNS, A), k);
 }
 
-static void a_corrected_page_or_action_repeats_the_step_and_another_correction_does_not(struct core *k)
+TEST_ON(a_corrected_page_or_action_repeats_the_step_and_another_correction_does_not, struct core *k)
 {
     struct service_config config = core_app(k)->config;
 
@@ -86,7 +88,7 @@ static void a_corrected_page_or_action_repeats_the_step_and_another_correction_d
     assert_accepted(core_configure(k, &config) && core_assign(k, STEP_DNS, A), k);
 }
 
-static void no_step_aborts_a_failover(struct core *k)
+TEST_ON(no_step_aborts_a_failover, struct core *k)
 {
     configure(k);
     core_ready_to_promote(k);
@@ -104,7 +106,7 @@ static void abort_and_propose_the_undoing(struct core *k)
     k->command = next;
 }
 
-static void an_abort_is_followed_once_by_the_runbook_and_never_at_the_primary(struct core *k)
+TEST_ON(an_abort_is_followed_once_by_the_runbook_and_never_at_the_primary, struct core *k)
 {
     configure(k);
     abort_and_propose_the_undoing(k);
@@ -117,7 +119,7 @@ static void an_abort_is_followed_once_by_the_runbook_and_never_at_the_primary(st
     assert_false(leader_proposes(k, COMMAND_OPERATION_START));
 }
 
-static void an_undoing_that_a_failover_interrupts_is_still_owed(struct core *k)
+TEST_ON(an_undoing_that_a_failover_interrupts_is_still_owed, struct core *k)
 {
     configure(k);
     abort_and_propose_the_undoing(k);
@@ -128,7 +130,7 @@ static void an_undoing_that_a_failover_interrupts_is_still_owed(struct core *k)
     assert_false(stand_down_next(&k->state, APP, k->state.now_ms, &next)); /* no primary serves */
 }
 
-static void early_steps_begin_anew_where_another_standby_is_promoted(struct core *k)
+TEST_ON(early_steps_begin_anew_where_another_standby_is_promoted, struct core *k)
 {
     core_add_c(k);
     configure(k);
@@ -156,7 +158,7 @@ static void only_a_person_begins_it(struct core *k)
     assert_accepted(core_assign(k, STEP_APP, A), k);
 }
 
-static void only_a_person_repeats_a_step_with_once(struct core *k)
+TEST_ON(only_a_person_repeats_a_step_with_once, struct core *k)
 {
     struct service_config config = core_app(k)->config;
 
@@ -174,24 +176,4 @@ static void only_a_person_repeats_a_step_with_once(struct core *k)
     text_set(config.takeover[1].with, WITH_MAX_BYTES, "{\"program\":\"other\"}");
     assert_accepted(core_configure(k, &config), k);
     only_a_person_begins_it(k);
-}
-
-#define TEST(name) CORE_TEST(name, leader_setup)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_switchover_waits_for_early_steps_while_the_primary_serves),
-        TEST(a_failover_goes_on_beside_an_early_step),
-        TEST(the_promotion_is_assigned_before_an_early_step),
-        TEST(a_corrected_address_repeats_the_step_that_points_dns),
-        TEST(no_step_aborts_a_failover),
-        TEST(only_a_person_repeats_a_step_with_once),
-        TEST(an_abort_is_followed_once_by_the_runbook_and_never_at_the_primary),
-        TEST(an_undoing_that_a_failover_interrupts_is_still_owed),
-        TEST(early_steps_begin_anew_where_another_standby_is_promoted),
-        TEST(a_corrected_page_or_action_repeats_the_step_and_another_correction_does_not),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,7 +1,9 @@
 /* The cluster, its configuration, and what nodes think. */
 #include "core_fixture.h"
 
-static void a_cluster_is_initialised_once(struct core *k)
+AROUND_EACH_TEST(core_setup_bare, core_teardown);
+
+TEST_ON(a_cluster_is_initialised_once, struct core *k)
 {
     struct command *c = core_command(k, COMMAND_CLUSTER_INIT);
 
@@ -10,14 +12,14 @@ static void a_cluster_is_initialised_once(struct core *k)
     assert_int_equal(k->state.cluster_id, 7);
 }
 
-static void a_cluster_without_an_id_is_refused(struct core *k)
+TEST_ON(a_cluster_without_an_id_is_refused, struct core *k)
 {
     state_init(&k->state);
     (void)core_command(k, COMMAND_CLUSTER_INIT);
     assert_refused(core_apply(k), k);
 }
 
-static void members_begin_unheard(struct core *k)
+TEST_ON(members_begin_unheard, struct core *k)
 {
     struct command *c;
 
@@ -30,7 +32,7 @@ static void members_begin_unheard(struct core *k)
     assert_int_equal(k->state.members[0].heard_index, 0);
 }
 
-static void display_time_never_moves_back(struct core *k)
+TEST_ON(display_time_never_moves_back, struct core *k)
 {
     k->now_ms = 5000000;
     assert_accepted(core_set(k, SERVICE_ARM), k);
@@ -39,7 +41,7 @@ static void display_time_never_moves_back(struct core *k)
     assert_int_equal(k->state.now_ms, 5000000);
 }
 
-static void a_time_that_is_no_time_is_ignored(struct core *k)
+TEST_ON(a_time_that_is_no_time_is_ignored, struct core *k)
 {
     int64_t before = k->state.now_ms;
     const int64_t times[] = { INT64_MAX, AT_MS_MAX + 1, -1, INT64_MIN };
@@ -63,7 +65,7 @@ static bool configure_from(struct core *k, uint64_t replaces)
     return core_apply(k);
 }
 
-static void of_two_who_change_a_service_the_second_learns_of_the_first(struct core *k)
+TEST_ON(of_two_who_change_a_service_the_second_learns_of_the_first, struct core *k)
 {
     assert_int_equal(k->state.config_version, 1);
     assert_accepted(configure_from(k, 1), k);
@@ -78,7 +80,7 @@ static void of_two_who_change_a_service_the_second_learns_of_the_first(struct co
     assert_int_equal(k->state.config_version, 4);
 }
 
-static void numbers_that_do_not_fit_are_refused_with_the_rule(struct core *k)
+TEST_ON(numbers_that_do_not_fit_are_refused_with_the_rule, struct core *k)
 {
     struct service_config config;
 
@@ -89,7 +91,7 @@ static void numbers_that_do_not_fit_are_refused_with_the_rule(struct core *k)
 }
 
 /* Who has a node's key writes entries that no reader of files has seen. */
-static void what_no_file_can_say_is_refused(struct core *k)
+TEST_ON(what_no_file_can_say_is_refused, struct core *k)
 {
     struct service_config config;
 
@@ -117,7 +119,7 @@ static void what_no_file_can_say_is_refused(struct core *k)
     core_expect_reason(k, "no switch_off_program to try first");
 }
 
-static void a_service_has_a_name_of_its_own_and_sites_of_the_cluster(struct core *k)
+TEST_ON(a_service_has_a_name_of_its_own_and_sites_of_the_cluster, struct core *k)
 {
     struct service_config config;
 
@@ -144,7 +146,7 @@ static void a_service_has_a_name_of_its_own_and_sites_of_the_cluster(struct core
     assert_refused(core_configure(k, &config), k);
 }
 
-static void a_service_whose_lease_is_live_is_not_removed(struct core *k)
+TEST_ON(a_service_whose_lease_is_live_is_not_removed, struct core *k)
 {
     core_primary(k);
     assert_refused(core_remove(k), k);
@@ -154,7 +156,7 @@ static void a_service_whose_lease_is_live_is_not_removed(struct core *k)
     assert_false(core_app(k)->present);
 }
 
-static void a_service_whose_revoked_lease_may_still_be_acted_on_is_not_removed(struct core *k)
+TEST_ON(a_service_whose_revoked_lease_may_still_be_acted_on_is_not_removed, struct core *k)
 {
     core_primary(k);
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
@@ -165,7 +167,7 @@ static void a_service_whose_revoked_lease_may_still_be_acted_on_is_not_removed(s
     assert_accepted(core_remove(k), k);
 }
 
-static void a_service_whose_primary_may_go_on_by_promises_is_not_removed(struct core *k)
+TEST_ON(a_service_whose_primary_may_go_on_by_promises_is_not_removed, struct core *k)
 {
     core_primary(k);
     assert_accepted(core_expire_alone(k), k);
@@ -175,7 +177,7 @@ static void a_service_whose_primary_may_go_on_by_promises_is_not_removed(struct 
     assert_accepted(core_remove(k), k);
 }
 
-static void a_service_that_comes_back_remembers_nothing(struct core *k)
+TEST_ON(a_service_that_comes_back_remembers_nothing, struct core *k)
 {
     static const enum command_kind late[] = { COMMAND_SERVICE_SET, COMMAND_REJOIN, COMMAND_EXECUTOR_SET,
                                               COMMAND_GATES_NOTED, COMMAND_DRILL_START };
@@ -202,7 +204,7 @@ static void a_service_that_comes_back_remembers_nothing(struct core *k)
     assert_true(core_app(k)->lease.epoch > epoch); /* the counter is never reset */
 }
 
-static void nothing_changes_under_an_active_operation(struct core *k)
+TEST_ON(nothing_changes_under_an_active_operation, struct core *k)
 {
     struct service_config config = core_app(k)->config;
 
@@ -217,7 +219,7 @@ static void nothing_changes_under_an_active_operation(struct core *k)
 }
 
 /* A wrong zone or key is found out when the step fails, and that is after the promotion. */
-static void what_follows_a_promotion_is_mended_while_it_runs(struct core *k)
+TEST_ON(what_follows_a_promotion_is_mended_while_it_runs, struct core *k)
 {
     struct service_config config;
 
@@ -248,7 +250,7 @@ static void what_follows_a_promotion_is_mended_while_it_runs(struct core *k)
     assert_refused(core_configure(k, &config), k);
 }
 
-static void the_primarys_site_stays_eligible(struct core *k)
+TEST_ON(the_primarys_site_stays_eligible, struct core *k)
 {
     struct service_config config;
 
@@ -261,7 +263,7 @@ static void the_primarys_site_stays_eligible(struct core *k)
     core_expect_reason(k, "its primary's site is missing");
 }
 
-static void the_configured_primary_counts_for_the_first_grant_only(struct core *k)
+TEST_ON(the_configured_primary_counts_for_the_first_grant_only, struct core *k)
 {
     struct service_config config = core_app(k)->config;
 
@@ -274,7 +276,7 @@ static void the_configured_primary_counts_for_the_first_grant_only(struct core *
     assert_accepted(core_grant(k, A, true), k);
 }
 
-static void what_was_thought_of_a_removed_site_is_forgotten(struct core *k)
+TEST_ON(what_was_thought_of_a_removed_site_is_forgotten, struct core *k)
 {
     struct service_config config = core_app(k)->config;
 
@@ -290,7 +292,7 @@ static void what_was_thought_of_a_removed_site_is_forgotten(struct core *k)
     assert_false(core_app(k)->views[B].opinions[1].ready);
 }
 
-static void a_change_of_mode_switches_the_enforcement(struct core *k)
+TEST_ON(a_change_of_mode_switches_the_enforcement, struct core *k)
 {
     struct service_config config = core_app(k)->config;
 
@@ -307,7 +309,7 @@ static void a_change_of_mode_switches_the_enforcement(struct core *k)
     assert_int_not_equal(core_app(k)->enforced_index, k->state.applied_index);
 }
 
-static void a_removal_takes_the_service_that_its_author_saw_and_no_other(struct core *k)
+TEST_ON(a_removal_takes_the_service_that_its_author_saw_and_no_other, struct core *k)
 {
     struct service_config config = core_app(k)->config;
 
@@ -321,7 +323,7 @@ static void a_removal_takes_the_service_that_its_author_saw_and_no_other(struct 
     core_expect_reason(k, "there is no service app");
 }
 
-static void a_new_host_is_unseen_until_a_node_has_an_answer_there(struct core *k)
+TEST_ON(a_new_host_is_unseen_until_a_node_has_an_answer_there, struct core *k)
 {
     struct service_config config = core_app(k)->config;
 
@@ -333,7 +335,7 @@ static void a_new_host_is_unseen_until_a_node_has_an_answer_there(struct core *k
 
 /* --- arm, pause, resume --- */
 
-static void a_pause_voids_what_was_proven_and_reported(struct core *k)
+TEST_ON(a_pause_voids_what_was_proven_and_reported, struct core *k)
 {
     core_primary(k);
     assert_accepted(core_expire(k), k);
@@ -344,7 +346,7 @@ static void a_pause_voids_what_was_proven_and_reported(struct core *k)
     assert_false(core_app(k)->lease.enforcement.enforcing);
 }
 
-static void a_pause_ends_when_its_time_is_up_and_not_before(struct core *k)
+TEST_ON(a_pause_ends_when_its_time_is_up_and_not_before, struct core *k)
 {
     struct command *c;
 
@@ -367,13 +369,13 @@ static void a_pause_ends_when_its_time_is_up_and_not_before(struct core *k)
     assert_refused(core_set(k, SERVICE_PAUSE_OVER), k);
 }
 
-static void arming_does_not_end_a_pause(struct core *k)
+TEST_ON(arming_does_not_end_a_pause, struct core *k)
 {
     assert_accepted(core_set(k, SERVICE_PAUSE) && core_set(k, SERVICE_ARM), k);
     assert_true(core_app(k)->paused);
 }
 
-static void a_person_ends_a_lockout(struct core *k)
+TEST_ON(a_person_ends_a_lockout, struct core *k)
 {
     core_primary(k);
     core_app(k)->last_failover_ms = k->now_ms;
@@ -384,7 +386,7 @@ static void a_person_ends_a_lockout(struct core *k)
     assert_int_equal(core_app(k)->last_failover_ms, 0);
 }
 
-static void what_is_so_already_is_success_and_changes_nothing(struct core *k)
+TEST_ON(what_is_so_already_is_success_and_changes_nothing, struct core *k)
 {
     uint64_t index;
 
@@ -396,7 +398,7 @@ static void what_is_so_already_is_success_and_changes_nothing(struct core *k)
     assert_true(core_app(k)->lease.enforcement.enforcing);
 }
 
-static void enforcement_is_not_switched_under_a_running_operation(struct core *k)
+TEST_ON(enforcement_is_not_switched_under_a_running_operation, struct core *k)
 {
     core_primary(k);
     assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
@@ -414,7 +416,7 @@ static void enforcement_is_not_switched_under_a_running_operation(struct core *k
 
 /* --- what nodes think --- */
 
-static void a_node_that_is_no_member_says_nothing(struct core *k)
+TEST_ON(a_node_that_is_no_member_says_nothing, struct core *k)
 {
     struct command *c;
 
@@ -428,7 +430,7 @@ static void a_node_that_is_no_member_says_nothing(struct core *k)
     core_expect_reason(k, "there is no service number 7");
 }
 
-static void a_node_that_has_started_is_told_from_where_on_it_acts(struct core *k)
+TEST_ON(a_node_that_has_started_is_told_from_where_on_it_acts, struct core *k)
 {
     struct command *c = core_command(k, COMMAND_NODE_STARTED);
 
@@ -454,7 +456,7 @@ static bool core_version(struct core *k, uint8_t version)
     return core_apply(k);
 }
 
-static void the_cluster_version_moves_when_every_member_knows_it(struct core *k)
+TEST_ON(the_cluster_version_moves_when_every_member_knows_it, struct core *k)
 {
     assert_accepted(core_started(k, NODE_A, 2), k);
     assert_accepted(core_started(k, NODE_B, 2), k);
@@ -469,7 +471,7 @@ static void the_cluster_version_moves_when_every_member_knows_it(struct core *k)
     assert_refused(core_version(k, 1), k);
 }
 
-static void a_node_that_is_too_old_does_not_act(struct core *k)
+TEST_ON(a_node_that_is_too_old_does_not_act, struct core *k)
 {
     assert_accepted(core_started(k, NODE_A, 2), k);
     assert_accepted(core_started(k, NODE_B, 2), k);
@@ -479,7 +481,7 @@ static void a_node_that_is_too_old_does_not_act(struct core *k)
     core_expect_reason(k, "install the newer coordd");
 }
 
-static void a_node_that_stays_silent_is_recorded_once(struct core *k)
+TEST_ON(a_node_that_stays_silent_is_recorded_once, struct core *k)
 {
     uint64_t events;
 
@@ -489,7 +491,7 @@ static void a_node_that_stays_silent_is_recorded_once(struct core *k)
     assert_int_equal(k->state.events.last_number, events);
 }
 
-static void the_executor_is_a_node_of_the_site(struct core *k)
+TEST_ON(the_executor_is_a_node_of_the_site, struct core *k)
 {
     assert_refused(core_executor(k, A, NODE_B), k);
     assert_refused(core_executor(k, A, 99), k);
@@ -499,7 +501,7 @@ static void the_executor_is_a_node_of_the_site(struct core *k)
     assert_int_equal(core_app(k)->views[A].executor, 15);
 }
 
-static void the_executor_stays_while_its_lease_may_be_acted_on(struct core *k)
+TEST_ON(the_executor_stays_while_its_lease_may_be_acted_on, struct core *k)
 {
     core_primary(k);
     k->state.members[4] = (struct member){ .id = 15, .site = A, .heard = true };
@@ -511,7 +513,7 @@ static void the_executor_stays_while_its_lease_may_be_acted_on(struct core *k)
     assert_accepted(core_executor(k, A, 15), k);
 }
 
-static void the_executor_stays_while_only_its_host_knows_what_was_done(struct core *k)
+TEST_ON(the_executor_stays_while_only_its_host_knows_what_was_done, struct core *k)
 {
     core_primary(k);
     k->state.members[4] = (struct member){ .id = 15, .site = B, .heard = true };
@@ -523,7 +525,7 @@ static void the_executor_stays_while_only_its_host_knows_what_was_done(struct co
     assert_refused(core_executor(k, B, 15), k);
 }
 
-static void shadow_says_when_it_would_have_promoted(struct core *k)
+TEST_ON(shadow_says_when_it_would_have_promoted, struct core *k)
 {
     struct command *c = core_command(k, COMMAND_GATES_NOTED);
 
@@ -535,7 +537,7 @@ static void shadow_says_when_it_would_have_promoted(struct core *k)
     assert_true(core_event_says(k, EVENT_SHADOW, "app: site-b would be promoted now, but mode is shadow"));
 }
 
-static void a_gate_that_says_no_is_recorded_when_it_is_new(struct core *k)
+TEST_ON(a_gate_that_says_no_is_recorded_when_it_is_new, struct core *k)
 {
     struct command *c = core_command(k, COMMAND_GATES_NOTED);
 
@@ -548,51 +550,4 @@ static void a_gate_that_says_no_is_recorded_when_it_is_new(struct core *k)
     c->gates_noted.gates = 0;
     assert_accepted(core_apply(k), k);
     assert_true(core_event_says(k, EVENT_GATE, "no gate stands in the way"));
-}
-
-#define TEST(name) CORE_TEST(name, core_setup_bare)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_cluster_is_initialised_once),
-        TEST(a_cluster_without_an_id_is_refused),
-        TEST(members_begin_unheard),
-        TEST(display_time_never_moves_back),
-        TEST(a_time_that_is_no_time_is_ignored),
-        TEST(of_two_who_change_a_service_the_second_learns_of_the_first),
-        TEST(numbers_that_do_not_fit_are_refused_with_the_rule),
-        TEST(what_no_file_can_say_is_refused),
-        TEST(a_service_has_a_name_of_its_own_and_sites_of_the_cluster),
-        TEST(a_service_whose_lease_is_live_is_not_removed),
-        TEST(a_service_whose_revoked_lease_may_still_be_acted_on_is_not_removed),
-        TEST(a_service_whose_primary_may_go_on_by_promises_is_not_removed),
-        TEST(a_service_that_comes_back_remembers_nothing),
-        TEST(nothing_changes_under_an_active_operation),
-        TEST(what_follows_a_promotion_is_mended_while_it_runs),
-        TEST(the_primarys_site_stays_eligible),
-        TEST(the_configured_primary_counts_for_the_first_grant_only),
-        TEST(what_was_thought_of_a_removed_site_is_forgotten),
-        TEST(a_change_of_mode_switches_the_enforcement),
-        TEST(a_pause_voids_what_was_proven_and_reported),
-        TEST(a_pause_ends_when_its_time_is_up_and_not_before),
-        TEST(a_person_ends_a_lockout),
-        TEST(what_is_so_already_is_success_and_changes_nothing),
-        TEST(enforcement_is_not_switched_under_a_running_operation),
-        TEST(a_node_that_is_no_member_says_nothing),
-        TEST(a_node_that_has_started_is_told_from_where_on_it_acts),
-        TEST(the_cluster_version_moves_when_every_member_knows_it),
-        TEST(a_node_that_is_too_old_does_not_act),
-        TEST(a_node_that_stays_silent_is_recorded_once),
-        TEST(the_executor_is_a_node_of_the_site),
-        TEST(the_executor_stays_while_its_lease_may_be_acted_on),
-        TEST(the_executor_stays_while_only_its_host_knows_what_was_done),
-        TEST(shadow_says_when_it_would_have_promoted),
-        TEST(a_gate_that_says_no_is_recorded_when_it_is_new),
-        TEST(a_removal_takes_the_service_that_its_author_saw_and_no_other),
-        TEST(a_new_host_is_unseen_until_a_node_has_an_answer_there),
-        TEST(arming_does_not_end_a_pause),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

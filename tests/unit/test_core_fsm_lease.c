@@ -1,6 +1,8 @@
 /* The right to accept writes as the log moves it: grant, renewal, expiry, proof, sighting, and the promotion itself. */
 #include "core_fixture.h"
 
+AROUND_EACH_TEST(core_setup, core_teardown);
+
 static bool proven(struct core *k)
 {
     return certificate_any(&core_app(k)->proof, &core_app(k)->lease, NULL);
@@ -8,7 +10,7 @@ static bool proven(struct core *k)
 
 /* --- the first grant --- */
 
-static void the_first_grant_goes_to_the_configured_primary(struct core *k)
+TEST_AFTER(core_setup_bare, the_first_grant_goes_to_the_configured_primary, struct core *k)
 {
     assert_accepted(core_ready(k, B, true), k);
     assert_accepted(core_opinion(k, NODE_A, A, OPINION_UP, ROLE_STANDBY, 0), k);
@@ -20,7 +22,7 @@ static void the_first_grant_goes_to_the_configured_primary(struct core *k)
     assert_false(core_event_says(k, EVENT_ALARM, "another database"));
 }
 
-static void the_first_grant_needs_the_others_in_recovery(struct core *k)
+TEST_AFTER(core_setup_bare, the_first_grant_needs_the_others_in_recovery, struct core *k)
 {
     assert_refused(core_grant(k, A, true), k); /* nobody has looked */
     core_expect_reason(k, "not seen in recovery");
@@ -38,7 +40,7 @@ static void the_first_grant_needs_the_others_in_recovery(struct core *k)
 
 /* --- later grants --- */
 
-static void a_grant_needs_the_sites_executor(struct core *k)
+TEST_ON(a_grant_needs_the_sites_executor, struct core *k)
 {
     struct command *c;
 
@@ -61,7 +63,7 @@ static void a_grant_needs_the_sites_executor(struct core *k)
     core_expect_reason(k, "not one of the service's");
 }
 
-static void a_late_duplicate_of_a_grant_is_refused(struct core *k)
+TEST_ON(a_late_duplicate_of_a_grant_is_refused, struct core *k)
 {
     struct command *c;
     epoch_t epoch;
@@ -78,13 +80,13 @@ static void a_late_duplicate_of_a_grant_is_refused(struct core *k)
     core_expect_reason(k, "the log has moved on");
 }
 
-static void a_grant_over_a_live_lease_is_refused(struct core *k)
+TEST_ON(a_grant_over_a_live_lease_is_refused, struct core *k)
 {
     assert_refused(core_grant(k, A, true), k);
     core_expect_reason(k, "a lease is live");
 }
 
-static void another_site_is_granted_nothing_without_a_promotion(struct core *k)
+TEST_ON(another_site_is_granted_nothing_without_a_promotion, struct core *k)
 {
     assert_accepted(core_expire(k), k);
     assert_true(proven(k));
@@ -92,14 +94,14 @@ static void another_site_is_granted_nothing_without_a_promotion(struct core *k)
     core_expect_reason(k, "only a promotion moves the right");
 }
 
-static void a_site_whose_epoch_is_being_ended_is_granted_nothing(struct core *k)
+TEST_ON(a_site_whose_epoch_is_being_ended_is_granted_nothing, struct core *k)
 {
     core_begin_failover(k);
     assert_refused(core_grant(k, A, true), k);
     core_expect_reason(k, "an operation is ending the old epoch");
 }
 
-static void a_server_that_enforces_nothing_is_granted_nothing(struct core *k)
+TEST_ON(a_server_that_enforces_nothing_is_granted_nothing, struct core *k)
 {
     core_app(k)->lease.enforcement.enforcing = false; /* nothing to confess */
     assert_accepted(core_expire(k), k);
@@ -110,7 +112,7 @@ static void a_server_that_enforces_nothing_is_granted_nothing(struct core *k)
     assert_false(core_app(k)->lease.enforcement.enforcing);
 }
 
-static void a_grant_voids_every_certificate_and_the_sighting(struct core *k)
+TEST_ON(a_grant_voids_every_certificate_and_the_sighting, struct core *k)
 {
     assert_accepted(core_expire(k), k);
     assert_accepted(core_sight(k, NODE_C, k->state.applied_index), k);
@@ -122,7 +124,7 @@ static void a_grant_voids_every_certificate_and_the_sighting(struct core *k)
     assert_int_equal(core_app(k)->proof.veto.epoch, 0);
 }
 
-static void the_epoch_rises_with_each_grant(struct core *k)
+TEST_ON(the_epoch_rises_with_each_grant, struct core *k)
 {
     epoch_t epoch = core_app(k)->lease.epoch;
 
@@ -133,7 +135,7 @@ static void the_epoch_rises_with_each_grant(struct core *k)
     }
 }
 
-static void a_site_that_is_back_withdraws_what_was_only_proposed(struct core *k)
+TEST_ON(a_site_that_is_back_withdraws_what_was_only_proposed, struct core *k)
 {
     core_app(k)->config.mode = MODE_PROPOSE;
     core_begin_failover(k);
@@ -144,7 +146,7 @@ static void a_site_that_is_back_withdraws_what_was_only_proposed(struct core *k)
     assert_int_equal(k->state.incidents[0].state, OPERATION_ABORTED);
 }
 
-static void a_site_whose_guard_was_opened_by_break_glass_says_so(struct core *k)
+TEST_ON(a_site_whose_guard_was_opened_by_break_glass_says_so, struct core *k)
 {
     epoch_t epoch = core_app(k)->lease.epoch;
 
@@ -157,7 +159,7 @@ static void a_site_whose_guard_was_opened_by_break_glass_says_so(struct core *k)
     assert_true(core_event_says(k, EVENT_ALARM, "takes writes without a lease (lease_guard.break_glass?)"));
 }
 
-static void a_report_of_an_old_setting_confesses_nothing(struct core *k)
+TEST_ON(a_report_of_an_old_setting_confesses_nothing, struct core *k)
 {
     struct command *c;
 
@@ -174,7 +176,7 @@ static void a_report_of_an_old_setting_confesses_nothing(struct core *k)
 }
 
 /* Any node could otherwise void the proof, and so stop every failover. */
-static void only_the_executor_of_the_lease_that_has_ended_confesses(struct core *k)
+TEST_ON(only_the_executor_of_the_lease_that_has_ended_confesses, struct core *k)
 {
     struct command_grant *grant = &k->command.grant;
 
@@ -194,14 +196,14 @@ static void only_the_executor_of_the_lease_that_has_ended_confesses(struct core 
 
 /* --- renewal and expiry --- */
 
-static void a_renewal_answers_with_its_epoch(struct core *k)
+TEST_ON(a_renewal_answers_with_its_epoch, struct core *k)
 {
     assert_accepted(core_renew(k, true), k);
     assert_int_equal(k->outcome.value, core_app(k)->lease.epoch);
     assert_int_equal(core_app(k)->lease.renewed_index, k->state.applied_index);
 }
 
-static void a_ttl_out_of_bounds_is_refused(struct core *k)
+TEST_ON(a_ttl_out_of_bounds_is_refused, struct core *k)
 {
     epoch_t epoch = core_app(k)->lease.epoch;
 
@@ -210,7 +212,7 @@ static void a_ttl_out_of_bounds_is_refused(struct core *k)
 }
 
 /* The leader would count ten minutes after the site is lost, and nobody could shorten them. */
-static void a_holder_cannot_hold_up_the_next_failover(struct core *k)
+TEST_ON(a_holder_cannot_hold_up_the_next_failover, struct core *k)
 {
     epoch_t epoch = core_app(k)->lease.epoch;
     uint32_t ttl_ms = core_app(k)->config.timing.ttl_ms;
@@ -221,7 +223,7 @@ static void a_holder_cannot_hold_up_the_next_failover(struct core *k)
     assert_int_equal(core_app(k)->lease.ttl_ms, ttl_ms);
 }
 
-static void a_holder_that_does_not_know_the_shorter_ttl_yet_is_renewed(struct core *k)
+TEST_ON(a_holder_that_does_not_know_the_shorter_ttl_yet_is_renewed, struct core *k)
 {
     struct service_config config = core_app(k)->config;
 
@@ -233,7 +235,7 @@ static void a_holder_that_does_not_know_the_shorter_ttl_yet_is_renewed(struct co
     assert_accepted(core_renew_as(k, NODE_A, core_app(k)->lease.epoch, INSTANCE, 3000), k);
 }
 
-static void a_renewal_of_another_epoch_or_node_is_refused(struct core *k)
+TEST_ON(a_renewal_of_another_epoch_or_node_is_refused, struct core *k)
 {
     epoch_t epoch = core_app(k)->lease.epoch;
 
@@ -242,7 +244,7 @@ static void a_renewal_of_another_epoch_or_node_is_refused(struct core *k)
     assert_refused(core_renew_as(k, NODE_B, epoch, INSTANCE, 2000), k);
 }
 
-static void a_report_from_before_a_pause_says_nothing_after_it(struct core *k)
+TEST_ON(a_report_from_before_a_pause_says_nothing_after_it, struct core *k)
 {
     struct command *c;
     uint64_t before = k->state.applied_index;
@@ -261,7 +263,7 @@ static void a_report_from_before_a_pause_says_nothing_after_it(struct core *k)
         core_event_says(k, EVENT_ALARM, "site-a may still take writes: its PostgreSQL did not enforce the lease"));
 }
 
-static void a_report_made_while_nothing_is_enforced_is_not_believed(struct core *k)
+TEST_ON(a_report_made_while_nothing_is_enforced_is_not_believed, struct core *k)
 {
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     assert_accepted(core_renew(k, true), k);
@@ -272,7 +274,7 @@ static void a_report_made_while_nothing_is_enforced_is_not_believed(struct core 
     assert_true(core_app(k)->lease.enforcement.enforcing);
 }
 
-static void an_expiry_that_names_an_older_renewal_is_refused(struct core *k)
+TEST_ON(an_expiry_that_names_an_older_renewal_is_refused, struct core *k)
 {
     struct command *c;
     uint64_t older = core_app(k)->lease.renewed_index;
@@ -285,13 +287,13 @@ static void an_expiry_that_names_an_older_renewal_is_refused(struct core *k)
     assert_true(lease_live(&core_app(k)->lease));
 }
 
-static void an_expiry_after_an_enforced_renewal_is_proof(struct core *k)
+TEST_ON(an_expiry_after_an_enforced_renewal_is_proof, struct core *k)
 {
     assert_accepted(core_expire(k), k);
     assert_true(certificate_counts(&core_app(k)->proof, CERT_EXPIRED, &core_app(k)->lease));
 }
 
-static void only_the_last_renewals_report_counts(struct core *k)
+TEST_ON(only_the_last_renewals_report_counts, struct core *k)
 {
     assert_accepted(core_renew(k, false), k);
     assert_true(core_event_says(k, EVENT_ALARM, "PostgreSQL at site-a does NOT enforce the lease"));
@@ -301,7 +303,7 @@ static void only_the_last_renewals_report_counts(struct core *k)
 
 /* --- sightings --- */
 
-static void a_write_that_began_before_the_expiry_was_applied_is_no_sighting(struct core *k)
+TEST_ON(a_write_that_began_before_the_expiry_was_applied_is_no_sighting, struct core *k)
 {
     assert_refused(core_sight(k, NODE_C, k->state.applied_index), k); /* the lease is live */
     assert_accepted(core_expire(k), k);
@@ -312,14 +314,14 @@ static void a_write_that_began_before_the_expiry_was_applied_is_no_sighting(stru
     assert_true(core_event_says(k, EVENT_ALARM, "lease_guard does not work there"));
 }
 
-static void a_write_while_nothing_is_enforced_is_no_sighting(struct core *k)
+TEST_ON(a_write_while_nothing_is_enforced_is_no_sighting, struct core *k)
 {
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     assert_accepted(core_expire(k), k);
     assert_refused(core_sight(k, NODE_C, k->state.applied_index), k);
 }
 
-static void the_veto_blocks_expired_and_a_later_agent_lifts_it(struct core *k)
+TEST_ON(the_veto_blocks_expired_and_a_later_agent_lifts_it, struct core *k)
 {
     core_ready_to_promote(k);
     assert_accepted(core_sight(k, NODE_C, core_app(k)->lease.promises_ended_index), k);
@@ -331,7 +333,7 @@ static void the_veto_blocks_expired_and_a_later_agent_lifts_it(struct core *k)
     assert_int_equal(core_operation(k)->certificate, CERT_AGENT);
 }
 
-static void a_sighting_of_an_epoch_that_is_over_is_refused(struct core *k)
+TEST_ON(a_sighting_of_an_epoch_that_is_over_is_refused, struct core *k)
 {
     struct command *c;
 
@@ -347,7 +349,7 @@ static void a_sighting_of_an_epoch_that_is_over_is_refused(struct core *k)
 
 /* --- a person vouches --- */
 
-static void a_person_is_not_asked_while_waiting_gives_proof(struct core *k)
+TEST_ON(a_person_is_not_asked_while_waiting_gives_proof, struct core *k)
 {
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
     assert_refused(core_vouch(k), k);
@@ -355,7 +357,7 @@ static void a_person_is_not_asked_while_waiting_gives_proof(struct core *k)
     assert_false(proven(k));
 }
 
-static void a_person_may_vouch_when_waiting_proves_nothing(struct core *k)
+TEST_ON(a_person_may_vouch_when_waiting_proves_nothing, struct core *k)
 {
     assert_accepted(core_renew(k, false), k);
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
@@ -367,7 +369,7 @@ static void a_person_may_vouch_when_waiting_proves_nothing(struct core *k)
     assert_true(core_event_says(k, EVENT_ALARM, "test vouches that site-a is fenced"));
 }
 
-static void a_person_may_vouch_against_a_sighting(struct core *k)
+TEST_ON(a_person_may_vouch_against_a_sighting, struct core *k)
 {
     core_ready_to_promote(k);
     assert_accepted(core_sight(k, NODE_C, core_app(k)->lease.promises_ended_index), k);
@@ -377,7 +379,7 @@ static void a_person_may_vouch_against_a_sighting(struct core *k)
     assert_int_equal(core_operation(k)->certificate, CERT_OPERATOR);
 }
 
-static void nobody_vouches_outside_a_running_operation(struct core *k)
+TEST_ON(nobody_vouches_outside_a_running_operation, struct core *k)
 {
     core_app(k)->config.mode = MODE_PROPOSE;
     core_begin_failover(k);
@@ -388,7 +390,7 @@ static void nobody_vouches_outside_a_running_operation(struct core *k)
 
 /* --- the point of no return --- */
 
-static void promote_is_refused_without_a_certificate(struct core *k)
+TEST_ON(promote_is_refused_without_a_certificate, struct core *k)
 {
     assert_accepted(core_renew(k, false), k); /* its expiry will prove nothing */
     core_ready_to_promote(k);
@@ -397,7 +399,7 @@ static void promote_is_refused_without_a_certificate(struct core *k)
     assert_int_equal(core_app(k)->primary, A);
 }
 
-static void promote_is_refused_for_another_site_than_the_candidate(struct core *k)
+TEST_ON(promote_is_refused_for_another_site_than_the_candidate, struct core *k)
 {
     core_ready_to_promote(k);
     assert_refused(core_promote(k, C), k);
@@ -406,14 +408,14 @@ static void promote_is_refused_for_another_site_than_the_candidate(struct core *
     core_expect_reason(k, "not the candidate");
 }
 
-static void promote_is_refused_when_no_candidate_is_severed(struct core *k)
+TEST_ON(promote_is_refused_when_no_candidate_is_severed, struct core *k)
 {
     core_begin_failover(k);
     assert_refused(core_promote(k, B), k);
     assert_refused(core_promote(k, SITE_NONE), k);
 }
 
-static void promote_of_another_epoch_or_operation_is_refused(struct core *k)
+TEST_ON(promote_of_another_epoch_or_operation_is_refused, struct core *k)
 {
     struct command *c;
 
@@ -426,7 +428,7 @@ static void promote_of_another_epoch_or_operation_is_refused(struct core *k)
     core_expect_reason(k, "there is no active operation");
 }
 
-static void a_promotion_is_one_entry_with_a_new_epoch_and_its_lease(struct core *k)
+TEST_ON(a_promotion_is_one_entry_with_a_new_epoch_and_its_lease, struct core *k)
 {
     epoch_t epoch;
 
@@ -448,7 +450,7 @@ static void a_promotion_is_one_entry_with_a_new_epoch_and_its_lease(struct core 
     assert_refused(core_grant(k, A, true), k);
 }
 
-static void a_target_that_dies_right_after_its_promotion_is_proven_by_its_expiry(struct core *k)
+TEST_ON(a_target_that_dies_right_after_its_promotion_is_proven_by_its_expiry, struct core *k)
 {
     core_ready_to_promote(k);
     assert_accepted(core_promote(k, B), k);
@@ -456,7 +458,7 @@ static void a_target_that_dies_right_after_its_promotion_is_proven_by_its_expiry
     assert_true(certificate_counts(&core_app(k)->proof, CERT_EXPIRED, &core_app(k)->lease));
 }
 
-static void the_expiry_of_a_target_that_was_promoted_in_a_pause_proves_nothing(struct core *k)
+TEST_ON(the_expiry_of_a_target_that_was_promoted_in_a_pause_proves_nothing, struct core *k)
 {
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 1u << GATE_PAUSED), k);
@@ -467,7 +469,7 @@ static void the_expiry_of_a_target_that_was_promoted_in_a_pause_proves_nothing(s
     assert_false(proven(k));
 }
 
-static void a_fence_interrupts_no_sever_and_keeps_the_time_of_the_first_proof(struct core *k)
+TEST_ON(a_fence_interrupts_no_sever_and_keeps_the_time_of_the_first_proof, struct core *k)
 {
     core_begin_failover(k);
     assert_accepted(core_assign(k, STEP_SEVER, B), k);
@@ -476,55 +478,4 @@ static void a_fence_interrupts_no_sever_and_keeps_the_time_of_the_first_proof(st
     assert_accepted(core_step(k, STEP_FENCE, A), k);
     assert_accepted(core_done(k, STEP_SEVER, B), k);
     assert_int_equal(core_operation(k)->certified_ms, k->now_ms - 500);
-}
-
-#define BARE(name) CORE_TEST(name, core_setup_bare)
-#define TEST(name) CORE_TEST(name, core_setup)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        BARE(the_first_grant_goes_to_the_configured_primary),
-        BARE(the_first_grant_needs_the_others_in_recovery),
-        TEST(a_grant_needs_the_sites_executor),
-        TEST(a_late_duplicate_of_a_grant_is_refused),
-        TEST(a_grant_over_a_live_lease_is_refused),
-        TEST(another_site_is_granted_nothing_without_a_promotion),
-        TEST(a_site_whose_epoch_is_being_ended_is_granted_nothing),
-        TEST(a_server_that_enforces_nothing_is_granted_nothing),
-        TEST(a_grant_voids_every_certificate_and_the_sighting),
-        TEST(the_epoch_rises_with_each_grant),
-        TEST(a_site_that_is_back_withdraws_what_was_only_proposed),
-        TEST(a_site_whose_guard_was_opened_by_break_glass_says_so),
-        TEST(a_report_of_an_old_setting_confesses_nothing),
-        TEST(only_the_executor_of_the_lease_that_has_ended_confesses),
-        TEST(a_renewal_answers_with_its_epoch),
-        TEST(a_ttl_out_of_bounds_is_refused),
-        TEST(a_holder_cannot_hold_up_the_next_failover),
-        TEST(a_holder_that_does_not_know_the_shorter_ttl_yet_is_renewed),
-        TEST(a_renewal_of_another_epoch_or_node_is_refused),
-        TEST(a_report_from_before_a_pause_says_nothing_after_it),
-        TEST(a_report_made_while_nothing_is_enforced_is_not_believed),
-        TEST(an_expiry_that_names_an_older_renewal_is_refused),
-        TEST(an_expiry_after_an_enforced_renewal_is_proof),
-        TEST(only_the_last_renewals_report_counts),
-        TEST(a_write_that_began_before_the_expiry_was_applied_is_no_sighting),
-        TEST(a_write_while_nothing_is_enforced_is_no_sighting),
-        TEST(the_veto_blocks_expired_and_a_later_agent_lifts_it),
-        TEST(a_sighting_of_an_epoch_that_is_over_is_refused),
-        TEST(a_person_is_not_asked_while_waiting_gives_proof),
-        TEST(a_person_may_vouch_when_waiting_proves_nothing),
-        TEST(a_person_may_vouch_against_a_sighting),
-        TEST(nobody_vouches_outside_a_running_operation),
-        TEST(promote_is_refused_without_a_certificate),
-        TEST(promote_is_refused_for_another_site_than_the_candidate),
-        TEST(promote_is_refused_when_no_candidate_is_severed),
-        TEST(promote_of_another_epoch_or_operation_is_refused),
-        TEST(a_promotion_is_one_entry_with_a_new_epoch_and_its_lease),
-        TEST(a_target_that_dies_right_after_its_promotion_is_proven_by_its_expiry),
-        TEST(the_expiry_of_a_target_that_was_promoted_in_a_pause_proves_nothing),
-        TEST(a_fence_interrupts_no_sever_and_keeps_the_time_of_the_first_proof),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

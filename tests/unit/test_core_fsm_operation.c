@@ -1,6 +1,8 @@
 /* Operations as the log moves them: start, approval, abort, steps, what replaces what. */
 #include "core_fixture.h"
 
+AROUND_EACH_TEST(core_setup, core_teardown);
+
 #define BIT(gate) (1u << (gate))
 
 static bool proven(struct core *k)
@@ -27,7 +29,7 @@ static struct command_step_result *result_of(struct core *k, enum step step, sit
 
 /* --- start --- */
 
-static void a_failover_starts_only_on_an_accusation(struct core *k)
+TEST_ON(a_failover_starts_only_on_an_accusation, struct core *k)
 {
     assert_refused(core_start(k, OPERATION_FAILOVER, B, 0), k);
     core_expect_reason(k, "not down, failed or gray");
@@ -36,7 +38,7 @@ static void a_failover_starts_only_on_an_accusation(struct core *k)
     assert_int_equal(core_operation(k)->id, k->state.applied_index);
 }
 
-static void a_gate_that_says_no_is_named_with_its_reason(struct core *k)
+TEST_ON(a_gate_that_says_no_is_named_with_its_reason, struct core *k)
 {
     assert_accepted(core_ready(k, B, false), k);
     core_lose_a(k);
@@ -47,7 +49,7 @@ static void a_gate_that_says_no_is_named_with_its_reason(struct core *k)
     assert_int_equal(core_operation(k)->overrides, BIT(GATE_READY));
 }
 
-static void a_gate_that_cannot_be_forced_says_so(struct core *k)
+TEST_ON(a_gate_that_cannot_be_forced_says_so, struct core *k)
 {
     core_app(k)->armed = false;
     assert_refused(core_start(k, OPERATION_PROMOTE, B, ~0u), k);
@@ -58,7 +60,7 @@ static void a_gate_that_cannot_be_forced_says_so(struct core *k)
     core_expect_reason(k, "no standby answers at site-b");
 }
 
-static void a_start_that_the_log_has_overtaken_is_refused(struct core *k)
+TEST_ON(a_start_that_the_log_has_overtaken_is_refused, struct core *k)
 {
     struct command *c;
 
@@ -74,7 +76,7 @@ static void a_start_that_the_log_has_overtaken_is_refused(struct core *k)
     core_expect_reason(k, "the primary is another site now");
 }
 
-static void a_service_without_a_primary_is_not_moved(struct core *k)
+TEST_AFTER(core_setup_bare, a_service_without_a_primary_is_not_moved, struct core *k)
 {
     assert_accepted(core_set(k, SERVICE_ARM), k);
     assert_accepted(core_ready(k, B, true), k);
@@ -82,7 +84,7 @@ static void a_service_without_a_primary_is_not_moved(struct core *k)
     core_expect_reason(k, "no primary yet");
 }
 
-static void a_start_revokes_the_lease(struct core *k)
+TEST_ON(a_start_revokes_the_lease, struct core *k)
 {
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
     assert_int_equal(core_app(k)->lease.state, LEASE_REVOKED);
@@ -92,14 +94,14 @@ static void a_start_revokes_the_lease(struct core *k)
     assert_true(proven(k));
 }
 
-static void a_duplicate_start_is_refused(struct core *k)
+TEST_ON(a_duplicate_start_is_refused, struct core *k)
 {
     core_begin_failover(k);
     assert_refused(core_start(k, OPERATION_FAILOVER, B, 0), k);
     core_expect_reason(k, "gate operation");
 }
 
-static void a_proof_from_before_the_start_lets_the_standby_be_severed(struct core *k)
+TEST_ON(a_proof_from_before_the_start_lets_the_standby_be_severed, struct core *k)
 {
     int64_t down_ms;
 
@@ -111,7 +113,7 @@ static void a_proof_from_before_the_start_lets_the_standby_be_severed(struct cor
     assert_int_equal(core_operation(k)->detected_ms, down_ms);
 }
 
-static void a_command_about_no_service_or_operation_is_refused(struct core *k)
+TEST_AFTER(core_setup_bare, a_command_about_no_service_or_operation_is_refused, struct core *k)
 {
     static const enum command_kind kinds[] = {
         COMMAND_GRANT,           COMMAND_RENEW,
@@ -141,7 +143,7 @@ static void propose(struct core *k)
     assert_int_equal(core_operation(k)->state, OPERATION_PROPOSED);
 }
 
-static void a_proposal_touches_nothing(struct core *k)
+TEST_ON(a_proposal_touches_nothing, struct core *k)
 {
     core_app(k)->config.mode = MODE_PROPOSE;
     for (node_id n = NODE_A; n <= NODE_C; n++)
@@ -157,14 +159,14 @@ static void a_proposal_touches_nothing(struct core *k)
     assert_refused(core_approve(k), k);
 }
 
-static void a_promotion_by_hand_is_not_proposed(struct core *k)
+TEST_ON(a_promotion_by_hand_is_not_proposed, struct core *k)
 {
     core_app(k)->config.mode = MODE_PROPOSE;
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
     assert_int_equal(core_operation(k)->state, OPERATION_RUNNING);
 }
 
-static void an_approval_asks_the_gates_again(struct core *k)
+TEST_ON(an_approval_asks_the_gates_again, struct core *k)
 {
     propose(k);
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
@@ -179,7 +181,7 @@ static void an_approval_asks_the_gates_again(struct core *k)
     assert_false(proven(k)); /* what was enforced before the pause is not known any more */
 }
 
-static void a_withdrawn_proposal_is_kept_as_an_incident(struct core *k)
+TEST_ON(a_withdrawn_proposal_is_kept_as_an_incident, struct core *k)
 {
     propose(k);
     assert_accepted(core_abort(k), k);
@@ -191,7 +193,7 @@ static void a_withdrawn_proposal_is_kept_as_an_incident(struct core *k)
 
 /* --- abort --- */
 
-static void abort_voids_certificates_before_anything_is_undone(struct core *k)
+TEST_ON(abort_voids_certificates_before_anything_is_undone, struct core *k)
 {
     core_ready_to_promote(k);
     assert_true(proven(k));
@@ -204,7 +206,7 @@ static void abort_voids_certificates_before_anything_is_undone(struct core *k)
 }
 
 /* Its reconnect may take long, since the standby is gone. */
-static void an_abort_that_is_typed_again_and_again_changes_nothing(struct core *k)
+TEST_ON(an_abort_that_is_typed_again_and_again_changes_nothing, struct core *k)
 {
     uint8_t run_count;
 
@@ -220,7 +222,7 @@ static void an_abort_that_is_typed_again_and_again_changes_nothing(struct core *
     assert_int_equal(core_operation(k)->state, OPERATION_ABORTED);
 }
 
-static void after_the_point_of_no_return_there_is_no_abort(struct core *k)
+TEST_ON(after_the_point_of_no_return_there_is_no_abort, struct core *k)
 {
     core_ready_to_promote(k);
     assert_accepted(core_promote(k, B), k);
@@ -228,7 +230,7 @@ static void after_the_point_of_no_return_there_is_no_abort(struct core *k)
     core_expect_reason(k, "past the point of no return");
 }
 
-static void an_operation_after_an_aborted_one_needs_its_own_proof(struct core *k)
+TEST_ON(an_operation_after_an_aborted_one_needs_its_own_proof, struct core *k)
 {
     core_ready_to_promote(k);
     certificate_give(&core_app(k)->proof, CERT_AGENT, core_app(k)->lease.epoch, k->state.applied_index);
@@ -240,7 +242,7 @@ static void an_operation_after_an_aborted_one_needs_its_own_proof(struct core *k
     assert_true(certificate_counts(&core_app(k)->proof, CERT_EXPIRED, &core_app(k)->lease));
 }
 
-static void a_fence_that_ends_after_the_abort_proves_nothing(struct core *k)
+TEST_ON(a_fence_that_ends_after_the_abort_proves_nothing, struct core *k)
 {
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
     assert_accepted(core_assign(k, STEP_FENCE, A), k);
@@ -251,7 +253,7 @@ static void a_fence_that_ends_after_the_abort_proves_nothing(struct core *k)
 
 /* --- steps --- */
 
-static void a_stale_step_result_is_refused(struct core *k)
+TEST_ON(a_stale_step_result_is_refused, struct core *k)
 {
     struct command_step_result *r;
 
@@ -286,7 +288,7 @@ static void a_stale_step_result_is_refused(struct core *k)
     assert_refused(core_apply(k), k); /* a duplicate */
 }
 
-static void the_leader_reports_no_success_for_a_silent_node(struct core *k)
+TEST_ON(the_leader_reports_no_success_for_a_silent_node, struct core *k)
 {
     struct command_step_result *r;
 
@@ -302,7 +304,7 @@ static void the_leader_reports_no_success_for_a_silent_node(struct core *k)
     assert_int_equal(core_operation(k)->runs[core_run(k, STEP_SEVER, B)].state, RUN_PENDING);
 }
 
-static void a_step_is_assigned_to_its_node_once_and_when_due(struct core *k)
+TEST_ON(a_step_is_assigned_to_its_node_once_and_when_due, struct core *k)
 {
     struct command *c;
 
@@ -323,7 +325,7 @@ static void a_step_is_assigned_to_its_node_once_and_when_due(struct core *k)
     assert_refused(core_apply(k), k); /* the first is open */
 }
 
-static void a_sever_brings_a_position(struct core *k)
+TEST_ON(a_sever_brings_a_position, struct core *k)
 {
     struct command_step_result *r;
 
@@ -336,7 +338,7 @@ static void a_sever_brings_a_position(struct core *k)
     assert_true(core_event_says(k, EVENT_STEP, "reported no position"));
 }
 
-static void the_target_of_a_switchover_brings_a_position(struct core *k)
+TEST_ON(the_target_of_a_switchover_brings_a_position, struct core *k)
 {
     assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
     assert_accepted(core_step(k, STEP_PREPARE, A), k);
@@ -346,7 +348,7 @@ static void the_target_of_a_switchover_brings_a_position(struct core *k)
     assert_int_equal(core_operation(k)->runs[core_run(k, STEP_RECEIVE, B)].state, RUN_PENDING);
 }
 
-static void agent_certificate_needs_every_instance(struct core *k)
+TEST_ON(agent_certificate_needs_every_instance, struct core *k)
 {
     struct command_step_result *r;
     epoch_t epoch = core_app(k)->lease.epoch;
@@ -366,7 +368,7 @@ static void agent_certificate_needs_every_instance(struct core *k)
     assert_true(certificate_counts(&core_app(k)->proof, CERT_AGENT, &core_app(k)->lease));
 }
 
-static void agent_certificate_is_the_holders_alone(struct core *k)
+TEST_ON(agent_certificate_is_the_holders_alone, struct core *k)
 {
     struct step_run *run;
 
@@ -379,7 +381,7 @@ static void agent_certificate_is_the_holders_alone(struct core *k)
     assert_false(proven(k));
 }
 
-static void safety_steps_cannot_be_skipped(struct core *k)
+TEST_ON(safety_steps_cannot_be_skipped, struct core *k)
 {
     core_begin_failover(k);
     assert_refused(core_skip(k, "sever"), k);
@@ -390,7 +392,7 @@ static void safety_steps_cannot_be_skipped(struct core *k)
     core_expect_reason(k, "no run of step dns is open");
 }
 
-static void an_operation_ends_with_its_last_step(struct core *k)
+TEST_ON(an_operation_ends_with_its_last_step, struct core *k)
 {
     static const enum step rest[] = { STEP_CHECKPOINT, STEP_DNS, STEP_APP, STEP_VERIFY };
 
@@ -414,7 +416,7 @@ static bool followed(struct core *k, enum followed what, operation_id operation)
     return core_apply(k);
 }
 
-static void when_clients_followed_is_kept_once_and_with_the_incident(struct core *k)
+TEST_ON(when_clients_followed_is_kept_once_and_with_the_incident, struct core *k)
 {
     static const char *const sentences[FOLLOWED_COUNT] = {
         "all authoritative name servers now point at site-b: as somebody saw it",
@@ -436,7 +438,7 @@ static void when_clients_followed_is_kept_once_and_with_the_incident(struct core
     }
 }
 
-static void a_skipped_step_counts_as_ended_and_alarms(struct core *k)
+TEST_ON(a_skipped_step_counts_as_ended_and_alarms, struct core *k)
 {
     core_ready_to_follow(k);
     assert_accepted(core_skip(k, "dns"), k);
@@ -448,7 +450,7 @@ static void a_skipped_step_counts_as_ended_and_alarms(struct core *k)
     assert_int_equal(core_operation(k)->state, OPERATION_DONE);
 }
 
-static void a_result_of_a_skipped_attempt_is_refused(struct core *k)
+TEST_ON(a_result_of_a_skipped_attempt_is_refused, struct core *k)
 {
     core_ready_to_follow(k);
     assert_accepted(core_assign(k, STEP_DNS, B), k);
@@ -456,7 +458,7 @@ static void a_result_of_a_skipped_attempt_is_refused(struct core *k)
     assert_refused(core_done(k, STEP_DNS, B), k);
 }
 
-static void a_promotion_by_hand_causes_no_lockout(struct core *k)
+TEST_ON(a_promotion_by_hand_causes_no_lockout, struct core *k)
 {
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
     assert_accepted(core_step(k, STEP_FENCE, A), k);
@@ -467,7 +469,7 @@ static void a_promotion_by_hand_causes_no_lockout(struct core *k)
 
 /* --- what is forced over a dead target --- */
 
-static void a_promotion_whose_target_died_is_given_up_only_by_force(struct core *k)
+TEST_ON(a_promotion_whose_target_died_is_given_up_only_by_force, struct core *k)
 {
     operation_id first;
 
@@ -489,7 +491,7 @@ static void a_promotion_whose_target_died_is_given_up_only_by_force(struct core 
     assert_true(proven(k));
 }
 
-static void a_result_of_the_operation_before_is_refused(struct core *k)
+TEST_ON(a_result_of_the_operation_before_is_refused, struct core *k)
 {
     struct command *c;
     operation_id first;
@@ -505,48 +507,4 @@ static void a_result_of_the_operation_before_is_refused(struct core *k)
     c->step_result = (struct command_step_result){ .operation = first, .run = 0, .attempt = 1, .node = NODE_B };
     assert_refused(core_apply(k), k);
     core_expect_reason(k, "there is no active operation");
-}
-
-#define BARE(name) CORE_TEST(name, core_setup_bare)
-#define TEST(name) CORE_TEST(name, core_setup)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_failover_starts_only_on_an_accusation),
-        TEST(a_gate_that_says_no_is_named_with_its_reason),
-        TEST(a_gate_that_cannot_be_forced_says_so),
-        TEST(a_start_that_the_log_has_overtaken_is_refused),
-        BARE(a_service_without_a_primary_is_not_moved),
-        TEST(a_start_revokes_the_lease),
-        TEST(a_duplicate_start_is_refused),
-        TEST(a_proof_from_before_the_start_lets_the_standby_be_severed),
-        BARE(a_command_about_no_service_or_operation_is_refused),
-        TEST(a_proposal_touches_nothing),
-        TEST(a_promotion_by_hand_is_not_proposed),
-        TEST(an_approval_asks_the_gates_again),
-        TEST(a_withdrawn_proposal_is_kept_as_an_incident),
-        TEST(abort_voids_certificates_before_anything_is_undone),
-        TEST(an_abort_that_is_typed_again_and_again_changes_nothing),
-        TEST(after_the_point_of_no_return_there_is_no_abort),
-        TEST(an_operation_after_an_aborted_one_needs_its_own_proof),
-        TEST(a_fence_that_ends_after_the_abort_proves_nothing),
-        TEST(a_stale_step_result_is_refused),
-        TEST(the_leader_reports_no_success_for_a_silent_node),
-        TEST(a_step_is_assigned_to_its_node_once_and_when_due),
-        TEST(a_sever_brings_a_position),
-        TEST(the_target_of_a_switchover_brings_a_position),
-        TEST(agent_certificate_needs_every_instance),
-        TEST(agent_certificate_is_the_holders_alone),
-        TEST(safety_steps_cannot_be_skipped),
-        TEST(an_operation_ends_with_its_last_step),
-        TEST(when_clients_followed_is_kept_once_and_with_the_incident),
-        TEST(a_skipped_step_counts_as_ended_and_alarms),
-        TEST(a_result_of_a_skipped_attempt_is_refused),
-        TEST(a_promotion_by_hand_causes_no_lockout),
-        TEST(a_promotion_whose_target_died_is_given_up_only_by_force),
-        TEST(a_result_of_the_operation_before_is_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

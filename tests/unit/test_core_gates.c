@@ -1,6 +1,8 @@
 /* Each gate says no for one reason, in words, and yes without it; which of them a person may override. */
 #include "core_fixture.h"
 
+AROUND_EACH_TEST(core_setup, core_teardown);
+
 #define BIT(gate) (1u << (gate))
 
 static uint32_t automatic(struct core *k, site_id target)
@@ -41,27 +43,27 @@ static void assert_automatic_no(struct core *k, enum gate gate, const char *part
     assert_reason(k, B, gate, part);
 }
 
-static void every_gate_says_yes_when_the_primary_is_lost(struct core *k)
+TEST_ON(every_gate_says_yes_when_the_primary_is_lost, struct core *k)
 {
     core_lose_a(k);
     assert_int_equal(automatic(k, B), 0);
     assert_int_equal(by_hand(k, B), 0);
 }
 
-static void only_an_armed_service_is_moved(struct core *k)
+TEST_ON(only_an_armed_service_is_moved, struct core *k)
 {
     core_app(k)->armed = false;
     assert_no(k, GATE_ARMED, "coordctl arm app");
     assert_false(GATES_OVERRIDABLE >> GATE_ARMED & 1);
 }
 
-static void a_paused_service_is_not_moved(struct core *k)
+TEST_ON(a_paused_service_is_not_moved, struct core *k)
 {
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     assert_no(k, GATE_PAUSED, "coordctl resume app");
 }
 
-static void the_longest_pause_leaves_room_for_the_command_that_ends_it(struct core *k)
+TEST_ON(the_longest_pause_leaves_room_for_the_command_that_ends_it, struct core *k)
 {
     struct command *c = core_command(k, COMMAND_SERVICE_SET);
 
@@ -75,7 +77,7 @@ static void the_longest_pause_leaves_room_for_the_command_that_ends_it(struct co
     assert_true(core_event_says(k, EVENT_GATE, "07)"));
 }
 
-static void the_target_is_another_eligible_site(struct core *k)
+TEST_ON(the_target_is_another_eligible_site, struct core *k)
 {
     assert_int_equal(automatic(k, A) & BIT(GATE_TARGET), BIT(GATE_TARGET));
     assert_reason(k, A, GATE_TARGET, "the primary already");
@@ -85,13 +87,13 @@ static void the_target_is_another_eligible_site(struct core *k)
     assert_false(GATES_OVERRIDABLE >> GATE_TARGET & 1);
 }
 
-static void the_target_has_a_node_in_contact(struct core *k)
+TEST_ON(the_target_has_a_node_in_contact, struct core *k)
 {
     assert_accepted(core_heard(k, NODE_B, false), k);
     assert_no(k, GATE_TARGET, "not in contact");
 }
 
-static void the_target_has_a_standby_that_answers(struct core *k)
+TEST_ON(the_target_has_a_standby_that_answers, struct core *k)
 {
     uint32_t forced = BIT(GATE_STANDBY);
 
@@ -105,7 +107,7 @@ static void the_target_has_a_standby_that_answers(struct core *k)
     assert_int_equal(gates_check(&k->state, APP, B, OPERATION_PROMOTE, forced, k->now_ms) & forced, forced);
 }
 
-static void an_old_primary_that_answers_is_taken_only_by_force(struct core *k)
+TEST_ON(an_old_primary_that_answers_is_taken_only_by_force, struct core *k)
 {
     assert_accepted(core_opinion(k, NODE_B, B, OPINION_UP, ROLE_PRIMARY, 0), k);
     assert_no(k, GATE_STANDBY, "site-b still runs as an old primary; to make it a standby again: docs/rejoin.md");
@@ -122,7 +124,7 @@ static void opine_obstacle(struct core *k, enum obstacle obstacle)
     assert_accepted(core_apply(k), k);
 }
 
-static void a_server_that_could_not_take_over_is_no_target(struct core *k)
+TEST_ON(a_server_that_could_not_take_over_is_no_target, struct core *k)
 {
     for (int o = 0; o < OBSTACLE_COUNT; o++) {
         opine_obstacle(k, (enum obstacle)o);
@@ -136,13 +138,13 @@ static void a_server_that_could_not_take_over_is_no_target(struct core *k)
     assert_true(core_event_says(k, EVENT_ALARM, "make a new copy of the primary at site-b"));
 }
 
-static void the_target_was_ready(struct core *k)
+TEST_ON(the_target_was_ready, struct core *k)
 {
     assert_accepted(core_ready(k, B, false), k);
     assert_no(k, GATE_READY, "make site-b stream from the primary");
 }
 
-static void readiness_is_what_the_targets_own_node_said(struct core *k)
+TEST_ON(readiness_is_what_the_targets_own_node_said, struct core *k)
 {
     struct command *c = core_command(k, COMMAND_OPINION);
 
@@ -156,14 +158,14 @@ static void readiness_is_what_the_targets_own_node_said(struct core *k)
     assert_int_equal(automatic(k, B) & BIT(GATE_READY), BIT(GATE_READY));
 }
 
-static void a_switchover_needs_no_partner_since_it_has_its_own_proof(struct core *k)
+TEST_ON(a_switchover_needs_no_partner_since_it_has_its_own_proof, struct core *k)
 {
     core_app(k)->config.replication = REPLICATION_SYNC;
     assert_no(k, GATE_GAP, "no standby is known to hold every acknowledged write");
     assert_int_equal(gates_check(&k->state, APP, B, OPERATION_SWITCHOVER, 0, k->now_ms), 0);
 }
 
-static void shadow_decides_and_does_nothing(struct core *k)
+TEST_ON(shadow_decides_and_does_nothing, struct core *k)
 {
     core_app(k)->config.mode = MODE_SHADOW;
     assert_automatic_no(k, GATE_MODE, "mode is shadow");
@@ -171,7 +173,7 @@ static void shadow_decides_and_does_nothing(struct core *k)
     assert_int_equal(automatic(k, B) & BIT(GATE_MODE), 0);
 }
 
-static void a_virtual_machine_that_may_be_paused_is_said_to_be_accepted(struct core *k)
+TEST_ON(a_virtual_machine_that_may_be_paused_is_said_to_be_accepted, struct core *k)
 {
     core_app(k)->config.accept_vm_pause = false;
     assert_automatic_no(k, GATE_VM_PAUSE, "says neither accept_vm_pause: true ");
@@ -179,7 +181,7 @@ static void a_virtual_machine_that_may_be_paused_is_said_to_be_accepted(struct c
     assert_int_equal(automatic(k, B) & BIT(GATE_VM_PAUSE), 0);
 }
 
-static void the_verdict_stands_for_hold_down(struct core *k)
+TEST_ON(the_verdict_stands_for_hold_down, struct core *k)
 {
     core_app(k)->config.timing.hold_down_ms = 20000;
     core_app(k)->config.timing.local_grace_ms = 7000;
@@ -191,7 +193,7 @@ static void the_verdict_stands_for_hold_down(struct core *k)
     assert_int_equal(automatic(k, B), 0);
 }
 
-static void a_reachable_site_gets_its_local_grace_instead(struct core *k)
+TEST_ON(a_reachable_site_gets_its_local_grace_instead, struct core *k)
 {
     core_app(k)->config.timing.hold_down_ms = 20000;
     core_app(k)->config.timing.local_grace_ms = 7000;
@@ -233,7 +235,7 @@ static void assert_held_down_for(struct core *k, int64_t span_ms)
     assert_int_equal(automatic(k, B), 0);
 }
 
-static void local_grace_begins_when_a_pause_ends(struct core *k)
+TEST_ON(local_grace_begins_when_a_pause_ends, struct core *k)
 {
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     fail_a_for_long(k, 7000);
@@ -242,7 +244,7 @@ static void local_grace_begins_when_a_pause_ends(struct core *k)
     assert_held_down_for(k, 7000);
 }
 
-static void local_grace_begins_when_the_service_is_armed(struct core *k)
+TEST_ON(local_grace_begins_when_the_service_is_armed, struct core *k)
 {
     core_app(k)->armed = false;
     core_app(k)->lease.enforcement.enforcing = false;
@@ -251,7 +253,7 @@ static void local_grace_begins_when_the_service_is_armed(struct core *k)
     assert_held_down_for(k, 7000);
 }
 
-static void local_grace_begins_when_shadow_ends(struct core *k)
+TEST_ON(local_grace_begins_when_shadow_ends, struct core *k)
 {
     set_mode(k, MODE_SHADOW);
     fail_a_for_long(k, 7000);
@@ -259,7 +261,7 @@ static void local_grace_begins_when_shadow_ends(struct core *k)
     assert_held_down_for(k, 7000);
 }
 
-static void a_primary_that_is_gray_gets_its_local_grace_too(struct core *k)
+TEST_ON(a_primary_that_is_gray_gets_its_local_grace_too, struct core *k)
 {
     core_app(k)->config.timing.local_grace_ms = 7000;
     all_say_of_a(k, OPINION_GRAY);
@@ -269,7 +271,7 @@ static void a_primary_that_is_gray_gets_its_local_grace_too(struct core *k)
 /* metro: ttl 2 s, two looks 250 ms apart, and a look's timeout of 1 s. */
 #define PROBES_RISE_MS 3500
 
-static void after_a_pause_the_probes_get_time_to_see_a_restarted_server(struct core *k)
+TEST_ON(after_a_pause_the_probes_get_time_to_see_a_restarted_server, struct core *k)
 {
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     fail_a_for_long(k, 0);
@@ -280,7 +282,7 @@ static void after_a_pause_the_probes_get_time_to_see_a_restarted_server(struct c
     assert_held_down_for(k, PROBES_RISE_MS);
 }
 
-static void after_a_pause_a_site_that_is_down_gets_that_time_too(struct core *k)
+TEST_ON(after_a_pause_a_site_that_is_down_gets_that_time_too, struct core *k)
 {
     core_app(k)->config.timing.hold_down_ms = 20000; /* which has passed, and does not begin anew */
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
@@ -290,7 +292,7 @@ static void after_a_pause_a_site_that_is_down_gets_that_time_too(struct core *k)
     assert_held_down_for(k, PROBES_RISE_MS);
 }
 
-static void only_looks_from_before_the_resume_delay_a_failover(struct core *k)
+TEST_ON(only_looks_from_before_the_resume_delay_a_failover, struct core *k)
 {
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     assert_accepted(core_set(k, SERVICE_RESUME), k);
@@ -303,7 +305,7 @@ static void only_looks_from_before_the_resume_delay_a_failover(struct core *k)
     assert_int_equal(automatic(k, B), 0);
 }
 
-static void a_silent_coordinator_gets_hold_down_and_time_to_restart(struct core *k)
+TEST_ON(a_silent_coordinator_gets_hold_down_and_time_to_restart, struct core *k)
 {
     core_app(k)->config.timing.hold_down_ms = 20000;
     core_app(k)->config.timing.local_grace_ms = 7000;
@@ -316,7 +318,7 @@ static void a_silent_coordinator_gets_hold_down_and_time_to_restart(struct core 
     assert_int_equal(automatic(k, B), 0);
 }
 
-static void patience_does_not_overflow(struct core *k)
+TEST_ON(patience_does_not_overflow, struct core *k)
 {
     core_app(k)->config.timing.hold_down_ms = UINT32_MAX;
     core_app(k)->config.timing.local_grace_ms = UINT32_MAX;
@@ -328,7 +330,7 @@ static void patience_does_not_overflow(struct core *k)
     assert_int_equal(automatic(k, B), 0);
 }
 
-static void a_second_failover_waits_for_the_lockout(struct core *k)
+TEST_ON(a_second_failover_waits_for_the_lockout, struct core *k)
 {
     core_lose_a(k);
     core_app(k)->last_failover_ms = k->now_ms;
@@ -338,7 +340,7 @@ static void a_second_failover_waits_for_the_lockout(struct core *k)
     assert_int_equal(automatic(k, B), 0);
 }
 
-static void a_person_who_resumes_ends_the_lockout(struct core *k)
+TEST_ON(a_person_who_resumes_ends_the_lockout, struct core *k)
 {
     core_lose_a(k);
     core_app(k)->last_failover_ms = k->now_ms;
@@ -349,7 +351,7 @@ static void a_person_who_resumes_ends_the_lockout(struct core *k)
     assert_true(core_event_says(k, EVENT_SERVICE, "app may fail over again"));
 }
 
-static void who_aborts_a_failover_gets_time_before_the_next(struct core *k)
+TEST_ON(who_aborts_a_failover_gets_time_before_the_next, struct core *k)
 {
     core_begin_failover(k);
     assert_accepted(core_abort(k), k);
@@ -360,7 +362,7 @@ static void who_aborts_a_failover_gets_time_before_the_next(struct core *k)
     assert_int_equal(automatic(k, B), 0);
 }
 
-static void an_aborted_move_by_hand_delays_no_failover(struct core *k)
+TEST_ON(an_aborted_move_by_hand_delays_no_failover, struct core *k)
 {
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
     assert_accepted(core_abort(k), k);
@@ -368,7 +370,7 @@ static void an_aborted_move_by_hand_delays_no_failover(struct core *k)
     assert_int_equal(automatic(k, B), 0);
 }
 
-static void a_failover_that_was_finished_is_not_taken_for_an_aborted_one(struct core *k)
+TEST_ON(a_failover_that_was_finished_is_not_taken_for_an_aborted_one, struct core *k)
 {
     core_ready_to_follow(k);
     for (unsigned i = 0; i < core_operation(k)->run_count; i++)
@@ -378,7 +380,7 @@ static void a_failover_that_was_finished_is_not_taken_for_an_aborted_one(struct 
     assert_int_equal(automatic(k, A) & BIT(GATE_LOCKOUT), 0);
 }
 
-static void a_second_kind_of_evidence_can_be_had(struct core *k)
+TEST_ON(a_second_kind_of_evidence_can_be_had, struct core *k)
 {
     core_app(k)->config.sites[A].health_url[0] = '\0';
     assert_int_equal(automatic(k, B) & BIT(GATE_EVIDENCE), 0); /* its node can fall silent */
@@ -388,7 +390,7 @@ static void a_second_kind_of_evidence_can_be_had(struct core *k)
     assert_int_equal(automatic(k, B) & BIT(GATE_EVIDENCE), 0);
 }
 
-static void one_operation_at_a_time(struct core *k)
+TEST_ON(one_operation_at_a_time, struct core *k)
 {
     core_begin_failover(k);
     assert_int_equal(by_hand(k, B) & BIT(GATE_OPERATION), BIT(GATE_OPERATION));
@@ -412,7 +414,7 @@ static struct operation *other(struct core *k, enum operation_state s)
     return &svc->operation;
 }
 
-static void one_service_is_moved_at_a_time(struct core *k)
+TEST_ON(one_service_is_moved_at_a_time, struct core *k)
 {
     core_lose_a(k);
     (void)other(k, OPERATION_RUNNING);
@@ -423,7 +425,7 @@ static void one_service_is_moved_at_a_time(struct core *k)
     }
 }
 
-static void a_service_that_writes_again_holds_up_no_other(struct core *k)
+TEST_ON(a_service_that_writes_again_holds_up_no_other, struct core *k)
 {
     struct operation *op;
 
@@ -438,7 +440,7 @@ static void a_service_that_writes_again_holds_up_no_other(struct core *k)
     assert_int_equal(automatic(k, B), 0);
 }
 
-static void a_service_that_waits_for_a_person_holds_up_no_other(struct core *k)
+TEST_ON(a_service_that_waits_for_a_person_holds_up_no_other, struct core *k)
 {
     core_lose_a(k);
     (void)other(k, OPERATION_RUNNING);
@@ -448,7 +450,7 @@ static void a_service_that_waits_for_a_person_holds_up_no_other(struct core *k)
     assert_int_equal(automatic(k, B), 0);
 }
 
-static void a_new_address_accuses_nobody_before_somebody_was_seen_there(struct core *k)
+TEST_ON(a_new_address_accuses_nobody_before_somebody_was_seen_there, struct core *k)
 {
     static struct service_config config;
 
@@ -467,7 +469,7 @@ static void a_new_address_accuses_nobody_before_somebody_was_seen_there(struct c
 }
 
 /* Its host gets a name, and who looks has found it up before and finds it up again: that is news, or the gate would never open. */
-static void a_server_that_is_seen_at_its_new_address_is_told_of(struct core *k)
+TEST_ON(a_server_that_is_seen_at_its_new_address_is_told_of, struct core *k)
 {
     static struct service_config config;
     const struct site_view *view = &core_app(k)->views[A];
@@ -487,7 +489,7 @@ static void a_server_that_is_seen_at_its_new_address_is_told_of(struct core *k)
 }
 
 /* The node beside it finds no server, or is silent: whatever the address is, this primary is lost. */
-static void a_wrong_address_protects_no_primary_whose_lease_ends(struct core *k)
+TEST_ON(a_wrong_address_protects_no_primary_whose_lease_ends, struct core *k)
 {
     static struct service_config config;
 
@@ -498,68 +500,18 @@ static void a_wrong_address_protects_no_primary_whose_lease_ends(struct core *k)
     assert_int_equal(automatic(k, B), 0);
 }
 
-static void what_is_no_gate_has_no_word(struct core *k)
+TEST_ON(what_is_no_gate_has_no_word, struct core *k)
 {
     assert_string_equal(gate_word(GATE_COUNT), "no_gate");
     assert_string_equal(gates_say(&k->state, APP, B, BIT(GATE_COUNT), 0).text, "");
 }
 
 /* A leader with a stolen key may note anything, and every node has to apply it. */
-static void any_gate_may_be_noted_before_there_is_a_primary(struct core *k)
+TEST_AFTER(core_setup_bare, any_gate_may_be_noted_before_there_is_a_primary, struct core *k)
 {
     struct command *c = core_command(k, COMMAND_GATES_NOTED);
 
     assert_int_equal(core_app(k)->primary, SITE_NONE);
     c->gates_noted = (struct command_gates_noted){ APP, SITES_MAX - 1, BIT(GATE_COUNT) - 1 };
     assert_accepted(core_apply(k), k);
-}
-
-#define TEST(name) CORE_TEST(name, core_setup)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(every_gate_says_yes_when_the_primary_is_lost),
-        TEST(only_an_armed_service_is_moved),
-        TEST(a_paused_service_is_not_moved),
-        TEST(the_longest_pause_leaves_room_for_the_command_that_ends_it),
-        TEST(the_target_is_another_eligible_site),
-        TEST(the_target_has_a_node_in_contact),
-        TEST(the_target_has_a_standby_that_answers),
-        TEST(an_old_primary_that_answers_is_taken_only_by_force),
-        TEST(a_server_that_could_not_take_over_is_no_target),
-        TEST(the_target_was_ready),
-        TEST(readiness_is_what_the_targets_own_node_said),
-        TEST(a_switchover_needs_no_partner_since_it_has_its_own_proof),
-        TEST(shadow_decides_and_does_nothing),
-        TEST(a_virtual_machine_that_may_be_paused_is_said_to_be_accepted),
-        TEST(the_verdict_stands_for_hold_down),
-        TEST(a_reachable_site_gets_its_local_grace_instead),
-        TEST(local_grace_begins_when_a_pause_ends),
-        TEST(local_grace_begins_when_the_service_is_armed),
-        TEST(local_grace_begins_when_shadow_ends),
-        TEST(a_primary_that_is_gray_gets_its_local_grace_too),
-        TEST(after_a_pause_the_probes_get_time_to_see_a_restarted_server),
-        TEST(after_a_pause_a_site_that_is_down_gets_that_time_too),
-        TEST(only_looks_from_before_the_resume_delay_a_failover),
-        TEST(a_silent_coordinator_gets_hold_down_and_time_to_restart),
-        TEST(patience_does_not_overflow),
-        TEST(a_second_failover_waits_for_the_lockout),
-        TEST(a_person_who_resumes_ends_the_lockout),
-        TEST(who_aborts_a_failover_gets_time_before_the_next),
-        TEST(an_aborted_move_by_hand_delays_no_failover),
-        TEST(a_failover_that_was_finished_is_not_taken_for_an_aborted_one),
-        TEST(a_second_kind_of_evidence_can_be_had),
-        TEST(one_operation_at_a_time),
-        TEST(one_service_is_moved_at_a_time),
-        TEST(a_service_that_writes_again_holds_up_no_other),
-        TEST(a_service_that_waits_for_a_person_holds_up_no_other),
-        TEST(a_new_address_accuses_nobody_before_somebody_was_seen_there),
-        TEST(a_server_that_is_seen_at_its_new_address_is_told_of),
-        TEST(a_wrong_address_protects_no_primary_whose_lease_ends),
-        TEST(what_is_no_gate_has_no_word),
-        CORE_TEST(any_gate_may_be_noted_before_there_is_a_primary, core_setup_bare),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,8 @@
 
 #include "core/stand_down.h"
 
+AROUND_EACH_TEST(leader_setup, core_teardown);
+
 static void isolate(struct core *k)
 {
     assert_accepted(start_as(k, DRILL_ISOLATED, B, false), k);
@@ -16,7 +18,7 @@ static void teardown_begins(struct core *k)
     assert_string_equal(core_operation(k)->runbook, "drill-teardown");
 }
 
-static void an_isolated_drill_passes_when_its_clone_is_gone(struct core *k)
+TEST_ON(an_isolated_drill_passes_when_its_clone_is_gone, struct core *k)
 {
     epoch_t epoch = core_app(k)->lease.epoch;
     struct command again;
@@ -35,7 +37,7 @@ static void an_isolated_drill_passes_when_its_clone_is_gone(struct core *k)
     assert_refused(core_apply(k), k); /* no clone outside a drill */
 }
 
-static void a_failed_test_is_torn_down_and_what_is_left_is_told(struct core *k)
+TEST_ON(a_failed_test_is_torn_down_and_what_is_left_is_told, struct core *k)
 {
     struct service_config config = core_app(k)->config;
 
@@ -59,7 +61,7 @@ static void a_failed_test_is_torn_down_and_what_is_left_is_told(struct core *k)
     assert_true(core_event_says(k, EVENT_ALARM, "may have left something at site-b"));
 }
 
-static void a_teardown_removes_nothing_of_a_test_that_never_ran(struct core *k)
+TEST_ON(a_teardown_removes_nothing_of_a_test_that_never_ran, struct core *k)
 {
     struct service_config config = core_app(k)->config;
 
@@ -72,7 +74,7 @@ static void a_teardown_removes_nothing_of_a_test_that_never_ran(struct core *k)
     core_expect_reason(k, "drill-isolated");
 }
 
-static void a_failover_does_not_wait_for_a_clone_and_the_teardown_follows(struct core *k)
+TEST_ON(a_failover_does_not_wait_for_a_clone_and_the_teardown_follows, struct core *k)
 {
     isolate(k);
     assert_accepted(core_assign(k, STEP_MAKE_CLONE, B), k);
@@ -88,7 +90,7 @@ static void a_failover_does_not_wait_for_a_clone_and_the_teardown_follows(struct
     assert_int_equal(drill(k)->phase, DRILL_STOPPED);
 }
 
-static void a_teardown_that_a_move_interrupts_is_done_again(struct core *k)
+TEST_ON(a_teardown_that_a_move_interrupts_is_done_again, struct core *k)
 {
     isolate(k);
     assert_accepted(stop(k), k);
@@ -99,7 +101,7 @@ static void a_teardown_that_a_move_interrupts_is_done_again(struct core *k)
     teardown_begins(k);
 }
 
-static void a_clone_is_given_up_when_the_service_may_need_the_standby(struct core *k)
+TEST_ON(a_clone_is_given_up_when_the_service_may_need_the_standby, struct core *k)
 {
     isolate(k);
     assert_false(leader_does(k, COMMAND_DRILL_STOP));
@@ -114,7 +116,7 @@ static void a_clone_is_given_up_when_the_service_may_need_the_standby(struct cor
     teardown_begins(k);
 }
 
-static void a_runbook_does_not_end_the_drill(struct core *k)
+TEST_ON(a_runbook_does_not_end_the_drill, struct core *k)
 {
     struct service_config config = core_app(k)->config;
 
@@ -135,7 +137,7 @@ static void a_runbook_does_not_end_the_drill(struct core *k)
     assert_int_equal(drill(k)->phase, DRILL_PASSED);
 }
 
-static void only_a_teardown_at_the_site_of_the_clone_counts_and_a_stop_spares_it(struct core *k)
+TEST_ON(only_a_teardown_at_the_site_of_the_clone_counts_and_a_stop_spares_it, struct core *k)
 {
     assert_accepted(start_as(k, DRILL_ISOLATED, B, false), k);
     assert_refused(run(k, "drill-isolated", A), k);
@@ -151,7 +153,7 @@ static void only_a_teardown_at_the_site_of_the_clone_counts_and_a_stop_spares_it
     assert_refused(run(k, "drill-isolated", B), k);
 }
 
-static void a_test_that_was_aborted_does_not_pass(struct core *k)
+TEST_ON(a_test_that_was_aborted_does_not_pass, struct core *k)
 {
     isolate(k);
     assert_accepted(core_abort(k), k);
@@ -160,7 +162,7 @@ static void a_test_that_was_aborted_does_not_pass(struct core *k)
     assert_int_equal(drill(k)->phase, DRILL_FAILED);
 }
 
-static void a_clone_that_no_teardown_can_reach_any_more_is_an_alarm(struct core *k)
+TEST_ON(a_clone_that_no_teardown_can_reach_any_more_is_an_alarm, struct core *k)
 {
     const char *alarm = "app: the clone of drill";
     struct service_config config = core_app(k)->config;
@@ -174,28 +176,10 @@ static void a_clone_that_no_teardown_can_reach_any_more_is_an_alarm(struct core 
     assert_true(core_event_says(k, EVENT_ALARM, alarm));
 }
 
-static void so_is_the_clone_of_a_service_that_is_removed(struct core *k)
+TEST_ON(so_is_the_clone_of_a_service_that_is_removed, struct core *k)
 {
     isolate(k);
     assert_accepted(stop(k), k);
     assert_accepted(core_expire(k) && core_remove(k), k);
     assert_true(core_event_says(k, EVENT_ALARM, "may still run at site-b"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(an_isolated_drill_passes_when_its_clone_is_gone),
-        TEST(a_failed_test_is_torn_down_and_what_is_left_is_told),
-        TEST(a_teardown_removes_nothing_of_a_test_that_never_ran),
-        TEST(a_failover_does_not_wait_for_a_clone_and_the_teardown_follows),
-        TEST(a_teardown_that_a_move_interrupts_is_done_again),
-        TEST(a_clone_is_given_up_when_the_service_may_need_the_standby),
-        TEST(a_runbook_does_not_end_the_drill),
-        TEST(only_a_teardown_at_the_site_of_the_clone_counts_and_a_stop_spares_it),
-        TEST(a_test_that_was_aborted_does_not_pass),
-        TEST(a_clone_that_no_teardown_can_reach_any_more_is_an_alarm),
-        TEST(so_is_the_clone_of_a_service_that_is_removed),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,8 @@
 /* The leader's counts, whom it hears, when it hands over, and the time that it stamps: on its own clock, within one term. */
 #include "core_leader_fixture.h"
 
+AROUND_EACH_TEST(leader_setup, core_teardown);
+
 static bool expires(struct core *k)
 {
     return leader_proposes(k, COMMAND_LEASE_EXPIRED);
@@ -21,7 +23,7 @@ static void renew_as(struct core *k, uint32_t ttl_ms)
 
 /* --- expiry --- */
 
-static void an_expiry_is_proposed_after_a_ttl_and_names_its_renewal(struct core *k)
+TEST_ON(an_expiry_is_proposed_after_a_ttl_and_names_its_renewal, struct core *k)
 {
     leader_run(k, TICK_US); /* counting starts here */
     leader_run(k, ttl_us(k) - TICK_US);
@@ -32,7 +34,7 @@ static void an_expiry_is_proposed_after_a_ttl_and_names_its_renewal(struct core 
     assert_int_equal(next.lease_expired.renewed_index, core_app(k)->lease.renewed_index);
 }
 
-static void a_renewal_starts_the_count_anew(struct core *k)
+TEST_ON(a_renewal_starts_the_count_anew, struct core *k)
 {
     leader_run(k, ttl_us(k) + TICK_US);
     renew_as(k, 2000);
@@ -44,7 +46,7 @@ static void a_renewal_starts_the_count_anew(struct core *k)
 }
 
 /* Ticks of any length, renewals of any ttl at any time: whenever an expiry is proposed, each renewal's own span has passed in real time. */
-static void an_expiry_is_never_proposed_early(struct core *k)
+TEST_ON(an_expiry_is_never_proposed_early, struct core *k)
 {
     int64_t over_us = now_us + ttl_us(k); /* when the last of all renewals has run out */
     unsigned proposed = 0;
@@ -70,7 +72,7 @@ static void an_expiry_is_never_proposed_early(struct core *k)
     assert_true(proposed > 100);
 }
 
-static void a_shorter_ttl_waits_for_the_longer_one_before_it(struct core *k)
+TEST_ON(a_shorter_ttl_waits_for_the_longer_one_before_it, struct core *k)
 {
     leader_run(k, TICK_US);
     renew_as(k, 10000);
@@ -84,7 +86,7 @@ static void a_shorter_ttl_waits_for_the_longer_one_before_it(struct core *k)
     assert_false(expires(k));
 }
 
-static void counts_start_anew_with_a_term(struct core *k)
+TEST_ON(counts_start_anew_with_a_term, struct core *k)
 {
     leader_run(k, ttl_us(k) + TICK_US);
     assert_true(expires(k));
@@ -97,14 +99,14 @@ static void counts_start_anew_with_a_term(struct core *k)
     assert_true(expires(k));
 }
 
-static void a_new_leader_counts_although_no_entry_is_applied(struct core *k)
+TEST_ON(a_new_leader_counts_although_no_entry_is_applied, struct core *k)
 {
     leader_begin(&leader, 2, false, now_us);
     leader_run(k, ttl_us(k) + TICK_US);
     assert_true(expires(k));
 }
 
-static void time_asleep_is_not_counted(struct core *k)
+TEST_ON(time_asleep_is_not_counted, struct core *k)
 {
     leader_run(k, TICK_US);
     now_us += 3600 * SECOND_US;
@@ -115,7 +117,7 @@ static void time_asleep_is_not_counted(struct core *k)
     assert_false(expires(k));
 }
 
-static void a_clock_that_goes_back_counts_nothing(struct core *k)
+TEST_ON(a_clock_that_goes_back_counts_nothing, struct core *k)
 {
     int64_t counted;
 
@@ -128,7 +130,7 @@ static void a_clock_that_goes_back_counts_nothing(struct core *k)
     assert_int_equal(leader.counted_us, counted + TICK_US);
 }
 
-static void the_count_runs_on_after_a_revocation(struct core *k)
+TEST_ON(the_count_runs_on_after_a_revocation, struct core *k)
 {
     leader_run(k, SECOND_US);
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
@@ -139,7 +141,7 @@ static void the_count_runs_on_after_a_revocation(struct core *k)
     assert_true(expires(k));
 }
 
-static void what_has_expired_is_not_expired_again(struct core *k)
+TEST_ON(what_has_expired_is_not_expired_again, struct core *k)
 {
     leader_run(k, ttl_us(k) + TICK_US);
     assert_accepted(core_expire(k), k);
@@ -148,7 +150,7 @@ static void what_has_expired_is_not_expired_again(struct core *k)
     assert_false(expires(k));
 }
 
-static void a_follower_proposes_nothing(struct core *k)
+TEST_ON(a_follower_proposes_nothing, struct core *k)
 {
     leader_run(k, 10 * SECOND_US);
     leader_end(&leader);
@@ -157,7 +159,7 @@ static void a_follower_proposes_nothing(struct core *k)
     assert_int_equal(leader_transfer_to(&leader, &k->state), 0);
 }
 
-static void one_proposal_per_service_is_under_way(struct core *k)
+TEST_ON(one_proposal_per_service_is_under_way, struct core *k)
 {
     unsigned slot = 99, other;
 
@@ -173,7 +175,7 @@ static void one_proposal_per_service_is_under_way(struct core *k)
 
 /* --- who is heard --- */
 
-static void a_node_is_silent_after_three_beats_or_two_elections(struct core *k)
+TEST_ON(a_node_is_silent_after_three_beats_or_two_elections, struct core *k)
 {
     /* three beats are 750 ms, two elections 600 ms */
     leader_run(k, SECOND_US);
@@ -192,13 +194,13 @@ static void a_node_is_silent_after_three_beats_or_two_elections(struct core *k)
     assert_int_equal(next.node_heard.node, NODE_B);
 }
 
-static void a_new_leader_gives_everybody_the_time_to_be_heard(struct core *k)
+TEST_ON(a_new_leader_gives_everybody_the_time_to_be_heard, struct core *k)
 {
     leader_run_deaf(k, 750000);
     assert_false(leader_proposes(k, COMMAND_NODE_HEARD));
 }
 
-static void nobody_is_heard_by_a_leader_that_did_not_hear_them(struct core *k)
+TEST_ON(nobody_is_heard_by_a_leader_that_did_not_hear_them, struct core *k)
 {
     k->state.members[0].heard = false;
     leader_run_deaf(k, TICK_US);
@@ -209,7 +211,7 @@ static void nobody_is_heard_by_a_leader_that_did_not_hear_them(struct core *k)
 }
 
 /* Or the next leader would give a site that was back, and is lost, five minutes to start. */
-static void who_is_heard_after_a_time_without_quorum_is_recorded_again(struct core *k)
+TEST_ON(who_is_heard_after_a_time_without_quorum_is_recorded_again, struct core *k)
 {
     k->state.quorum_index = k->state.applied_index;
     leader_heard(&leader, &k->state, NODE_B, false);
@@ -223,7 +225,7 @@ static void who_is_heard_after_a_time_without_quorum_is_recorded_again(struct co
 }
 
 /* The QUORUM_BACK that it may still propose would undo the record. */
-static void a_cold_leader_does_not_record_again_whom_it_hears(struct core *k)
+TEST_ON(a_cold_leader_does_not_record_again_whom_it_hears, struct core *k)
 {
     k->state.quorum_index = k->state.applied_index;
     leader_begin(&leader, 2, true, now_us);
@@ -233,7 +235,7 @@ static void a_cold_leader_does_not_record_again_whom_it_hears(struct core *k)
     assert_true(leader_proposes(k, COMMAND_NODE_HEARD));
 }
 
-static void a_second_node_of_the_site_takes_over_from_a_silent_one(struct core *k)
+TEST_ON(a_second_node_of_the_site_takes_over_from_a_silent_one, struct core *k)
 {
     k->state.members[4] = (struct member){ .id = 15, .site = A, .heard = true };
     k->state.members[0].heard = false;
@@ -247,7 +249,7 @@ static void a_second_node_of_the_site_takes_over_from_a_silent_one(struct core *
 }
 
 /* Else a coordinator without a database would keep the place, and a failover find nothing to promote. */
-static void the_first_node_of_the_site_comes_back_to_its_place(struct core *k)
+TEST_ON(the_first_node_of_the_site_comes_back_to_its_place, struct core *k)
 {
     k->state.members[4] = (struct member){ .id = 15, .site = A, .heard = true };
     core_app(k)->lease.state = LEASE_EXPIRED;
@@ -259,7 +261,7 @@ static void the_first_node_of_the_site_comes_back_to_its_place(struct core *k)
 }
 
 /* Site b's node is lost for good. The grant to any other node would wait for it to say that no promise extends the lease. */
-static void the_last_holder_keeps_the_place_while_nobody_else_could_be_given_the_lease(struct core *k)
+TEST_ON(the_last_holder_keeps_the_place_while_nobody_else_could_be_given_the_lease, struct core *k)
 {
     k->state.members[4] = (struct member){ .id = 15, .site = A, .heard = true };
     core_app(k)->lease.state = LEASE_EXPIRED;
@@ -282,7 +284,7 @@ static void the_last_holder_keeps_the_place_while_nobody_else_could_be_given_the
 }
 
 /* The log would refuse it, and the leader would propose nothing else for the service. */
-static void a_standbys_executor_is_replaced_unless_it_has_severed(struct core *k)
+TEST_ON(a_standbys_executor_is_replaced_unless_it_has_severed, struct core *k)
 {
     k->state.members[4] = (struct member){ .id = 15, .site = B, .heard = true };
     assert_accepted(core_heard(k, NODE_B, false), k);
@@ -295,7 +297,7 @@ static void a_standbys_executor_is_replaced_unless_it_has_severed(struct core *k
 
 /* --- transfer --- */
 
-static void a_leader_at_a_primarys_site_hands_over_to_the_witness(struct core *k)
+TEST_ON(a_leader_at_a_primarys_site_hands_over_to_the_witness, struct core *k)
 {
     leader_init(&leader, NODE_A, BEAT_MS, TICK_MS);
     leader_begin(&leader, 1, false, now_us);
@@ -309,7 +311,7 @@ static void a_leader_at_a_primarys_site_hands_over_to_the_witness(struct core *k
     assert_int_equal(leader_transfer_to(&leader, &k->state), NODE_B);
 }
 
-static void a_leader_that_counts_a_lease_down_hands_over_when_it_has_ended(struct core *k)
+TEST_ON(a_leader_that_counts_a_lease_down_hands_over_when_it_has_ended, struct core *k)
 {
     leader_init(&leader, NODE_B, BEAT_MS, TICK_MS);
     leader_begin(&leader, 1, false, now_us);
@@ -323,7 +325,7 @@ static void a_leader_that_counts_a_lease_down_hands_over_when_it_has_ended(struc
     assert_int_equal(leader_transfer_to(&leader, &k->state), NODE_C);
 }
 
-static void a_leader_hands_over_only_to_one_that_it_hears(struct core *k)
+TEST_ON(a_leader_hands_over_only_to_one_that_it_hears, struct core *k)
 {
     leader_init(&leader, NODE_A, BEAT_MS, TICK_MS);
     leader_begin(&leader, 1, false, now_us);
@@ -332,14 +334,14 @@ static void a_leader_hands_over_only_to_one_that_it_hears(struct core *k)
     assert_int_equal(leader_transfer_to(&leader, &k->state), 0);
 }
 
-static void a_leader_where_it_should_be_stays(struct core *k)
+TEST_ON(a_leader_where_it_should_be_stays, struct core *k)
 {
     leader_run(k, 10 * SECOND_US);
     renew_as(k, 2000);
     assert_int_equal(leader_transfer_to(&leader, &k->state), 0);
 }
 
-static void a_witness_takes_the_lead_from_any_other_and_keeps_it(struct core *k)
+TEST_ON(a_witness_takes_the_lead_from_any_other_and_keeps_it, struct core *k)
 {
     leader_init(&leader, NODE_B, BEAT_MS, TICK_MS);
     leader_begin(&leader, 1, true, now_us);
@@ -352,7 +354,7 @@ static void a_witness_takes_the_lead_from_any_other_and_keeps_it(struct core *k)
     assert_int_equal(leader_transfer_to(&leader, &k->state), 0);
 }
 
-static void a_leader_without_a_vote_hands_over_at_once_to_a_voter_that_it_hears(struct core *k)
+TEST_ON(a_leader_without_a_vote_hands_over_at_once_to_a_voter_that_it_hears, struct core *k)
 {
     k->state.members[2].voter = false;
     k->state.lead_wanted = NODE_A;
@@ -366,7 +368,7 @@ static void a_leader_without_a_vote_hands_over_at_once_to_a_voter_that_it_hears(
     assert_int_equal(leader_transfer_to(&leader, &k->state), 0);
 }
 
-static void a_node_whose_clock_is_wrong_does_not_lead(struct core *k)
+TEST_ON(a_node_whose_clock_is_wrong_does_not_lead, struct core *k)
 {
     leader_clocks(&leader, 1u << state_member_slot(&k->state, NODE_C)); /* its own */
     leader_run(k, 2 * SECOND_US);
@@ -379,7 +381,7 @@ static void a_node_whose_clock_is_wrong_does_not_lead(struct core *k)
     assert_int_equal(leader_transfer_to(&leader, &k->state), 0);
 }
 
-static void a_leader_that_ends_is_followed_by_the_best_that_is_heard(struct core *k)
+TEST_ON(a_leader_that_ends_is_followed_by_the_best_that_is_heard, struct core *k)
 {
     leader_run_deaf(k, SECOND_US);
     assert_int_equal(leader_successor(&leader, &k->state), 0);
@@ -392,7 +394,7 @@ static void a_leader_that_ends_is_followed_by_the_best_that_is_heard(struct core
     assert_int_equal(leader_successor(&leader, &k->state), NODE_C);
 }
 
-static void three_stalls_in_a_minute_make_the_leader_hand_over(struct core *k)
+TEST_ON(three_stalls_in_a_minute_make_the_leader_hand_over, struct core *k)
 {
     leader_run(k, 2 * SECOND_US);
     for (unsigned i = 0; i < 3; i++) {
@@ -403,7 +405,7 @@ static void three_stalls_in_a_minute_make_the_leader_hand_over(struct core *k)
     assert_int_not_equal(leader_transfer_to(&leader, &k->state), 0);
 }
 
-static void stalls_that_are_far_apart_are_forgiven(struct core *k)
+TEST_ON(stalls_that_are_far_apart_are_forgiven, struct core *k)
 {
     leader_run(k, 2 * SECOND_US);
     for (unsigned i = 0; i < 10; i++) {
@@ -417,7 +419,7 @@ static void stalls_that_are_far_apart_are_forgiven(struct core *k)
 
 #define NOON_MS INT64_C(1700000000000)
 
-static void a_pause_is_ended_when_its_time_is_up(struct core *k)
+TEST_ON(a_pause_is_ended_when_its_time_is_up, struct core *k)
 {
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     assert_false(leader_proposes(k, COMMAND_SERVICE_SET)); /* that one waits for a person */
@@ -432,7 +434,7 @@ static void a_pause_is_ended_when_its_time_is_up(struct core *k)
     assert_false(leader_proposes(k, COMMAND_SERVICE_SET));
 }
 
-static void the_cluster_version_is_moved_when_every_node_knows_a_newer_one(struct core *k)
+TEST_ON(the_cluster_version_is_moved_when_every_node_knows_a_newer_one, struct core *k)
 {
     leader_run(k, SECOND_US);
     for (unsigned i = 0; i < NODES_MAX; i++)
@@ -445,7 +447,7 @@ static void the_cluster_version_is_moved_when_every_node_knows_a_newer_one(struc
     assert_false(leader_proposes(k, COMMAND_CLUSTER_VERSION));
 }
 
-static void stamps_follow_the_wall_clock(struct core *k)
+TEST_ON(stamps_follow_the_wall_clock, struct core *k)
 {
     for (unsigned i = 0; i < 100; i++) {
         assert_int_equal(leader_stamp_ms(&leader, &k->state, NOON_MS + i * 50, now_us), NOON_MS + i * 50);
@@ -453,7 +455,7 @@ static void stamps_follow_the_wall_clock(struct core *k)
     }
 }
 
-static void a_wall_clock_that_jumps_ahead_does_not_end_a_patience(struct core *k)
+TEST_ON(a_wall_clock_that_jumps_ahead_does_not_end_a_patience, struct core *k)
 {
     int64_t stamp_ms = leader_stamp_ms(&leader, &k->state, NOON_MS, now_us);
 
@@ -464,7 +466,7 @@ static void a_wall_clock_that_jumps_ahead_does_not_end_a_patience(struct core *k
     assert_true(stamp_ms - NOON_MS <= 2000);
 }
 
-static void a_wall_clock_that_jumps_back_does_not_stop_time(struct core *k)
+TEST_ON(a_wall_clock_that_jumps_back_does_not_stop_time, struct core *k)
 {
     int64_t begun_ms = leader_stamp_ms(&leader, &k->state, NOON_MS, now_us), stamp_ms = 0;
 
@@ -475,7 +477,7 @@ static void a_wall_clock_that_jumps_back_does_not_stop_time(struct core *k)
     assert_true(stamp_ms - begun_ms >= 930); /* of the second that has passed: no patience lasts longer for it */
 }
 
-static void a_leader_whose_clock_is_behind_the_log_goes_on_from_the_log(struct core *k)
+TEST_ON(a_leader_whose_clock_is_behind_the_log_goes_on_from_the_log, struct core *k)
 {
     int64_t stamp_ms;
 
@@ -486,57 +488,9 @@ static void a_leader_whose_clock_is_behind_the_log_goes_on_from_the_log(struct c
     assert_true(leader_stamp_ms(&leader, &k->state, NOON_MS + 1000, now_us) >= stamp_ms + 930);
 }
 
-static void a_wall_clock_without_sense_gives_a_stamp_in_bounds(struct core *k)
+TEST_ON(a_wall_clock_without_sense_gives_a_stamp_in_bounds, struct core *k)
 {
     assert_int_equal(leader_stamp_ms(&leader, &k->state, INT64_MIN, now_us), k->state.now_ms);
     leader_lead(k, 2);
     assert_int_equal(leader_stamp_ms(&leader, &k->state, INT64_MAX, now_us), AT_MS_MAX);
-}
-
-#define TEST(name) CORE_TEST(name, leader_setup)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(an_expiry_is_proposed_after_a_ttl_and_names_its_renewal),
-        TEST(a_renewal_starts_the_count_anew),
-        TEST(an_expiry_is_never_proposed_early),
-        TEST(a_shorter_ttl_waits_for_the_longer_one_before_it),
-        TEST(counts_start_anew_with_a_term),
-        TEST(a_new_leader_counts_although_no_entry_is_applied),
-        TEST(time_asleep_is_not_counted),
-        TEST(a_clock_that_goes_back_counts_nothing),
-        TEST(the_count_runs_on_after_a_revocation),
-        TEST(what_has_expired_is_not_expired_again),
-        TEST(a_follower_proposes_nothing),
-        TEST(one_proposal_per_service_is_under_way),
-        TEST(a_node_is_silent_after_three_beats_or_two_elections),
-        TEST(a_new_leader_gives_everybody_the_time_to_be_heard),
-        TEST(nobody_is_heard_by_a_leader_that_did_not_hear_them),
-        TEST(who_is_heard_after_a_time_without_quorum_is_recorded_again),
-        TEST(a_cold_leader_does_not_record_again_whom_it_hears),
-        TEST(a_second_node_of_the_site_takes_over_from_a_silent_one),
-        TEST(the_first_node_of_the_site_comes_back_to_its_place),
-        TEST(the_last_holder_keeps_the_place_while_nobody_else_could_be_given_the_lease),
-        TEST(a_standbys_executor_is_replaced_unless_it_has_severed),
-        TEST(a_leader_at_a_primarys_site_hands_over_to_the_witness),
-        TEST(a_leader_that_counts_a_lease_down_hands_over_when_it_has_ended),
-        TEST(a_leader_hands_over_only_to_one_that_it_hears),
-        TEST(a_leader_where_it_should_be_stays),
-        TEST(a_witness_takes_the_lead_from_any_other_and_keeps_it),
-        TEST(a_leader_without_a_vote_hands_over_at_once_to_a_voter_that_it_hears),
-        TEST(a_node_whose_clock_is_wrong_does_not_lead),
-        TEST(a_leader_that_ends_is_followed_by_the_best_that_is_heard),
-        TEST(three_stalls_in_a_minute_make_the_leader_hand_over),
-        TEST(stalls_that_are_far_apart_are_forgiven),
-        TEST(a_pause_is_ended_when_its_time_is_up),
-        TEST(the_cluster_version_is_moved_when_every_node_knows_a_newer_one),
-        TEST(stamps_follow_the_wall_clock),
-        TEST(a_wall_clock_that_jumps_ahead_does_not_end_a_patience),
-        TEST(a_wall_clock_that_jumps_back_does_not_stop_time),
-        TEST(a_leader_whose_clock_is_behind_the_log_goes_on_from_the_log),
-        TEST(a_wall_clock_without_sense_gives_a_stamp_in_bounds),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

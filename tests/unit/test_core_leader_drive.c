@@ -1,6 +1,8 @@
 /* What the leader decides and drives: when a failover starts, how it is carried on, when it is given up. */
 #include "core_leader_fixture.h"
 
+AROUND_EACH_TEST(leader_setup, core_teardown);
+
 /* Applies what the leader wants until it wants no more; the kind of the first. */
 static void carry_on(struct core *k)
 {
@@ -21,7 +23,7 @@ static void lose_a(struct core *k)
     leader_applied(&leader, &k->state);
 }
 
-static void a_failover_is_started_when_every_gate_says_yes(struct core *k)
+TEST_ON(a_failover_is_started_when_every_gate_says_yes, struct core *k)
 {
     assert_false(leader_proposes(k, COMMAND_OPERATION_START));
     lose_a(k);
@@ -33,7 +35,7 @@ static void a_failover_is_started_when_every_gate_says_yes(struct core *k)
     assert_non_null(strstr(next.operation_start.reason, "site-a is down: 2 voters outside say so (2 needed)"));
 }
 
-static void a_coordinator_that_stays_dead_costs_a_failover(struct core *k)
+TEST_ON(a_coordinator_that_stays_dead_costs_a_failover, struct core *k)
 {
     assert_accepted(core_heard(k, NODE_A, false), k);
     assert_accepted(core_expire(k), k);
@@ -49,7 +51,7 @@ static void a_coordinator_that_stays_dead_costs_a_failover(struct core *k)
                            "nothing is written at site-a: its lease has ended and its coordinator is silent"));
 }
 
-static void a_gate_that_says_no_is_noted_once_and_nothing_starts(struct core *k)
+TEST_ON(a_gate_that_says_no_is_noted_once_and_nothing_starts, struct core *k)
 {
     assert_accepted(core_ready(k, B, false), k);
     lose_a(k);
@@ -62,7 +64,7 @@ static void a_gate_that_says_no_is_noted_once_and_nothing_starts(struct core *k)
     assert_true(leader_proposes(k, COMMAND_OPERATION_START));
 }
 
-static void the_target_with_the_fewest_gates_is_chosen(struct core *k)
+TEST_ON(the_target_with_the_fewest_gates_is_chosen, struct core *k)
 {
     core_add_c(k);
     assert_accepted(core_ready(k, B, false), k);
@@ -93,7 +95,7 @@ static void let_it(struct core *k, enum command_kind kind)
     leader_applied(&leader, &k->state);
 }
 
-static void a_cold_leader_waits_for_a_site_that_it_never_heard(struct core *k)
+TEST_ON(a_cold_leader_waits_for_a_site_that_it_never_heard, struct core *k)
 {
     struct sentence why;
 
@@ -118,7 +120,7 @@ static void a_cold_leader_waits_for_a_site_that_it_never_heard(struct core *k)
     assert_true(leader_proposes(k, COMMAND_OPERATION_START));
 }
 
-static void handing_over_does_not_end_the_grace(struct core *k)
+TEST_ON(handing_over_does_not_end_the_grace, struct core *k)
 {
     lose_a(k);
     leader_begin(&leader, 2, true, now_us);
@@ -138,7 +140,7 @@ static void handing_over_does_not_end_the_grace(struct core *k)
     assert_true(leader_proposes(k, COMMAND_OPERATION_START));
 }
 
-static void silence_is_no_sign_of_life(struct core *k)
+TEST_ON(silence_is_no_sign_of_life, struct core *k)
 {
     struct member *a = &k->state.members[state_member_slot(&k->state, NODE_A)];
 
@@ -152,7 +154,7 @@ static void silence_is_no_sign_of_life(struct core *k)
     assert_true(a->heard_index > k->state.quorum_index);
 }
 
-static void a_node_that_was_never_silent_is_heard_anew_after_the_quorum_is_back(struct core *k)
+TEST_ON(a_node_that_was_never_silent_is_heard_anew_after_the_quorum_is_back, struct core *k)
 {
     core_command(k, COMMAND_QUORUM_BACK)->quorum_back.term = 1;
     assert_accepted(core_apply(k), k);
@@ -161,7 +163,7 @@ static void a_node_that_was_never_silent_is_heard_anew_after_the_quorum_is_back(
     assert_true(k->state.members[A].heard_index > k->state.quorum_index);
 }
 
-static void a_node_that_was_in_contact_tells_a_cold_leader_that_there_was_a_quorum(struct core *k)
+TEST_ON(a_node_that_was_in_contact_tells_a_cold_leader_that_there_was_a_quorum, struct core *k)
 {
     lose_a(k);
     leader_begin(&leader, 2, true, now_us);
@@ -172,7 +174,7 @@ static void a_node_that_was_in_contact_tells_a_cold_leader_that_there_was_a_quor
     assert_true(leader_proposes(k, COMMAND_OPERATION_START));
 }
 
-static void a_cold_leader_acts_at_once_on_a_site_that_it_has_heard(struct core *k)
+TEST_ON(a_cold_leader_acts_at_once_on_a_site_that_it_has_heard, struct core *k)
 {
     lose_a(k);
     leader_begin(&leader, 2, true, now_us);
@@ -180,7 +182,7 @@ static void a_cold_leader_acts_at_once_on_a_site_that_it_has_heard(struct core *
     assert_true(leader_proposes(k, COMMAND_OPERATION_START));
 }
 
-static void the_critical_tier_comes_first(struct core *k)
+TEST_ON(the_critical_tier_comes_first, struct core *k)
 {
     unsigned slot;
 
@@ -207,7 +209,7 @@ static void the_critical_tier_comes_first(struct core *k)
     assert_int_equal(slot, 3);
 }
 
-static void a_proposal_whose_reason_is_gone_is_withdrawn(struct core *k)
+TEST_ON(a_proposal_whose_reason_is_gone_is_withdrawn, struct core *k)
 {
     core_app(k)->config.mode = MODE_PROPOSE;
     lose_a(k);
@@ -221,7 +223,7 @@ static void a_proposal_whose_reason_is_gone_is_withdrawn(struct core *k)
 
 /* --- carrying an operation on --- */
 
-static void a_failover_is_carried_to_its_point_of_no_return_and_beyond(struct core *k)
+TEST_ON(a_failover_is_carried_to_its_point_of_no_return_and_beyond, struct core *k)
 {
     lose_a(k);
     carry_on(k); /* starts, and assigns the sever; the old site's node is silent */
@@ -234,7 +236,7 @@ static void a_failover_is_carried_to_its_point_of_no_return_and_beyond(struct co
     assert_int_equal(core_operation(k)->runs[core_run(k, STEP_CANARY, B)].state, RUN_PENDING);
 }
 
-static void no_promotion_is_proposed_without_proof(struct core *k)
+TEST_ON(no_promotion_is_proposed_without_proof, struct core *k)
 {
     assert_accepted(core_renew(k, false), k);
     lose_a(k);
@@ -245,7 +247,7 @@ static void no_promotion_is_proposed_without_proof(struct core *k)
     assert_false(leader_proposes(k, COMMAND_PROMOTE));
 }
 
-static void an_attempt_without_a_result_ends_after_its_deadline(struct core *k)
+TEST_ON(an_attempt_without_a_result_ends_after_its_deadline, struct core *k)
 {
     int64_t deadline_us = lease_count_us(plan_step_of(STEP_SEVER)->deadline_ms, k->state.drift_ppm);
 
@@ -262,7 +264,7 @@ static void an_attempt_without_a_result_ends_after_its_deadline(struct core *k)
     assert_false(leader_proposes(k, COMMAND_STEP_RESULT));
 }
 
-static void each_attempt_of_each_operation_gets_its_whole_time(struct core *k)
+TEST_ON(each_attempt_of_each_operation_gets_its_whole_time, struct core *k)
 {
     lose_a(k);
     carry_on(k);
@@ -277,7 +279,7 @@ static void each_attempt_of_each_operation_gets_its_whole_time(struct core *k)
     assert_true(leader_proposes(k, COMMAND_STEP_RESULT));
 }
 
-static void the_leader_has_a_switchover_prepared(struct core *k)
+TEST_ON(the_leader_has_a_switchover_prepared, struct core *k)
 {
     assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
     let_it(k, COMMAND_STEP_ASSIGN);
@@ -285,7 +287,7 @@ static void the_leader_has_a_switchover_prepared(struct core *k)
 }
 
 /* It may take ten minutes, and a node that is gone would keep its site's executor from being named for so long. */
-static void a_checkpoint_of_a_silent_node_is_given_up_soon(struct core *k)
+TEST_ON(a_checkpoint_of_a_silent_node_is_given_up_soon, struct core *k)
 {
     core_ready_to_promote(k);
     assert_accepted(core_promote(k, B), k);
@@ -315,7 +317,7 @@ static void move_to_b(struct core *k)
 }
 
 /* DNS may fail for hours, and the next site be lost meanwhile. */
-static void what_only_follows_holds_up_no_next_failover(struct core *k)
+TEST_ON(what_only_follows_holds_up_no_next_failover, struct core *k)
 {
     move_to_b(k);
     assert_true(operation_only_follows(core_operation(k)));
@@ -323,7 +325,7 @@ static void what_only_follows_holds_up_no_next_failover(struct core *k)
     assert_int_not_equal(gates_check(&k->state, APP, A, OPERATION_PROMOTE, 0, k->now_ms) & 1u << GATE_OPERATION, 0);
 }
 
-static void nothing_is_decided_for_a_service_without_a_primary(struct core *k)
+TEST_ON(nothing_is_decided_for_a_service_without_a_primary, struct core *k)
 {
     struct service_config config = core_app(k)->config;
 
@@ -333,7 +335,7 @@ static void nothing_is_decided_for_a_service_without_a_primary(struct core *k)
 }
 
 /* A mail to every customer may wait for its approval for days. */
-static void a_site_that_dies_is_proposed_while_a_step_waits_for_a_person(struct core *k)
+TEST_ON(a_site_that_dies_is_proposed_while_a_step_waits_for_a_person, struct core *k)
 {
     uint8_t kinds = 1u << KIND_DATABASE | 1u << KIND_PATH;
     operation_id first;
@@ -358,7 +360,7 @@ static void a_site_that_dies_is_proposed_while_a_step_waits_for_a_person(struct 
     assert_true(core_app(k)->takeover_owed); /* should B come back */
 }
 
-static void what_an_aborted_failover_interrupted_is_done_after_all(struct core *k)
+TEST_ON(what_an_aborted_failover_interrupted_is_done_after_all, struct core *k)
 {
     move_to_b(k);
     assert_accepted(core_heard(k, NODE_A, true), k);
@@ -390,14 +392,14 @@ static void what_an_aborted_failover_interrupted_is_done_after_all(struct core *
     assert_false(leader_proposes(k, COMMAND_OPERATION_START));
 }
 
-static void a_promotion_owes_nothing_of_the_one_before(struct core *k)
+TEST_ON(a_promotion_owes_nothing_of_the_one_before, struct core *k)
 {
     core_app(k)->takeover_owed = true;
     move_to_b(k);
     assert_false(core_app(k)->takeover_owed);
 }
 
-static void a_person_has_it_done_again_where_the_primary_is(struct core *k)
+TEST_ON(a_person_has_it_done_again_where_the_primary_is, struct core *k)
 {
     assert_refused(core_start(k, OPERATION_TAKEOVER, B, 0), k);
     core_expect_reason(k, "only where the primary is");
@@ -416,7 +418,7 @@ static void a_person_has_it_done_again_where_the_primary_is(struct core *k)
 }
 
 /* It may never come back, and clients still go to the old site; but a short break of the line begins no program anew. */
-static void what_a_silent_node_should_do_is_given_up_after_a_while(struct core *k)
+TEST_ON(what_a_silent_node_should_do_is_given_up_after_a_while, struct core *k)
 {
     move_to_b(k);
     core_app(k)->config.takeover[1].within_ms = 600000;
@@ -431,7 +433,7 @@ static void what_a_silent_node_should_do_is_given_up_after_a_while(struct core *
     assert_int_equal(next.step_result.run, core_run(k, STEP_APP, B));
 }
 
-static void a_step_of_a_silent_node_is_not_assigned(struct core *k)
+TEST_ON(a_step_of_a_silent_node_is_not_assigned, struct core *k)
 {
     lose_a(k);
     carry_on(k);
@@ -464,7 +466,7 @@ static bool gives_up(struct core *k)
     return leader_proposes(k, COMMAND_OPERATION_ABORT);
 }
 
-static void an_operation_in_vain_gives_a_living_primary_back(struct core *k)
+TEST_ON(an_operation_in_vain_gives_a_living_primary_back, struct core *k)
 {
     begin_in_vain(k);
     leader_run(k, GIVE_UP_US + TTL_US - 2 * TICK_US);
@@ -476,7 +478,7 @@ static void an_operation_in_vain_gives_a_living_primary_back(struct core *k)
 }
 
 /* By hand the standby is asked only after the proof: it is not what is missing. */
-static void a_move_that_gets_no_proof_is_given_up_for_that(struct core *k)
+TEST_ON(a_move_that_gets_no_proof_is_given_up_for_that, struct core *k)
 {
     assert_accepted(core_renew(k, false), k);
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
@@ -487,7 +489,7 @@ static void a_move_that_gets_no_proof_is_given_up_for_that(struct core *k)
     assert_non_null(strstr(next.operation_abort.reason, "certainty that site-a takes no more writes"));
 }
 
-static void an_operation_in_vain_waits_when_the_primary_is_dead(struct core *k)
+TEST_ON(an_operation_in_vain_waits_when_the_primary_is_dead, struct core *k)
 {
     begin_in_vain(k);
     assert_accepted(core_opinion(k, NODE_A, A, OPINION_FAILED, ROLE_UNKNOWN, 1), k);
@@ -503,7 +505,7 @@ static void an_operation_in_vain_waits_when_the_primary_is_dead(struct core *k)
     assert_false(gives_up(k));
 }
 
-static void an_operation_that_can_end_is_not_given_up(struct core *k)
+TEST_ON(an_operation_that_can_end_is_not_given_up, struct core *k)
 {
     core_app(k)->lease.enforcement.enforcing = false; /* its expiry proves nothing: the operation waits for the fence */
     begin_in_vain(k);
@@ -520,7 +522,7 @@ static void an_operation_that_can_end_is_not_given_up(struct core *k)
     assert_false(gives_up(k));
 }
 
-static void a_planned_move_to_a_site_that_is_lost_gives_the_primary_back_at_once(struct core *k)
+TEST_ON(a_planned_move_to_a_site_that_is_lost_gives_the_primary_back_at_once, struct core *k)
 {
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
     leader_applied(&leader, &k->state);
@@ -535,7 +537,7 @@ static void a_planned_move_to_a_site_that_is_lost_gives_the_primary_back_at_once
 }
 
 /* What is lost is known only when the target is severed: it stops before anything is lost, and says how much it would be. */
-static void a_planned_move_that_would_lose_too_much_is_undone(struct core *k)
+TEST_ON(a_planned_move_that_would_lose_too_much_is_undone, struct core *k)
 {
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 1u << GATE_READY), k);
     assert_accepted(core_expire(k), k);
@@ -548,46 +550,4 @@ static void a_planned_move_that_would_lose_too_much_is_undone(struct core *k)
     k->command = next;
     assert_accepted(core_apply(k), k);
     assert_true(core_event_says(k, EVENT_OPERATION, "--force=ready,gap")); /* the way out is not cut off */
-}
-
-#define TEST(name) CORE_TEST(name, leader_setup)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_failover_is_started_when_every_gate_says_yes),
-        TEST(a_coordinator_that_stays_dead_costs_a_failover),
-        TEST(a_gate_that_says_no_is_noted_once_and_nothing_starts),
-        TEST(the_target_with_the_fewest_gates_is_chosen),
-        TEST(a_cold_leader_waits_for_a_site_that_it_never_heard),
-        TEST(handing_over_does_not_end_the_grace),
-        TEST(silence_is_no_sign_of_life),
-        TEST(a_node_that_was_in_contact_tells_a_cold_leader_that_there_was_a_quorum),
-        TEST(a_cold_leader_acts_at_once_on_a_site_that_it_has_heard),
-        TEST(the_critical_tier_comes_first),
-        TEST(a_proposal_whose_reason_is_gone_is_withdrawn),
-        TEST(a_failover_is_carried_to_its_point_of_no_return_and_beyond),
-        TEST(no_promotion_is_proposed_without_proof),
-        TEST(an_attempt_without_a_result_ends_after_its_deadline),
-        TEST(each_attempt_of_each_operation_gets_its_whole_time),
-        TEST(the_leader_has_a_switchover_prepared),
-        TEST(a_checkpoint_of_a_silent_node_is_given_up_soon),
-        TEST(what_only_follows_holds_up_no_next_failover),
-        TEST(nothing_is_decided_for_a_service_without_a_primary),
-        TEST(a_site_that_dies_is_proposed_while_a_step_waits_for_a_person),
-        TEST(what_an_aborted_failover_interrupted_is_done_after_all),
-        TEST(a_promotion_owes_nothing_of_the_one_before),
-        TEST(a_person_has_it_done_again_where_the_primary_is),
-        TEST(what_a_silent_node_should_do_is_given_up_after_a_while),
-        TEST(a_step_of_a_silent_node_is_not_assigned),
-        TEST(an_operation_in_vain_gives_a_living_primary_back),
-        TEST(a_move_that_gets_no_proof_is_given_up_for_that),
-        TEST(an_operation_in_vain_waits_when_the_primary_is_dead),
-        TEST(an_operation_that_can_end_is_not_given_up),
-        TEST(a_planned_move_to_a_site_that_is_lost_gives_the_primary_back_at_once),
-        TEST(a_planned_move_that_would_lose_too_much_is_undone),
-        TEST(a_node_that_was_never_silent_is_heard_anew_after_the_quorum_is_back),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -21,9 +21,8 @@ static const char *renew(struct lease *l, uint64_t index)
     return lease_renew(l, HOLDER, EPOCH, index, 2000, enforced);
 }
 
-static void the_table_is_total_and_gives_reasons(void **state)
+TEST(the_table_is_total_and_gives_reasons)
 {
-    (void)state;
     for (int s = 0; s < LEASE_STATE_COUNT; s++)
         for (int e = 0; e < LEASE_EVENT_COUNT; e++) {
             struct rule rule = lease_rule((enum lease_state)s, (enum lease_event)e);
@@ -35,11 +34,10 @@ static void the_table_is_total_and_gives_reasons(void **state)
     assert_string_equal(lease_state_word((enum lease_state)99), "no_state");
 }
 
-static void a_grant_begins_a_live_lease(void **state)
+TEST(a_grant_begins_a_live_lease)
 {
     struct lease l = granted();
 
-    (void)state;
     assert_true(lease_live(&l));
     assert_false(lease_ended(&l));
     assert_int_equal(l.site, A);
@@ -50,32 +48,29 @@ static void a_grant_begins_a_live_lease(void **state)
     assert_int_equal(l.instances[0], enforced.instance);
 }
 
-static void a_grant_over_a_live_lease_is_refused(void **state)
+TEST(a_grant_over_a_live_lease_is_refused)
 {
     struct lease l = granted(), before = l;
 
-    (void)state;
     assert_non_null(lease_grant(&l, B, 12, EPOCH + 1, 101, 2000, enforced));
     assert_memory_equal(&l, &before, sizeof l);
 }
 
-static void a_grant_must_raise_the_epoch(void **state)
+TEST(a_grant_must_raise_the_epoch)
 {
     struct lease l = granted();
 
-    (void)state;
     assert_null(lease_revoke(&l, EPOCH, 101));
     assert_non_null(lease_grant(&l, A, HOLDER, EPOCH, 102, 2000, enforced));
     assert_non_null(lease_grant(&l, A, HOLDER, EPOCH - 1, 102, 2000, enforced));
     assert_null(lease_grant(&l, A, HOLDER, EPOCH + 1, 102, 2000, enforced));
 }
 
-static void a_renewal_records_its_index_its_ttl_and_its_report(void **state)
+TEST(a_renewal_records_its_index_its_ttl_and_its_report)
 {
     struct lease l = granted();
     struct enforcement report = { .enforcing = false, .instance = 0xa1, .known_index = 109 };
 
-    (void)state;
     assert_null(lease_renew(&l, HOLDER, EPOCH, 107, 3000, report));
     assert_int_equal(l.renewed_index, 107);
     assert_int_equal(l.ttl_ms, 3000);
@@ -83,30 +78,27 @@ static void a_renewal_records_its_index_its_ttl_and_its_report(void **state)
     assert_int_equal(l.enforcement.known_index, 109);
 }
 
-static void a_renewal_of_another_epoch_is_refused(void **state)
+TEST(a_renewal_of_another_epoch_is_refused)
 {
     struct lease l = granted(), before = l;
 
-    (void)state;
     assert_non_null(lease_renew(&l, HOLDER, EPOCH - 1, 107, 2000, enforced));
     assert_non_null(lease_renew(&l, HOLDER, EPOCH + 1, 107, 2000, enforced));
     assert_memory_equal(&l, &before, sizeof l);
 }
 
-static void a_renewal_by_another_node_is_refused(void **state)
+TEST(a_renewal_by_another_node_is_refused)
 {
     struct lease l = granted();
 
-    (void)state;
     assert_non_null(lease_renew(&l, HOLDER + 1, EPOCH, 107, 2000, enforced));
     assert_int_equal(l.renewed_index, 100);
 }
 
-static void nothing_extends_a_lease_that_was_revoked(void **state)
+TEST(nothing_extends_a_lease_that_was_revoked)
 {
     struct lease l = granted();
 
-    (void)state;
     assert_null(lease_revoke(&l, EPOCH, 101));
     assert_true(lease_ended(&l));
     assert_non_null(renew(&l, 107));
@@ -114,32 +106,29 @@ static void nothing_extends_a_lease_that_was_revoked(void **state)
     assert_int_equal(l.state, LEASE_REVOKED);
 }
 
-static void nothing_extends_a_lease_that_has_expired(void **state)
+TEST(nothing_extends_a_lease_that_has_expired)
 {
     struct lease l = granted();
 
-    (void)state;
     assert_null(lease_expire(&l, EPOCH, 100, 101));
     assert_non_null(renew(&l, 107));
     assert_int_equal(l.state, LEASE_EXPIRED);
 }
 
-static void a_lease_that_was_never_granted_has_nothing_to_renew(void **state)
+TEST(a_lease_that_was_never_granted_has_nothing_to_renew)
 {
     struct lease l = { .state = LEASE_NONE };
 
-    (void)state;
     assert_non_null(lease_renew(&l, 0, 0, 7, 2000, enforced));
     assert_non_null(lease_revoke(&l, 0, 7));
     assert_non_null(lease_expire(&l, 0, 0, 7));
     assert_false(lease_runs(&l));
 }
 
-static void an_expiry_that_names_an_older_renewal_is_refused(void **state)
+TEST(an_expiry_that_names_an_older_renewal_is_refused)
 {
     struct lease l = granted();
 
-    (void)state;
     assert_null(renew(&l, 107));
     assert_non_null(lease_expire(&l, EPOCH, 100, 108));
     assert_non_null(lease_expire(&l, EPOCH, 108, 109));
@@ -149,21 +138,19 @@ static void an_expiry_that_names_an_older_renewal_is_refused(void **state)
     assert_int_equal(l.ended_index, 110);
 }
 
-static void an_expiry_of_another_epoch_is_refused(void **state)
+TEST(an_expiry_of_another_epoch_is_refused)
 {
     struct lease l = granted();
 
-    (void)state;
     assert_non_null(lease_expire(&l, EPOCH - 1, 100, 101));
     assert_non_null(lease_revoke(&l, EPOCH - 1, 101));
     assert_true(lease_live(&l));
 }
 
-static void the_count_runs_on_after_a_revocation(void **state)
+TEST(the_count_runs_on_after_a_revocation)
 {
     struct lease l = granted();
 
-    (void)state;
     assert_null(renew(&l, 107));
     assert_null(lease_revoke(&l, EPOCH, 108));
     assert_true(lease_runs(&l)); /* its holder may still act until its deadline */
@@ -171,12 +158,11 @@ static void the_count_runs_on_after_a_revocation(void **state)
     assert_false(lease_runs(&l));
 }
 
-static void each_server_life_is_remembered_once(void **state)
+TEST(each_server_life_is_remembered_once)
 {
     struct lease l = granted();
     struct enforcement other = { .enforcing = true, .instance = 0xb2, .known_index = 102 };
 
-    (void)state;
     assert_null(renew(&l, 107));
     assert_null(lease_renew(&l, HOLDER, EPOCH, 108, 2000, other));
     assert_null(lease_renew(&l, HOLDER, EPOCH, 109, 2000, other));
@@ -184,30 +170,28 @@ static void each_server_life_is_remembered_once(void **state)
     assert_int_equal(l.instances[1], 0xb2);
 }
 
-static void a_late_renewal_of_an_earlier_server_life_is_refused(void **state)
+TEST(a_late_renewal_of_an_earlier_server_life_is_refused)
 {
     struct lease l = granted();
     struct enforcement broken_glass = { .enforcing = false, .instance = 0xb2, .known_index = 102 };
 
-    (void)state;
     assert_null(lease_renew(&l, HOLDER, EPOCH, 107, 2000, broken_glass));
     assert_non_null(renew(&l, 108)); /* "enforcing", says what was sent before the server started anew */
     assert_false(l.enforcement.enforcing);
     assert_int_equal(l.renewed_index, 107);
 }
 
-static void an_earlier_life_does_not_come_back_with_a_later_index(void **state)
+TEST(an_earlier_life_does_not_come_back_with_a_later_index)
 {
     struct lease l = granted();
 
-    (void)state;
     assert_null(
         lease_renew(&l, HOLDER, EPOCH, 107, 2000, (struct enforcement){ .instance = 0xb2, .known_index = 102 }));
     assert_non_null(lease_renew(&l, HOLDER, EPOCH, 108, 2000,
                                 (struct enforcement){ .enforcing = true, .instance = 0xa1, .known_index = 107 }));
 }
 
-static void only_another_life_on_another_machine_has_moved(void **state)
+TEST(only_another_life_on_another_machine_has_moved)
 {
     static const struct {
         instance_id instance;
@@ -219,7 +203,6 @@ static void only_another_life_on_another_machine_has_moved(void **state)
     };
     struct lease l = { .state = LEASE_NONE };
 
-    (void)state;
     assert_null(lease_grant(&l, A, HOLDER, EPOCH, 100, 2000, (struct enforcement){ 0 }));
     for (unsigned i = 0; i < sizeof reports / sizeof reports[0]; i++) {
         struct enforcement report = { .instance = reports[i].instance,
@@ -236,13 +219,12 @@ static void only_another_life_on_another_machine_has_moved(void **state)
 }
 
 /* Its first renewal was under way for so long that the next life, with broken glass, was first. */
-static void an_earlier_life_that_is_new_to_the_log_does_not_speak_for_the_next_one(void **state)
+TEST(an_earlier_life_that_is_new_to_the_log_does_not_speak_for_the_next_one)
 {
     struct lease l = granted();
     struct enforcement broken_glass = { .enforcing = false, .instance = 0xc3, .known_index = 105 };
     struct enforcement late = { .enforcing = true, .instance = 0xb2, .known_index = 104 };
 
-    (void)state;
     assert_null(lease_renew(&l, HOLDER, EPOCH, 107, 2000, broken_glass));
     assert_non_null(lease_renew(&l, HOLDER, EPOCH, 108, 2000, late));
     assert_int_equal(l.renewed_index, 107);
@@ -255,12 +237,11 @@ static void an_earlier_life_that_is_new_to_the_log_does_not_speak_for_the_next_o
     assert_true(l.enforcement.enforcing);
 }
 
-static void a_server_that_cannot_be_remembered_is_not_renewed(void **state)
+TEST(a_server_that_cannot_be_remembered_is_not_renewed)
 {
     struct lease l = granted();
     struct enforcement next = { .enforcing = true, .known_index = 102 };
 
-    (void)state;
     for (next.instance = 1; l.instance_count < INSTANCES_MAX; next.instance++, next.known_index++)
         assert_null(lease_renew(&l, HOLDER, EPOCH, 100 + next.instance, 2000, next));
     assert_non_null(lease_renew(&l, HOLDER, EPOCH, 200, 2000, next));
@@ -268,22 +249,20 @@ static void a_server_that_cannot_be_remembered_is_not_renewed(void **state)
     assert_int_not_equal(l.renewed_index, 200);
 }
 
-static void a_lease_never_gets_shorter_while_it_may_be_acted_on(void **state)
+TEST(a_lease_never_gets_shorter_while_it_may_be_acted_on)
 {
     struct lease l = granted();
 
-    (void)state;
     assert_null(lease_renew(&l, HOLDER, EPOCH, 107, 30000, enforced));
     assert_null(
         lease_renew(&l, HOLDER, EPOCH, 108, 2000, enforced)); /* its answer may be lost; the one before was not */
     assert_int_equal(l.ttl_ms, 30000);
 }
 
-static void a_grant_over_a_revoked_lease_inherits_what_may_still_run(void **state)
+TEST(a_grant_over_a_revoked_lease_inherits_what_may_still_run)
 {
     struct lease l = granted();
 
-    (void)state;
     assert_null(lease_renew(&l, HOLDER, EPOCH, 107, 30000, enforced));
     assert_null(lease_revoke(&l, EPOCH, 108));
     assert_null(lease_grant(&l, A, HOLDER, EPOCH + 1, 109, 2000, enforced));
@@ -301,11 +280,10 @@ static void a_grant_over_a_revoked_lease_inherits_what_may_still_run(void **stat
     assert_int_equal(l.ttl_ms, 2000); /* without promises, what the log allowed still runs */
 }
 
-static void promises_end_once_and_only_under_a_lease_that_is_over(void **state)
+TEST(promises_end_once_and_only_under_a_lease_that_is_over)
 {
     struct lease l = { .state = LEASE_NONE };
 
-    (void)state;
     assert_non_null(lease_end_promises(&l, 0, 90));
     l = granted();
     assert_non_null(lease_end_promises(&l, EPOCH, 101));
@@ -320,11 +298,10 @@ static void promises_end_once_and_only_under_a_lease_that_is_over(void **state)
     assert_int_equal(l.enforcement.known_index, 106); /* its holder acts from the grant on */
 }
 
-static void a_write_is_forbidden_since_both_ends(void **state)
+TEST(a_write_is_forbidden_since_both_ends)
 {
     struct lease l = granted();
 
-    (void)state;
     assert_false(lease_forbids_since(&l, 200));
     assert_null(lease_expire(&l, EPOCH, 100, 110));
     assert_false(lease_forbids_since(&l, 200)); /* a promise may extend it */
@@ -336,35 +313,4 @@ static void a_write_is_forbidden_since_both_ends(void **state)
     assert_true(lease_forbids_since(&l, 130));
     l.state = LEASE_REVOKED;
     assert_false(lease_forbids_since(&l, 200));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_table_is_total_and_gives_reasons),
-        cmocka_unit_test(a_grant_begins_a_live_lease),
-        cmocka_unit_test(a_grant_over_a_live_lease_is_refused),
-        cmocka_unit_test(a_grant_must_raise_the_epoch),
-        cmocka_unit_test(a_renewal_records_its_index_its_ttl_and_its_report),
-        cmocka_unit_test(a_renewal_of_another_epoch_is_refused),
-        cmocka_unit_test(a_renewal_by_another_node_is_refused),
-        cmocka_unit_test(nothing_extends_a_lease_that_was_revoked),
-        cmocka_unit_test(nothing_extends_a_lease_that_has_expired),
-        cmocka_unit_test(a_lease_that_was_never_granted_has_nothing_to_renew),
-        cmocka_unit_test(an_expiry_that_names_an_older_renewal_is_refused),
-        cmocka_unit_test(an_expiry_of_another_epoch_is_refused),
-        cmocka_unit_test(the_count_runs_on_after_a_revocation),
-        cmocka_unit_test(each_server_life_is_remembered_once),
-        cmocka_unit_test(a_late_renewal_of_an_earlier_server_life_is_refused),
-        cmocka_unit_test(an_earlier_life_does_not_come_back_with_a_later_index),
-        cmocka_unit_test(only_another_life_on_another_machine_has_moved),
-        cmocka_unit_test(an_earlier_life_that_is_new_to_the_log_does_not_speak_for_the_next_one),
-        cmocka_unit_test(a_server_that_cannot_be_remembered_is_not_renewed),
-        cmocka_unit_test(a_lease_never_gets_shorter_while_it_may_be_acted_on),
-        cmocka_unit_test(a_grant_over_a_revoked_lease_inherits_what_may_still_run),
-        cmocka_unit_test(promises_end_once_and_only_under_a_lease_that_is_over),
-        cmocka_unit_test(a_write_is_forbidden_since_both_ends),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

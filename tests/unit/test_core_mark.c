@@ -1,6 +1,8 @@
 /* Which server may lead: one of the service's own database, with all that it is known to have acknowledged. */
 #include "core_fixture.h"
 
+AROUND_EACH_TEST(core_setup, core_teardown);
+
 #define SECOND UINT64_C(0xb2) /* another life of a server */
 
 static bool renew_as(struct core *k, instance_id instance)
@@ -22,7 +24,7 @@ static bool ask_as(struct core *k, instance_id instance)
     return core_apply(k);
 }
 
-static void the_mark_follows_the_server_that_leads(struct core *k)
+TEST_ON(the_mark_follows_the_server_that_leads, struct core *k)
 {
     assert_int_equal(core_app(k)->mark.system, k->holding.system);
     k->holding.lsn = 0x9000;
@@ -33,7 +35,7 @@ static void the_mark_follows_the_server_that_leads(struct core *k)
     assert_int_equal(core_app(k)->mark.lsn, 0x9000);
 }
 
-static void an_older_copy_does_not_lead(struct core *k)
+TEST_ON(an_older_copy_does_not_lead, struct core *k)
 {
     k->holding.lsn = 0x9000;
     assert_accepted(core_renew(k, true), k);
@@ -46,7 +48,7 @@ static void an_older_copy_does_not_lead(struct core *k)
     assert_accepted(ask_as(k, SECOND), k);
 }
 
-static void another_database_does_not_lead(struct core *k)
+TEST_ON(another_database_does_not_lead, struct core *k)
 {
     k->holding = (struct holding){ .system = 8, .timeline = 1, .lsn = UINT64_MAX };
     assert_refused(renew_as(k, SECOND), k);
@@ -57,7 +59,7 @@ static void another_database_does_not_lead(struct core *k)
 }
 
 /* Its position says nothing: it has branched off from the service's history, and nobody knows where. */
-static void a_server_that_left_recovery_by_itself_does_not_lead(struct core *k)
+TEST_ON(a_server_that_left_recovery_by_itself_does_not_lead, struct core *k)
 {
     k->holding.timeline = 2;
     k->holding.lsn = UINT64_MAX;
@@ -65,7 +67,7 @@ static void a_server_that_left_recovery_by_itself_does_not_lead(struct core *k)
     core_expect_reason(k, "it lacks writes that were acknowledged");
 }
 
-static void a_promoted_server_begins_a_new_timeline(struct core *k)
+TEST_ON(a_promoted_server_begins_a_new_timeline, struct core *k)
 {
     k->holding.lsn = 0x2000;
     assert_accepted(core_renew(k, true), k);
@@ -84,7 +86,7 @@ static void a_promoted_server_begins_a_new_timeline(struct core *k)
     assert_refused(renew_as(k, 0xc3), k);
 }
 
-static void an_older_copy_in_the_place_of_the_chosen_standby_does_not_lead(struct core *k)
+TEST_ON(an_older_copy_in_the_place_of_the_chosen_standby_does_not_lead, struct core *k)
 {
     core_begin_failover(k);
     assert_accepted(core_assign(k, STEP_SEVER, B) && core_severed(k, B, 1, 0x9000), k);
@@ -101,7 +103,7 @@ static void an_older_copy_in_the_place_of_the_chosen_standby_does_not_lead(struc
 }
 
 /* Whether the first one has made its timeline before it was lost, nobody knows. */
-static void each_promotion_gets_a_timeline_of_its_own(struct core *k)
+TEST_ON(each_promotion_gets_a_timeline_of_its_own, struct core *k)
 {
     core_ready_to_promote(k);
     assert_accepted(core_promote(k, B), k);
@@ -116,7 +118,7 @@ static void each_promotion_gets_a_timeline_of_its_own(struct core *k)
 }
 
 /* Its guard would be open when it leaves recovery. */
-static void a_server_that_recovers_gets_the_lease_when_it_has_replayed_everything(struct core *k)
+TEST_ON(a_server_that_recovers_gets_the_lease_when_it_has_replayed_everything, struct core *k)
 {
     k->holding.lsn = 0x9000;
     assert_accepted(core_renew(k, true), k);
@@ -131,7 +133,7 @@ static void a_server_that_recovers_gets_the_lease_when_it_has_replayed_everythin
 }
 
 /* Whoever puts an older copy back on purpose, or upgrades to another database, pauses the service meanwhile. */
-static void while_nothing_is_enforced_the_service_is_what_runs_at_its_primary(struct core *k)
+TEST_ON(while_nothing_is_enforced_the_service_is_what_runs_at_its_primary, struct core *k)
 {
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     k->holding = (struct holding){ .system = 8, .timeline = 1, .lsn = 0x10 };
@@ -144,7 +146,7 @@ static void while_nothing_is_enforced_the_service_is_what_runs_at_its_primary(st
     assert_refused(ask_as(k, INSTANCE), k);
 }
 
-static void an_older_copy_that_is_put_back_in_a_pause_takes_the_mark_back(struct core *k)
+TEST_ON(an_older_copy_that_is_put_back_in_a_pause_takes_the_mark_back, struct core *k)
 {
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     k->holding.lsn = 0x800;
@@ -157,7 +159,7 @@ static void an_older_copy_that_is_put_back_in_a_pause_takes_the_mark_back(struct
 }
 
 /* A standby was promoted on timeline 2, and has not yet said where timeline 3 begins. */
-static void during_a_promotion_the_mark_refuses_a_primary_of_an_older_timeline(struct core *k)
+TEST_ON(during_a_promotion_the_mark_refuses_a_primary_of_an_older_timeline, struct core *k)
 {
     struct mark *mark = &core_app(k)->mark;
     struct holding has = { .system = 7, .timeline = 1, .lsn = 0x9000 };
@@ -168,25 +170,4 @@ static void during_a_promotion_the_mark_refuses_a_primary_of_an_older_timeline(s
     has.in_recovery = true; /* it has received timeline 2, and still replays timeline 1 */
     assert_int_equal(mark_objection(mark, &has, SECOND), OBSTACLE_NONE);
     assert_false(mark_branched(mark, 3));
-}
-
-#define TEST(name) CORE_TEST(name, core_setup)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(the_mark_follows_the_server_that_leads),
-        TEST(an_older_copy_does_not_lead),
-        TEST(another_database_does_not_lead),
-        TEST(a_server_that_left_recovery_by_itself_does_not_lead),
-        TEST(an_older_copy_in_the_place_of_the_chosen_standby_does_not_lead),
-        TEST(a_promoted_server_begins_a_new_timeline),
-        TEST(each_promotion_gets_a_timeline_of_its_own),
-        TEST(a_server_that_recovers_gets_the_lease_when_it_has_replayed_everything),
-        TEST(while_nothing_is_enforced_the_service_is_what_runs_at_its_primary),
-        TEST(an_older_copy_that_is_put_back_in_a_pause_takes_the_mark_back),
-        TEST(during_a_promotion_the_mark_refuses_a_primary_of_an_older_timeline),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,8 @@
 
 #include "core/membership.h"
 
+AROUND_EACH_TEST(leader_setup, core_teardown);
+
 static bool add(struct core *k, const char *name, const char *site, const char *address)
 {
     struct command *c = core_command(k, COMMAND_MEMBER_ADD);
@@ -49,7 +51,7 @@ static bool recover(struct core *k, uint64_t generation, node_id node)
 
 /* --- add --- */
 
-static void ids_rise_and_are_never_given_again(struct core *k)
+TEST_ON(ids_rise_and_are_never_given_again, struct core *k)
 {
     assert_accepted(add(k, "d1", "site-d", "10.0.0.4:7400"), k);
     assert_int_equal(k->outcome.value, NODE_C + 1);
@@ -61,7 +63,7 @@ static void ids_rise_and_are_never_given_again(struct core *k)
     assert_false(member_removed(&k->state, NODE_C + 3)); /* never given: only not known here yet */
 }
 
-static void a_new_site_is_made_and_an_unused_one_gives_its_place(struct core *k)
+TEST_ON(a_new_site_is_made_and_an_unused_one_gives_its_place, struct core *k)
 {
     for (unsigned i = 3; i < SITES_MAX; i++) {
         char name[8], address[24];
@@ -83,7 +85,7 @@ static void a_new_site_is_made_and_an_unused_one_gives_its_place(struct core *k)
     assert_refused(add(k, "z1", "site-z", "10.0.0.8:7400"), k); /* the service still has a database at site-b */
 }
 
-static void a_name_or_address_that_is_taken_is_refused(struct core *k)
+TEST_ON(a_name_or_address_that_is_taken_is_refused, struct core *k)
 {
     assert_refused(add(k, "a1", "site-d", "10.0.0.4:7400"), k);
     core_expect_reason(k, "coordctl members remove a1");
@@ -95,7 +97,7 @@ static void a_name_or_address_that_is_taken_is_refused(struct core *k)
     assert_refused(add(k, "d2", "site-d", "nowhere"), k);
 }
 
-static void the_cluster_has_a_most(struct core *k)
+TEST_ON(the_cluster_has_a_most, struct core *k)
 {
     for (unsigned i = 3; i < NODES_MAX; i++) {
         char name[8], address[24];
@@ -107,7 +109,7 @@ static void the_cluster_has_a_most(struct core *k)
     assert_refused(add(k, "one-more", "site-c", "one-more:7400"), k);
 }
 
-static void the_place_of_one_that_left_knows_nothing_of_it(struct core *k)
+TEST_ON(the_place_of_one_that_left_knows_nothing_of_it, struct core *k)
 {
     assert_int_equal(core_app(k)->views[B].executor, NODE_B);
     assert_accepted(leave(k, NODE_B, 0), k);
@@ -122,7 +124,7 @@ static void the_place_of_one_that_left_knows_nothing_of_it(struct core *k)
 
 /* --- remove and demote --- */
 
-static void a_change_that_leaves_no_heard_majority_is_refused_for_good(struct core *k)
+TEST_ON(a_change_that_leaves_no_heard_majority_is_refused_for_good, struct core *k)
 {
     assert_accepted(core_heard(k, NODE_C, false), k);
     assert_refused(leave(k, NODE_B, 1u << GATE_QUORUM), k);
@@ -131,7 +133,7 @@ static void a_change_that_leaves_no_heard_majority_is_refused_for_good(struct co
     assert_accepted(leave(k, NODE_C, 0), k); /* the silent one is no loss */
 }
 
-static void the_last_two_voters_stay_whatever_is_typed(struct core *k)
+TEST_ON(the_last_two_voters_stay_whatever_is_typed, struct core *k)
 {
     assert_accepted(leave(k, NODE_C, 0), k);
     assert_refused(leave(k, NODE_B, 1u << GATE_VOTERS), k);
@@ -139,7 +141,7 @@ static void the_last_two_voters_stay_whatever_is_typed(struct core *k)
     assert_refused(set_vote(k, NODE_B, false), k);
 }
 
-static void the_holder_of_a_running_lease_stays_unless_a_person_types_it(struct core *k)
+TEST_ON(the_holder_of_a_running_lease_stays_unless_a_person_types_it, struct core *k)
 {
     assert_refused(leave(k, NODE_A, 0), k);
     core_expect_reason(k, "gate lease: a1 holds the lease of service app");
@@ -149,7 +151,7 @@ static void the_holder_of_a_running_lease_stays_unless_a_person_types_it(struct 
     assert_accepted(leave(k, NODE_A, 0), k);
 }
 
-static void a_node_with_an_open_step_stays(struct core *k)
+TEST_ON(a_node_with_an_open_step_stays, struct core *k)
 {
     core_begin_failover(k);
     assert_accepted(core_assign(k, STEP_SEVER, B), k);
@@ -159,20 +161,20 @@ static void a_node_with_an_open_step_stays(struct core *k)
     assert_int_equal(gates_check_member(&k->state, NODE_C, true, 0) >> GATE_LEASE & 1, 0);
 }
 
-static void a_node_whose_step_is_done_may_leave(struct core *k)
+TEST_ON(a_node_whose_step_is_done_may_leave, struct core *k)
 {
     core_ready_to_promote(k);
     assert_int_equal(gates_check_member(&k->state, NODE_B, true, 0) >> GATE_LEASE & 1, 0);
 }
 
-static void a_site_whose_node_has_left_is_granted_nothing(struct core *k)
+TEST_ON(a_site_whose_node_has_left_is_granted_nothing, struct core *k)
 {
     assert_accepted(core_expire(k), k);
     assert_accepted(leave(k, NODE_A, 0), k);
     assert_refused(core_grant(k, A, true), k);
 }
 
-static void whoever_has_no_vote_outside_is_no_voice_in_a_verdict(struct core *k)
+TEST_ON(whoever_has_no_vote_outside_is_no_voice_in_a_verdict, struct core *k)
 {
     core_lose_a(k);
     assert_int_equal(core_app(k)->views[A].verdict, VERDICT_DOWN);
@@ -186,7 +188,7 @@ static void whoever_has_no_vote_outside_is_no_voice_in_a_verdict(struct core *k)
     assert_int_equal(core_app(k)->views[A].verdict, VERDICT_DOWN);
 }
 
-static void what_is_unwise_is_said(struct core *k)
+TEST_ON(what_is_unwise_is_said, struct core *k)
 {
     char text[300];
 
@@ -202,7 +204,7 @@ static void what_is_unwise_is_said(struct core *k)
 
 /* --- who leads --- */
 
-static void a_person_s_wish_who_leads_stands_for_a_while(struct core *k)
+TEST_ON(a_person_s_wish_who_leads_stands_for_a_while, struct core *k)
 {
     leader_run(k, 10 * SECOND_US);
     assert_int_equal(leader_transfer_to(&leader, &k->state), 0);
@@ -219,7 +221,7 @@ static void a_person_s_wish_who_leads_stands_for_a_while(struct core *k)
     assert_int_equal(leader_transfer_to(&leader, &k->state), NODE_C);
 }
 
-static void only_a_voter_that_is_heard_may_be_asked_to_lead(struct core *k)
+TEST_ON(only_a_voter_that_is_heard_may_be_asked_to_lead, struct core *k)
 {
     assert_refused(want_lead(k, 99), k);
     assert_accepted(set_vote(k, NODE_B, false), k);
@@ -228,7 +230,7 @@ static void only_a_voter_that_is_heard_may_be_asked_to_lead(struct core *k)
     assert_refused(want_lead(k, NODE_C), k);
 }
 
-static void a_member_without_vote_is_no_part_of_a_majority_and_never_leads(struct core *k)
+TEST_ON(a_member_without_vote_is_no_part_of_a_majority_and_never_leads, struct core *k)
 {
     assert_accepted(want_lead(k, NODE_C) && set_vote(k, NODE_C, false), k);
     assert_int_equal(k->state.lead_wanted, 0);
@@ -238,7 +240,7 @@ static void a_member_without_vote_is_no_part_of_a_majority_and_never_leads(struc
     assert_int_equal(member_successor(&k->state, NODE_B), 0);
 }
 
-static void a_node_that_has_left_is_not_changed_or_wanted(struct core *k)
+TEST_ON(a_node_that_has_left_is_not_changed_or_wanted, struct core *k)
 {
     assert_accepted(want_lead(k, NODE_B) && leave(k, NODE_B, 0), k);
     assert_int_equal(k->state.lead_wanted, 0);
@@ -247,7 +249,7 @@ static void a_node_that_has_left_is_not_changed_or_wanted(struct core *k)
     core_expect_reason(k, "is no member");
 }
 
-static void a_leader_that_shall_not_vote_hands_over_at_once(struct core *k)
+TEST_ON(a_leader_that_shall_not_vote_hands_over_at_once, struct core *k)
 {
     for (node_id n = NODE_A; n <= NODE_C; n++)
         leader_heard(&leader, &k->state, n, false);
@@ -259,7 +261,7 @@ static void a_leader_that_shall_not_vote_hands_over_at_once(struct core *k)
     assert_int_equal(member_successor(&k->state, NODE_A), NODE_B);
 }
 
-static void one_in_the_place_of_another_is_not_heard_for_it(struct core *k)
+TEST_ON(one_in_the_place_of_another_is_not_heard_for_it, struct core *k)
 {
     leader_run(k, SECOND_US);
     assert_accepted(leave(k, NODE_B, 0), k);
@@ -286,7 +288,7 @@ static void step_is(struct core *k, size_t count, enum membership_act act, node_
     assert_int_equal(step.node, node);
 }
 
-static void a_new_one_goes_from_spare_to_standby_and_votes_when_it_is_heard(struct core *k)
+TEST_ON(a_new_one_goes_from_spare_to_standby_and_votes_when_it_is_heard, struct core *k)
 {
     node_id d = NODE_C + 1;
 
@@ -311,7 +313,7 @@ static void a_new_one_goes_from_spare_to_standby_and_votes_when_it_is_heard(stru
     step_is(k, 4, MEMBERSHIP_REMOVE, d);
 }
 
-static void the_leader_never_takes_its_own_majority_away(struct core *k)
+TEST_ON(the_leader_never_takes_its_own_majority_away, struct core *k)
 {
     memcpy(seats, first_seats, sizeof seats);
     assert_accepted(leave(k, NODE_B, 0), k);
@@ -322,7 +324,7 @@ static void the_leader_never_takes_its_own_majority_away(struct core *k)
     step_is(k, 3, MEMBERSHIP_SETTLED, 0);
 }
 
-static void the_silent_leave_first_and_the_heard_only_when_the_new_ones_vote(struct core *k)
+TEST_ON(the_silent_leave_first_and_the_heard_only_when_the_new_ones_vote, struct core *k)
 {
     node_id d = NODE_C + 1;
 
@@ -339,14 +341,14 @@ static void the_silent_leave_first_and_the_heard_only_when_the_new_ones_vote(str
     step_is(k, 4, MEMBERSHIP_REMOVE, NODE_B);
 }
 
-static void the_leader_removes_everybody_but_itself(struct core *k)
+TEST_ON(the_leader_removes_everybody_but_itself, struct core *k)
 {
     memcpy(seats, first_seats, sizeof seats);
     assert_accepted(leave(k, NODE_C, 0), k);
     step_is(k, 3, MEMBERSHIP_SETTLED, 0);
 }
 
-static void a_seat_without_vote_makes_no_majority_and_leaves_without_one(struct core *k)
+TEST_ON(a_seat_without_vote_makes_no_majority_and_leaves_without_one, struct core *k)
 {
     node_id d = NODE_C + 1;
 
@@ -360,7 +362,7 @@ static void a_seat_without_vote_makes_no_majority_and_leaves_without_one(struct 
     step_is(k, 4, MEMBERSHIP_REMOVE, d);
 }
 
-static void nobody_joins_or_leaves_before_the_cluster_is_initialised(struct core *k)
+TEST_ON(nobody_joins_or_leaves_before_the_cluster_is_initialised, struct core *k)
 {
     memcpy(seats, first_seats, sizeof seats);
     state_init(&k->state);
@@ -370,7 +372,7 @@ static void nobody_joins_or_leaves_before_the_cluster_is_initialised(struct core
 
 /* --- recovery --- */
 
-static void a_recovery_leaves_one_member_and_no_right_of_before(struct core *k)
+TEST_ON(a_recovery_leaves_one_member_and_no_right_of_before, struct core *k)
 {
     epoch_t before = k->state.epoch_counter;
 
@@ -394,7 +396,7 @@ static void a_recovery_leaves_one_member_and_no_right_of_before(struct core *k)
     assert_true(core_event_says(k, EVENT_ALARM, "generation 2 begins with node a1 alone: a forced recovery by test"));
 }
 
-static void what_had_expired_before_the_recovery_runs_out_anew(struct core *k)
+TEST_ON(what_had_expired_before_the_recovery_runs_out_anew, struct core *k)
 {
     assert_accepted(core_expire(k), k);
     assert_accepted(recover(k, 2, NODE_A), k);
@@ -405,7 +407,7 @@ static void what_had_expired_before_the_recovery_runs_out_anew(struct core *k)
     assert_accepted(core_grant(k, A, true), k);
 }
 
-static void after_a_recovery_the_first_grant_still_needs_every_site(struct core *k)
+TEST_AFTER(core_setup_bare, after_a_recovery_the_first_grant_still_needs_every_site, struct core *k)
 {
     assert_accepted(core_ready(k, B, true), k);
     assert_accepted(recover(k, 2, NODE_A), k);
@@ -415,7 +417,7 @@ static void after_a_recovery_the_first_grant_still_needs_every_site(struct core 
 }
 
 /* The old holder and all that may have promised it something are given up with the old generation: nobody is left to say that it is over. */
-static void a_new_node_at_the_primarys_site_is_granted_after_a_recovery(struct core *k)
+TEST_ON(a_new_node_at_the_primarys_site_is_granted_after_a_recovery, struct core *k)
 {
     assert_accepted(recover(k, 2, NODE_C), k);
     assert_accepted(core_expire_alone(k), k);
@@ -424,7 +426,7 @@ static void a_new_node_at_the_primarys_site_is_granted_after_a_recovery(struct c
     assert_accepted(core_grant(k, A, true), k);
 }
 
-static void a_lease_from_after_the_recovery_passes_to_another_node_only_with_a_proof(struct core *k)
+TEST_ON(a_lease_from_after_the_recovery_passes_to_another_node_only_with_a_proof, struct core *k)
 {
     a_new_node_at_the_primarys_site_is_granted_after_a_recovery(k);
     assert_accepted(core_expire_alone(k), k);
@@ -434,7 +436,7 @@ static void a_lease_from_after_the_recovery_passes_to_another_node_only_with_a_p
     core_expect_reason(k, "the last holder may go on");
 }
 
-static void an_expiry_of_before_the_recovery_proves_nothing_after_it(struct core *k)
+TEST_ON(an_expiry_of_before_the_recovery_proves_nothing_after_it, struct core *k)
 {
     core_lose_a(k);
     assert_true(certificate_any(&core_app(k)->proof, &core_app(k)->lease, NULL) ||
@@ -446,7 +448,7 @@ static void an_expiry_of_before_the_recovery_proves_nothing_after_it(struct core
     assert_refused(core_promote(k, B), k);
 }
 
-static void after_a_recovery_a_person_waits_for_promises_even_against_a_sighting(struct core *k)
+TEST_ON(after_a_recovery_a_person_waits_for_promises_even_against_a_sighting, struct core *k)
 {
     core_lose_a(k);
     assert_accepted(core_sight(k, NODE_B, k->state.applied_index), k);
@@ -455,46 +457,4 @@ static void after_a_recovery_a_person_waits_for_promises_even_against_a_sighting
     assert_refused(core_vouch(k), k);
     assert_accepted(core_promises_ended(k, NODE_B), k);
     assert_accepted(core_vouch(k), k);
-}
-
-#define TEST(name) CORE_TEST(name, leader_setup)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(ids_rise_and_are_never_given_again),
-        TEST(a_new_site_is_made_and_an_unused_one_gives_its_place),
-        TEST(a_name_or_address_that_is_taken_is_refused),
-        TEST(the_cluster_has_a_most),
-        TEST(the_place_of_one_that_left_knows_nothing_of_it),
-        TEST(a_change_that_leaves_no_heard_majority_is_refused_for_good),
-        TEST(the_last_two_voters_stay_whatever_is_typed),
-        TEST(the_holder_of_a_running_lease_stays_unless_a_person_types_it),
-        TEST(a_node_with_an_open_step_stays),
-        TEST(a_node_whose_step_is_done_may_leave),
-        TEST(a_site_whose_node_has_left_is_granted_nothing),
-        TEST(whoever_has_no_vote_outside_is_no_voice_in_a_verdict),
-        TEST(what_is_unwise_is_said),
-        TEST(a_person_s_wish_who_leads_stands_for_a_while),
-        TEST(only_a_voter_that_is_heard_may_be_asked_to_lead),
-        TEST(a_leader_that_shall_not_vote_hands_over_at_once),
-        TEST(one_in_the_place_of_another_is_not_heard_for_it),
-        TEST(a_new_one_goes_from_spare_to_standby_and_votes_when_it_is_heard),
-        TEST(the_leader_never_takes_its_own_majority_away),
-        TEST(the_silent_leave_first_and_the_heard_only_when_the_new_ones_vote),
-        TEST(the_leader_removes_everybody_but_itself),
-        TEST(a_recovery_leaves_one_member_and_no_right_of_before),
-        TEST(what_had_expired_before_the_recovery_runs_out_anew),
-        CORE_TEST(after_a_recovery_the_first_grant_still_needs_every_site, core_setup_bare),
-        TEST(a_new_node_at_the_primarys_site_is_granted_after_a_recovery),
-        TEST(a_lease_from_after_the_recovery_passes_to_another_node_only_with_a_proof),
-        TEST(an_expiry_of_before_the_recovery_proves_nothing_after_it),
-        TEST(after_a_recovery_a_person_waits_for_promises_even_against_a_sighting),
-        TEST(a_member_without_vote_is_no_part_of_a_majority_and_never_leads),
-        TEST(a_node_that_has_left_is_not_changed_or_wanted),
-        TEST(a_seat_without_vote_makes_no_majority_and_leaves_without_one),
-        TEST(nobody_joins_or_leaves_before_the_cluster_is_initialised),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -10,27 +10,24 @@ static void assert_decided(struct rule rule, int state, int state_count, int eve
         fail_msg("event %d in %s is not decided", event, in);
 }
 
-static void the_table_of_operations_is_total_and_gives_reasons(void **state)
+TEST(the_table_of_operations_is_total_and_gives_reasons)
 {
-    (void)state;
     for (int s = 0; s < OPERATION_STATE_COUNT; s++)
         for (int e = 0; e < OPERATION_EVENT_COUNT; e++)
             assert_decided(operation_rule((enum operation_state)s, (enum operation_event)e), s, OPERATION_STATE_COUNT,
                            e, operation_state_word((enum operation_state)s));
 }
 
-static void the_table_of_runs_is_total_and_gives_reasons(void **state)
+TEST(the_table_of_runs_is_total_and_gives_reasons)
 {
-    (void)state;
     for (int s = 0; s < RUN_STATE_COUNT; s++)
         for (int e = 0; e < RUN_EVENT_COUNT; e++)
             assert_decided(run_rule((enum run_state)s, (enum run_event)e), s, RUN_STATE_COUNT, e,
                            run_state_word((enum run_state)s));
 }
 
-static void only_a_running_operation_is_promoted(void **state)
+TEST(only_a_running_operation_is_promoted)
 {
-    (void)state;
     for (int s = 0; s < OPERATION_STATE_COUNT; s++) {
         struct operation op = { .state = (enum operation_state)s };
 
@@ -41,22 +38,20 @@ static void only_a_running_operation_is_promoted(void **state)
     }
 }
 
-static void after_the_point_of_no_return_there_is_no_abort(void **state)
+TEST(after_the_point_of_no_return_there_is_no_abort)
 {
     struct operation op = { .state = OPERATION_PROMOTED };
 
-    (void)state;
     assert_non_null(operation_move(&op, OPERATION_EV_ABORT));
     assert_int_equal(op.state, OPERATION_PROMOTED);
     assert_null(operation_move(&op, OPERATION_EV_FINISHED));
     assert_int_equal(op.state, OPERATION_DONE);
 }
 
-static void an_aborted_operation_is_never_promoted(void **state)
+TEST(an_aborted_operation_is_never_promoted)
 {
     struct operation op = { .state = OPERATION_RUNNING };
 
-    (void)state;
     assert_null(operation_move(&op, OPERATION_EV_ABORT));
     assert_int_equal(op.state, OPERATION_UNDOING);
     assert_non_null(operation_move(&op, OPERATION_EV_PROMOTE));
@@ -66,22 +61,20 @@ static void an_aborted_operation_is_never_promoted(void **state)
     assert_non_null(operation_move(&op, OPERATION_EV_PROMOTE));
 }
 
-static void a_proposed_operation_touches_nothing_and_is_withdrawn_at_once(void **state)
+TEST(a_proposed_operation_touches_nothing_and_is_withdrawn_at_once)
 {
     struct operation op = { .state = OPERATION_NONE };
 
-    (void)state;
     assert_null(operation_move(&op, OPERATION_EV_PROPOSE));
     assert_non_null(operation_move(&op, OPERATION_EV_PROMOTE));
     assert_null(operation_move(&op, OPERATION_EV_ABORT));
     assert_int_equal(op.state, OPERATION_ABORTED);
 }
 
-static void one_attempt_is_open_at_a_time(void **state)
+TEST(one_attempt_is_open_at_a_time)
 {
     struct step_run run = { .state = RUN_PENDING };
 
-    (void)state;
     assert_non_null(run_move(&run, RUN_EV_OK));
     assert_non_null(run_move(&run, RUN_EV_FAILED));
     assert_null(run_move(&run, RUN_EV_ASSIGN));
@@ -94,9 +87,8 @@ static void one_attempt_is_open_at_a_time(void **state)
     assert_true(run_ended(&run));
 }
 
-static void what_is_done_or_skipped_stays_so_until_its_keys_are_mended(void **state)
+TEST(what_is_done_or_skipped_stays_so_until_its_keys_are_mended)
 {
-    (void)state;
     for (int e = 0; e < RUN_EVENT_COUNT; e++) {
         struct step_run done = { .state = RUN_DONE }, skipped = { .state = RUN_SKIPPED };
 
@@ -107,9 +99,8 @@ static void what_is_done_or_skipped_stays_so_until_its_keys_are_mended(void **st
     }
 }
 
-static void active_is_what_has_begun_and_not_ended(void **state)
+TEST(active_is_what_has_begun_and_not_ended)
 {
-    (void)state;
     for (int s = 0; s < OPERATION_STATE_COUNT; s++) {
         struct operation op = { .state = (enum operation_state)s };
 
@@ -117,7 +108,7 @@ static void active_is_what_has_begun_and_not_ended(void **state)
     }
 }
 
-static void an_executor_is_bound_by_an_open_step_and_by_what_may_have_to_be_undone(void **state)
+TEST(an_executor_is_bound_by_an_open_step_and_by_what_may_have_to_be_undone)
 {
     static const struct {
         enum operation_state state;
@@ -129,7 +120,6 @@ static void an_executor_is_bound_by_an_open_step_and_by_what_may_have_to_be_undo
         { OPERATION_ABORTED, RUN_ASSIGNED, false },
     };
 
-    (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         struct operation op = { .state = rows[i].state, .run_count = 1 };
 
@@ -139,23 +129,21 @@ static void an_executor_is_bound_by_an_open_step_and_by_what_may_have_to_be_undo
     }
 }
 
-static void a_mended_step_with_once_waits_only_if_it_was_begun_or_held(void **state)
+TEST(a_mended_step_with_once_waits_only_if_it_was_begun_or_held)
 {
     static const struct takeover_step once = { .once = true };
     struct step_run runs[] = { { .attempt = 0 }, { .attempt = 1 }, { .retry_after_ms = RUN_HELD_MS } };
 
-    (void)state;
     for (size_t i = 0; i < sizeof runs / sizeof runs[0]; i++) {
         run_begin_anew(&runs[i], &once);
         assert_int_equal(run_held(&runs[i]), i > 0);
     }
 }
 
-static void runs_are_bounded_and_found(void **state)
+TEST(runs_are_bounded_and_found)
 {
     struct operation op = { .id = 1 };
 
-    (void)state;
     assert_null(operation_run(&op, STEP_SEVER, SITE_NONE));
     for (unsigned i = 0; i < RUNS_MAX; i++)
         (void)operation_add_run(&op, i % 2 ? STEP_SEVER : STEP_FENCE, (site_id)(i % SITES_MAX));
@@ -165,34 +153,12 @@ static void runs_are_bounded_and_found(void **state)
     assert_null(operation_run(&op, STEP_SEVER, 2));
 }
 
-static void words_are_never_missing(void **state)
+TEST(words_are_never_missing)
 {
-    (void)state;
     assert_string_equal(operation_kind_word((enum operation_kind)99), "no_kind");
     assert_string_equal(operation_state_word((enum operation_state)99), "no_state");
     assert_string_equal(step_word((enum step)99), "no_step");
     assert_string_equal(run_state_word((enum run_state)99), "no_state");
     for (int s = 0; s < STEP_COUNT; s++)
         assert_true(step_word((enum step)s)[0] != '\0');
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_table_of_operations_is_total_and_gives_reasons),
-        cmocka_unit_test(the_table_of_runs_is_total_and_gives_reasons),
-        cmocka_unit_test(only_a_running_operation_is_promoted),
-        cmocka_unit_test(after_the_point_of_no_return_there_is_no_abort),
-        cmocka_unit_test(an_aborted_operation_is_never_promoted),
-        cmocka_unit_test(a_proposed_operation_touches_nothing_and_is_withdrawn_at_once),
-        cmocka_unit_test(one_attempt_is_open_at_a_time),
-        cmocka_unit_test(what_is_done_or_skipped_stays_so_until_its_keys_are_mended),
-        cmocka_unit_test(active_is_what_has_begun_and_not_ended),
-        cmocka_unit_test(an_executor_is_bound_by_an_open_step_and_by_what_may_have_to_be_undone),
-        cmocka_unit_test(a_mended_step_with_once_waits_only_if_it_was_begun_or_held),
-        cmocka_unit_test(runs_are_bounded_and_found),
-        cmocka_unit_test(words_are_never_missing),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -16,6 +16,8 @@ static int setup(void **state)
     return 0;
 }
 
+AROUND_EACH_TEST(setup, NULL);
+
 static void looks(enum look look, enum look_outcome outcome, unsigned count)
 {
     for (unsigned i = 0; i < count; i++)
@@ -34,20 +36,18 @@ static void read_standby(int64_t seen_ms, int64_t written_ms)
     observer_read(&observer, ROLE_STANDBY, true, seen_ms, written_ms, LAG_MS, &timing);
 }
 
-static void nothing_is_known_before_the_first_looks(void **state)
+TEST(nothing_is_known_before_the_first_looks)
 {
     struct opinion o = observer_opinion(&observer);
 
-    (void)state;
     assert_int_equal(o.word, OPINION_UNKNOWN);
     assert_int_equal(o.kinds_failed, 0);
     assert_int_equal(o.kinds_up, 0);
     assert_false(o.ready);
 }
 
-static void failed_needs_fall_looks_in_a_row(void **state)
+TEST(failed_needs_fall_looks_in_a_row)
 {
-    (void)state;
     looks(LOOK_READ_FRESH, LOOK_FAILED, 2);
     assert_int_equal(word(), OPINION_UNKNOWN);
     looks(LOOK_READ_FRESH, LOOK_OK, 1); /* the row is broken */
@@ -57,9 +57,8 @@ static void failed_needs_fall_looks_in_a_row(void **state)
     assert_int_equal(word(), OPINION_FAILED);
 }
 
-static void up_needs_rise_looks_in_a_row(void **state)
+TEST(up_needs_rise_looks_in_a_row)
 {
-    (void)state;
     looks(LOOK_READ_FRESH, LOOK_FAILED, 3);
     looks(LOOK_READ_FRESH, LOOK_OK, 1);
     assert_int_equal(word(), OPINION_FAILED);
@@ -70,9 +69,8 @@ static void up_needs_rise_looks_in_a_row(void **state)
     assert_int_equal(word(), OPINION_UP);
 }
 
-static void the_largest_fall_is_reached(void **state)
+TEST(the_largest_fall_is_reached)
 {
-    (void)state;
     timing.probe_fall = PROBE_LOOKS_MAX;
     looks(LOOK_READ_FRESH, LOOK_FAILED, PROBE_LOOKS_MAX - 1);
     assert_int_equal(word(), OPINION_UNKNOWN);
@@ -82,9 +80,8 @@ static void the_largest_fall_is_reached(void **state)
     assert_int_equal(word(), OPINION_FAILED);
 }
 
-static void one_that_reads_and_does_not_write_is_gray(void **state)
+TEST(one_that_reads_and_does_not_write_is_gray)
 {
-    (void)state;
     looks(LOOK_READ_FRESH, LOOK_OK, 2);
     looks(LOOK_CANARY, LOOK_FAILED, 3);
     assert_int_equal(word(), OPINION_GRAY);
@@ -92,9 +89,8 @@ static void one_that_reads_and_does_not_write_is_gray(void **state)
     assert_int_equal(word(), OPINION_UP);
 }
 
-static void a_failed_write_is_evidence_and_gray_only_with_a_read(void **state)
+TEST(a_failed_write_is_evidence_and_gray_only_with_a_read)
 {
-    (void)state;
     looks(LOOK_CANARY, LOOK_FAILED, 3);
     assert_int_equal(word(), OPINION_UNKNOWN);
     assert_int_equal(observer_opinion(&observer).kinds_failed, 1u << KIND_DATABASE);
@@ -102,9 +98,8 @@ static void a_failed_write_is_evidence_and_gray_only_with_a_read(void **state)
     assert_int_equal(word(), OPINION_GRAY);
 }
 
-static void a_closed_guard_that_refuses_the_canary_says_nothing(void **state)
+TEST(a_closed_guard_that_refuses_the_canary_says_nothing)
 {
-    (void)state;
     looks(LOOK_READ_FRESH, LOOK_OK, 2);
     looks(LOOK_CANARY, LOOK_FAILED, 2);
     looks(LOOK_CANARY, LOOK_NEUTRAL, 50);
@@ -113,11 +108,10 @@ static void a_closed_guard_that_refuses_the_canary_says_nothing(void **state)
     assert_int_equal(word(), OPINION_GRAY);
 }
 
-static void a_primary_that_writes_is_up_whatever_else_fails(void **state)
+TEST(a_primary_that_writes_is_up_whatever_else_fails)
 {
     struct opinion o;
 
-    (void)state;
     looks(LOOK_CANARY, LOOK_OK, 2);
     looks(LOOK_READ_FRESH, LOOK_FAILED, 3);
     looks(LOOK_HTTP, LOOK_FAILED, 3);
@@ -126,11 +120,10 @@ static void a_primary_that_writes_is_up_whatever_else_fails(void **state)
     assert_int_equal(o.kinds_failed, 1u << KIND_DATABASE | 1u << KIND_APPLICATION);
 }
 
-static void looks_of_one_kind_are_one_kind_of_evidence(void **state)
+TEST(looks_of_one_kind_are_one_kind_of_evidence)
 {
     struct opinion o;
 
-    (void)state;
     looks(LOOK_READ_FRESH, LOOK_FAILED, 3);
     looks(LOOK_CANARY, LOOK_FAILED, 3);
     o = observer_opinion(&observer);
@@ -145,35 +138,31 @@ static void looks_of_one_kind_are_one_kind_of_evidence(void **state)
     assert_int_equal(observer_opinion(&observer).kinds_up, o.kinds_up | o.kinds_failed);
 }
 
-static void what_is_forgotten_says_nothing(void **state)
+TEST(what_is_forgotten_says_nothing)
 {
-    (void)state;
     looks(LOOK_READ_FRESH, LOOK_OK, 2);
     looks(LOOK_CANARY, LOOK_FAILED, 3);
     observer_forget(&observer, LOOK_CANARY);
     assert_int_equal(word(), OPINION_UP);
 }
 
-static void a_standby_within_the_lag_becomes_ready_by_rise(void **state)
+TEST(a_standby_within_the_lag_becomes_ready_by_rise)
 {
-    (void)state;
     read_standby(5000, 6000);
     assert_false(observer_opinion(&observer).ready);
     read_standby(5000, 6000);
     assert_true(observer_opinion(&observer).ready);
 }
 
-static void a_standby_beyond_the_lag_is_not_ready(void **state)
+TEST(a_standby_beyond_the_lag_is_not_ready)
 {
-    (void)state;
     for (unsigned i = 0; i < 5; i++)
         read_standby(5000, 5000 + LAG_MS + 1);
     assert_false(observer_opinion(&observer).ready);
 }
 
-static void a_primary_is_no_ready_target(void **state)
+TEST(a_primary_is_no_ready_target)
 {
-    (void)state;
     for (unsigned i = 0; i < 5; i++) {
         looks(LOOK_READ_FRESH, LOOK_OK, 1);
         observer_read(&observer, ROLE_PRIMARY, false, 5000, 5000, LAG_MS, &timing);
@@ -183,9 +172,8 @@ static void a_primary_is_no_ready_target(void **state)
 }
 
 /* The row of before says nothing of the lag, and must not be taken for one from the future. */
-static void a_wall_clock_that_was_set_back_makes_nobody_ready(void **state)
+TEST(a_wall_clock_that_was_set_back_makes_nobody_ready)
 {
-    (void)state;
     for (unsigned i = 0; i < 10; i++)
         read_standby(5000, 5000);
     assert_true(observer_opinion(&observer).ready);
@@ -197,18 +185,16 @@ static void a_wall_clock_that_was_set_back_makes_nobody_ready(void **state)
     assert_true(observer_opinion(&observer).ready);
 }
 
-static void a_server_that_cannot_be_read_receives_nothing_that_counts(void **state)
+TEST(a_server_that_cannot_be_read_receives_nothing_that_counts)
 {
-    (void)state;
     read_standby(5000, 5000);
     assert_true(observer_opinion(&observer).streaming);
     looks(LOOK_READ_FRESH, LOOK_FAILED, 10);
     assert_false(observer_opinion(&observer).streaming);
 }
 
-static void readiness_needs_a_measured_lag(void **state)
+TEST(readiness_needs_a_measured_lag)
 {
-    (void)state;
     for (unsigned i = 0; i < 5; i++)
         read_standby(-1, -1);
     assert_false(observer_opinion(&observer).ready);
@@ -226,9 +212,8 @@ static void readiness_needs_a_measured_lag(void **state)
     assert_false(observer_opinion(&observer).streaming);
 }
 
-static void readiness_stands_still_when_the_primary_dies(void **state)
+TEST(readiness_stands_still_when_the_primary_dies)
 {
-    (void)state;
     for (unsigned i = 0; i < 3; i++)
         read_standby(5000, 5200);
     for (unsigned i = 0; i < 100; i++) { /* nothing more is written, so nothing more arrives */
@@ -238,9 +223,8 @@ static void readiness_stands_still_when_the_primary_dies(void **state)
     assert_true(observer_opinion(&observer).ready);
 }
 
-static void one_that_receives_the_dead_primarys_last_write_is_ready(void **state)
+TEST(one_that_receives_the_dead_primarys_last_write_is_ready)
 {
-    (void)state;
     for (unsigned i = 0; i < 3; i++)
         read_standby(5000, 9000);
     assert_false(observer_opinion(&observer).ready);
@@ -249,9 +233,8 @@ static void one_that_receives_the_dead_primarys_last_write_is_ready(void **state
     assert_true(observer_opinion(&observer).ready);
 }
 
-static void a_standby_that_falls_behind_is_ready_no_more_by_fall(void **state)
+TEST(a_standby_that_falls_behind_is_ready_no_more_by_fall)
 {
-    (void)state;
     for (unsigned i = 0; i < 3; i++)
         read_standby(5000, 5200);
     read_standby(5000, 9000);
@@ -261,20 +244,18 @@ static void a_standby_that_falls_behind_is_ready_no_more_by_fall(void **state)
     assert_false(observer_opinion(&observer).ready);
 }
 
-static void a_standby_that_does_not_answer_is_not_ready(void **state)
+TEST(a_standby_that_does_not_answer_is_not_ready)
 {
-    (void)state;
     for (unsigned i = 0; i < 3; i++)
         read_standby(5000, 5200);
     looks(LOOK_READ_FRESH, LOOK_FAILED, 3);
     assert_false(observer_opinion(&observer).ready);
 }
 
-static void opinions_differ_in_every_field(void **state)
+TEST(opinions_differ_in_every_field)
 {
     struct opinion a = { .word = OPINION_UP }, b = a;
 
-    (void)state;
     assert_true(opinion_equal(&a, &b));
     b = a, b.word = OPINION_GRAY;
     assert_false(opinion_equal(&a, &b));
@@ -292,11 +273,10 @@ static void opinions_differ_in_every_field(void **state)
     assert_false(opinion_equal(&a, &b));
 }
 
-static void evidence_is_listed_in_words(void **state)
+TEST(evidence_is_listed_in_words)
 {
     char text[80], tiny[8];
 
-    (void)state;
     evidence_text(0, text, sizeof text);
     assert_string_equal(text, "");
     evidence_text(1u << KIND_DATABASE | 1u << KIND_NODE, text, sizeof text);
@@ -307,36 +287,4 @@ static void evidence_is_listed_in_words(void **state)
     assert_string_equal(look_word((enum look)99), "no_look");
     assert_string_equal(role_word((enum role)99), "no_role");
     assert_string_equal(evidence_kind_word((enum evidence_kind)99), "no_kind");
-}
-
-#define TEST(name) cmocka_unit_test_setup(name, setup)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(nothing_is_known_before_the_first_looks),
-        TEST(failed_needs_fall_looks_in_a_row),
-        TEST(up_needs_rise_looks_in_a_row),
-        TEST(the_largest_fall_is_reached),
-        TEST(one_that_reads_and_does_not_write_is_gray),
-        TEST(a_failed_write_is_evidence_and_gray_only_with_a_read),
-        TEST(a_closed_guard_that_refuses_the_canary_says_nothing),
-        TEST(a_primary_that_writes_is_up_whatever_else_fails),
-        TEST(looks_of_one_kind_are_one_kind_of_evidence),
-        TEST(what_is_forgotten_says_nothing),
-        TEST(a_standby_within_the_lag_becomes_ready_by_rise),
-        TEST(a_standby_beyond_the_lag_is_not_ready),
-        TEST(a_primary_is_no_ready_target),
-        TEST(a_wall_clock_that_was_set_back_makes_nobody_ready),
-        TEST(a_server_that_cannot_be_read_receives_nothing_that_counts),
-        TEST(readiness_needs_a_measured_lag),
-        TEST(readiness_stands_still_when_the_primary_dies),
-        TEST(one_that_receives_the_dead_primarys_last_write_is_ready),
-        TEST(a_standby_that_falls_behind_is_ready_no_more_by_fall),
-        TEST(a_standby_that_does_not_answer_is_not_ready),
-        TEST(opinions_differ_in_every_field),
-        TEST(evidence_is_listed_in_words),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

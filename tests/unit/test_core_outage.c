@@ -1,6 +1,8 @@
 /* Which message about an outage is due for whom. */
 #include "core_fixture.h"
 
+AROUND_EACH_TEST(core_setup, core_teardown);
+
 enum { CHAT, CUSTOMERS };
 #define MINUTE_MS 60000
 
@@ -41,7 +43,7 @@ static void finish(struct core *k)
     assert_accepted(core_skip(k, "verify"), k);
 }
 
-static void people_are_told_at_the_start_each_half_hour_and_at_the_end(struct core *k)
+TEST_ON(people_are_told_at_the_start_each_half_hour_and_at_the_end, struct core *k)
 {
     configure(k);
     assert_due(k, CHAT, NOTICE_NONE);
@@ -59,7 +61,7 @@ static void people_are_told_at_the_start_each_half_hour_and_at_the_end(struct co
     tell(k, CUSTOMERS, NOTICE_RESOLVED, "");
 }
 
-static void a_short_outage_is_told_only_to_those_who_want_it(struct core *k)
+TEST_ON(a_short_outage_is_told_only_to_those_who_want_it, struct core *k)
 {
     configure(k);
     core_ready_to_follow(k);
@@ -72,7 +74,7 @@ static void a_short_outage_is_told_only_to_those_who_want_it(struct core *k)
     assert_due(k, CHAT, NOTICE_NONE);
 }
 
-static void engineers_hear_at_once_of_a_failover_that_waits_for_them(struct core *k)
+TEST_ON(engineers_hear_at_once_of_a_failover_that_waits_for_them, struct core *k)
 {
     configure(k);
     core_app(k)->config.mode = MODE_PROPOSE;
@@ -88,7 +90,7 @@ static void engineers_hear_at_once_of_a_failover_that_waits_for_them(struct core
     assert_due(k, CUSTOMERS, NOTICE_NONE);
 }
 
-static void maintenance_is_no_outage(struct core *k)
+TEST_ON(maintenance_is_no_outage, struct core *k)
 {
     configure(k);
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
@@ -98,7 +100,7 @@ static void maintenance_is_no_outage(struct core *k)
     assert_due(k, CHAT, NOTICE_BEGAN);
 }
 
-static void a_switchover_is_no_outage(struct core *k)
+TEST_ON(a_switchover_is_no_outage, struct core *k)
 {
     configure(k);
     assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
@@ -107,7 +109,7 @@ static void a_switchover_is_no_outage(struct core *k)
     assert_due(k, CHAT, NOTICE_NONE);
 }
 
-static void a_receiver_keeps_what_it_was_told_when_the_list_changes(struct core *k)
+TEST_ON(a_receiver_keeps_what_it_was_told_when_the_list_changes, struct core *k)
 {
     struct service_config config;
 
@@ -122,20 +124,4 @@ static void a_receiver_keeps_what_it_was_told_when_the_list_changes(struct core 
     assert_accepted(core_configure(k, &config), k);
     assert_due(k, 0, NOTICE_NONE);
     assert_due(k, 1, NOTICE_RESOLVED);
-}
-
-#define TEST(name) CORE_TEST(name, core_setup)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(people_are_told_at_the_start_each_half_hour_and_at_the_end),
-        TEST(a_short_outage_is_told_only_to_those_who_want_it),
-        TEST(engineers_hear_at_once_of_a_failover_that_waits_for_them),
-        TEST(maintenance_is_no_outage),
-        TEST(a_switchover_is_no_outage),
-        TEST(a_receiver_keeps_what_it_was_told_when_the_list_changes),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

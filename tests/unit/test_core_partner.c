@@ -3,6 +3,8 @@
 #include "core/rejoin.h"
 #include "core_fixture.h"
 
+AROUND_EACH_TEST(core_setup, core_teardown);
+
 static void configure(struct core *k, enum replication replication)
 {
     struct service_config config = core_app(k)->config;
@@ -40,7 +42,7 @@ static void fail_over(struct core *k)
     assert_accepted(core_assign(k, STEP_SEVER, B), k);
 }
 
-static void the_severed_partner_is_proof_while_the_lease_still_runs(struct core *k)
+TEST_ON(the_severed_partner_is_proof_while_the_lease_still_runs, struct core *k)
 {
     core_add_c(k);
     core_app(k)->config.accept_vm_pause = false;
@@ -62,7 +64,7 @@ static void the_severed_partner_is_proof_while_the_lease_still_runs(struct core 
     assert_int_equal(rejoin_scope(&k->state, APP, C, 0), REJOIN_OLD_PRIMARY); /* now the primary may be what is lost */
 }
 
-static void an_older_copy_in_the_partners_place_proves_nothing(struct core *k)
+TEST_ON(an_older_copy_in_the_partners_place_proves_nothing, struct core *k)
 {
     const struct partner *partner = in_sync(k, REPLICATION_SYNC);
 
@@ -72,7 +74,7 @@ static void an_older_copy_in_the_partners_place_proves_nothing(struct core *k)
     assert_false(certificate_any(&core_app(k)->proof, &core_app(k)->lease, NULL));
 }
 
-static void a_position_on_an_older_timeline_proves_nothing(struct core *k)
+TEST_ON(a_position_on_an_older_timeline_proves_nothing, struct core *k)
 {
     const struct partner *partner;
 
@@ -83,7 +85,7 @@ static void a_position_on_an_older_timeline_proves_nothing(struct core *k)
     assert_false(certificate_any(&core_app(k)->proof, &core_app(k)->lease, NULL));
 }
 
-static void only_a_person_promotes_what_may_lack_a_write(struct core *k)
+TEST_ON(only_a_person_promotes_what_may_lack_a_write, struct core *k)
 {
     core_add_c(k);
     configure(k, REPLICATION_SYNC);
@@ -96,7 +98,7 @@ static void only_a_person_promotes_what_may_lack_a_write(struct core *k)
     assert_refused(core_assign(k, STEP_SEVER, B), k); /* it takes another proof first */
 }
 
-static void a_guard_that_does_not_wait_is_not_renewed(struct core *k)
+TEST_ON(a_guard_that_does_not_wait_is_not_renewed, struct core *k)
 {
     in_sync(k, REPLICATION_DEGRADABLE);
     k->partner.required = false;
@@ -108,7 +110,7 @@ static void a_guard_that_does_not_wait_is_not_renewed(struct core *k)
     assert_false(core_app(k)->partner.in_sync);
 }
 
-static void a_degradable_service_lets_go_of_a_silent_partner(struct core *k)
+TEST_ON(a_degradable_service_lets_go_of_a_silent_partner, struct core *k)
 {
     const struct partner *partner = in_sync(k, REPLICATION_DEGRADABLE);
     struct partner_report late = k->partner;
@@ -124,7 +126,7 @@ static void a_degradable_service_lets_go_of_a_silent_partner(struct core *k)
     assert_true(partner->in_sync);
 }
 
-static void a_primary_that_fails_keeps_its_partner(struct core *k)
+TEST_ON(a_primary_that_fails_keeps_its_partner, struct core *k)
 {
     const struct partner *partner = in_sync(k, REPLICATION_DEGRADABLE);
 
@@ -134,7 +136,7 @@ static void a_primary_that_fails_keeps_its_partner(struct core *k)
     assert_true(partner->in_sync);
 }
 
-static void a_strict_service_keeps_a_silent_partner_until_there_is_another(struct core *k)
+TEST_ON(a_strict_service_keeps_a_silent_partner_until_there_is_another, struct core *k)
 {
     const struct partner *partner = in_sync(k, REPLICATION_SYNC);
 
@@ -146,7 +148,7 @@ static void a_strict_service_keeps_a_silent_partner_until_there_is_another(struc
     assert_false(partner->in_sync);
 }
 
-static void a_pause_ends_what_was_known_and_another_key_does_not(struct core *k)
+TEST_ON(a_pause_ends_what_was_known_and_another_key_does_not, struct core *k)
 {
     const struct partner *partner = in_sync(k, REPLICATION_SYNC);
 
@@ -160,7 +162,7 @@ static void a_pause_ends_what_was_known_and_another_key_does_not(struct core *k)
     assert_false(partner->in_sync);
 }
 
-static void only_a_running_move_to_the_partner_in_sync_is_fenced_by_severing_it(struct core *k)
+TEST_ON(only_a_running_move_to_the_partner_in_sync_is_fenced_by_severing_it, struct core *k)
 {
     static const struct {
         bool in_sync;
@@ -189,7 +191,7 @@ static void only_a_running_move_to_the_partner_in_sync_is_fenced_by_severing_it(
 }
 
 /* The old primary may be acknowledging without it. */
-static void severing_a_partner_that_is_not_in_sync_proves_nothing(struct core *k)
+TEST_ON(severing_a_partner_that_is_not_in_sync_proves_nothing, struct core *k)
 {
     configure(k, REPLICATION_DEGRADABLE);
     renew(k, false, 1);
@@ -198,7 +200,7 @@ static void severing_a_partner_that_is_not_in_sync_proves_nothing(struct core *k
     assert_refused(core_assign(k, STEP_SEVER, B), k);
 }
 
-static void what_the_partner_lacks_was_not_acknowledged_and_holds_nothing_up(struct core *k)
+TEST_ON(what_the_partner_lacks_was_not_acknowledged_and_holds_nothing_up, struct core *k)
 {
     in_sync(k, REPLICATION_SYNC);
     fail_over(k);
@@ -207,7 +209,7 @@ static void what_the_partner_lacks_was_not_acknowledged_and_holds_nothing_up(str
     assert_accepted(core_promote(k, B), k);
 }
 
-static void a_person_who_accepts_the_loss_promotes_another_than_the_partner(struct core *k)
+TEST_ON(a_person_who_accepts_the_loss_promotes_another_than_the_partner, struct core *k)
 {
     core_add_c(k);
     in_sync(k, REPLICATION_SYNC);
@@ -217,7 +219,7 @@ static void a_person_who_accepts_the_loss_promotes_another_than_the_partner(stru
     assert_false(core_operation(k)->synchronous);
 }
 
-static void a_partner_that_stays_behind_is_not_credited_with_newer_writes(struct core *k)
+TEST_ON(a_partner_that_stays_behind_is_not_credited_with_newer_writes, struct core *k)
 {
     const struct partner *partner = in_sync(k, REPLICATION_DEGRADABLE);
 
@@ -230,7 +232,7 @@ static void a_partner_that_stays_behind_is_not_credited_with_newer_writes(struct
     assert_false(partner->in_sync);
 }
 
-static void a_guard_that_does_not_enforce_brings_no_partner_in_sync(struct core *k)
+TEST_ON(a_guard_that_does_not_enforce_brings_no_partner_in_sync, struct core *k)
 {
     configure(k, REPLICATION_SYNC);
     k->partner = (struct partner_report){ core_app(k)->partner.order, true, k->holding.lsn };
@@ -240,7 +242,7 @@ static void a_guard_that_does_not_enforce_brings_no_partner_in_sync(struct core 
     assert_true(core_app(k)->partner.in_sync);
 }
 
-static void the_first_standby_that_streams_becomes_the_partner_at_once(struct core *k)
+TEST_ON(the_first_standby_that_streams_becomes_the_partner_at_once, struct core *k)
 {
     const struct partner *partner = &core_app(k)->partner;
 
@@ -257,7 +259,7 @@ static void the_first_standby_that_streams_becomes_the_partner_at_once(struct co
 }
 
 /* It holds every acknowledged write, so a failover to it stays possible. */
-static void a_strict_service_keeps_a_partner_that_no_longer_streams(struct core *k)
+TEST_ON(a_strict_service_keeps_a_partner_that_no_longer_streams, struct core *k)
 {
     const struct partner *partner = in_sync(k, REPLICATION_SYNC);
 
@@ -266,7 +268,7 @@ static void a_strict_service_keeps_a_partner_that_no_longer_streams(struct core 
     assert_true(partner->in_sync && partner_blocks(core_app(k)));
 }
 
-static void a_partner_that_still_catches_up_keeps_its_order(struct core *k)
+TEST_ON(a_partner_that_still_catches_up_keeps_its_order, struct core *k)
 {
     uint64_t order;
 
@@ -279,7 +281,7 @@ static void a_partner_that_still_catches_up_keeps_its_order(struct core *k)
     assert_int_equal(core_app(k)->partner.waited_count, 0);
 }
 
-static void a_partner_whose_server_is_rewritten_is_given_up_at_once(struct core *k)
+TEST_ON(a_partner_whose_server_is_rewritten_is_given_up_at_once, struct core *k)
 {
     const struct partner *partner = in_sync(k, REPLICATION_SYNC);
 
@@ -290,7 +292,7 @@ static void a_partner_whose_server_is_rewritten_is_given_up_at_once(struct core 
 }
 
 /* No failover follows a typo, so to wait for one would stop the writes for good. */
-static void a_primary_at_a_wrong_address_lets_go_of_a_silent_partner(struct core *k)
+TEST_ON(a_primary_at_a_wrong_address_lets_go_of_a_silent_partner, struct core *k)
 {
     const struct partner *partner = in_sync(k, REPLICATION_DEGRADABLE);
     struct service_config config = core_app(k)->config;
@@ -305,7 +307,7 @@ static void a_primary_at_a_wrong_address_lets_go_of_a_silent_partner(struct core
 }
 
 /* Only the silence of the whole site lets `down` come before the lease's end. */
-static void a_primary_whose_node_is_heard_is_not_down_while_its_lease_runs(struct core *k)
+TEST_ON(a_primary_whose_node_is_heard_is_not_down_while_its_lease_runs, struct core *k)
 {
     in_sync(k, REPLICATION_SYNC);
     assert_accepted(core_opinion(k, NODE_A, A, OPINION_UNKNOWN, ROLE_UNKNOWN, 0), k);
@@ -315,7 +317,7 @@ static void a_primary_whose_node_is_heard_is_not_down_while_its_lease_runs(struc
     assert_int_equal(core_app(k)->views[A].verdict, VERDICT_DEGRADED);
 }
 
-static void a_slot_has_only_the_characters_that_postgresql_allows(struct core *k)
+TEST_ON(a_slot_has_only_the_characters_that_postgresql_allows, struct core *k)
 {
     char slot[NAME_MAX_BYTES];
 
@@ -324,7 +326,7 @@ static void a_slot_has_only_the_characters_that_postgresql_allows(struct core *k
     assert_string_equal(slot, "az_az_09__");
 }
 
-static void a_partner_whose_site_is_removed_is_replaced(struct core *k)
+TEST_ON(a_partner_whose_site_is_removed_is_replaced, struct core *k)
 {
     struct service_config config;
 
@@ -337,37 +339,4 @@ static void a_partner_whose_site_is_removed_is_replaced(struct core *k)
     assert_accepted(core_configure(k, &config), k);
     assert_false(core_app(k)->partner.in_sync);
     assert_int_equal(core_app(k)->partner.site, C);
-}
-
-#define TEST(name) CORE_TEST(name, core_setup)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(the_severed_partner_is_proof_while_the_lease_still_runs),
-        TEST(an_older_copy_in_the_partners_place_proves_nothing),
-        TEST(a_position_on_an_older_timeline_proves_nothing),
-        TEST(only_a_person_promotes_what_may_lack_a_write),
-        TEST(a_guard_that_does_not_wait_is_not_renewed),
-        TEST(a_degradable_service_lets_go_of_a_silent_partner),
-        TEST(a_primary_that_fails_keeps_its_partner),
-        TEST(a_strict_service_keeps_a_silent_partner_until_there_is_another),
-        TEST(a_pause_ends_what_was_known_and_another_key_does_not),
-        TEST(only_a_running_move_to_the_partner_in_sync_is_fenced_by_severing_it),
-        TEST(severing_a_partner_that_is_not_in_sync_proves_nothing),
-        TEST(what_the_partner_lacks_was_not_acknowledged_and_holds_nothing_up),
-        TEST(a_person_who_accepts_the_loss_promotes_another_than_the_partner),
-        TEST(a_partner_that_stays_behind_is_not_credited_with_newer_writes),
-        TEST(a_guard_that_does_not_enforce_brings_no_partner_in_sync),
-        TEST(the_first_standby_that_streams_becomes_the_partner_at_once),
-        TEST(a_strict_service_keeps_a_partner_that_no_longer_streams),
-        TEST(a_partner_that_still_catches_up_keeps_its_order),
-        TEST(a_partner_whose_server_is_rewritten_is_given_up_at_once),
-        TEST(a_primary_at_a_wrong_address_lets_go_of_a_silent_partner),
-        TEST(a_primary_whose_node_is_heard_is_not_down_while_its_lease_runs),
-        TEST(a_slot_has_only_the_characters_that_postgresql_allows),
-        TEST(a_partner_whose_site_is_removed_is_replaced),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

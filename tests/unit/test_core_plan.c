@@ -1,6 +1,8 @@
 /* The failover as data: what runs when, where, and whom the service moves to. */
 #include "core_fixture.h"
 
+AROUND_EACH_TEST(core_setup, core_teardown);
+
 static char why[DETAIL_MAX_BYTES];
 
 static site_id candidate(struct core *k)
@@ -44,7 +46,7 @@ static void fail_sever_at(struct core *k, site_id site, unsigned count)
 
 /* --- the table --- */
 
-static void every_step_has_a_deadline_and_words(struct core *k)
+TEST_ON(every_step_has_a_deadline_and_words, struct core *k)
 {
     (void)k;
     for (int s = 0; s < STEP_COUNT; s++) {
@@ -61,7 +63,7 @@ static void every_step_has_a_deadline_and_words(struct core *k)
     }
 }
 
-static void the_needs_of_the_steps_have_no_circle(struct core *k)
+TEST_ON(the_needs_of_the_steps_have_no_circle, struct core *k)
 {
     uint32_t ended = 0;
 
@@ -73,7 +75,7 @@ static void the_needs_of_the_steps_have_no_circle(struct core *k)
     assert_int_equal(ended, (1u << STEP_COUNT) - 1);
 }
 
-static void what_safety_rests_on_can_not_be_skipped(struct core *k)
+TEST_ON(what_safety_rests_on_can_not_be_skipped, struct core *k)
 {
     (void)k;
     for (int s = 0; s < STEP_COUNT; s++)
@@ -82,7 +84,7 @@ static void what_safety_rests_on_can_not_be_skipped(struct core *k)
                                                            s == STEP_PROMOTE));
 }
 
-static void an_operation_severs_all_others_and_fences_the_old_site(struct core *k)
+TEST_ON(an_operation_severs_all_others_and_fences_the_old_site, struct core *k)
 {
     begin_three(k);
     assert_int_equal(core_operation(k)->run_count, 3);
@@ -91,7 +93,7 @@ static void an_operation_severs_all_others_and_fences_the_old_site(struct core *
     (void)core_run(k, STEP_FENCE, A);
 }
 
-static void the_largest_operation_has_room(struct core *k)
+TEST_ON(the_largest_operation_has_room, struct core *k)
 {
     struct operation *op = core_operation(k);
 
@@ -113,7 +115,7 @@ static void the_largest_operation_has_room(struct core *k)
         (void)core_run(k, STEP_RECONNECT, (site_id)i);
 }
 
-static void nothing_that_needs_the_promotion_is_due_before_it(struct core *k)
+TEST_ON(nothing_that_needs_the_promotion_is_due_before_it, struct core *k)
 {
     core_app(k)->config.takeover[0].once = true; /* its first attempt needs no person */
     core_ready_to_promote(k);
@@ -136,7 +138,7 @@ static void nothing_that_needs_the_promotion_is_due_before_it(struct core *k)
     assert_false(due(k, STEP_VERIFY));
 }
 
-static void no_step_is_due_on_the_other_side_of_the_point_of_no_return(struct core *k)
+TEST_ON(no_step_is_due_on_the_other_side_of_the_point_of_no_return, struct core *k)
 {
     static const struct service svc = { .lease = { .promises_ended_index = 1 } };
     struct operation op = { .id = 1, .kind = OPERATION_FAILOVER };
@@ -153,7 +155,7 @@ static void no_step_is_due_on_the_other_side_of_the_point_of_no_return(struct co
     }
 }
 
-static void the_configuration_says_how_long_its_own_steps_may_take(struct core *k)
+TEST_ON(the_configuration_says_how_long_its_own_steps_may_take, struct core *k)
 {
     const struct service_config *config = &core_app(k)->config;
     struct step_run run = { .step = STEP_TAKEOVER, .takeover = 2 };
@@ -165,7 +167,7 @@ static void the_configuration_says_how_long_its_own_steps_may_take(struct core *
     assert_int_equal(plan_retry_ms(config, &run), plan_step_of(STEP_CANARY)->retry_ms);
 }
 
-static void whoever_has_to_switch_a_server_off_is_told_how(struct core *k)
+TEST_ON(whoever_has_to_switch_a_server_off_is_told_how, struct core *k)
 {
     struct plan_wait wait;
 
@@ -187,7 +189,7 @@ static void assert_waits(struct core *k, const char *what, const char *way_out)
     assert_non_null(strstr(wait.way_out, way_out));
 }
 
-static void a_person_is_asked_to_vouch_only_when_waiting_gives_no_proof(struct core *k)
+TEST_ON(a_person_is_asked_to_vouch_only_when_waiting_gives_no_proof, struct core *k)
 {
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
     assert_waits(k, "by itself within", "wait, or");
@@ -204,7 +206,7 @@ static void a_person_is_asked_to_vouch_only_when_waiting_gives_no_proof(struct c
     assert_waits(k, "it wrote after", "--fenced");
 }
 
-static void a_failed_step_waits_before_it_is_due_again(struct core *k)
+TEST_ON(a_failed_step_waits_before_it_is_due_again, struct core *k)
 {
     uint32_t pause_ms = plan_step_of(STEP_SEVER)->retry_ms;
 
@@ -217,14 +219,14 @@ static void a_failed_step_waits_before_it_is_due_again(struct core *k)
     assert_true(due(k, STEP_SEVER));
 }
 
-static void a_promotion_ends_what_is_not_needed_any_more(struct core *k)
+TEST_ON(a_promotion_ends_what_is_not_needed_any_more, struct core *k)
 {
     core_ready_to_promote(k);
     assert_accepted(core_promote(k, B), k);
     assert_int_equal(core_operation(k)->runs[core_run(k, STEP_FENCE, A)].state, RUN_SKIPPED);
 }
 
-static void an_undo_reverses_what_may_have_been_touched_and_no_more(struct core *k)
+TEST_ON(an_undo_reverses_what_may_have_been_touched_and_no_more, struct core *k)
 {
     begin_three(k);
     assert_accepted(core_assign(k, STEP_SEVER, C), k);
@@ -239,7 +241,7 @@ static void an_undo_reverses_what_may_have_been_touched_and_no_more(struct core 
 
 /* --- who runs it --- */
 
-static void the_executor_of_the_site_runs_a_step(struct core *k)
+TEST_ON(the_executor_of_the_site_runs_a_step, struct core *k)
 {
     struct operation *op = core_operation(k);
 
@@ -251,7 +253,7 @@ static void the_executor_of_the_site_runs_a_step(struct core *k)
     assert_int_equal(plan_run_node(&k->state, op, &op->runs[core_run(k, STEP_SEVER, C)]), 15);
 }
 
-static void a_fence_is_the_holders(struct core *k)
+TEST_ON(a_fence_is_the_holders, struct core *k)
 {
     struct operation *op = core_operation(k);
 
@@ -260,7 +262,7 @@ static void a_fence_is_the_holders(struct core *k)
     assert_int_equal(plan_run_node(&k->state, op, &op->runs[core_run(k, STEP_FENCE, A)]), NODE_A);
 }
 
-static void other_steps_do_not_wait_for_a_holder_that_was_replaced(struct core *k)
+TEST_ON(other_steps_do_not_wait_for_a_holder_that_was_replaced, struct core *k)
 {
     struct operation *op = core_operation(k);
 
@@ -271,7 +273,7 @@ static void other_steps_do_not_wait_for_a_holder_that_was_replaced(struct core *
 
 /* --- the candidate --- */
 
-static void there_is_no_candidate_before_all_in_contact_are_severed(struct core *k)
+TEST_ON(there_is_no_candidate_before_all_in_contact_are_severed, struct core *k)
 {
     begin_three(k);
     assert_int_equal(candidate(k), SITE_NONE);
@@ -282,7 +284,7 @@ static void there_is_no_candidate_before_all_in_contact_are_severed(struct core 
     assert_int_equal(candidate(k), B);
 }
 
-static void the_greatest_position_is_the_candidate(struct core *k)
+TEST_ON(the_greatest_position_is_the_candidate, struct core *k)
 {
     begin_three(k);
     sever_at(k, B, 1, 100);
@@ -290,7 +292,7 @@ static void the_greatest_position_is_the_candidate(struct core *k)
     assert_int_equal(candidate(k), C);
 }
 
-static void the_primarys_timeline_comes_before_the_position(struct core *k)
+TEST_ON(the_primarys_timeline_comes_before_the_position, struct core *k)
 {
     begin_three(k);
     sever_at(k, B, 1, 999);
@@ -300,7 +302,7 @@ static void the_primarys_timeline_comes_before_the_position(struct core *k)
     assert_int_equal(candidate(k), C);
 }
 
-static void the_target_wins_among_equals(struct core *k)
+TEST_ON(the_target_wins_among_equals, struct core *k)
 {
     core_add_c(k);
     core_lose_a(k);
@@ -310,7 +312,7 @@ static void the_target_wins_among_equals(struct core *k)
     assert_int_equal(candidate(k), C);
 }
 
-static void a_silent_candidate_is_none(struct core *k)
+TEST_ON(a_silent_candidate_is_none, struct core *k)
 {
     begin_three(k);
     sever_at(k, B, 1, 100);
@@ -319,7 +321,7 @@ static void a_silent_candidate_is_none(struct core *k)
     assert_int_equal(candidate(k), B);
 }
 
-static void a_candidate_whose_own_node_says_that_it_is_dead_is_none(struct core *k)
+TEST_ON(a_candidate_whose_own_node_says_that_it_is_dead_is_none, struct core *k)
 {
     begin_three(k);
     sever_at(k, B, 1, 100);
@@ -329,7 +331,7 @@ static void a_candidate_whose_own_node_says_that_it_is_dead_is_none(struct core 
     assert_int_equal(candidate(k), SITE_NONE);
 }
 
-static void an_old_primary_is_no_candidate_of_a_failover(struct core *k)
+TEST_ON(an_old_primary_is_no_candidate_of_a_failover, struct core *k)
 {
     begin_three(k);
     sever_at(k, B, 1, 100);
@@ -338,7 +340,7 @@ static void an_old_primary_is_no_candidate_of_a_failover(struct core *k)
     assert_int_equal(candidate(k), B);
 }
 
-static void an_old_primary_is_taken_when_a_person_forces_it(struct core *k)
+TEST_ON(an_old_primary_is_taken_when_a_person_forces_it, struct core *k)
 {
     const uint32_t forced = 1u << GATE_STANDBY | 1u << GATE_READY;
 
@@ -352,7 +354,7 @@ static void an_old_primary_is_taken_when_a_person_forces_it(struct core *k)
 }
 
 /* A standby acknowledges nothing before it is promoted; a server that is not in recovery proves it by its first renewal. */
-static void a_forced_old_primary_is_not_enforced_before_it_says_so(struct core *k)
+TEST_ON(a_forced_old_primary_is_not_enforced_before_it_says_so, struct core *k)
 {
     const uint32_t forced = 1u << GATE_STANDBY | 1u << GATE_READY;
 
@@ -364,7 +366,7 @@ static void a_forced_old_primary_is_not_enforced_before_it_says_so(struct core *
     assert_false(core_app(k)->lease.enforcement.enforcing);
 }
 
-static void a_candidate_that_cannot_be_severed_does_not_hold_up_the_others(struct core *k)
+TEST_ON(a_candidate_that_cannot_be_severed_does_not_hold_up_the_others, struct core *k)
 {
     begin_three(k);
     sever_at(k, B, 1, 100);
@@ -374,7 +376,7 @@ static void a_candidate_that_cannot_be_severed_does_not_hold_up_the_others(struc
     assert_int_equal(candidate(k), B);
 }
 
-static void a_target_that_is_lost_gives_way_to_another_that_was_ready(struct core *k)
+TEST_ON(a_target_that_is_lost_gives_way_to_another_that_was_ready, struct core *k)
 {
     begin_three(k);
     sever_at(k, C, 1, 100);
@@ -385,7 +387,7 @@ static void a_target_that_is_lost_gives_way_to_another_that_was_ready(struct cor
     assert_int_equal(core_operation(k)->to, C);
 }
 
-static void a_target_that_is_lost_does_not_give_way_to_one_that_was_not_ready(struct core *k)
+TEST_ON(a_target_that_is_lost_does_not_give_way_to_one_that_was_not_ready, struct core *k)
 {
     begin_three(k);
     assert_accepted(core_ready(k, C, false), k);
@@ -395,7 +397,7 @@ static void a_target_that_is_lost_does_not_give_way_to_one_that_was_not_ready(st
     assert_why("site-b is lost, and site-c was not ready");
 }
 
-static void one_that_was_not_ready_may_still_be_ahead_of_the_target(struct core *k)
+TEST_ON(one_that_was_not_ready_may_still_be_ahead_of_the_target, struct core *k)
 {
     begin_three(k);
     assert_accepted(core_ready(k, C, false), k);
@@ -404,7 +406,7 @@ static void one_that_was_not_ready_may_still_be_ahead_of_the_target(struct core 
     assert_int_equal(candidate(k), C);
 }
 
-static void a_target_that_is_lost_after_it_was_severed_leaves_its_position_as_a_measure(struct core *k)
+TEST_ON(a_target_that_is_lost_after_it_was_severed_leaves_its_position_as_a_measure, struct core *k)
 {
     begin_three(k);
     assert_accepted(core_ready(k, C, false), k);
@@ -416,7 +418,7 @@ static void a_target_that_is_lost_after_it_was_severed_leaves_its_position_as_a_
     assert_int_equal(candidate(k), C);
 }
 
-static void nobody_is_promoted_when_nobody_is_left(struct core *k)
+TEST_ON(nobody_is_promoted_when_nobody_is_left, struct core *k)
 {
     core_ready_to_promote(k);
     assert_accepted(core_heard(k, NODE_B, false), k);
@@ -433,7 +435,7 @@ static void begin_by_hand(struct core *k, uint32_t overrides)
     assert_accepted(core_step(k, STEP_FENCE, A), k);
 }
 
-static void a_promotion_by_hand_keeps_its_target(struct core *k)
+TEST_ON(a_promotion_by_hand_keeps_its_target, struct core *k)
 {
     begin_by_hand(k, 0);
     sever_at(k, C, 1, 200);
@@ -443,7 +445,7 @@ static void a_promotion_by_hand_keeps_its_target(struct core *k)
     assert_why("site-c is ahead of site-b");
 }
 
-static void a_promotion_by_hand_waits_for_its_target(struct core *k)
+TEST_ON(a_promotion_by_hand_waits_for_its_target, struct core *k)
 {
     begin_by_hand(k, 0);
     sever_at(k, C, 1, 200);
@@ -454,7 +456,7 @@ static void a_promotion_by_hand_waits_for_its_target(struct core *k)
     assert_why("site-b: its coordinator is not in contact");
 }
 
-static void a_promotion_by_hand_severs_after_the_proof(struct core *k)
+TEST_ON(a_promotion_by_hand_severs_after_the_proof, struct core *k)
 {
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
     assert_accepted(core_promises_ended(k, NODE_B), k); /* the lease itself still runs */
@@ -472,7 +474,7 @@ static void lack(struct core *k, uint64_t gap_bytes, bool known)
     run->position.gap_bytes = gap_bytes;
 }
 
-static void a_candidate_lacks_no_more_than_the_policy_allows(struct core *k)
+TEST_ON(a_candidate_lacks_no_more_than_the_policy_allows, struct core *k)
 {
     core_ready_to_promote(k);
     lack(k, core_app(k)->config.max_lag_bytes, true);
@@ -486,7 +488,7 @@ static void a_candidate_lacks_no_more_than_the_policy_allows(struct core *k)
 }
 
 /* It went on acknowledging between the sever and its fence: where the fence found it counts, not what was seen before. */
-static void what_the_fence_found_counts_as_lacking(struct core *k)
+TEST_ON(what_the_fence_found_counts_as_lacking, struct core *k)
 {
     struct step_run *sever, *fence;
 
@@ -508,7 +510,7 @@ static void what_the_fence_found_counts_as_lacking(struct core *k)
     assert_int_equal(candidate(k), B);
 }
 
-static void a_person_may_override_what_is_lacking(struct core *k)
+TEST_ON(a_person_may_override_what_is_lacking, struct core *k)
 {
     begin_by_hand(k, 1u << GATE_READY);
     assert_accepted(core_heard(k, NODE_C, false), k);
@@ -517,51 +519,4 @@ static void a_person_may_override_what_is_lacking(struct core *k)
     assert_int_equal(candidate(k), SITE_NONE); /* nobody has said how much may be lost */
     core_operation(k)->overrides |= 1u << GATE_GAP;
     assert_int_equal(candidate(k), B);
-}
-
-#define TEST(name) CORE_TEST(name, core_setup)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(every_step_has_a_deadline_and_words),
-        TEST(the_needs_of_the_steps_have_no_circle),
-        TEST(what_safety_rests_on_can_not_be_skipped),
-        TEST(an_operation_severs_all_others_and_fences_the_old_site),
-        TEST(the_largest_operation_has_room),
-        TEST(nothing_that_needs_the_promotion_is_due_before_it),
-        TEST(no_step_is_due_on_the_other_side_of_the_point_of_no_return),
-        TEST(the_configuration_says_how_long_its_own_steps_may_take),
-        TEST(whoever_has_to_switch_a_server_off_is_told_how),
-        TEST(a_person_is_asked_to_vouch_only_when_waiting_gives_no_proof),
-        TEST(a_failed_step_waits_before_it_is_due_again),
-        TEST(a_promotion_ends_what_is_not_needed_any_more),
-        TEST(an_undo_reverses_what_may_have_been_touched_and_no_more),
-        TEST(the_executor_of_the_site_runs_a_step),
-        TEST(a_fence_is_the_holders),
-        TEST(other_steps_do_not_wait_for_a_holder_that_was_replaced),
-        TEST(there_is_no_candidate_before_all_in_contact_are_severed),
-        TEST(the_greatest_position_is_the_candidate),
-        TEST(the_primarys_timeline_comes_before_the_position),
-        TEST(the_target_wins_among_equals),
-        TEST(a_silent_candidate_is_none),
-        TEST(a_candidate_whose_own_node_says_that_it_is_dead_is_none),
-        TEST(an_old_primary_is_no_candidate_of_a_failover),
-        TEST(an_old_primary_is_taken_when_a_person_forces_it),
-        TEST(a_forced_old_primary_is_not_enforced_before_it_says_so),
-        TEST(a_candidate_that_cannot_be_severed_does_not_hold_up_the_others),
-        TEST(a_target_that_is_lost_gives_way_to_another_that_was_ready),
-        TEST(a_target_that_is_lost_does_not_give_way_to_one_that_was_not_ready),
-        TEST(one_that_was_not_ready_may_still_be_ahead_of_the_target),
-        TEST(a_target_that_is_lost_after_it_was_severed_leaves_its_position_as_a_measure),
-        TEST(nobody_is_promoted_when_nobody_is_left),
-        TEST(a_promotion_by_hand_keeps_its_target),
-        TEST(a_promotion_by_hand_waits_for_its_target),
-        TEST(a_promotion_by_hand_severs_after_the_proof),
-        TEST(a_candidate_lacks_no_more_than_the_policy_allows),
-        TEST(what_the_fence_found_counts_as_lacking),
-        TEST(a_person_may_override_what_is_lacking),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

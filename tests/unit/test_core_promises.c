@@ -1,12 +1,14 @@
 /* The end of promises: an expiry proves nothing before somebody whom the holder surely asked says that no promise extends the lease. */
 #include "core_fixture.h"
 
+AROUND_EACH_TEST(core_setup, core_teardown);
+
 static bool proven(struct core *k)
 {
     return certificate_any(&core_app(k)->proof, &core_app(k)->lease, NULL);
 }
 
-static void an_expiry_proves_nothing_while_a_promise_may_extend_the_lease(struct core *k)
+TEST_ON(an_expiry_proves_nothing_while_a_promise_may_extend_the_lease, struct core *k)
 {
     core_lose_a(k);
     core_app(k)->lease.promises_ended_index = 0;
@@ -19,7 +21,7 @@ static void an_expiry_proves_nothing_while_a_promise_may_extend_the_lease(struct
     assert_accepted(core_assign(k, STEP_SEVER, B), k);
 }
 
-static void promises_may_be_over_before_the_lease_has_expired(struct core *k)
+TEST_ON(promises_may_be_over_before_the_lease_has_expired, struct core *k)
 {
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k); /* revokes it */
     assert_accepted(core_promises_ended(k, NODE_B), k);
@@ -28,7 +30,7 @@ static void promises_may_be_over_before_the_lease_has_expired(struct core *k)
     assert_true(proven(k));
 }
 
-static void only_who_was_surely_asked_ends_promises(struct core *k)
+TEST_ON(only_who_was_surely_asked_ends_promises, struct core *k)
 {
     assert_refused(core_promises_ended(k, NODE_B), k);
     core_expect_reason(k, "promises for it may still be given");
@@ -43,7 +45,7 @@ static void only_who_was_surely_asked_ends_promises(struct core *k)
 }
 
 /* The holder asks whom it knows: a node that became the executor behind its back has promised nothing, and knows of no promise. */
-static void an_executor_that_the_holder_may_not_know_ends_no_promises(struct core *k)
+TEST_ON(an_executor_that_the_holder_may_not_know_ends_no_promises, struct core *k)
 {
     k->state.members[4] = (struct member){ .id = 15, .site = B, .heard = true };
     assert_accepted(core_heard(k, NODE_B, false), k);
@@ -57,7 +59,7 @@ static void an_executor_that_the_holder_may_not_know_ends_no_promises(struct cor
     assert_accepted(core_promises_ended(k, 15), k); /* the holder of that epoch knew it */
 }
 
-static void a_site_that_became_eligible_behind_the_holders_back_ends_no_promises(struct core *k)
+TEST_ON(a_site_that_became_eligible_behind_the_holders_back_ends_no_promises, struct core *k)
 {
     core_add_c(k);
     assert_accepted(core_expire_alone(k), k);
@@ -65,7 +67,7 @@ static void a_site_that_became_eligible_behind_the_holders_back_ends_no_promises
     assert_accepted(core_promises_ended(k, NODE_B), k);
 }
 
-static void a_renewal_that_knows_the_new_executor_lets_it_end_promises(struct core *k)
+TEST_ON(a_renewal_that_knows_the_new_executor_lets_it_end_promises, struct core *k)
 {
     core_add_c(k);
     assert_accepted(core_renew(k, true), k);
@@ -73,7 +75,7 @@ static void a_renewal_that_knows_the_new_executor_lets_it_end_promises(struct co
     assert_accepted(core_promises_ended(k, NODE_C), k);
 }
 
-static void a_renewal_that_knows_the_future_is_refused(struct core *k)
+TEST_ON(a_renewal_that_knows_the_future_is_refused, struct core *k)
 {
     struct command *c = core_command(k, COMMAND_RENEW);
 
@@ -86,7 +88,7 @@ static void a_renewal_that_knows_the_future_is_refused(struct core *k)
     core_expect_reason(k, "which is not before its own");
 }
 
-static void a_person_may_vouch_when_nobody_can_end_the_promises(struct core *k)
+TEST_ON(a_person_may_vouch_when_nobody_can_end_the_promises, struct core *k)
 {
     k->state.members[4] = (struct member){ .id = 15, .site = B, .heard = true };
     assert_accepted(core_heard(k, NODE_B, false), k);
@@ -100,7 +102,7 @@ static void a_person_may_vouch_when_nobody_can_end_the_promises(struct core *k)
 }
 
 /* The node that held the lease may be cut off, and go on with its server by promises of one that is no executor any more. */
-static void another_node_at_the_site_is_granted_nothing_before_promises_are_over(struct core *k)
+TEST_ON(another_node_at_the_site_is_granted_nothing_before_promises_are_over, struct core *k)
 {
     k->state.members[4] = (struct member){ .id = 15, .site = A, .heard = true };
     assert_accepted(core_expire_alone(k), k);
@@ -112,13 +114,13 @@ static void another_node_at_the_site_is_granted_nothing_before_promises_are_over
     assert_accepted(core_grant(k, A, true), k);
 }
 
-static void the_same_node_is_granted_again_at_once(struct core *k)
+TEST_ON(the_same_node_is_granted_again_at_once, struct core *k)
 {
     assert_accepted(core_expire_alone(k), k);
     assert_accepted(core_grant(k, A, true), k);
 }
 
-static void a_service_of_one_site_waits_for_no_promises(struct core *k)
+TEST_ON(a_service_of_one_site_waits_for_no_promises, struct core *k)
 {
     struct service_config config = core_app(k)->config;
 
@@ -144,7 +146,7 @@ static void expect_no_grant_to_another_node(struct core *k)
     core_expect_reason(k, "another node held the lease, and nothing proves that its server is closed");
 }
 
-static void without_a_proof_no_other_node_of_the_site_is_granted(struct core *k)
+TEST_ON(without_a_proof_no_other_node_of_the_site_is_granted, struct core *k)
 {
     (void)second_node(k, A);
     assert_accepted(core_renew(k, false), k); /* break-glass */
@@ -155,7 +157,7 @@ static void without_a_proof_no_other_node_of_the_site_is_granted(struct core *k)
     assert_accepted(core_grant(k, A, true), k);
 }
 
-static void resuming_while_the_holder_is_away_is_no_proof(struct core *k)
+TEST_ON(resuming_while_the_holder_is_away_is_no_proof, struct core *k)
 {
     (void)second_node(k, A);
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
@@ -166,7 +168,7 @@ static void resuming_while_the_holder_is_away_is_no_proof(struct core *k)
     expect_no_grant_to_another_node(k);
 }
 
-static void a_veto_holds_against_another_node_of_the_site(struct core *k)
+TEST_ON(a_veto_holds_against_another_node_of_the_site, struct core *k)
 {
     (void)second_node(k, A);
     assert_accepted(core_expire_alone(k), k);
@@ -176,7 +178,7 @@ static void a_veto_holds_against_another_node_of_the_site(struct core *k)
     expect_no_grant_to_another_node(k);
 }
 
-static void a_site_that_may_have_promised_is_not_dropped(struct core *k)
+TEST_ON(a_site_that_may_have_promised_is_not_dropped, struct core *k)
 {
     struct service_config config = core_app(k)->config;
 
@@ -189,7 +191,7 @@ static void a_site_that_may_have_promised_is_not_dropped(struct core *k)
 }
 
 /* What one host severed, and how far it had come, says nothing about another host's server. */
-static void a_severed_server_binds_its_node(struct core *k)
+TEST_ON(a_severed_server_binds_its_node, struct core *k)
 {
     (void)second_node(k, B);
     core_ready_to_promote(k);
@@ -200,30 +202,4 @@ static void a_severed_server_binds_its_node(struct core *k)
     assert_accepted(core_heard(k, NODE_B, true), k);
     assert_accepted(core_promote(k, B), k);
     assert_int_equal(core_app(k)->lease.holder, NODE_B);
-}
-
-#define TEST(name) CORE_TEST(name, core_setup)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(an_expiry_proves_nothing_while_a_promise_may_extend_the_lease),
-        TEST(without_a_proof_no_other_node_of_the_site_is_granted),
-        TEST(resuming_while_the_holder_is_away_is_no_proof),
-        TEST(a_veto_holds_against_another_node_of_the_site),
-        TEST(a_site_that_may_have_promised_is_not_dropped),
-        TEST(a_severed_server_binds_its_node),
-        TEST(promises_may_be_over_before_the_lease_has_expired),
-        TEST(only_who_was_surely_asked_ends_promises),
-        TEST(an_executor_that_the_holder_may_not_know_ends_no_promises),
-        TEST(a_site_that_became_eligible_behind_the_holders_back_ends_no_promises),
-        TEST(a_renewal_that_knows_the_new_executor_lets_it_end_promises),
-        TEST(a_renewal_that_knows_the_future_is_refused),
-        TEST(a_person_may_vouch_when_nobody_can_end_the_promises),
-        TEST(another_node_at_the_site_is_granted_nothing_before_promises_are_over),
-        TEST(the_same_node_is_granted_again_at_once),
-        TEST(a_service_of_one_site_waits_for_no_promises),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,8 @@
 /* What PROMOTE refuses, how far an operator's override reaches, and how much a standby is known to lack. */
 #include "core_fixture.h"
 
+AROUND_EACH_TEST(core_setup, core_teardown);
+
 static char why[DETAIL_MAX_BYTES];
 
 static site_id candidate(struct core *k)
@@ -23,7 +25,7 @@ static void begin(struct core *k, enum operation_kind kind, uint32_t overrides, 
 }
 
 /* The standby is being reconnected, so its position is no longer true. */
-static void an_aborted_operation_promotes_nobody_even_with_a_new_proof(struct core *k)
+TEST_ON(an_aborted_operation_promotes_nobody_even_with_a_new_proof, struct core *k)
 {
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
     assert_accepted(core_step(k, STEP_FENCE, A) && core_step(k, STEP_SEVER, B), k);
@@ -33,7 +35,7 @@ static void an_aborted_operation_promotes_nobody_even_with_a_new_proof(struct co
     core_expect_reason(k, "is not before its point of no return");
 }
 
-static void the_entry_the_operation_and_the_lease_must_name_one_epoch(struct core *k)
+TEST_ON(the_entry_the_operation_and_the_lease_must_name_one_epoch, struct core *k)
 {
     struct operation op;
     enum certificate_kind kind;
@@ -47,14 +49,14 @@ static void the_entry_the_operation_and_the_lease_must_name_one_epoch(struct cor
                              named == epoch && op.old_epoch == epoch);
 }
 
-static void an_entry_that_names_no_site_is_refused_while_there_is_no_candidate(struct core *k)
+TEST_ON(an_entry_that_names_no_site_is_refused_while_there_is_no_candidate, struct core *k)
 {
     core_begin_failover(k);
     assert_refused(core_promote(k, SITE_NONE), k);
     core_expect_reason(k, "is not the candidate");
 }
 
-static void a_site_without_an_executor_gets_no_lease(struct core *k)
+TEST_ON(a_site_without_an_executor_gets_no_lease, struct core *k)
 {
     core_ready_to_promote(k);
     core_app(k)->views[B].executor = 0;
@@ -63,7 +65,7 @@ static void a_site_without_an_executor_gets_no_lease(struct core *k)
     core_expect_reason(k, "the site has no executor");
 }
 
-static void the_target_does_not_win_against_a_standby_that_holds_more(struct core *k)
+TEST_ON(the_target_does_not_win_against_a_standby_that_holds_more, struct core *k)
 {
     core_add_c(k);
     core_lose_a(k);
@@ -73,7 +75,7 @@ static void the_target_does_not_win_against_a_standby_that_holds_more(struct cor
     assert_int_equal(candidate(k), B);
 }
 
-static void the_last_attempt_to_sever_a_standby_is_waited_for(struct core *k)
+TEST_ON(the_last_attempt_to_sever_a_standby_is_waited_for, struct core *k)
 {
     begin(k, OPERATION_FAILOVER, 0, 0);
     sever_at(k, B, 1, 100);
@@ -85,7 +87,7 @@ static void the_last_attempt_to_sever_a_standby_is_waited_for(struct core *k)
     assert_int_equal(candidate(k), SITE_NONE);
 }
 
-static void a_standby_that_has_branched_off_is_promoted_only_as_a_forced_target(struct core *unused)
+TEST_ON(a_standby_that_has_branched_off_is_promoted_only_as_a_forced_target, struct core *unused)
 {
     static const struct {
         enum operation_kind kind;
@@ -111,7 +113,7 @@ static void a_standby_that_has_branched_off_is_promoted_only_as_a_forced_target(
     }
 }
 
-static void forcing_the_target_does_not_make_another_old_primary_a_candidate(struct core *k)
+TEST_ON(forcing_the_target_does_not_make_another_old_primary_a_candidate, struct core *k)
 {
     begin(k, OPERATION_PROMOTE, 1u << GATE_STANDBY, 0);
     sever_at(k, B, 1, 100);
@@ -120,7 +122,7 @@ static void forcing_the_target_does_not_make_another_old_primary_a_candidate(str
     assert_int_equal(candidate(k), B);
 }
 
-static void a_standby_lacks_the_greater_of_what_it_saw_and_what_the_fence_found(struct core *k)
+TEST_ON(a_standby_lacks_the_greater_of_what_it_saw_and_what_the_fence_found, struct core *k)
 {
     static const struct {
         struct position fence, standby;
@@ -147,39 +149,18 @@ static void a_standby_lacks_the_greater_of_what_it_saw_and_what_the_fence_found(
     }
 }
 
-static void a_move_by_hand_is_not_undone_for_a_loss_that_the_policy_allows(struct core *k)
+TEST_ON(a_move_by_hand_is_not_undone_for_a_loss_that_the_policy_allows, struct core *k)
 {
     begin(k, OPERATION_PROMOTE, 0, 100 + core_app(k)->config.max_lag_bytes);
     sever_at(k, B, 1, 100);
     assert_false(promotion_lacks_too_much(&k->state, core_operation(k)));
 }
 
-static void a_failover_whose_target_lacks_too_much_waits_for_the_other_standby(struct core *k)
+TEST_ON(a_failover_whose_target_lacks_too_much_waits_for_the_other_standby, struct core *k)
 {
     begin(k, OPERATION_FAILOVER, 0, 0x9000);
     sever_at(k, B, 1, 100);
     assert_false(promotion_lacks_too_much(&k->state, core_operation(k)));
     sever_at(k, C, 1, 0x9000);
     assert_accepted(core_promote(k, C), k);
-}
-
-#define TEST(name) CORE_TEST(name, core_setup)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(an_aborted_operation_promotes_nobody_even_with_a_new_proof),
-        TEST(the_entry_the_operation_and_the_lease_must_name_one_epoch),
-        TEST(an_entry_that_names_no_site_is_refused_while_there_is_no_candidate),
-        TEST(a_site_without_an_executor_gets_no_lease),
-        TEST(the_target_does_not_win_against_a_standby_that_holds_more),
-        TEST(the_last_attempt_to_sever_a_standby_is_waited_for),
-        TEST(a_standby_that_has_branched_off_is_promoted_only_as_a_forced_target),
-        TEST(forcing_the_target_does_not_make_another_old_primary_a_candidate),
-        TEST(a_standby_lacks_the_greater_of_what_it_saw_and_what_the_fence_found),
-        TEST(a_move_by_hand_is_not_undone_for_a_loss_that_the_policy_allows),
-        TEST(a_failover_whose_target_lacks_too_much_waits_for_the_other_standby),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

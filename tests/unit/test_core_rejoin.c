@@ -3,13 +3,15 @@
 
 #include "core/rejoin.h"
 
+AROUND_EACH_TEST(core_setup, core_teardown);
+
 /* The service is at A, and B's server was the primary before. */
 static const char *objection(struct core *k)
 {
     return rejoin_objection(&k->state, APP, B, NODE_B);
 }
 
-static void it_waits_for_a_new_primary_that_leads(struct core *k)
+TEST_ON(it_waits_for_a_new_primary_that_leads, struct core *k)
 {
     struct service *svc = core_app(k);
 
@@ -26,7 +28,7 @@ static void it_waits_for_a_new_primary_that_leads(struct core *k)
     assert_non_null(strstr(objection(k), "no live lease yet"));
 }
 
-static void it_is_nobody_elses_server(struct core *k)
+TEST_ON(it_is_nobody_elses_server, struct core *k)
 {
     k->holding.lsn = 0x9000;
     assert_accepted(core_renew(k, true), k);
@@ -35,7 +37,7 @@ static void it_is_nobody_elses_server(struct core *k)
     assert_non_null(strstr(rejoin_objection(&k->state, APP, SITE_NONE, NODE_B), "no database"));
 }
 
-static void people_and_operations_are_not_disturbed(struct core *k)
+TEST_ON(people_and_operations_are_not_disturbed, struct core *k)
 {
     k->holding.lsn = 0x9000;
     assert_accepted(core_renew(k, true), k);
@@ -46,7 +48,7 @@ static void people_and_operations_are_not_disturbed(struct core *k)
     assert_non_null(strstr(objection(k), "an operation is under way"));
 }
 
-static void what_is_rewritten_is_not_promoted(struct core *k)
+TEST_ON(what_is_rewritten_is_not_promoted, struct core *k)
 {
     struct opinion *own = &core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)];
 
@@ -75,7 +77,7 @@ static bool receives(struct core *k, bool streaming)
     return core_apply(k);
 }
 
-static void a_standby_that_receives_nothing_is_looked_at_too(struct core *k)
+TEST_ON(a_standby_that_receives_nothing_is_looked_at_too, struct core *k)
 {
     k->holding.lsn = 0x9000;
     assert_accepted(receives(k, false), k);
@@ -88,7 +90,7 @@ static void a_standby_that_receives_nothing_is_looked_at_too(struct core *k)
     assert_int_equal(rejoin_scope(&k->state, APP, B, 0), REJOIN_STUCK);
 }
 
-static void a_person_orders_it_for_a_minute(struct core *k)
+TEST_ON(a_person_orders_it_for_a_minute, struct core *k)
 {
     k->holding.lsn = 0x9000;
     assert_accepted(core_renew(k, true), k);
@@ -111,7 +113,7 @@ static void a_person_orders_it_for_a_minute(struct core *k)
     assert_int_not_equal(rejoin_scope(&k->state, APP, B, 0), REJOIN_ORDERED);
 }
 
-static void it_is_not_ordered_while_the_node_says_that_it_has_begun(struct core *k)
+TEST_ON(it_is_not_ordered_while_the_node_says_that_it_has_begun, struct core *k)
 {
     k->holding.lsn = 0x9000;
     assert_accepted(core_renew(k, true), k);
@@ -121,12 +123,12 @@ static void it_is_not_ordered_while_the_node_says_that_it_has_begun(struct core 
     core_expect_reason(k, "it is being made a standby already");
 }
 
-static void a_standby_that_receives_is_not_stuck(struct core *k)
+TEST_ON(a_standby_that_receives_is_not_stuck, struct core *k)
 {
     assert_int_equal(rejoin_scope(&k->state, APP, B, 0), REJOIN_OLD_PRIMARY);
 }
 
-static void a_site_that_the_service_does_not_list_is_left_alone(struct core *k)
+TEST_ON(a_site_that_the_service_does_not_list_is_left_alone, struct core *k)
 {
     assert_non_null(strstr(rejoin_objection(&k->state, APP, C, NODE_C), "no database"));
     core_app(k)->present = false;
@@ -134,7 +136,7 @@ static void a_site_that_the_service_does_not_list_is_left_alone(struct core *k)
 }
 
 /* DNS that cannot be changed must not leave the service without a standby. */
-static void it_does_not_wait_for_the_steps_that_follow_the_first_write(struct core *k)
+TEST_ON(it_does_not_wait_for_the_steps_that_follow_the_first_write, struct core *k)
 {
     core_ready_to_follow(k);
     k->holding.timeline = 2;
@@ -142,24 +144,4 @@ static void it_does_not_wait_for_the_steps_that_follow_the_first_write(struct co
     assert_accepted(core_heard(k, NODE_A, true), k);
     assert_true(operation_active(core_operation(k)));
     assert_null(rejoin_objection(&k->state, APP, A, NODE_A));
-}
-
-#define TEST(name) CORE_TEST(name, core_setup)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(it_waits_for_a_new_primary_that_leads),
-        TEST(it_is_nobody_elses_server),
-        TEST(people_and_operations_are_not_disturbed),
-        TEST(what_is_rewritten_is_not_promoted),
-        TEST(a_standby_that_receives_nothing_is_looked_at_too),
-        TEST(a_person_orders_it_for_a_minute),
-        TEST(it_is_not_ordered_while_the_node_says_that_it_has_begun),
-        TEST(a_standby_that_receives_is_not_stuck),
-        TEST(a_site_that_the_service_does_not_list_is_left_alone),
-        TEST(it_does_not_wait_for_the_steps_that_follow_the_first_write),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -47,7 +47,9 @@ static int begin(void **state)
     return 0;
 }
 
-static void its_steps_are_done_and_nothing_moves(struct core *k)
+AROUND_EACH_TEST(begin, core_teardown);
+
+TEST_ON(its_steps_are_done_and_nothing_moves, struct core *k)
 {
     const struct service *svc = core_app(k);
     epoch_t epoch = svc->lease.epoch;
@@ -85,7 +87,7 @@ static void assert_given_up(struct core *k, enum operation_kind next)
 }
 
 /* Also where the failover is only proposed: a runbook may wait for days. */
-static void a_failover_does_not_wait_for_it(struct core *k)
+TEST_ON(a_failover_does_not_wait_for_it, struct core *k)
 {
     for (enum mode mode = MODE_AUTO; mode <= MODE_PROPOSE; mode++) {
         core_app(k)->config.mode = mode;
@@ -100,7 +102,7 @@ static void a_failover_does_not_wait_for_it(struct core *k)
     }
 }
 
-static void a_move_by_hand_waits_until_a_person_has_ended_it(struct core *k)
+TEST_ON(a_move_by_hand_waits_until_a_person_has_ended_it, struct core *k)
 {
     assert_accepted(run(k, "restore"), k);
     assert_accepted(core_assign(k, FIRST, A), k);
@@ -114,7 +116,7 @@ static void a_move_by_hand_waits_until_a_person_has_ended_it(struct core *k)
     assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
 }
 
-static void the_runbook_that_stands_a_site_down_yields_to_a_promotion_but_to_no_switchover(struct core *k)
+TEST_ON(the_runbook_that_stands_a_site_down_yields_to_a_promotion_but_to_no_switchover, struct core *k)
 {
     text_set(core_app(k)->config.on_leave, NAME_MAX_BYTES, "restore");
     assert_accepted(run_at(k, "restore", B), k);
@@ -123,7 +125,7 @@ static void the_runbook_that_stands_a_site_down_yields_to_a_promotion_but_to_no_
 }
 
 /* To start the application there before a planned move, for example. */
-static void it_may_act_at_another_site(struct core *k)
+TEST_ON(it_may_act_at_another_site, struct core *k)
 {
     assert_accepted(run_at(k, "restore", B), k);
     assert_accepted(core_assign(k, FIRST, B), k);
@@ -133,7 +135,7 @@ static void it_may_act_at_another_site(struct core *k)
     core_expect_reason(k, "site-c is no site of app");
 }
 
-static void a_step_that_was_corrected_begins_anew(struct core *k)
+TEST_ON(a_step_that_was_corrected_begins_anew, struct core *k)
 {
     struct service_config config;
 
@@ -145,20 +147,4 @@ static void a_step_that_was_corrected_begins_anew(struct core *k)
     config.runbooks[0].step_count = 1;
     assert_refused(core_configure(k, &config), k);
     core_expect_reason(k, "is active");
-}
-
-#define TEST(name) CORE_TEST(name, begin)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(its_steps_are_done_and_nothing_moves),
-        TEST(a_failover_does_not_wait_for_it),
-        TEST(a_move_by_hand_waits_until_a_person_has_ended_it),
-        TEST(the_runbook_that_stands_a_site_down_yields_to_a_promotion_but_to_no_switchover),
-        TEST(it_may_act_at_another_site),
-        TEST(a_step_that_was_corrected_begins_anew),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,8 @@
 /* What the cluster begins by itself, when it does, and when it waits for a person. */
 #include "core_drill_fixture.h"
 
+AROUND_EACH_TEST(leader_setup, core_teardown);
+
 static void plan_drills(struct core *k, struct drills_config drills)
 {
     static struct service_config config;
@@ -25,7 +27,7 @@ static void score_low(struct core *k)
     assert_true(core_event_says(k, EVENT_ALARM, "automatic failover is off: the check scores 90"));
 }
 
-static void a_low_score_stops_the_automatic_failover_and_no_person(struct core *k)
+TEST_ON(a_low_score_stops_the_automatic_failover_and_no_person, struct core *k)
 {
     score_low(k);
     serve(k, 60000);
@@ -35,7 +37,7 @@ static void a_low_score_stops_the_automatic_failover_and_no_person(struct core *
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
 }
 
-static void a_check_that_the_disaster_has_spoiled_stops_nothing(struct core *k)
+TEST_ON(a_check_that_the_disaster_has_spoiled_stops_nothing, struct core *k)
 {
     score_low(k);
     serve(k, 1000);
@@ -44,7 +46,7 @@ static void a_check_that_the_disaster_has_spoiled_stops_nothing(struct core *k)
     assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
 }
 
-static void a_low_score_is_checked_again_soon_and_a_good_one_on_schedule(struct core *k)
+TEST_ON(a_low_score_is_checked_again_soon_and_a_good_one_on_schedule, struct core *k)
 {
     score_low(k);
     assert_false(leader_does(k, COMMAND_OPERATION_START));
@@ -62,7 +64,7 @@ static void a_low_score_is_checked_again_soon_and_a_good_one_on_schedule(struct 
     assert_int_equal(core_app(k)->schedule.finding_count, 0);
 }
 
-static void an_isolated_drill_begins_by_itself_and_a_move_only_alarms(struct core *k)
+TEST_ON(an_isolated_drill_begins_by_itself_and_a_move_only_alarms, struct core *k)
 {
     uint64_t events;
 
@@ -84,7 +86,7 @@ static void an_isolated_drill_begins_by_itself_and_a_move_only_alarms(struct cor
     assert_int_equal(drill(k)->mode, DRILL_ISOLATED);
 }
 
-static void a_move_begins_by_itself_in_its_hour_and_once(struct core *k)
+TEST_ON(a_move_begins_by_itself_in_its_hour_and_once, struct core *k)
 {
     struct service *svc = core_app(k);
     int64_t due_ms;
@@ -139,7 +141,7 @@ static void only_a_person_brings_it_home(struct core *k, const char *alarm)
     assert_false(drill_active(drill(k)));
 }
 
-static void a_way_home_that_was_undone_waits_for_a_person(struct core *k)
+TEST_ON(a_way_home_that_was_undone_waits_for_a_person, struct core *k)
 {
     leave_on_schedule(k);
     assert_true(leader_does(k, COMMAND_OPERATION_START));
@@ -147,7 +149,7 @@ static void a_way_home_that_was_undone_waits_for_a_person(struct core *k)
     only_a_person_brings_it_home(k, "was undone: coordctl failback app");
 }
 
-static void a_way_home_that_is_late_waits_for_a_person(struct core *k)
+TEST_ON(a_way_home_that_is_late_waits_for_a_person, struct core *k)
 {
     leave_on_schedule(k);
     assert_true(drill_next(&k->state, APP, k->now_ms + DRILL_LATE_MS - 60000, &next));
@@ -156,7 +158,7 @@ static void a_way_home_that_is_late_waits_for_a_person(struct core *k)
     only_a_person_brings_it_home(k, "an hour late: coordctl failback app");
 }
 
-static void one_service_moves_at_a_time(struct core *k)
+TEST_ON(one_service_moves_at_a_time, struct core *k)
 {
     static struct service_config config;
     struct service *other = &k->state.services[1];
@@ -180,7 +182,7 @@ static void one_service_moves_at_a_time(struct core *k)
     assert_false(drill_next(&k->state, APP, k->now_ms, &next));
 }
 
-static void no_move_begins_within_a_day_after_a_real_failover(struct core *k)
+TEST_ON(no_move_begins_within_a_day_after_a_real_failover, struct core *k)
 {
     int64_t due_ms = plan_move(k);
 
@@ -197,7 +199,7 @@ static void no_move_begins_within_a_day_after_a_real_failover(struct core *k)
     assert_true(leader_does(k, COMMAND_DRILL_START));
 }
 
-static void a_check_that_a_failed_server_has_spoiled_stops_nothing(struct core *k)
+TEST_ON(a_check_that_a_failed_server_has_spoiled_stops_nothing, struct core *k)
 {
     score_low(k);
     fail_beside_a_live_lease(k, A);
@@ -207,7 +209,7 @@ static void a_check_that_a_failed_server_has_spoiled_stops_nothing(struct core *
     assert_true(schedule_disarms(core_app(k)));
 }
 
-static void nothing_begins_while_the_service_is_paused_or_not_well(struct core *k)
+TEST_ON(nothing_begins_while_the_service_is_paused_or_not_well, struct core *k)
 {
     plan_drills(k, (struct drills_config){ .check = PERIOD_DAILY });
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
@@ -221,7 +223,7 @@ static void nothing_begins_while_the_service_is_paused_or_not_well(struct core *
     assert_true(schedule_next(&k->state, APP, k->now_ms, &next));
 }
 
-static void a_silent_node_aborts_a_check_and_no_other_runbook(struct core *k)
+TEST_ON(a_silent_node_aborts_a_check_and_no_other_runbook, struct core *k)
 {
     assert_accepted(run(k, "drill-check", B), k);
     assert_false(schedule_ends(&k->state, APP, &next));
@@ -232,7 +234,7 @@ static void a_silent_node_aborts_a_check_and_no_other_runbook(struct core *k)
     assert_false(schedule_ends(&k->state, APP, &next));
 }
 
-static void an_isolated_drill_that_failed_is_tried_again_the_next_day(struct core *k)
+TEST_ON(an_isolated_drill_that_failed_is_tried_again_the_next_day, struct core *k)
 {
     serve(k, 30 * SCHEDULE_DAY_MS);
     plan_drills(k, (struct drills_config){ .isolated = PERIOD_WEEKLY });
@@ -245,7 +247,7 @@ static void an_isolated_drill_that_failed_is_tried_again_the_next_day(struct cor
     assert_true(leader_does(k, COMMAND_DRILL_START));
 }
 
-static void no_move_begins_that_needs_a_person_or_follows_a_low_score(struct core *k)
+TEST_ON(no_move_begins_that_needs_a_person_or_follows_a_low_score, struct core *k)
 {
     struct service *svc = core_app(k);
     int64_t due_ms;
@@ -260,25 +262,4 @@ static void no_move_begins_that_needs_a_person_or_follows_a_low_score(struct cor
     svc->schedule.low_since_ms = 0;
     svc->config.accept_vm_pause = false; /* the machine would be switched off */
     assert_false(schedule_next(&k->state, APP, schedule_row(svc, DRILL_LOSS, k->now_ms).due_ms, &next));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_low_score_stops_the_automatic_failover_and_no_person),
-        TEST(a_check_that_the_disaster_has_spoiled_stops_nothing),
-        TEST(a_low_score_is_checked_again_soon_and_a_good_one_on_schedule),
-        TEST(an_isolated_drill_begins_by_itself_and_a_move_only_alarms),
-        TEST(a_move_begins_by_itself_in_its_hour_and_once),
-        TEST(a_way_home_that_was_undone_waits_for_a_person),
-        TEST(a_way_home_that_is_late_waits_for_a_person),
-        TEST(one_service_moves_at_a_time),
-        TEST(no_move_begins_within_a_day_after_a_real_failover),
-        TEST(a_check_that_a_failed_server_has_spoiled_stops_nothing),
-        TEST(nothing_begins_while_the_service_is_paused_or_not_well),
-        TEST(a_silent_node_aborts_a_check_and_no_other_runbook),
-        TEST(an_isolated_drill_that_failed_is_tried_again_the_next_day),
-        TEST(no_move_begins_that_needs_a_person_or_follows_a_low_score),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,8 @@
 
 #include "core/standby.h"
 
+AROUND_EACH_TEST(core_setup, core_teardown);
+
 static bool b_says(struct core *k, bool streaming)
 {
     struct command *c = core_command(k, COMMAND_OPINION);
@@ -26,7 +28,7 @@ static void pass_lag(struct core *k)
     core_pass(k, core_app(k)->config.max_lag_ms + 1);
 }
 
-static void what_it_misses_while_the_primary_writes_makes_it_no_target(struct core *k)
+TEST_ON(what_it_misses_while_the_primary_writes_makes_it_no_target, struct core *k)
 {
     assert_accepted(b_says(k, true), k);
     assert_accepted(b_says(k, false), k);
@@ -42,7 +44,7 @@ static void what_it_misses_while_the_primary_writes_makes_it_no_target(struct co
     assert_false(no(k));
 }
 
-static void what_it_misses_of_a_dead_primary_is_nothing(struct core *k)
+TEST_ON(what_it_misses_of_a_dead_primary_is_nothing, struct core *k)
 {
     assert_accepted(b_says(k, true), k);
     core_lose_a(k);
@@ -54,7 +56,7 @@ static void what_it_misses_of_a_dead_primary_is_nothing(struct core *k)
     assert_false(no(k));
 }
 
-static void a_short_interruption_costs_nothing(struct core *k)
+TEST_ON(a_short_interruption_costs_nothing, struct core *k)
 {
     assert_accepted(b_says(k, true), k);
     assert_accepted(b_says(k, false), k);
@@ -66,7 +68,7 @@ static void a_short_interruption_costs_nothing(struct core *k)
 }
 
 /* Its site was cut off from everybody; when it is back, the primary is dead, and what it last said is of long ago. */
-static void a_silent_site_must_say_anew_that_it_receives(struct core *k)
+TEST_ON(a_silent_site_must_say_anew_that_it_receives, struct core *k)
 {
     assert_accepted(b_says(k, true), k);
     assert_accepted(core_heard(k, NODE_B, false), k);
@@ -80,7 +82,7 @@ static void a_silent_site_must_say_anew_that_it_receives(struct core *k)
     assert_false(no(k));
 }
 
-static void the_primary_is_never_behind_itself(struct core *k)
+TEST_ON(the_primary_is_never_behind_itself, struct core *k)
 {
     pass_lag(k);
     assert_accepted(core_renew(k, true), k);
@@ -89,7 +91,7 @@ static void the_primary_is_never_behind_itself(struct core *k)
 }
 
 /* An alarm with each renewal would push all other events out. */
-static void a_standby_that_stays_behind_is_reported_once(struct core *k)
+TEST_ON(a_standby_that_stays_behind_is_reported_once, struct core *k)
 {
     uint64_t events;
 
@@ -101,23 +103,8 @@ static void a_standby_that_stays_behind_is_reported_once(struct core *k)
     assert_int_equal(k->state.events.last_number, events);
 }
 
-static void a_late_word_of_a_silent_node_does_not_show_that_it_receives(struct core *k)
+TEST_ON(a_late_word_of_a_silent_node_does_not_show_that_it_receives, struct core *k)
 {
     assert_accepted(core_heard(k, NODE_B, false) && b_says(k, true), k);
     assert_false(standby_receives(&k->state, core_app(k), B));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CORE_TEST(what_it_misses_while_the_primary_writes_makes_it_no_target, core_setup),
-        CORE_TEST(what_it_misses_of_a_dead_primary_is_nothing, core_setup),
-        CORE_TEST(a_short_interruption_costs_nothing, core_setup),
-        CORE_TEST(a_silent_site_must_say_anew_that_it_receives, core_setup),
-        CORE_TEST(the_primary_is_never_behind_itself, core_setup),
-        CORE_TEST(a_standby_that_stays_behind_is_reported_once, core_setup),
-        CORE_TEST(a_late_word_of_a_silent_node_does_not_show_that_it_receives, core_setup),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,8 @@
 /* The invariants that no entry may break, the look-ups, and the ring of events. */
 #include "core_fixture.h"
 
+AROUND_EACH_TEST(core_setup, core_teardown);
+
 static void assert_broken(struct core *k, const char *part)
 {
     struct error err = ERROR_NONE;
@@ -11,7 +13,7 @@ static void assert_broken(struct core *k, const char *part)
         fail_msg("\"%s\" does not say \"%s\"", err.text, part);
 }
 
-static void a_healthy_state_is_sound(struct core *k)
+TEST_ON(a_healthy_state_is_sound, struct core *k)
 {
     assert_int_equal(state_check(&k->state, NULL), STATUS_OK);
 }
@@ -27,7 +29,7 @@ static bool put_service(struct core *k, unsigned number)
     return k->outcome.status == STATUS_OK;
 }
 
-static void a_cluster_has_room_for_250_services(struct core *k)
+TEST_ON(a_cluster_has_room_for_250_services, struct core *k)
 {
     for (unsigned number = 2; number <= 250; number++)
         assert_accepted(put_service(k, number), k);
@@ -36,19 +38,19 @@ static void a_cluster_has_room_for_250_services(struct core *k)
     assert_int_equal(state_check(&k->state, NULL), STATUS_OK);
 }
 
-static void an_epoch_above_the_counter_is_noticed(struct core *k)
+TEST_ON(an_epoch_above_the_counter_is_noticed, struct core *k)
 {
     k->state.epoch_counter--;
     assert_broken(k, "above the counter");
 }
 
-static void a_lease_of_another_site_than_the_primary_is_noticed(struct core *k)
+TEST_ON(a_lease_of_another_site_than_the_primary_is_noticed, struct core *k)
 {
     core_app(k)->primary = B;
     assert_broken(k, "the lease is site-a's, the primary is site-b");
 }
 
-static void a_live_lease_without_holder_or_ttl_is_noticed(struct core *k)
+TEST_ON(a_live_lease_without_holder_or_ttl_is_noticed, struct core *k)
 {
     struct lease *lease = &core_app(k)->lease;
 
@@ -59,20 +61,20 @@ static void a_live_lease_without_holder_or_ttl_is_noticed(struct core *k)
     assert_broken(k, "without ttl or holder");
 }
 
-static void a_certificate_under_a_live_lease_is_noticed(struct core *k)
+TEST_ON(a_certificate_under_a_live_lease_is_noticed, struct core *k)
 {
     certificate_give(&core_app(k)->proof, CERT_OPERATOR, core_app(k)->lease.epoch, k->state.applied_index);
     assert_broken(k, "a certificate was given under a live lease");
 }
 
-static void two_services_with_one_epoch_are_noticed(struct core *k)
+TEST_ON(two_services_with_one_epoch_are_noticed, struct core *k)
 {
     k->state.services[5] = *core_app(k);
     k->state.service_end = 6;
     assert_broken(k, "share epoch");
 }
 
-static void promises_that_end_under_a_live_lease_are_noticed(struct core *k)
+TEST_ON(promises_that_end_under_a_live_lease_are_noticed, struct core *k)
 {
     core_app(k)->lease.promises_ended_index = k->state.applied_index;
     assert_broken(k, "under a lease that is live");
@@ -81,7 +83,7 @@ static void promises_that_end_under_a_live_lease_are_noticed(struct core *k)
     assert_broken(k, "promises ended at");
 }
 
-static void an_executor_whose_entry_is_not_applied_is_noticed(struct core *k)
+TEST_ON(an_executor_whose_entry_is_not_applied_is_noticed, struct core *k)
 {
     struct site_view *view = &core_app(k)->views[B];
 
@@ -94,13 +96,13 @@ static void an_executor_whose_entry_is_not_applied_is_noticed(struct core *k)
     assert_broken(k, "the executor at site-b");
 }
 
-static void a_holder_that_knows_the_future_is_noticed(struct core *k)
+TEST_ON(a_holder_that_knows_the_future_is_noticed, struct core *k)
 {
     core_app(k)->lease.enforcement.known_index = k->state.applied_index + 1;
     assert_broken(k, "its holder knows entry");
 }
 
-static void a_running_operation_over_a_live_lease_is_noticed(struct core *k)
+TEST_ON(a_running_operation_over_a_live_lease_is_noticed, struct core *k)
 {
     core_begin_failover(k);
     core_app(k)->lease.state = LEASE_LIVE;
@@ -109,7 +111,7 @@ static void a_running_operation_over_a_live_lease_is_noticed(struct core *k)
     assert_broken(k, "live under a running operation");
 }
 
-static void a_promoted_operation_without_a_new_epoch_is_noticed(struct core *k)
+TEST_ON(a_promoted_operation_without_a_new_epoch_is_noticed, struct core *k)
 {
     core_ready_to_promote(k);
     assert_accepted(core_promote(k, B), k);
@@ -119,7 +121,7 @@ static void a_promoted_operation_without_a_new_epoch_is_noticed(struct core *k)
     assert_broken(k, "without a new epoch");
 }
 
-static void a_promotion_to_another_site_than_the_primary_is_noticed(struct core *k)
+TEST_ON(a_promotion_to_another_site_than_the_primary_is_noticed, struct core *k)
 {
     core_ready_to_follow(k);
     core_operation(k)->to = A;
@@ -128,13 +130,13 @@ static void a_promotion_to_another_site_than_the_primary_is_noticed(struct core 
     assert_broken(k, " runs");
 }
 
-static void a_member_that_cannot_read_the_log_is_noticed(struct core *k)
+TEST_ON(a_member_that_cannot_read_the_log_is_noticed, struct core *k)
 {
     k->state.members[0].version = k->state.cluster_version++;
     assert_broken(k, "node a1 reads up to version");
 }
 
-static void a_service_that_was_removed_counts_for_nothing(struct core *k)
+TEST_ON(a_service_that_was_removed_counts_for_nothing, struct core *k)
 {
     core_app(k)->present = false;
     core_app(k)->lease.holder = 0;
@@ -143,7 +145,7 @@ static void a_service_that_was_removed_counts_for_nothing(struct core *k)
     assert_false(state_site_is_primary(&k->state, A));
 }
 
-static void services_that_never_had_a_lease_share_no_epoch(struct core *k)
+TEST_ON(services_that_never_had_a_lease_share_no_epoch, struct core *k)
 {
     struct service_config config = core_app(k)->config;
 
@@ -153,7 +155,7 @@ static void services_that_never_had_a_lease_share_no_epoch(struct core *k)
     }
 }
 
-static void names_lead_to_numbers_and_back(struct core *k)
+TEST_ON(names_lead_to_numbers_and_back, struct core *k)
 {
     assert_int_equal(state_site(&k->state, "site-b"), B);
     assert_int_equal(state_site(&k->state, "nowhere"), SITE_NONE);
@@ -171,7 +173,7 @@ static void names_lead_to_numbers_and_back(struct core *k)
     assert_string_equal(verdict_word(VERDICT_COUNT), "no_verdict");
 }
 
-static void a_sites_node_is_the_first_that_is_heard(struct core *k)
+TEST_ON(a_sites_node_is_the_first_that_is_heard, struct core *k)
 {
     k->state.members[4] = (struct member){ .id = 15, .site = A, .heard = true };
     assert_int_equal(state_site_node(&k->state, A), NODE_A);
@@ -182,7 +184,7 @@ static void a_sites_node_is_the_first_that_is_heard(struct core *k)
     assert_int_equal(state_site_node(&k->state, 5), 0);
 }
 
-static void only_an_armed_unpaused_service_out_of_shadow_is_enforced(struct core *k)
+TEST_ON(only_an_armed_unpaused_service_out_of_shadow_is_enforced, struct core *k)
 {
     struct service *svc = core_app(k);
 
@@ -194,7 +196,7 @@ static void only_an_armed_unpaused_service_out_of_shadow_is_enforced(struct core
     }
 }
 
-static void the_last_events_are_kept(struct core *k)
+TEST_ON(the_last_events_are_kept, struct core *k)
 {
     uint64_t first = k->state.events.last_number;
 
@@ -222,7 +224,7 @@ static void note(void *ctx, const char *name, const char *value)
     text_add(ctx, 200, "%s=%s;", name, value);
 }
 
-static void an_event_becomes_a_sentence_where_it_is_read(struct core *k)
+TEST_ON(an_event_becomes_a_sentence_where_it_is_read, struct core *k)
 {
     char facts[200] = "";
 
@@ -237,7 +239,7 @@ static void an_event_becomes_a_sentence_where_it_is_read(struct core *k)
     assert_string_equal(said(k, NULL, NULL), "operation 12 withdrawn: site-a is back");
 }
 
-static void a_reason_stays_facts_inside_an_event(struct core *k)
+TEST_ON(a_reason_stays_facts_inside_an_event, struct core *k)
 {
     struct phrase by = phrase_of(PHRASE_BY, "%s\t%s", "alice", "new\tkernel");
     struct phrase paused = phrase_of(PHRASE_PAUSED, "%d\t%s\t%s", 14000, by.facts, "app");
@@ -250,7 +252,7 @@ static void a_reason_stays_facts_inside_an_event(struct core *k)
     assert_non_null(strstr(facts, ";cause=paused;"));
 }
 
-static void a_phrase_that_is_cut_or_unknown_is_said_as_far_as_it_goes(struct core *k)
+TEST_ON(a_phrase_that_is_cut_or_unknown_is_said_as_far_as_it_goes, struct core *k)
 {
     struct phrase p = phrase_quote("disk full");
 
@@ -264,7 +266,7 @@ static void a_phrase_that_is_cut_or_unknown_is_said_as_far_as_it_goes(struct cor
 }
 
 /* Or a reader would see the marks. */
-static void every_sentence_closes_what_it_opens(struct core *k)
+TEST_ON(every_sentence_closes_what_it_opens, struct core *k)
 {
     for (int fact = 0; fact < FACT_COUNT; fact++) {
         event_add(&k->state, (enum fact)fact, APP, A, 7, "1\t2\t3\t4\t5\t6\t7");
@@ -274,7 +276,7 @@ static void every_sentence_closes_what_it_opens(struct core *k)
         assert_null(strpbrk(phrase_say(phrase_of((enum phrase_kind)kind, "1\t2\t3\t4")).text, "{}[]\002"));
 }
 
-static void an_event_is_cut_rather_than_overrun(struct core *k)
+TEST_ON(an_event_is_cut_rather_than_overrun, struct core *k)
 {
     char text[SENTENCE_TEXT_MAX_BYTES * 2];
 
@@ -287,7 +289,7 @@ static void an_event_is_cut_rather_than_overrun(struct core *k)
 
 /* --- another node's snapshot, and a state that was kept --- */
 
-static void a_state_that_takes_something_back_is_not_taken(struct core *k)
+TEST_ON(a_state_that_takes_something_back_is_not_taken, struct core *k)
 {
     struct state *now = &k->state, *next = &k->before;
     uint64_t *rising[] = { &next->applied_index, &next->epoch_counter, &next->config_version, &next->next_member_id,
@@ -315,7 +317,7 @@ static void a_state_that_takes_something_back_is_not_taken(struct core *k)
 }
 
 /* Also when the same state is gone back to twice. */
-static void a_kept_state_goes_on_above_all_that_was_given_since(struct core *k)
+TEST_ON(a_kept_state_goes_on_above_all_that_was_given_since, struct core *k)
 {
     struct state *first = &k->before;
     uint64_t index = k->state.applied_index + 5000;
@@ -329,41 +331,4 @@ static void a_kept_state_goes_on_above_all_that_was_given_since(struct core *k)
     state_go_on(&k->state, 3, index);
     assert_true(k->state.epoch_counter >= first->epoch_counter + 10000000 * (uint64_t)GENERATION_EPOCHS);
     assert_true(k->state.next_member_id > first->next_member_id);
-}
-
-#define TEST(name) CORE_TEST(name, core_setup)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_healthy_state_is_sound),
-        TEST(a_cluster_has_room_for_250_services),
-        TEST(an_epoch_above_the_counter_is_noticed),
-        TEST(a_lease_of_another_site_than_the_primary_is_noticed),
-        TEST(a_live_lease_without_holder_or_ttl_is_noticed),
-        TEST(a_certificate_under_a_live_lease_is_noticed),
-        TEST(two_services_with_one_epoch_are_noticed),
-        TEST(promises_that_end_under_a_live_lease_are_noticed),
-        TEST(an_executor_whose_entry_is_not_applied_is_noticed),
-        TEST(a_holder_that_knows_the_future_is_noticed),
-        TEST(a_running_operation_over_a_live_lease_is_noticed),
-        TEST(a_promoted_operation_without_a_new_epoch_is_noticed),
-        TEST(a_promotion_to_another_site_than_the_primary_is_noticed),
-        TEST(a_member_that_cannot_read_the_log_is_noticed),
-        TEST(a_service_that_was_removed_counts_for_nothing),
-        TEST(services_that_never_had_a_lease_share_no_epoch),
-        TEST(names_lead_to_numbers_and_back),
-        TEST(a_sites_node_is_the_first_that_is_heard),
-        TEST(only_an_armed_unpaused_service_out_of_shadow_is_enforced),
-        TEST(the_last_events_are_kept),
-        TEST(an_event_becomes_a_sentence_where_it_is_read),
-        TEST(a_reason_stays_facts_inside_an_event),
-        TEST(a_phrase_that_is_cut_or_unknown_is_said_as_far_as_it_goes),
-        TEST(every_sentence_closes_what_it_opens),
-        TEST(an_event_is_cut_rather_than_overrun),
-        TEST(a_state_that_takes_something_back_is_not_taken),
-        TEST(a_kept_state_goes_on_above_all_that_was_given_since),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

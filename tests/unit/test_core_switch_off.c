@@ -3,7 +3,7 @@
 #include "core/plan.h"
 #include "core_fixture.h"
 
-#include <string.h>
+AROUND_EACH_TEST(core_setup, core_teardown);
 
 /* Nobody has accepted that a paused guest may let an answer out late. */
 static struct step_run *begin_with_a_machine_to_switch_off(struct core *k)
@@ -15,7 +15,7 @@ static struct step_run *begin_with_a_machine_to_switch_off(struct core *k)
     return &core_operation(k)->runs[core_run(k, STEP_SWITCH_OFF, A)];
 }
 
-static void a_lease_that_has_ended_is_not_enough_where_a_guest_may_be_paused(struct core *k)
+TEST_ON(a_lease_that_has_ended_is_not_enough_where_a_guest_may_be_paused, struct core *k)
 {
     (void)begin_with_a_machine_to_switch_off(k);
     assert_true(certificate_any(&core_app(k)->proof, &core_app(k)->lease, NULL));
@@ -25,7 +25,7 @@ static void a_lease_that_has_ended_is_not_enough_where_a_guest_may_be_paused(str
     assert_accepted(core_promote(k, B), k);
 }
 
-static void a_person_who_vouches_for_it_needs_no_machine(struct core *k)
+TEST_ON(a_person_who_vouches_for_it_needs_no_machine, struct core *k)
 {
     struct plan_wait wait;
 
@@ -39,7 +39,7 @@ static void a_person_who_vouches_for_it_needs_no_machine(struct core *k)
     assert_accepted(core_promote(k, B), k);
 }
 
-static void the_machine_stays_on_while_it_may_serve_or_its_node_can_fence(struct core *k)
+TEST_ON(the_machine_stays_on_while_it_may_serve_or_its_node_can_fence, struct core *k)
 {
     struct step_run *off = begin_with_a_machine_to_switch_off(k);
     struct operation *op = core_operation(k);
@@ -60,7 +60,7 @@ static void the_machine_stays_on_while_it_may_serve_or_its_node_can_fence(struct
 }
 
 /* The old primary may come back, and is all that there is. */
-static void nothing_is_switched_off_while_nobody_can_take_over(struct core *k)
+TEST_ON(nothing_is_switched_off_while_nobody_can_take_over, struct core *k)
 {
     struct step_run *off = begin_with_a_machine_to_switch_off(k);
 
@@ -69,7 +69,7 @@ static void nothing_is_switched_off_while_nobody_can_take_over(struct core *k)
     assert_int_equal(plan_run_node(&k->state, core_operation(k), off), 0);
 }
 
-static void nothing_is_switched_off_after_the_proof_before_a_standby_is_severed(struct core *k)
+TEST_ON(nothing_is_switched_off_after_the_proof_before_a_standby_is_severed, struct core *k)
 {
     core_app(k)->config.accept_vm_pause = false;
     text_set(core_app(k)->config.sites[A].switch_off_program, NAME_MAX_BYTES, "off-a1");
@@ -78,7 +78,7 @@ static void nothing_is_switched_off_after_the_proof_before_a_standby_is_severed(
 }
 
 /* Its lease has run out with its node's silence, and it takes writes without one. */
-static void the_machine_stays_on_for_a_paused_service_that_answers(struct core *k)
+TEST_ON(the_machine_stays_on_for_a_paused_service_that_answers, struct core *k)
 {
     struct step_run *off = begin_with_a_machine_to_switch_off(k);
     struct service *other = &k->state.services[APP + 1];
@@ -94,7 +94,7 @@ static void the_machine_stays_on_for_a_paused_service_that_answers(struct core *
     assert_int_equal(plan_run_node(&k->state, core_operation(k), off), 0);
 }
 
-static void a_third_site_switches_off_when_the_target_is_silent(struct core *k)
+TEST_ON(a_third_site_switches_off_when_the_target_is_silent, struct core *k)
 {
     struct step_run *off;
 
@@ -107,7 +107,7 @@ static void a_third_site_switches_off_when_the_target_is_silent(struct core *k)
     assert_int_equal(plan_run_node(&k->state, core_operation(k), off), NODE_C);
 }
 
-static void only_a_failover_that_needs_it_plans_to_end_a_machine(struct core *k)
+TEST_ON(only_a_failover_that_needs_it_plans_to_end_a_machine, struct core *k)
 {
     static const struct {
         enum operation_kind kind;
@@ -132,7 +132,7 @@ static void only_a_failover_that_needs_it_plans_to_end_a_machine(struct core *k)
 }
 
 /* Its agent is ended with the operation; the device may have its order by then. */
-static void whoever_undoes_a_failover_hears_of_the_machine(struct core *k)
+TEST_ON(whoever_undoes_a_failover_hears_of_the_machine, struct core *k)
 {
     (void)begin_with_a_machine_to_switch_off(k);
     assert_accepted(core_assign(k, STEP_SWITCH_OFF, A), k);
@@ -140,7 +140,7 @@ static void whoever_undoes_a_failover_hears_of_the_machine(struct core *k)
     assert_true(core_event_says(k, EVENT_ALARM, "the machine of site-a may be off: operation "));
 }
 
-static void a_machine_that_was_not_told_is_no_news(struct core *k)
+TEST_ON(a_machine_that_was_not_told_is_no_news, struct core *k)
 {
     (void)begin_with_a_machine_to_switch_off(k);
     assert_accepted(core_abort(k), k);
@@ -183,7 +183,7 @@ static void promote_by(struct core *k, enum certificate_kind kind)
     assert_int_equal(core_operation(k)->certificate, kind);
 }
 
-static void a_known_machine_that_is_off_ends_the_wait_for_the_lease(struct core *k)
+TEST_ON(a_known_machine_that_is_off_ends_the_wait_for_the_lease, struct core *k)
 {
     race_the_lease(k);
     assert_refused(core_assign(k, STEP_SEVER, B), k); /* the old primary may still acknowledge */
@@ -192,14 +192,14 @@ static void a_known_machine_that_is_off_ends_the_wait_for_the_lease(struct core 
     promote_by(k, CERT_DEVICE);
 }
 
-static void a_lease_that_ends_first_does_not_wait_for_the_device(struct core *k)
+TEST_ON(a_lease_that_ends_first_does_not_wait_for_the_device, struct core *k)
 {
     race_the_lease(k);
     assert_accepted(core_expire_alone(k), k);
     promote_by(k, CERT_EXPIRED);
 }
 
-static void an_order_under_way_is_withdrawn_when_the_node_fences_by_itself(struct core *k)
+TEST_ON(an_order_under_way_is_withdrawn_when_the_node_fences_by_itself, struct core *k)
 {
     race_the_lease(k);
     assert_accepted(core_heard(k, NODE_A, true), k);
@@ -209,7 +209,7 @@ static void an_order_under_way_is_withdrawn_when_the_node_fences_by_itself(struc
     promote_by(k, CERT_AGENT);
 }
 
-static void another_machine_that_is_off_proves_nothing(struct core *k)
+TEST_ON(another_machine_that_is_off_proves_nothing, struct core *k)
 {
     race_the_lease(k);
     k->machine = 8;
@@ -217,7 +217,7 @@ static void another_machine_that_is_off_proves_nothing(struct core *k)
     assert_false(proven(k));
 }
 
-static void nobody_is_believed_that_a_holder_who_is_heard_is_off(struct core *k)
+TEST_ON(nobody_is_believed_that_a_holder_who_is_heard_is_off, struct core *k)
 {
     race_the_lease(k);
     assert_accepted(core_heard(k, NODE_A, true), k);
@@ -225,7 +225,7 @@ static void nobody_is_believed_that_a_holder_who_is_heard_is_off(struct core *k)
     assert_false(proven(k));
 }
 
-static void a_machine_that_would_start_open_gives_no_proof(struct core *k)
+TEST_ON(a_machine_that_would_start_open_gives_no_proof, struct core *k)
 {
     lose_a_known_machine(k, false);
     assert_refused(core_start(k, OPERATION_FAILOVER, B, 0), k);
@@ -235,7 +235,7 @@ static void a_machine_that_would_start_open_gives_no_proof(struct core *k)
     assert_refused(core_assign(k, STEP_SWITCH_OFF, A), k);
 }
 
-static void a_machine_that_comes_back_with_broken_glass_voids_the_proof(struct core *k)
+TEST_ON(a_machine_that_comes_back_with_broken_glass_voids_the_proof, struct core *k)
 {
     race_the_lease(k);
     assert_accepted(core_done(k, STEP_SWITCH_OFF, A), k);
@@ -243,7 +243,7 @@ static void a_machine_that_comes_back_with_broken_glass_voids_the_proof(struct c
     assert_false(proven(k));
 }
 
-static void a_known_machine_stays_on_while_the_target_is_lost(struct core *k)
+TEST_ON(a_known_machine_stays_on_while_the_target_is_lost, struct core *k)
 {
     lose_a_known_machine(k, true);
     assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
@@ -251,7 +251,7 @@ static void a_known_machine_stays_on_while_the_target_is_lost(struct core *k)
     assert_refused(core_assign(k, STEP_SWITCH_OFF, A), k);
 }
 
-static void a_known_machine_stays_on_while_a_milder_proof_is_there_or_near(struct core *k)
+TEST_ON(a_known_machine_stays_on_while_a_milder_proof_is_there_or_near, struct core *k)
 {
     lose_a_known_machine(k, true);
     assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
@@ -271,7 +271,7 @@ static void a_known_machine_stays_on_while_a_milder_proof_is_there_or_near(struc
     assert_false(due(k, STEP_SWITCH_OFF)); /* the service has accept_vm_pause */
 }
 
-static void a_machine_whose_server_answers_again_stays_on(struct core *k)
+TEST_ON(a_machine_whose_server_answers_again_stays_on, struct core *k)
 {
     lose_a_known_machine(k, true);
     assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
@@ -279,7 +279,7 @@ static void a_machine_whose_server_answers_again_stays_on(struct core *k)
     assert_false(due(k, STEP_SWITCH_OFF));
 }
 
-static void a_lease_that_was_used_on_two_machines_has_to_run_out(struct core *k)
+TEST_ON(a_lease_that_was_used_on_two_machines_has_to_run_out, struct core *k)
 {
     struct lease *lease = &core_app(k)->lease;
 
@@ -315,14 +315,14 @@ static void reset_by_watchdog(struct core *k)
     assert_accepted(core_done(k, STEP_WATCHDOG, A), k);
 }
 
-static void whoever_undoes_a_failover_hears_of_a_reset(struct core *k)
+TEST_ON(whoever_undoes_a_failover_hears_of_a_reset, struct core *k)
 {
     reset_by_watchdog(k);
     assert_accepted(core_abort(k), k);
     assert_true(core_event_says(k, EVENT_ALARM, "the machine of site-a may be off"));
 }
 
-static void the_watchdog_is_the_last_level_and_proves_nothing(struct core *k)
+TEST_ON(the_watchdog_is_the_last_level_and_proves_nothing, struct core *k)
 {
     reset_by_watchdog(k);
     assert_refused(core_promote(k, B), k);
@@ -330,7 +330,7 @@ static void the_watchdog_is_the_last_level_and_proves_nothing(struct core *k)
     assert_accepted(core_promote(k, B), k);
 }
 
-static void a_machine_is_reset_once_and_only_when_nothing_else_is_left(struct core *k)
+TEST_ON(a_machine_is_reset_once_and_only_when_nothing_else_is_left, struct core *k)
 {
     fail_to_fence(k);
     assert_true(due(k, STEP_WATCHDOG));
@@ -350,38 +350,4 @@ static void a_machine_is_reset_once_and_only_when_nothing_else_is_left(struct co
     assert_accepted(core_failed(k, STEP_WATCHDOG, A), k);
     core_pass(k, 60000);
     assert_false(due(k, STEP_WATCHDOG));
-}
-
-#define TEST(name) CORE_TEST(name, core_setup)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_lease_that_has_ended_is_not_enough_where_a_guest_may_be_paused),
-        TEST(a_person_who_vouches_for_it_needs_no_machine),
-        TEST(the_machine_stays_on_while_it_may_serve_or_its_node_can_fence),
-        TEST(nothing_is_switched_off_while_nobody_can_take_over),
-        TEST(nothing_is_switched_off_after_the_proof_before_a_standby_is_severed),
-        TEST(the_machine_stays_on_for_a_paused_service_that_answers),
-        TEST(a_third_site_switches_off_when_the_target_is_silent),
-        TEST(only_a_failover_that_needs_it_plans_to_end_a_machine),
-        TEST(whoever_undoes_a_failover_hears_of_the_machine),
-        TEST(a_machine_that_was_not_told_is_no_news),
-        TEST(a_known_machine_that_is_off_ends_the_wait_for_the_lease),
-        TEST(a_lease_that_ends_first_does_not_wait_for_the_device),
-        TEST(another_machine_that_is_off_proves_nothing),
-        TEST(an_order_under_way_is_withdrawn_when_the_node_fences_by_itself),
-        TEST(nobody_is_believed_that_a_holder_who_is_heard_is_off),
-        TEST(a_machine_that_would_start_open_gives_no_proof),
-        TEST(a_machine_that_comes_back_with_broken_glass_voids_the_proof),
-        TEST(a_known_machine_stays_on_while_the_target_is_lost),
-        TEST(a_known_machine_stays_on_while_a_milder_proof_is_there_or_near),
-        TEST(a_machine_whose_server_answers_again_stays_on),
-        TEST(a_lease_that_was_used_on_two_machines_has_to_run_out),
-        TEST(whoever_undoes_a_failover_hears_of_a_reset),
-        TEST(the_watchdog_is_the_last_level_and_proves_nothing),
-        TEST(a_machine_is_reset_once_and_only_when_nothing_else_is_left),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,6 +4,8 @@
 #include "core/rejoin.h"
 #include "core/switchover.h"
 
+AROUND_EACH_TEST(leader_setup, core_teardown);
+
 #define END 0x1000 /* of the old primary's WAL */
 
 static void begin(struct core *k)
@@ -64,7 +66,7 @@ static bool undone(struct core *k, const char *why)
     return true;
 }
 
-static void the_primary_serves_until_it_is_ready_to_end(struct core *k)
+TEST_ON(the_primary_serves_until_it_is_ready_to_end, struct core *k)
 {
     begin(k);
     assert_int_equal(core_operation(k)->state, OPERATION_PREPARING);
@@ -76,7 +78,7 @@ static void the_primary_serves_until_it_is_ready_to_end(struct core *k)
     assert_refused(core_renew(k, true), k);
 }
 
-static void only_a_primary_that_serves_is_moved(struct core *k)
+TEST_ON(only_a_primary_that_serves_is_moved, struct core *k)
 {
     assert_accepted(core_heard(k, NODE_A, false), k);
     assert_refused(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
@@ -90,7 +92,7 @@ static void only_a_primary_that_serves_is_moved(struct core *k)
 }
 
 /* A checkpoint may take minutes, in which its node is restarted. */
-static void a_new_lease_meanwhile_is_the_one_that_ends(struct core *k)
+TEST_ON(a_new_lease_meanwhile_is_the_one_that_ends, struct core *k)
 {
     begin(k);
     assert_accepted(core_assign(k, STEP_PREPARE, A), k);
@@ -101,7 +103,7 @@ static void a_new_lease_meanwhile_is_the_one_that_ends(struct core *k)
     assert_false(lease_live(&core_app(k)->lease));
 }
 
-static void what_is_in_the_way_at_the_old_primary_ends_it_and_nobody_notices(struct core *k)
+TEST_ON(what_is_in_the_way_at_the_old_primary_ends_it_and_nobody_notices, struct core *k)
 {
     begin(k);
     assert_accepted(core_assign(k, STEP_PREPARE, A), k);
@@ -114,7 +116,7 @@ static void what_is_in_the_way_at_the_old_primary_ends_it_and_nobody_notices(str
     assert_accepted(core_renew(k, true), k);
 }
 
-static void the_target_receives_all_before_it_is_promoted(struct core *k)
+TEST_ON(the_target_receives_all_before_it_is_promoted, struct core *k)
 {
     prepare(k);
     assert_accepted(core_assign(k, STEP_FENCE, A), k);
@@ -128,7 +130,7 @@ static void the_target_receives_all_before_it_is_promoted(struct core *k)
 }
 
 /* Whatever a node says, and whatever a person has overridden. */
-static void one_that_lacks_a_byte_is_not_promoted(struct core *k)
+TEST_ON(one_that_lacks_a_byte_is_not_promoted, struct core *k)
 {
     assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 1u << GATE_GAP), k);
     prepared(k);
@@ -140,7 +142,7 @@ static void one_that_lacks_a_byte_is_not_promoted(struct core *k)
     assert_true(undone(k, "site-b has not received all that site-a wrote: 1 bytes are missing"));
 }
 
-static void the_end_of_the_lease_says_nothing_about_the_end_of_the_wal(struct core *k)
+TEST_ON(the_end_of_the_lease_says_nothing_about_the_end_of_the_wal, struct core *k)
 {
     prepare(k);
     assert_accepted(core_expire(k), k);
@@ -152,7 +154,7 @@ static void the_end_of_the_lease_says_nothing_about_the_end_of_the_wal(struct co
     assert_refused(core_promote(k, B), k);
 }
 
-static void whoever_is_lost_before_the_point_of_no_return_ends_it(struct core *k)
+TEST_ON(whoever_is_lost_before_the_point_of_no_return_ends_it, struct core *k)
 {
     prepare(k);
     assert_false(undone(k, ""));
@@ -163,7 +165,7 @@ static void whoever_is_lost_before_the_point_of_no_return_ends_it(struct core *k
     assert_true(undone(k, "the node beside site-a does not answer"));
 }
 
-static void writes_are_refused_for_ten_seconds_at_most(struct core *k)
+TEST_ON(writes_are_refused_for_ten_seconds_at_most, struct core *k)
 {
     begin(k);
     leader_run(k, 60 * SECOND_US); /* meanwhile they are not */
@@ -179,7 +181,7 @@ static void writes_are_refused_for_ten_seconds_at_most(struct core *k)
     assert_accepted(core_grant(k, A, true), k);
 }
 
-static void its_server_stays_down_until_it_is_known_as_what_it_starts(struct core *k)
+TEST_ON(its_server_stays_down_until_it_is_known_as_what_it_starts, struct core *k)
 {
     assert_false(switchover_ends_server(core_app(k), A));
     begin(k);
@@ -192,7 +194,7 @@ static void its_server_stays_down_until_it_is_known_as_what_it_starts(struct cor
 }
 
 /* It is closed, and holds all but what the new primary wrote. */
-static void it_starts_when_the_new_primary_is_lost_before_it_could_follow(struct core *k)
+TEST_ON(it_starts_when_the_new_primary_is_lost_before_it_could_follow, struct core *k)
 {
     receive_all(k);
     assert_accepted(core_promote(k, B), k);
@@ -203,7 +205,7 @@ static void it_starts_when_the_new_primary_is_lost_before_it_could_follow(struct
 }
 
 /* The target answers as the standby that it still is, so nobody accuses it; and nothing but a person ends that. */
-static void a_promotion_that_fails_leaves_a_way_back(struct core *k)
+TEST_ON(a_promotion_that_fails_leaves_a_way_back, struct core *k)
 {
     receive_all(k);
     assert_accepted(core_promote(k, B), k);
@@ -220,7 +222,7 @@ static void a_promotion_that_fails_leaves_a_way_back(struct core *k)
 }
 
 /* Else nobody would ever start it again. When it has followed, somebody who stops it may be rewriting its directory. */
-static void its_server_follows_also_when_something_else_begins_first(struct core *k)
+TEST_ON(its_server_follows_also_when_something_else_begins_first, struct core *k)
 {
     struct operation *op = core_operation(k);
 
@@ -237,7 +239,7 @@ static void its_server_follows_also_when_something_else_begins_first(struct core
     assert_int_equal(rejoin_scope(&k->state, APP, A, 0), REJOIN_OLD_PRIMARY);
 }
 
-static void the_same_position_on_another_timeline_is_not_all(struct core *k)
+TEST_ON(the_same_position_on_another_timeline_is_not_all, struct core *k)
 {
     receive_all(k);
     core_operation(k)->runs[core_run(k, STEP_FENCE, A)].position.timeline = 2;
@@ -245,7 +247,7 @@ static void the_same_position_on_another_timeline_is_not_all(struct core *k)
     assert_true(undone(k, "site-b has not received all that site-a wrote"));
 }
 
-static void a_primary_that_is_paused_closed_or_failed_is_not_moved(struct core *k)
+TEST_ON(a_primary_that_is_paused_closed_or_failed_is_not_moved, struct core *k)
 {
     assert_accepted(core_opinion(k, NODE_A, A, OPINION_FAILED, ROLE_UNKNOWN, 1), k);
     assert_non_null(strstr(switchover_objection(&k->state, APP), "does not see it write"));
@@ -260,7 +262,7 @@ static void a_primary_that_is_paused_closed_or_failed_is_not_moved(struct core *
 }
 
 /* No failover can begin while the switchover is under way. */
-static void a_primary_that_is_lost_while_it_prepares_ends_it(struct core *k)
+TEST_ON(a_primary_that_is_lost_while_it_prepares_ends_it, struct core *k)
 {
     begin(k);
     assert_false(undone(k, ""));
@@ -268,7 +270,7 @@ static void a_primary_that_is_lost_while_it_prepares_ends_it(struct core *k)
     assert_true(undone(k, "the node beside the primary is not in contact"));
 }
 
-static void the_old_primarys_node_is_not_needed_after_the_fence(struct core *k)
+TEST_ON(the_old_primarys_node_is_not_needed_after_the_fence, struct core *k)
 {
     char why[DETAIL_MAX_BYTES];
 
@@ -281,7 +283,7 @@ static void the_old_primarys_node_is_not_needed_after_the_fence(struct core *k)
 }
 
 /* A person may have stopped that server on purpose. */
-static void the_server_that_a_failover_has_left_is_neither_started_nor_rewritten(struct core *k)
+TEST_ON(the_server_that_a_failover_has_left_is_neither_started_nor_rewritten, struct core *k)
 {
     core_ready_to_follow(k);
     assert_false(switchover_ends_server(core_app(k), A));
@@ -291,7 +293,7 @@ static void the_server_that_a_failover_has_left_is_neither_started_nor_rewritten
     assert_false(switchover_returns_server(&k->state, APP, A));
 }
 
-static void only_the_server_that_it_has_shut_down_counts_as_ended(struct core *k)
+TEST_ON(only_the_server_that_it_has_shut_down_counts_as_ended, struct core *k)
 {
     core_add_c(k);
     assert_accepted(core_ready(k, C, false), k);
@@ -307,7 +309,7 @@ static void only_the_server_that_it_has_shut_down_counts_as_ended(struct core *k
     assert_false(switchover_ended_server(&k->state, APP, A));
 }
 
-static void it_starts_also_when_the_takeover_steps_were_run_again_meanwhile(struct core *k)
+TEST_ON(it_starts_also_when_the_takeover_steps_were_run_again_meanwhile, struct core *k)
 {
     finish(k);
     assert_accepted(core_start(k, OPERATION_TAKEOVER, B, 0), k);
@@ -316,7 +318,7 @@ static void it_starts_also_when_the_takeover_steps_were_run_again_meanwhile(stru
     assert_true(switchover_returns_server(&k->state, APP, A));
 }
 
-static void it_starts_also_when_a_runbook_has_begun_meanwhile(struct core *k)
+TEST_ON(it_starts_also_when_a_runbook_has_begun_meanwhile, struct core *k)
 {
     struct command *c;
 
@@ -327,35 +329,4 @@ static void it_starts_also_when_a_runbook_has_begun_meanwhile(struct core *k)
     assert_accepted(core_apply(k), k);
     lose_b(k);
     assert_true(switchover_returns_server(&k->state, APP, A));
-}
-
-#define TEST(name) CORE_TEST(name, leader_setup)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(the_primary_serves_until_it_is_ready_to_end),
-        TEST(its_server_follows_also_when_something_else_begins_first),
-        TEST(only_a_primary_that_serves_is_moved),
-        TEST(a_new_lease_meanwhile_is_the_one_that_ends),
-        TEST(what_is_in_the_way_at_the_old_primary_ends_it_and_nobody_notices),
-        TEST(the_target_receives_all_before_it_is_promoted),
-        TEST(one_that_lacks_a_byte_is_not_promoted),
-        TEST(the_end_of_the_lease_says_nothing_about_the_end_of_the_wal),
-        TEST(whoever_is_lost_before_the_point_of_no_return_ends_it),
-        TEST(writes_are_refused_for_ten_seconds_at_most),
-        TEST(its_server_stays_down_until_it_is_known_as_what_it_starts),
-        TEST(it_starts_when_the_new_primary_is_lost_before_it_could_follow),
-        TEST(a_promotion_that_fails_leaves_a_way_back),
-        TEST(the_same_position_on_another_timeline_is_not_all),
-        TEST(a_primary_that_is_paused_closed_or_failed_is_not_moved),
-        TEST(a_primary_that_is_lost_while_it_prepares_ends_it),
-        TEST(the_old_primarys_node_is_not_needed_after_the_fence),
-        TEST(the_server_that_a_failover_has_left_is_neither_started_nor_rewritten),
-        TEST(only_the_server_that_it_has_shut_down_counts_as_ended),
-        TEST(it_starts_also_when_the_takeover_steps_were_run_again_meanwhile),
-        TEST(it_starts_also_when_a_runbook_has_begun_meanwhile),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

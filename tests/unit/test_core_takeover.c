@@ -3,6 +3,8 @@
 
 #include "core/estimate.h"
 
+AROUND_EACH_TEST(core_setup, core_teardown);
+
 static void fail_times(struct core *k, enum step step, unsigned count)
 {
     for (unsigned i = 0; i < count; i++) {
@@ -21,7 +23,7 @@ static void assert_waits(struct core *k, const char *what, const char *way_out)
         fail_msg("it waits for %s; way out: %s", wait.what, wait.way_out);
 }
 
-static void a_step_that_asks_begins_when_a_person_says_so(struct core *k)
+TEST_ON(a_step_that_asks_begins_when_a_person_says_so, struct core *k)
 {
     core_app(k)->config.takeover[0].approve = true;
     core_ready_to_follow(k);
@@ -39,7 +41,7 @@ static void a_step_that_asks_begins_when_a_person_says_so(struct core *k)
     assert_accepted(core_done(k, STEP_DNS, B), k);
 }
 
-static void a_person_is_asked_when_the_steps_before_have_ended(struct core *k)
+TEST_ON(a_person_is_asked_when_the_steps_before_have_ended, struct core *k)
 {
     core_app(k)->config.takeover[2].approve = true;
     core_ready_to_follow(k);
@@ -49,7 +51,7 @@ static void a_person_is_asked_when_the_steps_before_have_ended(struct core *k)
     assert_true(core_event_says(k, EVENT_ALARM, "waits for a person"));
 }
 
-static void after_three_attempts_a_step_may_ask(struct core *k)
+TEST_ON(after_three_attempts_a_step_may_ask, struct core *k)
 {
     core_app(k)->config.takeover[0].on_failure = ON_FAILURE_ASK;
     core_ready_to_follow(k);
@@ -64,7 +66,7 @@ static void after_three_attempts_a_step_may_ask(struct core *k)
     assert_accepted(core_skip(k, "dns"), k);
 }
 
-static void after_three_attempts_others_may_go_on_without_it(struct core *k)
+TEST_ON(after_three_attempts_others_may_go_on_without_it, struct core *k)
 {
     core_app(k)->config.takeover[0].on_failure = core_app(k)->config.takeover[2].on_failure = ON_FAILURE_CONTINUE;
     core_ready_to_follow(k);
@@ -78,7 +80,7 @@ static void after_three_attempts_others_may_go_on_without_it(struct core *k)
     assert_int_equal(core_operation(k)->state, OPERATION_DONE);
 }
 
-static void on_failure_gives_up_none_of_the_plans_own_steps(struct core *k)
+TEST_ON(on_failure_gives_up_none_of_the_plans_own_steps, struct core *k)
 {
     core_app(k)->config.takeover[0].on_failure = ON_FAILURE_CONTINUE;
     core_ready_to_promote(k);
@@ -86,7 +88,7 @@ static void on_failure_gives_up_none_of_the_plans_own_steps(struct core *k)
     fail_times(k, STEP_PROMOTE, TAKEOVER_ATTEMPTS + 1);
 }
 
-static void an_early_step_that_may_be_left_out_aborts_no_switchover(struct core *k)
+TEST_ON(an_early_step_that_may_be_left_out_aborts_no_switchover, struct core *k)
 {
     core_app(k)->config.takeover[1].early = true;
     core_app(k)->config.takeover[1].on_failure = ON_FAILURE_CONTINUE;
@@ -95,7 +97,7 @@ static void an_early_step_that_may_be_left_out_aborts_no_switchover(struct core 
     assert_int_equal(core_operation(k)->state, OPERATION_PREPARING);
 }
 
-static void the_same_failure_is_recorded_ever_more_rarely(struct core *k)
+TEST_ON(the_same_failure_is_recorded_ever_more_rarely, struct core *k)
 {
     core_ready_to_follow(k);
     fail_times(k, STEP_DNS, 4);
@@ -109,7 +111,7 @@ static void the_same_failure_is_recorded_ever_more_rarely(struct core *k)
     assert_true(core_event_says(k, EVENT_ALARM, "(attempt 5): news"));
 }
 
-static void a_restart_does_not_interrupt_a_step_that_is_done(struct core *k)
+TEST_ON(a_restart_does_not_interrupt_a_step_that_is_done, struct core *k)
 {
     core_app(k)->config.takeover[0].once = true;
     core_ready_to_follow(k);
@@ -121,7 +123,7 @@ static void a_restart_does_not_interrupt_a_step_that_is_done(struct core *k)
     assert_false(core_event_says(k, EVENT_ALARM, "was restarted during the step"));
 }
 
-static void a_late_order_to_run_the_steps_again_is_refused(struct core *k)
+TEST_ON(a_late_order_to_run_the_steps_again_is_refused, struct core *k)
 {
     core_command(k, COMMAND_OPERATION_START)->operation_start = (struct command_operation_start){
         .service = APP, .kind = OPERATION_TAKEOVER, .from = A, .to = A, .epoch = core_app(k)->lease.epoch - 1
@@ -136,7 +138,7 @@ static void takes(struct core *k, enum step step, int64_t span_ms)
     assert_accepted(core_done(k, step, A), k);
 }
 
-static void the_expected_end_is_the_longest_chain_of_the_last_run(struct core *k)
+TEST_ON(the_expected_end_is_the_longest_chain_of_the_last_run, struct core *k)
 {
     const struct operation *op = core_operation(k);
 
@@ -155,7 +157,7 @@ static void the_expected_end_is_the_longest_chain_of_the_last_run(struct core *k
     assert_int_equal(estimate_step_ms(&k->state, op, &op->runs[core_run(k, STEP_APP, B)]), -1);
 }
 
-static void output_belongs_to_the_attempt_that_is_open(struct core *k)
+TEST_ON(output_belongs_to_the_attempt_that_is_open, struct core *k)
 {
     struct command_step_output first;
 
@@ -177,7 +179,7 @@ static void output_belongs_to_the_attempt_that_is_open(struct core *k)
     assert_string_equal(core_operation(k)->runs[first.run].output, "");
 }
 
-static void a_step_that_failed_need_not_wait_for_its_next_attempt(struct core *k)
+TEST_ON(a_step_that_failed_need_not_wait_for_its_next_attempt, struct core *k)
 {
     core_ready_to_follow(k);
     assert_accepted(core_assign(k, STEP_DNS, B), k);
@@ -189,7 +191,7 @@ static void a_step_that_failed_need_not_wait_for_its_next_attempt(struct core *k
 }
 
 /* What counts is how often it has failed as it is now; and whoever has to approve it again hears of that. */
-static void a_step_whose_keys_are_corrected_counts_anew_and_asks_again(struct core *k)
+TEST_ON(a_step_whose_keys_are_corrected_counts_anew_and_asks_again, struct core *k)
 {
     struct service_config config;
 
@@ -212,27 +214,4 @@ static void a_step_whose_keys_are_corrected_counts_anew_and_asks_again(struct co
     assert_accepted(core_assign(k, STEP_DNS, B), k);
     assert_accepted(core_failed(k, STEP_DNS, B), k);
     assert_true(core_event_says(k, EVENT_ALARM, "waits for a person: coordctl retry "));
-}
-
-#define TEST(name) CORE_TEST(name, core_setup)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_step_that_asks_begins_when_a_person_says_so),
-        TEST(a_person_is_asked_when_the_steps_before_have_ended),
-        TEST(after_three_attempts_a_step_may_ask),
-        TEST(after_three_attempts_others_may_go_on_without_it),
-        TEST(on_failure_gives_up_none_of_the_plans_own_steps),
-        TEST(an_early_step_that_may_be_left_out_aborts_no_switchover),
-        TEST(the_same_failure_is_recorded_ever_more_rarely),
-        TEST(a_restart_does_not_interrupt_a_step_that_is_done),
-        TEST(a_late_order_to_run_the_steps_again_is_refused),
-        TEST(the_expected_end_is_the_longest_chain_of_the_last_run),
-        TEST(output_belongs_to_the_attempt_that_is_open),
-        TEST(a_step_that_failed_need_not_wait_for_its_next_attempt),
-        TEST(a_step_whose_keys_are_corrected_counts_anew_and_asks_again),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,6 +3,8 @@
 
 #include "core/verdict.h"
 
+AROUND_EACH_TEST(core_setup, core_teardown);
+
 #define DATABASE ((uint8_t)(1u << KIND_DATABASE))
 #define PATH ((uint8_t)(1u << KIND_PATH))
 #define APPLICATION ((uint8_t)(1u << KIND_APPLICATION))
@@ -17,13 +19,13 @@ static void says(struct core *k, node_id node, enum opinion_word word, uint8_t k
     assert_accepted(core_opinion(k, node, A, word, ROLE_UNKNOWN, kinds), k);
 }
 
-static void a_healthy_site_is_up(struct core *k)
+TEST_ON(a_healthy_site_is_up, struct core *k)
 {
     assert_int_equal(verdict(k), VERDICT_UP);
     assert_int_equal(core_app(k)->views[A].evidence, 0);
 }
 
-static void down_needs_the_lease_to_have_expired(struct core *k)
+TEST_ON(down_needs_the_lease_to_have_expired, struct core *k)
 {
     assert_accepted(core_heard(k, NODE_A, false), k);
     says(k, NODE_B, OPINION_FAILED, DATABASE | PATH);
@@ -33,7 +35,7 @@ static void down_needs_the_lease_to_have_expired(struct core *k)
     assert_int_equal(verdict(k), VERDICT_DOWN);
 }
 
-static void a_revoked_lease_is_not_an_expired_one(struct core *k)
+TEST_ON(a_revoked_lease_is_not_an_expired_one, struct core *k)
 {
     assert_accepted(core_heard(k, NODE_A, false), k);
     says(k, NODE_B, OPINION_FAILED, DATABASE | PATH);
@@ -42,7 +44,7 @@ static void a_revoked_lease_is_not_an_expired_one(struct core *k)
     assert_int_equal(verdict_of(&k->state, APP, A, &(uint8_t){ 0 }), VERDICT_DEGRADED);
 }
 
-static void one_kind_of_evidence_is_not_enough(struct core *k)
+TEST_ON(one_kind_of_evidence_is_not_enough, struct core *k)
 {
     /* Its node is heard, so the database is the only kind that speaks against it. */
     says(k, NODE_A, OPINION_UNKNOWN, 0);
@@ -54,7 +56,7 @@ static void one_kind_of_evidence_is_not_enough(struct core *k)
     assert_int_equal(verdict(k), VERDICT_DOWN);
 }
 
-static void the_silence_of_its_node_is_a_kind_of_evidence(struct core *k)
+TEST_ON(the_silence_of_its_node_is_a_kind_of_evidence, struct core *k)
 {
     says(k, NODE_B, OPINION_FAILED, DATABASE);
     says(k, NODE_C, OPINION_FAILED, DATABASE);
@@ -65,7 +67,7 @@ static void the_silence_of_its_node_is_a_kind_of_evidence(struct core *k)
     assert_int_equal(core_app(k)->views[A].evidence, DATABASE | 1u << KIND_NODE);
 }
 
-static void a_majority_of_the_voters_outside_must_say_so(struct core *k)
+TEST_ON(a_majority_of_the_voters_outside_must_say_so, struct core *k)
 {
     unsigned needed, failing;
 
@@ -79,7 +81,7 @@ static void a_majority_of_the_voters_outside_must_say_so(struct core *k)
     assert_int_equal(failing, 1);
 }
 
-static void absence_of_data_is_not_down(struct core *k)
+TEST_ON(absence_of_data_is_not_down, struct core *k)
 {
     assert_accepted(core_heard(k, NODE_A, false), k);
     assert_accepted(core_expire_alone(k), k);
@@ -88,7 +90,7 @@ static void absence_of_data_is_not_down(struct core *k)
     assert_int_equal(verdict(k), VERDICT_DEGRADED);
 }
 
-static void the_opinion_of_a_silent_node_does_not_count(struct core *k)
+TEST_ON(the_opinion_of_a_silent_node_does_not_count, struct core *k)
 {
     says(k, NODE_B, OPINION_FAILED, DATABASE | PATH);
     says(k, NODE_C, OPINION_FAILED, DATABASE | PATH);
@@ -100,7 +102,7 @@ static void the_opinion_of_a_silent_node_does_not_count(struct core *k)
     assert_int_equal(verdict(k), VERDICT_DOWN);
 }
 
-static void one_that_says_up_outweighs_all_that_say_down(struct core *k)
+TEST_ON(one_that_says_up_outweighs_all_that_say_down, struct core *k)
 {
     /* The others cannot reach it, but its own node can: a cut, not a death. */
     says(k, NODE_B, OPINION_FAILED, DATABASE | PATH);
@@ -109,7 +111,7 @@ static void one_that_says_up_outweighs_all_that_say_down(struct core *k)
     assert_int_equal(verdict(k), VERDICT_DEGRADED);
 }
 
-static void failed_needs_its_own_node_to_agree(struct core *k)
+TEST_ON(failed_needs_its_own_node_to_agree, struct core *k)
 {
     says(k, NODE_B, OPINION_FAILED, DATABASE);
     says(k, NODE_C, OPINION_FAILED, DATABASE);
@@ -118,14 +120,14 @@ static void failed_needs_its_own_node_to_agree(struct core *k)
     assert_int_equal(verdict(k), VERDICT_FAILED); /* with a live lease: it is about to be revoked */
 }
 
-static void failed_needs_a_majority_outside_too(struct core *k)
+TEST_ON(failed_needs_a_majority_outside_too, struct core *k)
 {
     says(k, NODE_A, OPINION_FAILED, DATABASE);
     says(k, NODE_B, OPINION_FAILED, DATABASE);
     assert_int_equal(verdict(k), VERDICT_DEGRADED);
 }
 
-static void gray_is_when_all_who_object_say_gray(struct core *k)
+TEST_ON(gray_is_when_all_who_object_say_gray, struct core *k)
 {
     for (node_id n = NODE_A; n <= NODE_C; n++)
         says(k, n, OPINION_GRAY, DATABASE);
@@ -135,7 +137,7 @@ static void gray_is_when_all_who_object_say_gray(struct core *k)
 }
 
 /* Its database answers, and says nothing of a coordinator that stays dead. */
-static void a_closed_server_whose_coordinator_is_silent_is_gray(struct core *k)
+TEST_ON(a_closed_server_whose_coordinator_is_silent_is_gray, struct core *k)
 {
     assert_accepted(core_expire(k), k);
     assert_int_equal(verdict(k), VERDICT_UP); /* its node asks for the next lease in a moment */
@@ -148,7 +150,7 @@ static void a_closed_server_whose_coordinator_is_silent_is_gray(struct core *k)
     assert_int_equal(verdict(k), VERDICT_UP);
 }
 
-static void silence_accuses_nobody_who_may_still_write(struct core *k)
+TEST_ON(silence_accuses_nobody_who_may_still_write, struct core *k)
 {
     assert_accepted(core_heard(k, NODE_A, false), k);
     assert_int_equal(verdict(k), VERDICT_DEGRADED); /* its lease is live */
@@ -160,7 +162,7 @@ static void silence_accuses_nobody_who_may_still_write(struct core *k)
     assert_int_equal(verdict(k), VERDICT_DEGRADED); /* it was seen to write */
 }
 
-static void silence_accuses_nobody_who_does_not_enforce(struct core *k)
+TEST_ON(silence_accuses_nobody_who_does_not_enforce, struct core *k)
 {
     assert_accepted(core_renew(k, false), k);
     assert_accepted(core_heard(k, NODE_A, false), k);
@@ -168,7 +170,7 @@ static void silence_accuses_nobody_who_does_not_enforce(struct core *k)
     assert_int_equal(verdict(k), VERDICT_DEGRADED);
 }
 
-static void the_standby_site_is_never_down(struct core *k)
+TEST_ON(the_standby_site_is_never_down, struct core *k)
 {
     assert_accepted(core_expire(k), k);
     assert_accepted(core_heard(k, NODE_B, false), k);
@@ -177,7 +179,7 @@ static void the_standby_site_is_never_down(struct core *k)
     assert_int_equal(core_app(k)->views[B].verdict, VERDICT_DEGRADED);
 }
 
-static void an_accusation_that_changes_its_word_keeps_its_time(struct core *k)
+TEST_ON(an_accusation_that_changes_its_word_keeps_its_time, struct core *k)
 {
     int64_t begun_ms;
 
@@ -199,7 +201,7 @@ static void an_accusation_that_changes_its_word_keeps_its_time(struct core *k)
     assert_int_equal(core_app(k)->views[A].verdict_ms, begun_ms + 1500);
 }
 
-static void a_verdict_that_stands_is_recorded_once(struct core *k)
+TEST_ON(a_verdict_that_stands_is_recorded_once, struct core *k)
 {
     uint64_t events = k->state.events.last_number;
 
@@ -210,7 +212,7 @@ static void a_verdict_that_stands_is_recorded_once(struct core *k)
     assert_true(core_event_says(k, EVENT_VERDICT, "app: site-a is degraded (was up); evidence: database"));
 }
 
-static void what_closes_the_primary_accuses_no_standby(struct core *k)
+TEST_ON(what_closes_the_primary_accuses_no_standby, struct core *k)
 {
     assert_accepted(core_heard(k, NODE_A, false) && core_expire(k), k);
     assert_int_equal(verdict(k), VERDICT_GRAY);
@@ -220,7 +222,7 @@ static void what_closes_the_primary_accuses_no_standby(struct core *k)
     assert_int_equal(verdict_of(&k->state, APP, B, &(uint8_t){ 0 }), VERDICT_UP);
 }
 
-static void the_sites_own_node_counts_without_a_vote(struct core *k)
+TEST_ON(the_sites_own_node_counts_without_a_vote, struct core *k)
 {
     for (node_id n = NODE_A; n <= NODE_C; n++)
         says(k, n, OPINION_FAILED, DATABASE);
@@ -228,7 +230,7 @@ static void the_sites_own_node_counts_without_a_vote(struct core *k)
     assert_int_equal(verdict_of(&k->state, APP, A, &(uint8_t){ 0 }), VERDICT_FAILED);
 }
 
-static void a_site_without_a_node_is_not_a_silent_one(struct core *k)
+TEST_ON(a_site_without_a_node_is_not_a_silent_one, struct core *k)
 {
     uint8_t evidence;
 
@@ -239,35 +241,4 @@ static void a_site_without_a_node_is_not_a_silent_one(struct core *k)
     core_app(k)->lease.state = LEASE_EXPIRED;
     assert_int_equal(verdict_of(&k->state, APP, A, &evidence), VERDICT_DEGRADED);
     assert_int_equal(evidence, DATABASE);
-}
-
-#define TEST(name) CORE_TEST(name, core_setup)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_healthy_site_is_up),
-        TEST(down_needs_the_lease_to_have_expired),
-        TEST(a_revoked_lease_is_not_an_expired_one),
-        TEST(one_kind_of_evidence_is_not_enough),
-        TEST(the_silence_of_its_node_is_a_kind_of_evidence),
-        TEST(a_majority_of_the_voters_outside_must_say_so),
-        TEST(absence_of_data_is_not_down),
-        TEST(the_opinion_of_a_silent_node_does_not_count),
-        TEST(one_that_says_up_outweighs_all_that_say_down),
-        TEST(failed_needs_its_own_node_to_agree),
-        TEST(failed_needs_a_majority_outside_too),
-        TEST(gray_is_when_all_who_object_say_gray),
-        TEST(a_closed_server_whose_coordinator_is_silent_is_gray),
-        TEST(silence_accuses_nobody_who_may_still_write),
-        TEST(silence_accuses_nobody_who_does_not_enforce),
-        TEST(the_standby_site_is_never_down),
-        TEST(an_accusation_that_changes_its_word_keeps_its_time),
-        TEST(a_verdict_that_stands_is_recorded_once),
-        TEST(what_closes_the_primary_accuses_no_standby),
-        TEST(the_sites_own_node_counts_without_a_vote),
-        TEST(a_site_without_a_node_is_not_a_silent_one),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,14 +1,7 @@
 /* How long coordctl repeats a request. The node and the clock are the test's own, so no time passes. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <string.h>
-
-#include <cmocka.h>
-
 #include "ctl/ctl.h"
 #include "io/http_call.h"
+#include "tests/test.h"
 
 #define SECOND_US INT64_C(1000000)
 
@@ -57,17 +50,9 @@ static int apply_with_a_leader_from(int64_t from_us)
     return ctl_show_until_known(&ctl, "/v1/config", json_make_object(), NULL);
 }
 
-static void the_patience_begins_when_the_leader_is_lost(void **state)
+TEST(the_patience_begins_when_the_leader_is_lost)
 {
-    (void)state;
     assert_int_equal(apply_with_a_leader_from(13 * SECOND_US), CTL_OK);
     assert_int_equal(apply_with_a_leader_from(15 * SECOND_US), CTL_TIMED_OUT); /* it may have been done */
     assert_int_equal(now_us, 14 * SECOND_US);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = { cmocka_unit_test(the_patience_begins_when_the_leader_is_lost) };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,15 +1,8 @@
 /* What a node says about itself, to the API and in its log. */
-#include "daemon/daemon.h"
-
 #include "base/text.h"
+#include "daemon/daemon.h"
 #include "io/log.h"
-
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 /* Of the daemon's other files; nothing here calls them. */
 const struct state *daemon_state(void *daemon)
@@ -32,7 +25,7 @@ void daemon_try_place(void *ctx, node_id by, const struct site_config *place, bo
 }
 
 /* The API answers until late in a node's shutdown, when these parts are freed. */
-static void a_closing_node_does_not_use_its_prober_or_its_machines(void **state)
+TEST(a_closing_node_does_not_use_its_prober_or_its_machines)
 {
     static struct node_config config;
     static struct daemon d;
@@ -40,7 +33,6 @@ static void a_closing_node_does_not_use_its_prober_or_its_machines(void **state)
     struct api_node node;
     struct api_lag lag;
 
-    (void)state;
     d.config = &config;
     d.closing = true;
     d.prober = (void *)(uintptr_t)16; /* as bad as a freed one */
@@ -50,13 +42,12 @@ static void a_closing_node_does_not_use_its_prober_or_its_machines(void **state)
     assert_false(hooks.lag(&d, 0, 0, &lag));
 }
 
-static void the_size_and_time_of_the_last_snapshot_are_told(void **state)
+TEST(the_size_and_time_of_the_last_snapshot_are_told)
 {
     static struct node_config config;
     static struct daemon d;
     struct api_node node;
 
-    (void)state;
     d.config = &config;
     d.node.snapshot_bytes = 4711;
     d.node.snapshot_us = 2800;
@@ -72,14 +63,13 @@ static void count_not_listed(void *count, enum log_level level, const char *line
 }
 
 /* An apply has one entry for each service, and the node looks after each of them. */
-static void what_the_host_does_not_list_is_logged_once_for_each_changed_service(void **state)
+TEST(what_the_host_does_not_list_is_logged_once_for_each_changed_service)
 {
     static struct node_config config;
     static struct daemon d;
     static struct state s;
     unsigned count = 0;
 
-    (void)state;
     d.config = &config;
     d.node.state = &s;
     d.node.acts_from = s.applied_index = 1;
@@ -96,15 +86,4 @@ static void what_the_host_does_not_list_is_logged_once_for_each_changed_service(
         assert_int_equal(count, i + 1);
     }
     log_set_sink(NULL, NULL);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_closing_node_does_not_use_its_prober_or_its_machines),
-        cmocka_unit_test(the_size_and_time_of_the_last_snapshot_are_told),
-        cmocka_unit_test(what_the_host_does_not_list_is_logged_once_for_each_changed_service),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,18 +1,10 @@
 /* What stands in postmaster.pid, where no server is. (What is found out about a real one: tests/integration/test_local_fence.) */
 #include <fcntl.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "fencing/data_dir.h"
+#include "tests/test.h"
 
 static const struct data_dir_order inspect = { .action = DATA_DIR_INSPECT }, end = { .action = DATA_DIR_END };
 static char folder[64], path[96];
@@ -34,6 +26,8 @@ static int folder_remove(void **state)
     return 0;
 }
 
+AROUND_EACH_TEST(folder_make, folder_remove);
+
 /* Whether a process id was read. What the directory is found to be depends on which processes may be looked at here. */
 static bool has_process_id(const char *text)
 {
@@ -50,9 +44,8 @@ static bool has_process_id(const char *text)
 }
 
 /* Found by tests/fuzz: cut to a pid_t, the first was -1 and the second 1; the last overflowed. */
-static void a_number_that_is_no_process_id_is_not_taken_for_one(void **state)
+TEST(a_number_that_is_no_process_id_is_not_taken_for_one)
 {
-    (void)state;
     assert_false(has_process_id(""));
     assert_false(has_process_id("4294967295\n"));
     assert_false(has_process_id("4294967297\n"));
@@ -98,13 +91,12 @@ static void look(struct data_dir_state *found)
     (void)data_dir_do(folder, &inspect, found, &err); /* which processes may be looked at depends on the machine */
 }
 
-static void what_lies_there_tells_how_the_last_server_ended(void **state)
+TEST(what_lies_there_tells_how_the_last_server_ended)
 {
     const struct timespec old[2] = { { .tv_sec = 1 }, { .tv_sec = 1 } };
     struct data_dir_state found;
     char control[120];
 
-    (void)state;
     (void)snprintf(control, sizeof control, "%s/global", folder);
     assert_int_equal(mkdir(control, 0700), 0);
     touch("global/pg_control");
@@ -134,15 +126,4 @@ static void what_lies_there_tells_how_the_last_server_ended(void **state)
     untouch("lease_guard.break_glass");
     untouch("global/pg_control");
     untouch("global");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_number_that_is_no_process_id_is_not_taken_for_one, folder_make,
-                                        folder_remove),
-        cmocka_unit_test_setup_teardown(what_lies_there_tells_how_the_last_server_ended, folder_make, folder_remove),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

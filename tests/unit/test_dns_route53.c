@@ -1,15 +1,7 @@
 /* What is read and written for Route 53, against documents as the service sends them; and what io/xml refuses. */
 #include "dns/route53.h"
 #include "io/xml.h"
-
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 #define SET_A                                                                                                          \
     "<ResourceRecordSet><Name>App.example.org.</Name><Type>A</Type><TTL>300</TTL><ResourceRecords><ResourceRecord>"    \
@@ -47,9 +39,8 @@ static enum status read_sets(const char *site, const char *xml)
     return read_list("a.org", ROUTE53_SETS, site, xml);
 }
 
-static void what_stands_at_a_name_is_found_and_kept_as_it_stands(void **state)
+TEST(what_stands_at_a_name_is_found_and_kept_as_it_stands)
 {
-    (void)state;
     assert_int_equal(
         read_address("app.example.org", LIST(SET_A SET("app.example.org.", "MX", "") SET("b.example.org.", "A", ""))),
         STATUS_OK);
@@ -73,9 +64,8 @@ static void what_stands_at_a_name_is_found_and_kept_as_it_stands(void **state)
 #define CHECK "<HealthCheckId>1</HealthCheckId>"
 #define ROLE(site, role) "<SetIdentifier>" site "</SetIdentifier><Failover>" role "</Failover><TTL>60</TTL>" CHECK
 
-static void an_alias_makes_way_and_sets_of_others_do_not(void **state)
+TEST(an_alias_makes_way_and_sets_of_others_do_not)
 {
-    (void)state;
     assert_int_equal(read_address("a.org", LIST(SET("a.org.", "A", ALIAS))), STATUS_OK);
     assert_int_equal(look.count, 1);
     assert_string_equal(batch.deletes, DELETE(SET("a.org.", "A", ALIAS)));
@@ -93,9 +83,8 @@ static void an_alias_makes_way_and_sets_of_others_do_not(void **state)
     assert_false(route53_same_name("\\052.a.org.", "b.a.org"));
 }
 
-static void the_set_of_the_site_gets_what_the_others_lose(void **state)
+TEST(the_set_of_the_site_gets_what_the_others_lose)
 {
-    (void)state;
     assert_int_equal(read_sets("site-b", LIST(SET("a.org.", "A", WEIGHTED("site-a", "200"))
                                                   SET("a.org.", "A", WEIGHTED("site-b", "0")))),
                      STATUS_OK);
@@ -116,9 +105,8 @@ static void the_set_of_the_site_gets_what_the_others_lose(void **state)
 }
 
 /* Weights that are all 0 would be answered in turn: half of the clients would go to the old site. */
-static void a_site_without_its_set_gets_nothing(void **state)
+TEST(a_site_without_its_set_gets_nothing)
 {
-    (void)state;
     assert_int_equal(
         read_sets("site-b", LIST(SET("a.org.", "A", WEIGHTED("site-a", "1")) SET("a.org.", "A", WEIGHTED("site-b", "0"))
                                      SET("a.org.", "AAAA", WEIGHTED("site-a", "1")))),
@@ -135,12 +123,11 @@ static void a_site_without_its_set_gets_nothing(void **state)
     assert_string_equal(err.text, "a.org has no records: make a weighted one for each site");
 }
 
-static void a_batch_deletes_what_was_read_and_creates_what_is_wanted(void **state)
+TEST(a_batch_deletes_what_was_read_and_creates_what_is_wanted)
 {
     static char body[ROUTE53_BATCH_MAX_BYTES];
     const struct sentinel wanted = { 7, "app", "site-b" };
 
-    (void)state;
     assert_int_equal(read_address("app.example.org", LIST(SET_A)), STATUS_OK);
     route53_create_address(&batch, "app.example.org", "2001:db8::2", 60);
     route53_create_mark(&batch, "_coord.app.example.org", &wanted);
@@ -158,7 +145,7 @@ static void a_batch_deletes_what_was_read_and_creates_what_is_wanted(void **stat
                 "</ResourceRecords></ResourceRecordSet>") "</Changes></ChangeBatch></ChangeResourceRecordSetsRequest>");
 }
 
-static void both_kinds_of_errors_are_told(void **state)
+TEST(both_kinds_of_errors_are_told)
 {
     static const struct {
         const char *xml, *says;
@@ -175,7 +162,6 @@ static void both_kinds_of_errors_are_told(void **state)
         { "", "no XML that can be read, line 1: no element found" },
     };
 
-    (void)state;
     for (unsigned i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         char out[200];
 
@@ -184,25 +170,23 @@ static void both_kinds_of_errors_are_told(void **state)
     }
 }
 
-static void a_change_is_named(void **state)
+TEST(a_change_is_named)
 {
     static const char xml[] =
         "<ChangeResourceRecordSetsResponse><ChangeInfo><Id>/change/C123</Id><Status>PENDING</Status>"
         "</ChangeInfo></ChangeResourceRecordSetsResponse>";
     char out[100];
 
-    (void)state;
     assert_true(route53_read_change(xml, sizeof xml - 1, out, sizeof out));
     assert_string_equal(out, "C123 (PENDING)");
     assert_false(route53_read_change("<a/>", 4, out, sizeof out));
 }
 
 /* An entity could name a file of this host, or grow without end. */
-static void a_document_type_and_deep_elements_are_refused(void **state)
+TEST(a_document_type_and_deep_elements_are_refused)
 {
     char deep[41 * 3 + 1] = "", empty[400] = "<";
 
-    (void)state;
     assert_int_equal(read_address("a", "<!DOCTYPE a [<!ENTITY e SYSTEM \"file:///etc/passwd\">]><a>&e;</a>"),
                      STATUS_INVALID);
     assert_string_equal(err.text, "no XML that can be read, line 1: it has a document type");
@@ -215,11 +199,10 @@ static void a_document_type_and_deep_elements_are_refused(void **state)
     assert_int_equal(read_address("a", empty), STATUS_INVALID);
 }
 
-static void more_than_a_batch_can_hold_is_refused(void **state)
+TEST(more_than_a_batch_can_hold_is_refused)
 {
     static char xml[60000] = "<ListResourceRecordSetsResponse><ResourceRecordSets>";
 
-    (void)state;
     for (unsigned i = 0; i < 80; i++)
         (void)strcat(xml, SET_A);
     (void)strcat(xml, "</ResourceRecordSets></ListResourceRecordSetsResponse>");
@@ -228,21 +211,4 @@ static void more_than_a_batch_can_hold_is_refused(void **state)
     for (unsigned i = 0; i < 100; i++)
         route53_create_address(&batch, "app.example.org", "192.0.2.1", 60);
     assert_true(batch.full);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_stands_at_a_name_is_found_and_kept_as_it_stands),
-        cmocka_unit_test(an_alias_makes_way_and_sets_of_others_do_not),
-        cmocka_unit_test(the_set_of_the_site_gets_what_the_others_lose),
-        cmocka_unit_test(a_site_without_its_set_gets_nothing),
-        cmocka_unit_test(a_batch_deletes_what_was_read_and_creates_what_is_wanted),
-        cmocka_unit_test(both_kinds_of_errors_are_told),
-        cmocka_unit_test(a_change_is_named),
-        cmocka_unit_test(a_document_type_and_deep_elements_are_refused),
-        cmocka_unit_test(more_than_a_batch_can_hold_is_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

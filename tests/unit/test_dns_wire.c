@@ -1,23 +1,16 @@
 /* Messages there and back, signatures that must not count, sentinel texts and key files. */
 #include <fcntl.h>
 #include <netinet/in.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <cmocka.h>
 #include <ldns/ldns.h>
 
 #include "dns/sentinel.h"
 #include "dns/tsig_key.h"
 #include "io/clock.h"
 #include "io/dns_wire.h"
+#include "tests/test.h"
 
 #define SECRET "MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIzNDU2Nzg5MDE="
 
@@ -52,14 +45,13 @@ static size_t answer(uint8_t *out, const struct dns_message *request, const char
     return length;
 }
 
-static void a_signed_answer_is_read_and_verified(void **state)
+TEST(a_signed_answer_is_read_and_verified)
 {
     struct dns_message request;
     struct dns_reply reply;
     uint8_t bytes[2048];
     size_t length;
 
-    (void)state;
     assert_int_equal(dns_wire_query(&request, "app.example.test", DNS_TYPE_A, &key, NULL), STATUS_OK);
     length = answer(bytes, &request, "app.example.test. 5 IN A 198.51.100.7", SECRET, true);
     assert_int_equal(dns_wire_parse(&reply, bytes, length, &request, &key, NULL), STATUS_OK);
@@ -73,14 +65,13 @@ static void a_signed_answer_is_read_and_verified(void **state)
     assert_false(reply.records_cut);
 }
 
-static void answers_without_the_right_signature_do_not_count(void **state)
+TEST(answers_without_the_right_signature_do_not_count)
 {
     struct dns_message request, other;
     struct dns_reply reply;
     uint8_t bytes[2048];
     size_t length;
 
-    (void)state;
     assert_int_equal(dns_wire_query(&request, "app.example.test", DNS_TYPE_A, &key, NULL), STATUS_OK);
     length = answer(bytes, &request, "app.example.test. 5 IN A 198.51.100.7", NULL, true);
     assert_int_equal(dns_wire_parse(&reply, bytes, length, &request, &key, NULL), STATUS_OK);
@@ -104,14 +95,13 @@ static void answers_without_the_right_signature_do_not_count(void **state)
     assert_int_equal(reply.tsig, TSIG_UNVERIFIABLE);
 }
 
-static void other_answers_and_broken_bytes_are_told_apart(void **state)
+TEST(other_answers_and_broken_bytes_are_told_apart)
 {
     struct dns_message request;
     struct dns_reply reply;
     uint8_t bytes[2048];
     size_t length;
 
-    (void)state;
     assert_int_equal(dns_wire_query(&request, "app.example.test", DNS_TYPE_A, &key, NULL), STATUS_OK);
     length = answer(bytes, &request, "app.example.test. 5 IN A 198.51.100.7", SECRET, true);
     bytes[1] ^= 1;
@@ -137,7 +127,7 @@ static void other_answers_and_broken_bytes_are_told_apart(void **state)
 }
 
 /* Found by tests/fuzz: of the first of two ldns loses the memory, so that whoever answers makes the process grow. */
-static void a_second_signature_or_opt_record_makes_an_answer_none(void **state)
+TEST(a_second_signature_or_opt_record_makes_an_answer_none)
 {
     static const uint8_t tsig[] = { 1, 'k', 0, 0, 250, 0, 255, 0, 0, 0, 0, 0, 17, 0, 0,
                                     0, 0,   0, 0, 0,   0, 1,   0, 0, 0, 0, 0, 0,  0, 0 };
@@ -146,7 +136,6 @@ static void a_second_signature_or_opt_record_makes_an_answer_none(void **state)
     struct dns_reply reply;
     uint8_t bytes[2048];
 
-    (void)state;
     assert_int_equal(dns_wire_query(&request, "app.example.test", DNS_TYPE_A, NULL, NULL), STATUS_OK);
     for (int twice = 0; twice < 2; twice++)
         for (int signature = 0; signature < 2; signature++) {
@@ -161,7 +150,7 @@ static void a_second_signature_or_opt_record_makes_an_answer_none(void **state)
         }
 }
 
-static void text_records_come_back_as_they_were_written(void **state)
+TEST(text_records_come_back_as_they_were_written)
 {
     struct dns_record records[1] = { { .type = DNS_TYPE_TXT, .name = "_coord.app.example.test", .ttl_s = 1 } };
     struct dns_update update = { .zone = "example.test", .records = records, .record_count = 1 };
@@ -170,7 +159,6 @@ static void text_records_come_back_as_they_were_written(void **state)
     uint8_t bytes[2048];
     size_t length;
 
-    (void)state;
     strcpy(records[0].value, "epoch=7 service=\"a;b\" site=x\\y");
     assert_int_equal(dns_wire_update(&request, &update, &key, NULL), STATUS_OK);
     assert_non_null(memmem(request.bytes, request.length, records[0].value, strlen(records[0].value)));
@@ -180,7 +168,7 @@ static void text_records_come_back_as_they_were_written(void **state)
     assert_string_equal(reply.records[0].value, "epoch=7 site=\"x\"");
 }
 
-static void wrong_names_values_and_keys_are_refused_without_the_secret(void **state)
+TEST(wrong_names_values_and_keys_are_refused_without_the_secret)
 {
     struct tsig_key bad = { .name = "coord-key", .algorithm = "hmac-sha256", .secret = "not*base64!" };
     struct dns_record records[1] = { { .type = DNS_TYPE_A, .name = "app.example.test", .value = "not an address" } };
@@ -189,7 +177,6 @@ static void wrong_names_values_and_keys_are_refused_without_the_secret(void **st
     struct error err;
     char long_name[300];
 
-    (void)state;
     memset(long_name, 'a', sizeof long_name);
     long_name[sizeof long_name - 1] = '\0';
     assert_int_equal(dns_wire_query(&message, long_name, DNS_TYPE_A, &key, &err), STATUS_INVALID);
@@ -198,7 +185,7 @@ static void wrong_names_values_and_keys_are_refused_without_the_secret(void **st
     assert_null(strstr(err.text, "not*base64!"));
 }
 
-static void sentinels_are_written_and_read(void **state)
+TEST(sentinels_are_written_and_read)
 {
     const char *wrong[] = { "",
                             "epoch=",
@@ -213,7 +200,6 @@ static void sentinels_are_written_and_read(void **state)
     struct sentinel s, back;
     char text[SENTINEL_TEXT_MAX];
 
-    (void)state;
     assert_int_equal(sentinel_set(&s, UINT64_MAX, "app", "site-a", NULL), STATUS_OK);
     sentinel_format(&s, text, sizeof text);
     assert_string_equal(text, "epoch=18446744073709551615 service=app site=site-a");
@@ -243,11 +229,10 @@ static void key_file(const char *text, mode_t mode)
     assert_int_equal(close(fd), 0);
 }
 
-static void a_key_file_is_read(void **state)
+TEST(a_key_file_is_read)
 {
     struct tsig_key read_key;
 
-    (void)state;
     key_file("# made by keymgr -t\n\nhmac-sha256:coord-key:" SECRET "\r\n", 0600);
     assert_int_equal(tsig_key_read(reference, &read_key, NULL), STATUS_OK);
     assert_string_equal(read_key.name, "coord-key");
@@ -260,13 +245,12 @@ static void a_key_file_is_read(void **state)
     assert_string_equal(read_key.secret, "");
 }
 
-static void a_key_that_others_can_read_is_refused(void **state)
+TEST(a_key_that_others_can_read_is_refused)
 {
     const mode_t modes[] = { 0640, 0604, 0660, 0601, 0644 };
     struct tsig_key read_key;
     struct error err;
 
-    (void)state;
     for (size_t i = 0; i < sizeof modes / sizeof *modes; i++) {
         key_file("hmac-sha256:coord-key:" SECRET "\n", modes[i]);
         assert_int_equal(tsig_key_read(reference, &read_key, &err), STATUS_REFUSED);
@@ -275,7 +259,7 @@ static void a_key_that_others_can_read_is_refused(void **state)
     }
 }
 
-static void wrong_key_files_say_what_is_expected(void **state)
+TEST(wrong_key_files_say_what_is_expected)
 {
     const char *wrong[] = { "",
                             "\n# nothing\n",
@@ -291,7 +275,6 @@ static void wrong_key_files_say_what_is_expected(void **state)
     struct tsig_key read_key;
     struct error err;
 
-    (void)state;
     for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++) {
         key_file(wrong[i], 0600);
         assert_int_equal(tsig_key_read(reference, &read_key, &err), STATUS_INVALID);
@@ -319,20 +302,4 @@ static int teardown(void **state)
     return unlink(path);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_signed_answer_is_read_and_verified),
-        cmocka_unit_test(answers_without_the_right_signature_do_not_count),
-        cmocka_unit_test(other_answers_and_broken_bytes_are_told_apart),
-        cmocka_unit_test(a_second_signature_or_opt_record_makes_an_answer_none),
-        cmocka_unit_test(text_records_come_back_as_they_were_written),
-        cmocka_unit_test(wrong_names_values_and_keys_are_refused_without_the_secret),
-        cmocka_unit_test(sentinels_are_written_and_read),
-        cmocka_unit_test(a_key_file_is_read),
-        cmocka_unit_test(a_key_that_others_can_read_is_refused),
-        cmocka_unit_test(wrong_key_files_say_what_is_expected),
-    };
-
-    return cmocka_run_group_tests(tests, setup, teardown);
-}
+AROUND_ALL_TESTS(setup, teardown);

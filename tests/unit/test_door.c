@@ -1,14 +1,6 @@
 /* Who may wait at a port, and who may speak, whoever else knocks. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <string.h>
-
-#include <cmocka.h>
-
 #include "io/door.h"
+#include "tests/test.h"
 
 #define GUESTS_MAX 20000
 
@@ -26,6 +18,8 @@ static int clear(void **state)
     now_ms = 1000;
     return 0;
 }
+
+AROUND_EACH_TEST(clear, NULL);
 
 static struct door_guest *comes(const char *host)
 {
@@ -60,10 +54,10 @@ static bool waits(const struct door_guest *guest)
     return false;
 }
 
-static void strangers_take_no_place_of_a_known_address(void **state)
+TEST(strangers_take_no_place_of_a_known_address)
 {
     struct door_guest *dialed, *proved;
-    (void)state;
+
     door_know(&door, 1, DOOR_DIALED, "10.0.0.1");
     door_know(&door, 2, DOOR_PROVED, "10.0.0.2");
     dialed = comes("10.0.0.1");
@@ -75,11 +69,11 @@ static void strangers_take_no_place_of_a_known_address(void **state)
     assert_int_equal(door.guest_count, DOOR_PLACES + 2);
 }
 
-static void strangers_take_no_handshake_of_a_known_address(void **state)
+TEST(strangers_take_no_handshake_of_a_known_address)
 {
     char host[ADDRESS_TEXT_MAX];
     unsigned spoke = 0;
-    (void)state;
+
     door_know(&door, 1, DOOR_DIALED, "10.0.0.1");
     for (unsigned i = 0; i < 1000; i++) {
         (void)snprintf(host, sizeof host, "192.0.2.%u", i % 200);
@@ -91,9 +85,8 @@ static void strangers_take_no_handshake_of_a_known_address(void **state)
     assert_true(door_speaks(&door, comes(host), now_ms));
 }
 
-static void the_oldest_stranger_makes_room_for_a_newer_one(void **state)
+TEST(the_oldest_stranger_makes_room_for_a_newer_one)
 {
-    (void)state;
     strangers_come(DOOR_PLACES, 1, false);
     assert_null(left);
     (void)comes("198.51.100.1");
@@ -104,31 +97,31 @@ static void the_oldest_stranger_makes_room_for_a_newer_one(void **state)
     assert_null(left);
 }
 
-static void who_speaks_keeps_its_place_before_the_silent(void **state)
+TEST(who_speaks_keeps_its_place_before_the_silent)
 {
     struct door_guest *speaks;
-    (void)state;
+
     speaks = comes("198.51.100.1");
     assert_true(door_speaks(&door, speaks, now_ms));
     strangers_come(200, 5, false);
     assert_true(waits(speaks));
 }
 
-static void who_has_just_come_is_not_put_out_by_those_who_speak(void **state)
+TEST(who_has_just_come_is_not_put_out_by_those_who_speak)
 {
     struct door_guest *silent;
-    (void)state;
+
     strangers_come(200, 5, true);
     silent = comes("198.51.100.1");
     strangers_come(DOOR_PLACES / 2, 1, true);
     assert_true(waits(silent));
 }
 
-static void one_strangers_address_leaves_room_to_the_others(void **state)
+TEST(one_strangers_address_leaves_room_to_the_others)
 {
     struct door_guest *other = comes("198.51.100.1");
     unsigned spoke = 0;
-    (void)state;
+
     strangers_come(1, 100, false);
     strangers_come(1, 100, true);
     assert_true(waits(other));
@@ -140,9 +133,8 @@ static void one_strangers_address_leaves_room_to_the_others(void **state)
     assert_true(door_speaks(&door, other, now_ms));
 }
 
-static void who_proves_who_he_is_may_come_as_often_as_he_likes(void **state)
+TEST(who_proves_who_he_is_may_come_as_often_as_he_likes)
 {
-    (void)state;
     for (unsigned i = 0; i < 1000; i++) {
         struct door_guest *guest = comes("192.0.2.1");
         assert_true(door_speaks(&door, guest, now_ms));
@@ -155,10 +147,10 @@ static void who_proves_who_he_is_may_come_as_often_as_he_likes(void **state)
 }
 
 /* An attacker on a member's host, or behind the same NAT. */
-static void who_attacks_from_a_known_address_takes_nothing_of_another_one(void **state)
+TEST(who_attacks_from_a_known_address_takes_nothing_of_another_one)
 {
     struct door_guest *other, *stranger;
-    (void)state;
+
     door_know(&door, 1, DOOR_PROVED, "10.0.0.1");
     door_know(&door, 2, DOOR_PROVED, "10.0.0.2");
     other = comes("10.0.0.2");
@@ -172,9 +164,8 @@ static void who_attacks_from_a_known_address_takes_nothing_of_another_one(void *
     assert_true(door_speaks(&door, stranger, now_ms));
 }
 
-static void who_moved_is_known_where_it_was_looked_for_last(void **state)
+TEST(who_moved_is_known_where_it_was_looked_for_last)
 {
-    (void)state;
     door_know(&door, 1, DOOR_DIALED, "10.0.0.1");
     door_know(&door, 1, DOOR_DIALED, "10.0.0.9");
     assert_int_equal(comes("10.0.0.9")->group, 1);
@@ -185,21 +176,4 @@ static void who_moved_is_known_where_it_was_looked_for_last(void **state)
     door_know(&door, 99, DOOR_DIALED, "10.0.0.99"); /* in the place of 2, which was noted longest ago */
     assert_int_equal(comes("10.0.0.9")->group, 1);
     assert_int_equal(comes("10.0.0.99")->group, 2);
-}
-
-int main(void)
-{
-#define T(name) cmocka_unit_test_setup(name, clear)
-    const struct CMUnitTest tests[] = {
-        T(strangers_take_no_place_of_a_known_address),
-        T(strangers_take_no_handshake_of_a_known_address),
-        T(the_oldest_stranger_makes_room_for_a_newer_one),
-        T(who_speaks_keeps_its_place_before_the_silent),
-        T(who_has_just_come_is_not_put_out_by_those_who_speak),
-        T(one_strangers_address_leaves_room_to_the_others),
-        T(who_proves_who_he_is_may_come_as_often_as_he_likes),
-        T(who_attacks_from_a_known_address_takes_nothing_of_another_one),
-        T(who_moved_is_known_where_it_was_looked_for_last),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

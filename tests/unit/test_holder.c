@@ -1,7 +1,9 @@
 /* The lease on its holder's side: only an answer of the log to a transmission that is open opens the guard, counted from its own sample. */
 #include "holder_fixture.h"
 
-static void a_renewal_is_sampled_sent_and_opens_the_guard(struct core *k)
+AROUND_EACH_TEST(holder_setup, core_teardown);
+
+TEST_ON(a_renewal_is_sampled_sent_and_opens_the_guard, struct core *k)
 {
     uint64_t token = holder_transmit(k);
     const struct effect *sent = holder_last(SUBMITTED);
@@ -24,14 +26,14 @@ static void a_renewal_is_sampled_sent_and_opens_the_guard(struct core *k)
     assert_int_equal(holder_last(OPENED)->hold_ms, 1800);
 }
 
-static void a_refused_renewal_opens_nothing(struct core *k)
+TEST_ON(a_refused_renewal_opens_nothing, struct core *k)
 {
     holder_on_outcome(&holder, APP, holder_transmit(k), HOLDER_REFUSED, holder_epoch(k));
     holder_on_outcome(&holder, APP, 0, HOLDER_ACCEPTED, holder_epoch(k)); /* the token of its slot, now free */
     assert_int_equal(holder_count(OPENED), 0);
 }
 
-static void an_answer_with_an_unknown_token_opens_nothing(struct core *k)
+TEST_ON(an_answer_with_an_unknown_token_opens_nothing, struct core *k)
 {
     uint64_t token = holder_transmit(k);
 
@@ -41,7 +43,7 @@ static void an_answer_with_an_unknown_token_opens_nothing(struct core *k)
     assert_int_equal(holder_count(OPENED), 0);
 }
 
-static void a_duplicate_of_an_answer_opens_nothing(struct core *k)
+TEST_ON(a_duplicate_of_an_answer_opens_nothing, struct core *k)
 {
     uint64_t token = holder_transmit(k);
 
@@ -50,7 +52,7 @@ static void a_duplicate_of_an_answer_opens_nothing(struct core *k)
     assert_int_equal(holder_count(OPENED), 1);
 }
 
-static void an_answer_to_an_earlier_life_opens_nothing(struct core *k)
+TEST_ON(an_answer_to_an_earlier_life_opens_nothing, struct core *k)
 {
     uint64_t token = holder_transmit(k);
 
@@ -59,13 +61,13 @@ static void an_answer_to_an_earlier_life_opens_nothing(struct core *k)
     assert_int_equal(holder_count(OPENED), 0);
 }
 
-static void an_answer_of_another_epoch_opens_nothing(struct core *k)
+TEST_ON(an_answer_of_another_epoch_opens_nothing, struct core *k)
 {
     holder_on_outcome(&holder, APP, holder_transmit(k), HOLDER_ACCEPTED, holder_epoch(k) + 1);
     assert_int_equal(holder_count(OPENED), 0);
 }
 
-static void an_answer_before_the_submission_opens_nothing(struct core *k)
+TEST_ON(an_answer_before_the_submission_opens_nothing, struct core *k)
 {
     (void)holder_tick(&holder, &k->state, now_us);
     holder_on_outcome(&holder, APP, holder_last(ASKED)->token, HOLDER_ACCEPTED, holder_epoch(k));
@@ -74,7 +76,7 @@ static void an_answer_before_the_submission_opens_nothing(struct core *k)
     assert_int_equal(holder_count(SUBMITTED), 1);
 }
 
-static void what_is_opened_is_what_was_sent_whatever_is_configured_since(struct core *k)
+TEST_ON(what_is_opened_is_what_was_sent_whatever_is_configured_since, struct core *k)
 {
     uint64_t token = holder_transmit(k);
 
@@ -83,7 +85,7 @@ static void what_is_opened_is_what_was_sent_whatever_is_configured_since(struct 
     assert_int_equal(holder_last(OPENED)->hold_ms, 1800);
 }
 
-static void a_guard_that_does_not_answer_is_not_renewed(struct core *k)
+TEST_ON(a_guard_that_does_not_answer_is_not_renewed, struct core *k)
 {
     uint64_t token;
 
@@ -98,7 +100,7 @@ static void a_guard_that_does_not_answer_is_not_renewed(struct core *k)
     assert_int_equal(holder_count(SUBMITTED), 0);
 }
 
-static void a_second_answer_of_the_guard_is_not_sent(struct core *k)
+TEST_ON(a_second_answer_of_the_guard_is_not_sent, struct core *k)
 {
     uint64_t token = holder_transmit(k);
 
@@ -110,7 +112,7 @@ static void a_second_answer_of_the_guard_is_not_sent(struct core *k)
     assert_int_equal(holder_last(OPENED)->t0_us, 900);
 }
 
-static void an_older_transmission_than_the_ring_holds_is_forgotten(struct core *k)
+TEST_ON(an_older_transmission_than_the_ring_holds_is_forgotten, struct core *k)
 {
     uint64_t first = holder_transmit(k);
 
@@ -120,7 +122,7 @@ static void an_older_transmission_than_the_ring_holds_is_forgotten(struct core *
     assert_int_equal(holder_count(OPENED), 0);
 }
 
-static void the_token_of_a_free_slot_is_never_given(struct core *k)
+TEST_ON(the_token_of_a_free_slot_is_never_given, struct core *k)
 {
     holder.last_token = UINT64_MAX;
     assert_int_not_equal(holder_transmit(k), 0);
@@ -128,7 +130,7 @@ static void the_token_of_a_free_slot_is_never_given(struct core *k)
 
 /* --- when --- */
 
-static void renewals_are_sent_each_interval_and_no_more_often(struct core *k)
+TEST_ON(renewals_are_sent_each_interval_and_no_more_often, struct core *k)
 {
     assert_int_equal(holder_tick(&holder, &k->state, now_us), now_us + 300000);
     holder_on_guard(&holder, &k->state, APP, holder_last(ASKED)->token, &guard);
@@ -138,7 +140,7 @@ static void renewals_are_sent_each_interval_and_no_more_often(struct core *k)
     assert_int_equal(holder_count(ASKED), 2);
 }
 
-static void a_new_epoch_is_renewed_at_once(struct core *k)
+TEST_ON(a_new_epoch_is_renewed_at_once, struct core *k)
 {
     (void)holder_tick(&holder, &k->state, now_us);
     assert_accepted(core_expire(k), k);
@@ -147,7 +149,7 @@ static void a_new_epoch_is_renewed_at_once(struct core *k)
     assert_int_equal(holder_count(ASKED), 2);
 }
 
-static void only_the_executor_with_a_server_here_acts(struct core *k)
+TEST_ON(only_the_executor_with_a_server_here_acts, struct core *k)
 {
     holder_set_local(&holder, APP, false);
     (void)holder_tick(&holder, &k->state, now_us);
@@ -161,7 +163,7 @@ static void only_the_executor_with_a_server_here_acts(struct core *k)
     assert_int_equal(holder_count(ASKED), 0);
 }
 
-static void nothing_is_done_before_an_entry_of_this_life(struct core *k)
+TEST_ON(nothing_is_done_before_an_entry_of_this_life, struct core *k)
 {
     holder_act_from(&holder, 0); /* it has started from a snapshot, and has written nothing yet */
     (void)holder_tick(&holder, &k->state, now_us);
@@ -174,7 +176,7 @@ static void nothing_is_done_before_an_entry_of_this_life(struct core *k)
     assert_int_equal(holder_count(ASKED), 1);
 }
 
-static void an_answer_of_the_guard_before_an_entry_of_this_life_is_dropped(struct core *k)
+TEST_ON(an_answer_of_the_guard_before_an_entry_of_this_life_is_dropped, struct core *k)
 {
     (void)holder_tick(&holder, &k->state, now_us);
     holder_act_from(&holder, k->state.applied_index + 1);
@@ -182,7 +184,7 @@ static void an_answer_of_the_guard_before_an_entry_of_this_life_is_dropped(struc
     assert_int_equal(effect_count, 1);
 }
 
-static void a_lease_that_was_lost_meanwhile_is_not_renewed(struct core *k)
+TEST_ON(a_lease_that_was_lost_meanwhile_is_not_renewed, struct core *k)
 {
     (void)holder_tick(&holder, &k->state, now_us);
     core_ready_to_promote(k);
@@ -193,7 +195,7 @@ static void a_lease_that_was_lost_meanwhile_is_not_renewed(struct core *k)
     assert_int_equal(holder_count(BYPASSED), 0);
 }
 
-static void an_answer_of_the_guard_to_a_removed_service_is_dropped(struct core *k)
+TEST_ON(an_answer_of_the_guard_to_a_removed_service_is_dropped, struct core *k)
 {
     (void)holder_tick(&holder, &k->state, now_us);
     core_app(k)->present = false;
@@ -201,7 +203,7 @@ static void an_answer_of_the_guard_to_a_removed_service_is_dropped(struct core *
     assert_int_equal(effect_count, 1);
 }
 
-static void a_node_that_is_no_longer_the_executor_starts_no_server(struct core *k)
+TEST_ON(a_node_that_is_no_longer_the_executor_starts_no_server, struct core *k)
 {
     (void)holder_tick(&holder, &k->state, now_us);
     k->state.members[4] = (struct member){ .id = 15, .site = A, .heard = true };
@@ -212,7 +214,7 @@ static void a_node_that_is_no_longer_the_executor_starts_no_server(struct core *
 }
 
 /* The holder was removed by force, and its server may be open still. */
-static void a_new_executor_leaves_the_live_lease_of_another_node_alone(struct core *k)
+TEST_ON(a_new_executor_leaves_the_live_lease_of_another_node_alone, struct core *k)
 {
     struct service_config config = core_app(k)->config;
 
@@ -227,7 +229,7 @@ static void a_new_executor_leaves_the_live_lease_of_another_node_alone(struct co
     assert_int_equal(holder_count(SUBMITTED) + holder_count(BYPASSED), 0);
 }
 
-static void a_drill_that_treats_the_site_as_lost_ends_its_renewals(struct core *k)
+TEST_ON(a_drill_that_treats_the_site_as_lost_ends_its_renewals, struct core *k)
 {
     core_command(k, COMMAND_DRILL_START)->drill_start =
         (struct command_drill_start){ .service = APP, .mode = DRILL_LOSS, .to = B };
@@ -238,7 +240,7 @@ static void a_drill_that_treats_the_site_as_lost_ends_its_renewals(struct core *
 
 /* --- asking for a grant --- */
 
-static void the_primarys_node_asks_again_after_an_expiry(struct core *k)
+TEST_ON(the_primarys_node_asks_again_after_an_expiry, struct core *k)
 {
     uint64_t token;
 
@@ -253,7 +255,7 @@ static void the_primarys_node_asks_again_after_an_expiry(struct core *k)
     assert_int_equal(holder_count(OPENED), 0); /* a grant opens nothing: its first renewal does */
 }
 
-static void a_server_in_recovery_asks_for_nothing(struct core *k)
+TEST_ON(a_server_in_recovery_asks_for_nothing, struct core *k)
 {
     assert_accepted(core_expire(k), k);
     guard.in_recovery = true;
@@ -261,14 +263,14 @@ static void a_server_in_recovery_asks_for_nothing(struct core *k)
     assert_int_equal(holder_count(SUBMITTED), 0);
 }
 
-static void a_server_in_recovery_keeps_the_lease_that_it_was_given(struct core *k)
+TEST_ON(a_server_in_recovery_keeps_the_lease_that_it_was_given, struct core *k)
 {
     guard.in_recovery = true; /* promoted by the log, and not yet by PostgreSQL */
     (void)holder_transmit(k);
     assert_int_equal(holder_last(SUBMITTED)->command, COMMAND_RENEW);
 }
 
-static void nothing_is_asked_while_an_operation_ends_the_epoch(struct core *k)
+TEST_ON(nothing_is_asked_while_an_operation_ends_the_epoch, struct core *k)
 {
     core_begin_failover(k);
     (void)holder_transmit(k);
@@ -280,7 +282,7 @@ static void nothing_is_asked_while_an_operation_ends_the_epoch(struct core *k)
 
 /* --- what is enforced --- */
 
-static void a_sample_from_before_a_switch_is_dropped(struct core *k)
+TEST_ON(a_sample_from_before_a_switch_is_dropped, struct core *k)
 {
     (void)holder_tick(&holder, &k->state, now_us);
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
@@ -289,7 +291,7 @@ static void a_sample_from_before_a_switch_is_dropped(struct core *k)
     assert_int_equal(holder_count(SUBMITTED), 0);
 }
 
-static void first_the_entry_then_the_bypass(struct core *k)
+TEST_ON(first_the_entry_then_the_bypass, struct core *k)
 {
     (void)holder_transmit(k);
     assert_int_equal(holder_count(BYPASSED), 0);
@@ -304,7 +306,7 @@ static void first_the_entry_then_the_bypass(struct core *k)
     assert_int_equal(holder_count(BYPASSED), 1); /* it is so */
 }
 
-static void first_the_end_of_the_bypass_then_a_report_of_it(struct core *k)
+TEST_ON(first_the_end_of_the_bypass_then_a_report_of_it, struct core *k)
 {
     guard.bypass = true; /* from before, and the service is armed */
     (void)holder_transmit(k);
@@ -316,7 +318,7 @@ static void first_the_end_of_the_bypass_then_a_report_of_it(struct core *k)
     assert_int_equal(holder_count(BYPASSED), 1);
 }
 
-static void the_bypass_is_followed_without_a_lease_too(struct core *k)
+TEST_ON(the_bypass_is_followed_without_a_lease_too, struct core *k)
 {
     assert_accepted(core_expire(k), k);
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
@@ -324,7 +326,7 @@ static void the_bypass_is_followed_without_a_lease_too(struct core *k)
     assert_true(holder_last(BYPASSED)->on);
 }
 
-static void a_guard_in_bypass_never_counts_as_enforcing(struct core *k)
+TEST_ON(a_guard_in_bypass_never_counts_as_enforcing, struct core *k)
 {
     guard.bypass = true;
     guard.enforcing = true;
@@ -340,7 +342,7 @@ static enum obstacle answered(struct core *k, const struct holder_guard *answer)
 }
 
 /* What its node says of a standby, before anybody relies on it. */
-static void a_standby_that_could_not_take_over_is_told(struct core *k)
+TEST_ON(a_standby_that_could_not_take_over_is_told, struct core *k)
 {
     holder_begin(NODE_B);
     assert_int_equal(holder_obstacle(&holder, APP), OBSTACLE_UNKNOWN);
@@ -368,7 +370,7 @@ static void a_standby_that_could_not_take_over_is_told(struct core *k)
 }
 
 /* An older copy at the primary's site is not led by, and an old primary elsewhere may hold what nobody else has. */
-static void only_the_primarys_own_server_must_hold_everything(struct core *k)
+TEST_ON(only_the_primarys_own_server_must_hold_everything, struct core *k)
 {
     guard.holding = (struct holding){ .system = 7, .timeline = 1, .lsn = 1 };
     guard.instance = INSTANCE + 1;
@@ -381,7 +383,7 @@ static void only_the_primarys_own_server_must_hold_everything(struct core *k)
     assert_int_equal(answered(k, &guard), OBSTACLE_NONE);
 }
 
-static void a_pause_allows_an_open_guard_and_an_older_copy_at_the_primary(struct core *k)
+TEST_ON(a_pause_allows_an_open_guard_and_an_older_copy_at_the_primary, struct core *k)
 {
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     guard.holding = (struct holding){ .system = 7, .timeline = 1, .lsn = 1 };
@@ -391,7 +393,7 @@ static void a_pause_allows_an_open_guard_and_an_older_copy_at_the_primary(struct
 }
 
 /* Another server answers at the guard's socket: it is neither renewed nor opened. */
-static void a_guard_of_another_server_is_not_renewed(struct core *k)
+TEST_ON(a_guard_of_another_server_is_not_renewed, struct core *k)
 {
     const struct holder_guard elsewhere = { .obstacle = OBSTACLE_ELSEWHERE };
 
@@ -399,7 +401,7 @@ static void a_guard_of_another_server_is_not_renewed(struct core *k)
     assert_null(holder_last(SUBMITTED));
 }
 
-static void a_site_that_is_not_the_primary_has_no_bypass(struct core *k)
+TEST_ON(a_site_that_is_not_the_primary_has_no_bypass, struct core *k)
 {
     holder_begin(NODE_B);
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
@@ -411,7 +413,7 @@ static void a_site_that_is_not_the_primary_has_no_bypass(struct core *k)
     assert_int_equal(holder_count(SUBMITTED), 0);
 }
 
-static void the_end_of_the_primarys_lease_opens_no_other_site(struct core *k)
+TEST_ON(the_end_of_the_primarys_lease_opens_no_other_site, struct core *k)
 {
     holder_begin(NODE_B);
     assert_accepted(core_expire(k), k);
@@ -444,7 +446,7 @@ static void assert_ordered(struct core *k, site_id partner, bool required)
     assert_int_equal(holder_count(ORDERED), 1);
 }
 
-static void the_guard_is_sent_each_order_until_it_obeys(struct core *k)
+TEST_ON(the_guard_is_sent_each_order_until_it_obeys, struct core *k)
 {
     (void)holder_transmit(k);
     assert_int_equal(holder_count(ORDERED), 0); /* it never had a partner */
@@ -456,7 +458,7 @@ static void the_guard_is_sent_each_order_until_it_obeys(struct core *k)
     assert_ordered(k, SITE_NONE, false);
 }
 
-static void a_guard_that_does_not_wait_for_the_partner_gets_no_renewal_or_promise(struct core *k)
+TEST_ON(a_guard_that_does_not_wait_for_the_partner_gets_no_renewal_or_promise, struct core *k)
 {
     replicate(k, REPLICATION_SYNC);
     (void)holder_transmit(k);
@@ -467,7 +469,7 @@ static void a_guard_that_does_not_wait_for_the_partner_gets_no_renewal_or_promis
     assert_int_equal(holder_count(SUBMITTED), 1);
 }
 
-static void a_guard_that_is_sent_an_order_is_asked_again_at_once_but_only_once(struct core *k)
+TEST_ON(a_guard_that_is_sent_an_order_is_asked_again_at_once_but_only_once, struct core *k)
 {
     replicate(k, REPLICATION_SYNC);
     (void)holder_transmit(k);
@@ -478,7 +480,7 @@ static void a_guard_that_is_sent_an_order_is_asked_again_at_once_but_only_once(s
     assert_int_equal(holder_count(ASKED), 2);
 }
 
-static void only_the_primarys_guard_is_sent_an_order(struct core *k)
+TEST_ON(only_the_primarys_guard_is_sent_an_order, struct core *k)
 {
     replicate(k, REPLICATION_SYNC);
     holder_begin(NODE_B);
@@ -488,7 +490,7 @@ static void only_the_primarys_guard_is_sent_an_order(struct core *k)
 
 /* --- an old primary --- */
 
-static void an_old_primary_is_told_that_another_site_is_the_primary(struct core *k)
+TEST_ON(an_old_primary_is_told_that_another_site_is_the_primary, struct core *k)
 {
     holder_begin(NODE_B); /* its server is out of recovery, and the log says that site A is the primary */
     (void)holder_transmit(k);
@@ -498,7 +500,7 @@ static void an_old_primary_is_told_that_another_site_is_the_primary(struct core 
     assert_int_equal(holder_count(CLOSED), 1); /* it knows */
 }
 
-static void the_primary_and_a_standby_are_never_closed(struct core *k)
+TEST_ON(the_primary_and_a_standby_are_never_closed, struct core *k)
 {
     (void)holder_transmit(k);
     assert_accepted(core_expire(k), k); /* the lease was only late */
@@ -509,64 +511,10 @@ static void the_primary_and_a_standby_are_never_closed(struct core *k)
     assert_int_equal(holder_count(CLOSED), 0);
 }
 
-static void nobody_is_closed_while_the_service_is_not_enforced(struct core *k)
+TEST_ON(nobody_is_closed_while_the_service_is_not_enforced, struct core *k)
 {
     holder_begin(NODE_B);
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     (void)holder_transmit(k);
     assert_int_equal(holder_count(CLOSED), 0);
-}
-
-#define TEST(name) CORE_TEST(name, holder_setup)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_renewal_is_sampled_sent_and_opens_the_guard),
-        TEST(a_refused_renewal_opens_nothing),
-        TEST(an_answer_with_an_unknown_token_opens_nothing),
-        TEST(a_duplicate_of_an_answer_opens_nothing),
-        TEST(an_answer_to_an_earlier_life_opens_nothing),
-        TEST(an_answer_of_another_epoch_opens_nothing),
-        TEST(an_answer_before_the_submission_opens_nothing),
-        TEST(what_is_opened_is_what_was_sent_whatever_is_configured_since),
-        TEST(a_guard_that_does_not_answer_is_not_renewed),
-        TEST(a_second_answer_of_the_guard_is_not_sent),
-        TEST(an_older_transmission_than_the_ring_holds_is_forgotten),
-        TEST(the_token_of_a_free_slot_is_never_given),
-        TEST(renewals_are_sent_each_interval_and_no_more_often),
-        TEST(a_new_epoch_is_renewed_at_once),
-        TEST(only_the_executor_with_a_server_here_acts),
-        TEST(nothing_is_done_before_an_entry_of_this_life),
-        TEST(an_answer_of_the_guard_before_an_entry_of_this_life_is_dropped),
-        TEST(a_lease_that_was_lost_meanwhile_is_not_renewed),
-        TEST(an_answer_of_the_guard_to_a_removed_service_is_dropped),
-        TEST(a_node_that_is_no_longer_the_executor_starts_no_server),
-        TEST(a_new_executor_leaves_the_live_lease_of_another_node_alone),
-        TEST(a_drill_that_treats_the_site_as_lost_ends_its_renewals),
-        TEST(the_primarys_node_asks_again_after_an_expiry),
-        TEST(a_server_in_recovery_asks_for_nothing),
-        TEST(a_server_in_recovery_keeps_the_lease_that_it_was_given),
-        TEST(nothing_is_asked_while_an_operation_ends_the_epoch),
-        TEST(a_sample_from_before_a_switch_is_dropped),
-        TEST(first_the_entry_then_the_bypass),
-        TEST(first_the_end_of_the_bypass_then_a_report_of_it),
-        TEST(the_bypass_is_followed_without_a_lease_too),
-        TEST(a_guard_in_bypass_never_counts_as_enforcing),
-        TEST(a_standby_that_could_not_take_over_is_told),
-        TEST(only_the_primarys_own_server_must_hold_everything),
-        TEST(a_pause_allows_an_open_guard_and_an_older_copy_at_the_primary),
-        TEST(a_guard_of_another_server_is_not_renewed),
-        TEST(a_site_that_is_not_the_primary_has_no_bypass),
-        TEST(the_end_of_the_primarys_lease_opens_no_other_site),
-        TEST(the_guard_is_sent_each_order_until_it_obeys),
-        TEST(a_guard_that_does_not_wait_for_the_partner_gets_no_renewal_or_promise),
-        TEST(a_guard_that_is_sent_an_order_is_asked_again_at_once_but_only_once),
-        TEST(only_the_primarys_guard_is_sent_an_order),
-        TEST(an_old_primary_is_told_that_another_site_is_the_primary),
-        TEST(the_primary_and_a_standby_are_never_closed),
-        TEST(nobody_is_closed_while_the_service_is_not_enforced),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,8 @@
 /* The holder without a leader: the promises of all other sites, in answer to one question, keep the guard open as a renewal does. */
 #include "holder_fixture.h"
 
+AROUND_EACH_TEST(holder_setup, core_teardown);
+
 /* A renewal that nobody answers, and the next one, whose token this is. */
 static uint64_t transmit_unanswered(struct core *k)
 {
@@ -8,7 +10,7 @@ static uint64_t transmit_unanswered(struct core *k)
     return holder_transmit(k);
 }
 
-static void nobody_is_asked_while_the_log_answers(struct core *k)
+TEST_ON(nobody_is_asked_while_the_log_answers, struct core *k)
 {
     for (unsigned i = 0; i < 5; i++)
         holder_on_outcome(&holder, APP, holder_transmit(k), HOLDER_ACCEPTED, holder_epoch(k));
@@ -32,7 +34,7 @@ static void assert_same_renewal(const struct command_renew *a, const struct comm
     assert_int_equal(a->enforcement.known_index, b->enforcement.known_index);
 }
 
-static void an_unanswered_renewal_asks_the_other_sites_executor(struct core *k)
+TEST_ON(an_unanswered_renewal_asks_the_other_sites_executor, struct core *k)
 {
     uint64_t token = transmit_unanswered(k);
     const struct effect *e = holder_last(PROMISE);
@@ -57,7 +59,7 @@ static void an_unanswered_renewal_asks_the_other_sites_executor(struct core *k)
     assert_false(holder.services[APP].on_promises);
 }
 
-static void without_the_promise_of_every_site_nothing_is_opened(struct core *k)
+TEST_ON(without_the_promise_of_every_site_nothing_is_opened, struct core *k)
 {
     uint64_t token;
 
@@ -73,7 +75,7 @@ static void without_the_promise_of_every_site_nothing_is_opened(struct core *k)
     assert_int_equal(holder_count(OPENED), 1);
 }
 
-static void promises_of_two_questions_do_not_add_up(struct core *k)
+TEST_ON(promises_of_two_questions_do_not_add_up, struct core *k)
 {
     uint64_t first, second;
 
@@ -87,7 +89,7 @@ static void promises_of_two_questions_do_not_add_up(struct core *k)
     assert_int_equal(holder_count(OPENED), 0);
 }
 
-static void a_site_without_an_executor_promises_nothing(struct core *k)
+TEST_ON(a_site_without_an_executor_promises_nothing, struct core *k)
 {
     core_add_c(k);
     core_app(k)->views[C].executor = 0;
@@ -96,7 +98,7 @@ static void a_site_without_an_executor_promises_nothing(struct core *k)
     assert_int_equal(holder_count(OPENED), 0);
 }
 
-static void a_service_of_one_site_asks_nobody_and_closes(struct core *k)
+TEST_ON(a_service_of_one_site_asks_nobody_and_closes, struct core *k)
 {
     core_app(k)->config.site_count = 1;
     holder_on_promise(&holder, &k->state, APP, transmit_unanswered(k), NODE_B);
@@ -104,14 +106,14 @@ static void a_service_of_one_site_asks_nobody_and_closes(struct core *k)
     assert_int_equal(holder_count(OPENED), 0);
 }
 
-static void only_a_server_that_the_log_has_seen_is_kept_open(struct core *k)
+TEST_ON(only_a_server_that_the_log_has_seen_is_kept_open, struct core *k)
 {
     guard.instance = INSTANCE + 1; /* restarted since */
     (void)transmit_unanswered(k);
     assert_int_equal(holder_count(PROMISE), 0);
 }
 
-static void a_guard_that_enforces_nothing_needs_no_promise(struct core *k)
+TEST_ON(a_guard_that_enforces_nothing_needs_no_promise, struct core *k)
 {
     guard.enforcing = false;
     (void)transmit_unanswered(k);
@@ -121,7 +123,7 @@ static void a_guard_that_enforces_nothing_needs_no_promise(struct core *k)
     assert_int_equal(holder_count(PROMISE), 0);
 }
 
-static void a_longer_ttl_is_renewed_by_the_log_first(struct core *k)
+TEST_ON(a_longer_ttl_is_renewed_by_the_log_first, struct core *k)
 {
     core_app(k)->config.timing.ttl_ms = 30000;
     (void)transmit_unanswered(k);
@@ -131,7 +133,7 @@ static void a_longer_ttl_is_renewed_by_the_log_first(struct core *k)
     assert_int_equal(holder_count(PROMISE), 1);
 }
 
-static void what_the_log_has_refused_no_promise_opens(struct core *k)
+TEST_ON(what_the_log_has_refused_no_promise_opens, struct core *k)
 {
     uint64_t token = transmit_unanswered(k);
 
@@ -140,7 +142,7 @@ static void what_the_log_has_refused_no_promise_opens(struct core *k)
     assert_int_equal(holder_count(OPENED), 0);
 }
 
-static void a_renewal_that_reached_nobody_still_waits_for_promises(struct core *k)
+TEST_ON(a_renewal_that_reached_nobody_still_waits_for_promises, struct core *k)
 {
     uint64_t token = transmit_unanswered(k);
 
@@ -149,7 +151,7 @@ static void a_renewal_that_reached_nobody_still_waits_for_promises(struct core *
     assert_int_equal(holder_count(OPENED), 1);
 }
 
-static void promises_for_a_lease_that_is_over_open_nothing(struct core *k)
+TEST_ON(promises_for_a_lease_that_is_over_open_nothing, struct core *k)
 {
     uint64_t token = transmit_unanswered(k);
 
@@ -160,7 +162,7 @@ static void promises_for_a_lease_that_is_over_open_nothing(struct core *k)
     assert_int_equal(holder_count(OPENED), 0);
 }
 
-static void a_promise_for_the_epoch_before_opens_nothing(struct core *k)
+TEST_ON(a_promise_for_the_epoch_before_opens_nothing, struct core *k)
 {
     uint64_t token = transmit_unanswered(k);
 
@@ -170,7 +172,7 @@ static void a_promise_for_the_epoch_before_opens_nothing(struct core *k)
     assert_int_equal(holder_count(OPENED), 0);
 }
 
-static void the_promise_of_a_node_that_was_removed_meanwhile_opens_nothing(struct core *k)
+TEST_ON(the_promise_of_a_node_that_was_removed_meanwhile_opens_nothing, struct core *k)
 {
     uint64_t token = transmit_unanswered(k);
 
@@ -180,7 +182,7 @@ static void the_promise_of_a_node_that_was_removed_meanwhile_opens_nothing(struc
     assert_int_equal(holder_count(OPENED), 0);
 }
 
-static void a_promise_opens_nothing_while_the_state_may_be_old(struct core *k)
+TEST_ON(a_promise_opens_nothing_while_the_state_may_be_old, struct core *k)
 {
     uint64_t token = transmit_unanswered(k);
 
@@ -189,7 +191,7 @@ static void a_promise_opens_nothing_while_the_state_may_be_old(struct core *k)
     assert_int_equal(holder_count(OPENED), 0);
 }
 
-static void promises_from_before_a_switch_or_another_executor_open_nothing(struct core *k)
+TEST_ON(promises_from_before_a_switch_or_another_executor_open_nothing, struct core *k)
 {
     uint64_t token = transmit_unanswered(k);
 
@@ -203,7 +205,7 @@ static void promises_from_before_a_switch_or_another_executor_open_nothing(struc
     assert_int_equal(holder_count(OPENED), 0);
 }
 
-static void a_new_epoch_asks_anew(struct core *k)
+TEST_ON(a_new_epoch_asks_anew, struct core *k)
 {
     (void)transmit_unanswered(k);
     assert_accepted(core_expire(k), k);
@@ -212,31 +214,4 @@ static void a_new_epoch_asks_anew(struct core *k)
     assert_int_equal(holder_count(PROMISE), 1);
     (void)holder_transmit(k);
     assert_int_equal(holder_count(PROMISE), 2);
-}
-
-#define TEST(name) CORE_TEST(name, holder_setup)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(nobody_is_asked_while_the_log_answers),
-        TEST(an_unanswered_renewal_asks_the_other_sites_executor),
-        TEST(without_the_promise_of_every_site_nothing_is_opened),
-        TEST(promises_of_two_questions_do_not_add_up),
-        TEST(a_site_without_an_executor_promises_nothing),
-        TEST(a_service_of_one_site_asks_nobody_and_closes),
-        TEST(only_a_server_that_the_log_has_seen_is_kept_open),
-        TEST(a_guard_that_enforces_nothing_needs_no_promise),
-        TEST(a_longer_ttl_is_renewed_by_the_log_first),
-        TEST(what_the_log_has_refused_no_promise_opens),
-        TEST(a_renewal_that_reached_nobody_still_waits_for_promises),
-        TEST(promises_for_a_lease_that_is_over_open_nothing),
-        TEST(a_promise_for_the_epoch_before_opens_nothing),
-        TEST(the_promise_of_a_node_that_was_removed_meanwhile_opens_nothing),
-        TEST(a_promise_opens_nothing_while_the_state_may_be_old),
-        TEST(promises_from_before_a_switch_or_another_executor_open_nothing),
-        TEST(a_new_epoch_asks_anew),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

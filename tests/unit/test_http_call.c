@@ -2,19 +2,13 @@
 #include "io/http_call.h"
 
 #include "base/limits.h"
+#include "tests/test.h"
 
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 static char directory[64], path[96];
 static struct http_call_answer answer;
@@ -36,6 +30,8 @@ static int teardown(void **state)
     (void)unlink(path);
     return rmdir(directory);
 }
+
+AROUND_EACH_TEST(setup, teardown);
 
 static int listening(void)
 {
@@ -79,9 +75,8 @@ static enum status call(const char *script, bool slowly)
     return status;
 }
 
-static void an_answer_is_collected_whatever_its_pieces(void **state)
+TEST(an_answer_is_collected_whatever_its_pieces)
 {
-    (void)state;
     assert_int_equal(
         call("HTTP/1.1 409 No\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n2\r\nde\r\n0\r\n\r\n", true), STATUS_OK);
     assert_int_equal(answer.code, 409);
@@ -89,46 +84,42 @@ static void an_answer_is_collected_whatever_its_pieces(void **state)
     assert_int_equal(answer.body_bytes, 5);
 }
 
-static void an_answer_without_a_length_ends_with_the_connection(void **state)
+TEST(an_answer_without_a_length_ends_with_the_connection)
 {
-    (void)state;
     assert_int_equal(call("HTTP/1.1 200 OK\r\n\r\nall of it", false), STATUS_OK);
     assert_string_equal(answer.body, "all of it");
 }
 
-static void a_connection_that_breaks_in_the_answer_is_unknown(void **state)
+TEST(a_connection_that_breaks_in_the_answer_is_unknown)
 {
-    (void)state;
     assert_int_equal(call("HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nhalf", false), STATUS_UNKNOWN);
 }
 
-static void a_connection_that_breaks_before_the_answer_is_unknown(void **state)
+TEST(a_connection_that_breaks_before_the_answer_is_unknown)
 {
-    (void)state;
     assert_int_equal(call("", false), STATUS_UNKNOWN);
 }
 
-static void what_is_no_http_is_corrupt(void **state)
+TEST(what_is_no_http_is_corrupt)
 {
-    (void)state;
     assert_int_equal(call("SSH-2.0-OpenSSH\r\n\r\n", false), STATUS_CORRUPT);
 }
 
-static void nobody_there_is_unreachable_nothing_was_sent(void **state)
+TEST(nobody_there_is_unreachable_nothing_was_sent)
 {
     struct http_call_request request = { .socket_path = path, .method = "GET", .target = "/", .timeout_ms = 1000 };
-    (void)state;
+
     assert_int_equal(http_call(&request, &answer, &err), STATUS_UNREACHABLE);
     http_call_answer_free(&answer);
     (void)close(listening()); /* a socket file whose process has ended */
     assert_int_equal(http_call(&request, &answer, &err), STATUS_UNREACHABLE);
 }
 
-static void a_silent_peer_costs_no_more_than_the_deadline(void **state)
+TEST(a_silent_peer_costs_no_more_than_the_deadline)
 {
     struct http_call_request request = { .socket_path = path, .method = "GET", .target = "/", .timeout_ms = 50 };
     int fd = listening();
-    (void)state;
+
     assert_int_equal(http_call(&request, &answer, &err), STATUS_TIMED_OUT);
     (void)close(fd);
 }
@@ -139,27 +130,27 @@ static bool take_one(void *ctx, const char *data, size_t length)
     return false;
 }
 
-static void a_stream_is_handed_over_until_it_is_enough(void **state)
+TEST(a_stream_is_handed_over_until_it_is_enough)
 {
     char got[32] = "";
     struct http_call_request request = {
         .socket_path = path, .method = "GET", .target = "/", .timeout_ms = 20000, .on_data = take_one, .ctx = got
     };
     pid_t pid = peer("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n", false);
-    (void)state;
+
     assert_int_equal(http_call(&request, &answer, &err), STATUS_OK);
     assert_string_equal(got, "abc");
     assert_int_equal(waitpid(pid, NULL, 0), pid);
 }
 
-static void an_error_in_place_of_a_stream_is_collected(void **state)
+TEST(an_error_in_place_of_a_stream_is_collected)
 {
     char got[32] = "";
     struct http_call_request request = {
         .socket_path = path, .method = "GET", .target = "/", .timeout_ms = 20000, .on_data = take_one, .ctx = got
     };
     pid_t pid = peer("HTTP/1.1 404 No\r\nContent-Length: 2\r\n\r\nno", false);
-    (void)state;
+
     assert_int_equal(http_call(&request, &answer, &err), STATUS_OK);
     assert_int_equal(answer.code, 404);
     assert_string_equal(answer.body, "no");
@@ -167,13 +158,13 @@ static void an_error_in_place_of_a_stream_is_collected(void **state)
     assert_int_equal(waitpid(pid, NULL, 0), pid);
 }
 
-static void a_request_that_no_node_would_take_is_not_sent(void **state)
+TEST(a_request_that_no_node_would_take_is_not_sent)
 {
     char *body = malloc(HTTP_BODY_MAX_BYTES + 2);
     struct http_call_request request = {
         .socket_path = path, .method = "POST", .target = "/", .timeout_ms = 20000, .body = body
     };
-    (void)state;
+
     assert_non_null(body);
     memset(body, ' ', HTTP_BODY_MAX_BYTES + 1);
     body[HTTP_BODY_MAX_BYTES + 1] = '\0';
@@ -182,33 +173,14 @@ static void a_request_that_no_node_would_take_is_not_sent(void **state)
     free(body);
 }
 
-static void a_path_segment_is_encoded_whole(void **state)
+TEST(a_path_segment_is_encoded_whole)
 {
     char out[32];
-    (void)state;
+
     assert_true(http_encode("a-b_c.d~e", out, sizeof out));
     assert_string_equal(out, "a-b_c.d~e");
     assert_true(http_encode("a/b?c d", out, sizeof out));
     assert_string_equal(out, "a%2Fb%3Fc%20d");
     assert_false(http_encode("abc", out, 3));
     assert_false(http_encode("/", out, 3));
-}
-
-int main(void)
-{
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        T(an_answer_is_collected_whatever_its_pieces),
-        T(an_answer_without_a_length_ends_with_the_connection),
-        T(a_connection_that_breaks_in_the_answer_is_unknown),
-        T(a_connection_that_breaks_before_the_answer_is_unknown),
-        T(what_is_no_http_is_corrupt),
-        T(nobody_there_is_unreachable_nothing_was_sent),
-        T(a_silent_peer_costs_no_more_than_the_deadline),
-        T(a_stream_is_handed_over_until_it_is_enough),
-        T(an_error_in_place_of_a_stream_is_collected),
-        T(a_request_that_no_node_would_take_is_not_sent),
-        cmocka_unit_test(a_path_segment_is_encoded_whole),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

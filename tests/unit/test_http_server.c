@@ -1,23 +1,19 @@
 /* What is well-formed reaches the handler, whole and in order; what is not never does. */
 #include "http_fixture.h"
+#include "tests/test.h"
 
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
-#include <cmocka.h>
+AROUND_EACH_TEST(setup, teardown);
 
-static void a_request_reaches_the_handler_with_its_parts_and_its_peer(void **state)
+TEST(a_request_reaches_the_handler_with_its_parts_and_its_peer)
 {
     char *answer;
-    (void)state;
+
     begin((struct http_server_options){ 0 });
     answer =
         whole("POST /a%20b/c?x&key=1+2%26 HTTP/1.1\r\nHost: h\r\nConnection: close\r\nContent-Length: 4\r\n\r\nbody");
@@ -31,9 +27,8 @@ static void a_request_reaches_the_handler_with_its_parts_and_its_peer(void **sta
 }
 
 /* A proxy that filters by path sees one part there, and so does the server. */
-static void a_slash_that_is_encoded_separates_nothing(void **state)
+TEST(a_slash_that_is_encoded_separates_nothing)
 {
-    (void)state;
     begin((struct http_server_options){ 0 });
     assert_non_null(strstr(whole("GET /a%2fb HTTP/1.1\r\nHost: h\r\n\r\n"), "HTTP/1.1 400 "));
     assert_non_null(strstr(whole("GET /a%2Fb HTTP/1.1\r\nHost: h\r\n\r\n"), "HTTP/1.1 400 "));
@@ -43,14 +38,13 @@ static void a_slash_that_is_encoded_separates_nothing(void **state)
     end();
 }
 
-static void a_left_over_socket_is_taken_and_a_served_one_is_not(void **state)
+TEST(a_left_over_socket_is_taken_and_a_served_one_is_not)
 {
     struct sockaddr_un address = { .sun_family = AF_UNIX };
     struct error err = ERROR_NONE;
     struct http_server *second;
     bool closed = false;
     int fd = socket(AF_UNIX, SOCK_STREAM, 0);
-    (void)state;
 
     (void)snprintf(address.sun_path, sizeof address.sun_path, "%s", path);
     assert_int_equal(bind(fd, (struct sockaddr *)&address, sizeof address), 0);
@@ -67,14 +61,14 @@ static void a_left_over_socket_is_taken_and_a_served_one_is_not(void **state)
     end();
 }
 
-static void one_connection_carries_many_requests_and_pipelined_ones_in_order(void **state)
+TEST(one_connection_carries_many_requests_and_pipelined_ones_in_order)
 {
     static const char two[] =
         "GET /1 HTTP/1.1\r\nHost: h\r\n\r\nPOST /2 HTTP/1.1\r\nHost: h\r\nContent-Length: 3\r\n\r\nabc"
         "GET /3 HTTP/1.1\r\nHost: h\r\n\r\n";
     char *answer, *first, *second, *third;
     int fd;
-    (void)state;
+
     begin((struct http_server_options){ 0 });
     fd = dial();
     assert_true(put(fd, two, sizeof two - 1));
@@ -93,12 +87,12 @@ static void one_connection_carries_many_requests_and_pipelined_ones_in_order(voi
     end();
 }
 
-static void a_pipelined_request_waits_for_the_answer_before_it(void **state)
+TEST(a_pipelined_request_waits_for_the_answer_before_it)
 {
     static const char two[] = "GET /later HTTP/1.1\r\nHost: h\r\n\r\nGET /2 HTTP/1.1\r\nHost: h\r\n\r\n";
     char *answer;
     int fd;
-    (void)state;
+
     begin((struct http_server_options){ 0 });
     fd = dial();
     assert_true(put(fd, two, sizeof two - 1));
@@ -114,13 +108,13 @@ static void a_pipelined_request_waits_for_the_answer_before_it(void **state)
     end();
 }
 
-static void a_request_in_single_bytes_is_the_same_request(void **state)
+TEST(a_request_in_single_bytes_is_the_same_request)
 {
     static const char request[] =
         "POST /x?key=v HTTP/1.1\r\nHost: h\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n"
         "3\r\nabc\r\n2\r\nde\r\n0\r\n\r\n";
     int fd;
-    (void)state;
+
     begin((struct http_server_options){ 0 });
     fd = dial();
     for (size_t i = 0; i + 1 < sizeof request; i++)
@@ -131,7 +125,7 @@ static void a_request_in_single_bytes_is_the_same_request(void **state)
     end();
 }
 
-static void what_is_no_well_formed_http_never_reaches_the_handler(void **state)
+TEST(what_is_no_well_formed_http_never_reaches_the_handler)
 {
     static const char *const requests[] = {
         "GARBAGE\r\n\r\n",
@@ -149,7 +143,7 @@ static void what_is_no_well_formed_http_never_reaches_the_handler(void **state)
         "GET http://h/x HTTP/1.1\r\nHost: h\r\n\r\n",
         "OPTIONS * HTTP/1.1\r\nHost: h\r\n\r\n",
     };
-    (void)state;
+
     begin((struct http_server_options){ 0 });
     for (size_t i = 0; i < sizeof requests / sizeof requests[0]; i++) {
         char *answer = whole(requests[i]);
@@ -160,12 +154,12 @@ static void what_is_no_well_formed_http_never_reaches_the_handler(void **state)
     end();
 }
 
-static void every_part_of_a_request_has_a_limit(void **state)
+TEST(every_part_of_a_request_has_a_limit)
 {
     char *big = malloc(HTTP_BODY_MAX_BYTES + 1024);
     char head[256];
     int fd;
-    (void)state;
+
     assert_non_null(big);
     begin((struct http_server_options){ 0 });
 
@@ -204,10 +198,10 @@ static void every_part_of_a_request_has_a_limit(void **state)
     end();
 }
 
-static void head_has_no_body_and_http_1_0_no_chunks(void **state)
+TEST(head_has_no_body_and_http_1_0_no_chunks)
 {
     char *answer;
-    (void)state;
+
     begin((struct http_server_options){ 0 });
     answer = whole("HEAD /x HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n");
     assert_string_equal(strstr(answer, "\r\n\r\n"), "\r\n\r\n");
@@ -236,11 +230,11 @@ static void head_has_no_body_and_http_1_0_no_chunks(void **state)
 }
 
 /* Every prefix of a request, and every request with one byte changed, leaves a server that answers the next one. */
-static void damaged_requests_never_crash(void **state)
+TEST(damaged_requests_never_crash)
 {
     static const char good[] = "POST /a?b=c HTTP/1.1\r\nHost: h\r\nConnection: close\r\nContent-Length: 2\r\n\r\nxy";
     static const char bytes[] = "\r\n\0 :%?/\xff\x01Z9";
-    (void)state;
+
     begin((struct http_server_options){ .request_timeout_ms = 20 });
     for (size_t i = 0; i + 1 < sizeof good; i++)
         for (size_t b = 0; b + 1 < sizeof bytes; b++) {
@@ -259,19 +253,6 @@ static void damaged_requests_never_crash(void **state)
 
 int main(void)
 {
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        T(a_request_reaches_the_handler_with_its_parts_and_its_peer),
-        T(a_slash_that_is_encoded_separates_nothing),
-        T(a_left_over_socket_is_taken_and_a_served_one_is_not),
-        T(one_connection_carries_many_requests_and_pipelined_ones_in_order),
-        T(a_pipelined_request_waits_for_the_answer_before_it),
-        T(a_request_in_single_bytes_is_the_same_request),
-        T(what_is_no_well_formed_http_never_reaches_the_handler),
-        T(every_part_of_a_request_has_a_limit),
-        T(head_has_no_body_and_http_1_0_no_chunks),
-        T(damaged_requests_never_crash),
-    };
     (void)signal(SIGPIPE, SIG_IGN); /* as coordd does: libuv writes to sockets whose peer has gone */
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return test_run_all();
 }

@@ -1,33 +1,29 @@
 /* Peers that are slow, silent, gone or too many, and the end of the server in the middle of everything. */
 #include "http_fixture.h"
+#include "tests/test.h"
 
-#include <setjmp.h>
 #include <signal.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
 
-#include <cmocka.h>
+AROUND_EACH_TEST(setup, teardown);
 
-static void the_socket_is_for_its_owner_and_group(void **state)
+TEST(the_socket_is_for_its_owner_and_group)
 {
     struct stat info;
-    (void)state;
+
     begin((struct http_server_options){ 0 });
     assert_int_equal(stat(path, &info), 0);
     assert_int_equal(info.st_mode & 0777, 0660);
     end();
 }
 
-static void a_slow_request_is_given_up(void **state)
+TEST(a_slow_request_is_given_up)
 {
     int fd;
-    (void)state;
+
     begin((struct http_server_options){ .request_timeout_ms = 30 });
     fd = dial();
     assert_true(put(fd, "GET / HTTP/1.1\r\nHos", 19));
@@ -41,10 +37,10 @@ static void a_slow_request_is_given_up(void **state)
     end();
 }
 
-static void an_idle_connection_is_closed(void **state)
+TEST(an_idle_connection_is_closed)
 {
     int fd;
-    (void)state;
+
     begin((struct http_server_options){ .idle_timeout_ms = 30 });
     fd = dial();
     assert_string_equal(get_until(fd, NULL), "");
@@ -52,11 +48,11 @@ static void an_idle_connection_is_closed(void **state)
     end();
 }
 
-static void a_peer_that_does_not_read_is_closed(void **state)
+TEST(a_peer_that_does_not_read_is_closed)
 {
     char *chunk = calloc(1, 65536);
     int fd;
-    (void)state;
+
     assert_non_null(chunk);
     begin((struct http_server_options){ .write_timeout_ms = 30 });
     fd = dial();
@@ -70,11 +66,11 @@ static void a_peer_that_does_not_read_is_closed(void **state)
     end();
 }
 
-static void a_stream_beyond_its_backlog_is_ended(void **state)
+TEST(a_stream_beyond_its_backlog_is_ended)
 {
     char *chunk = calloc(1, 65536);
     int fd;
-    (void)state;
+
     assert_non_null(chunk);
     begin((struct http_server_options){ 0 });
     fd = dial();
@@ -89,10 +85,10 @@ static void a_stream_beyond_its_backlog_is_ended(void **state)
     end();
 }
 
-static void a_stream_arrives_piece_by_piece_and_ends(void **state)
+TEST(a_stream_arrives_piece_by_piece_and_ends)
 {
     int fd;
-    (void)state;
+
     begin((struct http_server_options){ 0 });
     fd = dial();
     assert_true(put(fd, "GET /stream HTTP/1.1\r\nHost: h\r\n\r\n", 33));
@@ -106,10 +102,10 @@ static void a_stream_arrives_piece_by_piece_and_ends(void **state)
     end();
 }
 
-static void the_owner_of_a_stream_hears_once_that_its_peer_has_gone(void **state)
+TEST(the_owner_of_a_stream_hears_once_that_its_peer_has_gone)
 {
     int fd;
-    (void)state;
+
     begin((struct http_server_options){ 0 });
     fd = dial();
     assert_true(put(fd, "GET /stream HTTP/1.1\r\nHost: h\r\n\r\n", 33));
@@ -120,10 +116,10 @@ static void the_owner_of_a_stream_hears_once_that_its_peer_has_gone(void **state
     assert_int_equal(gone, 1);
 }
 
-static void an_answer_to_a_peer_that_has_gone_is_dropped(void **state)
+TEST(an_answer_to_a_peer_that_has_gone_is_dropped)
 {
     int fd;
-    (void)state;
+
     begin((struct http_server_options){ 0 });
     fd = dial();
     assert_true(put(fd, "GET /later HTTP/1.1\r\nHost: h\r\n\r\n", 32));
@@ -135,10 +131,10 @@ static void an_answer_to_a_peer_that_has_gone_is_dropped(void **state)
     end();
 }
 
-static void a_peer_that_has_said_all_still_gets_its_answer(void **state)
+TEST(a_peer_that_has_said_all_still_gets_its_answer)
 {
     int fd;
-    (void)state;
+
     begin((struct http_server_options){ 0 });
     fd = dial();
     assert_true(put(fd, "GET /later HTTP/1.1\r\nHost: h\r\n\r\n", 32));
@@ -152,10 +148,10 @@ static void a_peer_that_has_said_all_still_gets_its_answer(void **state)
     end();
 }
 
-static void more_connections_than_the_limit_are_closed_at_once(void **state)
+TEST(more_connections_than_the_limit_are_closed_at_once)
 {
     int fds[HTTP_CONNECTIONS_MAX + 1];
-    (void)state;
+
     begin((struct http_server_options){ 0 });
     for (int i = 0; i <= HTTP_CONNECTIONS_MAX; i++) {
         fds[i] = dial();
@@ -170,11 +166,11 @@ static void more_connections_than_the_limit_are_closed_at_once(void **state)
     end();
 }
 
-static void closing_the_server_closes_every_connection_and_waits_for_answers(void **state)
+TEST(closing_the_server_closes_every_connection_and_waits_for_answers)
 {
     bool closed = false;
     int idle, stream, later;
-    (void)state;
+
     begin((struct http_server_options){ 0 });
     idle = dial();
     stream = dial();
@@ -200,20 +196,6 @@ static void closing_the_server_closes_every_connection_and_waits_for_answers(voi
 
 int main(void)
 {
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        T(the_socket_is_for_its_owner_and_group),
-        T(a_slow_request_is_given_up),
-        T(an_idle_connection_is_closed),
-        T(a_peer_that_does_not_read_is_closed),
-        T(a_stream_beyond_its_backlog_is_ended),
-        T(a_stream_arrives_piece_by_piece_and_ends),
-        T(the_owner_of_a_stream_hears_once_that_its_peer_has_gone),
-        T(an_answer_to_a_peer_that_has_gone_is_dropped),
-        T(a_peer_that_has_said_all_still_gets_its_answer),
-        T(more_connections_than_the_limit_are_closed_at_once),
-        T(closing_the_server_closes_every_connection_and_waits_for_answers),
-    };
     (void)signal(SIGPIPE, SIG_IGN); /* as coordd does: libuv writes to sockets whose peer has gone */
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return test_run_all();
 }

@@ -2,21 +2,17 @@
 #include "http_fixture.h"
 #include "io/clock.h"
 #include "io/http_server_connection.h"
+#include "tests/test.h"
 #include "tls_fixture.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include <cmocka.h>
+AROUND_EACH_TEST(setup, teardown);
 
 #define PATIENCE_US (20 * 1000000ll) /* a bound for a hanging test, never a measurement */
 
@@ -148,10 +144,10 @@ static unsigned count_of(const char *needle)
     return count;
 }
 
-static void a_request_is_the_same_however_its_bytes_are_cut(void **state)
+TEST(a_request_is_the_same_however_its_bytes_are_cut)
 {
     static const size_t cuts[] = { 1, 7, 100, 0 };
-    (void)state;
+
     for (size_t i = 0; i < sizeof cuts / sizeof cuts[0]; i++) {
         begin_port((struct http_server_options){ 0 }, node);
         meet(alice, cuts[i]);
@@ -166,12 +162,12 @@ static void a_request_is_the_same_however_its_bytes_are_cut(void **state)
     }
 }
 
-static void a_long_body_arrives_whole(void **state)
+TEST(a_long_body_arrives_whole)
 {
     char *request = malloc(HTTP_BODY_MAX_BYTES + 200);
     int length =
         snprintf(request, 200, "POST /big HTTP/1.1\r\nHost: h\r\nContent-Length: %d\r\n\r\n", HTTP_BODY_MAX_BYTES);
-    (void)state;
+
     assert_non_null(request);
     memset(request + length, 'z', HTTP_BODY_MAX_BYTES);
     request[length + HTTP_BODY_MAX_BYTES] = '\0';
@@ -186,11 +182,11 @@ static void a_long_body_arrives_whole(void **state)
 }
 
 /* More requests in one record than are answered at once: each waits for the answer to the one before, none is lost. */
-static void requests_in_one_record_are_answered_one_by_one(void **state)
+TEST(requests_in_one_record_are_answered_one_by_one)
 {
     static char many[16000];
     size_t used = 0;
-    (void)state;
+
     used += (size_t)snprintf(many, sizeof many, "GET /later HTTP/1.1\r\nHost: h\r\n\r\n");
     for (int i = 0; i < 200; i++)
         used += (size_t)snprintf(many + used, sizeof many - used, "GET /n HTTP/1.1\r\nHost: h\r\nA: %032d\r\n\r\n", i);
@@ -213,9 +209,8 @@ static void requests_in_one_record_are_answered_one_by_one(void **state)
 }
 
 /* It asks twice, ends its side in the same breath, and still gets both answers. */
-static void a_peer_that_says_nothing_more_is_answered(void **state)
+TEST(a_peer_that_says_nothing_more_is_answered)
 {
-    (void)state;
     begin_port((struct http_server_options){ 0 }, node);
     meet(alice, 0);
     say("GET /later HTTP/1.1\r\nHost: h\r\n\r\nGET /n HTTP/1.1\r\nHost: h\r\n\r\n");
@@ -231,9 +226,8 @@ static void a_peer_that_says_nothing_more_is_answered(void **state)
 }
 
 /* What a peer sends while it waits for its answer stays in the kernel: it costs the server one read and no more. */
-static void a_peer_that_waits_is_not_read_on(void **state)
+TEST(a_peer_that_waits_is_not_read_on)
 {
-    (void)state;
     begin_port((struct http_server_options){ 0 }, node);
     meet(alice, 0);
     say("GET /later HTTP/1.1\r\nHost: h\r\n\r\n");
@@ -249,10 +243,10 @@ static void a_peer_that_waits_is_not_read_on(void **state)
     end();
 }
 
-static void a_stream_goes_out_and_ends_with_its_peer(void **state)
+TEST(a_stream_goes_out_and_ends_with_its_peer)
 {
     static char line[60001];
-    (void)state;
+
     memset(line, 'l', sizeof line - 1);
     begin_port((struct http_server_options){ 0 }, node);
     meet(alice, 0);
@@ -281,10 +275,10 @@ static void a_stream_goes_out_and_ends_with_its_peer(void **state)
     end();
 }
 
-static void what_is_no_tls_or_no_request_is_refused_and_told(void **state)
+TEST(what_is_no_tls_or_no_request_is_refused_and_told)
 {
     int fd;
-    (void)state;
+
     begin_port((struct http_server_options){ 0 }, node);
     fd = dial_port();
     assert_true(put(fd, "GET / HTTP/1.1\r\n\r\n", 18));
@@ -309,10 +303,10 @@ static void what_is_no_tls_or_no_request_is_refused_and_told(void **state)
     end();
 }
 
-static void a_handshake_has_its_time(void **state)
+TEST(a_handshake_has_its_time)
 {
     int fd;
-    (void)state;
+
     begin_port((struct http_server_options){ .handshake_timeout_ms = 100 }, node);
     fd = dial_port();
     assert_true(put(fd, "\x16\x03\x01", 3));
@@ -330,11 +324,11 @@ static void expect_answer(struct tls_context *who, const char *wanted)
 }
 
 /* Silent ones at the door, more than it has places; those who have a certificate are not kept out. */
-static void strangers_keep_nobody_out(void **state)
+TEST(strangers_keep_nobody_out)
 {
     enum { STRANGERS = 100 };
     int fds[STRANGERS];
-    (void)state;
+
     begin_port((struct http_server_options){ .handshake_timeout_ms = 60000 }, node);
     for (unsigned i = 0; i < STRANGERS; i++)
         fds[i] = dial_port();
@@ -348,10 +342,10 @@ static void strangers_keep_nobody_out(void **state)
     end();
 }
 
-static void an_operators_address_is_no_strangers_the_next_time(void **state)
+TEST(an_operators_address_is_no_strangers_the_next_time)
 {
     struct door_guest guest = { .host = "127.0.0.1" };
-    (void)state;
+
     begin_port((struct http_server_options){ 0 }, node);
     expect_answer(alice, "200 OK");
     leave();
@@ -361,10 +355,10 @@ static void an_operators_address_is_no_strangers_the_next_time(void **state)
 }
 
 /* One name takes not all places of its role, and no role takes those of another. */
-static void who_has_all_his_places_is_told_and_nobody_else_is_kept_out(void **state)
+TEST(who_has_all_his_places_is_told_and_nobody_else_is_kept_out)
 {
     struct peer *peers = calloc(HTTP_PLACES, sizeof *peers);
-    (void)state;
+
     assert_non_null(peers);
     begin_port((struct http_server_options){ 0 }, node);
     for (unsigned i = 0; i < HTTP_PLACES; i++) {
@@ -399,10 +393,10 @@ static void who_has_all_his_places_is_told_and_nobody_else_is_kept_out(void **st
 }
 
 /* It may ask once: its place is free again. */
-static void a_stranger_is_answered_and_left(void **state)
+TEST(a_stranger_is_answered_and_left)
 {
     int fd;
-    (void)state;
+
     begin_port((struct http_server_options){ .request_timeout_ms = 100 }, NULL);
     fd = dial_port();
     assert_true(put(fd, "GET /x HTTP/1.1\r\nHost: h\r\n\r\n", 28));
@@ -414,10 +408,10 @@ static void a_stranger_is_answered_and_left(void **state)
     end();
 }
 
-static void the_server_ends_with_peers_in_every_phase(void **state)
+TEST(the_server_ends_with_peers_in_every_phase)
 {
     int idle;
-    (void)state;
+
     begin_port((struct http_server_options){ 0 }, node);
     idle = dial_port(); /* in the handshake */
     assert_true(put(idle, "\x16\x03\x01", 3));
@@ -430,12 +424,12 @@ static void the_server_ends_with_peers_in_every_phase(void **state)
     (void)close(idle);
 }
 
-static void an_address_that_cannot_be_listened_on_is_told(void **state)
+TEST(an_address_that_cannot_be_listened_on_is_told)
 {
     struct error err = ERROR_NONE;
     struct http_server *second;
     bool closed = false;
-    (void)state;
+
     begin_port((struct http_server_options){ 0 }, NULL);
     second = http_server_create(&loop, NULL, NULL, NULL);
     assert_int_equal(http_server_listen_tcp(second, "localhost:80", NULL, &err), STATUS_INVALID);
@@ -479,24 +473,4 @@ static int close_all(void **state)
     return 0;
 }
 
-int main(void)
-{
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        T(a_request_is_the_same_however_its_bytes_are_cut),
-        T(a_long_body_arrives_whole),
-        T(requests_in_one_record_are_answered_one_by_one),
-        T(a_peer_that_says_nothing_more_is_answered),
-        T(a_peer_that_waits_is_not_read_on),
-        T(a_stream_goes_out_and_ends_with_its_peer),
-        T(what_is_no_tls_or_no_request_is_refused_and_told),
-        T(a_handshake_has_its_time),
-        T(strangers_keep_nobody_out),
-        T(an_operators_address_is_no_strangers_the_next_time),
-        T(who_has_all_his_places_is_told_and_nobody_else_is_kept_out),
-        T(a_stranger_is_answered_and_left),
-        T(the_server_ends_with_peers_in_every_phase),
-        T(an_address_that_cannot_be_listened_on_is_told),
-    };
-    return cmocka_run_group_tests(tests, open_all, close_all);
-}
+AROUND_ALL_TESTS(open_all, close_all);

@@ -1,14 +1,7 @@
 /* Building mends what JSON cannot hold; strict reading names the key that is wrong. */
 #include "base/text.h"
 #include "io/json.h"
-
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 struct wanted {
     bool flag;
@@ -38,12 +31,12 @@ static void expect(const char *text, const char *message)
     json_free(value);
 }
 
-static void what_was_built_is_printed_in_order_and_read_back(void **state)
+TEST(what_was_built_is_printed_in_order_and_read_back)
 {
     struct json_t *object = json_make_object(), *list = json_make_array(), *back;
     struct error err = ERROR_NONE;
     char *text;
-    (void)state;
+
     json_put_text(object, "z", "a\"b\n");
     json_put_int(object, "n", INT64_MAX);
     json_put_bool(object, "b", true);
@@ -71,22 +64,22 @@ static void what_was_built_is_printed_in_order_and_read_back(void **state)
     json_free(object);
 }
 
-static void text_in_another_encoding_is_mended_not_lost(void **state)
+TEST(text_in_another_encoding_is_mended_not_lost)
 {
     struct json_t *object = json_make_object();
-    (void)state;
+
     json_put_text(object, "m", "caf\xe9 geschlo\xdf");
     assert_string_equal(json_look_text(object, "m"), "caf? geschlo?");
     json_free(object);
 }
 
-static void a_complete_object_is_unpacked(void **state)
+TEST(a_complete_object_is_unpacked)
 {
     static const char text[] = "{\"words\":[\"a\",\"b\"],\"site\":\"site-a\",\"number\":-5,\"flag\":true}";
     struct error err = ERROR_NONE;
     struct wanted out;
     struct json_t *value = json_read(text, sizeof text - 1, &err);
-    (void)state;
+
     memset(&out, 0, sizeof out);
     assert_int_equal(json_to_record(value, &record, &out, &err), STATUS_OK);
     assert_string_equal(out.site, "site-a");
@@ -97,9 +90,8 @@ static void a_complete_object_is_unpacked(void **state)
     json_free(value);
 }
 
-static void the_wrong_key_is_named(void **state)
+TEST(the_wrong_key_is_named)
 {
-    (void)state;
     expect("{\"site\":\"a\"}", "");
     expect("{}", "missing key 'site'");
     expect("{\"site\":5}", "key 'site': expected a name (a-z, 0-9 and '-', at most 31), got a number");
@@ -119,7 +111,7 @@ static void the_wrong_key_is_named(void **state)
     expect("[]", "expected a JSON object");
 }
 
-static void what_is_no_strict_json_is_refused(void **state)
+TEST(what_is_no_strict_json_is_refused)
 {
     static const char *const texts[] = { "",
                                          "{",
@@ -130,7 +122,7 @@ static void what_is_no_strict_json_is_refused(void **state)
                                          "{\"a\":\"\xff\"}",
                                          "{} x",
                                          "nul" };
-    (void)state;
+
     for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
         struct error err = ERROR_NONE;
         assert_null(json_read(texts[i], strlen(texts[i]), &err));
@@ -138,17 +130,17 @@ static void what_is_no_strict_json_is_refused(void **state)
     }
 }
 
-static void deep_nesting_is_refused(void **state)
+TEST(deep_nesting_is_refused)
 {
     char text[20001];
     struct error err = ERROR_NONE;
-    (void)state;
+
     memset(text, '[', sizeof text);
     assert_null(json_read(text, sizeof text, &err));
 }
 
 /* What is shown to people may come from whoever can write into a log or a server's answer. */
-static void nothing_that_steers_a_terminal_is_left_in_a_cleaned_text(void **state)
+TEST(nothing_that_steers_a_terminal_is_left_in_a_cleaned_text)
 {
     static const struct {
         const char *text, *clean;
@@ -163,7 +155,7 @@ static void nothing_that_steers_a_terminal_is_left_in_a_cleaned_text(void **stat
     struct error err = ERROR_NONE;
     struct json_t *value = json_read("{\"a\":[{\"b\":\"\\u001b[m\\nx\"}],\"c\":1}", 33, &err);
     char bytes[] = "a\n\x9b\tb\xe2\x80";
-    (void)state;
+
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         char text[64];
         text_set(text, sizeof text, "%s", cases[i].text);
@@ -178,18 +170,4 @@ static void nothing_that_steers_a_terminal_is_left_in_a_cleaned_text(void **stat
     assert_string_equal(json_look_text(json_item(json_look(value, "a"), 0), "b"), " [m x");
     json_clean(NULL, false);
     json_free(value);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_was_built_is_printed_in_order_and_read_back),
-        cmocka_unit_test(text_in_another_encoding_is_mended_not_lost),
-        cmocka_unit_test(a_complete_object_is_unpacked),
-        cmocka_unit_test(the_wrong_key_is_named),
-        cmocka_unit_test(what_is_no_strict_json_is_refused),
-        cmocka_unit_test(deep_nesting_is_refused),
-        cmocka_unit_test(nothing_that_steers_a_terminal_is_left_in_a_cleaned_text),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

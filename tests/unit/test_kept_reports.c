@@ -1,6 +1,5 @@
 /* The signed reports that a node keeps beside its log: when one is written, what it is chained to, and which of them stay. */
 #include <inttypes.h>
-#include <stdio.h>
 #include <unistd.h>
 
 #include "kept_fixture.h"
@@ -55,6 +54,8 @@ static int teardown(void **state)
     return 0;
 }
 
+AROUND_EACH_TEST(setup, teardown);
+
 static void end_operation(struct place *p, operation_id id)
 {
     struct state *s = &p->at.core->state;
@@ -86,10 +87,8 @@ static const char *kept(const struct place *p, operation_id id)
     return text;
 }
 
-static void a_report_is_kept_once_when_clients_have_followed(void **state)
+TEST_ON(a_report_is_kept_once_when_clients_have_followed, struct place *p)
 {
-    struct place *p = *state;
-
     end_operation(p, 5);
     live(p, KEPT_REPORT_AFTER_MS - 1);
     assert_string_equal(kept(p, 5), "");
@@ -99,11 +98,10 @@ static void a_report_is_kept_once_when_clients_have_followed(void **state)
     assert_int_equal(p->made, 1);
 }
 
-static void each_holds_the_digest_of_the_one_before_also_after_a_restart(void **state)
+TEST_ON(each_holds_the_digest_of_the_one_before_also_after_a_restart, struct place *p)
 {
     /* printf "5 after ''" | sha256sum */
     static const char second[] = "9 after '90bce8ca44b9667be4c0de46275c67139ea5aa5e13a681bef69fe9f04b1ba306'";
-    struct place *p = *state;
     char digest[SHA256_TEXT_BYTES], expected[200];
 
     end_operation(p, 5);
@@ -120,9 +118,8 @@ static void each_holds_the_digest_of_the_one_before_also_after_a_restart(void **
 }
 
 /* Its number is lower than those of the operations in it, and it is written after them. */
-static void a_drill_is_kept_and_the_chain_goes_on_from_it_after_a_restart(void **state)
+TEST_ON(a_drill_is_kept_and_the_chain_goes_on_from_it_after_a_restart, struct place *p)
 {
-    struct place *p = *state;
     struct drill *d = &core_app(p->at.core)->drill;
     char digest[SHA256_TEXT_BYTES], expected[200];
 
@@ -140,10 +137,8 @@ static void a_drill_is_kept_and_the_chain_goes_on_from_it_after_a_restart(void *
     assert_string_equal(kept(p, 9), expected);
 }
 
-static void the_oldest_make_room(void **state)
+TEST_ON(the_oldest_make_room, struct place *p)
 {
-    struct place *p = *state;
-
     for (operation_id id = 1; id <= KEPT_REPORTS_MAX + 1; id++) {
         end_operation(p, id);
         if (id % INCIDENTS_MAX == 0 || id > KEPT_REPORTS_MAX)
@@ -157,10 +152,8 @@ static void the_oldest_make_room(void **state)
     assert_int_equal(p->kept.ids[0], 2);
 }
 
-static void what_fails_is_tried_again_a_minute_later(void **state)
+TEST_ON(what_fails_is_tried_again_a_minute_later, struct place *p)
 {
-    struct place *p = *state;
-
     p->unable = true;
     end_operation(p, 5);
     live(p, KEPT_REPORT_AFTER_MS);
@@ -172,16 +165,4 @@ static void what_fails_is_tried_again_a_minute_later(void **state)
     live(p, 1);
     assert_string_equal(kept(p, 5), "5 after ''");
     assert_false(p->kept.failing);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_report_is_kept_once_when_clients_have_followed, setup, teardown),
-        cmocka_unit_test_setup_teardown(each_holds_the_digest_of_the_one_before_also_after_a_restart, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_drill_is_kept_and_the_chain_goes_on_from_it_after_a_restart, setup, teardown),
-        cmocka_unit_test_setup_teardown(the_oldest_make_room, setup, teardown),
-        cmocka_unit_test_setup_teardown(what_fails_is_tried_again_a_minute_later, setup, teardown),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

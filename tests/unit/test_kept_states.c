@@ -1,5 +1,4 @@
 /* The states that a node keeps beside its log: written, read, and which of them stay. */
-#include <stdio.h>
 #include <unistd.h>
 
 #include "kept_fixture.h"
@@ -32,6 +31,8 @@ static int teardown(void **state)
     return 0;
 }
 
+AROUND_EACH_TEST(setup, teardown);
+
 static size_t kept_after(struct place *p, int64_t now_us)
 {
     struct kept_list list;
@@ -44,9 +45,8 @@ static size_t kept_after(struct place *p, int64_t now_us)
     return list.count;
 }
 
-static void a_state_is_kept_when_something_that_counts_has_changed(void **state)
+TEST_ON(a_state_is_kept_when_something_that_counts_has_changed, struct place *p)
 {
-    struct place *p = *state;
     struct state *read = calloc(1, sizeof *read);
     struct kept_list list;
     struct error err = ERROR_NONE;
@@ -70,9 +70,8 @@ static void a_state_is_kept_when_something_that_counts_has_changed(void **state)
     free(read);
 }
 
-static void a_disk_that_fails_is_tried_again(void **state)
+TEST_ON(a_disk_that_fails_is_tried_again, struct place *p)
 {
-    struct place *p = *state;
     char node[80], away[80];
 
     text_set(node, sizeof node, "%s/node", p->at.data_dir);
@@ -87,13 +86,12 @@ static void a_disk_that_fails_is_tried_again(void **state)
 }
 
 /* Somebody changes the state every ten seconds. */
-static void whoever_changes_the_state_all_the_time_pushes_out_his_own(void **state)
+TEST(whoever_changes_the_state_all_the_time_pushes_out_his_own)
 {
     enum { DAY = 86400, BEGIN = 200 * DAY };
     int64_t at[KEPT_STATES_MAX + 1] = { 10 * DAY, 100 * DAY, 190 * DAY, BEGIN - 3 * DAY };
     size_t count = 4;
 
-    (void)state;
     for (int64_t now = BEGIN; now < BEGIN + 2 * DAY; now += 10) {
         at[count++] = now;
         if (count <= KEPT_STATES_MAX)
@@ -105,16 +103,4 @@ static void whoever_changes_the_state_all_the_time_pushes_out_his_own(void **sta
     assert_int_equal(at[3], BEGIN - 3 * DAY); /* the last one before he began */
     assert_int_equal(at[0], 10 * DAY);
     assert_true(at[count - 1] - at[count - 2] <= 60);
-}
-
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(a_state_is_kept_when_something_that_counts_has_changed),
-        TEST(a_disk_that_fails_is_tried_again),
-        cmocka_unit_test(whoever_changes_the_state_all_the_time_pushes_out_his_own),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

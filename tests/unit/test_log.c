@@ -1,16 +1,9 @@
 /* One line per event, and no text from outside can forge a key or a line. */
 #include <inttypes.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
 
 #include "io/clock.h"
 #include "io/log.h"
+#include "tests/test.h"
 
 static char last[LOG_LINE_MAX];
 static enum log_level last_level;
@@ -34,9 +27,8 @@ static const char *line(void)
     return after_time + 1;
 }
 
-static void keys_and_values_make_one_line(void **state)
+TEST(keys_and_values_make_one_line)
 {
-    (void)state;
     log_event(LOG_LEVEL_WARNING, "lease_granted", "service=%s epoch=%" PRIu64 " left_ms=%d ratio=%.2f flags=%#x", "app",
               (uint64_t)7, -5, 0.5, 255u);
     assert_string_equal(line(),
@@ -47,11 +39,10 @@ static void keys_and_values_make_one_line(void **state)
     assert_string_equal(line(), "level=info event=started port=80 path=a:3 share=5%");
 }
 
-static void an_event_without_keys_is_a_line(void **state)
+TEST(an_event_without_keys_is_a_line)
 {
     const char *none = "";
 
-    (void)state;
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wformat-zero-length"
     log_event(LOG_LEVEL_INFO, "started", "");
@@ -61,7 +52,7 @@ static void an_event_without_keys_is_a_line(void **state)
     assert_string_equal(line(), "level=info event=started reason=\"\"");
 }
 
-static void values_that_could_forge_are_quoted(void **state)
+TEST(values_that_could_forge_are_quoted)
 {
     const char *values[][2] = {
         { "no route to host", "\"no route to host\"" },
@@ -79,7 +70,6 @@ static void values_that_could_forge_are_quoted(void **state)
     };
     char expected[128];
 
-    (void)state;
     for (size_t i = 0; i < sizeof values / sizeof *values; i++) {
         log_event(LOG_LEVEL_INFO, "failed", "reason=%s site=%d", values[i][0], 1);
         strcpy(expected, "level=info event=failed reason=");
@@ -89,9 +79,8 @@ static void values_that_could_forge_are_quoted(void **state)
     }
 }
 
-static void all_widths_of_integers_are_read_right(void **state)
+TEST(all_widths_of_integers_are_read_right)
 {
-    (void)state;
     log_event(LOG_LEVEL_INFO, "n", "a=%ld b=%lld c=%" PRId64 " d=%" PRIu32 " e=%hhu f=%jd g=%05d h=%.*s i=%c j=%lu",
               -1L, 1LL << 40, INT64_MIN, UINT32_MAX, (unsigned char)200, (intmax_t)3, 42, 2, "abc", 'x', ~0UL);
     assert_string_equal(
@@ -100,11 +89,10 @@ static void all_widths_of_integers_are_read_right(void **state)
         "j=18446744073709551615");
 }
 
-static void a_long_line_is_cut_visibly(void **state)
+TEST(a_long_line_is_cut_visibly)
 {
     static char value[2 * LOG_LINE_MAX];
 
-    (void)state;
     memset(value, 'v', sizeof value - 1);
     log_event(LOG_LEVEL_INFO, "long", "value=%s more=%d", value, 1);
     assert_int_equal(strlen(last), LOG_LINE_MAX - 1);
@@ -114,9 +102,8 @@ static void a_long_line_is_cut_visibly(void **state)
     assert_int_equal(strlen(last), LOG_LINE_MAX - 1);
 }
 
-static void levels_below_the_set_one_are_dropped(void **state)
+TEST(levels_below_the_set_one_are_dropped)
 {
-    (void)state;
     lines = 0;
     log_event(LOG_LEVEL_DEBUG, "detail", "a=%d", 1);
     assert_int_equal(lines, 0);
@@ -129,11 +116,10 @@ static void levels_below_the_set_one_are_dropped(void **state)
     log_set_level(LOG_LEVEL_INFO);
 }
 
-static void the_clock_goes_forward_and_spans_are_rounded_up(void **state)
+TEST(the_clock_goes_forward_and_spans_are_rounded_up)
 {
     int64_t before = clock_now_us(), previous = before;
 
-    (void)state;
     for (int i = 0; i < 1000; i++) {
         int64_t now = clock_now_us();
         assert_true(now >= previous);
@@ -152,17 +138,4 @@ static int setup(void **state)
     return 0;
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(keys_and_values_make_one_line),
-        cmocka_unit_test(an_event_without_keys_is_a_line),
-        cmocka_unit_test(values_that_could_forge_are_quoted),
-        cmocka_unit_test(all_widths_of_integers_are_read_right),
-        cmocka_unit_test(a_long_line_is_cut_visibly),
-        cmocka_unit_test(levels_below_the_set_one_are_dropped),
-        cmocka_unit_test(the_clock_goes_forward_and_spans_are_rounded_up),
-    };
-
-    return cmocka_run_group_tests(tests, setup, NULL);
-}
+AROUND_ALL_TESTS(setup, NULL);

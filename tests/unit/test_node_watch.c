@@ -1,9 +1,9 @@
 /* What a node makes of its probes' opinion before it reports that opinion. */
 #include "core_fixture.h"
 
-#include <stdlib.h>
-
 #include "node/node_parts.h"
+
+AROUND_EACH_TEST(core_setup, core_teardown);
 
 static bool look(void *ctx, service_id service, site_id site, struct node_look *out)
 {
@@ -37,7 +37,7 @@ static bool reports(struct core *k, struct opinion seen, uint32_t timeline)
 }
 
 /* Its WAL receiver is seen streaming for a moment before each failure. */
-static void a_standby_that_has_branched_off_is_neither_streaming_nor_ready(struct core *k)
+TEST_ON(a_standby_that_has_branched_off_is_neither_streaming_nor_ready, struct core *k)
 {
     struct opinion *logged = &core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)];
     struct opinion streams = *logged, ready = *logged;
@@ -50,13 +50,4 @@ static void a_standby_that_has_branched_off_is_neither_streaming_nor_ready(struc
     assert_true(reports(k, ready, primarys));
     assert_false(reports(k, streams, primarys + 1));
     assert_false(reports(k, ready, primarys + 1));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CORE_TEST(a_standby_that_has_branched_off_is_neither_streaming_nor_ready, core_setup),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

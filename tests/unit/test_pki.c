@@ -2,19 +2,11 @@
 #include "io/json.h"
 #include "io/pki.h"
 #include "program.h"
+#include "tests/test.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #define DAY_S 86400
 
@@ -49,6 +41,8 @@ static int teardown(void **state)
     return program_run("rm", "", (const char *const[]){ "-r", directory, NULL });
 }
 
+AROUND_EACH_TEST(setup, teardown);
+
 static struct pki_request request_of(const char *name, const char *uri)
 {
     int64_t now_s = (int64_t)time(NULL);
@@ -67,11 +61,11 @@ static enum status issue(const struct pki_request *request)
     return pki_issue(at("ca.crt"), at("ca.key"), request, at("x.crt"), at("x.key"), &err);
 }
 
-static void what_is_made_passes_the_strict_rules_of_openssl(void **state)
+TEST(what_is_made_passes_the_strict_rules_of_openssl)
 {
     static const char *const hosts[] = { "a1.example.com", "127.10.1.1", "::1" };
     struct pki_request node = request_of("a1", "coord:node:18446744073709551615");
-    (void)state;
+
     node.hosts = hosts;
     node.host_count = 3;
     node.serves = true;
@@ -92,10 +86,10 @@ static void what_is_made_passes_the_strict_rules_of_openssl(void **state)
     assert_says(program_out, "X509v3 Key Usage: critical\n                Certificate Sign, CRL Sign\n");
 }
 
-static void a_persons_certificate_is_none_for_a_server(void **state)
+TEST(a_persons_certificate_is_none_for_a_server)
 {
     struct pki_request person = request_of("alice", "coord:operator:alice");
-    (void)state;
+
     make_authority();
     assert_int_equal(issue(&person), STATUS_OK);
     assert_int_equal(openssl("verify", "-purpose", "sslclient", "-CAfile", at("ca.crt"), at("x.crt")), 0);
@@ -103,9 +97,8 @@ static void a_persons_certificate_is_none_for_a_server(void **state)
 }
 
 /* PostgreSQL's: what it proves is an address, to whoever connects, and nothing in the cluster. */
-static void a_servers_certificate_names_nobody(void **state)
+TEST(a_servers_certificate_names_nobody)
 {
-    (void)state;
     assert_int_equal(coordctl("pki", "init", directory), 0);
     assert_int_equal(coordctl("pki", "server", directory, "db-a"), 2);
     assert_says(program_err, "pki server: --address ADDRESS");
@@ -123,12 +116,12 @@ static void a_servers_certificate_names_nobody(void **state)
     assert_says(program_out, "it names no identity");
 }
 
-static void what_was_made_can_be_read_back(void **state)
+TEST(what_was_made_can_be_read_back)
 {
     static const char *const hosts[] = { "10.0.0.1", "b1" };
     struct pki_request node = request_of("b1", "coord:node:2");
     struct pki_facts facts, again;
-    (void)state;
+
     node.hosts = hosts;
     node.host_count = 2;
     make_authority();
@@ -149,11 +142,11 @@ static void what_was_made_can_be_read_back(void **state)
     assert_string_not_equal(again.serial, facts.serial);
 }
 
-static void a_file_that_is_there_is_named_and_not_touched(void **state)
+TEST(a_file_that_is_there_is_named_and_not_touched)
 {
     struct pki_request node = request_of("a1", "coord:node:1");
     struct stat st;
-    (void)state;
+
     make_authority();
     assert_int_equal(issue(&node), STATUS_OK);
     assert_int_equal(stat(at("x.key"), &st), 0);
@@ -168,11 +161,11 @@ static void a_file_that_is_there_is_named_and_not_touched(void **state)
     assert_int_equal(st.st_mode & 0777, 0600);
 }
 
-static void no_certificate_outlives_its_authority(void **state)
+TEST(no_certificate_outlives_its_authority)
 {
     struct pki_request node = request_of("a1", "coord:node:1"), late = request_of("a2", "coord:node:2");
     struct pki_facts facts, authority;
-    (void)state;
+
     make_authority();
     node.not_after_s += 100 * (int64_t)DAY_S;
     assert_int_equal(issue(&node), STATUS_OK);
@@ -185,10 +178,10 @@ static void no_certificate_outlives_its_authority(void **state)
     assert_says(err.text, "has expired");
 }
 
-static void only_an_authority_with_its_own_key_signs(void **state)
+TEST(only_an_authority_with_its_own_key_signs)
 {
     struct pki_request node = request_of("a1", "coord:node:1"), other = request_of("other", NULL);
-    (void)state;
+
     make_authority();
     assert_int_equal(pki_make_authority(&other, at("other.crt"), at("other.key"), &err), STATUS_OK);
     assert_int_equal(pki_issue(at("ca.crt"), at("other.key"), &node, at("x.crt"), at("x.key"), &err), STATUS_INVALID);
@@ -202,11 +195,11 @@ static void only_an_authority_with_its_own_key_signs(void **state)
     assert_int_equal(access(at("y.key"), F_OK), -1);
 }
 
-static void what_no_certificate_can_hold_is_refused(void **state)
+TEST(what_no_certificate_can_hold_is_refused)
 {
     static const char *const wrong[] = { "a b", "", "x,URI:coord:operator:eve", "-x", "\x01" };
     struct pki_request node = request_of("a1", "coord:node:1");
-    (void)state;
+
     make_authority();
     node.host_count = 1;
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
@@ -225,10 +218,10 @@ static void what_no_certificate_can_hold_is_refused(void **state)
     assert_int_equal(access(at("x.key"), F_OK), -1);
 }
 
-static void identities_of_others_are_counted_not_guessed(void **state)
+TEST(identities_of_others_are_counted_not_guessed)
 {
     struct pki_facts facts;
-    (void)state;
+
     assert_int_equal(openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj",
                              "/CN=two", "-addext",
                              "subjectAltName=URI:coord:node:1,URI:coord:operator:eve,URI:http://x", "-keyout",
@@ -247,12 +240,12 @@ static void identities_of_others_are_counted_not_guessed(void **state)
 
 /* ---- coordctl pki ---- */
 
-static void coordctl_makes_a_cluster_without_a_node(void **state)
+TEST(coordctl_makes_a_cluster_without_a_node)
 {
     char pki[80];
     struct stat st;
     struct json_t *value;
-    (void)state;
+
     (void)snprintf(pki, sizeof pki, "%s/pki", directory);
     assert_int_equal(coordctl("pki", "init", pki, "--name", "trial"), 0);
     assert_says(program_out, "pki/authority.key\n  the authority, valid until ");
@@ -278,10 +271,10 @@ static void coordctl_makes_a_cluster_without_a_node(void **state)
     assert_says(program_out, " days left\n");
 }
 
-static void coordctl_names_what_stands_in_the_way(void **state)
+TEST(coordctl_names_what_stands_in_the_way)
 {
     char pki[80];
-    (void)state;
+
     (void)snprintf(pki, sizeof pki, "%s/pki", directory);
     assert_int_equal(coordctl("pki", "node", pki, "a1", "--id", "1"), 1);
     assert_says(program_err, "coordctl: not_found: ");
@@ -303,10 +296,10 @@ static void coordctl_names_what_stands_in_the_way(void **state)
     assert_says(program_err, "holds no certificate");
 }
 
-static void a_wrong_command_line_is_exit_2_and_makes_nothing(void **state)
+TEST(a_wrong_command_line_is_exit_2_and_makes_nothing)
 {
     char pki[80];
-    (void)state;
+
     (void)snprintf(pki, sizeof pki, "%s/pki", directory);
     assert_int_equal(coordctl("pki"), 2);
     assert_int_equal(coordctl("pki", "init"), 2);
@@ -323,24 +316,4 @@ static void a_wrong_command_line_is_exit_2_and_makes_nothing(void **state)
     assert_int_equal(coordctl("pki", "client", pki, "alice", "--role", "node"), 2);
     assert_says(program_err, "--role operator");
     assert_int_equal(access(pki, F_OK), -1);
-}
-
-int main(void)
-{
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        T(what_is_made_passes_the_strict_rules_of_openssl),
-        T(a_persons_certificate_is_none_for_a_server),
-        T(a_servers_certificate_names_nobody),
-        T(what_was_made_can_be_read_back),
-        T(a_file_that_is_there_is_named_and_not_touched),
-        T(no_certificate_outlives_its_authority),
-        T(only_an_authority_with_its_own_key_signs),
-        T(what_no_certificate_can_hold_is_refused),
-        T(identities_of_others_are_counted_not_guessed),
-        T(coordctl_makes_a_cluster_without_a_node),
-        T(coordctl_names_what_stands_in_the_way),
-        T(a_wrong_command_line_is_exit_2_and_makes_nothing),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

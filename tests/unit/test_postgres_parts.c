@@ -1,21 +1,13 @@
 /* The parts of postgres/ that need no server: positions, quoting, and the file of saved settings. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 #include <fcntl.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "io/disk_file.h"
 #include "postgres/position.h"
 #include "postgres/saved_settings.h"
+#include "tests/test.h"
 
-static void a_position_is_read_whole_or_not_at_all(void **state)
+TEST(a_position_is_read_whole_or_not_at_all)
 {
     static const char *const wrong[] = { "1/2", "g", "-1", "+1", " 1", "1 ", "18446744073709551616" };
     struct pg_result row = { .row_count = 1,
@@ -23,7 +15,6 @@ static void a_position_is_read_whole_or_not_at_all(void **state)
                              .cells = { { "t", "18446744073709551615", "0000001A", NULL, "25", "3", "0", "t", "f" } } };
     struct session s = { .answer = &row };
 
-    (void)state;
     assert_int_equal(position_read(&s), STATUS_OK);
     assert_true(s.result.position.lsn == UINT64_MAX);
     assert_int_equal(s.result.position.timeline, 0x1a); /* the greatest of all sources */
@@ -34,11 +25,10 @@ static void a_position_is_read_whole_or_not_at_all(void **state)
     }
 }
 
-static void any_value_can_be_set(void **state)
+TEST(any_value_can_be_set)
 {
     char sql[80];
 
-    (void)state;
     assert_true(session_alter_text(sql, sizeof sql, "primary_conninfo", "host=a password='it\\'s'"));
     assert_string_equal(sql, "ALTER SYSTEM SET primary_conninfo = E'host=a password=\\'it\\\\\\'s\\''");
     for (size_t capacity = 0; capacity < 70; capacity++)
@@ -47,7 +37,7 @@ static void any_value_can_be_set(void **state)
                              strlen("ALTER SYSTEM SET primary_conninfo = E'host=a password=\\'it\\\\\\'s\\''") + 1);
 }
 
-static void saved_settings_survive_and_damage_is_noticed(void **state)
+TEST(saved_settings_survive_and_damage_is_noticed)
 {
     struct saved_settings saved = { .primary_conninfo = "host=10.0.0.1 password=x", .retry_interval = "5s" };
     struct saved_settings read_back;
@@ -56,7 +46,6 @@ static void saved_settings_survive_and_damage_is_noticed(void **state)
     char path[64];
     int fd;
 
-    (void)state;
     assert_non_null(mkdtemp(directory));
     (void)snprintf(path, sizeof path, "%s/saved", directory);
     assert_int_equal(saved_settings_read(path, &read_back, &err), STATUS_NOT_FOUND);
@@ -82,15 +71,4 @@ static void saved_settings_survive_and_damage_is_noticed(void **state)
     assert_int_equal(disk_file_remove(path, &err), STATUS_OK);
     assert_int_equal(rmdir(directory), 0);
     assert_int_equal(saved_settings_write(path, &saved, &err), STATUS_FAILED);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_position_is_read_whole_or_not_at_all),
-        cmocka_unit_test(any_value_can_be_set),
-        cmocka_unit_test(saved_settings_survive_and_damage_is_noticed),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

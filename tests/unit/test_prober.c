@@ -1,15 +1,15 @@
 /* When looks are made, which ones, and what a change of the configuration or of the primary does to them. */
 #include "prober_fixture.h"
 
-#include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "io/clock.h"
 
-static void what_holds_for_a_primary_only_is_looked_at_there_only(void **state)
+AROUND_EACH_TEST(open_world, close_world);
+
+TEST(what_holds_for_a_primary_only_is_looked_at_there_only)
 {
-    (void)state;
     begin();
     assert_int_equal(w->fake_count, 2 * LOOK_COUNT);
     assert_int_equal(probe_of(1, LOOK_CANARY)->begun, 0);
@@ -22,18 +22,16 @@ static bool five_hang(void)
     return probe_of(0, LOOK_READ_FRESH)->open >= 5;
 }
 
-static void a_hanging_look_delays_nothing(void **state)
+TEST(a_hanging_look_delays_nothing)
 {
-    (void)state;
     begin();
     run_until(five_hang, "five looks of one probe under way");
 }
 
-static void an_acknowledged_canary_tells_where_its_look_began(void **state)
+TEST(an_acknowledged_canary_tells_where_its_look_began)
 {
     struct fake *canary;
 
-    (void)state;
     begin();
     canary = probe_of(0, LOOK_CANARY);
     assert_int_equal(canary->epoch, 7);
@@ -47,11 +45,10 @@ static void an_acknowledged_canary_tells_where_its_look_began(void **state)
     assert_int_equal(w->acknowledged_index, 101);
 }
 
-static void a_change_elsewhere_leaves_evidence_and_looks_alone(void **state)
+TEST(a_change_elsewhere_leaves_evidence_and_looks_alone)
 {
     unsigned open;
 
-    (void)state;
     begin();
     run_until(primary_is_up, "an opinion");
     open = probe_of(0, LOOK_READ_PERSISTENT)->open;
@@ -69,11 +66,10 @@ static bool new_place_is_looked_at(void)
     return w->fake_count == 3 * LOOK_COUNT && probe_of(2, LOOK_READ_FRESH)->begun > 0;
 }
 
-static void another_place_is_looked_at_anew_while_old_looks_are_under_way(void **state)
+TEST(another_place_is_looked_at_anew_while_old_looks_are_under_way)
 {
     struct fake *old;
 
-    (void)state;
     begin();
     old = probe_of(1, LOOK_READ_FRESH);
     assert_true(old->open > 0);
@@ -85,12 +81,11 @@ static void another_place_is_looked_at_anew_while_old_looks_are_under_way(void *
     assert_int_equal(old->open, 0);
 }
 
-static void a_removed_service_is_not_looked_at_and_its_successor_inherits_nothing(void **state)
+TEST(a_removed_service_is_not_looked_at_and_its_successor_inherits_nothing)
 {
     struct opinion opinion;
     bool measured;
 
-    (void)state;
     begin();
     run_until(primary_is_up, "an opinion");
     assert_int_equal(prober_primary_lsn(w->prober, 0), 5000);
@@ -105,9 +100,8 @@ static void a_removed_service_is_not_looked_at_and_its_successor_inherits_nothin
     run_until(everything_is_looked_at, "a look of each kind");
 }
 
-static void a_service_of_another_name_in_the_same_place_is_another_service(void **state)
+TEST(a_service_of_another_name_in_the_same_place_is_another_service)
 {
-    (void)state;
     begin();
     run_until(primary_is_up, "an opinion");
     (void)text_copy(w->state.services[0].config.name, NAME_MAX_BYTES, "other"); /* one snapshot: removed and added */
@@ -116,9 +110,8 @@ static void a_service_of_another_name_in_the_same_place_is_another_service(void 
 }
 
 /* A write that hangs at the old primary fails after the move, and no later one corrects it: once a standby, it would be gray for ever. */
-static void another_primary_forgets_what_the_old_one_acknowledged_or_hung_in(void **state)
+TEST(another_primary_forgets_what_the_old_one_acknowledged_or_hung_in)
 {
-    (void)state;
     begin();
     run_until(primary_is_up, "an opinion");
     answer(probe_of(0, LOOK_CANARY), PROBE_OK, NULL);
@@ -145,11 +138,10 @@ static bool standby_is_ready(void)
     return opinion_of(1).ready;
 }
 
-static void a_standby_that_has_our_canary_is_ready(void **state)
+TEST(a_standby_that_has_our_canary_is_ready)
 {
     struct prober_lag lag;
 
-    (void)state;
     begin();
     run_until(primary_is_up, "a primary");
     run_until(standby_is_ready, "a ready standby");
@@ -160,11 +152,10 @@ static void a_standby_that_has_our_canary_is_ready(void **state)
     assert_false(prober_lag(w->prober, 0, 0, &lag)); /* a primary has none */
 }
 
-static void another_database_says_nothing_about_the_service(void **state)
+TEST(another_database_says_nothing_about_the_service)
 {
     struct postgres_view foreign = { .system_identifier = 8 }, own = { .system_identifier = 7 };
 
-    (void)state;
     begin();
     w->state.services[0].mark.system = 7;
     answer(probe_of(0, LOOK_READ_FRESH), PROBE_OK, &foreign);
@@ -176,11 +167,10 @@ static void another_database_says_nothing_about_the_service(void **state)
     assert_null(prober_blind(w->prober, 0, 0));
 }
 
-static void a_look_that_tells_nothing_is_logged_once(void **state)
+TEST(a_look_that_tells_nothing_is_logged_once)
 {
     struct fake *f;
 
-    (void)state;
     begin();
     f = probe_of(0, LOOK_READ_FRESH);
     run_until(five_hang, "five looks");
@@ -195,11 +185,10 @@ static void a_look_that_tells_nothing_is_logged_once(void **state)
 }
 
 /* Three fresh looks that fail: whether the host took the connection is told by them, too. */
-static void a_fresh_look_tells_whether_the_path_is_good(void **state)
+TEST(a_fresh_look_tells_whether_the_path_is_good)
 {
     static const struct postgres_view reached = { .reached = true }, not_reached = { .reached = false };
 
-    (void)state;
     begin();
     run_until(five_hang, "five looks");
     answer(probe_of(0, LOOK_READ_FRESH), PROBE_FAILED, &reached);
@@ -220,12 +209,11 @@ static bool twenty_kept_looks(void)
     return probe_of(1, LOOK_READ_PERSISTENT)->begun >= kept_looks + 20;
 }
 
-static void a_server_that_answers_is_spared_new_connections(void **state)
+TEST(a_server_that_answers_is_spared_new_connections)
 {
     struct fake *fresh, *kept;
     unsigned begun;
 
-    (void)state;
     begin();
     fresh = probe_of(1, LOOK_READ_FRESH);
     kept = probe_of(1, LOOK_READ_PERSISTENT);
@@ -252,11 +240,10 @@ static bool a_request_hangs(void)
     return probe_of(0, LOOK_HTTP)->open > 0;
 }
 
-static void an_application_that_failed_gets_one_request_at_a_time(void **state)
+TEST(an_application_that_failed_gets_one_request_at_a_time)
 {
     unsigned begun;
 
-    (void)state;
     begin();
     run_until(five_requests_hang, "five requests");
     answer(probe_of(0, LOOK_HTTP), PROBE_FAILED, NULL);
@@ -272,11 +259,10 @@ static bool a_canary_hangs(void)
     return probe_of(0, LOOK_CANARY)->open > 0;
 }
 
-static void a_primary_that_lets_nobody_write_is_noticed(void **state)
+TEST(a_primary_that_lets_nobody_write_is_noticed)
 {
     static const struct postgres_view closed = { .guard_closed = true }, read_only = { .sqlstate = "25006" };
 
-    (void)state;
     begin();
     run_until(a_canary_hangs, "a canary");
     answer(probe_of(0, LOOK_CANARY), PROBE_NEUTRAL, &closed);
@@ -294,9 +280,8 @@ static bool troubled(void)
     return w->lines_troubled > 0;
 }
 
-static void a_name_without_an_address_is_logged_once_and_nothing_is_learned(void **state)
+TEST(a_name_without_an_address_is_logged_once_and_nothing_is_learned)
 {
-    (void)state;
     service_add();
     text_set(site(1)->host, sizeof site(1)->host, "nowhere.invalid");
     apply_config();
@@ -309,9 +294,8 @@ static void a_name_without_an_address_is_logged_once_and_nothing_is_learned(void
     assert_non_null(strstr(prober_blind(w->prober, 0, 1), "nowhere.invalid"));
 }
 
-static void a_close_while_a_name_is_resolved_waits_for_it(void **state)
+TEST(a_close_while_a_name_is_resolved_waits_for_it)
 {
-    (void)state;
     service_add();
     text_set(site(0)->host, sizeof site(0)->host, "nowhere.invalid");
     text_set(site(1)->host, sizeof site(1)->host, "nowhere.invalid");
@@ -342,11 +326,10 @@ static bool password_is_used(void)
 }
 
 /* Whoever changes the configuration chooses the host; where a password may go is said by the host that has it. */
-static void a_password_goes_where_it_may_and_is_read_again_when_it_is_refused(void **state)
+TEST(a_password_goes_where_it_may_and_is_read_again_when_it_is_refused)
 {
     struct allowed_secret *secret = &allowed.secrets[0];
 
-    (void)state;
     assert_int_equal(close(mkstemp(secret_path)), 0);
     text_set(secret->from, sizeof secret->from, "file:%s", secret_path);
     text_set(secret->hosts[0], sizeof secret->hosts[0], "192.0.2.9");
@@ -362,31 +345,4 @@ static void a_password_goes_where_it_may_and_is_read_again_when_it_is_refused(vo
     secret_write("second");
     run_until(password_is_used, "probes with the new password");
     assert_int_equal(unlink(secret_path), 0);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, open_world, close_world)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(what_holds_for_a_primary_only_is_looked_at_there_only),
-        TEST(a_hanging_look_delays_nothing),
-        TEST(an_acknowledged_canary_tells_where_its_look_began),
-        TEST(a_change_elsewhere_leaves_evidence_and_looks_alone),
-        TEST(another_place_is_looked_at_anew_while_old_looks_are_under_way),
-        TEST(a_removed_service_is_not_looked_at_and_its_successor_inherits_nothing),
-        TEST(a_service_of_another_name_in_the_same_place_is_another_service),
-        TEST(another_primary_forgets_what_the_old_one_acknowledged_or_hung_in),
-        TEST(a_standby_that_has_our_canary_is_ready),
-        TEST(another_database_says_nothing_about_the_service),
-        TEST(a_look_that_tells_nothing_is_logged_once),
-        TEST(a_fresh_look_tells_whether_the_path_is_good),
-        TEST(a_server_that_answers_is_spared_new_connections),
-        TEST(an_application_that_failed_gets_one_request_at_a_time),
-        TEST(a_primary_that_lets_nobody_write_is_noticed),
-        TEST(a_name_without_an_address_is_logged_once_and_nothing_is_learned),
-        TEST(a_close_while_a_name_is_resolved_waits_for_it),
-        TEST(a_password_goes_where_it_may_and_is_read_again_when_it_is_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -26,6 +26,8 @@ static int setup(void **state)
     return 0;
 }
 
+AROUND_EACH_TEST(setup, core_teardown);
+
 static enum promise_verdict judged(struct core *k, node_id self)
 {
     return promise_judge(&k->state, self, true, false, NODE_A, &ask);
@@ -41,7 +43,7 @@ static bool due(struct core *k, node_id self, int64_t now_us)
     return promises_end_due(&promises, &k->state, self, APP, now_us);
 }
 
-static void the_executor_of_another_site_promises(struct core *k)
+TEST_ON(the_executor_of_another_site_promises, struct core *k)
 {
     assert_int_equal(judged(k, NODE_B), PROMISE_GIVEN);
     assert_int_equal(judged(k, NODE_A), PROMISE_NOT_EXECUTOR); /* the holder itself */
@@ -49,7 +51,7 @@ static void the_executor_of_another_site_promises(struct core *k)
     assert_int_equal(judged(k, 99), PROMISE_NOT_EXECUTOR);
 }
 
-static void with_a_leader_the_renewal_is_handed_on(struct core *k)
+TEST_ON(with_a_leader_the_renewal_is_handed_on, struct core *k)
 {
     assert_int_equal(promise_judge(&k->state, NODE_B, true, true, NODE_A, &ask), PROMISE_LEADER_KNOWN);
     assert_int_equal(promise_judge(&k->state, NODE_B, false, true, NODE_A, &ask), PROMISE_LEADER_KNOWN);
@@ -57,12 +59,12 @@ static void with_a_leader_the_renewal_is_handed_on(struct core *k)
     assert_int_equal(promise_judge(&k->state, NODE_B, true, true, NODE_C, &ask), PROMISE_OTHER_LEASE);
 }
 
-static void a_state_from_before_the_start_promises_nothing(struct core *k)
+TEST_ON(a_state_from_before_the_start_promises_nothing, struct core *k)
 {
     assert_int_equal(promise_judge(&k->state, NODE_B, false, false, NODE_A, &ask), PROMISE_STARTING);
 }
 
-static void another_lease_is_not_promised(struct core *k)
+TEST_ON(another_lease_is_not_promised, struct core *k)
 {
     assert_int_equal(promise_judge(&k->state, NODE_B, true, false, NODE_C, &ask), PROMISE_OTHER_LEASE);
     ask.renew.node = NODE_C; /* who speaks for another */
@@ -82,13 +84,13 @@ static void another_lease_is_not_promised(struct core *k)
     }
 }
 
-static void only_what_is_enforced_is_promised(struct core *k)
+TEST_ON(only_what_is_enforced_is_promised, struct core *k)
 {
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     assert_int_equal(judged(k, NODE_B), PROMISE_NOT_ENFORCED);
 }
 
-static void another_configuration_is_not_promised(struct core *k)
+TEST_ON(another_configuration_is_not_promised, struct core *k)
 {
     ask.config_version++;
     assert_int_equal(judged(k, NODE_B), PROMISE_OTHER_CONFIG);
@@ -96,7 +98,7 @@ static void another_configuration_is_not_promised(struct core *k)
     assert_int_equal(judged(k, NODE_B), PROMISE_OTHER_CONFIG);
 }
 
-static void nothing_longer_than_the_log_knows_is_promised(struct core *k)
+TEST_ON(nothing_longer_than_the_log_knows_is_promised, struct core *k)
 {
     ask.renew.ttl_ms = 2001;
     assert_int_equal(judged(k, NODE_B), PROMISE_LONGER);
@@ -104,7 +106,7 @@ static void nothing_longer_than_the_log_knows_is_promised(struct core *k)
     assert_int_equal(judged(k, NODE_B), PROMISE_GIVEN);
 }
 
-static void a_target_that_was_promoted_promises_the_old_primary_nothing(struct core *k)
+TEST_ON(a_target_that_was_promoted_promises_the_old_primary_nothing, struct core *k)
 {
     core_ready_to_promote(k);
     assert_accepted(core_promote(k, B), k);
@@ -113,7 +115,7 @@ static void a_target_that_was_promoted_promises_the_old_primary_nothing(struct c
     assert_int_equal(judged(k, NODE_B), PROMISE_OTHER_LEASE);
 }
 
-static void a_promise_runs_for_the_ttl_and_the_drift_and_never_gets_shorter(struct core *k)
+TEST_ON(a_promise_runs_for_the_ttl_and_the_drift_and_never_gets_shorter, struct core *k)
 {
     give(k, NOW_US);
     assert_int_equal(promises_until_us(&promises, &k->state, APP), NOW_US + TTL_US);
@@ -123,7 +125,7 @@ static void a_promise_runs_for_the_ttl_and_the_drift_and_never_gets_shorter(stru
     assert_int_equal(promises.given[APP + 1].until_us, 0);
 }
 
-static void what_is_refused_is_not_remembered(struct core *k)
+TEST_ON(what_is_refused_is_not_remembered, struct core *k)
 {
     ask.renew.epoch++;
     assert_int_equal(promises_give(&promises, &k->state, NODE_B, true, false, NODE_A, &ask, NOW_US),
@@ -131,7 +133,7 @@ static void what_is_refused_is_not_remembered(struct core *k)
     assert_int_equal(promises.given[APP].until_us, 0);
 }
 
-static void the_end_is_said_when_the_lease_is_over_and_the_promise_has_run_out(struct core *k)
+TEST_ON(the_end_is_said_when_the_lease_is_over_and_the_promise_has_run_out, struct core *k)
 {
     give(k, NOW_US);
     assert_false(due(k, NODE_B, NOW_US + 100 * TTL_US)); /* the lease is live */
@@ -144,13 +146,13 @@ static void the_end_is_said_when_the_lease_is_over_and_the_promise_has_run_out(s
     assert_false(due(k, NODE_B, NOW_US + TTL_US)); /* it is said */
 }
 
-static void the_end_of_a_revoked_lease_is_said_too(struct core *k)
+TEST_ON(the_end_of_a_revoked_lease_is_said_too, struct core *k)
 {
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
     assert_true(due(k, NODE_B, NOW_US));
 }
 
-static void what_an_earlier_life_has_promised_is_outwaited(struct core *k)
+TEST_ON(what_an_earlier_life_has_promised_is_outwaited, struct core *k)
 {
     promises_init(&promises, NOW_US);
     assert_accepted(core_expire_alone(k), k);
@@ -158,7 +160,7 @@ static void what_an_earlier_life_has_promised_is_outwaited(struct core *k)
     assert_true(due(k, NODE_B, NOW_US + TTL_US));
 }
 
-static void a_promise_of_an_earlier_epoch_is_outwaited_too(struct core *k)
+TEST_ON(a_promise_of_an_earlier_epoch_is_outwaited_too, struct core *k)
 {
     give(k, NOW_US);
     assert_accepted(core_expire_alone(k), k);
@@ -168,7 +170,7 @@ static void a_promise_of_an_earlier_epoch_is_outwaited_too(struct core *k)
     assert_true(due(k, NODE_B, NOW_US + TTL_US));
 }
 
-static void who_became_the_executor_behind_the_holders_back_says_nothing(struct core *k)
+TEST_ON(who_became_the_executor_behind_the_holders_back_says_nothing, struct core *k)
 {
     k->state.members[4] = (struct member){ .id = 15, .site = B, .heard = true };
     assert_accepted(core_executor(k, B, 15), k);
@@ -177,7 +179,7 @@ static void who_became_the_executor_behind_the_holders_back_says_nothing(struct 
     assert_false(due(k, NODE_B, NOW_US + 100 * TTL_US));
 }
 
-static void every_verdict_has_a_word(struct core *k)
+TEST_ON(every_verdict_has_a_word, struct core *k)
 {
     (void)k;
     for (int v = 0; v < PROMISE_VERDICT_COUNT; v++)
@@ -187,7 +189,7 @@ static void every_verdict_has_a_word(struct core *k)
 
 /* --- on the wire --- */
 
-static void a_question_survives_and_nothing_else_is_read_as_one(struct core *k)
+TEST_ON(a_question_survives_and_nothing_else_is_read_as_one, struct core *k)
 {
     uint8_t bytes[PROMISE_MESSAGE_MAX_BYTES + 1];
     struct promise_ask read;
@@ -220,7 +222,7 @@ static void a_question_survives_and_nothing_else_is_read_as_one(struct core *k)
     assert_int_equal(promise_ask_encode(&ask, bytes, sizeof bytes, &length), STATUS_INVALID);
 }
 
-static void an_answer_survives_and_nothing_else_is_read_as_one(struct core *k)
+TEST_ON(an_answer_survives_and_nothing_else_is_read_as_one, struct core *k)
 {
     uint8_t bytes[PROMISE_MESSAGE_MAX_BYTES + 1];
     struct promise_answer read, answer = { APP, UINT64_MAX, 9, PROMISE_GIVEN };
@@ -243,32 +245,4 @@ static void an_answer_survives_and_nothing_else_is_read_as_one(struct core *k)
     bytes[length - 1] = 0;
     bytes[0]++;
     assert_int_equal(promise_answer_decode(&read, bytes, length), STATUS_CORRUPT);
-}
-
-#define TEST(name) CORE_TEST(name, setup)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(the_executor_of_another_site_promises),
-        TEST(with_a_leader_the_renewal_is_handed_on),
-        TEST(a_state_from_before_the_start_promises_nothing),
-        TEST(another_lease_is_not_promised),
-        TEST(only_what_is_enforced_is_promised),
-        TEST(another_configuration_is_not_promised),
-        TEST(nothing_longer_than_the_log_knows_is_promised),
-        TEST(a_target_that_was_promoted_promises_the_old_primary_nothing),
-        TEST(a_promise_runs_for_the_ttl_and_the_drift_and_never_gets_shorter),
-        TEST(what_is_refused_is_not_remembered),
-        TEST(the_end_is_said_when_the_lease_is_over_and_the_promise_has_run_out),
-        TEST(the_end_of_a_revoked_lease_is_said_too),
-        TEST(what_an_earlier_life_has_promised_is_outwaited),
-        TEST(a_promise_of_an_earlier_epoch_is_outwaited_too),
-        TEST(who_became_the_executor_behind_the_holders_back_says_nothing),
-        TEST(every_verdict_has_a_word),
-        TEST(a_question_survives_and_nothing_else_is_read_as_one),
-        TEST(an_answer_survives_and_nothing_else_is_read_as_one),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,13 +1,6 @@
 /* Two nodes and the word that one of them forgot something. rnode does not run here: the test plays its part. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <string.h>
-
-#include <cmocka.h>
-
 #include "raft/amnesia.h"
+#include "tests/test.h"
 #include "tls_fixture.h"
 
 enum { MEMBER = 2, LEADER = 1, OTHER = 3 };
@@ -116,6 +109,8 @@ static int teardown(void **state)
     return 0;
 }
 
+AROUND_EACH_TEST(setup, teardown);
+
 /* The leader says it, in whatever words it has; the member hears it. */
 static void tell(void)
 {
@@ -124,9 +119,8 @@ static void tell(void)
     amnesia_receive(&member, LEADER, last.type, last.bytes, last.length);
 }
 
-static void what_it_stated_itself_and_has_no_more_condemns_a_node(void **state)
+TEST(what_it_stated_itself_and_has_no_more_condemns_a_node)
 {
-    (void)state;
     last_index = acknowledged = 80;
     start(&member, MEMBER, key); /* another life, from an old copy */
     tick();
@@ -136,9 +130,8 @@ static void what_it_stated_itself_and_has_no_more_condemns_a_node(void **state)
     assert_int_equal(refused, 0);
 }
 
-static void a_forged_word_condemns_nobody(void **state)
+TEST(a_forged_word_condemns_nobody)
 {
-    (void)state;
     tell(); /* has it all */
     last_index = 80;
     for (size_t i = 0; i < last.length; i++) { /* term, index, seal: none of it may differ */
@@ -159,17 +152,15 @@ static void a_forged_word_condemns_nobody(void **state)
     assert_true(refused > 30);
 }
 
-static void a_leader_shows_only_statements_of_its_own_term(void **state)
+TEST(a_leader_shows_only_statements_of_its_own_term)
 {
-    (void)state;
     assert_false(amnesia_tell(&leader, &link_of_both, OTHER));
     leadership.term = 5;
     assert_false(amnesia_tell(&leader, &link_of_both, MEMBER));
 }
 
-static void a_node_states_only_news_and_once_a_second(void **state)
+TEST(a_node_states_only_news_and_once_a_second)
 {
-    (void)state;
     tick();
     assert_int_equal(sent, 1);
     acknowledged = 101;
@@ -183,9 +174,8 @@ static void a_node_states_only_news_and_once_a_second(void **state)
     assert_int_equal(sent, 2);
 }
 
-static void without_keys_any_statement_counts(void **state)
+TEST(without_keys_any_statement_counts)
 {
-    (void)state;
     start(&member, MEMBER, NULL);
     start(&leader, LEADER, NULL);
     tick();
@@ -193,17 +183,4 @@ static void without_keys_any_statement_counts(void **state)
     last_index = 80;
     tell();
     assert_int_equal(condemned, 1);
-}
-
-int main(void)
-{
-#define AMNESIA_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        AMNESIA_TEST(what_it_stated_itself_and_has_no_more_condemns_a_node),
-        AMNESIA_TEST(a_forged_word_condemns_nobody),
-        AMNESIA_TEST(a_leader_shows_only_statements_of_its_own_term),
-        AMNESIA_TEST(a_node_states_only_news_and_once_a_second),
-        AMNESIA_TEST(without_keys_any_statement_counts),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

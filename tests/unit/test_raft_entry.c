@@ -1,23 +1,13 @@
 /* Frames of entries and snapshots, and the hello. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "base/bytes.h"
 #include "raft/entry.h"
 #include "raft/hello.h"
+#include "tests/test.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-static void a_frame_opens_to_what_was_sealed(void **state)
+TEST(a_frame_opens_to_what_was_sealed)
 {
     uint8_t frame[ENTRY_HEADER_BYTES + 64];
-    (void)state;
+
     for (size_t length = 0; length <= 24; length++) {
         struct entry_view view;
         memset(frame, 0xee, sizeof frame);
@@ -32,12 +22,12 @@ static void a_frame_opens_to_what_was_sealed(void **state)
     }
 }
 
-static void any_flipped_bit_or_cut_of_a_frame_is_refused(void **state)
+TEST(any_flipped_bit_or_cut_of_a_frame_is_refused)
 {
     uint8_t frame[ENTRY_HEADER_BYTES + 16];
     struct entry_view view;
     size_t bytes = entry_frame_bytes(11);
-    (void)state;
+
     memcpy(frame + ENTRY_HEADER_BYTES, "hello world", 11);
     entry_seal(ENTRY_SNAPSHOT, 9, 2, frame, 11);
     for (size_t bit = 0; bit < bytes * 8; bit++) {
@@ -61,11 +51,11 @@ static struct hello good_hello(void)
     return h;
 }
 
-static void a_hello_is_read_as_it_was_written_and_any_flipped_bit_is_refused(void **state)
+TEST(a_hello_is_read_as_it_was_written_and_any_flipped_bit_is_refused)
 {
     struct hello h = good_hello(), read;
     uint8_t bytes[HELLO_BYTES];
-    (void)state;
+
     hello_encode(&h, bytes);
     memset(&read, 0, sizeof read);
     assert_int_equal(hello_decode(bytes, &read), STATUS_OK);
@@ -97,10 +87,10 @@ static struct hello_facts good_facts(void)
     };
 }
 
-static void a_hello_is_judged_by_cluster_id_and_byte_identical_address(void **state)
+TEST(a_hello_is_judged_by_cluster_id_and_byte_identical_address)
 {
     struct hello_facts facts = good_facts();
-    (void)state;
+
     expect_verdict(&facts, HELLO_ACCEPTED);
     facts.cluster = 12;
     expect_verdict(&facts, HELLO_OTHER_CLUSTER);
@@ -132,12 +122,12 @@ static void a_hello_is_judged_by_cluster_id_and_byte_identical_address(void **st
     expect_verdict(&facts, HELLO_OTHER_ADDRESS);
 }
 
-static void in_tls_the_hello_must_be_of_the_node_whose_certificate_it_is(void **state)
+TEST(in_tls_the_hello_must_be_of_the_node_whose_certificate_it_is)
 {
     struct tls_identity node = { .kind = TLS_NODE, .id = 2 }, other = { .kind = TLS_NODE, .id = 3 };
     struct tls_identity person = { .kind = TLS_OPERATOR, .id = 2 };
     struct hello_facts facts = good_facts();
-    (void)state;
+
     facts.certificate = &node;
     expect_verdict(&facts, HELLO_ACCEPTED);
     facts.certificate = &other;
@@ -149,28 +139,15 @@ static void in_tls_the_hello_must_be_of_the_node_whose_certificate_it_is(void **
     expect_verdict(&facts, HELLO_UNKNOWN_NODE);
 }
 
-static void a_verdict_travels_and_noise_is_no_verdict(void **state)
+TEST(a_verdict_travels_and_noise_is_no_verdict)
 {
     uint8_t bytes[HELLO_ANSWER_BYTES];
     enum hello_verdict verdict;
-    (void)state;
+
     for (unsigned v = 0; v < HELLO_VERDICT_COUNT; v++) {
         hello_answer_encode((enum hello_verdict)v, bytes);
         assert_int_equal(hello_answer_decode(bytes, &verdict), STATUS_OK);
         assert_int_equal(verdict, v);
     }
     assert_int_equal(hello_answer_decode((const uint8_t *)"HTTP/1.1", &verdict), STATUS_CORRUPT);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_frame_opens_to_what_was_sealed),
-        cmocka_unit_test(any_flipped_bit_or_cut_of_a_frame_is_refused),
-        cmocka_unit_test(a_hello_is_read_as_it_was_written_and_any_flipped_bit_is_refused),
-        cmocka_unit_test(a_hello_is_judged_by_cluster_id_and_byte_identical_address),
-        cmocka_unit_test(in_tls_the_hello_must_be_of_the_node_whose_certificate_it_is),
-        cmocka_unit_test(a_verdict_travels_and_noise_is_no_verdict),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

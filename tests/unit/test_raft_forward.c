@@ -1,9 +1,10 @@
 /* Commands from any node, and what their submitter may conclude. */
 #include "test_raft_rig.h"
 
-static void a_follower_s_command_is_admitted_and_proposed_by_the_leader_and_its_outcome_comes_back(void **state)
+AROUND_EACH_TEST(rig_setup, rig_teardown);
+
+TEST_ON(a_follower_s_command_is_admitted_and_proposed_by_the_leader_and_its_outcome_comes_back, struct rig *r)
 {
-    struct rig *r = *state;
     unsigned leader = rig_elect(r), follower = (leader + 1) % NODES;
     assert_int_equal(rig_submit(r, follower, 5, 0), STATUS_OK);
     assert_int_equal(rig_submit(r, leader, 6, 1), STATUS_OK);
@@ -22,9 +23,8 @@ static void a_follower_s_command_is_admitted_and_proposed_by_the_leader_and_its_
     assert_int_equal(r->nodes[leader].applied_count, 2);
 }
 
-static void a_command_without_a_leader_or_a_connection_surely_was_not_sent(void **state)
+TEST_ON(a_command_without_a_leader_or_a_connection_surely_was_not_sent, struct rig *r)
 {
-    struct rig *r = *state;
     assert_int_equal(rig_submit(r, 0, 1, 0), STATUS_NO_LEADER);
     unsigned leader = rig_elect(r), follower = (leader + 1) % NODES;
     r->link_refuses = true;
@@ -34,9 +34,8 @@ static void a_command_without_a_leader_or_a_connection_surely_was_not_sent(void 
     assert_int_equal(r->nodes[leader].applied_count, 0);
 }
 
-static void a_lost_answer_is_unknown_at_the_deadline_and_a_late_one_is_ignored(void **state)
+TEST_ON(a_lost_answer_is_unknown_at_the_deadline_and_a_late_one_is_ignored, struct rig *r)
 {
-    struct rig *r = *state;
     unsigned leader = rig_elect(r), follower = (leader + 1) % NODES;
     r->link_down[leader][follower] = true;
     assert_int_equal(rig_submit(r, follower, 1, 0), STATUS_OK);
@@ -61,9 +60,8 @@ static bool applied_there(struct rig *r, unsigned node, unsigned count)
     return r->nodes[node].applied_count == count;
 }
 
-static void an_answer_that_the_link_does_not_take_is_kept_until_it_does(void **state)
+TEST_ON(an_answer_that_the_link_does_not_take_is_kept_until_it_does, struct rig *r)
 {
-    struct rig *r = *state;
     unsigned leader = rig_elect(r), follower = (leader + 1) % NODES;
     assert_int_equal(rig_submit(r, follower, 1, 0), STATUS_OK);
     r->link_refuses = true; /* the leader's way to the follower: the request is on its way already */
@@ -81,9 +79,8 @@ static void an_answer_that_the_link_does_not_take_is_kept_until_it_does(void **s
 }
 
 /* So does a refusal: the submitter learns that the command surely is not in the log. */
-static void a_refusal_that_the_link_does_not_take_is_kept_too(void **state)
+TEST_ON(a_refusal_that_the_link_does_not_take_is_kept_too, struct rig *r)
 {
-    struct rig *r = *state;
     unsigned leader = rig_elect(r), follower = (leader + 1) % NODES;
     r->admit_says = STATUS_REFUSED;
     assert_int_equal(rig_submit(r, follower, 1, 0), STATUS_OK);
@@ -96,9 +93,8 @@ static void a_refusal_that_the_link_does_not_take_is_kept_too(void **state)
     assert_int_equal(r->answers[0].status, STATUS_REFUSED);
 }
 
-static void an_answer_is_not_kept_for_longer_than_anybody_waits(void **state)
+TEST_ON(an_answer_is_not_kept_for_longer_than_anybody_waits, struct rig *r)
 {
-    struct rig *r = *state;
     unsigned leader = rig_elect(r), follower = (leader + 1) % NODES;
     assert_int_equal(rig_submit(r, follower, 1, 0), STATUS_OK);
     r->link_refuses = true;
@@ -111,9 +107,8 @@ static void an_answer_is_not_kept_for_longer_than_anybody_waits(void **state)
 }
 
 /* With as many kept as one node may have: its oldest gives way to its next request. */
-static void answers_that_nobody_takes_stand_in_nobody_s_way(void **state)
+TEST_ON(answers_that_nobody_takes_stand_in_nobody_s_way, struct rig *r)
 {
-    struct rig *r = *state;
     unsigned leader = rig_elect(r), follower = (leader + 1) % NODES;
     r->admit_says = STATUS_REFUSED;
     for (unsigned i = 0; i < FORWARD_OUTSTANDING_MAX; i++)
@@ -132,9 +127,8 @@ static void answers_that_nobody_takes_stand_in_nobody_s_way(void **state)
 }
 
 /* Somebody has the follower's key and sends what no coordd sends: more than it could wait for. */
-static void a_node_that_floods_the_leader_leaves_room_for_the_others(void **state)
+TEST_ON(a_node_that_floods_the_leader_leaves_room_for_the_others, struct rig *r)
 {
-    struct rig *r = *state;
     unsigned leader = rig_elect(r), follower = (leader + 1) % NODES, third = (leader + 2) % NODES;
     for (uint32_t i = 0; i < 3 * FORWARD_SERVED_MAX; i++) {
         uint8_t request[16];
@@ -154,9 +148,8 @@ static void a_node_that_floods_the_leader_leaves_room_for_the_others(void **stat
     assert_int_equal(r->nodes[leader].applied_count, FORWARD_OUTSTANDING_MAX + 2);
 }
 
-static void a_command_sent_to_a_leader_that_is_replaced_is_unknown_soon(void **state)
+TEST_ON(a_command_sent_to_a_leader_that_is_replaced_is_unknown_soon, struct rig *r)
 {
-    struct rig *r = *state;
     unsigned leader = rig_elect(r), follower = (leader + 1) % NODES;
     rig_isolate(r, leader, true);
     assert_int_equal(rig_submit(r, follower, 1, 0), STATUS_OK); /* lost on the way; it still believes in the leader */
@@ -166,9 +159,8 @@ static void a_command_sent_to_a_leader_that_is_replaced_is_unknown_soon(void **s
     assert_true(raft_fixture_time(&r->fixture) - begin < 3000); /* before its deadline */
 }
 
-static void outstanding_commands_are_bounded(void **state)
+TEST_ON(outstanding_commands_are_bounded, struct rig *r)
 {
-    struct rig *r = *state;
     unsigned leader = rig_elect(r), follower = (leader + 1) % NODES;
     r->link_down[follower][leader] = true;
     for (unsigned i = 0; i < FORWARD_OUTSTANDING_MAX; i++)
@@ -183,9 +175,8 @@ static void outstanding_commands_are_bounded(void **state)
     assert_int_equal(r->answers[98].status, STATUS_OK);
 }
 
-static void broken_or_foreign_messages_change_nothing(void **state)
+TEST_ON(broken_or_foreign_messages_change_nothing, struct rig *r)
 {
-    struct rig *r = *state;
     unsigned leader = rig_elect(r), follower = (leader + 1) % NODES, third = (leader + 2) % NODES;
     uint8_t bytes[64] = { 0 };
     struct writer w;
@@ -210,23 +201,4 @@ static void broken_or_foreign_messages_change_nothing(void **state)
     rig_run_ms(r, 2500);
     assert_int_equal(r->nodes[leader].applied_count, 1);
     assert_int_equal(r->answers[0].times, 0);
-}
-
-int main(void)
-{
-#define RIG_TEST(name) cmocka_unit_test_setup_teardown(name, rig_setup, rig_teardown)
-    const struct CMUnitTest tests[] = {
-        RIG_TEST(a_follower_s_command_is_admitted_and_proposed_by_the_leader_and_its_outcome_comes_back),
-        RIG_TEST(a_command_without_a_leader_or_a_connection_surely_was_not_sent),
-        RIG_TEST(a_lost_answer_is_unknown_at_the_deadline_and_a_late_one_is_ignored),
-        RIG_TEST(an_answer_that_the_link_does_not_take_is_kept_until_it_does),
-        RIG_TEST(an_answer_is_not_kept_for_longer_than_anybody_waits),
-        RIG_TEST(a_refusal_that_the_link_does_not_take_is_kept_too),
-        RIG_TEST(answers_that_nobody_takes_stand_in_nobody_s_way),
-        RIG_TEST(a_node_that_floods_the_leader_leaves_room_for_the_others),
-        RIG_TEST(a_command_sent_to_a_leader_that_is_replaced_is_unknown_soon),
-        RIG_TEST(outstanding_commands_are_bounded),
-        RIG_TEST(broken_or_foreign_messages_change_nothing),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,17 +1,9 @@
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 
 #include "raft/entry.h"
 #include "test_raft_guard_rig.h"
 
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
+#include "tests/test.h"
 
 #define FRAME (ENTRY_HEADER_BYTES + 8) /* around 8 bytes */
 

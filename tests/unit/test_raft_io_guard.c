@@ -1,18 +1,13 @@
 /* Every rule of the guard, broken on purpose through a raft_io of our own. libraft itself does not run here: the test plays its part. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <string.h>
-
-#include <cmocka.h>
 
 #include "test_raft_guard_rig.h"
+#include "tests/test.h"
 
-static void the_owner_looks_after_every_turn_of_the_library(void **state)
+AROUND_EACH_TEST(rig_setup, rig_teardown);
+
+TEST_ON(the_owner_looks_after_every_turn_of_the_library, struct rig *r)
 {
-    struct rig *r = *state;
     struct raft_io_append req;
     rig_tick(r, 100);
     assert_int_equal(r->ticks, 1);
@@ -30,10 +25,9 @@ static void the_owner_looks_after_every_turn_of_the_library(void **state)
     assert_int_equal(r->fatals, 0);
 }
 
-static void the_only_voter_begins_a_new_term(void **state)
+TEST_ON(the_only_voter_begins_a_new_term, struct rig *r)
 {
     static uint8_t list[] = { 1, 1, 0, 0, 0, 0, 0, 0, 0, 7, 0, 0, 0, 0, 0, 0, 0, 'h', 0, RAFT_VOTER };
-    struct rig *r = *state;
     rig_load(r);
     assert_int_equal(r->guard.stored_term, 3);
     r->loaded[4] = (struct raft_entry){ .type = RAFT_CHANGE, .buf = { .base = list, .len = sizeof list } };
@@ -45,9 +39,8 @@ static void the_only_voter_begins_a_new_term(void **state)
     assert_int_equal(r->guard.stored_term, 3);
 }
 
-static void the_time_of_the_last_message_is_kept_per_peer(void **state)
+TEST_ON(the_time_of_the_last_message_is_kept_per_peer, struct rig *r)
 {
-    struct rig *r = *state;
     assert_true(io_guard_last_heard_us(&r->guard, 2) == INT64_MIN);
     rig_receive(r, RAFT_REQUEST_VOTE, 2);
     r->now_us += 5000;
@@ -62,9 +55,8 @@ static void the_time_of_the_last_message_is_kept_per_peer(void **state)
     assert_int_equal(io_guard_last_heard_us(&r->guard, 10 + NODES_MAX - 1), r->now_us);
 }
 
-static void a_snapshot_is_not_installed_while_another_is_being_written(void **state)
+TEST_ON(a_snapshot_is_not_installed_while_another_is_being_written, struct rig *r)
 {
-    struct rig *r = *state;
     struct raft_io_snapshot_put req = { .data = r };
     rig_receive(r, RAFT_INSTALL_SNAPSHOT, 1);
     assert_int_equal(r->messages, 1);
@@ -122,26 +114,23 @@ static void expect_dead(struct rig *r, const char *because)
     assert_int_equal(r->closed, 1);
 }
 
-static void a_term_that_cannot_be_written_is_fatal(void **state)
+TEST_ON(a_term_that_cannot_be_written_is_fatal, struct rig *r)
 {
-    struct rig *r = *state;
     r->fail = RAFT_IOERR;
     strcpy(r->inner.errmsg, "fdatasync: Input/output error");
     assert_int_equal(rig_outer(r)->set_term(rig_outer(r), 4), RAFT_IOERR);
     expect_dead(r, "term failed: I/O error: fdatasync: Input/output error");
 }
 
-static void a_vote_that_cannot_be_written_is_fatal(void **state)
+TEST_ON(a_vote_that_cannot_be_written_is_fatal, struct rig *r)
 {
-    struct rig *r = *state;
     r->fail = RAFT_NOSPACE;
     assert_int_equal(rig_outer(r)->set_vote(rig_outer(r), 4), RAFT_NOSPACE);
     expect_dead(r, "vote failed");
 }
 
-static void an_append_that_is_refused_is_fatal_and_looks_pending_to_the_library(void **state)
+TEST_ON(an_append_that_is_refused_is_fatal_and_looks_pending_to_the_library, struct rig *r)
 {
-    struct rig *r = *state;
     struct raft_io_append req;
     r->fail = RAFT_IOERR;
     assert_int_equal(rig_append(r, &req), 0); /* an error here makes libraft free its buffers twice */
@@ -149,9 +138,8 @@ static void an_append_that_is_refused_is_fatal_and_looks_pending_to_the_library(
     assert_int_equal(r->appends_done, 2);
 }
 
-static void an_append_that_fails_at_completion_is_fatal_and_never_reported_as_done(void **state)
+TEST_ON(an_append_that_fails_at_completion_is_fatal_and_never_reported_as_done, struct rig *r)
 {
-    struct rig *r = *state;
     struct raft_io_append req;
     assert_int_equal(rig_append(r, &req), 0);
     r->append_cb(r->append, RAFT_IOERR);
@@ -160,17 +148,15 @@ static void an_append_that_fails_at_completion_is_fatal_and_never_reported_as_do
     expect_dead(r, "log failed");
 }
 
-static void a_truncation_that_fails_is_fatal(void **state)
+TEST_ON(a_truncation_that_fails_is_fatal, struct rig *r)
 {
-    struct rig *r = *state;
     r->fail = RAFT_IOERR;
     assert_int_equal(rig_outer(r)->truncate(rig_outer(r), 9), 0);
     expect_dead(r, "truncation");
 }
 
-static void a_snapshot_that_cannot_be_written_is_fatal(void **state)
+TEST_ON(a_snapshot_that_cannot_be_written_is_fatal, struct rig *r)
 {
-    struct rig *r = *state;
     struct raft_io_snapshot_put req = { .data = r };
     assert_int_equal(rig_outer(r)->snapshot_put(rig_outer(r), 0, &req, &rig_snapshot, lib_put), 0);
     r->put_cb(r->put, RAFT_NOSPACE);
@@ -178,18 +164,16 @@ static void a_snapshot_that_cannot_be_written_is_fatal(void **state)
     expect_dead(r, "snapshot failed");
 }
 
-static void a_library_that_gave_up_is_fatal(void **state)
+TEST_ON(a_library_that_gave_up_is_fatal, struct rig *r)
 {
-    struct rig *r = *state;
     r->raft.state = RAFT_UNAVAILABLE;
     rig_tick(r, 100);
     assert_int_equal(r->after, 0);
     expect_dead(r, "gave up");
 }
 
-static void a_canceled_write_is_no_failure(void **state)
+TEST_ON(a_canceled_write_is_no_failure, struct rig *r)
 {
-    struct rig *r = *state;
     struct raft_io_append req;
     assert_int_equal(rig_append(r, &req), 0);
     rig_outer(r)->close(rig_outer(r), lib_closed);
@@ -197,10 +181,9 @@ static void a_canceled_write_is_no_failure(void **state)
     assert_int_equal(r->fatals, 0);
 }
 
-static void a_hung_append_first_ends_leadership_then_the_node(void **state)
+TEST_ON(a_hung_append_first_ends_leadership_then_the_node, struct rig *r)
 {
     static struct raft_io_append req; /* answered by the teardown only */
-    struct rig *r = *state;
     assert_int_equal(rig_append(r, &req), 0);
     for (int i = 0; i < 10; i++)
         rig_tick(r, 100);
@@ -216,9 +199,8 @@ static void a_hung_append_first_ends_leadership_then_the_node(void **state)
     assert_non_null(strstr(r->reason, "disk hangs, fails or is full"));
 }
 
-static void a_process_that_was_stopped_is_not_a_disk_that_hangs(void **state)
+TEST_ON(a_process_that_was_stopped_is_not_a_disk_that_hangs, struct rig *r)
 {
-    struct rig *r = *state;
     struct raft_io_append req;
     assert_int_equal(rig_append(r, &req), 0);
     rig_tick(r, 60000); /* SIGSTOP for a minute: counts as two heartbeats */
@@ -232,9 +214,8 @@ static void a_process_that_was_stopped_is_not_a_disk_that_hangs(void **state)
     assert_int_equal(r->fatals, 0);
 }
 
-static void progress_of_a_slow_disk_starts_the_count_again(void **state)
+TEST_ON(progress_of_a_slow_disk_starts_the_count_again, struct rig *r)
 {
-    struct rig *r = *state;
     struct raft_io_append first, second;
     for (int i = 0; i < 5; i++) {
         assert_int_equal(rig_append(r, &first), 0);
@@ -252,9 +233,8 @@ static void progress_of_a_slow_disk_starts_the_count_again(void **state)
     assert_int_equal(r->stalled, 0);
 }
 
-static void the_receipt_hears_of_term_and_vote_before_the_library_goes_on(void **state)
+TEST_ON(the_receipt_hears_of_term_and_vote_before_the_library_goes_on, struct rig *r)
 {
-    struct rig *r = *state;
     rig_load(r);
     assert_int_equal(rig_outer(r)->set_vote(rig_outer(r), 2), 0); /* in the term that was loaded */
     assert_int_equal(r->told_term, 3);
@@ -268,9 +248,8 @@ static void the_receipt_hears_of_term_and_vote_before_the_library_goes_on(void *
     assert_non_null(strstr(r->reason, "receipt"));
 }
 
-static void the_receipt_hears_what_is_stored_and_first_what_is_cut(void **state)
+TEST_ON(the_receipt_hears_what_is_stored_and_first_what_is_cut, struct rig *r)
 {
-    struct rig *r = *state;
     struct raft_io_append one, two, three;
     struct raft_io_snapshot_put put = { .data = r };
     rig_load(r);
@@ -303,9 +282,8 @@ static void the_receipt_hears_what_is_stored_and_first_what_is_cut(void **state)
     assert_int_equal(r->stored, 40);
 }
 
-static void nothing_is_cut_when_the_receipt_cannot_be_lowered(void **state)
+TEST_ON(nothing_is_cut_when_the_receipt_cannot_be_lowered, struct rig *r)
 {
-    struct rig *r = *state;
     rig_load(r);
     r->receipt_fails = EIO;
     assert_int_equal(rig_outer(r)->truncate(rig_outer(r), 5), 0);
@@ -325,9 +303,8 @@ static void answer(struct rig *r, raft_id from, raft_index rejected, raft_index 
     r->recv(&r->inner, &m);
 }
 
-static void a_member_that_has_less_than_it_acknowledged_is_heard_no_more(void **state)
+TEST_ON(a_member_that_has_less_than_it_acknowledged_is_heard_no_more, struct rig *r)
 {
-    struct rig *r = *state;
     r->raft.state = RAFT_LEADER;
     r->raft.current_term = 4;
     answer(r, 2, 0, 100);
@@ -368,9 +345,8 @@ static void answer_for_a_second(struct rig *r, raft_index rejected, raft_index l
         answer(r, 2, rejected, last);
 }
 
-static void another_term_and_a_snapshot_begin_anew(void **state)
+TEST_ON(another_term_and_a_snapshot_begin_anew, struct rig *r)
 {
-    struct rig *r = *state;
     struct raft_io_send req;
     struct raft_message m;
     r->raft.state = RAFT_LEADER;
@@ -389,9 +365,8 @@ static void another_term_and_a_snapshot_begin_anew(void **state)
     assert_int_equal(r->forgot, 0);
 }
 
-static void a_log_that_is_new_gives_no_vote_to_a_longer_one(void **state)
+TEST_ON(a_log_that_is_new_gives_no_vote_to_a_longer_one, struct rig *r)
 {
-    struct rig *r = *state;
     struct raft_message m;
     memset(&m, 0, sizeof m);
     m.type = RAFT_REQUEST_VOTE;
@@ -412,9 +387,8 @@ static void a_log_that_is_new_gives_no_vote_to_a_longer_one(void **state)
     assert_int_equal(r->messages, 2);
 }
 
-static void an_append_of_an_older_term_is_never_acknowledged(void **state)
+TEST_ON(an_append_of_an_older_term_is_never_acknowledged, struct rig *r)
 {
-    struct rig *r = *state;
     struct raft_message m = { .type = RAFT_APPEND_ENTRIES, .server_id = 1, .append_entries.term = 3 };
     r->answers = true;
     r->raft.current_term = 3;
@@ -428,9 +402,8 @@ static void an_append_of_an_older_term_is_never_acknowledged(void **state)
     assert_int_equal(r->sent.last_log_index, 0);
 }
 
-static void only_a_candidate_counts_votes(void **state)
+TEST_ON(only_a_candidate_counts_votes, struct rig *r)
 {
-    struct rig *r = *state;
     struct raft_message m = { .type = RAFT_REQUEST_VOTE_RESULT,
                               .server_id = 2,
                               .request_vote_result = { .term = 4, .pre_vote = true } };
@@ -441,35 +414,4 @@ static void only_a_candidate_counts_votes(void **state)
     r->recv(&r->inner, &m);
     assert_int_equal(r->messages, 1);
     r->raft.state = RAFT_FOLLOWER;
-}
-
-int main(void)
-{
-#define GUARD_TEST(name) cmocka_unit_test_setup_teardown(name, rig_setup, rig_teardown)
-    const struct CMUnitTest tests[] = {
-        GUARD_TEST(the_owner_looks_after_every_turn_of_the_library),
-        GUARD_TEST(the_time_of_the_last_message_is_kept_per_peer),
-        GUARD_TEST(the_only_voter_begins_a_new_term),
-        GUARD_TEST(a_snapshot_is_not_installed_while_another_is_being_written),
-        GUARD_TEST(a_term_that_cannot_be_written_is_fatal),
-        GUARD_TEST(a_vote_that_cannot_be_written_is_fatal),
-        GUARD_TEST(an_append_that_is_refused_is_fatal_and_looks_pending_to_the_library),
-        GUARD_TEST(an_append_that_fails_at_completion_is_fatal_and_never_reported_as_done),
-        GUARD_TEST(a_truncation_that_fails_is_fatal),
-        GUARD_TEST(a_snapshot_that_cannot_be_written_is_fatal),
-        GUARD_TEST(a_library_that_gave_up_is_fatal),
-        GUARD_TEST(a_canceled_write_is_no_failure),
-        GUARD_TEST(a_hung_append_first_ends_leadership_then_the_node),
-        GUARD_TEST(a_process_that_was_stopped_is_not_a_disk_that_hangs),
-        GUARD_TEST(progress_of_a_slow_disk_starts_the_count_again),
-        GUARD_TEST(the_receipt_hears_of_term_and_vote_before_the_library_goes_on),
-        GUARD_TEST(the_receipt_hears_what_is_stored_and_first_what_is_cut),
-        GUARD_TEST(nothing_is_cut_when_the_receipt_cannot_be_lowered),
-        GUARD_TEST(a_member_that_has_less_than_it_acknowledged_is_heard_no_more),
-        GUARD_TEST(another_term_and_a_snapshot_begin_anew),
-        GUARD_TEST(a_log_that_is_new_gives_no_vote_to_a_longer_one),
-        GUARD_TEST(an_append_of_an_older_term_is_never_acknowledged),
-        GUARD_TEST(only_a_candidate_counts_votes),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

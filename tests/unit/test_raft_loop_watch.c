@@ -2,20 +2,12 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <semaphore.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdatomic.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "raft/loop_watch.h"
+#include "tests/test.h"
 
 #define PATIENCE_MS 300u
 
@@ -32,9 +24,8 @@ static void on_stuck(void *ctx, const char *reason)
     sem_post(&told);
 }
 
-static void a_loop_that_stands_still_is_noticed_once(void **state)
+TEST(a_loop_that_stands_still_is_noticed_once)
 {
-    (void)state;
     stuck = 0;
     assert_int_equal(sem_init(&told, 0, 0), 0);
     struct loop_watch *w = loop_watch_create(PATIENCE_MS, on_stuck, NULL);
@@ -92,12 +83,11 @@ static void disk_write(struct disk *d)
             abort();
 }
 
-static void a_disk_that_hangs_is_named(void **state)
+TEST(a_disk_that_hangs_is_named)
 {
     struct disk d;
     struct loop_watch *w;
 
-    (void)state;
     disk_make(&d);
     w = loop_watch_create(PATIENCE_MS, on_stuck_empty, &d.reader);
     assert_non_null(w);
@@ -120,13 +110,12 @@ static void *write_under_the_lock(void *arg)
     return NULL;
 }
 
-static void a_disk_that_hangs_for_another_thread_is_named(void **state)
+TEST(a_disk_that_hangs_for_another_thread_is_named)
 {
     struct disk d = { .lock = PTHREAD_MUTEX_INITIALIZER };
     struct loop_watch *w;
     pthread_t writer;
 
-    (void)state;
     disk_make(&d);
     assert_int_equal(sem_init(&d.held, 0, 0), 0);
     assert_int_equal(pthread_create(&writer, NULL, write_under_the_lock, &d), 0);
@@ -142,23 +131,11 @@ static void a_disk_that_hangs_for_another_thread_is_named(void **state)
     disk_remove(&d);
 }
 
-static void a_loop_that_has_not_begun_is_not_watched(void **state)
+TEST(a_loop_that_has_not_begun_is_not_watched)
 {
-    (void)state;
     stuck = 0;
     struct loop_watch *w = loop_watch_create(PATIENCE_MS, on_stuck, NULL);
     usleep(3 * PATIENCE_MS * 1000);
     loop_watch_destroy(w);
     assert_int_equal(stuck, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_loop_that_stands_still_is_noticed_once),
-        cmocka_unit_test(a_disk_that_hangs_is_named),
-        cmocka_unit_test(a_disk_that_hangs_for_another_thread_is_named),
-        cmocka_unit_test(a_loop_that_has_not_begun_is_not_watched),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

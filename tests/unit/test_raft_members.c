@@ -1,16 +1,9 @@
 /* What the guard does about changes of the members: a message that libraft would misread is cut, and an only voter is known as one. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <string.h>
-
-#include <cmocka.h>
-
 #include "base/bytes.h"
 #include "raft/append_cut.h"
 #include "raft/lone_voter.h"
 #include "raft/member_list.h"
+#include "tests/test.h"
 
 static struct raft_append_entries message(unsigned count, void *batch)
 {
@@ -21,12 +14,11 @@ static struct raft_append_entries message(unsigned count, void *batch)
     return args;
 }
 
-static void a_message_is_cut_before_a_change_that_is_not_its_first_entry(void **state)
+TEST(a_message_is_cut_before_a_change_that_is_not_its_first_entry)
 {
     void *batch = raft_malloc(64);
     struct raft_append_entries args = message(5, batch);
 
-    (void)state;
     args.entries[3].type = RAFT_CHANGE;
     assert_true(append_cut(&args));
     assert_int_equal(args.n_entries, 3); /* the batch is still theirs */
@@ -41,12 +33,11 @@ static void a_message_is_cut_before_a_change_that_is_not_its_first_entry(void **
 }
 
 /* The sanitizer sees what is freed twice, or not at all. */
-static void what_is_cut_off_is_freed_once(void **state)
+TEST(what_is_cut_off_is_freed_once)
 {
     void *kept = raft_malloc(64), *lost = raft_malloc(64);
     struct raft_append_entries args = message(5, kept);
 
-    (void)state;
     args.entries[1].type = RAFT_CHANGE;
     args.entries[2].batch = lost;
     args.entries[3].batch = lost;
@@ -58,20 +49,18 @@ static void what_is_cut_off_is_freed_once(void **state)
     raft_free(args.entries);
 }
 
-static void an_empty_message_is_left_alone(void **state)
+TEST(an_empty_message_is_left_alone)
 {
     struct raft_append_entries args = { .n_entries = 0 };
 
-    (void)state;
     assert_false(append_cut(&args));
 }
 
-static void what_is_committed_here_is_left_out(void **state)
+TEST(what_is_committed_here_is_left_out)
 {
     void *first = raft_malloc(64), *second = raft_malloc(64);
     struct raft_append_entries args = message(5, second);
 
-    (void)state;
     args.entries[0].batch = first;
     append_skip(&args, 10, 2); /* it begins there */
     assert_int_equal(args.n_entries, 5);
@@ -102,14 +91,13 @@ static size_t list(uint8_t *out, size_t capacity, unsigned voters, unsigned stan
     return w.used;
 }
 
-static void the_newest_list_says_who_is_the_only_voter(void **state)
+TEST(the_newest_list_says_who_is_the_only_voter)
 {
     uint8_t old[200], new[200];
     struct raft_entry entries[3] = { { .type = RAFT_CHANGE, .buf = { .base = old } },
                                      { .type = RAFT_CHANGE, .buf = { .base = new } },
                                      { .type = RAFT_COMMAND } };
 
-    (void)state;
     entries[0].buf.len = list(old, sizeof old, 2, 0);
     entries[1].buf.len = list(new, sizeof new, 1, 2);
     assert_true(lone_voter(1, NULL, entries, 3));
@@ -120,7 +108,7 @@ static void the_newest_list_says_who_is_the_only_voter(void **state)
     assert_false(lone_voter(1, NULL, entries, 3));
 }
 
-static void a_list_that_is_not_whole_is_none(void **state)
+TEST(a_list_that_is_not_whole_is_none)
 {
     static const struct {
         size_t at;
@@ -131,7 +119,6 @@ static void a_list_that_is_not_whole_is_none(void **state)
     struct rnode_member members[MEMBER_LIST_MAX];
     size_t length = list(bytes, sizeof bytes, 1, 1), count = 9;
 
-    (void)state;
     assert_int_equal(member_list_decode(bytes, length, members, &count), STATUS_OK);
     assert_int_equal(count, 2);
     assert_string_equal(members[1].address, "b:1");
@@ -148,13 +135,12 @@ static void a_list_that_is_not_whole_is_none(void **state)
     }
 }
 
-static void a_snapshot_s_list_counts_when_no_entry_has_one(void **state)
+TEST(a_snapshot_s_list_counts_when_no_entry_has_one)
 {
     uint8_t bytes[200];
     struct raft_snapshot snapshot = { .index = 7 };
     struct raft_entry entry = { .type = RAFT_CHANGE, .buf = { .base = bytes, .len = list(bytes, sizeof bytes, 2, 0) } };
 
-    (void)state;
     raft_configuration_init(&snapshot.configuration);
     assert_int_equal(raft_configuration_add(&snapshot.configuration, 5, "h:5", RAFT_VOTER), 0);
     assert_int_equal(raft_configuration_add(&snapshot.configuration, 6, "h:6", RAFT_SPARE), 0);
@@ -164,19 +150,4 @@ static void a_snapshot_s_list_counts_when_no_entry_has_one(void **state)
     assert_int_equal(raft_configuration_add(&snapshot.configuration, 7, "h:7", RAFT_VOTER), 0);
     assert_false(lone_voter(5, &snapshot, NULL, 0));
     raft_configuration_close(&snapshot.configuration);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_message_is_cut_before_a_change_that_is_not_its_first_entry),
-        cmocka_unit_test(what_is_cut_off_is_freed_once),
-        cmocka_unit_test(an_empty_message_is_left_alone),
-        cmocka_unit_test(what_is_committed_here_is_left_out),
-        cmocka_unit_test(the_newest_list_says_who_is_the_only_voter),
-        cmocka_unit_test(a_list_that_is_not_whole_is_none),
-        cmocka_unit_test(a_snapshot_s_list_counts_when_no_entry_has_one),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

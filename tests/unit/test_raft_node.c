@@ -1,6 +1,8 @@
 /* Leadership, entries, and what a proposer may conclude. */
 #include "test_raft_rig.h"
 
+AROUND_EACH_TEST(rig_setup, rig_teardown);
+
 static bool somebody_elected(struct rig *r, unsigned a, unsigned b)
 {
     (void)a, (void)b;
@@ -10,9 +12,8 @@ static bool somebody_elected(struct rig *r, unsigned a, unsigned b)
     return false;
 }
 
-static void leadership_is_not_published_before_the_first_entry_of_the_term_is_committed(void **state)
+TEST_ON(leadership_is_not_published_before_the_first_entry_of_the_term_is_committed, struct rig *r)
 {
-    struct rig *r = *state;
     unsigned elected = 0;
     assert_true(rig_run_until(r, somebody_elected, 0, 0));
     while (rig_role(r, elected) != RNODE_ELECTED)
@@ -38,9 +39,8 @@ static bool has_voted_in_new_term(struct rig *r, unsigned voter, unsigned term)
 }
 
 /* libraft 0.15 alone: the old leader commits A by counting, the one with the later term wins and overwrites it. */
-static void an_entry_that_was_applied_stays_whoever_is_elected_next(void **state)
+TEST_ON(an_entry_that_was_applied_stays_whoever_is_elected_next, struct rig *r)
 {
-    struct rig *r = *state;
     unsigned s0 = rig_elect(r);
     unsigned s1 = (s0 + 1) % NODES, s2 = (s0 + 2) % NODES;
     unsigned old_term = (unsigned)rnode_leadership(r->nodes[s0].rnode).term;
@@ -80,9 +80,8 @@ static void an_entry_that_was_applied_stays_whoever_is_elected_next(void **state
     }
 }
 
-static void a_proposal_of_a_leader_cut_off_is_unknown_and_the_others_go_on(void **state)
+TEST_ON(a_proposal_of_a_leader_cut_off_is_unknown_and_the_others_go_on, struct rig *r)
 {
-    struct rig *r = *state;
     unsigned old = rig_elect(r);
     assert_int_equal(rig_propose(r, old, 1, 0), STATUS_OK);
     assert_int_equal(r->answers[0].times, 0); /* never before the call returns */
@@ -107,9 +106,8 @@ static void a_proposal_of_a_leader_cut_off_is_unknown_and_the_others_go_on(void 
     assert_int_equal(r->nodes[old].applied[1], 3); /* 2 was overwritten: unknown was right */
 }
 
-static void proposals_are_bounded_in_number_and_size(void **state)
+TEST_ON(proposals_are_bounded_in_number_and_size, struct rig *r)
 {
-    struct rig *r = *state;
     unsigned leader = rig_elect(r);
     static uint8_t big[RNODE_PAYLOAD_MAX_BYTES + 1];
     assert_int_equal(rnode_propose(r->nodes[leader].rnode, big, sizeof big, rig_on_answer, &r->answers[99]),
@@ -126,9 +124,8 @@ static void proposals_are_bounded_in_number_and_size(void **state)
 }
 
 /* One would end each node that applies it, and at each start again. */
-static void an_entry_that_is_not_ours_gets_to_no_other_log(void **state)
+TEST_ON(an_entry_that_is_not_ours_gets_to_no_other_log, struct rig *r)
 {
-    struct rig *r = *state;
     unsigned leader = rig_elect(r);
     static struct raft_apply request;
     struct raft_buffer noise = { .base = raft_calloc(1, 64), .len = 64 };
@@ -145,9 +142,8 @@ static void an_entry_that_is_not_ours_gets_to_no_other_log(void **state)
     assert_true(rnode_counters(r->nodes[a].rnode).messages_refused > 0);
 }
 
-static void contact_is_known_by_node(void **state)
+TEST_ON(contact_is_known_by_node, struct rig *r)
 {
-    struct rig *r = *state;
     unsigned leader = rig_elect(r);
     unsigned other = (leader + 1) % NODES;
     rig_run_ms(r, 500);
@@ -158,18 +154,4 @@ static void contact_is_known_by_node(void **state)
     rig_run_ms(r, 350); /* below its election timeout: the leader is not disturbed yet */
     now = rig_now_us(&r->nodes[0]);
     assert_true(now - rnode_last_heard_us(r->nodes[leader].rnode, other + 1) > 300000);
-}
-
-int main(void)
-{
-#define RIG_TEST(name) cmocka_unit_test_setup_teardown(name, rig_setup, rig_teardown)
-    const struct CMUnitTest tests[] = {
-        RIG_TEST(leadership_is_not_published_before_the_first_entry_of_the_term_is_committed),
-        RIG_TEST(an_entry_that_was_applied_stays_whoever_is_elected_next),
-        RIG_TEST(a_proposal_of_a_leader_cut_off_is_unknown_and_the_others_go_on),
-        RIG_TEST(proposals_are_bounded_in_number_and_size),
-        RIG_TEST(an_entry_that_is_not_ours_gets_to_no_other_log),
-        RIG_TEST(contact_is_known_by_node),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

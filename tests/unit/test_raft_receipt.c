@@ -1,17 +1,9 @@
 /* The file that says what a node has told others, on a real disk and a real loop. */
 #include <fcntl.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "raft/receipt.h"
+#include "tests/test.h"
 
 static char folder[64], path[96];
 static uv_loop_t loop;
@@ -57,6 +49,8 @@ static int teardown(void **state)
     return 0;
 }
 
+AROUND_EACH_TEST(setup, teardown);
+
 static struct receipt_content on_disk(void)
 {
     struct receipt_content content;
@@ -73,9 +67,8 @@ static void tick(void)
     assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
 }
 
-static void term_and_vote_are_on_the_disk_at_once(void **state)
+TEST(term_and_vote_are_on_the_disk_at_once)
 {
-    (void)state;
     assert_int_equal(receipt_term(&receipt, 2, 9, 0), 0);
     assert_int_equal(on_disk().term, 9);
     assert_int_equal(receipt_term(&receipt, 3, 9, 4), 0);
@@ -84,9 +77,8 @@ static void term_and_vote_are_on_the_disk_at_once(void **state)
     assert_int_equal(on_disk().last_index, 1);
 }
 
-static void the_end_of_the_log_follows_and_is_lowered_at_once(void **state)
+TEST(the_end_of_the_log_follows_and_is_lowered_at_once)
 {
-    (void)state;
     receipt_stored(&receipt, 20);
     receipt_stored(&receipt, 15); /* never lowers */
     assert_int_equal(on_disk().last_index, 1);
@@ -101,9 +93,8 @@ static void the_end_of_the_log_follows_and_is_lowered_at_once(void **state)
 }
 
 /* The pool's write must not put back what was lowered after it had been asked for. */
-static void a_write_under_way_does_not_undo_a_lowering(void **state)
+TEST(a_write_under_way_does_not_undo_a_lowering)
 {
-    (void)state;
     for (unsigned i = 0; i < 200; i++) {
         receipt_stored(&receipt, 100);
         receipt_tick(&receipt, &loop);
@@ -116,18 +107,16 @@ static void a_write_under_way_does_not_undo_a_lowering(void **state)
     }
 }
 
-static void closing_writes_what_is_due(void **state)
+TEST(closing_writes_what_is_due)
 {
-    (void)state;
     receipt_stored(&receipt, 33);
     receipt_close(&receipt, &loop, on_closed, NULL);
     assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
     assert_int_equal(on_disk().last_index, 33);
 }
 
-static void a_torn_write_leaves_the_one_before_it(void **state)
+TEST(a_torn_write_leaves_the_one_before_it)
 {
-    (void)state;
     for (unsigned i = 2; i < 10; i++) {
         struct receipt_content before = on_disk();
         uint8_t noise[8] = { 0xff, 0xff, 0xff, 0xff };
@@ -144,9 +133,8 @@ static void a_torn_write_leaves_the_one_before_it(void **state)
     }
 }
 
-static void a_write_that_fails_is_told(void **state)
+TEST(a_write_that_fails_is_told)
 {
-    (void)state;
     int fd = receipt.fd;
     receipt.fd = open("/dev/full", O_RDWR | O_CLOEXEC);
     assert_true(receipt.fd >= 0);
@@ -158,18 +146,4 @@ static void a_write_that_fails_is_told(void **state)
     receipt.fd = fd;
     assert_int_equal(on_disk().term, 1);
     assert_int_equal(on_disk().last_index, 1);
-}
-
-int main(void)
-{
-#define RECEIPT_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        RECEIPT_TEST(term_and_vote_are_on_the_disk_at_once),
-        RECEIPT_TEST(the_end_of_the_log_follows_and_is_lowered_at_once),
-        RECEIPT_TEST(a_write_under_way_does_not_undo_a_lowering),
-        RECEIPT_TEST(closing_writes_what_is_due),
-        RECEIPT_TEST(a_torn_write_leaves_the_one_before_it),
-        RECEIPT_TEST(a_write_that_fails_is_told),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,14 +1,9 @@
 /* What a member with a key of the cluster could send and no coordd does: none of it reaches libraft. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <string.h>
-
-#include <cmocka.h>
-
 #include "raft/entry.h"
 #include "test_raft_guard_rig.h"
+#include "tests/test.h"
+
+AROUND_EACH_TEST(rig_setup, rig_teardown);
 
 /* Each in the place of a good one; the sanitizer sees what is not freed. */
 static void expect_refused(struct rig *r, struct raft_message *m, const char *because)
@@ -22,9 +17,8 @@ static void expect_refused(struct rig *r, struct raft_message *m, const char *be
         fail_msg("'%s' does not say '%s'", r->refused, because);
 }
 
-static void a_leader_is_sent_no_entries_of_its_own_term(void **state)
+TEST_ON(a_leader_is_sent_no_entries_of_its_own_term, struct rig *r)
 {
-    struct rig *r = *state;
     r->raft.id = 1;
     r->raft.current_term = 4;
     r->raft.state = RAFT_LEADER;
@@ -42,9 +36,8 @@ static void a_leader_is_sent_no_entries_of_its_own_term(void **state)
     assert_int_equal(r->guard.messages_refused, 3);
 }
 
-static void a_term_has_one_leader(void **state)
+TEST_ON(a_term_has_one_leader, struct rig *r)
 {
-    struct rig *r = *state;
     r->raft.current_term = 4;
     rig_receive(r, RAFT_APPEND_ENTRIES, 2);
     rig_receive(r, RAFT_APPEND_ENTRIES, 3);
@@ -58,9 +51,8 @@ static void a_term_has_one_leader(void **state)
     assert_int_equal(r->messages, 3);
 }
 
-static void a_vote_is_asked_for_oneself_and_in_a_possible_term(void **state)
+TEST_ON(a_vote_is_asked_for_oneself_and_in_a_possible_term, struct rig *r)
 {
-    struct rig *r = *state;
     struct raft_message m = { .type = RAFT_REQUEST_VOTE, .server_id = 3 };
     r->raft.current_term = 4;
     r->guard.next_index = 10;
@@ -119,7 +111,7 @@ static void take(struct rig *r, raft_index previous)
     raft_free(m.append_entries.entries);
 }
 
-static void entries_that_cannot_be_never_get_to_the_log(void **state)
+TEST_ON(entries_that_cannot_be_never_get_to_the_log, struct rig *r)
 {
     static const struct {
         raft_index previous;
@@ -132,7 +124,6 @@ static void entries_that_cannot_be_never_get_to_the_log(void **state)
         { 20, 2, 3, "contradicts what is committed" },  { 30, 4, 3, "the terms of its entries" },
         { 30, 4, 6, "the terms of its entries" },       { 30, 4, 0, "the terms of its entries" },
     };
-    struct rig *r = *state;
     struct raft_message m;
     log_make(r);
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
@@ -160,7 +151,7 @@ static void entries_that_cannot_be_never_get_to_the_log(void **state)
     raft_free(r->raft.trail.records);
 }
 
-static void a_snapshot_takes_nothing_back_that_is_committed(void **state)
+TEST_ON(a_snapshot_takes_nothing_back_that_is_committed, struct rig *r)
 {
     static const struct {
         raft_index last, list;
@@ -168,7 +159,6 @@ static void a_snapshot_takes_nothing_back_that_is_committed(void **state)
         const char *why;
     } wrong[] = { { 0, 0, 5, "cannot be" },   { 40, 1, 0, "cannot be" },         { 40, 1, 6, "cannot be" },
                   { 40, 41, 5, "cannot be" }, { UINT64_MAX, 1, 5, "far above" }, { 21, 1, 3, "contradicts" } };
-    struct rig *r = *state;
     struct raft_message m = { .type = RAFT_INSTALL_SNAPSHOT, .server_id = 2 };
     log_make(r);
     for (size_t i = 0; i <= sizeof wrong / sizeof wrong[0]; i++) {
@@ -183,17 +173,4 @@ static void a_snapshot_takes_nothing_back_that_is_committed(void **state)
         expect_refused(r, &m, r->unreadable ? "no state" : wrong[i].why);
     }
     raft_free(r->raft.trail.records);
-}
-
-int main(void)
-{
-#define GUARD_TEST(name) cmocka_unit_test_setup_teardown(name, rig_setup, rig_teardown)
-    const struct CMUnitTest tests[] = {
-        GUARD_TEST(a_leader_is_sent_no_entries_of_its_own_term),
-        GUARD_TEST(a_term_has_one_leader),
-        GUARD_TEST(a_vote_is_asked_for_oneself_and_in_a_possible_term),
-        GUARD_TEST(entries_that_cannot_be_never_get_to_the_log),
-        GUARD_TEST(a_snapshot_takes_nothing_back_that_is_committed),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,23 +4,13 @@
 #ifndef TEST_RAFT_RIG_H
 #define TEST_RAFT_RIG_H
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "base/bytes.h"
 #include "raft/forward.h"
 #include "raft/rnode.h"
 #include "raft/rnode_internal.h"
+#include "tests/test.h"
 
 #include <raft/fixture.h>
-
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 
 #define NODES 3
 #define APPLIED_MAX 200

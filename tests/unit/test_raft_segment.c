@@ -1,15 +1,8 @@
 /* Where a log file of libraft's ends, and how. The files are made here; real ones are in tests/integration/test_raft_damage. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <string.h>
-
-#include <cmocka.h>
-
 #include "base/bytes.h"
 #include "raft/entry.h"
 #include "raft/segment.h"
+#include "tests/test.h"
 
 #include <raft.h>
 
@@ -52,6 +45,8 @@ static int setup(void **state)
     return 0;
 }
 
+AROUND_EACH_TEST(setup, NULL);
+
 static void expect(size_t length, uint64_t first, enum segment_end end, uint64_t entries)
 {
     struct segment_scan scan;
@@ -60,9 +55,8 @@ static void expect(size_t length, uint64_t first, enum segment_end end, uint64_t
     assert_int_equal(scan.entries, entries);
 }
 
-static void a_good_file_ends_whole_or_in_zeros(void **state)
+TEST(a_good_file_ends_whole_or_in_zeros)
 {
-    (void)state;
     expect(used, 10, SEGMENT_WHOLE, 5);
     expect(sizeof file, 10, SEGMENT_ZEROS, 5);
     memset(file, 0, sizeof file);
@@ -70,9 +64,8 @@ static void a_good_file_ends_whole_or_in_zeros(void **state)
     expect(0, 10, SEGMENT_ZEROS, 0);
 }
 
-static void a_command_at_another_index_is_foreign(void **state)
+TEST(a_command_at_another_index_is_foreign)
 {
-    (void)state;
     expect(used, 11, SEGMENT_FOREIGN, 0);
     used = 8;
     batch_add(10, 2);
@@ -80,9 +73,8 @@ static void a_command_at_another_index_is_foreign(void **state)
     expect(used, 10, SEGMENT_FOREIGN, 2);
 }
 
-static void every_cut_is_seen(void **state)
+TEST(every_cut_is_seen)
 {
-    (void)state;
     for (size_t length = 1; length < used; length++) {
         struct segment_scan scan;
         segment_scan(file, length, 10, &scan);
@@ -94,10 +86,10 @@ static void every_cut_is_seen(void **state)
     }
 }
 
-static void every_flipped_bit_is_seen(void **state)
+TEST(every_flipped_bit_is_seen)
 {
     size_t second;
-    (void)state;
+
     second = used;
     used = 8;
     batch_add(10, 2);
@@ -111,15 +103,4 @@ static void every_flipped_bit_is_seen(void **state)
         assert_int_equal(scan.entries, bit / 8 < boundary ? 0 : 2);
         file[bit / 8] ^= (uint8_t)(1u << bit % 8);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(a_good_file_ends_whole_or_in_zeros, setup),
-        cmocka_unit_test_setup(a_command_at_another_index_is_foreign, setup),
-        cmocka_unit_test_setup(every_cut_is_seen, setup),
-        cmocka_unit_test_setup(every_flipped_bit_is_seen, setup),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,16 +1,7 @@
 /* Raft's messages as bytes: each comes back as it was sent, and bytes that libraft must not see are refused. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "base/bytes.h"
 #include "raft/wire.h"
-
-#include <stdlib.h>
-#include <string.h>
+#include "tests/test.h"
 
 #define SNAPSHOT_MOST 64
 
@@ -77,9 +68,8 @@ static enum status decode(unsigned type, const uint8_t *bytes, size_t length, st
     return status;
 }
 
-static void each_message_comes_back_as_it_was_sent(void **state)
+TEST(each_message_comes_back_as_it_was_sent)
 {
-    (void)state;
     for (const struct raft_message *sent = samples; sent < samples + SAMPLES; sent++) {
         struct raft_message got;
         size_t length;
@@ -91,9 +81,8 @@ static void each_message_comes_back_as_it_was_sent(void **state)
     }
 }
 
-static void a_message_of_another_length_is_refused_and_no_flipped_bit_does_harm(void **state)
+TEST(a_message_of_another_length_is_refused_and_no_flipped_bit_does_harm)
 {
-    (void)state;
     for (const struct raft_message *sent = samples; sent < samples + SAMPLES; sent++) {
         struct raft_message got;
         uint8_t bytes[256] = { 0 };
@@ -143,9 +132,8 @@ static void expect(unsigned type, const char *because)
         fail_msg("'%s' instead of '%s'", err.text, because != NULL ? because : "");
 }
 
-static void unknown_types_and_wrong_heads_are_refused(void **state)
+TEST(unknown_types_and_wrong_heads_are_refused)
 {
-    (void)state;
     begin(24);
     expect(0, "unknown type 0");
     expect(9, "unknown type 9");
@@ -154,7 +142,7 @@ static void unknown_types_and_wrong_heads_are_refused(void **state)
     expect(RAFT_REQUEST_VOTE, "34 bytes are no message of type 3");
 }
 
-static void entries_beyond_their_limits_are_refused(void **state)
+TEST(entries_beyond_their_limits_are_refused)
 {
     static const struct {
         uint32_t announced, count, bytes;
@@ -175,7 +163,7 @@ static void entries_beyond_their_limits_are_refused(void **state)
         { 1, 1, 4096, RAFT_CHANGE, NULL },
         { 1, 1, 4104, RAFT_CHANGE, "member list of 4104 bytes" },
     };
-    (void)state;
+
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         begin(32);
         writer_u32(&out, cases[i].announced);
@@ -189,7 +177,7 @@ static void entries_beyond_their_limits_are_refused(void **state)
     }
 }
 
-static void snapshots_beyond_their_limits_or_with_a_bad_member_list_are_refused(void **state)
+TEST(snapshots_beyond_their_limits_or_with_a_bad_member_list_are_refused)
 {
     static const struct {
         raft_id id; /* of the second member; the first is 7 at a:1 */
@@ -208,7 +196,7 @@ static void snapshots_beyond_their_limits_or_with_a_bad_member_list_are_refused(
         { 7, "b:1", RAFT_VOTER, 40, 8, "member list" },
         { 8, "a:1", RAFT_VOTER, 40, 8, "member list" },
     };
-    (void)state;
+
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         begin(32);
         writer_u32(&out, cases[i].list_bytes);
@@ -225,16 +213,4 @@ static void snapshots_beyond_their_limits_or_with_a_bad_member_list_are_refused(
         filler(cases[i].bytes);
         expect(RAFT_INSTALL_SNAPSHOT, cases[i].because);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_message_comes_back_as_it_was_sent),
-        cmocka_unit_test(a_message_of_another_length_is_refused_and_no_flipped_bit_does_harm),
-        cmocka_unit_test(unknown_types_and_wrong_heads_are_refused),
-        cmocka_unit_test(entries_beyond_their_limits_are_refused),
-        cmocka_unit_test(snapshots_beyond_their_limits_or_with_a_bad_member_list_are_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,13 +1,6 @@
 /* How often a refused connection is worth a line. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
-
-#include <cmocka.h>
-
 #include "io/refusals.h"
+#include "tests/test.h"
 
 #define LATER REFUSALS_PERIOD_US
 
@@ -21,9 +14,10 @@ static int clear(void **state)
     return 0;
 }
 
-static void a_peer_and_reason_has_one_line_in_a_period_with_the_count(void **state)
+AROUND_EACH_TEST(clear, NULL);
+
+TEST(a_peer_and_reason_has_one_line_in_a_period_with_the_count)
 {
-    (void)state;
     assert_true(refusals_note(&refusals, 5, "10.0.0.1", "expired", &count));
     assert_int_equal(count, 1);
     for (int64_t i = 0; i < 9; i++)
@@ -35,9 +29,8 @@ static void a_peer_and_reason_has_one_line_in_a_period_with_the_count(void **sta
     assert_int_equal(count, 11);
 }
 
-static void many_peers_share_a_line_and_the_table_is_used_again(void **state)
+TEST(many_peers_share_a_line_and_the_table_is_used_again)
 {
-    (void)state;
     char peer[REFUSALS_PEER_MAX_BYTES];
     unsigned lines = 0;
 
@@ -48,13 +41,4 @@ static void many_peers_share_a_line_and_the_table_is_used_again(void **state)
     assert_int_equal(lines, REFUSALS_MAX + 1);
     assert_true(refusals_note(&refusals, 2000 + LATER, "10.9.9.9", "expired", &count));
     assert_int_equal(count, 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(a_peer_and_reason_has_one_line_in_a_period_with_the_count, clear),
-        cmocka_unit_test_setup(many_peers_share_a_line_and_the_table_is_used_again, clear),
-    };
-    return cmocka_run_group_tests_name("refusals", tests, NULL, NULL);
 }

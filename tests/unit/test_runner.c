@@ -1,17 +1,9 @@
 /* The runner with steps and a clock of our own: what it begins, cancels and reports, and when. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
-
 #include "base/bytes.h"
 #include "base/text.h"
 #include "io/log.h"
 #include "node/runner.h"
+#include "tests/test.h"
 
 #define SELF 2u
 #define CALLS_MAX 64
@@ -195,11 +187,12 @@ static int teardown(void **state)
     return 0;
 }
 
-static void an_assigned_run_begins_once_with_what_it_needs(void **state)
+AROUND_EACH_TEST(setup, teardown);
+
+TEST(an_assigned_run_begins_once_with_what_it_needs)
 {
     struct attempt *a;
 
-    (void)state;
     add_run(0, STEP_SEVER, 1, SELF, RUN_PENDING);
     add_run(0, STEP_PROMOTE, 1, SELF, RUN_ASSIGNED)->attempt = 3;
     add_run(0, STEP_FENCE, 0, 9, RUN_ASSIGNED);
@@ -226,9 +219,8 @@ static void an_assigned_run_begins_once_with_what_it_needs(void **state)
 }
 
 /* After the point of no return the lease is the new one: its servers are not the old epoch's. */
-static void a_fence_does_not_take_the_new_lease_for_the_old(void **state)
+TEST(a_fence_does_not_take_the_new_lease_for_the_old)
 {
-    (void)state;
     add_run(0, STEP_FENCE, 0, SELF, RUN_ASSIGNED);
     w->state.services[0].lease.instance_count = 1;
     w->state.services[0].lease.instances[0] = 77;
@@ -236,11 +228,10 @@ static void a_fence_does_not_take_the_new_lease_for_the_old(void **state)
     assert_int_equal(w->begun[0]->instance_count, 0);
 }
 
-static void a_result_is_submitted_once_when_the_state_takes_it(void **state)
+TEST(a_result_is_submitted_once_when_the_state_takes_it)
 {
     struct command_step_result *sent = &w->submissions[0].result;
 
-    (void)state;
     w->answer_at_once = true;
     w->apply_within_submit = true;
     add_run(0, STEP_CANARY, 1, SELF, RUN_ASSIGNED);
@@ -260,9 +251,8 @@ static void a_result_is_submitted_once_when_the_state_takes_it(void **state)
     assert_string_equal(sent->result.detail, "acknowledged");
 }
 
-static void a_step_may_end_within_its_begin(void **state)
+TEST(a_step_may_end_within_its_begin)
 {
-    (void)state;
     w->end_in_begin = true;
     w->answer_at_once = true;
     w->apply_within_submit = true;
@@ -275,11 +265,10 @@ static void a_step_may_end_within_its_begin(void **state)
     assert_int_equal(w->runner.count, 0);
 }
 
-static void a_result_is_submitted_again_while_the_state_lacks_it(void **state)
+TEST(a_result_is_submitted_again_while_the_state_lacks_it)
 {
     static const struct outcome refused = { .status = STATUS_REFUSED, .reason = "stale" };
 
-    (void)state;
     add_run(0, STEP_CANARY, 1, SELF, RUN_ASSIGNED);
     follow();
     end(w->begun[0], true, "acknowledged");
@@ -306,11 +295,10 @@ static void a_result_is_submitted_again_while_the_state_lacks_it(void **state)
     assert_int_equal(w->begun_count, 1);
 }
 
-static void a_superseded_attempt_is_cancelled_at_once_and_the_next_waits_for_its_end(void **state)
+TEST(a_superseded_attempt_is_cancelled_at_once_and_the_next_waits_for_its_end)
 {
     struct step_run *run = add_run(0, STEP_SEVER, 1, SELF, RUN_ASSIGNED);
 
-    (void)state;
     w->end_on_cancel = false;
     w->answer_at_once = true;
     w->apply_within_submit = true;
@@ -333,11 +321,10 @@ static void a_superseded_attempt_is_cancelled_at_once_and_the_next_waits_for_its
 }
 
 /* An undo must not run beside what it undoes. */
-static void a_reconnect_waits_for_the_end_of_the_cancelled_sever(void **state)
+TEST(a_reconnect_waits_for_the_end_of_the_cancelled_sever)
 {
     struct step_run *run = add_run(0, STEP_SEVER, 1, SELF, RUN_ASSIGNED);
 
-    (void)state;
     w->end_on_cancel = false;
     follow();
     run->state = RUN_SKIPPED;
@@ -352,11 +339,10 @@ static void a_reconnect_waits_for_the_end_of_the_cancelled_sever(void **state)
     assert_int_equal(w->begun[1]->step, STEP_RECONNECT);
 }
 
-static void a_failover_does_not_wait_for_a_cancelled_program(void **state)
+TEST(a_failover_does_not_wait_for_a_cancelled_program)
 {
     struct step_run *run = add_run(0, STEP_TAKEOVER, 1, SELF, RUN_ASSIGNED);
 
-    (void)state;
     w->end_on_cancel = false;
     follow();
     run->attempt = 2;
@@ -368,11 +354,10 @@ static void a_failover_does_not_wait_for_a_cancelled_program(void **state)
     end(w->begun[0], false, "canceled");
 }
 
-static void each_way_of_losing_an_assignment_cancels(void **state)
+TEST(each_way_of_losing_an_assignment_cancels)
 {
     struct service *svc = &w->state.services[0];
 
-    (void)state;
     for (unsigned way = 0; way < 6; way++) {
         struct service was;
 
@@ -413,9 +398,8 @@ static void each_way_of_losing_an_assignment_cancels(void **state)
     assert_int_equal(w->submission_count, 0);
 }
 
-static void a_late_attempt_is_cancelled_and_says_what_it_waited_for(void **state)
+TEST(a_late_attempt_is_cancelled_and_says_what_it_waited_for)
 {
-    (void)state;
     w->runner.deadline_ms = DEADLINE_MS;
     add_run(0, STEP_TAKEOVER, 1, SELF, RUN_ASSIGNED);
     follow();
@@ -426,9 +410,8 @@ static void a_late_attempt_is_cancelled_and_says_what_it_waited_for(void **state
     assert_string_equal(w->submissions[0].result.result.detail, "not within 40 ms; it waited for the test");
 }
 
-static void what_succeeded_although_late_is_a_success(void **state)
+TEST(what_succeeded_although_late_is_a_success)
 {
-    (void)state;
     w->runner.deadline_ms = DEADLINE_MS;
     w->end_on_cancel = false;
     add_run(0, STEP_PROMOTE, 1, SELF, RUN_ASSIGNED);
@@ -442,14 +425,13 @@ static void what_succeeded_although_late_is_a_success(void **state)
     assert_string_equal(w->submissions[0].result.result.detail, "promoted");
 }
 
-static void a_promotion_stands_only_while_the_state_says_so(void **state)
+TEST(a_promotion_stands_only_while_the_state_says_so)
 {
     struct service *svc = &w->state.services[0];
     struct step_run *run = add_run(0, STEP_PROMOTE, 1, SELF, RUN_ASSIGNED);
     const struct attempt *a;
     bool promises_hold = false;
 
-    (void)state;
     follow();
     a = w->begun[0];
     assert_null(runner_promotion_objection(&w->state, a, promises_hold));
@@ -471,13 +453,12 @@ static void a_promotion_stands_only_while_the_state_says_so(void **state)
     assert_null(runner_promotion_objection(&w->state, a, promises_hold));
 }
 
-static void a_persons_word_does_not_end_a_promise_of_this_node(void **state)
+TEST(a_persons_word_does_not_end_a_promise_of_this_node)
 {
     struct service *svc = &w->state.services[0];
     const struct attempt *a;
     bool promises_hold = true;
 
-    (void)state;
     (void)add_run(0, STEP_PROMOTE, 1, SELF, RUN_ASSIGNED);
     follow();
     a = w->begun[0];
@@ -491,9 +472,8 @@ static void a_persons_word_does_not_end_a_promise_of_this_node(void **state)
     assert_null(runner_promotion_objection(&w->state, a, promises_hold));
 }
 
-static void services_do_not_wait_for_each_other(void **state)
+TEST(services_do_not_wait_for_each_other)
 {
-    (void)state;
     add_service(1, "other");
     add_run(0, STEP_SEVER, 1, SELF, RUN_ASSIGNED);
     w->end_on_cancel = false;
@@ -506,9 +486,8 @@ static void services_do_not_wait_for_each_other(void **state)
     end(w->begun[0], false, "canceled");
 }
 
-static void closing_cancels_waits_and_submits_no_more(void **state)
+TEST(closing_cancels_waits_and_submits_no_more)
 {
-    (void)state;
     add_run(0, STEP_TAKEOVER, 1, SELF, RUN_ASSIGNED);
     add_run(0, STEP_TAKEOVER, 1, SELF, RUN_ASSIGNED);
     w->end_on_cancel = false;
@@ -528,29 +507,4 @@ static void closing_cancels_waits_and_submits_no_more(void **state)
     run_for(20);
     assert_int_equal(w->runner.count, 0);
     assert_int_equal(w->submission_count, 1);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(an_assigned_run_begins_once_with_what_it_needs),
-        TEST(a_fence_does_not_take_the_new_lease_for_the_old),
-        TEST(a_result_is_submitted_once_when_the_state_takes_it),
-        TEST(a_step_may_end_within_its_begin),
-        TEST(a_result_is_submitted_again_while_the_state_lacks_it),
-        TEST(a_superseded_attempt_is_cancelled_at_once_and_the_next_waits_for_its_end),
-        TEST(a_reconnect_waits_for_the_end_of_the_cancelled_sever),
-        TEST(a_failover_does_not_wait_for_a_cancelled_program),
-        TEST(each_way_of_losing_an_assignment_cancels),
-        TEST(a_late_attempt_is_cancelled_and_says_what_it_waited_for),
-        TEST(what_succeeded_although_late_is_a_success),
-        TEST(a_promotion_stands_only_while_the_state_says_so),
-        TEST(a_persons_word_does_not_end_a_promise_of_this_node),
-        TEST(services_do_not_wait_for_each_other),
-        TEST(closing_cancels_waits_and_submits_no_more),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

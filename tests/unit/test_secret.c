@@ -1,17 +1,9 @@
 /* The text behind a reference, and each way in which it cannot be had. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "io/secret.h"
+#include "tests/test.h"
 
 static char directory[] = "/tmp/test-secret-XXXXXX";
 static char reference[128];
@@ -54,9 +46,8 @@ static void expect_refused(enum status status, const char *from, const char *sai
         fail_msg("'%s' does not say '%s'", err.text, said);
 }
 
-static void the_first_line_of_a_file_is_the_secret(void **state)
+TEST(the_first_line_of_a_file_is_the_secret)
 {
-    (void)state;
     expect_file("geheim", "geheim");
     expect_file("geheim\n", "geheim");
     expect_file("geheim\r\n", "geheim");
@@ -65,28 +56,25 @@ static void the_first_line_of_a_file_is_the_secret(void **state)
     expect_file("123456789012345", "123456789012345"); /* as long as fits */
 }
 
-static void a_file_that_others_may_read_is_refused_with_the_remedy(void **state)
+TEST(a_file_that_others_may_read_is_refused_with_the_remedy)
 {
-    (void)state;
     expect_refused(STATUS_REFUSED, write_file("geheim\n", 7, 0640), "chmod 600");
     expect_refused(STATUS_REFUSED, write_file("geheim\n", 7, 0604), "chmod 600");
     assert_int_equal(read_it(write_file("geheim\n", 7, 0400)), STATUS_OK);
 }
 
-static void what_is_cut_or_empty_is_no_secret(void **state)
+TEST(what_is_cut_or_empty_is_no_secret)
 {
-    (void)state;
     expect_refused(STATUS_INVALID, write_file("1234567890123456", 16, 0600), "longer than 15 bytes");
     expect_refused(STATUS_INVALID, write_file("", 0, 0600), "empty");
     expect_refused(STATUS_INVALID, write_file("\nsecond", 7, 0600), "empty");
     expect_refused(STATUS_INVALID, write_file("ab\0cd", 5, 0600), "zero byte");
 }
 
-static void what_is_no_file_of_ours_is_told(void **state)
+TEST(what_is_no_file_of_ours_is_told)
 {
     char name[160];
 
-    (void)state;
     (void)snprintf(name, sizeof name, "file:%s", directory);
     expect_refused(STATUS_INVALID, name, "not a regular file");
     (void)snprintf(name, sizeof name, "file:%s/none", directory);
@@ -96,12 +84,11 @@ static void what_is_no_file_of_ours_is_told(void **state)
     assert_null(strstr(err.text, "geheim"));
 }
 
-static void a_fifo_does_not_block(void **state)
+TEST(a_fifo_does_not_block)
 {
     char path[160];
     char name[200];
 
-    (void)state;
     (void)snprintf(path, sizeof path, "%s/fifo", directory);
     assert_int_equal(mkfifo(path, 0600), 0);
     (void)snprintf(name, sizeof name, "file:%s", path);
@@ -109,9 +96,8 @@ static void a_fifo_does_not_block(void **state)
     assert_int_equal(unlink(path), 0);
 }
 
-static void the_environment_serves_too(void **state)
+TEST(the_environment_serves_too)
 {
-    (void)state;
     assert_int_equal(setenv("COORD_TEST_SECRET", "geheim", 1), 0);
     assert_int_equal(read_it("env:COORD_TEST_SECRET"), STATUS_OK);
     assert_string_equal(out, "geheim");
@@ -139,15 +125,4 @@ static int remove_directory(void **state)
     return rmdir(directory);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_first_line_of_a_file_is_the_secret),
-        cmocka_unit_test(a_file_that_others_may_read_is_refused_with_the_remedy),
-        cmocka_unit_test(what_is_cut_or_empty_is_no_secret),
-        cmocka_unit_test(what_is_no_file_of_ours_is_told),
-        cmocka_unit_test(a_fifo_does_not_block),
-        cmocka_unit_test(the_environment_serves_too),
-    };
-    return cmocka_run_group_tests(tests, make_directory, remove_directory);
-}
+AROUND_ALL_TESTS(make_directory, remove_directory);

@@ -3,15 +3,8 @@
 #include "base/text.h"
 #include "config/reference.h"
 #include "config/services.h"
+#include "tests/test.h"
 #include "yaml_fixture.h"
-
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
-
-#include <cmocka.h>
 
 #define SERVICE(name, extra)                                                                                           \
     "  - name: " name "\n    profile: metro\n    mode: auto\n    primary: site-a\n" extra "    sites:\n"
@@ -61,10 +54,10 @@ static void expect_services(const char *text, const char *mistakes)
     assert_string_equal(read_services(services, text, NULL), mistakes);
 }
 
-static void a_services_file_becomes_the_cores_configuration(void **state)
+TEST(a_services_file_becomes_the_cores_configuration)
 {
     const struct service_config *app = &services->services[0];
-    (void)state;
+
     expect_services(full, "");
     assert_int_equal(services->count, 2);
     assert_string_equal(app->name, "app");
@@ -108,13 +101,13 @@ static void a_services_file_becomes_the_cores_configuration(void **state)
 }
 
 /* What print forgets, apply after config show would silently drop. */
-static void a_printed_configuration_reads_back_byte_for_byte(void **state)
+TEST(a_printed_configuration_reads_back_byte_for_byte)
 {
     struct services_context context = { { services_offline_site, services_offline_name, &offline, action_records() },
                                         NULL };
     struct services_config *again = calloc(1, sizeof *again);
     char *text;
-    (void)state;
+
     expect_services(full, "");
     text = services_print(services, &context);
     assert_string_equal(read_services(again, text, NULL), "");
@@ -134,13 +127,13 @@ static void note_change(void *ctx, const char *path, const char *before, const c
                    after != NULL ? after : "none");
 }
 
-static void a_difference_names_every_path_that_changed_and_no_other(void **state)
+TEST(a_difference_names_every_path_that_changed_and_no_other)
 {
     struct services_context context = { { services_offline_site, services_offline_name, &offline, action_records() },
                                         NULL };
     struct services_config *after = calloc(1, sizeof *after);
     struct changes changes = { "" };
-    (void)state;
+
     expect_services(full, "");
     *after = *services;
     assert_int_equal(service_diff(&services->services[0], &after->services[0], &context, note_change, &changes), 0);
@@ -157,11 +150,11 @@ static void a_difference_names_every_path_that_changed_and_no_other(void **state
     free(after);
 }
 
-static void a_timing_rule_that_does_not_hold_is_named_with_its_numbers(void **state)
+TEST(a_timing_rule_that_does_not_hold_is_named_with_its_numbers)
 {
     const struct raft_timing slow = { .heartbeat_ms = 500, .election_ms = 3000 };
     const char *said;
-    (void)state;
+
     expect_services("services:\n" SERVICE("app", "    timing: { ttl: 1s }\n") SITE("site-a", "10.0.0.1", "")
                         SITE("site-b", "10.0.0.2", ""),
                     "6:20: timing of service 'app': ttl - margin (800 ms) must be at least renew + 4 * election + 2 * "
@@ -172,9 +165,8 @@ static void a_timing_rule_that_does_not_hold_is_named_with_its_numbers(void **st
     assert_non_null(strstr(said, "10:20: timing of service 'app': ttl - margin (2800 ms)"));
 }
 
-static void sites_must_exist_differ_and_hold_the_primary(void **state)
+TEST(sites_must_exist_differ_and_hold_the_primary)
 {
-    (void)state;
     expect_services("services:\n" SERVICE("app", "") SITE("site-b", "10.0.0.1", "") SITE("site-b", "10.0.0.2", ""),
                     "5:14: primary 'site-a' is none of the service's sites\n"
                     "10:15: site 'site-b' stands twice in service 'app'\n");
@@ -182,9 +174,8 @@ static void sites_must_exist_differ_and_hold_the_primary(void **state)
                     "6:5: key 'sites': 1 items; expected 2 to 6\n");
 }
 
-static void one_server_belongs_to_one_site_of_one_service_and_one_name_too(void **state)
+TEST(one_server_belongs_to_one_site_of_one_service_and_one_name_too)
 {
-    (void)state;
     expect_services(
         "services:\n" SERVICE("app", "") SITE("site-a", "10.0.0.1", "") SITE("site-b", "10.0.0.2", "")
             SERVICE("app", "") SITE("site-a", "10.0.0.1", "") SITE("site-b", "10.0.0.3", ""),
@@ -197,12 +188,11 @@ static void one_server_belongs_to_one_site_of_one_service_and_one_name_too(void 
 
 #define PAIR SERVICE("app", "") SITE("site-a", "10.0.0.1", "") SITE("site-b", "10.0.0.2", "") "    takeover:\n"
 
-static void the_longest_text_is_printed(void **state)
+TEST(the_longest_text_is_printed)
 {
     struct services_context context = { { services_offline_site, services_offline_name, &offline, NULL }, NULL };
     char file[2000], *printed;
 
-    (void)state;
     text_set(file, sizeof file,
              "services:\n" PAIR "      - { step: a, action: http }\n    notify: [ { to: chat, text: x%0*d } ]\n",
              NOTIFY_TEXT_MAX_BYTES - 2, 7);
@@ -213,10 +203,10 @@ static void the_longest_text_is_printed(void **state)
 }
 
 /* The keys of an action stand and are refused as all others, at their place. */
-static void each_action_has_keys_of_its_own(void **state)
+TEST(each_action_has_keys_of_its_own)
 {
     const char *said;
-    (void)state;
+
     memset(&offline, 0, sizeof offline);
     said = read_services(services, "services:\n" PAIR "      - step: a\n        action: levitate\n", NULL);
     assert_non_null(strstr(said, "14:9: 'levitate' is none of rfc2136, route53"));
@@ -260,9 +250,8 @@ static void each_action_has_keys_of_its_own(void **state)
         "7:9: site 'site-a' needs key 'requests', too: 'site-b' has it\n");
 }
 
-static void a_step_waits_for_others_above_it(void **state)
+TEST(a_step_waits_for_others_above_it)
 {
-    (void)state;
     expect_services("services:\n" PAIR "      - { step: health, action: http, after: [ app ] }\n"
                     "      - { step: app, action: run, with: { program: x } }\n"
                     "      - { step: app, action: run, with: { program: x } }\n"
@@ -272,9 +261,8 @@ static void a_step_waits_for_others_above_it(void **state)
                     "17:17: another step is called 'promote' already\n");
 }
 
-static void receivers_are_checked_before_the_outage(void **state)
+TEST(receivers_are_checked_before_the_outage)
 {
-    (void)state;
     expect_services(
         "services:\n" PAIR "      - { step: health, action: http }\n    notify:\n"
         "      - { to: chat, resolved: \"{when}\" }\n      - { to: chat }\n      - { to: mail, from: a@b.org }\n      "
@@ -286,9 +274,8 @@ static void receivers_are_checked_before_the_outage(void **state)
         "19:15: a status page is public, and coord's own texts name sites and commands: write `text` and `resolved`\n");
 }
 
-static void early_steps_point_no_name_and_wait_for_no_later_step(void **state)
+TEST(early_steps_point_no_name_and_wait_for_no_later_step)
 {
-    (void)state;
     expect_services(
         "services:\n" PAIR "      - { step: health, action: http, on_failure: abort }\n"
         "      - { step: dns, action: route53, with: { zone: Z1, name: a.org }, early: true, after: [ health ] }\n    "
@@ -299,9 +286,8 @@ static void early_steps_point_no_name_and_wait_for_no_later_step(void **state)
         "16:15: no runbook 'undo' stands under `runbooks`\n");
 }
 
-static void a_runbook_has_a_name_and_steps_like_those_of_a_takeover(void **state)
+TEST(a_runbook_has_a_name_and_steps_like_those_of_a_takeover)
 {
-    (void)state;
     expect_services("services:\n" PAIR "      - { step: health, action: http }\n    runbooks:\n"
                     "      - runbook: one\n        steps: [ { step: health, action: http, after: [ later ] } ]\n"
                     "      - runbook: one\n        steps: [ { step: call, action: person, with: { does: x } } ]\n",
@@ -317,11 +303,10 @@ static void a_runbook_has_a_name_and_steps_like_those_of_a_takeover(void **state
                     "16:9: missing required key 'steps': a list of mappings (each begins with '- ')\n");
 }
 
-static void all_runbooks_together_must_fit_a_log_entry(void **state)
+TEST(all_runbooks_together_must_fit_a_log_entry)
 {
     char text[6000] = "services:\n" PAIR "      - { step: health, action: http }\n    runbooks:\n";
 
-    (void)state;
     for (unsigned i = 0; i < RUNBOOK_STEPS_MAX; i++) {
         if (i % (RUNBOOK_STEPS_MAX / RUNBOOKS_MAX) == 0)
             text_add(text, sizeof text, "      - runbook: r%u\n        steps:\n", i);
@@ -333,9 +318,8 @@ static void all_runbooks_together_must_fit_a_log_entry(void **state)
 }
 
 /* What it runs, and where a secret is, stands on the host: whoever writes it here is told where it belongs. */
-static void the_services_file_names_programs_and_secrets_and_never_holds_one(void **state)
+TEST(the_services_file_names_programs_and_secrets_and_never_holds_one)
 {
-    (void)state;
     expect_services(
         "services:\n" SERVICE("app", "") SITE("site-a", "10.0.0.1, password: \"file:/etc/coord/postgres.password\"", "")
             SITE("site-b", "10.0.0.2",
@@ -359,18 +343,17 @@ static void the_services_file_names_programs_and_secrets_and_never_holds_one(voi
         "stands in each node's file, under secrets: - { name: tsig, from: \"file:/PATH\" }; here write key: tsig\n");
 }
 
-static void no_services_is_a_configuration_too(void **state)
+TEST(no_services_is_a_configuration_too)
 {
-    (void)state;
     expect_services("services: []\n", "");
     assert_int_equal(services->count, 0);
 }
 
-static void the_sample_lacks_a_second_site_and_nothing_else(void **state)
+TEST(the_sample_lacks_a_second_site_and_nothing_else)
 {
     char *text = reference_sample(&services_record);
     const char *said;
-    (void)state;
+
     memset(&offline, 0, sizeof offline);
     said = read_services(services, text, NULL);
     assert_non_null(strstr(said, "key 'sites': 1 items; expected 2 to 6"));
@@ -394,9 +377,8 @@ static void expect_of_drill(const char *runbook, const char *step, const char *m
         assert_string_equal(said, mistake);
 }
 
-static void a_drill_may_not_name_what_any_service_uses(void **state)
+TEST(a_drill_may_not_name_what_any_service_uses)
 {
-    (void)state;
     expect_of_drill("drill-isolated", "action: route53_sets, with: { zone: Z1, name: drill.example.test }",
                     "cannot put back");
     expect_of_drill("drill-isolated", "action: kubernetes, with: { cluster: c, namespace: drill-other, apply: a }", "");
@@ -424,29 +406,10 @@ static void a_drill_may_not_name_what_any_service_uses(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_services_file_becomes_the_cores_configuration),
-        cmocka_unit_test(a_printed_configuration_reads_back_byte_for_byte),
-        cmocka_unit_test(a_difference_names_every_path_that_changed_and_no_other),
-        cmocka_unit_test(a_timing_rule_that_does_not_hold_is_named_with_its_numbers),
-        cmocka_unit_test(sites_must_exist_differ_and_hold_the_primary),
-        cmocka_unit_test(one_server_belongs_to_one_site_of_one_service_and_one_name_too),
-        cmocka_unit_test(the_longest_text_is_printed),
-        cmocka_unit_test(each_action_has_keys_of_its_own),
-        cmocka_unit_test(a_step_waits_for_others_above_it),
-        cmocka_unit_test(receivers_are_checked_before_the_outage),
-        cmocka_unit_test(early_steps_point_no_name_and_wait_for_no_later_step),
-        cmocka_unit_test(a_runbook_has_a_name_and_steps_like_those_of_a_takeover),
-        cmocka_unit_test(the_services_file_names_programs_and_secrets_and_never_holds_one),
-        cmocka_unit_test(no_services_is_a_configuration_too),
-        cmocka_unit_test(the_sample_lacks_a_second_site_and_nothing_else),
-        cmocka_unit_test(a_drill_may_not_name_what_any_service_uses),
-        cmocka_unit_test(all_runbooks_together_must_fit_a_log_entry),
-    };
     int failed;
 
     services = calloc(1, sizeof *services);
-    failed = cmocka_run_group_tests(tests, NULL, NULL);
+    failed = test_run_all();
     free(services);
     return failed;
 }

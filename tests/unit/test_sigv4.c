@@ -1,17 +1,11 @@
 /* Signatures against the examples that Amazon publishes. tests/integration/test_aws_identity.py compares with its SDK. */
 #include "io/sigv4.h"
-
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdint.h>
-#include <string.h>
-
-#include <cmocka.h>
+#include "tests/test.h"
 
 #define EVERY "-._~0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 #define AT 1440938160 /* 2015-08-30T12:36:00Z */
 
-static void the_published_examples_have_their_signatures(void **state)
+TEST(the_published_examples_have_their_signatures)
 {
     static const struct {
         const char *method, *host, *query, *type, *secret, *token, *service, *signature;
@@ -30,7 +24,6 @@ static void the_published_examples_have_their_signatures(void **state)
           "Signature=5d672d79c15b13162d9279b0855cfba6789a8edb4c82c400e06b5924a6f2b5d7" },
     };
 
-    (void)state;
     for (unsigned i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         const struct sigv4 by = { "AKIDEXAMPLE", cases[i].secret, cases[i].token, "us-east-1", cases[i].service, AT };
         const struct sigv4_request request = { cases[i].method, cases[i].host, "/", cases[i].query,
@@ -41,11 +34,4 @@ static void the_published_examples_have_their_signatures(void **state)
         assert_string_equal(date, "X-Amz-Date: 20150830T123600Z");
         assert_string_equal(strstr(line, "SignedHeaders=") + 14, cases[i].signature);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = { cmocka_unit_test(the_published_examples_have_their_signatures) };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

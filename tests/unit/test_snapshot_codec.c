@@ -1,18 +1,11 @@
 /* Snapshots: every field of the state survives the way through bytes, and no bytes lead out of bounds. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/mman.h>
-
-#include <cmocka.h>
 
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "codec_full.h"
 #include "core/fsm.h"
+#include "tests/test.h"
 
 #define HEAD_BYTES 16
 
@@ -41,6 +34,8 @@ static int teardown(void **state)
     free(f);
     return 0;
 }
+
+AROUND_ALL_TESTS(setup, teardown);
 /* A small cluster in the middle of a failover: most slots are empty. */
 static void small_state(struct state *s)
 {
@@ -92,17 +87,15 @@ static size_t assert_state_survives(void)
     return length;
 }
 
-static void a_full_state_survives_with_every_field(void **state)
+TEST(a_full_state_survives_with_every_field)
 {
-    (void)state;
     full_state(&f->a);
     (void)assert_state_survives();
     assert_int_equal(bytes_lost(&f->a, f->b, sizeof(f->a)), PADDING_STATE);
 }
 
-static void a_small_state_survives_with_its_empty_slots(void **state)
+TEST(a_small_state_survives_with_its_empty_slots)
 {
-    (void)state;
     small_state(&f->a);
     assert_true(assert_state_survives() < 1500);
     assert_memory_equal(&f->a, f->b, sizeof(f->a));
@@ -119,12 +112,11 @@ static void put_u32(uint8_t *at, uint32_t value)
     writer_u32(&w, value);
 }
 
-static void a_snapshot_that_is_cut_or_changed_is_refused(void **state)
+TEST(a_snapshot_that_is_cut_or_changed_is_refused)
 {
     struct error err;
     size_t length;
 
-    (void)state;
     small_state(&f->a);
     length = assert_state_survives();
     for (size_t cut = 0; cut < length; cut++) {
@@ -150,12 +142,11 @@ static void a_snapshot_that_is_cut_or_changed_is_refused(void **state)
     }
 }
 
-static void a_snapshot_of_a_newer_cluster_is_named(void **state)
+TEST(a_snapshot_of_a_newer_cluster_is_named)
 {
     struct error err = ERROR_NONE;
     size_t length;
 
-    (void)state;
     small_state(&f->a);
     length = assert_state_survives();
     f->bytes[4]++;
@@ -164,13 +155,12 @@ static void a_snapshot_of_a_newer_cluster_is_named(void **state)
 }
 
 /* The checksum aside: what a node with other code might write. */
-static void a_state_with_a_wrong_byte_is_refused_or_in_bounds(void **state)
+TEST(a_state_with_a_wrong_byte_is_refused_or_in_bounds)
 {
     struct error err;
     size_t length, again;
     unsigned refused = 0, accepted = 0;
 
-    (void)state;
     small_state(&f->a);
     length = assert_state_survives();
     for (size_t at = HEAD_BYTES; at < length; at++) {
@@ -193,14 +183,13 @@ static void a_state_with_a_wrong_byte_is_refused_or_in_bounds(void **state)
     assert_true(accepted > 1000);
 }
 
-static void a_time_that_a_gate_computes_with_has_bounds(void **state)
+TEST(a_time_that_a_gate_computes_with_has_bounds)
 {
     struct service *svc = &f->a.services[3];
     int64_t *times[] = { &f->a.now_ms,           &svc->paused_until_ms,     &svc->enforced_ms,
                          &svc->last_failover_ms, &svc->views[1].verdict_ms, &svc->operation.ended_ms };
     size_t length;
 
-    (void)state;
     for (size_t i = 0; i < sizeof times / sizeof times[0]; i++) {
         small_state(&f->a);
         *times[i] = INT64_MAX;
@@ -208,11 +197,10 @@ static void a_time_that_a_gate_computes_with_has_bounds(void **state)
     }
 }
 
-static void a_broken_state_is_not_written(void **state)
+TEST(a_broken_state_is_not_written)
 {
     size_t length;
 
-    (void)state;
     small_state(&f->a);
     f->a.events.slots[2].number = 3;
     assert_int_equal(snapshot_encode(&f->a, f->bytes, sizeof(f->bytes), &length), STATUS_INVALID);
@@ -222,19 +210,4 @@ static void a_broken_state_is_not_written(void **state)
     small_state(&f->a);
     assert_int_equal(snapshot_encode(&f->a, f->bytes, 100, &length), STATUS_FULL);
     assert_int_equal(snapshot_encode(&f->a, f->bytes, 10, &length), STATUS_FULL);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_full_state_survives_with_every_field),
-        cmocka_unit_test(a_small_state_survives_with_its_empty_slots),
-        cmocka_unit_test(a_snapshot_that_is_cut_or_changed_is_refused),
-        cmocka_unit_test(a_snapshot_of_a_newer_cluster_is_named),
-        cmocka_unit_test(a_state_with_a_wrong_byte_is_refused_or_in_bounds),
-        cmocka_unit_test(a_time_that_a_gate_computes_with_has_bounds),
-        cmocka_unit_test(a_broken_state_is_not_written),
-    };
-
-    return cmocka_run_group_tests(tests, setup, teardown);
 }

@@ -1,18 +1,10 @@
 /* Two sides of a connection in memory: who is let in, who is not and what each of them says, and that bytes arrive as they were sent. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include <openssl/ssl.h>
 
+#include "tests/test.h"
 #include "tls_fixture.h"
 
 #define CHUNK_MAX 40000
@@ -127,9 +119,8 @@ static void expect_meeting(const char *name, const struct tls_options *client, c
     tls_context_destroy(other);
 }
 
-static void two_nodes_know_each_other(void **state)
+TEST(two_nodes_know_each_other)
 {
-    (void)state;
     struct tls_context *one = tls_fixture_context("node1", "ca"), *two = tls_fixture_context("node2", "ca");
     struct pair p;
 
@@ -152,42 +143,37 @@ static void two_nodes_know_each_other(void **state)
     tls_context_destroy(two);
 }
 
-static void another_node_than_the_dialed_one_is_refused(void **state)
+TEST(another_node_than_the_dialed_one_is_refused)
 {
-    (void)state;
     expect_meeting("node2", &(struct tls_options){ .side = TLS_CLIENT, .peer_kind = TLS_NODE, .peer_id = 3 },
                    &any_server, "its certificate is that of node 1, not of node 3", "it refuses this side: ");
 }
 
-static void a_person_is_no_node(void **state)
+TEST(a_person_is_no_node)
 {
-    (void)state;
     const struct tls_options nodes = { .side = TLS_SERVER, .peer_kind = TLS_NODE };
     expect_meeting("alice", &any_client, &nodes,
                    "it refuses this side: ", "its certificate is that of operator alice, not of a node");
     expect_meeting("alice", &any_client, &any_server, NULL, NULL);
 }
 
-static void another_authority_is_refused_by_both(void **state)
+TEST(another_authority_is_refused_by_both)
 {
-    (void)state;
     expect_meeting("stranger", &any_client, &any_server,
                    "the certificate it shows (node 1) is not accepted: another authority signed it",
                    "it refuses this side: unknown CA");
 }
 
-static void a_certificate_out_of_its_time_is_refused(void **state)
+TEST(a_certificate_out_of_its_time_is_refused)
 {
-    (void)state;
     expect_meeting("expired", &any_client, &any_server, "it refuses this side: certificate expired",
                    "(node 2) is not accepted: certificate has expired");
     expect_meeting("early", &any_client, &any_server,
                    "it refuses this side: ", "(node 2) is not accepted: certificate is not yet valid");
 }
 
-static void without_a_certificate_only_where_it_is_optional(void **state)
+TEST(without_a_certificate_only_where_it_is_optional)
 {
-    (void)state;
     static const bool optional[] = { false, true };
     struct tls_context *one = tls_fixture_context("node1", "ca");
     SSL_CTX *bare = SSL_CTX_new(TLS_client_method());
@@ -221,9 +207,8 @@ static void without_a_certificate_only_where_it_is_optional(void **state)
     tls_context_destroy(one);
 }
 
-static void an_older_tls_is_refused(void **state)
+TEST(an_older_tls_is_refused)
 {
-    (void)state;
     struct tls_context *one = tls_fixture_context("node1", "ca");
     SSL_CTX *old = SSL_CTX_new(TLS_client_method());
     struct end server = { 0 };
@@ -247,9 +232,8 @@ static void an_older_tls_is_refused(void **state)
     tls_context_destroy(one);
 }
 
-static void what_is_no_tls_is_said_to_be_none(void **state)
+TEST(what_is_no_tls_is_said_to_be_none)
 {
-    (void)state;
     struct tls_context *one = tls_fixture_context("node1", "ca");
     struct error err = ERROR_NONE;
     struct tls *t = tls_create(one, &any_server, &err);
@@ -270,9 +254,8 @@ static void what_is_no_tls_is_said_to_be_none(void **state)
 }
 
 /* Each byte of a handshake and of data, damaged or the last one before the end: never accepted as something else, never a crash. */
-static void a_damaged_byte_is_never_data(void **state)
+TEST(a_damaged_byte_is_never_data)
 {
-    (void)state;
     struct tls_context *one = tls_fixture_context("node1", "ca"), *two = tls_fixture_context("node2", "ca");
     static uint8_t bytes[CHUNK_MAX];
     struct error err = ERROR_NONE;
@@ -299,9 +282,8 @@ static void a_damaged_byte_is_never_data(void **state)
     tls_context_destroy(two);
 }
 
-static void much_data_arrives_in_any_pieces(void **state)
+TEST(much_data_arrives_in_any_pieces)
 {
-    (void)state;
     struct tls_context *one = tls_fixture_context("node1", "ca"), *two = tls_fixture_context("node2", "ca");
     static const size_t chunks[] = { 1, 3, 1448, CHUNK_MAX };
     static uint8_t sent[300000];
@@ -350,9 +332,8 @@ static void write_file(const char *name, const char *ending, const char *text)
     assert_int_equal(fclose(file), 0);
 }
 
-static void each_bad_file_is_named_with_what_is_wrong(void **state)
+TEST(each_bad_file_is_named_with_what_is_wrong)
 {
-    (void)state;
     expect_no_context("nowhere", "node1", "ca", STATUS_NOT_FOUND, "nowhere.crt: No such file");
     expect_no_context("node1", "node2", "ca", STATUS_INVALID, "node2.key: it is not the key of certificate");
     expect_no_context("node1", "node1", "other-ca", STATUS_INVALID, "node1.crt is not of the authority in");
@@ -374,9 +355,8 @@ static void each_bad_file_is_named_with_what_is_wrong(void **state)
     expect_no_context("node1", "locked", "ca", STATUS_INVALID, "locked.key: ");
 }
 
-static void validity_is_known_and_an_expired_certificate_loads(void **state)
+TEST(validity_is_known_and_an_expired_certificate_loads)
 {
-    (void)state;
     struct tls_context *late = tls_fixture_context("expired", "ca"), *good = tls_fixture_context("node1", "ca");
     struct tls_validity was = tls_context_validity(late), is = tls_context_validity(good);
 
@@ -387,9 +367,8 @@ static void validity_is_known_and_an_expired_certificate_loads(void **state)
     tls_context_destroy(good);
 }
 
-static void a_reload_is_complete_or_not_at_all(void **state)
+TEST(a_reload_is_complete_or_not_at_all)
 {
-    (void)state;
     struct error err = ERROR_NONE;
     certificate("mine", "ca", "coord:node:7");
     struct tls_context *c = tls_fixture_context("mine", "ca");
@@ -434,9 +413,8 @@ static void a_reload_is_complete_or_not_at_all(void **state)
     tls_context_destroy(one);
 }
 
-static void identities_have_one_spelling(void **state)
+TEST(identities_have_one_spelling)
 {
-    (void)state;
     static const char *const bad[] = { "",
                                        "coord:",
                                        "coord:node:",
@@ -480,9 +458,8 @@ static void expect_expiry(int64_t certificate_left_s, int64_t authority_left_s, 
     assert_int_equal(strncmp(out, way_out, strlen(way_out)), 0);
 }
 
-static void an_end_is_said_30_7_and_1_days_before(void **state)
+TEST(an_end_is_said_30_7_and_1_days_before)
 {
-    (void)state;
     const int64_t far = 400 * DAY_S;
     char said[TLS_EXPIRY_TEXT_MAX_BYTES], out[TLS_EXPIRY_TEXT_MAX_BYTES];
     expect_expiry(30 * DAY_S + 1, far, TLS_EXPIRY_FAR, "", "");
@@ -531,24 +508,4 @@ static int close_fixture(void **state)
     return 0;
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(two_nodes_know_each_other),
-        cmocka_unit_test(another_node_than_the_dialed_one_is_refused),
-        cmocka_unit_test(a_person_is_no_node),
-        cmocka_unit_test(another_authority_is_refused_by_both),
-        cmocka_unit_test(a_certificate_out_of_its_time_is_refused),
-        cmocka_unit_test(without_a_certificate_only_where_it_is_optional),
-        cmocka_unit_test(an_older_tls_is_refused),
-        cmocka_unit_test(what_is_no_tls_is_said_to_be_none),
-        cmocka_unit_test(a_damaged_byte_is_never_data),
-        cmocka_unit_test(much_data_arrives_in_any_pieces),
-        cmocka_unit_test(each_bad_file_is_named_with_what_is_wrong),
-        cmocka_unit_test(validity_is_known_and_an_expired_certificate_loads),
-        cmocka_unit_test(a_reload_is_complete_or_not_at_all),
-        cmocka_unit_test(an_end_is_said_30_7_and_1_days_before),
-        cmocka_unit_test(identities_have_one_spelling),
-    };
-    return cmocka_run_group_tests_name("tls", tests, open_fixture, close_fixture);
-}
+AROUND_ALL_TESTS(open_fixture, close_fixture);

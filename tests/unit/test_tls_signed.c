@@ -1,16 +1,10 @@
 /* Whose signature counts, and that nothing in a signed text can be changed. */
 #include "io/tls_signed.h"
+#include "tests/test.h"
 #include "tls_fixture.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <time.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 static const char text[] = "{ \"operation\": 5 }\r\nsecond line\n";
 
@@ -40,6 +34,8 @@ static int close_all(void **state)
     return 0;
 }
 
+AROUND_ALL_TESTS(open_all, close_all);
+
 static char *signed_by(const char *name, const char *authority)
 {
     struct tls_context *c = tls_fixture_context(name, authority);
@@ -58,12 +54,12 @@ static enum status open_with(const char *pem, const char *authority, struct tls_
     return tls_signed_open(pem, authority != NULL ? tls_fixture_path(authority, "crt") : NULL, out, &err);
 }
 
-static void a_signed_text_comes_back_with_its_signer(void **state)
+TEST(a_signed_text_comes_back_with_its_signer)
 {
     struct tls_signed seen;
     char *pem = signed_by("node", "ca"), *page = malloc(strlen(pem) + 100);
     int64_t now_s = (int64_t)time(NULL);
-    (void)state;
+
     assert_non_null(page);
     (void)sprintf(page, "<pre>\n%s</pre>\n", pem); /* whatever stands around it */
     assert_int_equal(open_with(page, "ca", &seen), STATUS_OK);
@@ -76,11 +72,11 @@ static void a_signed_text_comes_back_with_its_signer(void **state)
     free(pem);
 }
 
-static void a_changed_letter_is_refused(void **state)
+TEST(a_changed_letter_is_refused)
 {
     char *pem = signed_by("node", "ca");
     size_t length = strlen(pem), changed = 0;
-    (void)state;
+
     for (size_t i = strlen("-----BEGIN CMS-----\n"); i < length - strlen("\n-----END CMS-----\n"); i += 7) {
         struct tls_signed seen;
         char was = pem[i];
@@ -103,13 +99,13 @@ static void a_changed_letter_is_refused(void **state)
     free(pem);
 }
 
-static void only_a_node_of_this_authority_counts(void **state)
+TEST(only_a_node_of_this_authority_counts)
 {
     static const struct {
         const char *name, *authority;
     } cases[] = { { "alice", "ca" }, { "stranger", "other" }, { "late", "ca" } };
     struct tls_signed seen;
-    (void)state;
+
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         char *pem = signed_by(cases[i].name, cases[i].authority);
         assert_int_equal(open_with(pem, "ca", &seen), STATUS_REFUSED);
@@ -121,12 +117,12 @@ static void only_a_node_of_this_authority_counts(void **state)
 }
 
 /* Reports are kept for years, certificates are not. */
-static void a_signature_outlives_its_certificate(void **state)
+TEST(a_signature_outlives_its_certificate)
 {
     struct tls_signed seen = { .at_s = INT64_MAX };
     int64_t end_s = 0;
     char *pem = NULL;
-    (void)state;
+
     for (int64_t lasts_s = 2; seen.at_s >= end_s && lasts_s < 600;
          lasts_s *= 2) { /* a busy machine may sign too late */
         free(pem);
@@ -142,15 +138,4 @@ static void a_signature_outlives_its_certificate(void **state)
     assert_int_equal(open_with(pem, "ca", &seen), STATUS_OK);
     free(seen.text);
     free(pem);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_signed_text_comes_back_with_its_signer),
-        cmocka_unit_test(a_changed_letter_is_refused),
-        cmocka_unit_test(only_a_node_of_this_authority_counts),
-        cmocka_unit_test(a_signature_outlives_its_certificate),
-    };
-    return cmocka_run_group_tests(tests, open_all, close_all);
 }

@@ -1,16 +1,10 @@
 /* The record walk: what each mistake says and where, and that one run says them all. */
 #include "base/field.h"
 #include "io/yaml.h"
+#include "tests/test.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 struct inner {
     char name[8];
@@ -68,11 +62,11 @@ static void expect(const char *text, const char *report)
     yaml_destroy(y);
 }
 
-static void every_type_is_stored_and_what_is_absent_falls_back(void **state)
+TEST(every_type_is_stored_and_what_is_absent_falls_back)
 {
     struct yaml *y = walk("name: 'x y'\nflag: false\nnumber: -5\nwait: 1m\nbytes: 2KiB\ncolor: blue\n"
                           "words: [a, \"b\"]\none: {name: n}\nitems:\n  - name: p\n    port: 65535\n");
-    (void)state;
+
     assert_int_equal(yaml_error_count(y), 0);
     assert_string_equal(out.name, "x y");
     assert_false(out.flag);
@@ -98,9 +92,8 @@ static void every_type_is_stored_and_what_is_absent_falls_back(void **state)
     yaml_destroy(y);
 }
 
-static void one_run_says_every_mistake_in_the_order_of_the_file(void **state)
+TEST(one_run_says_every_mistake_in_the_order_of_the_file)
 {
-    (void)state;
     expect(
         "flag: yes\nnumber: seven\nwait: 2\ncolor: gren\nwords: a\nportt: 1\n",
         "f.yaml:1:1: error: missing required key 'name': text\n    flag: yes\n    ^\n"
@@ -116,16 +109,14 @@ static void one_run_says_every_mistake_in_the_order_of_the_file(void **state)
         "    portt: 1\n    ^\n");
 }
 
-static void a_key_that_is_nearly_right_is_recognised(void **state)
+TEST(a_key_that_is_nearly_right_is_recognised)
 {
-    (void)state;
     expect("name: x\none: { name: a, prot: 5 }\n", "f.yaml:2:17: error: unknown key 'prot'; did you mean 'port'?\n    "
                                                    "one: { name: a, prot: 5 }\n                    ^\n");
 }
 
-static void a_number_out_of_range_is_told_the_range_with_its_unit(void **state)
+TEST(a_number_out_of_range_is_told_the_range_with_its_unit)
 {
-    (void)state;
     expect("name: x\nnumber: 6\n", "f.yaml:2:9: error: key 'number': 6 is out of range; expected -5 to 5 looks\n"
                                    "    number: 6\n            ^\n");
     expect("name: x\nwait: 99ms\n", "f.yaml:2:7: error: key 'wait': 99ms is out of range; expected 100ms to 1m\n"
@@ -135,21 +126,19 @@ static void a_number_out_of_range_is_told_the_range_with_its_unit(void **state)
            "    bytes: 9223372036854775807GiB\n           ^\n");
 }
 
-static void a_quoted_number_is_no_number(void **state)
+TEST(a_quoted_number_is_no_number)
 {
-    (void)state;
     expect(
         "name: x\nnumber: \"3\"\n",
         "f.yaml:2:9: error: key 'number': expected a whole number, got the quoted text '3'; write it without quotes\n"
         "    number: \"3\"\n            ^\n");
 }
 
-static void nothing_is_no_value(void **state)
+TEST(nothing_is_no_value)
 {
     struct yaml *y = walk("name:\n");
     char *said = yaml_report(y);
 
-    (void)state;
     assert_non_null(strstr(said, "f.yaml:1:")); /* the column is the key's with libfyaml 0.7, the colon's with 0.8 */
     assert_non_null(strstr(said, "error: key 'name': expected text, got nothing\n"));
     free(said);
@@ -159,32 +148,28 @@ static void nothing_is_no_value(void **state)
            "f.yaml:1:7: error: key 'name': expected text, got an empty text\n    name: ''\n          ^\n");
 }
 
-static void a_missing_key_of_a_list_item_points_at_the_item(void **state)
+TEST(a_missing_key_of_a_list_item_points_at_the_item)
 {
-    (void)state;
     expect("name: x\nitems:\n  - name: a\n  - port: 7\n",
            "f.yaml:4:5: error: missing required key 'name': text\n      - port: 7\n        ^\n");
     expect("name: x\nitems: [ {port: 7} ]\n",
            "f.yaml:2:10: error: missing required key 'name': text\n    items: [ {port: 7} ]\n             ^\n");
 }
 
-static void too_many_items_are_refused(void **state)
+TEST(too_many_items_are_refused)
 {
-    (void)state;
     expect("name: x\nwords: [a, b, c, d]\n",
            "f.yaml:2:8: error: key 'words': 4 items; expected 0 to 3\n    words: [a, b, c, d]\n           ^\n");
 }
 
-static void a_text_that_does_not_fit_is_refused_not_cut(void **state)
+TEST(a_text_that_does_not_fit_is_refused_not_cut)
 {
-    (void)state;
     expect("name: 1234567890123456\n",
            "f.yaml:1:7: error: key 'name': 16 bytes long; at most 15\n    name: 1234567890123456\n          ^\n");
 }
 
-static void duplicates_aliases_tags_and_second_documents_are_refused(void **state)
+TEST(duplicates_aliases_tags_and_second_documents_are_refused)
 {
-    (void)state;
     expect("name: x\nname: y\n", "f.yaml:2:1: error: duplicate key\n    name: y\n    ^\n");
     expect("name: &a x\nflag: *a\n",
            "f.yaml:2:8: error: key 'flag': aliases are not read; write the value out\n    flag: *a\n           ^\n");
@@ -194,19 +179,18 @@ static void duplicates_aliases_tags_and_second_documents_are_refused(void **stat
            "f.yaml:3:1: error: a second document begins here; one per file\n    name: y\n    ^\n");
 }
 
-static void broken_syntax_has_a_place(void **state)
+TEST(broken_syntax_has_a_place)
 {
-    (void)state;
     expect("name: \"x\n",
            "f.yaml:1:8: error: double-quoted scalar without closing quote\n    name: \"x\n           ^\n");
     expect("one:\n\tname: x\n",
            "f.yaml:2:1: error: tab character may not be used as indentation\n     name: x\n    ^\n");
 }
 
-static void bytes_that_are_no_text_are_refused(void **state)
+TEST(bytes_that_are_no_text_are_refused)
 {
     struct yaml *y = yaml_from_bytes("f.yaml", "name: a\0b", 9);
-    (void)state;
+
     assert_int_equal(yaml_error_at(y, 0)->column, 8);
     yaml_destroy(y);
     expect("name: \xff\n", "f.yaml:1:7: error: byte 0xff is no UTF-8 text\n    name: \xff\n          ^\n");
@@ -215,12 +199,12 @@ static void bytes_that_are_no_text_are_refused(void **state)
            "f.yaml:1:7: error: key 'name': the text holds a NUL character\n    name: \"a\\0b\"\n          ^\n");
 }
 
-static void an_empty_or_unreadable_file_says_so(void **state)
+TEST(an_empty_or_unreadable_file_says_so)
 {
     struct yaml *y = yaml_from_file("/nonexistent/x.yaml");
     char *report = yaml_report(y);
     struct error err = ERROR_NONE;
-    (void)state;
+
     assert_string_equal(report, "/nonexistent/x.yaml: error: cannot be read: No such file or directory\n");
     assert_int_equal(yaml_result(y, &err), STATUS_INVALID);
     free(report);
@@ -230,11 +214,11 @@ static void an_empty_or_unreadable_file_says_so(void **state)
     expect("- a\n", "f.yaml:1:3: error: key 'sample': expected a mapping (key: value), got a list\n    - a\n      ^\n");
 }
 
-static void a_pipe_is_not_waited_for(void **state)
+TEST(a_pipe_is_not_waited_for)
 {
     char directory[] = "/tmp/test-yaml-XXXXXX", path[40], expected[100], *report;
     struct yaml *y;
-    (void)state;
+
     assert_non_null(mkdtemp(directory));
     (void)snprintf(path, sizeof path, "%s/pipe", directory);
     assert_int_equal(mkfifo(path, 0600), 0);
@@ -248,10 +232,10 @@ static void a_pipe_is_not_waited_for(void **state)
     yaml_destroy(y);
 }
 
-static void an_error_of_the_caller_stands_at_the_value(void **state)
+TEST(an_error_of_the_caller_stands_at_the_value)
 {
     struct yaml *y = walk("name: x\nitems:\n  - { name: a, port: 7 }\none: {name: q}\n");
-    (void)state;
+
     yaml_error(y, &out.one.port, "not written: at the nearest mapping around it");
     yaml_error(y, &out.items[0].port, "here");
     yaml_error(y, out.one.name, "a value in a mapping");
@@ -265,13 +249,13 @@ static void an_error_of_the_caller_stands_at_the_value(void **state)
     yaml_destroy(y);
 }
 
-static void more_mistakes_than_are_kept_are_counted(void **state)
+TEST(more_mistakes_than_are_kept_are_counted)
 {
     char text[8192] = "name: x\n";
     struct yaml *y;
     struct error err = ERROR_NONE;
     char *report;
-    (void)state;
+
     for (int i = 0; i < YAML_ERRORS_MAX + 10; i++)
         (void)snprintf(text + strlen(text), sizeof text - strlen(text), "zzzzzzz%d: 1\n", i);
     y = walk(text);
@@ -284,10 +268,10 @@ static void more_mistakes_than_are_kept_are_counted(void **state)
     yaml_destroy(y);
 }
 
-static void numbers_are_decimal_and_whole(void **state)
+TEST(numbers_are_decimal_and_whole)
 {
     int64_t v = 0;
-    (void)state;
+
     assert_true(field_number(FIELD_INT, "-12", &v));
     assert_int_equal(v, -12);
     assert_false(field_number(FIELD_INT, "+1", &v));
@@ -304,13 +288,13 @@ static void numbers_are_decimal_and_whole(void **state)
     assert_int_equal(v, 3600000);
 }
 
-static void a_printed_value_reads_back_as_itself(void **state)
+TEST(a_printed_value_reads_back_as_itself)
 {
     const struct field duration = { .type = FIELD_DURATION }, size = { .type = FIELD_SIZE };
     const int64_t values[] = { 0, 1, 999, 1000, 1500, 60000, 90000, 3600000, 86400000, 1024, 4096, 1048576, 1500000 };
     char text[FIELD_VALUE_MAX_BYTES];
     int64_t back = -1;
-    (void)state;
+
     for (size_t i = 0; i < sizeof values / sizeof values[0]; i++) {
         field_print(&duration, values[i], text);
         assert_true(field_number(FIELD_DURATION, text, &back));
@@ -322,13 +306,13 @@ static void a_printed_value_reads_back_as_itself(void **state)
 }
 
 /* Every prefix of a file and every file with one byte changed is read without a crash, and says something when it is wrong. */
-static void damaged_files_never_crash(void **state)
+TEST(damaged_files_never_crash)
 {
     static const char good[] =
         "name: x\nwait: 3s\nwords: [a, b]\none: { name: n, port: 3 }\nitems:\n  - name: \"p\"\n    port: 5\n";
     static const char bytes[] = "{}[]:,\"'&*!|>%@`#-?\n\t \\\xff\x01";
     char text[sizeof good];
-    (void)state;
+
     for (size_t i = 0; i < sizeof good; i++) {
         struct yaml *y = yaml_from_bytes("f.yaml", good, i);
         memset(&out, 0, sizeof out);
@@ -347,30 +331,4 @@ static void damaged_files_never_crash(void **state)
             free(yaml_report(y));
             yaml_destroy(y);
         }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_type_is_stored_and_what_is_absent_falls_back),
-        cmocka_unit_test(one_run_says_every_mistake_in_the_order_of_the_file),
-        cmocka_unit_test(a_key_that_is_nearly_right_is_recognised),
-        cmocka_unit_test(a_number_out_of_range_is_told_the_range_with_its_unit),
-        cmocka_unit_test(a_quoted_number_is_no_number),
-        cmocka_unit_test(nothing_is_no_value),
-        cmocka_unit_test(a_missing_key_of_a_list_item_points_at_the_item),
-        cmocka_unit_test(too_many_items_are_refused),
-        cmocka_unit_test(a_text_that_does_not_fit_is_refused_not_cut),
-        cmocka_unit_test(duplicates_aliases_tags_and_second_documents_are_refused),
-        cmocka_unit_test(broken_syntax_has_a_place),
-        cmocka_unit_test(bytes_that_are_no_text_are_refused),
-        cmocka_unit_test(an_empty_or_unreadable_file_says_so),
-        cmocka_unit_test(a_pipe_is_not_waited_for),
-        cmocka_unit_test(an_error_of_the_caller_stands_at_the_value),
-        cmocka_unit_test(more_mistakes_than_are_kept_are_counted),
-        cmocka_unit_test(numbers_are_decimal_and_whole),
-        cmocka_unit_test(a_printed_value_reads_back_as_itself),
-        cmocka_unit_test(damaged_files_never_crash),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }
