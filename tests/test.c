@@ -42,3 +42,42 @@ __attribute__((weak)) int main(int argc, char **argv)
         cmocka_set_test_filter(argv[1]);
     return test_run_all();
 }
+
+void test_says(const char *text, const char *part, const char *file, int line)
+{
+    if (strstr(text, part) != NULL)
+        return;
+    print_error("'%s' is not in: %s\n", part, text);
+    _fail(file, line);
+}
+
+void set_flag(void *flag)
+{
+    *(bool *)flag = true;
+}
+
+void shell(const char *format, ...)
+{
+    char command[1024];
+    va_list args;
+    int status;
+
+    va_start(args, format);
+    (void)vsnprintf(command, sizeof command, format, args);
+    va_end(args);
+    status = system(command);
+    if (status != 0)
+        fail_msg("'%s' ended with %d", command, status);
+}
+
+void write_text(const char *path, const char *format, ...)
+{
+    FILE *file = fopen(path, "we");
+    va_list args;
+
+    assert_non_null(file);
+    va_start(args, format);
+    assert_true(vfprintf(file, format, args) >= 0);
+    va_end(args);
+    assert_int_equal(fclose(file), 0);
+}

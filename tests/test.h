@@ -48,4 +48,15 @@ void test_add(int line, struct CMUnitTest test);
 /* For a program that has a main() of its own; the others get one. Returns how many tests have failed. */
 int test_run_all(void);
 
+/* ---- what many tests need; each fails the test when it cannot be done ---- */
+
+#define assert_says(text, part) test_says(text, part, __FILE__, __LINE__)
+void test_says(const char *text, const char *part, const char *file, int line);
+/* A `closed` callback: its context is a bool. */
+void set_flag(void *flag);
+/* Runs a shell command that must succeed. */
+void shell(const char *format, ...) __attribute__((format(printf, 1, 2)));
+/* Replaces what the file holds. */
+void write_text(const char *path, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
 #endif

@@ -6,16 +6,11 @@ uv_loop_t loop;
 struct resolver *resolver;
 struct dns_server knot, bind_server;
 
-static void on_closed(void *ctx)
-{
-    *(bool *)ctx = true;
-}
-
 void close_resolver(struct resolver *r)
 {
     bool closed = false;
 
-    resolver_close(r, on_closed, &closed);
+    resolver_close(r, set_flag, &closed);
     while (!closed)
         (void)uv_run(&loop, UV_RUN_ONCE);
 }

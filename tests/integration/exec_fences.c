@@ -1,9 +1,10 @@
 /* The part of test_exec_steps that runs fence agents, and the steps around a fence. */
+#include <signal.h>
+
 #include "action/fence_program.h"
 #include "postgres/session.h"
 #include "tests/integration/exec_rig.h"
 #include "tests/test.h"
-#include <signal.h>
 
 static void switches_off(const char *program)
 {
@@ -40,9 +41,9 @@ void a_machine_is_off_when_its_fence_agent_reads_that_back(void **state)
     memcpy(allowed_here.programs, listed, sizeof listed);
     allowed_here.program_count = sizeof listed / sizeof listed[0];
     switches_off("good");
-    assert_says(must_succeed(node_b, STEP_SWITCH_OFF, SITE_A), "the machine of site-a is off, says good, after ");
+    assert_detail(must_succeed(node_b, STEP_SWITCH_OFF, SITE_A), "the machine of site-a is off, says good, after ");
     switches_off("dummy");
-    assert_says(must_succeed(node_b, STEP_SWITCH_OFF, SITE_A), "the machine of site-a is off, says dummy, after ");
+    assert_detail(must_succeed(node_b, STEP_SWITCH_OFF, SITE_A), "the machine of site-a is off, says dummy, after ");
     switches_off("stays-on");
     must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "stays-on status ended with 0: Status: ON");
     switches_off("wrong-use");
@@ -67,7 +68,7 @@ void a_machine_is_off_when_its_fence_agent_reads_that_back(void **state)
         if (wrong)
             must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "stays-on status");
         else
-            assert_says(must_succeed(node_b, STEP_SWITCH_OFF, SITE_A), "is off, say good and dummy");
+            assert_detail(must_succeed(node_b, STEP_SWITCH_OFF, SITE_A), "is off, say good and dummy");
     }
 }
 
@@ -91,7 +92,7 @@ void only_the_holders_own_machine_is_a_proof(void **state)
     switches_off("naming");
     must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "naming points at another machine");
     text(site->watchdog_program, NAME_MAX_BYTES, "stays-on");
-    assert_says(must_succeed(node_a, STEP_WATCHDOG, SITE_A), "stays-on will reset the machine of site-a");
+    assert_detail(must_succeed(node_a, STEP_WATCHDOG, SITE_A), "stays-on will reset the machine of site-a");
     *lease = before;
 }
 
@@ -128,7 +129,7 @@ static void receive_says_what_is_missing(uint64_t received_lsn, bool stalled)
     *(stalled ? &node_b->runner.attempts->deadline_ms : &s->timeout_ms) = 0;
     r = result_of(node_b);
     assert_false(r->ok || r->position.known);
-    assert_says(r, " bytes are missing");
+    assert_detail(r, " bytes are missing");
     assert_in_range(strtoull(stalled ? strrchr(r->detail, ':') + 1 : r->detail, NULL, 10), 998 * received_lsn,
                     999 * received_lsn);
 }
@@ -140,7 +141,7 @@ void the_target_receives_what_the_old_primary_wrote(void **state)
     const struct step_result *r;
 
     (void)state;
-    assert_says(must_succeed(node_a, STEP_PREPARE, SITE_A), "the last checkpoint took");
+    assert_detail(must_succeed(node_a, STEP_PREPARE, SITE_A), "the last checkpoint took");
     begin_after_fence(node_b, STEP_RECEIVE, lsn);
     r = result_of(node_b);
     assert_true(r->ok && r->position.known && r->position.lsn >= lsn && r->position.gap_known);

@@ -115,10 +115,9 @@ const struct step_result *must_succeed(struct rig_node *n, enum step step, site_
     return r;
 }
 
-void assert_says(const struct step_result *r, const char *part)
+void assert_detail(const struct step_result *r, const char *part)
 {
-    if (strstr(r->detail, part) == NULL)
-        fail_msg("\"%s\" does not say \"%s\"", r->detail, part);
+    assert_says(r->detail, part);
 }
 
 void must_fail(struct rig_node *n, enum step step, site_id site, const char *part)
@@ -126,7 +125,7 @@ void must_fail(struct rig_node *n, enum step step, site_id site, const char *par
     const struct step_result *r = run_on(n, step, site);
 
     assert_false(r->ok);
-    assert_says(r, part);
+    assert_detail(r, part);
 }
 
 struct guard_wait {
@@ -144,11 +143,6 @@ static void on_guard(void *ctx, const struct guard_answer *answer, const struct 
     g->ended = true;
 }
 
-static void on_gone(void *ctx)
-{
-    *(bool *)ctx = true;
-}
-
 /* What the holder's renewal does. */
 instance_id open_guard(const char *path, epoch_t epoch)
 {
@@ -162,7 +156,7 @@ instance_id open_guard(const char *path, epoch_t epoch)
     guard_open_begin(g, now.answer.status.instance, epoch, now.answer.status.now_us, HOLD_MS, 5000, on_guard, &open);
     loop_until(&loop, &open.ended);
     assert_int_equal(open.status, STATUS_OK);
-    guard_client_destroy(g, on_gone, &gone);
+    guard_client_destroy(g, set_flag, &gone);
     loop_until(&loop, &gone);
     return now.answer.status.instance;
 }
@@ -178,7 +172,7 @@ void bypass_guard(const char *path, bool on, epoch_t epoch)
     guard_bypass_begin(g, on, now.answer.status.instance, epoch, 5000, on_guard, &bypass);
     loop_until(&loop, &bypass.ended);
     assert_int_equal(bypass.status, STATUS_OK);
-    guard_client_destroy(g, on_gone, &gone);
+    guard_client_destroy(g, set_flag, &gone);
     loop_until(&loop, &gone);
 }
 
@@ -219,14 +213,9 @@ static void make_servers(void)
 
 static void make_key(void)
 {
-    FILE *file;
-
     (void)snprintf(key_path, sizeof key_path, "%s/tsig.key", pg_fixture_dir());
     (void)snprintf(key_reference, sizeof key_reference, "file:%s", key_path);
-    file = fopen(key_path, "w");
-    assert_non_null(file);
-    (void)fprintf(file, "hmac-sha256:%s:%s\n", DNS_KEY_NAME, DNS_KEY_SECRET);
-    assert_int_equal(fclose(file), 0);
+    write_text(key_path, "hmac-sha256:%s:%s\n", DNS_KEY_NAME, DNS_KEY_SECRET);
     assert_int_equal(chmod(key_path, 0600), 0);
 }
 
@@ -356,10 +345,10 @@ int exec_rig_close(void **state)
     close_node(node_a);
     close_node(node_b);
     close_node(node_b_hasty);
-    http_client_close(http, on_gone, &gone);
+    http_client_close(http, set_flag, &gone);
     loop_until(&loop, &gone);
     gone = false;
-    resolver_close(resolver, on_gone, &gone);
+    resolver_close(resolver, set_flag, &gone);
     loop_until(&loop, &gone);
     dns_server_stop(&knot);
     (void)uv_run(&loop, UV_RUN_DEFAULT);

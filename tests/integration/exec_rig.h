@@ -46,7 +46,7 @@ void takeover(const char *action, const char *with);
 /* Assigns a new run of the step and brings its result. */
 const struct step_result *must_succeed(struct rig_node *n, enum step step, site_id site);
 void must_fail(struct rig_node *n, enum step step, site_id site, const char *part);
-void assert_says(const struct step_result *r, const char *part);
+void assert_detail(const struct step_result *r, const char *part);
 
 /* What the holder's renewal does; the server's instance. */
 instance_id open_guard(const char *path, epoch_t epoch);

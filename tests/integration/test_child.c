@@ -391,11 +391,9 @@ static int setup(void **state)
 
 static int teardown(void **state)
 {
-    char command[128];
-
     (void)state;
-    (void)snprintf(command, sizeof command, "rm -rf %s", directory);
-    return uv_loop_close(&loop) != 0 || system(command) != 0;
+    shell("rm -rf %s", directory);
+    return uv_loop_close(&loop);
 }
 
 AROUND_ALL_TESTS(setup, teardown);

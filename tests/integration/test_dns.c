@@ -98,8 +98,7 @@ static void assert_dig(const struct dns_server *s, const char *name, const char 
 
 static void assert_text(const char *part)
 {
-    if (strstr(o.err.text, part) == NULL)
-        fail_msg("'%s' is not in '%s'", part, o.err.text);
+    assert_says(o.err.text, part);
     assert_null(strstr(o.err.text, DNS_KEY_SECRET));
 }
 

@@ -22,7 +22,7 @@ static void sever_reports_the_frozen_position_and_its_gap(void **state)
     (void)state;
     assert_true(write_is_acknowledged(&primary, "CREATE TABLE t AS SELECT generate_series(1, 100) AS i"));
     r = must_succeed(node_b, STEP_SEVER, SITE_B);
-    assert_says(r, "timeline 1, gap not known");
+    assert_detail(r, "timeline 1, gap not known");
     assert_true(r->position.known);
     assert_false(r->position.gap_known);
     assert_int_equal(r->position.timeline, 1);
@@ -43,7 +43,7 @@ static void sever_reports_the_frozen_position_and_its_gap(void **state)
 static void reconnect_lets_it_stream_again(void **state)
 {
     (void)state;
-    assert_says(must_succeed(node_b, STEP_RECONNECT, SITE_B), "the WAL receiver may run again");
+    assert_detail(must_succeed(node_b, STEP_RECONNECT, SITE_B), "the WAL receiver may run again");
     pg_server_await(&standby, "SELECT status FROM pg_stat_wal_receiver", "streaming");
     (void)must_succeed(node_b, STEP_SEVER, SITE_B);
 }
@@ -59,7 +59,7 @@ static void sql_step(const char *login, const char *with, bool works, const char
     allowed_here.secret_count = 1;
     takeover("sql", with);
     if (works)
-        assert_says(must_succeed(node_b, STEP_TAKEOVER, SITE_B), part);
+        assert_detail(must_succeed(node_b, STEP_TAKEOVER, SITE_B), part);
     else
         must_fail(node_b, STEP_TAKEOVER, SITE_B, part);
 }
@@ -153,10 +153,10 @@ static void a_site_without_guard_is_not_promoted(void **state)
 static void promote_makes_a_primary_that_still_refuses_writes(void **state)
 {
     (void)state;
-    assert_says(must_succeed(node_b, STEP_PROMOTE, SITE_B), "ms: timeline 2 at 0/");
+    assert_detail(must_succeed(node_b, STEP_PROMOTE, SITE_B), "ms: timeline 2 at 0/");
     assert_string_equal(pg_server_sql(&standby, "SELECT pg_is_in_recovery()"), "f");
     assert_false(write_is_acknowledged(&standby, "INSERT INTO t VALUES (3)"));
-    assert_says(must_succeed(node_b, STEP_PROMOTE, SITE_B), "already primary on timeline 2");
+    assert_detail(must_succeed(node_b, STEP_PROMOTE, SITE_B), "already primary on timeline 2");
 }
 
 /* With equal numbers pg_rewind finds nothing to do, and the old server streams although it holds other writes. */
@@ -178,7 +178,7 @@ static void a_second_promotion_from_the_same_position_makes_another_timeline(voi
     state_now.services[0].mark.newest_timeline = 1;
     must_fail(e, STEP_PROMOTE, SITE_B, "the server at site-b was promoted to timeline 1 already");
     state_now.services[0].mark.newest_timeline = 3;
-    assert_says(must_succeed(e, STEP_PROMOTE, SITE_B), "ms: timeline 3 at 0/");
+    assert_detail(must_succeed(e, STEP_PROMOTE, SITE_B), "ms: timeline 3 at 0/");
     close_node(e);
     pg_server_signal_wait(&other, SIGINT);
     (void)snprintf(source, sizeof source, "host=%s port=%u user=postgres dbname=postgres", standby.socket_dir,
@@ -190,7 +190,7 @@ static void a_second_promotion_from_the_same_position_makes_another_timeline(voi
 static void checkpoint_makes_the_new_timeline_durable(void **state)
 {
     (void)state;
-    assert_says(must_succeed(node_b, STEP_CHECKPOINT, SITE_B), "checkpoint at site-b in ");
+    assert_detail(must_succeed(node_b, STEP_CHECKPOINT, SITE_B), "checkpoint at site-b in ");
     assert_string_equal(pg_server_sql(&standby, "SELECT timeline_id FROM pg_control_checkpoint()"), "2");
 }
 
@@ -222,7 +222,7 @@ static void canary_waits_for_the_guard_and_then_writes(void **state)
         turn(node_b);
     assert_true(last.result.ok);
     print_message("canary: %s\n", last.result.detail);
-    assert_says(&last.result, "under epoch 5");
+    assert_detail(&last.result, "under epoch 5");
     follow(node_b);
     assert_string_equal(pg_server_sql(&standby, "SELECT node || ' ' || epoch FROM coord.canary"), "2 5");
     assert_true(write_is_acknowledged(&standby, "INSERT INTO t VALUES (4)"));
@@ -306,7 +306,7 @@ static void run_starts_the_program_that_this_host_lists(void **state)
     memcpy(allowed_here.programs, listed, sizeof listed);
     allowed_here.program_count = sizeof listed / sizeof listed[0];
     takeover("run", "{\"program\": \"good\"}");
-    assert_says(must_succeed(node_b, STEP_TAKEOVER, SITE_B), "good ended well after ");
+    assert_detail(must_succeed(node_b, STEP_TAKEOVER, SITE_B), "good ended well after ");
     takeover("run", "{\"program\": \"bad\"}");
     must_fail(node_b, STEP_TAKEOVER, SITE_B, "/bin/sh: exit code 3; to see its output");
     takeover("run", "{\"program\": \"hanging\"}");
@@ -363,7 +363,7 @@ static void kubernetes_is_a_cluster_that_this_host_lists(void **state)
     *list = (struct allowed_list){ .record = action_named("kubernetes")->listed, .count = 1 };
     assert_int_equal(json_to_record(cluster, list->record, list->items[0], NULL), STATUS_OK);
     json_free(cluster);
-    assert_says(must_succeed(node_b, STEP_TAKEOVER, SITE_B), "3 workloads ready after ");
+    assert_detail(must_succeed(node_b, STEP_TAKEOVER, SITE_B), "3 workloads ready after ");
     takeover("kubernetes", "{\"cluster\": \"dr\", \"apply\": \"production\"}");
     must_fail(node_b, STEP_TAKEOVER, SITE_B, "this host lists no manifests for the Kubernetes cluster dr: make it - {");
     takeover("kubernetes",
@@ -389,7 +389,7 @@ static void http_waits_for_the_health_page_of_the_new_site(void **state)
     script_server_stop(&health);
     must_fail(node_b_hasty, STEP_TAKEOVER, SITE_B, "it waited for 2xx from http://127.0.0.1:");
     health_answers("HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n");
-    assert_says(must_succeed(node_b, STEP_TAKEOVER, SITE_B), "204 from http://127.0.0.1:");
+    assert_detail(must_succeed(node_b, STEP_TAKEOVER, SITE_B), "204 from http://127.0.0.1:");
     takeover("http", "{\"status\": \"200\"}");
     must_fail(node_b_hasty, STEP_TAKEOVER, SITE_B, "it waited for 200 from http://127.0.0.1:");
     script_server_stop(&health);
@@ -425,7 +425,7 @@ static void http_sends_what_is_said_and_waits_for_the_text(void **state)
     assert_non_null(strstr(health.received, "Content-Type: application/json\r\n"));
     assert_non_null(strstr(health.received, "\r\n\r\n{\"site\": 2}"));
     memcpy(strstr(state_now.services[0].config.takeover[0].with, "starting"), "ready\"}", sizeof "ready\"}");
-    assert_says(must_succeed(node_b, STEP_TAKEOVER, SITE_B), "200 from http://127.0.0.1:");
+    assert_detail(must_succeed(node_b, STEP_TAKEOVER, SITE_B), "200 from http://127.0.0.1:");
     script_server_stop(&health);
 }
 
@@ -440,7 +440,7 @@ static void http_asks_the_new_site_itself_and_bounds_the_answer(void **state)
     (void)snprintf(with, sizeof with, "{\"url\": \"http://app.invalid:%u/\", \"at_site\": true}",
                    (unsigned)health.port);
     takeover("http", with);
-    assert_says(must_succeed(node_b, STEP_TAKEOVER, SITE_B), "200 from http://app.invalid:");
+    assert_detail(must_succeed(node_b, STEP_TAKEOVER, SITE_B), "200 from http://app.invalid:");
     text(site->publish_address, sizeof site->publish_address, "127.10.2.1");
     script_server_stop(&health);
     health_answers(NULL);
@@ -498,7 +498,7 @@ static void wait_lets_its_time_pass(void **state)
 {
     (void)state;
     takeover("wait", "{\"for\": 10}");
-    assert_says(must_succeed(node_b, STEP_TAKEOVER, SITE_B), "waited for ");
+    assert_detail(must_succeed(node_b, STEP_TAKEOVER, SITE_B), "waited for ");
     takeover("wait", "{\"for\": 600000}");
     must_fail(node_b_hasty, STEP_TAKEOVER, SITE_B, "it waited for 10 min to pass");
 }

@@ -124,16 +124,11 @@ static void expect(struct outcome *o, enum status status)
     assert_int_equal(o->err.status, status);
 }
 
-static void on_closed(void *ctx)
-{
-    *(bool *)ctx = true;
-}
-
 static void destroy(struct guard_client *g)
 {
     bool closed = false;
 
-    guard_client_destroy(g, on_closed, &closed);
+    guard_client_destroy(g, set_flag, &closed);
     assert_false(closed);
     while (!closed)
         assert_true(uv_run(&loop, UV_RUN_ONCE) != 0);

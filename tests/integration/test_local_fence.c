@@ -49,11 +49,6 @@ static void on_answer(void *ctx, const struct guard_answer *answer, const struct
     o->err = err != NULL ? *err : ERROR_NONE;
 }
 
-static void on_closed(void *ctx)
-{
-    *(bool *)ctx = true;
-}
-
 static void expect(const struct outcome *o, enum status status)
 {
     if (o->err.status != status)
@@ -93,8 +88,7 @@ static struct error not_proven(const struct pg_server *s, const char *socket, ep
     struct outcome o = fence(s, socket, request, STATUS_TIMED_OUT);
 
     assert_int_equal(fence_proof_of(&o.result, OTHER), FENCE_UNPROVEN);
-    if (strstr(o.err.text, why) == NULL)
-        fail_msg("'%s' is not in: %s", why, o.err.text);
+    assert_says(o.err.text, why);
     return o.err;
 }
 
@@ -124,7 +118,7 @@ static struct guard_status guard_status(void)
             break;
         (void)usleep(50 * 1000);
     }
-    guard_client_destroy(g, on_closed, &closed);
+    guard_client_destroy(g, set_flag, &closed);
     loop_until(&loop, &closed);
     expect(&o, STATUS_OK);
     return o.answer.status;
@@ -140,7 +134,7 @@ static void guard_open(epoch_t epoch)
     guard_open_begin(g, now.instance, epoch, now.now_us, 60000, PATIENCE_MS, on_answer, &o);
     loop_until(&loop, &o.ended);
     expect(&o, STATUS_OK);
-    guard_client_destroy(g, on_closed, &closed);
+    guard_client_destroy(g, set_flag, &closed);
     loop_until(&loop, &closed);
 }
 
@@ -183,21 +177,15 @@ TEST(the_guard_is_found_in_settings_that_stand_elsewhere)
 {
     const struct child_config child = { .supervise_path = SUPERVISE };
     struct outcome o = { .ended = false };
-    char command[900];
 
-    (void)snprintf(command, sizeof command,
-                   "cd %s && mv postgresql.conf ../elsewhere.conf && mv postmaster.opts ../kept.opts &&"
-                   " echo 'postgres \"-D\" \"%s\" \"-c\" \"config_file=%s/elsewhere.conf\"' > postmaster.opts",
-                   guarded.data_dir, guarded.data_dir, pg_fixture_dir());
-    assert_int_equal(system(command), 0);
+    shell("cd %s && mv postgresql.conf ../elsewhere.conf && mv postmaster.opts ../kept.opts &&"
+          " echo 'postgres \"-D\" \"%s\" \"-c\" \"config_file=%s/elsewhere.conf\"' > postmaster.opts",
+          guarded.data_dir, guarded.data_dir, pg_fixture_dir());
     (void)preload_begin(&loop, &child, PG_BIN_DIR, guarded.data_dir, PATIENCE_MS, on_preload, &o);
     loop_until(&loop, &o.ended);
     expect(&o, STATUS_OK);
     assert_true(o.preloaded);
-    (void)snprintf(command, sizeof command,
-                   "cd %s && mv ../elsewhere.conf postgresql.conf && mv ../kept.opts postmaster.opts",
-                   guarded.data_dir);
-    assert_int_equal(system(command), 0);
+    shell("cd %s && mv ../elsewhere.conf postgresql.conf && mv ../kept.opts postmaster.opts", guarded.data_dir);
 }
 
 TEST(a_running_guarded_server_is_proven_closed)
@@ -375,15 +363,11 @@ TEST(orphans_are_ended_before_anything_is_proven)
 /* Its guard is closed, and the next start without lease_guard would take writes. */
 TEST(a_closed_server_that_is_not_sealed_is_not_proven)
 {
-    char command[600];
-
     (void)guard_status(); /* waits for the guard's worker */
-    (void)snprintf(command, sizeof command, "cd %s && mkdir lease_guard.seal && rm -f standby.signal",
-                   guarded.data_dir);
-    assert_int_equal(system(command), 0); /* the guard cannot write it again */
+    shell("cd %s && mkdir lease_guard.seal && rm -f standby.signal",
+          guarded.data_dir); /* the guard cannot write it again */
     (void)not_proven(&guarded, guard_socket, 7, 500, "has not sealed its directory");
-    (void)snprintf(command, sizeof command, "rmdir %s/lease_guard.seal", guarded.data_dir);
-    assert_int_equal(system(command), 0);
+    shell("rmdir %s/lease_guard.seal", guarded.data_dir);
     (void)proven(&guarded, guard_socket, 7, false);
 }
 

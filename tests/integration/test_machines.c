@@ -41,11 +41,6 @@ static void on_lack(void *ctx, const struct service_config *service, const struc
     text_add(lacks, sizeof lacks, "%s: %s; %s\n", service->name, lack->what, lack->fix);
 }
 
-static void on_closed(void *ctx)
-{
-    *(bool *)ctx = true;
-}
-
 TEST(one_that_does_not_answer_is_told_before_it_is_needed)
 {
     static const char *const programs[] = { "off-a", "own", "off-c" };
@@ -80,7 +75,7 @@ TEST(one_that_does_not_answer_is_told_before_it_is_needed)
         (void)uv_run(&loop, UV_RUN_ONCE);
         machines_lack(m, on_lack, NULL);
     }
-    machines_close(m, on_closed, &closed); /* while the next one is asked */
+    machines_close(m, set_flag, &closed); /* while the next one is asked */
     while (!closed)
         (void)uv_run(&loop, UV_RUN_ONCE);
     assert_int_equal(uv_loop_close(&loop), 0);

@@ -104,17 +104,12 @@ static int begin(void **state)
     return 0;
 }
 
-static void on_closed(void *ctx)
-{
-    *(bool *)ctx = true;
-}
-
 static int end(void **state)
 {
     bool closed = false;
 
     (void)dns_rig_thaw(state);
-    names_close(names, on_closed, &closed);
+    names_close(names, set_flag, &closed);
     while (!closed)
         (void)uv_run(&loop, UV_RUN_ONCE);
     return 0;

@@ -173,16 +173,11 @@ TEST(a_wrong_name_is_refused_and_a_cancel_answers)
     assert_int_equal(o.err.status, STATUS_CANCELED);
 }
 
-static void on_closed(void *ctx)
-{
-    *(bool *)ctx = true;
-}
-
 static void close_resolver(struct resolver *r)
 {
     bool closed = false;
 
-    resolver_close(r, on_closed, &closed);
+    resolver_close(r, set_flag, &closed);
     assert_false(closed);
     while (!closed)
         (void)uv_run(&loop, UV_RUN_ONCE);
@@ -394,7 +389,7 @@ static int teardown(void **state)
     bool closed = false;
 
     (void)state;
-    http_client_close(client, on_closed, &closed);
+    http_client_close(client, set_flag, &closed);
     while (!closed)
         (void)uv_run(&loop, UV_RUN_ONCE);
     close_resolver(resolver);

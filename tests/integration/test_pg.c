@@ -80,16 +80,11 @@ static struct outcome query(struct pg *pg, const char *sql, const char *const *p
     return o;
 }
 
-static void on_closed(void *ctx)
-{
-    *(bool *)ctx = true;
-}
-
 static void destroy_pg(struct pg *pg)
 {
     bool closed = false;
 
-    pg_destroy(pg, on_closed, &closed);
+    pg_destroy(pg, set_flag, &closed);
     assert_false(closed);
     loop_until(&loop, &closed);
 }

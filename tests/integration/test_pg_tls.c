@@ -57,11 +57,6 @@ static void on_answer(void *ctx, const struct pg_result *result, const struct er
         (void)snprintf(o->first, sizeof o->first, "%s", result->cells[0][0]);
 }
 
-static void on_closed(void *ctx)
-{
-    *(bool *)ctx = true;
-}
-
 /* Connects, and asks whether this session is encrypted. */
 static struct outcome encrypted(const struct pg_login *login)
 {
@@ -79,7 +74,7 @@ static struct outcome encrypted(const struct pg_login *login)
                        &o);
         loop_until(&loop, &o.ended);
     }
-    pg_destroy(pg, on_closed, &closed);
+    pg_destroy(pg, set_flag, &closed);
     loop_until(&loop, &closed);
     return o;
 }
@@ -99,8 +94,7 @@ static void must_fail(const struct pg_login *with, const char *part)
     struct outcome o = encrypted(with);
 
     assert_int_equal(o.err.status, STATUS_INVALID); /* nothing is learned of the database */
-    if (strstr(o.err.text, part) == NULL)
-        fail_msg("\"%s\" does not say \"%s\"", o.err.text, part);
+    assert_says(o.err.text, part);
 }
 
 TEST(a_server_is_believed_by_the_name_it_is_called)
@@ -237,7 +231,6 @@ static void make_certificates(void)
 static int create(void **state)
 {
     char settings[900];
-    FILE *hba;
 
     (void)state;
     assert_int_equal(unshare(CLONE_NEWNET), 0);
@@ -246,10 +239,7 @@ static int create(void **state)
     (void)snprintf(settings, sizeof settings,
                    "listen_addresses = '*'\nhba_file = '%s'\nssl = on\nssl_cert_file = '%s'\nssl_key_file = '%s'",
                    at("hba"), at("db.crt"), at("db.key"));
-    hba = fopen(at("hba"), "w");
-    assert_non_null(hba);
-    assert_true(fputs("local all all trust\nhost all all all trust\n", hba) > 0);
-    assert_int_equal(fclose(hba), 0);
+    write_text(at("hba"), "local all all trust\nhost all all all trust\n");
     pg_server_create(&server, "server", settings);
     return uv_loop_init(&loop);
 }

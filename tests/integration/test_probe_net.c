@@ -42,16 +42,11 @@ static void reset(void)
     memset(&o, 0, sizeof o);
 }
 
-static void on_closed(void *ctx)
-{
-    *(bool *)ctx = true;
-}
-
 static void close_probe(struct probe *p)
 {
     bool closed = false;
 
-    p->close(p, on_closed, &closed);
+    p->close(p, set_flag, &closed);
     while (!closed)
         (void)uv_run(&loop, UV_RUN_ONCE);
 }
@@ -119,11 +114,11 @@ static int teardown(void **state)
     bool closed = false;
 
     (void)state;
-    http_client_close(client, on_closed, &closed);
+    http_client_close(client, set_flag, &closed);
     while (!closed)
         (void)uv_run(&loop, UV_RUN_ONCE);
     closed = false;
-    resolver_close(resolver, on_closed, &closed);
+    resolver_close(resolver, set_flag, &closed);
     while (!closed)
         (void)uv_run(&loop, UV_RUN_ONCE);
     return uv_loop_close(&loop);

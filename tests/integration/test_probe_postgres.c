@@ -54,16 +54,11 @@ static struct probe *probe_of(enum postgres_look look, const char *conninfo)
                                  &(struct probe_postgres_config){ .conninfo = conninfo, .look = look, .node = 2 });
 }
 
-static void on_closed(void *ctx)
-{
-    *(bool *)ctx = true;
-}
-
 static void close_probe(struct probe *probe)
 {
     bool closed = false;
 
-    probe->close(probe, on_closed, &closed);
+    probe->close(probe, set_flag, &closed);
     loop_until(&loop, &closed);
 }
 

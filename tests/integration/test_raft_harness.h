@@ -66,7 +66,5 @@ void cluster_expect_all(struct cluster *c, uint64_t count);
 void cluster_receipt(struct cluster *c, unsigned id);
 
 int64_t cluster_now_ms(void);
-/* Runs a shell command that must succeed. */
-void shell(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 #endif

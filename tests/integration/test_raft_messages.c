@@ -202,7 +202,7 @@ TEST(what_follows_a_burst_arrives_though_the_peer_closes)
     connect_both(context("node1", "ca"), context("node2", "ca"));
     while (sent < BURST + 1)
         assert_int_equal(send_from(&two, 8), STATUS_OK);
-    messages_close(two.messages, on_closed, &closed);
+    messages_close(two.messages, set_flag, &closed);
     two.messages = NULL;
     await(&closed);
     while (connected(one.messages, 2))

@@ -54,8 +54,7 @@ static void expect_refused(unsigned id, const char *because)
     int status = cluster_start_refused(&cluster, id, text, sizeof text);
     if (status != 1 && status != 42)
         fail_msg("ended with %d instead of a clean refusal: %s", status, text);
-    if (strstr(text, because) == NULL)
-        fail_msg("'%s' does not say '%s'", text, because);
+    assert_says(text, because);
 }
 
 /* The first file in the node's raft/ whose name begins with `begin`. */

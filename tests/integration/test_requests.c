@@ -210,18 +210,13 @@ static int begin(void **state)
     return 0;
 }
 
-static void on_closed(void *ctx)
-{
-    *(bool *)ctx = true;
-}
-
 /* In the middle of a question, mostly. */
 static int end(void **state)
 {
     bool closed = false;
 
     (void)state;
-    requests_close(requests, on_closed, &closed);
+    requests_close(requests, set_flag, &closed);
     while (!closed)
         (void)uv_run(&loop, UV_RUN_ONCE);
     return 0;
@@ -250,9 +245,9 @@ static int teardown(void **state)
     (void)state;
     for (unsigned i = 0; i < 2; i++)
         script_server_stop(&sites[i].server);
-    http_client_close(http, on_closed, &closed);
+    http_client_close(http, set_flag, &closed);
     (void)uv_run(&loop, UV_RUN_DEFAULT);
-    resolver_close(resolver, on_closed, &closed);
+    resolver_close(resolver, set_flag, &closed);
     (void)uv_run(&loop, UV_RUN_DEFAULT);
     free(applied);
     return closed ? uv_loop_close(&loop) : 1;

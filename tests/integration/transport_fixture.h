@@ -84,11 +84,6 @@ static void node_open(struct node *n, node_id id, struct tls_context *tls)
         fail_msg("%s", err.text);
 }
 
-static void on_closed(void *ctx)
-{
-    *(bool *)ctx = true;
-}
-
 static void await(const bool *flag)
 {
     while (!*flag)
@@ -99,7 +94,7 @@ static void close_channel(struct channel *channel)
 {
     bool closed = channel == NULL;
     if (!closed)
-        channel_close(channel, on_closed, &closed);
+        channel_close(channel, set_flag, &closed);
     await(&closed);
 }
 
@@ -108,8 +103,8 @@ static void node_close(struct node *n)
     bool messages_closed = n->messages == NULL, closed = false;
     close_channel(n->channel);
     if (!messages_closed)
-        messages_close(n->messages, on_closed, &messages_closed);
-    transport_close(n->transport, on_closed, &closed);
+        messages_close(n->messages, set_flag, &messages_closed);
+    transport_close(n->transport, set_flag, &closed);
     await(&messages_closed);
     await(&closed);
     transport_destroy(n->transport);

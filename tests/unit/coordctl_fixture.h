@@ -36,13 +36,4 @@ static inline void change_services(const char *old, const char *new)
     assert_int_equal(run_with(replaced(out, old, new), "apply", "-f", "-"), 0);
 }
 
-static inline void put_file(const char *path, const char *text, const char *more)
-{
-    FILE *file = fopen(path, "we");
-
-    assert_non_null(file);
-    assert_true(fprintf(file, "%s%s", text, more) >= 0);
-    assert_int_equal(fclose(file), 0);
-}
-
 #endif

@@ -65,15 +65,10 @@ void begin(struct http_server_options options)
     assert_int_equal(http_server_listen(server, path, &err), STATUS_OK);
 }
 
-void on_closed(void *ctx)
-{
-    *(bool *)ctx = true;
-}
-
 void end(void)
 {
     bool closed = false;
-    http_server_destroy(server, on_closed, &closed);
+    http_server_destroy(server, set_flag, &closed);
     while (!closed)
         (void)uv_run(&loop, UV_RUN_ONCE);
     assert_int_equal(access(path, F_OK), -1); /* the socket file is gone */

@@ -28,6 +28,5 @@ char *get_until(int fd, const char *needle);
 void pump_until(const bool *flag, const unsigned *counter, unsigned value);
 /* One connection, one request, everything that comes back until the server closes. */
 char *whole(const char *request);
-void on_closed(void *ctx); /* sets the bool */
 
 #endif

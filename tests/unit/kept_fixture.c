@@ -1,6 +1,5 @@
 #include "kept_fixture.h"
 
-#include <ftw.h>
 #include <sys/stat.h>
 
 void kept_place_open(struct kept_place *p)
@@ -15,15 +14,9 @@ void kept_place_open(struct kept_place *p)
     assert_int_equal(mkdir(node, 0700), 0);
 }
 
-static int remove_one(const char *path, const struct stat *st, int type, struct FTW *at)
-{
-    (void)st, (void)type, (void)at;
-    return remove(path);
-}
-
 void kept_place_close(struct kept_place *p)
 {
-    assert_int_equal(nftw(p->data_dir, remove_one, 8, FTW_DEPTH | FTW_PHYS), 0);
+    shell("rm -r %s", p->data_dir);
     assert_int_equal(uv_loop_close(&p->loop), 0);
     core_teardown((void **)&p->core);
 }

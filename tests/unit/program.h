@@ -11,10 +11,4 @@ extern char program_out[PROGRAM_TEXT_MAX_BYTES], program_err[PROGRAM_TEXT_MAX_BY
  * its exit code; asserts by cmocka that it ended by itself (a sanitizer's abort does not). */
 int program_run(const char *program, const char *input, const char *const *arguments);
 
-#define assert_says(text, part)                                                                                        \
-    do {                                                                                                               \
-        if (strstr(text, part) == NULL)                                                                                \
-            fail_msg("'%s' is not in: %s", part, text);                                                                \
-    } while (0)
-
 #endif

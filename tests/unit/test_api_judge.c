@@ -298,8 +298,7 @@ TEST_ON(without_a_leader_what_this_node_does_is_the_news, struct core *k)
 
         api_judge(&k->state, APP, &promises, k->now_ms, &out);
         assert_int_equal(out.health, rows[i].health);
-        if (strstr(out.summary, rows[i].says) == NULL)
-            fail_msg("\"%s\" does not say \"%s\"", out.summary, rows[i].says);
+        assert_says(out.summary, rows[i].says);
         assert_int_equal(strncmp(out.way_out, "start coordinators until a majority runs: c1, c2", 48), 0);
         assert_int_equal(strstr(out.way_out, "Breaking the glass") != NULL, rows[i].serving == SERVING_CLOSED);
     }

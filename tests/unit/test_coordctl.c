@@ -330,7 +330,7 @@ TEST(a_services_file_is_compared_and_applied)
 
     api_fixture_begin(FIXTURE_READY);
     (void)snprintf(path, sizeof path, "%s/s.yaml", directory);
-    put_file(path, yaml, "");
+    write_text(path, "%s", yaml);
     assert_int_equal(run("diff", "-f", path), 0);
     assert_string_equal(out, "~ services/app/max_lag: 1MiB -> 2MiB\n1 change to version 1; nothing was applied\n");
     (void)snprintf(long_name, sizeof long_name, "--file=%s", path);
@@ -369,16 +369,16 @@ TEST(configuration_is_checked_without_a_node)
     char path[128];
 
     (void)snprintf(path, sizeof path, "%s/s.yaml", directory);
-    put_file(path, yaml, "");
+    write_text(path, "%s", yaml);
     assert_int_equal(run("config", "check", path), 0);
     assert_says(out, ": ok (services file)\n");
-    put_file(path, "node: x\nlisten: 7\n", "");
+    write_text(path, "node: x\nlisten: 7\n");
     assert_int_equal(run("config", "check", path), 1);
     assert_says(err,
                 "s.yaml:2:9: error: key 'listen': expected a numeric address and port (127.0.0.1:7400), got '7'\n");
     assert_int_equal(run("config", "check", path, "--json"), 1);
     assert_string_equal(json_look_text(parsed(), "status"), "invalid");
-    put_file(path, "x: 1\n", "");
+    write_text(path, "x: 1\n");
     assert_int_equal(run("config", "check", path), 1);
     assert_says(err, "neither a node's file");
     assert_int_equal(run("config", "sample", "node"), 0);
@@ -399,12 +399,12 @@ TEST(files_are_compared_with_each_other)
 
     (void)snprintf(services, sizeof services, "%s/s.yaml", directory);
     (void)snprintf(host, sizeof host, "%s/a1.yaml", directory);
-    put_file(services, yaml, "      - { step: app, action: run, with: { program: start-app } }\n");
-    put_file(host, node, "");
+    write_text(services, "%s      - { step: app, action: run, with: { program: start-app } }\n", yaml);
+    write_text(host, "%s", node);
     assert_int_equal(run("config", "check", services, host), 1);
     assert_says(err,
                 "a1.yaml:1:1: error: service app: this host lists no program start-app; add - { name: start-app, ");
-    put_file(host, node, "programs:\n  - { name: start-app, run: [ \"/bin/true\" ] }\n");
+    write_text(host, "%sprograms:\n  - { name: start-app, run: [ \"/bin/true\" ] }\n", node);
     assert_int_equal(run("config", "check", services, host), 0);
     (void)unlink(services);
     (void)unlink(host);

@@ -47,7 +47,7 @@ static void promote(const char *certificate)
 
 static void write_file(const char *name, const char *text)
 {
-    put_file(tls_fixture_path(name, "html"), text, "");
+    write_text(tls_fixture_path(name, "html"), "%s", text);
 }
 
 TEST(a_page_is_checked_by_coordctl_and_its_record_by_openssl_alone)

@@ -12,8 +12,7 @@ static site_id candidate(struct core *k)
 
 static void assert_why(const char *part)
 {
-    if (strstr(why, part) == NULL)
-        fail_msg("\"%s\" does not say \"%s\"", why, part);
+    assert_says(why, part);
 }
 
 static bool due(struct core *k, enum step step)

@@ -5,13 +5,12 @@
 
 static const struct raft_timing metro = { .heartbeat_ms = 60, .election_ms = 300 };
 
-static void assert_says(const struct timing *t, const struct raft_timing *raft, const char *part)
+static void assert_refused_with(const struct timing *t, const struct raft_timing *raft, const char *part)
 {
     struct error err = ERROR_NONE;
 
     assert_int_equal(timing_check(t, raft, &err), STATUS_INVALID);
-    if (strstr(err.text, part) == NULL)
-        fail_msg("\"%s\" does not say \"%s\"", err.text, part);
+    assert_says(err.text, part);
 }
 
 TEST(every_profile_fits_itself)
@@ -31,8 +30,8 @@ TEST(a_slow_raft_does_not_fit_a_short_ttl)
     struct timing t = timing_of(PROFILE_METRO);
     struct raft_timing raft = raft_timing_of(PROFILE_CAUTIOUS);
 
-    assert_says(&t, &raft, "ttl - margin (1800 ms) must be at least renew + 4 * election + 2 * RTT (12800 ms");
-    assert_says(&t, &raft, "raise ttl or choose a faster node timing");
+    assert_refused_with(&t, &raft, "ttl - margin (1800 ms) must be at least renew + 4 * election + 2 * RTT (12800 ms");
+    assert_refused_with(&t, &raft, "raise ttl or choose a faster node timing");
 }
 
 TEST(the_span_left_after_the_margin_bridges_a_split_vote_exactly)
@@ -42,7 +41,7 @@ TEST(the_span_left_after_the_margin_bridges_a_split_vote_exactly)
     t.ttl_ms = t.margin_ms + t.renew_ms + 4 * metro.election_ms + metro.heartbeat_ms;
     assert_int_equal(timing_check(&t, &metro, NULL), STATUS_OK);
     t.ttl_ms--;
-    assert_says(&t, &metro, "must be at least");
+    assert_refused_with(&t, &metro, "must be at least");
 }
 
 TEST(a_margin_is_below_the_ttl_and_covers_a_freeze)
@@ -50,9 +49,9 @@ TEST(a_margin_is_below_the_ttl_and_covers_a_freeze)
     struct timing t = timing_of(PROFILE_METRO);
 
     t.margin_ms = t.ttl_ms;
-    assert_says(&t, &metro, "margin (2000 ms) must be below ttl (2000 ms)");
+    assert_refused_with(&t, &metro, "margin (2000 ms) must be below ttl (2000 ms)");
     t.margin_ms = MARGIN_MS_MIN - 1;
-    assert_says(&t, &metro, "at least 100 ms: it covers a freeze");
+    assert_refused_with(&t, &metro, "at least 100 ms: it covers a freeze");
 }
 
 TEST(an_opinion_is_never_formed_from_one_look)
@@ -60,10 +59,10 @@ TEST(an_opinion_is_never_formed_from_one_look)
     struct timing t = timing_of(PROFILE_METRO);
 
     t.probe_fall = 1;
-    assert_says(&t, &metro, "fall at least 2");
+    assert_refused_with(&t, &metro, "fall at least 2");
     t = timing_of(PROFILE_METRO);
     t.probe_rise = 0;
-    assert_says(&t, &metro, "above zero");
+    assert_refused_with(&t, &metro, "above zero");
 }
 
 TEST(a_rise_or_fall_that_is_never_reached_is_refused)
@@ -71,10 +70,10 @@ TEST(a_rise_or_fall_that_is_never_reached_is_refused)
     struct timing t = timing_of(PROFILE_METRO);
 
     t.probe_fall = PROBE_LOOKS_MAX + 1;
-    assert_says(&t, &metro, "at most 100");
+    assert_refused_with(&t, &metro, "at most 100");
     t = timing_of(PROFILE_METRO);
     t.probe_rise = UINT32_MAX;
-    assert_says(&t, &metro, "at most 100");
+    assert_refused_with(&t, &metro, "at most 100");
 }
 
 TEST(numbers_of_zero_are_refused)
@@ -83,13 +82,13 @@ TEST(numbers_of_zero_are_refused)
 
     t = timing_of(PROFILE_METRO);
     t.renew_ms = 0;
-    assert_says(&t, &metro, "above zero");
+    assert_refused_with(&t, &metro, "above zero");
     t = timing_of(PROFILE_METRO);
     t.probe_interval_ms = 0;
-    assert_says(&t, &metro, "above zero");
+    assert_refused_with(&t, &metro, "above zero");
     t = timing_of(PROFILE_METRO);
     t.probe_timeout_ms = 0;
-    assert_says(&t, &metro, "above zero");
+    assert_refused_with(&t, &metro, "above zero");
 }
 
 TEST(extreme_numbers_do_not_overflow)
@@ -98,10 +97,10 @@ TEST(extreme_numbers_do_not_overflow)
     struct raft_timing raft = { .heartbeat_ms = UINT32_MAX, .election_ms = UINT32_MAX };
 
     t.ttl_ms = TTL_MS_MAX + 1;
-    assert_says(&t, &metro, "at most 600000 ms");
+    assert_refused_with(&t, &metro, "at most 600000 ms");
     t.ttl_ms = TTL_MS_MAX;
     t.renew_ms = UINT32_MAX;
-    assert_says(&t, &raft, "must be at least");
+    assert_refused_with(&t, &raft, "must be at least");
 }
 
 TEST(the_leader_counts_a_ttl_and_the_drift_and_never_less)

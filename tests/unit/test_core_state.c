@@ -9,8 +9,7 @@ static void assert_broken(struct core *k, const char *part)
 
     assert_int_equal(state_check(&k->state, &err), STATUS_FAILED);
     assert_int_equal(state_check(&k->state, NULL), STATUS_FAILED);
-    if (strstr(err.text, part) == NULL)
-        fail_msg("\"%s\" does not say \"%s\"", err.text, part);
+    assert_says(err.text, part);
 }
 
 TEST_ON(a_healthy_state_is_sound, struct core *k)

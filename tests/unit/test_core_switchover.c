@@ -61,8 +61,7 @@ static bool undone(struct core *k, const char *why)
 {
     if (!leader_proposes(k, COMMAND_OPERATION_ABORT))
         return false;
-    if (strstr(next.operation_abort.reason, why) == NULL)
-        fail_msg("'%s' is not why: %s", why, next.operation_abort.reason);
+    assert_says(next.operation_abort.reason, why);
     return true;
 }
 

@@ -33,11 +33,8 @@ static bool has_process_id(const char *text)
 {
     struct data_dir_state found;
     struct error err = ERROR_NONE;
-    FILE *file = fopen(path, "we");
 
-    assert_non_null(file);
-    assert_true(fputs(text, file) >= 0);
-    assert_int_equal(fclose(file), 0);
+    write_text(path, "%s", text);
     if (data_dir_do(folder, &inspect, &found, &err) == STATUS_OK)
         assert_int_equal(found.life, DATA_DIR_EMPTY);
     return strstr(err.text, "holds no process id") == NULL;

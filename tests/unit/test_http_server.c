@@ -55,7 +55,7 @@ TEST(a_left_over_socket_is_taken_and_a_served_one_is_not)
     assert_non_null(strstr(err.text, "is served by another process"));
     assert_int_equal(http_server_listen(second, directory, &err), STATUS_REFUSED);
     assert_non_null(strstr(err.text, "is no socket"));
-    http_server_destroy(second, on_closed, &closed);
+    http_server_destroy(second, set_flag, &closed);
     pump_until(&closed, NULL, 0);
     assert_int_equal(access(path, F_OK), 0);
     end();

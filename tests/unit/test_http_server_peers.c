@@ -181,7 +181,7 @@ TEST(closing_the_server_closes_every_connection_and_waits_for_answers)
     pump_until(NULL, &handled, 2);
     {
         struct http_exchange *unanswered = kept;
-        http_server_destroy(server, on_closed, &closed);
+        http_server_destroy(server, set_flag, &closed);
         pump_until(NULL, &gone, 1);
         for (int i = 0; i < 20; i++)
             (void)uv_run(&loop, UV_RUN_NOWAIT);

@@ -435,7 +435,7 @@ TEST(an_address_that_cannot_be_listened_on_is_told)
     assert_int_equal(http_server_listen_tcp(second, "localhost:80", NULL, &err), STATUS_INVALID);
     assert_int_equal(http_server_listen_tcp(second, server_address, NULL, &err), STATUS_FAILED);
     assert_non_null(strstr(err.text, "address already in use"));
-    http_server_destroy(second, on_closed, &closed);
+    http_server_destroy(second, set_flag, &closed);
     while (!closed)
         (void)uv_run(&loop, UV_RUN_ONCE);
     end();

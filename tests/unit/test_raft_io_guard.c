@@ -90,8 +90,7 @@ static void expect_dead(struct rig *r, const char *because)
     unsigned done = r->appends_done, puts = r->puts_done;
     unsigned ticks = r->ticks, messages = r->messages, sends = r->sends, after = r->after;
     assert_int_equal(r->fatals, 1);
-    if (strstr(r->reason, because) == NULL)
-        fail_msg("'%s' does not say '%s'", r->reason, because);
+    assert_says(r->reason, because);
     r->fail = 0;
     rig_tick(r, 100);
     rig_receive(r, RAFT_APPEND_ENTRIES, 1);

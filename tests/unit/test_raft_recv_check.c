@@ -13,8 +13,7 @@ static void expect_refused(struct rig *r, struct raft_message *m, const char *be
     r->recv(&r->inner, m);
     assert_int_equal(r->messages, messages);
     assert_non_null(r->refused);
-    if (strstr(r->refused, because) == NULL)
-        fail_msg("'%s' does not say '%s'", r->refused, because);
+    assert_says(r->refused, because);
 }
 
 TEST_ON(a_leader_is_sent_no_entries_of_its_own_term, struct rig *r)

@@ -42,8 +42,7 @@ static void expect_refused(enum status status, const char *from, const char *sai
 {
     assert_int_equal(read_it(from), status);
     assert_int_equal(err.status, status);
-    if (strstr(err.text, said) == NULL)
-        fail_msg("'%s' does not say '%s'", err.text, said);
+    assert_says(err.text, said);
 }
 
 TEST(the_first_line_of_a_file_is_the_secret)

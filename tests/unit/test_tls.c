@@ -323,15 +323,6 @@ static void expect_no_context(const char *name, const char *key, const char *aut
     expect_text(&err, status, said);
 }
 
-static void write_file(const char *name, const char *ending, const char *text)
-{
-    FILE *file = fopen(tls_fixture_path(name, ending), "we");
-
-    assert_non_null(file);
-    assert_true(fputs(text, file) >= 0);
-    assert_int_equal(fclose(file), 0);
-}
-
 TEST(each_bad_file_is_named_with_what_is_wrong)
 {
     expect_no_context("nowhere", "node1", "ca", STATUS_NOT_FOUND, "nowhere.crt: No such file");
@@ -341,14 +332,14 @@ TEST(each_bad_file_is_named_with_what_is_wrong)
     expect_no_context("nameless", "nameless", "ca", STATUS_INVALID, "exactly one of coord:node:ID");
     expect_no_context("twofold", "twofold", "ca", STATUS_INVALID, "exactly one of coord:node:ID");
     expect_no_context("misspelt", "misspelt", "ca", STATUS_INVALID, "exactly one of coord:node:ID");
-    write_file("empty", "crt", "");
+    write_text(tls_fixture_path("empty", "crt"), "");
     expect_no_context("empty", "node1", "ca", STATUS_INVALID, "empty.crt: no certificate in it");
-    write_file("broken", "crt", "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n");
+    write_text(tls_fixture_path("broken", "crt"), "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n");
     expect_no_context("broken", "node1", "ca", STATUS_INVALID, "broken.crt: damaged: ");
     assert_int_equal(chmod(tls_fixture_path("node2", "key"), 0640), 0);
     expect_no_context("node2", "node2", "ca", STATUS_REFUSED, "others may read it (mode 640): chmod 600");
     assert_int_equal(chmod(tls_fixture_path("node2", "key"), 0600), 0);
-    write_file("locked", "key",
+    write_text(tls_fixture_path("locked", "key"),
                "-----BEGIN ENCRYPTED PRIVATE KEY-----\n"
                "MIHsMFcGCSqGSIb3DQEFDTBKMCkGCSqGSIb3DQEFDDAcBAg=\n-----END ENCRYPTED PRIVATE KEY-----\n");
     assert_int_equal(chmod(tls_fixture_path("locked", "key"), 0600), 0);
@@ -385,7 +376,7 @@ TEST(a_reload_is_complete_or_not_at_all)
     expect_text(&err, STATUS_INVALID, "is now that of node 8, and this is node 7");
     assert_false(tls_context_stale(c)); /* it is not tried again before it changes again */
 
-    write_file("mine", "crt", "half");
+    write_text(tls_fixture_path("mine", "crt"), "half");
     assert_true(tls_context_stale(c));
     assert_int_equal(tls_context_reload(c, &err), STATUS_INVALID);
     pair_open(&after, one, &any_client, c, &any_server);
