@@ -526,11 +526,21 @@ void api_fixture_end(void)
 {
     int status = -1;
 
+    assert_true(fixture.pid > 0); /* kill() would take 0 for the whole group */
     assert_int_equal(kill(fixture.pid, SIGTERM), 0);
     assert_int_equal(waitpid(fixture.pid, &status, 0), fixture.pid);
+    fixture.pid = 0;
     assert_int_equal(rmdir(fixture.directory), 0); /* the socket file was removed */
     assert_true(WIFEXITED(status));
     assert_int_equal(WEXITSTATUS(status), 0);
+}
+
+int api_fixture_teardown(void **state)
+{
+    (void)state;
+    if (fixture.pid != 0)
+        api_fixture_end();
+    return 0;
 }
 
 void keep_answer(const char *body)

@@ -43,6 +43,8 @@ void api_fixture_begin(enum fixture_mode mode);
 void api_fixture_begin_port(enum fixture_mode mode, const char *certificate);
 /* Asks the child to close everything and checks that it ended with nothing left over (leaks are its exit code). */
 void api_fixture_end(void);
+/* For cmocka: api_fixture_end(), unless the test has called it or has begun no child. */
+int api_fixture_teardown(void **state);
 /* Makes `body` the last answer. */
 void keep_answer(const char *body);
 /* One request over the socket. Keeps the answer, and returns its HTTP code. */

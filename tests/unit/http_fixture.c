@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -69,8 +70,8 @@ void end(void)
 {
     bool closed = false;
     http_server_destroy(server, set_flag, &closed);
-    while (!closed)
-        (void)uv_run(&loop, UV_RUN_ONCE);
+    pump_until(&closed, NULL, 0);
+    server = NULL;
     assert_int_equal(access(path, F_OK), -1); /* the socket file is gone */
 }
 
@@ -155,6 +156,8 @@ char *whole(const char *request)
 int setup(void **state)
 {
     (void)state;
+    (void)signal(SIGPIPE, SIG_IGN); /* as coordd does: libuv writes to sockets whose peer has gone */
+    server = NULL;
     assert_int_equal(uv_loop_init(&loop), 0);
     (void)snprintf(directory, sizeof directory, "/tmp/test-http-XXXXXX");
     assert_non_null(mkdtemp(directory));
@@ -165,7 +168,9 @@ int setup(void **state)
 int teardown(void **state)
 {
     (void)state;
-    (void)uv_run(&loop, UV_RUN_NOWAIT);        /* a failed test leaves its server: no waiting for that */
+    if (server != NULL)
+        end();
+    (void)uv_run(&loop, UV_RUN_NOWAIT);
     assert_int_equal(uv_loop_close(&loop), 0); /* no handle is left */
     (void)unlink(path);
     return rmdir(directory);

@@ -16,7 +16,7 @@ extern uint32_t peer_uid;
 extern size_t body_seen;
 
 int setup(void **state);
-int teardown(void **state); /* no handle may be left */
+int teardown(void **state); /* ends a server that is still there; no handle may be left */
 void begin(struct http_server_options options);
 void end(void);
 int dial(void);

@@ -5,6 +5,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+AROUND_EACH_TEST(NULL, api_fixture_teardown);
+
 /* The exit code of the other child: the one that a test forked itself. */
 static int waitpid_any(void)
 {
@@ -52,7 +54,6 @@ TEST(status_shows_the_node_the_cluster_and_each_service)
     assert_string_equal(json_look_text(json_item(json_look(service, "sites"), 0), "evidence"), "a1 up; b1 up; c1 up");
     assert_int_equal(call("GET", "/v1/services/app", NULL), 200);
     assert_string_equal(answer_text("name"), "app");
-    api_fixture_end();
 }
 
 /* Every key that openapi.yaml names for a service and an operation is there, also when its value is null. */
@@ -79,7 +80,6 @@ TEST(no_key_is_ever_left_out)
         assert_non_null(json_look(answer, operation_keys[i]));
     assert_non_null(json_look_text(answer, "waits_for"));
     assert_non_null(json_look_text(answer, "way_out"));
-    api_fixture_end();
 }
 
 TEST(what_does_not_exist_is_404_with_the_error_body)
@@ -112,7 +112,6 @@ TEST(what_does_not_exist_is_404_with_the_error_body)
     assert_string_equal(answer_text("message"), "this path wants GET, HEAD, POST");
     assert_int_equal(call("GET", "/v1/operations/x", NULL), 400);
     assert_int_equal(call("GET", "/v1/events?since=x", NULL), 400);
-    api_fixture_end();
 }
 
 TEST(a_promotion_runs_to_its_end_and_leaves_a_report)
@@ -150,7 +149,6 @@ TEST(a_promotion_runs_to_its_end_and_leaves_a_report)
     assert_int_equal(call("GET", target, NULL), 409); /* it has no certificate */
     assert_int_equal(call("GET", "/v1/incidents?service=app", NULL), 200);
     assert_int_equal(json_item_count(json_look(answer, "incidents")), 1);
-    api_fixture_end();
 }
 
 TEST(a_gate_says_no_with_its_reason_and_the_exact_override)
@@ -176,7 +174,6 @@ TEST(a_gate_says_no_with_its_reason_and_the_exact_override)
     assert_true(found);
     assert_int_equal(call("GET", "/v1/services/app", NULL), 200);
     assert_true(json_look_null(answer, "operation"));
-    api_fixture_end();
 }
 
 TEST(an_override_is_typed_or_refused)
@@ -193,7 +190,6 @@ TEST(an_override_is_typed_or_refused)
         200);
     assert_true(json_look_null(answer, "operation"));
     assert_int_equal(promote("{\"site\":\"site-b\",\"force\":[\"paused\"],\"reason\":\"x\",\"confirm\":\"app\"}"), 202);
-    api_fixture_end();
 }
 
 TEST(a_request_with_a_wrong_key_or_type_is_400_and_does_nothing)
@@ -218,7 +214,6 @@ TEST(a_request_with_a_wrong_key_or_type_is_400_and_does_nothing)
     assert_string_equal(answer_text("message"), "it is the primary already");
     assert_int_equal(call("GET", "/v1/incidents", NULL), 200);
     assert_int_equal(json_item_count(json_look(answer, "incidents")), 0);
-    api_fixture_end();
 }
 
 TEST(an_operation_that_is_none_is_said_to_be_none)
@@ -231,7 +226,6 @@ TEST(an_operation_that_is_none_is_said_to_be_none)
     assert_int_equal(call("POST", "/v1/operations/abc/approve", NULL), 400);
     assert_says(answer_text("message"), "'abc' is no operation");
     assert_int_equal(call("POST", "/v1/services/app/resume", "{\"reason\":\"lost\"}"), 400); /* nobody would keep it */
-    api_fixture_end();
 }
 
 TEST(a_proposed_operation_is_approved_or_aborted)
@@ -258,7 +252,6 @@ TEST(a_proposed_operation_is_approved_or_aborted)
     assert_int_equal(call("POST", target, NULL), 409); /* it has ended */
     (void)snprintf(target, sizeof target, "/v1/operations/%d/explode", id);
     assert_int_equal(call("POST", target, NULL), 404);
-    api_fixture_end();
 }
 
 TEST(a_word_for_a_fenced_primary_and_a_skip_are_typed)
@@ -289,7 +282,6 @@ TEST(a_word_for_a_fenced_primary_and_a_skip_are_typed)
     (void)snprintf(target, sizeof target, "%s/abort", base);
     assert_int_equal(call("POST", target, "{\"reason\":\"x\"}"), 200);
     until(base, "state", "aborted"); /* before the proof nothing was severed: there is nothing to undo */
-    api_fixture_end();
 }
 
 #define YAML_BODY(lag)                                                                                                 \
@@ -335,7 +327,6 @@ TEST(a_services_file_is_compared_applied_and_shown)
     assert_int_equal(call("GET", "/v1/config", NULL), 200);
     assert_int_equal(json_look_int(answer, "version", 0), version + 1);
     assert_says(answer_text("yaml"), "    max_lag: 2MiB\n");
-    api_fixture_end();
 }
 
 TEST(a_wrong_services_file_is_told_every_mistake_with_its_place)
@@ -361,7 +352,6 @@ TEST(a_wrong_services_file_is_told_every_mistake_with_its_place)
     assert_int_equal(call("POST", "/v1/config/apply", "{}"), 400);
     assert_int_equal(call("GET", "/v1/config", NULL), 200);
     assert_int_equal(json_look_int(answer, "version", 0), 1);
-    api_fixture_end();
 }
 
 TEST(without_a_leader_a_change_is_503_and_with_a_lost_one_504)
@@ -377,7 +367,6 @@ TEST(without_a_leader_a_change_is_503_and_with_a_lost_one_504)
     assert_string_equal(answer_text("status"), "unknown");
     assert_says(answer_text("fix"), "before you try again");
     assert_int_equal(call("POST", "/v1/config/apply", yaml_body(YAML_BODY("2MiB"), "")), 504);
-    api_fixture_end();
 }
 
 TEST(a_change_through_a_follower_is_seen_in_the_next_look_at_it)
@@ -389,7 +378,6 @@ TEST(a_change_through_a_follower_is_seen_in_the_next_look_at_it)
     assert_int_equal(call("POST", "/v1/config/apply", yaml_body(YAML_BODY("2MiB"), "")), 200);
     assert_int_equal(call("GET", "/v1/config", NULL), 200);
     assert_int_equal(json_look_int(answer, "version", 0), 2);
-    api_fixture_end();
 }
 
 struct following {
@@ -440,7 +428,6 @@ TEST(events_are_listed_since_a_number_and_followed_as_they_happen)
     assert_int_equal(json_item_count(json_look(answer, "events")), 0);
     assert_int_equal(call("GET", "/v1/events?since=9223372036854775808", NULL), 400);
     assert_int_equal(waitpid_any(), 0);
-    api_fixture_end();
 }
 
 TEST(a_stream_of_events_does_not_keep_the_process_from_ending)
@@ -477,7 +464,6 @@ TEST(an_empty_cluster_says_what_to_do)
     assert_int_equal(call("GET", "/v1/config", NULL), 200);
     assert_string_equal(answer_text("yaml"), "services: []\n");
     assert_int_equal(json_look_int(answer, "version", -1), 0);
-    api_fixture_end();
 }
 
 TEST(why_tells_the_gates_and_what_happened)
@@ -490,7 +476,6 @@ TEST(why_tells_the_gates_and_what_happened)
     assert_says(answer_text("summary"), "it is paused by ");
     assert_true(json_item_count(json_look(answer, "gates")) > 5);
     assert_true(json_item_count(json_look(answer, "lines")) > 5);
-    api_fixture_end();
 }
 
 TEST(the_way_back_to_an_old_primary_says_what_is_lost)
@@ -513,7 +498,6 @@ TEST(the_way_back_to_an_old_primary_says_what_is_lost)
     assert_int_equal(call("GET", target, NULL), 200);
     assert_true(json_look_null(answer, "lost_bytes"));
     assert_string_equal(json_item_text(json_look(json_look(answer, "operation"), "overrides"), 0), "standby");
-    api_fixture_end();
 }
 
 /* The server that is to be the primary is no standby, and must not be made one. */
@@ -523,7 +507,6 @@ TEST(a_follower_that_lacks_the_drill_says_so)
     assert_int_equal(call("POST", "/v1/services/app/drill", "{\"mode\":\"switchover\"}"), 504);
     assert_says(answer_text("message"), "the cluster has accepted the command, but this node");
     assert_int_equal(call("POST", "/v1/services/app/drill/check", NULL), 504);
-    api_fixture_end();
 }
 
 TEST(before_the_first_lease_no_gate_speaks_of_a_failover)
@@ -534,5 +517,4 @@ TEST(before_the_first_lease_no_gate_speaks_of_a_failover)
     assert_says(answer_text("summary"), "not guarded yet: site-a ");
     assert_int_equal(json_item_count(json_look(answer, "gates")), 0);
     assert_int_equal(call("GET", "/v1/services/app/plan", NULL), 409);
-    api_fixture_end();
 }

@@ -1,6 +1,8 @@
 /* A services file that names other places for servers that answer: over a real socket and the real core. */
 #include "api_fixture.h"
 
+AROUND_EACH_TEST(NULL, api_fixture_teardown);
+
 /* A service like the fixture's; `host` is the fourth number of its addresses. */
 #define SERVICE(name, lag, host, port)                                                                                 \
     "  - name: " name "\\n    profile: metro\\n    mode: auto\\n    primary: site-a\\n"                                \
@@ -50,7 +52,6 @@ TEST(a_file_is_applied_whole_or_not_at_all)
     assert_int_equal(
         send("/v1/config/apply", SERVICE("app", "2MiB", "1", "5432") SERVICE("two", "3MiB", "9", "5432"), ""), 200);
     assert_int_equal(json_look_int(answer, "version", 0), 6); /* one removed, one changed, and `app` left alone */
-    api_fixture_end();
 }
 
 TEST(who_was_faster_is_named_and_how_far_it_went)
@@ -61,7 +62,6 @@ TEST(who_was_faster_is_named_and_how_far_it_went)
     assert_string_equal(json_look_text(answer, "message"),
                         "service two was changed meanwhile, by bob in version 3; 1 of 2 services were applied before");
     assert_says(answer_text("fix"), "coordctl diff");
-    api_fixture_end();
 }
 
 TEST(a_lost_leader_does_not_hide_how_far_it_went)
@@ -71,7 +71,6 @@ TEST(a_lost_leader_does_not_hide_how_far_it_went)
         send("/v1/config/apply", SERVICE("app", "2MiB", "1", "5432") SERVICE("two", "1MiB", "9", "5432"), ""), 504);
     assert_string_equal(json_look_text(answer, "message"),
                         "contact with the leader was lost at service two; 1 of 2 services were applied before");
-    api_fixture_end();
 }
 
 TEST(a_server_that_does_not_answer_at_its_new_place_keeps_the_old_one)
@@ -86,5 +85,4 @@ TEST(a_server_that_does_not_answer_at_its_new_place_keeps_the_old_one)
     assert_int_equal(apply("/v1/config/apply", ",\"force\":\"paused\""), 400);
     assert_int_equal(apply("/v1/config/apply", ",\"base_version\":1,\"force\":\"address\""), 200);
     assert_true(json_look_bool(answer, "applied"));
-    api_fixture_end();
 }

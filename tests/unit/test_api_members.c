@@ -8,14 +8,7 @@ static int begin(void **state)
     return 0;
 }
 
-static int end(void **state)
-{
-    (void)state;
-    api_fixture_end();
-    return 0;
-}
-
-AROUND_EACH_TEST(begin, end);
+AROUND_EACH_TEST(begin, api_fixture_teardown);
 
 static const struct json_t *member(const char *name)
 {

@@ -74,6 +74,7 @@ static int close_all(void **state)
 }
 
 AROUND_ALL_TESTS(open_all, close_all);
+AROUND_EACH_TEST(NULL, api_fixture_teardown);
 
 TEST(an_operator_commands_and_the_log_knows_the_name)
 {
@@ -87,7 +88,6 @@ TEST(an_operator_commands_and_the_log_knows_the_name)
     assert_says(raw, "@c1\""); /* the local user, as ever */
     assert_int_equal(metric("coord_api_refused_total{what=\"request\"} "), 0);
     assert_int_equal(metric("coord_api_refused_total{what=\"connection\"} "), 0);
-    api_fixture_end();
 }
 
 TEST(a_viewer_and_a_node_look_and_change_nothing)
@@ -115,7 +115,6 @@ TEST(a_viewer_and_a_node_look_and_change_nothing)
     assert_int_equal(metric("coord_api_refused_total{what=\"request\"} "), 13);
     assert_int_equal(call_as(NULL, "GET", "/v1/services/app", NULL), 200);
     assert_false(json_look_bool(answer, "paused"));
-    api_fixture_end();
 }
 
 TEST(a_certificate_that_is_not_valid_here_is_refused_and_counted)
@@ -128,7 +127,6 @@ TEST(a_certificate_that_is_not_valid_here_is_refused_and_counted)
     assert_int_equal(call_as("stranger", "GET", "/healthz", NULL), 0);
     assert_int_equal(err.status, STATUS_REFUSED); /* it does not know this node either */
     assert_int_equal(metric("coord_api_refused_total{what=\"connection\"} "), 2);
-    api_fixture_end();
 }
 
 TEST(who_poses_as_a_node_is_refused_by_the_client)
@@ -137,7 +135,6 @@ TEST(who_poses_as_a_node_is_refused_by_the_client)
     assert_int_equal(call_as("bob", "POST", "/v1/services/app/pause", NULL), 0);
     assert_int_equal(err.status, STATUS_REFUSED);
     assert_non_null(strstr(err.text, "its certificate is that of operator alice, not of a node"));
-    api_fixture_end();
 }
 
 /* One request over TCP by curl, which shows no certificate; returns the HTTP code that it prints. */
@@ -179,14 +176,12 @@ TEST(without_a_certificate_only_health_is_told)
     assert_int_equal(curl("https", "/healthz", "--tls-max 1.2"), 0);
     assert_int_equal(curl("http", "/healthz", ""), 0); /* not in the open */
     assert_int_equal(metric("coord_api_refused_total{what=\"connection\"} "), 2);
-    api_fixture_end();
 }
 
 TEST(in_the_open_only_health_is_told)
 {
     api_fixture_begin_port(FIXTURE_READY, NULL);
     expect_without_a_role("http");
-    api_fixture_end();
 }
 
 /* Somebody has widened the socket's mode: the kernel still says who asks. */
@@ -210,5 +205,4 @@ TEST(a_local_user_outside_the_group_commands_nothing)
     }
     assert_int_equal(waitpid(pid, &status, 0), pid);
     assert_int_equal(status, 0);
-    api_fixture_end();
 }

@@ -16,8 +16,7 @@ static int setup(void **state)
 
 static int teardown(void **state)
 {
-    (void)state;
-    return rmdir(directory);
+    return api_fixture_teardown(state) != 0 || rmdir(directory) != 0;
 }
 
 AROUND_EACH_TEST(setup, teardown);
@@ -40,7 +39,6 @@ TEST(status_is_a_table_for_people_and_json_for_programs)
     assert_string_equal(json_look_text(parsed(), "name"), "app");
     assert_int_equal(run("status", "other"), 1);
     assert_says(err, "coordctl: not_found: there is no service 'other'\n  way out: coordctl status\n");
-    api_fixture_end();
 }
 
 TEST(a_node_that_has_just_started_is_asked_again)
@@ -50,7 +48,6 @@ TEST(a_node_that_has_just_started_is_asked_again)
     assert_says(out, "app  ok  mode auto, armed");
     assert_string_equal(err, "coordctl: c1 has just started, and has not heard yet what the others decided meanwhile\n"
                              "  asks again for up to 4 s\n");
-    api_fixture_end();
 }
 
 TEST(a_node_that_is_not_there_is_exit_3_with_the_way_out)
@@ -113,7 +110,6 @@ TEST(no_quorum_is_exit_3_and_a_lost_answer_4)
     api_fixture_begin(FIXTURE_UNKNOWN);
     assert_int_equal(run("pause", "app"), 4);
     assert_says(err, "before you try again");
-    api_fixture_end();
 }
 
 TEST(a_command_that_can_be_said_twice_outlives_the_loss_of_the_leader)
@@ -127,7 +123,6 @@ TEST(a_command_that_can_be_said_twice_outlives_the_loss_of_the_leader)
     api_fixture_end();
     api_fixture_begin(FIXTURE_REPLACED);
     assert_int_equal(run("promote", "site-b", "-s", "app"), 4); /* the second time it would be another promotion */
-    api_fixture_end();
 }
 
 TEST(the_last_events_are_shown_and_those_of_a_while)
@@ -151,7 +146,6 @@ TEST(the_last_events_are_shown_and_those_of_a_while)
     assert_says(out, ": kernel update (coordctl resume app)\n");
     assert_int_equal(run("resume"), 0);
     assert_string_equal(out, "app is resumed: a failover may start\n");
-    api_fixture_end();
 }
 
 TEST(what_is_no_old_primary_is_not_made_a_standby)
@@ -162,7 +156,6 @@ TEST(what_is_no_old_primary_is_not_made_a_standby)
     assert_int_equal(run("rejoin", "site-x"), 1);
     assert_says(err, "has no site 'site-x'");
     assert_int_equal(run("rejoin"), 2);
-    api_fixture_end();
 }
 
 TEST(a_promotion_is_followed_step_by_step_to_its_end)
@@ -195,7 +188,6 @@ TEST(a_promotion_is_followed_step_by_step_to_its_end)
     assert_int_equal(run("report", "999999"), 1);
     assert_int_equal(run("promote", "site-b", "-s", "app"), 0);
     assert_string_equal(out, "it is the primary already\n");
-    api_fixture_end();
 }
 
 TEST(a_switchover_needs_a_primary_that_serves_and_a_failback_a_home_that_is_ready)
@@ -218,7 +210,6 @@ TEST(a_switchover_needs_a_primary_that_serves_and_a_failback_a_home_that_is_read
     assert_says(err, "site-a is not ready, so nothing was moved");
     assert_int_equal(run("status"), 0);
     assert_says(out, "  site-b  primary  up ");
-    api_fixture_end();
 }
 
 TEST(what_follows_a_promotion_is_done_once_more_where_the_primary_is)
@@ -236,7 +227,6 @@ TEST(what_follows_a_promotion_is_done_once_more_where_the_primary_is)
     assert_says(out, "reason       a new key\n");
     assert_int_equal(run("status"), 0);
     assert_says(out, "  primary site-a, epoch 1; site-b is ready\n");
-    api_fixture_end();
 }
 
 TEST(a_promotion_that_waits_says_for_what_and_times_out_with_4)
@@ -254,7 +244,6 @@ TEST(a_promotion_that_waits_says_for_what_and_times_out_with_4)
     assert_says(out, "  STEP  "); /* the steps of the open operation */
     assert_int_equal(run("--json", "status", "app"), 0);
     assert_string_equal(json_look_text(json_look(parsed(), "operation"), "state"), "running");
-    api_fixture_end();
 }
 
 TEST(a_shell_completes_the_names_that_a_node_knows)
@@ -289,7 +278,6 @@ TEST(a_step_that_fails_again_and_again_is_told_once)
     assert_says(out, "\n  dns by hand: set the address of app.example.org to ");
     assert_int_equal(run("status"), 0);
     assert_says(out, "  site-b takes writes; switchover from site-a to site-b (operation ");
-    api_fixture_end();
 }
 
 TEST(a_gates_no_is_printed_with_the_override_which_then_works)
@@ -313,7 +301,6 @@ TEST(a_gates_no_is_printed_with_the_override_which_then_works)
         run("promote", "site-b", "-s", "app", "--force=paused", "--reason", "x", "--confirm", "app", "--json"), 0);
     assert_string_equal(json_look_text(parsed(), "state"), "done");
     assert_string_equal(json_item_text(json_look(answer, "overrides"), 0), "paused");
-    api_fixture_end();
 }
 
 static const char yaml[] = "services:\n  - name: app\n    profile: metro\n    mode: auto\n    primary: site-a\n"
@@ -352,7 +339,6 @@ TEST(a_services_file_is_compared_and_applied)
     assert_says(err, "mistakes; nothing was changed\n");
     assert_int_equal(run("apply", "-f", "/nonexistent.yaml"), 1);
     (void)unlink(path);
-    api_fixture_end();
 }
 
 /* Fifteen services behind the start of a new cluster: "changed meanwhile, by root", who was the one that typed it. */
@@ -361,7 +347,6 @@ TEST(an_apply_that_was_sent_twice_is_not_refused_by_itself)
     api_fixture_begin(FIXTURE_OVERTAKEN);
     assert_int_equal(run_with(yaml, "apply", "-f", "-"), 0);
     assert_string_equal(out, "no difference to version 2\n");
-    api_fixture_end();
 }
 
 TEST(configuration_is_checked_without_a_node)
@@ -437,7 +422,6 @@ TEST(events_why_and_approval)
     assert_says(out, " approved\n");
     assert_int_equal(run("approve", id), 1);
     assert_int_equal(run("abort", "x"), 1);
-    api_fixture_end();
 }
 
 TEST(followed_events_end_with_the_node_and_exit_3)

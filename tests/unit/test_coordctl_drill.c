@@ -2,6 +2,8 @@
 #include "coordctl_fixture.h"
 #include "tls_fixture.h"
 
+AROUND_EACH_TEST(NULL, api_fixture_teardown);
+
 TEST(each_finding_costs_and_has_its_way_out)
 {
     api_fixture_begin(FIXTURE_READY);
@@ -17,7 +19,6 @@ TEST(each_finding_costs_and_has_its_way_out)
     assert_int_equal(run("promote", "site-b", "--reason", "annual test"), 0);
     (void)run("drill", "check", "-s", "app");
     assert_null(strstr(out, "within a year"));
-    api_fixture_end();
 }
 
 TEST(a_missed_objective_is_told)
@@ -30,7 +31,6 @@ TEST(a_missed_objective_is_told)
     assert_int_equal(run("drill", "check"), 1);
     assert_says(out, "  warning  when app moved last, the recovery took ");
     assert_says(out, "; the objective is 0.00 s\n           way out: coordctl report ");
-    api_fixture_end();
 }
 
 /* Repeats the command until its JSON has `part`. */
@@ -55,7 +55,6 @@ TEST(a_move_that_skipped_a_step_is_judged_by_its_database)
     assert_int_equal(json_look_int(parsed(), "recovery_ms", -1), -1);
     assert_int_equal(run("drill", "check"), 1);
     assert_says(out, "  warning  when app moved last, the recovery took ");
-    api_fixture_end();
 }
 
 TEST(what_blocks_comes_first_and_leaves_nothing)
@@ -69,7 +68,6 @@ TEST(what_blocks_comes_first_and_leaves_nothing)
     assert_int_equal(json_look_int(parsed(), "score", -1), 0);
     assert_string_equal(answer_text("target"), "site-b");
     assert_true(json_look_bool(json_item(json_look(answer, "findings"), 0), "blocks"));
-    api_fixture_end();
 }
 
 TEST(without_a_leader_nothing_would_move)
@@ -77,7 +75,6 @@ TEST(without_a_leader_nothing_would_move)
     api_fixture_begin(FIXTURE_NO_LEADER);
     assert_int_equal(run("drill", "check"), 1);
     assert_ptr_equal(strstr(out, "app: 0 of 100 for a failover to site-b\n  BLOCKS   no leader: "), out);
-    api_fixture_end();
 }
 
 TEST(every_server_is_asked)
@@ -124,7 +121,6 @@ TEST(a_drill_is_begun_with_open_eyes_looked_at_and_stopped)
     assert_says(out, ": lunch\nthe report: coordctl report ");
     assert_int_equal(run("drill", "stop"), 1);
     assert_says(err, "no drill is under way");
-    api_fixture_end();
 }
 
 TEST(a_node_that_does_not_answer_is_exit_3)
@@ -136,5 +132,4 @@ TEST(a_node_that_does_not_answer_is_exit_3)
     assert_int_equal(run("drill", "check", "other"), 1);
     assert_says(err, "there is no service 'other'");
     assert_string_equal(out, "");
-    api_fixture_end();
 }

@@ -1,6 +1,8 @@
 /* coordctl plan: what a failover would do now, for a person and for a wiki; and a runbook, planned and run. */
 #include "coordctl_fixture.h"
 
+AROUND_EACH_TEST(NULL, api_fixture_teardown);
+
 TEST(each_step_stands_below_the_one_that_it_waits_for)
 {
     api_fixture_begin(FIXTURE_NO_DNS);
@@ -34,7 +36,6 @@ TEST(each_step_stands_below_the_one_that_it_waits_for)
         "            http\n"
         "\n"
         "To see whether b1 lacks a program or a secret for these steps, run this command at that node\n");
-    api_fixture_end();
 }
 
 TEST(a_wiki_gets_a_flowchart)
@@ -55,7 +56,6 @@ TEST(a_wiki_gets_a_flowchart)
                              "  s2 --> s4\n"
                              "  s4 --> s5\n"
                              "  s5 --> s6\n");
-    api_fixture_end();
 }
 
 TEST(what_waits_for_a_person_says_so)
@@ -72,7 +72,6 @@ TEST(what_waits_for_a_person_says_so)
     assert_int_equal(run("plan"), 0);
     assert_says(out, "does the service move to site-b by itself? NO\n  BLOCKS  mode ");
     assert_says(out, "\n- fence at site-a"); /* what it would do all the same */
-    api_fixture_end();
 }
 
 TEST(a_program_gets_the_answer_as_it_came)
@@ -81,7 +80,6 @@ TEST(a_program_gets_the_answer_as_it_came)
     assert_int_equal(run("plan", "--json"), 0);
     assert_string_equal(json_look_text(parsed(), "target"), "site-b");
     assert_int_equal(json_item_count(json_look(answer, "steps")), 7);
-    api_fixture_end();
 }
 
 TEST(without_a_service_there_is_no_plan)
@@ -89,7 +87,6 @@ TEST(without_a_service_there_is_no_plan)
     api_fixture_begin(FIXTURE_EMPTY);
     assert_int_equal(run("plan", "app"), 1);
     assert_says(err, "there is no service 'app'");
-    api_fixture_end();
 }
 
 TEST(a_runbook_is_planned_run_and_reported)
@@ -118,5 +115,4 @@ TEST(a_runbook_is_planned_run_and_reported)
     assert_says(out, "runbook");
     assert_int_equal(run("status"), 0);
     assert_says(out, "  primary site-a, epoch 1; site-b is ready\n");
-    api_fixture_end();
 }

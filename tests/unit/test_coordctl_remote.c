@@ -46,6 +46,7 @@ static int close_all(void **state)
 }
 
 AROUND_ALL_TESTS(open_all, close_all);
+AROUND_EACH_TEST(NULL, api_fixture_teardown);
 
 TEST(the_same_commands_work_from_afar)
 {
@@ -64,7 +65,6 @@ TEST(the_same_commands_work_from_afar)
     assert_says(out, "alice via c1");
     assert_int_equal(run_as("bob", "events"), 0);
     assert_says(out, "paused by alice via c1");
-    api_fixture_end();
 }
 
 /* True: it was told an event, and that the node has ended, which it does after `after_us`. */
@@ -102,7 +102,6 @@ TEST(a_role_that_does_not_suffice_is_told_with_the_way_out)
         "coordctl: refused: viewer bob may look, and change nothing\n  way out: a certificate with the role operator");
     assert_int_equal(run_as("bob", "promote", "site-b", "-s", "app"), 1);
     assert_says(err, "viewer bob may look, and change nothing");
-    api_fixture_end();
 }
 
 TEST(a_certificate_that_is_no_good_is_told_before_anything_is_sent)
@@ -137,7 +136,6 @@ TEST(a_certificate_that_is_no_good_is_told_before_anything_is_sent)
     assert_int_equal(chmod(tls_fixture_path("alice", "key"), 0600), 0);
     assert_int_equal(run("--server", fixture.server, "status"), 1);
     assert_says(err, "a server asks for a certificate: --pki DIR");
-    api_fixture_end();
 }
 
 TEST(a_server_of_another_cluster_is_refused)
@@ -155,7 +153,6 @@ TEST(a_server_of_another_cluster_is_refused)
     api_fixture_begin_port(FIXTURE_READY, "alice"); /* a person poses as a node */
     assert_int_equal(run_as("bob", "status"), 1);
     assert_says(err, "its certificate is that of operator alice, not of a node");
-    api_fixture_end();
 }
 
 TEST(a_port_that_is_not_the_api_is_asked_about_first)
@@ -165,7 +162,6 @@ TEST(a_port_that_is_not_the_api_is_asked_about_first)
     assert_says(err, "it does not speak TLS\n" PORT_FIRST);
     assert_int_equal(run_as("alice", "events", "-f"), 1);
     assert_says(err, PORT_FIRST);
-    api_fixture_end();
 }
 
 TEST(the_next_server_is_asked_when_one_is_not_there)

@@ -33,6 +33,7 @@ static int close_all(void **state)
 }
 
 AROUND_ALL_TESTS(open_all, close_all);
+AROUND_EACH_TEST(NULL, api_fixture_teardown);
 
 /* A promotion of app to site-b, and its number in `id`. */
 static void promote(const char *certificate)
@@ -127,7 +128,6 @@ TEST(hostile_text_stays_text)
             line--;
         assert_memory_equal(line, "    ", 4);
     }
-    api_fixture_end();
 }
 
 TEST(the_loss_is_told_first)
@@ -144,7 +144,6 @@ TEST(the_loss_is_told_first)
     assert_int_equal(run("report", id), 0);
     assert_says(out, "Data lost: all that was written while site-a was not the primary. No standby was promoted.\n");
     assert_says(out, "Gates that were overridden: standby ready\n");
-    api_fixture_end();
 }
 
 TEST(an_operation_that_still_runs_says_what_it_waits_for)
@@ -155,7 +154,6 @@ TEST(an_operation_that_still_runs_says_what_it_waits_for)
     assert_int_equal(run("report", id), 0);
     assert_says(out, "# Switchover of app from site-a to site-b: preparing\n\nNothing is promoted yet.\n\nIt has not "
                      "ended: it waits for ");
-    api_fixture_end();
 }
 
 TEST(our_sha256_is_that_of_openssl_at_every_length)
@@ -248,5 +246,4 @@ TEST(each_operation_is_chained_to_the_one_before)
         assert_int_equal(run("takeover", "app", "--reason", "caf\xc3\xa9"), 0);
         assert_int_equal(sscanf(out, "operation %20[0-9]", id), 1);
     }
-    api_fixture_end();
 }

@@ -2,7 +2,6 @@
 #include "http_fixture.h"
 #include "tests/test.h"
 
-#include <signal.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -23,7 +22,6 @@ TEST(a_request_reaches_the_handler_with_its_parts_and_its_peer)
     assert_non_null(strstr(answer, "\r\n\r\n{\"saw\":"));
     assert_true(peer_seen);
     assert_int_equal(peer_uid, getuid());
-    end();
 }
 
 /* A proxy that filters by path sees one part there, and so does the server. */
@@ -35,7 +33,6 @@ TEST(a_slash_that_is_encoded_separates_nothing)
     assert_int_equal(handled, 0);
     (void)whole("GET /a?key=b%2fc HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n");
     assert_string_equal(seen, "GET /a key=b/c body=");
-    end();
 }
 
 TEST(a_left_over_socket_is_taken_and_a_served_one_is_not)
@@ -58,7 +55,6 @@ TEST(a_left_over_socket_is_taken_and_a_served_one_is_not)
     http_server_destroy(second, set_flag, &closed);
     pump_until(&closed, NULL, 0);
     assert_int_equal(access(path, F_OK), 0);
-    end();
 }
 
 TEST(one_connection_carries_many_requests_and_pipelined_ones_in_order)
@@ -84,7 +80,6 @@ TEST(one_connection_carries_many_requests_and_pipelined_ones_in_order)
     assert_true(put(fd, "GET /4 HTTP/1.1\r\nHost: h\r\n\r\n", 28));
     assert_non_null(strstr(get_until(fd, "GET /4"), "keep-alive"));
     (void)close(fd);
-    end();
 }
 
 TEST(a_pipelined_request_waits_for_the_answer_before_it)
@@ -105,7 +100,6 @@ TEST(a_pipelined_request_waits_for_the_answer_before_it)
     assert_non_null(strstr(answer, "first"));
     assert_int_equal(handled, 2);
     (void)close(fd);
-    end();
 }
 
 TEST(a_request_in_single_bytes_is_the_same_request)
@@ -122,7 +116,6 @@ TEST(a_request_in_single_bytes_is_the_same_request)
     assert_non_null(strstr(get_until(fd, NULL), "200 OK"));
     assert_string_equal(seen, "POST /x key=v body=abcde");
     (void)close(fd);
-    end();
 }
 
 TEST(what_is_no_well_formed_http_never_reaches_the_handler)
@@ -151,7 +144,6 @@ TEST(what_is_no_well_formed_http_never_reaches_the_handler)
         assert_non_null(strstr(answer, "{\"status\":\"invalid\",\"message\":\""));
         assert_int_equal(handled, 0);
     }
-    end();
 }
 
 TEST(every_part_of_a_request_has_a_limit)
@@ -195,7 +187,6 @@ TEST(every_part_of_a_request_has_a_limit)
     assert_int_equal(body_seen, HTTP_BODY_MAX_BYTES);
     (void)close(fd);
     free(big);
-    end();
 }
 
 TEST(head_has_no_body_and_http_1_0_no_chunks)
@@ -226,7 +217,6 @@ TEST(head_has_no_body_and_http_1_0_no_chunks)
         (void)get_until(fd, NULL);
         (void)close(fd);
     }
-    end();
 }
 
 /* Every prefix of a request, and every request with one byte changed, leaves a server that answers the next one. */
@@ -248,11 +238,4 @@ TEST(damaged_requests_never_crash)
             (void)close(fd);
         }
     assert_non_null(strstr(whole("GET /x HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n"), "200 OK"));
-    end();
-}
-
-int main(void)
-{
-    (void)signal(SIGPIPE, SIG_IGN); /* as coordd does: libuv writes to sockets whose peer has gone */
-    return test_run_all();
 }

@@ -2,7 +2,6 @@
 #include "http_fixture.h"
 #include "tests/test.h"
 
-#include <signal.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -17,7 +16,6 @@ TEST(the_socket_is_for_its_owner_and_group)
     begin((struct http_server_options){ 0 });
     assert_int_equal(stat(path, &info), 0);
     assert_int_equal(info.st_mode & 0777, 0660);
-    end();
 }
 
 TEST(a_slow_request_is_given_up)
@@ -34,7 +32,6 @@ TEST(a_slow_request_is_given_up)
     assert_non_null(strstr(get_until(fd, NULL), "HTTP/1.1 408 "));
     (void)close(fd);
     assert_int_equal(handled, 0);
-    end();
 }
 
 TEST(an_idle_connection_is_closed)
@@ -45,7 +42,6 @@ TEST(an_idle_connection_is_closed)
     fd = dial();
     assert_string_equal(get_until(fd, NULL), "");
     (void)close(fd);
-    end();
 }
 
 TEST(a_peer_that_does_not_read_is_closed)
@@ -63,7 +59,6 @@ TEST(a_peer_that_does_not_read_is_closed)
     pump_until(NULL, &gone, 1);
     (void)close(fd);
     free(chunk);
-    end();
 }
 
 TEST(a_stream_beyond_its_backlog_is_ended)
@@ -82,7 +77,6 @@ TEST(a_stream_beyond_its_backlog_is_ended)
     pump_until(NULL, &gone, 1);
     (void)close(fd);
     free(chunk);
-    end();
 }
 
 TEST(a_stream_arrives_piece_by_piece_and_ends)
@@ -99,7 +93,6 @@ TEST(a_stream_arrives_piece_by_piece_and_ends)
     assert_string_equal(get_until(fd, NULL), "0\r\n\r\n");
     (void)close(fd);
     assert_int_equal(gone, 0);
-    end();
 }
 
 TEST(the_owner_of_a_stream_hears_once_that_its_peer_has_gone)
@@ -128,7 +121,6 @@ TEST(an_answer_to_a_peer_that_has_gone_is_dropped)
     for (int i = 0; i < 20; i++)
         (void)uv_run(&loop, UV_RUN_NOWAIT);
     http_answer(kept, 200, "text/plain", "x", 1);
-    end();
 }
 
 TEST(a_peer_that_has_said_all_still_gets_its_answer)
@@ -145,7 +137,6 @@ TEST(a_peer_that_has_said_all_still_gets_its_answer)
     http_answer(kept, 200, "text/plain", "x", 1);
     assert_non_null(strstr(get_until(fd, NULL), "200 OK"));
     (void)close(fd);
-    end();
 }
 
 TEST(more_connections_than_the_limit_are_closed_at_once)
@@ -163,7 +154,6 @@ TEST(more_connections_than_the_limit_are_closed_at_once)
     assert_non_null(strstr(get_until(fds[0], "saw"), "200 OK"));
     for (int i = 0; i <= HTTP_CONNECTIONS_MAX; i++)
         (void)close(fds[i]);
-    end();
 }
 
 TEST(closing_the_server_closes_every_connection_and_waits_for_answers)
@@ -188,14 +178,9 @@ TEST(closing_the_server_closes_every_connection_and_waits_for_answers)
         assert_false(closed);
         http_answer(unanswered, 200, "text/plain", "x", 1);
         pump_until(&closed, NULL, 0);
+        server = NULL;
     }
     (void)close(idle);
     (void)close(stream);
     (void)close(later);
-}
-
-int main(void)
-{
-    (void)signal(SIGPIPE, SIG_IGN); /* as coordd does: libuv writes to sockets whose peer has gone */
-    return test_run_all();
 }

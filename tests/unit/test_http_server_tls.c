@@ -205,7 +205,6 @@ TEST(requests_in_one_record_are_answered_one_by_one)
     assert_int_equal(count_of("GET /n "), 200);
     assert_int_equal(count_of("GET /last "), 1);
     leave();
-    end();
 }
 
 /* It asks twice, ends its side in the same breath, and still gets both answers. */
@@ -222,7 +221,6 @@ TEST(a_peer_that_says_nothing_more_is_answered)
     assert_int_equal(count_of("late"), 1);
     assert_int_equal(count_of("GET /n "), 1);
     leave();
-    end();
 }
 
 /* What a peer sends while it waits for its answer stays in the kernel: it costs the server one read and no more. */
@@ -240,7 +238,6 @@ TEST(a_peer_that_waits_is_not_read_on)
     http_answer(kept, 200, "text/plain", "late", 4);
     wait_for("GET /n ");
     leave();
-    end();
 }
 
 TEST(a_stream_goes_out_and_ends_with_its_peer)
@@ -272,7 +269,6 @@ TEST(a_stream_goes_out_and_ends_with_its_peer)
     wait_for(NULL);
     assert_true(tls_ended(peer.tls));
     leave();
-    end();
 }
 
 TEST(what_is_no_tls_or_no_request_is_refused_and_told)
@@ -300,7 +296,6 @@ TEST(what_is_no_tls_or_no_request_is_refused_and_told)
     leave();
     assert_int_equal(handled, 0);
     assert_int_equal(refused, 2);
-    end();
 }
 
 TEST(a_handshake_has_its_time)
@@ -313,7 +308,6 @@ TEST(a_handshake_has_its_time)
     pump_until(NULL, &refused, 1);
     assert_string_equal(refused_why, "it did not end its handshake in time");
     (void)close(fd);
-    end();
 }
 
 static void expect_answer(struct tls_context *who, const char *wanted)
@@ -339,7 +333,6 @@ TEST(strangers_keep_nobody_out)
     leave();
     for (unsigned i = 0; i < STRANGERS; i++)
         (void)close(fds[i]);
-    end();
 }
 
 TEST(an_operators_address_is_no_strangers_the_next_time)
@@ -351,7 +344,6 @@ TEST(an_operators_address_is_no_strangers_the_next_time)
     leave();
     assert_null(door_enter(&server->door, &guest));
     assert_int_not_equal(guest.group, 0);
-    end();
 }
 
 /* One name takes not all places of its role, and no role takes those of another. */
@@ -405,7 +397,6 @@ TEST(a_stranger_is_answered_and_left)
     fd = dial_port(); /* one that says nothing has no minute either */
     assert_string_equal(get_until(fd, NULL), "");
     (void)close(fd);
-    end();
 }
 
 TEST(the_server_ends_with_peers_in_every_phase)
@@ -438,7 +429,6 @@ TEST(an_address_that_cannot_be_listened_on_is_told)
     http_server_destroy(second, set_flag, &closed);
     while (!closed)
         (void)uv_run(&loop, UV_RUN_ONCE);
-    end();
 }
 
 static struct tls_context *person(const char *name, const char *uri)
