@@ -29,7 +29,7 @@ void cluster_certificate(unsigned id, const char *name, const char *authority)
 {
     char uri[32];
     snprintf(uri, sizeof uri, "coord:node:%u", id);
-    tls_fixture_certificate(name, &(struct tls_fixture_certificate){ .authority = authority, .uris = { uri } });
+    tls_fixture_issue(name, authority, uri, 0, 0);
 }
 
 void cluster_make(struct cluster *c)

@@ -119,12 +119,6 @@ static void close_both(void)
 
 /* ---- for cmocka ---- */
 
-static void certificate(const char *name, const char *authority, const char *uri, int64_t begin_s, int64_t end_s)
-{
-    tls_fixture_certificate(name, &(struct tls_fixture_certificate){
-                                      .authority = authority, .uris = { uri }, .begin_s = begin_s, .end_s = end_s });
-}
-
 static int open_all(void **state)
 {
     (void)state;
@@ -134,12 +128,12 @@ static int open_all(void **state)
     (void)tls_fixture_open();
     tls_fixture_authority("ca");
     tls_fixture_authority("other-ca");
-    certificate("node1", "ca", "coord:node:1", 0, 0);
-    certificate("node2", "ca", "coord:node:2", 0, 0);
-    certificate("node3", "ca", "coord:node:3", 0, 0);
-    certificate("alice", "ca", "coord:operator:alice", 0, 0);
-    certificate("stranger2", "other-ca", "coord:node:2", 0, 0);
-    certificate("expired2", "ca", "coord:node:2", -2 * DAY_S, -DAY_S);
+    tls_fixture_issue("node1", "ca", "coord:node:1", 0, 0);
+    tls_fixture_issue("node2", "ca", "coord:node:2", 0, 0);
+    tls_fixture_issue("node3", "ca", "coord:node:3", 0, 0);
+    tls_fixture_issue("alice", "ca", "coord:operator:alice", 0, 0);
+    tls_fixture_issue("stranger2", "other-ca", "coord:node:2", 0, 0);
+    tls_fixture_issue("expired2", "ca", "coord:node:2", -2 * DAY_S, -DAY_S);
     log_set_sink(on_log, NULL);
     return uv_loop_init(&loop);
 }

@@ -45,35 +45,22 @@ static int metric(const char *line)
     return atoi(at + strlen(line));
 }
 
-static void certificate(const char *name, const char *authority, const char *uri, int64_t begin_s, int64_t end_s)
-{
-    tls_fixture_certificate(name, &(struct tls_fixture_certificate){
-                                      .authority = authority, .uris = { uri }, .begin_s = begin_s, .end_s = end_s });
-}
-
 static int open_all(void **state)
 {
     (void)state;
     (void)tls_fixture_open();
     tls_fixture_authority("ca");
     tls_fixture_authority("other");
-    certificate("node", "ca", "coord:node:3", 0, 0);
-    certificate("removed", "ca", "coord:node:9", 0, 0);
-    certificate("alice", "ca", "coord:operator:alice", 0, 0);
-    certificate("bob", "ca", "coord:viewer:bob", 0, 0);
-    certificate("late", "ca", "coord:operator:late", -2 * DAY_S, -DAY_S);
-    certificate("stranger", "other", "coord:operator:stranger", 0, 0);
+    tls_fixture_issue("node", "ca", "coord:node:3", 0, 0);
+    tls_fixture_issue("removed", "ca", "coord:node:9", 0, 0);
+    tls_fixture_issue("alice", "ca", "coord:operator:alice", 0, 0);
+    tls_fixture_issue("bob", "ca", "coord:viewer:bob", 0, 0);
+    tls_fixture_issue("late", "ca", "coord:operator:late", -2 * DAY_S, -DAY_S);
+    tls_fixture_issue("stranger", "other", "coord:operator:stranger", 0, 0);
     return 0;
 }
 
-static int close_all(void **state)
-{
-    (void)state;
-    tls_fixture_close();
-    return 0;
-}
-
-AROUND_ALL_TESTS(open_all, close_all);
+AROUND_ALL_TESTS(open_all, tls_fixture_teardown);
 AROUND_EACH_TEST(NULL, api_fixture_teardown);
 
 TEST(an_operator_commands_and_the_log_knows_the_name)

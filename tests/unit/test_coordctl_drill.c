@@ -83,9 +83,8 @@ TEST(every_server_is_asked)
 
     (void)tls_fixture_open();
     tls_fixture_authority("ca");
-    tls_fixture_certificate("node", &(struct tls_fixture_certificate){ .authority = "ca", .uris = { "coord:node:3" } });
-    tls_fixture_certificate("bob",
-                            &(struct tls_fixture_certificate){ .authority = "ca", .uris = { "coord:viewer:bob" } });
+    tls_fixture_issue("node", "ca", "coord:node:3", 0, 0);
+    tls_fixture_issue("bob", "ca", "coord:viewer:bob", 0, 0);
     api_fixture_begin_port(FIXTURE_READY, "node");
     (void)snprintf(servers, sizeof servers, "%s,127.0.0.1:1", fixture.server);
     assert_int_equal(run("--server", servers, "--certificate", tls_fixture_path("bob", "crt"), "--key",

@@ -13,12 +13,6 @@
     run("--server", fixture.server, "--certificate", tls_fixture_path(name, "crt"), "--key",                           \
         tls_fixture_path(name, "key"), "--authority", tls_fixture_path("ca", "crt"), __VA_ARGS__)
 
-static void certificate(const char *name, const char *authority, const char *uri, int64_t begin_s, int64_t end_s)
-{
-    tls_fixture_certificate(name, &(struct tls_fixture_certificate){
-                                      .authority = authority, .uris = { uri }, .begin_s = begin_s, .end_s = end_s });
-}
-
 static int open_all(void **state)
 {
     (void)state;
@@ -28,24 +22,17 @@ static int open_all(void **state)
     (void)unsetenv("COORD_PKI");
     tls_fixture_authority("ca");
     tls_fixture_authority("other");
-    certificate("node", "ca", "coord:node:3", 0, 0);
-    certificate("alice", "ca", "coord:operator:alice", 0, 0);
-    certificate("bob", "ca", "coord:viewer:bob", 0, 0);
-    certificate("late", "ca", "coord:operator:late", -2 * DAY_S, -DAY_S);
-    certificate("early", "ca", "coord:operator:early", DAY_S, 2 * DAY_S);
-    certificate("stranger", "other", "coord:operator:stranger", 0, 0);
-    certificate("anonymous", "ca", NULL, 0, 0);
+    tls_fixture_issue("node", "ca", "coord:node:3", 0, 0);
+    tls_fixture_issue("alice", "ca", "coord:operator:alice", 0, 0);
+    tls_fixture_issue("bob", "ca", "coord:viewer:bob", 0, 0);
+    tls_fixture_issue("late", "ca", "coord:operator:late", -2 * DAY_S, -DAY_S);
+    tls_fixture_issue("early", "ca", "coord:operator:early", DAY_S, 2 * DAY_S);
+    tls_fixture_issue("stranger", "other", "coord:operator:stranger", 0, 0);
+    tls_fixture_issue("anonymous", "ca", NULL, 0, 0);
     return 0;
 }
 
-static int close_all(void **state)
-{
-    (void)state;
-    tls_fixture_close();
-    return 0;
-}
-
-AROUND_ALL_TESTS(open_all, close_all);
+AROUND_ALL_TESTS(open_all, tls_fixture_teardown);
 AROUND_EACH_TEST(NULL, api_fixture_teardown);
 
 TEST(the_same_commands_work_from_afar)

@@ -21,18 +21,11 @@ static int open_all(void **state)
     (void)unsetenv("COORD_SERVER");
     (void)unsetenv("COORD_PKI");
     tls_fixture_authority("ca");
-    tls_fixture_certificate("node", &(struct tls_fixture_certificate){ .authority = "ca", .uris = { "coord:node:3" } });
+    tls_fixture_issue("node", "ca", "coord:node:3", 0, 0);
     return 0;
 }
 
-static int close_all(void **state)
-{
-    (void)state;
-    tls_fixture_close();
-    return 0;
-}
-
-AROUND_ALL_TESTS(open_all, close_all);
+AROUND_ALL_TESTS(open_all, tls_fixture_teardown);
 AROUND_EACH_TEST(NULL, api_fixture_teardown);
 
 /* A promotion of app to site-b, and its number in `id`. */

@@ -433,7 +433,7 @@ TEST(an_address_that_cannot_be_listened_on_is_told)
 
 static struct tls_context *person(const char *name, const char *uri)
 {
-    tls_fixture_certificate(name, &(struct tls_fixture_certificate){ .authority = "ca", .uris = { uri } });
+    tls_fixture_issue(name, "ca", uri, 0, 0);
     return tls_fixture_context(name, "ca");
 }
 
@@ -442,7 +442,7 @@ static int open_all(void **state)
     (void)state;
     (void)tls_fixture_open();
     tls_fixture_authority("ca");
-    tls_fixture_certificate("node", &(struct tls_fixture_certificate){ .authority = "ca", .uris = { "coord:node:1" } });
+    tls_fixture_issue("node", "ca", "coord:node:1", 0, 0);
     node = tls_fixture_context("node", "ca");
     alice = person("alice", "coord:operator:alice");
     bob = person("bob", "coord:viewer:bob");

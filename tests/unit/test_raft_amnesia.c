@@ -84,8 +84,7 @@ static int setup(void **state)
     tls_fixture_open();
     tls_fixture_authority("authority");
     for (int i = 0; i < 2; i++)
-        tls_fixture_certificate(i == 0 ? "old" : "new", &(struct tls_fixture_certificate){
-                                                            .authority = "authority", .uris = { "coord:node:2" } });
+        tls_fixture_issue(i == 0 ? "old" : "new", "authority", "coord:node:2", 0, 0);
     key = tls_fixture_context("old", "authority");
     new_key = tls_fixture_context("new", "authority");
     condemned = refused = sent = 0;

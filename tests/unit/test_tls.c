@@ -88,11 +88,6 @@ static void expect_text(const struct error *err, enum status status, const char 
         fail_msg("'%s' (%s) does not say '%s' (%s)", err->text, status_word(err->status), said, status_word(status));
 }
 
-static void certificate(const char *name, const char *authority, const char *uri)
-{
-    tls_fixture_certificate(name, &(struct tls_fixture_certificate){ .authority = authority, .uris = { uri } });
-}
-
 /* Client `name` (believing ca) meets node 1; both refuse with these words. NULL: that side has nothing against it. */
 static void expect_meeting(const char *name, const struct tls_options *client, const struct tls_options *server,
                            const char *client_says, const char *server_says)
@@ -361,7 +356,7 @@ TEST(validity_is_known_and_an_expired_certificate_loads)
 TEST(a_reload_is_complete_or_not_at_all)
 {
     struct error err = ERROR_NONE;
-    certificate("mine", "ca", "coord:node:7");
+    tls_fixture_issue("mine", "ca", "coord:node:7", 0, 0);
     struct tls_context *c = tls_fixture_context("mine", "ca");
     struct tls_context *one = tls_fixture_context("node1", "ca");
     struct pair before, after;
@@ -370,7 +365,7 @@ TEST(a_reload_is_complete_or_not_at_all)
     pair_open(&before, one, &any_client, c, &any_server);
     carry(&before);
 
-    certificate("mine", "ca", "coord:node:8");
+    tls_fixture_issue("mine", "ca", "coord:node:8", 0, 0);
     assert_true(tls_context_stale(c));
     assert_int_equal(tls_context_reload(c, &err), STATUS_INVALID);
     expect_text(&err, STATUS_INVALID, "is now that of node 8, and this is node 7");
@@ -384,15 +379,12 @@ TEST(a_reload_is_complete_or_not_at_all)
     assert_int_equal(tls_peer(after.client.tls)->id, 7); /* what was read before is in force */
     pair_close(&after);
 
-    tls_fixture_certificate("mine",
-                            &(struct tls_fixture_certificate){ .authority = "other-ca", .uris = { "coord:node:7" } });
+    tls_fixture_issue("mine", "other-ca", "coord:node:7", 0, 0);
     assert_int_equal(tls_context_reload(c, &err), STATUS_INVALID);
-    certificate("mine", "ca", "coord:node:7");
+    tls_fixture_issue("mine", "ca", "coord:node:7", 0, 0);
     err = ERROR_NONE;
     struct tls_validity old = tls_context_validity(c);
-    tls_fixture_certificate("mine",
-                            &(struct tls_fixture_certificate){
-                                .authority = "ca", .uris = { "coord:node:7" }, .begin_s = -60, .end_s = 9 * DAY_S });
+    tls_fixture_issue("mine", "ca", "coord:node:7", -60, 9 * DAY_S);
     assert_int_equal(tls_context_reload(c, &err), STATUS_OK);
     assert_true(tls_context_validity(c).certificate_end_s > old.certificate_end_s + 7 * DAY_S);
 
@@ -475,28 +467,17 @@ static int open_fixture(void **state)
     (void)tls_fixture_open();
     tls_fixture_authority("ca");
     tls_fixture_authority("other-ca");
-    certificate("node1", "ca", "coord:node:1");
-    certificate("node2", "ca", "coord:node:2");
-    certificate("alice", "ca", "coord:operator:alice");
-    certificate("stranger", "other-ca", "coord:node:2");
-    certificate("nameless", "ca", NULL);
-    certificate("misspelt", "ca", "coord:node:02");
+    tls_fixture_issue("node1", "ca", "coord:node:1", 0, 0);
+    tls_fixture_issue("node2", "ca", "coord:node:2", 0, 0);
+    tls_fixture_issue("alice", "ca", "coord:operator:alice", 0, 0);
+    tls_fixture_issue("stranger", "other-ca", "coord:node:2", 0, 0);
+    tls_fixture_issue("nameless", "ca", NULL, 0, 0);
+    tls_fixture_issue("misspelt", "ca", "coord:node:02", 0, 0);
     tls_fixture_certificate("twofold", &(struct tls_fixture_certificate){
                                            .authority = "ca", .uris = { "coord:node:1", "coord:operator:root" } });
-    tls_fixture_certificate(
-        "expired", &(struct tls_fixture_certificate){
-                       .authority = "ca", .uris = { "coord:node:2" }, .begin_s = -2 * DAY_S, .end_s = -1 * DAY_S });
-    tls_fixture_certificate("early",
-                            &(struct tls_fixture_certificate){
-                                .authority = "ca", .uris = { "coord:node:2" }, .begin_s = DAY_S, .end_s = 2 * DAY_S });
+    tls_fixture_issue("expired", "ca", "coord:node:2", -2 * DAY_S, -1 * DAY_S);
+    tls_fixture_issue("early", "ca", "coord:node:2", DAY_S, 2 * DAY_S);
     return 0;
 }
 
-static int close_fixture(void **state)
-{
-    (void)state;
-    tls_fixture_close();
-    return 0;
-}
-
-AROUND_ALL_TESTS(open_fixture, close_fixture);
+AROUND_ALL_TESTS(open_fixture, tls_fixture_teardown);

@@ -8,33 +8,20 @@
 
 static const char text[] = "{ \"operation\": 5 }\r\nsecond line\n";
 
-static void certificate(const char *name, const char *authority, const char *uri, int64_t begin_s, int64_t end_s)
-{
-    tls_fixture_certificate(name, &(struct tls_fixture_certificate){
-                                      .authority = authority, .uris = { uri }, .begin_s = begin_s, .end_s = end_s });
-}
-
 static int open_all(void **state)
 {
     (void)state;
     (void)tls_fixture_open();
     tls_fixture_authority("ca");
     tls_fixture_authority("other");
-    certificate("node", "ca", "coord:node:3", 0, 0);
-    certificate("alice", "ca", "coord:operator:alice", 0, 0);
-    certificate("late", "ca", "coord:node:3", -2 * DAY_S, -DAY_S);
-    certificate("stranger", "other", "coord:node:3", 0, 0);
+    tls_fixture_issue("node", "ca", "coord:node:3", 0, 0);
+    tls_fixture_issue("alice", "ca", "coord:operator:alice", 0, 0);
+    tls_fixture_issue("late", "ca", "coord:node:3", -2 * DAY_S, -DAY_S);
+    tls_fixture_issue("stranger", "other", "coord:node:3", 0, 0);
     return 0;
 }
 
-static int close_all(void **state)
-{
-    (void)state;
-    tls_fixture_close();
-    return 0;
-}
-
-AROUND_ALL_TESTS(open_all, close_all);
+AROUND_ALL_TESTS(open_all, tls_fixture_teardown);
 
 static char *signed_by(const char *name, const char *authority)
 {
@@ -128,7 +115,7 @@ TEST(a_signature_outlives_its_certificate)
         free(pem);
         free(seen.text);
         end_s = (int64_t)time(NULL) + lasts_s;
-        certificate("brief", "ca", "coord:node:3", -DAY_S, lasts_s);
+        tls_fixture_issue("brief", "ca", "coord:node:3", -DAY_S, lasts_s);
         pem = signed_by("brief", "ca");
         assert_int_equal(open_with(pem, NULL, &seen), STATUS_OK);
     }

@@ -35,6 +35,13 @@ void tls_fixture_close(void)
     ASSERT(rmdir(directory) == 0);
 }
 
+int tls_fixture_teardown(void **state)
+{
+    (void)state;
+    tls_fixture_close();
+    return 0;
+}
+
 const char *tls_fixture_path(const char *name, const char *ending)
 {
     static char paths[8][192];
@@ -129,6 +136,11 @@ void tls_fixture_certificate(const char *name, const struct tls_fixture_certific
     X509_free(authority);
     EVP_PKEY_free(key);
     EVP_PKEY_free(authority_key);
+}
+
+void tls_fixture_issue(const char *name, const char *authority, const char *uri, int64_t begin_s, int64_t end_s)
+{
+    tls_fixture_certificate(name, &(struct tls_fixture_certificate){ authority, { uri }, begin_s, end_s });
 }
 
 void tls_fixture_join(const char *name, const char *first, const char *second)

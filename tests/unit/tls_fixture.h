@@ -9,6 +9,7 @@
 /* A directory below /tmp, removed with what is in it by tls_fixture_close. */
 const char *tls_fixture_open(void);
 void tls_fixture_close(void);
+int tls_fixture_teardown(void **state); /* the same, for cmocka */
 
 /* NAME.crt and NAME.key (mode 600): an authority. */
 void tls_fixture_authority(const char *name);
@@ -20,6 +21,9 @@ struct tls_fixture_certificate {
 };
 /* NAME.crt and NAME.key, replacing what is there. */
 void tls_fixture_certificate(const char *name, const struct tls_fixture_certificate *what);
+
+/* The same with one name, which may be NULL. */
+void tls_fixture_issue(const char *name, const char *authority, const char *uri, int64_t begin_s, int64_t end_s);
 
 /* NAME.crt: two authorities. */
 void tls_fixture_join(const char *name, const char *first, const char *second);
