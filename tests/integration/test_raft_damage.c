@@ -14,77 +14,84 @@
 #define ENTRIES 60u
 
 static struct cluster cluster;
+
+/* ---- which file ---- */
+
+enum file { NO_FILE, IDENTITY, RECEIPT, NEWER_METADATA, FIRST_OPEN, LAST_OPEN, CLOSED, SNAPSHOT, SNAPSHOT_META };
+
+/* Valid until the next call. */
+static const char *path_of(enum file file)
+{
+    static char path[400];
+    uint64_t version;
+
+    if (file == IDENTITY || file == RECEIPT)
+        snprintf(path, sizeof path, "%s/node/%s", row_dir, file == IDENTITY ? "identity" : "receipt");
+    else if (file == NEWER_METADATA)
+        metadata_newer(path, sizeof path, &version);
+    else if (file == FIRST_OPEN || file == LAST_OPEN)
+        file_find("open-", file == LAST_OPEN, path, sizeof path);
+    else if (file == CLOSED)
+        file_find("0000000000000002-", false, path, sizeof path);
+    else
+        file_find("snapshot-", true, path, sizeof path);
+    return file == SNAPSHOT_META ? strcat(path, ".meta") : path;
+}
+
 /* ---- what is done ---- */
 
-static void nothing(void) {}
-static void identity_flipped(void)
+struct damage {
+    enum { NOTHING, FLIPS, CUTS, DELETES, RUNS, CALLS } how;
+    enum file file;
+    off_t at;            /* below 0: before the end of what was written */
+    const char *command; /* runs in node/ */
+    void (*function)(void);
+};
+/* Versions of clang-format disagree about braces in a macro. */
+/* clang-format off */
+#define FLIP(which, offset) { .how = FLIPS, .file = which, .at = offset }
+#define CUT(which, length) { .how = CUTS, .file = which, .at = length }
+#define DELETE(which) { .how = DELETES, .file = which }
+#define RUN(text) { .how = RUNS, .command = text }
+#define CALL(name) { .how = CALLS, .function = name }
+/* clang-format on */
+
+static void inflict(const struct damage *d)
 {
-    char path[400];
-    snprintf(path, sizeof path, "%s/node/identity", row_dir);
-    file_flip(path, 20);
+    const char *path = d->file != NO_FILE ? path_of(d->file) : "";
+    off_t at = d->at < 0 ? end_of(path) + d->at : d->at;
+
+    if (d->how == FLIPS)
+        file_flip(path, at);
+    else if (d->how == CUTS)
+        assert_int_equal(truncate(path, at), 0);
+    else if (d->how == DELETES)
+        assert_int_equal(unlink(path), 0);
+    else if (d->how == RUNS)
+        shell("cd %s/node && %s", row_dir, d->command);
+    else if (d->how == CALLS)
+        d->function();
 }
+
 static void identity_newer(void)
 {
     identity_patch(STORAGE_FORMAT + 1);
 }
-static void receipt_deleted(void)
-{
-    shell("rm %s/node/receipt", row_dir);
-}
-static void receipt_emptied(void)
-{
-    shell(": > %s/node/receipt", row_dir);
-}
 static void receipt_slots_flipped(void)
 {
-    char path[400];
-    snprintf(path, sizeof path, "%s/node/receipt", row_dir);
-    file_flip(path, 20);
-    file_flip(path, 4096 + 20);
+    file_flip(path_of(RECEIPT), 20);
+    file_flip(path_of(RECEIPT), 4096 + 20);
 }
 /* What a crash in the middle of the write to it leaves. */
 static void receipt_newer_slot_torn(void)
 {
-    char path[400];
+    const char *path = path_of(RECEIPT);
     uint8_t bytes[RECEIPT_FILE_BYTES];
     struct reader a, b;
-    snprintf(path, sizeof path, "%s/node/receipt", row_dir);
     assert_int_equal(file_read(path, bytes, sizeof bytes), sizeof bytes);
     reader_init(&a, bytes + 8, 8);
     reader_init(&b, bytes + 4096 + 8, 8);
     file_flip(path, reader_u64(&a) > reader_u64(&b) ? 20 : 4096 + 20);
-}
-static void term_flipped(void)
-{
-    char path[400];
-    uint64_t version;
-    metadata_newer(path, sizeof path, &version);
-    file_flip(path, 16);
-}
-static void vote_flipped(void)
-{
-    char path[400];
-    uint64_t version;
-    metadata_newer(path, sizeof path, &version);
-    file_flip(path, 24);
-}
-static void metadata_newer_deleted(void)
-{
-    char path[400];
-    uint64_t version;
-    metadata_newer(path, sizeof path, &version);
-    assert_int_equal(unlink(path), 0);
-}
-static void metadata_newer_emptied(void)
-{
-    char path[400];
-    uint64_t version;
-    metadata_newer(path, sizeof path, &version);
-    assert_int_equal(truncate(path, 0), 0);
-}
-static void metadata_deleted(void)
-{
-    shell("rm %s/node/raft/metadata*", row_dir);
 }
 static void metadata_zeroed(void)
 {
@@ -94,13 +101,6 @@ static void metadata_zeroed(void)
         snprintf(path, sizeof path, "%s/node/raft/metadata%d", row_dir, i);
         file_patch(path, 0, zeros, sizeof zeros);
     }
-}
-static void metadata_too_long(void)
-{
-    char path[400];
-    uint64_t version;
-    metadata_newer(path, sizeof path, &version);
-    assert_int_equal(truncate(path, 40), 0);
 }
 static void metadata_one_ahead(void)
 {
@@ -115,178 +115,58 @@ static void metadata_three_ahead(void)
     metadata_step(1, 3);
 }
 
-static void open_flipped(void)
-{
-    char path[400];
-    file_find("open-", false, path, sizeof path);
-    file_flip(path, 60);
-}
-static void open_last_entry_flipped(void)
-{
-    char path[400];
-    file_find("open-", false, path, sizeof path);
-    file_flip(path, end_of(path) - 20);
-}
-static void open_cut(void)
-{
-    char path[400];
-    file_find("open-", false, path, sizeof path);
-    assert_int_equal(truncate(path, end_of(path) - 10), 0);
-}
-static void open_five_bytes(void)
-{
-    char path[400];
-    file_find("open-", false, path, sizeof path);
-    assert_int_equal(truncate(path, 5), 0);
-}
-static void open_deleted(void)
-{
-    char path[400];
-    file_find("open-", false, path, sizeof path);
-    assert_int_equal(unlink(path), 0);
-}
 static void open_zeroed(void)
 {
-    char path[400];
-    file_find("open-", false, path, sizeof path);
+    const char *path = path_of(FIRST_OPEN);
     assert_int_equal(truncate(path, 0), 0);
     assert_int_equal(truncate(path, 8 << 20), 0);
 }
 /* The next write, of which a power loss left some blocks. */
 static void open_torn(void)
 {
-    char path[400];
+    const char *path = path_of(FIRST_OPEN);
     uint8_t noise[100];
-    file_find("open-", false, path, sizeof path);
     memset(noise, 0x5a, sizeof noise);
     file_patch(path, end_of(path), noise, sizeof noise);
     file_patch(path, end_of(path) + 8192, noise, sizeof noise);
 }
 static void next_open_first_block_missing(void)
 {
-    char path[400];
+    const char *path = path_of(LAST_OPEN);
     uint8_t noise[100];
-    file_find("open-", true, path, sizeof path);
     memset(noise, 0x5a, sizeof noise);
     file_patch(path, 4096, noise, sizeof noise);
 }
 static void open_copied_behind_itself(void)
 {
-    char path[400];
-    file_find("open-", false, path, sizeof path);
-    shell("cp %s %s/node/raft/open-99", path, row_dir);
+    shell("cp %s %s/node/raft/open-99", path_of(FIRST_OPEN), row_dir);
 }
 static void open_torn_and_gone_on_behind(void)
 {
     open_copied_behind_itself();
     open_torn();
 }
-static void closed_find(char *path, size_t capacity)
-{
-    file_find("0000000000000002-", false, path, capacity);
-}
-static void closed_flipped(void)
-{
-    char path[400];
-    closed_find(path, sizeof path);
-    file_flip(path, 100);
-}
-static void closed_cut(void)
-{
-    char path[400];
-    closed_find(path, sizeof path);
-    assert_int_equal(truncate(path, 200), 0);
-}
-static void closed_emptied(void)
-{
-    char path[400];
-    closed_find(path, sizeof path);
-    assert_int_equal(truncate(path, 0), 0);
-}
-static void closed_deleted(void)
-{
-    char path[400];
-    closed_find(path, sizeof path);
-    assert_int_equal(unlink(path), 0);
-}
 static void closed_renamed(void)
 {
-    char path[400];
-    closed_find(path, sizeof path);
-    shell("mv %s %s/node/raft/0000000000000002-0000000000000003", path, row_dir);
-}
-static void first_closed_deleted(void)
-{
-    shell("rm %s/node/raft/0000000000000001-*", row_dir);
+    shell("mv %s %s/node/raft/0000000000000002-0000000000000003", path_of(CLOSED), row_dir);
 }
 static void truncation_not_finished(void)
 {
-    char path[400];
-    closed_find(path, sizeof path);
-    shell("head -c 300 %s > %s/node/raft/0000000000000002-0000000000000005", path, row_dir);
+    shell("head -c 300 %s > %s/node/raft/0000000000000002-0000000000000005", path_of(CLOSED), row_dir);
 }
 static void unconnected_beyond_the_end(void)
 {
-    char path[400];
-    closed_find(path, sizeof path);
-    shell("cp %s %s/node/raft/0000000000000500-0000000000000529 && rm %s/node/raft/open-*", path, row_dir, row_dir);
+    shell("cp %s %s/node/raft/0000000000000500-0000000000000529 && rm %s/node/raft/open-*", path_of(CLOSED), row_dir,
+          row_dir);
     receipt_lowered(10);
-}
-static void raft_deleted(void)
-{
-    shell("rm -r %s/node/raft", row_dir);
-}
-static void node_deleted(void)
-{
-    shell("rm -r %s/node", row_dir);
-}
-static void stray_file(void)
-{
-    shell("echo x > %s/node/raft/README", row_dir);
-}
-static void condemned(void)
-{
-    shell("echo it forgot entry 7 > %s/node/condemned", row_dir);
-}
-static void snapshot_flipped(void)
-{
-    char path[400];
-    file_find("snapshot-", true, path, sizeof path);
-    file_flip(path, 100);
-}
-static void snapshot_cut(void)
-{
-    char path[400];
-    file_find("snapshot-", true, path, sizeof path);
-    assert_int_equal(truncate(path, 1000), 0);
-}
-static void snapshot_meta_flipped(void)
-{
-    char path[400];
-    file_find("snapshot-", true, path, sizeof path);
-    strcat(path, ".meta");
-    file_flip(path, 40);
-}
-static void snapshot_meta_emptied(void)
-{
-    char path[400];
-    file_find("snapshot-", true, path, sizeof path);
-    strcat(path, ".meta");
-    assert_int_equal(truncate(path, 0), 0);
-}
-static void snapshots_deleted(void)
-{
-    shell("rm %s/node/raft/snapshot-*", row_dir);
 }
 /* A snapshot from the leader was stored, and the old log was not yet removed when the power went. */
 static void log_behind_the_snapshot(void)
 {
-    char path[400];
     unsigned long long index = 0;
     shell("cd %s/node/raft && rm 0* open-*", row_dir);
     shell("cp %s/log/0* %s/node/raft/", cluster.dir, row_dir);
-    file_find("snapshot-", true, path, sizeof path);
-    assert_int_equal(sscanf(strrchr(path, '/'), "/snapshot-%*u-%llu-", &index), 1);
+    assert_int_equal(sscanf(strrchr(path_of(SNAPSHOT), '/'), "/snapshot-%*u-%llu-", &index), 1);
     receipt_lowered(index);
 }
 
@@ -297,61 +177,65 @@ enum template { LOG, SNAPSHOTS, TEMPLATE_COUNT };
 static const struct row {
     const char *what;
     enum template from;
-    void (*happened)(void);
+    struct damage damage;
     enum status wanted;
     const char *says; /* all of these words, separated by '|' */
 } rows[] = {
-    { "nothing", LOG, nothing, STATUS_OK, "" },
-    { "nothing, with snapshots", SNAPSHOTS, nothing, STATUS_OK, "" },
-    { "identity flipped", LOG, identity_flipped, STATUS_CORRUPT, "node/identity is damaged|" LOST },
-    { "identity of a newer format", LOG, identity_newer, STATUS_INVALID, "format 2|newer coordd" },
-    { "receipt deleted", LOG, receipt_deleted, STATUS_CORRUPT, "node/receipt|" LOST },
-    { "receipt emptied", LOG, receipt_emptied, STATUS_CORRUPT, "node/receipt is damaged|" LOST },
-    { "both slots of the receipt flipped", LOG, receipt_slots_flipped, STATUS_CORRUPT,
+    { "nothing", LOG, { .how = NOTHING }, STATUS_OK, "" },
+    { "nothing, with snapshots", SNAPSHOTS, { .how = NOTHING }, STATUS_OK, "" },
+    { "identity flipped", LOG, FLIP(IDENTITY, 20), STATUS_CORRUPT, "node/identity is damaged|" LOST },
+    { "identity of a newer format", LOG, CALL(identity_newer), STATUS_INVALID, "format 2|newer coordd" },
+    { "receipt deleted", LOG, DELETE(RECEIPT), STATUS_CORRUPT, "node/receipt|" LOST },
+    { "receipt emptied", LOG, CUT(RECEIPT, 0), STATUS_CORRUPT, "node/receipt is damaged|" LOST },
+    { "both slots of the receipt flipped", LOG, CALL(receipt_slots_flipped), STATUS_CORRUPT,
       "node/receipt is damaged|" LOST },
-    { "the newer slot of the receipt torn", LOG, receipt_newer_slot_torn, STATUS_OK, "" },
-    { "term flipped", LOG, term_flipped, STATUS_CORRUPT, "metadata|term and vote|" LOST },
-    { "vote flipped", LOG, vote_flipped, STATUS_CORRUPT, "metadata|term and vote|" LOST },
-    { "newer metadata deleted", LOG, metadata_newer_deleted, STATUS_CORRUPT, "lost its term and vote|" LOST },
-    { "newer metadata emptied", LOG, metadata_newer_emptied, STATUS_CORRUPT, "lost its term and vote|" LOST },
-    { "metadata deleted", LOG, metadata_deleted, STATUS_CORRUPT, "lost its term and vote|" LOST },
-    { "metadata zeroed", LOG, metadata_zeroed, STATUS_CORRUPT, "metadata1 (term and vote) is damaged|" LOST },
-    { "metadata too long", LOG, metadata_too_long, STATUS_CORRUPT, "(term and vote) is damaged|" LOST },
-    { "metadata one version ahead (killed between two writes)", LOG, metadata_one_ahead, STATUS_OK, "" },
-    { "metadata one version and 2^31 terms ahead", LOG, metadata_jumped, STATUS_CORRUPT,
+    { "the newer slot of the receipt torn", LOG, CALL(receipt_newer_slot_torn), STATUS_OK, "" },
+    { "term flipped", LOG, FLIP(NEWER_METADATA, 16), STATUS_CORRUPT, "metadata|term and vote|" LOST },
+    { "vote flipped", LOG, FLIP(NEWER_METADATA, 24), STATUS_CORRUPT, "metadata|term and vote|" LOST },
+    { "newer metadata deleted", LOG, DELETE(NEWER_METADATA), STATUS_CORRUPT, "lost its term and vote|" LOST },
+    { "newer metadata emptied", LOG, CUT(NEWER_METADATA, 0), STATUS_CORRUPT, "lost its term and vote|" LOST },
+    { "metadata deleted", LOG, RUN("rm raft/metadata*"), STATUS_CORRUPT, "lost its term and vote|" LOST },
+    { "metadata zeroed", LOG, CALL(metadata_zeroed), STATUS_CORRUPT, "metadata1 (term and vote) is damaged|" LOST },
+    { "metadata too long", LOG, CUT(NEWER_METADATA, 40), STATUS_CORRUPT, "(term and vote) is damaged|" LOST },
+    { "metadata one version ahead (killed between two writes)", LOG, CALL(metadata_one_ahead), STATUS_OK, "" },
+    { "metadata one version and 2^31 terms ahead", LOG, CALL(metadata_jumped), STATUS_CORRUPT,
       "is damaged: it says term|" LOST },
-    { "metadata three versions ahead", LOG, metadata_three_ahead, STATUS_CORRUPT, "do not follow each other|" LOST },
-    { "open file flipped", LOG, open_flipped, STATUS_CORRUPT, "open-|which this node has acknowledged|" LOST },
-    { "last entry flipped", LOG, open_last_entry_flipped, STATUS_CORRUPT,
+    { "metadata three versions ahead", LOG, CALL(metadata_three_ahead), STATUS_CORRUPT,
+      "do not follow each other|" LOST },
+    { "open file flipped", LOG, FLIP(FIRST_OPEN, 60), STATUS_CORRUPT, "open-|which this node has acknowledged|" LOST },
+    { "last entry flipped", LOG, FLIP(FIRST_OPEN, -20), STATUS_CORRUPT,
       "open-|which this node has acknowledged|" LOST },
-    { "open file cut inside an entry", LOG, open_cut, STATUS_CORRUPT, "open-|ends inside an entry|" LOST },
-    { "open file of five bytes", LOG, open_five_bytes, STATUS_CORRUPT, "open-|ends inside an entry|" LOST },
-    { "open file deleted", LOG, open_deleted, STATUS_CORRUPT, "the log ends at entry|" LOST },
-    { "open file zeroed", LOG, open_zeroed, STATUS_CORRUPT, "the log ends at entry|" LOST },
-    { "the write that was under way torn", LOG, open_torn, STATUS_OK, "" },
-    { "first write to the next file torn", LOG, next_open_first_block_missing, STATUS_OK, "" },
-    { "open file twice", LOG, open_copied_behind_itself, STATUS_CORRUPT, "open-99|belongs elsewhere|" LOST },
-    { "torn, and the next file goes on", LOG, open_torn_and_gone_on_behind, STATUS_CORRUPT, "open-99|" LOST },
-    { "closed file flipped", LOG, closed_flipped, STATUS_CORRUPT, "0000000000000002-|is damaged at byte|" LOST },
-    { "closed file cut", LOG, closed_cut, STATUS_CORRUPT, "0000000000000002-|is damaged at byte|" LOST },
-    { "closed file emptied", LOG, closed_emptied, STATUS_CORRUPT, "0000000000000002-|is damaged at byte|" LOST },
-    { "closed file deleted", LOG, closed_deleted, STATUS_CORRUPT, "open-|belongs elsewhere|" LOST },
-    { "closed file renamed", LOG, closed_renamed, STATUS_CORRUPT, "not as many entries|" LOST },
-    { "first closed file deleted", LOG, first_closed_deleted, STATUS_CORRUPT, "entries 1 to 1 are missing|" LOST },
-    { "killed in a truncation", LOG, truncation_not_finished, STATUS_OK, "" },
-    { "killed in a truncation over several files", LOG, unconnected_beyond_the_end, STATUS_OK, "" },
-    { "raft/ deleted", LOG, raft_deleted, STATUS_CORRUPT, "node/raft: No such file|" LOST },
-    { "node/ deleted", LOG, node_deleted, STATUS_NOT_FOUND, "never bootstrapped, or its directory was emptied|new id" },
-    { "a file of somebody else's", LOG, stray_file, STATUS_INVALID, "README|move it out" },
-    { "condemned by its leader", LOG, condemned, STATUS_CORRUPT, "node/condemned: it forgot entry 7|" LOST },
-    { "snapshot flipped", SNAPSHOTS, snapshot_flipped, STATUS_CORRUPT, "snapshot-|fails its checksum|" LOST },
-    { "snapshot cut", SNAPSHOTS, snapshot_cut, STATUS_CORRUPT, "snapshot-|is damaged|" LOST },
-    { "member list of a snapshot flipped", SNAPSHOTS, snapshot_meta_flipped, STATUS_CORRUPT,
+    { "open file cut inside an entry", LOG, CUT(FIRST_OPEN, -10), STATUS_CORRUPT, "open-|ends inside an entry|" LOST },
+    { "open file of five bytes", LOG, CUT(FIRST_OPEN, 5), STATUS_CORRUPT, "open-|ends inside an entry|" LOST },
+    { "open file deleted", LOG, DELETE(FIRST_OPEN), STATUS_CORRUPT, "the log ends at entry|" LOST },
+    { "open file zeroed", LOG, CALL(open_zeroed), STATUS_CORRUPT, "the log ends at entry|" LOST },
+    { "the write that was under way torn", LOG, CALL(open_torn), STATUS_OK, "" },
+    { "first write to the next file torn", LOG, CALL(next_open_first_block_missing), STATUS_OK, "" },
+    { "open file twice", LOG, CALL(open_copied_behind_itself), STATUS_CORRUPT, "open-99|belongs elsewhere|" LOST },
+    { "torn, and the next file goes on", LOG, CALL(open_torn_and_gone_on_behind), STATUS_CORRUPT, "open-99|" LOST },
+    { "closed file flipped", LOG, FLIP(CLOSED, 100), STATUS_CORRUPT, "0000000000000002-|is damaged at byte|" LOST },
+    { "closed file cut", LOG, CUT(CLOSED, 200), STATUS_CORRUPT, "0000000000000002-|is damaged at byte|" LOST },
+    { "closed file emptied", LOG, CUT(CLOSED, 0), STATUS_CORRUPT, "0000000000000002-|is damaged at byte|" LOST },
+    { "closed file deleted", LOG, DELETE(CLOSED), STATUS_CORRUPT, "open-|belongs elsewhere|" LOST },
+    { "closed file renamed", LOG, CALL(closed_renamed), STATUS_CORRUPT, "not as many entries|" LOST },
+    { "first closed file deleted", LOG, RUN("rm raft/0000000000000001-*"), STATUS_CORRUPT,
+      "entries 1 to 1 are missing|" LOST },
+    { "killed in a truncation", LOG, CALL(truncation_not_finished), STATUS_OK, "" },
+    { "killed in a truncation over several files", LOG, CALL(unconnected_beyond_the_end), STATUS_OK, "" },
+    { "raft/ deleted", LOG, RUN("rm -r raft"), STATUS_CORRUPT, "node/raft: No such file|" LOST },
+    { "node/ deleted", LOG, RUN("rm -r ../node"), STATUS_NOT_FOUND,
+      "never bootstrapped, or its directory was emptied|new id" },
+    { "a file of somebody else's", LOG, RUN("echo x > raft/README"), STATUS_INVALID, "README|move it out" },
+    { "condemned by its leader", LOG, RUN("echo it forgot entry 7 > condemned"), STATUS_CORRUPT,
+      "node/condemned: it forgot entry 7|" LOST },
+    { "snapshot flipped", SNAPSHOTS, FLIP(SNAPSHOT, 100), STATUS_CORRUPT, "snapshot-|fails its checksum|" LOST },
+    { "snapshot cut", SNAPSHOTS, CUT(SNAPSHOT, 1000), STATUS_CORRUPT, "snapshot-|is damaged|" LOST },
+    { "member list of a snapshot flipped", SNAPSHOTS, FLIP(SNAPSHOT_META, 40), STATUS_CORRUPT,
       ".meta (the member list|" LOST },
-    { "member list of a snapshot emptied", SNAPSHOTS, snapshot_meta_emptied, STATUS_CORRUPT,
+    { "member list of a snapshot emptied", SNAPSHOTS, CUT(SNAPSHOT_META, 0), STATUS_CORRUPT,
       ".meta (the member list|" LOST },
-    { "snapshots deleted", SNAPSHOTS, snapshots_deleted, STATUS_CORRUPT, "are missing|" LOST },
-    { "killed while a snapshot replaced the log", SNAPSHOTS, log_behind_the_snapshot, STATUS_OK, "" },
+    { "snapshots deleted", SNAPSHOTS, RUN("rm raft/snapshot-*"), STATUS_CORRUPT, "are missing|" LOST },
+    { "killed while a snapshot replaced the log", SNAPSHOTS, CALL(log_behind_the_snapshot), STATUS_OK, "" },
 };
 
 /* ---- the directories ---- */
@@ -422,7 +306,7 @@ TEST(each_damage_has_its_outcome)
         struct error err = ERROR_NONE;
         snprintf(row_dir, sizeof row_dir, "%s/row%zu", cluster.dir, i);
         shell("cp -a --sparse=always %s %s", cluster.nodes[node_of[rows[i].from]].dir, row_dir);
-        rows[i].happened();
+        inflict(&rows[i].damage);
         enum status status = storage_uv_open(&storage, row_dir, &err);
         if (status == STATUS_OK)
             storage_uv_close(&storage);
