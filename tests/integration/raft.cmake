@@ -11,6 +11,7 @@ set_tests_properties(test_raft_cluster PROPERTIES TIMEOUT 600)
 coord_test(test_raft_transport integration SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_raft_transport.c LINKS coord_raft tls_fixture)
 coord_test(test_raft_messages integration SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_raft_messages.c LINKS coord_raft tls_fixture)
 coord_test(test_raft_storage integration SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_raft_storage.c
+           ${CMAKE_CURRENT_LIST_DIR}/test_raft_dir.c
            LINKS test_raft_harness coord_raft)
 set_tests_properties(test_raft_storage PROPERTIES TIMEOUT 600)
 coord_test(test_raft_damage integration SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_raft_damage.c

@@ -1,7 +1,6 @@
 /* A table: what happened to a directory that a real node wrote -> what coordd does with it. Two directories are written once and copied for each
  * row: one with a log in closed and open files of a node that was killed, one with snapshots. */
 #include <fcntl.h>
-#include <signal.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -12,8 +11,6 @@
 #include "tests/test.h"
 
 #define ENTRIES 60u
-
-static struct cluster cluster;
 
 /* ---- which file ---- */
 
@@ -243,45 +240,38 @@ static const struct row {
 static void put(unsigned from, unsigned count)
 {
     for (unsigned n = from; n < from + count; n++)
-        cluster_put(&cluster, 3, n);
+        cluster_put(3, n);
 }
 
 static int setup(void **state)
 {
     (void)state;
-    cluster_make(&cluster);
-    cluster_bootstrap(&cluster);
-    cluster_start_all(&cluster);
-    cluster_leader(&cluster);
+    cluster_make();
+    cluster_bootstrap();
+    cluster_start_all();
+    cluster_leader();
     put(0, ENTRIES / 2);
-    cluster_expect_all(&cluster, ENTRIES / 2);
-    cluster_kill(&cluster, 2); /* its log becomes a closed file at the next start */
-    cluster_start(&cluster, 2);
+    cluster_expect_all(ENTRIES / 2);
+    cluster_kill(2); /* its log becomes a closed file at the next start */
+    cluster_start(2);
     put(ENTRIES / 2, ENTRIES / 2);
-    cluster_expect_all(&cluster, ENTRIES);
-    cluster_receipt(&cluster, 2);
-    cluster_kill(&cluster, 2);
+    cluster_expect_all(ENTRIES);
+    cluster_receipt(2);
+    cluster_kill(2);
     shell("mkdir %s/log && cp %s/node/raft/0* %s/log", cluster.dir, cluster.nodes[2].dir, cluster.dir);
-    cluster_kill(&cluster, 1);
+    cluster_kill(1);
     cluster.threshold = "20";
     cluster.trailing = "5";
-    cluster_start(&cluster, 1);
+    cluster_start(1);
     put(ENTRIES, ENTRIES);
-    assert_true(cluster_applied_within(&cluster, 1, ENTRIES * 2, WAIT_MS));
-    cluster_receipt(&cluster, 1);
-    cluster_kill(&cluster, 1);
-    cluster_kill(&cluster, 3);
+    assert_true(cluster_applied_within(1, ENTRIES * 2, WAIT_MS));
+    cluster_receipt(1);
+    cluster_kill(1);
+    cluster_kill(3);
     return 0;
 }
 
-static int teardown(void **state)
-{
-    (void)state;
-    cluster_remove(&cluster);
-    return 0;
-}
-
-AROUND_ALL_TESTS(setup, teardown);
+AROUND_ALL_TESTS(setup, cluster_teardown);
 
 static bool says(const char *text, const char *words)
 {
@@ -354,23 +344,17 @@ TEST(what_continues_loses_nothing)
     for (size_t i = 0; i < sizeof happened / sizeof happened[0]; i++) {
         snprintf(row_dir, sizeof row_dir, "%s", cluster.nodes[2].dir);
         happened[i]();
-        cluster_start(&cluster, 2);
-        cluster_start(&cluster, 3);
-        cluster_leader(&cluster);
-        cluster_put(&cluster, 2, ENTRIES * 2 + (unsigned)i);
-        cluster_expect_all(&cluster, ENTRIES * 2 + i + 1);
-        cluster_kill(&cluster, 2);
-        cluster_kill(&cluster, 3);
+        cluster_start(2);
+        cluster_start(3);
+        cluster_leader();
+        cluster_put(2, ENTRIES * 2 + (unsigned)i);
+        cluster_expect_all(ENTRIES * 2 + i + 1);
+        cluster_kill(2);
+        cluster_kill(3);
     }
     snprintf(row_dir, sizeof row_dir, "%s", cluster.nodes[1].dir);
     log_behind_the_snapshot();
-    cluster_start_all(&cluster);
-    cluster_leader(&cluster);
-    cluster_expect_all(&cluster, ENTRIES * 2 + sizeof happened / sizeof happened[0]);
-}
-
-int main(void)
-{
-    signal(SIGPIPE, SIG_IGN);
-    return test_run_all();
+    cluster_start_all();
+    cluster_leader();
+    cluster_expect_all(ENTRIES * 2 + sizeof happened / sizeof happened[0]);
 }

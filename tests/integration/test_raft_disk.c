@@ -3,7 +3,6 @@
  *
  * Environment: DISK_ROUNDS (power losses; default 6), DISK_SEED (0: by the clock). */
 #include <errno.h>
-#include <signal.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -14,7 +13,6 @@
 #define NUMBERS 50000u
 #define WINDOW 24u
 
-static struct cluster cluster;
 static struct fault_disk disks[CLUSTER_NODES + 1];
 static bool acked[NUMBERS];
 static unsigned next_number, open_puts, acked_count;
@@ -25,10 +23,10 @@ static int setup(void **state)
     (void)state;
     if (!possible)
         return 0;
-    cluster_make(&cluster);
+    cluster_make();
     for (unsigned id = 1; id <= CLUSTER_NODES; id++)
         fault_disk_mount(&disks[id], cluster.nodes[id].dir);
-    cluster_bootstrap(&cluster);
+    cluster_bootstrap();
     memset(acked, 0, sizeof acked);
     next_number = open_puts = acked_count = 0;
     return 0;
@@ -44,10 +42,10 @@ static int teardown(void **state)
             fault_disk_order(&disks[id], NULL, 0, "go"); /* or a process that waits for it cannot end */
     for (unsigned id = 1; id <= CLUSTER_NODES; id++)
         if (cluster.nodes[id].pid != 0)
-            cluster_kill(&cluster, id);
+            cluster_kill(id);
     for (unsigned id = 1; id <= CLUSTER_NODES; id++)
         fault_disk_close(&disks[id]);
-    cluster_remove(&cluster);
+    cluster_remove();
     return 0;
 }
 
@@ -66,10 +64,10 @@ static void load(unsigned id, int ms, unsigned *random)
         while (left > 0 && open_puts < WINDOW && next_number < NUMBERS) {
             *random = *random * 1103515245u + 12345u;
             unsigned bytes = (*random >> 16) % 8 == 0 ? 9000 + (*random >> 8) % 9000 : 4 + (*random >> 16) % 700;
-            cluster_tell(&cluster, id, "put %u %u", next_number++, bytes);
+            cluster_tell(id, "put %u %u", next_number++, bytes);
             open_puts++;
         }
-        if (!cluster_hear_within(&cluster, id, "put ", rest, sizeof rest, left > 0 ? (int)left : 1)) {
+        if (!cluster_hear_within(id, "put ", rest, sizeof rest, left > 0 ? (int)left : 1)) {
             if (left <= 0)
                 return;
             continue;
@@ -89,15 +87,15 @@ static void load(unsigned id, int ms, unsigned *random)
 /* What the leader holds: all that was acknowledged. */
 static void expect_acked(void)
 {
-    unsigned leader = cluster_leader(&cluster);
+    unsigned leader = cluster_leader();
     for (unsigned n = 0; n < next_number;) {
         char rest[40];
         unsigned first = n;
         while (n < next_number && acked[n])
             n++;
         if (n > first) {
-            cluster_tell(&cluster, leader, "missing %u %u", first, n - first);
-            cluster_hear(&cluster, leader, "missing ", rest, sizeof rest);
+            cluster_tell(leader, "missing %u %u", first, n - first);
+            cluster_hear(leader, "missing ", rest, sizeof rest);
             if (atoi(rest) != 0)
                 fail_msg("%s of the acknowledged %u to %u are lost", rest, first, n - 1);
         }
@@ -110,7 +108,7 @@ static void kill_nodes(unsigned mask)
 {
     for (unsigned id = 1; id <= CLUSTER_NODES; id++)
         if (mask & (1u << id))
-            cluster_kill(&cluster, id);
+            cluster_kill(id);
     open_puts = 0; /* what those would have answered is unknown */
 }
 
@@ -126,9 +124,9 @@ TEST(power_losses_lose_nothing_that_was_acknowledged)
     print_message("seed %u\n", random);
     cluster.threshold = "60"; /* snapshots and removals of the log fall into the load, too */
     cluster.trailing = "30";
-    cluster_start_all(&cluster);
+    cluster_start_all();
     for (unsigned round = 0; round < rounds; round++) {
-        unsigned through = cluster_leader(&cluster);
+        unsigned through = cluster_leader();
         random = random * 1103515245u + 12345u;
         load(through, 50 + (int)((random >> 16) % 400), &random);
         unsigned mask = (random >> 12) % 3 == 0 ? 1u << (1 + (random >> 20) % CLUSTER_NODES) : 0xeu;
@@ -145,7 +143,7 @@ TEST(power_losses_lose_nothing_that_was_acknowledged)
             assert_int_equal(sscanf(answer, "lost %u %u", &pages, &names), 2);
             pages_lost += pages;
             names_lost += names;
-            cluster_start(&cluster, id);
+            cluster_start(id);
         }
         expect_acked();
     }
@@ -176,7 +174,7 @@ static void expect_stop(unsigned id, const char *order, const char *says)
     char log[300], text[8192];
     unsigned random = id, other = id % CLUSTER_NODES + 1;
     fault_disk_order(&disks[id], NULL, 0, "%s", order);
-    cluster_tell(&cluster, id, "transfer 0"); /* followers write, too; either will do */
+    cluster_tell(id, "transfer 0"); /* followers write, too; either will do */
     for (int64_t end = cluster_now_ms() + 1000; cluster_now_ms() < end;)
         load(other, 100, &random);
     if (strcmp(order, "hang") == 0) { /* a process whose write hangs is gone when the disk lets it go */
@@ -184,7 +182,7 @@ static void expect_stop(unsigned id, const char *order, const char *says)
         load(other, 6000, &random);
         fault_disk_order(&disks[id], NULL, 0, "go");
     }
-    assert_int_equal(cluster_ended(&cluster, id), 42);
+    assert_int_equal(cluster_ended(id), 42);
     snprintf(log, sizeof log, "%s/stderr%u", cluster.dir, id);
     FILE *f = fopen(log, "re");
     assert_non_null(f);
@@ -197,7 +195,7 @@ static void expect_stop(unsigned id, const char *order, const char *says)
     unlink(log);
     expect_progress(other, &random); /* the others go on */
     fault_disk_order(&disks[id], NULL, 0, "fail 0");
-    cluster_start(&cluster, id);
+    cluster_start(id);
     expect_progress(id, &random);
     expect_acked();
 }
@@ -208,10 +206,10 @@ TEST(a_disk_that_fails_ends_its_node_and_no_other)
 
     if (!possible)
         skip();
-    cluster_start_all(&cluster);
-    cluster_leader(&cluster);
+    cluster_start_all();
+    cluster_leader();
     for (unsigned leads = 0; leads < 2; leads++) {
-        unsigned leader = cluster_leader(&cluster);
+        unsigned leader = cluster_leader();
         unsigned id = leads == 1 ? leader : leader % CLUSTER_NODES + 1;
         snprintf(order, sizeof order, "fail %d", EIO);
         expect_stop(id, order, "fatal: ");
@@ -220,7 +218,7 @@ TEST(a_disk_that_fails_ends_its_node_and_no_other)
     expect_stop(1, order, "fatal: ");
     snprintf(order, sizeof order, "fail %d", ENOSPC);
     expect_stop(2, order, "fatal: ");
-    expect_stop(cluster_leader(&cluster), "hang", "hangs");
+    expect_stop(cluster_leader(), "hang", "hangs");
 }
 
 TEST(a_disk_that_cannot_be_read_is_no_damage)
@@ -229,27 +227,26 @@ TEST(a_disk_that_cannot_be_read_is_no_damage)
 
     if (!possible)
         skip();
-    cluster_start_all(&cluster);
-    cluster_leader(&cluster);
-    cluster_put(&cluster, 1, 0);
-    cluster_kill(&cluster, 1);
+    cluster_start_all();
+    cluster_leader();
+    cluster_put(1, 0);
+    cluster_kill(1);
     fault_disk_order(&disks[1], NULL, 0, "power-loss 1"); /* nothing is in a cache any more */
     fault_disk_order(&disks[1], NULL, 0, "fail-read %d", EIO);
-    assert_int_equal(cluster_start_refused(&cluster, 1, text, sizeof text), 1);
+    assert_int_equal(cluster_start_refused(1, text, sizeof text), 1);
     assert_non_null(strstr(text, "Input/output error"));
     assert_null(strstr(text, "quarantine"));
     fault_disk_order(&disks[1], NULL, 0, "fail-read 0");
     fault_disk_order(&disks[1], NULL, 0, "free 100");
-    assert_int_equal(cluster_start_refused(&cluster, 1, text, sizeof text), 1);
+    assert_int_equal(cluster_start_refused(1, text, sizeof text), 1);
     assert_non_null(strstr(text, "100 MiB free; a node needs 128 MiB"));
     fault_disk_order(&disks[1], NULL, 0, "free 200");
-    cluster_start(&cluster, 1);
-    cluster_expect_all(&cluster, 1);
+    cluster_start(1);
+    cluster_expect_all(1);
 }
 
 int main(void)
 {
-    signal(SIGPIPE, SIG_IGN);
     possible = cluster_own_network() && fault_disk_possible();
     return test_run_all();
 }

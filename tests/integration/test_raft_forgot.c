@@ -1,27 +1,9 @@
 /* A directory that was wiped, or came back from a backup: its files are consistent, and it has forgotten what it acknowledged. */
-#include <signal.h>
 
 #include "test_raft_harness.h"
 #include "tests/test.h"
 
-static struct cluster cluster;
-
-static int setup(void **state)
-{
-    (void)state;
-    cluster_make(&cluster);
-    cluster_bootstrap(&cluster);
-    return 0;
-}
-
-static int teardown(void **state)
-{
-    (void)state;
-    cluster_remove(&cluster);
-    return 0;
-}
-
-AROUND_EACH_TEST(setup, teardown);
+AROUND_EACH_TEST(cluster_setup, cluster_teardown);
 
 static unsigned log_count(unsigned id, const char *words)
 {
@@ -47,7 +29,7 @@ static bool log_says(unsigned id, const char *words)
 static void await_statement(unsigned leader, unsigned id, unsigned number)
 {
     unsigned stated = log_count(id, "event=acknowledged");
-    cluster_put(&cluster, leader, number);
+    cluster_put(leader, number);
     for (int64_t end = cluster_now_ms() + WAIT_MS; log_count(id, "event=acknowledged") == stated;)
         assert_true(cluster_now_ms() < end);
 }
@@ -56,54 +38,48 @@ TEST(a_member_restored_from_a_backup_is_found_and_stays_out)
 {
     char text[4096];
 
-    cluster_start_all(&cluster);
-    unsigned leader = cluster_leader(&cluster);
+    cluster_start_all();
+    unsigned leader = cluster_leader();
     unsigned id = leader % CLUSTER_NODES + 1;
     for (unsigned n = 0; n < 10; n++)
-        cluster_put(&cluster, leader, n);
-    cluster_expect_all(&cluster, 10);
-    cluster_kill(&cluster, id);
+        cluster_put(leader, n);
+    cluster_expect_all(10);
+    cluster_kill(id);
     shell("cp -a --sparse=always %s %s/backup", cluster.nodes[id].dir, cluster.dir);
-    cluster_start(&cluster, id);
+    cluster_start(id);
     for (unsigned n = 10; n < 30; n++)
-        cluster_put(&cluster, leader, n);
-    cluster_expect_all(&cluster, 30);
+        cluster_put(leader, n);
+    cluster_expect_all(30);
     await_statement(leader, id, 30);
-    cluster_kill(&cluster, id);
+    cluster_kill(id);
     shell("rm -r %s && mv %s/backup %s", cluster.nodes[id].dir, cluster.dir, cluster.nodes[id].dir);
-    cluster_start(&cluster, id);
-    assert_int_equal(cluster_ended(&cluster, id), 42);
+    cluster_start(id);
+    assert_int_equal(cluster_ended(id), 42);
     assert_true(log_says(leader, "event=member_forgot"));
     assert_true(log_says(id, "its directory was wiped, or is an old copy"));
-    assert_int_equal(cluster_start_refused(&cluster, id, text, sizeof text), 1);
+    assert_int_equal(cluster_start_refused(id, text, sizeof text), 1);
     assert_non_null(strstr(text, "condemned"));
     assert_non_null(strstr(text, "quarantine"));
-    cluster_put(&cluster, leader, 31); /* the others go on */
+    cluster_put(leader, 31); /* the others go on */
 }
 
 TEST(a_member_bootstrapped_again_helps_nobody_to_lose_entries)
 {
-    cluster_start_all(&cluster);
-    cluster_put(&cluster, cluster_leader(&cluster), 0);
-    cluster_expect_all(&cluster, 1);
-    cluster_kill(&cluster, 3); /* is behind from here on */
+    cluster_start_all();
+    cluster_put(cluster_leader(), 0);
+    cluster_expect_all(1);
+    cluster_kill(3); /* is behind from here on */
     for (unsigned n = 1; n < 30; n++)
-        cluster_put(&cluster, 1, n);
-    cluster_kill(&cluster, 1); /* alone has them all, once node 2 is wiped */
-    cluster_kill(&cluster, 2);
+        cluster_put(1, n);
+    cluster_kill(1); /* alone has them all, once node 2 is wiped */
+    cluster_kill(2);
     shell("rm -r %s", cluster.nodes[2].dir);
-    cluster_bootstrap_node(&cluster, 2);
-    cluster_start(&cluster, 2);
-    cluster_start(&cluster, 3);
+    cluster_bootstrap_node(2);
+    cluster_start(2);
+    cluster_start(3);
     for (int64_t end = cluster_now_ms() + WAIT_MS; !log_says(2, "event=vote_withheld");)
         assert_true(cluster_now_ms() < end);
-    cluster_start(&cluster, 1);
-    cluster_leader(&cluster);
-    cluster_expect_all(&cluster, 30);
-}
-
-int main(void)
-{
-    signal(SIGPIPE, SIG_IGN);
-    return test_run_all();
+    cluster_start(1);
+    cluster_leader();
+    cluster_expect_all(30);
 }

@@ -29,41 +29,46 @@ struct cluster {
 /* The program's own network namespace, so that packets can be dropped. False: not root. Call first in main. */
 bool cluster_own_network(void);
 
-void cluster_make(struct cluster *c);
+extern struct cluster cluster; /* one at a time */
+
+void cluster_make(void);
 /* A certificate for node `id` as NAME.crt and NAME.key in the fixture's directory. */
 void cluster_certificate(unsigned id, const char *name, const char *authority);
-void cluster_bootstrap(struct cluster *c);
-void cluster_bootstrap_node(struct cluster *c, unsigned id);
+void cluster_bootstrap(void);
+void cluster_bootstrap_node(unsigned id);
 /* Kills what runs and removes the directory. */
-void cluster_remove(struct cluster *c);
+void cluster_remove(void);
+/* For cmocka: a cluster that is made and bootstrapped, and its removal. */
+int cluster_setup(void **state);
+int cluster_teardown(void **state);
 
-void cluster_start(struct cluster *c, unsigned id);
-void cluster_start_all(struct cluster *c);
+void cluster_start(unsigned id);
+void cluster_start_all(void);
 /* SIGKILL, and waits. Fails if it had already ended by itself. */
-void cluster_kill(struct cluster *c, unsigned id);
+void cluster_kill(unsigned id);
 /* Waits until it ends by itself; returns its exit status. */
-int cluster_ended(struct cluster *c, unsigned id);
+int cluster_ended(unsigned id);
 /* Asks it to end; returns its exit status. */
-int cluster_quit(struct cluster *c, unsigned id);
+int cluster_quit(unsigned id);
 /* Starts it although that must fail; returns its exit status and what it wrote to stderr. */
-int cluster_start_refused(struct cluster *c, unsigned id, char *text, size_t capacity);
+int cluster_start_refused(unsigned id, char *text, size_t capacity);
 
-void cluster_tell(struct cluster *c, unsigned id, const char *format, ...) __attribute__((format(printf, 3, 4)));
+void cluster_tell(unsigned id, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* The next line that begins with `begin`; what follows it is copied to `rest`. False: not within ms. */
-bool cluster_hear_within(struct cluster *c, unsigned id, const char *begin, char *rest, size_t capacity, int ms);
-void cluster_hear(struct cluster *c, unsigned id, const char *begin, char *rest, size_t capacity);
+bool cluster_hear_within(unsigned id, const char *begin, char *rest, size_t capacity, int ms);
+void cluster_hear(unsigned id, const char *begin, char *rest, size_t capacity);
 
 /* The node that all running ones call leader; waits for it. */
-unsigned cluster_leader(struct cluster *c);
+unsigned cluster_leader(void);
 /* One put by that node, repeated until it is acknowledged; returns the outcome, the count after it. */
-uint64_t cluster_put(struct cluster *c, unsigned id, unsigned number);
+uint64_t cluster_put(unsigned id, unsigned number);
 /* Waits until the node has applied `count` numbers. False: not within ms. */
-bool cluster_applied_within(struct cluster *c, unsigned id, uint64_t count, int ms);
+bool cluster_applied_within(unsigned id, uint64_t count, int ms);
 /* All running nodes have applied `count` numbers in the same order, none of [0, count) is missing. */
-void cluster_expect_all(struct cluster *c, uint64_t count);
+void cluster_expect_all(uint64_t count);
 
 /* Waits until the node's receipt on the disk covers all of its log: within a heartbeat. */
-void cluster_receipt(struct cluster *c, unsigned id);
+void cluster_receipt(unsigned id);
 
 int64_t cluster_now_ms(void);
 

@@ -1,6 +1,5 @@
 /* What a node may start from, what it must refuse, and who may connect to it. */
 #include <arpa/inet.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <sys/mount.h>
@@ -12,20 +11,11 @@
 #include "base/crc32c.h"
 #include "raft/hello.h"
 #include "raft/storage_uv.h"
+#include "test_raft_dir.h"
 #include "test_raft_harness.h"
 #include "tests/test.h"
 
-static struct cluster cluster;
-static bool is_root;
 static char mounted[256];
-
-static int setup(void **state)
-{
-    (void)state;
-    cluster_make(&cluster);
-    cluster_bootstrap(&cluster);
-    return 0;
-}
 
 static int teardown(void **state)
 {
@@ -33,11 +23,11 @@ static int teardown(void **state)
     if (mounted[0] != '\0')
         umount2(mounted, MNT_DETACH);
     mounted[0] = '\0';
-    cluster_remove(&cluster);
+    cluster_remove();
     return 0;
 }
 
-AROUND_EACH_TEST(setup, teardown);
+AROUND_EACH_TEST(cluster_setup, teardown);
 
 static size_t members(struct rnode_member *out)
 {
@@ -51,35 +41,10 @@ static size_t members(struct rnode_member *out)
 static void expect_refused(unsigned id, const char *because)
 {
     char text[4096];
-    int status = cluster_start_refused(&cluster, id, text, sizeof text);
+    int status = cluster_start_refused(id, text, sizeof text);
     if (status != 1 && status != 42)
         fail_msg("ended with %d instead of a clean refusal: %s", status, text);
     assert_says(text, because);
-}
-
-/* The first file in the node's raft/ whose name begins with `begin`. */
-static void file_of(unsigned id, const char *begin, char *path, size_t capacity)
-{
-    char command[600];
-    snprintf(command, sizeof command, "ls -d %s/node/raft/%s* | grep -v '[.]meta$' | head -n 1", cluster.nodes[id].dir,
-             begin);
-    FILE *f = popen(command, "r");
-    assert_non_null(f);
-    if (fgets(path, (int)capacity, f) == NULL)
-        fail_msg("no file %s*", begin);
-    pclose(f);
-    path[strcspn(path, "\n")] = '\0';
-}
-
-static void flip(const char *path, off_t offset)
-{
-    uint8_t byte = 0;
-    int fd = open(path, O_RDWR | O_CLOEXEC);
-    assert_true(fd >= 0);
-    assert_int_equal(pread(fd, &byte, 1, offset), 1);
-    byte ^= 0x10;
-    assert_int_equal(pwrite(fd, &byte, 1, offset), 1);
-    close(fd);
 }
 
 /* ---- bootstrap ---- */
@@ -206,11 +171,11 @@ TEST(one_process_per_directory)
     struct storage_uv storage;
     struct error err;
 
-    cluster_start(&cluster, 1);
+    cluster_start(1);
     assert_int_equal(storage_uv_open(&storage, cluster.nodes[1].dir, &err), STATUS_REFUSED);
     assert_non_null(strstr(err.text, "another process"));
     assert_int_equal(storage_uv_bootstrap(cluster.nodes[1].dir, list, members(list), 1, &err), STATUS_REFUSED);
-    cluster_kill(&cluster, 1); /* the lock goes with the process */
+    cluster_kill(1); /* the lock goes with the process */
     assert_int_equal(storage_uv_open(&storage, cluster.nodes[1].dir, &err), STATUS_OK);
     storage_uv_close(&storage);
 }
@@ -220,7 +185,7 @@ TEST(a_damaged_or_foreign_directory_is_not_started_from)
     char path[600];
 
     snprintf(path, sizeof path, "%s/node/identity", cluster.nodes[1].dir);
-    flip(path, 20);
+    file_flip(path, 20);
     expect_refused(1, "damaged");
     shell("echo x > %s/node/raft/README", cluster.nodes[2].dir);
     expect_refused(2, "README");
@@ -234,13 +199,13 @@ static void make_snapshots(void)
 {
     cluster.threshold = "20";
     cluster.trailing = "5";
-    cluster_start_all(&cluster);
-    cluster_leader(&cluster);
+    cluster_start_all();
+    cluster_leader();
     for (unsigned i = 0; i < 100; i++)
-        cluster_put(&cluster, 1, i);
-    cluster_expect_all(&cluster, 100);
+        cluster_put(1, i);
+    cluster_expect_all(100);
     for (unsigned id = 1; id <= CLUSTER_NODES; id++)
-        assert_int_equal(cluster_quit(&cluster, id), 0);
+        assert_int_equal(cluster_quit(id), 0);
 }
 
 TEST(a_flipped_byte_in_a_snapshot_or_a_closed_segment_is_refused)
@@ -251,39 +216,41 @@ TEST(a_flipped_byte_in_a_snapshot_or_a_closed_segment_is_refused)
     /* libraft 0.22 has no checksum on it, and takes the newer of two. */
     shell("cd %s/node/raft && ls snapshot-*[0-9] | sort -t- -k3 -n | head -n -1 | while read f; do rm $f $f.meta; done",
           cluster.nodes[1].dir);
-    file_of(1, "snapshot-", path, sizeof path);
-    flip(path, 100);
+    strcpy(row_dir, cluster.nodes[1].dir);
+    file_find("snapshot-", false, path, sizeof path);
+    file_flip(path, 100);
     expect_refused(1, "checksum");
-    file_of(2, "0", path, sizeof path); /* FIRST-LAST */
-    flip(path, 60);
+    strcpy(row_dir, cluster.nodes[2].dir);
+    file_find("0", false, path, sizeof path); /* FIRST-LAST */
+    file_flip(path, 60);
     expect_refused(2, "is damaged at byte");
-    cluster_start(&cluster, 3);
+    cluster_start(3);
 }
 
 TEST(a_full_disk_ends_the_node_and_space_brings_it_back)
 {
     char text[4096];
 
-    if (!is_root)
+    if (geteuid() != 0)
         skip(); /* mounting a small file system takes root */
     char *dir = cluster.nodes[1].dir;
     shell("mv %s %s.old && mkdir %s && mount -t tmpfs -o size=160m tmpfs %s && cp -a %s.old/. %s", dir, dir, dir, dir,
           dir, dir);
     strcpy(mounted, dir);
-    cluster_start_all(&cluster);
-    cluster_leader(&cluster);
+    cluster_start_all();
+    cluster_leader();
     for (unsigned n = 0; n < 20; n++)
-        cluster_put(&cluster, 2, n);
+        cluster_put(2, n);
     shell("dd if=/dev/zero of=%s/fill bs=1M count=400 status=none 2>/dev/null || true", dir);
-    cluster_tell(&cluster, 2, "burst 20 440 60000"); /* 26.4 MB: more than its three reserved segments */
-    assert_int_equal(cluster_ended(&cluster, 1), 42);
-    cluster_hear(&cluster, 2, "burst ", text, sizeof text); /* the others go on */
+    cluster_tell(2, "burst 20 440 60000"); /* 26.4 MB: more than its three reserved segments */
+    assert_int_equal(cluster_ended(1), 42);
+    cluster_hear(2, "burst ", text, sizeof text); /* the others go on */
     assert_int_equal(atoi(text), 440);
-    assert_int_equal(cluster_start_refused(&cluster, 1, text, sizeof text), 1);
+    assert_int_equal(cluster_start_refused(1, text, sizeof text), 1);
     assert_non_null(strstr(text, "MiB free"));
     shell("rm %s/fill && mount -o remount,size=400m %s", dir, dir);
-    cluster_start(&cluster, 1);
-    cluster_expect_all(&cluster, 460);
+    cluster_start(1);
+    cluster_expect_all(460);
 }
 
 /* ---- strangers ---- */
@@ -293,9 +260,9 @@ static void start_two_without_tls(void)
 {
     for (unsigned id = 1; id <= CLUSTER_NODES; id++)
         cluster.nodes[id].certificate = NULL;
-    cluster_start(&cluster, 1);
-    cluster_start(&cluster, 2);
-    cluster_leader(&cluster);
+    cluster_start(1);
+    cluster_start(2);
+    cluster_leader();
 }
 
 static int dial(unsigned id)
@@ -383,12 +350,12 @@ TEST(strangers_are_told_why_and_disturb_nobody)
     int many[60]; /* more than are taken at once; none of them says anything */
     for (unsigned i = 0; i < 60; i++)
         many[i] = dial(1);
-    cluster_put(&cluster, 2, 1);
+    cluster_put(2, 1);
     for (unsigned i = 0; i < 60; i++)
         close(many[i]);
-    cluster_put(&cluster, 2, 2);
-    assert_int_equal(cluster_quit(&cluster, 1), 0);
-    assert_int_equal(cluster_quit(&cluster, 2), 0);
+    cluster_put(2, 2);
+    assert_int_equal(cluster_quit(1), 0);
+    assert_int_equal(cluster_quit(2), 0);
 }
 
 /* A member that speaks Raft wrongly: its connection is closed, and the node lives on. */
@@ -417,15 +384,7 @@ TEST(a_member_that_sends_nonsense_is_cut_off)
         assert_int_equal(until_closed(fd, answer, sizeof answer), 0);
         close(fd);
     }
-    cluster_put(&cluster, 1, 1);
-    assert_int_equal(cluster_quit(&cluster, 1), 0);
-    assert_int_equal(cluster_quit(&cluster, 2), 0);
-}
-
-int main(void)
-{
-    signal(SIGPIPE, SIG_IGN);
-    is_root = geteuid() == 0;
-
-    return test_run_all();
+    cluster_put(1, 1);
+    assert_int_equal(cluster_quit(1), 0);
+    assert_int_equal(cluster_quit(2), 0);
 }
