@@ -1,10 +1,7 @@
 /* resolve and http_client on a real loop. Faults come from script_server. */
-#include <signal.h>
 #include <unistd.h>
 
-#include "io/http_client.h"
-#include "script_server.h"
-#include "tests/test.h"
+#include "http_rig.h"
 
 #define WAIT_MS 20000
 #define SHORT_MS 300
@@ -19,9 +16,6 @@ struct outcome {
     bool body_cut;
 };
 
-static uv_loop_t loop;
-static struct resolver *resolver;
-static struct http_client *client;
 static struct outcome o;
 static struct script_server server;
 
@@ -171,16 +165,6 @@ TEST(a_wrong_name_is_refused_and_a_cancel_answers)
     resolve_cancel(q);
     run(1);
     assert_int_equal(o.err.status, STATUS_CANCELED);
-}
-
-static void close_resolver(struct resolver *r)
-{
-    bool closed = false;
-
-    resolver_close(r, set_flag, &closed);
-    assert_false(closed);
-    while (!closed)
-        (void)uv_run(&loop, UV_RUN_ONCE);
 }
 
 /* A UDP socket that is bound and never read. */
@@ -373,27 +357,3 @@ TEST(requests_are_canceled_at_each_stage)
     }
     script_server_stop(&server);
 }
-
-static int setup(void **state)
-{
-    (void)state;
-    (void)signal(SIGPIPE, SIG_IGN);
-    if (uv_loop_init(&loop) != 0 || (resolver = resolver_create(&loop, NULL, NULL)) == NULL)
-        return 1;
-    client = http_client_create(&loop, resolver, NULL);
-    return client == NULL;
-}
-
-static int teardown(void **state)
-{
-    bool closed = false;
-
-    (void)state;
-    http_client_close(client, set_flag, &closed);
-    while (!closed)
-        (void)uv_run(&loop, UV_RUN_ONCE);
-    close_resolver(resolver);
-    return uv_loop_close(&loop);
-}
-
-AROUND_ALL_TESTS(setup, teardown);

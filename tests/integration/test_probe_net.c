@@ -1,9 +1,6 @@
 /* The http probe on a real loop: what a look takes for healthy, and that looks do not hinder each other. */
-#include <signal.h>
-
+#include "http_rig.h"
 #include "probe/probe_http.h"
-#include "script_server.h"
-#include "tests/test.h"
 
 #define WAIT_MS 20000
 #define SHORT_MS 300
@@ -14,9 +11,6 @@ struct outcome {
     struct probe_result probed;
 };
 
-static uv_loop_t loop;
-static struct resolver *resolver;
-static struct http_client *client;
 static struct outcome o;
 static struct script_server server;
 
@@ -47,8 +41,7 @@ static void close_probe(struct probe *p)
     bool closed = false;
 
     p->close(p, set_flag, &closed);
-    while (!closed)
-        (void)uv_run(&loop, UV_RUN_ONCE);
+    await(&closed);
 }
 
 TEST(http_probe_wants_2xx)
@@ -98,30 +91,3 @@ TEST(a_hanging_look_delays_no_other_and_a_close_cancels_it)
     assert_int_equal(o.canceled, 2);
     script_server_stop(&server);
 }
-
-static int setup(void **state)
-{
-    (void)state;
-    (void)signal(SIGPIPE, SIG_IGN);
-    if (uv_loop_init(&loop) != 0 || (resolver = resolver_create(&loop, NULL, NULL)) == NULL)
-        return 1;
-    client = http_client_create(&loop, resolver, NULL);
-    return client == NULL;
-}
-
-static int teardown(void **state)
-{
-    bool closed = false;
-
-    (void)state;
-    http_client_close(client, set_flag, &closed);
-    while (!closed)
-        (void)uv_run(&loop, UV_RUN_ONCE);
-    closed = false;
-    resolver_close(resolver, set_flag, &closed);
-    while (!closed)
-        (void)uv_run(&loop, UV_RUN_ONCE);
-    return uv_loop_close(&loop);
-}
-
-AROUND_ALL_TESTS(setup, teardown);

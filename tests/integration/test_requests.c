@@ -1,11 +1,8 @@
 /* action/requests against pages that count as many requests a second as a test says. */
-#include <signal.h>
-
 #include "action/requests.h"
 #include "base/text.h"
+#include "http_rig.h"
 #include "io/clock.h"
-#include "script_server.h"
-#include "tests/test.h"
 
 #define INTERVAL_MS 200
 #define LOOKS 8 /* in which something would have happened */
@@ -24,10 +21,7 @@ static struct {
     int status;
     double per_second, count;
 } sites[2];
-static uv_loop_t loop;
-static struct resolver *resolver;
-static struct http_client *http;
-static struct state *applied;
+static struct state the_state, *applied = &the_state;
 static struct requests *requests;
 static int64_t turned_us;
 static unsigned moved_count;
@@ -187,7 +181,7 @@ TEST(a_counter_that_cannot_be_read_is_told_before_it_is_needed)
 static int begin(void **state)
 {
     const struct requests_config config = {
-        .http = http, .interval_ms = INTERVAL_MS, .state = state_now, .moved = on_moved
+        .http = client, .interval_ms = INTERVAL_MS, .state = state_now, .moved = on_moved
     };
     struct service_config *c = &app()->config;
 
@@ -200,6 +194,7 @@ static int begin(void **state)
     for (unsigned i = 0; i < 2; i++) {
         text_set(applied->sites[i].name, NAME_MAX_BYTES, "site-%c", "ab"[i]);
         c->sites[i].site = (site_id)i;
+        script_server_start(&sites[i].server, &loop, NULL);
         sites[i].status = 200;
         sites[i].per_second = 0;
         text_set(c->sites[i].requests_url, URL_MAX_BYTES, "http://127.0.0.1:%u/metrics#hits", sites[i].server.port);
@@ -217,40 +212,10 @@ static int end(void **state)
 
     (void)state;
     requests_close(requests, set_flag, &closed);
-    while (!closed)
-        (void)uv_run(&loop, UV_RUN_ONCE);
+    await(&closed);
+    for (unsigned i = 0; i < 2; i++)
+        script_server_stop(&sites[i].server);
     return 0;
 }
 
 AROUND_EACH_TEST(begin, end);
-
-static int setup(void **state)
-{
-    (void)state;
-    (void)signal(SIGPIPE, SIG_IGN);
-    applied = calloc(1, sizeof *applied);
-    if (applied == NULL || uv_loop_init(&loop) != 0)
-        return 1;
-    resolver = resolver_create(&loop, NULL, NULL);
-    http = resolver != NULL ? http_client_create(&loop, resolver, NULL) : NULL;
-    for (unsigned i = 0; i < 2; i++)
-        script_server_start(&sites[i].server, &loop, NULL);
-    return http != NULL ? 0 : 1;
-}
-
-static int teardown(void **state)
-{
-    bool closed = false;
-
-    (void)state;
-    for (unsigned i = 0; i < 2; i++)
-        script_server_stop(&sites[i].server);
-    http_client_close(http, set_flag, &closed);
-    (void)uv_run(&loop, UV_RUN_DEFAULT);
-    resolver_close(resolver, set_flag, &closed);
-    (void)uv_run(&loop, UV_RUN_DEFAULT);
-    free(applied);
-    return closed ? uv_loop_close(&loop) : 1;
-}
-
-AROUND_ALL_TESTS(setup, teardown);
