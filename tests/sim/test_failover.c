@@ -1,37 +1,19 @@
 /* Failovers as sentences: one fault at a time, and what must, or must not, come of it. The instant checks of the world run in all of them. */
 #include "raft/entry.h"
-#include "tests/sim/faults.h"
-#include "tests/sim/simnode.h"
-#include "tests/test.h"
+#include "tests/sim/scenario.h"
 
 #define FAILOVER_MAX_US (20 * (int64_t)SIM_US_PER_S)
-#define SEEDS 10
 
-static struct world *begin(uint64_t seed, const struct world_options *options)
+static struct world *begin_with(uint64_t seed, const struct world_options *options)
 {
-    struct world *w = world_create(sim_create(seed, getenv("SIM_VERBOSE") != NULL), options);
-
-    world_boot(w);
-    if (!w->sim->failed)
-        world_run(w, 3 * SIM_US_PER_S);
-    return w;
+    return boot(create_with(seed, options));
 }
 
-static void end(struct world *w)
+static struct world *begin(uint64_t seed)
 {
-    struct sim *s = w->sim;
-    bool failed = s->failed;
+    struct world_options options = world_options_default();
 
-    if (failed)
-        sim_print_failure(s, "test_failover");
-    world_destroy(w);
-    sim_destroy(s);
-    assert_false(failed);
-}
-
-static struct world_service *service(struct world *w)
-{
-    return &w->services[0];
+    return begin_with(seed, &options);
 }
 
 static unsigned leader(const struct world *w)
@@ -87,10 +69,8 @@ static void set(struct world *w, enum service_change change)
 
 TEST(a_site_dies_and_the_service_moves)
 {
-    struct world_options options = world_options_default();
-
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        struct world *w = begin(seed, &options);
+        struct world *w = begin(seed);
         int64_t begun_us = w->sim->now_us;
         site_kill(w, 0);
         expect_moved(w);
@@ -111,11 +91,10 @@ static bool is_promoted(struct world *w)
 /* The standby's node wins some of these elections, and must not hand over to the witness in the middle of its count. */
 TEST(when_the_leader_dies_with_the_site_the_lease_is_counted_once)
 {
-    struct world_options options = world_options_default();
     unsigned led_by_standby = 0;
 
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        struct world *w = begin(seed, &options);
+        struct world *w = begin(seed);
 
         command_clear(w->scratch, COMMAND_LEAD);
         w->scratch->lead.node = world_state(w)->members[0].id;
@@ -125,7 +104,7 @@ TEST(when_the_leader_dies_with_the_site_the_lease_is_counted_once)
         site_kill(w, 0);
         assert_true(world_run_until(w, has_leader, FAILOVER_MAX_US));
         led_by_standby += leader(w) == 1;
-        assert_true(world_run_until(w, is_promoted, (options.timing.ttl_ms + 500) * (int64_t)SIM_US_PER_MS));
+        assert_true(world_run_until(w, is_promoted, (w->options.timing.ttl_ms + 500) * (int64_t)SIM_US_PER_MS));
         end(w);
     }
     assert_true(led_by_standby > 0);
@@ -133,10 +112,8 @@ TEST(when_the_leader_dies_with_the_site_the_lease_is_counted_once)
 
 TEST(a_frozen_site_goes_on_after_the_failover_and_acknowledges_nothing)
 {
-    struct world_options options = world_options_default();
-
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        struct world *w = begin(seed, &options);
+        struct world *w = begin(seed);
         uint64_t before;
         site_pause(w, 0, true);
         expect_moved(w);
@@ -150,10 +127,8 @@ TEST(a_frozen_site_goes_on_after_the_failover_and_acknowledges_nothing)
 
 TEST(a_site_that_is_cut_off_stops_before_the_other_starts)
 {
-    struct world_options options = world_options_default();
-
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        struct world *w = begin(seed, &options);
+        struct world *w = begin(seed);
         net_partition(&w->net, 1u << 0, true);
         expect_moved(w);
         net_heal(&w->net);
@@ -165,10 +140,8 @@ TEST(a_site_that_is_cut_off_stops_before_the_other_starts)
 
 TEST(postgresql_dies_alone_and_its_own_node_gives_the_proof)
 {
-    struct world_options options = world_options_default();
-
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        struct world *w = begin(seed, &options);
+        struct world *w = begin(seed);
         int64_t begun_us = w->sim->now_us;
         server_kill(&service(w)->servers[0]);
         service(w)->servers[0].half_written = true; /* its node does not get it up again */
@@ -181,10 +154,8 @@ TEST(postgresql_dies_alone_and_its_own_node_gives_the_proof)
 /* One wrong digit in the configuration, then the right one again; and what is wrong there protects no site that dies. */
 TEST(a_wrong_port_moves_nothing)
 {
-    struct world_options options = world_options_default();
-
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        struct world *w = begin(seed, &options);
+        struct world *w = begin(seed);
         w->options.first_port = SERVER_PORT + 1;
         assert_true(world_configure(w));
         expect_untouched(w, 30 * SIM_US_PER_S);
@@ -204,10 +175,8 @@ TEST(a_wrong_port_moves_nothing)
 /* It lives, its lease is renewed, and it was reached there before: its clients are without it. */
 TEST(a_server_that_nobody_reaches_any_more_is_replaced)
 {
-    struct world_options options = world_options_default();
-
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        struct world *w = begin(seed, &options);
+        struct world *w = begin(seed);
         service(w)->servers[0].port = 0;
         expect_moved(w);
         end(w);
@@ -216,10 +185,8 @@ TEST(a_server_that_nobody_reaches_any_more_is_replaced)
 
 TEST(a_coordinator_that_dies_moves_nothing)
 {
-    struct world_options options = world_options_default();
-
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        struct world *w = begin(seed, &options);
+        struct world *w = begin(seed);
         for (unsigned i = 0; i < 10; i++) {
             unsigned victim = i % 2 == 0 ? leader(w) : (unsigned)sim_random(w->sim, 3);
             if (victim == 3)
@@ -237,10 +204,8 @@ TEST(a_coordinator_that_dies_moves_nothing)
 
 TEST(the_primarys_coordinator_comes_back_in_time_and_nothing_moves)
 {
-    struct world_options options = world_options_default();
-
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        struct world *w = begin(seed, &options);
+        struct world *w = begin(seed);
         simnode_crash(w->nodes[0]);
         expect_untouched(w, 15 * SIM_US_PER_S);
         simnode_start(w->nodes[0]);
@@ -253,10 +218,8 @@ TEST(the_primarys_coordinator_comes_back_in_time_and_nothing_moves)
 /* Its server answers all the time, and takes no writes. */
 TEST(the_primarys_coordinator_stays_dead_and_the_service_moves)
 {
-    struct world_options options = world_options_default();
-
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        struct world *w = begin(seed, &options);
+        struct world *w = begin(seed);
         simnode_crash(w->nodes[0]);
         expect_moved_within(w, 25 * SIM_US_PER_S);
         assert_int_equal(world_operation_count(w), 1);
@@ -269,8 +232,7 @@ TEST(the_primarys_coordinator_stays_dead_and_the_service_moves)
 
 TEST(losing_the_witness_or_the_quorum_moves_nothing)
 {
-    struct world_options options = world_options_default();
-    struct world *w = begin(4, &options);
+    struct world *w = begin(4);
 
     site_kill(w, 2);
     expect_untouched(w, 20 * SIM_US_PER_S);
@@ -291,7 +253,7 @@ TEST(paused_and_shadow_have_no_effect)
     for (unsigned i = 0; i < 2; i++) {
         struct world *w;
         options.mode = i == 1 ? MODE_SHADOW : MODE_AUTO;
-        w = begin(20 + i, &options);
+        w = begin_with(20 + i, &options);
         if (i == 0)
             set(w, SERVICE_PAUSE);
         site_kill(w, 0);
@@ -320,7 +282,7 @@ TEST(mode_propose_waits_for_approval)
     struct world *w;
 
     options.mode = MODE_PROPOSE;
-    w = begin(5, &options);
+    w = begin_with(5, &options);
     site_kill(w, 0);
     assert_true(world_run_until(w, waits_for_approval, FAILOVER_MAX_US));
     world_run(w, 10 * SIM_US_PER_S);
@@ -357,7 +319,7 @@ TEST(a_site_that_dies_is_proposed_while_a_step_waits_for_a_person)
     options.mode = MODE_PROPOSE;
     options.ask = true;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        struct world *w = begin(seed, &options);
+        struct world *w = begin_with(seed, &options);
         operation_id first;
 
         site_kill(w, 0);
@@ -378,10 +340,8 @@ TEST(a_site_that_dies_is_proposed_while_a_step_waits_for_a_person)
 
 TEST(a_person_promotes_while_the_primary_lives)
 {
-    struct world_options options = world_options_default();
-
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        struct world *w = begin(seed, &options);
+        struct world *w = begin(seed);
         command_clear(w->scratch, COMMAND_OPERATION_START);
         w->scratch->operation_start = (struct command_operation_start){
             .service = 0, .kind = OPERATION_PROMOTE, .from = 0, .to = 1, .epoch = service(w)->epoch
@@ -397,8 +357,7 @@ TEST(a_person_promotes_while_the_primary_lives)
 
 TEST(an_aborted_operation_gives_the_right_back)
 {
-    struct world_options options = world_options_default();
-    struct world *w = begin(9, &options);
+    struct world *w = begin(9);
 
     sim_process_pause(&service(w)->servers[1].process); /* its sever cannot end */
     command_clear(w->scratch, COMMAND_OPERATION_START);
@@ -433,7 +392,7 @@ TEST(thirty_percent_loss_for_five_minutes_moves_nothing)
     struct world_options options = region();
 
     for (uint64_t seed = 1; seed <= 3; seed++) {
-        struct world *w = begin(seed, &options);
+        struct world *w = begin_with(seed, &options);
         for (unsigned i = 0; i < 3; i++)
             for (unsigned j = 0; j < 3; j++)
                 if (i != j)
@@ -448,7 +407,7 @@ TEST(stalls_of_one_coordinator_move_nothing)
     struct world_options options = region();
 
     for (unsigned node = 0; node < 3; node++) {
-        struct world *w = begin(30 + node, &options);
+        struct world *w = begin_with(30 + node, &options);
         for (unsigned i = 0; i < 75; i++) {
             simnode_pause(w->nodes[node]);
             world_run(w, 2 * SIM_US_PER_S);
@@ -490,9 +449,8 @@ static bool due_or_moved(struct world *w)
 /* Returns how many entries there were from the death of the site to the end of the operation. */
 static uint64_t failover_with_death_of_the_leader_after(uint64_t after, bool all)
 {
-    struct world_options options = world_options_default();
     struct killer k = { .after = after };
-    struct world *w = begin(7, &options);
+    struct world *w = begin(7);
 
     k.first = w->applied_index;
     w->test = &k;
@@ -550,7 +508,7 @@ TEST(a_node_knows_the_size_of_its_last_snapshot)
     struct world *w;
 
     options.snapshot_threshold = 100;
-    w = begin(1, &options);
+    w = begin_with(1, &options);
     assert_int_equal(w->nodes[0]->node.snapshot_bytes, 0);
     assert_true(world_run_until(w, has_snapshot, 10 * FAILOVER_MAX_US));
     assert_int_equal(entry_frame_bytes(w->nodes[0]->node.snapshot_bytes), w->nodes[0]->disk.snapshot.size_bytes);

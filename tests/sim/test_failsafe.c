@@ -1,10 +1,7 @@
 /* Without a leader: a healthy primary goes on while the other sites' nodes promise, stops without them, and nothing moves meanwhile. Five nodes:
  * site 0 and site 1 have databases, site 2 has three witnesses. The instant checks of the world run in all of them. */
-#include "tests/sim/faults.h"
-#include "tests/sim/simnode.h"
-#include "tests/test.h"
+#include "tests/sim/scenario.h"
 
-#define SEEDS 10
 #define WITNESSES 0x1cu /* hosts 2, 3 and 4 */
 #define TTL_US (2 * (int64_t)SIM_US_PER_S)
 #define LEADER_MAX_US (20 * (int64_t)SIM_US_PER_S)
@@ -17,44 +14,12 @@ static struct world *create(uint64_t seed, unsigned data_sites, unsigned node_co
     options.witness_sites = 1;
     options.node_count = node_count;
     options.snapshot_threshold = 20;
-    return world_create(sim_create(seed, getenv("SIM_VERBOSE") != NULL), &options);
-}
-
-static void boot(struct world *w)
-{
-    world_boot(w);
-    if (!w->sim->failed)
-        world_run(w, 3 * SIM_US_PER_S);
-}
-
-static struct world *begin_with(uint64_t seed, unsigned data_sites, unsigned node_count)
-{
-    struct world *w = create(seed, data_sites, node_count);
-
-    boot(w);
-    return w;
+    return create_with(seed, &options);
 }
 
 static struct world *begin(uint64_t seed)
 {
-    return begin_with(seed, 2, 5);
-}
-
-static void end(struct world *w)
-{
-    struct sim *s = w->sim;
-    bool failed = s->failed;
-
-    if (failed)
-        sim_print_failure(s, "test_failsafe");
-    world_destroy(w);
-    sim_destroy(s);
-    assert_false(failed);
-}
-
-static struct world_service *service(struct world *w)
-{
-    return &w->services[0];
+    return boot(create(seed, 2, 5));
 }
 
 /* The primary acknowledges at every moment of this time, at most `pause_us` apart. */
@@ -242,7 +207,7 @@ TEST(a_quorum_that_comes_and_goes_makes_no_gap)
 TEST(with_three_databases_every_other_site_must_promise)
 {
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
-        struct world *w = begin_with(seed, 3, 7); /* site 3 has four witnesses */
+        struct world *w = boot(create(seed, 3, 7)); /* site 3 has four witnesses */
         for (unsigned i = 3; i < 7; i++)
             simnode_crash(w->nodes[i]);
         expect_serving(w, 3 * TTL_US, 100 * SIM_US_PER_MS);
@@ -308,7 +273,7 @@ TEST(an_executor_that_was_never_asked_ends_no_promise)
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         struct world *w = create(seed, 2, 5);
         w->nodes[4]->site = 1;
-        boot(w);
+        (void)boot(w);
         if (world_service(service(w))->views[1].executor != w->nodes[1]->id) { /* the second node was heard first */
             end(w);
             continue;

@@ -1,7 +1,6 @@
 /* A node that has more to submit than the leader takes at once. */
 #include "raft/forward.h"
-#include "tests/sim/simnode.h"
-#include "tests/test.h"
+#include "tests/sim/scenario.h"
 
 static void on_answer(void *ctx, enum status status, const struct outcome *outcome)
 {
@@ -13,13 +12,10 @@ static void on_answer(void *ctx, enum status status, const struct outcome *outco
 TEST(an_operators_command_waits_for_room_and_a_nodes_own_does_not)
 {
     struct world_options options = world_options_default();
-    struct sim *sim = sim_create(1, false);
-    struct world *w = world_create(sim, &options);
+    struct world *w = boot(create_with(1, &options));
     struct simnode *n = w->nodes[1];
     enum status own = STATUS_COUNT, operators = STATUS_COUNT;
 
-    world_boot(w);
-    world_run(w, 3 * SIM_US_PER_S);
     command_clear(w->scratch, COMMAND_SERVICE_SET);
     w->scratch->service_set.change = SERVICE_ARM;
     arena_enter(&n->arena);
@@ -30,7 +26,5 @@ TEST(an_operators_command_waits_for_room_and_a_nodes_own_does_not)
     world_run(w, 3 * SIM_US_PER_S);
     assert_int_equal(own, STATUS_FULL);
     assert_int_equal(operators, STATUS_OK);
-    assert_false(sim->failed);
-    world_destroy(w);
-    sim_destroy(sim);
+    end(w);
 }
