@@ -57,6 +57,11 @@ static inline struct operation *core_operation(struct core *k)
 {
     return &k->state.services[APP].operation;
 }
+/* A certificate counts: the old primary writes no more. */
+static inline bool core_proven(struct core *k)
+{
+    return certificate_any(&core_app(k)->proof, &core_app(k)->lease, NULL);
+}
 /* The last event's text, and whether one of the last few of this kind holds `part`. */
 bool core_event_says(const struct core *k, enum event_kind kind, const char *part);
 

@@ -3,11 +3,6 @@
 
 AROUND_EACH_TEST(core_setup, core_teardown);
 
-static bool proven(struct core *k)
-{
-    return certificate_any(&core_app(k)->proof, &core_app(k)->lease, NULL);
-}
-
 /* --- the first grant --- */
 
 TEST_AFTER(core_setup_bare, the_first_grant_goes_to_the_configured_primary, struct core *k)
@@ -89,7 +84,7 @@ TEST_ON(a_grant_over_a_live_lease_is_refused, struct core *k)
 TEST_ON(another_site_is_granted_nothing_without_a_promotion, struct core *k)
 {
     assert_accepted(core_expire(k), k);
-    assert_true(proven(k));
+    assert_true(core_proven(k));
     assert_refused(core_grant(k, B, true), k);
     core_expect_reason(k, "only a promotion moves the right");
 }
@@ -151,11 +146,11 @@ TEST_ON(a_site_whose_guard_was_opened_by_break_glass_says_so, struct core *k)
     epoch_t epoch = core_app(k)->lease.epoch;
 
     assert_accepted(core_expire(k), k);
-    assert_true(proven(k));
+    assert_true(core_proven(k));
     assert_accepted(core_grant(k, A, false), k);
     assert_int_equal(core_app(k)->lease.epoch, epoch); /* nothing was granted */
     assert_int_equal(core_app(k)->lease.state, LEASE_EXPIRED);
-    assert_false(proven(k));
+    assert_false(core_proven(k));
     assert_true(core_event_says(k, EVENT_ALARM, "takes writes without a lease (lease_guard.break_glass?)"));
 }
 
@@ -172,7 +167,7 @@ TEST_ON(a_report_of_an_old_setting_confesses_nothing, struct core *k)
                                 core_app(k)->lease.epoch,
                                 { false, INSTANCE, core_app(k)->enforced_index - 1, k->holding, k->partner, 0 } };
     assert_refused(core_apply(k), k);
-    assert_true(proven(k));
+    assert_true(core_proven(k));
 }
 
 /* Any node could otherwise void the proof, and so stop every failover. */
@@ -188,10 +183,10 @@ TEST_ON(only_the_executor_of_the_lease_that_has_ended_confesses, struct core *k)
     grant->node = NODE_A;
     grant->last_epoch--;
     assert_refused(core_apply(k), k);
-    assert_true(proven(k));
+    assert_true(core_proven(k));
     grant->last_epoch++;
     assert_accepted(core_apply(k), k);
-    assert_false(proven(k));
+    assert_false(core_proven(k));
 }
 
 /* --- renewal and expiry --- */
@@ -258,7 +253,7 @@ TEST_ON(a_report_from_before_a_pause_says_nothing_after_it, struct core *k)
     assert_accepted(core_apply(k), k);
     assert_false(core_app(k)->lease.enforcement.enforcing);
     assert_accepted(core_expire(k), k);
-    assert_false(proven(k));
+    assert_false(core_proven(k));
     assert_true(
         core_event_says(k, EVENT_ALARM, "site-a may still take writes: its PostgreSQL did not enforce the lease"));
 }
@@ -298,7 +293,7 @@ TEST_ON(only_the_last_renewals_report_counts, struct core *k)
     assert_accepted(core_renew(k, false), k);
     assert_true(core_event_says(k, EVENT_ALARM, "PostgreSQL at site-a does NOT enforce the lease"));
     assert_accepted(core_expire(k), k);
-    assert_false(proven(k));
+    assert_false(core_proven(k));
 }
 
 /* --- sightings --- */
@@ -354,7 +349,7 @@ TEST_ON(a_person_is_not_asked_while_waiting_gives_proof, struct core *k)
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
     assert_refused(core_vouch(k), k);
     core_expect_reason(k, "the lease is running out, which gives proof within 2000 ms");
-    assert_false(proven(k));
+    assert_false(core_proven(k));
 }
 
 TEST_ON(a_person_may_vouch_when_waiting_proves_nothing, struct core *k)
@@ -373,7 +368,7 @@ TEST_ON(a_person_may_vouch_against_a_sighting, struct core *k)
 {
     core_ready_to_promote(k);
     assert_accepted(core_sight(k, NODE_C, core_app(k)->lease.promises_ended_index), k);
-    assert_false(proven(k));
+    assert_false(core_proven(k));
     assert_accepted(core_vouch(k), k);
     assert_accepted(core_promote(k, B), k);
     assert_int_equal(core_operation(k)->certificate, CERT_OPERATOR);
@@ -466,7 +461,7 @@ TEST_ON(the_expiry_of_a_target_that_was_promoted_in_a_pause_proves_nothing, stru
     assert_accepted(core_step(k, STEP_SEVER, B), k);
     assert_accepted(core_promote(k, B), k);
     assert_accepted(core_expire(k), k);
-    assert_false(proven(k));
+    assert_false(core_proven(k));
 }
 
 TEST_ON(a_fence_interrupts_no_sever_and_keeps_the_time_of_the_first_proof, struct core *k)

@@ -5,11 +5,6 @@ AROUND_EACH_TEST(core_setup, core_teardown);
 
 #define BIT(gate) (1u << (gate))
 
-static bool proven(struct core *k)
-{
-    return certificate_any(&core_app(k)->proof, &core_app(k)->lease, NULL);
-}
-
 /* The open attempt's result, to be spoilt in one field. */
 static struct command_step_result *result_of(struct core *k, enum step step, site_id site)
 {
@@ -89,9 +84,9 @@ TEST_ON(a_start_revokes_the_lease, struct core *k)
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
     assert_int_equal(core_app(k)->lease.state, LEASE_REVOKED);
     assert_refused(core_renew(k, true), k);
-    assert_false(proven(k)); /* which proves nothing yet: the count runs on */
+    assert_false(core_proven(k)); /* which proves nothing yet: the count runs on */
     assert_accepted(core_expire(k), k);
-    assert_true(proven(k));
+    assert_true(core_proven(k));
 }
 
 TEST_ON(a_duplicate_start_is_refused, struct core *k)
@@ -178,7 +173,7 @@ TEST_ON(an_approval_asks_the_gates_again, struct core *k)
     core_expect_reason(k, "gate target");
     assert_accepted(core_heard(k, NODE_B, true), k);
     assert_accepted(core_approve(k), k);
-    assert_false(proven(k)); /* what was enforced before the pause is not known any more */
+    assert_false(core_proven(k)); /* what was enforced before the pause is not known any more */
 }
 
 TEST_ON(a_withdrawn_proposal_is_kept_as_an_incident, struct core *k)
@@ -196,9 +191,9 @@ TEST_ON(a_withdrawn_proposal_is_kept_as_an_incident, struct core *k)
 TEST_ON(abort_voids_certificates_before_anything_is_undone, struct core *k)
 {
     core_ready_to_promote(k);
-    assert_true(proven(k));
+    assert_true(core_proven(k));
     assert_accepted(core_abort(k), k);
-    assert_false(proven(k));
+    assert_false(core_proven(k));
     assert_int_equal(core_operation(k)->state, OPERATION_UNDOING);
     assert_int_equal(core_operation(k)->runs[core_run(k, STEP_RECONNECT, B)].state, RUN_PENDING);
     assert_refused(core_promote(k, B), k);
@@ -248,7 +243,7 @@ TEST_ON(a_fence_that_ends_after_the_abort_proves_nothing, struct core *k)
     assert_accepted(core_assign(k, STEP_FENCE, A), k);
     assert_accepted(core_abort(k), k);
     assert_refused(core_done(k, STEP_FENCE, A), k);
-    assert_false(proven(k));
+    assert_false(core_proven(k));
 }
 
 /* --- steps --- */
@@ -361,7 +356,7 @@ TEST_ON(agent_certificate_needs_every_instance, struct core *k)
     r->result.instances[0] = 0xb2;
     r->result.instances[1] = 0xc3;
     assert_accepted(core_apply(k), k);
-    assert_false(proven(k));
+    assert_false(core_proven(k));
     assert_true(core_event_says(k, EVENT_STEP, "does not cover every server"));
     core_pass(k, 60000);
     assert_accepted(core_step(k, STEP_FENCE, A), k);
@@ -378,7 +373,7 @@ TEST_ON(agent_certificate_is_the_holders_alone, struct core *k)
     run->node = 15; /* another host of the site: its servers are others */
     assert_accepted(core_done(k, STEP_FENCE, A), k);
     assert_int_equal(run->state, RUN_PENDING);
-    assert_false(proven(k));
+    assert_false(core_proven(k));
 }
 
 TEST_ON(safety_steps_cannot_be_skipped, struct core *k)
@@ -486,9 +481,9 @@ TEST_ON(a_promotion_whose_target_died_is_given_up_only_by_force, struct core *k)
     assert_int_equal(core_operation(k)->from, B);
     assert_int_equal(k->state.incidents[0].id, first);
     assert_int_equal(core_app(k)->lease.state, LEASE_REVOKED); /* B's: it needs its own proof */
-    assert_false(proven(k));
+    assert_false(core_proven(k));
     assert_accepted(core_expire(k), k);
-    assert_true(proven(k));
+    assert_true(core_proven(k));
 }
 
 TEST_ON(a_result_of_the_operation_before_is_refused, struct core *k)

@@ -3,18 +3,13 @@
 
 AROUND_EACH_TEST(core_setup, core_teardown);
 
-static bool proven(struct core *k)
-{
-    return certificate_any(&core_app(k)->proof, &core_app(k)->lease, NULL);
-}
-
 TEST_ON(an_expiry_proves_nothing_while_a_promise_may_extend_the_lease, struct core *k)
 {
     core_lose_a(k);
     core_app(k)->lease.promises_ended_index = 0;
     core_app(k)->proof = (struct proof){ 0 };
     assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
-    assert_false(proven(k));
+    assert_false(core_proven(k));
     assert_refused(core_assign(k, STEP_SEVER, B), k); /* the standby still receives what is acknowledged */
     assert_accepted(core_promises_ended(k, NODE_B), k);
     assert_true(certificate_counts(&core_app(k)->proof, CERT_EXPIRED, &core_app(k)->lease));
@@ -25,9 +20,9 @@ TEST_ON(promises_may_be_over_before_the_lease_has_expired, struct core *k)
 {
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k); /* revokes it */
     assert_accepted(core_promises_ended(k, NODE_B), k);
-    assert_false(proven(k));
+    assert_false(core_proven(k));
     assert_accepted(core_expire_alone(k), k);
-    assert_true(proven(k));
+    assert_true(core_proven(k));
 }
 
 TEST_ON(only_who_was_surely_asked_ends_promises, struct core *k)
@@ -139,7 +134,7 @@ static struct member *second_node(struct core *k, site_id site)
 
 static void expect_no_grant_to_another_node(struct core *k)
 {
-    assert_false(proven(k));
+    assert_false(core_proven(k));
     assert_accepted(core_heard(k, NODE_A, false), k);
     assert_accepted(core_executor(k, A, 15), k);
     assert_refused(core_grant(k, A, true), k);
@@ -173,7 +168,7 @@ TEST_ON(a_veto_holds_against_another_node_of_the_site, struct core *k)
     (void)second_node(k, A);
     assert_accepted(core_expire_alone(k), k);
     assert_accepted(core_promises_ended(k, NODE_B), k);
-    assert_true(proven(k));
+    assert_true(core_proven(k));
     assert_accepted(core_sight(k, NODE_B, k->state.applied_index), k);
     expect_no_grant_to_another_node(k);
 }

@@ -166,11 +166,6 @@ static void race_the_lease(struct core *k)
     assert_accepted(core_assign(k, STEP_SWITCH_OFF, A), k);
 }
 
-static bool proven(struct core *k)
-{
-    return certificate_any(&core_app(k)->proof, &core_app(k)->lease, NULL);
-}
-
 static bool due(struct core *k, enum step step)
 {
     return plan_run_due(core_app(k), core_operation(k), operation_run(core_operation(k), step, A), k->now_ms);
@@ -214,7 +209,7 @@ TEST_ON(another_machine_that_is_off_proves_nothing, struct core *k)
     race_the_lease(k);
     k->machine = 8;
     assert_accepted(core_done(k, STEP_SWITCH_OFF, A), k);
-    assert_false(proven(k));
+    assert_false(core_proven(k));
 }
 
 TEST_ON(nobody_is_believed_that_a_holder_who_is_heard_is_off, struct core *k)
@@ -222,7 +217,7 @@ TEST_ON(nobody_is_believed_that_a_holder_who_is_heard_is_off, struct core *k)
     race_the_lease(k);
     assert_accepted(core_heard(k, NODE_A, true), k);
     assert_accepted(core_done(k, STEP_SWITCH_OFF, A), k);
-    assert_false(proven(k));
+    assert_false(core_proven(k));
 }
 
 TEST_ON(a_machine_that_would_start_open_gives_no_proof, struct core *k)
@@ -240,7 +235,7 @@ TEST_ON(a_machine_that_comes_back_with_broken_glass_voids_the_proof, struct core
     race_the_lease(k);
     assert_accepted(core_done(k, STEP_SWITCH_OFF, A), k);
     assert_accepted(core_grant(k, A, false), k);
-    assert_false(proven(k));
+    assert_false(core_proven(k));
 }
 
 TEST_ON(a_known_machine_stays_on_while_the_target_is_lost, struct core *k)
