@@ -9,28 +9,12 @@
 
 #define BYTES_MAX (1024 * 1024)
 
-struct fixture {
+static struct {
     struct command one, two;
     uint8_t bytes[BYTES_MAX];
     uint8_t again[BYTES_MAX];
-};
-static struct fixture *f;
+} the_fixture, *f = &the_fixture;
 
-static int setup(void **state)
-{
-    (void)state;
-    f = calloc(1, sizeof(*f));
-    return f == NULL ? -1 : 0;
-}
-
-static int teardown(void **state)
-{
-    (void)state;
-    free(f);
-    return 0;
-}
-
-AROUND_ALL_TESTS(setup, teardown);
 static void full_texts(struct command *c)
 {
     if (c->kind == COMMAND_SERVICE_REMOVE) {

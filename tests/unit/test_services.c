@@ -34,7 +34,7 @@ static const char full[] =
     "  - name: other\n    primary: site-b\n    sites:\n"
     "      - { site: site-a, postgres: { host: 10.0.0.1 } }\n      - { site: site-b, postgres: { host: 10.0.0.2 } }\n";
 
-static struct services_config *services;
+static struct services_config the_services, *services = &the_services;
 static struct services_offline offline;
 
 static const char *read_services(struct services_config *into, const char *text, const struct raft_timing *raft)
@@ -402,14 +402,4 @@ TEST(a_drill_may_not_name_what_any_service_uses)
     expect_of_drill("drill-check", "action: kubernetes, with: { cluster: c, namespace: shop, apply: a }",
                     "a `namespace` of its own");
     expect_of_drill("drill-check", "action: kubernetes, with: { cluster: c, apply: a }", "a `namespace` of its own");
-}
-
-int main(void)
-{
-    int failed;
-
-    services = calloc(1, sizeof *services);
-    failed = test_run_all();
-    free(services);
-    return failed;
 }

@@ -36,6 +36,7 @@ static int teardown(void **state)
 }
 
 AROUND_ALL_TESTS(setup, teardown);
+
 /* A small cluster in the middle of a failover: most slots are empty. */
 static void small_state(struct state *s)
 {
