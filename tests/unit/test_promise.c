@@ -22,7 +22,10 @@ static int setup(void **state)
                                            .epoch = core_app(k)->lease.epoch,
                                            .node = NODE_A,
                                            .ttl_ms = 2000,
-                                           .enforcement = { true, INSTANCE, k->state.applied_index, k->holding } } };
+                                           .enforcement = { .enforcing = true,
+                                                            .instance = INSTANCE,
+                                                            .known_index = k->state.applied_index,
+                                                            .holding = k->holding } } };
     return 0;
 }
 
