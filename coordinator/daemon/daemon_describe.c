@@ -105,14 +105,14 @@ static int64_t unrenewed_ms(const struct node *n, service_id service, int64_t no
     return ms > late_ms && ms > LATE_MS_MIN ? ms : 0;
 }
 
-/* Describes the first site of the service about which this node's probes learn nothing. */
+/* Describes the first site of the service that this node cannot probe. */
 static void describe_blind(const struct daemon *d, service_id service, char *out, size_t capacity_bytes)
 {
     for (unsigned site = 0; site < SITES_MAX; site++) {
         const char *why = prober_blind(d->prober, service, (site_id)site);
 
         if (why != NULL) {
-            text_set(out, capacity_bytes, "%s learns nothing about %s at %s: %s", daemon_name(d),
+            text_set(out, capacity_bytes, "%s cannot probe %s at %s: %s", daemon_name(d),
                      d->node.state->services[service].config.name, state_site_name(d->node.state, (site_id)site), why);
             return;
         }

@@ -94,6 +94,7 @@ enum probe_outcome postgres_answer_error(const struct error *err, const char *sq
 {
     (void)text_copy(view->sqlstate, sizeof view->sqlstate, sqlstate);
     view->guard_closed = strcmp(sqlstate, GUARD_CLOSED) == 0;
+    view->no_canary = postgres_answer_no_canary(sqlstate);
     if (is_alive(sqlstate))
         return PROBE_NEUTRAL;
     if (sqlstate[0] == '\0' &&

@@ -174,7 +174,7 @@ static void line_failed(struct line *line, const char *sqlstate, const struct er
         line->reused = false; /* it may have broken long ago: try a new connection */
     } else {
         r.outcome = postgres_answer_error(err, sqlstate, &r.view);
-        if (postgres_answer_no_canary(sqlstate))
+        if (r.view.no_canary)
             (void)snprintf(r.detail, sizeof r.detail, "%.70s: run setup.sql in its database", err->text);
         looks_end(line, pg_is_open(line->pg) ? ASKED : ANY, &r);
     }
@@ -185,7 +185,7 @@ static void on_answer(void *ctx, const struct pg_result *result, const struct er
 {
     struct line *line = ctx;
     struct probe_postgres *p = line->probe;
-    struct probe_result r = { .outcome = PROBE_OK, .view.reached = true };
+    struct probe_result r = { .outcome = PROBE_OK, .view = { .reached = true, .no_canary = line->plain } };
 
     if (err != NULL && p->kind != POSTGRES_CANARY && !line->plain && postgres_answer_no_canary(result->sqlstate)) {
         p->plain_reads = PLAIN_READS;

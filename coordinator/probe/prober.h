@@ -39,8 +39,7 @@ struct prober *prober_create(const struct prober_config *config);
 void prober_on_state(struct prober *p);
 /* False: this (service, site) is not looked at. `measured`: observer_measured(). */
 bool prober_opinion(const struct prober *p, service_id service, site_id site, struct opinion *out, bool *measured);
-/* Why this node learns nothing about the database at that site, and the fix. NULL: it does learn something, or does not look there. Valid until the loop
- * goes on. */
+/* Why this node cannot probe the database at that site, and the fix. NULL: it can, or does not look there. Valid until the loop goes on. */
 const char *prober_blind(const struct prober *p, service_id service, site_id site);
 /* For how long the service's primary has answered but refused every canary; 0: it accepts them, or that is not known. */
 int64_t prober_refused_ms(const struct prober *p, service_id service);

@@ -36,6 +36,7 @@ struct target {
     int64_t fresh_us;                 /* when the last look on a new connection began */
     bool read_well;                   /* the last fresh read got a good answer */
     bool read_nothing;                /* the last fresh read told nothing */
+    bool no_canary[LOOK_COUNT];       /* the last look could not use the canary table */
     bool another;                     /* what answers is another database than the service's */
     struct observer observer;
     uint64_t received_lsn; /* a standby's, as last seen; 0: none */
@@ -249,6 +250,7 @@ static void on_look(void *ctx, const struct probe_result *result)
     }
     if (!only_at_primary(looking.look) || t->site == t->shared->primary) {
         note(t, looking.look, result);
+        t->no_canary[looking.look] = result->view.no_canary;
         observer_look(&t->observer, looking.look, outcome_of(result), &svc->config.timing);
         if (looking.look == LOOK_CANARY)
             note_refusal(t, result);
@@ -464,6 +466,7 @@ void target_primary_changed(struct target *t)
     t->refused_us = 0;
     t->said[LOOK_CANARY][0] = '\0';
     t->noted_us[LOOK_CANARY] = 0;
+    t->no_canary[LOOK_CANARY] = false;
     t->said[LOOK_HTTP][0] = '\0';
     report(t);
 }
@@ -477,7 +480,13 @@ const char *target_blind(const struct target *t)
 {
     if (t->trouble[0] != '\0')
         return t->trouble;
-    return t->read_nothing ? t->said[LOOK_READ_FRESH] : NULL;
+    if (t->read_nothing)
+        return t->said[LOOK_READ_FRESH];
+    if (t->no_canary[LOOK_READ_PERSISTENT] || t->no_canary[LOOK_CANARY])
+        return "the table coord.canary is missing or closed to its role, so neither commits nor lag are tested: "
+               "correct "
+               "dbname and user in the services file, or run setup.sql in that database";
+    return NULL;
 }
 
 int64_t target_refused_ms(const struct target *t)

@@ -35,7 +35,7 @@ bool target_follows(struct target *t, const struct service *svc);
 void target_primary_changed(struct target *t);
 
 struct opinion target_opinion(const struct target *t);
-/* Why nothing is learned about the database, and the fix; NULL: something is learned. */
+/* Why the probes cannot test the database, and the fix; NULL: they can. */
 const char *target_blind(const struct target *t);
 /* For how long the server has answered but refused every canary; 0: it accepts them, or none was tried. */
 int64_t target_refused_ms(const struct target *t);

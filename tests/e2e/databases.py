@@ -54,7 +54,7 @@ def a_primary_that_is_not_believed_is_not_replaced(stage: Stage) -> None:
     lab, server = stage.lab, stage.lab.server("site-a")
     server.execute("ALTER SYSTEM SET ssl = off")
     server.execute("SELECT pg_reload_conf()")
-    lab.until(lambda: "c1 learns nothing about app at site-a: its PostgreSQL has no TLS: coordctl pki server" in lab.node("site-c").ctl_text("status"),
+    lab.until(lambda: "c1 cannot probe app at site-a: its PostgreSQL has no TLS: coordctl pki server" in lab.node("site-c").ctl_text("status"),
               10, "the way out in coordctl status")
     time.sleep(PATIENCE_S)
     stage.nothing_moved()

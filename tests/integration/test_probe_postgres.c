@@ -94,6 +94,7 @@ TEST(a_read_tells_the_role_also_without_a_canary_table)
         assert_false(seen.view.in_recovery);
         assert_true(seen.view.current_lsn > 0 && seen.view.system_identifier != 0);
         assert_int_equal(seen.view.canary_own_written_ms, 0);
+        assert_true(seen.view.no_canary);
     }
     close_probe(kept);
     close_probe(fresh);
@@ -102,8 +103,10 @@ TEST(a_read_tells_the_role_also_without_a_canary_table)
 TEST(a_canary_without_a_table_says_nothing_about_the_server)
 {
     struct probe *probe = probe_of(POSTGRES_CANARY, server.tcp_conninfo);
+    struct seen seen = look(probe, PATIENCE_MS);
 
-    expect(look(probe, PATIENCE_MS), PROBE_NEUTRAL);
+    expect(seen, PROBE_NEUTRAL);
+    assert_true(seen.view.no_canary);
     close_probe(probe);
     (void)pg_server_sql(&server, "ALTER SCHEMA elsewhere RENAME TO coord");
 }
@@ -120,6 +123,7 @@ TEST(a_canary_is_acknowledged_and_seen_by_reads)
     assert_string_equal(pg_server_sql(&server, "SELECT node || ' ' || epoch FROM coord.canary"), "2 41");
     seen = look(fresh, PATIENCE_MS);
     expect(seen, PROBE_OK);
+    assert_false(seen.view.no_canary);
     assert_true(seen.view.canary_own_written_ms >= before_ms);
     assert_true(seen.view.canary_own_written_ms <= clock_wall_ms());
     close_probe(canary);

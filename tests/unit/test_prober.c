@@ -184,6 +184,24 @@ TEST(a_look_that_tells_nothing_is_logged_once)
     assert_int_equal(w->lines_nothing, 2);
 }
 
+/* Reads succeed without the table, and the standby stays as ready as it was when its lag was last measured. */
+TEST(a_missing_canary_table_is_told)
+{
+    static const struct postgres_view without = { .no_canary = true };
+
+    begin();
+    answer(probe_of(0, LOOK_CANARY), PROBE_NEUTRAL, &without);
+    answer(probe_of(1, LOOK_READ_PERSISTENT), PROBE_OK, &without);
+    assert_non_null(prober_blind(w->prober, 0, 0));
+    assert_non_null(prober_blind(w->prober, 0, 1));
+    run_until(five_hang, "five looks");
+    answer(probe_of(1, LOOK_READ_PERSISTENT), PROBE_OK, NULL);
+    assert_null(prober_blind(w->prober, 0, 1));
+    w->state.services[0].primary = 1; /* no later canary at site 0 would take it back */
+    prober_on_state(w->prober);
+    assert_null(prober_blind(w->prober, 0, 0));
+}
+
 /* Three fresh looks that fail: whether the host took the connection is told by them, too. */
 TEST(a_fresh_look_tells_whether_the_path_is_good)
 {
