@@ -1,12 +1,15 @@
 /* The coordinator of one node: options, configuration, then the daemon. */
 #include <getopt.h>
 #include <inttypes.h>
+#include <libgen.h>
 #include <limits.h>
 #include <malloc.h>
+#include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/bytes.h"
@@ -66,6 +69,27 @@ static int load(struct node_config *config, const char *path)
         (void)fprintf(stderr, "%s\n", err.text);
     free(mistakes);
     return status == STATUS_OK ? EXIT_SUCCESS : EXIT_FAILURE;
+}
+
+/* Root could write into the data_dir of another account, and that account's coordd would then not start. Before data_dir exists, its parent tells the account. */
+static bool refuses_root(const char *data_dir, const char *verb)
+{
+    char copy[PATH_MAX];
+    const char *path = data_dir;
+    const struct passwd *owner;
+    struct stat st;
+
+    text_set(copy, sizeof copy, "%s", data_dir);
+    if (access(data_dir, F_OK) != 0)
+        path = dirname(copy);
+    if (geteuid() != 0 || stat(path, &st) != 0 || st.st_uid == 0 || (owner = getpwuid(st.st_uid)) == NULL)
+        return false;
+    (void)fprintf(
+        stderr,
+        "coordd %s: %s belongs to %s, who could not read the files that root writes there; nothing was changed\n"
+        "  way out: runuser -u %s -- coordd %s, with the same options\n",
+        verb, path, owner->pw_name, owner->pw_name, verb);
+    return true;
 }
 
 static int bootstrap(const struct node_config *config)
@@ -226,7 +250,7 @@ int main(int argc, char **argv)
      * the first free() of such a block; then calloc touches all of the next ones, and the heap keeps them. */
     (void)mallopt(M_MMAP_THRESHOLD, OWN_PAGES_BYTES);
     node_uv_prepare_process();
-    if (load(&config, line.path) != EXIT_SUCCESS)
+    if (load(&config, line.path) != EXIT_SUCCESS || refuses_root(config.data_dir, verb))
         return EXIT_FAILURE;
     if (strcmp(verb, "quarantine") == 0)
         return quarantine(&config);

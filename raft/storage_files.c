@@ -156,7 +156,7 @@ static enum status denied(const char *data_dir, const char *path, struct error *
     if (stat(data_dir, &st) != 0)
         return error_set(err, STATUS_FAILED, "%s: %s", path, strerror(EACCES));
     const struct passwd *owner = getpwuid(st.st_uid);
-    return error_set(err, STATUS_FAILED, "%s: %s: %s belongs to the user %s (uid %u): be that user, or root", path,
+    return error_set(err, STATUS_FAILED, "%s: %s: %s belongs to the user %s (uid %u): be that user", path,
                      strerror(EACCES), data_dir, owner != NULL ? owner->pw_name : "?", (unsigned)st.st_uid);
 }
 

@@ -139,6 +139,19 @@ cluster:
         self.assertNotIn("nothing to put aside", done.stderr)
         self.assertTrue((self.data / "node").exists())
 
+    @unittest.skipUnless(os.geteuid() == 0, "gives a directory to another user")
+    def test_root_leaves_no_files_that_the_node_could_not_read(self):
+        os.chown(self.data.parent, 65534, 65534)
+        done = self.coordd("join", "--cluster", "0123456789abcdef")
+        self.assertIn("runuser -u nobody -- coordd join", done.stderr)
+        self.assertFalse(self.data.exists())
+        os.chown(self.data.parent, 0, 0)
+        self.bootstrap()
+        os.chown(self.data, 65534, 65534)
+        done = self.coordd("recover")
+        self.assertEqual(done.returncode, 1, done.stderr)
+        self.assertIn("runuser -u nobody -- coordd recover", done.stderr)
+
     def test_a_directory_that_is_gone_ends_with_3(self):
         self.refused(3, str(self.data), "never bootstrapped", "never by a second bootstrap")
         done = self.coordd("quarantine")

@@ -43,7 +43,7 @@ def install(term: int, last: int, me: tuple[int, str], state: bytes) -> bytes:
 def way_back() -> list[list[str]]:
     """What docs/certificates.md says to type at the node that is kept."""
     page = (support.SOURCE / "docs/certificates.md").read_text(encoding="utf-8").split("**A node's key was stolen:**")[1]
-    return [shlex.split(line, comments=True) for line in page.splitlines() if line.startswith("    coordd recover ")]
+    return [shlex.split(line.split(" -- ")[1], comments=True) for line in page.splitlines() if line.startswith("    ") and " -- coordd recover " in line]
 
 
 class FalseLeader(support.LabTest):
