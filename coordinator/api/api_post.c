@@ -193,13 +193,22 @@ void api_rejoin(const struct api_call *c)
     api_submit(c, &submission);
 }
 
+/* What protects the service once it is armed or resumed. */
+static const char *what_may_start(const struct service *svc, enum service_change change)
+{
+    if (!svc->armed && change != SERVICE_ARM)
+        return "no failover starts before coordctl arm";
+    return svc->config.mode == MODE_SHADOW ? "no failover starts while its mode is shadow" : "a failover may start";
+}
+
 void api_service_set(const struct api_call *c)
 {
     const char *word = c->part[3];
     enum service_change change = text_equal(word, "arm")     ? SERVICE_ARM
                                  : text_equal(word, "pause") ? SERVICE_PAUSE
                                                              : SERVICE_RESUME;
-    const char *name = api_state(c->api)->services[c->service].config.name;
+    const struct service *svc = &api_state(c->api)->services[c->service];
+    const char *name = svc->config.name;
     struct api_submission submission = { .command = { .kind = COMMAND_SERVICE_SET,
                                                       .service_set = { .service = c->service, .change = change } } };
     struct command_service_set *set = &submission.command.service_set;
@@ -214,12 +223,12 @@ void api_service_set(const struct api_call *c)
         text_set(submission.message, sizeof submission.message,
                  "%s is paused %s%s: no failover starts, and the lease is not enforced", name,
                  in.for_ms > 0 ? "for " : "until coordctl resume", in.for_ms > 0 ? text_span(span, in.for_ms) : "");
-    else if (change == SERVICE_ARM && api_state(c->api)->services[c->service].paused)
+    else if (change == SERVICE_ARM && svc->paused)
         text_set(submission.message, sizeof submission.message,
                  "%s is armed, and paused: no failover starts before coordctl resume %s", name, name);
     else
-        text_set(submission.message, sizeof submission.message, "%s is %s: a failover may start", name,
-                 change == SERVICE_ARM ? "armed" : "resumed");
+        text_set(submission.message, sizeof submission.message, "%s is %s: %s", name,
+                 change == SERVICE_ARM ? "armed" : "resumed", what_may_start(svc, change));
     api_submit(c, &submission);
 }
 

@@ -311,6 +311,21 @@ static const char yaml[] = "services:\n  - name: app\n    profile: metro\n    mo
                            "    takeover:\n      - { step: dns, action: http }\n"
                            "      - { step: verify, action: http, after: [ dns ] }\n";
 
+TEST(no_failover_is_promised_before_arm_or_in_shadow)
+{
+    const char *mode = strstr(yaml, "auto");
+    char shadow[2 * sizeof yaml];
+
+    (void)snprintf(shadow, sizeof shadow, "%.*sshadow%s", (int)(mode - yaml), yaml, mode + strlen("auto"));
+    api_fixture_begin(FIXTURE_EMPTY);
+    assert_int_equal(run_with(shadow, "apply", "-f", "-"), 0);
+    assert_int_equal(run("resume"), 0);
+    assert_string_equal(out, "app is resumed: no failover starts before coordctl arm\n");
+    assert_int_equal(run("arm"), 0);
+    assert_string_equal(out, "app is armed: no failover starts while its mode is shadow\n");
+    api_fixture_end();
+}
+
 TEST(a_services_file_is_compared_and_applied)
 {
     char path[128], long_name[160];
