@@ -24,7 +24,8 @@ struct api_judgement api_judge_certificates(const struct api_node *node)
             &out, API_WARNING,
             "the new certificate cannot be used: the old one is in force, and the next start of coordd would fail: %s",
             node->tls_error);
-        api_way_out(&out, "install the files that coordctl pki node makes; coordd reads them within a minute");
+        api_way_out(&out, "install the files that coordctl pki node makes, owned by coordd's account; coordd reads "
+                          "them within a minute");
     }
     return out;
 }

@@ -18,7 +18,7 @@
     X(PHRASE_NO_STANDBY, "no_standby", "no standby answers at {site} ({role}, {opinion}): start PostgreSQL there as a standby") \
     X(PHRASE_NOT_ARMED, "not_armed", "it was never armed: coordctl arm {service}") \
     X(PHRASE_PAUSED, "paused", "it is paused [{left_ms} longer, ]{why} (coordctl resume {service})") \
-    X(PHRASE_MODE, "mode", "mode is {mode}: coord watches, and moves nothing") \
+    X(PHRASE_MODE, "mode", "mode is {mode}: coord moves nothing until the services file says mode: auto or propose") \
     X(PHRASE_VM_PAUSE, "vm_pause", "the services file says neither accept_vm_pause: true (a server that a hypervisor pauses may wake with its clock behind) nor, for {site}, switch_off_program") \
     X(PHRASE_UNRECEIVED, "unreceived", "make {site} stream from the primary: it has received nothing for {silent_ms} while the primary wrote; {allowed_ms} are allowed") \
     X(PHRASE_LAGS, "lags", "wait until {site} is within {allowed_ms} of the primary: it streams and lags") \

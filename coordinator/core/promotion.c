@@ -92,8 +92,9 @@ static enum chance chance_of(const struct state *s, const struct operation *op, 
         text_set(why, capacity_bytes, "%s",
                  phrase_say(phrase_of_obstacle(own->obstacle, state_site_name(s, run->site))).text);
     else
-        text_set(why, capacity_bytes, "%s: %s%s%s", state_site_name(s, run->site), plan_step_of(run->step)->what,
-                 phrase_given(&run->detail) ? "; last: " : "", phrase_say(run->detail).text);
+        text_set(why, capacity_bytes, "%s waits for %s%s%s", state_site_name(s, run->site),
+                 plan_step_of(run->step)->what, phrase_given(&run->detail) ? "; last: " : "",
+                 phrase_say(run->detail).text);
     if (operation_by_hand(op) && run->site == op->to)
         return CHANCE_OPEN;
     return fit && !tried ? CHANCE_OPEN : CHANCE_GONE;

@@ -75,13 +75,14 @@ static void say_refusal(const struct ctl *ctl, const struct json_t *body)
 static int say_error(const struct ctl *ctl, struct json_t *body)
 {
     const char *message = json_look_text(body, "message");
+    size_t count = json_item_count(json_look(body, "errors"));
     int exit_code = exit_of(status_of(body));
 
     if (ctl->json)
         ctl_print_json(ctl, body);
     else if (json_look(body, "errors") != NULL && message != NULL) /* already lines with file, place and caret */
-        (void)fprintf(ctl->err, "%scoordctl: invalid: %zu mistakes; nothing was changed\n", message,
-                      json_item_count(json_look(body, "errors")));
+        (void)fprintf(ctl->err, "%scoordctl: invalid: %zu mistake%s; nothing was changed\n", message, count,
+                      count == 1 ? "" : "s");
     else
         say_refusal(ctl, body);
     json_free(body);

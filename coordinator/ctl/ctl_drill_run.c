@@ -221,7 +221,7 @@ int ctl_drill_status(const struct ctl *ctl)
 
     if (answer != NULL && json_look_null(answer, "drill"))
         exit_code =
-            ctl_fail(ctl, STATUS_NOT_FOUND, "coordctl drill start", "there was no drill of %s yet", ctl->service);
+            ctl_fail(ctl, STATUS_NOT_FOUND, "coordctl help drill start", "there was no drill of %s yet", ctl->service);
     else if (answer != NULL && ctl->json)
         ctl_print_json(ctl, drill);
     else if (answer != NULL)

@@ -173,7 +173,7 @@ static void objection(const struct recover_line *line, const struct storage_end 
 {
     text[0] = '\0';
     if (line->reason[0] == '\0' || strcmp(line->confirm, cluster) != 0) {
-        text_set(text, ERROR_TEXT_MAX, "it is typed: --force needs --reason \"WHY\" --confirm %s", cluster);
+        text_set(text, ERROR_TEXT_MAX, "--force needs --reason \"WHY\" --confirm %s", cluster);
         return;
     }
     for (size_t i = 0; i < end->member_count && text[0] == '\0'; i++)

@@ -79,7 +79,7 @@ def a_survivor_is_recovered_when_two_of_three_are_lost(stage: Stage) -> None:
     stage.expect("answers at" in node.recover_text(*typed, cluster, code=1), "refused while other members answer")
     lab.node("b1").kill()
     lost.kill()
-    stage.expect("it is typed" in node.recover_text(*typed, "yes", code=1), "refused without the cluster's id")
+    stage.expect("--force needs" in node.recover_text(*typed, "yes", code=1), "refused without the cluster's id")
     node.recover_text(*typed, cluster)
     node.start()
     lab.until(lambda: set(roles(node)) == {"a1"}, 20, "a cluster of one")

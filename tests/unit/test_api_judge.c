@@ -101,9 +101,8 @@ TEST_ON(a_lost_primary_is_told_with_what_happens_next, struct core *k)
     assert_string_equal(judge(k)->way_out, "coordctl resume app: then the failover may start");
     core_app(k)->paused = false;
     core_app(k)->config.mode = MODE_SHADOW;
-    assert_string_equal(
-        judge(k)->summary,
-        "primary site-a is down, and the service is not moved: mode is shadow: coord watches, and moves nothing");
+    assert_string_equal(judge(k)->summary, "primary site-a is down, and the service is not moved: mode is shadow: "
+                                           "coord moves nothing until the services file says mode: auto or propose");
     assert_string_equal(judge(k)->way_out, "coordctl promote site-b -s app");
     core_app(k)->views[B].opinions[1].obstacle = OBSTACLE_SILENT; /* whatever is typed, it would be refused */
     assert_string_equal(judge(k)->way_out, "start PostgreSQL and coordd at site-a");

@@ -352,6 +352,8 @@ TEST(a_services_file_is_compared_and_applied)
     assert_int_equal(run_with("services:\n  - nam: x\n", "apply", "-f", "-"), 1);
     assert_says(err, "standard input:2:5: error: unknown key 'nam'; did you mean 'name'?\n      - nam: x\n        ^\n");
     assert_says(err, "mistakes; nothing was changed\n");
+    assert_int_equal(run_with("services: 1\n", "apply", "-f", "-"), 1);
+    assert_says(err, " 1 mistake; nothing was changed\n");
     assert_int_equal(run("apply", "-f", "/nonexistent.yaml"), 1);
     (void)unlink(path);
 }

@@ -278,7 +278,7 @@ TEST_ON(there_is_no_candidate_before_all_in_contact_are_severed, struct core *k)
     assert_int_equal(candidate(k), SITE_NONE);
     sever_at(k, B, 1, 100);
     assert_int_equal(candidate(k), SITE_NONE);
-    assert_why("site-c: the standby's WAL receiver to end");
+    assert_why("site-c waits for the standby's WAL receiver to end");
     sever_at(k, C, 1, 100);
     assert_int_equal(candidate(k), B);
 }
