@@ -40,6 +40,8 @@ static void override_command(const struct state *s, service_id service, site_id 
         out[0] = '\0'; /* the log refused for another reason */
     else if (first_firm == 1u << GATE_ARMED)
         text_set(out, capacity, "coordctl arm %s", name);
+    else if (first_firm == 1u << GATE_OPERATION && s->services[service].operation.state == OPERATION_PROPOSED)
+        text_set(out, capacity, "coordctl approve %" PRIu64 ", or coordctl abort %" PRIu64, operation, operation);
     else if (first_firm == 1u << GATE_OPERATION)
         text_set(out, capacity, "coordctl abort %" PRIu64 ", or wait for it: coordctl report %" PRIu64, operation,
                  operation);

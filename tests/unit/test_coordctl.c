@@ -426,6 +426,8 @@ TEST(events_why_and_approval)
     }
     assert_int_equal(run("status"), 0);
     assert_says(out, "  way out: coordctl approve ");
+    assert_int_equal(run("promote", "site-b"), 1);
+    assert_says(err, "  way out: coordctl approve ");
     assert_int_equal(run("events"), 0);
     assert_says(out, "  alarm       app: failover from site-a to site-b is proposed");
     assert_int_equal(run("events", "--json", "--since", "3"), 0);
