@@ -8,11 +8,12 @@
 #define OBSTACLE_LIST(X)                                                                                               \
     X(OBSTACLE_UNKNOWN, "unknown", "start coordd", "no coordinator there has asked lease_guard yet")                   \
     X(OBSTACLE_NONE, "none", "", "")                                                                                   \
-    X(OBSTACLE_NO_SOCKET, "no_guard_socket", "name guard_socket in coordd's file",                                     \
-      "coordd cannot reach lease_guard without it")                                                                    \
+    X(OBSTACLE_NO_SOCKET, "no_guard_socket", "list the service and its guard_socket under local: in the node file",    \
+      "coordd knows no guard_socket for the service")                                                                  \
     X(OBSTACLE_SILENT, "guard_silent", "start PostgreSQL with lease_guard in shared_preload_libraries",                \
       "lease_guard does not answer")                                                                                   \
-    X(OBSTACLE_ELSEWHERE, "guard_elsewhere", "give each server a lease_guard.socket of its own",                       \
+    X(OBSTACLE_ELSEWHERE, "guard_elsewhere",                                                                           \
+      "correct data_dir under local:, or give each server a lease_guard.socket of its own",                            \
       "another server answers at guard_socket, or one that coordd cannot see")                                         \
     X(OBSTACLE_OPEN, "guard_open", "remove lease_guard.break_glass and restart PostgreSQL",                            \
       "lease_guard enforces nothing")                                                                                  \
