@@ -6,6 +6,16 @@
 
 #include "postgres/session.h"
 
+/* An SQL condition: the session's role may sever and promote this server. The right to call a function holds for one database only. */
+#define PROMOTE_RIGHTS_SQL                                                                                             \
+    "(has_function_privilege('pg_promote(boolean, integer)', 'EXECUTE')"                                               \
+    " AND has_function_privilege('pg_reload_conf()', 'EXECUTE')"                                                       \
+    " AND has_function_privilege('pg_ls_waldir()', 'EXECUTE')"                                                         \
+    " AND pg_has_role('pg_read_all_settings', 'USAGE') AND pg_has_role('pg_read_all_stats', 'USAGE')"                  \
+    " AND has_parameter_privilege('primary_conninfo', 'ALTER SYSTEM')"                                                 \
+    " AND has_parameter_privilege('wal_retrieve_retry_interval', 'ALTER SYSTEM')"                                      \
+    " AND has_parameter_privilege('synchronous_standby_names', 'ALTER SYSTEM'))"
+
 /* Fills what position_begin() fills, `already_primary`, and `duration_us`: from pg_promote to the first answer of a primary.
  * STATUS_UNKNOWN: pg_promote was sent, and the promotion may still complete. */
 struct session *promote_begin(struct session_request request);

@@ -1,9 +1,10 @@
 /* check_host: passes if the node itself is in order (certificates, disk, programs, fence agents, keys), and its server accepts its login, lets it promote, and could be rewound. */
 #include "action/steps.h"
+#include "postgres/promote.h"
 
 static const char question[] =
-    "SELECT CASE WHEN NOT has_function_privilege('pg_catalog.pg_promote(boolean, integer)', 'EXECUTE') "
-    "THEN 'the role of this node may not call pg_promote: run setup.sql at the primary' "
+    "SELECT CASE WHEN NOT " PROMOTE_RIGHTS_SQL " THEN 'the role of this node may not promote: "
+    "correct user and dbname in conninfo, or run setup.sql at the primary' "
     "WHEN current_setting('wal_log_hints') = 'off' AND current_setting('data_checksums') = 'off' "
     "THEN 'the server could not be rewound after a failover: set wal_log_hints = on, and restart it' "
     "WHEN current_setting('full_page_writes') = 'off' "

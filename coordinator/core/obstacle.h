@@ -34,7 +34,7 @@
       "it could not be made a standby again, and is tried again")                                                      \
     X(OBSTACLE_CLONE, "clone", "make a new copy of the primary", "its server is a copy that was made for a drill")     \
     X(OBSTACLE_RIGHTS, "no_rights",                                                                                    \
-      "repeat the GRANTs of setup.sql at the primary, for the role and dbname of coordd",                              \
+      "correct user and dbname in conninfo, or repeat the GRANTs of setup.sql, for coordd",                            \
       "coordd lacks a right that a promotion needs")                                                                   \
     X(OBSTACLE_ALTER_SYSTEM, "no_alter_system", "set allow_alter_system = on and reload PostgreSQL",                   \
       "a promotion needs ALTER SYSTEM")

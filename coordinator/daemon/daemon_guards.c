@@ -11,6 +11,7 @@
 #include "io/clock.h"
 #include "io/log.h"
 #include "io/pg.h"
+#include "postgres/promote.h"
 
 #define GUARD_TIMEOUT_MS 1000u
 #define LOGIN_TIMEOUT_MS 2000u
@@ -78,12 +79,7 @@ static void guard_answered(struct asked *a, const struct holder_guard *guard, co
 /* The word of an obstacle. Rights cannot be granted at a standby, so a missing one must be found while there is a primary. allow_alter_system came with
  * PostgreSQL 17. */
 static const char rights_sql[] =
-    "SELECT CASE WHEN NOT (has_function_privilege('pg_promote(boolean, integer)', 'EXECUTE')"
-    " AND has_function_privilege('pg_reload_conf()', 'EXECUTE') AND has_function_privilege('pg_ls_waldir()', 'EXECUTE')"
-    " AND pg_has_role('pg_read_all_settings', 'USAGE') AND pg_has_role('pg_read_all_stats', 'USAGE')"
-    " AND has_parameter_privilege('primary_conninfo', 'ALTER SYSTEM')"
-    " AND has_parameter_privilege('wal_retrieve_retry_interval', 'ALTER SYSTEM')"
-    " AND has_parameter_privilege('synchronous_standby_names', 'ALTER SYSTEM')) THEN 'no_rights'"
+    "SELECT CASE WHEN NOT " PROMOTE_RIGHTS_SQL " THEN 'no_rights'"
     " WHEN current_setting('allow_alter_system', true) = 'off' THEN 'no_alter_system' ELSE 'none' END";
 
 /* Without an answer the last one stands, as after a login that a busy server has refused. */

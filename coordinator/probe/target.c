@@ -484,8 +484,7 @@ const char *target_blind(const struct target *t)
         return t->said[LOOK_READ_FRESH];
     if (t->no_canary[LOOK_READ_PERSISTENT] || t->no_canary[LOOK_CANARY])
         return "the table coord.canary is missing or closed to its role, so neither commits nor lag are tested: "
-               "correct "
-               "dbname and user in the services file, or run setup.sql in that database";
+               "correct dbname and user in the services file, or run setup.sql in that database";
     return NULL;
 }
 

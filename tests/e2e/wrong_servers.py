@@ -87,7 +87,7 @@ def a_standby_that_its_coordinator_may_not_promote_is_not_ready(stage: Stage) ->
     primary, standby = stage.lab.server("site-a"), stage.lab.server("site-b")
     primary.execute("REVOKE EXECUTE ON FUNCTION pg_promote FROM coord_local", "postgres")
     await_obstacle(stage, "site-b", "coordd lacks a right that a promotion needs")
-    nobody_moves_it(stage, "repeat the GRANTs of setup.sql at the primary")
+    nobody_moves_it(stage, "or repeat the GRANTs of setup.sql")
     primary.execute("GRANT EXECUTE ON FUNCTION pg_promote TO coord_local", "postgres")
     if standby.execute("SELECT FROM pg_settings WHERE name = 'allow_alter_system'"):  # since PostgreSQL 17
         with (standby.data_dir / "postgresql.conf").open("a", encoding="utf-8") as settings:
