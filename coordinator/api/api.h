@@ -36,11 +36,12 @@ struct api_node {
     char site[NAME_MAX_BYTES];
     const char *role; /* leader, follower, candidate, none; constant text */
     uint64_t term;
-    uint64_t cluster;    /* of the data directory: what `coordd join` is told */
-    uint64_t generation; /* likewise */
-    node_id leader;      /* 0: none known, nothing can enter the log */
-    bool starting;       /* it has just started, and has not caught up with the log yet */
-    bool tls;            /* false: plain TCP between nodes, and no certificate */
+    uint64_t cluster;     /* of the data directory: what `coordd join` is told */
+    uint64_t generation;  /* likewise */
+    node_id leader;       /* 0: none known, nothing can enter the log */
+    bool starting;        /* it has just started, and has not caught up with the log yet */
+    uint32_t election_ms; /* by `timing` in the node's own file; 0: not known */
+    bool tls;             /* false: plain TCP between nodes, and no certificate */
     struct tls_validity validity;
     const struct tls_context *signer; /* signs reports; borrowed; NULL: the node has no certificate */
     const char *tls_error;            /* why new certificate files cannot be used; "" or NULL: they can. Borrowed */

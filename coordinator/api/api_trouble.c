@@ -92,14 +92,37 @@ static void on_lack(void *ctx, const struct service_config *service, const struc
     api_way_out(&found->first, "%s", lack->fix);
 }
 
+/* Every service's ttl was checked against the cluster's election timeout, and nodes that differ in it depose each other. */
+static bool timing_differs(const struct state *s, const struct api_node *node, struct allowed_lack *lack)
+{
+    enum timing_profile profile = 0;
+
+    if (node->election_ms == 0 || node->election_ms == s->election_ms)
+        return false;
+    while (profile < PROFILE_COUNT && raft_timing_of(profile).election_ms != s->election_ms)
+        profile++;
+    text_set(lack->what, sizeof lack->what,
+             "this node's timing is not the cluster's, so a lease may end for want of a leader");
+    text_set(lack->fix, sizeof lack->fix, "write timing: %s in %s, and restart coordd", timing_profile_word(profile),
+             node->allowed->file);
+    return true;
+}
+
 /* Adds everything that would keep a step from working at this host. */
 static void find_lacks(const struct api_node *node, struct lacks *found)
 {
     const struct state *s = found->s;
+    struct allowed_lack timing;
+    bool differs = timing_differs(s, node, &timing);
 
-    for (unsigned i = 0; i < s->service_end; i++)
-        if (s->services[i].present)
-            actions_lack(&s->services[i].config, state_site(s, node->site), node->allowed, on_lack, found);
+    for (unsigned i = 0; i < s->service_end; i++) {
+        if (!s->services[i].present)
+            continue;
+        if (differs && found->count == 0) /* it is said once, and concerns every service */
+            on_lack(found, &s->services[i].config, &timing);
+        found->services[i] = differs;
+        actions_lack(&s->services[i].config, state_site(s, node->site), node->allowed, on_lack, found);
+    }
     if (node->machines != NULL)
         machines_lack(node->machines, on_lack, found);
     if (node->checks != NULL)

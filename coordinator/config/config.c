@@ -171,7 +171,7 @@ static const struct field fields[] = {
                   "(docs/switch-off.md)."),
     FIELD(node_config, timing, "timing", ENUM, .words = timing_profile_words, .fallback = "region",
           .help = "Raft's heartbeat and election: metro 60 ms and 300 ms, region 250 ms and 1 s, cautious 500 ms and 3 "
-                  "s. Must be the same at every node."),
+                  "s. Must be the same at every node, and stay as it was at the bootstrap."),
     FIELD(node_config, log_level, "log_level", ENUM, .words = log_words, .fallback = "info",
           .help = "How much coordd logs to standard error."),
     FIELD(node_config, tls, "tls", RECORD, .record = &tls_record, .example = "",

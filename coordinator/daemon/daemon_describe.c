@@ -22,6 +22,7 @@ static void describe_node(void *ctx, struct api_node *out)
     text_set(out->name, sizeof out->name, "%s", d->config->node);
     text_set(out->site, sizeof out->site, "%s", d->config->site);
     out->starting = !node_acts(&d->node) && clock_now_us() - d->started_us < STARTING_US;
+    out->election_ms = raft_timing_of(d->config->timing).election_ms;
     out->tls = d->tls != NULL;
     if (d->tls != NULL)
         out->validity = tls_context_validity(d->tls);

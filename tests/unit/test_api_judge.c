@@ -371,6 +371,18 @@ TEST_ON(a_name_that_this_host_does_not_list_is_told_with_the_line_to_add, struct
                                      "in its log)");
 }
 
+TEST_ON(a_node_with_another_timing_than_the_cluster_is_told_which, struct core *k)
+{
+    static struct allowed allowed = { .file = "node.yaml" };
+    struct api_node node = { .site = "site-c", .allowed = &allowed, .election_ms = k->state.election_ms };
+    struct api_judgement out;
+
+    assert_int_equal(api_judge_missing(&k->state, &node, &out), 0);
+    node.election_ms = raft_timing_of(PROFILE_REGION).election_ms;
+    assert_int_equal(api_judge_missing(&k->state, &node, &out), 1);
+    assert_string_equal(out.way_out, "write timing: metro in node.yaml, and restart coordd");
+}
+
 /* No services file can say an empty endpoint, but a member's forged entry can. Each node reads the step when it applies the entry, and at every start. */
 TEST_ON(an_empty_key_of_a_step_has_its_default, struct core *k)
 {
