@@ -63,6 +63,15 @@ static bool may_point_dns(const struct service_config *c, const struct takeover_
            (drill != NULL && step >= drill->steps && step < drill->steps + TAKEOVER_MAX);
 }
 
+/* Two sites of three may well stand behind one load balancer. If all do, DNS has nothing to move, and a line was copied. */
+static bool one_address(const struct service_config *c)
+{
+    for (uint32_t i = 1; i < c->site_count; i++)
+        if (!text_equal(c->sites[i].publish_address, c->sites[0].publish_address))
+            return false;
+    return c->site_count > 1 && c->sites[0].publish_address[0] != '\0';
+}
+
 /* Checks what an action needs beside its own keys, and notes what the core must know of it. An action that points DNS at a site may run only once
  * the service is there. */
 static void check_needs(const struct reading *r, const struct service_config *c, struct takeover_step *step)
@@ -85,6 +94,11 @@ static void check_needs(const struct reading *r, const struct service_config *c,
         if (c->sites[i].publish_address[0] == '\0')
             yaml_error(r->y, c->sites[i].publish_address, "site '%s' needs key 'address': step '%s' points DNS at it",
                        names->name(names->ctx, c->sites[i].site), step->name);
+    if (action->needs_address && one_address(c))
+        yaml_error(r->y, c->sites[1].publish_address,
+                   "every site has this address, so step '%s' would leave the clients at the lost site: give each site "
+                   "its own",
+                   step->name);
 }
 
 /* A site's share of the requests can be computed only if every site has `requests`. */

@@ -9,7 +9,7 @@
 #define SERVICE(name, extra)                                                                                           \
     "  - name: " name "\n    profile: metro\n    mode: auto\n    primary: site-a\n" extra "    sites:\n"
 #define SITE(name, host, extra)                                                                                        \
-    "      - site: " name "\n        postgres: { host: " host ", port: 5432 }\n        address: 10.0.0.1\n" extra
+    "      - site: " name "\n        postgres: { host: " host ", port: 5432 }\n        address: " host "\n" extra
 
 static const char full[] =
     "services:\n"
@@ -250,6 +250,18 @@ TEST(each_action_has_keys_of_its_own)
         "7:9: site 'site-a' needs key 'requests', too: 'site-b' has it\n");
 }
 
+#define SAME                                                                                                           \
+    SERVICE("app", "")                                                                                                 \
+    SITE("site-a", "10.0.0.1", "") "      - { site: site-b, address: 10.0.0.1, postgres: { host: 10.0.0.2 } }\n"
+#define DNS_STEP "    takeover:\n      - { step: c, action: route53, with: { zone: Z1, name: a.org } }\n"
+
+TEST(dns_needs_two_addresses_to_move_between)
+{
+    expect_services("services:\n" SAME DNS_STEP, "10:34: every site has this address, so step 'c' would leave the "
+                                                 "clients at the lost site: give each site its own\n");
+    expect_services("services:\n" SAME SITE("site-c", "10.0.0.3", "") DNS_STEP, "");
+}
+
 TEST(a_step_waits_for_others_above_it)
 {
     expect_services("services:\n" PAIR "      - { step: health, action: http, after: [ app ] }\n"
@@ -321,12 +333,15 @@ TEST(all_runbooks_together_must_fit_a_log_entry)
 TEST(the_services_file_names_programs_and_secrets_and_never_holds_one)
 {
     expect_services(
-        "services:\n" SERVICE("app", "") SITE("site-a", "10.0.0.1, password: \"file:/etc/coord/postgres.password\"", "")
-            SITE("site-b", "10.0.0.2",
-                 "") "    takeover:\n"
-                     "      - { step: a, action: run, with: { program: [ /bin/run, x ] } }\n"
-                     "      - { step: b, action: run, with: { program: /bin/run } }\n"
-                     "      - step: c\n        action: rfc2136\n        with: { key: \"env:KEY\" }\n",
+        "services:\n" SERVICE("app", "") "      - site: site-a\n        postgres: { host: 10.0.0.1, password: "
+                                         "\"file:/etc/coord/postgres.password\" }\n        address: 10.0.0.1\n" SITE(
+                                             "site-b", "10.0.0.2",
+                                             "") "    takeover:\n"
+                                                 "      - { step: a, action: run, with: { program: [ /bin/run, x ] } "
+                                                 "}\n"
+                                                 "      - { step: b, action: run, with: { program: /bin/run } }\n"
+                                                 "      - step: c\n        action: rfc2136\n        with: { key: "
+                                                 "\"env:KEY\" }\n",
         "8:47: key 'password': expected a name (a-z, 0-9 and '-', at most 31), got "
         "'file:/etc/coord/postgres.password'; where it is stands in each node's file, under secrets: - { name: "
         "postgres, from: \"file:/PATH\", for: [ \"HOST\" ] }; here write password: postgres\n"
