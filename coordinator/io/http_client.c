@@ -1,10 +1,14 @@
 /* A request resolves the URL's host, then tries each address in turn with an easy handle that is told to connect there. It ends with an answer, a
  * failure or our deadline. libcurl tells which sockets and which timeout to watch (on_socket, on_timer_wanted). libcurl's callbacks only take bytes
- * and never call the owner, so a handle is never removed while libcurl is using it. */
+ * and never call the owner, so a handle is never removed while libcurl is using it.
+ *
+ * A mail has a thread of its own. libcurl blocks, also in its multi interface, until the server has answered the end of the mail and QUIT: for up to
+ * two minutes each. */
 #include "io/http_client.h"
 
 #include <curl/curl.h>
 #include <inttypes.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -34,9 +38,14 @@ struct http_client {
 struct http {
     struct http_client *client;
     uv_timer_t timer;
-    bool closing;
+    atomic_bool closing;
     CURL *easy;
-    bool in_multi;
+    bool in_multi, is_mail;
+    bool
+        in_thread; /* until on_mail_closed the thread owns `easy`, `mail_code` and all that libcurl's callbacks write */
+    uv_thread_t thread;
+    uv_async_t mail_over;
+    CURLcode mail_code;
     CURLU *url;
     struct curl_slist *headers, *connect_to, *recipients;
     char *request_body;
@@ -90,6 +99,8 @@ static void multi_act(struct http_client *c, curl_socket_t fd, int events)
             continue;
         CURLcode code = message->data.result; /* the message goes with the handle */
         (void)curl_easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, (char **)&h);
+        h->in_multi = false;
+        (void)curl_multi_remove_handle(c->multi, h->easy);
         on_transfer_over(h, code);
     }
 }
@@ -213,8 +224,8 @@ static void on_request_closed(uv_handle_t *handle)
 static void conclude(struct http *h)
 {
     h->closing = true;
-    if (h->resolving != NULL)
-        return; /* on_resolved continues */
+    if (h->resolving != NULL || h->in_thread)
+        return; /* on_resolved or on_mail_closed continues */
     if (h->in_multi) {
         h->in_multi = false;
         (void)curl_multi_remove_handle(h->client->multi, h->easy);
@@ -278,8 +289,6 @@ static void on_transfer_over(struct http *h, CURLcode code)
     char address[ADDRESS_TEXT_MAX];
     long status_code = 0;
 
-    h->in_multi = false;
-    (void)curl_multi_remove_handle(h->client->multi, h->easy);
     if (code == CURLE_OK || (code == CURLE_WRITE_ERROR && h->response.body_cut)) {
         (void)curl_easy_getinfo(h->easy, CURLINFO_RESPONSE_CODE, &status_code);
         h->response.status_code = (int)status_code;
@@ -297,6 +306,33 @@ static void on_transfer_over(struct http *h, CURLcode code)
         conclude(h);
 }
 
+static void mail_run(void *ctx)
+{
+    struct http *h = ctx;
+
+    h->mail_code = curl_easy_perform(h->easy);
+    (void)uv_async_send(&h->mail_over);
+}
+
+static void on_mail_closed(uv_handle_t *handle)
+{
+    struct http *h = handle->data;
+
+    h->in_thread = false;
+    if (h->closing && h->mail_code != CURLE_OK) /* a mail that was taken counts, even if QUIT got no answer in time */
+        conclude(h);
+    else
+        on_transfer_over(h, h->mail_code);
+}
+
+static void on_mail_over(uv_async_t *async)
+{
+    struct http *h = async->data;
+
+    ASSERT(uv_thread_join(&h->thread) == 0);
+    uv_close((uv_handle_t *)async, on_mail_closed);
+}
+
 static void try_next(struct http *h)
 {
     const struct sockaddr_storage *address = &h->addresses.addresses[h->next++];
@@ -311,6 +347,13 @@ static void try_next(struct http *h)
     ASSERT(h->connect_to != NULL);
     (void)curl_easy_setopt(h->easy, CURLOPT_CONNECT_TO, h->connect_to);
     (void)curl_easy_setopt(h->easy, CURLOPT_CONNECTTIMEOUT_MS, (long)share_ms);
+    if (h->is_mail) {
+        h->in_thread = true;
+        h->mail_over.data = h;
+        ASSERT(uv_async_init(h->client->loop, &h->mail_over, on_mail_over) == 0);
+        ASSERT(uv_thread_create(&h->thread, mail_run, h) == 0);
+        return; /* on_mail_over continues */
+    }
     ASSERT(curl_multi_add_handle(h->client->multi, h->easy) == CURLM_OK);
     h->in_multi = true; /* on_client_timer continues: adding a handle asks for a timer */
 }
@@ -388,10 +431,25 @@ static size_t on_mail_wanted(char *out, size_t size, size_t count, void *ctx)
     return length;
 }
 
+/* libcurl asks at least once a second, and gives the mail up after our deadline or a cancel. */
+static int on_mail_progress(void *ctx, curl_off_t down_max, curl_off_t down, curl_off_t up_max, curl_off_t up)
+{
+    (void)down_max;
+    (void)down;
+    (void)up_max;
+    (void)up;
+    return ((struct http *)ctx)->closing;
+}
+
 static void mail_set(struct http *h, const struct http_request *request)
 {
     bool local = strcmp(h->host, "localhost") == 0 || (strncmp(h->host, "127.", 4) == 0 && shape_is_ip(h->host));
 
+    ASSERT(request->fresh_connection); /* or QUIT would be sent later, from the loop */
+    h->is_mail = true;
+    (void)curl_easy_setopt(h->easy, CURLOPT_XFERINFOFUNCTION, on_mail_progress);
+    (void)curl_easy_setopt(h->easy, CURLOPT_XFERINFODATA, h);
+    (void)curl_easy_setopt(h->easy, CURLOPT_NOPROGRESS, 0L);
     (void)curl_easy_setopt(h->easy, CURLOPT_USE_SSL, (long)(local ? CURLUSESSL_NONE : CURLUSESSL_ALL));
     if (request->only_greets) {
         (void)curl_easy_setopt(h->easy, CURLOPT_CUSTOMREQUEST, "NOOP");
@@ -531,7 +589,7 @@ void http_cancel(struct http *h)
 {
     error_set(&h->err, STATUS_CANCELED, "%s: canceled", h->label);
     if (h->closing)
-        return; /* on_request_closed or on_resolved continues, and finds the error */
+        return; /* what is under way continues, and finds the error */
     if (h->resolving != NULL)
         resolve_cancel(h->resolving);
     conclude(h);

@@ -37,7 +37,8 @@ struct http_request {
     size_t response_bytes_max; /* of the body; more is dropped and `body_cut` set. At most HTTP_BODY_MAX */
     bool fresh_connection;     /* neither reuse a connection nor leave one behind */
     const char *at; /* connect to this address whatever the URL's name resolves to; NULL: to what it resolves to */
-    /* NULL: HTTP. A mail has no `headers` and no `signature`, and a server on another host must offer TLS. */
+    /* NULL: HTTP. A mail has a `fresh_connection`, no `headers` and no `signature`, and a server on another host must offer TLS.
+     * It ends up to a second after its deadline or a cancel. */
     const struct http_mail *mail;
     /* NULL: unsigned. Otherwise the session token and the signature are added. Content-Type is then the only header allowed, and the URL must have
      * the form that sigv4_request describes. */

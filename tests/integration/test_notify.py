@@ -1,6 +1,7 @@
 """The action notify: a real SMTP server, a hook, and stand-ins for PagerDuty and Statuspage."""
 from __future__ import annotations
 
+import asyncio
 import email
 import json
 import os
@@ -65,23 +66,38 @@ class Mailbox:
         return "250 OK"
 
 
+class SlowMailbox:
+    """Answers the end of a mail, and QUIT, only when two senders have come so far. The first one waits in vain if it blocks the loop of both."""
+
+    def __init__(self) -> None:
+        self.both = {"DATA": asyncio.Barrier(2), "QUIT": asyncio.Barrier(2)}
+
+    async def handle_DATA(self, *_: object) -> str:
+        await self.both["DATA"].wait()
+        return "250 OK"
+
+    async def handle_QUIT(self, *_: object) -> str:
+        await self.both["QUIT"].wait()
+        return "221 Bye"
+
+
 class Notify(unittest.TestCase):
     def setUp(self) -> None:
         self.directory = tempfile.TemporaryDirectory(prefix="coord-notify-")
         self.addCleanup(self.directory.cleanup)
 
-    def do(self, url: str, action: str = "notify", **keys: object) -> tuple[bool, str]:
+    def do(self, url: str, action: str = "notify", steps: int = 1, **keys: object) -> tuple[bool, str]:
         secret = Path(self.directory.name) / "url"
         secret.write_text(url + "\n", encoding="utf-8")
         secret.chmod(0o600)
         keys = {"to": "there", "text": TEXT, **keys} if action == "notify" else {"url": url, **keys}
-        done = subprocess.run([str(BUILD / "tests/run_action"), action, json.dumps(keys), "site-b", "192.0.2.2", "5", "there",
+        done = subprocess.run([str(BUILD / "tests/run_action"), action, json.dumps([keys] * steps), "site-b", "192.0.2.2", "5", "there",
                                f"file:{secret}"], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, timeout=60, check=False)
         self.assertNotIn("secret", done.stdout)
         return done.returncode == 0, done.stdout.strip()
 
-    def mail_server(self, **options: object) -> tuple[Mailbox, int]:
-        box = Mailbox()
+    def mail_server(self, kind: type = Mailbox, **options: object) -> tuple[Mailbox, int]:
+        box = kind()
         controller = Controller(box, hostname="127.0.0.1", port=free_port(), **options)
         controller.start()
         self.addCleanup(controller.stop)
@@ -145,6 +161,10 @@ class Notify(unittest.TestCase):
         self.assertEqual(len(box.got), 2)
         self.assertTrue(self.do(url, text="a\r.\rRSET", **MAIL)[0])
         self.assertEqual(box.got[2][2].get_payload(), "a . RSET\r\n")
+
+    def test_a_slow_mail_server_does_not_block_the_loop(self) -> None:
+        _, port = self.mail_server(SlowMailbox)
+        self.assertEqual(self.do(f"smtp://127.0.0.1:{port}", steps=2, **MAIL), (True, "there has taken the message\nthere has taken the message"))
 
     @mock.patch.dict(os.environ, CHECK_WITH_PRIMARY="site-a")
     def test_a_check_reaches_the_receiver_and_sends_nothing(self) -> None:
