@@ -13,7 +13,7 @@
 
 #define LOOK_MS 250
 #define SEND_MS 30000u
-#define SENDING_MAX 8 /* for each place in `notify`: a lost site may have hundreds of services */
+#define SENDING_MAX 8 /* for each receiver: a lost site may have hundreds of services */
 #define PAUSE_US INT64_C(1000000)
 #define DOUBLINGS_MAX 6u /* of the pause after a failure */
 #define STATUS_MAX_BYTES 1000
@@ -33,7 +33,7 @@ struct line { /* to one receiver of one service */
 struct notifier {
     struct notifier_config config;
     uv_timer_t timer;
-    unsigned sending[NOTIFY_MAX];
+    unsigned sending_count;
     void (*closed)(void *ctx); /* NULL: not closing */
     void *closed_ctx;
     struct line lines[SERVICES_MAX][NOTIFY_MAX];
@@ -101,10 +101,8 @@ static void on_closed(uv_handle_t *timer)
 
 static void close_when_idle(struct notifier *n)
 {
-    for (unsigned i = 0; i < NOTIFY_MAX; i++)
-        if (n->sending[i] > 0)
-            return; /* on_sent continues */
-    uv_close((uv_handle_t *)&n->timer, on_closed);
+    if (n->sending_count == 0) /* else on_sent continues */
+        uv_close((uv_handle_t *)&n->timer, on_closed);
 }
 
 static void on_sent(void *ctx, const struct error *err)
@@ -112,7 +110,7 @@ static void on_sent(void *ctx, const struct error *err)
     struct line *line = ctx;
 
     line->sending = NULL;
-    line->notifier->sending[line->place]--;
+    line->notifier->sending_count--;
     if (line->notifier->closed != NULL) {
         close_when_idle(line->notifier);
         return;
@@ -123,6 +121,16 @@ static void on_sent(void *ctx, const struct error *err)
     text_set(line->news.failure, sizeof line->news.failure, "%s", err != NULL ? err->text : "");
     if ((line->failures & (line->failures - 1)) == 0) /* a success, and failures 1, 2, 4, 8 ... */
         record(line);
+}
+
+static bool is_busy(const struct notifier *n, const char *to)
+{
+    unsigned count = 0;
+
+    for (unsigned i = 0; i < SERVICES_MAX && count < SENDING_MAX; i++)
+        for (unsigned k = 0; k < NOTIFY_MAX; k++)
+            count += n->lines[i][k].sending != NULL && text_equal(n->lines[i][k].news.to, to);
+    return count >= SENDING_MAX;
 }
 
 static void look_at(struct notifier *n, const struct service *svc, service_id service, unsigned place, int64_t now_ms)
@@ -144,14 +152,14 @@ static void look_at(struct notifier *n, const struct service *svc, service_id se
         record(line);
         return;
     }
-    if (next.notice == NOTICE_NONE || n->sending[place] == SENDING_MAX)
+    if (next.notice == NOTICE_NONE || is_busy(n, to))
         return;
     *line = (struct line){
         .notifier = n, .news = { .told = next, .service = service }, .place = place, .failures = line->failures
     };
     text_set(line->news.to, sizeof line->news.to, "%s", to);
     write_message(n, line, now_ms, &message);
-    n->sending[place]++;
+    n->sending_count++;
     line->sending = message_begin(n->config.http, n->config.allowed, &message, SEND_MS, on_sent, line, &err);
     if (line->sending == NULL)
         on_sent(line, &err);

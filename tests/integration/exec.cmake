@@ -12,6 +12,8 @@ if(TARGET coord_action)
              ${CMAKE_CURRENT_LIST_DIR}/dns_rig.c ${CMAKE_CURRENT_LIST_DIR}/script_server.c LINKS coord_action)
   coord_test(test_requests integration SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_requests.c ${CMAKE_CURRENT_LIST_DIR}/script_server.c
              LINKS coord_action)
+  coord_test(test_notifier integration SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_notifier.c ${CMAKE_CURRENT_LIST_DIR}/script_server.c
+             LINKS coord_action)
   coord_test(test_machines integration SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_machines.c LINKS coord_action)
   target_compile_definitions(test_machines PRIVATE SUPERVISE_PATH="$<TARGET_FILE:coord-supervise>")
   add_dependencies(test_machines coord-supervise)

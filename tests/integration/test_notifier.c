@@ -1,0 +1,92 @@
+/* action/notifier with a receiver that never answers ("chat"), and one whose secret is missing, so that each try fails at once ("pager"). */
+#include "action/notifier.h"
+#include "base/text.h"
+#include "core/state.h"
+#include "http_rig.h"
+
+#include <stdlib.h>
+
+static struct state applied;
+static struct script_server chat;
+static struct notifier *notifier;
+static struct command_notified recorded; /* the last one */
+static unsigned written_count;           /* messages */
+
+static const struct state *state_now(void *ctx)
+{
+    (void)ctx;
+    return &applied;
+}
+
+static bool leads(void *ctx, int64_t *now_ms)
+{
+    (void)ctx;
+    *now_ms = 0;
+    return true;
+}
+
+static void say_status(void *ctx, service_id service, char *out, size_t capacity_bytes)
+{
+    (void)ctx;
+    text_set(out, capacity_bytes, "service %u is down", (unsigned)service);
+    written_count++;
+}
+
+static void submit(void *ctx, const struct command *command)
+{
+    (void)ctx;
+    recorded = command->notified;
+}
+
+static void add_lost_service(const char *to)
+{
+    struct service *svc = &applied.services[applied.service_end++];
+
+    svc->config.notify_count = 1;
+    text_set(svc->config.notify[0].receiver.to, NAME_MAX_BYTES, "%s", to);
+    svc->outage = (struct outage){ .id = 1, .lasts = true };
+}
+
+static void await_record(uint64_t outage)
+{
+    while (recorded.told.outage != outage)
+        (void)uv_run(&loop, UV_RUN_ONCE);
+}
+
+static int set_up(void **state)
+{
+    static struct allowed allowed = { .secret_count = 1, .secrets = { { .name = "chat", .from = "env:CHAT" } } };
+    const struct notifier_config config = { client, &allowed, NULL, state_now, leads, say_status, submit };
+    char url[40];
+
+    (void)state;
+    applied.service_end = 0;
+    recorded.told.outage = written_count = 0;
+    script_server_start(&chat, &loop, NULL);
+    text_set(url, sizeof url, "http://127.0.0.1:%u/", (unsigned)chat.port);
+    notifier = notifier_create(&config);
+    return setenv("CHAT", url, 1);
+}
+
+static int tear_down(void **state)
+{
+    bool closed = false;
+
+    (void)state;
+    notifier_close(notifier, set_flag, &closed);
+    await(&closed);
+    script_server_stop(&chat);
+    return 0;
+}
+
+AROUND_EACH_TEST(set_up, tear_down);
+
+TEST(a_receiver_that_hangs_delays_no_other)
+{
+    for (unsigned i = 0; i < 12; i++)
+        add_lost_service("chat");
+    add_lost_service("pager");
+    await_record(1);
+    assert_string_equal(recorded.to, "pager");
+    assert_int_equal(written_count, 8 + 1);
+}
