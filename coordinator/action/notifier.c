@@ -144,6 +144,10 @@ static void look_at(struct notifier *n, const struct service *svc, service_id se
     struct error err = ERROR_NONE;
     struct message message;
 
+    if (line->failures > 0 && line->news.told.outage != next.outage) { /* a new outage waits for no old pause */
+        line->failures = 0;
+        line->next_us = 0;
+    }
     if (line->sending != NULL || clock_now_us() < line->next_us)
         return;
     line->taken = line->taken && line->news.told.count == next.count && text_equal(line->news.to, to);

@@ -90,3 +90,14 @@ TEST(a_receiver_that_hangs_delays_no_other)
     assert_string_equal(recorded.to, "pager");
     assert_int_equal(written_count, 8 + 1);
 }
+
+TEST(the_first_failure_of_each_outage_raises_an_alarm)
+{
+    add_lost_service("pager");
+    for (unsigned outage = 1; outage <= 3; outage++) {
+        applied.services[0].outage.id = outage;
+        await_record(outage);
+        assert_says(recorded.failure, "lists no secret pager");
+        assert_int_equal(written_count, outage);
+    }
+}
