@@ -202,6 +202,7 @@ traits='{.kind}/{.metadata.name}|{.metadata.namespace}|{.spec.egress}|{..hostNet
 leak() {
     awk -F'|' -v space="$space" '!why && NF {
         why = $2 != space ? "is outside " space : length($3) > 2 ? "has egress rules" : $4 ~ /true/ ? "has hostNetwork" : ""
+        if ($1 == "NetworkPolicy/coord-clone") why = "would replace ours"
         if (why) print $1, why }'
 }
 leak_in_manifests() { [ -z "$manifests" ] || kube create --dry-run=client --validate=false "$manifests" -o "jsonpath=$traits" | leak; }

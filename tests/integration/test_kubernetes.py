@@ -139,6 +139,7 @@ class Kubernetes(unittest.TestCase):
         self.assertIn("Namespace/finaiflow is outside drill-app", self.in_drill(shared)[1])
         self.assertTrue(self.in_drill(shared, DRILL_TEARDOWN="1")[0])  # neither server lets this account delete a namespace
         self.assertIn("Deployment/api has hostNetwork", self.in_drill(MANIFEST.replace("containers:", "hostNetwork: true, containers:"))[1])
+        self.assertIn("NetworkPolicy/coord-clone would replace", self.in_drill(POLICY.format("coord-clone").replace("egress", "ingress"))[1])
         self.assertIn("NetworkPolicy/open has egress", self.in_drill(POLICY.format("open"))[1])
         self.assertTrue(self.do(namespace="drill-app", apply="drill.yaml")[0])
         self.assertIn("NetworkPolicy/open has egress", self.in_drill(MANIFEST)[1])
