@@ -126,7 +126,7 @@ static void ask(struct attempt *a)
     struct http_request request = { .method = methods[a->checks ? METHOD_HEAD : keys->method],
                                     .only_greets = a->checks,
                                     .url = url_of(a),
-                                    .at = keys->at_site && address[0] != '\0' ? address : NULL,
+                                    .at = keys->at_site ? address : NULL,
                                     .headers = headers,
                                     .body = keys->body[0] != '\0' ? keys->body : NULL,
                                     .body_bytes = strlen(keys->body),
@@ -142,11 +142,14 @@ static void ask(struct attempt *a)
 static void begin(struct attempt *a)
 {
     const struct http_keys *keys = a->with;
+    const struct site_config *site = step_site(a);
 
-    if (step_site(a) == NULL)
+    if (site == NULL)
         return;
     if (url_of(a)[0] == '\0')
         step_end_ok(a, "%s has no health page configured", a->site_name);
+    else if (keys->at_site && site->publish_address[0] == '\0') /* the old site could answer in its place */
+        step_end_failed(a, "`at_site` needs the `address` of %s: add it in the services file", a->site_name);
     else if (a->checks && keys->unchecked)
         step_end_ok(a, "the step is `unchecked`");
     else if (a->checks && keys->url[0] == '\0')

@@ -82,6 +82,8 @@ class SlowMailbox:
 
 
 class Notify(unittest.TestCase):
+    address = "192.0.2.2"
+
     def setUp(self) -> None:
         self.directory = tempfile.TemporaryDirectory(prefix="coord-notify-")
         self.addCleanup(self.directory.cleanup)
@@ -91,7 +93,7 @@ class Notify(unittest.TestCase):
         secret.write_text(url + "\n", encoding="utf-8")
         secret.chmod(0o600)
         keys = {"to": "there", "text": TEXT, **keys} if action == "notify" else {"url": url, **keys}
-        done = subprocess.run([str(BUILD / "tests/run_action"), action, json.dumps([keys] * steps), "site-b", "192.0.2.2", "5", "there",
+        done = subprocess.run([str(BUILD / "tests/run_action"), action, json.dumps([keys] * steps), "site-b", self.address, "5", "there",
                                f"file:{secret}"], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True, timeout=60, check=False)
         self.assertNotIn("secret", done.stdout)
         return done.returncode == 0, done.stdout.strip()
@@ -185,6 +187,12 @@ class Notify(unittest.TestCase):
         for _ in range(2):
             self.do(there.secret("plain"), "http", method="POST", body='{"text": "x"}')
         self.assertEqual(there.requests, [("POST /chat", '"app.0..site-b"')] * 2)
+
+    def test_a_request_for_a_site_without_an_address_goes_to_no_other_site(self) -> None:
+        there = self.receivers()
+        self.address = ""
+        self.assertEqual(self.do(there.secret("plain"), "http", method="POST", body='{"text": "x"}', at_site=True),
+                         (False, "`at_site` needs the `address` of site-b: add it in the services file"))
 
     def test_what_the_mail_server_says_is_the_reason(self) -> None:
         _, port = self.mail_server()
