@@ -118,7 +118,8 @@ static enum status program_of(const struct attempt *a, const struct url_login *l
         deploy_word(program, "--tls");
     option(program, "-h", login->host);
     option(program, "-p", login->port);
-    option(program, "--user", login->user);
+    if (login->password[0] != '\0') /* else redis-cli ignores the user, which may be a password that lacks its colon */
+        option(program, "--user", login->user);
     for (const char *const *one = redis_commands[keys->command].words; *one != NULL; one++)
         deploy_word(program, "%s", *one);
     if (keys->command == REDIS_FLUSH)

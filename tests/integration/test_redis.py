@@ -115,6 +115,14 @@ user default off\nuser {USER} on ~* &* +@all >{PASSWORD}\nmasteruser {USER}\nmas
         self.start(f"tls-port {port}\ntls-cert-file {pair}.crt\ntls-key-file {pair}\ntls-auth-clients no\ntls-ca-cert-file {pair}.crt")
         self.assertIn("certificate verify failed", self.do("ping", self.url(port).replace("redis:", "rediss:"))[1])
 
+    def test_a_password_without_a_user_is_no_argument(self) -> None:
+        program = Path(self.directory.name) / "redis-cli"
+        program.write_text('#!/bin/sh\necho "$@"; exit 1\n', encoding="utf-8")
+        program.chmod(0o700)
+        with mock.patch.dict(os.environ, PATH=self.directory.name):
+            for colon in (":", ""):  # `redis-cli -u` takes both for a password
+                self.assertEqual(self.do("ping", f"redis://{colon}{ENCODED}@127.0.0.1")[1], "redis-cli: exit code 1: -e -h 127.0.0.1 PING")
+
     def test_what_is_no_url_of_a_redis_is_not_repeated(self) -> None:
         for text in ("hmac-sha256:coord:c2VjcmV0", "postgres://u:c2VjcmV0@127.0.0.1", f"redis://127.0.0.1:{self.primary}/1/c2VjcmV0"):
             done, said = self.do("ping", text)
