@@ -172,6 +172,11 @@ static void on_recv(struct raft_io *inner, struct raft_message *m)
         wire_free(m);
         return;
     }
+    if (m->type == RAFT_APPEND_ENTRIES && g->snapshots_writing > 0 &&
+        recv_cuts_log(g->config.raft, &m->append_entries)) {
+        wire_free(m);
+        return;
+    }
     mirror(g);
     if (m->type == RAFT_REQUEST_VOTE)
         learn_term(g, m);

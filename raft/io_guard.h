@@ -20,7 +20,9 @@
  *     new term by then, could take them for an acknowledgement. Any other append is made to begin behind what is committed here
  *     (raft/append_cut.h);
  * 15. only a candidate hears of votes: libraft looks at `in_pre_vote` before it looks at its state. In a follower that byte is part
- *     of a pointer, and one time in 256 a late answer to a pre-vote ends the term of a healthy leader.
+ *     of a pointer, and one time in 256 a late answer to a pre-vote ends the term of a healthy leader;
+ * 16. an append that would cut the log is dropped while this node writes a snapshot; the leader sends it again. libraft may forget the cut then
+ *     (UvBarrier loses the second barrier), and would store the new entries behind the old ones and acknowledge them.
  *
  * After `fatal` returned (it does so only in a simulator or a test) the guard is dead: nothing passes in either direction until close. */
 #ifndef COORD_RAFT_IO_GUARD_H

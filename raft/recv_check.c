@@ -26,6 +26,14 @@ static bool contradicts(const struct raft *raft, raft_index settled, raft_index 
     return ours != 0 && ours != term;
 }
 
+bool recv_cuts_log(const struct raft *raft, const struct raft_append_entries *args)
+{
+    for (unsigned i = 0; i < args->n_entries; i++)
+        if (contradicts(raft, UINT64_MAX, args->prev_log_index + 1 + i, args->entries[i].term))
+            return true;
+    return false;
+}
+
 static const char *check_entry(const struct raft_entry *e, raft_index index)
 {
     struct rnode_member members[MEMBER_LIST_MAX];

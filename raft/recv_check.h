@@ -42,6 +42,9 @@ struct recv_facts {
 /* 0: the entry is not in this log, nor the last one of its snapshot. */
 raft_term recv_term_at(const struct raft *raft, raft_index index);
 
+/* One of the entries would replace an entry of another term in this log. */
+bool recv_cuts_log(const struct raft *raft, const struct raft_append_entries *args);
+
 /* NULL: libraft may have the message. Else the reason why not. Changes nothing. */
 const char *recv_check(const struct raft *raft, const struct recv_facts *facts, const struct raft_message *message);
 

@@ -150,6 +150,22 @@ TEST_ON(entries_that_cannot_be_never_get_to_the_log, struct rig *r)
     raft_free(r->raft.trail.records);
 }
 
+TEST_ON(the_log_is_not_cut_while_a_snapshot_is_being_written, struct rig *r)
+{
+    struct raft_io_snapshot_put put = { .data = r };
+    struct raft_message cuts = entry_message(25, 4, 5);
+    log_make(r);
+    assert_int_equal(rig_outer(r)->snapshot_put(rig_outer(r), 8192, &put, NULL, lib_put), 0);
+    r->recv(&r->inner, &cuts);
+    assert_int_equal(r->messages, 0);
+    assert_null(r->refused); /* the leader has done nothing wrong */
+    take(r, 30);
+    r->put_cb(r->put, 0);
+    r->put = NULL;
+    take(r, 25);
+    raft_free(r->raft.trail.records);
+}
+
 TEST_ON(a_snapshot_takes_nothing_back_that_is_committed, struct rig *r)
 {
     static const struct {
