@@ -29,6 +29,7 @@
 struct node_uv {
     struct raft_io io; /* libraft's own for the disk, with io_start and io_send of ours */
     struct raft_uv_transport no_transport;
+    struct cut_watch cut_watch;
     int (*disk_start)(struct raft_io *io, unsigned tick_ms, raft_io_tick_cb tick, raft_io_recv_cb recv);
     raft_io_recv_cb io_recv;
     struct node_uv_config config;
@@ -380,6 +381,7 @@ static enum status io_make(struct node_uv *n, struct error *err)
 {
     if (storage_io_init(&n->io, &n->no_transport, n->config.loop, n->storage.raft_dir, err) != STATUS_OK)
         return err->status;
+    cut_watch_init(&n->cut_watch, &n->io, on_fatal, n);
     n->disk_start = n->io.start;
     n->io.start = io_start;
     n->io.send = io_send;

@@ -207,6 +207,28 @@ enum status storage_io_init(struct raft_io *io, struct raft_uv_transport *transp
     return STATUS_OK;
 }
 
+/* The texts are those of libraft's uv_truncate.c. The first comes from the pool, the second from the loop when the pool is done. */
+static void on_trace(struct raft_tracer *tracer, int type, const void *data)
+{
+    struct cut_watch *w = tracer->impl;
+    const struct raft_tracer_info *info = data;
+    if (type != RAFT_TRACER_DIAGNOSTIC)
+        return;
+    if (strcmp(info->diagnostic.message, "uv truncate work cb ok") == 0) {
+        w->cut = true;
+    } else if (strcmp(info->diagnostic.message, "clear truncate work") == 0) {
+        if (!w->cut)
+            w->failed(w->ctx, "cutting the Raft log failed: the disk fails or is full");
+        w->cut = false;
+    }
+}
+
+void cut_watch_init(struct cut_watch *w, struct raft_io *io, void (*failed)(void *ctx, const char *reason), void *ctx)
+{
+    *w = (struct cut_watch){ .tracer = { .impl = w, .version = 2, .emit = on_trace }, .failed = failed, .ctx = ctx };
+    raft_uv_set_tracer(io, &w->tracer);
+}
+
 static void on_io_closed(struct raft_io *io)
 {
     raft_uv_close(io);

@@ -39,6 +39,16 @@ enum status storage_lock(const char *data_dir, int *fd, struct error *err);
 enum status storage_io_init(struct raft_io *io, struct raft_uv_transport *transport, uv_loop_t *loop,
                             const char *raft_dir, struct error *err);
 
+/* libraft cuts the log in the thread pool. If that fails, it tells nobody but its tracer, and stores the next entries behind the old ones. */
+struct cut_watch {
+    struct raft_tracer tracer;
+    bool cut; /* the cut that is under way has succeeded */
+    void (*failed)(void *ctx, const char *reason);
+    void *ctx;
+};
+/* `failed` is called from the loop, before anything more is written. `w` must live as long as `io`. */
+void cut_watch_init(struct cut_watch *w, struct raft_io *io, void (*failed)(void *ctx, const char *reason), void *ctx);
+
 /* libraft's io of a directory that no node runs, on a loop of its own. */
 struct closed_io {
     uv_loop_t loop;

@@ -111,10 +111,17 @@ static enum status receipt_lower_to(const struct storage_uv *storage, uint64_t l
     return status;
 }
 
+static void on_cut_failed(void *ctx, const char *reason)
+{
+    *(const char **)ctx = reason;
+}
+
 /* The log ends before `index` from now on. */
 static enum status log_cut(const struct storage_uv *storage, uint64_t index, struct error *err)
 {
     struct closed_io c;
+    struct cut_watch watch;
+    const char *failure = NULL;
     raft_term term;
     raft_id vote;
     raft_index start;
@@ -123,6 +130,7 @@ static enum status log_cut(const struct storage_uv *storage, uint64_t index, str
     size_t count = 0;
     if (log_open(&c, storage, err) != STATUS_OK)
         return err->status;
+    cut_watch_init(&watch, &c.io, on_cut_failed, &failure);
     enum status status = receipt_lower_to(storage, index - 1, err);
     int rv = c.io.load(&c.io, &term, &vote, &snapshot, &start, &entries, &count); /* it cuts only what it has loaded */
     if (rv == 0)
@@ -132,6 +140,8 @@ static enum status log_cut(const struct storage_uv *storage, uint64_t index, str
     uv_run(&c.loop, UV_RUN_DEFAULT); /* in a thread of the pool */
     if (rv != 0)
         status = error_set(err, STATUS_FAILED, "%s: %s: %s", storage->raft_dir, raft_strerror(rv), c.io.errmsg);
+    else if (failure != NULL)
+        status = error_set(err, STATUS_FAILED, "%s: %s", storage->raft_dir, failure);
     closed_io_end(&c);
     return status;
 }

@@ -152,6 +152,36 @@ cluster:
         self.assertEqual(done.returncode, 1, done.stderr)
         self.assertIn("runuser -u nobody -- coordd recover", done.stderr)
 
+    def recover(self, *options):
+        cluster = self.coordd("recover").stdout.split(" of cluster ")[1][:16]
+        return self.coordd("recover", *options, "--force", "--reason", "a test", "--confirm", cluster)
+
+    def log_end(self):
+        return int(re.search(r"its log ends at entry (\d+)", self.coordd("recover").stdout)[1])
+
+    def run_a_while(self, *words):
+        """Until the node has logged the words."""
+        child, log = self.start()
+        self.await_log(log, *words)
+        child.send_signal(signal.SIGTERM)
+        self.assertEqual(child.wait(10), 0)
+        return log.read_text(encoding="utf-8")
+
+    def test_a_recovery_says_when_the_log_could_not_be_cut(self):
+        self.bootstrap()
+        self.assertEqual(self.recover().returncode, 0)
+        self.run_a_while("generation 2 begins")
+        end = self.log_end()
+        last = max((self.data / "node/raft").glob("0*"))
+        subprocess.run(["mount", "--bind", last, last], check=True)  # now it cannot be removed
+        try:
+            done = self.recover("--before", "3")
+        finally:
+            subprocess.run(["umount", last], check=True)
+        self.assertEqual((done.returncode, self.log_end()), (1, end), done.stdout)
+        self.assertIn("cutting the Raft log failed", done.stderr)
+        self.assertEqual((self.recover("--before", "3").returncode, self.log_end()), (0, 3))
+
     def test_a_directory_that_is_gone_ends_with_3(self):
         self.refused(3, str(self.data), "never bootstrapped", "never by a second bootstrap")
         done = self.coordd("quarantine")

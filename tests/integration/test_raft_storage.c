@@ -10,7 +10,7 @@
 #include "base/bytes.h"
 #include "base/crc32c.h"
 #include "raft/hello.h"
-#include "raft/storage_uv.h"
+#include "raft/storage_files.h"
 #include "test_raft_dir.h"
 #include "test_raft_harness.h"
 #include "tests/test.h"
@@ -227,16 +227,24 @@ TEST(a_flipped_byte_in_a_snapshot_or_a_closed_segment_is_refused)
     cluster_start(3);
 }
 
-TEST(a_full_disk_ends_the_node_and_space_brings_it_back)
+/* Moves the directory of node 1 to a file system of its own. */
+static const char *small_disk(void)
 {
-    char text[4096];
+    const char *dir = cluster.nodes[1].dir;
 
     if (geteuid() != 0)
-        skip(); /* mounting a small file system takes root */
-    char *dir = cluster.nodes[1].dir;
+        skip(); /* mounting takes root */
     shell("mv %s %s.old && mkdir %s && mount -t tmpfs -o size=160m tmpfs %s && cp -a %s.old/. %s", dir, dir, dir, dir,
           dir, dir);
     strcpy(mounted, dir);
+    return dir;
+}
+
+TEST(a_full_disk_ends_the_node_and_space_brings_it_back)
+{
+    const char *dir = small_disk();
+    char text[4096];
+
     cluster_start_all();
     cluster_leader();
     for (unsigned n = 0; n < 20; n++)
@@ -251,6 +259,66 @@ TEST(a_full_disk_ends_the_node_and_space_brings_it_back)
     shell("rm %s/fill && mount -o remount,size=400m %s", dir, dir);
     cluster_start(1);
     cluster_expect_all(460);
+}
+
+static void on_appended(struct raft_io_append *request, int status)
+{
+    assert_int_equal(status, 0);
+    set_flag(request->data);
+}
+
+/* As if a leader of term 1 had sent so many empty entries to a node that was just bootstrapped. */
+static void log_extend(unsigned id, unsigned count)
+{
+    static uint64_t nothing;
+    const struct raft_entry empty = { .term = 1, .type = RAFT_BARRIER, .buf = { &nothing, sizeof nothing } };
+    struct raft_entry entries[] = { empty, empty }, *loaded;
+    struct raft_snapshot *snapshot;
+    raft_term term;
+    raft_id vote;
+    raft_index start;
+    size_t loaded_count;
+    bool written = false;
+    struct raft_io_append request = { .data = &written };
+    struct error err = ERROR_NONE;
+    struct closed_io c;
+    char dir[300];
+
+    snprintf(dir, sizeof dir, "%s/node/raft", cluster.nodes[id].dir);
+    assert_int_equal(closed_io_begin(&c, dir, id, cluster.nodes[id].address, &err), STATUS_OK);
+    assert_int_equal(c.io.load(&c.io, &term, &vote, &snapshot, &start, &loaded, &loaded_count), 0);
+    raft_free(loaded[0].batch);
+    raft_free(loaded);
+    assert_int_equal(c.io.set_term(&c.io, 1), 0); /* its second file must exist before the disk is full */
+    assert_int_equal(c.io.append(&c.io, &request, entries, count, on_appended), 0);
+    while (!written)
+        uv_run(&c.loop, UV_RUN_ONCE);
+    closed_io_end(&c);
+}
+
+/* To cut the log takes room, for a shorter copy of a file. The entries that follow go into room that is reserved. */
+TEST(a_log_that_cannot_be_cut_ends_the_node_before_it_goes_on)
+{
+    const char *dir = small_disk();
+
+    for (unsigned id = 1; id <= CLUSTER_NODES; id++)
+        log_extend(id, id == 1 ? 2 : 1);
+    cluster_start(2);
+    cluster_start(3);
+    cluster_leader();
+    cluster_put(2, 0);
+    cluster_expect_all(1);
+    cluster_kill(2);
+    cluster_kill(3);
+    cluster_start(1);
+    shell("cd %s && timeout 60 sh -c 'until [ -s node/raft/open-2 ]; do sleep 0.05; done'", dir);
+    shell("dd if=/dev/zero of=%s/fill bs=1M count=400 status=none 2>/dev/null || true", dir);
+    cluster_start(2);
+    cluster_start(3);
+    assert_int_equal(cluster_ended(1), 42);
+    shell("grep -q 'cutting the Raft log failed' %s/stderr1 && rm %s/fill", cluster.dir, dir);
+    cluster_start(1);
+    cluster_expect_all(1);
 }
 
 /* ---- strangers ---- */
