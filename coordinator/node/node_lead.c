@@ -83,6 +83,7 @@ bool node_recovery_due(const struct node *n)
     return n->state->cluster_id != 0 && n->config.recovery.generation > n->state->generation;
 }
 
+/* One entry for each generation that the log lacks. Each raises the epochs by one step, and a generation whose own entry was cut off has given epochs, too. */
 static void recover(struct node *n)
 {
     struct command c;
@@ -93,6 +94,7 @@ static void recover(struct node *n)
     command_clear(&c, COMMAND_RECOVER);
     text_set(c.who, sizeof c.who, "%s", n->config.recovered_by);
     c.recover = n->config.recovery;
+    c.recover.generation = n->state->generation + 1;
     node_submit(n, &c, PROPOSAL_DEADLINE_MS, on_recovered, n);
 }
 

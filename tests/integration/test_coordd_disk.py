@@ -167,6 +167,14 @@ cluster:
         self.assertEqual(child.wait(10), 0)
         return log.read_text(encoding="utf-8")
 
+    def test_a_recovery_that_was_cut_off_still_raises_the_epochs(self):
+        """Each of these entries raises the epochs by the same step. With one entry, the third generation would give the epochs of the second."""
+        self.bootstrap()
+        self.assertEqual(self.recover().returncode, 0)
+        index = re.search(r"index=(\d+) .*generation 2 begins", self.run_a_while("generation 2 begins"))[1]
+        self.assertEqual(self.recover("--before", index).returncode, 0)
+        self.assertIn("generation 2 begins", self.run_a_while("generation 3 begins"))
+
     def test_a_recovery_says_when_the_log_could_not_be_cut(self):
         self.bootstrap()
         self.assertEqual(self.recover().returncode, 0)
