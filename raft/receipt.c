@@ -137,8 +137,9 @@ int receipt_term(struct receipt *r, uint64_t metadata_version, uint64_t term, no
 int receipt_lower(struct receipt *r, uint64_t last_index)
 {
     int wrong = 0;
-    if (r->stored_index > last_index)
-        r->stored_index = last_index;
+    if (r->stored_index <= last_index)
+        return 0; /* no write says more than stored_index. libraft asks before each append, which must not wait for the lock */
+    r->stored_index = last_index;
     uv_mutex_lock(&r->writing);
     if (r->work_index > last_index)
         r->work_index = last_index; /* for a work that has not begun */

@@ -92,6 +92,17 @@ TEST(the_end_of_the_log_follows_and_is_lowered_at_once)
     assert_int_equal(on_disk().last_index, 12);
 }
 
+/* libraft asks for a cut before each append. */
+TEST(a_cut_that_removes_nothing_does_not_wait_for_a_write)
+{
+    receipt_stored(&receipt, 20);
+    uv_mutex_lock(&receipt.writing); /* as the pool does while it syncs */
+    alarm(10);
+    assert_int_equal(receipt_lower(&receipt, 20), 0);
+    alarm(0);
+    uv_mutex_unlock(&receipt.writing);
+}
+
 /* The pool's write must not put back what was lowered after it had been asked for. */
 TEST(a_write_under_way_does_not_undo_a_lowering)
 {
