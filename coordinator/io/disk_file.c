@@ -78,8 +78,10 @@ enum status disk_file_write(const char *path, const void *bytes, size_t length, 
         written = false;
         why = errno;
     }
-    if (!written)
+    if (!written) {
+        (void)unlink(fresh); /* it takes room, and the next attempt may have another name */
         return error_set(err, STATUS_FAILED, "%s: %s", fresh, strerror(why));
+    }
     if (rename(fresh, path) != 0)
         return error_set(err, STATUS_FAILED, "rename of %s: %m", fresh);
     return sync_around(path, err);

@@ -1,4 +1,6 @@
 /* The states that a node keeps beside its log: written, read, and which of them stay. */
+#include <signal.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "kept_fixture.h"
@@ -83,6 +85,24 @@ TEST_ON(a_disk_that_fails_is_tried_again, struct place *p)
     assert_true(p->kept.failing);
     assert_int_equal(rename(away, node), 0);
     assert_int_equal(kept_after(p, 1 + 2 * KEPT_AFTER_US), 1);
+}
+
+/* Each try has a name of its own, so what a failed one left would stay for ever. */
+TEST_ON(a_copy_that_does_not_fit_leaves_no_file, struct place *p)
+{
+    struct rlimit before;
+    char states[80];
+
+    assert_int_equal(getrlimit(RLIMIT_FSIZE, &before), 0);
+    (void)signal(SIGXFSZ, SIG_IGN);
+    assert_int_equal(setrlimit(RLIMIT_FSIZE, &(struct rlimit){ 10, before.rlim_max }), 0);
+    kept_states_follow(&p->kept, &p->at.core->state, 1);
+    kept_states_follow(&p->kept, &p->at.core->state, 1 + KEPT_AFTER_US);
+    uv_run(&p->at.loop, UV_RUN_DEFAULT);
+    assert_int_equal(setrlimit(RLIMIT_FSIZE, &before), 0);
+    assert_true(p->kept.failing);
+    text_set(states, sizeof states, "%s/node/states", p->at.data_dir);
+    assert_int_equal(rmdir(states), 0);
 }
 
 /* Somebody changes the state every ten seconds. */
