@@ -93,7 +93,7 @@ void observer_look(struct observer *o, enum look look, enum look_outcome outcome
  * this node's last canary that the primary acknowledged (-1: none). */
 void observer_read(struct observer *o, enum role role, bool streaming, int64_t canary_seen_ms,
                    int64_t primary_written_ms, uint32_t max_lag_ms, const struct timing *t);
-/* The looks of this kind are no longer made here (the primary moved): forget them. */
+/* The looks of this kind are no longer made here (the primary moved), or are out of date: forget them. */
 void observer_forget(struct observer *o, enum look look);
 struct opinion observer_opinion(const struct observer *o);
 /* This observer has measured the lag at least once. Until then its `ready` means nothing, and the value in the log stays. */

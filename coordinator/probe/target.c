@@ -21,6 +21,7 @@
 #define NOTE_AGAIN_US (300 * INT64_C(1000000))
 /* A new connection costs the server a process. While the kept one answers, one a second is enough to see that clients still get in. */
 #define FRESH_AGAIN_US INT64_C(1000000)
+#define TOO_MANY_CONNECTIONS "53300"
 
 struct target {
     struct target_owner owner;
@@ -46,6 +47,7 @@ struct target {
     char said[LOOK_COUNT][PROBE_DETAIL_MAX]; /* of the last look that was not OK; "": the last one was */
     int64_t noted_us[LOOK_COUNT]; /* when a look that told nothing was last logged; 0: not since one was OK */
     int64_t refused_us; /* since when canaries are refused by a guard that is closed; 0: the last one was not */
+    uint64_t failed_index[LOOK_COUNT]; /* the lease's renewed_index when the look last failed */
     uv_timer_t timer;
     struct resolve *resolving;
     int64_t located_us; /* the last attempt */
@@ -205,6 +207,23 @@ static void note_refusal(struct target *t, const struct probe_result *result)
         t->refused_us = clock_now_us();
 }
 
+/* A primary may come back from a restart and refuse coord's login, or show a wrong certificate. Such looks tell nothing, so the failure from before would
+ * stand, and a server that serves its clients would be replaced. The failure ends once the lease was renewed after it: that shows the right server is
+ * back. It stands if the server refuses writes, or is full: clients pile up at a server whose disk hangs. */
+static void end_old_failure(struct target *t, enum look look, const struct probe_result *result,
+                            const struct lease *lease)
+{
+    const struct postgres_view *view = &result->view;
+    bool keeps_us_out = result->outcome == PROBE_NEUTRAL && view->reached && !postgres_view_refuses_writes(view) &&
+                        !text_equal(view->sqlstate, TOO_MANY_CONNECTIONS);
+    bool is_back = lease_live(lease) && lease->site == t->site && lease->renewed_index > t->failed_index[look];
+
+    if (result->outcome == PROBE_FAILED)
+        t->failed_index[look] = lease->renewed_index;
+    else if (keeps_us_out && is_back && t->observer.looks[look].is == LOOK_FAILED)
+        observer_forget(&t->observer, look);
+}
+
 /* Does the server at this address hold another database? The port may be wrong, or somebody has replaced our server. The health of such a server says
  * nothing about the service. */
 static bool is_another_database(struct target *t, const struct service *svc, const struct postgres_view *view)
@@ -252,6 +271,7 @@ static void on_look(void *ctx, const struct probe_result *result)
         note(t, looking.look, result);
         t->no_canary[looking.look] = result->view.no_canary;
         observer_look(&t->observer, looking.look, outcome_of(result), &svc->config.timing);
+        end_old_failure(t, looking.look, result, &svc->lease);
         if (looking.look == LOOK_CANARY)
             note_refusal(t, result);
     } /* else the site is no longer primary, and no later look would correct this one */

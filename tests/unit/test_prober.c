@@ -293,6 +293,35 @@ TEST(a_primary_that_lets_nobody_write_is_noticed)
     assert_true(prober_refused_ms(w->prober, 0) > 0);
 }
 
+static enum opinion_word after_refusals(struct postgres_view refusal)
+{
+    refusal.reached = true;
+    run_until(a_canary_hangs, "a turn");
+    answer(probe_of(0, LOOK_READ_FRESH), PROBE_NEUTRAL, &refusal);
+    answer(probe_of(0, LOOK_CANARY), PROBE_NEUTRAL, &refusal);
+    return opinion_of(0).word;
+}
+
+/* It was restarted with a pg_hba.conf that forgets coord, and serves its clients. */
+TEST(a_primary_that_is_back_and_keeps_coord_out_is_not_failed)
+{
+    static const struct postgres_view no_login = { .sqlstate = "28000" }, full = { .sqlstate = "53300" },
+                                      read_only = { .sqlstate = "25006" };
+    struct lease *lease = &w->state.services[0].lease;
+
+    begin();
+    *lease = (struct lease){ .state = LEASE_LIVE, .site = 0, .renewed_index = 90 };
+    run_until(five_hang, "five looks");
+    answer(probe_of(0, LOOK_READ_FRESH), PROBE_FAILED, NULL);
+    answer(probe_of(0, LOOK_CANARY), PROBE_FAILED, NULL);
+    assert_int_equal(after_refusals(no_login), OPINION_FAILED); /* it may be a new, empty database */
+    lease->renewed_index++;
+    assert_int_equal(after_refusals(full), OPINION_FAILED);
+    assert_int_equal(after_refusals(read_only), OPINION_FAILED);
+    assert_int_equal(after_refusals(no_login), OPINION_UNKNOWN);
+    assert_int_equal(opinion_of(0).kinds_failed, 0);
+}
+
 static bool troubled(void)
 {
     return w->lines_troubled > 0;
