@@ -38,6 +38,7 @@ struct target {
     bool read_well;                   /* the last fresh read got a good answer */
     bool read_nothing;                /* the last fresh read told nothing */
     bool no_canary[LOOK_COUNT];       /* the last look could not use the canary table */
+    bool wrote_nothing;               /* the last canary told nothing, and not for want of a lease */
     bool another;                     /* what answers is another database than the service's */
     struct observer observer;
     uint64_t received_lsn; /* a standby's, as last seen; 0: none */
@@ -201,6 +202,7 @@ static void note_refusal(struct target *t, const struct probe_result *result)
 {
     bool refused = result->outcome == PROBE_NEUTRAL && postgres_view_refuses_writes(&result->view);
 
+    t->wrote_nothing = result->outcome == PROBE_NEUTRAL && !refused;
     if (!refused)
         t->refused_us = 0;
     else if (t->refused_us == 0)
@@ -484,6 +486,7 @@ void target_primary_changed(struct target *t)
     observer_forget(&t->observer, LOOK_HTTP);
     t->observer.canary_written_ms = -1;
     t->refused_us = 0;
+    t->wrote_nothing = false;
     t->said[LOOK_CANARY][0] = '\0';
     t->noted_us[LOOK_CANARY] = 0;
     t->no_canary[LOOK_CANARY] = false;
@@ -505,7 +508,7 @@ const char *target_blind(const struct target *t)
     if (t->no_canary[LOOK_READ_PERSISTENT] || t->no_canary[LOOK_CANARY])
         return "the table coord.canary is missing or closed to its role, so neither commits nor lag are tested: "
                "correct dbname and user in the services file, or run setup.sql in that database";
-    return NULL;
+    return t->wrote_nothing ? t->said[LOOK_CANARY] : NULL;
 }
 
 int64_t target_refused_ms(const struct target *t)

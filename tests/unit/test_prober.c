@@ -293,6 +293,23 @@ TEST(a_primary_that_lets_nobody_write_is_noticed)
     assert_true(prober_refused_ms(w->prober, 0) > 0);
 }
 
+/* Without the row, neither a primary that cannot commit nor a standby that falls behind is noticed. */
+TEST(a_canary_that_coord_may_not_write_is_told)
+{
+    static const struct postgres_view closed = { .guard_closed = true }, no_right = { .sqlstate = "42501" };
+
+    begin();
+    run_until(primary_is_up, "an opinion");
+    answer(probe_of(0, LOOK_CANARY), PROBE_NEUTRAL, &closed);
+    assert_null(prober_blind(w->prober, 0, 0));
+    run_until(a_canary_hangs, "a canary");
+    answer(probe_of(0, LOOK_CANARY), PROBE_NEUTRAL, &no_right);
+    assert_non_null(prober_blind(w->prober, 0, 0));
+    w->state.services[0].primary = 1;
+    prober_on_state(w->prober);
+    assert_null(prober_blind(w->prober, 0, 0));
+}
+
 static enum opinion_word after_refusals(struct postgres_view refusal)
 {
     refusal.reached = true;
