@@ -7,7 +7,7 @@ CREATE ROLE coord LOGIN PASSWORD 'change me' IN ROLE pg_monitor;
 
 -- For the node beside the server, which promotes it. This role has no password: pg_ident.conf maps to it, through the local socket only.
 CREATE ROLE coord_local LOGIN IN ROLE coord, pg_checkpoint;
-GRANT EXECUTE ON FUNCTION pg_promote(boolean, integer), pg_reload_conf() TO coord_local;
+GRANT EXECUTE ON FUNCTION pg_promote(boolean, integer), pg_reload_conf(), pg_show_all_file_settings() TO coord_local;
 GRANT ALTER SYSTEM ON PARAMETER primary_conninfo, wal_retrieve_retry_interval, synchronous_standby_names TO coord_local;
 
 -- The test row. Its table belongs to the superuser: a trigger on it would run with coord's rights.

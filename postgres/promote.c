@@ -27,6 +27,23 @@ static const char look_sql[] =
     " current_setting('wal_retrieve_retry_interval'),"
     " (SELECT setting::int > " RETRY_INTERVAL_MS " FROM pg_settings WHERE name = 'wal_retrieve_retry_interval')";
 
+/* A reload applies nothing while a file has a syntax error or an unknown setting, and never overrides the command line. */
+const char *const promote_flaw_sql =
+    "WITH files AS (SELECT * FROM pg_show_all_file_settings()) SELECT coalesce("
+    " (SELECT format('PostgreSQL would ignore a reload; correct line %s of %s: %s', sourceline, sourcefile, error)"
+    "  FROM files WHERE error IS NOT NULL AND NOT EXISTS (SELECT FROM files WHERE applied) LIMIT 1),"
+    " (SELECT 'coordd cannot change ' || name || '; move it from the command line of PostgreSQL to postgresql.conf'"
+    "  FROM pg_settings WHERE name IN ('primary_conninfo', 'synchronous_standby_names')"
+    "  AND source = 'command line' AND setting <> '' LIMIT 1),"
+    " CASE WHEN current_setting('default_transaction_read_only') = 'on'"
+    "  THEN 'the promoted server would refuse writes; set default_transaction_read_only = off there'"
+    " WHEN NOT EXISTS (SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace"
+    "  WHERE nspname = 'coord' AND relname = 'canary' AND has_schema_privilege(n.oid, 'USAGE')"
+    "  AND has_table_privilege(c.oid, 'SELECT') AND has_table_privilege(c.oid, 'INSERT')"
+    "  AND has_table_privilege(c.oid, 'UPDATE'))"
+    "  THEN format('%s cannot write coord.canary in database %s; see setup.sql', current_user, current_database()) END)"
+    " WHERE pg_is_in_recovery()";
+
 /* The answer to LOOK: what must be set before the promotion? */
 static void look(struct promote *p)
 {

@@ -20,4 +20,7 @@
  * STATUS_UNKNOWN: pg_promote was sent, and the promotion may still complete. */
 struct session *promote_begin(struct session_request request);
 
+/* One cell, at a standby: why a failover would hang in its sever or at its first write, and the fix. No row or null: nothing was found. */
+extern const char *const promote_flaw_sql;
+
 #endif

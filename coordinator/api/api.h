@@ -72,7 +72,8 @@ struct api_promises {
         unrenewed_ms;   /* how long no renewal came, though the lease is live and a leader is known; 0: none is late */
     int64_t refused_ms; /* how long the primary has refused this node's writes; 0: it takes them, or does not answer */
     char refused[16];   /* why lease_guard refuses the lease that this node holds; "": it does not */
-    char blind[API_BLIND_MAX_BYTES];    /* a site whose database this node cannot see, why, and what to do; "": none */
+    /* A site whose database this node cannot see, or else why a failover to this node's server would hang; and what to do. "": neither. */
+    char blind[API_BLIND_MAX_BYTES];
     const struct names_view *names;     /* what DNS answers for the service; borrowed; NULL: not known */
     const struct api_trouble *troubles; /* as in struct api_node */
     const char *standby_names; /* why this node cannot set synchronous_standby_names; borrowed; NULL or "": it can */

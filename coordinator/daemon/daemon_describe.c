@@ -154,6 +154,9 @@ static void describe_lease(void *ctx, service_id service, struct api_promises *o
         out->refused_ms = prober_refused_ms(d->prober, service);
         describe_blind(d, service, out->blind, sizeof out->blind);
     }
+    if (guard != NULL && guard->flaw[0] != '\0' && out->blind[0] == '\0')
+        text_set(out->blind, sizeof out->blind, "a failover of %s to %s may not work: %s",
+                 n->state->services[service].config.name, d->config->site, guard->flaw);
     if (guard != NULL && lease->held_epoch != 0) {
         text_set(out->refused, sizeof out->refused, "%s", guard->refused);
         out->standby_names = standby_names_error(guard->standby_names);

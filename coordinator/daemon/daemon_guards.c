@@ -16,6 +16,7 @@
 #define GUARD_TIMEOUT_MS 1000u
 #define LOGIN_TIMEOUT_MS 2000u
 #define LOGIN_PERIOD_US 10000000
+#define NO_PRIVILEGE "42501"
 
 /* The service's local guard; NULL when this host has none. */
 struct daemon_guard *daemon_guard_of(struct daemon *d, service_id service)
@@ -82,6 +83,19 @@ static const char rights_sql[] =
     "SELECT CASE WHEN NOT " PROMOTE_RIGHTS_SQL " THEN 'no_rights'"
     " WHEN current_setting('allow_alter_system', true) = 'off' THEN 'no_alter_system' ELSE 'none' END";
 
+/* A flaw is only a warning. An obstacle cannot be overridden, and such a server is still worth promoting when the primary is gone. */
+static void on_flaw(void *ctx, const struct pg_result *result, const struct error *err)
+{
+    struct daemon_guard *guard = ctx;
+
+    if (err == NULL)
+        text_set(guard->flaw, sizeof guard->flaw, "%s",
+                 result->row_count == 1 && result->cells[0][0] != NULL ? result->cells[0][0] : "");
+    else if (text_equal(result->sqlstate, NO_PRIVILEGE))
+        text_set(guard->flaw, sizeof guard->flaw, "%s; repeat the GRANTs of setup.sql at the primary", err->text);
+    pg_close(guard->login);
+}
+
 /* Without an answer the last one stands, as after a login that a busy server has refused. */
 static void on_rights(void *ctx, const struct pg_result *result, const struct error *err)
 {
@@ -89,7 +103,10 @@ static void on_rights(void *ctx, const struct pg_result *result, const struct er
 
     if (err == NULL && result->row_count == 1 && result->column_count == 1 && result->cells[0][0] != NULL)
         guard->login_found = obstacle_from_word(result->cells[0][0]);
-    pg_close(guard->login);
+    if (err == NULL)
+        pg_query_begin(guard->login, promote_flaw_sql, NULL, 0, LOGIN_TIMEOUT_MS, on_flaw, guard);
+    else
+        pg_close(guard->login);
 }
 
 /* The login failed for a lasting reason. A server that is full, starting or slow may well let this node in when it is promoted. */

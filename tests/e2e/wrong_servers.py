@@ -98,6 +98,17 @@ def a_standby_that_its_coordinator_may_not_promote_is_not_ready(stage: Stage) ->
         stage.lab.await_ready()
 
 
+@scenario()
+def a_standby_that_could_not_be_severed_is_told(stage: Stage) -> None:
+    """ALTER SYSTEM does not override the command line, so the WAL receiver would go on waiting for a frozen primary."""
+    standby = stage.lab.server("site-b")
+    conninfo = standby.execute("SHOW primary_conninfo")[0][0]
+    standby.stop()
+    standby.start_without_waiting("-c", f"primary_conninfo={conninfo}")
+    stage.await_health("warning", "a failover may not work: node b1")
+    stage.expect("coordd cannot change primary_conninfo" in stage.lab.node("site-c").ctl_text("status"), "status names the setting")
+
+
 @scenario(timing=QUIET)
 def a_standby_that_has_branched_off_is_not_ready(stage: Stage) -> None:
     """Somebody has promoted it by hand and made it a standby again: its timeline is not in the primary's history."""

@@ -181,6 +181,38 @@ TEST(a_role_that_cannot_see_the_receiver_severs_nothing)
     assert_non_null(strstr(outcome.err.text, "needs pg_monitor"));
 }
 
+static const char *flaw_of(const struct pg_server *s)
+{
+    char sql[2000];
+
+    (void)snprintf(sql, sizeof sql, "SET ROLE coord_local; %s", promote_flaw_sql);
+    return pg_server_sql(s, sql);
+}
+
+TEST(what_would_hang_a_failover_is_found_at_the_standby)
+{
+    char path[200];
+
+    assert_string_equal(flaw_of(&standby), "");
+    (void)pg_server_sql(&primary, "REVOKE INSERT ON coord.canary FROM coord");
+    pg_server_await(&standby, "SELECT has_table_privilege('coord', 'coord.canary', 'INSERT')", "f");
+    assert_says(flaw_of(&standby), "coord_local cannot write coord.canary in database postgres");
+    assert_string_equal(flaw_of(&primary), "");
+    (void)pg_server_sql(&primary, "GRANT INSERT ON coord.canary TO coord");
+    (void)pg_server_sql(&primary, "ALTER DATABASE postgres SET default_transaction_read_only = on");
+    pg_server_await(&standby, "SHOW default_transaction_read_only", "on");
+    assert_says(flaw_of(&standby), "set default_transaction_read_only = off");
+    (void)pg_server_sql(&primary, "BEGIN READ WRITE; ALTER DATABASE postgres RESET ALL; COMMIT");
+    pg_server_await(&standby, "SHOW default_transaction_read_only", "off");
+    (void)snprintf(path, sizeof path, "%s/more.conf", standby.data_dir);
+    pg_server_configure(&standby, "include 'more.conf'\n");
+    write_text(path, "work_mme = 8MB\n");
+    assert_says(flaw_of(&standby), "would ignore a reload; correct line 1 of");
+    write_text(path, "work_mem = much\n"); /* a reload skips this line alone */
+    assert_string_equal(flaw_of(&standby), "");
+    write_text(path, "");
+}
+
 TEST(a_canceled_operation_still_ends_once)
 {
     struct session *s = position_begin(at(&primary));
