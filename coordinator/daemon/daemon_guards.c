@@ -116,7 +116,8 @@ static bool keeps_out(const char *sqlstate, const struct error *err)
 
     if (err->status != STATUS_REFUSED)
         return err->status == STATUS_INVALID || err->status == STATUS_UNREACHABLE;
-    return strncmp(sqlstate, authorization, 2) == 0 || strncmp(sqlstate, no_such_database, 2) == 0;
+    return strncmp(sqlstate, authorization, 2) == 0 || strncmp(sqlstate, no_such_database, 2) == 0 ||
+           text_equal(sqlstate, NO_PRIVILEGE);
 }
 
 static void on_login(void *ctx, const char *sqlstate, const struct error *err)
