@@ -11,12 +11,13 @@ TEST(a_position_is_read_whole_or_not_at_all)
 {
     static const char *const wrong[] = { "1/2", "g", "-1", "+1", " 1", "1 ", "18446744073709551616" };
     struct pg_result row = { .row_count = 1,
-                             .column_count = 9,
-                             .cells = { { "t", "18446744073709551615", "0000001A", NULL, "25", "3", "0", "t", "f" } } };
+                             .column_count = 10,
+                             .cells = {
+                                 { "t", "18446744073709551615", "7", "0000001A", NULL, "25", "3", "0", "t", "f" } } };
     struct session s = { .answer = &row };
 
     assert_int_equal(position_read(&s), STATUS_OK);
-    assert_true(s.result.position.lsn == UINT64_MAX);
+    assert_true(s.result.position.lsn == UINT64_MAX && s.result.position.replayed_lsn == 7);
     assert_int_equal(s.result.position.timeline, 0x1a); /* the greatest of all sources */
     assert_true(s.result.in_recovery && s.result.receiver_running && !s.result.receiver_streaming);
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
