@@ -214,6 +214,9 @@ static void void_rights(struct state *s)
     }
 }
 
+/* The lost part of the log may have given ids, whose certificates must fit no later member. */
+#define FORGOTTEN_IDS 100u
+
 void fsm_recover(struct state *s, const struct command *c, struct outcome *o)
 {
     const struct command_recover *in = &c->recover;
@@ -233,6 +236,7 @@ void fsm_recover(struct state *s, const struct command *c, struct outcome *o)
         forget(s, i);
     }
     s->members[kept].voter = true;
+    s->next_member_id += FORGOTTEN_IDS;
     s->generation = in->generation;
     s->generation_index = s->applied_index;
     void_rights(s);

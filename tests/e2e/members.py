@@ -1,6 +1,8 @@
 """The coordinators themselves change while the service is written to: nothing moves, and nothing that was acknowledged is lost."""
 from __future__ import annotations
 
+import dataclasses
+
 from lab.coord import CoordNode
 from tests.e2e.scenario import Stage, scenario
 
@@ -9,9 +11,12 @@ def roles(node: CoordNode) -> dict[str, str]:
     return {member["name"]: member["role"] for member in node.ctl("members", "list")["members"]}
 
 
-def add(stage: Stage, at: CoordNode, name: str) -> None:
+def add(stage: Stage, at: CoordNode, name: str, ids_left_out: int = 0) -> None:
     """Adds a node, runs what `members add` prints, and waits until the new node votes."""
     new = stage.lab.node(name)
+    if ids_left_out:
+        new.me = dataclasses.replace(new.me, id=new.me.id + ids_left_out)
+        new.cluster = [new.me]
     answer = at.ctl("members", "add", name, "--site", new.site, "--address", new.raft_address, "--witness")
     stage.expect(answer["id"] == new.me.id, f"{name} is given the id {new.me.id}, which nobody had before")
     join = next(step for step in answer["next"] if step.startswith("coordd join"))
@@ -93,5 +98,5 @@ def a_survivor_is_recovered_when_two_of_three_are_lost(stage: Stage) -> None:
     lost.await_log("forced recovery", since)
     stage.say("  one that was lost comes back and is refused")
     lost.kill()
-    add(stage, node, "c2")
+    add(stage, node, "c2", ids_left_out=100)
     stage.expect(lab.server("site-b").in_recovery(), "site-b is still a standby")

@@ -63,6 +63,14 @@ TEST_ON(ids_rise_and_are_never_given_again, struct core *k)
     assert_false(member_removed(&k->state, NODE_C + 3)); /* never given: only not known here yet */
 }
 
+TEST_ON(nor_is_an_id_that_a_recovery_has_forgotten, struct core *k)
+{
+    assert_accepted(recover(k, 2, NODE_A), k);
+    assert_true(member_removed(&k->state, NODE_C + 1));
+    assert_accepted(add(k, "d1", "site-d", "10.0.0.4:7400"), k);
+    assert_int_equal(k->outcome.value, NODE_C + 101);
+}
+
 TEST_ON(a_new_site_is_made_and_an_unused_one_gives_its_place, struct core *k)
 {
     for (unsigned i = 3; i < SITES_MAX; i++) {
@@ -422,7 +430,7 @@ TEST_ON(a_new_node_at_the_primarys_site_is_granted_after_a_recovery, struct core
     assert_accepted(recover(k, 2, NODE_C), k);
     assert_accepted(core_expire_alone(k), k);
     assert_accepted(add(k, "a2", "site-a", "10.0.0.9:7400"), k);
-    assert_accepted(core_executor(k, A, NODE_C + 1), k);
+    assert_accepted(core_executor(k, A, k->outcome.value), k);
     assert_accepted(core_grant(k, A, true), k);
 }
 
@@ -431,7 +439,7 @@ TEST_ON(a_lease_from_after_the_recovery_passes_to_another_node_only_with_a_proof
     a_new_node_at_the_primarys_site_is_granted_after_a_recovery(k);
     assert_accepted(core_expire_alone(k), k);
     assert_accepted(add(k, "a3", "site-a", "10.0.0.8:7400"), k);
-    assert_accepted(core_executor(k, A, NODE_C + 2), k);
+    assert_accepted(core_executor(k, A, k->outcome.value), k);
     assert_refused(core_grant(k, A, true), k);
     core_expect_reason(k, "the last holder may go on");
 }
