@@ -42,10 +42,12 @@ static const struct field fields[] = {
     FIELD(redis_keys, login, "login", TEXT, .required = true, .shape = &shape_key, .example = "redis",
           .hint = "where it is stands in the file of each node of the service's sites, under secrets: - { name: redis, "
                   "from: \"file:/PATH\" }; here write login: redis",
-          .help = "The name of the secret that the nodes of the service's sites list under `secrets`. Its file holds "
-                  "one line, the URL of that site's Redis: `redis://USER:PASSWORD@10.2.0.9:6379/0`, or `rediss://` for "
-                  "TLS, with a certificate that the host's own store (/etc/ssl/certs) trusts. The nodes need "
-                  "`redis-cli`, 7.0 or newer."),
+          .help =
+              "The name of the secret that the nodes of the service's sites list under `secrets`. Its file holds "
+              "one line, the URL of that site's Redis: `redis://USER:PASSWORD@10.2.0.9:6379/0`, or `rediss://` for "
+              "TLS, with a certificate that the host's own store (/etc/ssl/certs) trusts; `redis-cli` does not check "
+              "which host that certificate names. The nodes need "
+              "`redis-cli`, 7.0 or newer."),
 };
 static const struct record record = RECORD("redis", fields);
 
