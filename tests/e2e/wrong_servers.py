@@ -89,7 +89,7 @@ def a_standby_that_its_coordinator_may_not_promote_is_not_ready(stage: Stage) ->
     await_obstacle(stage, "site-b", "coordd lacks a right that a promotion needs")
     nobody_moves_it(stage, "or repeat the GRANTs of setup.sql")
     primary.execute("GRANT EXECUTE ON FUNCTION pg_promote TO coord_local", "postgres")
-    if standby.execute("SELECT FROM pg_settings WHERE name = 'allow_alter_system'"):  # since PostgreSQL 17
+    if standby.execute("SELECT 1 FROM pg_settings WHERE name = 'allow_alter_system'"):  # since PostgreSQL 17
         with (standby.data_dir / "postgresql.conf").open("a", encoding="utf-8") as settings:
             settings.write("allow_alter_system = off\n")
         standby.execute("SELECT pg_reload_conf()")
