@@ -87,3 +87,42 @@ TEST(what_the_host_does_not_list_is_logged_once_for_each_changed_service)
     }
     log_set_sink(NULL, NULL);
 }
+
+static const struct state *state_of(void *daemon)
+{
+    return ((struct daemon *)daemon)->node.state;
+}
+
+static void no_promises(void *ctx, service_id service, struct api_promises *out)
+{
+    (void)ctx, (void)service, (void)out;
+}
+
+TEST(another_timing_in_the_nodes_file_is_a_warning_about_every_service)
+{
+    static struct node_config config = { .timing = PROFILE_METRO };
+    static struct state s = { .service_end = 2 };
+    static struct daemon d = { .config = &config, .node.state = &s };
+    struct api_hooks hooks = daemon_describe(&d);
+    struct api_trouble same, other;
+    struct api *api;
+    bool closed = false;
+
+    s.election_ms = raft_timing_of(PROFILE_METRO).election_ms;
+    s.services[0].present = s.services[1].present = true;
+    text_set(s.services[0].config.name, NAME_MAX_BYTES, "app");
+    text_set(s.services[1].config.name, NAME_MAX_BYTES, "shop");
+    hooks.state = state_of;
+    hooks.promises = no_promises;
+    assert_int_equal(uv_loop_init(&d.loop), 0);
+    api = api_create(&d.loop, &hooks);
+    api_own_trouble(api, &same);
+    config.timing = PROFILE_REGION;
+    api_own_trouble(api, &other);
+    api_destroy(api, set_flag, &closed);
+    (void)uv_run(&d.loop, UV_RUN_DEFAULT);
+    assert_true(closed && uv_loop_close(&d.loop) == 0);
+    assert_false(same.services[0] || same.services[1]);
+    assert_true(other.services[0] && other.services[1]);
+    assert_says(other.text, "timing is not the cluster's");
+}
