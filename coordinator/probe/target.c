@@ -37,7 +37,7 @@ struct target {
     int64_t fresh_us;                 /* when the last look on a new connection began */
     bool read_well;                   /* the last fresh read got a good answer */
     bool read_nothing;                /* the last fresh read told nothing */
-    bool no_canary[LOOK_COUNT];       /* the last look could not use the canary table */
+    bool read_no_canary;              /* the last read on the kept connection could not use the canary table */
     bool wrote_nothing;               /* the last canary told nothing, and not for want of a lease */
     bool another;                     /* what answers is another database than the service's */
     struct observer observer;
@@ -187,6 +187,7 @@ static void take_view(struct target *t, const struct service *svc, const struct 
     if (!standby && t->site == svc->primary)
         t->shared->primary_lsn = view->current_lsn;
     t->received_lsn = standby ? view->received_lsn : 0;
+    t->read_no_canary = view->no_canary;
     observer_read(&t->observer, standby ? ROLE_STANDBY : ROLE_PRIMARY, view->receiver_streaming,
                   view->canary_own_written_ms > 0 ? view->canary_own_written_ms : -1, t->shared->canary_written_ms,
                   svc->config.max_lag_ms, &svc->config.timing);
@@ -271,7 +272,6 @@ static void on_look(void *ctx, const struct probe_result *result)
     }
     if (!only_at_primary(looking.look) || t->site == t->shared->primary) {
         note(t, looking.look, result);
-        t->no_canary[looking.look] = result->view.no_canary;
         observer_look(&t->observer, looking.look, outcome_of(result), &svc->config.timing);
         end_old_failure(t, looking.look, result, &svc->lease);
         if (looking.look == LOOK_CANARY)
@@ -489,7 +489,6 @@ void target_primary_changed(struct target *t)
     t->wrote_nothing = false;
     t->said[LOOK_CANARY][0] = '\0';
     t->noted_us[LOOK_CANARY] = 0;
-    t->no_canary[LOOK_CANARY] = false;
     t->said[LOOK_HTTP][0] = '\0';
     report(t);
 }
@@ -505,7 +504,7 @@ const char *target_blind(const struct target *t)
         return t->trouble;
     if (t->read_nothing)
         return t->said[LOOK_READ_FRESH];
-    if (t->no_canary[LOOK_READ_PERSISTENT] || t->no_canary[LOOK_CANARY])
+    if (t->read_no_canary)
         return "the table coord.canary is missing or closed to its role, so neither commits nor lag are tested: "
                "correct dbname and user in the services file, or run setup.sql in that database";
     return t->wrote_nothing ? t->said[LOOK_CANARY] : NULL;
