@@ -242,8 +242,8 @@ static bool target_is_not_ready(const struct question *q)
         because(q, PHRASE_UNRECEIVED, "%s\t%" PRId64 "\t%" PRIu32, target_name(q),
                 q->s->now_ms - svc->views[q->target].unreceived_ms, svc->config.max_lag_ms);
     else
-        because(q, target_opinion(q->s, svc, q->target)->streaming ? PHRASE_LAGS : PHRASE_LAGGED, "%s\t%" PRIu32,
-                target_name(q), svc->config.max_lag_ms);
+        because(q, target_opinion(q->s, svc, q->target)->streaming ? PHRASE_LAGS : PHRASE_LAGGED,
+                "%s\t%" PRIu32 "\t%" PRIu64, target_name(q), svc->config.max_lag_ms, svc->config.max_lag_bytes);
     return q->target >= SITES_MAX || !standby_ready(svc, q->target, target_slot(q->s, svc, q->target));
 }
 

@@ -58,24 +58,24 @@ void observer_forget(struct observer *o, enum look look)
     o->looks[look] = (struct damper){ 0 };
 }
 
-void observer_read(struct observer *o, enum role role, bool streaming, int64_t canary_seen_ms,
-                   int64_t primary_written_ms, uint32_t max_lag_ms, const struct timing *t)
+void observer_read(struct observer *o, const struct server_read *read, const struct service_config *config)
 {
-    int64_t lag_ms;
+    int64_t lag_ms, max_lag_ms = config->max_lag_ms;
     bool ready;
 
-    o->role = role;
-    o->streaming = streaming;
-    if (canary_seen_ms >= 0)
-        o->canary_seen_ms = canary_seen_ms;
-    if (primary_written_ms >= 0)
-        o->canary_written_ms = primary_written_ms;
-    if (role == ROLE_STANDBY && (o->canary_seen_ms < 0 || o->canary_written_ms < 0))
+    o->role = read->role;
+    o->streaming = read->streaming;
+    if (read->canary_seen_ms >= 0)
+        o->canary_seen_ms = read->canary_seen_ms;
+    if (read->primary_written_ms >= 0)
+        o->canary_written_ms = read->primary_written_ms;
+    if (o->role == ROLE_STANDBY && (o->canary_seen_ms < 0 || o->canary_written_ms < 0))
         return; /* not measured yet: the primary may be dead already, and readiness before the event is what counts */
     lag_ms = o->canary_written_ms - o->canary_seen_ms;
     /* A row far in the future is one from before this node's wall clock was set back: it says nothing of the lag. */
-    ready = role == ROLE_STANDBY && lag_ms <= (int64_t)max_lag_ms && lag_ms >= -(int64_t)max_lag_ms;
-    damper_feed(&o->readiness, ready ? LOOK_OK : LOOK_FAILED, t);
+    ready = o->role == ROLE_STANDBY && lag_ms <= max_lag_ms && lag_ms >= -max_lag_ms &&
+            read->lacks_bytes <= config->max_lag_bytes;
+    damper_feed(&o->readiness, ready ? LOOK_OK : LOOK_FAILED, &config->timing);
 }
 
 struct opinion observer_opinion(const struct observer *o)

@@ -86,13 +86,19 @@ struct observer {
     int64_t canary_seen_ms;    /* display time that our canary row carries as seen on this standby */
 };
 
+/* What one read of a server found. */
+struct server_read {
+    enum role role;
+    bool streaming;
+    int64_t canary_seen_ms;     /* the stamp of this node's canary there; -1: none */
+    int64_t primary_written_ms; /* the stamp of this node's last canary that the primary acknowledged; -1: none */
+    uint64_t lacks_bytes;       /* WAL that a promotion of this server would count against max_lag */
+};
+
 void observer_init(struct observer *o);
 /* Feeds in one look. Kinds of look that are not made at this site stay neutral. */
 void observer_look(struct observer *o, enum look look, enum look_outcome outcome, const struct timing *t);
-/* Feeds in what a read found: the server's role, whether it streams, and the stamp of this node's canary there (-1: none). `primary_written_ms` is the stamp of
- * this node's last canary that the primary acknowledged (-1: none). */
-void observer_read(struct observer *o, enum role role, bool streaming, int64_t canary_seen_ms,
-                   int64_t primary_written_ms, uint32_t max_lag_ms, const struct timing *t);
+void observer_read(struct observer *o, const struct server_read *read, const struct service_config *config);
 /* The looks of this kind are no longer made here (the primary moved), or are out of date: forget them. */
 void observer_forget(struct observer *o, enum look look);
 struct opinion observer_opinion(const struct observer *o);

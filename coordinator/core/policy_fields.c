@@ -243,7 +243,8 @@ static const struct field service_fields[] = {
                   "it, so without a standby no write is. sync_degradable: like sync while a standby confirms, "
                   "otherwise like async. See docs/replication.md."),
     FIELD(service_config, max_lag_bytes, "max_lag", SIZE, .fallback = "64MiB",
-          .help = "A standby that lacks more WAL than this is not promoted. This limits the data that may be lost."),
+          .help = "A standby that lacks more WAL than this is not ready, and is not promoted. This limits the data "
+                  "that may be lost."),
     FIELD(service_config, max_lag_ms, "max_lag_seconds", INT, .scale = 1000, .unit = "seconds", .min = 1, .max = 86400,
           .fallback = "10", .help = "Like `max_lag`, but in seconds, measured by the canary row."),
     FIELD(service_config, objective_ms, "objective", DURATION, .max = 7 * 86400000, .fallback = "0s",

@@ -9,11 +9,12 @@
 #define GUARD_CLOSED "LG001" /* lease_guard's refusal of a commit */
 
 /* All of this is in shared memory or in the page cache: a read must not wait for a disk, which only the canary tests.
+ * A standby has replayed more than it has received after a restart, or while it reads an archive.
  * The receiver notices a cut path only after wal_receiver_timeout. Canaries arrive all the time, so 10 s of silence count as not streaming. */
 #define READ_COLUMNS                                                                                                   \
     "SELECT pg_is_in_recovery(),"                                                                                      \
     " CASE WHEN pg_is_in_recovery() THEN NULL ELSE pg_current_wal_lsn() END - '0/0'::pg_lsn,"                          \
-    " pg_last_wal_receive_lsn() - '0/0'::pg_lsn,"                                                                      \
+    " greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) - '0/0'::pg_lsn,"                                  \
     " (SELECT CASE WHEN last_msg_receipt_time < clock_timestamp() - interval '10 s' THEN 'silent' ELSE status END"     \
     "  FROM pg_stat_wal_receiver),"                                                                                    \
     " (SELECT system_identifier FROM pg_control_system()),"

@@ -179,18 +179,28 @@ static enum look_outcome outcome_of(const struct probe_result *result)
     return result->outcome == PROBE_FAILED ? LOOK_FAILED : LOOK_NEUTRAL;
 }
 
+/* 0 also if the standby was read later than the primary, and has more by now. */
+static uint64_t lacks_bytes(const struct target *t)
+{
+    return t->shared->primary_lsn > t->received_lsn ? t->shared->primary_lsn - t->received_lsn : 0;
+}
+
 /* What a successful read tells beside "it answers". */
 static void take_view(struct target *t, const struct service *svc, const struct postgres_view *view)
 {
     bool standby = view->in_recovery;
+    struct server_read read = { .role = standby ? ROLE_STANDBY : ROLE_PRIMARY,
+                                .streaming = view->receiver_streaming,
+                                .canary_seen_ms = view->canary_own_written_ms > 0 ? view->canary_own_written_ms : -1,
+                                .primary_written_ms = t->shared->canary_written_ms };
 
     if (!standby && t->site == svc->primary)
         t->shared->primary_lsn = view->current_lsn;
     t->received_lsn = standby ? view->received_lsn : 0;
     t->read_no_canary = view->no_canary;
-    observer_read(&t->observer, standby ? ROLE_STANDBY : ROLE_PRIMARY, view->receiver_streaming,
-                  view->canary_own_written_ms > 0 ? view->canary_own_written_ms : -1, t->shared->canary_written_ms,
-                  svc->config.max_lag_ms, &svc->config.timing);
+    if (!svc->partner.in_sync || svc->partner.site != t->site) /* what a partner lacks was acknowledged to nobody */
+        read.lacks_bytes = lacks_bytes(t);
+    observer_read(&t->observer, &read, &svc->config);
 }
 
 /* The fresh read also serves as the TCP look: a separate connection would cost the server a process and tell nothing more. */
@@ -517,13 +527,11 @@ int64_t target_refused_ms(const struct target *t)
 
 bool target_lag(const struct target *t, struct prober_lag *out)
 {
-    uint64_t primary_lsn = t->shared->primary_lsn;
     int64_t written_ms = t->observer.canary_written_ms, seen_ms = t->observer.canary_seen_ms;
 
-    if (t->received_lsn == 0 || primary_lsn == 0 || written_ms < 0 || seen_ms < 0)
+    if (t->received_lsn == 0 || t->shared->primary_lsn == 0 || written_ms < 0 || seen_ms < 0)
         return false;
-    out->bytes =
-        primary_lsn > t->received_lsn ? primary_lsn - t->received_lsn : 0; /* it may have been looked at later */
+    out->bytes = lacks_bytes(t);
     out->ms = written_ms > seen_ms ? written_ms - seen_ms : 0;
     return true;
 }

@@ -30,3 +30,19 @@ def a_standby_that_streams_and_gets_nowhere_is_not_promoted(stage: Stage) -> Non
     lab.a.kill()
     stage.await_health("critical", "the service is not moved")
     stage.expect(lab.server("site-b").in_recovery() and not stage.operations(), "site-b is still a standby")
+
+
+@scenario()
+def a_standby_that_lacks_more_than_max_lag_is_not_ready(stage: Stage) -> None:
+    """It is within max_lag_seconds, as during a bulk load."""
+    lab, file = stage.lab, stage.lab.services_file
+    text = file.read_text(encoding="utf-8")
+    file.write_text(text.replace("max_lag_seconds: 10", "max_lag_seconds: 600").replace("max_lag: 64MiB", "max_lag: 1MiB"), encoding="utf-8")
+    lab.node("site-c").ctl_text("apply", "-f", str(file))
+    lab.b.frozen = [int(lab.server("site-b").execute("SELECT pid FROM pg_stat_wal_receiver")[0][0])]
+    send(signal.SIGSTOP, lab.b.frozen)
+    lab.server("site-a").execute("SELECT pg_logical_emit_message(true, 'bulk', repeat('x', 2000000))")
+    stage.await_health("warning", "1048576 bytes")
+    send(signal.SIGCONT, lab.b.frozen)
+    lab.await_ready()
+    stage.nothing_moved()

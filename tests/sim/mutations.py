@@ -288,7 +288,7 @@ COVERED = {
     'set_back_clock_measures_no_lag': Mutant(
         'a canary of before the wall clock was set back counts as no lag',
         (
-            ('coordinator/core/opinion.c', '&& lag_ms >= -(int64_t)max_lag_ms', ''),
+            ('coordinator/core/opinion.c', '&& lag_ms >= -max_lag_ms', ''),
         )),
     'old_epoch_accepted': Mutant(
         'the guard opens for an epoch that was closed, and for one before its own',

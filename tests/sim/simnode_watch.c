@@ -141,8 +141,10 @@ static void on_reply(void *receiver, unsigned from, const void *data, size_t siz
     }
     if (svc->primary < n->world->server_count)
         written_ms = watch_of(n, watch->service, svc->primary)->canary_written_ms;
-    observer_read(&watch->observer, reply->role, reply->streaming, reply->canary_seen_ms, written_ms,
-                  svc->config.max_lag_ms, t);
+    /* Bytes are not measured here, so every gap reaches the check before PROMOTE, as a sudden one would. */
+    observer_read(&watch->observer,
+                  &(struct server_read){ reply->role, reply->streaming, reply->canary_seen_ms, written_ms, 0 },
+                  &svc->config);
     node_look_changed(&n->node, watch->service, watch->site);
 }
 

@@ -122,6 +122,7 @@ void service_add(void)
     svc->config.timing = timing_of(PROFILE_METRO);
     svc->config.timing.probe_interval_ms = INTERVAL_MS;
     svc->config.max_lag_ms = 10000;
+    svc->config.max_lag_bytes = 1u << 20;
     svc->config.site_count = 2;
     svc->primary = 0;
     svc->lease.epoch = 7;

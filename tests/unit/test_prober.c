@@ -152,6 +152,29 @@ TEST(a_standby_that_has_our_canary_is_ready)
     assert_false(prober_lag(w->prober, 0, 0, &lag)); /* a primary has none */
 }
 
+static bool standby_is_not_ready(void)
+{
+    return !standby_is_ready();
+}
+
+/* A bulk load can put a standby far behind in bytes and only a moment behind in time. It would not be promoted. */
+TEST(a_standby_that_lacks_more_than_max_lag_is_not_ready_unless_it_is_the_partner)
+{
+    struct service *svc = &w->state.services[0];
+
+    begin();
+    svc->config.max_lag_bytes = 1000;
+    run_until(primary_is_up, "a primary");
+    run_until(standby_is_ready, "a standby at the limit");
+    svc->config.max_lag_bytes = 999;
+    run_until(standby_is_not_ready, "a standby beyond it");
+    svc->partner.site = 1;
+    svc->partner.in_sync = true;
+    run_until(standby_is_ready, "a ready partner");
+    svc->partner.site = 2;
+    run_until(standby_is_not_ready, "a standby that is not the partner");
+}
+
 TEST(another_database_says_nothing_about_the_service)
 {
     struct postgres_view foreign = { .system_identifier = 8 }, own = { .system_identifier = 7 };
