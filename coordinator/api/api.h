@@ -20,14 +20,14 @@
 
 #include <uv.h>
 
-#define API_BLIND_MAX_BYTES 512
+#define API_TROUBLE_MAX_BYTES 512
 
 struct api; /* opaque: owns the HTTP server and the streams of events */
 
 /* A node's warnings about what only it can see: its certificate, disk, programs, secrets, checks and logins. */
 struct api_trouble {
-    char text[API_BLIND_MAX_BYTES]; /* the first warning; "": none */
-    bool services[SERVICES_MAX];    /* the services that a warning concerns */
+    char text[API_TROUBLE_MAX_BYTES]; /* the first warning; "": none */
+    bool services[SERVICES_MAX];      /* the services that a warning concerns */
 };
 
 struct api_node {
@@ -72,8 +72,8 @@ struct api_promises {
         unrenewed_ms;   /* how long no renewal came, though the lease is live and a leader is known; 0: none is late */
     int64_t refused_ms; /* how long the primary has refused this node's writes; 0: it takes them, or does not answer */
     char refused[16];   /* why lease_guard refuses the lease that this node holds; "": it does not */
-    /* A site whose database this node cannot see, or else why a failover to this node's server would hang; and what to do. "": neither. */
-    char blind[API_BLIND_MAX_BYTES];
+    /* A site whose database this node cannot see, or else what is wrong with the server beside it; and what to do. "": neither. */
+    char trouble[API_TROUBLE_MAX_BYTES];
     const struct names_view *names;     /* what DNS answers for the service; borrowed; NULL: not known */
     const struct api_trouble *troubles; /* as in struct api_node */
     const char *standby_names; /* why this node cannot set synchronous_standby_names; borrowed; NULL or "": it can */

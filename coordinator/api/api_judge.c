@@ -446,9 +446,8 @@ static void judge_service(const struct state *s, service_id service, const struc
         judge_logins(s, svc, out);
     if (out->health == API_OK)
         judge_application(s, svc, out);
-    if (out->health == API_OK && promises->blind[0] != '\0') {
-        /* if the others see no more than this node, a loss is not noticed */
-        api_say(out, API_WARNING, "%s", promises->blind);
+    if (out->health == API_OK && promises->trouble[0] != '\0') {
+        api_say(out, API_WARNING, "%s", promises->trouble);
     }
     if (out->health == API_OK && promises->names != NULL && promises->names->wrong) {
         /* the database is well, and clients are sent to another place */

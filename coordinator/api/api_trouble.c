@@ -194,8 +194,8 @@ void api_own_trouble(const struct api *api, struct api_trouble *out)
         if (!found.s->services[i].present)
             continue;
         now = api_promises_of(api, (service_id)i);
-        out->services[i] = found.services[i] || now.blind[0] != '\0';
-        take(out, now.blind);
+        out->services[i] = found.services[i] || now.trouble[0] != '\0';
+        take(out, now.trouble);
         if (api_judge_standby_names(&now, &judgement)) {
             out->services[i] = true;
             take(out, judgement.summary);
@@ -220,7 +220,7 @@ void api_judge_troubles(const struct state *s, service_id service, const struct 
 
 void api_warn_of_troubles(const struct state *s, const struct api_node *node, struct json_t *warnings)
 {
-    char text[NAME_MAX_BYTES + API_BLIND_MAX_BYTES];
+    char text[NAME_MAX_BYTES + API_TROUBLE_MAX_BYTES];
 
     for (unsigned i = 0; node->troubles != NULL && i < NODES_MAX; i++)
         if (s->members[i].id != 0 && s->members[i].id != node->id && node->troubles[i].text[0] != '\0') {

@@ -52,6 +52,7 @@ struct daemon_guard { /* one local server's lease_guard, and what was logged abo
     enum obstacle login_found;     /* by the last test that came to an end */
     char no_login[ERROR_TEXT_MAX]; /* why the login is refused; "": it works, as far as is known */
     char flaw[ERROR_TEXT_MAX];     /* why a failover to this server would hang; "": nothing was found */
+    bool wrong_bin_dir;            /* it held no `postgres` when this node started */
     struct standby_names *standby_names;
     struct rejoiner *rejoiner; /* NULL: the node's file does not say how to rejoin */
     service_id rejoins;        /* the service that the rejoiner last worked for */

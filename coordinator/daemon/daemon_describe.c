@@ -106,18 +106,28 @@ static int64_t unrenewed_ms(const struct node *n, service_id service, int64_t no
     return ms > late_ms && ms > LATE_MS_MIN ? ms : 0;
 }
 
-/* Describes the first site of the service that this node cannot probe. */
-static void describe_blind(const struct daemon *d, service_id service, char *out, size_t capacity_bytes)
+/* The first of: a site that this node cannot probe, and what is wrong with the server beside it. */
+static void describe_trouble(struct daemon *d, service_id service, char *out, size_t capacity_bytes)
 {
+    const char *name = d->node.state->services[service].config.name;
+    const struct daemon_guard *guard = daemon_guard_of(d, service);
+
     for (unsigned site = 0; site < SITES_MAX; site++) {
         const char *why = prober_blind(d->prober, service, (site_id)site);
 
         if (why != NULL) {
-            text_set(out, capacity_bytes, "%s cannot probe %s at %s: %s", daemon_name(d),
-                     d->node.state->services[service].config.name, state_site_name(d->node.state, (site_id)site), why);
+            text_set(out, capacity_bytes, "%s cannot probe %s at %s: %s", daemon_name(d), name,
+                     state_site_name(d->node.state, (site_id)site), why);
             return;
         }
     }
+    if (guard != NULL && guard->flaw[0] != '\0')
+        text_set(out, capacity_bytes, "a failover of %s to %s may not work: %s", name, d->config->site, guard->flaw);
+    else if (guard != NULL && guard->wrong_bin_dir)
+        text_set(out, capacity_bytes,
+                 "the server of %s at %s cannot be started again, switched over or made a standby: there is no "
+                 "postgres in its bin_dir. Correct that in %s, and restart coordd",
+                 name, d->config->site, d->config->allowed.file);
 }
 
 static void describe_lease(void *ctx, service_id service, struct api_promises *out)
@@ -152,11 +162,8 @@ static void describe_lease(void *ctx, service_id service, struct api_promises *o
     }
     if (!d->closing && d->prober != NULL) { /* the prober is closed before the API */
         out->refused_ms = prober_refused_ms(d->prober, service);
-        describe_blind(d, service, out->blind, sizeof out->blind);
+        describe_trouble(d, service, out->trouble, sizeof out->trouble);
     }
-    if (guard != NULL && guard->flaw[0] != '\0' && out->blind[0] == '\0')
-        text_set(out->blind, sizeof out->blind, "a failover of %s to %s may not work: %s",
-                 n->state->services[service].config.name, d->config->site, guard->flaw);
     if (guard != NULL && lease->held_epoch != 0) {
         text_set(out->refused, sizeof out->refused, "%s", guard->refused);
         out->standby_names = standby_names_error(guard->standby_names);

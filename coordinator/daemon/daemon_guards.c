@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/check.h"
 #include "base/text.h"
@@ -449,6 +450,14 @@ void daemon_guard_ports(struct node_ports *ports)
     ports->guard = (struct guard_ops){ ports->ctx, guard_status, guard_open, guard_bypass, guard_close, guard_partner };
 }
 
+static bool has_postgres(const char *bin_dir)
+{
+    char program[CONFIG_PATH_MAX_BYTES + sizeof "/postgres"];
+
+    text_set(program, sizeof program, "%s/postgres", bin_dir);
+    return access(program, X_OK) == 0;
+}
+
 void daemon_guards_open(struct daemon *d, const struct child_config *child)
 {
     for (unsigned i = 0; i < d->config->local_count; i++) {
@@ -457,6 +466,7 @@ void daemon_guards_open(struct daemon *d, const struct child_config *child)
         d->guards[i].client = guard_client_create(&d->loop, d->config->local[i].guard_socket);
         ASSERT(d->guards[i].client != NULL); /* config.c bounds the path */
         d->guards[i].daemon = d;
+        d->guards[i].wrong_bin_dir = !has_postgres(d->config->local[i].bin_dir);
         d->guards[i].starter = starter_of(d, &d->config->local[i], child);
         d->guards[i].login = pg_create(&d->loop);
         ASSERT(d->guards[i].login != NULL);

@@ -111,6 +111,16 @@ def a_standby_that_could_not_be_severed_is_told(stage: Stage) -> None:
     stage.expect("coordd cannot change primary_conninfo" in stage.lab.node("site-c").ctl_text("status"), "status names the setting")
 
 
+@scenario()
+def a_wrong_bin_dir_is_told_before_it_is_needed(stage: Stage) -> None:
+    node = stage.lab.node("site-b")
+    node.kill()
+    node.config_file.write_text(node.config_file.read_text(encoding="utf-8").replace("bin_dir: ", "bin_dir: /old"), encoding="utf-8")
+    node.start()
+    stage.await_health("warning", "node b1 has a warning")
+    stage.expect("there is no postgres in its bin_dir" in stage.lab.node("site-c").ctl_text("status"), "status names the key")
+
+
 @scenario(timing=QUIET)
 def a_standby_that_has_branched_off_is_not_ready(stage: Stage) -> None:
     """Somebody has promoted it by hand and made it a standby again: its timeline is not in the primary's history."""

@@ -215,11 +215,11 @@ TEST_ON(a_server_that_refuses_its_lease_is_critical, struct core *k)
 TEST_ON(a_node_that_cannot_log_in_does_not_say_ok, struct core *k)
 {
     struct api_promises seen = { .serving = SERVING_BY_LOG,
-                                 .blind = "c1 cannot probe app at site-b: password authentication failed" };
+                                 .trouble = "c1 cannot probe app at site-b: password authentication failed" };
 
     assert_int_equal(judge(k)->health, API_OK);
     assert_int_equal(judge_with(k, &seen)->health, API_WARNING);
-    assert_string_equal(judge_with(k, &seen)->summary, seen.blind);
+    assert_string_equal(judge_with(k, &seen)->summary, seen.trouble);
 }
 
 TEST_ON(a_name_that_leads_elsewhere_is_told_before_it_is_needed, struct core *k)
