@@ -1,5 +1,5 @@
 # Alerting rules for Prometheus (rule_files), explained in docs/alerts.md. `page`: somebody gets up; `ticket`: somebody looks in the morning.
-# All nodes report the same about a service, unless one is cut off. So most rules take the best value of all nodes; the one on coord_service_health takes the worst.
+# All nodes report the same about a service, unless one is cut off. So most rules take the best value of all nodes; CoordServiceCritical takes the worst.
 groups:
   - name: coord
     rules:
@@ -24,6 +24,13 @@ groups:
         annotations:
           summary: "{{ $labels.service }}: if its primary is lost now, nothing moves by itself"
           action: "coordctl why {{ $labels.service }}"
+      - alert: CoordServiceWarning
+        expr: min by (service) (coord_service_health) == 1 and max by (service) (coord_failover_possible) == 1
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.service }}: a failover would start, but status has a warning, and it may not work"
+          action: "coordctl status {{ $labels.service }}"
       - alert: CoordOperationWaits
         expr: max by (service) (coord_operation_active) == 1
         for: 5m

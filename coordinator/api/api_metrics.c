@@ -99,7 +99,7 @@ static void health(FILE *out, const struct api *api, const struct api_node *node
                       (int)judgement.health);
     }
     head(out, "coord_failover_possible", "gauge",
-         "1 while the service would move by itself if its primary were lost now; 0 also at a node that knows no "
+         "1 while a failover would start by itself if its primary were lost now; 0 also at a node that knows no "
          "leader.");
     for (unsigned i = 0; i < s->service_end; i++)
         if (s->services[i].present)

@@ -8,6 +8,7 @@ tests:
       - { series: 'coord_service_health{service="app",instance="a"}', values: '0x30' }
       - { series: 'coord_leader_known{instance="a"}', values: '1x30' }
       - { series: 'coord_failover_possible{service="app",instance="a"}', values: '1x30' }
+      - { series: 'coord_service_health{service="new",instance="a"}', values: '1x30' }
       - { series: 'coord_failover_possible{service="new",instance="a"}', values: '0x30' }
       - { series: 'coord_service_mode{service="new",mode="shadow",instance="a"}', values: '1x30' }
       - { series: 'coord_standby_ready{service="app",site="site-b",instance="a"}', values: '1x30' }
@@ -17,6 +18,7 @@ tests:
       - { series: 'coord_leads{instance="a"}', values: '1x30' }
     alert_rule_test: &nobody
       - { eval_time: 25m, alertname: CoordServiceCritical }
+      - { eval_time: 25m, alertname: CoordServiceWarning }
       - { eval_time: 25m, alertname: CoordNoLeader }
       - { eval_time: 25m, alertname: CoordFailoverImpossible }
       - { eval_time: 25m, alertname: CoordStandbyNotReady }
@@ -52,6 +54,20 @@ tests:
             exp_annotations:
               summary: "app: if its primary is lost now, nothing moves by itself"
               action: coordctl why app
+
+  - name: a warning that no gate knows of, such as a broken postgresql.conf at the standby, is a ticket
+    interval: 1m
+    input_series:
+      - { series: 'coord_service_health{service="app",instance="a"}', values: '1x30' }
+      - { series: 'coord_failover_possible{service="app",instance="a"}', values: '1x30' }
+    alert_rule_test:
+      - eval_time: 20m
+        alertname: CoordServiceWarning
+        exp_alerts:
+          - exp_labels: { severity: ticket, service: app }
+            exp_annotations:
+              summary: "app: a failover would start, but status has a warning, and it may not work"
+              action: coordctl status app
 
   - name: a failover of seconds pages nobody and leaves a ticket; one that waits does page
     interval: 1m
