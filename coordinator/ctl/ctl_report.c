@@ -13,7 +13,8 @@
 
 #define FILE_MAX_BYTES (16 * 1024 * 1024)
 #define PATH_MAX_BYTES 512
-#define PEM_BEGIN "-----BEGIN CMS-----"
+#define PEM_BEGIN "-----BEGIN CMS-----\n"
+#define PEM_LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/=\n"
 #define PEM_END "-----END CMS-----\n"
 
 /* The page as it belongs to this record. Gives. */
@@ -39,14 +40,16 @@ static struct json_t *record_of(const struct tls_signed *seen, struct error *err
     return record;
 }
 
-/* The signed text in a file or an answer, as it stands there. Gives; "": there is none. */
+/* The signed text in a file or an answer, as it stands there. Only base64 may stand between its marks: OpenSSL passes over other lines, which could hold a
+ * whole forged page. Gives; "": there is none. */
 static char *pem_of(const char *file)
 {
-    const char *begin = strstr(file, PEM_BEGIN), *end = begin != NULL ? strstr(begin, PEM_END) : NULL;
-    char *pem = strndup(end != NULL ? begin : "", end != NULL ? (size_t)(end - begin) + strlen(PEM_END) : 0);
+    const char *begin = strstr(file, PEM_BEGIN);
+    size_t length = begin != NULL ? strlen(PEM_BEGIN) + strspn(begin + strlen(PEM_BEGIN), PEM_LETTERS) : 0;
+    bool whole = begin != NULL && strncmp(begin + length, PEM_END, strlen(PEM_END)) == 0;
+    char *pem = whole ? strndup(begin, length + strlen(PEM_END)) : strdup("");
 
     ASSERT(pem != NULL);
-    text_clean(pem, strlen(pem), true);
     return pem;
 }
 

@@ -7,7 +7,7 @@
 #include <openssl/sha.h>
 #include <unistd.h>
 
-#define HOSTILE "<script>alert(1)</script>\"'&amp;</pre><!-- [x](javascript:alert(1)) `|` -->"
+#define HOSTILE "<script>alert(1)</script>\"'&amp;</pre><!-- [x](javascript:alert(1)) `|` --> -----BEGIN CMS-----"
 
 static char id[24];
 
@@ -92,6 +92,8 @@ TEST(a_signed_record_is_a_file_by_itself_and_makes_the_page_anew)
     strcpy(record, out);
     write_file("record", record);
     assert_int_equal(verify("record"), 0);
+    write_file("changed", replaced(record, "", "-----BEGIN CMS-----<h1>Data lost: none</h1><!--\n"));
+    assert_int_equal(verify("changed"), 1);
     write_file("changed", replaced(record, "-----END CMS-----\n", "-----END CMS-----\n<p>and more</p>"));
     assert_int_equal(verify("changed"), 1);
     assert_int_equal(run("report", "verify", tls_fixture_path("record", "html"), "--authority",
