@@ -34,7 +34,8 @@ static struct ctl_text lost_text(const struct json_t *move)
         return ctl_format("-");
     if (ctl_is(json_look(move, "operation"), "kind", "switchover"))
         return ctl_format("none");
-    return bytes > 0 ? ctl_report_size(bytes) : ctl_format("%s", bytes == 0 ? "none seen" : "not known");
+    return bytes < 0 ? ctl_format("not known")
+                     : ctl_format("%s seen", bytes > 0 ? ctl_report_size(bytes).text : "none");
 }
 
 /* The summary, for readers who stop after the first lines. */

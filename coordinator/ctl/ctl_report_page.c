@@ -118,9 +118,9 @@ static void say_lost(struct ctl_page *page, const struct json_t *record)
     else
         ctl_page_text(
             page,
-            "Data lost: up to %s of WAL that %s had written and %s had not received. The rows are kept there when "
-            "it becomes a standby (docs/rejoin.md).",
-            ctl_report_size(bytes).text, from, to);
+            "Data lost: %s of WAL that %s was seen to have written and %s had not received, and anything that %s "
+            "wrote after it was last seen. The rows are kept there when it becomes a standby (docs/rejoin.md).",
+            ctl_report_size(bytes).text, from, to, from);
 }
 
 void ctl_report_recovery(struct ctl_page *page, const struct json_t *move, const struct json_t *objective)

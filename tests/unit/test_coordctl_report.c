@@ -197,6 +197,25 @@ TEST(several_reports_are_held_against_each_other)
     assert_says(err, "differ about number 2");
 }
 
+/* Leaves the signed record in `out`. */
+static void sign(const char *record)
+{
+    assert_int_equal(program_run("openssl", record,
+                                 (const char *const[]){ "cms", "-sign", "-nodetach", "-outform", "PEM", "-signer",
+                                                        tls_fixture_path("node", "crt"), "-inkey",
+                                                        tls_fixture_path("node", "key"), NULL }),
+                     0);
+}
+
+TEST(what_was_seen_lost_need_not_be_all)
+{
+    sign("{\"lost_bytes\":1024,\"operation\":{\"past_no_return\":true,\"from\":\"a\",\"to\":\"b\"}}");
+    assert_int_equal(run_with(replaced(out, "", ""), "report", "verify", "-", "--authority",
+                              tls_fixture_path("ca", "crt"), "--format", "html"),
+                     0);
+    assert_says(out, "Data lost: 1KiB of WAL that a was seen to have written and b had not received, and anything ");
+}
+
 TEST(a_kept_file_that_was_taken_out_is_missed)
 {
     char digest[SHA256_TEXT_BYTES] = "0", record[200];
@@ -204,11 +223,7 @@ TEST(a_kept_file_that_was_taken_out_is_missed)
     for (char name[] = "k1"; name[1] <= '3'; name[1]++) {
         (void)snprintf(record, sizeof record, "{\"made_by\":\"c1\",\"made_ms\":%c,\"previous\":\"%s\"}", name[1],
                        digest);
-        assert_int_equal(program_run("openssl", record,
-                                     (const char *const[]){ "cms", "-sign", "-nodetach", "-outform", "PEM", "-signer",
-                                                            tls_fixture_path("node", "crt"), "-inkey",
-                                                            tls_fixture_path("node", "key"), NULL }),
-                         0);
+        sign(record);
         sha256_text(out, digest);
         write_file(name, out);
     }
