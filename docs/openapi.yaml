@@ -965,6 +965,8 @@ components:
             requests_ms: { type: [ integer, "null" ], description: "verdict to the moment when 9 of 10 requests arrived at the new site" }
             total_ms: { type: [ integer, "null" ], description: "verdict to the end" }
         lines: { type: array, items: { $ref: "#/components/schemas/Event" } }
+        lines_forgotten: { type: boolean, description: "later events have pushed some of that time out, so `lines` may lack some" }
+        moves_forgotten: { type: boolean, description: "of a drill: later operations have pushed some of that time out, so its `moves` may lack some" }
         service: { oneOf: [ { $ref: "#/components/schemas/Service" }, { type: "null" } ], description: "as it stands when the report is made" }
         configuration:
           type: [ object, "null" ]

@@ -178,12 +178,15 @@ static void put_move(struct json_t *o, const struct state *s, const struct opera
     json_put(o, "phases", view_phases(op));
 }
 
-static void put_lines(struct json_t *o, const struct state *s,
+/* `id` is the entry that began the operation or the drill. Its events can be gone unless an earlier one is still kept. */
+static void put_lines(struct json_t *o, const struct state *s, operation_id id,
                       bool (*wanted)(const struct event *event, const void *of), const void *of)
 {
-    uint64_t first = s->events.last_number > EVENTS_MAX ? s->events.last_number - EVENTS_MAX : 1;
+    uint64_t first = s->events.last_number > EVENTS_MAX ? s->events.last_number - EVENTS_MAX + 1 : 1;
+    const struct event *oldest = event_get(s, first);
     struct json_t *lines = json_make_array();
 
+    json_put_bool(o, "lines_forgotten", first > 1 && (oldest == NULL || oldest->index >= id));
     for (uint64_t n = first; n <= s->events.last_number; n++)
         if (event_get(s, n) != NULL && wanted(event_get(s, n), of))
             json_append(lines, api_view_event(s, event_get(s, n)));
@@ -221,7 +224,10 @@ static struct json_t *drill_record(const struct api *api, service_id service, co
     }
     json_put(o, "drill", api_view_drill(s, service, api_now_ms(api)));
     json_put(o, "moves", moves);
-    put_lines(o, s, belongs_to_drill, svc);
+    json_put_bool(o, "moves_forgotten",
+                  s->incident_count > INCIDENTS_MAX &&
+                      api_incident(s, INCIDENTS_MAX)->ended_ms >= svc->drill.started_ms);
+    put_lines(o, s, svc->drill.id, belongs_to_drill, svc);
     return o;
 }
 
@@ -234,7 +240,7 @@ struct json_t *api_report(const struct api *api, operation_id id, const char *pr
         struct json_t *o = begin_record(api, op->service, previous);
 
         put_move(o, s, op);
-        put_lines(o, s, belongs, op);
+        put_lines(o, s, id, belongs, op);
         return o;
     }
     for (unsigned i = 0; id != 0 && i < s->service_end; i++)

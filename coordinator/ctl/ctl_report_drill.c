@@ -42,6 +42,7 @@ static struct ctl_text lost_text(const struct json_t *move)
 static void say_result(struct ctl_page *page, const struct json_t *record)
 {
     const struct json_t *moves = json_look(record, "moves"), *drill = drill_of(record);
+    bool forgotten = json_look_bool(record, "moves_forgotten");
     size_t count = 0;
     char text[SENTENCE_MAX_BYTES] = "Clients could not write";
 
@@ -53,7 +54,11 @@ static void say_result(struct ctl_page *page, const struct json_t *record)
             text_add(text, sizeof text, "%s for %s on the way to %s", count++ > 0 ? ", and" : "",
                      ctl_span(closed_ms).text, ctl_word(json_look(move, "operation"), "to"));
     }
-    ctl_page_text(page, "%s.", count > 0 ? text : "The drill has not moved the service");
+    if (forgotten)
+        ctl_page_text(page, "The cluster no longer has all operations of that time, so some of this drill's may be "
+                            "missing here. A report that was kept earlier may have them (docs/reports.md).");
+    if (count > 0 || !forgotten)
+        ctl_page_text(page, "%s.", count > 0 ? text : "The drill has not moved the service");
     for (size_t i = 0; i < json_item_count(moves); i++)
         ctl_report_recovery(page, json_item(moves, i), json_look(record, "objective"));
     if (json_look_bool(drill, "active"))
@@ -123,7 +128,10 @@ static void say_left(struct ctl_page *page, const struct json_t *record)
     }
     if (json_look_bool(drill_of(record), "owes_teardown"))
         text_set(text, sizeof text, "the clone and what uses it: the teardown has not ended yet");
-    ctl_page_fact(page, "left behind", "%s", text[0] != '\0' ? text : "nothing");
+    ctl_page_fact(page, "left behind", "%s",
+                  text[0] != '\0'                             ? text
+                  : json_look_bool(record, "moves_forgotten") ? "not known"
+                                                              : "nothing");
 }
 
 static void say_isolated(struct ctl_page *page, const struct json_t *record)

@@ -345,9 +345,13 @@ static void say_deviations(struct ctl_page *page, const struct json_t *record)
 {
     const struct json_t *gates = json_look(operation_of(record), "overrides"), *lines = json_look(record, "lines");
     char text[SENTENCE_MAX_BYTES] = "Gates that were overridden:";
+    bool forgotten = json_look_bool(record, "lines_forgotten");
     size_t count = 0;
 
     ctl_page_heading(page, "Approvals and deviations");
+    if (forgotten)
+        ctl_page_text(page, "The cluster no longer has all events of that time, so some may be missing here and in the "
+                            "time line. A report that was kept earlier may have them (docs/reports.md).");
     for (size_t i = 0; i < json_item_count(gates); i++)
         text_add(text, sizeof text, " %s", ctl_item(gates, i));
     for (size_t i = 0; i < json_item_count(lines); i++)
@@ -356,7 +360,7 @@ static void say_deviations(struct ctl_page *page, const struct json_t *record)
         ctl_page_text(page, "%s", text);
     if (count > 0)
         say_events(page, record, false);
-    else if (json_item_count(gates) == 0)
+    else if (json_item_count(gates) == 0 && !forgotten)
         ctl_page_text(page, "None: every step went as planned, and no person had to decide anything on the way.");
 }
 

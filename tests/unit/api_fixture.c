@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "core/admission.h"
+#include "core/chain.h"
 #include "core/fsm.h"
 #include "core/leader.h"
 #include "io/clock.h"
@@ -269,6 +270,14 @@ static void hook_try_place(void *ctx, node_id by, const struct site_config *plac
     done(done_ctx, place->port == 5432 ? NULL : &refused);
 }
 
+static void forget_all(struct state *s)
+{
+    for (unsigned i = 0; i < EVENTS_MAX; i++)
+        event_add(s, FACT_NODE_STARTED, SERVICE_NONE, SITE_NONE, 0, "a1");
+    for (unsigned i = 0; i < INCIDENTS_MAX; i++)
+        chain_add(s, &(struct operation){ .service = 1, .ended_ms = s->now_ms });
+}
+
 /* One submission, some turns of the loop later. True when it has ended. */
 static bool serve(struct waiting *w)
 {
@@ -314,6 +323,8 @@ static bool serve(struct waiting *w)
         apply(&bobs);
     }
     apply(w->command);
+    if (child.mode == FIXTURE_BUSY && w->command->kind == COMMAND_SERVICE_SET)
+        forget_all(child.state);
     w->outcome = child.outcome;
     w->done(w->ctx, STATUS_OK, &w->outcome);
     return true;

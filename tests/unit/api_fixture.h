@@ -23,6 +23,7 @@ enum fixture_mode {
     FIXTURE_HALFWAY,   /* READY, but contact to the leader is lost after the second command was sent */
     FIXTURE_CONTENDED, /* READY, but bob adds each new service a moment before whoever wants to */
     FIXTURE_LAGGING,   /* READY, at a follower that applies what was answered 200 ms later */
+    FIXTURE_BUSY,      /* READY; after a pause so much happens that all earlier events and incidents are forgotten */
     FIXTURE_BEHIND,    /* READY, at a follower that never applies what was answered */
 };
 

@@ -57,6 +57,28 @@ TEST(a_move_that_skipped_a_step_is_judged_by_its_database)
     assert_says(out, "  warning  when app moved last, the recovery took ");
 }
 
+TEST(a_report_does_not_take_what_is_forgotten_for_what_never_happened)
+{
+    char drill[24], move[24];
+
+    api_fixture_begin(FIXTURE_BUSY);
+    assert_int_equal(run("drill", "start", "--mode", "switchover", "--confirm", "app", "--no-wait", "--json"), 0);
+    (void)snprintf(drill, sizeof drill, "%d", (int)json_look_int(parsed(), "id", 0));
+    await("incidents", "\"done\"");
+    (void)snprintf(move, sizeof move, "%d",
+                   (int)json_look_int(json_item(json_look(parsed(), "incidents"), 0), "id", 0));
+    assert_int_equal(run("report", drill), 0);
+    assert_null(strstr(out, "The cluster no longer has"));
+    assert_int_equal(run("drill", "stop"), 0);
+    assert_int_equal(run("pause"), 0);
+    assert_int_equal(run("report", move), 0);
+    assert_null(strstr(out, "went as planned"));
+    assert_says(out, "The cluster no longer has all events");
+    assert_int_equal(run("report", drill), 0);
+    assert_null(strstr(out, "has not moved"));
+    assert_says(out, "The cluster no longer has all operations");
+}
+
 TEST(what_blocks_comes_first_and_leaves_nothing)
 {
     api_fixture_begin(FIXTURE_READY);
