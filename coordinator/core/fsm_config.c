@@ -206,11 +206,22 @@ void fsm_name_executor(struct state *s, struct site_view *view, node_id node)
     view->executor_index = node != 0 ? s->applied_index : 0;
 }
 
-/* The service of this name, or a free place for it. */
+static bool has_incidents(const struct state *s, unsigned place)
+{
+    for (uint32_t i = 0; i < s->incident_count && i < INCIDENTS_MAX; i++)
+        if (s->incidents[i].service == place)
+            return true;
+    return false;
+}
+
+/* The service of this name, or a free place for it. Incidents name their service by its place, so a place that has some is taken last. */
 static service_id place_for(const struct state *s, const char *name)
 {
     service_id service = state_service(s, name);
 
+    for (unsigned i = 0; service == SERVICE_NONE && i < SERVICES_MAX; i++)
+        if (!s->services[i].present && !has_incidents(s, i))
+            service = (service_id)i;
     for (unsigned i = 0; service == SERVICE_NONE && i < SERVICES_MAX; i++)
         if (!s->services[i].present)
             service = (service_id)i;

@@ -167,6 +167,19 @@ TEST_ON(a_service_whose_revoked_lease_may_still_be_acted_on_is_not_removed, stru
     assert_accepted(core_remove(k), k);
 }
 
+TEST_ON(a_new_service_does_not_inherit_the_incidents_of_a_removed_one, struct core *k)
+{
+    struct service_config config;
+
+    core_primary(k);
+    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0) && core_abort(k) && core_expire(k) && core_remove(k), k);
+    assert_int_equal(k->state.incident_count, 1);
+    core_config(&config);
+    strcpy(config.name, "billing");
+    assert_accepted(core_configure(k, &config), k);
+    assert_int_not_equal(state_service(&k->state, "billing"), k->state.incidents[0].service);
+}
+
 TEST_ON(a_service_whose_primary_may_go_on_by_promises_is_not_removed, struct core *k)
 {
     core_primary(k);
