@@ -293,7 +293,7 @@ int ctl_report_verify(const struct ctl *ctl)
     for (size_t i = 0; several && i < links.count && exit_code == CTL_OK; i++)
         exit_code = check_link(ctl, &links, &links.all[i]);
     if (several && exit_code == CTL_OK && !ctl->json)
-        ctl_print(ctl, "the chain is whole: no operation that ended between these is missing\n");
+        ctl_print(ctl, "the chain is whole: no operation is missing between those that have a number\n");
     free(links.all);
     return exit_code;
 }

@@ -179,12 +179,31 @@ static bool is_due(const struct kept_reports *k, const struct state *s, operatio
     return ended_ms != 0 && s->now_ms - ended_ms >= KEPT_REPORT_AFTER_MS && !is_there(k, id);
 }
 
+/* When many services move at once, the incidents forget the first operations before their reports are due. Each service still has its last one. A report
+ * that has made room for later ones is not written again. 0: none. */
+static operation_id oldest_pushed_out(const struct kept_reports *k, const struct state *s)
+{
+    operation_id due = 0, after = k->count == KEPT_REPORTS_MAX ? k->ids[0] : 0;
+
+    for (unsigned i = 0; s->incident_count > INCIDENTS_MAX && i < s->service_end; i++) {
+        const struct operation *op = &s->services[i].operation;
+
+        if (op->id > after && (due == 0 || op->id < due) &&
+            op->ended_ms <= s->incidents[s->incident_count % INCIDENTS_MAX].ended_ms &&
+            drill_part_of(op->runbook) != PART_CHECK && is_due(k, s, op->id, op->ended_ms))
+            due = op->id;
+    }
+    return due;
+}
+
 /* The oldest operation whose report is due and missing; a drill comes after its operations. 0: none. */
 static operation_id next_due(const struct kept_reports *k, const struct state *s)
 {
     uint32_t kept = s->incident_count < INCIDENTS_MAX ? s->incident_count : INCIDENTS_MAX;
-    operation_id due = 0;
+    operation_id due = oldest_pushed_out(k, s);
 
+    if (due != 0)
+        return due;
     for (uint32_t back = kept; back > 0; back--) {
         const struct operation *op = &s->incidents[(s->incident_count - back) % INCIDENTS_MAX];
         const struct drill *d = &s->services[op->service].drill;

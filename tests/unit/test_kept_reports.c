@@ -152,6 +152,23 @@ TEST_ON(the_oldest_make_room, struct place *p)
     assert_int_equal(p->kept.ids[0], 2);
 }
 
+TEST_ON(the_loss_of_a_site_with_many_services_leaves_as_many_reports_as_fit, struct place *p)
+{
+    struct state *s = &p->at.core->state;
+
+    for (s->service_end = 0; s->service_end < KEPT_REPORTS_MAX + 2; s->service_end++) {
+        struct service *svc = &s->services[s->service_end];
+
+        svc->present = true;
+        svc->operation = (struct operation){ .id = s->service_end + 1u, .ended_ms = ++s->now_ms };
+        end_operation(p, svc->operation.id);
+    }
+    for (unsigned i = 0; i < KEPT_REPORTS_MAX / INCIDENTS_MAX + 2; i++)
+        live(p, KEPT_REPORT_AFTER_MS);
+    assert_string_not_equal(kept(p, 3), "");
+    assert_int_equal(p->made, KEPT_REPORTS_MAX + 2); /* those that made room are not written again */
+}
+
 TEST_ON(what_fails_is_tried_again_a_minute_later, struct place *p)
 {
     p->unable = true;
