@@ -115,10 +115,12 @@ static void say_waiting(struct following *f, const struct json_t *operation)
     ctl_by_hand(f->ctl, operation);
 }
 
-/* 0 while it goes on, else the exit code + 1. */
+/* 0 while it goes on, else the exit code + 1. A promotion that gives way to the next one ends as `done`, even before its first write. */
 static int look(struct following *f, const struct json_t *operation, int64_t id)
 {
-    const char *state = json_look_text(operation, "state");
+    const struct json_t *canary = ctl_find(json_look(operation, "steps"), "step", "canary");
+    bool done = ctl_is(operation, "state", "done"),
+         given_up = done && canary != NULL && !ctl_is(canary, "state", "done");
 
     if (!f->ctl->json) {
         say_steps(f, operation);
@@ -126,15 +128,16 @@ static int look(struct following *f, const struct json_t *operation, int64_t id)
         say_waiting(f, operation);
         (void)fflush(f->ctl->out);
     }
-    if (state == NULL || (strcmp(state, "done") != 0 && strcmp(state, "aborted") != 0))
+    if (!done && !ctl_is(operation, "state", "aborted"))
         return 0;
     if (f->ctl->json)
         ctl_print_json(f->ctl, operation);
     else
-        ctl_print(f->ctl, "operation %" PRId64 " is %s after %s; the report: coordctl report %" PRId64 "\n", id, state,
+        ctl_print(f->ctl, "operation %" PRId64 " is %s after %s; the report: coordctl report %" PRId64 "\n", id,
+                  given_up ? "given up before the first write" : ctl_word(operation, "state"),
                   ctl_span(json_look_int(operation, "ended_ms", 0) - json_look_int(operation, "started_ms", 0)).text,
                   id);
-    return strcmp(state, "done") == 0 ? CTL_OK + 1 : CTL_FAILED + 1;
+    return done && !given_up ? CTL_OK + 1 : CTL_FAILED + 1;
 }
 
 int ctl_follow(const struct ctl *ctl, int64_t id)

@@ -7,6 +7,7 @@
 
 static int64_t now_us, leader_us; /* the latter: from when on there is a leader again */
 static unsigned asked;
+static const char *operation; /* the answer to each GET */
 
 int64_t __wrap_clock_now_us(void);
 int __wrap_usleep(unsigned span_us);
@@ -33,8 +34,11 @@ enum status __wrap_ctl_request(const struct ctl *ctl, struct http_call_request *
                                             : "{}";
 
     (void)ctl;
-    (void)request;
     (void)err;
+    if (request->body == NULL) {
+        *answer = (struct http_call_answer){ 200, strdup(operation), strlen(operation) };
+        return STATUS_OK;
+    }
     if (asked++ == 0)
         now_us += 10 * SECOND_US;
     *answer = (struct http_call_answer){ strlen(body) > 2 ? 503 : 200, strdup(body), strlen(body) };
@@ -48,6 +52,16 @@ static int apply_with_a_leader_from(int64_t from_us)
     now_us = asked = 0;
     leader_us = from_us;
     return ctl_show_until_known(&ctl, "/v1/config", json_make_object(), NULL);
+}
+
+TEST(a_promotion_whose_site_never_took_a_write_has_failed)
+{
+    const struct ctl ctl = { .out = stdout, .err = stdout };
+
+    operation = "{\"state\": \"done\", \"steps\": [{\"step\": \"canary\", \"state\": \"done\"}]}";
+    assert_int_equal(ctl_follow(&ctl, 7), CTL_OK);
+    operation = "{\"state\": \"done\", \"steps\": [{\"step\": \"canary\", \"state\": \"skipped\"}]}";
+    assert_int_equal(ctl_follow(&ctl, 7), CTL_FAILED);
 }
 
 TEST(the_patience_begins_when_the_leader_is_lost)
