@@ -198,5 +198,9 @@ int main(int argc, char **argv)
         return CTL_USAGE;
     code = ctl_dispatch(&ctl, by_option ? NULL : given);
     ctl_remote_destroy(ctl.remote);
-    return fflush(stdout) == 0 ? code : CTL_FAILED;
+    if (fflush(stdout) == 0 && ferror(stdout) == 0)
+        return code;
+    (void)fputs("coordctl: not all could be written to standard output: its disk is full, or its reader has ended\n",
+                stderr);
+    return code != CTL_OK ? code : CTL_FAILED;
 }

@@ -103,6 +103,16 @@ TEST(a_signed_record_is_a_file_by_itself_and_makes_the_page_anew)
     assert_int_equal(verify("report"), 0);
 }
 
+TEST(a_report_that_does_not_fit_on_the_disk_is_an_error)
+{
+    promote("node");
+    assert_int_equal(
+        program_run("sh", "",
+                    (const char *const[]){ "-c", "$0 report $1 --format signed >/dev/full", COORDCTL, id, NULL }),
+        1);
+    assert_says(err, "standard output");
+}
+
 /* Nothing that a person or a program wrote becomes a tag, an attribute or a link. */
 TEST(hostile_text_stays_text)
 {
