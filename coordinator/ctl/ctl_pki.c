@@ -6,6 +6,7 @@
 #include "base/limits.h"
 #include "base/text.h"
 #include "io/pki.h"
+#include "io/tls_identity.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -301,15 +302,17 @@ int ctl_pki_issue(const struct ctl *ctl)
 /* Why a node would refuse the certificate; NULL: it would not. */
 static const char *objection(const struct pki_facts *facts, int64_t now_s)
 {
+    struct tls_identity identity;
+
     if (facts->not_after_s <= now_s)
         return "it has expired";
     if (facts->not_before_s > now_s)
         return "it is not valid yet";
-    if (!facts->authority && facts->uri_count == 0)
-        return "it names no identity (a URI coord:node:ID, coord:operator:NAME or coord:viewer:NAME): good for "
-               "PostgreSQL alone";
     if (facts->uri_count > 1)
         return "it names more than one identity";
+    if (!facts->authority && !tls_identity_parse(facts->uri, strlen(facts->uri), &identity))
+        return "it names no identity (a URI coord:node:ID, coord:operator:NAME or coord:viewer:NAME): good for "
+               "PostgreSQL alone";
     return NULL;
 }
 

@@ -365,8 +365,8 @@ static void clean_copy(char *out, size_t capacity_bytes, const unsigned char *by
 {
     size_t kept = length < capacity_bytes - 1 ? length : capacity_bytes - 1;
 
-    for (size_t i = 0; i < kept; i++)
-        out[i] = bytes[i] < 0x20 || bytes[i] == 0x7f ? '?' : (char)bytes[i];
+    memcpy(out, bytes, kept);
+    text_clean(out, kept, false);
     out[kept] = '\0';
 }
 

@@ -238,6 +238,19 @@ TEST(identities_of_others_are_counted_not_guessed)
     assert_says(program_out, "it names more than one identity");
 }
 
+TEST(an_identity_that_no_node_knows_is_refused_and_steers_no_terminal)
+{
+    struct pki_request odd = request_of("eve", "coord:admin:eve");
+
+    make_authority();
+    assert_int_equal(issue(&odd), STATUS_OK);
+    assert_int_equal(coordctl("pki", "show", at("x.crt")), 1);
+    assert_int_equal(
+        openssl("req", "-x509", "-key", at("x.key"), "-utf8", "-subj", "/CN=a\xc2\x9bz", "-out", at("y.crt")), 0);
+    (void)coordctl("pki", "show", at("y.crt"));
+    assert_says(program_out, " a  z, issued by ");
+}
+
 /* ---- coordctl pki ---- */
 
 TEST(coordctl_makes_a_cluster_without_a_node)
