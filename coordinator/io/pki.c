@@ -33,52 +33,28 @@ static enum status openssl_failed(struct error *err, const char *what)
 
 /* ---- reading files ---- */
 
-static enum status open_to_read(const char *path, FILE **out, struct error *err)
-{
-    *out = fopen(path, "re");
-    if (*out != NULL)
-        return STATUS_OK;
-    return error_set(err, errno == ENOENT ? STATUS_NOT_FOUND : STATUS_FAILED, "%s: %s", path, strerror(errno));
-}
-
 /* An encrypted key is not asked for its passphrase: the terminal belongs to coordctl's own questions. */
-static int no_passphrase(char *buffer, int size, int writing, void *ctx)
-{
-    (void)buffer;
-    (void)size;
-    (void)writing;
-    (void)ctx;
-    return -1;
-}
+static char no_passphrase[] = "";
 
-static enum status read_certificate(const char *path, X509 **out, struct error *err)
+/* Reads the first certificate of the file, or with `certificate` NULL its first key. */
+static enum status read_pem(const char *path, X509 **certificate, EVP_PKEY **key, struct error *err)
 {
-    FILE *file;
-    enum status status = open_to_read(path, &file, err);
+    FILE *file = fopen(path, "re");
+    bool found;
 
-    if (status != STATUS_OK)
-        return status;
-    *out = PEM_read_X509(file, NULL, no_passphrase, NULL);
+    if (file == NULL)
+        return error_set(err, errno == ENOENT ? STATUS_NOT_FOUND : STATUS_FAILED, "%s: %s", path, strerror(errno));
+    if (certificate != NULL)
+        found = PEM_read_X509(file, certificate, NULL, no_passphrase) != NULL;
+    else
+        found = PEM_read_PrivateKey(file, key, NULL, no_passphrase) != NULL;
     (void)fclose(file); /* read only: nothing can be lost */
     ERR_clear_error();
-    if (*out == NULL)
-        return error_set(err, STATUS_INVALID, "%s: holds no certificate in PEM format", path);
-    return STATUS_OK;
-}
-
-static enum status read_key(const char *path, EVP_PKEY **out, struct error *err)
-{
-    FILE *file;
-    enum status status = open_to_read(path, &file, err);
-
-    if (status != STATUS_OK)
-        return status;
-    *out = PEM_read_PrivateKey(file, NULL, no_passphrase, NULL);
-    (void)fclose(file);
-    ERR_clear_error();
-    if (*out == NULL)
-        return error_set(err, STATUS_INVALID, "%s: holds no private key in PEM format without a passphrase", path);
-    return STATUS_OK;
+    if (found)
+        return STATUS_OK;
+    return error_set(err, STATUS_INVALID, "%s: holds no %s", path,
+                     certificate != NULL ? "certificate in PEM format"
+                                         : "private key in PEM format without a passphrase");
 }
 
 /* ---- what a certificate holds ---- */
@@ -343,9 +319,9 @@ enum status pki_issue(const char *authority_certificate, const char *authority_k
     ASSERT(request->uri != NULL || request->host_count > 0);
     status = check_request(request, err);
     if (status == STATUS_OK)
-        status = read_certificate(authority_certificate, &issuer, err);
+        status = read_pem(authority_certificate, &issuer, NULL, err);
     if (status == STATUS_OK)
-        status = read_key(authority_key, &signer, err);
+        status = read_pem(authority_key, NULL, &signer, err);
     if (status == STATUS_OK)
         status = judge_authority(authority_certificate, authority_key, issuer, signer, request->not_before_s, err);
     if (status == STATUS_OK) {
@@ -361,11 +337,12 @@ enum status pki_issue(const char *authority_certificate, const char *authority_k
 
 /* ---- reading ---- */
 
-static void clean_copy(char *out, size_t capacity_bytes, const unsigned char *bytes, size_t length)
+static void clean_copy(char *out, size_t capacity_bytes, const ASN1_STRING *value)
 {
-    size_t kept = length < capacity_bytes - 1 ? length : capacity_bytes - 1;
+    size_t length = (size_t)ASN1_STRING_length(value), kept = length < capacity_bytes - 1 ? length : capacity_bytes - 1;
 
-    memcpy(out, bytes, kept);
+    if (kept > 0)
+        memcpy(out, ASN1_STRING_get0_data(value), kept);
     text_clean(out, kept, false);
     out[kept] = '\0';
 }
@@ -373,11 +350,9 @@ static void clean_copy(char *out, size_t capacity_bytes, const unsigned char *by
 static void common_name(const X509_NAME *name, char *out, size_t capacity_bytes)
 {
     int place = X509_NAME_get_index_by_NID(name, NID_commonName, -1);
-    const ASN1_STRING *value = place >= 0 ? X509_NAME_ENTRY_get_data(X509_NAME_get_entry(name, place)) : NULL;
 
-    out[0] = '\0';
-    if (value != NULL)
-        clean_copy(out, capacity_bytes, ASN1_STRING_get0_data(value), (size_t)ASN1_STRING_length(value));
+    if (place >= 0)
+        clean_copy(out, capacity_bytes, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(name, place)));
 }
 
 static void add_host(struct pki_facts *out, const char *text)
@@ -400,7 +375,7 @@ static void read_name(struct pki_facts *out, const GENERAL_NAME *name)
             add_host(out, text);
         return;
     }
-    clean_copy(text, sizeof text, ASN1_STRING_get0_data(value), (size_t)ASN1_STRING_length(value));
+    clean_copy(text, sizeof text, value);
     if (type == GEN_DNS) {
         add_host(out, text);
     } else if (strncmp(text, coord_scheme, sizeof coord_scheme - 1) == 0) {
@@ -434,7 +409,7 @@ static void read_numbers(struct pki_facts *out, const X509 *certificate)
 enum status pki_read(const char *path, struct pki_facts *out, struct error *err)
 {
     X509 *certificate = NULL;
-    enum status status = read_certificate(path, &certificate, err);
+    enum status status = read_pem(path, &certificate, NULL, err);
 
     memset(out, 0, sizeof *out);
     if (status != STATUS_OK)
