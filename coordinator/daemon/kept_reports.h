@@ -9,7 +9,7 @@
 
 #include <uv.h>
 
-#define KEPT_REPORTS_MAX 200u
+#define KEPT_REPORTS_MAX (2u * SERVICES_MAX) /* the loss of a site with every service, and the way back */
 #define KEPT_REPORT_AFTER_MS INT64_C(300000)
 #define KEPT_REPORT_RETRY_MS INT64_C(60000)
 

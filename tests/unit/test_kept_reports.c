@@ -137,13 +137,18 @@ TEST_ON(a_drill_is_kept_and_the_chain_goes_on_from_it_after_a_restart, struct pl
     assert_string_equal(kept(p, 9), expected);
 }
 
-TEST_ON(the_oldest_make_room, struct place *p)
+static void end_operations(struct place *p, operation_id first, operation_id last)
 {
-    for (operation_id id = 1; id <= KEPT_REPORTS_MAX + 1; id++) {
+    for (operation_id id = first; id <= last; id++) {
         end_operation(p, id);
-        if (id % INCIDENTS_MAX == 0 || id > KEPT_REPORTS_MAX)
+        if (id % INCIDENTS_MAX == 0 || id == last)
             live(p, KEPT_REPORT_AFTER_MS);
     }
+}
+
+TEST_ON(the_oldest_make_room, struct place *p)
+{
+    end_operations(p, 1, KEPT_REPORTS_MAX + 1);
     assert_string_equal(kept(p, 1), "");
     assert_string_not_equal(kept(p, 2), "");
     assert_string_not_equal(kept(p, KEPT_REPORTS_MAX + 1), "");
@@ -152,20 +157,23 @@ TEST_ON(the_oldest_make_room, struct place *p)
     assert_int_equal(p->kept.ids[0], 2);
 }
 
-TEST_ON(the_loss_of_a_site_with_many_services_leaves_as_many_reports_as_fit, struct place *p)
+TEST_ON(the_loss_of_a_site_with_many_services_leaves_a_report_of_each, struct place *p)
 {
     struct state *s = &p->at.core->state;
 
-    for (s->service_end = 0; s->service_end < KEPT_REPORTS_MAX + 2; s->service_end++) {
+    for (s->service_end = 0; s->service_end < SERVICES_MAX; s->service_end++) {
         struct service *svc = &s->services[s->service_end];
 
         svc->present = true;
         svc->operation = (struct operation){ .id = s->service_end + 1u, .ended_ms = ++s->now_ms };
         end_operation(p, svc->operation.id);
     }
-    for (unsigned i = 0; i < KEPT_REPORTS_MAX / INCIDENTS_MAX + 2; i++)
+    for (unsigned i = 0; i < SERVICES_MAX / INCIDENTS_MAX + 2; i++)
         live(p, KEPT_REPORT_AFTER_MS);
-    assert_string_not_equal(kept(p, 3), "");
+    assert_int_equal(p->made, SERVICES_MAX);
+    assert_string_not_equal(kept(p, 1), "");
+    end_operations(p, SERVICES_MAX + 1, KEPT_REPORTS_MAX + 2);
+    assert_string_equal(kept(p, 2), "");
     assert_int_equal(p->made, KEPT_REPORTS_MAX + 2); /* those that made room are not written again */
 }
 
