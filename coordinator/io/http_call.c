@@ -167,6 +167,10 @@ static void set_up(struct call *call, const struct curl_slist *headers)
         (void)curl_easy_setopt(easy, CURLOPT_XFERINFOFUNCTION, on_progress);
         (void)curl_easy_setopt(easy, CURLOPT_XFERINFODATA, call);
         (void)curl_easy_setopt(easy, CURLOPT_NOPROGRESS, 0L);
+        /* A stream from a site that is lost would look like one in which nothing happens. The kernel gives up after nine probes. */
+        (void)curl_easy_setopt(easy, CURLOPT_TCP_KEEPALIVE, 1L);
+        (void)curl_easy_setopt(easy, CURLOPT_TCP_KEEPIDLE, 1L);
+        (void)curl_easy_setopt(easy, CURLOPT_TCP_KEEPINTVL, 1L);
     }
     /* io/tls verifies the server by our authority and its coord: identity, not by its host name or the system's authorities. */
     (void)curl_easy_setopt(easy, CURLOPT_SSL_CTX_FUNCTION, on_tls);
