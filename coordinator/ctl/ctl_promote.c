@@ -260,8 +260,8 @@ int ctl_rejoin(const struct ctl *ctl)
 
 /* ---- switchover and failback ---- */
 
-/* Waits until the site could take over, and prints each new obstacle. */
-static bool await_ready(const struct ctl *ctl, const char *site, int64_t patience_ms)
+/* Waits until the site could take over, and prints each new obstacle. Returns an exit code; -1: the patience has ended, and nothing was said of that. */
+static int await_ready(const struct ctl *ctl, const char *site, int64_t patience_ms)
 {
     int64_t began_us = clock_now_us();
     char said[200] = "";
@@ -271,10 +271,13 @@ static bool await_ready(const struct ctl *ctl, const char *site, int64_t patienc
         int exit_code;
         struct json_t *answer = ctl_call(ctl, ctl_service_path(ctl, "").text, NULL, &exit_code);
         const struct json_t *found = ctl_find(json_look(answer, "sites"), "site", site);
-        const char *obstacle = ctl_word_or(found, "obstacle", "its server must first become a standby of the primary");
+        const char *obstacle =
+            ctl_word_or(found, "obstacle",
+                        ctl_is(found, "role", "standby") ? "it has not caught up with the primary"
+                                                         : "its server must first become a standby of the primary");
 
         if (answer == NULL)
-            return false; /* it was said why */
+            return exit_code; /* it was said why */
         ready = json_look_bool(found, "ready");
         if (!ready && !ctl->json && strcmp(said, obstacle) != 0) {
             ctl_print(ctl, "waits until %s is ready: %s\n", site, obstacle);
@@ -285,7 +288,7 @@ static bool await_ready(const struct ctl *ctl, const char *site, int64_t patienc
         if (!ready)
             (void)usleep(FOLLOW_MS * 1000);
     }
-    return ready;
+    return ready ? CTL_OK : -1;
 }
 
 static int move(const struct ctl *ctl, const char *from, const char *to)
@@ -294,7 +297,7 @@ static int move(const struct ctl *ctl, const char *from, const char *to)
 
     if (exit_code != CTL_OK || ctl->dry_run || ctl->no_wait || ctl->json || strcmp(from, to) == 0)
         return exit_code;
-    if (await_ready(ctl, from, WHOLE_MS))
+    if (await_ready(ctl, from, WHOLE_MS) == CTL_OK)
         ctl_print(ctl, "%s is a standby, and could take over\n", from);
     else
         ctl_print(ctl, "the service has moved, and %s is not a standby yet: see docs/rejoin.md\n", from);
@@ -315,10 +318,12 @@ int ctl_switchover(const struct ctl *ctl)
     text_set(from, sizeof from, "%s", ctl_word(answer, "primary"));
     text_set(to, sizeof to, "%s", home ? ctl_word(answer, "home") : ctl->operands[0]);
     json_free(answer);
-    if (home && !ctl->dry_run && strcmp(from, to) != 0 &&
-        !await_ready(ctl, to, ctl->timeout_ms > 0 ? ctl->timeout_ms : HOME_MS_DEFAULT))
+    if (!home || ctl->dry_run || strcmp(from, to) == 0)
+        return move(ctl, from, to);
+    exit_code = await_ready(ctl, to, ctl->timeout_ms > 0 ? ctl->timeout_ms : HOME_MS_DEFAULT);
+    if (exit_code < 0)
         return ctl_fail(ctl, STATUS_TIMED_OUT, "docs/rejoin.md", "%s is not ready, so nothing was moved", to);
-    return move(ctl, from, to);
+    return exit_code == CTL_OK ? move(ctl, from, to) : exit_code;
 }
 
 /* ---- one request, and one line of answer ---- */

@@ -7,7 +7,7 @@
 
 static int64_t now_us, leader_us; /* the latter: from when on there is a leader again */
 static unsigned asked;
-static const char *operation; /* the answer to each GET */
+static const char *operation; /* the answer to the next GET; after it the node is gone */
 
 int64_t __wrap_clock_now_us(void);
 int __wrap_usleep(unsigned span_us);
@@ -34,9 +34,11 @@ enum status __wrap_ctl_request(const struct ctl *ctl, struct http_call_request *
                                             : "{}";
 
     (void)ctl;
-    (void)err;
+    if (request->body == NULL && operation == NULL)
+        return error_set(err, STATUS_UNREACHABLE, "it takes no connection");
     if (request->body == NULL) {
         *answer = (struct http_call_answer){ 200, strdup(operation), strlen(operation) };
+        operation = NULL;
         return STATUS_OK;
     }
     if (asked++ == 0)
@@ -62,6 +64,14 @@ TEST(a_promotion_whose_site_never_took_a_write_has_failed)
     assert_int_equal(ctl_follow(&ctl, 7), CTL_OK);
     operation = "{\"state\": \"done\", \"steps\": [{\"step\": \"canary\", \"state\": \"skipped\"}]}";
     assert_int_equal(ctl_follow(&ctl, 7), CTL_FAILED);
+}
+
+TEST(a_failback_whose_node_is_gone_says_that_and_not_that_it_has_waited)
+{
+    const struct ctl ctl = { .out = stdout, .err = stdout, .socket_path = "", .command = "failback", .service = "app" };
+
+    operation = "{\"primary\": \"site-b\", \"home\": \"site-a\"}";
+    assert_int_equal(ctl_switchover(&ctl), CTL_UNREACHABLE);
 }
 
 TEST(the_patience_begins_when_the_leader_is_lost)
