@@ -51,7 +51,7 @@ bool fsm_drill_part_refused(const struct service *svc, const struct command_oper
 void fsm_drill_part_began(struct state *s, struct service *svc);
 /* A step of a drill's runbook has used up its attempts. Nobody is asked: a drill may run while nobody watches. */
 void fsm_drill_step_failed(struct service *svc, struct step_run *run);
-/* These update the drill: after each entry, and when an operation has begun or ended. */
+/* These update the drill: after each entry, and when an operation has begun, or has ended or was aborted. */
 void fsm_drill_follow(struct state *s, struct service *svc);
 void fsm_drill_operation_began(struct state *s, struct service *svc);
 void fsm_drill_operation_ended(struct state *s, struct service *svc);

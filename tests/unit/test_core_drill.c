@@ -290,6 +290,16 @@ TEST_ON(a_stopped_simulation_delays_no_real_failover, struct core *k)
     assert_int_equal(gates_check(&k->state, APP, B, OPERATION_FAILOVER, 0, k->now_ms) & (1u << GATE_LOCKOUT), 0);
 }
 
+TEST_ON(an_aborted_simulation_does_not_wait_for_a_standby_that_has_died, struct core *k)
+{
+    simulate_loss(k);
+    assert_accepted(core_step(k, STEP_SEVER, B) && core_heard(k, NODE_B, false) && core_abort(k), k);
+    assert_int_equal(core_operation(k)->state, OPERATION_UNDOING);
+    assert_false(drill_simulates_loss(core_app(k)));
+    assert_int_equal(drill(k)->phase, DRILL_FAILED);
+    assert_accepted(core_grant(k, A, true), k);
+}
+
 static bool stands_down(struct core *k)
 {
     return stand_down_next(&k->state, APP, k->now_ms, &next);
