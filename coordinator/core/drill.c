@@ -8,6 +8,7 @@
 #include "core/command.h"
 #include "core/gates.h"
 #include "core/membership.h"
+#include "core/plan.h"
 #include "core/stand_down.h"
 #include "core/switchover.h"
 #include "core/verdict.h"
@@ -110,6 +111,10 @@ static bool loss_refused(const struct state *s, service_id service, site_id to, 
                  state_site_name(s, svc->primary));
     else if (!svc->lease.enforcement.enforcing)
         text_set(why, capacity_bytes, "PostgreSQL at %s does not enforce the lease", state_site_name(s, svc->primary));
+    else if (!svc->config.accept_vm_pause && !svc->partner.in_sync && plan_machine_serves_others(s, svc))
+        text_set(why, capacity_bytes,
+                 "the failover would wait until the machine at %s is off, and it serves another service",
+                 state_site_name(s, svc->primary));
     else
         return false;
     return true;

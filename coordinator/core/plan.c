@@ -360,8 +360,7 @@ static bool may_serve(const struct service *svc)
     return lease_live(&svc->lease) || (!service_enforced(svc) && !verdict_accuses(svc->views[svc->lease.site].verdict));
 }
 
-/* The same node holds, or last held, the lease of another service that may be serving, so its machine must stay on. */
-static bool serves_others(const struct state *s, const struct service *svc)
+bool plan_machine_serves_others(const struct state *s, const struct service *svc)
 {
     for (unsigned i = 0; i < s->service_end; i++)
         if (s->services[i].present && &s->services[i] != svc && s->services[i].lease.holder == svc->lease.holder &&
@@ -397,7 +396,7 @@ static node_id switches_off(const struct state *s, const struct operation *op)
     for (unsigned i = 0; node == 0 && i < svc->config.site_count; i++)
         if (svc->config.sites[i].site != op->from)
             node = heard_at(s, svc, svc->config.sites[i].site);
-    return serves_others(s, svc) || !can_take_over(s, op) ? 0 : node;
+    return plan_machine_serves_others(s, svc) || !can_take_over(s, op) ? 0 : node;
 }
 
 node_id plan_run_node(const struct state *s, const struct operation *op, const struct step_run *run)

@@ -68,6 +68,9 @@ bool plan_run_due(const struct service *svc, const struct operation *op, const s
  * servers that must be proven stopped or closed. */
 node_id plan_run_node(const struct state *s, const struct operation *op, const struct step_run *run);
 
+/* The lease's holder also holds, or last held, the lease of another service that may be serving, so its machine must stay on. */
+bool plan_machine_serves_others(const struct state *s, const struct service *svc);
+
 /* What an operator can do when a built-in step fails; "": nothing. `from` is the old primary's site. */
 void plan_by_hand(const struct service_config *config, site_id from, enum step step, char *out, size_t capacity_bytes);
 

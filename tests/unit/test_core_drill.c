@@ -386,6 +386,23 @@ TEST_ON(a_machine_that_the_drill_switches_off_has_not_really_failed, struct core
     assert_false(leader_proposes(k, COMMAND_DRILL_STOP));
 }
 
+TEST_ON(no_loss_is_simulated_whose_failover_waits_for_a_machine_that_must_stay_on, struct core *k)
+{
+    struct service *svc = core_app(k);
+    char why[DETAIL_MAX_BYTES];
+
+    text_set(svc->config.sites[A].switch_off_program, NAME_MAX_BYTES, "off-a1");
+    k->state.services[APP + 1] = *svc;
+    k->state.service_end = APP + 2;
+    assert_false(drill_refused(&k->state, APP, DRILL_LOSS, B, why, sizeof why));
+    svc->config.accept_vm_pause = false;
+    assert_true(drill_refused(&k->state, APP, DRILL_LOSS, B, why, sizeof why));
+    assert_non_null(strstr(why, "serves another service"));
+    svc->partner.site = B; /* its sever is a proof that needs no clock */
+    svc->partner.in_sync = true;
+    assert_false(drill_refused(&k->state, APP, DRILL_LOSS, B, why, sizeof why));
+}
+
 TEST_ON(a_site_stands_down_only_while_the_new_primary_serves_undisturbed, struct core *k)
 {
     configure_leave(k);
