@@ -109,7 +109,7 @@ static void judge_move(const struct state *s, struct service *svc)
     const struct operation *op = &svc->operation;
     int64_t recovery_ms = operation_recovery_ms(op);
 
-    if (svc->config.objective_ms != 0 && recovery_ms < 0)
+    if (recovery_ms < 0)
         svc->drill.detail = phrase_of(PHRASE_UNMEASURED, "%s", state_site_name(s, op->to));
     if (svc->config.objective_ms != 0 && recovery_ms > svc->config.objective_ms)
         svc->drill.detail = phrase_of(PHRASE_TOO_SLOW, "%s\t%" PRId64 "\t%" PRIu32, state_site_name(s, op->to),

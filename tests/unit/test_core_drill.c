@@ -213,6 +213,16 @@ TEST_ON(a_skipped_step_spares_the_old_application_and_meets_no_objective, struct
     only_a_person_lets_it_stand_down(k);
 }
 
+TEST_ON(a_skipped_step_fails_a_drill_without_an_objective_too, struct core *k)
+{
+    simulate_loss(k);
+    assert_accepted(core_step(k, STEP_SEVER, B) && core_promote(k, B) && core_skip(k, "dns"), k);
+    finish(k);
+    follow(k, B, A);
+    come_home(k);
+    assert_int_equal(drill(k)->phase, DRILL_FAILED);
+}
+
 TEST_ON(a_late_promotion_by_hand_counts_from_the_loss, struct core *k)
 {
     core_lose_a(k);
