@@ -4,6 +4,7 @@
 #include "action/action.h"
 #include "base/text.h"
 #include "core/drill.h"
+#include "core/stand_down.h"
 #include "io/json.h"
 
 #include <string.h>
@@ -68,6 +69,16 @@ static void compare(const struct takeover_step *drill, const struct takeover_ste
     json_free(theirs);
 }
 
+/* `on_leave` and `on_abort` stop the application, and a teardown may run at the site that has just become the primary. */
+static void compare_with_service(const struct takeover_step *drill, const struct service_config *real, struct yaml *y)
+{
+    for (unsigned i = 0; i < real->takeover_count; i++)
+        compare(drill, &real->takeover[i], real->name, y);
+    for (const struct runbook *book = real->runbooks; book < real->runbooks + real->runbook_count; book++)
+        for (unsigned i = 0; stand_down_is(real, book->name) && i < book->step_count; i++)
+            compare(drill, &book->steps[i], real->name, y);
+}
+
 /* The teardown must be able to remove what a step of drill-isolated makes, and must remove nothing else. */
 static void check_removable(const struct takeover_step *step, const struct action *action, const char *service,
                             bool teardown, struct yaml *y)
@@ -91,10 +102,8 @@ void services_check_drills(const struct services_config *config, const struct se
             const struct takeover_step *step = &runbook->steps[i];
             const struct action *action = action_named(step->action);
 
-            for (const struct service_config *other = config->services; other < config->services + config->count;
-                 other++)
-                for (unsigned k = 0; k < other->takeover_count; k++)
-                    compare(step, &other->takeover[k], other->name, y);
+            for (unsigned k = 0; k < config->count; k++)
+                compare_with_service(step, &config->services[k], y);
             if ((part == PART_ISOLATED || part == PART_TEARDOWN) && action->sound_in_drill != NULL)
                 check_removable(step, action, c->name, part == PART_TEARDOWN, y);
         }

@@ -379,13 +379,16 @@ TEST(the_sample_lacks_a_second_site_and_nothing_else)
 /* A step of a drill of `other`, beside the takeover of `app`. */
 static void expect_of_drill(const char *runbook, const char *step, const char *mistake)
 {
-    char text[sizeof full + 600];
+    char text[sizeof full + 900];
     const char *said;
 
     (void)snprintf(text, sizeof text,
                    "%s    takeover: [ { step: k, action: kubernetes, with: { cluster: c, namespace: shop, apply: a } },"
                    " { step: w, action: route53_sets, with: { zone: Z1, name: '*.shop.test' } } ]\n"
-                   "    runbooks: [ { runbook: %s, steps: [ { step: x, %s } ] } ]\n",
+                   "    on_leave: leave\n    on_abort: undo\n"
+                   "    runbooks: [ { runbook: %s, steps: [ { step: x, %s } ] },"
+                   " { runbook: leave, steps: [ { step: y, action: run, with: { program: stop-app } } ] },"
+                   " { runbook: undo, steps: [ { step: z, action: run, with: { program: cool-app } } ] } ]\n",
                    full, runbook, step);
     said = read_services(services, text, NULL);
     if (mistake[0] == '\0' || strstr(said, mistake) == NULL)
@@ -413,6 +416,8 @@ TEST(a_drill_may_not_name_what_any_service_uses)
                     "points DNS at a site");
     expect_of_drill("drill-teardown", "action: run, with: { program: tidy }, once: true", "leave `once` out");
     expect_of_drill("drill-teardown", "action: run, with: { program: start-app }", "a `program` of its own");
+    expect_of_drill("drill-teardown", "action: run, with: { program: stop-app }", "like step 'y'");
+    expect_of_drill("drill-teardown", "action: run, with: { program: cool-app }", "like step 'z'");
     expect_of_drill("drill-check", "action: kubernetes, with: { cluster: c, namespace: test, apply: a }", "");
     expect_of_drill("drill-check", "action: kubernetes, with: { cluster: c, namespace: shop, apply: a }",
                     "a `namespace` of its own");
