@@ -81,17 +81,23 @@ static int follow(const struct ctl *ctl, int64_t id)
     }
 }
 
+/* Prints the findings on standard error, because standard output is the drill's. */
+static int look_aside(const struct ctl *ctl, size_t *count)
+{
+    struct ctl aside = *ctl;
+
+    aside.out = ctl->err;
+    aside.json = false;
+    return ctl_drill_look(&aside, count);
+}
+
 /* Shows the findings before the drill starts, and asks for confirmation when there are any or when a loss is simulated. */
 static int confirm(const struct ctl *ctl)
 {
-    struct ctl quiet = *ctl;
     size_t count = 0;
     bool loss = strcmp(ctl->mode, "simulated-loss") == 0;
-    int exit_code;
+    int exit_code = look_aside(ctl, &count);
 
-    quiet.out = ctl->err; /* standard output is the drill's */
-    quiet.json = false;
-    exit_code = ctl_drill_look(&quiet, &count);
     if (exit_code != CTL_OK)
         return exit_code;
     if (loss)
@@ -171,8 +177,8 @@ static int check(const struct ctl *ctl)
     else
         ctl_print(ctl, "the check has begun; its result: coordctl drill schedule %s\n", ctl->service);
     json_free(answer);
-    if (exit_code == CTL_OK && !ctl->no_wait && !ctl->json)
-        exit_code = ctl_drill_look(ctl, &count);
+    if (exit_code == CTL_OK && !ctl->no_wait)
+        exit_code = ctl->json ? look_aside(ctl, &count) : ctl_drill_look(ctl, &count);
     return count > 0 ? CTL_FAILED : exit_code;
 }
 

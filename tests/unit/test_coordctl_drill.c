@@ -144,6 +144,15 @@ TEST(a_drill_is_begun_with_open_eyes_looked_at_and_stopped)
     assert_says(err, "no drill is under way");
 }
 
+TEST(a_check_with_findings_is_exit_1_in_json_too)
+{
+    api_fixture_begin(FIXTURE_READY);
+    assert_int_equal(run("pause", "--reason", "kernel update"), 0);
+    assert_int_equal(run("drill", "start", "--mode", "check", "--json"), 1);
+    assert_string_equal(json_look_text(parsed(), "state"), "done");
+    assert_says(err, "BLOCKS   it is paused");
+}
+
 TEST(a_node_that_does_not_answer_is_exit_3)
 {
     assert_int_equal(run("-S", "/nonexistent/s", "drill", "check", "app"), 3);
