@@ -75,7 +75,7 @@ run_inside() { # PROGRAM...
 }
 
 # Kilobytes that may still be used beside DIRECTORY: a tenth of the disk stays free.
-room() { df -Pk "$1" | awk 'NR == 2 { printf "%d\n", $4 - $2 / 10 }'; }
+room() { df -Pk "$1" | awk 'NR == 2 { printf "%.0f\n", $4 - $2 / 10 }'; } # mawk's %d ends at 2 TiB
 
 prepare() {
     local needs has

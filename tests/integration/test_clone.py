@@ -194,6 +194,7 @@ class CloneTest(unittest.TestCase):
     def test_where_the_disk_is_small_or_gets_full_it_is_given_up(self):
         self.refuses("make", "there is no room", environment=self.disk("echo; echo disk 100000000 0 10001000 0% /"))
         self.assert_nothing_left()
+        self.refuses("make", " -9000000000 kB", environment=self.disk("echo; echo disk 90000000000 0 0 0% /"))  # more than 32 bits hold
         fills = self.disk(f"[ -e {self.home}/data/base ] && free=9000000 || free=90000000; echo; echo disk 100000000 0 $free 0% /")
         self.refuses("make", "the disk gets full", environment=fills, rate="1024")
         self.assert_nothing_left()
