@@ -240,7 +240,7 @@ ends() { # CODE
 }
 
 make() {
-    local size as_of
+    local size checkpoint_s as_of
     prepare
     copy_standby
     size=$(du -sm "$copy" | cut -f1)
@@ -248,10 +248,11 @@ make() {
     [ -z "$listen" ] || configure_for_pods
     own_network "$bin/pg_ctl" start -w -t 86400 -D "$copy" -l "$log" -o '-c lease_guard.drill=on' >/dev/null 9<&- ||
         fail "the copy does not start: $(grep -m1 'FATAL\|PANIC' "$log" || tail -1 "$log")"
+    checkpoint_s=$(at_copy 'SELECT extract(epoch FROM checkpoint_time) FROM pg_control_checkpoint()') # perhaps no commit follows the primary's last checkpoint
     [ "$(at_copy 'SELECT pg_promote(true, 3600)')" = t ] || fail "the copy cannot be promoted: $(tail -1 "$log")"
     at_copy 'CREATE SCHEMA coord_drill' || fail "the copy takes no writes"
     [ -z "$listen" ] || open_for_pods
-    as_of=$(at_copy "SELECT coalesce(to_char(pg_last_xact_replay_timestamp() AT TIME ZONE 'UTC', 'HH24:MI:SS'), 'an unknown time')")
+    as_of=$(at_copy "SELECT to_char(greatest(pg_last_xact_replay_timestamp(), to_timestamp($checkpoint_s)) AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS')")
     echo "$size MB as of $as_of UTC, promoted, takes writes: host=$run"
 }
 

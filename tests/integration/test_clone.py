@@ -77,7 +77,7 @@ class CloneTest(unittest.TestCase):
     def test_it_has_the_data_and_takes_writes_and_the_service_does_not_notice(self):
         settings = self.standby.sql("SELECT name, setting FROM pg_settings WHERE source <> 'client' ORDER BY name")
         said = self.clone("make").stdout
-        self.assertIn("promoted, takes writes", said)
+        self.assertRegex(said, r"as of \d{4}-\d\d-\d\d [\d:]{8} UTC, promoted, takes writes")
         self.assertEqual(self.ask("SELECT count(*), current_setting('timezone') FROM orders"), [(100000, "Asia/Tokyo")])
         self.ask("DELETE FROM orders")
         self.primary.sql("INSERT INTO orders VALUES (0)")
