@@ -71,7 +71,7 @@ void fsm_drill_stop(struct state *s, const struct command *c, struct outcome *o)
         if (svc->operation.drill != in->drill || !operation_active(&svc->operation) ||
             drill_part_of(svc->operation.runbook) == PART_TEARDOWN)
             return;
-        if (in->failed && svc->operation.kind == OPERATION_FAILOVER)
+        if (in->failed && svc->operation.kind == OPERATION_FAILOVER && svc->operation.state != OPERATION_PROPOSED)
             svc->operation.drill = 0; /* the service may need the failover, which goes on as a real one */
         else                          /* past the point of no return the abort is refused, and the move goes on */
             (void)fsm_abort(s, svc, c->who, phrase_of(PHRASE_DRILL_STOPPED, ""));

@@ -300,6 +300,16 @@ TEST_ON(a_stopped_simulation_delays_no_real_failover, struct core *k)
     assert_int_equal(gates_check(&k->state, APP, B, OPERATION_FAILOVER, 0, k->now_ms) & (1u << GATE_LOCKOUT), 0);
 }
 
+TEST_ON(a_proposal_that_nobody_approves_stays_practice, struct core *k)
+{
+    core_app(k)->config.mode = MODE_PROPOSE;
+    simulate_loss(k);
+    core_pass(k, DRILL_LOSS_MS + core_app(k)->lease.ttl_ms + 1);
+    assert_true(leader_does(k, COMMAND_DRILL_STOP));
+    assert_int_equal(core_operation(k)->drill, drill(k)->id);
+    assert_int_equal(core_operation(k)->state, OPERATION_ABORTED);
+}
+
 TEST_ON(an_aborted_simulation_does_not_wait_for_a_standby_that_has_died, struct core *k)
 {
     simulate_loss(k);
