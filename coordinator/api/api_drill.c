@@ -138,15 +138,11 @@ static bool choose_site(const struct api_call *c, const char *name, site_id *sit
 
 void api_drill_check(const struct api_call *c)
 {
-    struct api_submission submission = { .command.kind = COMMAND_OPERATION_START,
-                                         .fix = "coordctl status",
-                                         .done = on_check_started };
+    struct api_submission submission = { .fix = "coordctl status", .done = on_check_started };
     struct command_operation_start *start = &submission.command.operation_start;
     struct api_body in;
 
-    *start = (struct command_operation_start){ .service = c->service,
-                                               .kind = OPERATION_RUNBOOK,
-                                               .from = api_state(c->api)->services[c->service].primary };
+    command_start(&submission.command, api_state(c->api), c->service, OPERATION_RUNBOOK, SITE_NONE);
     if (!api_read_body(c, "", "site reason", &in) || !choose_site(c, in.site, &start->to))
         return;
     text_set(start->runbook, sizeof start->runbook, "%s", drill_part_word(PART_CHECK));

@@ -172,9 +172,8 @@ void api_get_plan(const struct api_call *c)
 {
     const struct state *s = api_state(c->api);
     struct api_node self = api_self(c->api);
-    struct json_t *plan;
+    struct json_t *plan = api_view_plan(s, c->service, &self, api_now_ms(c->api));
 
-    plan = api_view_plan(s, c->service, &self, api_now_ms(c->api));
     if (plan != NULL)
         api_answer(c->x, 200, plan);
     else

@@ -147,10 +147,8 @@ bool schedule_next(const struct state *s, service_id service, int64_t now_ms, st
             return true;
         }
         if (check && to != svc->primary && service_site_heard(s, svc, to) && !drill_simulates_loss(svc)) {
-            command_clear(out, COMMAND_OPERATION_START);
-            out->operation_start = (struct command_operation_start){
-                .service = service, .kind = OPERATION_RUNBOOK, .from = svc->primary, .to = to, .reason = "the schedule"
-            };
+            command_start(out, s, service, OPERATION_RUNBOOK, to);
+            (void)text_copy(out->operation_start.reason, DETAIL_MAX_BYTES, "the schedule");
             (void)text_copy(out->operation_start.runbook, NAME_MAX_BYTES, drill_part_word(PART_CHECK));
             return true;
         }
