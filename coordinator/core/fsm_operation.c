@@ -189,6 +189,9 @@ static void start_runbook(struct state *s, struct service *svc, const struct com
     else if (stand_down_is(&svc->config, in->runbook) && in->to == svc->primary)
         fsm_refuse(o, "runbook %s would stop the application at the primary: name another site with --site",
                    in->runbook);
+    else if (drill_part_of(in->runbook) == PART_CHECK && in->to == svc->primary)
+        fsm_refuse(o, "a check tests a site that would take over, and %s is the primary: name another with --site",
+                   state_site_name(s, in->to));
     if (o->status != STATUS_OK)
         return;
     begin_operation(s, svc, c);

@@ -37,6 +37,18 @@ TEST_ON(a_low_score_stops_the_automatic_failover_and_no_person, struct core *k)
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
 }
 
+TEST_ON(a_check_of_the_primary_alone_cannot_clear_what_was_found_at_the_standby, struct core *k)
+{
+    struct command *c;
+
+    score_low(k);
+    c = core_command(k, COMMAND_OPERATION_START);
+    command_start(c, &k->state, APP, OPERATION_RUNBOOK, A);
+    strcpy(c->operation_start.runbook, "drill-check");
+    assert_refused(core_apply(k), k);
+    core_expect_reason(k, "a check tests a site that would take over");
+}
+
 TEST_ON(a_check_that_the_disaster_has_spoiled_stops_nothing, struct core *k)
 {
     score_low(k);
