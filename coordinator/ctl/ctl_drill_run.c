@@ -71,7 +71,8 @@ static int follow(const struct ctl *ctl, int64_t id)
         if (ended)
             exit_code = exit_of(drill);
         json_free(answer);
-        if (ended || (answer != NULL && !mine))
+        if (ended ||
+            exit_code == CTL_FAILED) /* a node that is away may come back; a service that was removed does not */
             return exit_code;
         if (operation != 0 && operation != followed && !ctl->json) {
             (void)ctl_follow(ctl, operation); /* the drill's state tells the result */

@@ -37,7 +37,8 @@ enum status __wrap_ctl_request(const struct ctl *ctl, struct http_call_request *
     if (request->body == NULL && operation == NULL)
         return error_set(err, STATUS_UNREACHABLE, "it takes no connection");
     if (request->body == NULL) {
-        *answer = (struct http_call_answer){ 200, strdup(operation), strlen(operation) };
+        *answer = (struct http_call_answer){ strstr(operation, "not_found") != NULL ? 404 : 200, strdup(operation),
+                                             strlen(operation) };
         operation = NULL;
         return STATUS_OK;
     }
@@ -72,6 +73,15 @@ TEST(a_failback_whose_node_is_gone_says_that_and_not_that_it_has_waited)
 
     operation = "{\"primary\": \"site-b\", \"home\": \"site-a\"}";
     assert_int_equal(ctl_switchover(&ctl), CTL_UNREACHABLE);
+}
+
+TEST(a_drill_is_not_followed_for_ever_once_its_service_is_removed)
+{
+    const struct ctl ctl = { .out = stdout, .err = stdout, .socket_path = "", .service = "app", .mode = "isolated" };
+
+    asked = 1; /* the drill begins at once */
+    operation = "{\"status\": \"not_found\", \"message\": \"no service app\"}";
+    assert_int_equal(ctl_drill_start(&ctl), CTL_FAILED);
 }
 
 TEST(the_patience_begins_when_the_leader_is_lost)
