@@ -1,6 +1,7 @@
 /* One round: close the guard and ask for its status (STATUS), then check that it enforces and stands in our directory (PEER, HOLDS). If any of that
- * fails: look at the directory itself (DECIDE), kill orphans (KILLED), and stop the server if the caller asked for that (STOP, after sealing). Without a
- * proof another round begins after a short pause, until the deadline, whose error names the last obstacle.
+ * fails: look at the directory itself (DECIDE), kill orphans (KILLED), and stop the server if the caller asked for that (STOP, after sealing). An empty
+ * directory is sealed and then looked at again (SEALED). Without a proof another round begins after a short pause, until the deadline, whose error names
+ * the last obstacle.
  * A check also asks PostgreSQL what it would preload. The single control flow is fence_step(). */
 #include "fencing/local_fence.h"
 
@@ -24,10 +25,10 @@ enum fence_phase {
     PEER,   /* and reports it so */
     HOLDS,  /* and stands in our directory */
     DECIDE, /* what the directory itself says */
-    PROVEN, /* every instance is proven; now the next start must be safe */
+    PROVEN, /* every instance is proven */
     STOP,   /* the directory was sealed, or SIGQUIT was sent */
     KILLED,
-    LAST
+    SEALED
 };
 
 enum preloaded { PRELOAD_ASKED, PRELOAD_YES, PRELOAD_NO, PRELOAD_UNKNOWN }; /* of a check */
@@ -48,6 +49,7 @@ struct local_fence {
     struct guard_answer answer;
     struct data_dir_state state; /* read only in DECIDE, right after an inspection */
     struct error answer_err;     /* of the last guard answer or job */
+    bool sealed;                 /* an empty directory was sealed right before this round */
     bool stop_ordered;           /* SIGQUIT was sent */
     int64_t stop_us;
     bool ending;
@@ -166,6 +168,7 @@ static void job_begin(struct local_fence *f, enum fence_phase next, enum data_di
 static void pause_begin(struct local_fence *f)
 {
     f->phase = ROUND;
+    f->sealed = false;
     timer_set(&f->pause, on_pause, PAUSE_MS);
 }
 
@@ -298,6 +301,8 @@ static void step_decide(struct local_fence *f)
                 "server's, or coordd is not in PostgreSQL's PID and IPC namespaces",
                 f->request.data_dir);
             pause_begin(f);
+        } else if (!f->sealed && !f->request.check_only) {
+            job_begin(f, SEALED, DATA_DIR_SEAL, 0); /* a server that starts before the seal may take writes */
         } else {
             prove_all(f, 0);
         }
@@ -333,14 +338,12 @@ static void check_preloaded(struct local_fence *f)
     fence_end(f);
 }
 
-/* Every instance is proven. The directory must also be sealed against a read-write start; a running server has done that itself. */
+/* Every instance is proven, and the directory is sealed against a read-write start; a running server has done that itself. */
 static void step_proven(struct local_fence *f)
 {
     if (f->request.check_only)
         check_preloaded(f);
-    else if (f->result.running == 0)
-        job_begin(f, LAST, DATA_DIR_SEAL, 0);
-    else if (f->request.stop)
+    else if (f->result.running != 0 && f->request.stop)
         job_begin(f, STOP, DATA_DIR_SEAL, 0);
     else
         fence_end(f);
@@ -354,9 +357,9 @@ static void step_stop(struct local_fence *f)
         fence_end(f);
         return;
     }
-    if (f->stop_ordered) {
-        f->phase = ROUND;
-        fence_step(f);
+    f->sealed = f->phase == SEALED;
+    if (f->sealed || f->stop_ordered) {
+        step_round(f);
         return;
     }
     f->stop_ordered = true;
@@ -400,17 +403,13 @@ static void fence_step(struct local_fence *f)
         step_proven(f);
         return;
     case STOP:
+    case SEALED:
         step_stop(f);
         return;
     case KILLED:
         if (f->answer_err.status != STATUS_OK)
             f->obstacle = f->answer_err;
         pause_begin(f);
-        return;
-    case LAST:
-        if (f->answer_err.status != STATUS_OK)
-            f->err = f->answer_err;
-        fence_end(f);
         return;
     }
 }

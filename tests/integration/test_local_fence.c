@@ -396,6 +396,23 @@ TEST(a_running_server_without_a_guard_is_stopped_when_asked)
     pg_server_signal_wait(&plain, SIGKILL);
 }
 
+/* The fence has looked at an empty directory, and coordd stalls while a service manager starts the server. */
+TEST(a_server_that_starts_before_the_seal_is_stopped_too)
+{
+    struct local_fence_request request = {
+        .data_dir = plain.data_dir, .guard_socket = "", .epoch = 9, .stop = true, .timeout_ms = PATIENCE_MS
+    };
+    struct outcome o = { .ended = false };
+
+    shell("rm %s/standby.signal", plain.data_dir);
+    (void)local_fence_begin(&loop, &request, on_fenced, &o);
+    pg_server_start(&plain, true);
+    loop_until(&loop, &o.ended);
+    expect(&o, STATUS_OK);
+    assert_false(accepts_a_write(&plain));
+    pg_server_signal_wait(&plain, SIGKILL);
+}
+
 TEST(a_missing_directory_is_an_error)
 {
     struct pg_server nowhere = { .data_dir = "/tmp/test-pg-nowhere" };
