@@ -129,6 +129,46 @@ TEST(a_sever_that_broke_off_before_its_reload_is_reversed)
     pg_server_await(&standby, "SELECT status FROM pg_stat_wal_receiver", "streaming");
 }
 
+static void pause_replay(const struct pg_server *s)
+{
+    (void)pg_server_sql(s, "SELECT pg_wal_replay_pause()");
+    pg_server_await(s, "SELECT pg_get_wal_replay_pause_state()", "paused");
+}
+
+/* A syntax error makes PostgreSQL ignore the reload. That must not stop a failover, and must not lose a write (docs/safety.md, Promotion). */
+TEST(a_standby_that_connects_again_after_its_sever_keeps_what_it_confirmed)
+{
+    static struct pg_server deaf;
+    struct session_result frozen;
+    char sql[200];
+    pid_t receiver;
+
+    pg_server_create_standby(&deaf, "deaf", &primary);
+    (void)pg_server_sql(&deaf, "ALTER SYSTEM SET wal_retrieve_retry_interval = '100ms'");
+    (void)pg_server_sql(&deaf, "SELECT pg_reload_conf()");
+    pg_server_await(&deaf, "SHOW wal_retrieve_retry_interval", "100ms");
+    pg_server_configure(&deaf, "this is no setting\n");
+    pause_replay(&deaf); /* meanwhile it asks for no new receiver, as if the primary were cut off */
+    receiver = (pid_t)strtol(pg_server_sql(&deaf, "SELECT pid FROM pg_stat_wal_receiver"), NULL, 10);
+    assert_true(receiver > 0 && kill(receiver, SIGTERM) == 0);
+    frozen = sever(&deaf, "", STATUS_OK);
+    (void)pg_server_sql(&deaf, "SELECT pg_wal_replay_resume()");
+    pg_server_await(&deaf, "SELECT status FROM pg_stat_wal_receiver", "streaming");
+
+    pause_replay(&deaf); /* the new rows are flushed there, and not replayed */
+    (void)pg_server_sql(&primary, "CREATE TABLE confirmed AS SELECT generate_series(1, 1000)");
+    (void)snprintf(sql, sizeof sql, "SELECT pg_last_wal_receive_lsn() >= '%s'",
+                   pg_server_sql(&primary, "SELECT pg_current_wal_flush_lsn()"));
+    pg_server_await(&deaf, sql, "t");
+    assert_string_equal(pg_server_sql(&deaf, "SELECT to_regclass('confirmed') IS NULL"), "t");
+    assert_true(position_of(&deaf).position.lsn > frozen.position.lsn);
+
+    assert_false(ends(promote_begin(at(&deaf)), STATUS_OK).receiver_running);
+    assert_string_equal(pg_server_sql(&deaf, "SELECT count(*) FROM confirmed"), "1000");
+    pg_server_signal_wait(&deaf, SIGQUIT);
+    assert_int_equal(unlink(saved_path), 0);
+}
+
 TEST(a_position_is_awaited_for_the_given_time_and_at_a_standby_only)
 {
     int64_t begun_us = clock_now_us();
