@@ -54,6 +54,21 @@ enum power fence_program_reads(const struct child_result *result)
     return result->exit_code == 0 && strstr(result->output, "Status: ON") != NULL ? POWER_ON : POWER_UNKNOWN;
 }
 
+void fence_program_said(const struct allowed_program *program, const struct child_result *result, char *out,
+                        size_t capacity_bytes)
+{
+    char errors[CHILD_OUTPUT_MAX + 1];
+
+    text_set(errors, sizeof errors, "%s", result->errors);
+    for (unsigned i = 0; i < program->option_count; i++) {
+        const char *option = program->options[i], *value = strchr(option, '=') + 1;
+
+        for (const char *at = strstr(result->errors, option); at != NULL; at = strstr(at + 1, option))
+            memset(errors + (at - result->errors) + (value - option), '*', strlen(value));
+    }
+    child_last_words(&(struct child_result){ .output = result->output, .errors = errors }, out, capacity_bytes);
+}
+
 /* FNV-1a of the line, in lower case. A line with spaces is a placeholder, such as "To Be Filled By O.E.M.". */
 static machine_id machine_named(const char *line)
 {

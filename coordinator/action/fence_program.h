@@ -16,6 +16,9 @@ struct child *fence_program_ask(uv_loop_t *loop, const struct child_config *conf
                                 child_cb done, void *ctx);
 /* The power state in an answer to `status`. The exit code is not enough: 2 means "off", but also that the agent did not understand its arguments. */
 enum power fence_program_reads(const struct child_result *result);
+/* As child_last_words, without the values of the options. A ClusterLabs agent quotes an option that it does not know, which may be a misspelt secret. */
+void fence_program_said(const struct allowed_program *program, const struct child_result *result, char *out,
+                        size_t capacity_bytes);
 
 /* The machine that an answer to `status` is about: its line "Machine: ID", else the option `plug` of fence_aws. 0: not known. */
 machine_id fence_program_machine(const struct allowed_program *program, const struct child_result *result);

@@ -56,7 +56,7 @@ static void on_status(void *ctx, const struct child_result *result, const struct
 
     m->child = NULL;
     m->named[m->place - 1] = fence_program_machine(program, result);
-    child_last_words(result, said, sizeof said);
+    fence_program_said(program, result, said, sizeof said);
     text_set(why, WHY_MAX_BYTES, "%s",
              err != NULL                                    ? err->text
              : fence_program_reads(result) != POWER_UNKNOWN ? ""

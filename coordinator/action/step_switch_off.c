@@ -72,7 +72,7 @@ static void on_ended(void *ctx, const struct child_result *result, const struct 
     if (err != NULL) {
         step_failed(o->a, "%s", err->text);
     } else if (!succeeded(d->phase, result)) {
-        child_last_words(result, said, sizeof said);
+        fence_program_said(d->program, result, said, sizeof said);
         step_failed(o->a, "%s %s ended with %d: %s", d->program->name, orders[d->phase], result->exit_code, said);
     } else if (astray != NULL) {
         step_failed(o->a, "%s %s", d->program->name, astray);

@@ -33,6 +33,11 @@ void a_machine_is_off_when_its_fence_agent_reads_that_back(void **state)
           .word_count = 3,
           .run = { "/bin/sh", "-c", "[ $1 = off ] || { echo usage >&2; exit 2; }" } },
         { .name = "no-answer", .word_count = 3, .run = { "/bin/sh", "-c", "echo Connection timed out >&2; exit 1" } },
+        { .name = "misspelt", /* says what a ClusterLabs agent says of an option that it does not know */
+          .word_count = 3,
+          .run = { "/bin/sh", "-c", "echo \"Ignoring unknown option '$(tail -1)'\" >&2; exit 1" },
+          .option_count = 1,
+          .options = { "tokn=hunter2" } },
         { .name = "hanging", .word_count = 2, .run = { "/usr/bin/tail", "-f" } },
     };
     struct site_config *site = &state_now.services[0].config.sites[SITE_A];
@@ -50,6 +55,8 @@ void a_machine_is_off_when_its_fence_agent_reads_that_back(void **state)
     must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "wrong-use status ended with 2: usage");
     switches_off("no-answer");
     must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "no-answer status ended with 1: Connection timed out");
+    switches_off("misspelt");
+    must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "Ignoring unknown option 'tokn=*******'");
     switches_off("hanging");
     must_fail(node_b_hasty, STEP_SWITCH_OFF, SITE_A, "hanging status");
     switches_off("wrapper");

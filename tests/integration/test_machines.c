@@ -16,7 +16,9 @@ static struct allowed allowed = {
     .programs = { { .name = "own", .word_count = 1, .run = { "/bin/false" } },
                   { .name = "off-a",
                     .word_count = 3,
-                    .run = { "/bin/sh", "-c", "echo Connection timed out >&2; exit 1" } },
+                    .run = { "/bin/sh", "-c", "echo $(tail -1): Connection timed out >&2; exit 1" },
+                    .option_count = 1,
+                    .options = { "tokn=hunter2" } },
                   { .name = "off-c",
                     .word_count = 3,
                     .run = { "/bin/sh", "-c", "[ $1 = status ] && echo Status: ON Machine: i-0123456789abcdef0" } },
@@ -67,8 +69,9 @@ TEST(one_that_does_not_answer_is_told_before_it_is_needed)
         (void)uv_run(&loop, UV_RUN_ONCE);
         machines_lack(m, on_lack, NULL);
     }
-    assert_string_equal(lacks, "app: a failover could not switch site-a off: Connection timed out; mend /bin/sh: ask "
-                               "it for the status here (docs/switch-off.md)\n");
+    assert_string_equal(
+        lacks, "app: a failover could not switch site-a off: tokn=*******: Connection timed out; mend /bin/sh: ask "
+               "it for the status here (docs/switch-off.md)\n");
     svc->lease = (struct lease){ .site = C, .enforcement = { .instance = 1, .machine = 7 } };
     while (strstr(lacks, "site-c off: its agent points at another machine") == NULL) {
         lacks[0] = '\0';
