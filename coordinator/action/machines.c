@@ -45,6 +45,22 @@ static bool is_needed(const struct machines *m, const char *program)
     return false;
 }
 
+/* Is `program` the first agent of another site, whose primary holds a live lease? An outlet may be off while the machine runs. */
+static bool ends_a_live_primary(const struct machines *m, const char *program)
+{
+    const struct state *s = m->config.state(m->config.ctx);
+    site_id own = m->config.own(m->config.ctx);
+
+    for (const struct service *svc = s->services; svc < s->services + s->service_end; svc++) {
+        const struct site_config *at = service_config_site(&svc->config, svc->lease.site);
+
+        if (at != NULL && lease_live(&svc->lease) && is_ours(svc, own, at, program) &&
+            text_equal(at->switch_off_program, program))
+            return true;
+    }
+    return false;
+}
+
 static void go_on(struct machines *m);
 
 static void on_status(void *ctx, const struct child_result *result, const struct error *err)
@@ -62,6 +78,8 @@ static void on_status(void *ctx, const struct child_result *result, const struct
              : fence_program_reads(result) != POWER_UNKNOWN ? ""
              : said[0] != '\0'                              ? said
                                                             : "the agent says neither ON nor OFF");
+    if (fence_program_reads(result) == POWER_OFF && ends_a_live_primary(m, program->name))
+        text_set(why, WHY_MAX_BYTES, "the agent says OFF while the primary runs: it points at another machine");
     m->failing = m->failing || why[0] != '\0';
     if (was_well && why[0] != '\0' && m->closed == NULL)
         log_event(LOG_LEVEL_WARNING, "fence_agent_fails", "program=%s reason=%s fix=%s", program->name, why,

@@ -20,7 +20,7 @@ struct machines_config { /* all borrowed until closed */
 };
 
 struct machines *machines_create(const struct machines_config *config);
-/* Calls `emit` for each site whose agent failed, or named the wrong machine, when it was last asked. */
+/* Calls `emit` for each site whose agent failed, named the wrong machine or called a running primary off, when it was last asked. */
 void machines_lack(const struct machines *m, action_lack emit, void *ctx);
 /* `closed` fires once, later; `m` is gone then. */
 void machines_close(struct machines *m, void (*closed)(void *ctx), void *ctx);

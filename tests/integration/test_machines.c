@@ -12,7 +12,7 @@ static struct state *applied;
 static char lacks[1000];
 
 static struct allowed allowed = {
-    .program_count = 4,
+    .program_count = 7,
     .programs = { { .name = "own", .word_count = 1, .run = { "/bin/false" } },
                   { .name = "off-a",
                     .word_count = 3,
@@ -22,7 +22,10 @@ static struct allowed allowed = {
                   { .name = "off-c",
                     .word_count = 3,
                     .run = { "/bin/sh", "-c", "[ $1 = status ] && echo Status: ON Machine: i-0123456789abcdef0" } },
-                  { .name = "reset", .word_count = 1, .run = { "/bin/false" } } }
+                  { .name = "down", .word_count = 3, .run = { "/bin/sh", "-c", "echo Status: OFF; exit 2" } },
+                  { .name = "stale", .word_count = 3, .run = { "/bin/sh", "-c", "echo Status: OFF; exit 2" } },
+                  { .name = "reset", .word_count = 1, .run = { "/bin/false" } },
+                  { .name = "pdu", .word_count = 1, .run = { "/bin/false" } } }
 };
 
 static const struct state *state_now(void *ctx)
@@ -43,10 +46,20 @@ static void on_lack(void *ctx, const struct service_config *service, const struc
     text_add(lacks, sizeof lacks, "%s: %s; %s\n", service->name, lack->what, lack->fix);
 }
 
+/* Runs the agents until `lacks` has this text. */
+static void await_lack(const struct machines *m, const char *text)
+{
+    while (strstr(lacks, text) == NULL) {
+        lacks[0] = '\0';
+        (void)uv_run(&loop, UV_RUN_ONCE);
+        machines_lack(m, on_lack, NULL);
+    }
+}
+
 TEST(one_that_does_not_answer_is_told_before_it_is_needed)
 {
     static const char *const programs[] = { "off-a", "own", "off-c" };
-    struct service *svc = &applied->services[0];
+    struct service *svc = &applied->services[0], *other = svc + 1;
     const struct machines_config config = { .loop = &loop,
                                             .child = { .supervise_path = SUPERVISE_PATH },
                                             .allowed = &allowed,
@@ -55,7 +68,7 @@ TEST(one_that_does_not_answer_is_told_before_it_is_needed)
     struct machines *m = machines_create(&config);
     bool closed = false;
 
-    applied->service_end = 1;
+    applied->service_end = 2;
     svc->present = true;
     text_set(svc->config.name, NAME_MAX_BYTES, "app");
     svc->config.site_count = 3;
@@ -65,19 +78,22 @@ TEST(one_that_does_not_answer_is_told_before_it_is_needed)
         text_set(svc->config.sites[i].switch_off_program, NAME_MAX_BYTES, "%s", programs[i]);
     }
     text_set(svc->config.sites[B].watchdog_program, NAME_MAX_BYTES, "reset");
-    while (lacks[0] == '\0') {
-        (void)uv_run(&loop, UV_RUN_ONCE);
-        machines_lack(m, on_lack, NULL);
-    }
+    text_set(svc->config.sites[A].switch_off_else[0], NAME_MAX_BYTES, "pdu");
+    svc->config.sites[A].switch_off_else_count = 1;
+    *other = *svc;
+    other->lease = (struct lease){ .state = LEASE_LIVE, .site = A };
+    text_set(other->config.name, NAME_MAX_BYTES, "other");
+    text_set(other->config.sites[A].switch_off_program, NAME_MAX_BYTES, "stale");
+    text_set(other->config.sites[C].switch_off_program, NAME_MAX_BYTES, "down"); /* a standby's machine may be off */
+    await_lack(m, "app: ");
     assert_string_equal(
         lacks, "app: a failover could not switch site-a off: tokn=*******: Connection timed out; mend /bin/sh: ask "
                "it for the status here (docs/switch-off.md)\n");
     svc->lease = (struct lease){ .site = C, .enforcement = { .instance = 1, .machine = 7 } };
-    while (strstr(lacks, "site-c off: its agent points at another machine") == NULL) {
-        lacks[0] = '\0';
-        (void)uv_run(&loop, UV_RUN_ONCE);
-        machines_lack(m, on_lack, NULL);
-    }
+    await_lack(m, "site-c off: its agent points at another machine");
+    await_lack(m, "site-b off");
+    assert_says(lacks, "site-a off: the agent says OFF while the primary runs");
+    assert_null(strstr(lacks, "other: a failover could not switch site-c"));
     machines_close(m, set_flag, &closed); /* while the next one is asked */
     while (!closed)
         (void)uv_run(&loop, UV_RUN_ONCE);
