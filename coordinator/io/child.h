@@ -5,8 +5,8 @@
  * The process must ignore SIGPIPE: a program may end without reading its input.
  *
  * Happy path: spawn, feed stdin, collect output, the program exits, `done` gets its exit code. Processes that it left in the background live on (a
- * start script's application). Only a deadline, a cancel or coordd's death kills the group and every descendant that left the group: SIGTERM, then
- * SIGKILL after `grace_ms`. */
+ * start script's application), but get SIGPIPE if they write to the program's output. Only a deadline, a cancel or coordd's death kills the group and
+ * every descendant that left the group: SIGTERM, then SIGKILL after `grace_ms`. */
 #ifndef COORD_IO_CHILD_H
 #define COORD_IO_CHILD_H
 
