@@ -90,13 +90,13 @@ static void print_items(const struct printer *p, const struct field *f, const ch
     }
 }
 
-/* An optional record that is absent is all zero (base/field.h), so its first member is. */
+/* An optional record that is absent is all zero (base/field.h). */
 static bool is_absent(const struct field *f, const char *at)
 {
-    const struct field *first = &f->record->fields[0];
-
-    return !f->required &&
-           (first->type == FIELD_TEXT ? at[first->offset] == '\0' : field_load(first, at + first->offset) == 0);
+    for (size_t i = 0; i < f->size; i++)
+        if (at[i] != 0)
+            return false;
+    return !f->required;
 }
 
 static void print_field(const struct printer *p, const struct field *f, const char *out)

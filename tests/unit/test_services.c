@@ -31,7 +31,7 @@ static const char full[] =
     "      - runbook: restore\n        steps:\n"
     "          - { step: beside, action: run, with: { program: restore } }\n"
     "          - { step: back, action: run, with: { program: copy }, after: [ beside ], approve: true }\n"
-    "  - name: other\n    primary: site-b\n    sites:\n"
+    "  - name: other\n    primary: site-b\n    drills: { switchover: monthly, move_day: sunday }\n    sites:\n"
     "      - { site: site-a, postgres: { host: 10.0.0.1 } }\n      - { site: site-b, postgres: { host: 10.0.0.2 } }\n";
 
 static struct services_config the_services, *services = &the_services;
