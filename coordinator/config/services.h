@@ -37,8 +37,8 @@ const char *services_offline_name(void *ctx, site_id site);
 char *services_print(const struct services_config *config, const struct services_context *context);
 
 /* Calls `emit` for each value that differs between two configurations of one service, with its path ("services/app/sites/site-b/postgres/host").
- * `before` or `after` is NULL for a service that is added or removed; `emit` gets NULL for a value that is absent. Returns the number of
- * differences. */
+ * `before` or `after` is NULL for a service that is added or removed; `emit` gets NULL for a value that is absent. Items that have changed
+ * places in a list differ too. Returns the number of differences. */
 typedef void (*services_change)(void *ctx, const char *path, const char *before, const char *after);
 size_t service_diff(const struct service_config *before, const struct service_config *after,
                     const struct services_context *context, services_change emit, void *ctx);

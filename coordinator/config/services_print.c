@@ -190,17 +190,43 @@ static const char *value_at(const char *list, const char *path)
     return NULL;
 }
 
+/* The two paths lie in two items of one list, which have changed places. */
+static void emit_order(const char *first, const char *second, services_change emit, void *ctx)
+{
+    char list[PATH_MAX_BYTES], was[PATH_MAX_BYTES], is[PATH_MAX_BYTES];
+    int item = 0, first_bytes, second_bytes;
+
+    for (int i = 0; first[i] != '\0' && first[i] == second[i]; i++)
+        if (first[i] == '/')
+            item = i + 1;
+    first_bytes = (int)strcspn(first + item, "/");
+    second_bytes = (int)strcspn(second + item, "/");
+    text_set(list, sizeof list, "%.*s", item - 1, first);
+    text_set(was, sizeof was, "%.*s before %.*s", first_bytes, first + item, second_bytes, second + item);
+    text_set(is, sizeof is, "%.*s before %.*s", second_bytes, second + item, first_bytes, first + item);
+    emit(ctx, list, was, is);
+}
+
 size_t service_diff(const struct service_config *before, const struct service_config *after,
                     const struct services_context *context, services_change emit, void *ctx)
 {
     char *old = flatten(before, context), *new = flatten(after, context);
+    const char *last_path = NULL, *last_value = new; /* of the last path that both have */
     size_t differences = 0;
 
     for (const char *path = old; *path != '\0'; path = next(next(path))) {
         const char *value = value_at(new, path);
 
-        if (value != NULL && text_equal(value, next(path)))
-            continue;
+        if (value != NULL) {
+            if (value < last_value) {
+                emit_order(last_path, path, emit, ctx);
+                differences++;
+            }
+            last_path = path;
+            last_value = value;
+            if (text_equal(value, next(path)))
+                continue;
+        }
         emit(ctx, path, next(path), value);
         differences++;
     }

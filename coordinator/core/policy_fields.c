@@ -233,8 +233,8 @@ static const struct field service_fields[] = {
     FIELD(service_config, tier, "tier", INT, .min = 1, .max = 9, .fallback = "1",
           .help = "Which service moves first when a site with several is lost; 1 is the most critical."),
     FIELD(service_config, primary, "primary", SITE, .required = true, .shape = &shape_name, .example = "site-a",
-          .help = "The site that is granted the first lease. After that the cluster tracks the primary itself and "
-                  "ignores this key."),
+          .help = "The site that is granted the first lease. After that the cluster tracks the primary itself, and "
+                  "this key only says where `coordctl failback` goes."),
     FIELD(service_config, accept_vm_pause, "accept_vm_pause", BOOL, .fallback = "false",
           .help = "A hypervisor that pauses or reverts a guest may freeze the guest's clock. true accepts that risk; "
                   "an asynchronous service on virtual machines must do so before mode auto."),
@@ -256,7 +256,7 @@ static const struct field service_fields[] = {
     FIELD(service_config, drills, "drills", RECORD, .record = &drills_record,
           .help = "The schedule of drills (docs/drills.md)."),
     FIELD_LIST(service_config, sites, site_count, "sites", RECORDS, .required = true, .record = &site_record, .min = 2,
-               .help = "The sites where the service can run."),
+               .help = "The sites where the service can run. Of standbys that are equally fit, the first is promoted."),
     FIELD_LIST(service_config, takeover, takeover_count, "takeover", RECORDS, .record = &takeover_record, .min = -1,
                .example = "",
                .help = "The steps that follow the first write at the new site: how clients find the site, how the "

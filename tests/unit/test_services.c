@@ -150,6 +150,22 @@ TEST(a_difference_names_every_path_that_changed_and_no_other)
     free(after);
 }
 
+/* Of two standbys that are equally fit, the first is promoted. */
+TEST(another_order_is_a_difference)
+{
+    struct services_context context = { { services_offline_site, services_offline_name, &offline, action_records() },
+                                        NULL };
+    struct service_config *before = &services->services[0], *after = &services->services[1];
+    struct changes changes = { "" };
+
+    expect_services(full, "");
+    *after = *before;
+    after->sites[0] = before->sites[1];
+    after->sites[1] = before->sites[0];
+    assert_int_equal(service_diff(before, after, &context, note_change, &changes), 1);
+    assert_string_equal(changes.text, "services/app/sites: site-a before site-b -> site-b before site-a\n");
+}
+
 TEST(a_timing_rule_that_does_not_hold_is_named_with_its_numbers)
 {
     const struct raft_timing slow = { .heartbeat_ms = 500, .election_ms = 3000 };
