@@ -325,6 +325,7 @@ static void take_file(const struct api_call *c, const struct apply_request *in, 
 void api_config_apply(const struct api_call *c)
 {
     const char *dry_run = http_parameter(c->request, "dry_run");
+    bool dry = dry_run != NULL && text_equal(dry_run, "1"), real = dry_run != NULL && text_equal(dry_run, "0");
     struct apply_request *in = calloc(1, sizeof *in);
     struct error err = ERROR_NONE;
     struct json_t *body = json_read(c->request->body, c->request->body_bytes, &err);
@@ -338,8 +339,10 @@ void api_config_apply(const struct api_call *c)
         api_refuse(c->x, STATUS_INVALID, NULL, "%s", err.text);
     else if (in->force[0] != '\0' && !text_equal(in->force, "address"))
         api_refuse(c->x, STATUS_INVALID, NULL, "force: expected address, got '%s'", in->force);
+    else if (c->request->parameter_count != (dry || real ? 1 : 0)) /* a misspelt dry run must not apply the file */
+        api_refuse(c->x, STATUS_INVALID, NULL, "the query may only be dry_run=1 or dry_run=0");
     else
-        take_file(c, in, dry_run != NULL && strcmp(dry_run, "1") == 0);
+        take_file(c, in, dry);
     json_free(body);
     free(in);
 }

@@ -54,6 +54,16 @@ TEST(a_file_is_applied_whole_or_not_at_all)
     assert_int_equal(json_look_int(answer, "version", 0), 6); /* one removed, one changed, and `app` left alone */
 }
 
+TEST(a_dry_run_that_is_misspelt_applies_nothing)
+{
+    api_fixture_begin(FIXTURE_READY);
+    assert_int_equal(send("/v1/config/apply?dry_run=true", SERVICE("app", "2MiB", "1", "5432"), ""), 400);
+    assert_int_equal(send("/v1/config/apply?dryRun=1", SERVICE("app", "2MiB", "1", "5432"), ""), 400);
+    expect_version(1);
+    assert_int_equal(send("/v1/config/apply?dry_run=0", SERVICE("app", "2MiB", "1", "5432"), ""), 200);
+    expect_version(2);
+}
+
 TEST(who_was_faster_is_named_and_how_far_it_went)
 {
     api_fixture_begin(FIXTURE_CONTENDED);
