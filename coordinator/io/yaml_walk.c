@@ -269,6 +269,15 @@ static void unknown_key(struct yaml *y, const struct record *record, const char 
         yaml_mistake(y, place, "unknown key '%.40s'; expected one of %s", key, list);
 }
 
+/* NULL for an alias and for a text with a NUL, too: libfyaml would not see that such a key stands twice. */
+static const char *key_text(struct fy_node *node)
+{
+    const char *text =
+        node != NULL && fy_node_is_scalar(node) && !fy_node_is_alias(node) ? fy_node_get_scalar0(node) : NULL;
+
+    return text != NULL && strlen(text) == fy_node_get_scalar_length(node) ? text : NULL;
+}
+
 static void walk_mapping(struct yaml *y, const struct record *record, struct fy_node *node, struct place place,
                          const char *where, char *out)
 {
@@ -286,7 +295,7 @@ static void walk_mapping(struct yaml *y, const struct record *record, struct fy_
     while ((pair = fy_node_mapping_iterate(node, &cursor)) != NULL) {
         struct fy_node *key_node = fy_node_pair_key(pair);
         struct place key_place = yaml_place(y, key_node, place);
-        const char *key = key_node != NULL && fy_node_is_scalar(key_node) ? fy_node_get_scalar0(key_node) : NULL;
+        const char *key = key_text(key_node);
         const struct field *field = key != NULL ? record_field(record, key) : NULL;
 
         if (key == NULL) {
