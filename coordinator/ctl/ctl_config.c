@@ -1,5 +1,7 @@
 #include "ctl/ctl.h"
 
+#include "base/text.h"
+
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -62,12 +64,27 @@ static void await_first_entry(const struct ctl *ctl)
     }
 }
 
+/* JSON carries only UTF-8: the node would get a '?' in place of any other byte, and apply that. */
+static int check_utf8(const struct ctl *ctl, const char *name, const char *text)
+{
+    unsigned line = 1;
+
+    for (size_t left = strlen(text), length; left > 0; left -= length, text += length) {
+        length = text_character_bytes(text, left);
+        if (length == 0)
+            return ctl_fail(ctl, STATUS_INVALID, NULL, "%s:%u: byte 0x%02x is no UTF-8 text", name, line,
+                            (unsigned char)*text);
+        line += *text == '\n';
+    }
+    return CTL_OK;
+}
+
 int ctl_apply(const struct ctl *ctl)
 {
     const char *command = ctl->command;
     const char *target =
         ctl->dry_run || strcmp(command, "diff") == 0 ? "/v1/config/apply?dry_run=1" : "/v1/config/apply";
-    const char *file = ctl->file != NULL ? ctl->file : ctl->operands[0];
+    const char *file = ctl->file != NULL ? ctl->file : ctl->operands[0], *name;
     struct json_t *body;
     char *yaml, *end;
     int exit_code = CTL_OK;
@@ -77,10 +94,16 @@ int ctl_apply(const struct ctl *ctl)
     yaml = ctl_read_file(ctl, file, FILE_MAX_BYTES, &exit_code);
     if (yaml == NULL)
         return exit_code;
+    name = strcmp(file, "-") == 0 ? "standard input" : file;
+    exit_code = check_utf8(ctl, name, yaml);
+    if (exit_code != CTL_OK) {
+        free(yaml);
+        return exit_code;
+    }
     body = json_make_object();
     json_put_text(body, "yaml", yaml);
     free(yaml);
-    json_put_text(body, "file", strcmp(file, "-") == 0 ? "standard input" : file);
+    json_put_text(body, "file", name);
     if (ctl->base != NULL) {
         json_put_int(body, "base_version", strtoll(ctl->base, &end, 10));
         if (*end != '\0' || ctl->base[0] == '\0') {

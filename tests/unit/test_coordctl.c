@@ -354,6 +354,8 @@ TEST(a_services_file_is_compared_and_applied)
     assert_says(err, "mistakes; nothing was changed\n");
     assert_int_equal(run_with("services: 1\n", "apply", "-f", "-"), 1);
     assert_says(err, " 1 mistake; nothing was changed\n");
+    assert_int_equal(run_with("services: []\n# M\xfcller\n", "apply", "-f", "-", "--dry-run"), 1); /* Latin-1 */
+    assert_says(err, "standard input:2: byte 0xfc is no UTF-8 text");
     assert_int_equal(run("apply", "-f", "/nonexistent.yaml"), 1);
     (void)unlink(path);
 }
