@@ -258,6 +258,11 @@ const struct tls_identity *channel_peer(const struct channel *c)
     return c->tls != NULL ? tls_peer(c->tls) : NULL;
 }
 
+enum status channel_check_again(const struct channel *c, const struct tls_context *tls, struct error *err)
+{
+    return c->tls != NULL ? tls_check_again(c->tls, tls, err) : STATUS_OK;
+}
+
 bool channel_host(const struct channel *c, char out[ADDRESS_TEXT_MAX])
 {
     struct sockaddr_storage peer = { 0 };

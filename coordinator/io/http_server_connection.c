@@ -250,11 +250,25 @@ const llhttp_settings_t http_parser_settings = { .on_message_begin = on_message_
                                                  .on_body = on_body,
                                                  .on_message_complete = on_message_complete };
 
+/* Closes a connection whose authority has been taken out of our file. Otherwise a thief could keep the connection, and its rights, for ever. */
+static bool still_believed(struct connection *c)
+{
+    struct error err = ERROR_NONE;
+
+    if (channel_check_again(c->channel, c->listener->tls, &err) == STATUS_OK)
+        return true;
+    http_server_refused(c->server, c->address, err.text);
+    http_connection_close(c);
+    return false;
+}
+
 /* Hands the complete request to the handler, which may answer at once. */
 static void dispatch(struct connection *c)
 {
     struct http_exchange *x;
 
+    if (!still_believed(c))
+        return;
     c->target.text[c->target_bytes] = '\0';
     if (strlen(c->target.text) != c->target_bytes || !http_target_parse(&c->target)) {
         refuse(c, 400, "the path or query is malformed");
@@ -422,7 +436,7 @@ void http_stream_write(struct http_exchange *exchange, const void *data, size_t 
     struct connection *c = exchange->connection;
     char size[24];
 
-    if (c->phase == CLOSING || exchange->head || data_bytes == 0)
+    if (c->phase == CLOSING || exchange->head || data_bytes == 0 || !still_believed(c))
         return; /* on_gone is on its way */
     if (channel_queue_bytes(c->channel) + data_bytes > HTTP_BACKLOG_MAX_BYTES) {
         http_connection_close(c);

@@ -288,6 +288,21 @@ bool tls_ended(const struct tls *t)
     return t->ended;
 }
 
+enum status tls_check_again(const struct tls *t, const struct tls_context *c, struct error *err)
+{
+    X509 *peer = SSL_get0_peer_certificate(t->ssl);
+    char text[TLS_IDENTITY_TEXT_MAX_BYTES];
+    int code;
+
+    if (peer == NULL || SSL_get_SSL_CTX(t->ssl) == c->ssl)
+        return STATUS_OK;
+    code = tls_verify_timeless(c, peer, SSL_get_peer_cert_chain(t->ssl), NULL);
+    if (code == X509_V_OK)
+        return STATUS_OK;
+    return error_set(err, STATUS_REFUSED, "the certificate it has shown (%s) is no longer accepted: %s",
+                     tls_identity_text(&t->peer, text), verify_text(code));
+}
+
 const struct tls_identity *tls_peer(const struct tls *t)
 {
     static const struct tls_identity nobody = { .kind = TLS_NOBODY };

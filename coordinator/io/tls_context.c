@@ -221,34 +221,44 @@ static enum status load_authority(struct tls_context *c, struct error *err)
     return err->status;
 }
 
+int tls_verify_timeless(const struct tls_context *c, X509 *certificate, STACK_OF(X509) * chain, int64_t *end_s)
+{
+    X509_STORE_CTX *check = X509_STORE_CTX_new();
+    int code = X509_V_OK;
+
+    ASSERT(check != NULL);
+    ASSERT(X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(c->ssl), certificate, chain) == 1);
+    X509_STORE_CTX_set_flags(check, X509_V_FLAG_NO_CHECK_TIME);
+    if (X509_verify_cert(check) != 1) {
+        code = X509_STORE_CTX_get_error(check);
+        ASSERT(code != X509_V_OK);
+    } else if (end_s != NULL) {
+        const STACK_OF(X509) *way = X509_STORE_CTX_get0_chain(check);
+        *end_s = INT64_MAX;
+        for (int i = sk_X509_num(way) > 1 ? 1 : 0; i < sk_X509_num(way); i++) {
+            int64_t one_s = seconds_of(X509_get0_notAfter(sk_X509_value(way, i)));
+            if (one_s < *end_s)
+                *end_s = one_s;
+        }
+    }
+    X509_STORE_CTX_free(check);
+    ERR_clear_error();
+    return code;
+}
+
 /* Checks that a peer which trusts our authority would accept our certificate. Ignores the time: an expired certificate is loaded, so that the node
  * runs and can report the problem. */
 static enum status check_own(struct tls_context *c, struct error *err)
 {
     X509 *own = SSL_CTX_get0_certificate(c->ssl);
     STACK_OF(X509) *chain = NULL;
-    X509_STORE_CTX *check = X509_STORE_CTX_new();
+    int code;
 
-    ASSERT(check != NULL);
     ASSERT(SSL_CTX_get0_chain_certs(c->ssl, &chain) == 1);
-    ASSERT(X509_STORE_CTX_init(check, SSL_CTX_get_cert_store(c->ssl), own, chain) == 1);
-    X509_STORE_CTX_set_flags(check, X509_V_FLAG_NO_CHECK_TIME);
-    if (X509_verify_cert(check) != 1) {
-        error_set(err, STATUS_INVALID, "certificate %s is not of the authority in %s: %s", c->paths[FILE_CERTIFICATE],
-                  c->paths[FILE_AUTHORITY], X509_verify_cert_error_string(X509_STORE_CTX_get_error(check)));
-    } else {
-        const STACK_OF(X509) *way = X509_STORE_CTX_get0_chain(check);
-        c->validity.authority_end_s = INT64_MAX;
-        for (int i = sk_X509_num(way) > 1 ? 1 : 0; i < sk_X509_num(way); i++) {
-            int64_t end_s = seconds_of(X509_get0_notAfter(sk_X509_value(way, i)));
-            if (end_s < c->validity.authority_end_s)
-                c->validity.authority_end_s = end_s;
-        }
-    }
-    X509_STORE_CTX_free(check);
-    ERR_clear_error();
-    if (err->status != STATUS_OK)
-        return err->status;
+    code = tls_verify_timeless(c, own, chain, &c->validity.authority_end_s);
+    if (code != X509_V_OK)
+        return error_set(err, STATUS_INVALID, "certificate %s is not of the authority in %s: %s",
+                         c->paths[FILE_CERTIFICATE], c->paths[FILE_AUTHORITY], X509_verify_cert_error_string(code));
     if (X509_check_purpose(own, X509_PURPOSE_SSL_CLIENT, 0) != 1 ||
         (c->identity.kind == TLS_NODE && X509_check_purpose(own, X509_PURPOSE_SSL_SERVER, 0) != 1))
         return error_set(err, STATUS_INVALID, "certificate %s: its (extended) key usage forbids it to be a client's%s",

@@ -28,6 +28,10 @@ struct tls_context {
 /* False: the certificate does not have exactly one coord: URI, or that URI is malformed. */
 bool tls_identity_of(X509 *certificate, struct tls_identity *out);
 
+/* X509_V_OK, or why no authority of `c` vouches for the certificate. Ignores the time. `end_s` may be NULL; it gets the earliest end of an authority
+ * on the way. */
+int tls_verify_timeless(const struct tls_context *c, X509 *certificate, STACK_OF(X509) * chain, int64_t *end_s);
+
 /* OpenSSL's text for the first thing that went wrong; its queue is empty then. */
 const char *tls_openssl_reason(void);
 

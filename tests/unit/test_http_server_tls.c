@@ -240,6 +240,48 @@ TEST(a_peer_that_waits_is_not_read_on)
     leave();
 }
 
+/* Believes the authorities `first` and `second` from now on. */
+static void believe(struct tls_context *c, const char *first, const char *second)
+{
+    struct error err = ERROR_NONE;
+
+    tls_fixture_join("believed", first, second);
+    assert_int_equal(tls_context_reload(c, &err), STATUS_OK);
+}
+
+/* To replace the authority is the only way to shut a stolen key out. */
+TEST(an_open_connection_ends_with_its_authority)
+{
+    struct tls_context *changing, *thief;
+
+    tls_fixture_authority("old");
+    tls_fixture_issue("thief", "old", "coord:operator:alice", 0, 0);
+    tls_fixture_join("believed", "ca", "old");
+    changing = tls_fixture_context("node", "believed");
+    thief = tls_fixture_context("thief", "believed");
+    begin_port((struct http_server_options){ 0 }, changing);
+    for (int streams = 0; streams <= 1; streams++) {
+        believe(changing, "ca", "old");
+        meet(thief, 0);
+        believe(changing, "old", "ca"); /* a reload alone ends nothing */
+        say(streams ? "GET /stream HTTP/1.1\r\nHost: h\r\n\r\n" : "GET /one HTTP/1.1\r\nHost: h\r\n\r\n");
+        wait_for("one");
+        believe(changing, "ca", "ca");
+        if (streams)
+            http_stream_write(kept, "two\n", 4);
+        else
+            say("POST /two HTTP/1.1\r\nHost: h\r\n\r\n");
+        while (!peer.closed && count_of("two") == 0)
+            carry();
+        assert_int_equal(count_of("two"), 0);
+        assert_says(refused_why, "operator alice) is no longer accepted");
+        leave();
+    }
+    end();
+    tls_context_destroy(changing);
+    tls_context_destroy(thief);
+}
+
 TEST(a_stream_goes_out_and_ends_with_its_peer)
 {
     static char line[60001];
