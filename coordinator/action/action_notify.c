@@ -61,7 +61,7 @@ static bool ready(const void *with, const struct site_config *here, const struct
     return allowed_secret(allowed, ((const struct notify_keys *)with)->receiver.to, NULL, lack) != NULL;
 }
 
-static void on_sent(void *ctx, const struct error *err)
+static void on_sent(void *ctx, const char *left_out, const struct error *err)
 {
     struct attempt *a = ctx;
     const struct notify_keys *keys = a->with;
@@ -69,6 +69,8 @@ static void on_sent(void *ctx, const struct error *err)
     a->self = NULL;
     if (err != NULL)
         step_end_failed(a, "%s does not take the message: %s", keys->receiver.to, err->text);
+    else if (left_out[0] != '\0')
+        step_end_ok(a, "%s has taken the message, but not for %s", keys->receiver.to, left_out);
     else
         step_end_ok(a, "%s %s", keys->receiver.to,
                     a->checks ? "answers; no message was sent" : "has taken the message");

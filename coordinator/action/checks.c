@@ -64,10 +64,11 @@ static void conclude(struct checks *c, const char *why)
     last->ended_us = clock_now_us();
 }
 
-static void on_greeted(void *ctx, const struct error *err)
+static void on_greeted(void *ctx, const char *left_out, const struct error *err)
 {
     struct checks *c = ctx;
 
+    (void)left_out; /* a check names no recipient */
     c->greeting = NULL;
     if (err != NULL)
         step_end_failed(&c->attempt, "%s", err->text);
@@ -124,7 +125,7 @@ static void begin_step(struct checks *c, unsigned place)
         open_attempt(c, a->config.takeover_count + i, message.receiver.to);
         c->greeting = message_begin(c->config.http, c->config.allowed, &message, CHECK_MS, on_greeted, c, &err);
         if (c->greeting == NULL)
-            on_greeted(c, &err);
+            on_greeted(c, "", &err);
         return; /* on_ended continues */
     }
     conclude(c, NULL);

@@ -67,7 +67,7 @@ static void on_answer(void *ctx, const struct http_response *response, const str
     if (err == NULL && is_refusal(&m->message, response->status_code))
         error_set(&refused, STATUS_REFUSED, "status %d", response->status_code);
     destroy(m);
-    done(done_ctx, err != NULL ? err : error_or_null(&refused));
+    done(done_ctx, response != NULL ? response->left_out : "", err != NULL ? err : error_or_null(&refused));
 }
 
 /* Takes `object`, which may be NULL. */

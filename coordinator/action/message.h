@@ -21,7 +21,8 @@ struct message {
 };
 
 struct message_sending; /* opaque; frees itself before `done` */
-typedef void (*message_cb)(void *ctx, const struct error *err);
+/* `left_out`: the recipients that a mail server has refused while it took the mail for others; else "". */
+typedef void (*message_cb)(void *ctx, const char *left_out, const struct error *err);
 
 /* Copies `message`. `done` fires once, later. NULL and `err`: this host's secret is missing or malformed, and `done` does not fire. */
 struct message_sending *message_begin(struct http_client *http, const struct allowed *allowed,

@@ -24,8 +24,7 @@
 struct line { /* to one receiver of one service */
     struct notifier *notifier;
     struct message_sending *sending;
-    struct command_notified news; /* of the last message */
-    bool taken;                   /* by the receiver; the state may not show that yet */
+    struct command_notified news; /* of the last message; the state may not show it yet */
     unsigned place, failures;
     int64_t next_us;
 };
@@ -105,7 +104,7 @@ static void close_when_idle(struct notifier *n)
         uv_close((uv_handle_t *)&n->timer, on_closed);
 }
 
-static void on_sent(void *ctx, const struct error *err)
+static void on_sent(void *ctx, const char *left_out, const struct error *err)
 {
     struct line *line = ctx;
 
@@ -115,10 +114,10 @@ static void on_sent(void *ctx, const struct error *err)
         close_when_idle(line->notifier);
         return;
     }
-    line->taken = err == NULL;
+    line->news.taken = err == NULL;
     line->failures = err == NULL ? 0 : line->failures + 1;
     line->next_us = clock_now_us() + (PAUSE_US << (line->failures < DOUBLINGS_MAX ? line->failures : DOUBLINGS_MAX));
-    text_set(line->news.failure, sizeof line->news.failure, "%s", err != NULL ? err->text : "");
+    text_set(line->news.failure, sizeof line->news.failure, "%s", err != NULL ? err->text : left_out);
     if ((line->failures & (line->failures - 1)) == 0) /* a success, and failures 1, 2, 4, 8 ... */
         record(line);
 }
@@ -150,8 +149,8 @@ static void look_at(struct notifier *n, const struct service *svc, service_id se
     }
     if (line->sending != NULL || clock_now_us() < line->next_us)
         return;
-    line->taken = line->taken && line->news.told.count == next.count && text_equal(line->news.to, to);
-    if (line->taken) { /* sent, but its log entry was lost */
+    line->news.taken = line->news.taken && line->news.told.count == next.count && text_equal(line->news.to, to);
+    if (line->news.taken) { /* sent, but its log entry was lost */
         line->next_us = clock_now_us() + PAUSE_US;
         record(line);
         return;
@@ -166,7 +165,7 @@ static void look_at(struct notifier *n, const struct service *svc, service_id se
     n->sending_count++;
     line->sending = message_begin(n->config.http, n->config.allowed, &message, SEND_MS, on_sent, line, &err);
     if (line->sending == NULL)
-        on_sent(line, &err);
+        on_sent(line, "", &err);
 }
 
 static void on_timer(uv_timer_t *timer)

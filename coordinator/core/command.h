@@ -158,7 +158,8 @@ struct command_notified {
     struct told told;
     service_id service;
     char to[NAME_MAX_BYTES];
-    char failure[DETAIL_MAX_BYTES]; /* "": the receiver has taken it */
+    bool taken;                     /* by the receiver */
+    char failure[DETAIL_MAX_BYTES]; /* why not; or, of a mail that was taken, the recipients that were refused */
 };
 struct command_sighting {
     service_id service;

@@ -164,6 +164,7 @@ static void visit_notified(struct codec *c, struct command *m)
     codec_told(c, &m->notified.told);
     codec_service(c, &m->notified.service);
     visit_line(c, m->notified.to, sizeof(m->notified.to));
+    codec_bool(c, &m->notified.taken);
     visit_line(c, m->notified.failure, sizeof(m->notified.failure));
 }
 

@@ -84,6 +84,7 @@
     X(FACT_TOLD_UPDATE, "notified", EVENT_SERVICE, "{service}: {receiver} was told that the outage goes on") \
     X(FACT_TOLD_RESOLVED, "notified", EVENT_SERVICE, "{service}: {receiver} was told that the outage is over") \
     X(FACT_NOT_NOTIFIED, "not_notified", EVENT_ALARM, "{service}: {receiver} was not told of the outage; coord tries again: {detail}") \
+    X(FACT_LEFT_OUT, "not_notified", EVENT_ALARM, "{service}: the mail server of {receiver} has refused {detail}; the other recipients get the mail") \
     X(FACT_NAMES_MOVED, "names_moved", EVENT_OPERATION, "{service}: all authoritative name servers now point at {site}: {detail}") \
     X(FACT_REQUESTS_MOVED, "requests_moved", EVENT_OPERATION, "{service}: 9 of 10 requests arrive at {site}: {detail}") \
     X(FACT_DRILL_STARTED, "drill_started", EVENT_OPERATION, "{service}: drill {operation} ({mode}) with {site}, by {who}[: {reason}]") \

@@ -102,11 +102,13 @@ void fsm_notified(struct state *s, const struct command *c, struct outcome *o)
     if (receiver < 0 || in->told.notice == NOTICE_NONE || in->told.outage == 0 || in->told.outage > svc->outage.id ||
         in->told.count != svc->outage.told[receiver].count + 1) {
         fsm_refuse(o, "the message is recorded already, or its receiver is gone");
-    } else if (in->failure[0] != '\0') {
+    } else if (!in->taken) {
         event_add(s, FACT_NOT_NOTIFIED, in->service, svc->outage.site, 0, "%s\t%s", in->to, in->failure);
     } else {
         svc->outage.told[receiver] = in->told;
         svc->outage.told[receiver].at_ms = s->now_ms;
         event_add(s, facts[in->told.notice], in->service, svc->outage.site, 0, "%s", in->to);
+        if (in->failure[0] != '\0')
+            event_add(s, FACT_LEFT_OUT, in->service, svc->outage.site, 0, "%s\t%s", in->to, in->failure);
     }
 }

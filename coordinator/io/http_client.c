@@ -16,8 +16,8 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "base/shape.h"
 #include "io/clock.h"
+#include "io/http_mailing.h"
 
 struct socket_watch {
     uv_poll_t poll;
@@ -40,16 +40,16 @@ struct http {
     uv_timer_t timer;
     atomic_bool closing;
     CURL *easy;
-    bool in_multi, is_mail;
+    struct http_mailing *mail; /* NULL: HTTP */
+    bool in_multi;
     bool
         in_thread; /* until on_mail_closed the thread owns `easy`, `mail_code` and all that libcurl's callbacks write */
     uv_thread_t thread;
     uv_async_t mail_over;
     CURLcode mail_code;
     CURLU *url;
-    struct curl_slist *headers, *connect_to, *recipients;
+    struct curl_slist *headers, *connect_to;
     char *request_body;
-    size_t request_bytes, sent_bytes; /* of a mail */
     struct resolve *resolving;
     struct resolve_result addresses;
     size_t next; /* address to try */
@@ -208,6 +208,7 @@ static void on_request_closed(uv_handle_t *handle)
     h->response.rtt_us = clock_now_us() - h->begun_us;
     h->body[h->response.body_bytes] = '\0';
     h->response.body = h->body;
+    h->response.left_out = h->mail != NULL ? http_mailing_left_out(h->mail) : "";
     h->done(h->ctx, h->err.status == STATUS_OK ? &h->response : NULL, error_or_null(&h->err));
     curl_easy_cleanup(h->easy);
     curl_url_cleanup(h->url);
@@ -215,7 +216,7 @@ static void on_request_closed(uv_handle_t *handle)
         explicit_bzero(line->data, strlen(line->data)); /* one may hold a token */
     curl_slist_free_all(h->headers);
     curl_slist_free_all(h->connect_to);
-    curl_slist_free_all(h->recipients);
+    http_mailing_destroy(h->mail);
     free(h->request_body);
     free(h->body);
     free(h);
@@ -347,7 +348,7 @@ static void try_next(struct http *h)
     ASSERT(h->connect_to != NULL);
     (void)curl_easy_setopt(h->easy, CURLOPT_CONNECT_TO, h->connect_to);
     (void)curl_easy_setopt(h->easy, CURLOPT_CONNECTTIMEOUT_MS, (long)share_ms);
-    if (h->is_mail) {
+    if (h->mail != NULL) {
         h->in_thread = true;
         h->mail_over.data = h;
         ASSERT(uv_async_init(h->client->loop, &h->mail_over, on_mail_over) == 0);
@@ -421,63 +422,10 @@ static void header_add(struct http *h, const char *line)
     h->headers = longer;
 }
 
-static size_t on_mail_wanted(char *out, size_t size, size_t count, void *ctx)
-{
-    struct http *h = ctx;
-    size_t room = size * count, left = h->request_bytes - h->sent_bytes, length = left < room ? left : room;
-
-    memcpy(out, h->request_body + h->sent_bytes, length);
-    h->sent_bytes += length;
-    return length;
-}
-
-/* libcurl asks at least once a second, and gives the mail up after our deadline or a cancel. */
-static int on_mail_progress(void *ctx, curl_off_t down_max, curl_off_t down, curl_off_t up_max, curl_off_t up)
-{
-    (void)down_max;
-    (void)down;
-    (void)up_max;
-    (void)up;
-    return ((struct http *)ctx)->closing;
-}
-
-static void mail_set(struct http *h, const struct http_request *request)
-{
-    bool local = strcmp(h->host, "localhost") == 0 || (strncmp(h->host, "127.", 4) == 0 && shape_is_ip(h->host));
-
-    ASSERT(request->fresh_connection); /* or QUIT would be sent later, from the loop */
-    h->is_mail = true;
-    (void)curl_easy_setopt(h->easy, CURLOPT_XFERINFOFUNCTION, on_mail_progress);
-    (void)curl_easy_setopt(h->easy, CURLOPT_XFERINFODATA, h);
-    (void)curl_easy_setopt(h->easy, CURLOPT_NOPROGRESS, 0L);
-    (void)curl_easy_setopt(h->easy, CURLOPT_USE_SSL, (long)(local ? CURLUSESSL_NONE : CURLUSESSL_ALL));
-    if (request->only_greets) {
-        (void)curl_easy_setopt(h->easy, CURLOPT_CUSTOMREQUEST, "NOOP");
-        (void)curl_easy_setopt(h->easy, CURLOPT_NOBODY, 1L);
-        return;
-    }
-    h->request_body = malloc(2 * request->body_bytes);
-    ASSERT(h->request_body != NULL);
-    for (size_t i = 0; i < request->body_bytes; i++) {
-        if (request->body[i] == '\n')
-            h->request_body[h->request_bytes++] = '\r';
-        h->request_body[h->request_bytes++] = request->body[i];
-    }
-    for (size_t i = 0; request->mail->to[i] != NULL; i++) {
-        h->recipients = curl_slist_append(h->recipients, request->mail->to[i]);
-        ASSERT(h->recipients != NULL);
-    }
-    (void)curl_easy_setopt(h->easy, CURLOPT_MAIL_FROM, request->mail->from);
-    (void)curl_easy_setopt(h->easy, CURLOPT_MAIL_RCPT, h->recipients);
-    (void)curl_easy_setopt(h->easy, CURLOPT_UPLOAD, 1L);
-    (void)curl_easy_setopt(h->easy, CURLOPT_READFUNCTION, on_mail_wanted);
-    (void)curl_easy_setopt(h->easy, CURLOPT_READDATA, h);
-}
-
 static void method_set(struct http *h, const struct http_request *request)
 {
     if (request->mail != NULL) {
-        mail_set(h, request);
+        h->mail = http_mailing_create(h->easy, request, h->host, &h->closing);
         return;
     }
     if (request->only_greets || strcmp(request->method, "HEAD") == 0) {

@@ -50,8 +50,9 @@ struct http_response {
     const char *body; /* NUL-terminated */
     size_t body_bytes;
     bool body_cut;
-    int64_t date_s; /* the peer's clock, since 1970; 0: it did not say */
-    int64_t rtt_us; /* from begin to the last byte */
+    const char *left_out; /* the recipients that a mail server has refused while it took the mail for others; or "" */
+    int64_t date_s;       /* the peer's clock, since 1970; 0: it did not say */
+    int64_t rtt_us;       /* from begin to the last byte */
 };
 
 struct http_client *http_client_create(uv_loop_t *loop, struct resolver *resolver, struct error *err);

@@ -98,6 +98,7 @@ TEST(the_first_failure_of_each_outage_raises_an_alarm)
         applied.services[0].outage.id = outage;
         await_record(outage);
         assert_says(recorded.failure, "lists no secret pager");
+        assert_false(recorded.taken);
         assert_int_equal(written_count, outage);
     }
 }

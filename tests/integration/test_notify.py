@@ -199,6 +199,12 @@ class Notify(unittest.TestCase):
         self.assertIn("550", self.do(f"smtp://127.0.0.1:{port}", **{**MAIL, "recipients": ["nobody@example.org"]})[1])
         self.assertIn("expected http or https", self.do(f"smtp://127.0.0.1:{port}")[1])
 
+    def test_a_refused_recipient_is_named_and_the_others_get_the_mail(self) -> None:
+        box, port = self.mail_server()
+        self.assertEqual(self.do(f"smtp://127.0.0.1:{port}", **{**MAIL, "recipients": ["nobody@example.org", "ops@example.org", "nobody2@example.org"]}),
+                         (True, "there has taken the message, but not for nobody@example.org (550), nobody2@example.org (550)"))
+        self.assertEqual([recipients for _, recipients, _ in box.got], [["ops@example.org"]])
+
     def test_beyond_this_host_nothing_is_said_without_tls(self) -> None:
         box, port = self.mail_server()
         names = self.enterContext(UDPServer(("127.0.0.1", 0), EveryNameIsHere))

@@ -173,7 +173,7 @@ static const struct {
     PART(COMMAND_LEAD, lead, 0),
     PART(COMMAND_RECOVER, recover, 0),
     PART(COMMAND_PROMISES_ENDED, promises_ended, 7),
-    PART(COMMAND_NOTIFIED, notified, 7),
+    PART(COMMAND_NOTIFIED, notified, 6),
     PART(COMMAND_FOLLOWED, followed, 3),
     PART(COMMAND_REJOIN, rejoin, 0),
     PART(COMMAND_DRILL_START, drill_start, 3 + 3 + 2),

@@ -23,6 +23,7 @@ static void tell(struct core *k, unsigned receiver, enum notice notice, const ch
 {
     const struct service *svc = core_app(k);
     struct command_notified *in = &core_command(k, COMMAND_NOTIFIED)->notified;
+    bool taken = failure[0] == '\0' || strchr(failure, '@') != NULL; /* the latter: for the other recipients */
 
     assert_due(k, receiver, notice);
     in->told = (struct told){ .outage = svc->outage.id,
@@ -30,9 +31,10 @@ static void tell(struct core *k, unsigned receiver, enum notice notice, const ch
                               .count = svc->outage.told[receiver].count + 1,
                               .notice = notice };
     text_set(in->to, sizeof in->to, "%s", svc->config.notify[receiver].receiver.to);
+    in->taken = taken;
     text_set(in->failure, sizeof in->failure, "%s", failure);
     assert_accepted(core_apply(k), k);
-    assert_due(k, receiver, failure[0] != '\0' ? notice : NOTICE_NONE);
+    assert_due(k, receiver, taken ? NOTICE_NONE : notice);
 }
 
 static void finish(struct core *k)
@@ -58,7 +60,9 @@ TEST_ON(people_are_told_at_the_start_each_half_hour_and_at_the_end, struct core 
     tell(k, CHAT, NOTICE_UPDATE, "");
     finish(k);
     tell(k, CHAT, NOTICE_RESOLVED, "");
-    tell(k, CUSTOMERS, NOTICE_RESOLVED, "");
+    tell(k, CUSTOMERS, NOTICE_RESOLVED, "bob@example.org (550)");
+    assert_true(
+        core_event_says(k, EVENT_ALARM, "has refused bob@example.org (550); the other recipients get the mail"));
 }
 
 TEST_ON(a_short_outage_is_told_only_to_those_who_want_it, struct core *k)
