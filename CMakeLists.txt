@@ -27,7 +27,7 @@ endif()
 
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(UV REQUIRED IMPORTED_TARGET libuv)
-pkg_check_modules(RAFT REQUIRED IMPORTED_TARGET raft>=0.22)
+pkg_check_modules(RAFT REQUIRED IMPORTED_TARGET raft=0.22.1) # raft/ knows this version's defects and trace texts: docs/decisions/0001
 pkg_check_modules(PQ REQUIRED IMPORTED_TARGET libpq)
 pkg_check_modules(CURL REQUIRED IMPORTED_TARGET libcurl>=7.88)
 pkg_check_modules(CARES REQUIRED IMPORTED_TARGET libcares)
