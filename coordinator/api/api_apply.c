@@ -34,7 +34,7 @@ static const struct field apply_fields[] = {
 static const struct record apply_record = RECORD("apply", apply_fields);
 
 struct change {
-    const char *name;
+    char name[NAME_MAX_BYTES];
     uint64_t replaces;                 /* service.config_version as it was compared; 0: it is new */
     const struct service_config *next; /* NULL: the service is removed */
 };
@@ -44,7 +44,6 @@ struct applying {
     struct http_exchange *x;
     char who[WHO_MAX_BYTES];
     struct services_config *config;
-    struct services_config *before; /* names of what is removed */
     struct json_t *differences;
     unsigned count, done;
     struct change changes[2 * SERVICES_MAX];
@@ -54,7 +53,6 @@ static void applying_free(struct applying *a)
 {
     json_free(a->differences);
     free(a->config);
-    free(a->before);
     free(a);
 }
 
@@ -75,24 +73,17 @@ static struct site_names site_names_of(const struct state *s)
     return (struct site_names){ site_of, site_name, (void *)(uintptr_t)s, action_records() };
 }
 
-/* Of one service, or with NULL of all. Gives: free() it. */
-static struct services_config *applied_config(const struct state *s, const struct service *only)
+char *api_config_text(const struct state *s, const struct service *only)
 {
+    struct services_context context = { site_names_of(s), NULL };
     struct services_config *config = calloc(1, sizeof *config);
+    char *yaml;
 
     ASSERT(config != NULL);
     for (unsigned i = 0; i < s->service_end; i++)
         if (s->services[i].present && (only == NULL || only == &s->services[i]))
             config->services[config->count++] = s->services[i].config;
-    return config;
-}
-
-char *api_config_text(const struct state *s, const struct service *only)
-{
-    struct services_context context = { site_names_of(s), NULL };
-    struct services_config *config = applied_config(s, only);
-    char *yaml = services_print(config, &context);
-
+    yaml = services_print(config, &context);
     free(config);
     return yaml;
 }
@@ -128,26 +119,31 @@ static bool has(const struct services_config *config, const char *name)
     return false;
 }
 
+/* `was` is NULL for a new service, and `next` for one that is removed. */
+static void note_change(struct applying *a, const struct services_context *context, const struct service *was,
+                        const struct service_config *next)
+{
+    struct change *change = &a->changes[a->count];
+
+    if (service_diff(was != NULL ? &was->config : NULL, next, context, on_difference, a->differences) == 0)
+        return;
+    *change = (struct change){ .replaces = was != NULL ? was->config_version : 0, .next = next };
+    (void)text_copy(change->name, sizeof change->name, next != NULL ? next->name : was->config.name);
+    a->count++;
+}
+
 /* Removals come first, to make room for new services. */
 static void compare(struct applying *a, const struct services_context *context)
 {
     const struct state *s = api_state(a->api);
 
-    for (unsigned i = 0; i < a->before->count; i++) {
-        const struct service_config *was = &a->before->services[i];
-
-        if (has(a->config, was->name) || service_diff(was, NULL, context, on_difference, a->differences) == 0)
-            continue;
-        a->changes[a->count++] =
-            (struct change){ was->name, s->services[state_service(s, was->name)].config_version, NULL };
-    }
+    for (unsigned i = 0; i < s->service_end; i++)
+        if (s->services[i].present && !has(a->config, s->services[i].config.name))
+            note_change(a, context, &s->services[i], NULL);
     for (unsigned i = 0; i < a->config->count; i++) {
-        const struct service_config *next = &a->config->services[i];
-        service_id service = state_service(s, next->name);
-        const struct service *was = service != SERVICE_NONE ? &s->services[service] : NULL;
+        service_id service = state_service(s, a->config->services[i].name);
 
-        if (service_diff(was != NULL ? &was->config : NULL, next, context, on_difference, a->differences) > 0)
-            a->changes[a->count++] = (struct change){ next->name, was != NULL ? was->config_version : 0, next };
+        note_change(a, context, service != SERVICE_NONE ? &s->services[service] : NULL, &a->config->services[i]);
     }
 }
 
@@ -275,7 +271,6 @@ static void apply(struct applying *a, const struct services_context *context, bo
     uint64_t version = api_state(a->api)->config_version;
     struct outcome refused;
 
-    a->before = applied_config(api_state(a->api), NULL);
     compare(a, context);
     if (!allowed(a, &refused) && !dry_run) {
         api_refuse(a->x, STATUS_REFUSED, NULL, "nothing was applied: %s", refused.reason);
