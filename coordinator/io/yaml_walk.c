@@ -110,11 +110,8 @@ static void store_enum(struct yaml *y, const struct field *field, const char *te
     char expected[FIELD_EXPECTED_MAX_BYTES];
     const char *nearest;
 
-    for (int64_t i = 0; field->words[i] != NULL; i++)
-        if (strcmp(field->words[i], text) == 0) {
-            field_store(field, at, i);
-            return;
-        }
+    if (field_put_written(field, text, at, NULL) == STATUS_OK)
+        return;
     field_expected(field, expected, sizeof expected);
     nearest = text_nearest(text, field->words);
     yaml_mistake(y, place, "key '%s': unknown word '%.40s'; expected %s%s%s%s", field->key, text, expected,
