@@ -91,6 +91,16 @@ TEST(a_receiver_that_hangs_delays_no_other)
     assert_int_equal(written_count, 8 + 1);
 }
 
+TEST(a_message_that_was_taken_is_recorded_so)
+{
+    chat.answer = "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n";
+    chat.answer_bytes = strlen(chat.answer);
+    add_lost_service("chat");
+    await_record(1);
+    assert_true(recorded.taken);
+    assert_string_equal(recorded.failure, "");
+}
+
 TEST(the_first_failure_of_each_outage_raises_an_alarm)
 {
     add_lost_service("pager");
