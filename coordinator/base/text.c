@@ -162,8 +162,16 @@ size_t text_quote(char *out, size_t used, size_t capacity_bytes, const char *tex
     ASSERT(used + strlen(text) * 6 + 3 <= capacity_bytes);
     out[used++] = '"';
     for (; *text != '\0'; text++) {
-        if ((unsigned char)*text < 0x20 || *text == 0x7f) {
-            used += (size_t)snprintf(out + used, capacity_bytes - used, "\\u%04x", (unsigned)*text);
+        const unsigned char *at = (const unsigned char *)text;
+        size_t length = text_character_bytes(text, strlen(text));
+
+        if (steers_a_terminal(at, length)) { /* text_clean would blank it */
+            unsigned code = at[0] & (0xffu >> length);
+
+            for (size_t i = 1; i < length; i++)
+                code = (code << 6) | (at[i] & 0x3fu);
+            used += (size_t)snprintf(out + used, capacity_bytes - used, "\\u%04x", code);
+            text += length - 1;
             continue;
         }
         if (*text == '"' || *text == '\\')

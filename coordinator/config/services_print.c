@@ -21,13 +21,19 @@ struct printer {
     char path[PATH_MAX_BYTES]; /* for the flat list: "services/app/" */
 };
 
+/* A name needs no quotes, except the one that YAML reads as nothing. */
+static const char *name_text(const char *name)
+{
+    return text_equal(name, "null") ? "\"null\"" : name;
+}
+
 /* Begins the mapping or list `key`, or the list item whose first member `key` is `item`. Returns the printer for its contents. */
 static struct printer enter(const struct printer *p, const char *key, const char *item)
 {
     struct printer inner = *p;
 
     if (!p->flat && item != NULL)
-        (void)fprintf(p->out, "%*s- %s: %s\n", p->indent, "", key, item);
+        (void)fprintf(p->out, "%*s- %s: %s\n", p->indent, "", key, name_text(item));
     else if (!p->flat)
         (void)fprintf(p->out, "%*s%s:\n", p->indent, "", key);
     inner.indent += 2;
@@ -113,7 +119,7 @@ static void print_field(const struct printer *p, const struct field *f, const ch
             print_value(p, f->key, at); /* JSON is YAML */
         break;
     case FIELD_SITE:
-        print_value(p, f->key, p->sites->name(p->sites->ctx, (site_id)*at));
+        print_value(p, f->key, name_text(p->sites->name(p->sites->ctx, (site_id)*at)));
         break;
     case FIELD_TEXTS:
         print_texts(p, f, at, (uint8_t)out[f->count]);

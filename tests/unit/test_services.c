@@ -116,6 +116,24 @@ TEST(a_printed_configuration_reads_back_byte_for_byte)
     free(again);
 }
 
+/* coordctl blanks the characters that steer a terminal, and YAML reads a bare null as nothing. */
+TEST(odd_texts_and_names_are_printed_so_that_they_read_back)
+{
+    struct services_context context = { { services_offline_site, services_offline_name, &offline, action_records() },
+                                        NULL };
+    char *text;
+
+    expect_services("services:\n" SERVICE("\"null\"", "")
+                        SITE("site-a", "10.0.0.1", "        switch_off: \"\\x85\\u200f\\xfc\"\n")
+                            SITE("site-b", "10.0.0.2", ""),
+                    "");
+    text = services_print(services, &context);
+    text_clean(text, strlen(text), true);
+    expect_services(text, "");
+    assert_string_equal(services->services[0].sites[0].switch_off, "\xc2\x85\xe2\x80\x8f\xc3\xbc");
+    free(text);
+}
+
 struct changes {
     char text[2000];
 };
