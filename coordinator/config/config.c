@@ -393,6 +393,9 @@ static void check_allowed(const struct node_config *c, struct yaml *y)
         if (program->option_count > 0 && program->word_count > 1)
             yaml_error(y, program->run[1],
                        "key 'run': a fence agent that has arguments ignores `options`; move them there");
+        for (unsigned k = 1; k < program->word_count; k++)
+            if (strcmp(program->run[k], "--missing-as-off") == 0)
+                yaml_error(y, program->run[k], "key 'run': leave out --missing-as-off: a missing machine is not off");
         for (unsigned k = 0; k < program->option_count; k++)
             if (option_is_forbidden(program->options[k]))
                 yaml_error(y, program->options[k],

@@ -39,6 +39,8 @@ TEST(the_programs_of_a_host_have_names_and_absolute_paths)
            "9:13: program 'a' stands twice under programs\n");
     expect(HEAD "programs:\n  - { name: a, run: [ /bin/fence, -v ], options: [ ip=x ] }\n",
            "8:35: key 'run': a fence agent that has arguments ignores `options`; move them there\n");
+    expect(HEAD "programs:\n  - { name: a, run: [ /bin/fence, --missing-as-off ] }\n",
+           "8:35: key 'run': leave out --missing-as-off: a missing machine is not off\n");
     expect(HEAD "programs:\n  - { name: a, run: [ /bin/fence ], options: [ action=reboot ] }\n",
            "8:48: key 'options': write each option on one line, and leave out `action` (coordd sets it), "
            "passwords (use `password_script`) and `missing_as_off` (a missing machine is not off)\n");
