@@ -188,15 +188,25 @@ static bool next_expiry(const struct leader *l, const struct state *s, service_i
     return true;
 }
 
-/* The node that should be the executor: normally the site's first. But the last holder stays while no other node could get the lease, which is the case when no
- * node is heard that can say PROMISES_ENDED. */
+/* The site's first node that is heard and runs beside the service's server. Any other node of the site can still give promises, so it is the second choice. */
+static node_id node_beside_server(const struct state *s, const struct service *svc, site_id site)
+{
+    for (unsigned i = 0; i < NODES_MAX; i++)
+        if (s->members[i].heard && s->members[i].site == site &&
+            svc->views[site].opinions[i].obstacle != OBSTACLE_NO_SOCKET)
+            return s->members[i].id;
+    return state_site_node(s, site);
+}
+
+/* The node that should be the executor: normally the one beside the server. But the last holder stays while no other node could get the lease, which is the case
+ * when no node is heard that can say PROMISES_ENDED. */
 static node_id due_executor(const struct state *s, const struct service *svc, site_id site)
 {
     const struct lease *lease = &svc->lease;
     bool only_holder = lease_ended(lease) && lease->site == site && lease->promises_ended_index == 0 &&
                        svc->config.site_count > 1 && state_promiser_heard(s, svc) == 0;
 
-    return only_holder && state_heard(s, lease->holder) ? lease->holder : state_site_node(s, site);
+    return only_holder && state_heard(s, lease->holder) ? lease->holder : node_beside_server(s, svc, site);
 }
 
 static bool next_executor(const struct state *s, service_id service, struct command *out)

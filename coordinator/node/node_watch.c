@@ -32,8 +32,9 @@ void node_look_changed(struct node *n, service_id service, site_id site)
         if (mark_branched(&n->state->services[service].mark, n->holder.services[service].timeline))
             now.opinion.ready = now.opinion.streaming = false;
     }
-    if (now.opinion.obstacle == OBSTACLE_UNKNOWN)
-        now.opinion.obstacle = view->opinions[slot].obstacle; /* likewise */
+    /* The last obstacle stands until the guard is asked again. NO_SOCKET does not: it would keep this node from being the executor, and only that one asks. */
+    if (now.opinion.obstacle == OBSTACLE_UNKNOWN && view->opinions[slot].obstacle != OBSTACLE_NO_SOCKET)
+        now.opinion.obstacle = view->opinions[slot].obstacle;
     if (!view_lacks(view, (unsigned)slot, &now.opinion, now.config_version))
         return;
     command_clear(&c, COMMAND_OPINION);

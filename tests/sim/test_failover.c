@@ -83,6 +83,25 @@ TEST(a_site_dies_and_the_service_moves)
     }
 }
 
+/* As after `members add` and `members remove`: at both sites the node beside the server comes second in the member list. */
+TEST(a_node_without_the_server_leaves_the_lease_and_the_steps_to_the_one_beside_it)
+{
+    struct world_options options = world_options_default();
+    struct world *w;
+
+    options.node_count = 5;
+    w = create_with(1, &options);
+    for (site_id site = 0; site < 2; site++) {
+        w->nodes[site]->has_servers = false;
+        w->nodes[3 + site]->site = site;
+        w->nodes[3 + site]->has_servers = true;
+    }
+    (void)boot(w);
+    site_kill(w, 0);
+    expect_moved(w);
+    end(w);
+}
+
 static bool is_promoted(struct world *w)
 {
     return service(w)->primary == 1;

@@ -51,3 +51,13 @@ TEST_ON(a_standby_that_has_branched_off_is_neither_streaming_nor_ready, struct c
     assert_false(reports(k, streams, primarys + 1));
     assert_false(reports(k, ready, primarys + 1));
 }
+
+/* Only the executor asks its guard, and a node that the log knows without a guard_socket does not become the executor. */
+TEST_ON(a_node_that_has_got_a_guard_socket_says_so_before_it_has_asked_the_guard, struct core *k)
+{
+    struct opinion *logged = &core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)];
+
+    assert_false(reports(k, *logged, 0));
+    logged->obstacle = OBSTACLE_NO_SOCKET;
+    assert_true(reports(k, *logged, 0));
+}
