@@ -40,12 +40,16 @@ static unsigned moving(const struct state *s, service_id but, int64_t now_ms)
     return count;
 }
 
-static bool aborted_just_now(const struct service *svc, int64_t now_ms)
+/* How much longer an aborted failover away from the primary holds up the next. A runbook may have taken its place as the service's operation since. */
+static int64_t abort_pause_left_ms(const struct state *s, service_id service, int64_t now_ms)
 {
-    const struct operation *op = &svc->operation;
+    int64_t until_ms = now_ms;
 
-    return op->state == OPERATION_ABORTED && op->kind == OPERATION_FAILOVER && op->drill == 0 &&
-           now_ms - op->ended_ms < ABORT_PAUSE_MS;
+    for (const struct operation *op = s->incidents; op < s->incidents + INCIDENTS_MAX; op++)
+        if (op->service == service && op->from == s->services[service].primary && op->state == OPERATION_ABORTED &&
+            op->kind == OPERATION_FAILOVER && op->drill == 0 && op->ended_ms + ABORT_PAUSE_MS > until_ms)
+            until_ms = op->ended_ms + ABORT_PAUSE_MS;
+    return until_ms - now_ms;
 }
 
 /* Only PostgreSQL has failed there: it may be started again. */
@@ -261,9 +265,10 @@ static bool is_locked_out(const struct question *q)
 {
     const struct service *svc = q->svc;
     int64_t until_ms = svc->last_failover_ms + svc->config.timing.lockout_ms, minute = until_ms / 60000 % 1440;
+    int64_t pause_ms = abort_pause_left_ms(q->s, q->service, q->now_ms);
 
-    if (aborted_just_now(svc, q->now_ms)) {
-        because(q, PHRASE_JUST_ABORTED, "%" PRId64, svc->operation.ended_ms + ABORT_PAUSE_MS - q->now_ms);
+    if (pause_ms > 0) {
+        because(q, PHRASE_JUST_ABORTED, "%" PRId64, pause_ms);
         return true;
     }
     because(q, PHRASE_LOCKOUT, "%02" PRId64 ":%02" PRId64 "\t%" PRId64 "\t%s", minute / 60, minute % 60,

@@ -148,3 +148,14 @@ TEST_ON(a_step_that_was_corrected_begins_anew, struct core *k)
     assert_refused(core_configure(k, &config), k);
     core_expect_reason(k, "is active");
 }
+
+/* The operator has aborted the failover in order to repair the primary. */
+TEST_ON(it_does_not_end_the_wait_after_an_aborted_failover, struct core *k)
+{
+    core_begin_failover(k);
+    assert_accepted(core_abort(k) && run_at(k, "restore", B), k);
+    assert_refused(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    core_expect_reason(k, "a failover was aborted");
+    core_pass(k, 60000);
+    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+}
