@@ -80,6 +80,19 @@ TEST_ON(at_the_holder_both_end_with_the_guard, struct core *k)
     expect_until(k, seen.opened_us + hold_us);
 }
 
+/* The log keeps the longer ttl until the next promotion, but the guard is opened for the shorter one. */
+TEST_ON(at_the_holder_a_lowered_ttl_counts_at_once, struct core *k)
+{
+    const struct timing *t = &core_app(k)->config.timing;
+
+    core_app(k)->lease.ttl_ms = 2 * t->ttl_ms;
+    seen = (struct serving_seen){ .leader_us = -1, .held = true };
+    now_us = ((int64_t)t->ttl_ms - t->margin_ms) * 1000;
+    assert_false(both_say(k));
+    now_us--;
+    assert_true(both_say(k));
+}
+
 TEST_ON(elsewhere_both_end_when_the_lease_may_have, struct core *k)
 {
     seen = (struct serving_seen){ .leader_us = 100000000 };
