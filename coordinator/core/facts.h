@@ -101,7 +101,8 @@
     X(FACT_REARMED, "rearmed", EVENT_SERVICE, "{service}: automatic failover is on again: the check scores {score}, and the threshold is {threshold}") \
     X(FACT_BEHIND, "behind", EVENT_ALARM, "{service}: {site} has received nothing for {ms} ms while {primary} wrote: it may take over when it streams again") \
     X(FACT_MACHINE_OFF, "machine_off", EVENT_ALARM, "{service}: the machine of {site} is off: operation {operation} ordered it off and was then aborted. Make sure that the machine is on") \
-    X(FACT_MACHINE_MAYBE_OFF, "machine_off", EVENT_ALARM, "{service}: the machine of {site} may be off: operation {operation} ordered it off and was then aborted. Make sure that the machine is on")
+    X(FACT_MACHINE_MAYBE_OFF, "machine_off", EVENT_ALARM, "{service}: the machine of {site} may be off: operation {operation} ordered it off and was then aborted. Make sure that the machine is on") \
+    X(FACT_OLDER_COPY, "database", EVENT_ALARM, "{service}: the server at {site} now lacks writes that were acknowledged: every other site needs a new copy")
 /* clang-format on */
 
 #endif

@@ -26,15 +26,18 @@ static const char *server_refused(const struct service *svc, const struct enforc
     return service_enforced(svc) && obstacle != OBSTACLE_NONE ? obstacle_why(obstacle) : NULL;
 }
 
-/* Moves the mark to what this server holds. */
+/* Moves the mark to what this server holds. A server in recovery may still reach the old mark, so it raises no alarm. */
 static void follow_server(struct state *s, service_id service, const struct enforcement *report)
 {
     struct service *svc = &s->services[service];
-    uint64_t before = svc->mark.system;
+    enum obstacle accepted = mark_objection(&svc->mark, &report->holding, report->instance);
 
+    if (accepted == OBSTACLE_DATABASE)
+        event_add(s, FACT_DATABASE, service, svc->lease.site, 0, "%" PRIu64 "\t%" PRIu64, report->holding.system,
+                  svc->mark.system);
+    else if (accepted == OBSTACLE_LACKS && !report->holding.in_recovery)
+        event_add(s, FACT_OLDER_COPY, service, svc->lease.site, 0, "");
     mark_follow(&svc->mark, &report->holding, report->instance);
-    if (before != 0 && before != svc->mark.system)
-        event_add(s, FACT_DATABASE, service, svc->lease.site, 0, "%" PRIu64 "\t%" PRIu64, svc->mark.system, before);
 }
 
 /* The first grant trusts the configuration, so it needs a check: the own node of every other eligible site must see a standby there. */
