@@ -32,15 +32,15 @@ static bool acts(const struct holder *h, const struct state *s)
     return h->acts_from != 0 && s->applied_index >= h->acts_from;
 }
 
-/* The site at which this node executes the service; SITE_NONE when it does not. */
+/* The site at which this node executes the service; SITE_NONE when it does not, or may not act yet. */
 static site_id executes_at(const struct holder *h, const struct state *s, const struct service *svc)
 {
     int slot = state_member_slot(s, h->self);
     site_id site = slot >= 0 ? s->members[slot].site : SITE_NONE;
 
-    if (site == SITE_NONE || service_config_site(&svc->config, site) == NULL || svc->views[site].executor != h->self)
+    if (!acts(h, s) || !svc->present || site == SITE_NONE || service_config_site(&svc->config, site) == NULL)
         return SITE_NONE;
-    return site;
+    return svc->views[site].executor == h->self ? site : SITE_NONE;
 }
 
 static bool holds(const struct holder *h, const struct service *svc, site_id site)
@@ -80,20 +80,13 @@ static void sample_begin(struct holder *h, const struct state *s, service_id ser
     h->ops.guard.status(h->ops.guard.ctx, service, sample->token);
 }
 
-int64_t holder_tick(struct holder *h, const struct state *s, int64_t now_us)
+void holder_tick(struct holder *h, const struct state *s, int64_t now_us)
 {
-    int64_t wake_us = now_us + IDLE_US;
-
-    if (!acts(h, s))
-        return wake_us;
     for (unsigned i = 0; i < s->service_end; i++) {
         const struct service *svc = &s->services[i];
         struct holder_service *hs = &h->services[i];
-        site_id site;
+        site_id site = hs->local ? executes_at(h, s, svc) : SITE_NONE;
 
-        if (!svc->present || !hs->local)
-            continue;
-        site = executes_at(h, s, svc);
         if (site == SITE_NONE)
             continue;
         if (hs->seen_epoch != svc->lease.epoch) {
@@ -109,10 +102,7 @@ int64_t holder_tick(struct holder *h, const struct state *s, int64_t now_us)
                 (holds(h, svc, site) || may_ask(svc, site) ? (int64_t)svc->config.timing.renew_ms * 1000 : IDLE_US);
             sample_begin(h, s, (service_id)i);
         }
-        if (hs->due_us < wake_us)
-            wake_us = hs->due_us;
     }
-    return wake_us;
 }
 
 void holder_ask_now(struct holder *h, service_id service)
@@ -218,11 +208,10 @@ void holder_on_guard(struct holder *h, const struct state *s, service_id service
     struct command *c = &h->command;
     struct command_renew renew;
     struct enforcement report;
-    site_id site;
+    site_id site = executes_at(h, s, svc);
 
     if (sample == NULL || sample->submitted)
         return; /* an answer to nothing that is open */
-    site = svc->present && acts(h, s) ? executes_at(h, s, svc) : SITE_NONE;
     if (site != SITE_NONE)
         look_for_obstacle(&h->services[service], svc, site, guard);
     if (site != SITE_NONE && guard == NULL)
@@ -304,7 +293,7 @@ void holder_on_promise(struct holder *h, const struct state *s, service_id servi
 {
     const struct service *svc = &s->services[service];
     struct holder_sample *sample = sample_by_token(&h->services[service], token);
-    site_id site;
+    site_id site = executes_at(h, s, svc);
 
     if (sample == NULL || sample->missing == 0)
         return;
@@ -313,7 +302,6 @@ void holder_on_promise(struct holder *h, const struct state *s, service_id servi
             sample->missing &= ~(1u << i);
     if (sample->missing != 0)
         return;
-    site = svc->present && acts(h, s) ? executes_at(h, s, svc) : SITE_NONE;
     if (site == SITE_NONE || !holds(h, svc, site) || svc->lease.epoch != sample->epoch || !service_enforced(svc) ||
         !asked_all(svc, sample))
         return;

@@ -107,9 +107,8 @@ void holder_init(struct holder *h, node_id self, uint64_t first_token, const str
 void holder_act_from(struct holder *h, uint64_t index);
 /* This host has (or no longer has) a server of the service with a guard. */
 void holder_set_local(struct holder *h, service_id service, bool local);
-/* On a timer of at most a third of renew_ms, and whenever the applied state changed. Returns when it wants to be called again (microseconds
- * of now_us's clock). */
-int64_t holder_tick(struct holder *h, const struct state *s, int64_t now_us);
+/* On a timer of at most a third of renew_ms, and whenever the applied state changed. */
+void holder_tick(struct holder *h, const struct state *s, int64_t now_us);
 /* The server may have something new to say: the next tick asks it. */
 void holder_ask_now(struct holder *h, service_id service);
 /* `guard` is NULL when it did not answer: that transmission ends without a renewal. */

@@ -136,7 +136,7 @@ static void note_overdue(struct node *n, service_id service)
 
 void node_lease_tick(struct node *n)
 {
-    (void)holder_tick(&n->holder, n->state, node_now_us(n));
+    holder_tick(&n->holder, n->state, node_now_us(n));
     node_promise_tick(n);
     for (unsigned i = 0; i < n->state->service_end; i++) {
         if (n->services[i].held_epoch != 0)

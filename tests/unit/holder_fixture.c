@@ -146,7 +146,7 @@ unsigned holder_count(enum effect_kind kind)
 uint64_t holder_transmit(struct core *k)
 {
     now_us += 10 * INT64_C(1000000);
-    (void)holder_tick(&holder, &k->state, now_us);
+    holder_tick(&holder, &k->state, now_us);
     assert_non_null(holder_last(ASKED));
     holder_on_guard(&holder, &k->state, APP, holder_last(ASKED)->token, &guard);
     return holder_last(ASKED)->token;

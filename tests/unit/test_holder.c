@@ -69,7 +69,7 @@ TEST_ON(an_answer_of_another_epoch_opens_nothing, struct core *k)
 
 TEST_ON(an_answer_before_the_submission_opens_nothing, struct core *k)
 {
-    (void)holder_tick(&holder, &k->state, now_us);
+    holder_tick(&holder, &k->state, now_us);
     holder_on_outcome(&holder, APP, holder_last(ASKED)->token, HOLDER_ACCEPTED, holder_epoch(k));
     assert_int_equal(holder_count(OPENED), 0);
     holder_on_guard(&holder, &k->state, APP, holder_last(ASKED)->token, &guard); /* and ends nothing */
@@ -89,7 +89,7 @@ TEST_ON(a_guard_that_does_not_answer_is_not_renewed, struct core *k)
 {
     uint64_t token;
 
-    (void)holder_tick(&holder, &k->state, now_us);
+    holder_tick(&holder, &k->state, now_us);
     token = holder_last(ASKED)->token;
     holder_on_guard(&holder, &k->state, APP, token, NULL);
     assert_int_equal(holder_count(SILENT), 1);               /* it may be gone, and start again */
@@ -132,53 +132,54 @@ TEST_ON(the_token_of_a_free_slot_is_never_given, struct core *k)
 
 TEST_ON(renewals_are_sent_each_interval_and_no_more_often, struct core *k)
 {
-    assert_int_equal(holder_tick(&holder, &k->state, now_us), now_us + 300000);
+    holder_tick(&holder, &k->state, now_us);
+    assert_int_equal(holder.services[APP].due_us, now_us + 300000);
     holder_on_guard(&holder, &k->state, APP, holder_last(ASKED)->token, &guard);
-    (void)holder_tick(&holder, &k->state, now_us + 299999);
+    holder_tick(&holder, &k->state, now_us + 299999);
     assert_int_equal(holder_count(ASKED), 1);
-    (void)holder_tick(&holder, &k->state, now_us + 300000);
+    holder_tick(&holder, &k->state, now_us + 300000);
     assert_int_equal(holder_count(ASKED), 2);
 }
 
 TEST_ON(a_new_epoch_is_renewed_at_once, struct core *k)
 {
-    (void)holder_tick(&holder, &k->state, now_us);
+    holder_tick(&holder, &k->state, now_us);
     assert_accepted(core_expire(k), k);
     assert_accepted(core_grant(k, A, true), k);
-    (void)holder_tick(&holder, &k->state, now_us);
+    holder_tick(&holder, &k->state, now_us);
     assert_int_equal(holder_count(ASKED), 2);
 }
 
 TEST_ON(only_the_executor_with_a_server_here_acts, struct core *k)
 {
     holder_set_local(&holder, APP, false);
-    (void)holder_tick(&holder, &k->state, now_us);
+    holder_tick(&holder, &k->state, now_us);
     holder_begin(NODE_C); /* no database there */
-    (void)holder_tick(&holder, &k->state, now_us);
+    holder_tick(&holder, &k->state, now_us);
     holder_begin(99); /* no member */
-    (void)holder_tick(&holder, &k->state, now_us);
+    holder_tick(&holder, &k->state, now_us);
     holder_begin(NODE_A);
     core_app(k)->views[A].executor = 15;
-    (void)holder_tick(&holder, &k->state, now_us);
+    holder_tick(&holder, &k->state, now_us);
     assert_int_equal(holder_count(ASKED), 0);
 }
 
 TEST_ON(nothing_is_done_before_an_entry_of_this_life, struct core *k)
 {
     holder_act_from(&holder, 0); /* it has started from a snapshot, and has written nothing yet */
-    (void)holder_tick(&holder, &k->state, now_us);
+    holder_tick(&holder, &k->state, now_us);
     holder_act_from(&holder,
                     k->state.applied_index + 1); /* written, not applied: the state is older than what it did before */
-    (void)holder_tick(&holder, &k->state, now_us);
+    holder_tick(&holder, &k->state, now_us);
     assert_int_equal(effect_count, 0);
     assert_accepted(core_heard(k, NODE_A, true), k);
-    (void)holder_tick(&holder, &k->state, now_us);
+    holder_tick(&holder, &k->state, now_us);
     assert_int_equal(holder_count(ASKED), 1);
 }
 
 TEST_ON(an_answer_of_the_guard_before_an_entry_of_this_life_is_dropped, struct core *k)
 {
-    (void)holder_tick(&holder, &k->state, now_us);
+    holder_tick(&holder, &k->state, now_us);
     holder_act_from(&holder, k->state.applied_index + 1);
     holder_on_guard(&holder, &k->state, APP, holder_last(ASKED)->token, &guard);
     assert_int_equal(effect_count, 1);
@@ -186,7 +187,7 @@ TEST_ON(an_answer_of_the_guard_before_an_entry_of_this_life_is_dropped, struct c
 
 TEST_ON(a_lease_that_was_lost_meanwhile_is_not_renewed, struct core *k)
 {
-    (void)holder_tick(&holder, &k->state, now_us);
+    holder_tick(&holder, &k->state, now_us);
     core_ready_to_promote(k);
     assert_accepted(core_promote(k, B), k);
     holder_on_guard(&holder, &k->state, APP, holder_last(ASKED)->token, &guard);
@@ -197,7 +198,7 @@ TEST_ON(a_lease_that_was_lost_meanwhile_is_not_renewed, struct core *k)
 
 TEST_ON(an_answer_of_the_guard_to_a_removed_service_is_dropped, struct core *k)
 {
-    (void)holder_tick(&holder, &k->state, now_us);
+    holder_tick(&holder, &k->state, now_us);
     core_app(k)->present = false;
     holder_on_guard(&holder, &k->state, APP, holder_last(ASKED)->token, &guard);
     assert_int_equal(effect_count, 1);
@@ -205,7 +206,7 @@ TEST_ON(an_answer_of_the_guard_to_a_removed_service_is_dropped, struct core *k)
 
 TEST_ON(a_node_that_is_no_longer_the_executor_starts_no_server, struct core *k)
 {
-    (void)holder_tick(&holder, &k->state, now_us);
+    holder_tick(&holder, &k->state, now_us);
     k->state.members[4] = (struct member){ .id = 15, .site = A, .heard = true };
     assert_accepted(core_expire(k), k);
     assert_accepted(core_executor(k, A, 15), k);
@@ -249,7 +250,8 @@ TEST_ON(the_primarys_node_asks_again_after_an_expiry, struct core *k)
     assert_int_equal(holder_last(SUBMITTED)->command, COMMAND_GRANT);
     assert_int_equal(holder_last(SUBMITTED)->grant.last_epoch, holder_epoch(k));
     assert_int_equal(holder_last(SUBMITTED)->grant.site, A);
-    assert_int_equal(holder_tick(&holder, &k->state, now_us), now_us + 300000); /* as often as it would renew */
+    holder_tick(&holder, &k->state, now_us);
+    assert_int_equal(holder.services[APP].due_us, now_us + 300000); /* as often as it would renew */
     holder_on_outcome(&holder, APP, token, HOLDER_ACCEPTED, holder_epoch(k) + 1);
     holder_on_outcome(&holder, APP, holder_transmit(k), HOLDER_ACCEPTED, 0);
     assert_int_equal(holder_count(OPENED), 0); /* a grant opens nothing: its first renewal does */
@@ -284,7 +286,7 @@ TEST_ON(nothing_is_asked_while_an_operation_ends_the_epoch, struct core *k)
 
 TEST_ON(a_sample_from_before_a_switch_is_dropped, struct core *k)
 {
-    (void)holder_tick(&holder, &k->state, now_us);
+    holder_tick(&holder, &k->state, now_us);
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     assert_accepted(core_set(k, SERVICE_RESUME), k);
     holder_on_guard(&holder, &k->state, APP, holder_last(ASKED)->token, &guard);
@@ -336,7 +338,7 @@ TEST_ON(a_guard_in_bypass_never_counts_as_enforcing, struct core *k)
 
 static enum obstacle answered(struct core *k, const struct holder_guard *answer)
 {
-    (void)holder_tick(&holder, &k->state, now_us += 2000000);
+    holder_tick(&holder, &k->state, now_us += 2000000);
     holder_on_guard(&holder, &k->state, APP, holder_last(ASKED)->token, answer);
     return holder_obstacle(&holder, APP);
 }
@@ -473,10 +475,10 @@ TEST_ON(a_guard_that_is_sent_an_order_is_asked_again_at_once_but_only_once, stru
 {
     replicate(k, REPLICATION_SYNC);
     (void)holder_transmit(k);
-    (void)holder_tick(&holder, &k->state, now_us);
+    holder_tick(&holder, &k->state, now_us);
     assert_int_equal(holder_count(ASKED), 2);
     holder_on_guard(&holder, &k->state, APP, holder_last(ASKED)->token, &guard);
-    (void)holder_tick(&holder, &k->state, now_us);
+    holder_tick(&holder, &k->state, now_us);
     assert_int_equal(holder_count(ASKED), 2);
 }
 
