@@ -16,6 +16,7 @@ info:
       operators, others nobody); on the port, who the certificate says: one URI among its alternative names, `coord:operator:NAME`, `coord:viewer:NAME` or
       `coord:node:ID` (a node may look, as a viewer does). Without a certificate, and on a port in the open, a caller is nobody.
     - In its first moments, at most 3 s, a node does not know yet what the others decided while it was away: it answers 503 `no_leader`.
+    - A POST takes its keys from the body. With a query that this file does not name, it is answered 400 and does nothing.
     - HEAD is answered as GET is, without the body. A method that a path does not have is answered 405 with `Allow`, whoever asks.
     - A role that does not suffice is answered 403, counted (`coord_api_refused_total`) and logged; a certificate that is not valid here ends the TLS handshake.
     - On the port a name has 16 connections, and 8 of them may follow the events; whoever has all of them is answered 429, also counted and logged.
@@ -313,7 +314,7 @@ paths:
               additionalProperties: false
               properties:
                 reason: { type: string, description: "of pause only: stands in the status" }
-                for_ms: { type: integer, description: "of pause only: it ends by itself after this time (at most 30 days); left out: with resume" }
+                for_ms: { type: integer, minimum: 1, description: "of pause only: it ends by itself after this time (at most 30 days); left out: with resume" }
       responses:
         "403": { $ref: "#/components/responses/Forbidden" }
         "200": { $ref: "#/components/responses/Done" }

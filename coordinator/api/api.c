@@ -270,17 +270,16 @@ static bool read_service(const struct api_call *c, service_id *out)
 void api_get_events(const struct api_call *c)
 {
     const struct state *s = api_state(c->api);
-    const char *follow = http_parameter(c->request, "follow");
     service_id service;
-    uint64_t since, last, span_ms, from;
+    uint64_t since, last, span_ms, follow, from;
     struct json_t *body, *list;
 
     if (!read_number(c, "since", &since) || !read_number(c, "last", &last) || !read_number(c, "span_ms", &span_ms) ||
-        !read_service(c, &service))
+        !read_number(c, "follow", &follow) || !read_service(c, &service))
         return;
     from = since_of(s, service, last, span_ms);
     since = from > since ? from : since;
-    if (follow != NULL && strcmp(follow, "1") == 0) {
+    if (follow != 0) {
         follow_events(c->api, c->x, c->request, since, service);
         return;
     }

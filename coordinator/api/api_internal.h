@@ -221,7 +221,7 @@ struct api_body {
 
 /* Each of these four returns false when the request is wrong; the request has been answered then. */
 
-/* An absent body is an empty object. Keys that are absent leave `out` as it was. */
+/* An absent body is an empty object, and a query is refused. Keys that are absent leave `out` as it was. */
 bool api_read_record(const struct api_call *c, const struct record *record, void *out);
 /* Accepts only the keys named, with blanks between them. Keys that are absent are zero in `out`. */
 bool api_read_body(const struct api_call *c, const char *required, const char *optional, struct api_body *out);

@@ -35,7 +35,7 @@ static const struct field body_fields[] = {
     FIELD_LIST(api_body, force, force_count, "force", TEXTS),
     FIELD(api_body, confirm, "confirm", TEXT),
     FIELD(api_body, mode, "mode", ENUM, .words = drill_mode_words),
-    FIELD(api_body, for_ms, "for_ms", INT, .max = PAUSE_MS_MAX, .unit = "milliseconds"),
+    FIELD(api_body, for_ms, "for_ms", INT, .min = 1, .max = PAUSE_MS_MAX, .unit = "milliseconds"),
     FIELD(api_body, soak_ms, "soak_ms", INT, .max = DRILL_SOAK_MS_MAX, .unit = "milliseconds"),
     FIELD(api_body, dry_run, "dry_run", BOOL),
     FIELD(api_body, fenced, "fenced", BOOL),
@@ -50,6 +50,10 @@ bool api_read_record(const struct api_call *c, const struct record *record, void
     struct json_t *body = json_read(bytes, c->request->body_bytes > 0 ? c->request->body_bytes : 2, &err);
     bool good = body != NULL && json_to_record(body, record, out, &err) == STATUS_OK;
 
+    if (c->request->parameter_count > 0) { /* ?dry_run=1 must not start a promotion */
+        good = false;
+        (void)error_set(&err, STATUS_INVALID, "this path takes no query: its keys belong in the JSON body");
+    }
     if (!good)
         api_refuse(c->x, STATUS_INVALID, NULL, "%s", err.text);
     json_free(body);

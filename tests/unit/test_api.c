@@ -216,6 +216,16 @@ TEST(a_request_with_a_wrong_key_or_type_is_400_and_does_nothing)
     assert_int_equal(json_item_count(json_look(answer, "incidents")), 0);
 }
 
+TEST(a_request_does_not_mean_something_else_than_it_says)
+{
+    api_fixture_begin(FIXTURE_READY);
+    assert_int_equal(call("POST", "/v1/services/app/promote?dry_run=1", "{\"site\":\"site-b\"}"), 400);
+    assert_int_equal(call("POST", "/v1/services/app/pause?for_ms=60000", NULL), 400);
+    assert_int_equal(call("POST", "/v1/members/b1/remove?dry_run=1", NULL), 400);
+    assert_int_equal(call("POST", "/v1/services/app/pause", "{\"for_ms\":0}"), 400);
+    assert_int_equal(call("GET", "/v1/events?follow=true", NULL), 400);
+}
+
 TEST(an_operation_that_is_none_is_said_to_be_none)
 {
     api_fixture_begin(FIXTURE_READY);
