@@ -126,7 +126,10 @@ void api_promote(const struct api_call *c)
         return;
     start->kind = kind_of_move(s, c->service, start->overrides);
     if (svc->primary == start->to && !operation_active(&svc->operation)) {
-        api_answer(c->x, 200, started_body(s, start, 0, "it is the primary already", json_make_array()));
+        if (c->api->hooks.place_known(c->api->hooks.ctx, c->service))
+            api_answer(c->x, 200, started_body(s, start, 0, "it is the primary already", json_make_array()));
+        else /* this node is cut off, and may have missed a failover */
+            api_refuse_submission(c->x, STATUS_NO_LEADER, "nothing was done");
     } else if (switchover && start->kind != OPERATION_SWITCHOVER) {
         text_set(fix, sizeof fix, "if the primary is lost: coordctl promote %s -s %s", in.site, svc->config.name);
         api_refuse(c->x, STATUS_REFUSED, fix, "a switchover of %s is not possible: %s", svc->config.name,

@@ -370,6 +370,7 @@ TEST(without_a_leader_a_change_is_503_and_with_a_lost_one_504)
     assert_int_equal(call("POST", "/v1/services/app/pause", NULL), 503);
     assert_string_equal(answer_text("status"), "no_leader");
     assert_int_equal(promote("{\"site\":\"site-b\"}"), 503);
+    assert_int_equal(promote("{\"site\":\"site-a\"}"), 503); /* the others may have moved the service meanwhile */
     assert_int_equal(call("POST", "/v1/config/apply", yaml_body(YAML_BODY("2MiB"), "")), 503);
     api_fixture_end();
     api_fixture_begin(FIXTURE_UNKNOWN);
