@@ -437,7 +437,7 @@ paths:
         `fix`, when it holds a lease that runs (gate lease) or fewer than two voters remain (gate voters); refused for good when no majority of
         heard voters remains (gate quorum).
       parameters:
-        - { name: member, in: path, required: true, schema: { type: string }, description: "its name or its id" }
+        - { name: member, in: path, required: true, schema: { type: string }, description: "its name, or else its id" }
         - { name: action, in: path, required: true, schema: { type: string, enum: [ remove, promote, demote ] } }
       requestBody:
         required: false

@@ -154,17 +154,20 @@ void api_member_add(const struct api_call *c)
 
 /* ---- remove, promote, demote ---- */
 
-/* By name, or by id. */
+/* By name, or else by id: a name may be a number too, and then the id of another member. */
 static const struct member *member_named(const struct state *s, const char *text)
 {
+    const struct member *by_id = NULL;
     char id[24];
 
-    for (unsigned i = 0; i < NODES_MAX; i++) {
-        text_set(id, sizeof id, "%" PRIu64, s->members[i].id);
-        if (s->members[i].id != 0 && (text_equal(s->members[i].name, text) || text_equal(id, text)))
-            return &s->members[i];
+    for (const struct member *m = s->members; m < s->members + NODES_MAX; m++) {
+        text_set(id, sizeof id, "%" PRIu64, m->id);
+        if (m->id != 0 && text_equal(m->name, text))
+            return m;
+        if (m->id != 0 && text_equal(id, text))
+            by_id = m;
     }
-    return NULL;
+    return by_id;
 }
 
 static void on_changed(struct api_submission *submission)

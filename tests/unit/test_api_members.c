@@ -93,3 +93,13 @@ TEST(another_node_is_asked_to_lead)
     assert_int_equal(call("POST", "/v1/members/transfer", NULL), 200);
     assert_int_equal(call("POST", "/v1/members/transfer", "{\"to\":\"nobody\"}"), 404);
 }
+
+TEST(a_name_that_is_the_id_of_another_member_means_the_name)
+{
+    assert_int_equal(call("POST", "/v1/members", "{\"name\":\"2\",\"site\":\"site-d\",\"address\":\"10.0.0.4:7400\"}"),
+                     200);
+    assert_int_equal(call("POST", "/v1/members/2/remove", NULL), 200);
+    assert_non_null(member("b1"));
+    assert_int_equal(call("POST", "/v1/members/2/remove", NULL), 200);
+    assert_null(member("b1"));
+}
