@@ -211,8 +211,15 @@ static void on_follower_gone(void *ctx)
 
 void api_applied(struct api *api)
 {
-    for (struct follower *f = api->followers; f != NULL; f = f->next)
-        follower_feed(f);
+    for (struct follower *f = api->followers, *next; f != NULL; f = next) {
+        next = f->next;
+        if (f->who.kind != TLS_NODE || state_member_slot(api_state(api), f->who.id) >= 0) {
+            follower_feed(f);
+        } else { /* a node may read only while it is a member (api_access.c) */
+            http_stream_end(f->x);
+            on_follower_gone(f);
+        }
+    }
     if (api->held != NULL)
         api_submissions_look(api);
 }

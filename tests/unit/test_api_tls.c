@@ -52,6 +52,7 @@ static int open_all(void **state)
     tls_fixture_authority("ca");
     tls_fixture_authority("other");
     tls_fixture_issue("node", "ca", "coord:node:3", 0, 0);
+    tls_fixture_issue("b1", "ca", "coord:node:2", 0, 0);
     tls_fixture_issue("removed", "ca", "coord:node:9", 0, 0);
     tls_fixture_issue("alice", "ca", "coord:operator:alice", 0, 0);
     tls_fixture_issue("bob", "ca", "coord:viewer:bob", 0, 0);
@@ -102,6 +103,39 @@ TEST(a_viewer_and_a_node_look_and_change_nothing)
     assert_int_equal(metric("coord_api_refused_total{what=\"request\"} "), 13);
     assert_int_equal(call_as(NULL, "GET", "/v1/services/app", NULL), 200);
     assert_false(json_look_bool(answer, "paused"));
+}
+
+static bool remove_b1_and_pause(void *ctx, const char *data, size_t length)
+{
+    bool *done = ctx;
+
+    assert_null(memmem(data, length, "paused by", 9));
+    if (!*done) {
+        assert_int_equal(call("POST", "/v1/members/b1/remove", NULL), 200);
+        assert_int_equal(call("POST", "/v1/services/app/pause", NULL), 200);
+    }
+    *done = true;
+    return true;
+}
+
+TEST(a_node_that_is_removed_follows_the_events_no_longer)
+{
+    bool done = false;
+    struct tls_context *tls = tls_fixture_context("b1", "ca");
+    struct http_call_request request = { .server = fixture.server,
+                                         .tls = tls,
+                                         .method = "GET",
+                                         .target = "/v1/events?follow=1",
+                                         .timeout_ms = 20000,
+                                         .on_data = remove_b1_and_pause,
+                                         .ctx = &done };
+    struct http_call_answer got;
+
+    api_fixture_begin_port(FIXTURE_READY, "node");
+    assert_int_equal(http_call(&request, &got, &err), STATUS_OK);
+    assert_true(done);
+    http_call_answer_free(&got);
+    tls_context_destroy(tls);
 }
 
 TEST(a_certificate_that_is_not_valid_here_is_refused_and_counted)
