@@ -4,6 +4,7 @@
 #include "io/log.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <stdarg.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -14,11 +15,14 @@
 #include "base/text.h"
 #include "io/clock.h"
 
+#define PATIENCE_MS 50 /* for a reader of stderr that is behind; far less than any lease */
+
 /* The only mutable global of the program (docs/style.md §1). */
 static struct {
     log_sink sink;
     void *ctx;
     enum log_level level;
+    unsigned lost; /* lines that stderr had no room for, since the last one that was written */
 } output = { .level = LOG_LEVEL_INFO };
 
 static const char *const level_words[] = { "debug", "info", "warning", "error" };
@@ -131,6 +135,34 @@ static void write_stderr(char *text, size_t length_bytes)
     }
 }
 
+/* A write to a full pipe would stop the loop, and with it the renewal of the lease. O_NONBLOCK is no way out: other processes share that flag. */
+static bool stderr_has_room(void)
+{
+    struct pollfd out = { .fd = STDERR_FILENO, .events = POLLOUT };
+    int ready;
+
+    do
+        ready = poll(&out, 1, output.lost == 0 ? PATIENCE_MS : 0);
+    while (ready < 0 && errno == EINTR);
+    return ready != 0;
+}
+
+static void write_or_count(struct line *l)
+{
+    if (output.lost > 0 && stderr_has_room()) {
+        struct line notice;
+
+        line_begin(&notice, LOG_LEVEL_WARNING, "log_lines_lost");
+        text_add(notice.text, sizeof notice.text, " count=%u reason=\"standard error was not read\"", output.lost);
+        write_stderr(notice.text, strlen(notice.text));
+        output.lost = 0;
+    }
+    if (output.lost == 0 && stderr_has_room())
+        write_stderr(l->text, l->used);
+    else
+        output.lost++;
+}
+
 /* In parentheses: the header has a macro of this name. */
 void(log_event)(enum log_level level, const char *event, const char *format, ...)
 {
@@ -149,7 +181,7 @@ void(log_event)(enum log_level level, const char *event, const char *format, ...
     if (output.sink != NULL)
         output.sink(output.ctx, level, l.text);
     else
-        write_stderr(l.text, l.used);
+        write_or_count(&l);
 }
 
 void log_set_level(enum log_level level)

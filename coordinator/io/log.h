@@ -1,5 +1,6 @@
 /* The log: one line per event, key=value, to stderr (journald and containers both take it from there).
- * What is worth a line is the caller's decision; quoting and the sink are this module's. Never pass a secret. */
+ * What is worth a line is the caller's decision; quoting and the sink are this module's. Never pass a secret.
+ * While nobody reads stderr, lines are dropped; event=log_lines_lost then says how many. */
 #ifndef COORD_IO_LOG_H
 #define COORD_IO_LOG_H
 

@@ -1,5 +1,7 @@
 /* One line per event, and no text from outside can forge a key or a line. */
+#include <fcntl.h>
 #include <inttypes.h>
+#include <unistd.h>
 
 #include "io/clock.h"
 #include "io/log.h"
@@ -114,6 +116,29 @@ TEST(levels_below_the_set_one_are_dropped)
     log_event(LOG_LEVEL_WARNING, "detail", "a=%d", 1);
     assert_int_equal(lines, 1);
     log_set_level(LOG_LEVEL_INFO);
+}
+
+TEST(a_reader_that_has_stopped_costs_lines_and_does_not_stop_the_program)
+{
+    static char text[1 << 17];
+    int ends[2], own = dup(STDERR_FILENO), room_bytes;
+
+    assert_int_equal(pipe(ends), 0);
+    room_bytes = fcntl(ends[1], F_SETPIPE_SZ, 8192);
+    assert_int_equal(write(ends[1], text, (size_t)room_bytes), room_bytes);
+    assert_int_equal(dup2(ends[1], STDERR_FILENO), STDERR_FILENO);
+    log_set_sink(NULL, NULL);
+    (void)alarm(20); /* ends the test if a write blocks */
+    log_event(LOG_LEVEL_INFO, "first", "a=%d", 1);
+    log_event(LOG_LEVEL_INFO, "second", "a=%d", 2);
+    (void)!read(ends[0], text, sizeof text);
+    log_event(LOG_LEVEL_INFO, "third", "a=%d", 3);
+    (void)!read(ends[0], text, sizeof text);
+    (void)alarm(0);
+    log_set_sink(sink, NULL);
+    assert_int_equal(dup2(own, STDERR_FILENO), STDERR_FILENO);
+    assert_non_null(strstr(text, "event=log_lines_lost count=2 "));
+    assert_non_null(strstr(text, "event=third a=3\n"));
 }
 
 TEST(the_clock_goes_forward_and_spans_are_rounded_up)
