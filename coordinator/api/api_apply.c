@@ -199,12 +199,9 @@ static void on_submitted(void *ctx, enum status status, const struct outcome *ou
     } else if (outcome->status != STATUS_OK) {
         api_refuse(a->x, outcome->status, AGAIN, "%s; %s", outcome->reason, before);
     } else {
-        const struct api_submission submission = { .command.kind = COMMAND_SERVICE_PUT,
-                                                   .done = on_applied,
-                                                   .extra = a->differences,
-                                                   .api = a->api,
-                                                   .x = a->x,
-                                                   .outcome = *outcome };
+        const struct api_submission submission = {
+            .done = on_applied, .extra = a->differences, .api = a->api, .x = a->x, .outcome = *outcome
+        };
         a->differences = NULL;
         api_hold(&submission);
     }

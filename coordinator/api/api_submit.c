@@ -152,37 +152,6 @@ static void finish(struct api_submission *held)
     free(held);
 }
 
-/* Whether this node's state shows what the command did. The answer to a kind that is not named here is not held. */
-static bool is_visible(const struct state *s, const struct api_submission *held)
-{
-    const struct command *c = &held->command;
-
-    if (c->kind == COMMAND_OPERATION_START || c->kind == COMMAND_DRILL_START)
-        return s->applied_index >= held->outcome.value; /* each is numbered by the entry that started it */
-    if (c->kind == COMMAND_SERVICE_PUT)
-        return s->config_version >= held->outcome.value;
-    if (c->kind == COMMAND_MEMBER_ADD)
-        return s->next_member_id > held->outcome.value;
-    if (c->kind == COMMAND_DRILL_STOP)
-        return !drill_active(&s->services[held->service].drill);
-    if (c->kind == COMMAND_SERVICE_SET && c->service_set.change == SERVICE_ARM)
-        return s->services[held->service].armed;
-    if (c->kind == COMMAND_SERVICE_SET)
-        return s->services[held->service].paused == (c->service_set.change == SERVICE_PAUSE);
-    if (c->kind == COMMAND_MEMBER_REMOVE || c->kind == COMMAND_MEMBER_SET) {
-        int slot = state_member_slot(s, c->member_set.node);
-
-        return slot < 0 || (c->kind == COMMAND_MEMBER_SET && s->members[slot].voter == c->member_set.voter);
-    }
-    if (c->kind == COMMAND_OPERATION_APPROVE || c->kind == COMMAND_OPERATION_ABORT) {
-        const struct operation *op = api_find_operation(s, c->operation_approve.operation);
-
-        return op == NULL || (op->state != OPERATION_PROPOSED &&
-                              (c->kind == COMMAND_OPERATION_APPROVE || op->state != OPERATION_RUNNING));
-    }
-    return true;
-}
-
 static void on_hold_timer(uv_timer_t *timer)
 {
     api_submissions_look(timer->data);
@@ -194,7 +163,7 @@ void api_submissions_look(struct api *api)
 
     while (*link != NULL) {
         struct api_submission *held = *link;
-        if (!api->closing && clock_now_us() < held->until_us && !is_visible(api_state(api), held)) {
+        if (!api->closing && clock_now_us() < held->until_us && api_state(api)->applied_index < held->outcome.index) {
             link = &held->next;
             continue;
         }

@@ -303,6 +303,7 @@ struct outcome {
     enum status status;
     char reason[DETAIL_MAX_BYTES]; /* of a refusal */
     uint64_t value;                /* operation id, epoch or configuration version, by command */
+    uint64_t index;                /* of the command's entry; not encoded: node_submit sets it for the submitter */
 };
 #define COMMAND_OUTCOME_MAX_BYTES 256
 

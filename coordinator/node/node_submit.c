@@ -45,7 +45,6 @@ static void on_answer(void *ctx, enum status status, uint64_t index, const uint8
     struct submission *sub = ctx;
     struct outcome outcome;
 
-    (void)index;
     sub->status = status;
     if (is_patient(sub)) {
         wait(sub, status);
@@ -53,6 +52,7 @@ static void on_answer(void *ctx, enum status status, uint64_t index, const uint8
     }
     if (status == STATUS_OK && outcome_decode(&outcome, bytes, length) != STATUS_OK)
         status = STATUS_UNKNOWN; /* it was applied; what came of it is in the state */
+    outcome.index = index;
     sub->done(sub->ctx, status, status == STATUS_OK ? &outcome : NULL);
     free(sub);
 }

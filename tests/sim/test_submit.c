@@ -4,7 +4,7 @@
 
 static void on_answer(void *ctx, enum status status, const struct outcome *outcome)
 {
-    (void)outcome;
+    assert_true(status != STATUS_OK || outcome->index > 0); /* the API holds its answer until that entry is applied */
     *(enum status *)ctx = status;
 }
 

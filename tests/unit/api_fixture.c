@@ -21,6 +21,7 @@
 
 #define TICK_MS 10
 #define LAG_MS 200
+#define LAG_ENTRIES 100000 /* more than a lagging node applies by itself during a test */
 
 struct waiting { /* a submission on its way */
     struct waiting *next;
@@ -57,6 +58,7 @@ static struct outcome apply_to(struct state *s, struct command *command)
 {
     command->at_ms = clock_wall_ms();
     fsm_apply(s, s->applied_index + 1, command, &child.outcome);
+    child.outcome.index = s->applied_index;
     return child.outcome;
 }
 
@@ -304,6 +306,7 @@ static bool serve(struct waiting *w)
         apply(&child.overtaken);
     if ((child.mode == FIXTURE_LAGGING || child.mode == FIXTURE_BEHIND) && !w->answered) {
         *child.ahead = *child.state;
+        child.ahead->applied_index += LAG_ENTRIES;
         w->outcome = apply_to(child.ahead, w->command);
         w->answered = true;
         w->apply_at_us = clock_now_us() + LAG_MS * 1000;
@@ -313,6 +316,8 @@ static bool serve(struct waiting *w)
     if (w->answered) {
         if (clock_now_us() < w->apply_at_us)
             return false;
+        if (child.state->applied_index < w->outcome.index)
+            child.state->applied_index = w->outcome.index - 1;
         apply(w->command);
         return true;
     }

@@ -386,6 +386,9 @@ TEST(a_change_through_a_follower_is_seen_in_the_next_look_at_it)
     assert_int_equal(call("POST", "/v1/services/app/pause", NULL), 200);
     assert_int_equal(call("GET", "/v1/services/app", NULL), 200);
     assert_true(json_look_bool(answer, "paused"));
+    assert_int_equal(call("POST", "/v1/services/app/pause", "{\"reason\":\"once more\"}"), 200);
+    assert_int_equal(call("GET", "/v1/services/app", NULL), 200);
+    assert_says(raw, "once more");
     assert_int_equal(call("POST", "/v1/config/apply", yaml_body(YAML_BODY("2MiB"), "")), 200);
     assert_int_equal(call("GET", "/v1/config", NULL), 200);
     assert_int_equal(json_look_int(answer, "version", 0), 2);
