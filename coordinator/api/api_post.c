@@ -57,14 +57,13 @@ static void override_command(const struct state *s, service_id service, site_id 
 static void answer_gates(const struct state *s, struct http_exchange *x, const struct command_operation_start *start,
                          const char *message)
 {
-    uint32_t no = gates_check(s, start->service, start->to, OPERATION_PROMOTE, start->overrides, s->now_ms);
+    uint32_t no = gates_check(s, start->service, start->to, start->kind, start->overrides, s->now_ms);
     char fix[400];
     struct json_t *body;
 
     override_command(s, start->service, start->to, no, start->overrides, fix, sizeof fix);
     body = api_error(STATUS_REFUSED, fix[0] != '\0' ? fix : NULL, message);
-    json_put(body, "gates",
-             api_view_gates(s, start->service, start->to, OPERATION_PROMOTE, start->overrides, s->now_ms));
+    json_put(body, "gates", api_view_gates(s, start->service, start->to, start->kind, start->overrides, s->now_ms));
     api_answer(x, 409, body);
 }
 
@@ -76,13 +75,13 @@ static void on_promotion_refused(struct api_submission *submission)
 
 static void answer_dry_run(const struct state *s, struct http_exchange *x, const struct command_operation_start *start)
 {
-    if (gates_check(s, start->service, start->to, OPERATION_PROMOTE, start->overrides, s->now_ms) != 0)
+    if (gates_check(s, start->service, start->to, start->kind, start->overrides, s->now_ms) != 0)
         answer_gates(s, x, start, "dry run: a gate blocks the move; nothing was started");
     else
         api_answer(
             x, 200,
             started_body(s, start, 0, "dry run: no gate blocks the move; nothing was started",
-                         api_view_gates(s, start->service, start->to, OPERATION_PROMOTE, start->overrides, s->now_ms)));
+                         api_view_gates(s, start->service, start->to, start->kind, start->overrides, s->now_ms)));
 }
 
 static void on_started(struct api_submission *submission)

@@ -129,7 +129,9 @@ static void opine(node_id node, site_id site, enum opinion_word word)
 
 static struct enforcement enforcing(void)
 {
-    return (struct enforcement){ .enforcing = true, .instance = 0xabc, .known_index = child.state->applied_index };
+    return (struct enforcement){
+        .enforcing = true, .instance = 0xabc, .known_index = child.state->applied_index, .partner.required = true
+    };
 }
 
 static void make_service(enum mode mode)

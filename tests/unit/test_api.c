@@ -312,6 +312,14 @@ static char *yaml_body(const char *format, const char *more)
     return body;
 }
 
+TEST(the_dry_run_of_a_switchover_asks_the_gates_of_a_switchover)
+{
+    api_fixture_begin(FIXTURE_READY);
+    assert_int_equal(call("POST", "/v1/config/apply", yaml_body(YAML_BODY("1MiB\\n    replication: sync"), "")), 200);
+    assert_int_equal(call("POST", "/v1/services/app/switchover", "{\"site\":\"site-b\",\"dry_run\":true}"), 200);
+    assert_int_equal(call("POST", "/v1/services/app/switchover", "{\"site\":\"site-b\"}"), 202);
+}
+
 TEST(a_services_file_is_compared_applied_and_shown)
 {
     const struct json_t *change;
