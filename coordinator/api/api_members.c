@@ -125,12 +125,9 @@ static void on_added(struct api_submission *submission)
     const struct state *s = api_state(submission->api);
     int slot = state_member_slot(s, submission->outcome.value);
     struct api_node node = api_self(submission->api);
-    struct json_t *body;
+    struct json_t *body = api_success(submission->message);
 
-    body = json_make_object();
-    json_put_text(body, "status", "ok");
     json_put_int(body, "id", (int64_t)submission->outcome.value);
-    json_put_text(body, "message", submission->message);
     if (slot >= 0)
         json_put(body, "next", next_steps(&node, &s->members[slot], state_site_name(s, s->members[slot].site)));
     json_put(body, "warnings", api_view_warnings(s));

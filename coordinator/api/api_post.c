@@ -15,13 +15,11 @@
 static struct json_t *started_body(const struct state *s, const struct command_operation_start *start,
                                    operation_id operation, const char *message, struct json_t *gates)
 {
-    struct json_t *body = json_make_object();
+    struct json_t *body = api_success(message);
 
-    json_put_text(body, "status", "ok");
     api_put_number(body, "operation", (int64_t)operation);
     json_put_text(body, "service", s->services[start->service].config.name);
     json_put_text(body, "site", state_site_name(s, start->to));
-    json_put_text(body, "message", message);
     json_put(body, "gates", gates);
     return body;
 }
