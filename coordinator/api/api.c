@@ -95,6 +95,8 @@ int api_primary(const struct api *api, service_id service, const char *site_name
         *why = "not the primary";
     else if (!serving_writes(promises.serving))
         *why = "the primary, but its lease has run out";
+    else if (!api->hooks.place_known(api->hooks.ctx, service))
+        *why = "this node has not caught up since its start: not known to be the primary";
     return *why == NULL ? 200 : 503;
 }
 

@@ -7,6 +7,7 @@ AROUND_EACH_TEST(core_setup, core_teardown);
 
 static struct serving_seen seen; /* by the node that is asked */
 static int64_t now_us;
+static bool catching_up; /* it has started, and not yet applied what the others decided meanwhile */
 
 static const struct state *hook_state(void *ctx)
 {
@@ -24,6 +25,11 @@ static void hook_promises(void *ctx, service_id service, struct api_promises *ou
     out->serving = serving_now(&hook_state(ctx)->services[service], &seen, now_us);
 }
 
+static bool hook_place_known(void *ctx, service_id service)
+{
+    return !catching_up && serving_place_known(&hook_state(ctx)->services[service], &seen, now_us);
+}
+
 static bool hook_lag(void *ctx, service_id service, site_id site, struct api_lag *out)
 {
     (void)ctx;
@@ -33,7 +39,9 @@ static bool hook_lag(void *ctx, service_id service, site_id site, struct api_lag
     return false;
 }
 
-static struct api_hooks hooks = { .state = hook_state, .node = hook_node, .promises = hook_promises, .lag = hook_lag };
+static struct api_hooks hooks = {
+    .state = hook_state, .node = hook_node, .promises = hook_promises, .place_known = hook_place_known, .lag = hook_lag
+};
 
 /* Both answers now; fails when they differ. True: the primary may write. */
 static bool both_say(struct core *k)
@@ -138,4 +146,17 @@ TEST_ON(a_place_is_known_until_another_site_may_be_promoted, struct core *k)
     assert_true(serving_place_known(core_app(k), &seen, 100000000));
     seen = (struct serving_seen){ .leader_us = -1, .held = true, .opened_us = 100000000 };
     assert_false(serving_place_known(core_app(k), &seen, 100000000));
+}
+
+TEST_ON(a_node_that_hears_a_leader_and_has_not_caught_up_names_no_primary, struct core *k)
+{
+    struct api api = { .hooks = hooks };
+    const char *why;
+
+    api.hooks.ctx = k;
+    seen = (struct serving_seen){ .leader_us = now_us };
+    assert_int_equal(api_primary(&api, APP, "site-a", &why), 200);
+    catching_up = true;
+    assert_int_equal(api_primary(&api, APP, "site-a", &why), 503);
+    catching_up = false;
 }
