@@ -173,7 +173,7 @@ void api_config_get(const struct api_call *c);
 void api_config_apply(const struct api_call *c);
 
 /* api_trial.c: tries a login at each server that answers now and whose settings `config` changes. `done` fires exactly once, perhaps before this returns;
- * `all` is false when a login with the new settings failed, and `why` says which. Copies what it needs. */
+ * `all` is false when a login with the new settings failed, or a new service has its primary at another site, and `why` says which. Copies what it needs. */
 typedef void (*api_trial_done)(void *ctx, bool all, const char *why);
 void api_trial(struct api *api, const struct services_config *config, api_trial_done done, void *ctx);
 

@@ -1,5 +1,6 @@
 /* Before a configuration is applied, checks that each PostgreSQL server is where the file says and lets the nodes in. Only nodes that reach the server now
- * are asked, so a server that is new or already down does not block the apply. */
+ * are asked, so a server that is new or already down does not block the apply. Of a new service it checks that no other site than the file's `primary` has
+ * one. */
 #include "api/api_internal.h"
 
 #include "base/check.h"
@@ -19,6 +20,7 @@ struct trials {
 struct trial {
     struct trials *trials;
     unsigned number;
+    bool must_fail;
     char what[ERROR_TEXT_MAX]; /* how the message of its failure begins */
 };
 
@@ -35,12 +37,23 @@ static void on_tried(void *ctx, const struct error *err)
     struct trial *t = ctx;
     struct trials *trials = t->trials;
 
-    if (err != NULL && (trials->failed == 0 || t->number < trials->failed)) {
+    if ((err == NULL) == t->must_fail && (trials->failed == 0 || t->number < trials->failed)) {
         trials->failed = t->number;
-        text_set(trials->why, sizeof trials->why, "%s: %s", t->what, err->text);
+        text_set(trials->why, sizeof trials->why, "%s%s%s", t->what, err != NULL ? ": " : "",
+                 err != NULL ? err->text : "");
     }
     free(t);
     one_ended(trials);
+}
+
+static struct trial *trial_create(struct trials *trials, bool must_fail)
+{
+    struct trial *t = calloc(1, sizeof *t);
+
+    ASSERT(t != NULL);
+    *t = (struct trial){ .trials = trials, .number = ++trials->count, .must_fail = must_fail };
+    trials->open++;
+    return t;
 }
 
 static bool same_login(const struct site_config *a, const struct site_config *b)
@@ -60,15 +73,31 @@ static void try_from_each(struct api *api, struct trials *trials, const struct s
 
         if (m->id == 0 || !m->heard || svc->views[is->site].opinions[i].word != OPINION_UP)
             continue;
-        t = calloc(1, sizeof *t);
-        ASSERT(t != NULL);
-        *t = (struct trial){ .trials = trials, .number = ++trials->count };
+        t = trial_create(trials, false);
         text_set(t->what, sizeof t->what,
                  "%s: PostgreSQL of %s answers now, and not as this file says (%s port %u, tried by %s)",
                  svc->config.name, state_site_name(s, is->site), is->host, is->port, m->name);
-        trials->open++;
         api->hooks.try_place(api->hooks.ctx, m->id, is, is->site == svc->primary && lease_live(&svc->lease), on_tried,
                              t);
+    }
+}
+
+/* In shadow, the server that the file calls primary is opened before any node has looked at the others. A file from before a failover would open the old
+ * primary beside the new one. This node tries it itself, because another node's silence counts as a login. */
+static void seek_another_primary(struct api *api, struct trials *trials, const struct service_config *next)
+{
+    const struct state *s = api_state(api);
+
+    for (const struct site_config *is = next->sites; is < next->sites + next->site_count; is++) {
+        struct trial *t;
+
+        if (is->site == next->primary)
+            continue;
+        t = trial_create(trials, true);
+        text_set(t->what, sizeof t->what,
+                 "%s: this file says primary: %s, and the server of %s (%s port %u) is a primary now", next->name,
+                 state_site_name(s, next->primary), state_site_name(s, is->site), is->host, is->port);
+        api->hooks.try_place(api->hooks.ctx, api_self(api).id, is, true, on_tried, t);
     }
 }
 
@@ -84,6 +113,8 @@ void api_trial(struct api *api, const struct services_config *config, api_trial_
         service_id service = state_service(s, next->name);
         const struct service *svc = service != SERVICE_NONE ? &s->services[service] : NULL;
 
+        if (svc == NULL || (svc->primary == SITE_NONE && svc->config.primary != next->primary))
+            seek_another_primary(api, trials, next);
         for (unsigned j = 0; svc != NULL && j < next->site_count; j++) {
             const struct site_config *is = &next->sites[j];
             const struct site_config *was = service_config_site(&svc->config, is->site);

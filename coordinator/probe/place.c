@@ -1,4 +1,4 @@
-/* A trial, happy path: resolve the host -> build the login -> connect -> close -> done. After a failure `err` is set, and only closing follows. */
+/* A trial, happy path: resolve the host -> build the login -> connect -> ask for the role, if it must lead -> close -> done. After a failure `err` is set, and only closing follows. */
 #include "probe/place.h"
 
 #include <stdlib.h>
@@ -65,14 +65,28 @@ static void trial_end(void *ctx)
     free(t);
 }
 
+static void on_role(void *ctx, const struct pg_result *result, const struct error *err)
+{
+    struct place_trial *t = ctx;
+
+    if (err != NULL)
+        t->err = *err;
+    else if (t->leads && result->row_count == 0)
+        (void)error_set(&t->err, STATUS_REFUSED, "the server is in hot standby mode");
+    pg_destroy(t->pg, trial_end, t);
+}
+
+/* target_session_attrs cannot tell the role: a primary without a lease poses as a standby (docs/lease_guard.md). */
 static void on_connected(void *ctx, const char *sqlstate, const struct error *err)
 {
     struct place_trial *t = ctx;
 
     (void)sqlstate;
-    if (err != NULL && t->err.status == STATUS_OK)
-        t->err = *err;
-    pg_destroy(t->pg, trial_end, t);
+    if (err == NULL && t->leads)
+        pg_query_begin(t->pg, "SELECT 1 WHERE NOT pg_catalog.pg_is_in_recovery()", NULL, 0, CONNECT_TIMEOUT_MS, on_role,
+                       t);
+    else
+        on_role(t, NULL, err);
 }
 
 static void on_resolved(void *ctx, const struct resolve_result *result, const struct error *err)
@@ -91,8 +105,6 @@ static void on_resolved(void *ctx, const struct resolve_result *result, const st
         trial_end(t);
         return;
     }
-    if (t->leads)
-        text_add(conninfo, sizeof conninfo, " target_session_attrs=primary");
     t->pg = pg_create(t->config->loop);
     ASSERT(t->pg != NULL);
     pg_connect_begin(t->pg, conninfo, NULL, CONNECT_TIMEOUT_MS, on_connected, t);

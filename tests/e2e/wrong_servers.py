@@ -112,6 +112,20 @@ def a_standby_that_could_not_be_severed_is_told(stage: Stage) -> None:
 
 
 @scenario()
+def a_new_service_is_refused_when_its_primary_is_elsewhere(stage: Stage) -> None:
+    """As with a file from before a failover. In shadow, the old primary would be opened beside the new one."""
+    node, file = stage.lab.node("site-c"), stage.lab.services_file
+    text = file.read_text(encoding="utf-8").replace("- name: app\n", "- name: anew\n")
+    stage.lab.node("site-a").kill()  # so that the service can be removed, and its guard closes
+    node.ctl_text("pause", "app", "--reason", "it is renamed")
+    file.write_text(text.replace("primary: site-a", "primary: site-b"), encoding="utf-8")
+    stage.lab.until(lambda: "says primary: site-b, and the server of site-a" in stage.ctl_refused("site-c", "apply", "-f", str(file)), 30,
+                    "a refusal that names both sites")
+    file.write_text(text, encoding="utf-8")
+    node.ctl_text("apply", "-f", str(file))
+
+
+@scenario()
 def a_wrong_bin_dir_is_told_before_it_is_needed(stage: Stage) -> None:
     node = stage.lab.node("site-b")
     node.kill()

@@ -78,11 +78,11 @@ static bool hook_lag(void *ctx, service_id service, site_id site, struct api_lag
 static void hook_try_place(void *ctx, node_id by, const struct site_config *place, bool leads, api_tried done,
                            void *done_ctx)
 {
+    static const struct error standby = { .status = STATUS_REFUSED, .text = "server is in hot standby mode" };
+
     (void)by;
-    (void)leads;
     (void)ctx;
-    (void)place;
-    done(done_ctx, NULL);
+    done(done_ctx, leads && place->site != 0 ? &standby : NULL);
 }
 
 static void answer_submission(void)

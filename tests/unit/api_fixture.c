@@ -262,7 +262,7 @@ static void hook_submit(void *ctx, const struct command *command, unsigned deadl
     child.waiting = w;
 }
 
-/* The servers listen at 5432, and nowhere else. */
+/* The servers listen at 5432, and nowhere else. Those of site-a are primaries. */
 static void hook_try_place(void *ctx, node_id by, const struct site_config *place, bool leads, api_tried done,
                            void *done_ctx)
 {
@@ -270,8 +270,7 @@ static void hook_try_place(void *ctx, node_id by, const struct site_config *plac
 
     (void)ctx;
     (void)by;
-    (void)leads;
-    done(done_ctx, place->port == 5432 ? NULL : &refused);
+    done(done_ctx, place->port == 5432 && (!leads || strncmp(place->host, "127.10.1.", 9) == 0) ? NULL : &refused);
 }
 
 static void forget_all(struct state *s)
