@@ -296,7 +296,7 @@ static enum status update_build(const struct rfc2136 *r, struct dns_message *out
                                  .expected = &expected,
                                  .records = r->sentinel_only ? &records[1] : records,
                                  .record_count = r->sentinel_only ? 1 : 2,
-                                 .delete_only = r->remove };
+                                 .delete_only = r->remove || (r->sentinel_only && !r->sentinel_seen) };
 
     (void)text_copy(records[0].name, sizeof records[0].name, r->name);
     (void)text_copy(records[0].value, sizeof records[0].value, r->address);

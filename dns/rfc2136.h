@@ -28,7 +28,7 @@ struct rfc2136_request {
     const char *name;    /* "app.example.test", inside the zone; a final dot makes no difference */
     const char *address; /* numeric: a v4 address becomes an A record, a v6 address AAAA */
     uint32_t ttl_s;
-    bool sentinel_only; /* only prove the right to write: rewrite the sentinel, or create it */
+    bool sentinel_only; /* only prove the right to write: rewrite the sentinel, or delete the missing one */
     bool remove;        /* address and sentinel are deleted; without a sentinel nothing is */
     epoch_t epoch;
     const char *service;

@@ -30,18 +30,15 @@ static void add(struct route53_batch *batch, char out[ROUTE53_HALF_MAX_BYTES], c
 }
 
 /* The order of the elements is part of the format. Nothing here needs to be escaped: names, addresses and the sentinel have no such character. */
-static void create(struct route53_batch *batch, const char *name, const char *type, uint32_t ttl_s, const char *value)
-{
-    add(batch, batch->creates,
-        "<Change><Action>CREATE</Action><ResourceRecordSet><Name>%s</Name><Type>%s</Type><TTL>%u</TTL>"
-        "<ResourceRecords><ResourceRecord><Value>%s</Value></ResourceRecord></ResourceRecords>"
-        "</ResourceRecordSet></Change>",
-        name, type, (unsigned)ttl_s, value);
-}
+#define CHANGE                                                                                                         \
+    "<Change><Action>%s</Action><ResourceRecordSet><Name>%s</Name><Type>%s</Type><TTL>%u</TTL>"                        \
+    "<ResourceRecords><ResourceRecord><Value>%s</Value></ResourceRecord></ResourceRecords>"                            \
+    "</ResourceRecordSet></Change>"
 
 void route53_create_address(struct route53_batch *batch, const char *name, const char *address, uint32_t ttl_s)
 {
-    create(batch, name, strchr(address, ':') != NULL ? "AAAA" : "A", ttl_s, address);
+    add(batch, batch->creates, CHANGE, "CREATE", name, strchr(address, ':') != NULL ? "AAAA" : "A", (unsigned)ttl_s,
+        address);
 }
 
 void route53_create_mark(struct route53_batch *batch, const char *name, const struct sentinel *sentinel)
@@ -50,7 +47,12 @@ void route53_create_mark(struct route53_batch *batch, const char *name, const st
 
     sentinel_format(sentinel, mark, sizeof mark);
     text_set(quoted, sizeof quoted, "\"%s\"", mark);
-    create(batch, name, "TXT", MARK_TTL_S, quoted);
+    add(batch, batch->creates, CHANGE, "CREATE", name, "TXT", (unsigned)MARK_TTL_S, quoted);
+}
+
+void route53_delete_nothing(struct route53_batch *batch, const char *name)
+{
+    add(batch, batch->deletes, CHANGE, "DELETE", name, "TXT", (unsigned)MARK_TTL_S, "\"never written\"");
 }
 
 void route53_write_batch(const struct route53_batch *batch, const struct sentinel *sentinel,

@@ -49,6 +49,8 @@ enum status route53_read_list(const char *xml, size_t length_bytes, struct route
 
 void route53_create_address(struct route53_batch *batch, const char *name, const char *address, uint32_t ttl_s);
 void route53_create_mark(struct route53_batch *batch, const char *name, const struct sentinel *sentinel);
+/* Deletes a TXT record that does not exist, so Route 53 refuses the whole batch with InvalidChangeBatch. */
+void route53_delete_nothing(struct route53_batch *batch, const char *name);
 /* The request's body. */
 void route53_write_batch(const struct route53_batch *batch, const struct sentinel *sentinel,
                          char out[ROUTE53_BATCH_MAX_BYTES]);

@@ -25,6 +25,8 @@
 #define RECORDS_MAX 50 /* at one name: Cloudflare would send more in pages */
 #define ID_MAX_BYTES 40
 #define TOKEN_MAX_BYTES 300
+#define NO_ID "00000000000000000000000000000000"
+#define NO_SUCH_RECORD 81044
 /* Never change this text: it excludes a second writer, also one of another version of coord. */
 #define ALWAYS "coord moves this name: change it here only by hand"
 
@@ -130,11 +132,11 @@ static bool text_is(const char *text, const char *wanted)
     return text != NULL && strcasecmp(text, wanted) == 0;
 }
 
-static void delete_it(struct cloudflare_step *c, const struct json_t *found)
+static void delete_it(struct cloudflare_step *c, const char *id)
 {
     struct json_t *one = json_make_object();
 
-    json_put_text(one, "id", json_look_text(found, "id"));
+    json_put_text(one, "id", id);
     json_append(c->deletes, one);
 }
 
@@ -148,7 +150,7 @@ static void see_address(struct cloudflare_step *c, const struct json_t *found)
         c->wrong = c->wrong || !text_is(json_look_text(found, "content"), c->address) ||
                    (!c->proxied && json_look_int(found, "ttl", 0) != c->keys->ttl_s);
     } else if (text_is(type, "A") || text_is(type, "AAAA") || text_is(type, "CNAME")) {
-        delete_it(c, found);
+        delete_it(c, json_look_text(found, "id"));
         c->wrong = true;
     }
 }
@@ -162,7 +164,7 @@ static enum status see_mark(struct cloudflare_step *c, const struct json_t *foun
         return STATUS_OK;
     text_set(text, sizeof text, "%.*s", (int)strcspn(content + (content[0] == '"'), "\""),
              content + (content[0] == '"'));
-    delete_it(c, found);
+    delete_it(c, json_look_text(found, "id"));
     if (text_equal(text, ALWAYS))
         return STATUS_OK;
     if (sentinel_judge(text, &c->wanted, &c->ours, why) != STATUS_OK)
@@ -236,6 +238,8 @@ static char *write_batch(struct cloudflare_step *c)
     struct json_t *batch = json_make_object();
     char *body;
 
+    if (step_sentinel_only(c->a) && !c->marked)
+        delete_it(c, NO_ID);
     json_put(batch, "deletes", c->deletes);
     if (!step_removes(c->a))
         put_records(c, batch);
@@ -270,16 +274,6 @@ static void next(struct cloudflare_step *c, enum phase phase)
     free(body);
 }
 
-/* "81044 Record does not exist." */
-static void end_refused(struct attempt *a, int status_code, const struct json_t *answer)
-{
-    const struct json_t *first = json_item(json_look(answer, "errors"), 0);
-    const char *message = json_look_text(first, "message");
-
-    step_end_failed(a, "Cloudflare answers %d: %" PRId64 " %.100s", status_code, json_look_int(first, "code", 0),
-                    message != NULL ? message : "without a reason");
-}
-
 static void end_ok(struct cloudflare_step *c, const char *how)
 {
     if (step_removes(c->a))
@@ -289,6 +283,20 @@ static void end_ok(struct cloudflare_step *c, const char *how)
     else
         step_end_ok(c->a, "%.60s is %.40s at Cloudflare, epoch %" PRIu64 "%s", c->name, c->address, c->wanted.epoch,
                     how);
+}
+
+/* "81044 Record does not exist." */
+static void on_refused(struct cloudflare_step *c, int status_code, const struct json_t *answer)
+{
+    const struct json_t *first = json_item(json_look(answer, "errors"), 0);
+    const char *message = json_look_text(first, "message");
+    int64_t code = json_look_int(first, "code", 0);
+
+    if (step_sentinel_only(c->a) && !c->marked && code == NO_SUCH_RECORD) /* Cloudflare checks the token first */
+        end_ok(c, "");
+    else
+        step_end_failed(c->a, "Cloudflare answers %d: %" PRId64 " %.100s", status_code, code,
+                        message != NULL ? message : "without a reason");
 }
 
 static void on_list(struct cloudflare_step *c, const struct json_t *answer)
@@ -314,7 +322,7 @@ static void on_answer(struct attempt *a, const struct http_response *response, c
         step_end_failed(a, c->phase == CHANGE ? "no answer to the change, so it is read again: %s" : "Cloudflare: %s",
                         err->text);
     else if (response->status_code != 200 || !json_look_bool(answer, "success"))
-        end_refused(a, response->status_code, answer);
+        on_refused(c, response->status_code, answer);
     else if (c->phase == CHANGE)
         end_ok(c, "");
     else

@@ -32,9 +32,10 @@ struct route53_step {
     enum question question;
     struct step_change change; /* whose status a check asks for */
     struct route53_zone zone;
-    bool changing; /* this attempt has set step_line.changing */
-    unsigned name; /* index of the name being read; past the last one: the change is sent */
-    bool right;    /* all that was read is as it should be */
+    bool changing;  /* this attempt has set step_line.changing */
+    unsigned name;  /* index of the name being read; past the last one: the change is sent */
+    bool right;     /* all that was read is as it should be */
+    bool must_fail; /* the batch only tests the right to write */
     char escaped[DNS_NAME_MAX], mark_name[DNS_NAME_MAX]; /* of the name that is read */
     struct route53_look look;                            /* at the sentinel, then at the name */
     struct sentinel wanted;
@@ -210,6 +211,10 @@ static void on_mark(struct route53_step *r)
     r->right = r->right && ours;
     if (step_sentinel_only(r->a) && r->look.count > 0)
         (void)sentinel_parse(&written, seen); /* it was judged above */
+    if (step_sentinel_only(r->a) && r->look.count == 0) {
+        route53_delete_nothing(&r->batch, r->mark_name);
+        r->must_fail = true;
+    }
     route53_create_mark(&r->batch, r->mark_name, &written);
     if (step_sentinel_only(r->a) ||
         (step_removes(r->a) && r->look.count == 0)) { /* a removal spares a name without one */
@@ -228,6 +233,10 @@ static void on_refused(struct route53_step *r, const struct http_response *respo
     char said[300];
 
     route53_read_error(response->body, response->body_bytes, said, sizeof said);
+    if (r->must_fail && strncmp(said, "InvalidChangeBatch", 18) == 0) { /* Amazon checks the policy first */
+        end_ok(r, "");
+        return;
+    }
     if (!aws_clock(r->a->env->aws, response->date_s) && response->status_code == 403)
         aws_refused(r->a->env->aws, r->from);
     step_end_failed(r->a, "Route 53 answers %d, %s", response->status_code, said);

@@ -102,7 +102,8 @@ void step_clone_program(const struct attempt *a, char *out, size_t capacity_byte
 const struct site_config *step_site(struct attempt *a);
 /* The `address` of the attempt's site. NULL: the attempt has failed and ended. */
 const char *step_address(struct attempt *a);
-/* The check of a DNS step writes only the sentinel: it rewrites the existing one unchanged, or creates one that names the present primary. */
+/* The check of a DNS step rewrites the sentinel unchanged. It never creates one: that would say that the name was set, and would take the name out of a
+ * wildcard's reach (RFC 4592). To test the right to write, it then deletes a record that does not exist. */
 static inline bool step_sentinel_only(const struct attempt *a)
 {
     return a->step == STEP_CHECK_STEP;

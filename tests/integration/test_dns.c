@@ -257,6 +257,20 @@ TEST_ON_BOTH(a_wrong_secret_an_unknown_key_and_a_key_without_right_are_refused_w
     assert_dig(s, SENTINEL, "TXT", "");
 }
 
+TEST_ON_BOTH(a_check_proves_the_right_to_write_and_creates_no_sentinel, const struct dns_server *s)
+{
+    struct rfc2136_request request = request_for(s, "site-a", "198.51.100.7", 7);
+
+    clear(s);
+    request.sentinel_only = true;
+    publish_request(&request);
+    assert_string_equal(o.err.text, "");
+    assert_dig(s, SENTINEL, "TXT", "");
+    request.name = "forbidden.example.test";
+    publish_request(&request);
+    assert_text("_coord.forbidden.example.test");
+}
+
 TEST_ON_BOTH(a_name_that_the_key_may_not_change_fails, const struct dns_server *s)
 {
     struct rfc2136_request request = request_for(s, "site-a", "198.51.100.7", 7);

@@ -161,6 +161,12 @@ class Route53(Amazon):
                 self.assertEqual(self.point_at("site-b", 5), (True, "no record of the drill is left at app.example.org"))
         self.assertEqual(self.there(), ([], []))
 
+    def test_a_check_creates_no_sentinel(self) -> None:
+        with mock.patch.dict(os.environ, CHECK_WITH_PRIMARY="site-a"):
+            self.assertEqual(self.point_at("site-b", 5), (True, "this host could write the sentinel of app.example.org"))
+            self.assertFalse(self.point_at("site-b", 5, key="AKIAWRONG:wrong")[0])
+        self.assertEqual(self.there(), ([], []))
+
     def test_a_check_writes_the_sentinel_alone(self) -> None:
         self.assertTrue(self.point_at("site-a", 4)[0])
         with mock.patch.dict(os.environ, CHECK_WITH_PRIMARY="site-a"):
