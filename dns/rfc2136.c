@@ -11,6 +11,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/text.h"
 #include "dns/dns_exchange.h"
 #include "io/clock.h"
 
@@ -51,6 +52,7 @@ struct rfc2136 {
     bool sentinel_seen, sentinel_ours, sentinel_only, remove;
     char seen[DNS_WIRE_VALUE_MAX];
     struct error server_err; /* of the last server that failed, for the text */
+    char failures[280];      /* of all servers, in order: the first one is the zone's primary */
     struct error err;
     rfc2136_cb done;
     void *ctx;
@@ -95,14 +97,15 @@ static void refuse(struct rfc2136 *r, const char *why)
 /* Gives this server up and tries the next one; `server_err` says why. */
 static void server_failed(struct rfc2136 *r)
 {
+    text_add(r->failures, sizeof r->failures, "%s%s", r->server > 0 ? "; " : "", r->server_err.text);
     if (r->server + 1 < r->server_count) {
         r->server++;
         r->rounds = r->silences = 0;
         step(r, PHASE_RESOLVE);
         return;
     }
-    error_set(&r->err, r->unknown ? STATUS_UNKNOWN : r->server_err.status, "%.80s could not be published: %.280s",
-              r->name, r->server_err.text);
+    error_set(&r->err, r->unknown ? STATUS_UNKNOWN : r->server_err.status, "%.80s could not be published: %s", r->name,
+              r->failures);
     finish(r);
 }
 

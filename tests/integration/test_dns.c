@@ -309,6 +309,22 @@ TEST_ON_BOTH(a_dead_server_is_passed_over, const struct dns_server *s)
     assert_text(dead);
 }
 
+TEST_ON_BOTH(a_later_server_does_not_hide_why_the_first_one_failed, const struct dns_server *s)
+{
+    static const struct tsig_key wrong = { .algorithm = "hmac-sha256",
+                                           .name = DNS_KEY_NAME,
+                                           .secret = DNS_OTHER_KEY_SECRET };
+    struct rfc2136_request request = request_for(s, "site-a", "198.51.100.7", 7);
+    char dead[32];
+
+    text_set(dead, sizeof dead, "127.0.0.1:%u", free_port());
+    request.servers[request.server_count++] = dead;
+    request.key = &wrong;
+    publish_request(&request);
+    assert_text("(BADSIG)");
+    assert_text(dead);
+}
+
 TEST_ON_BOTH(a_frozen_server_is_passed_over_and_alone_times_out, const struct dns_server *s)
 {
     const struct dns_server *frozen = s == &knot ? &bind_server : &knot;
