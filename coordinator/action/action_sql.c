@@ -8,6 +8,8 @@
 
 #define CONNECT_TIMEOUT_MS 5000u
 #define AT_A_PRIMARY " target_session_attrs=primary" /* libpq uses the last of a repeated keyword */
+/* Without this the server goes on with the statement of an attempt that has ended, and commits it at any later time. */
+#define ENDS_WITH_US "-c client_connection_check_interval=100"
 
 struct sql_keys {
     char login[NAME_MAX_BYTES];
@@ -80,7 +82,7 @@ static enum status login_read(const struct attempt *a, char *out, size_t capacit
 static void begin(struct attempt *a)
 {
     struct sql_keys *keys = a->with; /* the attempt's own copy */
-    char login[PG_CONNINFO_MAX], options[200];
+    char login[PG_CONNINFO_MAX], options[256];
     struct error err = ERROR_NONE;
     uint32_t left_ms = step_left_ms(a);
 
@@ -94,7 +96,8 @@ static void begin(struct attempt *a)
     if (a->checks) /* only test the login, which works at a standby too */
         *keys = (struct sql_keys){ .statement = "SELECT 1" };
     text_set(options, sizeof options,
-             "-c coord.operation=%" PRIu64 " -c coord.epoch=%" PRIu64 " -c coord.service=%s -c coord.site=%s",
+             ENDS_WITH_US " -c coord.operation=%" PRIu64 " -c coord.epoch=%" PRIu64
+                          " -c coord.service=%s -c coord.site=%s",
              a->operation, a->epoch, a->config.name, a->site_name);
     step_query(a, login, options, left_ms < CONNECT_TIMEOUT_MS ? left_ms : CONNECT_TIMEOUT_MS, keys->statement,
                on_answer);

@@ -337,6 +337,16 @@ static void sql_runs_a_statement_at_the_new_primary_and_compares_its_answer(void
     sql_step(login, SQL("SELECT * FROM moved"), false, "relation \"moved\" does not exist");
 }
 
+/* Else each attempt would leave one more session behind, and all would commit when the lock is free. */
+static void sql_ends_at_the_server_when_its_attempt_ends(void **state)
+{
+    (void)state;
+    sql_step(login_at(&standby), SQL("SELECT 1"), true, "done after ");
+    takeover("sql", SQL("SELECT pg_sleep(600)"));
+    must_fail(node_b_hasty, STEP_TAKEOVER, SITE_B, "");
+    pg_server_await(&standby, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'", "0");
+}
+
 static void sql_says_nothing_of_a_secret_that_is_no_login(void **state)
 {
     (void)state;
@@ -549,6 +559,7 @@ int main(void)
         cmocka_unit_test(a_machine_is_off_when_its_fence_agent_reads_that_back),
         cmocka_unit_test(only_the_holders_own_machine_is_a_proof),
         cmocka_unit_test(sql_runs_a_statement_at_the_new_primary_and_compares_its_answer),
+        cmocka_unit_test(sql_ends_at_the_server_when_its_attempt_ends),
         cmocka_unit_test(sql_says_nothing_of_a_secret_that_is_no_login),
         cmocka_unit_test(kubernetes_is_a_cluster_that_this_host_lists),
         cmocka_unit_test(http_waits_for_the_health_page_of_the_new_site),
