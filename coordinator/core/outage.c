@@ -19,6 +19,20 @@ static bool primary_lost(const struct service *svc)
     return verdict_accuses(svc->views[svc->primary].verdict) && !service_misplaced(svc);
 }
 
+/* The primary has moved as planned, but a step that leads the clients there keeps failing. */
+static bool switchover_stuck(const struct service *svc)
+{
+    const struct operation *op = &svc->operation;
+
+    if (op->kind != OPERATION_SWITCHOVER || op->state != OPERATION_PROMOTED)
+        return false;
+    for (const struct step_run *run = op->runs; run < op->runs + op->run_count; run++)
+        if (run->step != STEP_CHECKPOINT && run->state == RUN_PENDING &&
+            run_tries(run) >= (run_held(run) ? 1 : TAKEOVER_ATTEMPTS))
+            return true;
+    return false;
+}
+
 /* No client waits for the checkpoint, nor for a runbook. */
 static bool serves_again(const struct service *svc)
 {
@@ -36,9 +50,9 @@ void outage_follow(struct service *svc, uint64_t index, int64_t now_ms)
 
     if (svc->primary == SITE_NONE)
         return;
-    if (!outage->lasts && service_enforced(svc) && primary_lost(svc)) {
+    if (!outage->lasts && service_enforced(svc) && (primary_lost(svc) || switchover_stuck(svc))) {
         outage->id = index;
-        outage->site = svc->primary;
+        outage->site = primary_lost(svc) ? svc->primary : svc->operation.from;
         outage->began_ms = now_ms;
         outage->lasts = true;
     } else if (outage->lasts && serves_again(svc)) {

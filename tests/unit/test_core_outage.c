@@ -113,6 +113,30 @@ TEST_ON(a_switchover_is_no_outage, struct core *k)
     assert_due(k, CHAT, NOTICE_NONE);
 }
 
+TEST_ON(a_switchover_whose_step_keeps_failing_is_an_outage, struct core *k)
+{
+    configure(k);
+    assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
+    assert_accepted(core_step(k, STEP_PREPARE, A), k);
+    assert_accepted(core_assign(k, STEP_FENCE, A), k);
+    assert_accepted(core_done_at(k, STEP_FENCE, A, 0x1000), k);
+    assert_accepted(core_assign(k, STEP_RECEIVE, B), k);
+    assert_accepted(core_done_at(k, STEP_RECEIVE, B, 0x1000), k);
+    assert_accepted(core_promote(k, B), k);
+    assert_accepted(core_step(k, STEP_PROMOTE, B), k);
+    assert_accepted(core_step(k, STEP_CANARY, B), k);
+    for (unsigned i = 0; i < TAKEOVER_ATTEMPTS; i++) {
+        core_pass(k, MINUTE_MS);
+        assert_accepted(core_assign(k, STEP_DNS, B), k);
+        assert_due(k, CHAT, NOTICE_NONE);
+        assert_accepted(core_failed(k, STEP_DNS, B), k);
+    }
+    tell(k, CHAT, NOTICE_BEGAN, "");
+    assert_int_equal(core_app(k)->outage.site, A);
+    finish(k);
+    tell(k, CHAT, NOTICE_RESOLVED, "");
+}
+
 TEST_ON(a_receiver_keeps_what_it_was_told_when_the_list_changes, struct core *k)
 {
     struct service_config config;
