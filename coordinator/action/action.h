@@ -11,12 +11,13 @@ struct action {
     size_t with_bytes;         /* size of the struct that the keys fill: attempt.with */
     const char *help;          /* one sentence for the reference */
 
-    /* The action points DNS at a site, and `begin` knows step_sentinel_only(). It must have the keys `name` and `ttl`, and may have `also` (more names) and
+    /* The action points DNS at a site, and `begin` knows step_sentinel_only(). It must have the keys `zone`, `name` and `ttl`, and may have `also` (more names) and
      * `servers` (the authorities). action/names checks what DNS answers for those names, or for their sentinels if `proxied` is true or it needs no address. */
     bool points_dns;
     /* The action uses the site's `address` or `health`, so its step is repeated when one is corrected. points_dns implies this. */
     bool reads_site;
     bool needs_address;       /* every site must have an `address` */
+    bool needs_one_family;    /* the addresses must be all IPv4 or all IPv6: the action replaces one type of record */
     const char *default_step; /* a service without `takeover` gets a step of this name, without keys; NULL: none */
     bool needs_person;        /* the step must have `approve: true` */
     const char *target;       /* the key that says what the action acts on, which a drill must not share; NULL: none */

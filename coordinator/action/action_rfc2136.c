@@ -137,6 +137,7 @@ const struct action action_rfc2136 = {
     .ready = ready,
     .points_dns = true,
     .needs_address = true,
+    .needs_one_family = true,
     .removes = true,
     .by_hand = by_hand,
     .begin = begin,

@@ -72,6 +72,15 @@ static bool one_address(const struct service_config *c)
     return c->site_count > 1 && c->sites[0].publish_address[0] != '\0';
 }
 
+static void check_family(const struct reading *r, const struct service_config *c, const struct takeover_step *step)
+{
+    for (uint32_t i = 1; i < c->site_count; i++)
+        if ((strchr(c->sites[i].publish_address, ':') == NULL) != (strchr(c->sites[0].publish_address, ':') == NULL))
+            yaml_error(r->y, c->sites[i].publish_address,
+                       "step '%s' would leave the old site's record in place: make the addresses all IPv4 or all IPv6",
+                       step->name);
+}
+
 /* Checks what an action needs beside its own keys, and notes what the core must know of it. An action that points DNS at a site may run only once
  * the service is there. */
 static void check_needs(const struct reading *r, const struct service_config *c, struct takeover_step *step)
@@ -94,6 +103,8 @@ static void check_needs(const struct reading *r, const struct service_config *c,
         if (c->sites[i].publish_address[0] == '\0')
             yaml_error(r->y, c->sites[i].publish_address, "site '%s' needs key 'address': step '%s' points DNS at it",
                        names->name(names->ctx, c->sites[i].site), step->name);
+    if (action->needs_one_family)
+        check_family(r, c, step);
     if (action->needs_address && one_address(c))
         yaml_error(r->y, c->sites[1].publish_address,
                    "every site has this address, so step '%s' would leave the clients at the lost site: give each site "
@@ -278,6 +289,7 @@ void services_read(struct services_config *out, struct yaml *y, const struct ser
         check_steps(&r, c, c->takeover, c->takeover_count);
         check_runbooks(&r, c);
         services_check_drills(out, c, y);
+        services_check_names(out, c, y);
         check_requests(&r, c);
         check_notify(&r, c);
         check_timing(&r, c);

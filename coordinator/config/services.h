@@ -45,5 +45,7 @@ size_t service_diff(const struct service_config *before, const struct service_co
 
 /* For services_read: refuses each step of this service's drill runbooks that acts on the same target as any service's takeover. */
 void services_check_drills(const struct services_config *config, const struct service_config *c, struct yaml *y);
+/* For services_read: refuses a DNS name of this service that a service above it moves in the same zone. */
+void services_check_names(const struct services_config *config, const struct service_config *c, struct yaml *y);
 
 #endif

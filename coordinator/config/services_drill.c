@@ -1,4 +1,5 @@
-/* A drill's steps are often copied from the takeover. Refuses one that still names production's DNS name, namespace, program or Redis. */
+/* A drill's steps are often copied from the takeover. Refuses one that still names production's DNS name, namespace, program or Redis. Refuses a DNS
+ * name that two services move, too. */
 #include "config/services.h"
 
 #include "action/action.h"
@@ -23,23 +24,23 @@ static size_t name_length(const char *name)
     return length > 0 && name[length - 1] == '.' ? length - 1 : length;
 }
 
-/* True when `real` is `name`, or a wildcard that matches it. */
-static bool covers(const char *real, const char *name)
+/* True when `real` is `name`, or with `wildcards` a wildcard that matches it. */
+static bool covers(const char *real, const char *name, bool wildcards)
 {
-    const char *tail = real[0] == '*' ? real + 1 : real;
+    const char *tail = wildcards && real[0] == '*' ? real + 1 : real;
     size_t length = name_length(name), tail_length = name_length(tail);
 
     return (tail == real ? length == tail_length : length > tail_length) &&
            strncasecmp(name + length - tail_length, tail, tail_length) == 0;
 }
 
-static const char *shared_name(const struct json_t *drill, const struct json_t *real)
+static const char *shared_name(const struct json_t *drill, const struct json_t *real, bool wildcards)
 {
     const char *a, *b;
 
     for (size_t i = 0; (a = name_at(drill, i)) != NULL; i++)
         for (size_t k = 0; (b = name_at(real, k)) != NULL; k++)
-            if (covers(b, a))
+            if (covers(b, a, wildcards))
                 return a;
     return NULL;
 }
@@ -51,7 +52,8 @@ static void compare(const struct takeover_step *drill, const struct takeover_ste
     struct json_t *mine = json_read(drill->with, strlen(drill->with), &err);
     struct json_t *theirs = json_read(real->with, strlen(real->with), &err);
     const struct action *action = action_named(drill->action);
-    const char *name = action->points_dns && action_named(real->action)->points_dns ? shared_name(mine, theirs) : NULL;
+    const char *name =
+        action->points_dns && action_named(real->action)->points_dns ? shared_name(mine, theirs, true) : NULL;
     const char *target = action->target;
 
     if (name != NULL)
@@ -108,4 +110,28 @@ void services_check_drills(const struct services_config *config, const struct se
                 check_removable(step, action, c->name, part == PART_TEARDOWN, y);
         }
     }
+}
+
+/* The sentinel would give the name to the service that moves first, and the other one's step would fail for good. */
+static void compare_names(const struct takeover_step *step, const struct takeover_step *other, const char *service,
+                          struct yaml *y)
+{
+    struct json_t *mine = json_read(step->with, strlen(step->with), NULL);
+    struct json_t *theirs = json_read(other->with, strlen(other->with), NULL);
+    const char *name = shared_name(mine, theirs, false);
+
+    if (name != NULL && covers(json_look_text(mine, "zone"), json_look_text(theirs, "zone"), false))
+        yaml_error(y, step->action, "%s follows service '%s' already: give each service a name of its own", name,
+                   service);
+    json_free(mine);
+    json_free(theirs);
+}
+
+void services_check_names(const struct services_config *config, const struct service_config *c, struct yaml *y)
+{
+    for (const struct service_config *other = config->services; other < c; other++)
+        for (unsigned i = 0; i < c->takeover_count; i++)
+            for (unsigned k = 0; action_named(c->takeover[i].action)->points_dns && k < other->takeover_count; k++)
+                if (action_named(other->takeover[k].action)->points_dns)
+                    compare_names(&c->takeover[i], &other->takeover[k], other->name, y);
 }

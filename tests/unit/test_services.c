@@ -296,6 +296,33 @@ TEST(dns_needs_two_addresses_to_move_between)
     expect_services("services:\n" SAME SITE("site-c", "10.0.0.3", "") DNS_STEP, "");
 }
 
+#define ONE SERVICE("one", "") SITE("site-a", "10.0.0.1", "") SITE("site-b", "10.0.0.2", "") DNS_STEP
+#define TWO_WITH(keys)                                                                                                 \
+    SERVICE("two", "")                                                                                                 \
+    SITE("site-a", "10.0.1.1", "")                                                                                     \
+    SITE("site-b", "10.0.1.2", "") "    takeover:\n      - { step: c, action: route53, with: { " keys " } }\n"
+
+TEST(a_name_follows_only_one_service)
+{
+    expect_services("services:\n" ONE TWO_WITH("zone: Z1, name: b.a.org, also: [ A.org. ]"),
+                    "27:28: A.org. follows service 'one' already: give each service a name of its own\n");
+    expect_services("services:\n" ONE TWO_WITH("zone: Z2, name: a.org"), "");
+    expect_services("services:\n" TWO_WITH("zone: Z1, name: '*.org'") ONE, "");
+}
+
+#define MIXED                                                                                                          \
+    SERVICE("app", "")                                                                                                 \
+    SITE("site-a", "10.0.0.1", "") "      - { site: site-b, address: '2001:db8::1', postgres: { host: 10.0.0.2 } }\n"
+
+TEST(a_step_that_replaces_one_type_of_record_needs_addresses_of_one_kind)
+{
+    expect_services(
+        "services:\n" MIXED "    takeover:\n      - { step: c, action: rfc2136, with: { zone: a.org, name: a.org, "
+        "servers: [ '10.0.0.9:53' ], key: k } }\n",
+        "10:34: step 'c' would leave the old site's record in place: make the addresses all IPv4 or all IPv6\n");
+    expect_services("services:\n" MIXED DNS_STEP, "");
+}
+
 TEST(a_step_waits_for_others_above_it)
 {
     expect_services("services:\n" PAIR "      - { step: health, action: http, after: [ app ] }\n"
