@@ -233,11 +233,13 @@ static void on_object_access(ObjectAccessType access, Oid class_id, Oid object_i
         next_object_access(access, class_id, object_id, sub_id, arg);
 }
 
-/* A commit whose wait was cancelled is visible before the partner has it. If the client retries with INSERT ... ON CONFLICT DO NOTHING, the retry
- * changes nothing, yet its success would acknowledge the first write. So such a statement counts as a write. */
+/* A commit that got no answer is visible here, also after a restart, though no other server may have it. If the client retries with INSERT ... ON
+ * CONFLICT DO NOTHING, the retry changes nothing, yet its success would acknowledge the first write. So such a statement counts as a write. One that
+ * changed rows without a transaction id has written to a foreign table, whose server commits before we could refuse. */
 static void on_finish(QueryDesc *query)
 {
-    if (guard_partner_required() && (query->operation != CMD_SELECT || query->plannedstmt->hasModifyingCTE))
+    if (query->plannedstmt->hasModifyingCTE ||
+        (query->operation != CMD_SELECT && (query->estate->es_processed == 0 || guard_partner_required())))
         wrote_without_xid = true;
     (next_finish ? next_finish : standard_ExecutorFinish)(query);
 }

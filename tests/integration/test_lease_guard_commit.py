@@ -95,6 +95,12 @@ class CommitTest(unittest.TestCase):
         execute(connection, "ROLLBACK")
         connection.close()
 
+    def test_a_write_that_changes_nothing_is_refused(self):
+        """It may be the second try of a commit that got no answer, which the service's primary lacks."""
+        for statement in ("INSERT INTO t SELECT 1 WHERE false", "DELETE FROM t WHERE i = -1", "WITH d AS (DELETE FROM t WHERE i = -1) SELECT 1"):
+            with self.subTest(statement):
+                self.refused(statement)
+
     def test_nextval_counts_as_a_write_even_within_logged_values(self):
         self.server.must_open()
         self.server.sql("SELECT nextval('s')")  # logs 32 values ahead: the next one needs no transaction id
