@@ -187,11 +187,14 @@ static void on_xact(XactEvent event, void *arg)
     }
 }
 
-/* These statements change files before their commit, which a refusal could not undo. Their WAL changes a standby too, without a commit. */
+/* These statements change files before their commit, which a refusal could not undo. Their WAL changes a standby too, without a commit.
+ * Those of a subscription create or drop slots at its publisher. */
 static bool acts_before_commit(const Node *statement)
 {
     return IsA(statement, CreatedbStmt) || IsA(statement, DropdbStmt) || IsA(statement, AlterDatabaseStmt) ||
-           IsA(statement, CreateTableSpaceStmt) || IsA(statement, DropTableSpaceStmt);
+           IsA(statement, CreateTableSpaceStmt) || IsA(statement, DropTableSpaceStmt) ||
+           IsA(statement, CreateSubscriptionStmt) || IsA(statement, AlterSubscriptionStmt) ||
+           IsA(statement, DropSubscriptionStmt);
 }
 
 static bool is_commit_prepared(const Node *statement)

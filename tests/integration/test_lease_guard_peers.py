@@ -146,6 +146,15 @@ class SubscriptionTest(PeersTest):
         publisher.sql("INSERT INTO t VALUES (3)")
         wait_until(lambda: self.rows(subscriber) == 3, "nothing is lost or applied twice")
 
+    def test_a_refused_statement_leaves_the_publishers_slots_alone(self):
+        publisher, subscriber = self.subscribe()
+        subscriber.ask("close epoch=1")
+        for statement in ("DROP SUBSCRIPTION s", f"CREATE SUBSCRIPTION other CONNECTION '{publisher.dsn()}' PUBLICATION p"):
+            with self.assertRaises(psycopg2.Error) as refusal:
+                subscriber.sql(statement)
+            self.assertEqual(refusal.exception.pgcode, CLOSED)
+            self.assertEqual(publisher.sql("SELECT slot_name FROM pg_replication_slots WHERE slot_name !~ '^pg_'"), [("s",)])
+
     def test_a_publisher_goes_on_publishing_while_closed(self):
         publisher, subscriber = self.subscribe()
         publisher.ask("close epoch=1")
