@@ -53,10 +53,12 @@ static bool is_answered(void)
     return MyProcPort != NULL || IsLogicalWorker() || is_extension_worker() || !IsUnderPostmaster;
 }
 
-/* A logical worker always counts as writing: it commits a publisher's prepared transactions without a transaction id of its own. */
+/* A logical worker always counts as writing: it commits a publisher's prepared transactions without a transaction id of its own. In recovery
+ * nothing can be written: a query there has only named such a function, under EXPLAIN or in a branch that it did not take. */
 static bool writes(void)
 {
-    return TransactionIdIsValid(GetTopTransactionIdIfAny()) || wrote_without_xid || IsLogicalWorker();
+    return TransactionIdIsValid(GetTopTransactionIdIfAny()) || (wrote_without_xid && !RecoveryInProgress()) ||
+           IsLogicalWorker();
 }
 
 static void report_why_closed(const struct guard_status *s, char *detail, size_t size)

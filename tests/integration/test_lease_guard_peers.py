@@ -40,6 +40,7 @@ class StandbyTest(PeersTest):
         self.assertNotEqual(status["instance"], primary.status()["instance"])
         self.assertTrue(self.writes(primary))
         wait_until(lambda: self.rows(standby) == 1, "the row arrives at the standby")
+        standby.sql("SELECT CASE WHEN NOT pg_is_in_recovery() THEN pg_notify('c', 'x') END")  # it only names a function that writes
 
     def test_a_standby_promoted_is_closed_until_its_lease_comes(self):
         _, standby = self.pair()
