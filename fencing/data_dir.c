@@ -403,7 +403,8 @@ static enum status signal_all(const struct directory *d, bool postmaster_only, i
     return status;
 }
 
-/* The file is on the disk when this returns. An existing file stays as it is. `times`: NULL for now. */
+/* The file is on the disk when this returns. An existing file stays as it is. `times`: NULL for now. They are set after a failure too: with another
+ * time the seal would make a primary a standby. */
 static enum status file_write(const struct directory *d, int directory_fd, const char *name, const char *text,
                               const struct timespec times[2], struct error *err)
 {
@@ -414,7 +415,9 @@ static enum status file_write(const struct directory *d, int directory_fd, const
         return errno == EEXIST ? STATUS_OK : failed(err, "create a file in", d->path);
     if (geteuid() == 0 && fchown(fd, d->stat.st_uid, d->stat.st_gid) != 0)
         status = failed(err, "give a file to the owner of", d->path);
-    else if (write(fd, text, strlen(text)) != (ssize_t)strlen(text) || futimens(fd, times) != 0 || fsync(fd) != 0)
+    else if (write(fd, text, strlen(text)) != (ssize_t)strlen(text))
+        status = failed(err, "write a file in", d->path);
+    if ((futimens(fd, times) != 0 || fsync(fd) != 0) && status == STATUS_OK)
         status = failed(err, "write a file in", d->path);
     (void)close(fd);
     return status;

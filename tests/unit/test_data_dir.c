@@ -1,5 +1,7 @@
 /* What stands in postmaster.pid, where no server is. (What is found out about a real one: tests/integration/test_local_fence.) */
 #include <fcntl.h>
+#include <signal.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -123,4 +125,22 @@ TEST(what_lies_there_tells_how_the_last_server_ended)
     untouch("lease_guard.break_glass");
     untouch("global/pg_control");
     untouch("global");
+}
+
+/* A limit on the size of files stands in for a full disk: the file is created, and its text is refused. */
+TEST(a_seal_that_finds_no_room_makes_no_standby)
+{
+    struct data_dir_state found;
+    struct rlimit before;
+    enum status status;
+
+    assert_true(signal(SIGXFSZ, SIG_IGN) != SIG_ERR);
+    assert_int_equal(getrlimit(RLIMIT_FSIZE, &before), 0);
+    assert_int_equal(setrlimit(RLIMIT_FSIZE, &(struct rlimit){ 0, before.rlim_max }), 0);
+    status = data_dir_do(folder, &(struct data_dir_order){ .action = DATA_DIR_SEAL }, &found, &ERROR_NONE);
+    assert_int_equal(setrlimit(RLIMIT_FSIZE, &before), 0);
+    look(&found);
+    untouch("standby.signal");
+    assert_int_equal(status, STATUS_FAILED);
+    assert_false(found.standby);
 }
