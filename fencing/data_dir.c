@@ -389,16 +389,19 @@ static enum status end_in_order(const struct directory *d, uint32_t timeout_ms, 
     return STATUS_OK;
 }
 
-static enum status signal_all(const struct directory *d, bool postmaster_only, int signal_number, struct error *err)
+static enum status signal_all(const struct directory *d, const struct data_dir_order *order, int signal_number,
+                              struct error *err)
 {
     struct data_dir_state state = { .postmaster = 0 };
     struct processes found;
     enum status status = inspect(d, &found, &state, err);
 
+    if (order->action == DATA_DIR_KILL && state.postmaster != 0 && state.postmaster != order->pid)
+        return status; /* it has started since the caller looked */
     /* The postmaster first: it would replace the processes that die. */
     if (status == STATUS_OK && state.postmaster != 0)
         status = process_signal(d, state.postmaster, signal_number, NO_WAIT, err);
-    for (uint32_t i = 0; status == STATUS_OK && !postmaster_only && i < found.count; i++)
+    for (uint32_t i = 0; status == STATUS_OK && order->action != DATA_DIR_STOP && i < found.count; i++)
         status = process_signal(d, found.pids[i], signal_number, NO_WAIT, err);
     return status;
 }
@@ -490,11 +493,11 @@ enum status data_dir_do(const char *path, const struct data_dir_order *order, st
     case DATA_DIR_HOLDS:
         return holds(&d, order->pid, err);
     case DATA_DIR_STOP:
-        return signal_all(&d, true, SIGQUIT, err);
+        return signal_all(&d, order, SIGQUIT, err);
     case DATA_DIR_WAKE:
-        return signal_all(&d, false, SIGCONT, err);
+        return signal_all(&d, order, SIGCONT, err);
     case DATA_DIR_KILL:
-        return signal_all(&d, false, SIGKILL, err);
+        return signal_all(&d, order, SIGKILL, err);
     case DATA_DIR_SEAL:
         return seal(&d, err);
     case DATA_DIR_END:

@@ -55,7 +55,8 @@ enum data_dir_action {
     DATA_DIR_STOP,
     /* SIGCONT to every process of the server. */
     DATA_DIR_WAKE,
-    /* SIGKILL to every process of the server. Shared memory without its postmaster is lost anyway. */
+    /* SIGKILL to every process of the server. Shared memory without its postmaster is lost anyway. A running server is spared unless `pid` is its
+     * postmaster, so that an order for orphans ends no server that has started since. */
     DATA_DIR_KILL,
     /* Nobody can start the server read-write without lease_guard any more (fencing/lease_guard/seal.h). The seal is on the
      * disk when the call returns. */
@@ -71,7 +72,7 @@ enum data_dir_action {
 
 struct data_dir_order {
     enum data_dir_action action;
-    pid_t pid;               /* HOLDS */
+    pid_t pid;               /* HOLDS, KILL */
     uint32_t timeline, next; /* RESERVE */
     uint32_t timeout_ms;     /* END */
 };

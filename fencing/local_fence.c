@@ -265,7 +265,7 @@ static void step_running(struct local_fence *f)
         (void)error_set(&f->obstacle, STATUS_FAILED, "server %d of %s does not end", (int)f->state.postmaster,
                         f->request.data_dir);
         if (clock_now_us() - f->stop_us > STOP_GRACE_MS * (int64_t)1000)
-            job_begin(f, KILLED, DATA_DIR_KILL, 0);
+            job_begin(f, KILLED, DATA_DIR_KILL, f->state.postmaster);
         else
             pause_begin(f);
     } else if (f->request.stop) {

@@ -331,6 +331,19 @@ static pid_t a_backend_of(PGconn *conn)
     return pid;
 }
 
+/* The order was given for orphans, and somebody has started the server since. */
+TEST(a_server_that_was_not_seen_is_not_killed)
+{
+    instance_id instance = guard_status().instance;
+    struct data_dir_state directory;
+    struct error err = ERROR_NONE;
+
+    assert_int_equal(
+        data_dir_do(guarded.data_dir, &(struct data_dir_order){ .action = DATA_DIR_KILL }, &directory, &err),
+        STATUS_OK);
+    assert_int_equal(guard_status().instance, instance);
+}
+
 /* The trap: the postmaster is dead, its backend lives (here: it was stopped, so it cannot notice) and would commit when it goes on. */
 TEST(orphans_are_ended_before_anything_is_proven)
 {
