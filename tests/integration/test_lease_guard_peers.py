@@ -114,7 +114,7 @@ class SubscriptionTest(PeersTest):
         subscriber.must_open(epoch=2)
         wait_until(lambda: self.rows(subscriber) == 2, "the apply worker catches up")
 
-    def test_a_prepared_transaction_of_the_publisher_is_not_committed_while_closed(self):
+    def test_a_prepared_transaction_is_not_confirmed_to_the_publisher_while_closed(self):
         publisher, subscriber = self.subscribe("synchronous_commit = on, two_phase = on")
         publisher.sql("BEGIN; INSERT INTO t VALUES (2); PREPARE TRANSACTION 'x'")
         wait_until(lambda: subscriber.sql("SELECT count(*) FROM pg_prepared_xacts") == [(1,)], "the prepare is applied")
