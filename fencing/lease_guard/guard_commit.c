@@ -10,6 +10,7 @@
 #include "guard_commit.h"
 
 #include <inttypes.h>
+#include <signal.h>
 #include <sys/socket.h>
 
 #include "access/xact.h"
@@ -20,6 +21,7 @@
 #include "miscadmin.h"
 #include "postmaster/bgworker.h"
 #include "replication/logicalworker.h"
+#include "replication/worker_internal.h"
 #include "tcop/utility.h"
 #include "utils/fmgroids.h"
 
@@ -146,6 +148,11 @@ static void end_without_answer(const char *what)
         ProcDiePending =
             true; /* a logical worker checks for interrupts before it confirms anything; others, as soon as they do */
     }
+#if PG_VERSION_NUM >= 160000
+    /* Its leader waits for this commit, and would confirm it to the publisher before this worker has ended. */
+    if (IsLogicalParallelApplyWorker())
+        (void)kill(MyLogicalRepWorker->leader_pid, SIGTERM);
+#endif
     InterruptPending = true;
     ereport(
         LOG_SERVER_ONLY,

@@ -128,24 +128,36 @@ class SubscriptionTest(PeersTest):
         wait_until(lambda: self.rows(subscriber) == 2, "the apply worker catches up")
 
     def test_a_commit_whose_lease_ends_after_the_flush_is_not_confirmed_to_the_publisher(self):
-        publisher, subscriber = self.subscribe()
+        publisher, subscriber = self.subscribe("synchronous_commit = on, streaming = off")
+        self.not_confirmed_after_the_flush(publisher, subscriber)
+        if int(subscriber.sql("SHOW server_version_num")[0][0]) >= 160000:  # one worker commits, and its leader confirms
+            publisher, subscriber = self.subscribe("synchronous_commit = on, streaming = parallel")
+            publisher.configure({"debug_logical_replication_streaming": "immediate"})
+            publisher.restart()
+            publisher.must_open()
+            self.not_confirmed_after_the_flush(publisher, subscriber)
+
+    def not_confirmed_after_the_flush(self, publisher, subscriber):
+        publisher.sql("INSERT INTO t VALUES (1)")  # the worker's own first transactions are over before commits are held
+        wait_until(lambda: self.rows(subscriber) == 2, "the row arrives")
         subscriber.hold_commits()
         before = self.confirmed(publisher)
         publisher.sql("INSERT INTO t VALUES (2)")
         commit_lsn = publisher.sql("SELECT pg_current_wal_lsn()")[0][0]
-        wait_until(lambda: subscriber.sql("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'") == [(1,)],
-                   "the apply worker waits after its flush")
+        [(confirms,)] = wait_until(lambda: subscriber.sql("SELECT coalesce(leader_pid, pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'"),
+                                   "the apply worker waits after its flush")
         subscriber.ask("close epoch=1")
         subscriber.configure({"synchronous_standby_names": "''"})
         subscriber.reload()
         wait_until(lambda: "lease ended while a transaction was committing" in subscriber.log(), "the second check refuses")
         wait_until(lambda: self.refusals(subscriber) > 1, "the worker was started again, and refused")
         self.assertTrue(publisher.sql(f"SELECT confirmed_flush_lsn < '{commit_lsn}' FROM pg_replication_slots")[0][0])
+        self.assertRegex(subscriber.log(), rf"\[{confirms}\] .* 57P01 FATAL")  # it was ended, and did not just lose a race
         self.assertGreaterEqual(self.confirmed(publisher), before)
         self.assertNotIn("PANIC", subscriber.log())
         subscriber.must_open(epoch=2)
         publisher.sql("INSERT INTO t VALUES (3)")
-        wait_until(lambda: self.rows(subscriber) == 3, "nothing is lost or applied twice")
+        wait_until(lambda: self.rows(subscriber) == 4, "nothing is lost or applied twice")
 
     def test_a_refused_statement_leaves_the_publishers_slots_alone(self):
         publisher, subscriber = self.subscribe()
