@@ -100,8 +100,6 @@ enum guard_verdict guard_open(uint64 instance, uint64 epoch, int64 t0_us, uint32
 
 enum guard_verdict guard_close(uint64 epoch)
 {
-    enum guard_verdict verdict = GUARD_OK;
-
     LWLockAcquire(guard->lock, LW_EXCLUSIVE);
     guard->closed_epoch = Max(guard->closed_epoch, epoch);
     if (guard->epoch <= guard->closed_epoch)
@@ -109,10 +107,9 @@ enum guard_verdict guard_close(uint64 epoch)
     if (guard->bypass && guard->bypass_epoch <= guard->closed_epoch)
         guard->bypass = false;
     guard_publish();
-    if (guard->break_glass)
-        verdict = GUARD_BROKEN_GLASS; /* an "ok" would be taken as proof that nothing commits here any more */
     LWLockRelease(guard->lock);
-    return verdict;
+    /* With the glass broken, an "ok" would be taken as proof that nothing commits here any more. */
+    return guard->break_glass ? GUARD_BROKEN_GLASS : GUARD_OK;
 }
 
 enum guard_verdict guard_bypass_on(uint64 instance, uint64 epoch)
@@ -139,18 +136,14 @@ enum guard_verdict guard_bypass_on(uint64 instance, uint64 epoch)
 
 enum guard_verdict guard_bypass_off(void)
 {
-    enum guard_verdict verdict = GUARD_OK;
-
     LWLockAcquire(guard->lock, LW_EXCLUSIVE);
     /* The seal first: without it the gate would be closed for a moment, and end the sessions that are committing. */
     if (!guard->break_glass)
         guard->sealed = guard_seal_keep();
     guard->bypass = false;
     guard_publish();
-    if (guard->break_glass)
-        verdict = GUARD_BROKEN_GLASS;
     LWLockRelease(guard->lock);
-    return verdict;
+    return guard->break_glass ? GUARD_BROKEN_GLASS : GUARD_OK;
 }
 
 struct guard_status guard_status_read(void)
