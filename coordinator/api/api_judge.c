@@ -102,7 +102,7 @@ bool api_too_few_left(const struct state *s, site_id lost, char *why, size_t cap
     for (unsigned i = 0; i < NODES_MAX; i++) {
         const struct member *m = &s->members[i];
 
-        if (m->id == 0 || !m->voter || m->site == lost)
+        if (!member_votes(m) || m->site == lost)
             continue;
         left += m->heard ? 1 : 0;
         if (!m->heard)

@@ -242,6 +242,7 @@ void codec_members(struct codec *c, struct member members[NODES_MAX], bool heard
         codec_member_facts(c, &members[i]);
         if (!heard)
             continue;
+        codec_bool(c, &members[i].joining);
         codec_bool(c, &members[i].heard);
         codec_u64(c, &members[i].heard_index);
         codec_u8(c, &members[i].version);

@@ -194,6 +194,7 @@ void fsm_node_heard(struct state *s, const struct command *c, struct outcome *o)
     if (m->heard == c->node_heard.heard && (!m->heard || m->heard_index > s->quorum_index))
         return;
     m->heard = c->node_heard.heard;
+    m->joining = false;
     if (!m->heard)
         forget_streaming(s, (unsigned)slot);
     if (m->heard || m->heard_index > s->quorum_index) /* "silent" must not count as contact since QUORUM_BACK */

@@ -95,7 +95,9 @@ void fsm_member_add(struct state *s, const struct command *c, struct outcome *o)
         return;
     }
     text_set(s->sites[site].name, NAME_MAX_BYTES, "%s", in->site);
-    *m = (struct member){ .id = s->next_member_id++, .site = site, .witness = in->witness, .voter = in->voter };
+    *m = (struct member){
+        .id = s->next_member_id++, .site = site, .witness = in->witness, .voter = in->voter, .joining = true
+    };
     text_set(m->name, sizeof m->name, "%s", in->name);
     text_set(m->address, sizeof m->address, "%s", in->address);
     o->value = m->id;
@@ -236,6 +238,7 @@ void fsm_recover(struct state *s, const struct command *c, struct outcome *o)
         forget(s, i);
     }
     s->members[kept].voter = true;
+    s->members[kept].joining = false;
     s->next_member_id += FORGOTTEN_IDS;
     s->generation = in->generation;
     s->generation_index = s->applied_index;

@@ -442,7 +442,8 @@ uint32_t gates_check_member(const struct state *s, node_id node, bool leaves, ui
 
     if (slot < 0)
         return 0;
-    asked = (s->members[slot].voter ? 1u << GATE_QUORUM | 1u << GATE_VOTERS : 0) | (leaves ? 1u << GATE_LEASE : 0);
+    asked =
+        (member_votes(&s->members[slot]) ? 1u << GATE_QUORUM | 1u << GATE_VOTERS : 0) | (leaves ? 1u << GATE_LEASE : 0);
     return ask(&(struct question){ .s = s, .node = node }, asked & ~(overrides & GATES_OVERRIDABLE));
 }
 

@@ -9,12 +9,17 @@ static unsigned majority(unsigned voters)
     return voters / 2 + 1;
 }
 
+bool member_votes(const struct member *m)
+{
+    return m->id != 0 && m->voter && !m->joining;
+}
+
 struct voters member_voters(const struct state *s, node_id without)
 {
     struct voters v = { 0 };
 
     for (const struct member *m = s->members; m < s->members + NODES_MAX; m++)
-        if (m->id != 0 && m->id != without && m->voter) {
+        if (member_votes(m) && m->id != without) {
             v.count++;
             v.heard += m->heard;
         }
@@ -38,8 +43,10 @@ static unsigned voters_at(const struct state *s, site_id site)
 
 bool member_warning(const struct state *s, unsigned number, char *out, size_t capacity_bytes)
 {
-    unsigned voters = member_voters(s, 0).count;
+    unsigned voters = 0;
 
+    for (unsigned i = 0; i < SITES_MAX; i++)
+        voters += voters_at(s, (site_id)i);
     if (voters == 0)
         return false;
     if (voters % 2 == 0 && number-- == 0) {

@@ -8,6 +8,8 @@
 
 #include <stddef.h>
 
+/* The member counts in majorities. A voter that was added counts from when it is first heard. */
+bool member_votes(const struct member *m);
 struct voters {
     unsigned count, heard, needed; /* needed: their majority */
 };
@@ -15,7 +17,7 @@ struct voters {
 struct voters member_voters(const struct state *s, node_id without);
 /* The node was a member and was removed. Its data is worthless, and its id is never reused. */
 bool member_removed(const struct state *s, node_id id);
-/* Writes warning `number` (from 0) about how the voters are placed, with its remedy. False: there are no more warnings. */
+/* Writes warning `number` (from 0) about how the voters are placed once all have joined, with its remedy. False: there are no more warnings. */
 bool member_warning(const struct state *s, unsigned number, char *out, size_t capacity_bytes);
 /* The best leader among the voters in `candidates` (a bit per member slot): a witness, else a node at a site without a primary, else (if `anyone`) the first. 0: none. */
 node_id member_best_leader(const struct state *s, uint32_t candidates, bool anyone);

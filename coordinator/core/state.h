@@ -24,6 +24,7 @@ struct member {
     site_id site;
     bool witness;
     bool voter;           /* shall have a vote; the leader carries it over to Raft (core/membership.h) */
+    bool joining;         /* it was added and has never been heard, so Raft has never given it a vote */
     bool heard;           /* the leader hears it, according to the log */
     uint8_t version;      /* program_version of its coordd, as of its last start; 0: none heard of yet */
     uint64_t heard_index; /* the last entry about `heard`; repeated after QUORUM_BACK */

@@ -1,6 +1,7 @@
 #include "core/verdict.h"
 
 #include "base/check.h"
+#include "core/membership.h"
 
 static bool opinion_fails(const struct opinion *o)
 {
@@ -24,7 +25,7 @@ static struct tally count(const struct state *s, const struct site_view *view, s
         const struct opinion *o = &view->opinions[i];
         bool inside = m->site == site;
 
-        if (m->id == 0 || (!inside && !m->voter)) /* only voters count outside the site; any member counts inside */
+        if (m->id == 0 || (!inside && !member_votes(m))) /* only voters count outside the site; any member inside */
             continue;
         t.inside += inside;
         t.outside += !inside;

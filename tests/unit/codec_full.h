@@ -9,7 +9,7 @@
 
 #include <string.h>
 
-#define PADDING_MEMBER 3
+#define PADDING_MEMBER 2
 #define PADDING_ENFORCEMENT (7 + 3 + 7)
 #define PADDING_POSITION 10
 #define PADDING_LEASE (3 + 4 + PADDING_ENFORCEMENT + 6)

@@ -51,6 +51,14 @@ TEST_ON(a_witness_that_is_silent_is_told, struct core *k)
     assert_int_equal(judge(k)->health, API_OK);
 }
 
+TEST_ON(a_voter_that_has_not_joined_is_not_missed, struct core *k)
+{
+    core_command(k, COMMAND_MEMBER_ADD)->member_add =
+        (struct command_member_add){ .name = "d1", .site = "site-d", .address = "10.0.0.4:7400", .voter = true };
+    assert_accepted(core_apply(k), k);
+    assert_int_equal(judge(k)->health, API_OK);
+}
+
 static bool blocks(struct core *k, bool led, const char *name)
 {
     struct json_t *list = api_view_obstacles(&k->state, APP, B, led, k->now_ms);

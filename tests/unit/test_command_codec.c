@@ -49,6 +49,7 @@ static void full_cluster_init(struct command_cluster_init *m)
 {
     for (unsigned i = 0; i < NODES_MAX; i++) {
         full_member(&m->members[i], i + 1);
+        m->members[i].joining = false;
         m->members[i].heard = false;
         m->members[i].heard_index = 0;
         m->members[i].version = 0;

@@ -149,6 +149,15 @@ TEST_ON(the_last_two_voters_stay_whatever_is_typed, struct core *k)
     assert_refused(set_vote(k, NODE_B, false), k);
 }
 
+TEST_ON(a_node_that_never_joined_can_always_be_removed, struct core *k)
+{
+    assert_accepted(recover(k, 2, NODE_A), k);
+    assert_accepted(add(k, "b2", "site-b", "10.0.0.4:7400") && add(k, "c2", "site-c", "10.0.0.5:7400"), k);
+    assert_accepted(leave(k, NODE_C + 101, 0), k);
+    assert_accepted(core_heard(k, NODE_C + 102, true) && core_heard(k, NODE_C + 102, false), k);
+    assert_refused(leave(k, NODE_C + 102, 0), k); /* Raft may count it by now */
+}
+
 TEST_ON(the_holder_of_a_running_lease_stays_unless_a_person_types_it, struct core *k)
 {
     assert_refused(leave(k, NODE_A, 0), k);
@@ -193,6 +202,13 @@ TEST_ON(whoever_has_no_vote_outside_is_no_voice_in_a_verdict, struct core *k)
     assert_accepted(core_opinion(k, NODE_C + 1, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
     assert_int_not_equal(core_app(k)->views[A].verdict, VERDICT_DOWN); /* of b1 and c1, one says so */
     assert_accepted(set_vote(k, NODE_C + 1, true), k);
+    assert_int_equal(core_app(k)->views[A].verdict, VERDICT_DOWN);
+}
+
+TEST_ON(nodes_that_have_not_joined_hold_no_verdict_back, struct core *k)
+{
+    assert_accepted(add(k, "d1", "site-d", "10.0.0.4:7400") && add(k, "e1", "site-e", "10.0.0.5:7400"), k);
+    core_lose_a(k);
     assert_int_equal(core_app(k)->views[A].verdict, VERDICT_DOWN);
 }
 
