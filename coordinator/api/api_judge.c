@@ -201,6 +201,15 @@ static bool judge_server(const struct state *s, const struct service *svc, struc
     return true;
 }
 
+/* A removal or a recovery may have left the site without a member, and no coordd there could get the lease. */
+static void way_to_lease(const struct state *s, site_id site, struct api_judgement *out)
+{
+    if (state_site_node(s, site) == 0)
+        api_way_out(out, "%s has no coordinator: coordctl members add one there", state_site_name(s, site));
+    else
+        api_way_out(out, "check that PostgreSQL and coordd run at %s (journalctl -u coordd)", state_site_name(s, site));
+}
+
 /* The lease of the primary is not live, and no verdict accuses its site. */
 static void judge_ended_lease(const struct state *s, const struct service *svc, struct api_judgement *out)
 {
@@ -232,9 +241,9 @@ static void judge_ended_lease(const struct state *s, const struct service *svc, 
             primary, svc->config.name, svc->config.name);
     } else {
         api_say(out, API_CRITICAL,
-                "nothing is written: the lease of %s (epoch %" PRIu64 ") is %s, and is not granted again", primary,
+                "nothing is written: the lease of %s (epoch %" PRIu64 ") is %s, and no new one is granted yet", primary,
                 svc->lease.epoch, lease_state_word(svc->lease.state));
-        api_way_out(out, "check that PostgreSQL and coordd run at %s (journalctl -u coordd)", primary);
+        way_to_lease(s, svc->primary, out);
     }
 }
 

@@ -197,6 +197,13 @@ TEST_ON(a_site_that_falls_silent_is_told_before_it_is_called_down, struct core *
     assert_non_null(strstr(judge_with(k, &seen)->summary, "no automatic failover is possible: it is paused"));
 }
 
+TEST_ON(a_primary_whose_site_has_no_member_needs_one_added, struct core *k)
+{
+    core_command(k, COMMAND_RECOVER)->recover = (struct command_recover){ .generation = 2, .node = NODE_C };
+    assert_accepted(core_apply(k), k);
+    assert_non_null(strstr(judge(k)->way_out, "coordctl members add"));
+}
+
 TEST_ON(a_failover_that_is_due_is_counted_down, struct core *k)
 {
     core_app(k)->config.timing.hold_down_ms = 20000;
