@@ -408,6 +408,21 @@ static bool judge_refusal(const struct state *s, const struct service *svc, cons
     return true;
 }
 
+/* The lease is not enforced, and its holder opened the guard for that before it fell silent. A restart of PostgreSQL closes the guard: probes are then refused. */
+static bool judge_unattended(const struct state *s, const struct service *svc, const struct api_promises *promises,
+                             struct api_judgement *out)
+{
+    if (service_enforced(svc) || lease_live(&svc->lease) || svc->lease.enforcement.known_index < svc->enforced_index ||
+        state_heard(s, svc->lease.holder) || promises->refused_ms != 0 ||
+        verdict_accuses(svc->views[svc->primary].verdict))
+        return false;
+    api_say(out, API_WARNING,
+            "primary %s takes writes without a lease, which is not enforced now; its coordinator is not in contact",
+            state_site_name(s, svc->primary));
+    way_to_lease(s, svc->primary, out);
+    return true;
+}
+
 /* Late renewals are the first sign of a lost site, long before there is a verdict. */
 static bool judge_silence(const struct state *s, service_id service, const struct api_promises *promises,
                           int64_t now_ms, struct api_judgement *out)
@@ -447,7 +462,8 @@ static void judge_service(const struct state *s, service_id service, const struc
         return;
     }
     if (judge_promises(s, service, promises, out) || judge_refusal(s, svc, promises, out) ||
-        judge_silence(s, service, promises, now_ms, out) || judge_address(s, service, now_ms, out))
+        judge_unattended(s, svc, promises, out) || judge_silence(s, service, promises, now_ms, out) ||
+        judge_address(s, service, now_ms, out))
         return;
     if (!judge_server(s, svc, out))
         judge_primary(s, service, now_ms, out);

@@ -197,6 +197,20 @@ TEST_ON(a_site_that_falls_silent_is_told_before_it_is_called_down, struct core *
     assert_non_null(strstr(judge_with(k, &seen)->summary, "no automatic failover is possible: it is paused"));
 }
 
+/* docs/upgrade.md advises this pause. */
+TEST_ON(a_paused_primary_writes_on_without_its_node, struct core *k)
+{
+    const struct api_promises refused = { .serving = SERVING_BY_LOG, .refused_ms = 12000 };
+
+    assert_accepted(core_set(k, SERVICE_PAUSE) && core_renew(k, false), k);
+    assert_accepted(core_heard(k, NODE_A, false) && core_expire(k), k);
+    assert_int_equal(judge(k)->health, API_WARNING);
+    assert_non_null(strstr(judge(k)->summary, "takes writes without a lease"));
+    assert_int_equal(judge_with(k, &refused)->health, API_CRITICAL); /* PostgreSQL was restarted meanwhile */
+    assert_accepted(core_set(k, SERVICE_RESUME) && core_set(k, SERVICE_PAUSE), k);
+    assert_int_equal(judge(k)->health, API_CRITICAL); /* no node has opened the guard for this pause */
+}
+
 TEST_ON(a_primary_whose_site_has_no_member_needs_one_added, struct core *k)
 {
     core_command(k, COMMAND_RECOVER)->recover = (struct command_recover){ .generation = 2, .node = NODE_C };
