@@ -92,17 +92,21 @@ static void name_refusals(const struct node *n, service_id service, char *out, s
     }
 }
 
-/* 0 while nothing is late. Without a leader nothing can be renewed, and that is said elsewhere. */
+/* 0 while nothing is late. Without a leader nothing can be renewed, and that is said elsewhere. A lost leader stays known for an election timeout, so a follower
+ * counts only until it last heard the leader. A holder that asks for promises has sent its renewals. */
 static int64_t unrenewed_ms(const struct node *n, service_id service, int64_t now_us)
 {
     const struct service *svc = &n->state->services[service];
     const struct node_service *seen = &n->services[service];
     int64_t since_us = seen->seen_us > n->leader_since_us ? seen->seen_us : n->leader_since_us;
     int64_t late_ms = 2 * (int64_t)svc->config.timing.renew_ms;
-    int64_t ms = (now_us - since_us) / 1000;
+    int64_t ms;
 
-    if (!lease_live(&svc->lease) || !node_knows_leader(n))
+    if (!lease_live(&svc->lease) || !node_knows_leader(n) || seen->asking)
         return 0;
+    if (!n->leader.leading)
+        now_us = rnode_last_heard_us(n->rnode, rnode_leadership(n->rnode).leader);
+    ms = now_us > since_us ? (now_us - since_us) / 1000 : 0;
     return ms > late_ms && ms > LATE_MS_MIN ? ms : 0;
 }
 

@@ -1,10 +1,12 @@
 /* What a node says about itself, to the API and in its log. */
 #include "base/text.h"
 #include "daemon/daemon.h"
+#include "io/clock.h"
 #include "io/log.h"
+#include "raft/rnode_internal.h"
 #include "tests/test.h"
 
-/* Of the daemon's other files; nothing here calls them. */
+/* Of the daemon's other files; no test here needs them. */
 const struct state *daemon_state(void *daemon)
 {
     (void)daemon;
@@ -14,7 +16,7 @@ const struct state *daemon_state(void *daemon)
 struct daemon_guard *daemon_guard_of(struct daemon *d, service_id service)
 {
     (void)d, (void)service;
-    abort();
+    return NULL;
 }
 
 void daemon_try_place(void *ctx, node_id by, const struct site_config *place, bool leads, api_tried done,
@@ -54,6 +56,36 @@ TEST(the_size_and_time_of_the_last_snapshot_are_told)
     daemon_describe(&d).node(&d, &node);
     assert_int_equal(node.snapshot_bytes, 4711);
     assert_int_equal(node.snapshot_us, 2800);
+}
+
+static int64_t now_us(void *ctx)
+{
+    (void)ctx;
+    return clock_now_us();
+}
+
+static int64_t unrenewed_ms(struct daemon *d)
+{
+    struct api_promises seen = { .unrenewed_ms = 0 };
+
+    daemon_describe(d).promises(d, 0, &seen);
+    return seen.unrenewed_ms;
+}
+
+TEST(the_primary_is_not_blamed_for_a_leader_that_is_lost)
+{
+    static struct state s = { .services[0].lease.state = LEASE_LIVE };
+    static struct rnode raft = { .published.leader = 3, .guard.peers[0].id = 3 };
+    static struct daemon d = { .closing = true, .node = { .state = &s, .rnode = &raft, .ports.now_us = now_us } };
+    int64_t renewed_us = clock_now_us() - 5000000;
+
+    d.node.services[0].seen_us = d.node.leader_since_us = renewed_us;
+    raft.guard.peers[0].heard_us = renewed_us + 100000;
+    assert_int_equal(unrenewed_ms(&d), 0);
+    raft.guard.peers[0].heard_us = renewed_us + 4000000;
+    assert_int_equal(unrenewed_ms(&d), 4000);
+    d.node.services[0].asking = true;
+    assert_int_equal(unrenewed_ms(&d), 0);
 }
 
 static void count_not_listed(void *count, enum log_level level, const char *line)
