@@ -215,9 +215,11 @@ static void judge_ended_lease(const struct state *s, const struct service *svc, 
 {
     const struct site_view *view = &svc->views[svc->primary];
     const char *primary = state_site_name(s, svc->primary);
+    /* A lease from before a recovery passes to another node without a proof (core/fsm_lease.c). */
+    bool needs_proof = lease_ended(&svc->lease) && svc->lease.renewed_index > s->generation_index;
 
-    if (lease_ended(&svc->lease) && svc->lease.promises_ended_index == 0 && view->executor != svc->lease.holder &&
-        state_promiser_heard(s, svc) == 0 && svc->lease.renewed_index > s->generation_index) {
+    if (needs_proof && svc->lease.promises_ended_index == 0 && view->executor != svc->lease.holder &&
+        state_promiser_heard(s, svc) == 0) {
         api_say(out, API_CRITICAL,
                 "nothing is written: the lease of %s (epoch %" PRIu64
                 ") is %s and the node that held it was replaced. The old server may still be open on the promises of "
@@ -228,8 +230,7 @@ static void judge_ended_lease(const struct state *s, const struct service *svc, 
             "start the coordinator that held the lease, or switch its server off and coordctl promote SITE -s %s, then "
             "coordctl approve ID --fenced",
             svc->config.name);
-    } else if (lease_ended(&svc->lease) && svc->lease.promises_ended_index != 0 &&
-               service_holder_unproven(svc, view->executor)) {
+    } else if (needs_proof && svc->lease.promises_ended_index != 0 && service_holder_unproven(svc, view->executor)) {
         api_say(out, API_CRITICAL,
                 "nothing is written: the lease of %s (epoch %" PRIu64
                 ") is %s, the node that held it was replaced, and nothing proves that its server is closed",

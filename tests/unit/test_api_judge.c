@@ -218,6 +218,13 @@ TEST_ON(a_primary_whose_site_has_no_member_needs_one_added, struct core *k)
     assert_non_null(strstr(judge(k)->way_out, "coordctl members add"));
 }
 
+TEST_ON(after_a_recovery_the_next_lease_needs_no_pause, struct core *k)
+{
+    core_command(k, COMMAND_RECOVER)->recover = (struct command_recover){ .generation = 2, .node = NODE_B };
+    assert_accepted(core_apply(k) && core_expire(k), k);
+    assert_null(strstr(judge(k)->way_out, "coordctl pause"));
+}
+
 TEST_ON(a_failover_that_is_due_is_counted_down, struct core *k)
 {
     core_app(k)->config.timing.hold_down_ms = 20000;
