@@ -91,6 +91,11 @@ static void recover(struct node *n)
     if (n->recovering)
         return;
     n->recovering = true;
+    if (state_member_slot(n->state, n->config.self) < 0) { /* every attempt would be refused */
+        log_event(LOG_LEVEL_ERROR, "recovery_refused", "reason=%s fix=%s", "this node's own log has removed it",
+                  "stop it; then coordd recover at another node, or here with --state");
+        return;
+    }
     command_clear(&c, COMMAND_RECOVER);
     text_set(c.who, sizeof c.who, "%s", n->config.recovered_by);
     c.recover = n->config.recovery;

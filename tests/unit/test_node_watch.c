@@ -1,6 +1,7 @@
-/* What a node makes of its probes' opinion before it reports that opinion. */
+/* What a node makes of its probes' opinion before it reports that opinion, and of a recovery before it proposes it. */
 #include "core_fixture.h"
 
+#include "io/log.h"
 #include "node/node_parts.h"
 
 AROUND_EACH_TEST(core_setup, core_teardown);
@@ -60,4 +61,29 @@ TEST_ON(a_node_that_has_got_a_guard_socket_says_so_before_it_has_asked_the_guard
     assert_false(reports(k, *logged, 0));
     logged->obstacle = OBSTACLE_NO_SOCKET;
     assert_true(reports(k, *logged, 0));
+}
+
+static void count_refusals(void *count, enum log_level level, const char *line)
+{
+    (void)level;
+    *(unsigned *)count += strstr(line, "event=recovery_refused") != NULL;
+}
+
+TEST_ON(a_recovery_at_a_node_that_was_removed_is_refused_once, struct core *k)
+{
+    static struct node n = { .config = { .self = NODE_C, .recovery = { .generation = 2, .node = NODE_C } },
+                             .leader.leading = true,
+                             .ports.wake = wake };
+    unsigned count = 0;
+
+    core_command(k, COMMAND_MEMBER_REMOVE)->member_remove.node = NODE_C;
+    assert_accepted(core_apply(k), k);
+    n.state = &k->state;
+    log_set_sink(count_refusals, &count);
+    for (unsigned i = 0; i < 2; i++) {
+        node_drive(&n);
+        node_submit_waiting(&n);
+    }
+    log_set_sink(NULL, NULL);
+    assert_int_equal(count, 1);
 }
