@@ -490,7 +490,8 @@ static enum status start_node(struct daemon *d, struct error *err)
     known = rnode_address(node_uv_rnode(d->raft), d->config->id);
     if (known != NULL && !text_equal(known, own->address))
         return error_set(err, STATUS_INVALID,
-                         "the cluster knows this node at %s, and the configuration says %s: nobody would find it",
+                         "the cluster knows this node at %s, and the configuration says %s: nobody would find it; a "
+                         "node with a new address is a new node (docs/members.md)",
                          known, own->address);
     return STATUS_OK;
 }
