@@ -81,30 +81,42 @@ static bool is_postgres(const char *exe)
     return strstr(name, "postgres") != NULL; /* also "postgres (deleted)", after an upgrade */
 }
 
-/* Is the state of the process one of these letters of proc(5)? */
-static bool process_is(pid_t pid, const char *letters)
+/* What every account may know of a process. All zero: it is gone. */
+struct process_sign {
+    char name[16];
+    char state; /* a letter of proc(5) */
+};
+
+static struct process_sign process_sign(pid_t pid)
 {
+    struct process_sign sign = { "", '\0' };
     char path[64];
     char text[256];
-    const char *state;
+    const char *begin, *end;
     FILE *file;
-    size_t length;
 
     (void)snprintf(path, sizeof path, "/proc/%d/stat", (int)pid);
     file = fopen(path, "re");
     if (file == NULL)
-        return false;
-    length = fread(text, 1, sizeof text - 1, file);
+        return sign;
+    text[fread(text, 1, sizeof text - 1, file)] = '\0';
     (void)fclose(file);
-    text[length] = '\0';
-    state = strrchr(text, ')'); /* the name before it may hold anything */
-    return state != NULL && strlen(state) > 2 && strchr(letters, state[2]) != NULL;
+    begin = strchr(text, '(');
+    end = strrchr(text, ')'); /* the name between them may hold anything */
+    if (begin == NULL || end == NULL || strlen(end) < 3)
+        return sign;
+    (void)snprintf(sign.name, sizeof sign.name, "%.*s", (int)(end - begin - 1), begin + 1);
+    sign.state = end[2];
+    return sign;
 }
 
-/* A zombie has ended, and has no memory and no files any more. Only root may look at its `cwd`. */
-static bool is_zombie(pid_t pid)
+/* For a process whose `cwd` only root may look at. A zombie has ended, and has no memory and no files any more. A login of PostgreSQL's account brings
+ * such processes too (sshd, sd-pam), and must not keep the server from being fenced or started. */
+static bool may_be_postgres(pid_t pid)
 {
-    return process_is(pid, "ZX");
+    struct process_sign sign = process_sign(pid);
+
+    return sign.state != 'Z' && sign.state != 'X' && (is_postgres(sign.name) || strcmp(sign.name, "postmaster") == 0);
 }
 
 /* STATUS_OK: the process belongs to a server of this directory. STATUS_NOT_FOUND: it does not, or it is gone. */
@@ -130,11 +142,11 @@ static enum status process_check(const struct directory *d, pid_t pid, struct er
         exe[length] = '\0';
         return is_postgres(exe) ? STATUS_OK : STATUS_NOT_FOUND;
     }
-    if ((errno == EACCES || errno == EPERM) && process.st_uid == d->stat.st_uid && !is_zombie(pid))
+    if ((errno == EACCES || errno == EPERM) && process.st_uid == d->stat.st_uid && may_be_postgres(pid))
         return error_set(err, STATUS_FAILED,
                          "process %d belongs to the owner of %s and cannot be looked at: run coordd as root", (int)pid,
                          d->path);
-    return STATUS_NOT_FOUND; /* it ended meanwhile, is a zombie or a kernel thread, or is another user's: a server runs as the owner */
+    return STATUS_NOT_FOUND; /* it ended meanwhile, is a zombie, a kernel thread or another program, or is another user's: a server runs as the owner */
 }
 
 static enum status processes_find(const struct directory *d, struct processes *found, struct error *err)
@@ -333,7 +345,7 @@ static enum status inspect(const struct directory *d, struct processes *found, s
     if (lock.postmaster != 0 && processes_hold(found, lock.postmaster)) {
         state->life = DATA_DIR_RUNNING;
         state->postmaster = lock.postmaster;
-        state->stands_still = process_is(lock.postmaster, "T");
+        state->stands_still = process_sign(lock.postmaster).state == 'T';
         state->written_out = lock.stopping && control_read(d, &control) && control.state == CONTROL_SHUT_DOWN;
     } else if (found->count > 0 || state->attached_count > 0) {
         state->life = DATA_DIR_ORPHANED;

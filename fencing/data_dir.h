@@ -3,7 +3,7 @@
  *
  * Every process of a server has the data directory as its working directory (it "stands in" it), and every process that can commit is attached to the
  * shared memory that postmaster.pid names. Neither sign is trusted alone: a directory is empty when no process stands in it and nothing is attached.
- * What cannot be looked at (missing rights, a process of another namespace) is an error, never "empty".
+ * What cannot be looked at (missing rights, a process of another namespace) is an error, never "empty". Only a process whose name shows that it is no server is passed over.
  * Processes and shared memory of another namespace look absent. So if a postmaster.pid was left, "empty" also needs proof that its server would be
  * visible: its shared memory is here, or coordd runs in the first PID namespace, which sees all processes. */
 #ifndef COORD_FENCING_DATA_DIR_H

@@ -1,8 +1,10 @@
 /* What stands in postmaster.pid, where no server is. (What is found out about a real one: tests/integration/test_local_fence.) */
 #include <fcntl.h>
 #include <signal.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include "fencing/data_dir.h"
@@ -143,4 +145,52 @@ TEST(a_seal_that_finds_no_room_makes_no_standby)
     untouch("standby.signal");
     assert_int_equal(status, STATUS_FAILED);
     assert_false(found.standby);
+}
+
+#define OWNER_UID 61234 /* root may look at every process */
+
+static void become_owner(void)
+{
+    if (geteuid() == 0 && setuid(OWNER_UID) != 0)
+        _exit(2);
+}
+
+/* Is the folder found empty while its owner runs a process of this name that hides its working directory? */
+static bool is_empty_beside(const char *name)
+{
+    int hidden[2], status;
+    pid_t other, looker;
+    char byte;
+
+    assert_int_equal(pipe(hidden), 0);
+    if ((other = fork()) == 0) {
+        become_owner();
+        if (prctl(PR_SET_NAME, name) == 0 && prctl(PR_SET_DUMPABLE, 0) == 0 && write(hidden[1], "", 1) == 1)
+            (void)sleep(60);
+        _exit(2);
+    }
+    assert_int_equal(close(hidden[1]), 0);
+    assert_int_equal(read(hidden[0], &byte, 1), 1);
+    assert_int_equal(close(hidden[0]), 0);
+    if ((looker = fork()) == 0) {
+        struct data_dir_state found;
+        struct error err = ERROR_NONE;
+
+        become_owner();
+        _exit(data_dir_do(folder, &inspect, &found, &err) == STATUS_OK && found.life == DATA_DIR_EMPTY ? 0 : 1);
+    }
+    assert_int_equal(waitpid(looker, &status, 0), looker);
+    assert_int_equal(kill(other, SIGKILL), 0);
+    assert_int_equal(waitpid(other, NULL, 0), other);
+    return status == 0;
+}
+
+/* pgBackRest logs in as postgres by ssh, and so do people. */
+TEST(a_hidden_process_of_the_owner_is_in_the_way_only_if_it_may_be_a_server)
+{
+    assert_true(geteuid() != 0 || chown(folder, OWNER_UID, (gid_t)-1) == 0);
+    assert_true(is_empty_beside("sshd"));
+    assert_true(is_empty_beside("(sd-pam)"));
+    assert_false(is_empty_beside("postgres"));
+    assert_false(is_empty_beside("postmaster"));
 }
