@@ -33,7 +33,7 @@ struct control {
     uint64_t redo;
     uint32_t timeline;
 };
-enum { CONTROL_SHUT_DOWN = 1, CONTROL_IN_CRASH_RECOVERY = 4 }; /* DB_SHUTDOWNED, DB_IN_CRASH_RECOVERY */
+enum { CONTROL_SHUT_DOWN = 1, CONTROL_STANDBY_SHUT_DOWN = 2 }; /* DB_SHUTDOWNED, DB_SHUTDOWNED_IN_RECOVERY */
 
 struct directory {
     const char *path;
@@ -304,12 +304,15 @@ static bool control_read(const struct directory *d, struct control *control)
     return got == (ssize_t)sizeof *control;
 }
 
-/* The server ended by itself before it was ready, for example on a full disk. It then removes postmaster.pid, just as after a normal stop. */
-static bool recovery_failed(const struct directory *d)
+/* A missing postmaster.pid does not prove a normal stop. A server whose recovery fails removes the file, and so does Debian's unit for systemd after a kill.
+ * A directory with backup_label comes from pg_basebackup or pg_rewind: no server has run in it yet, and a person may still be at work there. */
+static bool lacks_shutdown(const struct directory *d)
 {
     struct control control;
+    struct stat file;
 
-    return control_read(d, &control) && control.state == CONTROL_IN_CRASH_RECOVERY;
+    return control_read(d, &control) && control.state != CONTROL_SHUT_DOWN &&
+           control.state != CONTROL_STANDBY_SHUT_DOWN && !has_file(d, "backup_label", &file);
 }
 
 /* How did the last server end, and how would the next one start? Each orderly shutdown writes the control file; the wall clock is good enough to tell
@@ -321,7 +324,7 @@ static void look_for_signs(const struct directory *d, bool has_lock, struct data
 
     (void)clock_gettime(CLOCK_REALTIME, &wall);
     (void)clock_gettime(CLOCK_BOOTTIME, &up);
-    state->broke_off = has_lock || recovery_failed(d) ||
+    state->broke_off = has_lock || lacks_shutdown(d) ||
                        (has_file(d, "global/pg_control", &file) && file.st_mtime < wall.tv_sec - up.tv_sec);
     state->standby = has_file(d, SEAL_FILE, &file) && file.st_mtime != SEAL_TIME;
     state->glass_broken = has_file(d, "lease_guard.break_glass", &file);

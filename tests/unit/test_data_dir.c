@@ -123,6 +123,18 @@ TEST(what_lies_there_tells_how_the_last_server_ended)
     assert_true(found.broke_off);
     assert_int_equal(data_dir_do(folder, &end, &found, NULL), STATUS_OK);
     assert_false(found.end.known);
+    write_state(control, 2); /* a standby that was shut down */
+    look(&found);
+    assert_false(found.broke_off);
+    for (uint32_t running = 5; running <= 6; running++) { /* killed, and pg_ctlcluster has removed postmaster.pid */
+        write_state(control, running);
+        look(&found);
+        assert_true(found.broke_off);
+    }
+    touch("backup_label"); /* a copy that somebody has just made */
+    look(&found);
+    assert_false(found.broke_off);
+    untouch("backup_label");
     untouch("standby.signal");
     untouch("lease_guard.break_glass");
     untouch("global/pg_control");
