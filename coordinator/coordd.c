@@ -105,7 +105,8 @@ static int bootstrap(const struct node_config *config)
         (void)fprintf(stderr, "coordd bootstrap: %s\n", err.text);
         return EXIT_FAILURE;
     }
-    (void)printf("%s: node %s (id %" PRIu64 ") of a cluster of %" PRIu32 " is ready; now: coordd run\n",
+    (void)printf("%s: node %s (id %" PRIu64 ") of a cluster of %" PRIu32
+                 " is ready; now: systemctl enable --now coordd\n",
                  config->data_dir, config->node, config->id, config->cluster_count);
     return EXIT_SUCCESS;
 }
@@ -128,7 +129,7 @@ static int join(const struct node_config *config, const struct command_line *lin
         return EXIT_FAILURE;
     }
     (void)printf("%s: node %s (id %" PRIu64 ") waits for the leader of cluster %s, generation %" PRIu64
-                 "; now: coordd run\n",
+                 "; now: systemctl enable --now coordd\n",
                  config->data_dir, config->node, config->id, line->cluster, line->generation);
     return EXIT_SUCCESS;
 }

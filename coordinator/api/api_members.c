@@ -113,7 +113,7 @@ static struct json_t *next_steps(const struct api_node *node, const struct membe
     if (node->generation > 1)
         text_add(text, sizeof text, " --generation %" PRIu64, node->generation);
     json_append_text(steps, text);
-    json_append_text(steps, "coordd run -c FILE");
+    json_append_text(steps, "systemctl enable --now coordd");
     text_set(text, sizeof text, "coordctl members list   (%s is %s when it has caught up)", m->name,
              m->voter ? "a voter" : "a member");
     json_append_text(steps, text);

@@ -208,8 +208,8 @@ static int recover(const struct node_config *config, const struct recover_line *
         return EXIT_FAILURE;
     }
     (void)printf("Generation %" PRIu64
-                 " begins with this node. Now: coordd run; then bring each other node back: coordd "
-                 "quarantine there, coordctl members add here.\n",
+                 " begins with this node. Now: systemctl start coordd; then bring each other node back: "
+                 "coordd quarantine there, coordctl members add here.\n",
                  end->generation + 1);
     return EXIT_SUCCESS;
 }
