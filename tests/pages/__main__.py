@@ -140,6 +140,16 @@ class Story:
         self.reader.read(REJOIN, how)
         until(lambda: self.ready(self.reader.standby), "a ready standby")
 
+    def remove(self) -> None:
+        """The standby checks its primary's certificate, as it does when it has rejoined by itself. It must go on streaming without coord."""
+        standby = self.hosts[self.reader.standby]
+        standby.run("sed -i 's|sslmode=prefer|sslmode=verify-full sslrootcert=/etc/coord/tls/authority.crt|' "
+                    f"/var/lib/postgresql/{VERSION}/main/postgresql.auto.conf")
+        self.reader.read(ADOPT, "Remove coord")
+        standby.run("systemctl restart postgresql")
+        self.write()
+        until(lambda: int(standby.run("cd /; runuser -u postgres -- psql -XAtqc 'SELECT count(*) FROM ledger'")) == self.written, "the last write at the standby")
+
     def carry(self, name: str, to: str) -> None:
         source, target = self.hosts["other"].path(f"/srv/coord/{name}"), self.hosts[to].path(f"/srv/coord/{Path(name).name}")
         if source.is_dir():
@@ -167,8 +177,7 @@ class Story:
         self.begin()
         self.rejoin("Or copy it anew")
         read(ADOPT, "Begin anew, or remove coord")
-        read(ADOPT, "Remove coord")
-        self.write()
+        self.remove()
         rows = self.hosts["c1"].run(f"psql -XAtqc 'SELECT count(*) FROM ledger' '{CLIENT}'")
         if int(rows) != self.written or self.reader.unread:
             raise LabError(f"{rows.strip()} of {self.written} writes are there; not typed: {self.reader.unread}")
