@@ -125,7 +125,7 @@ class CoordNode:
     def _write_files(self) -> None:
         self.processes.run([str(self.programs / "coordctl"), "pki", "node", str(self.authority), self.name, "--id", str(self.me.id),
                             "--address", self.me.address], user=USER)
-        self.config_file.write_text(self._config(), encoding="utf-8")
+        self.config_file.write_text(self.config_text(), encoding="utf-8")
 
     def start(self, env: dict[str, str] | None = None) -> None:
         argv = [str(self.programs / self.program), "run", "-c", str(self.config_file)]
@@ -214,7 +214,7 @@ class CoordNode:
                 raise LabError(f"{self.log} does not say {text!r} within {timeout_s:g} s")
             time.sleep(0.05)
 
-    def _config(self) -> str:
+    def config_text(self) -> str:
         lines = [f"node: {self.name}", f"site: {self.site}", f"data_dir: {self.directory}/coord", f"socket: {self.socket}",
                  f'listen: "{self.me.address}:{PORT}"', f'api: "{self.api}"', f'checks: "{self.checks}"', f"timing: {self.timing}",
                  f"tls: {{ certificate: {self.certificates}/node.crt, key: {self.certificates}/node.key, "

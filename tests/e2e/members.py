@@ -100,3 +100,16 @@ def a_survivor_is_recovered_when_two_of_three_are_lost(stage: Stage) -> None:
     lost.kill()
     add(stage, node, "c2", ids_left_out=100)
     stage.expect(lab.server("site-b").in_recovery(), "site-b is still a standby")
+
+
+@scenario(nodes=("a1", "b1", "c1", "b2", "c2"))
+def the_node_beside_the_standby_need_not_be_the_first_of_its_site(stage: Stage) -> None:
+    lab = stage.lab
+    first, second = lab.node("b1"), lab.node("b2")
+    for node, server in ((first, None), (second, first.postgres)):
+        node.kill()
+        node.config_file.write_text(dataclasses.replace(node, postgres=server).config_text(), encoding="utf-8")
+        node.start()
+    lab.until(lambda: any(site["executor"] == "b2" and site["ready"] for site in lab.node("c1").service()["sites"]), 30, "site-b ready, by b2")
+    lab.a.kill()
+    stage.moved()

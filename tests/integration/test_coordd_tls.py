@@ -98,7 +98,7 @@ class Certificates(support.LabTest):
         self.lab.processes.run([str(stranger.programs / "coordctl"), "pki", "init", str(stranger.authority)], user=postgres.USER)
         self.lab.processes.run([str(stranger.programs / "coordctl"), "pki", "node", str(stranger.authority), stranger.name, "--id",
                                 str(stranger.me.id)], user=postgres.USER)
-        stranger.config_file.write_text(stranger._config(), encoding="utf-8")
+        stranger.config_file.write_text(stranger.config_text(), encoding="utf-8")
         self.start(*SITES)
         self.await_leader("site-a", "site-b")
         leader.await_log("event=connection_refused ")
