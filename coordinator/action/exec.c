@@ -100,7 +100,7 @@ bool exec_change_spreads(const struct exec *e, service_id service)
 void exec_cancel(struct exec *e, struct attempt *a)
 {
     bool is_action = a->step == STEP_TAKEOVER || a->step == STEP_CHECK_STEP || step_removes(a);
-    void (*cancel)(struct attempt * a) =
+    void (*cancel)(struct attempt *) =
         is_action ? action_named(service_config_step(&a->config, a->takeover)->action)->cancel : steps[a->step]->cancel;
 
     (void)e;
