@@ -81,7 +81,7 @@ static bool is_postgres(const char *exe)
     return strstr(name, "postgres") != NULL; /* also "postgres (deleted)", after an upgrade */
 }
 
-/* What every account may know of a process. All zero: it is gone. */
+/* What every account may know of a process. All zero: it is gone, or even this could not be read. */
 struct process_sign {
     char name[16];
     char state; /* a letter of proc(5) */
@@ -111,12 +111,13 @@ static struct process_sign process_sign(pid_t pid)
 }
 
 /* For a process whose `cwd` only root may look at. A zombie has ended, and has no memory and no files any more. A login of PostgreSQL's account brings
- * such processes too (sshd, sd-pam), and must not keep the server from being fenced or started. */
+ * such processes too (sshd, sd-pam), and must not keep the server from being fenced or started. Only a name that was read clears a process. */
 static bool may_be_postgres(pid_t pid)
 {
     struct process_sign sign = process_sign(pid);
 
-    return sign.state != 'Z' && sign.state != 'X' && (is_postgres(sign.name) || strcmp(sign.name, "postmaster") == 0);
+    return sign.state != 'Z' && sign.state != 'X' &&
+           (sign.state == '\0' || is_postgres(sign.name) || strcmp(sign.name, "postmaster") == 0);
 }
 
 /* STATUS_OK: the process belongs to a server of this directory. STATUS_NOT_FOUND: it does not, or it is gone. */

@@ -168,7 +168,7 @@ static void become_owner(void)
 }
 
 /* Is the folder found empty while its owner runs a process of this name that hides its working directory? */
-static bool is_empty_beside(const char *name)
+static bool is_empty_beside(const char *name, bool name_is_readable)
 {
     int hidden[2], status;
     pid_t other, looker;
@@ -187,13 +187,18 @@ static bool is_empty_beside(const char *name)
     if ((looker = fork()) == 0) {
         struct data_dir_state found;
         struct error err = ERROR_NONE;
+        int spare = dup(STDIN_FILENO); /* the lowest free descriptor, which the list of processes will take */
+        struct rlimit none_more = { (rlim_t)spare + 1, (rlim_t)spare + 1 };
 
+        if (close(spare) != 0 || (!name_is_readable && setrlimit(RLIMIT_NOFILE, &none_more) != 0))
+            abort();
         become_owner();
         _exit(data_dir_do(folder, &inspect, &found, &err) == STATUS_OK && found.life == DATA_DIR_EMPTY ? 0 : 1);
     }
     assert_int_equal(waitpid(looker, &status, 0), looker);
     assert_int_equal(kill(other, SIGKILL), 0);
     assert_int_equal(waitpid(other, NULL, 0), other);
+    assert_true(WIFEXITED(status) && WEXITSTATUS(status) < 2);
     return status == 0;
 }
 
@@ -201,8 +206,9 @@ static bool is_empty_beside(const char *name)
 TEST(a_hidden_process_of_the_owner_is_in_the_way_only_if_it_may_be_a_server)
 {
     assert_true(geteuid() != 0 || chown(folder, OWNER_UID, (gid_t)-1) == 0);
-    assert_true(is_empty_beside("sshd"));
-    assert_true(is_empty_beside("(sd-pam)"));
-    assert_false(is_empty_beside("postgres"));
-    assert_false(is_empty_beside("postmaster"));
+    assert_true(is_empty_beside("sshd", true));
+    assert_true(is_empty_beside("(sd-pam)", true));
+    assert_false(is_empty_beside("postgres", true));
+    assert_false(is_empty_beside("postmaster", true));
+    assert_false(is_empty_beside("postgres", false));
 }
