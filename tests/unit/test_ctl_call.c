@@ -31,7 +31,7 @@ enum status __wrap_ctl_request(const struct ctl *ctl, struct http_call_request *
 {
     const char *body = asked == 0           ? "{\"status\": \"unknown\"}"
                        : now_us < leader_us ? "{\"status\": \"no_leader\"}"
-                                            : "{}";
+                                            : "{\"id\": 7}";
 
     (void)ctl;
     if (request->body == NULL && operation == NULL)
@@ -44,7 +44,7 @@ enum status __wrap_ctl_request(const struct ctl *ctl, struct http_call_request *
     }
     if (asked++ == 0)
         now_us += 10 * SECOND_US;
-    *answer = (struct http_call_answer){ strlen(body) > 2 ? 503 : 200, strdup(body), strlen(body) };
+    *answer = (struct http_call_answer){ strstr(body, "status") != NULL ? 503 : 200, strdup(body), strlen(body) };
     return STATUS_OK;
 }
 
