@@ -62,6 +62,7 @@ struct api_node {
 struct api_promises {
     enum serving serving;
     bool glass_broken; /* this node's server takes writes without any lease */
+    bool leaderless;   /* this node knows no leader at this moment */
     bool given;        /* no leader answers, and this node has promised the primary's not to take over */
     int64_t ms;        /* BY_PROMISES, CLOSED: how long it has been so; given: how long the promise still lasts */
     char nodes[NODES_MAX *

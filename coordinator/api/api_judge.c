@@ -470,6 +470,12 @@ static void judge_service(const struct state *s, service_id service, const struc
         judge_primary(s, service, now_ms, out);
     if (out->health != API_CRITICAL)
         judge_logins(s, svc, out);
+    if (out->health == API_OK && promises->leaderless) {
+        api_say(out, API_WARNING, "primary %s; this node knows no leader, and without one no failover is possible",
+                state_site_name(s, svc->primary));
+        api_way_out(out, "wait for the election; if none ends, start coordinators until a majority runs: %s",
+                    promises->missing);
+    }
     if (out->health == API_OK)
         judge_application(s, svc, out);
     if (out->health == API_OK && promises->trouble[0] != '\0') {

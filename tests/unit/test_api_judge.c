@@ -197,6 +197,16 @@ TEST_ON(a_site_that_falls_silent_is_told_before_it_is_called_down, struct core *
     assert_non_null(strstr(judge_with(k, &seen)->summary, "no automatic failover is possible: it is paused"));
 }
 
+/* For a ttl after the last renewal, the lease is live and nothing else looks wrong. */
+TEST_ON(a_node_that_knows_no_leader_does_not_say_ok, struct core *k)
+{
+    struct api_promises seen = { .serving = SERVING_BY_LOG, .leaderless = true, .missing = "b1, c1" };
+
+    assert_int_equal(judge_with(k, &seen)->health, API_WARNING);
+    assert_says(judge_with(k, &seen)->summary, "primary site-a; this node knows no leader");
+    assert_says(judge_with(k, &seen)->way_out, "b1, c1");
+}
+
 /* docs/upgrade.md advises this pause. */
 TEST_ON(a_paused_primary_writes_on_without_its_node, struct core *k)
 {

@@ -72,6 +72,20 @@ static int64_t unrenewed_ms(struct daemon *d)
     return seen.unrenewed_ms;
 }
 
+TEST(a_node_tells_when_it_knows_no_leader)
+{
+    static struct state s;
+    static struct rnode raft;
+    static struct daemon d = { .closing = true, .node = { .state = &s, .rnode = &raft, .ports.now_us = now_us } };
+    struct api_promises seen = { .leaderless = false };
+
+    daemon_describe(&d).promises(&d, 0, &seen);
+    assert_true(seen.leaderless);
+    raft.published.leader = 3;
+    daemon_describe(&d).promises(&d, 0, &seen);
+    assert_false(seen.leaderless);
+}
+
 TEST(the_primary_is_not_blamed_for_a_leader_that_is_lost)
 {
     static struct state s = { .services[0].lease.state = LEASE_LIVE };
