@@ -142,6 +142,15 @@ static bool only_lockout(const struct state *s, service_id service, int64_t now_
            standing_gates(s, service, target, now_ms) == 1u << GATE_LOCKOUT;
 }
 
+/* A removal or a recovery may have left the site without a member, and no coordd there could get the lease. */
+static void way_to_lease(const struct state *s, site_id site, struct api_judgement *out)
+{
+    if (state_site_node(s, site) == 0)
+        api_way_out(out, "%s has no coordinator: coordctl members add one there", state_site_name(s, site));
+    else
+        api_way_out(out, "check that PostgreSQL and coordd run at %s (journalctl -u coordd)", state_site_name(s, site));
+}
+
 /* The primary is down, failed or gray: when the service moves, or why it does not. */
 static void judge_lost(const struct state *s, service_id service, site_id target, int64_t now_ms, const char *why,
                        struct api_judgement *out)
@@ -150,6 +159,7 @@ static void judge_lost(const struct state *s, service_id service, site_id target
     const char *primary = state_site_name(s, svc->primary), *to = state_site_name(s, target);
     bool silence = verdict_is_silence(&svc->views[svc->primary]);
     uint32_t no = target != SITE_NONE ? standing_gates(s, service, target, now_ms) : 1u << GATE_TARGET;
+    bool no_standby = (no & ((1u << GATE_STANDBY) | (1u << GATE_TARGET) | (1u << GATE_ABLE))) != 0;
     int64_t left_ms = gate_hold_down_left_ms(svc, now_ms);
     /* The lease may be unenforced, for example after a pause: nobody knows whether the lost site has opened its server. */
     const char *then = svc->lease.enforcement.enforcing ? "" : ", and may need your word that the old server is off";
@@ -171,7 +181,9 @@ static void judge_lost(const struct state *s, service_id service, site_id target
         return;
     }
     text_add(out->summary, sizeof out->summary, ", and the service is not moved: %s", why);
-    if ((no & ((1u << GATE_STANDBY) | (1u << GATE_TARGET) | (1u << GATE_ABLE))) != 0)
+    if (no_standby && state_site_node(s, svc->primary) == 0)
+        way_to_lease(s, svc->primary, out);
+    else if (no_standby)
         api_way_out(out, "start %scoordd at %s", silence ? "" : "PostgreSQL and ", primary);
     else if (svc->paused || only_lockout(s, service, now_ms))
         text_add(out->way_out, sizeof out->way_out, "coordctl resume %s: then the failover may start%s",
@@ -199,15 +211,6 @@ static bool judge_server(const struct state *s, const struct service *svc, struc
                  "resume %s",
                  svc->config.name, svc->config.name);
     return true;
-}
-
-/* A removal or a recovery may have left the site without a member, and no coordd there could get the lease. */
-static void way_to_lease(const struct state *s, site_id site, struct api_judgement *out)
-{
-    if (state_site_node(s, site) == 0)
-        api_way_out(out, "%s has no coordinator: coordctl members add one there", state_site_name(s, site));
-    else
-        api_way_out(out, "check that PostgreSQL and coordd run at %s (journalctl -u coordd)", state_site_name(s, site));
 }
 
 /* The lease of the primary is not live, and no verdict accuses its site. */

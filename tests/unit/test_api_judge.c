@@ -226,6 +226,9 @@ TEST_ON(a_primary_whose_site_has_no_member_needs_one_added, struct core *k)
     core_command(k, COMMAND_RECOVER)->recover = (struct command_recover){ .generation = 2, .node = NODE_C };
     assert_accepted(core_apply(k), k);
     assert_non_null(strstr(judge(k)->way_out, "coordctl members add"));
+    core_app(k)->views[A].verdict = VERDICT_DOWN;
+    assert_says(judge(k)->summary, "primary site-a is down, and the service is not moved");
+    assert_says(judge(k)->way_out, "coordctl members add");
 }
 
 TEST_ON(after_a_recovery_the_next_lease_needs_no_pause, struct core *k)
