@@ -74,6 +74,22 @@ TEST(who_was_faster_is_named_and_how_far_it_went)
     assert_says(answer_text("fix"), "coordctl diff");
 }
 
+TEST(a_node_without_a_leader_cannot_say_that_nothing_differs)
+{
+    struct json_t *body = json_make_object();
+    char *same;
+
+    api_fixture_begin(FIXTURE_NO_LEADER);
+    assert_int_equal(call("GET", "/v1/config", NULL), 200);
+    json_put_text(body, "yaml", answer_text("yaml"));
+    same = json_print(body);
+    assert_int_equal(call("POST", "/v1/config/apply?dry_run=1", same), 200);
+    assert_int_equal(call("POST", "/v1/config/apply", same), 503);
+    assert_says(answer_text("message"), "the file equals what this node knew last");
+    free(same);
+    json_free(body);
+}
+
 TEST(a_lost_leader_does_not_hide_how_far_it_went)
 {
     api_fixture_begin(FIXTURE_HALFWAY);
