@@ -47,7 +47,8 @@ struct target {
     unsigned open[LOOK_COUNT];               /* looks under way */
     char said[LOOK_COUNT][PROBE_DETAIL_MAX]; /* of the last look that was not OK; "": the last one was */
     int64_t noted_us[LOOK_COUNT]; /* when a look that told nothing was last logged; 0: not since one was OK */
-    int64_t refused_us; /* since when canaries are refused by a guard that is closed; 0: the last one was not */
+    int64_t refused_us;    /* since when canaries are refused by a guard that is closed; 0: the last one was not */
+    epoch_t refused_epoch; /* of those canaries: a new lease gets its own time to open the guard */
     uint64_t failed_index[LOOK_COUNT]; /* the lease's renewed_index when the look last failed */
     uv_timer_t timer;
     struct resolve *resolving;
@@ -209,15 +210,16 @@ static void path_look(struct target *t, const struct probe_result *result, const
     observer_look(&t->observer, LOOK_TCP, result->view.reached ? LOOK_OK : outcome_of(result), timing);
 }
 
-static void note_refusal(struct target *t, const struct probe_result *result)
+static void note_refusal(struct target *t, const struct probe_result *result, epoch_t epoch)
 {
     bool refused = result->outcome == PROBE_NEUTRAL && postgres_view_refuses_writes(&result->view);
 
     t->wrote_nothing = result->outcome == PROBE_NEUTRAL && !refused;
     if (!refused)
         t->refused_us = 0;
-    else if (t->refused_us == 0)
+    else if (t->refused_us == 0 || t->refused_epoch != epoch)
         t->refused_us = clock_now_us();
+    t->refused_epoch = epoch;
 }
 
 /* A primary may come back from a restart and refuse coord's login, or show a wrong certificate. Such looks tell nothing, so the failure from before would
@@ -285,7 +287,7 @@ static void on_look(void *ctx, const struct probe_result *result)
         observer_look(&t->observer, looking.look, outcome_of(result), &svc->config.timing);
         end_old_failure(t, looking.look, result, &svc->lease);
         if (looking.look == LOOK_CANARY)
-            note_refusal(t, result);
+            note_refusal(t, result, looking.epoch);
     } /* else the site is no longer primary, and no later look would correct this one */
     if (looking.look == LOOK_READ_FRESH) {
         t->read_well = ok;
@@ -522,7 +524,9 @@ const char *target_blind(const struct target *t)
 
 int64_t target_refused_ms(const struct target *t)
 {
-    return t->refused_us != 0 ? (clock_now_us() - t->refused_us) / 1000 + 1 : 0;
+    if (t->refused_us == 0 || t->refused_epoch != state_of(t)->services[t->service].lease.epoch)
+        return 0;
+    return (clock_now_us() - t->refused_us) / 1000 + 1;
 }
 
 bool target_lag(const struct target *t, struct prober_lag *out)

@@ -317,6 +317,20 @@ TEST(a_primary_that_lets_nobody_write_is_noticed)
 }
 
 /* Without the row, neither a primary that cannot commit nor a standby that falls behind is noticed. */
+TEST(a_refusal_under_an_earlier_lease_does_not_count_against_the_new_one)
+{
+    static const struct postgres_view closed = { .guard_closed = true };
+
+    begin();
+    run_until(a_canary_hangs, "a canary");
+    answer(probe_of(0, LOOK_CANARY), PROBE_NEUTRAL, &closed);
+    w->state.services[0].lease.epoch++;
+    assert_int_equal(prober_refused_ms(w->prober, 0), 0);
+    run_until(a_canary_hangs, "a canary");
+    answer(probe_of(0, LOOK_CANARY), PROBE_NEUTRAL, &closed);
+    assert_true(prober_refused_ms(w->prober, 0) > 0);
+}
+
 TEST(a_canary_that_coord_may_not_write_is_told)
 {
     static const struct postgres_view closed = { .guard_closed = true }, no_right = { .sqlstate = "42501" };
