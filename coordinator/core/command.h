@@ -179,6 +179,7 @@ struct command_operation_start {
     site_id from, to;
     epoch_t epoch; /* the epoch that the operation ends; refused if it is not the current one */
     uint32_t overrides;
+    bool of_drill; /* a drill's switchover; refused if the drill was stopped meanwhile */
     char reason[DETAIL_MAX_BYTES];
     char runbook[NAME_MAX_BYTES]; /* for OPERATION_RUNBOOK: its name */
     char argument[ARGUMENT_MAX_BYTES];

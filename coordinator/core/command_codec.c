@@ -192,6 +192,7 @@ static void visit_operation_start(struct codec *c, struct command *m)
     codec_site_or_none(c, &m->operation_start.to);
     codec_u64(c, &m->operation_start.epoch);
     codec_mask32(c, &m->operation_start.overrides, GATE_COUNT);
+    codec_bool(c, &m->operation_start.of_drill);
     visit_line(c, m->operation_start.reason, sizeof(m->operation_start.reason));
     visit_line(c, m->operation_start.runbook, sizeof(m->operation_start.runbook));
     visit_line(c, m->operation_start.argument, sizeof(m->operation_start.argument));

@@ -271,6 +271,7 @@ bool drill_next(const struct state *s, service_id service, int64_t now_ms, struc
     if (move_refused(s, service, to, now_ms, why, sizeof why)) /* the way home waits for as long as it takes */
         return d->phase == DRILL_LEAVES && now_ms - d->phase_ms > DRILL_BEGIN_MS && give_up(d, why, out);
     command_start(out, s, service, OPERATION_SWITCHOVER, to);
+    out->operation_start.of_drill = true;
     text_set(out->operation_start.reason, DETAIL_MAX_BYTES, "drill %" PRIu64 ", %s", d->id,
              d->phase == DRILL_AWAY ? "the way home" : d->reason);
     return true;

@@ -85,6 +85,8 @@ static const char *start_refused(const struct state *s, const struct command_ope
         return svc->primary == SITE_NONE ? "the service has no primary yet" : "the primary is another site now";
     if (in->epoch != svc->lease.epoch)
         return "the log has moved on: the epoch is over";
+    if (in->of_drill && !drill_expects(&svc->drill, in->kind, in->from, in->to))
+        return "the log has moved on: no drill waits for this move";
     if (in->kind == OPERATION_FAILOVER && !verdict_accuses(svc->views[in->from].verdict))
         return "the primary is not down, failed or gray";
     return in->kind == OPERATION_SWITCHOVER ? switchover_objection(s, in->service) : NULL;

@@ -158,7 +158,7 @@ static const struct {
     PART(COMMAND_LEASE_EXPIRED, lease_expired, 7),
     PART(COMMAND_SIGHTING, sighting, 6),
     PART(COMMAND_GATES_NOTED, gates_noted, 2),
-    PART(COMMAND_OPERATION_START, operation_start, 3 + 6 + 4),
+    PART(COMMAND_OPERATION_START, operation_start, 3 + 6 + 3),
     PART(COMMAND_OPERATION_APPROVE, operation_approve, 0),
     PART(COMMAND_OPERATION_ABORT, operation_abort, 0),
     PART(COMMAND_OPERATOR_CERTIFICATE, operator_certificate, 0),

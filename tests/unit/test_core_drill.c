@@ -109,6 +109,17 @@ TEST_ON(one_that_is_stopped_undoes_what_can_be_undone, struct core *k)
     assert_false(leader_does(k, COMMAND_OPERATION_START)); /* it stays where it is */
 }
 
+TEST_ON(a_move_that_the_leader_proposed_just_before_the_stop_is_refused, struct core *k)
+{
+    assert_accepted(start(k), k);
+    leader_applied(&leader, &k->state);
+    assert_true(leader_proposes(k, COMMAND_OPERATION_START));
+    assert_accepted(stop(k), k);
+    *core_command(k, COMMAND_OPERATION_START) = next;
+    assert_refused(core_apply(k), k);
+    assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
+}
+
 TEST_ON(one_that_cannot_begin_is_refused_or_given_up, struct core *k)
 {
     assert_refused(start_as(k, DRILL_SWITCHOVER, A, false), k);
