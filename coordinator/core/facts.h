@@ -50,7 +50,7 @@
     X(FACT_CERTIFICATE_SEVERED, "certificate", EVENT_CERTIFICATE, "{service}: certificate {certificate}: {site} can no longer acknowledge in epoch {epoch}: each write needs the standby, which is severed[ ({proof})]") \
     X(FACT_CERTIFICATE_EXPIRED, "certificate", EVENT_CERTIFICATE, "{service}: certificate {certificate}: {site} can no longer acknowledge in epoch {epoch}: its lease ran out, lease_guard was enforcing it, and no promise extends it[ ({proof})]") \
     X(FACT_LEASE_ENDED, "lease_ended", EVENT_LEASE, "{service}: the lease of {site} has ended, epoch {epoch}") \
-    X(FACT_MAY_WRITE, "may_write", EVENT_ALARM, "{service}: {site} may still take writes: its PostgreSQL did not enforce the lease. A failover needs a fence or a person now") \
+    X(FACT_MAY_WRITE, "may_write", EVENT_ALARM, "{service}: {site} may still take writes: nothing shows that it enforced the lease. A failover needs a fence or a person now") \
     X(FACT_WRITES_GO_ON, "writes_go_on", EVENT_LEASE, "{service}: {site} may go on taking writes: the service is not enforced") \
     X(FACT_PROMISES_ENDED, "promises_ended", EVENT_LEASE, "{service}: {site} can no longer extend its lease, says node {node} (1 of 2 conditions for a failover)") \
     X(FACT_SIGHTING, "sighting", EVENT_ALARM, "{service}: node {node} wrote at {site} after its lease had ended: lease_guard does not work there. A failover needs a fence or `approve --fenced`") \

@@ -255,7 +255,7 @@ TEST_ON(a_report_from_before_a_pause_says_nothing_after_it, struct core *k)
     assert_accepted(core_expire(k), k);
     assert_false(core_proven(k));
     assert_true(
-        core_event_says(k, EVENT_ALARM, "site-a may still take writes: its PostgreSQL did not enforce the lease"));
+        core_event_says(k, EVENT_ALARM, "site-a may still take writes: nothing shows that it enforced the lease"));
 }
 
 TEST_ON(a_report_made_while_nothing_is_enforced_is_not_believed, struct core *k)
