@@ -112,6 +112,14 @@ void services_check_drills(const struct services_config *config, const struct se
     }
 }
 
+/* A provider's tools may print a zone's id as the last part of a path. */
+static const char *zone_of(const struct json_t *keys)
+{
+    const char *zone = json_look_text(keys, "zone"), *slash = strrchr(zone, '/');
+
+    return slash != NULL ? slash + 1 : zone;
+}
+
 /* The sentinel would give the name to the service that moves first, and the other one's step would fail for good. */
 static void compare_names(const struct takeover_step *step, const struct takeover_step *other, const char *service,
                           struct yaml *y)
@@ -120,7 +128,7 @@ static void compare_names(const struct takeover_step *step, const struct takeove
     struct json_t *theirs = json_read(other->with, strlen(other->with), NULL);
     const char *name = shared_name(mine, theirs, false);
 
-    if (name != NULL && covers(json_look_text(mine, "zone"), json_look_text(theirs, "zone"), false))
+    if (name != NULL && covers(zone_of(mine), zone_of(theirs), false))
         yaml_error(y, step->action, "%s follows service '%s' already: give each service a name of its own", name,
                    service);
     json_free(mine);

@@ -306,6 +306,8 @@ TEST(a_name_follows_only_one_service)
 {
     expect_services("services:\n" ONE TWO_WITH("zone: Z1, name: b.a.org, also: [ A.org. ]"),
                     "27:28: A.org. follows service 'one' already: give each service a name of its own\n");
+    expect_services("services:\n" ONE TWO_WITH("zone: /hostedzone/Z1, name: a.org"),
+                    "27:28: a.org follows service 'one' already: give each service a name of its own\n");
     expect_services("services:\n" ONE TWO_WITH("zone: Z2, name: a.org"), "");
     expect_services("services:\n" TWO_WITH("zone: Z1, name: '*.org'") ONE, "");
 }
