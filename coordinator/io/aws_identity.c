@@ -349,7 +349,7 @@ static void ask_sts(struct identity *i, const struct aws_role *role)
     const char *headers[] = { "Content-Type: application/x-www-form-urlencoded", NULL };
     const struct sigv4 signature = { i->fresh.id, i->fresh.secret, i->fresh.token, region, "sts", aws_now_s(i->aws) };
     char url[300], arn[3 * AWS_ARN_MAX_BYTES], external[3 * AWS_ARN_MAX_BYTES], token[SIGV4_TOKEN_MAX_BYTES] = "";
-    char body[3 * AWS_ARN_MAX_BYTES * 2 + SIGV4_TOKEN_MAX_BYTES + 300];
+    char session[3 * sizeof role->session], body[sizeof arn + sizeof external + sizeof session + sizeof token + 200];
     bool web = i->source.kind == AWS_WEB_IDENTITY && i->fresh.id[0] == '\0';
     struct http_request request = { .method = "POST",
                                     .url = url,
@@ -367,12 +367,13 @@ static void ask_sts(struct identity *i, const struct aws_role *role)
     text_set(url, sizeof url, "https://sts.%s.amazonaws.com%s/", region, strncmp(region, "cn-", 3) == 0 ? ".cn" : "");
     if (at[0] != '\0')
         text_set(url, sizeof url, "%s/", at);
-    if (!http_encode(role->arn, arn, sizeof arn) || !http_encode(role->external_id, external, sizeof external)) {
+    if (!http_encode(role->arn, arn, sizeof arn) || !http_encode(role->external_id, external, sizeof external) ||
+        !http_encode(role->session, session, sizeof session)) {
         fail_with(i, STATUS_INVALID, "the role's ARN is too long");
         return;
     }
     text_set(body, sizeof body, "Action=AssumeRole%s&Version=2011-06-15&RoleArn=%s&RoleSessionName=%s%s%s%s%s",
-             web ? "WithWebIdentity" : "", arn, role->session, external[0] != '\0' ? "&ExternalId=" : "", external,
+             web ? "WithWebIdentity" : "", arn, session, external[0] != '\0' ? "&ExternalId=" : "", external,
              web ? "&WebIdentityToken=" : "", token); /* a JWT needs no encoding */
     request.body_bytes = strlen(body);
     i->phase = ASKS_STS;
@@ -500,6 +501,7 @@ void aws_close(struct aws *aws, void (*closed)(void *ctx), void *ctx)
     aws->closing = true;
     aws->closed = closed;
     aws->closed_ctx = ctx;
+    (void)uv_timer_stop(&aws->timer); /* no renewal may begin while the canceled ones end */
     for (const struct identity *i = aws->first; i != NULL; i = i->next) {
         if (i->http != NULL)
             http_cancel(i->http);

@@ -59,10 +59,10 @@ class Identity(Amazon):
     def test_a_role_behind_a_role_is_taken_on(self) -> None:
         self.write(".aws/credentials", f"# mine\n[base]\naws_access_key_id={self.key[0]}\naws_secret_access_key = {self.key[1]}\n")
         self.write(".aws/config", "[default]\nregion = eu-west-1\n[profile dr]\ns3 =\n  role_arn = no\n"
-                   f"role_arn = arn:aws:iam::{ACCOUNT}:role/dns\nsource_profile = middle\nrole_session_name = b1\n"
+                   f"role_arn = arn:aws:iam::{ACCOUNT}:role/dns\nsource_profile = middle\nrole_session_name = coord+b1\n"
                    f"[profile middle]\nrole_arn = arn:aws:iam::{ACCOUNT}:role/first\nsource_profile = base\n")
         for said in self.keys("aws:dr"), self.keys(AWS_PROFILE="dr"):
-            self.assertEqual(said[0][1:], [f"arn:aws:sts::{ACCOUNT}:assumed-role/dns/b1", "profile dr", "ends", ""])
+            self.assertEqual(said[0][1:], [f"arn:aws:sts::{ACCOUNT}:assumed-role/dns/coord+b1", "profile dr", "ends", ""])
             self.assertRegex(said[0][0], "^ASIA")
         self.assertIn("no keys for profile nobody", self.keys("aws:nobody")[0][4])
 
