@@ -105,7 +105,7 @@ static void check(struct attempt *a)
     struct run_keys *keys = a->with; /* the attempt's own copy */
     struct allowed_lack lack;
     const struct allowed_program *program = allowed_program(a->env->allowed, keys->program, &lack);
-    struct allowed_program test = { .word_count = 2, .run = { "/usr/bin/test", "-x" } };
+    struct allowed_program test = { .word_count = 2, .run = { "/usr/bin/test", "-f" } };
 
     ASSERT(program != NULL); /* only a step that is ready is checked */
     if (keys->check[0] != '\0') {
@@ -113,6 +113,9 @@ static void check(struct attempt *a)
         begin(a);
         return;
     }
+    deploy_word(&test, "%s", program->run[0]);
+    deploy_word(&test, "-a"); /* -x alone is true of a directory, too */
+    deploy_word(&test, "-x");
     deploy_word(&test, "%s", program->run[0]);
     step_program(a, &test, false, on_ended);
 }

@@ -116,6 +116,11 @@ def each_item_is_found(stage: Stage) -> None:
     appctl.chmod(0o755)
     lab.server("site-b").execute("ALTER SYSTEM SET full_page_writes = on")
     lab.server("site-b").execute("SELECT pg_reload_conf()")
+    aside = appctl.rename(appctl.with_suffix(".aside"))
+    appctl.mkdir()
+    check(stage, 90, "start-app cannot be executed")
+    appctl.rmdir()
+    aside.rename(appctl)
     check(stage, 100, "was seen to work within a year")
 
 
