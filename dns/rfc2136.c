@@ -51,6 +51,8 @@ struct rfc2136 {
     bool unknown; /* an update was sent and its outcome is not known */
     bool sentinel_seen, sentinel_ours, sentinel_only, remove;
     char seen[DNS_WIRE_VALUE_MAX];
+    bool foreign;            /* the last read found something that is no sentinel */
+    bool taken;              /* an update has shown that real records stand at the sentinel's name */
     struct error server_err; /* of the last server that failed, for the text */
     char failures[280];      /* of all servers, in order: the first one is the zone's primary */
     struct error err;
@@ -176,14 +178,26 @@ static bool read_ok(struct rfc2136 *r, const struct dns_reply *reply)
     return false;
 }
 
+/* An answer that is no sentinel may come from a wildcard, which a query cannot tell from a real record. The prerequisite of an update can (RFC 2136,
+ * 1.1.3): the server takes the update only if nothing stands at the sentinel's name. */
+static void on_foreign(struct rfc2136 *r, const char *why)
+{
+    r->foreign = true;
+    if (r->taken)
+        refuse(r, why);
+    else
+        step(r, PHASE_UPDATE);
+}
+
 static void on_sentinel(struct rfc2136 *r, const struct dns_reply *reply)
 {
     struct error why = ERROR_NONE;
+    struct sentinel found;
 
-    r->sentinel_seen = r->sentinel_ours = false;
+    r->sentinel_seen = r->sentinel_ours = r->foreign = false;
     if (reply->record_count > 1 || reply->records_cut ||
         (reply->record_count == 1 && reply->records[0].type != DNS_TYPE_TXT)) {
-        refuse(r, "holds more than our one record; remove by hand what does not belong there");
+        on_foreign(r, "holds more than our one record; remove by hand what does not belong there");
         return;
     }
     if (reply->record_count == 0) {
@@ -193,12 +207,20 @@ static void on_sentinel(struct rfc2136 *r, const struct dns_reply *reply)
             step(r, PHASE_UPDATE);
         return;
     }
-    r->sentinel_seen = true;
     (void)text_copy(r->seen, sizeof r->seen, reply->records[0].value);
-    if (sentinel_judge(r->seen, &r->wanted, &r->sentinel_ours, &why) != STATUS_OK)
+    r->sentinel_seen = sentinel_parse(&found, r->seen) == STATUS_OK;
+    if (sentinel_judge(r->seen, &r->wanted, &r->sentinel_ours, &why) == STATUS_OK)
+        step(r, r->sentinel_ours && !r->sentinel_only && !r->remove ? PHASE_ADDRESS : PHASE_UPDATE);
+    else if (r->sentinel_seen)
         refuse(r, why.text);
     else
-        step(r, r->sentinel_ours && !r->sentinel_only && !r->remove ? PHASE_ADDRESS : PHASE_UPDATE);
+        on_foreign(r, why.text);
+}
+
+/* Without a sentinel, the address is not ours to remove. */
+static bool spares_address(const struct rfc2136 *r)
+{
+    return r->sentinel_only || (r->remove && !r->sentinel_seen);
 }
 
 static void on_address(struct rfc2136 *r, const struct dns_reply *reply)
@@ -216,13 +238,15 @@ static void on_update(struct rfc2136 *r, const struct dns_reply *reply)
 {
     switch (reply->rcode) {
     case DNS_NOERROR:
-        if (r->sentinel_only) {
+        if (spares_address(r)) {
             finish(r);
             return;
         }
         round_again(r, "accepts the update but does not show it; is there a CNAME at the name, or is it a secondary?");
         return;
     case DNS_YXDOMAIN:
+        r->taken = true;
+        /* fall through */
     case DNS_YXRRSET:
     case DNS_NXRRSET:
     case DNS_NXDOMAIN:
@@ -294,11 +318,12 @@ static enum status update_build(const struct rfc2136 *r, struct dns_message *out
     struct dns_record records[2] = { { .type = r->type, .ttl_s = r->ttl_s },
                                      { .type = DNS_TYPE_TXT, .ttl_s = r->ttl_s } };
     struct dns_record expected = { .type = DNS_TYPE_TXT };
+    enum dns_prerequisite absent = r->foreign ? DNS_NAME_ABSENT : DNS_RRSET_ABSENT;
     struct dns_update update = { .zone = r->zone,
-                                 .prerequisite = r->sentinel_seen ? DNS_RRSET_EQUALS : DNS_RRSET_ABSENT,
+                                 .prerequisite = r->sentinel_seen ? DNS_RRSET_EQUALS : absent,
                                  .expected = &expected,
-                                 .records = r->sentinel_only ? &records[1] : records,
-                                 .record_count = r->sentinel_only ? 1 : 2,
+                                 .records = spares_address(r) ? &records[1] : records,
+                                 .record_count = spares_address(r) ? 1 : 2,
                                  .delete_only = r->remove || (r->sentinel_only && !r->sentinel_seen) };
 
     (void)text_copy(records[0].name, sizeof records[0].name, r->name);

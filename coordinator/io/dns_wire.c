@@ -196,10 +196,12 @@ static enum status update_lists(ldns_rr_list *conditions, ldns_rr_list *changes,
 {
     enum status status = STATUS_OK;
 
-    if (update->prerequisite == DNS_RRSET_ABSENT)
+    if (update->prerequisite == DNS_NAME_ABSENT || update->prerequisite == DNS_RRSET_ABSENT)
         status = rr_add(conditions, update->expected, LDNS_RR_CLASS_NONE, false, 0, err);
     else if (update->prerequisite == DNS_RRSET_EQUALS)
         status = rr_add(conditions, update->expected, LDNS_RR_CLASS_IN, true, 0, err);
+    if (update->prerequisite == DNS_NAME_ABSENT && status == STATUS_OK)
+        ldns_rr_set_type(ldns_rr_list_rr(conditions, 0), LDNS_RR_TYPE_ANY); /* RFC 2136, 2.4.5 */
     for (size_t i = 0; i < update->record_count && status == STATUS_OK; i++) {
         const struct dns_record *record = &update->records[i];
         status = rr_add(changes, record, LDNS_RR_CLASS_ANY, false, 0, err);

@@ -31,13 +31,13 @@ struct dns_record {
     uint32_t ttl_s;
 };
 
-enum dns_prerequisite { DNS_NO_PREREQUISITE, DNS_RRSET_ABSENT, DNS_RRSET_EQUALS };
+enum dns_prerequisite { DNS_NO_PREREQUISITE, DNS_NAME_ABSENT, DNS_RRSET_ABSENT, DNS_RRSET_EQUALS };
 
 /* Replaces the RRsets named by `records`, all of them in one atomic update. */
 struct dns_update {
     const char *zone;
     enum dns_prerequisite prerequisite;
-    const struct dns_record *expected; /* name and type for both kinds, the value for DNS_RRSET_EQUALS */
+    const struct dns_record *expected; /* as much of its name, type and value as the prerequisite speaks of */
     const struct dns_record *records;  /* one per RRset: delete what is there, add this */
     size_t record_count;
     bool delete_only;

@@ -22,6 +22,8 @@ static const char zone_text[] = "$TTL 5\n"
                                 "@ NS ns1\n"
                                 "ns1 A 127.0.0.1\n"
                                 "alias CNAME app\n"
+                                "*.txt TXT \"v=spf1 -all\"\n"
+                                "*.cname CNAME ns1\n"
                                 "many A 192.0.2.1\n"
                                 "many A 192.0.2.2\n"
                                 "away NS ns1.away\n"
@@ -46,7 +48,7 @@ static const char knot_text[] =
     "    action: update\n"
     "    update-owner: name\n"
     "    update-owner-match: equal\n"
-    "    update-owner-name: [app, _coord.app, alias, _coord.alias]\n"
+    "    update-owner-name: [app, _coord.app, alias, _coord.alias, txt, _coord.txt, cname, _coord.cname]\n"
     "    update-type: [A, AAAA, TXT]\n"
     "zone:\n"
     "  - domain: top\n"
@@ -70,6 +72,8 @@ static const char bind_text[] =
     "zone \"example.test\" { type master; file \"example.test.zone\"; update-policy {\n"
     "  grant " DNS_KEY_NAME " name app.example.test. A AAAA;   grant " DNS_KEY_NAME
     " name _coord.app.example.test. TXT;\n"
+    "  grant " DNS_KEY_NAME " subdomain txt.example.test. A TXT;\n"
+    "  grant " DNS_KEY_NAME " subdomain cname.example.test. A TXT;\n"
     "  grant " DNS_KEY_NAME " name alias.example.test. A AAAA; grant " DNS_KEY_NAME
     " name _coord.alias.example.test. TXT; }; };\n";
 

@@ -197,6 +197,34 @@ TEST_ON_BOTH(foreign_sentinels_are_refused, const struct dns_server *s)
     clear(s);
 }
 
+/* A wildcard below the name, for the tenants' names, answers for the sentinel until there is one. */
+TEST_ON_BOTH(a_wildcard_is_no_foreign_sentinel, const struct dns_server *s)
+{
+    const char *const names[] = { "txt.example.test", "cname.example.test" };
+
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        struct rfc2136_request request = request_for(s, "site-a", "198.51.100.7", 7), check, removal;
+        char by_hand[80];
+
+        request.name = names[i];
+        check = removal = request;
+        check.sentinel_only = removal.remove = true;
+        text_set(by_hand, sizeof by_hand, "update add %s 1 A 192.0.2.9", names[i]);
+        assert_true(nsupdate(s, by_hand));
+        publish_request(&check);
+        assert_string_equal(o.err.text, "");
+        publish_request(&removal);
+        assert_string_equal(o.err.text, "");
+        assert_dig(s, names[i], "A", "192.0.2.9"); /* without a sentinel it is not ours to remove */
+        publish_request(&request);
+        assert_string_equal(o.err.text, "");
+        assert_dig(s, names[i], "A", "198.51.100.7");
+        publish_request(&removal);
+        assert_string_equal(o.err.text, "");
+        assert_dig(s, names[i], "A", "");
+    }
+}
+
 TEST_ON_BOTH(of_two_writers_at_once_the_newer_epoch_stays, const struct dns_server *s)
 {
     struct rfc2136_request first = request_for(s, "site-a", "198.51.100.7", 7),
