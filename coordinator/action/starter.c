@@ -143,12 +143,12 @@ static void on_looked(void *ctx, const struct data_dir_state *state, const struc
     } else if (state->glass_broken) {
         not_started(s, "the break-glass file is there, so the server would take writes without a lease",
                     "remove lease_guard.break_glass, and start PostgreSQL by hand");
-    } else if (state->life == DATA_DIR_ORPHANED && state->process_count == 0) {
-        not_started(s, "a process outside data_dir is still attached to the shared memory of the last server",
-                    "end it: line 7 of postmaster.pid and ipcs -mp name the memory; coordd tries again");
     } else if (state->life == DATA_DIR_ORPHANED) {
-        if (s->kills++ < KILLS_MAX)
+        if (s->kills++ < KILLS_MAX) /* also when none is found: a dying process may still count as attached */
             look(s, DATA_DIR_KILL);
+        else if (state->process_count == 0)
+            not_started(s, "a process outside data_dir is still attached to the shared memory of the last server",
+                        "end it: line 7 of postmaster.pid and ipcs -mp name the memory; coordd tries again");
     } else {
         s->preload = preload_begin(s->config.loop, &s->config.child, s->config.bin_dir, s->config.data_dir, ASK_MS,
                                    on_preload, s);
