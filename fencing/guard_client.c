@@ -53,6 +53,8 @@ struct guard_client {
     uv_timer_t last; /* never started: closing it makes `closed` come later */
     void (*closed)(void *ctx);
     void *closed_ctx;
+    void (*hung_up)(void *ctx); /* NULL: nobody wants to know */
+    void *hung_up_ctx;
 };
 
 static void on_timer(uv_timer_t *timer);
@@ -228,8 +230,12 @@ static void on_read(uv_stream_t *stream, ssize_t length, const uv_buf_t *buffer)
 
     (void)buffer;
     if (length < 0) {
+        bool idle = g->queue == NULL;
+
         link_broken(g, STATUS_UNKNOWN,
                     length == UV_EOF ? "the server closed the connection" : uv_strerror((int)length));
+        if (idle && g->hung_up != NULL)
+            g->hung_up(g->hung_up_ctx);
         return;
     }
     link->used_bytes += (size_t)length;
@@ -336,6 +342,12 @@ struct guard_client *guard_client_create(uv_loop_t *loop, const char *socket_pat
     }
     g->loop = loop;
     return g;
+}
+
+void guard_client_on_hang_up(struct guard_client *g, void (*hung_up)(void *ctx), void *ctx)
+{
+    g->hung_up = hung_up;
+    g->hung_up_ctx = ctx;
 }
 
 void guard_open_begin(struct guard_client *g, instance_id instance, epoch_t epoch, int64_t t0_us, uint32_t hold_ms,

@@ -54,6 +54,9 @@ struct guard_client; /* opaque */
 /* Copies `socket_path`. NULL without memory or when the path is too long for a socket. */
 struct guard_client *guard_client_create(uv_loop_t *loop, const char *socket_path);
 
+/* `hung_up` fires whenever the server ends the connection while no request waits: most likely, it has died. */
+void guard_client_on_hang_up(struct guard_client *g, void (*hung_up)(void *ctx), void *ctx);
+
 /* `t0_us` is an earlier status's now_us of the same instance; the server computes the deadline. */
 void guard_open_begin(struct guard_client *g, instance_id instance, epoch_t epoch, int64_t t0_us, uint32_t hold_ms,
                       uint32_t timeout_ms, guard_cb done, void *ctx);

@@ -326,14 +326,24 @@ static void restart(void *ctx, service_id service, bool primary)
         starter_begin(guard->starter, primary);
 }
 
-static void on_started(void *ctx)
+/* Calls `told` unless the guard's service is not in the configuration. */
+static void tell_node(const struct daemon_guard *guard, void (*told)(struct node *n, service_id service))
 {
-    struct daemon_guard *guard = ctx;
     struct daemon *d = guard->daemon;
     service_id service = state_service(d->node.state, d->config->local[guard - d->guards].service);
 
     if (service != SERVICE_NONE)
-        node_server_started(&d->node, service);
+        told(&d->node, service);
+}
+
+static void on_started(void *guard)
+{
+    tell_node(guard, node_server_started);
+}
+
+static void on_hung_up(void *guard)
+{
+    tell_node(guard, node_server_hung_up);
 }
 
 static struct starter *starter_of(struct daemon *d, const struct config_local *local, const struct child_config *child)
@@ -465,6 +475,7 @@ void daemon_guards_open(struct daemon *d, const struct child_config *child)
             continue;
         d->guards[i].client = guard_client_create(&d->loop, d->config->local[i].guard_socket);
         ASSERT(d->guards[i].client != NULL); /* config.c bounds the path */
+        guard_client_on_hang_up(d->guards[i].client, on_hung_up, &d->guards[i]);
         d->guards[i].daemon = d;
         d->guards[i].wrong_bin_dir = !has_postgres(d->config->local[i].bin_dir);
         d->guards[i].starter = starter_of(d, &d->config->local[i], child);

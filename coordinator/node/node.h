@@ -188,6 +188,8 @@ void node_look_changed(struct node *n, service_id service, site_id site);
 void node_saw_write(struct node *n, service_id service, site_id site, epoch_t epoch, uint64_t looked_index);
 /* At the leader: the time that an entry would get now. */
 int64_t node_stamp_ms(struct node *n);
+/* The guard beside this node has ended its connection between two questions. */
+void node_server_hung_up(struct node *n, service_id service);
 /* ports.restart has just started the server. */
 void node_server_started(struct node *n, service_id service);
 /* The answers to ports.is_old and ports.rejoin. */

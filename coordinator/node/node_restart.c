@@ -21,6 +21,15 @@ void node_server_silent(void *node, service_id service)
     n->ports.restart(n->ports.ctx, service, primary || switchover_returns_server(n->state, service, site));
 }
 
+/* The next renewal would find the server gone, up to a second later. Without a lease there is no hurry, and a fence may be what has ended the server. */
+void node_server_hung_up(struct node *n, service_id service)
+{
+    if (n->services[service].held_epoch == 0)
+        return;
+    holder_ask_now(&n->holder, service);
+    node_wake(n);
+}
+
 /* The guard of a frozen postmaster still answers, so only this node's probes show the failure. */
 void node_restart_beat(struct node *n)
 {

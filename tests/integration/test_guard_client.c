@@ -253,6 +253,23 @@ TEST(a_hang_up_before_the_answer_is_unknown)
     destroy(g);
 }
 
+TEST(a_hang_up_between_requests_is_told)
+{
+    struct guard_client *g = guard_client_create(&loop, path);
+    struct outcome o = { .ended = false };
+    bool told = false;
+
+    guard_client_on_hang_up(g, set_flag, &told);
+    fake.answers[0] = "ok\n";
+    guard_close_begin(g, 1, PATIENCE_MS, on_answer, &o);
+    expect(&o, STATUS_OK);
+    assert_false(told);
+    hang_up();
+    (void)uv_run(&loop, UV_RUN_NOWAIT); /* a local socket reports the end at once */
+    assert_true(told);
+    destroy(g);
+}
+
 TEST(nobody_listening_is_unreachable)
 {
     struct guard_client *g = guard_client_create(&loop, "/tmp/test-guard-nobody.sock");
