@@ -338,7 +338,7 @@ paths:
       security: [ { operator: [] } ]
       summary: |
         abort: undo and end it, before the point of no return. approve: let a proposed operation start, or a step of it that waits for a
-        person. retry: try a step that failed once more, now. skip: go on without a step (never a safety step).
+        person. retry: begin a step now that has failed or waits for a person. skip: go on without a step (never a safety step).
       parameters:
         - $ref: "#/components/parameters/id"
         - { name: action, in: path, required: true, schema: { type: string, enum: [ abort, approve, retry, skip ] } }

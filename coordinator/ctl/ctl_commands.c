@@ -104,7 +104,7 @@ static const struct ctl_command commands[] = {
     { "abort", NULL, ctl_operation_action, 0, 1, AS_GIVEN, AT_NODE "--reason", "ID [--reason TEXT]",
       "undo and end an operation, before its point of no return" },
     { "retry", NULL, ctl_operation_action, 0, 2, AS_GIVEN, AT_NODE "--reason", "ID STEP [--reason TEXT]",
-      "try a step that failed once more, now" },
+      "begin a step now that has failed or waits for a person" },
     { "skip", NULL, ctl_operation_action, 0, 2, AS_GIVEN, AT_NODE "--reason", "ID STEP --reason TEXT",
       "go on without a step (never a safety step)" },
     { "members", "list", ctl_members_list, 0, 0, AS_GIVEN, AT_NODE, "",
