@@ -100,6 +100,23 @@ TEST(a_read_tells_the_role_also_without_a_canary_table)
     close_probe(fresh);
 }
 
+TEST(a_standby_that_restarts_without_its_primary_has_what_it_replayed)
+{
+    struct pg_server standby;
+    struct probe *fresh;
+    uint64_t replayed;
+
+    pg_server_create_standby(&standby, "standby", &server);
+    replayed = strtoull(pg_server_sql(&standby, "SELECT pg_last_wal_replay_lsn() - '0/0'"), NULL, 10);
+    (void)pg_server_sql(&standby, "ALTER SYSTEM SET primary_conninfo = ''");
+    pg_server_signal_wait(&standby, SIGINT);
+    pg_server_start(&standby, true);
+    fresh = probe_of(POSTGRES_FRESH, standby.tcp_conninfo);
+    assert_true(replayed > 0 && look(fresh, PATIENCE_MS).view.received_lsn >= replayed);
+    close_probe(fresh);
+    pg_server_signal_wait(&standby, SIGINT);
+}
+
 TEST(a_canary_without_a_table_says_nothing_about_the_server)
 {
     struct probe *probe = probe_of(POSTGRES_CANARY, server.tcp_conninfo);

@@ -80,6 +80,39 @@ TEST(events_are_followed_from_afar_until_the_node_ends)
     }
 }
 
+/* In /proc/net/tcp, timer 2 of an established connection (state 1) is the keepalive timer. */
+static bool port_is_kept_alive(unsigned port)
+{
+    FILE *table = fopen("/proc/net/tcp", "re");
+    unsigned remote, state, timer;
+    char line[256];
+    bool found = false;
+
+    assert_non_null(table);
+    while (!found && fgets(line, sizeof line, table) != NULL)
+        found = sscanf(line, "%*d: %*x:%*x %*x:%x %x %*x:%*x %x", &remote, &state, &timer) == 3 && remote == port &&
+                state == 1 && timer == 2;
+    (void)fclose(table);
+    return found;
+}
+
+TEST(the_kernel_watches_a_stream_of_events_for_a_node_that_is_lost)
+{
+    unsigned port, looks = 0;
+    pid_t follower;
+
+    api_fixture_begin_port(FIXTURE_READY, "node");
+    port = (unsigned)atoi(strrchr(fixture.server, ':') + 1);
+    follower = fork();
+    if (follower == 0)
+        _exit(run_as("bob", "events", "-f"));
+    while (!port_is_kept_alive(port) && ++looks < 2000)
+        (void)usleep(10000);
+    api_fixture_end();
+    assert_int_equal(waitpid(follower, NULL, 0), follower);
+    assert_true(looks < 2000);
+}
+
 TEST(a_role_that_does_not_suffice_is_told_with_the_way_out)
 {
     api_fixture_begin_port(FIXTURE_READY, "node");
