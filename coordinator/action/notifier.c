@@ -114,6 +114,8 @@ static void on_sent(void *ctx, const char *left_out, const struct error *err)
         close_when_idle(line->notifier);
         return;
     }
+    if (err != NULL && err->status == STATUS_CANCELED)
+        return; /* the next leader sends what is due */
     line->news.taken = err == NULL;
     line->failures = err == NULL ? 0 : line->failures + 1;
     line->next_us = clock_now_us() + (PAUSE_US << (line->failures < DOUBLINGS_MAX ? line->failures : DOUBLINGS_MAX));
@@ -168,14 +170,24 @@ static void look_at(struct notifier *n, const struct service *svc, service_id se
         on_sent(line, "", &err);
 }
 
+static void cancel_all(struct notifier *n)
+{
+    for (unsigned i = 0; n->sending_count > 0 && i < SERVICES_MAX; i++)
+        for (unsigned k = 0; k < NOTIFY_MAX; k++)
+            if (n->lines[i][k].sending != NULL)
+                message_cancel(n->lines[i][k].sending);
+}
+
 static void on_timer(uv_timer_t *timer)
 {
     struct notifier *n = timer->data;
     const struct state *s = n->config.state(n->config.ctx);
     int64_t now_ms;
 
-    if (!n->config.leads(n->config.ctx, &now_ms))
+    if (!n->config.leads(n->config.ctx, &now_ms)) {
+        cancel_all(n); /* a late message could follow the next leader's "resolved", and open the incident again */
         return;
+    }
     for (unsigned i = 0; i < s->service_end; i++)
         for (unsigned k = 0; s->services[i].outage.id != 0 && k < s->services[i].config.notify_count; k++)
             look_at(n, &s->services[i], (service_id)i, k, now_ms);
@@ -198,8 +210,5 @@ void notifier_close(struct notifier *n, void (*closed)(void *ctx), void *ctx)
     n->closed_ctx = ctx;
     (void)uv_timer_stop(&n->timer);
     close_when_idle(n);
-    for (unsigned i = 0; i < SERVICES_MAX; i++)
-        for (unsigned k = 0; k < NOTIFY_MAX; k++)
-            if (n->lines[i][k].sending != NULL)
-                message_cancel(n->lines[i][k].sending);
+    cancel_all(n);
 }

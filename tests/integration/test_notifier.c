@@ -11,6 +11,8 @@ static struct script_server chat;
 static struct notifier *notifier;
 static struct command_notified recorded; /* the last one */
 static unsigned written_count;           /* messages */
+static unsigned asked_count;             /* whether this node leads */
+static bool deposed;
 
 static const struct state *state_now(void *ctx)
 {
@@ -22,7 +24,8 @@ static bool leads(void *ctx, int64_t *now_ms)
 {
     (void)ctx;
     *now_ms = 0;
-    return true;
+    asked_count++;
+    return !deposed;
 }
 
 static void say_status(void *ctx, service_id service, char *out, size_t capacity_bytes)
@@ -62,6 +65,7 @@ static int set_up(void **state)
     (void)state;
     applied.service_end = 0;
     recorded.told.outage = written_count = 0;
+    deposed = false;
     script_server_start(&chat, &loop, NULL);
     text_set(url, sizeof url, "http://127.0.0.1:%u/", (unsigned)chat.port);
     notifier = notifier_create(&config);
@@ -89,6 +93,21 @@ TEST(a_receiver_that_hangs_delays_no_other)
     await_record(1);
     assert_string_equal(recorded.to, "pager");
     assert_int_equal(written_count, 8 + 1);
+}
+
+/* It could arrive after the next leader's message that the outage is over, and open the incident again. */
+TEST(a_leader_that_is_deposed_gives_up_its_message)
+{
+    add_lost_service("chat");
+    while (written_count == 0)
+        (void)uv_run(&loop, UV_RUN_ONCE);
+    deposed = true;
+    for (unsigned asked = asked_count; asked_count < asked + 2;)
+        (void)uv_run(&loop, UV_RUN_ONCE);
+    deposed = false;
+    while (written_count == 1)
+        (void)uv_run(&loop, UV_RUN_ONCE);
+    assert_int_equal(recorded.told.outage, 0); /* sent again without a failure on record, such as its timeout */
 }
 
 TEST(a_message_that_was_taken_is_recorded_so)
