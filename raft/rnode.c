@@ -24,6 +24,14 @@ static bool raft_leads(const struct rnode *node)
     return (int)raft_state((struct raft *)&node->raft) == RAFT_LEADER;
 }
 
+/* libraft forgets a leader only when this node becomes a candidate, and a member without a vote never does. */
+static bool silent(const struct rnode *node, node_id leader)
+{
+    int64_t patience_us = 2 * (int64_t)node->config.timing.election_ms * 1000;
+
+    return rnode_last_heard_us(node, leader) < node->config.now_us(node->config.ctx) - patience_us;
+}
+
 static struct rnode_leadership leadership_now(struct rnode *node)
 {
     struct rnode_leadership now = { .role = RNODE_FOLLOWER, .term = node->raft.current_term };
@@ -35,7 +43,7 @@ static struct rnode_leadership leadership_now(struct rnode *node)
     else if (state == RAFT_CANDIDATE)
         now.role = RNODE_CANDIDATE;
     raft_leader(&node->raft, &leader, &address);
-    if (state != RAFT_LEADER || now.role == RNODE_LEADER)
+    if (state == RAFT_LEADER ? now.role == RNODE_LEADER : !silent(node, leader))
         now.leader = leader;
     return now;
 }

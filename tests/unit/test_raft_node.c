@@ -106,6 +106,23 @@ TEST_ON(a_proposal_of_a_leader_cut_off_is_unknown_and_the_others_go_on, struct r
     assert_int_equal(r->nodes[old].applied[1], 3); /* 2 was overwritten: unknown was right */
 }
 
+TEST_ON(a_member_without_a_vote_notices_that_its_leader_is_lost, struct rig *r)
+{
+    static struct raft_change change;
+    unsigned leader = rig_elect(r), listener = (leader + 1) % NODES;
+    const struct rnode *node = r->nodes[listener].rnode;
+    assert_int_equal(raft_assign(&r->nodes[leader].rnode->raft, &change, node->config.id, RAFT_STANDBY, NULL), 0);
+    rig_run_ms(r, 5000);
+    assert_int_equal(rnode_leadership(node).leader, r->nodes[leader].rnode->config.id);
+    rig_isolate(r, listener, true);
+    rig_run_ms(r, 3 * node->config.timing.election_ms);
+    assert_int_equal(rnode_leadership(node).role, RNODE_FOLLOWER);
+    assert_int_equal(rnode_leadership(node).leader, 0);
+    rig_isolate(r, listener, false);
+    rig_run_ms(r, 1000);
+    assert_int_equal(rnode_leadership(node).leader, r->nodes[leader].rnode->config.id);
+}
+
 TEST_ON(proposals_are_bounded_in_number_and_size, struct rig *r)
 {
     unsigned leader = rig_elect(r);
