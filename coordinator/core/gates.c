@@ -40,16 +40,23 @@ static unsigned moving(const struct state *s, service_id but, int64_t now_ms)
     return count;
 }
 
-/* How much longer an aborted failover away from the primary holds up the next. A runbook may have taken its place as the service's operation since. */
+static int64_t pause_left_ms(const struct state *s, service_id service, const struct operation *op, int64_t now_ms)
+{
+    bool pauses = op->service == service && op->from == s->services[service].primary &&
+                  op->state == OPERATION_ABORTED && op->kind == OPERATION_FAILOVER && op->drill == 0;
+
+    return pauses && op->ended_ms + ABORT_PAUSE_MS > now_ms ? op->ended_ms + ABORT_PAUSE_MS - now_ms : 0;
+}
+
+/* How much longer an aborted failover away from the primary holds up the next. Since then a runbook may have taken its place as the service's operation,
+ * or other services' operations its place among the incidents. */
 static int64_t abort_pause_left_ms(const struct state *s, service_id service, int64_t now_ms)
 {
-    int64_t until_ms = now_ms;
+    int64_t left_ms = pause_left_ms(s, service, &s->services[service].operation, now_ms);
 
-    for (const struct operation *op = s->incidents; op < s->incidents + INCIDENTS_MAX; op++)
-        if (op->service == service && op->from == s->services[service].primary && op->state == OPERATION_ABORTED &&
-            op->kind == OPERATION_FAILOVER && op->drill == 0 && op->ended_ms + ABORT_PAUSE_MS > until_ms)
-            until_ms = op->ended_ms + ABORT_PAUSE_MS;
-    return until_ms - now_ms;
+    for (unsigned i = 0; left_ms == 0 && i < INCIDENTS_MAX; i++)
+        left_ms = pause_left_ms(s, service, &s->incidents[i], now_ms);
+    return left_ms;
 }
 
 /* Only PostgreSQL has failed there: it may be started again. */

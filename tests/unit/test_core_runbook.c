@@ -1,6 +1,8 @@
 /* A runbook does its steps, and touches nothing that decides who may write. */
 #include "core_fixture.h"
 
+#include "core/chain.h"
+
 #define FIRST ((enum step)(STEP_COUNT + TAKEOVER_MAX)) /* as core_fixture.h counts: of the first runbook */
 #define SECOND ((enum step)(FIRST + 1))
 
@@ -158,4 +160,14 @@ TEST_ON(it_does_not_end_the_wait_after_an_aborted_failover, struct core *k)
     core_expect_reason(k, "a failover was aborted");
     core_pass(k, 60000);
     assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+}
+
+TEST_ON(nor_do_the_failovers_of_many_other_services, struct core *k)
+{
+    core_begin_failover(k);
+    assert_accepted(core_abort(k), k);
+    for (unsigned i = 0; i < INCIDENTS_MAX; i++)
+        chain_add(&k->state, &(struct operation){ .id = 1000 + i, .service = APP + 1, .state = OPERATION_DONE });
+    assert_refused(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    core_expect_reason(k, "a failover was aborted");
 }
