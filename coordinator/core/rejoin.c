@@ -5,6 +5,22 @@
 /* A standby that was restarted, or whose network was repaired, streams again by itself long before this. */
 #define STUCK_MS 60000
 
+static bool sees_it_up(const struct state *s, const struct site_view *view, node_id node)
+{
+    int slot = state_member_slot(s, node);
+
+    return slot >= 0 && view->opinions[slot].word == OPINION_UP;
+}
+
+/* One observer without a path makes the verdict `degraded`, perhaps for days. Then the nodes beside the two servers must both see the primary up. */
+static bool seen_to_write(const struct state *s, const struct service *svc, node_id node)
+{
+    const struct site_view *view = &svc->views[svc->primary];
+
+    return view->verdict == VERDICT_UP || (view->verdict == VERDICT_DEGRADED && state_heard(s, svc->lease.holder) &&
+                                           sees_it_up(s, view, svc->lease.holder) && sees_it_up(s, view, node));
+}
+
 const char *rejoin_objection(const struct state *s, service_id service, site_id site, node_id node)
 {
     const struct service *svc = &s->services[service];
@@ -23,7 +39,7 @@ const char *rejoin_objection(const struct state *s, service_id service, site_id 
         return "an operation is under way";
     if (!lease_live(&svc->lease) || svc->lease.site != svc->primary || svc->mark.lsn == 0)
         return "the new primary has no live lease yet, and this server may be needed";
-    if (svc->views[svc->primary].verdict != VERDICT_UP)
+    if (!seen_to_write(s, svc, node))
         return "the new primary is not seen to write, and this server may be needed";
     return NULL;
 }

@@ -177,7 +177,7 @@ BY_SEEDS = {
         'an old primary is rewritten before the new one is seen to lead',
         (
             ('coordinator/core/rejoin.c', 'if (!lease_live(&svc->lease) || svc->lease.site != svc->primary || svc->mark.lsn == 0)', 'if (0)'),
-            ('coordinator/core/rejoin.c', 'if (svc->views[svc->primary].verdict != VERDICT_UP)', 'if (0)'),
+            ('coordinator/core/rejoin.c', 'if (!seen_to_write(s, svc, node))', 'if (0 && !seen_to_write(s, svc, node))'),
             ('coordinator/core/rejoin.c', 'if (operation_active(op) && !operation_only_follows(op))', 'if (0)'),
         )),
     'a_primary_is_not_sealed': Mutant(

@@ -21,11 +21,23 @@ TEST_ON(it_waits_for_a_new_primary_that_leads, struct core *k)
     svc->mark.lsn = 0; /* promoted, and not heard of since */
     assert_non_null(strstr(objection(k), "no live lease yet"));
     svc->mark.lsn = 0x9000;
-    svc->views[A].verdict = VERDICT_DEGRADED;
+    assert_accepted(core_opinion(k, NODE_B, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
     assert_non_null(strstr(objection(k), "not seen to write"));
-    svc->views[A].verdict = VERDICT_UP;
+    assert_accepted(core_opinion(k, NODE_B, A, OPINION_UP, ROLE_PRIMARY, 0), k);
     assert_accepted(core_expire(k), k);
     assert_non_null(strstr(objection(k), "no live lease yet"));
+}
+
+/* A synchronous service takes no writes until its standby is back. */
+TEST_ON(a_witness_without_a_path_to_the_primary_does_not_hold_it_up, struct core *k)
+{
+    k->holding.lsn = 0x9000;
+    assert_accepted(core_renew(k, true), k);
+    assert_accepted(core_opinion(k, NODE_C, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
+    assert_int_equal(core_app(k)->views[A].verdict, VERDICT_DEGRADED);
+    assert_null(objection(k));
+    assert_accepted(core_opinion(k, NODE_A, A, OPINION_GRAY, ROLE_PRIMARY, 1u << KIND_DATABASE), k);
+    assert_non_null(strstr(objection(k), "not seen to write"));
 }
 
 TEST_ON(it_is_nobody_elses_server, struct core *k)
