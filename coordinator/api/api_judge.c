@@ -163,6 +163,8 @@ static void judge_lost(const struct state *s, service_id service, site_id target
     int64_t left_ms = gate_hold_down_left_ms(svc, now_ms);
     /* The lease may be unenforced, for example after a pause: nobody knows whether the lost site has opened its server. */
     const char *then = svc->lease.enforcement.enforcing ? "" : ", and may need your word that the old server is off";
+    /* A pause ends the proof that the standby has every write, and only the primary could renew it. */
+    bool strict = svc->config.replication == REPLICATION_SYNC;
     char span[TEXT_SPAN_MAX_BYTES];
 
     if (silence)
@@ -176,8 +178,8 @@ static void judge_lost(const struct state *s, service_id service, site_id target
                  left_ms > 0 ? text_span(span, left_ms) : "");
         text_add(out->summary, sizeof out->summary, "%s", then);
         text_add(out->way_out, sizeof out->way_out,
-                 "wait; to fail over now: coordctl promote %s -s %s; to prevent the failover: coordctl pause %s", to,
-                 svc->config.name, svc->config.name);
+                 "wait; to fail over now: coordctl promote %s -s %s; to prevent the failover: coordctl pause %s%s", to,
+                 svc->config.name, svc->config.name, strict ? " (after that, only a promotion by hand moves it)" : "");
         return;
     }
     text_add(out->summary, sizeof out->summary, ", and the service is not moved: %s", why);
@@ -185,7 +187,7 @@ static void judge_lost(const struct state *s, service_id service, site_id target
         way_to_lease(s, svc->primary, out);
     else if (no_standby)
         api_way_out(out, "start %scoordd at %s", silence ? "" : "PostgreSQL and ", primary);
-    else if (svc->paused || only_lockout(s, service, now_ms))
+    else if ((svc->paused && !strict) || only_lockout(s, service, now_ms))
         text_add(out->way_out, sizeof out->way_out, "coordctl resume %s: then the failover may start%s",
                  svc->config.name, then);
     else

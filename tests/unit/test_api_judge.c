@@ -118,6 +118,17 @@ TEST_ON(a_lost_primary_is_told_with_what_happens_next, struct core *k)
     assert_string_equal(judge(k)->way_out, "start PostgreSQL and coordd at site-a"); /* nobody else could take over */
 }
 
+/* A pause makes the service asynchronous, and only its lost primary could show that it is in sync again. */
+TEST_ON(a_synchronous_service_is_not_told_that_resume_starts_its_failover, struct core *k)
+{
+    core_lose_a(k);
+    core_app(k)->config.replication = REPLICATION_SYNC;
+    core_app(k)->partner = (struct partner){ .site = B, .in_sync = true };
+    assert_says(judge(k)->way_out, "coordctl pause app (after that, only a promotion by hand moves it)");
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    assert_string_equal(judge(k)->way_out, "coordctl promote site-b -s app");
+}
+
 TEST_ON(a_coordinator_that_stays_dead_is_named_first, struct core *k)
 {
     assert_accepted(core_heard(k, NODE_A, false), k);
