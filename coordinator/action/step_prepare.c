@@ -70,6 +70,13 @@ static void begin(struct attempt *a)
                         a->node_name);
         return;
     }
+    if (a->config.replication == REPLICATION_SYNC && a->config.site_count == 2 && !a->local->follows) {
+        step_end_failed(a,
+                        "the new primary would take no writes without a standby: add rejoin: to the file of node %s, "
+                        "or set replication: sync_degradable",
+                        a->node_name);
+        return;
+    }
     request.data_dir = a->local->data_dir;
     request.bin_dir = a->local->bin_dir;
     request.guard_socket = a->local->guard_socket;

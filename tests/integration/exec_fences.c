@@ -148,6 +148,9 @@ void the_target_receives_what_the_old_primary_wrote(void **state)
     const struct step_result *r;
 
     (void)state;
+    state_now.services[0].config.replication = REPLICATION_SYNC;
+    must_fail(node_a, STEP_PREPARE, SITE_A, "would take no writes");
+    state_now.services[0].config.replication = REPLICATION_ASYNC;
     assert_detail(must_succeed(node_a, STEP_PREPARE, SITE_A), "the last checkpoint took");
     begin_after_fence(node_b, STEP_RECEIVE, lsn);
     r = result_of(node_b);
