@@ -440,6 +440,13 @@ static void check_sites(const struct node_config *c, struct yaml *y)
     }
 }
 
+/* The names of a rejoin's directories are made by appending to this one. */
+static void drop_final_slashes(char *path)
+{
+    for (size_t length = strlen(path); length > 1 && path[length - 1] == '/'; length--)
+        path[length - 1] = '\0';
+}
+
 void config_read(struct node_config *out, struct yaml *y)
 {
     const struct record *record = config_record();
@@ -448,6 +455,8 @@ void config_read(struct node_config *out, struct yaml *y)
     if (!yaml_walk(y, record, NULL, out))
         return; /* rules between values of which some are missing would only repeat the mistake */
     out->tls_given = out->tls.certificate[0] != '\0';
+    for (uint32_t i = 0; i < out->local_count; i++)
+        drop_final_slashes(out->local[i].data_dir);
     if (out->tls_given && out->insecure_loopback)
         yaml_error(y, &out->insecure_loopback, "either tls or insecure_loopback: remove one of them");
     if (!out->tls_given && !out->insecure_loopback)

@@ -49,7 +49,7 @@ TEST(the_api_has_an_address_of_its_own)
 TEST(a_complete_node_file_is_read)
 {
     expect_node(NODE_HEAD NODE_LOOPBACK "timing: metro\n" NODE_CLUSTER
-                                        "local:\n  - service: app\n    data_dir: /srv/pg\n    bin_dir: /pg/bin\n    "
+                                        "local:\n  - service: app\n    data_dir: /srv/pg/\n    bin_dir: /pg/bin\n    "
                                         "conninfo: \"host=/run user=coord\"\n",
                 "");
     assert_int_equal(node.id, 2);
@@ -60,6 +60,7 @@ TEST(a_complete_node_file_is_read)
     assert_string_equal(node.socket, "/run/coord/coordd.sock");
     assert_int_equal(node.log_level, LOG_LEVEL_INFO);
     assert_int_equal(node.local_count, 1);
+    assert_string_equal(node.local[0].data_dir, "/srv/pg");
     assert_string_equal(node.local[0].bin_dir, "/pg/bin");
     assert_string_equal(node.local[0].guard_socket, "");
 }
