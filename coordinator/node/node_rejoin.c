@@ -35,7 +35,8 @@ void node_rejoin_tick(struct node *n, service_id service)
     enum rejoin_scope scope;
 
     if (own->rejoin == REJOIN_NONE) {
-        if (objection(n, service) != NULL || receives(n, service) ||
+        /* A person may have started the server after a failed try. One more try removes what that one has left. */
+        if (objection(n, service) != NULL || (receives(n, service) && own->rejoins_failed == 0) ||
             rejoin_announced(n->state, service, own_site(n),
                              n->config.self)) /* left from the last try, and too old to count */
             return;
@@ -61,6 +62,8 @@ void node_server_is_old(struct node *n, service_id service, bool old)
 {
     struct node_service *own = &n->services[service];
 
+    if (!old && receives(n, service))
+        own->rejoins_failed = 0;
     own->rejoin = old ? REJOIN_ANNOUNCED : REJOIN_NONE;
     own->rejoin_us = node_now_us(n) + LOOK_US;
 }

@@ -46,6 +46,23 @@ def a_site_that_froze_follows_when_it_goes_on(stage: Stage) -> None:
 
 
 @scenario(restarts=True, rejoins=True)
+def a_rejoin_that_a_person_has_completed_is_cleaned_up(stage: Stage) -> None:
+    lab, old = stage.lab, stage.lab.server("site-a")
+    lab.with_nothing_under_way(lab.a.kill)
+    stage.moved()
+    settings, left = old.data_dir / "postgresql.auto.conf", old.data_dir.with_suffix(".rejoining")
+    settings.write_text(settings.read_text(encoding="utf-8") + "max_connections = 15\n", encoding="utf-8")  # too few for a standby
+    logged = lab.node("site-a").log.stat().st_size
+    lab.node("site-a").start()
+    lab.node("site-a").await_log("event=rejoin_failed", logged, 60)
+    settings.write_text(settings.read_text(encoding="utf-8").replace("max_connections = 15\n", ""), encoding="utf-8")
+    stage.expect(left.exists(), "the rejoin has left its directory")
+    old.start()
+    lab.until(lambda: not left.exists(), 120, "that directory is removed, at the next try")
+    await_whole(stage)
+
+
+@scenario(restarts=True, rejoins=True)
 def a_person_has_it_tried_again_when_the_obstacle_is_gone(stage: Stage) -> None:
     lab = stage.lab
     lab.with_nothing_under_way(lab.a.kill)
