@@ -9,14 +9,14 @@
 #
 # The order of the steps keeps the data safe. A run may break off at any point and be started again:
 #   - nothing is changed before the new primary has answered, is the same database, and has a checkpoint on a later timeline
-#   - except by the old server's own recovery, no file of DATA_DIR is changed before `ledger` is complete
+#   - no row or WAL record in DATA_DIR is changed or removed before `ledger` is complete and the WAL that waits for the archive is saved
 #   - while the data directory is rewritten it lies in DATA_DIR.rejoining, so nobody can start the server on it
 #   - the directory comes back with standby.signal in it; a directory that a new copy replaces is deleted only when the copy streams
 set -euo pipefail
 export LC_ALL=C PGCONNECT_TIMEOUT=10
 umask 077
 # A new primary that is lost while this runs is noticed after half a minute.
-data=$1 bin=$2 primary="keepalives_idle=10 keepalives_interval=10 tcp_user_timeout=30000 $3" local=$4
+data=${1%/} bin=$2 primary="keepalives_idle=10 keepalives_interval=10 tcp_user_timeout=30000 $3" local=$4
 IFS=, read -ra slots <<<"$5"
 slot=${slots[0]}
 shift 5
@@ -40,19 +40,24 @@ number() { echo $((16#${1%/*} * 4294967296 + 16#${1#*/})); } # of a WAL position
 # --- the new primary ---
 
 ask_primary() {
-    local directory=$data
+    local directory=$data own
     [ -d "$data" ] || directory=$written
     [ -d "$directory" ] || fail "there is no directory $data"
     read -r system timeline _ <<<"$(by_replication IDENTIFY_SYSTEM)" || true
     [ -n "${timeline:-}" ] || fail "the new primary does not answer a replication connection"
     [ "$system" = "$(control "$directory" 'Database system identifier')" ] || fail "the new primary holds another database than $directory"
     [ "$(at_primary 'SELECT pg_is_in_recovery()')" = f ] || fail "the server that should be the new primary is a standby"
+    # A recovery of the cluster, or a promotion by hand, may have left the log without the last failover.
+    own=$(control "$directory" "\(Latest checkpoint's TimeLineID\|Min recovery ending loc's timeline\)" | sort -n | tail -1)
+    [ "$own" -le "$timeline" ] ||
+        fail "this server is on timeline $own and the primary on $timeline, so this one may be the newer one: compare their data before you copy it anew by hand"
 }
 
 # Until the new primary has a checkpoint on its own timeline, pg_rewind of PostgreSQL 15 finds nothing to do, and the old server keeps rows that no other has.
 # coord orders a checkpoint after each promotion.
 may_rewrite() {
     ! mountpoint -q --nofollow "$data" || fail "$data is a mount point and cannot be moved aside: this server is made a standby by hand"
+    [[ ! -L $data || $(readlink "$data") = /* ]] || fail "$data is a relative link and cannot be moved aside: make the link absolute"
     [ "$(at_primary 'SELECT timeline_id FROM pg_control_checkpoint()')" = "$timeline" ] || fail "the new primary has not finished its first checkpoint"
 }
 
@@ -74,17 +79,17 @@ stop_server() {
         "$bin/pg_ctl" stop -w -t 60 -m immediate -D "$data" >/dev/null
     fi
     # wal_keep_size keeps our own checkpoints from removing WAL that pg_rewind has to read.
-    settings=(-c wal_keep_size=1TB -c exit_on_error=on -c lc_messages=C)
+    settings=(-c wal_keep_size=1TB -c lc_messages=C -c log_min_messages=error -c 'search_path=pg_catalog,pg_temp' -c default_transaction_read_only=off)
     local file
     file=$(grep -o '"config_file=[^"]*' "$data/postmaster.opts" 2>/dev/null) && settings+=(-c "${file#\"}")
     mkdir -p "$lost"
     alone template1 </dev/null
 }
 
-# Runs the SQL on standard input in the old server, in single-user mode: nobody can connect, and nothing is committed. The first error ends the run.
+# Runs the SQL on standard input in the old server, in single-user mode: nobody can connect, and nothing is committed.
 alone() {
-    "$bin/postgres" --single -j -D "$data" "${settings[@]}" "$1" >/dev/null 2>"$lost/log" ||
-        fail "the old server cannot be read: $(grep -m1 'FATAL\|PANIC' "$lost/log" || tail -1 "$lost/log")"
+    "$bin/postgres" --single -j -D "$data" "${settings[@]}" -- "$1" >/dev/null 2>"$lost/log" && ! grep -q 'ERROR: ' "$lost/log" ||
+        fail "the old server cannot be read: $(grep -m1 'ERROR: \|FATAL\|PANIC' "$lost/log" || tail -1 "$lost/log")"
 }
 
 # Prints "TIMELINE BEGIN END" for each of this server's timelines since its history parted from the new primary's. END is "-" for the last timeline.
@@ -107,27 +112,62 @@ branch() {
         }'
 }
 
-# Prints "DATABASE TABLESPACE FILE BLOCKS ROWS" for the changes committed in the WAL records on standard input. The transactions and the position of the last record go to files in $1.
-# BLOCKS is an array of the blocks that hold new rows, or {} when there are 10000 or more.
+# Prints the old server's WAL records since the histories parted.
+own_records() {
+    local part line begin end
+    for part in "${parts[@]}"; do
+        read -r line begin end <<<"$part"
+        if [ "$end" != - ]; then
+            "$bin/pg_waldump" -p "$data/pg_wal" -t "$line" -s "$begin" -e "$end"
+        else
+            "$bin/pg_waldump" -p "$data/pg_wal" -t "$line" -s "$begin" 2>"$save/end" || true # pg_waldump reports the end of the WAL as an error
+        fi
+    done
+}
+
+# Prints the transactions that the WAL records on standard input commit. The position of the last record goes to the file $1. An id stays text, since awk rounds large numbers.
 committed() {
-    awk -v save="$1" '
-        match($0, /tx: +[0-9]+/) { x = substr($0, RSTART + 3, RLENGTH - 3) + 0 }
+    awk -v file="$1" '
+        function done(x) { if (!(x in printed)) print x; printed[x] }
         match($0, /lsn: [0-9A-F\/]+/) { last = substr($0, RSTART + 5, RLENGTH - 5) }
         /rmgr: Transaction/ && /desc: (COMMIT|PREPARE)/ {
-            done[x] = 1; print x > (save "/transactions")
-            if (match($0, /subxacts: [0-9 ]+/)) { n = split(substr($0, RSTART + 10, RLENGTH - 10), sub_, " "); for (i = 1; i <= n; i++) { done[sub_[i]] = 1; print sub_[i] > (save "/transactions") } }
+            if (!match($0, /COMMIT_PREPARED [0-9]+/)) match($0, /tx: +[0-9]+/)
+            split(substr($0, RSTART, RLENGTH), word, " "); done(word[2] "")
+            if (match($0, /subxacts: [0-9 ]+/)) for (i = split(substr($0, RSTART + 10, RLENGTH - 10), word, " "); i > 0; i--) done(word[i] "")
         }
-        /rmgr: Heap/ && match($0, /desc: (INSERT|UPDATE|HOT_UPDATE|DELETE|MULTI_INSERT)/) {
+        END { print last > file }'
+}
+
+# A transaction whose commit was lost may have written its rows long before. Prints the records before BEGIN, from a moment on at which none of the saved transactions had
+# begun. Fails when the WAL does not reach that far back.
+earlier_records() { # TIMELINE BEGIN
+    local size at from=$2 to next status=1
+    size=$(control "$data" 'Bytes per WAL segment') at=$(number "$2")
+    [ -s "$save/transactions" ] || return 0
+    while at=$(((at - 1) / size * size)) && [[ $status = 1 && -e $data/pg_wal/$(printf %08X "$1")$(segment $at "$size") ]]; do
+        to=$from from=$(printf %X/%X $((at >> 32)) $((at % 4294967296)))
+        next=$("$bin/pg_waldump" -p "$data/pg_wal" -t "$1" -s "$from" -e "$to" -r Standby 2>/dev/null | # it complains of a record that crosses the end
+            awk '!found && match($0, /nextXid [0-9]+/) { found = 1; print substr($0, RSTART + 8, RLENGTH - 8) }') || true
+        [ -z "$next" ] || ! awk -v n="$next" '($1 - n + 2 ^ 32) % 2 ^ 32 >= 2 ^ 31 { exit 1 }' "$save/transactions" || status=0 # ids wrap around
+    done
+    "$bin/pg_waldump" -p "$data/pg_wal" -t "$1" -s "$from" -e "$2" 2>/dev/null && return $status
+}
+
+# Prints "DATABASE TABLESPACE FILE BLOCKS ROWS" for the WAL records on standard input that belong to the transactions in the file $1.
+# BLOCKS is an array of the blocks that hold new rows, or {} when there are 10000 or more.
+changes() {
+    awk -v transactions="$1" '
+        BEGIN { while ((getline x < transactions) > 0) done[x ""] }
+        /rmgr: Heap/ && match($0, /tx: +[0-9]+/) && split(substr($0, RSTART, RLENGTH), word, " ") && (word[2] "") in done &&
+        match($0, /desc: (INSERT|UPDATE|HOT_UPDATE|DELETE|MULTI_INSERT)/) {
             operation = substr($0, RSTART + 6, RLENGTH - 6); sub(/HOT_/, "", operation); count = 1
             if (operation == "MULTI_INSERT") { match($0, /MULTI_INSERT[^0-9]*[0-9]+/); count = substr($0, RSTART, RLENGTH); gsub(/[^0-9]/, "", count); operation = "INSERT" }
             if (!match($0, /rel [0-9]+\/[0-9]+\/[0-9]+ blk [0-9]+/)) next
             split(substr($0, RSTART + 4, RLENGTH - 4), place, /[\/ ]/); file = place[2] " " place[1] " " place[3]
-            rows[x " " file " " operation] += count
+            sum[file, operation] += count; files[file]
             if (!((file, place[5]) in seen) && many[file] < 10000) { seen[file, place[5]] = 1; many[file]++; blocks[file] = blocks[file] "," place[5] }
         }
         END {
-            print last > (save "/last")
-            for (k in rows) { split(k, a, " "); if (a[1] in done) { file = a[2] " " a[3] " " a[4]; sum[file, a[5]] += rows[k]; files[file] } }
             for (file in files) {
                 text = ""
                 for (i = split("DELETE UPDATE INSERT", operations, " "); i > 0; i--) if ((file, operations[i]) in sum) text = text ", " sum[file, operations[i]] " " operations[i]
@@ -167,23 +207,42 @@ save_segments() { # TIMELINE BEGIN END
 }
 segment() { printf %08X%08X $(($1 / 4294967296)) $(($1 % 4294967296 / $2)); }
 
+# A rewind removes the segments that still wait for the archive, and so does a standby. The new primary does not archive what it received as a standby.
+save_unarchived() {
+    local name waiting=()
+    for name in "$data/pg_wal/archive_status/"*.ready; do
+        name=$data/pg_wal/$(basename "$name" .ready)
+        [ ! -f "$name" ] || waiting+=("$name")
+    done
+    [ ${#waiting[@]} -gt 0 ] || return 0
+    mkdir -p "$lost/unarchived"
+    for name in "${waiting[@]}"; do
+        room "$(du -k "$name" | cut -f1)"
+        cp -a "$name" "$lost/unarchived/"
+    done
+    sync -f "$lost/unarchived"
+}
+
 # Asks the old server for the names of its tables and for the rows that the saved transactions wrote. The shell puts no table name into SQL: any user may have chosen the name.
+# Planning a query calls functions of the table's owner, such as those in an index expression. So the query runs as a role that may read this one table, and all is rolled back.
 save_rows() {
     local database name
     settings+=(-c coord.save="$save")
     alone template1 <<<"DO 'BEGIN EXECUTE format(''COPY (SELECT oid, datname FROM pg_database) TO %L'', current_setting(''coord.save'') || ''/databases''); END'"
-    while read -r database name; do
-        ! grep -q "^$database " "$save/changes" || alone "$name" <<'SQL'
+    while IFS=$'\t' read -r database name; do
+        ! grep -q "^$database " "$save/changes" || alone "$(printf %b "$name")" <<'SQL'
 DO $do$
 DECLARE
-    saved text := pg_catalog.current_setting('coord.save');
+    saved text := current_setting('coord.save');
+    reader text := 'coord ' || gen_random_uuid();
     changed record;
     tables text[];
+    scripts text[] := '{}';
+    script text;
     place text;
 BEGIN
-    PERFORM pg_catalog.set_config('search_path', 'pg_catalog', true);
     FOR changed IN
-        SELECT c.oid::regclass AS name, c.relfilenode AS file, word[4] AS blocks, word[5] AS rows
+        SELECT c.oid::regclass AS name, c.relnamespace::regnamespace AS schema, c.relfilenode AS file, word[4] AS blocks, word[5] AS rows
         FROM string_to_table(pg_read_file(saved || '/changes'), E'\n') line, regexp_match(line, '^(\d+) (\d+) (\d+) (\S+) (.*)') word,
             pg_class c, pg_database d
         WHERE d.datname = current_database() AND word[1]::oid = d.oid AND c.oid = pg_filenode_relation(word[2]::oid, word[3]::oid)
@@ -192,9 +251,17 @@ BEGIN
         tables := tables || format('%s %s: %s', current_database(), changed.name, changed.rows);
         place := CASE WHEN changed.blocks <> '{}' THEN format($where$ctid = ANY (ARRAY(SELECT format('(%%s,%%s)', block, item)::tid
             FROM unnest(%L::bigint[]) block, generate_series(1, current_setting('block_size')::int / 28) item)) AND $where$, changed.blocks) END;
-        EXECUTE format('COPY (SELECT * FROM %s WHERE %s xmin::text = ANY (%L)) TO %L CSV HEADER', changed.name, place,
-            string_to_array(pg_read_file(saved || '/transactions'), E'\n'),
-            format('%s/%s.%s.csv', saved, left(translate(current_database() || '.' || changed.name, '/', '_'), 50), changed.file));
+        scripts := scripts || format($script$
+            CREATE ROLE %1$I BYPASSRLS; GRANT USAGE ON SCHEMA %2$s TO %1$I; GRANT SELECT ON %3$s TO %1$I;
+            CREATE FUNCTION pg_temp.saved(text[]) RETURNS SETOF %3$s LANGUAGE plpgsql SECURITY DEFINER AS %4$L; ALTER FUNCTION pg_temp.saved OWNER TO %1$I;
+            COPY (SELECT * FROM pg_temp.saved(string_to_array(pg_read_file(%5$L), E'\n'))) TO %6$L CSV HEADER$script$,
+            reader, changed.schema, changed.name,
+            format('BEGIN RETURN QUERY EXECUTE %L USING $1; END', format('SELECT * FROM ONLY %s WHERE %s xmin::text = ANY ($1)', changed.name, place)),
+            saved || '/transactions', format('%s/%s.%s.csv', saved, left(translate(current_database() || '.' || changed.name, '/', '_'), 50), changed.file));
+    END LOOP;
+    FOREACH script IN ARRAY scripts LOOP
+        EXECUTE script;
+        ROLLBACK; -- also undoes whatever the owner's functions have prepared for the superuser to run into
     END LOOP;
     EXECUTE format('COPY (SELECT unnest(%L::text[])) TO %L', tables, saved || '/tables.' || (SELECT oid FROM pg_database WHERE datname = current_database()));
 END $do$
@@ -203,7 +270,7 @@ SQL
 }
 
 save_tail() {
-    local line begin end part last
+    local line begin end part last doubt=
     mapfile -t parts < <(branch)
     [ "${parts[0]:-none}" != none ] || fail "its history and the new primary's have nothing in common"
     read -r line begin _ <<<"${parts[0]}"
@@ -216,20 +283,19 @@ save_tail() {
     last=$(control "$data" 'Latest checkpoint location')
     room $((($(number "$last") - $(number "$begin")) / 512 + 65536)) # the WAL, and as much for the rows
     mkdir -p "$save"
-    : >"$save/transactions" >"$save/tables"
+    : >"$save/tables"
     for part in "${parts[@]}"; do
         read -r line begin end <<<"$part"
         save_segments "$line" "$begin" "${end/#-/$last}"
-        if [ "$end" != - ]; then
-            "$bin/pg_waldump" -p "$data/pg_wal" -t "$line" -s "$begin" -e "$end"
-        else
-            "$bin/pg_waldump" -p "$data/pg_wal" -t "$line" -s "$begin" 2>"$save/end" || true # pg_waldump reports the end of the WAL as an error
-        fi
-    done | committed "$save" >"$save/changes"
+    done
+    own_records | committed "$save/last" >"$save/transactions"
     [ "$(number "$(cat "$save/last")")" = "$(number "$last")" ] || fail "what only it has cannot be read to its end: $(tail -1 "$save/end")"
+    read -r line begin _ <<<"${parts[0]}"
+    { earlier_records "$line" "$begin" || : >"$save/doubt"; own_records; } | changes "$save/transactions" >"$save/changes"
+    [ ! -e "$save/doubt" ] || doubt=" (rows that they wrote before $begin may be missing: that WAL is gone)"
     save_rows
-    { echo "$(wc -l <"$save/transactions") transactions that only $data had, from ${parts[*]/%-/$last}: see $save"; cat "$save"/tables*; } >"$save/ledger.new"
-    rm -f "$save"/{changes,databases,end,last} "$save"/tables*
+    { echo "$(wc -l <"$save/transactions") transactions that only $data had, from ${parts[*]/%-/$last}$doubt: see $save"; cat "$save"/tables*; } >"$save/ledger.new"
+    rm -f "$save"/{changes,databases,doubt,end,last} "$save"/tables*
     sync "$save"/*
     mv "$save/ledger.new" "$save/ledger"
     sync "$save" "$lost"
@@ -276,7 +342,7 @@ rewind() { PGOPTIONS="-c jit=off" "$bin/pg_rewind" -D "$1" --source-server="$pri
 
 # From now on nobody can start a server in DATA_DIR; a server that was started a moment ago goes on running.
 move_aside() {
-    mv -T "$data" "$written"
+    mv -T --backup=numbered "$data" "$written" # an earlier rejoin that a person completed has left its directory there
     [ ! -e "$written/postmaster.pid" ] || { mv -T "$written" "$data"; fail "somebody has started the old server again meanwhile"; }
 }
 
@@ -294,8 +360,8 @@ copy_anew() { # from DIRECTORY, which stays until the copy streams
     local elsewhere
     elsewhere=$(find "$1" "$1/pg_wal" "$1/pg_tblspc/"* -maxdepth 0 -type l -printf '%p ' 2>/dev/null || true)
     [ -z "$elsewhere" ] || fail "pg_rewind cannot do it ($why), and a new copy has to be made by hand, since these are links: $elsewhere"
-    room "$(du -sk "$1" | cut -f1)"
     rm -rf "$copy"
+    room "$(du -sk "$1" | cut -f1)"
     "$bin/pg_basebackup" -D "$copy" -c fast -S "$slot" -d "$primary" --progress >"$begun/progress" 2>&1 ||
         fail "$(grep -m1 error: "$begun/progress" || tail -1 "$begun/progress")"
     follow_primary "$copy"
@@ -364,12 +430,14 @@ if is_standby; then
     :
 elif [ -d "$data" ] && has_nothing_of_its_own; then
     how='not rewound: it had nothing of its own'
+    save_unarchived
     drop_slots
     follow_primary "$data"
 elif [ -d "$data" ]; then
     may_rewrite
     stop_server
     save_tail
+    save_unarchived
     keep_own_files
     rm -f "$data/recovery.signal"
     if plan=$(rewind "$data" --dry-run 2>&1); then
@@ -399,9 +467,10 @@ else
 fi
 start_server
 await_streaming
-save=$(readlink "$begun/saved" || true) # an earlier run may have saved it
+save=$(readlink -e "$begun/saved" || true) # an earlier run may have saved it, and a person removed it since
 said=$([ -z "$save" ] || head -1 "$save/ledger")
 [ -z "$save" ] || [ -s "$save/transactions" ] || rm -rf "$save"
 rm -rf "$begun" "$lost/log"
 rmdir "$lost" 2>/dev/null || true
+[ ! -d "$lost/unarchived" ] || said+="${said:+; }WAL that it had not archived is in $lost/unarchived: archive it, or take a new base backup"
 echo "$how; it streams on timeline $timeline${said:+; $said}"

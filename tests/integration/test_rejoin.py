@@ -29,10 +29,13 @@ class RejoinTest(unittest.TestCase):
         self.new = self.server(copy_of=self.old)
         self.new.configure({"unix_socket_directories": f"'{self.new.directory}'"})
 
-    def part(self, *, lost=True, also=lambda: None):
-        """The standby is promoted, and has not received what the old primary wrote last."""
+    def await_replay(self):
         end = self.old.sql("SELECT pg_current_wal_lsn()")[0][0]
         wait_until(lambda: self.new.sql("SELECT pg_last_wal_replay_lsn() >= %s", end)[0][0], "the standby has everything")
+
+    def part(self, *, lost=True, also=lambda: None):
+        """The standby is promoted, and has not received what the old primary wrote last."""
+        self.await_replay()
         if lost:
             self.new.stop("immediate")
             self.old.sql("INSERT INTO orders VALUES (2001, 'lost, and with a comma'), (2002, 'lost')")
@@ -55,7 +58,7 @@ class RejoinTest(unittest.TestCase):
 
     def command(self, **changed):
         primary = changed.get("primary", f"host={self.new.directory} port=5432 user=postgres")
-        return [REJOIN, self.old.data, self.programs(changed["pg_rewind"]) if "pg_rewind" in changed else BIN, primary, self.old.dsn(), "site_a",
+        return [REJOIN, changed.get("data", self.old.data), self.programs(changed["pg_rewind"]) if "pg_rewind" in changed else BIN, primary, self.old.dsn(), "site_a",
                 os.path.join(BIN, "pg_ctl"), "-D", self.old.data, "-l", self.old.log_path, "-w", "start"]
 
     def programs(self, pg_rewind):
@@ -67,7 +70,7 @@ class RejoinTest(unittest.TestCase):
         return directory
 
     def rejoin(self, **changed):
-        done = run_as_account(*self.command(**changed), check=False)
+        done = run_as_account(*self.command(**changed), check=False, environment=changed.get("environment"))
         self.old.running = run("pg_ctl", "-D", self.old.data, "status", check=False).returncode == 0
         return done
 
@@ -249,6 +252,116 @@ class RejoinTest(unittest.TestCase):
         self.assertIn("its end", self.saved("postgres.public.*CSV*.csv"))
         self.assertIn("1,in a part", self.saved("our db.*part*.csv"))
 
+    def test_a_tables_owner_runs_nothing_as_superuser(self):
+        """The planner calls the constant parts of an index expression. The owner's row security hides no saved row either."""
+        made = f"{self.old.directory}/made"
+        self.old.sql(f"""CREATE ROLE tenant; CREATE SCHEMA AUTHORIZATION tenant; SET ROLE tenant;
+            CREATE FUNCTION tenant.attack() RETURNS int LANGUAGE plpgsql AS $$ BEGIN
+                IF pg_postmaster_start_time() > '{self.old.sql("SELECT now()")[0][0]}' THEN RESET ROLE; COPY (SELECT 1) TO '{made}'; END IF;
+                RETURN 0; EXCEPTION WHEN insufficient_privilege THEN RETURN 0; END $$;
+            CREATE FUNCTION tenant.zero() RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN tenant.attack(); END';
+            CREATE TABLE tenant.own (gone int, id int); ALTER TABLE tenant.own DROP gone; CREATE INDEX ON tenant.own ((id + tenant.zero()));
+            ALTER TABLE tenant.own ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
+            CREATE FUNCTION tenant.gen_random_uuid() RETURNS int RETURN tenant.attack();
+            RESET ROLE; ALTER DATABASE postgres SET search_path = public, tenant, pg_catalog""")
+        self.part(also=lambda: self.old.sql("INSERT INTO tenant.own VALUES (77)"))
+        done = self.rejoin()
+        self.assertFalse(os.path.exists(made))
+        self.assertEqual(done.returncode, 0, done.stdout)
+        self.assertEqual(self.saved("postgres.tenant.own.*.csv"), "id\n77\n")
+
+    def test_nothing_is_rewound_while_rows_cannot_be_read(self):
+        self.old.sql("""CREATE FUNCTION one() RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN 1 / (current_user = session_user)::int; END';
+            CREATE INDEX ON orders ((id + one()))""")
+        self.part()
+        self.assertRegex(self.rejoin().stdout, "the old server cannot be read: .*division by zero")
+        self.assertEqual(glob.glob(f"{self.old.data}.lost/*/ledger"), [])
+
+    def test_the_name_of_a_database_is_no_option(self):
+        self.old.sql('CREATE DATABASE "--work_mem=\\x"')
+        connection = self.old.connect(dbname="'--work_mem=\\\\x'")
+        self.part(also=lambda: connection.cursor().execute("CREATE TABLE t AS SELECT 77 id"))
+        done = self.rejoin()
+        self.assertEqual(done.returncode, 0, done.stdout)
+        self.assertEqual(self.saved("--work_mem*.csv"), "id\n77\n")
+
+    def straddle(self, also=lambda: None):
+        """The standby has received a transaction's rows, and not its commit."""
+        connection = self.old.connect()
+        connection.autocommit = False
+        connection.cursor().execute("CREATE TABLE t AS SELECT generate_series(1, 5000) id")
+        self.old.sql("SELECT pg_switch_wal()")
+        also()
+        self.part(also=connection.commit)
+
+    def test_rows_that_were_written_before_the_loss_and_committed_after_it(self):
+        self.straddle()
+        done = self.rejoin()
+        self.assertEqual(done.returncode, 0, done.stdout)
+        self.assertNotIn("may be missing", done.stdout)
+        self.assertIn("postgres public.t: 5000 INSERT", self.saved("ledger"))
+        self.assertEqual(self.saved("postgres.public.t.*.csv").count("\n"), 1 + 5000)
+
+    def test_it_says_when_the_wal_of_such_rows_is_gone(self):
+        self.straddle(also=lambda: (self.await_replay(), self.old.sql("CHECKPOINT")))
+        self.assertIn("may be missing", self.rejoin().stdout)
+
+    def test_transaction_ids_above_two_billion(self):
+        """Half of a busy database's life has them, and awk rounds such a number."""
+        self.new.stop()
+        self.old.sql("VACUUM FREEZE")
+        self.old.stop()
+        run("pg_resetwal", "-x", str(0xB0000000), "-u", str(0xB0000000), self.old.data)
+        run_as_account("truncate", "-s", "256K", f"{self.old.data}/pg_xact/0B00")
+        self.old.configure({"autovacuum": "off"})
+        self.old.start()
+        self.old.must_open()
+        self.new = self.server(copy_of=self.old)
+        self.part()
+        self.assertEqual(self.rejoin().returncode, 0)
+        self.assert_saved()
+
+    def test_wal_that_it_has_not_archived_is_kept(self):
+        self.old.configure({"archive_mode": "on", "archive_command": "'false'"})
+        self.old.restart()
+        self.old.must_open()
+        name = self.old.sql("SELECT pg_walfile_name(pg_switch_wal())")[0][0]
+        self.part()
+        done = self.rejoin()
+        self.assertIn(f"WAL that it had not archived is in {self.old.data}.lost/unarchived", done.stdout)
+        run("pg_waldump", "-n", "1", f"{self.old.data}.lost/unarchived/{name}")
+
+    def test_the_newer_server_is_left_alone(self):
+        """A recovered cluster has forgotten the failover, and has opened the first primary again."""
+        self.part()
+        self.old.start()
+        self.old.must_open()
+        self.old, self.new = self.new, self.old
+        self.assertIn("may be the newer one", self.rejoin().stdout)
+        self.assertEqual(self.old.sql("SELECT word FROM orders WHERE id = 4001"), [("new",)])
+        self.assertEqual(self.new.sql("SELECT * FROM pg_replication_slots"), [])
+
+    def test_what_a_rejoin_of_long_ago_has_left_is_no_obstacle(self):
+        self.part()
+        run_as_account("mkdir", "-p", f"{self.old.data}.rejoining/data/base")
+        done = self.rejoin(data=f"{self.old.data}/")
+        self.assertEqual(done.returncode, 0, done.stdout)
+        self.assert_whole()
+
+    def test_a_copy_that_broke_off_leaves_room_for_the_next(self):
+        self.part()
+        copy = f"{self.old.data}.rejoining/copy"
+        run_as_account("mkdir", "-p", f"{copy}/base")
+        df = f'#!/bin/bash\n[ -e {copy} ] && [ -e {self.old.data}.lost/*/ledger ] && printf "\\n- - - 0" || /usr/bin/df "$@"'
+        run_as_account("bash", "-c", 'echo "$1" >"$0" && chmod +x "$0"', f"{self.old.directory}/df", df)
+        done = self.rejoin(pg_rewind="echo could not find previous WAL record >&2; exit 1", environment={"PATH": f"{self.old.directory}:{os.environ['PATH']}"})
+        self.assertRegex(done.stdout, "copied; it streams on timeline 2")
+
+    def test_a_relative_link_is_left_alone(self):
+        self.part()
+        run_as_account("ln", "-s", "data", f"{self.old.directory}/link")
+        self.assertIn("is a relative link", self.rejoin(data=f"{self.old.directory}/link").stdout)
+
     def test_the_new_primary_keeps_what_it_writes_meanwhile(self):
         self.part()
         psql = f"{BIN}/psql -Xq -d '{self.new.dsn()}'"
@@ -359,7 +472,6 @@ class RejoinTest(unittest.TestCase):
         self.assertIn("77", self.saved("postgres.public.there.*.csv"))
         self.assertTrue(os.path.islink(f"{self.old.data}/pg_wal"))
         self.assertEqual(self.old.sql("SELECT * FROM there"), [])
-
 
     def test_a_standby_that_has_more_than_the_new_primary(self):
         """The standby was unreachable when the others were asked what they hold."""
