@@ -309,6 +309,21 @@ TEST(no_setting_of_a_role_or_a_database_moves_the_search_path)
     destroy_pg(pg);
 }
 
+/* A standby refuses every query of a serializable transaction, and a timeout would cancel a checkpoint. */
+TEST(no_default_for_clients_hinders_our_statements)
+{
+    static const char sql[] = "SELECT concat_ws(',', current_setting('transaction_isolation'),"
+                              " current_setting('statement_timeout'), current_setting('idle_session_timeout'))";
+    struct pg *pg = pg_create(&loop);
+
+    (void)pg_server_sql(&server, "ALTER ROLE coord SET default_transaction_isolation = serializable;"
+                                 "ALTER ROLE coord SET statement_timeout = '1h';"
+                                 "ALTER ROLE coord SET idle_session_timeout = '1h'");
+    (void)connect_to(pg, server.tcp_conninfo, PATIENCE_MS, STATUS_OK);
+    assert_string_equal(query(pg, sql, NULL, 0, STATUS_OK).first, "read committed,0,0");
+    destroy_pg(pg);
+}
+
 TEST(conninfo_parts_are_quoted)
 {
     const struct pg_login login = { .host = "db-a",
