@@ -42,8 +42,9 @@ drop() {
 
 # --- the copy ---
 
-# Whoever owns the database may have put functions of their own first in its search path.
-ask() { PGOPTIONS='-c search_path=pg_catalog,pg_temp' "$bin/psql" -XAtq "$@"; }
+# Whoever owns the database may have put functions of their own first in its search path. A standby refuses every serializable query.
+options='-c search_path=pg_catalog,pg_temp -c default_transaction_isolation=read\ committed -c statement_timeout=0 -c idle_session_timeout=0'
+ask() { PGOPTIONS=$options "$bin/psql" -XAtq "$@"; }
 at_standby() { ask -d "$standby" -c "$1"; }
 at_copy() { ask -d "host=$run user=$account dbname=$database" -c "$1"; }
 
@@ -100,7 +101,7 @@ This is a copy that coord made for a drill. It is none of the service's servers:
 coord-clone drop $home
 END
     sync "$mark" "$copy"
-    coproc KEEPER { "$bin/psql" -XAtq -d "$standby replication=true" 2>&1 9<&-; }
+    coproc KEEPER { PGOPTIONS=$options "$bin/psql" -XAtq -d "$standby replication=true" 2>&1 9<&-; }
     keeper=$KEEPER_PID
     echo "CREATE_REPLICATION_SLOT $slot TEMPORARY PHYSICAL RESERVE_WAL;" >&"${KEEPER[1]}"
     read -r said <&"${KEEPER[0]}"

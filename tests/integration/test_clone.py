@@ -61,6 +61,15 @@ class CloneTest(unittest.TestCase):
         finally:
             connection.close()
 
+    def test_defaults_that_are_meant_for_clients(self):
+        """The session that keeps the WAL is idle during the copy, which takes seconds at this rate."""
+        self.primary.sql("ALTER DATABASE postgres SET default_transaction_isolation = serializable")
+        self.primary.sql("ALTER DATABASE postgres SET statement_timeout = 1")
+        self.standby.configure({"idle_session_timeout": "500"})
+        self.standby.restart()
+        self.clone("make", rate="10240")
+        self.assertNotIn("idle-session timeout", self.standby.log())
+
     def assert_nothing_left(self):
         self.assertEqual(os.listdir(os.path.dirname(self.home)), [])
         places = [os.path.join("/proc", pid, "cwd") for pid in os.listdir("/proc") if pid.isdigit()]
