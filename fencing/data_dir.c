@@ -18,8 +18,8 @@
 
 #include "fencing/lease_guard/seal.h"
 
-#define PROCESSES_MAX 4096 /* of one server; more cannot be told apart from a fault */
-#define RESERVED_MAX 1000  /* timelines at once; a greater jump cannot be genuine */
+#define PROCESSES_MAX 16384 /* of one server; the list lies on the stack of data_dir_job's thread */
+#define RESERVED_MAX 1000   /* timelines at once; a greater jump cannot be genuine */
 #define NO_WAIT (-1)
 #define FIRST_PID_NAMESPACE 4026531836U /* its number in every Linux since 3.8: PROC_PID_INIT_INO */
 

@@ -9,7 +9,7 @@
 
 #include "base/check.h"
 
-#define STACK_BYTES (256 * 1024)
+#define STACK_BYTES (512 * 1024)
 
 /* Owned by two, the loop and the thread; the last one frees it. */
 struct data_dir_job {
