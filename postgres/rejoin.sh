@@ -23,10 +23,13 @@ shift 5
 start=("$@")
 begun=$data.rejoining lost=$data.lost
 written=$begun/data copy=$begun/copy own_files=$begun/settings
+settings=() # for `postgres`
+file=$(grep -o '"config_file=[^"]*' "$data/postmaster.opts" 2>/dev/null) && settings=(-c "${file#\"}")
 fail() { echo "$*" >&2; exit 1; }
 
-# Whoever owns the database may have put functions of their own first in its search path.
-ask() { PGOPTIONS='-c search_path=pg_catalog,pg_temp' "$bin/psql" -XAtq "$@"; }
+# Whoever owns the database may have put functions of their own first in its search path. A standby refuses every serializable query.
+options='-c search_path=pg_catalog,pg_temp -c default_transaction_isolation=read\ committed -c statement_timeout=0 -c idle_session_timeout=0'
+ask() { PGOPTIONS=$options "$bin/psql" -XAtq "$@"; }
 at_primary() { ask -d "$primary dbname=postgres" -c "$1"; }
 by_replication() { ask -F ' ' -d "$primary replication=true" -c "$1"; }
 control() { "$bin/pg_controldata" -D "$1" | sed -n "s/^$2: *//p"; }
@@ -79,9 +82,7 @@ stop_server() {
         "$bin/pg_ctl" stop -w -t 60 -m immediate -D "$data" >/dev/null
     fi
     # wal_keep_size keeps our own checkpoints from removing WAL that pg_rewind has to read.
-    settings=(-c wal_keep_size=1TB -c lc_messages=C -c log_min_messages=error -c 'search_path=pg_catalog,pg_temp' -c default_transaction_read_only=off)
-    local file
-    file=$(grep -o '"config_file=[^"]*' "$data/postmaster.opts" 2>/dev/null) && settings+=(-c "${file#\"}")
+    settings+=(-c statement_timeout=0 -c wal_keep_size=1TB -c lc_messages=C -c log_min_messages=error -c 'search_path=pg_catalog,pg_temp' -c default_transaction_read_only=off)
     mkdir -p "$lost"
     alone template1 </dev/null
 }
@@ -112,15 +113,15 @@ branch() {
         }'
 }
 
-# Prints the old server's WAL records since the histories parted.
-own_records() {
+# Prints the old server's WAL records since the histories parted. The options choose their kinds: some kinds print a user's text, which may look like a record.
+own_records() { # OPTION...
     local part line begin end
     for part in "${parts[@]}"; do
         read -r line begin end <<<"$part"
         if [ "$end" != - ]; then
-            "$bin/pg_waldump" -p "$data/pg_wal" -t "$line" -s "$begin" -e "$end"
+            "$bin/pg_waldump" -p "$data/pg_wal" -t "$line" -s "$begin" -e "$end" "$@"
         else
-            "$bin/pg_waldump" -p "$data/pg_wal" -t "$line" -s "$begin" 2>"$save/end" || true # pg_waldump reports the end of the WAL as an error
+            "$bin/pg_waldump" -p "$data/pg_wal" -t "$line" -s "$begin" "$@" 2>"$save/end" || true # pg_waldump reports the end of the WAL as an error
         fi
     done
 }
@@ -150,7 +151,7 @@ earlier_records() { # TIMELINE BEGIN
             awk '!found && match($0, /nextXid [0-9]+/) { found = 1; print substr($0, RSTART + 8, RLENGTH - 8) }') || true
         [ -z "$next" ] || ! awk -v n="$next" '($1 - n + 2 ^ 32) % 2 ^ 32 >= 2 ^ 31 { exit 1 }' "$save/transactions" || status=0 # ids wrap around
     done
-    "$bin/pg_waldump" -p "$data/pg_wal" -t "$1" -s "$from" -e "$2" 2>/dev/null && return $status
+    "$bin/pg_waldump" -p "$data/pg_wal" -t "$1" -s "$from" -e "$2" -r Heap -r Heap2 2>/dev/null && return $status
 }
 
 # Prints "DATABASE TABLESPACE FILE BLOCKS ROWS" for the WAL records on standard input that belong to the transactions in the file $1.
@@ -224,13 +225,15 @@ save_unarchived() {
 }
 
 # Asks the old server for the names of its tables and for the rows that the saved transactions wrote. The shell puts no table name into SQL: any user may have chosen the name.
-# Planning a query calls functions of the table's owner, such as those in an index expression. So the query runs as a role that may read this one table, and all is rolled back.
+# Planning a query may call functions of the table's owner. So indexes and statistics, whose expressions do that, are hidden; and in case there are others, the query runs as a
+# role that may read this one table. All of that is rolled back.
 save_rows() {
     local database name
-    settings+=(-c coord.save="$save")
+    settings+=(-c coord.save="$save" -c constraint_exclusion=off -c lock_timeout=5s) # a prepared transaction may hold a lock, and nobody can connect to end it
     alone template1 <<<"DO 'BEGIN EXECUTE format(''COPY (SELECT oid, datname FROM pg_database) TO %L'', current_setting(''coord.save'') || ''/databases''); END'"
     while IFS=$'\t' read -r database name; do
-        ! grep -q "^$database " "$save/changes" || alone "$(printf %b "$name")" <<'SQL'
+        printf -v name %b "$name"
+        ! grep -q "^$database " "$save/changes" || alone "$name" <<'SQL'
 DO $do$
 DECLARE
     saved text := current_setting('coord.save');
@@ -252,6 +255,7 @@ BEGIN
         place := CASE WHEN changed.blocks <> '{}' THEN format($where$ctid = ANY (ARRAY(SELECT format('(%%s,%%s)', block, item)::tid
             FROM unnest(%L::bigint[]) block, generate_series(1, current_setting('block_size')::int / 28) item)) AND $where$, changed.blocks) END;
         scripts := scripts || format($script$
+            UPDATE pg_class SET relhasindex = false WHERE oid = %3$L::regclass; DELETE FROM pg_statistic_ext WHERE stxrelid = %3$L::regclass;
             CREATE ROLE %1$I BYPASSRLS; GRANT USAGE ON SCHEMA %2$s TO %1$I; GRANT SELECT ON %3$s TO %1$I;
             CREATE FUNCTION pg_temp.saved(text[]) RETURNS SETOF %3$s LANGUAGE plpgsql SECURITY DEFINER AS %4$L; ALTER FUNCTION pg_temp.saved OWNER TO %1$I;
             COPY (SELECT * FROM pg_temp.saved(string_to_array(pg_read_file(%5$L), E'\n'))) TO %6$L CSV HEADER$script$,
@@ -288,10 +292,10 @@ save_tail() {
         read -r line begin end <<<"$part"
         save_segments "$line" "$begin" "${end/#-/$last}"
     done
-    own_records | committed "$save/last" >"$save/transactions"
+    own_records -r Transaction -r XLOG | committed "$save/last" >"$save/transactions"
     [ "$(number "$(cat "$save/last")")" = "$(number "$last")" ] || fail "what only it has cannot be read to its end: $(tail -1 "$save/end")"
     read -r line begin _ <<<"${parts[0]}"
-    { earlier_records "$line" "$begin" || : >"$save/doubt"; own_records; } | changes "$save/transactions" >"$save/changes"
+    { earlier_records "$line" "$begin" || : >"$save/doubt"; own_records -r Heap -r Heap2; } | changes "$save/transactions" >"$save/changes"
     [ ! -e "$save/doubt" ] || doubt=" (rows that they wrote before $begin may be missing: that WAL is gone)"
     save_rows
     { echo "$(wc -l <"$save/transactions") transactions that only $data had, from ${parts[*]/%-/$last}$doubt: see $save"; cat "$save"/tables*; } >"$save/ledger.new"
@@ -320,9 +324,24 @@ keep_own_files() {
     mv "$own_files.new" "$own_files"
 }
 
+# A primary ignores the target of a restore of long ago. A standby would stop there, promote itself, and put a false timeline into the archive.
+forget_recovery_target() {
+    local name value
+    ! grep -q ^recovery_target "$data/postgresql.auto.conf" || sed -i /^recovery_target/d "$data/postgresql.auto.conf"
+    for name in recovery_target{,_lsn,_name,_time,_xid,_timeline}; do
+        value=$("$bin/postgres" -C "$name" -D "$data" "${settings[@]}")
+        [ "${value:-latest}" = latest ] || fail "it could not follow the new primary: remove $name from its settings"
+    done
+}
+
 follow_primary() { # in DIRECTORY
-    local conninfo=${primary//\\/\\\\}
-    [ "$1" = "$data" ] || cp -a "$own_files/." "$1/"
+    local name conninfo=${primary//\\/\\\\}
+    if [ "$1" != "$data" ]; then
+        for name in "$own_files"/*; do
+            rm -rf "${1:?}/${name##*/}" # a directory of settings must not keep the other site's files
+            cp -a "$name" "$1/"
+        done
+    fi
     sed -i '/^primary_conninfo\|^primary_slot_name/d' "$1/postgresql.auto.conf"
     printf "primary_conninfo = '%s'\nprimary_slot_name = '%s'\n" "${conninfo//\'/\'\'}" "$slot" >>"$1/postgresql.auto.conf"
     touch "$1/standby.signal"
@@ -346,9 +365,29 @@ move_aside() {
     [ ! -e "$written/postmaster.pid" ] || { mv -T "$written" "$data"; fail "somebody has started the old server again meanwhile"; }
 }
 
-# A standby needs the WAL since the two histories parted. pg_rewind does not check that the new primary still has that WAL.
+# The rewound server replays from where the last common checkpoint began. pg_rewind removes that WAL unless the new primary still has it, so links keep it.
+# They cannot be made when pg_wal is on another file system; has_wal judges the result.
+rewind_keeping_wal() {
+    local line begin file fork
+    read -r line begin _ <<<"${parts[0]}"
+    fork=$(segment "$(number "$begin")" "$(control "$written" 'Bytes per WAL segment')")
+    rm -rf "$begun/wal"
+    mkdir "$begun/wal"
+    for file in "$written/pg_wal/"????????????????????????; do
+        [[ ! ${file: -16} < $fork ]] || ln "$file" "$begun/wal/" 2>/dev/null || break
+    done
+    rewind "$written" >/dev/null
+    for file in "$begun/wal/"*; do
+        [[ ! -e $file || -e $written/pg_wal/${file##*/} ]] || mv "$file" "$written/pg_wal/"
+    done
+    sync "$written/pg_wal/"
+    rm -r "$begun/wal"
+}
+
+# A standby needs the WAL since that checkpoint began, and since the two histories parted. pg_rewind checks neither.
 has_wal() {
     local line begin file
+    [ -f "$written/pg_wal/$(sed -n 's/^START WAL LOCATION.*(file \(.*\))/\1/p' "$written/backup_label")" ] || return 1
     read -r line begin _ <<<"${parts[0]}"
     for file in "$written/pg_wal/"????????"$(segment "$(number "$begin")" "$(control "$written" 'Bytes per WAL segment')")"; do
         [[ ${file##*/} < $(printf %08X "$line")z ]] || return 0 # of a later timeline
@@ -426,6 +465,7 @@ if is_standby; then # an earlier run got this far, perhaps following another pri
         ! has_parted || rm "$data/standby.signal" # from here on, this run and any later one treat the server as an old primary
     fi
 fi
+is_standby || [ ! -d "$data" ] || forget_recovery_target
 if is_standby; then
     :
 elif [ -d "$data" ] && has_nothing_of_its_own; then
@@ -444,7 +484,7 @@ elif [ -d "$data" ]; then
         how=rewound
         if ! grep -q 'no rewind required' <<<"$plan"; then
             move_aside
-            rewind "$written" >/dev/null
+            rewind_keeping_wal
             if has_wal; then
                 follow_primary "$written"
                 mv -T "$written" "$data"

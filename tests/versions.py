@@ -23,7 +23,7 @@ SCENARIOS = ("a_killed_site_is_replaced_and_its_old_server_refuses", "a_site_tha
 
 def run_all() -> Result:
     """lease_guard, the adapters, coord-rejoin; a failover, one with the way back, a switchover, and a standby that could not be promoted."""
-    return run((*GUARD, *SERVER_TESTS, *PROGRAMS), "|".join(("lease_guard_.*", "rejoin", *SERVER_TESTS)), SCENARIOS)
+    return run((*GUARD, *SERVER_TESTS, *PROGRAMS), "|".join(("lease_guard_.*", "rejoin.*", *SERVER_TESTS)), SCENARIOS)
 
 
 def run_short() -> Result:

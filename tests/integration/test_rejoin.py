@@ -15,7 +15,7 @@ from test_lease_guard_support import BIN, Server, run, run_as_account, wait_unti
 REJOIN = os.environ["COORD_REJOIN"]
 
 
-class RejoinTest(unittest.TestCase):
+class Pair(unittest.TestCase):
     def server(self, **arguments):
         server = Server(**arguments)
         self.addCleanup(server.stop, "immediate")
@@ -98,6 +98,8 @@ class RejoinTest(unittest.TestCase):
             self.assertIn(row, rows)
         self.assertNotIn("rolled back", rows)
 
+
+class RejoinTest(Pair):
     def test_what_only_it_had_is_saved_and_it_follows(self):
         self.part()
         done = self.rejoin()
@@ -231,106 +233,6 @@ class RejoinTest(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stdout)
         self.assert_whole()
 
-    def in_our_db(self, statement):
-        connection = self.old.connect(dbname="'our db'")
-        connection.cursor().execute(statement)
-        connection.close()
-
-    def test_names_that_somebody_chose_with_care(self):
-        """A crafted table name must not give its creator superuser rights, and the table's rows are saved too."""
-        table = """"a' CSV; COPY (SELECT 1) TO PROGRAM 'touch made #\""""
-        self.old.sql(f"CREATE TABLE {table} (word text)")
-        self.old.sql('CREATE DATABASE "our db"')
-        self.in_our_db("CREATE TABLE parts (id int, word text) PARTITION BY RANGE (id)")
-        self.in_our_db('CREATE TABLE "a/part" PARTITION OF parts FOR VALUES FROM (0) TO (10)')
-        self.part(also=lambda: (self.old.sql(f"INSERT INTO {table} SELECT string_agg(md5(i::text), '') || 'its end' FROM generate_series(1, 1000) i"),
-                                self.in_our_db("INSERT INTO parts VALUES (1, 'in a part')")))
-        done = self.rejoin()
-        self.assertFalse(os.path.exists(f"{self.old.data}/made"))
-        self.assertEqual(done.returncode, 0, done.stdout)
-        self.assert_whole()
-        self.assertIn("its end", self.saved("postgres.public.*CSV*.csv"))
-        self.assertIn("1,in a part", self.saved("our db.*part*.csv"))
-
-    def test_a_tables_owner_runs_nothing_as_superuser(self):
-        """The planner calls the constant parts of an index expression. The owner's row security hides no saved row either."""
-        made = f"{self.old.directory}/made"
-        self.old.sql(f"""CREATE ROLE tenant; CREATE SCHEMA AUTHORIZATION tenant; SET ROLE tenant;
-            CREATE FUNCTION tenant.attack() RETURNS int LANGUAGE plpgsql AS $$ BEGIN
-                IF pg_postmaster_start_time() > '{self.old.sql("SELECT now()")[0][0]}' THEN RESET ROLE; COPY (SELECT 1) TO '{made}'; END IF;
-                RETURN 0; EXCEPTION WHEN insufficient_privilege THEN RETURN 0; END $$;
-            CREATE FUNCTION tenant.zero() RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN tenant.attack(); END';
-            CREATE TABLE tenant.own (gone int, id int); ALTER TABLE tenant.own DROP gone; CREATE INDEX ON tenant.own ((id + tenant.zero()));
-            ALTER TABLE tenant.own ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
-            CREATE FUNCTION tenant.gen_random_uuid() RETURNS int RETURN tenant.attack();
-            RESET ROLE; ALTER DATABASE postgres SET search_path = public, tenant, pg_catalog""")
-        self.part(also=lambda: self.old.sql("INSERT INTO tenant.own VALUES (77)"))
-        done = self.rejoin()
-        self.assertFalse(os.path.exists(made))
-        self.assertEqual(done.returncode, 0, done.stdout)
-        self.assertEqual(self.saved("postgres.tenant.own.*.csv"), "id\n77\n")
-
-    def test_nothing_is_rewound_while_rows_cannot_be_read(self):
-        self.old.sql("""CREATE FUNCTION one() RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN 1 / (current_user = session_user)::int; END';
-            CREATE INDEX ON orders ((id + one()))""")
-        self.part()
-        self.assertRegex(self.rejoin().stdout, "the old server cannot be read: .*division by zero")
-        self.assertEqual(glob.glob(f"{self.old.data}.lost/*/ledger"), [])
-
-    def test_the_name_of_a_database_is_no_option(self):
-        self.old.sql('CREATE DATABASE "--work_mem=\\x"')
-        connection = self.old.connect(dbname="'--work_mem=\\\\x'")
-        self.part(also=lambda: connection.cursor().execute("CREATE TABLE t AS SELECT 77 id"))
-        done = self.rejoin()
-        self.assertEqual(done.returncode, 0, done.stdout)
-        self.assertEqual(self.saved("--work_mem*.csv"), "id\n77\n")
-
-    def straddle(self, also=lambda: None):
-        """The standby has received a transaction's rows, and not its commit."""
-        connection = self.old.connect()
-        connection.autocommit = False
-        connection.cursor().execute("CREATE TABLE t AS SELECT generate_series(1, 5000) id")
-        self.old.sql("SELECT pg_switch_wal()")
-        also()
-        self.part(also=connection.commit)
-
-    def test_rows_that_were_written_before_the_loss_and_committed_after_it(self):
-        self.straddle()
-        done = self.rejoin()
-        self.assertEqual(done.returncode, 0, done.stdout)
-        self.assertNotIn("may be missing", done.stdout)
-        self.assertIn("postgres public.t: 5000 INSERT", self.saved("ledger"))
-        self.assertEqual(self.saved("postgres.public.t.*.csv").count("\n"), 1 + 5000)
-
-    def test_it_says_when_the_wal_of_such_rows_is_gone(self):
-        self.straddle(also=lambda: (self.await_replay(), self.old.sql("CHECKPOINT")))
-        self.assertIn("may be missing", self.rejoin().stdout)
-
-    def test_transaction_ids_above_two_billion(self):
-        """Half of a busy database's life has them, and awk rounds such a number."""
-        self.new.stop()
-        self.old.sql("VACUUM FREEZE")
-        self.old.stop()
-        run("pg_resetwal", "-x", str(0xB0000000), "-u", str(0xB0000000), self.old.data)
-        run_as_account("truncate", "-s", "256K", f"{self.old.data}/pg_xact/0B00")
-        self.old.configure({"autovacuum": "off"})
-        self.old.start()
-        self.old.must_open()
-        self.new = self.server(copy_of=self.old)
-        self.part()
-        self.assertEqual(self.rejoin().returncode, 0)
-        self.assert_saved()
-
-    def test_wal_that_it_has_not_archived_is_kept(self):
-        self.old.configure({"archive_mode": "on", "archive_command": "'false'"})
-        self.old.restart()
-        self.old.must_open()
-        name = self.old.sql("SELECT pg_walfile_name(pg_switch_wal())")[0][0]
-        self.part()
-        done = self.rejoin()
-        self.assertIn(f"WAL that it had not archived is in {self.old.data}.lost/unarchived", done.stdout)
-        run("pg_waldump", "-n", "1", f"{self.old.data}.lost/unarchived/{name}")
-
     def test_the_newer_server_is_left_alone(self):
         """A recovered cluster has forgotten the failover, and has opened the first primary again."""
         self.part()
@@ -356,6 +258,47 @@ class RejoinTest(unittest.TestCase):
         run_as_account("bash", "-c", 'echo "$1" >"$0" && chmod +x "$0"', f"{self.old.directory}/df", df)
         done = self.rejoin(pg_rewind="echo could not find previous WAL record >&2; exit 1", environment={"PATH": f"{self.old.directory}:{os.environ['PATH']}"})
         self.assertRegex(done.stdout, "copied; it streams on timeline 2")
+
+    def test_the_new_primary_has_removed_wal_from_before_the_last_common_checkpoint(self):
+        """A checkpoint takes minutes, and the rewound server replays from where it began."""
+        self.old.configure({"checkpoint_timeout": "'1h'", "wal_keep_size": "'1GB'"})
+        self.old.reload()
+        self.old.sql("CREATE TABLE filler AS SELECT generate_series(1, 100000)")
+        with subprocess.Popen([f"{BIN}/psql", "-Xq", "-d", self.old.dsn(), "-c", "SELECT pg_backup_start('spread')"], stdout=subprocess.DEVNULL):
+            wait_until(lambda: "checkpoint starting: force wait" in self.old.log(), "a slow checkpoint")
+            for _ in range(3):
+                self.old.sql("INSERT INTO filler VALUES (0); SELECT pg_switch_wal()")
+            self.old.sql("ALTER SYSTEM SET checkpoint_completion_target = 0")
+            self.old.reload()
+        self.part()
+        done = self.rejoin()
+        self.assertRegex(done.stdout, "(?m)^rewound; it streams on timeline 2")
+        self.assert_whole()
+
+    def test_the_target_of_a_restore_of_long_ago(self):
+        """A primary ignores it. A standby would stop there, promote itself, and put its timeline into the archive."""
+        self.old.sql("ALTER SYSTEM SET recovery_target_time = '2024-01-01 00:00:00+00'")
+        self.old.sql("ALTER SYSTEM SET recovery_target_action = promote")
+        self.old.configure({"recovery_target_timeline": "current"})
+        self.part(lost=False)
+        self.assertIn("remove recovery_target_timeline", self.rejoin().stdout)
+        self.old.configure({"recovery_target_timeline": "latest"})
+        self.assertEqual(self.rejoin().returncode, 0)
+        self.assert_whole()
+
+    def test_it_gets_none_of_the_other_sites_settings(self):
+        for server, name in (self.old, "a"), (self.new, "b"):
+            run_as_account("bash", "-c", 'mkdir "$0" && echo "cluster_name = $1" >"$0/$1.conf"', f"{server.data}/conf.d", name)
+            server.configure({"include_dir": "'conf.d'"})
+        self.part()
+        self.assertEqual(self.rejoin().returncode, 0)
+        self.assertEqual(os.listdir(f"{self.old.data}/conf.d"), ["a.conf"])
+
+    def test_defaults_that_are_meant_for_clients(self):
+        self.part()
+        self.old.configure({"statement_timeout": "1", "default_transaction_isolation": "serializable"})
+        self.assertRegex(self.rejoin().stdout, "rewound; it streams on timeline 2")
+        self.assert_saved()
 
     def test_a_relative_link_is_left_alone(self):
         self.part()
@@ -394,28 +337,6 @@ class RejoinTest(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stdout)
         self.assert_whole()
         self.assertTrue(os.path.exists(f"{self.old.data}/a file of ours"))
-
-    def test_what_it_writes_after_a_try_is_saved_too(self):
-        self.part()
-        self.assertNotEqual(self.rejoin(pg_rewind="echo connection to server at b1 failed >&2; exit 1").returncode, 0)
-        self.old.start()
-        self.old.must_open()
-        self.old.sql("INSERT INTO orders VALUES (2003, 'later')")
-        self.old.stop("immediate")
-        done = self.rejoin()
-        self.assertEqual(done.returncode, 0, done.stdout)
-        self.assert_whole()
-        self.assertIn("2003,later", self.saved("*orders.*.csv"))
-
-    def test_what_a_try_has_saved_stays_when_it_cannot_be_saved_again(self):
-        """Somebody has started the old server since, and its checkpoint has removed the WAL of the lost writes."""
-        self.part()
-        self.assertNotEqual(self.rejoin(pg_rewind="echo connection to server at b1 failed >&2; exit 1").returncode, 0)
-        self.old.start()
-        self.old.sql("SELECT pg_switch_wal()")
-        self.old.stop()
-        self.assertIn("cannot be read to its end", self.rejoin().stdout)
-        self.assert_saved()
 
     def test_the_new_primary_has_gone_on_for_long(self):
         """The new primary no longer has the WAL that a standby would need first; pg_rewind does not notice that."""
