@@ -20,6 +20,10 @@ GRANT SELECT, INSERT, UPDATE ON coord.canary TO coord;
 GRANT EXECUTE ON FUNCTION pg_ls_dir(text, boolean, boolean), pg_stat_file(text, boolean), pg_read_binary_file(text),
     pg_read_binary_file(text, bigint, bigint, boolean) TO replicator;
 
+-- Any session can lock the catalogs of its database, at the standby too. In this one, that could start a failover, or hold one up. If no client needs
+-- this database, take the dashes from the next line, and add the roles of your monitoring.
+-- REVOKE CONNECT ON DATABASE :"DBNAME" FROM PUBLIC; GRANT CONNECT ON DATABASE :"DBNAME" TO coord, replicator;
+
 -- A standby that is full of clients can only be promoted if they leave a connection to coord. From now on each role may have as many connections as
 -- the server allows today, and postgresql.conf adds some more. Roles that are made later need a limit, too: CREATE ROLE ... CONNECTION LIMIT ...
 SELECT format('ALTER ROLE %I CONNECTION LIMIT %s', rolname, current_setting('max_connections')) FROM pg_roles
