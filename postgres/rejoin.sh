@@ -24,7 +24,6 @@ start=("$@")
 begun=$data.rejoining lost=$data.lost
 written=$begun/data copy=$begun/copy own_files=$begun/settings
 settings=() # for `postgres`
-file=$(grep -o '"config_file=[^"]*' "$data/postmaster.opts" 2>/dev/null) && settings=(-c "${file#\"}")
 fail() { echo "$*" >&2; exit 1; }
 
 # Whoever owns the database may have put functions of their own first in its search path. A standby refuses every serializable query.
@@ -33,10 +32,10 @@ ask() { PGOPTIONS=$options "$bin/psql" -XAtq "$@"; }
 at_primary() { ask -d "$primary dbname=postgres" -c "$1"; }
 by_replication() { ask -F ' ' -d "$primary replication=true" -c "$1"; }
 control() { "$bin/pg_controldata" -D "$1" | sed -n "s/^$2: *//p"; }
-room() { # KILOBYTES
+room() { # KILOBYTES [PURPOSE]
     local has
     has=$(df -Pk "$(dirname "$data")" | awk 'NR == 2 { print $4 }')
-    [ "$has" -gt "$1" ] || fail "there is no room beside $data: it needs $1 kB, and has $has kB"
+    [ "$has" -gt "$1" ] || fail "there is no room beside $data${2:+ $2}: it needs $1 kB, and has $has kB"
 }
 number() { echo $((16#${1%/*} * 4294967296 + 16#${1#*/})); } # of a WAL position
 
@@ -208,20 +207,29 @@ save_segments() { # TIMELINE BEGIN END
 }
 segment() { printf %08X%08X $(($1 / 4294967296)) $(($1 % 4294967296 / $2)); }
 
-# A rewind removes the segments that still wait for the archive, and so does a standby. The new primary does not archive what it received as a standby.
+fork_segment() { # DIRECTORY
+    local begin
+    read -r _ begin _ <<<"${parts[0]}"
+    segment "$(number "$begin")" "$(control "$1" 'Bytes per WAL segment')"
+}
+
+# A rewind removes the segments that still wait for the archive, and so does a standby. The new primary archives only from the segment on in which the histories parted.
 save_unarchived() {
-    local name waiting=()
+    local name fork waiting=()
+    fork=$(fork_segment "$data")
     for name in "$data/pg_wal/archive_status/"*.ready; do
-        name=$data/pg_wal/$(basename "$name" .ready)
-        [ ! -f "$name" ] || waiting+=("$name")
+        name=$(basename "$name" .ready)
+        [[ ! -f $data/pg_wal/$name || -e $lost/unarchived/$name || (${#name} -eq 24 && ! ${name:8} < $fork) ]] || waiting+=("$name")
     done
     [ ${#waiting[@]} -gt 0 ] || return 0
+    room $((${#waiting[@]} * $(control "$data" 'Bytes per WAL segment') / 1024 + 65536)) "for ${#waiting[@]} WAL files that still wait for the archive"
     mkdir -p "$lost/unarchived"
     for name in "${waiting[@]}"; do
-        room "$(du -k "$name" | cut -f1)"
-        cp -a "$name" "$lost/unarchived/"
+        cp -a "$data/pg_wal/$name" "$begun/part"
+        sync "$begun/part"
+        mv "$begun/part" "$lost/unarchived/$name"
     done
-    sync -f "$lost/unarchived"
+    sync "$lost/unarchived" "$lost"
 }
 
 # Asks the old server for the names of its tables and for the rows that the saved transactions wrote. The shell puts no table name into SQL: any user may have chosen the name.
@@ -328,6 +336,7 @@ keep_own_files() {
 forget_recovery_target() {
     local name value
     ! grep -q ^recovery_target "$data/postgresql.auto.conf" || sed -i /^recovery_target/d "$data/postgresql.auto.conf"
+    [[ ${#settings[@]} -gt 0 || -e $data/postgresql.conf ]] || return 0 # its other files are in a place that only its start program knows
     for name in recovery_target{,_lsn,_name,_time,_xid,_timeline}; do
         value=$("$bin/postgres" -C "$name" -D "$data" "${settings[@]}")
         [ "${value:-latest}" = latest ] || fail "it could not follow the new primary: remove $name from its settings"
@@ -368,17 +377,16 @@ move_aside() {
 # The rewound server replays from where the last common checkpoint began. pg_rewind removes that WAL unless the new primary still has it, so links keep it.
 # They cannot be made when pg_wal is on another file system; has_wal judges the result.
 rewind_keeping_wal() {
-    local line begin file fork
-    read -r line begin _ <<<"${parts[0]}"
-    fork=$(segment "$(number "$begin")" "$(control "$written" 'Bytes per WAL segment')")
+    local file fork size
+    fork=$(fork_segment "$written") size=$(control "$written" 'Bytes per WAL segment')
     rm -rf "$begun/wal"
     mkdir "$begun/wal"
     for file in "$written/pg_wal/"????????????????????????; do
         [[ ! ${file: -16} < $fork ]] || ln "$file" "$begun/wal/" 2>/dev/null || break
     done
     rewind "$written" >/dev/null
-    for file in "$begun/wal/"*; do
-        [[ ! -e $file || -e $written/pg_wal/${file##*/} ]] || mv "$file" "$written/pg_wal/"
+    for file in "$begun/wal/"*; do # pg_rewind empties a file before it fetches it, and the new primary may have removed it by then
+        [[ ! -e $file || -e $written/pg_wal/${file##*/} || $(stat -c %s "$file") != "$size" ]] || mv "$file" "$written/pg_wal/"
     done
     sync "$written/pg_wal/"
     rm -r "$begun/wal"
@@ -386,10 +394,9 @@ rewind_keeping_wal() {
 
 # A standby needs the WAL since that checkpoint began, and since the two histories parted. pg_rewind checks neither.
 has_wal() {
-    local line begin file
+    local line=${parts[0]%% *} file
     [ -f "$written/pg_wal/$(sed -n 's/^START WAL LOCATION.*(file \(.*\))/\1/p' "$written/backup_label")" ] || return 1
-    read -r line begin _ <<<"${parts[0]}"
-    for file in "$written/pg_wal/"????????"$(segment "$(number "$begin")" "$(control "$written" 'Bytes per WAL segment')")"; do
+    for file in "$written/pg_wal/"????????"$(fork_segment "$written")"; do
         [[ ${file##*/} < $(printf %08X "$line")z ]] || return 0 # of a later timeline
     done
     return 1
@@ -465,6 +472,7 @@ if is_standby; then # an earlier run got this far, perhaps following another pri
         ! has_parted || rm "$data/standby.signal" # from here on, this run and any later one treat the server as an old primary
     fi
 fi
+! file=$(grep -o 'config[-_]file=[^"]*' "$data/postmaster.opts" 2>/dev/null) || settings=(-c "$file")
 is_standby || [ ! -d "$data" ] || forget_recovery_target
 if is_standby; then
     :
@@ -507,7 +515,8 @@ else
 fi
 start_server
 await_streaming
-save=$(readlink -e "$begun/saved" || true) # an earlier run may have saved it, and a person removed it since
+save=$(readlink "$begun/saved" || true) # an earlier run may have saved it
+[ -f "$save/ledger" ] || save=           # unless that run failed, and a person has done the rest
 said=$([ -z "$save" ] || head -1 "$save/ledger")
 [ -z "$save" ] || [ -s "$save/transactions" ] || rm -rf "$save"
 rm -rf "$begun" "$lost/log"

@@ -250,6 +250,12 @@ class RejoinTest(Pair):
         self.assertEqual(done.returncode, 0, done.stdout)
         self.assert_whole()
 
+    def test_a_person_has_completed_a_try_that_saved_nothing(self):
+        self.part(lost=False)
+        run_as_account("bash", "-c", 'mkdir -p "$0.rejoining" "$0.lost/half" && ln -s "$0.lost/half" "$0.rejoining/saved"', self.old.data)
+        self.assertEqual(self.rejoin().returncode, 0)
+        self.assert_whole()
+
     def test_a_copy_that_broke_off_leaves_room_for_the_next(self):
         self.part()
         copy = f"{self.old.data}.rejoining/copy"

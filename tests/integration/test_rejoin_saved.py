@@ -120,6 +120,7 @@ class SavedTest(Pair):
         done = self.rejoin()
         self.assertIn(f"WAL that it had not archived is in {self.old.data}.lost/unarchived", done.stdout)
         run("pg_waldump", "-n", "1", f"{self.old.data}.lost/unarchived/{name}")
+        self.assertEqual(os.listdir(f"{self.old.data}.lost/unarchived"), [name])  # the new primary archives the next one
 
     def test_what_it_writes_after_a_try_is_saved_too(self):
         self.part()
