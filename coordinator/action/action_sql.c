@@ -99,8 +99,8 @@ static void begin(struct attempt *a)
              ENDS_WITH_US " -c coord.operation=%" PRIu64 " -c coord.epoch=%" PRIu64
                           " -c coord.service=%s -c coord.site=%s",
              a->operation, a->epoch, a->config.name, a->site_name);
-    step_query(a, login, options, left_ms < CONNECT_TIMEOUT_MS ? left_ms : CONNECT_TIMEOUT_MS, keys->statement,
-               on_answer);
+    step_query(a, login, a->checks ? NULL : options, left_ms < CONNECT_TIMEOUT_MS ? left_ms : CONNECT_TIMEOUT_MS,
+               keys->statement, on_answer);
     explicit_bzero(login, sizeof login);
 }
 

@@ -43,11 +43,16 @@ typedef void (*pg_query_cb)(void *ctx, const struct pg_result *result, const str
 /* Never NULL. */
 struct pg *pg_create(uv_loop_t *loop);
 
+/* For coord's own statements, against a server's defaults for its clients: a standby refuses every serializable query, and a timeout would cancel a
+ * checkpoint. coord keeps its own deadlines. */
+#define PG_OWN_OPTIONS                                                                                                 \
+    "-c default_transaction_isolation=read\\ committed -c statement_timeout=0 -c idle_session_timeout=0"
+
 /* `conninfo` is a libpq keyword string, and is copied. It needs `user`, and a `host` that is a socket directory or a numeric address: names are
  * never looked up here. An open connection is closed first.
  * A session to another machine uses TLS with sslmode verify-full, unless the conninfo has another sslmode. Without TLS, no password is sent to
  * another machine in the clear.
- * `options` (NULL: none) goes to the server's command line: "-c synchronous_commit=local". The search path is always pg_catalog, so a statement must
+ * `options` (NULL: PG_OWN_OPTIONS) goes to the server's command line: "-c synchronous_commit=local". The search path is always pg_catalog, so a statement must
  * name the schema of every object that is not PostgreSQL's own. */
 void pg_connect_begin(struct pg *pg, const char *conninfo, const char *options, uint32_t timeout_ms, pg_connect_cb done,
                       void *ctx);

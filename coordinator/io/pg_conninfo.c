@@ -10,8 +10,6 @@
 /* The startup packet overrides ALTER ROLE and ALTER DATABASE. With pg_catalog first and no user schema, no user's function, operator or table can
  * replace one that our statements use. pg_temp is named last because it would otherwise be searched first. */
 #define SEARCH_PATH "-c search_path=pg_catalog,pg_temp"
-/* Against a server's defaults for its clients: a standby refuses every serializable query, and a timeout would cancel a checkpoint. We keep our own deadlines. */
-#define DEFAULTS "-c default_transaction_isolation=read\\ committed -c statement_timeout=0 -c idle_session_timeout=0"
 
 #define REQUIRE_AUTH_VERSION 160000 /* from here on libpq can refuse to be asked for a password in the clear */
 
@@ -84,8 +82,8 @@ static enum status hosts_check(const PQconninfoOption *options, struct error *er
 static enum status options_join(struct pg_keywords *k, const char *own, struct error *err)
 {
     const char *given = value_of(k->parsed, "options");
-    int length = snprintf(k->options, sizeof k->options, DEFAULTS " %s %s " SEARCH_PATH, given != NULL ? given : "",
-                          own != NULL ? own : "");
+    int length = snprintf(k->options, sizeof k->options, "%s %s " SEARCH_PATH, given != NULL ? given : "",
+                          own != NULL ? own : PG_OWN_OPTIONS);
 
     if (length < 0 || (size_t)length >= sizeof k->options)
         return error_set(err, STATUS_INVALID, "conninfo: `options` is longer than %d bytes", PG_CONNINFO_MAX);

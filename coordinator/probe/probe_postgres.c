@@ -46,7 +46,7 @@ struct line {
     int64_t late_us; /* since when its connection is late */
     epoch_t epoch;
     struct line *next;
-    char options[96];
+    char options[sizeof PG_OWN_OPTIONS + 96];
 };
 
 struct probe_postgres {
@@ -258,9 +258,9 @@ static void connect_begin(struct line *line)
     (void)snprintf(conninfo, sizeof conninfo,
                    "%s keepalives_idle=1 keepalives_interval=1 keepalives_count=3 tcp_user_timeout=%" PRIu32,
                    p->conninfo, timeout_ms);
-    (void)snprintf(line->options, sizeof line->options, "-c statement_timeout=%" PRIu32 "%s", timeout_ms,
-                   p->kind == POSTGRES_CANARY && !p->as_client ? " -c synchronous_commit=local -c coord.canary=on"
-                                                               : "");
+    (void)snprintf(
+        line->options, sizeof line->options, PG_OWN_OPTIONS " -c statement_timeout=%" PRIu32 "%s", timeout_ms,
+        p->kind == POSTGRES_CANARY && !p->as_client ? " -c synchronous_commit=local -c coord.canary=on" : "");
     line->reused = false;
     pg_connect_begin(line->pg, conninfo, line->options, left_ms(line), on_connected, line);
     explicit_bzero(conninfo, sizeof conninfo);

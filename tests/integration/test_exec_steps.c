@@ -335,6 +335,10 @@ static void sql_runs_a_statement_at_the_new_primary_and_compares_its_answer(void
     sql_step(login, EXPECT("2", "SELECT said FROM public.moved WHERE false"), false, "expected 2, found no row");
     sql_step(login, EXPECT("2", "SELECT null"), false, "expected 2, found null");
     sql_step(login, SQL("SELECT * FROM moved"), false, "relation \"moved\" does not exist");
+    /* The statement is the user's, and keeps the limits that the user has set. */
+    assert_true(write_is_acknowledged(&standby, "ALTER ROLE ALL SET statement_timeout = '1h'"));
+    sql_step(login, EXPECT("1h", "SHOW statement_timeout"), true, "1h as expected");
+    assert_true(write_is_acknowledged(&standby, "ALTER ROLE ALL RESET statement_timeout"));
 }
 
 /* Else each attempt would leave one more session behind, and all would commit when the lock is free. */

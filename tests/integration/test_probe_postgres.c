@@ -106,6 +106,7 @@ TEST(a_standby_that_restarts_without_its_primary_has_what_it_replayed)
     struct probe *fresh;
     uint64_t replayed;
 
+    (void)pg_server_sql(&server, "ALTER ROLE coord SET default_transaction_isolation = serializable"); /* no matter */
     pg_server_create_standby(&standby, "standby", &server);
     replayed = strtoull(pg_server_sql(&standby, "SELECT pg_last_wal_replay_lsn() - '0/0'"), NULL, 10);
     (void)pg_server_sql(&standby, "ALTER SYSTEM SET primary_conninfo = ''");
@@ -115,6 +116,7 @@ TEST(a_standby_that_restarts_without_its_primary_has_what_it_replayed)
     assert_true(replayed > 0 && look(fresh, PATIENCE_MS).view.received_lsn >= replayed);
     close_probe(fresh);
     pg_server_signal_wait(&standby, SIGINT);
+    (void)pg_server_sql(&server, "ALTER ROLE coord RESET default_transaction_isolation");
 }
 
 TEST(a_canary_without_a_table_says_nothing_about_the_server)
