@@ -57,8 +57,8 @@ const char *rnode_role_word(enum rnode_role role);
 struct rnode_leadership {
     enum rnode_role role;
     uint64_t term;
-    node_id
-        leader; /* as far as this node knows; 0: none, or silent for 2 * election_ms; own id only when role is RNODE_LEADER */
+    /* As far as this node knows. 0: none, or silent for 2 * election_ms. Its own id only when role is RNODE_LEADER. */
+    node_id leader;
 };
 
 struct rnode_timing {
