@@ -58,7 +58,7 @@ class Pair(unittest.TestCase):
 
     def command(self, **changed):
         primary = changed.get("primary", f"host={self.new.directory} port=5432 user=postgres")
-        return [REJOIN, changed.get("data", self.old.data), self.programs(changed["pg_rewind"]) if "pg_rewind" in changed else BIN, primary, self.old.dsn(), "site_a",
+        return [changed.get("script", REJOIN), changed.get("data", self.old.data), self.programs(changed["pg_rewind"]) if "pg_rewind" in changed else BIN, primary, self.old.dsn(), "site_a",
                 os.path.join(BIN, "pg_ctl"), "-D", self.old.data, "-l", self.old.log_path, "-w", "start"]
 
     def programs(self, pg_rewind):
@@ -265,7 +265,7 @@ class RejoinTest(Pair):
         done = self.rejoin(pg_rewind="echo could not find previous WAL record >&2; exit 1", environment={"PATH": f"{self.old.directory}:{os.environ['PATH']}"})
         self.assertRegex(done.stdout, "copied; it streams on timeline 2")
 
-    def test_the_new_primary_has_removed_wal_from_before_the_last_common_checkpoint(self):
+    def part_after_a_slow_checkpoint(self):
         """A checkpoint takes minutes, and the rewound server replays from where it began."""
         self.old.configure({"checkpoint_timeout": "'1h'", "wal_keep_size": "'1GB'"})
         self.old.reload()
@@ -277,8 +277,17 @@ class RejoinTest(Pair):
             self.old.sql("ALTER SYSTEM SET checkpoint_completion_target = 0")
             self.old.reload()
         self.part()
-        done = self.rejoin()
-        self.assertRegex(done.stdout, "(?m)^rewound; it streams on timeline 2")
+
+    def test_the_new_primary_has_removed_wal_from_before_the_last_common_checkpoint(self):
+        self.part_after_a_slow_checkpoint()
+        self.assertRegex(self.rejoin().stdout, "(?m)^rewound; it streams on timeline 2")
+        self.assert_whole()
+
+    def test_it_is_copied_when_no_link_can_keep_that_wal(self):
+        self.part_after_a_slow_checkpoint()
+        run_as_account("bash", "-c", 'echo "$1" >"$0" && chmod +x "$0"', f"{self.old.directory}/ln", '#!/bin/bash\n[ "$1" = -sfn ] && exec /usr/bin/ln "$@"')
+        done = self.rejoin(environment={"PATH": f"{self.old.directory}:{os.environ['PATH']}"})
+        self.assertRegex(done.stdout, "(?m)^copied; it streams on timeline 2")
         self.assert_whole()
 
     def test_the_target_of_a_restore_of_long_ago(self):

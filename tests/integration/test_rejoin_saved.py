@@ -4,7 +4,7 @@ import os
 import unittest
 
 from test_lease_guard_support import run, run_as_account
-from test_rejoin import Pair
+from test_rejoin import REJOIN, Pair
 
 
 class SavedTest(Pair):
@@ -42,7 +42,9 @@ class SavedTest(Pair):
             CREATE FUNCTION tenant.gen_random_uuid() RETURNS int RETURN tenant.attack();
             RESET ROLE; ALTER DATABASE postgres SET search_path = public, tenant, pg_catalog""")
         self.part(also=lambda: self.old.sql("INSERT INTO tenant.own VALUES (77)"))
-        done = self.rejoin()
+        script = f"{self.old.directory}/rejoin"  # that does not hide the indexes: the role alone must be enough
+        run_as_account("bash", "-c", 'grep -q relhasindex "$1" && grep -v relhasindex "$1" >"$0" && chmod +x "$0"', script, REJOIN)
+        done = self.rejoin(script=script)
         self.assertFalse(os.path.exists(made))
         self.assertEqual(done.returncode, 0, done.stdout)
         self.assertEqual(self.saved("postgres.tenant.own.*.csv"), "id\n77\n")

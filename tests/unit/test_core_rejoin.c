@@ -36,6 +36,9 @@ TEST_ON(a_witness_without_a_path_to_the_primary_does_not_hold_it_up, struct core
     assert_accepted(core_opinion(k, NODE_C, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
     assert_int_equal(core_app(k)->views[A].verdict, VERDICT_DEGRADED);
     assert_null(objection(k));
+    k->state.members[state_member_slot(&k->state, NODE_A)].heard = false; /* its opinion may be old */
+    assert_non_null(strstr(objection(k), "not seen to write"));
+    k->state.members[state_member_slot(&k->state, NODE_A)].heard = true;
     assert_accepted(core_opinion(k, NODE_A, A, OPINION_GRAY, ROLE_PRIMARY, 1u << KIND_DATABASE), k);
     assert_non_null(strstr(objection(k), "not seen to write"));
 }
