@@ -222,7 +222,7 @@ save_unarchived() {
         [[ ! -f $data/pg_wal/$name || -e $lost/unarchived/$name || (${#name} -eq 24 && ! ${name:8} < $fork) ]] || waiting+=("$name")
     done
     [ ${#waiting[@]} -gt 0 ] || return 0
-    room $((${#waiting[@]} * $(control "$data" 'Bytes per WAL segment') / 1024 + 65536)) "for ${#waiting[@]} WAL files that still wait for the archive"
+    room $((${#waiting[@]} * $(control "$data" 'Bytes per WAL segment') / 1024 + 65536)) "for ${#waiting[@]} WAL files that still wait for the archive (make room, or archive them and remove their .ready files)"
     mkdir -p "$lost/unarchived"
     for name in "${waiting[@]}"; do
         cp -a "$data/pg_wal/$name" "$begun/part"
