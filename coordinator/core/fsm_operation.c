@@ -33,6 +33,8 @@ void fsm_archive(struct state *s, struct service *svc)
         schedule_check_ended(s, svc);
         return;
     }
+    if (op->state == OPERATION_ABORTED && op->kind == OPERATION_FAILOVER && op->drill == 0 && op->from < SITES_MAX)
+        svc->views[op->from].aborted_ms = s->now_ms;
     chain_add(s, op);
     event_add(s, FACT_OPERATION_ENDED, op->service, op->to, op->id, "%s\t%" PRId64, operation_state_word(op->state),
               op->ended_ms - op->started_ms);

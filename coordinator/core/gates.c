@@ -40,23 +40,12 @@ static unsigned moving(const struct state *s, service_id but, int64_t now_ms)
     return count;
 }
 
-static int64_t pause_left_ms(const struct state *s, service_id service, const struct operation *op, int64_t now_ms)
+/* How much longer an aborted failover away from the primary holds up the next; 0 or less: not at all. */
+static int64_t abort_pause_left_ms(const struct service *svc, int64_t now_ms)
 {
-    bool pauses = op->service == service && op->from == s->services[service].primary &&
-                  op->state == OPERATION_ABORTED && op->kind == OPERATION_FAILOVER && op->drill == 0;
+    int64_t aborted_ms = svc->primary < SITES_MAX ? svc->views[svc->primary].aborted_ms : 0;
 
-    return pauses && op->ended_ms + ABORT_PAUSE_MS > now_ms ? op->ended_ms + ABORT_PAUSE_MS - now_ms : 0;
-}
-
-/* How much longer an aborted failover away from the primary holds up the next. Since then a runbook may have taken its place as the service's operation,
- * or other services' operations its place among the incidents. */
-static int64_t abort_pause_left_ms(const struct state *s, service_id service, int64_t now_ms)
-{
-    int64_t left_ms = pause_left_ms(s, service, &s->services[service].operation, now_ms);
-
-    for (unsigned i = 0; left_ms == 0 && i < INCIDENTS_MAX; i++)
-        left_ms = pause_left_ms(s, service, &s->incidents[i], now_ms);
-    return left_ms;
+    return aborted_ms != 0 ? aborted_ms + ABORT_PAUSE_MS - now_ms : 0;
 }
 
 /* Only PostgreSQL has failed there: it may be started again. */
@@ -272,7 +261,7 @@ static bool is_locked_out(const struct question *q)
 {
     const struct service *svc = q->svc;
     int64_t until_ms = svc->last_failover_ms + svc->config.timing.lockout_ms, minute = until_ms / 60000 % 1440;
-    int64_t pause_ms = abort_pause_left_ms(q->s, q->service, q->now_ms);
+    int64_t pause_ms = abort_pause_left_ms(svc, q->now_ms);
 
     if (pause_ms > 0) {
         because(q, PHRASE_JUST_ABORTED, "%" PRId64, pause_ms);

@@ -356,6 +356,10 @@ TEST_ON(who_aborts_a_failover_gets_time_before_the_next, struct core *k)
     core_begin_failover(k);
     assert_accepted(core_abort(k), k);
     assert_int_equal(core_operation(k)->state, OPERATION_ABORTED);
+    for (unsigned i = 0; i <= INCIDENTS_MAX; i++) { /* however many operations push it out of the list */
+        assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+        assert_accepted(core_abort(k), k);
+    }
     core_pass(k, 59999);
     assert_automatic_no(k, GATE_LOCKOUT, "a failover was aborted; the next may begin in 1 s");
     core_pass(k, 1);

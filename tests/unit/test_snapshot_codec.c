@@ -187,8 +187,13 @@ TEST(a_state_with_a_wrong_byte_is_refused_or_in_bounds)
 TEST(a_time_that_a_gate_computes_with_has_bounds)
 {
     struct service *svc = &f->a.services[3];
-    int64_t *times[] = { &f->a.now_ms,           &svc->paused_until_ms,     &svc->enforced_ms,
-                         &svc->last_failover_ms, &svc->views[1].verdict_ms, &svc->operation.ended_ms };
+    int64_t *times[] = { &f->a.now_ms,
+                         &svc->paused_until_ms,
+                         &svc->enforced_ms,
+                         &svc->last_failover_ms,
+                         &svc->views[1].verdict_ms,
+                         &svc->operation.ended_ms,
+                         &svc->views[1].aborted_ms };
     size_t length;
 
     for (size_t i = 0; i < sizeof times / sizeof times[0]; i++) {
