@@ -257,7 +257,7 @@ static void visit_services(struct codec *c, struct state *s)
     uint8_t count = 0;
     service_id next = 0;
 
-    for (unsigned i = 0; i < SERVICES_MAX; i++)
+    for (unsigned i = 0; i < s->service_end; i++) /* each of the others would cost a page fault */
         count = (uint8_t)(count + s->services[i].present);
     codec_count(c, &count, SERVICES_MAX);
     for (; codec_ok(c) && count > 0; next++, count--) {
