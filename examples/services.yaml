@@ -11,11 +11,11 @@ services:
     timing: { hold_down: 20s, local_grace: 20s }
     sites:
       - site: site-a
-        postgres: { host: 10.1.0.5, port: 5432, user: coord, dbname: postgres, password: postgres }
+        postgres: { host: 10.1.0.5, port: 5432, user: coord, dbname: coord, password: postgres }
         health: "http://10.1.0.5:8080/health"      # a second kind of evidence beside the database
         address: 10.1.0.5                          # what DNS answers while the service is here
       - site: site-b
-        postgres: { host: 10.2.0.5, port: 5432, user: coord, dbname: postgres, password: postgres }
+        postgres: { host: 10.2.0.5, port: 5432, user: coord, dbname: coord, password: postgres }
         health: "http://10.2.0.5:8080/health"
         address: 10.2.0.5
     takeover:                  # these steps run after the first write at the new site

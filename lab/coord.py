@@ -225,7 +225,7 @@ class CoordNode:
             lines.append(f'  - {{ id: {member.id}, node: {member.name}, site: {member.site}, address: "{member.address}:{PORT}"{witness} }}')
         if self.postgres is not None:
             lines += ["local:", "  - service: app", f"    data_dir: {self.postgres.data_dir}", f"    bin_dir: {BIN}",
-                      f'    conninfo: "{self.postgres.conninfo("coord_local", "postgres", local=True)}"',
+                      f'    conninfo: "{self.postgres.conninfo("coord_local", "coord", local=True)}"',
                       f"    guard_socket: {self.postgres.guard_socket}", f"    drill_dir: {self.directory}/drill"]
             if self.starts:
                 lines += ["    start: start-postgres"]

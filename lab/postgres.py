@@ -116,8 +116,7 @@ class PostgresSite:
         self.await_running()
         self.execute(ROLES, dbname="postgres")
         setup = shutil.copy(SETUP, self.directory)  # USER may not read the source tree
-        self.processes.run([str(BIN / "psql"), "-Xq1", "-v", "ON_ERROR_STOP=1", "-d", self.conninfo(USER, "postgres", local=True),
-                            "-f", str(setup)], user=USER)
+        self.processes.run([str(BIN / "psql"), "-Xq", "-d", self.conninfo(USER, "postgres", local=True), "-f", str(setup)], user=USER)
         self.execute("CREATE DATABASE app OWNER app", dbname="postgres")
         self.execute(TABLES)
 

@@ -382,7 +382,7 @@ class Lab:
         for name in self.databases:
             address = self.sites[name].address
             lines += [f"      - site: {name}",
-                      f"        postgres: {{ host: {address}, port: {POSTGRES_PORT}, user: coord, dbname: postgres }}",
+                      f"        postgres: {{ host: {address}, port: {POSTGRES_PORT}, user: coord }}",
                       f'        health: "http://{address}:{APPLICATION_PORT}/health"',
                       f'        requests: "http://{address}:{APPLICATION_PORT}/requests"', f"        address: {address}"]
         lines += ["    takeover:",

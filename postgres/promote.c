@@ -41,7 +41,10 @@ const char *const promote_flaw_sql =
     "  WHERE nspname = 'coord' AND relname = 'canary' AND has_schema_privilege(n.oid, 'USAGE')"
     "  AND has_table_privilege(c.oid, 'SELECT') AND has_table_privilege(c.oid, 'INSERT')"
     "  AND has_table_privilege(c.oid, 'UPDATE'))"
-    "  THEN format('%s cannot write coord.canary in database %s; see setup.sql', current_user, current_database()) END)"
+    "  THEN format('%s cannot write coord.canary in database %s; see setup.sql', current_user, current_database())"
+    " WHEN has_database_privilege('public', current_database(), 'CONNECT')"
+    "  THEN format('any client could lock the catalogs of database %s; keep clients out of it, as setup.sql does',"
+    "  current_database()) END)"
     " WHERE pg_is_in_recovery()";
 
 /* The answer to LOOK: what must be set before the promotion? */

@@ -57,7 +57,7 @@ static const struct field local_fields[] = {
           .example = "/usr/lib/postgresql/15/bin",
           .help = "The directory of this server's `postgres` program: `pg_config --bindir`."),
     FIELD(config_local, conninfo, "conninfo", TEXT, .required = true, .shape = &conninfo,
-          .example = "\"host=/run/postgresql port=5432 user=coord_local dbname=postgres\"",
+          .example = "\"host=/run/postgresql port=5432 user=coord_local dbname=coord\"",
           .help =
               "How this node reaches its own server, to promote it: `host` is the directory of its socket or a numeric "
               "address. The role needs the rights that `coord_local` has (examples/setup.sql), and no more."),

@@ -15,7 +15,7 @@ local:
   - service: app
     data_dir: /var/lib/postgresql/15/main
     bin_dir: /usr/lib/postgresql/15/bin
-    conninfo: "host=/run/postgresql port=5432 user=coord_local dbname=postgres"
+    conninfo: "host=/run/postgresql port=5432 user=coord_local dbname=coord"
     guard_socket: /run/postgresql/lease_guard.sock
     start: start-postgres
     rejoin: "host=10.2.0.5 user=replicator passfile=/var/lib/postgresql/.pgpass"

@@ -1,9 +1,12 @@
 """What clients and administrators do to a database that lives: they neither move its service nor keep it from moving."""
 from __future__ import annotations
 
+import contextlib
+import threading
 import time
 
 import psycopg2
+import psycopg2.errors
 
 from lab.postgres import CONNECTIONS_BEFORE, PostgresSite
 from tests.e2e.scenario import Stage, scenario
@@ -46,6 +49,38 @@ def a_primary_full_of_readers_is_not_replaced(stage: Stage) -> None:
     stage.lab.node("site-c").await_log("look=read_fresh reason=\"FATAL:  53300:")
     for reader in readers:
         reader.close()
+    stage.nothing_moved()
+
+
+def lock_catalog(server: PostgresSite, database: str, catalog: str, view: str) -> list:
+    """As an ordinary user. CREATE RULE asks for its lock before its rights are checked. It waits for the reader of `view`, and everybody else waits for it."""
+    reader, rule = (psycopg2.connect(server.conninfo("reader", database)) for _ in range(2))
+    reader.cursor().execute(f"SELECT FROM {view}")
+    rule.autocommit = True
+    threading.Thread(target=try_rule, args=(rule, catalog), daemon=True).start()
+    return [reader, rule]
+
+
+def try_rule(connection, catalog: str) -> None:
+    with contextlib.suppress(psycopg2.errors.InsufficientPrivilege):
+        connection.cursor().execute(f"CREATE RULE never AS ON INSERT TO {catalog} DO NOTHING")
+
+
+@scenario()
+def a_client_that_locks_catalogs_moves_nothing(stage: Stage) -> None:
+    server = stage.lab.server("site-a")
+    reader, _ = lock_catalog(server, "postgres", "pg_class", "pg_tables")
+    server.execute("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'coord'")
+    time.sleep(PATIENCE_S)
+    stage.expect(server.execute("SELECT count(*) FROM pg_locks WHERE NOT granted AND mode = 'AccessExclusiveLock'") == [(1,)],
+                 "the catalogs of the database postgres are locked")
+    stage.await_health("ok", "site-b is ready")
+    reader.close()
+    reader, _ = lock_catalog(server, "postgres", "pg_authid", "pg_roles")  # all databases share this one
+    stage.await_health("critical", "answers no new client")
+    time.sleep(PATIENCE_S)
+    reader.close()
+    stage.await_health("ok", "site-b is ready")
     stage.nothing_moved()
 
 

@@ -85,10 +85,10 @@ def a_standby_that_does_not_let_its_coordinator_in_is_not_ready(stage: Stage) ->
 def a_standby_that_its_coordinator_may_not_promote_is_not_ready(stage: Stage) -> None:
     """A planned move would stop the primary and then fail for good, since nobody can grant a right at a standby."""
     primary, standby = stage.lab.server("site-a"), stage.lab.server("site-b")
-    primary.execute("REVOKE EXECUTE ON FUNCTION pg_promote FROM coord_local", "postgres")
+    primary.execute("REVOKE EXECUTE ON FUNCTION pg_promote FROM coord_local", "coord")
     await_obstacle(stage, "site-b", "coordd lacks a right that a promotion needs")
     nobody_moves_it(stage, "or repeat the GRANTs of setup.sql")
-    primary.execute("GRANT EXECUTE ON FUNCTION pg_promote TO coord_local", "postgres")
+    primary.execute("GRANT EXECUTE ON FUNCTION pg_promote TO coord_local", "coord")
     if standby.execute("SELECT 1 FROM pg_settings WHERE name = 'allow_alter_system'"):  # since PostgreSQL 17
         with (standby.data_dir / "postgresql.conf").open("a", encoding="utf-8") as settings:
             settings.write("allow_alter_system = off\n")
@@ -196,7 +196,7 @@ def last_nights_copy_at_a_target_is_promoted_only_on_purpose(stage: Stage) -> No
     backup = target.directory / "backup"
     target.processes.run(["cp", "-a", str(target.data_dir), str(backup)], user=USER)
     target.start()
-    primary.execute("ALTER FUNCTION pg_promote RENAME TO pg_promote_gone", "postgres")
+    primary.execute("ALTER FUNCTION pg_promote RENAME TO pg_promote_gone", "coord")
     primary.await_replayed(target)
     lab.await_ready()
     c.ctl_text("promote", "site-b", "-s", "app", "--no-wait")

@@ -179,7 +179,9 @@ void bypass_guard(const char *path, bool on, epoch_t epoch)
 bool write_is_acknowledged(const struct pg_server *s, const char *sql)
 {
     char port[8];
-    const char *argv[] = { "psql", "-qXh", s->socket_dir, "-p", port, "-U", "postgres", "-c", sql, NULL };
+    const char *argv[] = {
+        "psql", "-qXh", s->socket_dir, "-p", port, "-U", "postgres", "-d", "coord", "-c", sql, NULL
+    };
 
     (void)snprintf(port, sizeof port, "%u", (unsigned)s->port);
     return pg_fixture_run(argv) == 0;

@@ -146,9 +146,9 @@ static void server_name(struct pg_server *s, const char *name)
     (void)snprintf(s->data_dir, sizeof s->data_dir, "%s/%s", pg_fixture_dir(), name);
     (void)snprintf(s->socket_dir, sizeof s->socket_dir, "%s/run-%s", pg_fixture_dir(), name);
     s->port = pg_fixture_free_port();
-    (void)snprintf(s->socket_conninfo, sizeof s->socket_conninfo, "host=%s port=%u user=coord_local dbname=postgres",
+    (void)snprintf(s->socket_conninfo, sizeof s->socket_conninfo, "host=%s port=%u user=coord_local dbname=coord",
                    s->socket_dir, (unsigned)s->port);
-    (void)snprintf(s->tcp_conninfo, sizeof s->tcp_conninfo, "host=127.0.0.1 port=%u user=coord dbname=postgres",
+    (void)snprintf(s->tcp_conninfo, sizeof s->tcp_conninfo, "host=127.0.0.1 port=%u user=coord dbname=coord",
                    (unsigned)s->port);
     run_or_fail(argv);
     if (server_count == SERVERS_MAX)
@@ -181,18 +181,18 @@ static void configure(const struct pg_server *s)
     pg_server_configure(s, settings);
 }
 
-static PGconn *connect_as_superuser(const struct pg_server *s)
+static PGconn *connect_as_superuser(const struct pg_server *s, const char *database)
 {
     char conninfo[300];
 
-    (void)snprintf(conninfo, sizeof conninfo, "host=%s port=%u user=postgres dbname=postgres connect_timeout=10",
-                   s->socket_dir, (unsigned)s->port);
+    (void)snprintf(conninfo, sizeof conninfo, "host=%s port=%u user=postgres dbname=%s connect_timeout=10",
+                   s->socket_dir, (unsigned)s->port, database);
     return PQconnectdb(conninfo);
 }
 
 static bool answers(const struct pg_server *s)
 {
-    PGconn *conn = connect_as_superuser(s);
+    PGconn *conn = connect_as_superuser(s, "postgres");
     bool ok = PQstatus(conn) == CONNECTION_OK;
 
     PQfinish(conn);
@@ -219,8 +219,7 @@ void pg_server_start(struct pg_server *s, bool wait)
 static void set_up(const struct pg_server *s)
 {
     char path[100], port[8], command[300];
-    const char *psql[] = { "psql", "-Xq1", "-v", "ON_ERROR_STOP=1", "-h", s->socket_dir, "-p", port, "-U", "postgres",
-                           "-f",   path,   NULL };
+    const char *psql[] = { "psql", "-Xq", "-h", s->socket_dir, "-p", port, "-U", "postgres", "-f", path, NULL };
 
     (void)snprintf(path, sizeof path, "%s/setup.sql", pg_fixture_dir());
     (void)snprintf(port, sizeof port, "%u", (unsigned)s->port);
@@ -319,7 +318,7 @@ void pg_server_signal_all(const struct pg_server *s, int signal_number)
 const char *pg_server_sql(const struct pg_server *s, const char *sql)
 {
     static char cell[512];
-    PGconn *conn = connect_as_superuser(s);
+    PGconn *conn = connect_as_superuser(s, "coord");
     PGresult *result = PQexec(conn, sql);
 
     if (PQresultStatus(result) != PGRES_TUPLES_OK && PQresultStatus(result) != PGRES_COMMAND_OK)

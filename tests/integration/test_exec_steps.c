@@ -68,7 +68,7 @@ static const char *login_at(const struct pg_server *server)
 {
     static char login[300];
 
-    (void)snprintf(login, sizeof login, "host=%s port=%u user=postgres dbname=postgres", server->socket_dir,
+    (void)snprintf(login, sizeof login, "host=%s port=%u user=postgres dbname=coord", server->socket_dir,
                    (unsigned)server->port);
     return login;
 }
@@ -181,7 +181,7 @@ static void a_second_promotion_from_the_same_position_makes_another_timeline(voi
     assert_detail(must_succeed(e, STEP_PROMOTE, SITE_B), "ms: timeline 3 at 0/");
     close_node(e);
     pg_server_signal_wait(&other, SIGINT);
-    (void)snprintf(source, sizeof source, "host=%s port=%u user=postgres dbname=postgres", standby.socket_dir,
+    (void)snprintf(source, sizeof source, "host=%s port=%u user=postgres dbname=coord", standby.socket_dir,
                    (unsigned)standby.port);
     (void)pg_fixture_run(rewind); /* a copy this young lacks the WAL that a real one begins at */
     assert_true(pg_fixture_said("servers diverged at WAL location"));

@@ -145,7 +145,7 @@ static bool accepts_a_write(const struct pg_server *s)
     PGresult *result;
     bool ok;
 
-    (void)snprintf(conninfo, sizeof conninfo, "host=%s port=%u user=postgres dbname=postgres", s->socket_dir,
+    (void)snprintf(conninfo, sizeof conninfo, "host=%s port=%u user=postgres dbname=coord", s->socket_dir,
                    (unsigned)s->port);
     conn = PQconnectdb(conninfo);
     result = PQexec(conn, "CREATE TABLE IF NOT EXISTS scratch (i int); INSERT INTO scratch VALUES (1)");
@@ -354,7 +354,7 @@ TEST(orphans_are_ended_before_anything_is_proven)
     PGconn *conn;
     pid_t backend;
 
-    (void)snprintf(conninfo, sizeof conninfo, "host=%s port=%u user=postgres dbname=postgres", guarded.socket_dir,
+    (void)snprintf(conninfo, sizeof conninfo, "host=%s port=%u user=postgres dbname=coord", guarded.socket_dir,
                    (unsigned)guarded.port);
     conn = PQconnectdb(conninfo);
     backend = a_backend_of(conn);

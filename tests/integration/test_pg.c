@@ -297,9 +297,9 @@ TEST(no_setting_of_a_role_or_a_database_moves_the_search_path)
     struct pg *pg = pg_create(&loop);
     char conninfo[400];
 
-    (void)pg_server_sql(&server, "ALTER DATABASE postgres SET search_path = evil, pg_catalog");
+    (void)pg_server_sql(&server, "ALTER DATABASE coord SET search_path = evil, pg_catalog");
     (void)pg_server_sql(&server, "ALTER ROLE coord SET search_path = evil, pg_catalog");
-    (void)pg_server_sql(&server, "ALTER ROLE coord IN DATABASE postgres SET search_path = evil, pg_catalog");
+    (void)pg_server_sql(&server, "ALTER ROLE coord IN DATABASE coord SET search_path = evil, pg_catalog");
     for (int i = 0; i < 2; i++) {
         (void)snprintf(conninfo, sizeof conninfo, "%s%s", server.tcp_conninfo, options[i]);
         (void)connect_to(pg, conninfo, PATIENCE_MS, STATUS_OK);
@@ -321,6 +321,11 @@ TEST(no_default_for_clients_hinders_our_statements)
                                  "ALTER ROLE coord SET idle_session_timeout = '1h'");
     (void)connect_to(pg, server.tcp_conninfo, PATIENCE_MS, STATUS_OK);
     assert_string_equal(query(pg, sql, NULL, 0, STATUS_OK).first, "read committed,0,0");
+    assert_string_equal(
+        query(pg, "SELECT count(*) FROM pg_settings WHERE name = 'transaction_timeout' AND source <> 'database'", NULL,
+              0, STATUS_OK)
+            .first,
+        "0");
     destroy_pg(pg);
 }
 

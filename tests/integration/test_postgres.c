@@ -214,7 +214,8 @@ TEST(a_role_that_cannot_see_the_receiver_severs_nothing)
 {
     char conninfo[300];
 
-    (void)pg_server_sql(&primary, "CREATE ROLE blind LOGIN IN ROLE pg_read_all_settings");
+    (void)pg_server_sql(
+        &primary, "CREATE ROLE blind LOGIN IN ROLE pg_read_all_settings; GRANT CONNECT ON DATABASE coord TO blind");
     pg_server_await(&standby, "SELECT count(*) FROM pg_roles WHERE rolname = 'blind'", "1");
     (void)snprintf(conninfo, sizeof conninfo, "%s user=blind", standby.socket_conninfo);
     (void)ends(sever_begin(with(conninfo), saved_path, ""), STATUS_REFUSED);
@@ -236,14 +237,19 @@ TEST(what_would_hang_a_failover_is_found_at_the_standby)
     assert_string_equal(flaw_of(&standby), "");
     (void)pg_server_sql(&primary, "REVOKE INSERT ON coord.canary FROM coord");
     pg_server_await(&standby, "SELECT has_table_privilege('coord', 'coord.canary', 'INSERT')", "f");
-    assert_says(flaw_of(&standby), "coord_local cannot write coord.canary in database postgres");
+    assert_says(flaw_of(&standby), "coord_local cannot write coord.canary in database coord");
     assert_string_equal(flaw_of(&primary), "");
     (void)pg_server_sql(&primary, "GRANT INSERT ON coord.canary TO coord");
-    (void)pg_server_sql(&primary, "ALTER DATABASE postgres SET default_transaction_read_only = on");
+    (void)pg_server_sql(&primary, "ALTER DATABASE coord SET default_transaction_read_only = on");
     pg_server_await(&standby, "SHOW default_transaction_read_only", "on");
     assert_says(flaw_of(&standby), "set default_transaction_read_only = off");
-    (void)pg_server_sql(&primary, "BEGIN READ WRITE; ALTER DATABASE postgres RESET ALL; COMMIT");
+    (void)pg_server_sql(&primary, "BEGIN READ WRITE; ALTER DATABASE coord RESET ALL; COMMIT");
     pg_server_await(&standby, "SHOW default_transaction_read_only", "off");
+    (void)pg_server_sql(&primary, "GRANT CONNECT ON DATABASE coord TO PUBLIC");
+    pg_server_await(&standby, "SELECT has_database_privilege('replicator', 'coord', 'CONNECT')", "t");
+    assert_says(flaw_of(&standby), "any client could lock the catalogs of database coord");
+    (void)pg_server_sql(&primary, "REVOKE CONNECT ON DATABASE coord FROM PUBLIC");
+    pg_server_await(&standby, "SELECT has_database_privilege('replicator', 'coord', 'CONNECT')", "f");
     (void)snprintf(path, sizeof path, "%s/more.conf", standby.data_dir);
     pg_server_configure(&standby, "include 'more.conf'\n");
     write_text(path, "work_mme = 8MB\n");

@@ -182,14 +182,14 @@ TEST(nothing_of_a_user_is_called)
                         "CREATE OPERATOR public./ (LEFTARG = bigint, RIGHTARG = numeric, FUNCTION = public.trap)");
     (void)pg_server_sql(&server, "CREATE FUNCTION public.pg_is_in_recovery() RETURNS boolean LANGUAGE plpgsql AS"
                                  " $$BEGIN RAISE 'called as %', current_user; END$$");
-    (void)pg_server_sql(&server, "ALTER DATABASE postgres SET search_path = public, pg_catalog");
+    (void)pg_server_sql(&server, "ALTER DATABASE coord SET search_path = public, pg_catalog");
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
         struct probe *probe = probe_of(kinds[i], server.tcp_conninfo);
 
         expect(look(probe, PATIENCE_MS), PROBE_OK);
         close_probe(probe);
     }
-    (void)pg_server_sql(&server, "ALTER DATABASE postgres RESET search_path");
+    (void)pg_server_sql(&server, "ALTER DATABASE coord RESET search_path");
 }
 
 TEST(only_a_clients_canary_waits_for_a_lost_standby)

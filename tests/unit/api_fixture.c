@@ -155,7 +155,7 @@ static void make_service(enum mode mode)
         site->port = 5432;
         text_set(site->host, sizeof site->host, "127.10.%u.1", i + 1);
         text_set(site->user, sizeof site->user, "coord");
-        text_set(site->dbname, sizeof site->dbname, "postgres");
+        text_set(site->dbname, sizeof site->dbname, "coord");
         text_set(site->publish_address, sizeof site->publish_address, "127.10.%u.1", i + 1);
     }
     config->takeover_count = 2;
