@@ -13,8 +13,11 @@ from tests.result import Result
 ONCE_ONLY = ("lease_guard", "test_raft", "cloudflare")  # never retried: a failure may be a real race, such as a wrongly acknowledged write or a name with two sites
 ON_DISK = ("test_raft", "test_kept", "coordd_disk")  # these test what a file system keeps
 OUTSIDE = ("test_fence_container",)  # compares the view from outside all namespaces with the view from inside one
-LONGEST = ("dns_plan", "rejoin", "rejoin_saved", "coordd_flood", "coordd_sigterm", "test_raft_cluster", "test_coordctl")  # started first
+LONGEST = ("dns_plan", "rejoin", "rejoin_saved", "coordd_flood", "coordd_sigterm", "test_raft_cluster", "test_coordctl",
+           "clone", "test_raft_disk", "test_raft_storage")  # started first
 TIMEOUT_S = 1800
+# The sanitizer would map new pages to clear its notes on each large block, and a state has 26 MB. This changes nothing that it checks.
+SANITIZER = "ASAN_OPTIONS=clear_shadow_mmap_threshold=100000000"
 PASSED = re.compile(r"^\[\s+OK \] ", re.MULTILINE)
 SKIPPED = re.compile(r"^\[\s+SKIPPED \] (\S+)$", re.MULTILINE)
 # The same patterns for Python's unittest, which the tests that drive a server use.
@@ -58,17 +61,17 @@ def run_kind(directory: Path, kind: str) -> Result:
     return run(directory, kind, "-L", f"^{kind}$")
 
 
-def run(directory: Path, name: str, *selection: str) -> Result:
-    """Runs the tests that ctest selects by `selection`; `name` is only for messages."""
+def run(directory: Path, name: str, *selection: str, prefix: str = "") -> Result:
+    """Runs the tests that ctest selects by `selection`; `name` is only for messages. `prefix` comes before each program's name, in the output."""
     command = ["ctest", "--test-dir", str(directory), *selection, "--show-only=json-v1"]
     tests = json.loads(subprocess.run(command, stdout=subprocess.PIPE, check=True).stdout)["tests"]
     if not tests:
         return Result(failed=[f"{name}: ctest found no tests (`{' '.join(command)}`)"])
-    return side_by_side.run(sorted(map(_program, tests), key=lambda job: job.name not in LONGEST), per_core=3)
+    return side_by_side.run(sorted((_program(test, prefix) for test in tests), key=lambda job: job.name not in LONGEST), per_core=3)
 
 
-def _program(test: dict) -> Program:
+def _program(test: dict, prefix: str) -> Program:
     name, its = test["name"], {one["name"]: one["value"] for one in test["properties"]}
     argv = ["timeout", "--verbose", "--foreground", "--signal=KILL", str(its.get("TIMEOUT", TIMEOUT_S)),
-            "env", "-C", its["WORKING_DIRECTORY"], *its.get("ENVIRONMENT", []), *test.get("command", [f"{name} (not built)"])]
-    return Program(name, name, argv, on_disk=name.startswith(ON_DISK))
+            "env", "-C", its["WORKING_DIRECTORY"], SANITIZER, *its.get("ENVIRONMENT", []), *test.get("command", [f"{name} (not built)"])]
+    return Program(name, prefix + name, argv, on_disk=name.startswith(ON_DISK))

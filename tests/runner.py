@@ -115,7 +115,9 @@ def run_programs(kind: str) -> Result:
 
 def run_integration() -> Result:
     emulators.environment()  # do this first: a test's own network cannot fetch packages
-    return run_programs("integration").plus(versions.run_short())
+    with ThreadPoolExecutor(1) as pool:  # the other versions mostly wait, for a download or a server
+        other_versions = pool.submit(versions.run_short)
+        return run_programs("integration").plus(other_versions.result())
 
 
 def run_sim(count: int) -> Result:
@@ -147,7 +149,7 @@ KINDS: dict[str, Callable[[], Result]] = {
     "fuzz": lambda: fuzzing.run(FUZZ_S).plus(run_hostile_member(FUZZ_S)),
     "fuzz-short": lambda: fuzzing.run(FUZZ_SHORT_S),
 }
-DEFAULT = ("e2e", "integration", "unit", "sim", "tidy", *(() if real_kubernetes.missing() else ("kube",)))  # e2e first: the build with the sanitizers is made beside it
+DEFAULT = ("e2e", "unit", "integration", "sim", "tidy", *(() if real_kubernetes.missing() else ("kube",)))  # e2e first: the build with the sanitizers is made beside it
 COMPUTING = ("sim", "tidy")  # these do not depend on timing, so they can run while the others wait
 
 

@@ -39,14 +39,14 @@ def run(targets: tuple[str, ...], tests: str, names: tuple[str, ...]) -> Result:
         return Result(skipped=len(versions))
     total = Result()
     for version in versions:
-        print(f"- PostgreSQL {version}", flush=True)
         pg_config = installed(version)
         if pg_config is None:
             total.failed.append(f"PostgreSQL {version}: its installation")
             continue
         built = build(SOURCE, "release", targets, directory=SOURCE / f"build/release-{version}", options=(f"-DPG_CONFIG={pg_config}",))
-        result = programs.run(built, "versions", "-R", f"^({tests})$")
+        result = programs.run(built, "versions", "-R", f"^({tests})$", prefix=f"PostgreSQL {version}: ")
         if names:
+            print(f"- PostgreSQL {version}: scenarios", flush=True)
             os.environ["PG_CONFIG"] = str(pg_config)
             result.add(side_by_side.run([scenarios.jobs("e2e", built, [name])[0] for name in names]))
             del os.environ["PG_CONFIG"]
