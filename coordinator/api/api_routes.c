@@ -32,12 +32,30 @@ static void get_why(const struct api_call *c)
     api_answer(c->x, 200, api_view_why(c->api, c->service, api_now_ms(c->api)));
 }
 
+/* Who aborted the operation, and why. NULL: nobody did, or the event is no longer kept. */
+static const struct event *abort_of(const struct state *s, const struct operation *op)
+{
+    const struct event *e;
+
+    for (uint64_t n = s->events.last_number; (e = event_get(s, n)) != NULL && e->index >= op->id; n--)
+        if (e->fact == FACT_ABORTED && e->operation == op->id)
+            return e;
+    return NULL;
+}
+
 static void get_operation(const struct api_call *c)
 {
+    const struct state *s = api_state(c->api);
     const struct operation *op = api_operation_named(c);
+    const struct event *aborted;
+    struct json_t *view;
 
-    if (op != NULL)
-        api_answer(c->x, 200, api_view_operation(api_state(c->api), op, true));
+    if (op == NULL)
+        return;
+    view = api_view_operation(s, op, true);
+    aborted = abort_of(s, op);
+    json_put_text(view, "aborted", aborted != NULL ? event_say(s, aborted, NULL, NULL).text : NULL);
+    api_answer(c->x, 200, view);
 }
 
 static const struct route {

@@ -115,6 +115,20 @@ static void say_waiting(struct following *f, const struct json_t *operation)
     ctl_by_hand(f->ctl, operation);
 }
 
+/* A promotion begins as a switchover if the primary has died a moment before. It may lose writes only when the operator asks again. */
+static void say_aborted(struct following *f, const struct json_t *operation)
+{
+    const char *aborted = json_look_text(operation, "aborted");
+
+    if (aborted == NULL || !ctl_is(operation, "state", "aborted"))
+        return;
+    say_time(f);
+    ctl_print(f->ctl, "%s\n", aborted);
+    if (ctl_is(operation, "kind", "switchover"))
+        ctl_print(f->ctl, "%s is still the primary; if it is lost: coordctl promote %s -s %s\n",
+                  ctl_word(operation, "from"), ctl_word(operation, "to"), ctl_word(operation, "service"));
+}
+
 /* 0 while it goes on, else the exit code + 1. A promotion that gives way to the next one ends as `done`, even before its first write. */
 static int look(struct following *f, const struct json_t *operation, int64_t id)
 {
@@ -126,6 +140,7 @@ static int look(struct following *f, const struct json_t *operation, int64_t id)
         say_steps(f, operation);
         say_output(f, operation);
         say_waiting(f, operation);
+        say_aborted(f, operation);
         (void)fflush(f->ctl->out);
     }
     if (!done && !ctl_is(operation, "state", "aborted"))

@@ -246,6 +246,21 @@ TEST(a_promotion_that_waits_says_for_what_and_times_out_with_4)
     assert_string_equal(json_look_text(json_look(parsed(), "operation"), "state"), "running");
 }
 
+TEST(whoever_follows_an_operation_learns_why_it_was_aborted)
+{
+    char said[4000], id[24];
+    FILE *follower;
+
+    api_fixture_begin(FIXTURE_STUCK);
+    follower = popen("exec " COORDCTL " promote site-b", "r"); /* NOLINT(cert-env33-c): no word of it is foreign */
+    assert_non_null(follower);
+    assert_int_equal(fscanf(follower, "operation %23[0-9]", id), 1);
+    assert_int_equal(run("abort", id, "--reason", "not today"), 0);
+    said[fread(said, 1, sizeof said - 1, follower)] = '\0';
+    assert_int_not_equal(pclose(follower), 0);
+    assert_says(said, ": not today\nsite-a is still the primary; if it is lost: coordctl promote site-b -s app\n");
+}
+
 TEST(a_shell_completes_the_names_that_a_node_knows)
 {
     api_fixture_begin(FIXTURE_READY);
