@@ -1,8 +1,8 @@
 /* Happy path: a look joins the queue of a line (one connection) → the line connects if needed → one query goes out for all waiting looks → the answer
  * ends them all. A look that arrives after the query went out waits for the next query, so no answer describes a time before its look.
  *
- * The first look in the queue has the earliest deadline, and each connect or query gets the time left until then. When that deadline passes, the look
- * has failed. A connection that was never established is given up, and the other looks go on over a new one. A connection that the server's host has
+ * A look has failed when its deadline passes. Each connect or query gets the time left to the newest look, and the line's timer ends the older ones
+ * meanwhile: on a long line a login takes more than what they have left. A connection that was never established is given up, and the other looks go on over a new one. A connection that the server's host has
  * accepted is "late": it is kept until the server sends anything at all. Meanwhile its looks fail at their own deadlines, and new fresh looks join its
  * queue. So a hanging server holds no more connections of one node than were open when it began to hang: one of each kept kind, and timeout / interval
  * fresh ones. */
@@ -38,10 +38,11 @@ struct line {
     struct probe_postgres *probe;
     struct pg *pg;
     struct queued_look *queue;
-    bool reused; /* the query under way uses a connection that has answered before */
-    bool plain;  /* and reads no canary */
-    bool gone;   /* it is being destroyed */
-    bool ending; /* callbacks are running: looks that they begin wait for the next step */
+    uv_timer_t timer; /* runs while a connect or query may outlast the first look */
+    bool reused;      /* the query under way uses a connection that has answered before */
+    bool plain;       /* and reads no canary */
+    bool gone;        /* it is being destroyed */
+    bool ending;      /* callbacks are running: looks that they begin wait for the next step */
     int64_t sent_us;
     int64_t late_us; /* since when its connection is late */
     epoch_t epoch;
@@ -75,6 +76,8 @@ static struct line *line_create(struct probe_postgres *p)
     line->pg = pg_create(p->loop);
     ASSERT(line->pg != NULL);
     pg_set_patient(line->pg);
+    ASSERT(uv_timer_init(p->loop, &line->timer) == 0);
+    line->timer.data = line;
     line->next = p->lines;
     p->lines = line;
     return line;
@@ -103,9 +106,9 @@ static void close_if_idle(struct probe_postgres *p)
     free(p);
 }
 
-static void on_line_closed(void *ctx)
+static void on_line_closed(uv_handle_t *timer)
 {
-    struct line *line = ctx;
+    struct line *line = timer->data;
     struct probe_postgres *p = line->probe;
     struct line **link = &p->lines;
 
@@ -118,22 +121,27 @@ static void on_line_closed(void *ctx)
     close_if_idle(p);
 }
 
+static void on_pg_closed(void *ctx)
+{
+    uv_close((uv_handle_t *)&((struct line *)ctx)->timer, on_line_closed);
+}
+
 /* An operation under way ends with STATUS_CANCELED; its callback then finds the line gone, and ends no look. */
 static void line_destroy(struct line *line)
 {
     line->gone = true;
-    pg_destroy(line->pg, on_line_closed, line);
+    pg_destroy(line->pg, on_pg_closed, line);
 }
 
-static uint32_t left_ms(const struct line *line)
+static uint32_t left_ms(const struct queued_look *look)
 {
-    return (uint32_t)clock_left_ms(line->queue->begun_us, line->queue->timeout_ms);
+    return (uint32_t)clock_left_ms(look->begun_us, look->timeout_ms);
 }
 
 /* libuv's timers count whole milliseconds and may be early by one. */
 static bool is_expired(const struct queued_look *look)
 {
-    return clock_left_ms(look->begun_us, look->timeout_ms) <= TIMER_STEP_MS;
+    return left_ms(look) <= TIMER_STEP_MS;
 }
 
 /* look_find() gives the first look in the queue that matches, or NULL. It reads the queue anew each time, since a callback may change it. */
@@ -159,6 +167,35 @@ static void looks_end(struct line *line, enum which which, struct probe_result *
     line->ending = false;
 }
 
+static void looks_expire(struct line *line)
+{
+    struct probe_result r = { .outcome = PROBE_FAILED, .view.reached = pg_was_reached(line->pg) };
+
+    (void)snprintf(r.detail, sizeof r.detail, "no answer in time");
+    looks_end(line, EXPIRED, &r);
+}
+
+static void on_deadline(uv_timer_t *timer)
+{
+    struct line *line = timer->data;
+
+    looks_expire(line);
+    if (!line->gone && line->queue != NULL)
+        ASSERT(uv_timer_start(timer, on_deadline, left_ms(line->queue), 0) == 0);
+}
+
+/* For a connect or query that begins now: gives the longest time that a waiting look has left, and has the timer end the others. */
+static uint32_t allow_ms(struct line *line)
+{
+    uint32_t longest_ms = left_ms(line->queue);
+
+    for (const struct queued_look *look = line->queue->after; look != NULL; look = look->after)
+        longest_ms = left_ms(look) > longest_ms ? left_ms(look) : longest_ms;
+    if (line->queue->after != NULL)
+        ASSERT(uv_timer_start(&line->timer, on_deadline, left_ms(line->queue), 0) == 0);
+    return longest_ms;
+}
+
 /* The connection or the query failed. */
 static void line_failed(struct line *line, const char *sqlstate, const struct error *err)
 {
@@ -175,7 +212,7 @@ static void line_failed(struct line *line, const char *sqlstate, const struct er
     } else {
         r.outcome = postgres_answer_error(err, sqlstate, &r.view);
         if (r.view.no_canary)
-            (void)snprintf(r.detail, sizeof r.detail, "%.70s: run setup.sql in its database", err->text);
+            (void)snprintf(r.detail, sizeof r.detail, "%.70s: dbname must be setup.sql's database", err->text);
         looks_end(line, pg_is_open(line->pg) ? ASKED : ANY, &r);
     }
     line_step(line);
@@ -234,7 +271,7 @@ static void ask(struct line *line)
                    canary        ? postgres_canary_sql
                    : line->plain ? postgres_read_plain_sql
                                  : postgres_read_sql,
-                   params, canary ? 3 : 1, left_ms(line), on_answer, line);
+                   params, canary ? 3 : 1, allow_ms(line), on_answer, line);
 }
 
 static void on_connected(void *ctx, const char *sqlstate, const struct error *err)
@@ -262,7 +299,7 @@ static void connect_begin(struct line *line)
         line->options, sizeof line->options, PG_OWN_OPTIONS " -c statement_timeout=%" PRIu32 "%s", timeout_ms,
         p->kind == POSTGRES_CANARY && !p->as_client ? " -c synchronous_commit=local -c coord.canary=on" : "");
     line->reused = false;
-    pg_connect_begin(line->pg, conninfo, line->options, left_ms(line), on_connected, line);
+    pg_connect_begin(line->pg, conninfo, line->options, allow_ms(line), on_connected, line);
     explicit_bzero(conninfo, sizeof conninfo);
 }
 
@@ -283,11 +320,13 @@ static void await(struct line *line)
 {
     uint32_t late_ms = (uint32_t)clock_left_ms(line->late_us, LATE_MS);
 
-    pg_await_begin(line->pg, line->queue != NULL && left_ms(line) < late_ms ? left_ms(line) : late_ms, on_spoke, line);
+    pg_await_begin(line->pg, line->queue != NULL && left_ms(line->queue) < late_ms ? left_ms(line->queue) : late_ms,
+                   on_spoke, line);
 }
 
 static void line_step(struct line *line)
 {
+    (void)uv_timer_stop(&line->timer);
     if (line->gone)
         return; /* on_line_closed continues */
     if (line->queue == NULL) {
@@ -298,10 +337,7 @@ static void line_step(struct line *line)
         return;
     }
     if (is_expired(line->queue)) {
-        struct probe_result r = { .outcome = PROBE_FAILED, .view.reached = pg_was_reached(line->pg) };
-
-        (void)snprintf(r.detail, sizeof r.detail, "no answer in time");
-        looks_end(line, EXPIRED, &r);
+        looks_expire(line);
         line_step(line);
     } else if (is_late(line)) {
         await(line);

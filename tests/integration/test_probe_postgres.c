@@ -415,6 +415,33 @@ TEST(a_server_that_hangs_is_left_alone)
     }
 }
 
+/* On a long line a login takes more than the time between two looks. Each look that was given up used to take the login with it. */
+TEST(looks_recover_from_a_stall_though_a_login_takes_longer_than_their_interval)
+{
+    enum { INTERVAL_MS = 250, TIMEOUT_MS = 2500, STALLED = 12, LOOKS = 100 };
+    struct probe *probe = probe_of(POSTGRES_READ, server.tcp_conninfo);
+    struct seen seen[LOOKS] = { { .ended = false } };
+    bool recovered = false;
+
+    expect(look(probe, PATIENCE_MS), PROBE_OK);
+    (void)pg_server_sql(&server, "ALTER SYSTEM SET pre_auth_delay = 1");
+    (void)pg_server_sql(&server, "SELECT pg_reload_conf()");
+    pg_server_signal_all(&server, SIGSTOP);
+    for (int n = 0; n < LOOKS && !recovered; n++) {
+        if (n == STALLED)
+            pg_server_signal_all(&server, SIGCONT);
+        probe->begin(probe, TIMEOUT_MS, EPOCH, on_look, &seen[n]);
+        pause_ms(INTERVAL_MS);
+        for (int i = 0; i <= n; i++)
+            recovered = recovered || (seen[i].ended && seen[i].outcome == PROBE_OK);
+    }
+    close_probe(probe);
+    (void)pg_server_sql(&server, "ALTER SYSTEM RESET pre_auth_delay");
+    (void)pg_server_sql(&server, "SELECT pg_reload_conf()");
+    expect(seen[0], PROBE_FAILED);
+    assert_true(recovered);
+}
+
 TEST(hanging_looks_delay_nothing)
 {
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
