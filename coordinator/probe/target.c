@@ -36,6 +36,7 @@ struct target {
     struct probe *probes[LOOK_COUNT]; /* NULL: this look is not made */
     int64_t fresh_us;                 /* when the last look on a new connection began */
     bool read_well;                   /* the last fresh read got a good answer */
+    bool unreached;                   /* the last fresh read at this address got no connection */
     bool read_nothing;                /* the last fresh read told nothing */
     bool read_no_canary;              /* the last read on the kept connection could not use the canary table */
     bool wrote_nothing;               /* the last canary told nothing, and not for want of a lease */
@@ -291,6 +292,7 @@ static void on_look(void *ctx, const struct probe_result *result)
     } /* else the site is no longer primary, and no later look would correct this one */
     if (looking.look == LOOK_READ_FRESH) {
         t->read_well = ok;
+        t->unreached = result->outcome == PROBE_FAILED && !result->view.reached;
         t->read_nothing = result->outcome == PROBE_NEUTRAL;
         path_look(t, result, &svc->config.timing);
     }
@@ -325,15 +327,18 @@ static void look(struct target *t, enum look look, const struct state *s)
 
 /* --- where to look, and with which login --- */
 
-/* The addresses of a name come in changing order: the address in use is kept while it is among them. */
+/* The addresses of a name come in changing order: the address in use is kept while it is among them. If nothing is reached there, the next one gets its
+ * turn, as with the server's clients. That ends the looks under way, so it waits until the opinion no longer needs them. */
 static void choose_address(const struct target *t, const struct resolve_result *result, char *out)
 {
+    size_t chosen = 0;
+
     for (size_t i = 0; i < result->address_count; i++) {
         (void)address_text(&result->addresses[i], false, out, ADDRESS_TEXT_MAX);
         if (text_equal(out, t->address))
-            return;
+            chosen = t->unreached && t->reported.word == OPINION_FAILED ? (i + 1) % result->address_count : i;
     }
-    (void)address_text(&result->addresses[0], false, out, ADDRESS_TEXT_MAX);
+    (void)address_text(&result->addresses[chosen], false, out, ADDRESS_TEXT_MAX);
 }
 
 static struct probe *probe_create(const struct target *t, enum look look)
@@ -377,6 +382,7 @@ static void locate(struct target *t, const struct resolve_result *result)
                       site_name(t), address, t->address);
         (void)text_copy(t->address, sizeof t->address, address);
         (void)text_copy(t->conninfo, sizeof t->conninfo, conninfo);
+        t->unreached = false;
         probes_close(t);
         probes_create(t);
     }
@@ -518,7 +524,7 @@ const char *target_blind(const struct target *t)
         return t->said[LOOK_READ_FRESH];
     if (t->read_no_canary)
         return "the table coord.canary is missing or closed to its role, so neither commits nor lag are tested: "
-               "correct dbname and user in the services file, or run setup.sql in that database";
+               "correct dbname and user in the services file, or repeat the end of setup.sql at the primary";
     return t->wrote_nothing ? t->said[LOOK_CANARY] : NULL;
 }
 

@@ -1,6 +1,8 @@
 /* When looks are made, which ones, and what a change of the configuration or of the primary does to them. */
 #include "prober_fixture.h"
 
+#include <sched.h>
+#include <sys/mount.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -393,6 +395,40 @@ TEST(a_name_without_an_address_is_logged_once_and_nothing_is_learned)
     assert_int_equal(w->fake_count, LOOK_COUNT); /* the other site's */
     assert_int_equal(opinion_of(1).word, OPINION_UNKNOWN);
     assert_non_null(strstr(prober_blind(w->prober, 0, 1), "nowhere.invalid"));
+}
+
+static char first_address[64];
+
+static bool another_address_is_tried(void)
+{
+    struct fake *fresh = NULL;
+
+    for (unsigned i = 0; i < w->fake_count; i++)
+        if (!w->fakes[i].closed && strstr(w->fakes[i].conninfo, "host='two.test'") != NULL) {
+            answer(&w->fakes[i], PROBE_FAILED, NULL);
+            fresh = &w->fakes[i];
+        }
+    if (fresh != NULL && first_address[0] == '\0')
+        text_set(first_address, sizeof first_address, "%s", fresh->address);
+    return fresh != NULL && !text_equal(fresh->address, first_address);
+}
+
+/* PostgreSQL may listen at only one of them, and its clients try them all. */
+TEST(every_address_of_a_name_gets_its_turn_while_nothing_answers)
+{
+    char hosts[] = "/tmp/test-prober-XXXXXX";
+
+    if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0)
+        skip(); /* it needs an /etc/hosts of its own, and so root */
+    assert_int_equal(close(mkstemp(hosts)), 0);
+    write_text(hosts, "192.0.2.1 two.test\n2001:db8::1 two.test\n");
+    assert_int_equal(mount(hosts, "/etc/hosts", NULL, MS_BIND, NULL), 0);
+    assert_int_equal(unlink(hosts), 0);
+    service_add();
+    text_set(site(0)->host, sizeof site(0)->host, "two.test");
+    apply_config();
+    run_until(another_address_is_tried, "a look at the other address");
+    assert_int_equal(umount("/etc/hosts"), 0);
 }
 
 TEST(a_close_while_a_name_is_resolved_waits_for_it)
