@@ -376,6 +376,8 @@ void fsm_promote(struct state *s, const struct command *c, struct outcome *o)
     plan_promoted(s, op);
     if (op->kind == OPERATION_FAILOVER && op->drill == 0) /* a drill must not lock a real failover out */
         svc->last_failover_ms = op->started_ms;
+    if (op->kind == OPERATION_SWITCHOVER && op->from < SITES_MAX)
+        svc->views[op->from].switched_ms = s->now_ms;
     if (op->kind != OPERATION_SWITCHOVER && op->drill == 0)
         svc->schedule.failover_ms = s->now_ms;
     o->value = op->new_epoch;

@@ -75,8 +75,8 @@ static uint64_t view_opinions(const struct site_view *v)
 static bool view_is_set(const struct site_view *v)
 {
     return v->executor != 0 || v->executor_index != 0 || v->verdict != VERDICT_UNKNOWN || v->evidence != 0 ||
-           v->verdict_ms != 0 || v->unreceived_ms != 0 || v->aborted_ms != 0 || v->rejoin_until_ms != 0 || v->behind ||
-           v->left_behind || v->unseen_version != 0 || view_opinions(v) != 0;
+           v->verdict_ms != 0 || v->unreceived_ms != 0 || v->aborted_ms != 0 || v->switched_ms != 0 ||
+           v->rejoin_until_ms != 0 || v->behind || v->left_behind || v->unseen_version != 0 || view_opinions(v) != 0;
 }
 
 static void visit_view(struct codec *c, struct site_view *v)
@@ -94,6 +94,7 @@ static void visit_view(struct codec *c, struct site_view *v)
     visit_time(c, &v->verdict_ms);
     visit_time(c, &v->unreceived_ms);
     visit_time(c, &v->aborted_ms);
+    visit_time(c, &v->switched_ms);
     codec_bool(c, &v->behind);
     codec_bool(c, &v->left_behind);
     codec_i64(c, &v->rejoin_until_ms);

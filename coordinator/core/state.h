@@ -55,6 +55,7 @@ struct site_view {
     int64_t verdict_ms;      /* since when; a change among down, failed and gray does not reset it */
     int64_t unreceived_ms;   /* since when the site's node has not reported receiving WAL; 0: it does */
     int64_t aborted_ms;      /* when the last automatic failover away from this site was aborted; 0: none was */
+    int64_t switched_ms;     /* the point of no return of the last switchover away from this site; 0: none was */
     int64_t rejoin_until_ms; /* an operator's order to rejoin is valid until then */
     /* The configuration version that changed host or port, until some node gets an answer there; then 0. */
     uint64_t unseen_version;

@@ -42,21 +42,11 @@ bool switchover_ends_server(const struct service *svc, site_id site)
            (op->state == OPERATION_RUNNING || op->state == OPERATION_PROMOTED || op->state == OPERATION_DONE);
 }
 
-/* `op` is a switchover away from `site`, and the server there has received nothing since. So it is stopped because of that switchover. */
-static bool left_ended(const struct site_view *view, const struct operation *op, site_id site)
-{
-    return op->kind == OPERATION_SWITCHOVER && op->from == site && op->promoted_ms != 0 && view->unreceived_ms != 0 &&
-           view->unreceived_ms <= op->promoted_ms;
-}
-
 bool switchover_ended_server(const struct state *s, service_id service, site_id site)
 {
-    const struct service *svc = &s->services[service];
-    bool ended = left_ended(&svc->views[site], &svc->operation, site);
+    const struct site_view *view = &s->services[service].views[site];
 
-    for (unsigned i = 0; i < INCIDENTS_MAX && !ended; i++)
-        ended = s->incidents[i].service == service && left_ended(&svc->views[site], &s->incidents[i], site);
-    return ended;
+    return view->unreceived_ms != 0 && view->unreceived_ms <= view->switched_ms;
 }
 
 bool switchover_returns_server(const struct state *s, service_id service, site_id site)

@@ -141,7 +141,7 @@ static void full_service(struct service *svc)
         svc->views[i].verdict = VERDICT_DOWN;
         svc->views[i].evidence = KINDS_ALL;
         svc->views[i].unreceived_ms = INT64_MAX / 2;
-        svc->views[i].aborted_ms = INT64_MAX / 2;
+        svc->views[i].aborted_ms = svc->views[i].switched_ms = INT64_MAX / 2;
         svc->views[i].behind = true;
         svc->views[i].rejoin_until_ms = INT64_MAX;
         svc->views[i].unseen_version = UINT64_MAX;

@@ -229,8 +229,8 @@ TEST_ON(its_server_follows_also_when_something_else_begins_first, struct core *k
     assert_accepted(core_promote(k, B), k);
     assert_accepted(core_opinion(k, NODE_A, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
     assert_int_equal(rejoin_scope(&k->state, APP, A, 0), REJOIN_ENDED);
-    k->state.incidents[k->state.incident_count++] = *op;
     *op = (struct operation){
+        /* and other services' operations have pushed the switchover out of the incidents */
         .id = op->id + 1, .kind = OPERATION_TAKEOVER, .state = OPERATION_PROMOTED, .service = APP, .from = B, .to = B
     };
     assert_int_equal(rejoin_scope(&k->state, APP, A, 0), REJOIN_ENDED);
@@ -300,8 +300,6 @@ TEST_ON(only_the_server_that_it_has_shut_down_counts_as_ended, struct core *k)
     assert_true(switchover_ends_server(core_app(k), A));
     assert_true(switchover_ended_server(&k->state, APP, A));
     assert_false(switchover_ended_server(&k->state, APP, C));
-    k->state.services[APP + 1].views[A] = core_app(k)->views[A];
-    assert_false(switchover_ended_server(&k->state, APP + 1, A));
     assert_accepted(core_ready(k, A, false), k); /* it runs as a standby */
     assert_int_equal(rejoin_scope(&k->state, APP, A, 0), REJOIN_OLD_PRIMARY);
     assert_accepted(core_ready(k, A, true), k);
