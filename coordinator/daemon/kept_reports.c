@@ -179,18 +179,29 @@ static bool is_due(const struct kept_reports *k, const struct state *s, operatio
     return ended_ms != 0 && s->now_ms - ended_ms >= KEPT_REPORT_AFTER_MS && !is_there(k, id);
 }
 
-/* When many services move at once, the incidents forget the first operations before their reports are due. Each service still has its last one. A report
- * that has made room for later ones is not written again. 0: none. */
+static bool is_pushed_out(const struct state *s, int64_t ended_ms)
+{
+    return s->incident_count > INCIDENTS_MAX && ended_ms <= s->incidents[s->incident_count % INCIDENTS_MAX].ended_ms;
+}
+
+/* Its report may have made room for later ones, and must not be written again. An operation of a drill goes by the drill's number, which is lower. */
+static bool is_too_old(const struct kept_reports *k, const struct state *s, operation_id id, int64_t ended_ms)
+{
+    return k->count == KEPT_REPORTS_MAX && id <= k->ids[0] && is_pushed_out(s, ended_ms);
+}
+
+/* When many services move at once, the incidents may forget operations faster than their reports are written. Each service still has its last one.
+ * 0: none. */
 static operation_id oldest_pushed_out(const struct kept_reports *k, const struct state *s)
 {
-    operation_id due = 0, after = k->count == KEPT_REPORTS_MAX ? k->ids[0] : 0;
+    operation_id due = 0;
 
-    for (unsigned i = 0; s->incident_count > INCIDENTS_MAX && i < s->service_end; i++) {
+    for (unsigned i = 0; i < s->service_end; i++) {
         const struct operation *op = &s->services[i].operation;
 
-        if (op->id > after && (due == 0 || op->id < due) &&
-            op->ended_ms <= s->incidents[s->incident_count % INCIDENTS_MAX].ended_ms &&
-            drill_part_of(op->runbook) != PART_CHECK && is_due(k, s, op->id, op->ended_ms))
+        if ((due == 0 || op->id < due) && op->ended_ms != 0 && is_pushed_out(s, op->ended_ms) &&
+            drill_part_of(op->runbook) != PART_CHECK &&
+            !is_too_old(k, s, op->drill != 0 ? op->drill : op->id, op->ended_ms) && !is_there(k, op->id))
             due = op->id;
     }
     return due;
@@ -202,15 +213,18 @@ static operation_id next_due(const struct kept_reports *k, const struct state *s
     uint32_t kept = s->incident_count < INCIDENTS_MAX ? s->incident_count : INCIDENTS_MAX;
     operation_id due = oldest_pushed_out(k, s);
 
-    if (due != 0)
-        return due;
-    for (uint32_t back = kept; back > 0; back--) {
+    for (uint32_t back = kept; due == 0 && back > 0; back--) {
         const struct operation *op = &s->incidents[(s->incident_count - back) % INCIDENTS_MAX];
-        const struct drill *d = &s->services[op->service].drill;
 
-        if (is_due(k, s, op->id, op->ended_ms))
-            return op->id;
-        if (op->drill != 0 && op->drill == d->id && !d->owes_teardown && is_due(k, s, d->id, d->ended_ms))
+        /* An early report lacks what happens later, but is better than none. */
+        if (back > INCIDENTS_MAX / 2 ? !is_there(k, op->id) : is_due(k, s, op->id, op->ended_ms))
+            due = op->id;
+    }
+    for (unsigned i = 0; due == 0 && i < s->service_end; i++) {
+        const struct drill *d = &s->services[i].drill;
+
+        if (s->services[i].present && !d->owes_teardown && !is_too_old(k, s, d->id, d->ended_ms) &&
+            is_due(k, s, d->id, d->ended_ms))
             due = d->id;
     }
     return due;

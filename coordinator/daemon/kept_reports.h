@@ -1,5 +1,6 @@
 /* Signed reports of operations and drills, kept on disk beside the log: the log forgets events soon, and auditors come once a year. A report is written
- * KEPT_REPORT_AFTER_MS after the operation or drill has ended, when clients have followed and the old primary may be back. Each holds the SHA-256 of the previous
+ * KEPT_REPORT_AFTER_MS after the operation or drill has ended, when clients have followed and the old primary may be back; sooner, if the incidents are
+ * about to forget the operation. Each holds the SHA-256 of the previous
  * one, so changing, swapping or removing one breaks the chain. If the disk fails here, the node goes on, and tries again after KEPT_REPORT_RETRY_MS. */
 #ifndef COORD_DAEMON_KEPT_REPORTS_H
 #define COORD_DAEMON_KEPT_REPORTS_H

@@ -177,6 +177,36 @@ TEST_ON(the_loss_of_a_site_with_many_services_leaves_a_report_of_each, struct pl
     assert_int_equal(p->made, KEPT_REPORTS_MAX + 2); /* those that made room are not written again */
 }
 
+/* The service no longer has such an operation either, if on_leave has run since. */
+TEST_ON(a_report_is_kept_early_before_the_incidents_forget_its_operation, struct place *p)
+{
+    for (operation_id id = 1; id <= 2 * INCIDENTS_MAX; id++) {
+        end_operation(p, id);
+        live(p, 1);
+    }
+    assert_string_equal(kept(p, 2 * INCIDENTS_MAX), "");
+    live(p, KEPT_REPORT_AFTER_MS);
+    assert_int_equal(p->made, 2 * INCIDENTS_MAX);
+}
+
+TEST_ON(a_drill_is_kept_once_though_the_incidents_have_forgotten_its_operations, struct place *p)
+{
+    struct service *svc = core_app(p->at.core);
+
+    svc->drill = (struct drill){ .id = 1, .phase = DRILL_PASSED, .ended_ms = p->at.core->state.now_ms };
+    svc->operation = (struct operation){ .id = 2, .drill = 1, .ended_ms = svc->drill.ended_ms };
+    for (operation_id id = 3; id <= INCIDENTS_MAX + 3; id++)
+        end_operation(p, id);
+    live(p, KEPT_REPORT_AFTER_MS);
+    live(p, 1);
+    assert_string_not_equal(kept(p, 1), "");
+    for (operation_id id = INCIDENTS_MAX + 4; id <= KEPT_REPORTS_MAX + INCIDENTS_MAX + 10; id++)
+        end_operations(p, id, id);
+    assert_string_equal(kept(p, 1), "");
+    assert_string_equal(kept(p, 2), "");
+    assert_int_equal(p->made, KEPT_REPORTS_MAX + INCIDENTS_MAX + 9); /* 3 was never seen */
+}
+
 TEST_ON(what_fails_is_tried_again_a_minute_later, struct place *p)
 {
     p->unable = true;
