@@ -4,6 +4,8 @@
 
 #include "base/text.h"
 
+#define STEP_MS 1000 /* a wall clock that gains or loses more between two beats was set; less is drift */
+
 void clocks_heard(struct clocks *c, const struct state *s, node_id node, int64_t ahead_ms)
 {
     int slot = state_member_slot(s, node);
@@ -12,6 +14,16 @@ void clocks_heard(struct clocks *c, const struct state *s, node_id node, int64_t
         return;
     c->of[slot] = node;
     c->ahead_ms[slot] = ahead_ms;
+}
+
+void clocks_own(struct clocks *c, const struct state *s, node_id self, int64_t wall_ms, int64_t monotonic_ms)
+{
+    int64_t step_ms = c->own_ms != 0 ? wall_ms - monotonic_ms - c->own_ms : 0;
+
+    for (unsigned i = 0; (step_ms > STEP_MS || step_ms < -STEP_MS) && i < NODES_MAX; i++)
+        c->ahead_ms[i] -= step_ms;
+    c->own_ms = wall_ms - monotonic_ms;
+    clocks_heard(c, s, self, 0);
 }
 
 static bool known(const struct clocks *c, const struct state *s, unsigned slot)

@@ -12,9 +12,12 @@
 struct clocks { /* by member slot */
     node_id of[NODES_MAX];
     int64_t ahead_ms[NODES_MAX]; /* how far it is ahead of this node's clock */
+    int64_t own_ms;              /* this node's wall clock less its monotonic one; 0: not read yet */
 };
 
-/* Records a node's clock; this node passes 0 for itself. The last value of a silent node is kept. */
+/* Records this node's clock. If it has been set since the last call, the other clocks are no longer as far ahead of it as they were. */
+void clocks_own(struct clocks *c, const struct state *s, node_id self, int64_t wall_ms, int64_t monotonic_ms);
+/* Records another node's clock. The last value of a silent node is kept. */
 void clocks_heard(struct clocks *c, const struct state *s, node_id node, int64_t ahead_ms);
 /* How far the median clock is ahead of this node's; 0 while no other clock is known. */
 int64_t clocks_middle_ms(const struct clocks *c, const struct state *s);

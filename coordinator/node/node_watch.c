@@ -113,9 +113,21 @@ static void announce_start(struct node *n)
 
 /* --- beats --- */
 
+/* Gives this node's wall clock. */
+static int64_t read_own_clock(const struct node *n, struct clocks *clocks)
+{
+    int64_t wall_ms = n->ports.wall_ms(n->ports.ctx);
+
+    clocks_own(clocks, n->state, n->config.self, wall_ms, node_now_us(n) / 1000);
+    return wall_ms;
+}
+
 int64_t node_wall_ms(const struct node *n)
 {
-    return n->ports.wall_ms(n->ports.ctx) + clocks_middle_ms(&n->clocks, n->state);
+    struct clocks clocks = n->clocks; /* the own clock may have been set since the last beat */
+    int64_t wall_ms = read_own_clock(n, &clocks);
+
+    return wall_ms + clocks_middle_ms(&clocks, n->state);
 }
 
 static void send_beats(struct node *n)
@@ -154,14 +166,14 @@ void node_hear_beat(struct node *n, node_id from, const uint8_t *bytes, size_t l
     if (!reader_ok(&r) || wall_ms < 0 || wall_ms > AT_MS_MAX)
         return;
     leader_heard(&n->leader, n->state, from, warm);
-    clocks_heard(&n->clocks, n->state, from, wall_ms - n->ports.wall_ms(n->ports.ctx));
+    clocks_heard(&n->clocks, n->state, from, wall_ms - read_own_clock(n, &n->clocks));
 }
 
 void node_beat(struct node *n)
 {
     if (n->closing)
         return;
-    clocks_heard(&n->clocks, n->state, n->config.self, 0);
+    (void)read_own_clock(n, &n->clocks);
     leader_clocks(&n->leader, clocks_off(&n->clocks, n->state));
     send_beats(n);
     announce_start(n);

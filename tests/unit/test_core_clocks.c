@@ -37,6 +37,21 @@ TEST_ON(this_nodes_own_clock_may_be_the_wrong_one, struct core *k)
     assert_non_null(strstr(text, "a1's clock is 3600 s behind the others"));
 }
 
+TEST_ON(the_clock_of_a_silent_node_does_not_follow_when_the_own_one_is_set, struct core *k)
+{
+    struct clocks c = { 0 };
+
+    clocks_own(&c, &k->state, NODE_A, 9 * HOUR_MS, 1000);
+    clocks_heard(&c, &k->state, NODE_B, 0);
+    clocks_heard(&c, &k->state, NODE_C, 0);
+    clocks_own(&c, &k->state, NODE_A, 9 * HOUR_MS + 1010, 2000); /* drift */
+    assert_int_equal(clocks_middle_ms(&c, &k->state), 0);
+    clocks_own(&c, &k->state, NODE_A, 10 * HOUR_MS + 2010, 3000);
+    assert_int_equal(clocks_middle_ms(&c, &k->state), -HOUR_MS);
+    clocks_heard(&c, &k->state, NODE_B, -HOUR_MS);
+    assert_int_equal(clocks_off(&c, &k->state), 1u << state_member_slot(&k->state, NODE_A));
+}
+
 TEST_ON(a_node_that_was_removed_has_no_clock, struct core *k)
 {
     struct clocks c = { 0 };
