@@ -1,6 +1,7 @@
 -- Once, on the primary, as a superuser:
 --     runuser -u postgres -- psql -X -f - < setup.sql
--- It stops at the first error. If a role or a database `coord` exists already, somebody else made it: look at it, and drop it.
+-- It stops at the first error. If a role or a database `coord` existed before, somebody else made it: look at it. To begin anew while coord is not in use:
+--     DROP DATABASE IF EXISTS coord; DROP OWNED BY coord, coord_local; DROP ROLE coord, coord_local;
 \set ON_ERROR_STOP on
 
 BEGIN;

@@ -42,13 +42,14 @@ number() { echo $((16#${1%/*} * 4294967296 + 16#${1#*/})); } # of a WAL position
 # --- the new primary ---
 
 ask_primary() {
-    local directory=$data own
+    local directory=$data own recovers
     [ -d "$data" ] || directory=$written
     [ -d "$directory" ] || fail "there is no directory $data"
     read -r system timeline _ <<<"$(by_replication IDENTIFY_SYSTEM)" || true
     [ -n "${timeline:-}" ] || fail "the new primary does not answer a replication connection"
     [ "$system" = "$(control "$directory" 'Database system identifier')" ] || fail "the new primary holds another database than $directory"
-    [ "$(at_primary 'SELECT pg_is_in_recovery()')" = f ] || fail "the server that should be the new primary is a standby"
+    recovers=$(at_primary 'SELECT pg_is_in_recovery()') || fail "the new primary does not answer in its database postgres"
+    [ "$recovers" = f ] || fail "the server that should be the new primary is a standby"
     # A recovery of the cluster, or a promotion by hand, may have left the log without the last failover.
     own=$(control "$directory" "\(Latest checkpoint's TimeLineID\|Min recovery ending loc's timeline\)" | sort -n | tail -1)
     [ "$own" -le "$timeline" ] ||

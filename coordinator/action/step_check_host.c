@@ -4,7 +4,7 @@
 
 static const char question[] =
     "SELECT CASE WHEN NOT " PROMOTE_RIGHTS_SQL " THEN 'the role of this node may not promote: "
-    "correct user and dbname in conninfo, or run setup.sql at the primary' "
+    "correct user and dbname in conninfo, or repeat the GRANTs of setup.sql at the primary' "
     "WHEN current_setting('wal_log_hints') = 'off' AND current_setting('data_checksums') = 'off' "
     "THEN 'the server could not be rewound after a failover: set wal_log_hints = on, and restart it' "
     "WHEN current_setting('full_page_writes') = 'off' "

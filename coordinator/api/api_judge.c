@@ -309,7 +309,8 @@ static void judge_logins(const struct state *s, const struct service *svc, struc
     api_say(out, API_CRITICAL,
             "primary %s answers no new client; open sessions still write, so the service is not moved",
             state_site_name(s, svc->primary));
-    api_way_out(out, "check whether the primary's postmaster is stopped or overloaded; after a kill -9, coord restarts "
+    api_way_out(out, "check whether logins wait for a lock (ps shows `waiting`), or the primary's postmaster is "
+                     "stopped or overloaded; after a kill -9, coord restarts "
                      "PostgreSQL or fails over");
 }
 

@@ -96,7 +96,7 @@ def a_standby_that_its_coordinator_may_not_promote_is_not_ready(stage: Stage) ->
         await_obstacle(stage, "site-b", "a promotion needs ALTER SYSTEM")
     else:
         stage.lab.await_ready()
-    primary.execute("REVOKE coord FROM coord_local; GRANT CONNECT ON DATABASE postgres TO coord; REVOKE CONNECT ON DATABASE postgres FROM PUBLIC")
+    primary.execute("REVOKE coord FROM coord_local")
     await_obstacle(stage, "site-b", "PostgreSQL does not let coordd in")
 
 
