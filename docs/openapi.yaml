@@ -811,6 +811,8 @@ components:
           type: string
           enum: [ proposed, preparing, running, promoted, undoing, working, done, aborted ]
           description: "preparing: a switchover, while the old primary takes writes; running: can still be undone; promoted: past the point of no return; undoing: aborted, what was severed is reconnected; working: a runbook"
+        gave_way: { type: boolean, description: "it is `done` only because another move began; its open steps were skipped" }
+        aborted: { type: [ string, "null" ], description: "only at /v1/operations/{id}: who aborted it and why, while that event is kept" }
         past_no_return: { type: boolean }
         old_epoch: { type: integer }
         new_epoch: { type: integer, description: "0 before the point of no return" }

@@ -40,6 +40,9 @@ static void override_command(const struct state *s, service_id service, site_id 
         text_set(out, capacity, "coordctl arm %s", name);
     else if (first_firm == 1u << GATE_OPERATION && s->services[service].operation.state == OPERATION_PROPOSED)
         text_set(out, capacity, "coordctl approve %" PRIu64 ", or coordctl abort %" PRIu64, operation, operation);
+    else if (first_firm == 1u << GATE_OPERATION && s->services[service].operation.state == OPERATION_UNDOING)
+        text_set(out, capacity, "wait until it is undone, or coordctl skip %" PRIu64 " reconnect --reason \"WHY\"",
+                 operation);
     else if (first_firm == 1u << GATE_OPERATION)
         text_set(out, capacity, "coordctl abort %" PRIu64 ", or wait for it: coordctl report %" PRIu64, operation,
                  operation);

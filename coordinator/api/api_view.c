@@ -158,6 +158,7 @@ struct json_t *api_view_operation(const struct state *s, const struct operation 
     put_site(o, "from", s, op->from);
     put_site(o, "to", s, op->to);
     json_put_text(o, "state", operation_state_word(op->state));
+    json_put_bool(o, "gave_way", operation_gave_way(op));
     json_put_bool(o, "past_no_return", op->new_epoch != 0);
     json_put_int(o, "old_epoch", (int64_t)op->old_epoch);
     json_put_int(o, "new_epoch", (int64_t)op->new_epoch);

@@ -329,6 +329,8 @@ void fsm_operation_abort(struct state *s, const struct command *c, struct outcom
     if (svc == NULL || svc->operation.state == OPERATION_UNDOING) /* it was aborted already */
         return;
     why = fsm_abort(s, svc, c->who, phrase_quote(c->operation_abort.reason));
+    if (why != NULL && svc->operation.kind == OPERATION_TAKEOVER)
+        why = "a takeover moves nothing and cannot be undone; to end it, coordctl skip its open steps";
     if (why != NULL)
         fsm_refuse(o, "operation %" PRIu64 ": %s", svc->operation.id, why);
 }

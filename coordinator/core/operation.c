@@ -2,6 +2,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/text.h"
 
 ENUM_WORDS(operation_kind_word, enum operation_kind, OPERATION_KIND_LIST, "no_kind");
 ENUM_WORDS(operation_state_word, enum operation_state, OPERATION_STATE_LIST, "no_state");
@@ -48,7 +49,7 @@ static const struct rule operation_rules[OPERATION_STATE_COUNT][OPERATION_EVENT_
         [OPERATION_EV_START] = { REFUSE, OPERATION_PROMOTED, AN_ACTIVE_ONE },
         [OPERATION_EV_PROMOTE] = { STAY, OPERATION_PROMOTED, "it is promoted" },
         [OPERATION_EV_ABORT] = { REFUSE, OPERATION_PROMOTED, "it is past the point of no return: it can only be finished; "
-                                                             "to go back, promote the other site" },
+                                                             "to go back afterwards: coordctl switchover" },
         [OPERATION_EV_UNDONE] = { REFUSE, OPERATION_PROMOTED, "it was not aborted" },
         [OPERATION_EV_FINISHED] = { MOVE, OPERATION_DONE, "every step ended well" },
         [OPERATION_EV_PREPARE] = { REFUSE, OPERATION_PROMOTED, AN_ACTIVE_ONE },
@@ -255,4 +256,14 @@ const struct step_run *operation_skipped(const struct operation *op)
         if (op->runs[i].step == STEP_TAKEOVER && op->runs[i].state == RUN_SKIPPED)
             return &op->runs[i];
     return NULL;
+}
+
+bool operation_gave_way(const struct operation *op)
+{
+    const struct phrase gave_way = phrase_of(PHRASE_FOR_PROMOTION, "");
+
+    for (unsigned i = 0; i < op->run_count; i++)
+        if (text_equal(op->runs[i].detail.facts, gave_way.facts))
+            return true;
+    return false;
 }

@@ -147,6 +147,8 @@ static inline bool operation_active(const struct operation *op)
     return op->state == OPERATION_PROPOSED || op->state == OPERATION_PREPARING || op->state == OPERATION_RUNNING ||
            op->state == OPERATION_PROMOTED || op->state == OPERATION_UNDOING || op->state == OPERATION_WORKING;
 }
+/* It ended as `done` because another move began, with steps left open. */
+bool operation_gave_way(const struct operation *op);
 /* A person has chosen its target: no other site is taken in its place. */
 static inline bool operation_by_hand(const struct operation *op)
 {

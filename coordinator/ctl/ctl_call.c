@@ -89,20 +89,27 @@ static int say_error(const struct ctl *ctl, struct json_t *body)
     return exit_code;
 }
 
-int ctl_fail(const struct ctl *ctl, enum status status, const char *fix, const char *format, ...)
+/* As a node would answer it. */
+static struct json_t *error_body(enum status status, const char *fix, char *message)
 {
     struct json_t *body = json_make_object();
+
+    text_clean(message, strlen(message), false); /* it may quote a file or an answer */
+    json_put_text(body, "status", status_word(status));
+    json_put_text(body, "message", message);
+    json_put_text(body, "fix", fix);
+    return body;
+}
+
+int ctl_fail(const struct ctl *ctl, enum status status, const char *fix, const char *format, ...)
+{
     char message[ERROR_TEXT_MAX];
     va_list args;
 
     va_start(args, format);
     text_set_list(message, sizeof message, format, args);
     va_end(args);
-    text_clean(message, strlen(message), false); /* it may quote a file or an answer */
-    json_put_text(body, "status", status_word(status));
-    json_put_text(body, "message", message);
-    json_put_text(body, "fix", fix);
-    return say_error(ctl, body);
+    return say_error(ctl, error_body(status, fix, message));
 }
 
 int ctl_usage(const struct ctl *ctl, const char *format, ...)
@@ -210,6 +217,7 @@ static struct json_t *call_until_known(const struct ctl *ctl, const char *target
     for (;;) {
         enum status status;
 
+        err = ERROR_NONE;
         answer = try_led(ctl, target, text, until_us, &code, &err);
         status = answer != NULL ? status_of(answer) : err.status;
         if (open != NULL && status == STATUS_REFUSED && !refused) {
@@ -217,11 +225,12 @@ static struct json_t *call_until_known(const struct ctl *ctl, const char *target
             json_free(answer);
             continue;
         }
-        if (status != STATUS_UNKNOWN && (open == NULL || status != STATUS_NO_LEADER))
+        if (status != STATUS_UNKNOWN && (open == NULL || exit_of(status) != CTL_UNREACHABLE))
             break;
         if (open == NULL) {
-            (void)fprintf(ctl->err, "coordctl: the leader was lost before it answered; the command is sent again\n");
-            open = answer;
+            (void)fprintf(ctl->err, "coordctl: the %s was lost before it answered; the command is sent again\n",
+                          answer != NULL ? "leader" : "node");
+            open = answer != NULL ? answer : error_body(status, ctl_contact_fix(ctl, status), err.text);
             until_us = clock_now_us() + PATIENCE_US; /* the first try may have used it up */
         } else {
             json_free(answer);

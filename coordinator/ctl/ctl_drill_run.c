@@ -2,12 +2,14 @@
 #include "ctl/ctl.h"
 
 #include "base/text.h"
+#include "io/clock.h"
 
 #include <inttypes.h>
 #include <string.h>
 #include <unistd.h>
 
 #define LOOK_MS 500
+#define AWAY_MS_DEFAULT 600000 /* how long a node that does not answer is asked again */
 #define SOAK_MS_DEFAULT 600000
 
 static struct json_t *ask(const struct ctl *ctl, int *exit_code)
@@ -47,23 +49,59 @@ static int exit_of(const struct json_t *drill)
     return json_look_bool(drill, "active") || ctl_is(drill, "phase", "passed") ? CTL_OK : CTL_FAILED;
 }
 
-/* Follows the drill to its end. Prints each phase once, and each step of its operations. */
+/* Like ask(), but a node that is away may come back: a simulated loss switches a machine off. That is said once. */
+static struct json_t *ask_patiently(const struct ctl *ctl, int *exit_code)
+{
+    int64_t until_us = clock_now_us() + (ctl->timeout_ms > 0 ? ctl->timeout_ms : AWAY_MS_DEFAULT) * 1000;
+
+    for (bool said = ctl->json;; said = true) {
+        struct error err = ERROR_NONE;
+        int code;
+        struct json_t *answer = ctl_try(ctl, ctl_service_path(ctl, "").text, NULL, &code, &err);
+
+        *exit_code = CTL_OK;
+        if (answer != NULL && code == 200)
+            return answer;
+        json_free(answer);
+        if (code / 100 == 4)
+            return ask(ctl, exit_code); /* which says why: the service may have been removed */
+        if (clock_now_us() >= until_us) {
+            *exit_code = ctl_fail(ctl, STATUS_TIMED_OUT, "coordctl drill status at another node",
+                                  "this node does not answer, and the drill goes on without it");
+            return NULL;
+        }
+        if (!said)
+            (void)fprintf(ctl->err, "coordctl: this node does not answer; the drill goes on without it\n");
+        (void)usleep(LOOK_MS * 1000);
+    }
+}
+
+/* Changes with the phase and with what the drill waits for, but not with a time that runs. */
+static struct ctl_text gist_of(const struct json_t *drill)
+{
+    const char *waits_for = ctl_word_or(drill, "waits_for", "");
+
+    return ctl_format("%s %.*s", ctl_word(drill, "phase"), (int)strcspn(waits_for, "0123456789"), waits_for);
+}
+
+/* Follows the drill to its end. Prints each phase and each wait once, and each step of its operations. */
 static int follow(const struct ctl *ctl, int64_t id)
 {
-    char said[NAME_MAX_BYTES] = "";
+    struct ctl_text said = { "" };
     int64_t followed = 0;
 
     for (;;) {
         int exit_code;
-        struct json_t *answer = ask(ctl, &exit_code);
+        struct json_t *answer = ask_patiently(ctl, &exit_code);
         const struct json_t *drill = json_look(answer, "drill");
         int64_t operation = ctl_number(drill, "operation", 0);
         bool mine = ctl_number(drill, "id", 0) == id, ended = mine && !json_look_bool(drill, "active");
 
         if (answer != NULL && !mine)
             exit_code = ctl_fail(ctl, STATUS_REFUSED, "coordctl incidents", "another drill has begun since");
-        if (mine && !ctl->json && strcmp(said, ctl_word(drill, "phase")) != 0) {
-            text_set(said, sizeof said, "%s", ctl_word(drill, "phase"));
+        /* The end of a wait is no news. */
+        if (mine && !ctl->json && strncmp(said.text, gist_of(drill).text, strlen(gist_of(drill).text)) != 0) {
+            said = gist_of(drill);
             say(ctl, drill);
         }
         if (ended && ctl->json)
@@ -71,8 +109,7 @@ static int follow(const struct ctl *ctl, int64_t id)
         if (ended)
             exit_code = exit_of(drill);
         json_free(answer);
-        if (ended ||
-            exit_code == CTL_FAILED) /* a node that is away may come back; a service that was removed does not */
+        if (ended || exit_code != CTL_OK)
             return exit_code;
         if (operation != 0 && operation != followed && !ctl->json) {
             (void)ctl_follow(ctl, operation); /* the drill's state tells the result */

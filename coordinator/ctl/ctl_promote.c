@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #define FOLLOW_MS 200
+#define MISSES_MAX 100 /* a node that lags or has just started knows an operation long before */
 #define FOLLOW_TIMEOUT_MS_DEFAULT 600000
 #define QUIET_MS 1500          /* a wait is printed only when it has lasted this long */
 #define HOME_MS_DEFAULT 600000 /* a copy of the database may take longer: then failback is typed again */
@@ -27,6 +28,7 @@ struct following {
     char waits_for[400];
     int64_t waits_since_us;
     bool waits_said, lost_said;
+    unsigned misses; /* looks in a row at which the node did not know the operation */
 };
 
 static void say_time(struct following *f)
@@ -129,12 +131,10 @@ static void say_aborted(struct following *f, const struct json_t *operation)
                   ctl_word(operation, "from"), ctl_word(operation, "to"), ctl_word(operation, "service"));
 }
 
-/* 0 while it goes on, else the exit code + 1. A promotion that gives way to the next one ends as `done`, even before its first write. */
+/* 0 while it goes on, else the exit code + 1. */
 static int look(struct following *f, const struct json_t *operation, int64_t id)
 {
-    const struct json_t *canary = ctl_find(json_look(operation, "steps"), "step", "canary");
-    bool done = ctl_is(operation, "state", "done"),
-         given_up = done && canary != NULL && !ctl_is(canary, "state", "done");
+    bool done = ctl_is(operation, "state", "done"), given_up = json_look_bool(operation, "gave_way");
 
     if (!f->ctl->json) {
         say_steps(f, operation);
@@ -149,7 +149,7 @@ static int look(struct following *f, const struct json_t *operation, int64_t id)
         ctl_print_json(f->ctl, operation);
     else
         ctl_print(f->ctl, "operation %" PRId64 " is %s after %s; the report: coordctl report %" PRId64 "\n", id,
-                  given_up ? "given up before the first write" : ctl_word(operation, "state"),
+                  given_up ? "given up for another move" : ctl_word(operation, "state"),
                   ctl_span(json_look_int(operation, "ended_ms", 0) - json_look_int(operation, "started_ms", 0)).text,
                   id);
     return done && !given_up ? CTL_OK + 1 : CTL_FAILED + 1;
@@ -168,12 +168,16 @@ int ctl_follow(const struct ctl *ctl, int64_t id)
         int code = 0, ended = 0;
         struct json_t *operation = ctl_try(&quick, target.text, NULL, &code, &err);
 
+        f.misses = code == 404 ? f.misses + 1 : 0;
         if (operation != NULL && code == 200)
             ended = look(&f, operation, id);
-        else if (!f.lost_said && !ctl->json) {
+        else if (f.misses > MISSES_MAX)
+            ended = 1 + ctl_fail(ctl, STATUS_NOT_FOUND, "coordctl status",
+                                 "operation %" PRId64 " is not known here: it may have made room for later ones", id);
+        else if (code != 404 && !f.lost_said && !ctl->json) {
             say_time(&f);
             ctl_print(ctl, "this node does not answer (%s); the operation goes on without it\n",
-                      operation != NULL ? "no such operation here yet" : err.text);
+                      operation != NULL ? ctl_word(operation, "message") : err.text);
             f.lost_said = true;
         }
         json_free(operation);

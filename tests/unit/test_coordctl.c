@@ -125,6 +125,13 @@ TEST(a_command_that_can_be_said_twice_outlives_the_loss_of_the_leader)
     assert_int_equal(run("promote", "site-b", "-s", "app"), 4); /* the second time it would be another promotion */
 }
 
+TEST(a_command_whose_node_has_ended_before_it_answered_may_have_been_done)
+{
+    api_fixture_begin(FIXTURE_ENDS);
+    assert_int_equal(run("pause", "app"), 4);
+    assert_says(err, "coordctl: unknown: ");
+}
+
 TEST(the_last_events_are_shown_and_those_of_a_while)
 {
     size_t lines = 0;
@@ -246,19 +253,63 @@ TEST(a_promotion_that_waits_says_for_what_and_times_out_with_4)
     assert_string_equal(json_look_text(json_look(parsed(), "operation"), "state"), "running");
 }
 
+/* Runs coordctl with these words, which follows an operation. Gives that operation's number in `id`. */
+static FILE *follower_begin(const char *words, char id[24])
+{
+    char command[300];
+    FILE *follower;
+
+    (void)snprintf(command, sizeof command, "exec " COORDCTL " %s 2>&1", words);
+    follower = popen(command, "r"); /* NOLINT(cert-env33-c): no word of it is foreign */
+    assert_non_null(follower);
+    assert_int_equal(fscanf(follower, "operation %23[0-9]", id), 1);
+    return follower;
+}
+
+/* Reads into `out` until the follower has said `part`. */
+static void follower_await(FILE *follower, const char *part)
+{
+    do
+        assert_non_null(fgets(out, sizeof out, follower));
+    while (strstr(out, part) == NULL);
+}
+
+/* Gives its exit code, and the rest of what it has said in `out`. */
+static int follower_end(FILE *follower)
+{
+    int status;
+
+    out[fread(out, 1, sizeof out - 1, follower)] = '\0';
+    status = pclose(follower);
+    return WEXITSTATUS(status);
+}
+
 TEST(whoever_follows_an_operation_learns_why_it_was_aborted)
 {
-    char said[4000], id[24];
+    char id[24];
     FILE *follower;
 
     api_fixture_begin(FIXTURE_STUCK);
-    follower = popen("exec " COORDCTL " promote site-b", "r"); /* NOLINT(cert-env33-c): no word of it is foreign */
-    assert_non_null(follower);
-    assert_int_equal(fscanf(follower, "operation %23[0-9]", id), 1);
+    follower = follower_begin("promote site-b", id);
     assert_int_equal(run("abort", id, "--reason", "not today"), 0);
-    said[fread(said, 1, sizeof said - 1, follower)] = '\0';
-    assert_int_not_equal(pclose(follower), 0);
-    assert_says(said, ": not today\nsite-a is still the primary; if it is lost: coordctl promote site-b -s app\n");
+    assert_int_equal(follower_end(follower), 1);
+    assert_says(out, ": not today\nsite-a is still the primary; if it is lost: coordctl promote site-b -s app\n");
+}
+
+TEST(a_takeover_that_gives_way_to_a_move_has_failed)
+{
+    char id[24];
+    FILE *follower;
+
+    api_fixture_begin(FIXTURE_NO_DNS);
+    follower = follower_begin("takeover app", id);
+    follower_await(follower, "dns by the fixture");
+    assert_int_equal(run("abort", id), 1);
+    assert_says(err, "a takeover moves nothing and cannot be undone");
+    assert_int_equal(run("promote", "site-b", "--no-wait", "--force=operation", "--reason", "now", "--confirm", "app"),
+                     0);
+    assert_int_equal(follower_end(follower), 1);
+    assert_says(out, " is given up for another move after ");
 }
 
 TEST(a_shell_completes_the_names_that_a_node_knows)

@@ -2,6 +2,8 @@
 #include "coordctl_fixture.h"
 #include "tls_fixture.h"
 
+#include <sys/wait.h>
+
 AROUND_EACH_TEST(NULL, api_fixture_teardown);
 
 TEST(each_finding_costs_and_has_its_way_out)
@@ -162,4 +164,21 @@ TEST(a_node_that_does_not_answer_is_exit_3)
     assert_int_equal(run("drill", "check", "other"), 1);
     assert_says(err, "there is no service 'other'");
     assert_string_equal(out, "");
+}
+
+TEST(whoever_follows_a_drill_at_a_node_that_has_ended_is_told_once)
+{
+    char said[1000];
+    FILE *follower;
+
+    api_fixture_begin(FIXTURE_READY);
+    /* NOLINTNEXTLINE(cert-env33-c): no word of it is foreign */
+    follower = popen("exec " COORDCTL " drill start --mode switchover --for 1h --confirm app --json --timeout 3s", "r");
+    assert_non_null(follower);
+    await("incidents", "\"done\"");
+    api_fixture_end();
+    said[fread(said, 1, sizeof said - 1, follower)] = '\0';
+    assert_int_equal(pclose(follower), W_EXITCODE(4, 0));
+    keep_answer(said);
+    assert_string_equal(answer_text("message"), "this node does not answer, and the drill goes on without it");
 }
