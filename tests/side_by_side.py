@@ -52,10 +52,10 @@ class Job:
         return Result(failed=[self.name], alone={} if done.returncode == BREACH else {self.name: self.command})
 
 
-def run(jobs: list[Job], per_core: int = 2) -> Result:
+def run(jobs: list[Job], per_core: float = 2) -> Result:
     """Starts the jobs in list order, `per_core` at a time on each core. A lab of three sites takes a third of a core even while it waits."""
     total = Result()
-    with ThreadPoolExecutor(per_core * (os.cpu_count() or 1)) as pool:
+    with ThreadPoolExecutor(int(per_core * (os.cpu_count() or 1))) as pool:
         for result in pool.map(lambda job: job.run(), jobs):
             total.add(result)
     return total
