@@ -175,13 +175,21 @@ static void looks_expire(struct line *line)
     looks_end(line, EXPIRED, &r);
 }
 
-static void on_deadline(uv_timer_t *timer)
+static void on_deadline(uv_timer_t *timer);
+
+static void on_overdue(uv_timer_t *timer)
 {
     struct line *line = timer->data;
 
     looks_expire(line);
     if (!line->gone && line->queue != NULL)
         ASSERT(uv_timer_start(timer, on_deadline, left_ms(line->queue), 0) == 0);
+}
+
+/* The loop reads its sockets once more: it may be this node that was late, and not the server. */
+static void on_deadline(uv_timer_t *timer)
+{
+    ASSERT(uv_timer_start(timer, on_overdue, 1, 0) == 0);
 }
 
 /* For a connect or query that begins now: gives the longest time that a waiting look has left, and has the timer end the others. */

@@ -36,7 +36,7 @@ struct target {
     struct probe *probes[LOOK_COUNT]; /* NULL: this look is not made */
     int64_t fresh_us;                 /* when the last look on a new connection began */
     bool read_well;                   /* the last fresh read got a good answer */
-    bool unreached;                   /* the last fresh read at this address got no connection */
+    bool in_vain;                     /* the last fresh read at this address got no connection, or told nothing */
     bool read_nothing;                /* the last fresh read told nothing */
     bool read_no_canary;              /* the last read on the kept connection could not use the canary table */
     bool wrote_nothing;               /* the last canary told nothing, and not for want of a lease */
@@ -280,7 +280,7 @@ static void on_look(void *ctx, const struct probe_result *result)
     if (looking.look == LOOK_READ_FRESH)
         t->another = ok && is_another_database(t, svc, &result->view);
     if (t->another) {
-        t->read_nothing = true;
+        t->read_nothing = t->in_vain = true;
         return;
     }
     if (!only_at_primary(looking.look) || t->site == t->shared->primary) {
@@ -292,8 +292,8 @@ static void on_look(void *ctx, const struct probe_result *result)
     } /* else the site is no longer primary, and no later look would correct this one */
     if (looking.look == LOOK_READ_FRESH) {
         t->read_well = ok;
-        t->unreached = result->outcome == PROBE_FAILED && !result->view.reached;
         t->read_nothing = result->outcome == PROBE_NEUTRAL;
+        t->in_vain = t->read_nothing || (!ok && !result->view.reached);
         path_look(t, result, &svc->config.timing);
     }
     if (looking.look == LOOK_READ_PERSISTENT && !ok && t->read_well && t->open[LOOK_READ_FRESH] == 0)
@@ -327,16 +327,17 @@ static void look(struct target *t, enum look look, const struct state *s)
 
 /* --- where to look, and with which login --- */
 
-/* The addresses of a name come in changing order: the address in use is kept while it is among them. If nothing is reached there, the next one gets its
+/* The addresses of a name come in changing order: the address in use is kept while it is among them. If looks there are in vain, the next one gets its
  * turn, as with the server's clients. That ends the looks under way, so it waits until the opinion no longer needs them. */
 static void choose_address(const struct target *t, const struct resolve_result *result, char *out)
 {
+    bool moves_on = t->in_vain && (t->reported.word == OPINION_FAILED || t->reported.word == OPINION_UNKNOWN);
     size_t chosen = 0;
 
     for (size_t i = 0; i < result->address_count; i++) {
         (void)address_text(&result->addresses[i], false, out, ADDRESS_TEXT_MAX);
         if (text_equal(out, t->address))
-            chosen = t->unreached && t->reported.word == OPINION_FAILED ? (i + 1) % result->address_count : i;
+            chosen = moves_on ? (i + 1) % result->address_count : i;
     }
     (void)address_text(&result->addresses[chosen], false, out, ADDRESS_TEXT_MAX);
 }
@@ -382,7 +383,7 @@ static void locate(struct target *t, const struct resolve_result *result)
                       site_name(t), address, t->address);
         (void)text_copy(t->address, sizeof t->address, address);
         (void)text_copy(t->conninfo, sizeof t->conninfo, conninfo);
-        t->unreached = false;
+        t->in_vain = false;
         probes_close(t);
         probes_create(t);
     }

@@ -398,6 +398,7 @@ TEST(a_name_without_an_address_is_logged_once_and_nothing_is_learned)
 }
 
 static char first_address[64];
+static enum probe_outcome outcome_there;
 
 static bool another_address_is_tried(void)
 {
@@ -405,7 +406,7 @@ static bool another_address_is_tried(void)
 
     for (unsigned i = 0; i < w->fake_count; i++)
         if (!w->fakes[i].closed && strstr(w->fakes[i].conninfo, "host='two.test'") != NULL) {
-            answer(&w->fakes[i], PROBE_FAILED, NULL);
+            answer(&w->fakes[i], outcome_there, NULL);
             fresh = &w->fakes[i];
         }
     if (fresh != NULL && first_address[0] == '\0')
@@ -427,7 +428,11 @@ TEST(every_address_of_a_name_gets_its_turn_while_nothing_answers)
     service_add();
     text_set(site(0)->host, sizeof site(0)->host, "two.test");
     apply_config();
+    outcome_there = PROBE_FAILED;
     run_until(another_address_is_tried, "a look at the other address");
+    first_address[0] = '\0';
+    outcome_there = PROBE_NEUTRAL; /* pg_hba.conf may know only one of them */
+    run_until(another_address_is_tried, "a look at the first address again");
     assert_int_equal(umount("/etc/hosts"), 0);
 }
 
