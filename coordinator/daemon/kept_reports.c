@@ -159,6 +159,8 @@ static void on_written(uv_work_t *work, int status)
     if (r->err.status == STATUS_OK) {
         if (r->surplus != 0)
             memmove(k->ids, k->ids + 1, --k->count * sizeof k->ids[0]);
+        if (r->surplus > k->removed)
+            k->removed = r->surplus;
         k->ids[k->count++] = r->id;
         sha256_text(r->text, k->digest);
     }
@@ -187,7 +189,7 @@ static bool is_pushed_out(const struct state *s, int64_t ended_ms)
 /* Its report may have made room for later ones, and must not be written again. An operation of a drill goes by the drill's number, which is lower. */
 static bool is_too_old(const struct kept_reports *k, const struct state *s, operation_id id, int64_t ended_ms)
 {
-    return k->count == KEPT_REPORTS_MAX && id <= k->ids[0] && is_pushed_out(s, ended_ms);
+    return k->count == KEPT_REPORTS_MAX && (id <= k->ids[0] || id <= k->removed) && is_pushed_out(s, ended_ms);
 }
 
 /* When many services move at once, the incidents may forget operations faster than their reports are written. Each service still has its last one.

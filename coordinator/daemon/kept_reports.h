@@ -24,6 +24,7 @@ struct kept_reports {
     void *ctx;
     operation_id ids[KEPT_REPORTS_MAX]; /* the reports on disk, in the order of writing */
     size_t count;
+    operation_id removed;           /* the highest that has made room since the start */
     char digest[SHA256_TEXT_BYTES]; /* of the last one; "": there is none */
     bool writing;                   /* in the thread pool: the loop lives until it is done */
     bool failing;                   /* the last write failed, and that was logged */
