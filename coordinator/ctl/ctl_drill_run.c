@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "io/clock.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <string.h>
 #include <unistd.h>
@@ -62,14 +63,15 @@ static struct json_t *ask_patiently(const struct ctl *ctl, int *exit_code)
         *exit_code = CTL_OK;
         if (answer != NULL && code == 200)
             return answer;
-        json_free(answer);
-        if (code / 100 == 4)
-            return ask(ctl, exit_code); /* which says why: the service may have been removed */
-        if (clock_now_us() >= until_us) {
+        if (code / 100 == 4) /* the service may have been removed */
+            *exit_code =
+                ctl_fail(ctl, STATUS_REFUSED, json_look_text(answer, "fix"), "%s", ctl_word(answer, "message"));
+        else if (clock_now_us() >= until_us)
             *exit_code = ctl_fail(ctl, STATUS_TIMED_OUT, "coordctl drill status at another node",
                                   "this node does not answer, and the drill goes on without it");
+        json_free(answer);
+        if (*exit_code != CTL_OK)
             return NULL;
-        }
         if (!said)
             (void)fprintf(ctl->err, "coordctl: this node does not answer; the drill goes on without it\n");
         (void)usleep(LOOK_MS * 1000);
@@ -80,8 +82,11 @@ static struct json_t *ask_patiently(const struct ctl *ctl, int *exit_code)
 static struct ctl_text gist_of(const struct json_t *drill)
 {
     const char *waits_for = ctl_word_or(drill, "waits_for", "");
+    int length = 0;
 
-    return ctl_format("%s %.*s", ctl_word(drill, "phase"), (int)strcspn(waits_for, "0123456789"), waits_for);
+    while (waits_for[length] != '\0' && !(waits_for[length] == ' ' && isdigit((unsigned char)waits_for[length + 1])))
+        length++;
+    return ctl_format("%s %.*s", ctl_word(drill, "phase"), length, waits_for);
 }
 
 /* Follows the drill to its end. Prints each phase and each wait once, and each step of its operations. */

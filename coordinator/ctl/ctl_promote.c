@@ -131,10 +131,21 @@ static void say_aborted(struct following *f, const struct json_t *operation)
                   ctl_word(operation, "from"), ctl_word(operation, "to"), ctl_word(operation, "service"));
 }
 
+/* An operation also ends as `done` when its steps were skipped. NULL: it has done what it was for. */
+static const char *given_up_how(const struct json_t *operation)
+{
+    const struct json_t *canary = ctl_find(json_look(operation, "steps"), "step", "canary");
+
+    if (canary != NULL && !ctl_is(canary, "state", "done"))
+        return "given up before the first write";
+    return json_look_bool(operation, "gave_way") ? "given up for another move" : NULL;
+}
+
 /* 0 while it goes on, else the exit code + 1. */
 static int look(struct following *f, const struct json_t *operation, int64_t id)
 {
-    bool done = ctl_is(operation, "state", "done"), given_up = json_look_bool(operation, "gave_way");
+    bool done = ctl_is(operation, "state", "done");
+    const char *given_up = done ? given_up_how(operation) : NULL;
 
     if (!f->ctl->json) {
         say_steps(f, operation);
@@ -149,10 +160,10 @@ static int look(struct following *f, const struct json_t *operation, int64_t id)
         ctl_print_json(f->ctl, operation);
     else
         ctl_print(f->ctl, "operation %" PRId64 " is %s after %s; the report: coordctl report %" PRId64 "\n", id,
-                  given_up ? "given up for another move" : ctl_word(operation, "state"),
+                  given_up != NULL ? given_up : ctl_word(operation, "state"),
                   ctl_span(json_look_int(operation, "ended_ms", 0) - json_look_int(operation, "started_ms", 0)).text,
                   id);
-    return done && !given_up ? CTL_OK + 1 : CTL_FAILED + 1;
+    return done && given_up == NULL ? CTL_OK + 1 : CTL_FAILED + 1;
 }
 
 int ctl_follow(const struct ctl *ctl, int64_t id)

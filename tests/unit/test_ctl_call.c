@@ -7,7 +7,7 @@
 
 static int64_t now_us, leader_us; /* the latter: from when on there is a leader again */
 static unsigned asked;
-static const char *operation; /* the answer to the next GET; after it the node is gone */
+static const char *operation; /* the answer to the next GET; after it the node is gone, unless it is a not_found */
 
 int64_t __wrap_clock_now_us(void);
 int __wrap_usleep(unsigned span_us);
@@ -39,7 +39,7 @@ enum status __wrap_ctl_request(const struct ctl *ctl, struct http_call_request *
     if (request->body == NULL) {
         *answer = (struct http_call_answer){ strstr(operation, "not_found") != NULL ? 404 : 200, strdup(operation),
                                              strlen(operation) };
-        operation = NULL;
+        operation = answer->code == 404 ? operation : NULL;
         return STATUS_OK;
     }
     if (asked++ == 0)
@@ -64,6 +64,15 @@ TEST(a_promotion_whose_site_never_took_a_write_has_failed)
     operation = "{\"state\": \"done\", \"steps\": [{\"step\": \"canary\", \"state\": \"done\"}]}";
     assert_int_equal(ctl_follow(&ctl, 7), CTL_OK);
     operation = "{\"state\": \"done\", \"steps\": [{\"step\": \"canary\", \"state\": \"skipped\"}]}";
+    assert_int_equal(ctl_follow(&ctl, 7), CTL_FAILED);
+}
+
+/* A check that gives way to a move is not kept among the incidents. */
+TEST(an_operation_that_the_node_does_not_know_is_not_said_to_continue)
+{
+    const struct ctl ctl = { .out = stdout, .err = stdout };
+
+    operation = "{\"status\": \"not_found\"}";
     assert_int_equal(ctl_follow(&ctl, 7), CTL_FAILED);
 }
 
