@@ -310,8 +310,7 @@ static void judge_logins(const struct state *s, const struct service *svc, struc
             "primary %s answers no new client; open sessions still write, so the service is not moved",
             state_site_name(s, svc->primary));
     api_way_out(out, "check whether logins wait for a lock (ps shows `waiting`), or the primary's postmaster is "
-                     "stopped or overloaded; after a kill -9, coord restarts "
-                     "PostgreSQL or fails over");
+                     "stopped or overloaded; after a kill -9, coord restarts PostgreSQL or fails over");
 }
 
 /* PostgreSQL works but the application does not, for example after a reboot. That starts no failover. */
