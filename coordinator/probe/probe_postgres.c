@@ -2,10 +2,10 @@
  * ends them all. A look that arrives after the query went out waits for the next query, so no answer describes a time before its look.
  *
  * A look has failed when its deadline passes. Each connect or query gets the time left to the newest look, and the line's timer ends the older ones
- * meanwhile: on a long line a login takes more than what they have left. A connection that was never established is given up, and the other looks go on over a new one. A connection that the server's host has
- * accepted is "late": it is kept until the server sends anything at all. Meanwhile its looks fail at their own deadlines, and new fresh looks join its
- * queue. So a hanging server holds no more connections of one node than were open when it began to hang: one of each kept kind, and timeout / interval
- * fresh ones. */
+ * meanwhile: on a long line a login takes more than what they have left. A connection that was never established is given up, and the other looks go
+ * on over a new one. A connection that the server's host has accepted is "late": it is kept until the server sends anything at all. Meanwhile its looks
+ * fail at their own deadlines, and new fresh looks join its queue. So a hanging server holds no more connections of one node than were open when it
+ * began to hang: one of each kept kind, and timeout / interval fresh ones. */
 #include "probe/probe_postgres.h"
 
 #include <inttypes.h>
