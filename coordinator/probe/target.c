@@ -77,6 +77,22 @@ static const char *site_name(const struct target *t)
     return state_site_name(state_of(t), t->site);
 }
 
+static bool same_place(const struct site_config *a, const struct site_config *b)
+{
+    return text_equal(a->host, b->host) && a->port == b->port && text_equal(a->user, b->user) &&
+           text_equal(a->dbname, b->dbname) && a->tls == b->tls && text_equal(a->password, b->password) &&
+           text_equal(a->health_url, b->health_url);
+}
+
+/* Does the service still have the place that the probes were made for? The prober closes a target only some time after the entry was applied, and
+ * timers and answers come in between. */
+static bool is_current(const struct target *t, const struct service *svc)
+{
+    const struct site_config *place = svc->present ? service_config_site(&svc->config, t->site) : NULL;
+
+    return place != NULL && text_equal(svc->config.name, t->service_name) && same_place(place, &t->place);
+}
+
 static void handle_closed(void *ctx)
 {
     struct target *t = ctx;
@@ -275,7 +291,7 @@ static void on_look(void *ctx, const struct probe_result *result)
 
     free(ctx);
     t->open[looking.look]--;
-    if (result == NULL || t->closing || !svc->present)
+    if (result == NULL || t->closing || !is_current(t, svc))
         return;
     if (looking.look == LOOK_READ_FRESH)
         t->another = ok && is_another_database(t, svc, &result->view);
@@ -426,12 +442,15 @@ static void on_turn(uv_timer_t *timer)
 {
     struct target *t = timer->data;
     const struct state *s = state_of(t);
+    const struct service *svc = &s->services[t->service];
 
+    if (!is_current(t, svc))
+        return; /* prober_on_state() is about to close it */
     locate_begin(t);
-    if (fresh_due(t, &s->services[t->service]))
+    if (fresh_due(t, svc))
         look(t, LOOK_READ_FRESH, s);
     look(t, LOOK_READ_PERSISTENT, s);
-    if (s->services[t->service].primary == t->site) {
+    if (svc->primary == t->site) {
         look(t, LOOK_CANARY, s);
         /* A request that was given up may still load the application. So once the application counts as failed, it gets one request at a time. */
         if (t->open[LOOK_HTTP] == 0 || t->observer.looks[LOOK_HTTP].is != LOOK_FAILED)
@@ -479,19 +498,11 @@ void target_close(struct target *t)
     uv_close((uv_handle_t *)&t->timer, on_timer_closed);
 }
 
-static bool same_place(const struct site_config *a, const struct site_config *b)
-{
-    return text_equal(a->host, b->host) && a->port == b->port && text_equal(a->user, b->user) &&
-           text_equal(a->dbname, b->dbname) && a->tls == b->tls && text_equal(a->password, b->password) &&
-           text_equal(a->health_url, b->health_url);
-}
-
 bool target_follows(struct target *t, const struct service *svc)
 {
-    const struct site_config *place = service_config_site(&svc->config, t->site);
     uint32_t interval_ms = svc->config.timing.probe_interval_ms;
 
-    if (place == NULL || !text_equal(svc->config.name, t->service_name) || !same_place(place, &t->place))
+    if (!is_current(t, svc))
         return false;
     if (interval_ms != t->interval_ms)
         ASSERT(uv_timer_start(&t->timer, on_turn, interval_ms, interval_ms) == 0);

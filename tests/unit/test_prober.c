@@ -102,6 +102,25 @@ TEST(a_removed_service_is_not_looked_at_and_its_successor_inherits_nothing)
     run_until(everything_is_looked_at, "a look of each kind");
 }
 
+/* An entry is applied in one turn of the loop, and the prober is told in a later one. Timers and sockets come in between. */
+TEST(a_service_that_is_gone_is_not_looked_at_before_the_prober_is_told)
+{
+    struct service *svc = &w->state.services[0];
+    unsigned look_count;
+
+    begin();
+    look_count = w->look_count;
+    memset(svc, 0, sizeof *svc); /* its probe timeout is 0 now */
+    uv_sleep(2 * INTERVAL_MS);
+    (void)uv_run(&w->loop, UV_RUN_NOWAIT);
+    assert_int_equal(w->look_count, look_count);
+
+    service_add();
+    (void)text_copy(svc->config.name, NAME_MAX_BYTES, "other");
+    answer(probe_of(0, LOOK_CANARY), PROBE_OK, NULL);
+    assert_int_equal(w->acknowledged_count, 0); /* that was a write to the earlier service */
+}
+
 TEST(a_service_of_another_name_in_the_same_place_is_another_service)
 {
     begin();
