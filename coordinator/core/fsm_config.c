@@ -214,11 +214,23 @@ static bool has_incidents(const struct state *s, unsigned place)
     return false;
 }
 
-/* The service of this name, or a free place for it. Incidents name their service by its place, so a place that has some is taken last. */
+static bool has_events(const struct state *s, unsigned place)
+{
+    for (uint32_t i = 0; i < EVENTS_MAX; i++)
+        if (s->events.slots[i].number != 0 && s->events.slots[i].service == place)
+            return true;
+    return false;
+}
+
+/* The service of this name, or a free place for it. Incidents name their service by its place, so a place that has some is taken last. So do commands,
+ * and a place with events was in use lately: an `arm` or an opinion that is still on its way must not reach another service. */
 static service_id place_for(const struct state *s, const char *name)
 {
     service_id service = state_service(s, name);
 
+    for (unsigned i = 0; service == SERVICE_NONE && i < SERVICES_MAX; i++)
+        if (!s->services[i].present && !has_incidents(s, i) && !has_events(s, i))
+            service = (service_id)i;
     for (unsigned i = 0; service == SERVICE_NONE && i < SERVICES_MAX; i++)
         if (!s->services[i].present && !has_incidents(s, i))
             service = (service_id)i;

@@ -205,6 +205,7 @@ TEST_ON(a_service_that_comes_back_remembers_nothing, struct core *k)
         (void)core_command(k, late[i]);
         assert_refused(core_apply(k), k);
     }
+    memset(&k->state.events, 0, sizeof k->state.events); /* much later, so that it gets its old place */
     core_config(&config);
     assert_accepted(core_configure(k, &config), k);
     assert_int_equal(core_app(k)->primary, SITE_NONE);
@@ -334,6 +335,17 @@ TEST_ON(a_removal_takes_the_service_that_its_author_saw_and_no_other, struct cor
     assert_int_equal(state_service(&k->state, "other"), APP + 1);
     assert_refused(core_remove(k), k);
     core_expect_reason(k, "there is no service app");
+}
+
+/* One `apply` removes a service and adds another, and a `pause` for the first comes just too late. */
+TEST_ON(a_command_for_a_removed_service_does_not_reach_the_next_one, struct core *k)
+{
+    struct service_config config = core_app(k)->config;
+
+    assert_accepted(core_remove(k), k);
+    text_set(config.name, sizeof config.name, "other");
+    assert_accepted(core_configure(k, &config), k);
+    assert_refused(core_set(k, SERVICE_PAUSE), k);
 }
 
 TEST_ON(a_new_host_is_unseen_until_a_node_has_an_answer_there, struct core *k)
