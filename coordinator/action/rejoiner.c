@@ -76,9 +76,14 @@ static void on_looked(void *ctx, const struct data_dir_state *state, const struc
                      !state->glass_broken && (state->rejoining || (err == NULL && is_meant(state, r->scope))));
 }
 
+bool rejoiner_is_busy(const struct rejoiner *r)
+{
+    return r->look != NULL || r->child != NULL;
+}
+
 void rejoiner_look(struct rejoiner *r, enum rejoin_scope scope)
 {
-    ASSERT(r->look == NULL && r->child == NULL);
+    ASSERT(!rejoiner_is_busy(r));
     r->scope = scope;
     r->look = data_dir_job_begin(r->config.loop, &(struct data_dir_order){ .action = DATA_DIR_INSPECT },
                                  r->config.data_dir, on_looked, r);

@@ -28,7 +28,8 @@ struct rejoiner; /* opaque */
 
 /* Copies `config`. Never NULL. */
 struct rejoiner *rejoiner_create(const struct rejoiner_config *config);
-/* One at a time: each ends with its callback. */
+bool rejoiner_is_busy(const struct rejoiner *r);
+/* Only while it is not busy: each ends with its callback. */
 void rejoiner_look(struct rejoiner *r, enum rejoin_scope scope);
 /* `slots`: this site's replication slot, then those of the other sites, with commas. */
 void rejoiner_begin(struct rejoiner *r, const struct site_config *primary, const char *slots);

@@ -55,7 +55,6 @@ struct daemon_guard { /* one local server's lease_guard, and what was logged abo
     bool wrong_bin_dir;            /* it held no `postgres` when this node started */
     struct standby_names *standby_names;
     struct rejoiner *rejoiner; /* NULL: the node's file does not say how to rejoin */
-    service_id rejoins;        /* the service that the rejoiner last worked for */
 };
 
 #define DAEMON_EXIT_DIRECTORY 3 /* data_dir is damaged or missing: an operator must act */

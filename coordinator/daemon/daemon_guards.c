@@ -326,24 +326,28 @@ static void restart(void *ctx, service_id service, bool primary)
         starter_begin(guard->starter, primary);
 }
 
-/* Calls `told` unless the guard's service is not in the configuration. */
-static void tell_node(const struct daemon_guard *guard, void (*told)(struct node *n, service_id service))
+/* SERVICE_NONE: the guard's service is not in the configuration now. */
+static service_id service_of(const struct daemon_guard *guard)
 {
-    struct daemon *d = guard->daemon;
-    service_id service = state_service(d->node.state, d->config->local[guard - d->guards].service);
+    const struct daemon *d = guard->daemon;
 
-    if (service != SERVICE_NONE)
-        told(&d->node, service);
+    return state_service(d->node.state, d->config->local[guard - d->guards].service);
 }
 
-static void on_started(void *guard)
+static void on_started(void *ctx)
 {
-    tell_node(guard, node_server_started);
+    struct daemon_guard *guard = ctx;
+
+    if (service_of(guard) != SERVICE_NONE)
+        node_server_started(&guard->daemon->node, service_of(guard));
 }
 
-static void on_hung_up(void *guard)
+static void on_hung_up(void *ctx)
 {
-    tell_node(guard, node_server_hung_up);
+    struct daemon_guard *guard = ctx;
+
+    if (service_of(guard) != SERVICE_NONE)
+        node_server_hung_up(&guard->daemon->node, service_of(guard));
 }
 
 static struct starter *starter_of(struct daemon *d, const struct config_local *local, const struct child_config *child)
@@ -375,8 +379,10 @@ static void is_old(void *ctx, service_id service, enum rejoin_scope scope)
         node_server_is_old(&d->node, service, false); /* a person makes it a standby, or there is none */
         return;
     }
-    guard->rejoins = service;
-    rejoiner_look(guard->rejoiner, scope);
+    if (rejoiner_is_busy(guard->rejoiner)) /* since before the service was removed and added again */
+        node_server_is_old(&d->node, service, false);
+    else
+        rejoiner_look(guard->rejoiner, scope);
 }
 
 static void rejoin(void *ctx, service_id service, const struct site_config *primary)
@@ -399,14 +405,16 @@ static void on_looked_for_old(void *ctx, bool old)
 {
     struct daemon_guard *guard = ctx;
 
-    node_server_is_old(&guard->daemon->node, guard->rejoins, old);
+    if (service_of(guard) != SERVICE_NONE)
+        node_server_is_old(&guard->daemon->node, service_of(guard), old);
 }
 
 static void on_rejoined(void *ctx, bool done)
 {
     struct daemon_guard *guard = ctx;
 
-    node_server_rejoined(&guard->daemon->node, guard->rejoins, done);
+    if (service_of(guard) != SERVICE_NONE)
+        node_server_rejoined(&guard->daemon->node, service_of(guard), done);
 }
 
 static struct rejoiner *rejoiner_of(struct daemon *d, const struct config_local *local,

@@ -22,6 +22,11 @@ void holder_set_local(struct holder *h, service_id service, bool local)
     h->services[service].local = local;
 }
 
+void holder_forget(struct holder *h, service_id service)
+{
+    h->services[service] = (struct holder_service){ 0 };
+}
+
 void holder_act_from(struct holder *h, uint64_t index)
 {
     h->acts_from = index;

@@ -107,6 +107,8 @@ void holder_init(struct holder *h, node_id self, uint64_t first_token, const str
 void holder_act_from(struct holder *h, uint64_t index);
 /* This host has (or no longer has) a server of the service with a guard. */
 void holder_set_local(struct holder *h, service_id service, bool local);
+/* The service at this place is gone. Answers to what was asked for it are ignored. */
+void holder_forget(struct holder *h, service_id service);
 /* On a timer of at most a third of renew_ms, and whenever the applied state changed. */
 void holder_tick(struct holder *h, const struct state *s, int64_t now_us);
 /* The server may have something new to say: the next tick asks it. */

@@ -94,6 +94,7 @@ enum rejoin_phase {
 };
 
 struct node_service {          /* of one service, in this life of the process */
+    char name[NAME_MAX_BYTES]; /* of the service that all this is about; "": the place is free */
     bool reporting[SITES_MAX]; /* an OPINION is on its way */
     bool ending_promises;      /* a PROMISES_ENDED is on its way */
     epoch_t accused_epoch;     /* of the last write after an expiry that was logged */
@@ -141,6 +142,7 @@ struct node {
     struct submission *waiting; /* commands that could not be sent */
     struct refusals refusals;   /* of commands, as they were logged */
     uint64_t refused_commands;
+    uint64_t config_version;              /* that the names in `services` are of */
     uint64_t snapshot_bytes, snapshot_us; /* of the last snapshot that this node made; 0: none yet */
     uint64_t events_seen;                 /* the last event that this node has logged, or skipped as a follower */
     uint64_t contact_term;                /* of the leader that became known last */
@@ -192,7 +194,7 @@ int64_t node_stamp_ms(struct node *n);
 void node_server_hung_up(struct node *n, service_id service);
 /* ports.restart has just started the server. */
 void node_server_started(struct node *n, service_id service);
-/* The answers to ports.is_old and ports.rejoin. */
+/* The answers to ports.is_old and ports.rejoin. One that the service at this place does not wait for is ignored. */
 void node_server_is_old(struct node *n, service_id service, bool old);
 void node_server_rejoined(struct node *n, service_id service, bool done);
 /* Answers of the guard: holder_on_guard(&n->holder, n->state, ...). */

@@ -39,8 +39,24 @@ static void log_events(struct node *n)
     n->events_seen = s->events.last_number;
 }
 
+/* A service must not inherit the lease, the rejoin or the open questions of the one that had its place before. Promises stay: they only delay. */
+static void forget_removed_services(struct node *n)
+{
+    for (unsigned i = 0; n->config_version != n->state->config_version && i < SERVICES_MAX; i++) {
+        const char *name = node_service_name(n, (service_id)i);
+
+        if (text_equal(n->services[i].name, name))
+            continue;
+        n->services[i] = (struct node_service){ 0 };
+        text_set(n->services[i].name, sizeof n->services[i].name, "%s", name);
+        holder_forget(&n->holder, (service_id)i);
+    }
+    n->config_version = n->state->config_version;
+}
+
 static void state_changed(struct node *n)
 {
+    forget_removed_services(n);
     leader_applied(&n->leader, n->state);
     node_wake(n);
 }

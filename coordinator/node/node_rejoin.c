@@ -62,6 +62,8 @@ void node_server_is_old(struct node *n, service_id service, bool old)
 {
     struct node_service *own = &n->services[service];
 
+    if (own->rejoin != REJOIN_LOOKS)
+        return;
     if (!old && receives(n, service))
         own->rejoins_failed = 0;
     own->rejoin = old ? REJOIN_ANNOUNCED : REJOIN_NONE;
@@ -72,6 +74,8 @@ void node_server_rejoined(struct node *n, service_id service, bool done)
 {
     struct node_service *own = &n->services[service];
 
+    if (own->rejoin != REJOIN_RUNS)
+        return;
     own->rejoin = REJOIN_NONE;
     own->rejoin_us = node_now_us(n) + (done ? LOOK_US : RETRY_US << own->rejoins_failed);
     own->rejoins_failed = done ? 0 : own->rejoins_failed < DOUBLINGS_MAX ? own->rejoins_failed + 1 : DOUBLINGS_MAX;

@@ -63,6 +63,39 @@ TEST_ON(a_node_that_has_got_a_guard_socket_says_so_before_it_has_asked_the_guard
     assert_true(reports(k, *logged, 0));
 }
 
+static void install(struct node *n, const struct state *s)
+{
+    static uint8_t bytes[SNAPSHOT_MAX_BYTES];
+    size_t length;
+
+    assert_int_equal(snapshot_encode(s, bytes, sizeof bytes, &length), STATUS_OK);
+    assert_int_equal(node_fsm(n).restore(n, s->applied_index, 1, bytes, length), STATUS_OK);
+}
+
+/* The node was cut off for so long that another service has got the place of the one that it knew. */
+TEST_ON(a_service_inherits_nothing_from_the_one_that_had_its_place, struct core *k)
+{
+    static struct node n = { .ports.wake = wake };
+
+    install(&n, &k->state);
+    n.services[APP].held_epoch = 7;
+    n.services[APP].rejoin = REJOIN_LOOKS;
+    n.holder.services[APP].samples[0].token = 9;
+    k->state.config_version++;
+    install(&n, &k->state);
+    assert_int_equal(n.services[APP].held_epoch, 7); /* it is still the same service */
+
+    text_set(core_app(k)->config.name, NAME_MAX_BYTES, "other");
+    k->state.config_version++;
+    install(&n, &k->state);
+    assert_int_equal(n.services[APP].held_epoch, 0);
+    assert_int_equal(n.holder.services[APP].samples[0].token, 0);
+    node_server_is_old(&n, APP, true); /* late answers */
+    node_server_rejoined(&n, APP, false);
+    assert_int_equal(node_rejoin_obstacle(&n, APP, OBSTACLE_SILENT), OBSTACLE_SILENT);
+    free(n.state);
+}
+
 static void count_refusals(void *count, enum log_level level, const char *line)
 {
     (void)level;
