@@ -305,7 +305,9 @@ static void conclude(struct names_look *l)
 {
     struct watched *w = l->of;
     const struct names_config *config = &w->names->config;
-    bool awaited = service_awaits(&state_of(w)->services[w->service], FOLLOWED_DNS), was_wrong = w->view.wrong;
+    const struct service *svc = &state_of(w)->services[w->service];
+    /* Until names_on_state() has seen the move, the look is for the old address. */
+    bool awaited = service_awaits(svc, FOLLOWED_DNS) && svc->operation.id == w->awaited, was_wrong = w->view.wrong;
 
     if (!l->silent)
         w->silent_looks = 0;

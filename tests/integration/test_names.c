@@ -153,6 +153,18 @@ TEST(after_a_move_the_last_authority_decides_when_clients_follow)
     assert_string_equal(moved_how, NAME " is " NEW " at 2 of 2 authorities, ttl 5");
 }
 
+/* PROMOTE is applied, and names_on_state() comes only in a later turn of the loop. */
+TEST(a_look_for_the_old_address_does_not_say_that_clients_have_followed)
+{
+    names_on_state(names);
+    app()->primary = B;
+    app()->operation = (struct operation){ .id = 7, .to = B, .state = OPERATION_DONE };
+    moved_count = 0;
+    while (names_view(names, 0)->text[0] == '\0')
+        (void)uv_run(&loop, UV_RUN_ONCE);
+    assert_int_equal(moved_count, 0);
+}
+
 TEST(an_authority_that_is_lost_with_its_site_is_not_waited_for)
 {
     (void)look();
