@@ -197,8 +197,9 @@ static enum status load_certificate(struct tls_context *c, struct error *err)
             "certificate %s: it must name exactly one of coord:node:ID, coord:operator:NAME, coord:viewer:NAME as "
             "URI among its alternative names",
             path);
-    for (int i = 1; i < sk_X509_num(all); i++)
-        ASSERT(SSL_CTX_add1_chain_cert(c->ssl, sk_X509_value(all, i)) == 1);
+    for (int i = 1; i < sk_X509_num(all) && err->status == STATUS_OK; i++)
+        if (SSL_CTX_add1_chain_cert(c->ssl, sk_X509_value(all, i)) != 1)
+            error_set(err, STATUS_INVALID, "certificate %s: number %d in it: %s", path, i + 1, tls_openssl_reason());
     sk_X509_pop_free(all, X509_free);
     return err->status;
 }

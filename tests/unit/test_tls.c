@@ -341,6 +341,24 @@ TEST(each_bad_file_is_named_with_what_is_wrong)
     expect_no_context("node1", "locked", "ca", STATUS_INVALID, "locked.key: ");
 }
 
+/* OpenSSL refuses a key of 1024 bits anywhere in the chain. A running node reads the file by itself, and must outlive it. */
+TEST(a_weak_certificate_in_the_chain_is_a_bad_file)
+{
+    write_text(tls_fixture_path("weak", "crt"), "-----BEGIN CERTIFICATE-----\n"
+                                                "MIIBnDCCAQUCFDleaky+zPi1KYMrum1v4DLEK28JMA0GCSqGSIb3DQEBCwUAMAwx\n"
+                                                "CjAIBgNVBAMMAXcwIBcNMjYxMjI2MTM1ODUwWhgPMjEyNjEyMDIxMzU4NTBaMAwx\n"
+                                                "CjAIBgNVBAMMAXcwgZ8wDQYJKoZIhvcNAQEBBQADgY0AMIGJAoGBAOl4hK9mNCOO\n"
+                                                "If/JOXcQPLAMKE1l2LUFqEbk9Fd9RNUqr57jjYl32uCGVTEZ/DP3abBZ9ORVu1Bb\n"
+                                                "aMBMgdbq/ltMo0H9s2V+sP+k4UORl904Pl+saNG4DlM0JgADFRAP8ng2iKTddKBM\n"
+                                                "s75eSucsjp5el7Y6Wi3SadYwvw0ReJ53AgMBAAEwDQYJKoZIhvcNAQELBQADgYEA\n"
+                                                "gro5V7hi/I9wXYXembe8gHE09ZF7dlYVcM8jFkwJhw+V6dmITjyM7PdjnrV9drtn\n"
+                                                "pGki0aKYm70pHvtxL6+ieH2YJURhkkPav/oHrH72IfVRNsZZLtRoBEqtz10nBIRf\n"
+                                                "fpvAzc5hUrFnrfbqXbB5qpFUmE39vBAvieHMd3J5keA=\n"
+                                                "-----END CERTIFICATE-----\n");
+    tls_fixture_join("weak-chain", "node1", "weak");
+    expect_no_context("weak-chain", "node1", "ca", STATUS_INVALID, "weak-chain.crt: number 2 in it: ");
+}
+
 TEST(validity_is_known_and_an_expired_certificate_loads)
 {
     struct tls_context *late = tls_fixture_context("expired", "ca"), *good = tls_fixture_context("node1", "ca");
