@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "io/address.h"
+#include "io/allowed.h"
 #include "io/clock.h"
 #include "io/http_call.h"
 #include "io/http_client.h"
@@ -37,7 +38,7 @@ enum phase { RESTS, ASKS_TOKEN, ASKS_NAME, ASKS_KEYS, RUNS, ASKS_STS };
 struct identity {
     struct aws *aws;
     struct identity *next;
-    char from[200];
+    char from[ALLOWED_WORD_MAX_BYTES];
     enum phase phase;
     struct http *http;
     struct child *child;

@@ -277,12 +277,14 @@ static enum status status_of(CURLcode code)
     }
 }
 
+#define YEAR_3000_S INT64_C(32503680000) /* libcurl reads years of any length; a signature has four digits */
+
 static int64_t date_of(CURL *easy)
 {
     struct curl_header *date;
     time_t at =
         curl_easy_header(easy, "Date", 0, CURLH_HEADER, -1, &date) == CURLHE_OK ? curl_getdate(date->value, NULL) : -1;
-    return at > 0 ? (int64_t)at : 0;
+    return at > 0 && at < YEAR_3000_S ? (int64_t)at : 0;
 }
 
 static void on_transfer_over(struct http *h, CURLcode code)
@@ -334,6 +336,21 @@ static void on_mail_over(uv_async_t *async)
     uv_close((uv_handle_t *)async, on_mail_closed);
 }
 
+static void mail_begin(struct http *h)
+{
+    int failure;
+
+    h->in_thread = true;
+    h->mail_over.data = h;
+    ASSERT(uv_async_init(h->client->loop, &h->mail_over, on_mail_over) == 0);
+    failure = uv_thread_create(&h->thread, mail_run, h);
+    if (failure == 0)
+        return;
+    h->mail_code = CURLE_FAILED_INIT; /* a step's program may have used up the unit's TasksMax */
+    (void)snprintf(h->curl_error, sizeof h->curl_error, "no thread to send it: %s", uv_strerror(failure));
+    uv_close((uv_handle_t *)&h->mail_over, on_mail_closed);
+}
+
 static void try_next(struct http *h)
 {
     const struct sockaddr_storage *address = &h->addresses.addresses[h->next++];
@@ -349,11 +366,8 @@ static void try_next(struct http *h)
     (void)curl_easy_setopt(h->easy, CURLOPT_CONNECT_TO, h->connect_to);
     (void)curl_easy_setopt(h->easy, CURLOPT_CONNECTTIMEOUT_MS, (long)share_ms);
     if (h->mail != NULL) {
-        h->in_thread = true;
-        h->mail_over.data = h;
-        ASSERT(uv_async_init(h->client->loop, &h->mail_over, on_mail_over) == 0);
-        ASSERT(uv_thread_create(&h->thread, mail_run, h) == 0);
-        return; /* on_mail_over continues */
+        mail_begin(h);
+        return; /* on_mail_closed continues */
     }
     ASSERT(curl_multi_add_handle(h->client->multi, h->easy) == CURLM_OK);
     h->in_multi = true; /* on_client_timer continues: adding a handle asks for a timer */

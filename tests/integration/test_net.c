@@ -12,6 +12,7 @@ struct outcome {
     struct error err;
     struct resolve_result resolved;
     int status_code;
+    int64_t date_s;
     char body[HTTP_BODY_MAX + 1];
     bool body_cut;
 };
@@ -42,6 +43,7 @@ static void on_response(void *ctx, const struct http_response *response, const s
     if (response == NULL)
         return;
     o.status_code = response->status_code;
+    o.date_s = response->date_s;
     assert_int_equal(strlen(response->body), response->body_bytes);
     strcpy(o.body, response->body);
     o.body_cut = response->body_cut;
@@ -232,6 +234,20 @@ TEST(get_returns_status_and_body)
     assert_false(o.body_cut);
     assert_non_null(strstr(server.received, "GET /health?secret=x HTTP/1.1\r\n"));
     assert_non_null(strstr(server.received, "X-Coord-Epoch: 7\r\n"));
+    script_server_stop(&server);
+}
+
+/* Requests to Amazon are signed with the peer's time, in a year of four digits. */
+TEST(a_date_beyond_all_reason_is_none)
+{
+    script_server_start(&server, &loop, "HTTP/1.1 204 No Content\r\nDate: Sun, 09 Sep 2001 01:46:40 GMT\r\n\r\n");
+    http("GET", server.port, "/", WAIT_MS, 100, NULL);
+    assert_int_equal(o.date_s, 1000000000);
+    script_server_stop(&server);
+    script_server_start(&server, &loop, "HTTP/1.1 204 No Content\r\nDate: Sat, 01 Jan 10000000 00:00:00 GMT\r\n\r\n");
+    http("GET", server.port, "/", WAIT_MS, 100, NULL);
+    assert_int_equal(o.status_code, 204);
+    assert_int_equal(o.date_s, 0);
     script_server_stop(&server);
 }
 
