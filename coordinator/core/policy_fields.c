@@ -193,7 +193,7 @@ static const struct field notify_fields[] = {
     FIELD_LIST(notify_config, receiver.recipients, receiver.recipient_count, "recipients", TEXTS,
                .shape = &shape_mail_address, .help = "For a mail: the recipients."),
     FIELD(notify_config, receiver.from, "from", TEXT, .shape = &shape_mail_address, .help = "For a mail: the sender."),
-    FIELD(notify_config, receiver.component, "component", TEXT,
+    FIELD(notify_config, receiver.component, "component", TEXT, .shape = &shape_line,
           .help = "For Statuspage: the ID of the component that shows the outage."),
     FIELD(notify_config, after_ms, "after", DURATION, .max = 86400000, .fallback = "0s",
           .help = "This receiver is not told of an outage shorter than this."),
