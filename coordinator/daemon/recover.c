@@ -146,6 +146,10 @@ static enum status state_take(const struct state *s, struct storage_end *end, st
 {
     if (state_member_slot(s, end->identity.id) < 0 || s->generation > end->generation)
         return error_set(err, STATUS_REFUSED, "this node is no member in that state, or its generation has not begun");
+    if (s->applied_index >
+        end->last_index + 1) /* --before has cut the log since; its indexes would lie in the future */
+        return error_set(err, STATUS_REFUSED,
+                         "that state is of a later entry than this log's last: choose an older one");
     end->member_count = 0;
     for (unsigned i = 0; i < NODES_MAX; i++) {
         struct rnode_member *m = &end->members[end->member_count];

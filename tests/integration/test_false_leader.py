@@ -80,6 +80,7 @@ class FalseLeader(support.LabTest):
         self.cluster = int(self.a.ctl("members", "list")["cluster"], 16)
         epoch, honest = self.a.service()["epoch"], self.kept(self.a)[-1]
         self.thief.kill()
+        self.a_state_beyond_the_log_is_refused(self.thief, honest)
         self.lab.until(lambda: self.a.leader() in ("a1", "b1"), 20, "a leader among the others")
         self.steal(honest.read_bytes())
         self.assertEqual(self.b.ctl("status")["services"], [])
@@ -87,6 +88,14 @@ class FalseLeader(support.LabTest):
         self.come_back(honest.name)
         self.assertGreater(self.a.service()["epoch"], epoch)
         self.bring_b_back()
+
+    def a_state_beyond_the_log_is_refused(self, node, kept):
+        """As after a `recover --before`, which leaves the later states on disk."""
+        state = kept.read_bytes()
+        (node.directory / "coord/node/states").mkdir(exist_ok=True)
+        later = forged(state, number(state, APPLIED) + 100000, number(state, EPOCHS), number(state, CONFIGURATION))
+        (node.directory / "coord/node/states" / kept.name).write_bytes(later)
+        self.assertIn("choose an older one", node.recover_text("--state", kept.name, code=1))
 
     def nobody_writes(self):
         self.assertFalse(self.lab.try_write("site-b"), "a second primary")
