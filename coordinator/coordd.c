@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -23,6 +24,7 @@
 #define EXIT_USAGE 2 /* docs/man/coordd.8 lists all of them; 42 is daemon.h's */
 #define DEFAULT_CONFIG "/etc/coord/node.yaml"
 #define OWN_PAGES_BYTES (128 * 1024) /* glibc's own first threshold */
+#define OPEN_FILES 65536
 
 static const char usage[] =
     "usage: coordd run [-c FILE]         run this node in the foreground; logs go to stderr\n"
@@ -174,6 +176,18 @@ static bool supervise_beside(char *out, size_t capacity_bytes)
     return snprintf(out, capacity_bytes, "%s/coord-supervise", self) < (int)capacity_bytes && access(out, X_OK) == 0;
 }
 
+/* Each look at a lost site holds a socket until its timeout, so a disaster is when a node needs most. No more than OPEN_FILES: some programs
+ * that coordd starts close every possible descriptor in turn. */
+static void allow_open_files(void)
+{
+    struct rlimit files;
+
+    if (getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_cur >= OPEN_FILES)
+        return;
+    files.rlim_cur = files.rlim_max < OPEN_FILES ? files.rlim_max : OPEN_FILES;
+    (void)setrlimit(RLIMIT_NOFILE, &files); /* up to the hard limit it cannot fail */
+}
+
 static int run(const struct node_config *config)
 {
     char supervise[PATH_MAX + 32];
@@ -185,6 +199,7 @@ static int run(const struct node_config *config)
     /* libpq would send it to any server that asks, and the cluster's configuration names the servers. */
     (void)unsetenv("PGPASSWORD");
     (void)signal(SIGPIPE, SIG_IGN);
+    allow_open_files();
     log_set_level(config->log_level);
     return daemon_run(config, supervise);
 }

@@ -3,11 +3,13 @@ databases, in a network namespace of their own. Environment: COORD_BUILD (the bu
 """
 import http.client
 import json
+import resource
 import shutil
 import signal
 import socket
 import subprocess
 import time
+from pathlib import Path
 
 import yaml
 
@@ -59,6 +61,16 @@ class Api(support.LabTest):
             self.assertIn(f"paused by alice via {node.name}", out, err)
         code, out, _ = self.ctl("bob", self.nodes, "status", "--json")
         self.assertEqual((code, json.loads(out)["node"]["name"]), (0, self.nodes[0].name))
+
+    def test_a_node_raises_its_limit_of_open_files(self):
+        """The usual soft limit, 1024, is used up by the probes of a hundred services when a site is lost."""
+        limits = resource.getrlimit(resource.RLIMIT_NOFILE)
+        self.addCleanup(resource.setrlimit, resource.RLIMIT_NOFILE, limits)
+        resource.setrlimit(resource.RLIMIT_NOFILE, (256, limits[1]))
+        self.nodes[0].start()
+        self.nodes[0].await_log("event=started ")
+        said = Path(f"/proc/{self.nodes[0].child.pid}/limits").read_text(encoding="utf-8")
+        self.assertRegex(said, rf"Max open files +{min(limits[1], 65536)} ")
 
     def test_a_node_that_is_away_is_said_and_another_one_asked(self):
         self.start(*self.nodes)
