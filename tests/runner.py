@@ -152,7 +152,7 @@ KINDS: dict[str, Callable[[], Result]] = {
     "fuzz": lambda: fuzzing.run(FUZZ_S).plus(run_hostile_member(FUZZ_S)),
     "fuzz-short": lambda: fuzzing.run(FUZZ_SHORT_S),
 }
-DEFAULT = ("e2e", "integration", "unit", "sim", "tidy", *(() if real_kubernetes.missing() else ("kube",)))  # e2e first: the build with the sanitizers is made beside it
+DEFAULT = ("e2e", "unit", "integration", "sim", "tidy", *(() if real_kubernetes.missing() else ("kube",)))  # e2e first: the build with the sanitizers is made beside it
 COMPUTING = ("sim", "tidy")  # these do not depend on timing, so they can run while the others wait
 
 
@@ -171,19 +171,12 @@ def run_kinds(kinds: dict[str, Callable[[], Result]]) -> Result:
     return total
 
 
-def run_beside(kinds: dict[str, Callable[[], Result]]) -> Result:
-    """The COMPUTING kinds at a low priority, and then the rest."""
-    with ThreadPoolExecutor(1, initializer=os.nice, initargs=(side_by_side.LAST_IN_LINE,)) as pool:  # on Linux each thread has its own niceness
-        computed = pool.submit(run_kinds, {kind: run for kind, run in kinds.items() if kind in COMPUTING}).result()
-    return computed.plus(run_kinds({kind: run for kind, run in kinds.items() if kind not in COMPUTING}))
-
-
 def run_all(kinds: dict[str, Callable[[], Result]]) -> Result:
-    """Runs the kinds that need no server beside the others, unless a benchmark is among the kinds."""
-    beside = {kind: run for kind, run in kinds.items() if kind in (*COMPUTING, "unit") and "bench" not in kinds}
-    with ThreadPoolExecutor(1) as pool:
-        done = pool.submit(run_beside, beside)
-        return run_kinds({kind: run for kind, run in kinds.items() if kind not in beside}).plus(done.result())
+    """Runs the COMPUTING kinds beside the others at a low priority, unless a benchmark is among the kinds."""
+    beside = {kind: run for kind, run in kinds.items() if kind in COMPUTING and "bench" not in kinds}
+    with ThreadPoolExecutor(1, initializer=os.nice, initargs=(side_by_side.LAST_IN_LINE,)) as pool:  # on Linux each thread has its own niceness
+        computed = pool.submit(run_kinds, beside)
+        return run_kinds({kind: run for kind, run in kinds.items() if kind not in beside}).plus(computed.result())
 
 
 def main() -> int:
