@@ -51,6 +51,13 @@ shared_preload_libraries = '{library}'
 lease_guard.socket = '{socket}'
 """
 
+LOCAL_ACCESS = """\
+local all all trust
+local replication all trust
+host all all 127.0.0.1/32 trust
+host replication all 127.0.0.1/32 trust
+"""
+
 # The roles that exist before coord comes; coord brings its own (examples/setup.sql). The rewinder has the rights that pg_rewind needs at its source.
 ROLES = """\
 CREATE ROLE replicator LOGIN REPLICATION;
@@ -72,6 +79,11 @@ CREATE TABLE ledger (
 CREATE TABLE health (server text PRIMARY KEY, checked_at timestamptz NOT NULL);
 GRANT SELECT, INSERT, UPDATE ON ledger, health TO app;
 """
+
+
+def is_current(template: Path) -> bool:
+    """Was the archive packed after the last change of what a primary is made from?"""
+    return template.exists() and all(template.stat().st_mtime > source.stat().st_ctime for source in (BIN / "initdb", SETUP, Path(__file__)))
 
 
 @dataclass
@@ -106,10 +118,11 @@ class PostgresSite:
         host = str(self.run_dir) if local else self.address
         return f"host={host} port={PORT} user={user} dbname={dbname} sslmode=disable"
 
-    def create_primary(self, template: Path | None = None) -> None:
+    def create_primary(self) -> None:
         """initdb, roles and tables; ends with a server that runs without the guard and, until it is started again, without fsync."""
         self._make_dirs()
-        self._initdb(template)
+        self.processes.run([str(BIN / "initdb"), "-D", str(self.data_dir), "-A", "trust", "-E", "UTF8", "--locale=C.UTF-8", "-k", "-N"],
+                           user=USER)
         self._write_config()
         self._write_access()
         self.start_without_waiting("-F", "-c", f"max_connections={CONNECTIONS_BEFORE}")
@@ -126,6 +139,21 @@ class PostgresSite:
                             str(self.data_dir), "-R", "-X", "stream", "--checkpoint=fast", "--no-sync"], user=USER, netns=self.namespace)
         self._write_config()
 
+    def pack(self, template: Path) -> None:
+        """Keeps this stopped primary as an archive for other labs. They share its system identifier."""
+        own = template.with_suffix(f".{self.directory.parent.name}")
+        self.processes.run(["tar", "-cf", str(own), "-C", str(self.data_dir), "."])
+        own.rename(template)
+
+    def unpack(self, template: Path, primary: "PostgresSite") -> None:
+        """Makes this server from an archive of `pack`: as `primary` itself, or as its standby."""
+        self._make_dirs()
+        self.processes.run(["tar", "-xf", str(template), "-C", str(self.data_dir)])
+        self._write_config()
+        self._write_access()
+        if primary is not self:
+            self._follow(primary)
+
     def rejoin(self, primary: "PostgresSite") -> str:
         """Makes this server a running standby of `primary`: rewound, or copied anew if the rewind fails. Returns which."""
         self.stop()
@@ -135,10 +163,7 @@ class PostgresSite:
             self.processes.run([str(BIN / "pg_rewind"), "-D", str(self.data_dir), f"--source-server={source}", "--no-sync"], user=USER,
                                netns=self.namespace)
             how = "rewound"
-            with open(self.data_dir / "postgresql.auto.conf", "a", encoding="utf-8") as config:
-                config.write(f"primary_conninfo = 'host={primary.address} port={PORT} user=replicator'\n")
-            (self.data_dir / "standby.signal").touch()
-            shutil.chown(self.data_dir / "standby.signal", USER, USER)
+            self._follow(primary)
             self._write_config()
         except LabError:
             shutil.rmtree(self.data_dir)
@@ -239,17 +264,11 @@ class PostgresSite:
                 raise LabError(f"{standby.site} does not reach {position} within {timeout_s:g} s; see {standby.log}")
             time.sleep(0.005)
 
-    def _initdb(self, template: Path | None) -> None:
-        """`template`: an archive that the first lab makes of its empty database and the others unpack. They share its system identifier."""
-        if template is not None and template.exists() and template.stat().st_mtime > (BIN / "initdb").stat().st_ctime:
-            self.processes.run(["tar", "-xf", str(template), "-C", str(self.data_dir)])
-            return
-        self.processes.run([str(BIN / "initdb"), "-D", str(self.data_dir), "-A", "trust", "-E", "UTF8", "--locale=C.UTF-8", "-k", "-N"],
-                           user=USER)
-        if template is not None:
-            own = template.with_suffix(f".{self.directory.parent.name}")
-            self.processes.run(["tar", "-cf", str(own), "-C", str(self.data_dir), "."])
-            own.rename(template)
+    def _follow(self, primary: "PostgresSite") -> None:
+        with open(self.data_dir / "postgresql.auto.conf", "a", encoding="utf-8") as config:
+            config.write(f"primary_conninfo = 'host={primary.address} port={PORT} user=replicator'\n")
+        (self.data_dir / "standby.signal").touch()
+        shutil.chown(self.data_dir / "standby.signal", USER, USER)
 
     def _make_dirs(self) -> None:
         for path in (self.data_dir, self.run_dir):
@@ -264,7 +283,7 @@ class PostgresSite:
         if self.certificates is not None:
             own += f"hostnossl all coord {self.client_addresses} reject\n"
         clients = f"host all all {self.client_addresses} trust\nhost replication replicator {self.client_addresses} trust\n"
-        hba.write_text(own + hba.read_text(encoding="utf-8") + clients, encoding="utf-8")
+        hba.write_text(own + LOCAL_ACCESS + clients, encoding="utf-8")
         ident.write_text(f"coord {USER} coord_local\n", encoding="utf-8")
 
     def _write_config(self) -> None:

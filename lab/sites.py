@@ -141,24 +141,34 @@ class Lab:
         return self.work / "lib"
 
     def start_databases(self, template: Path | None = None) -> None:
-        """Everything but the coordinators: the state in which a customer's pair is before coord comes to it."""
+        """Everything but the coordinators: the state in which a customer's pair is before coord comes to it.
+        `template` is an archive that the first lab packs, and that spares the others initdb, setup.sql and pg_basebackup."""
         self._prepare()
         self.network.start()
         self._make_sites()
         primary, *standbys = (self.server(site) for site in self.databases)
+        if template is not None and postgres.is_current(template):
+            for server in (primary, *standbys):
+                server.unpack(template, primary)
+        else:
+            self._create_databases(primary, standbys)
+            if template is not None:
+                primary.pack(template)
+        for server in (primary, *standbys):
+            server.enable_guard()
+            server.start_without_waiting()  # a standby follows as soon as the primary has a lease
+        for server in (primary, *standbys):
+            server.await_running()
+        self.say(f"{self.dns.what}, authoritative for {ZONE}, outside the sites")
+        self.dns.start(primary.address)
+
+    def _create_databases(self, primary: PostgresSite, standbys: list[PostgresSite]) -> None:
         self.say(f"PostgreSQL primary at {primary.site}")
-        primary.create_primary(template)
+        primary.create_primary()
         for standby in standbys:
             self.say(f"streaming standby at {standby.site}")
             standby.create_standby_of(primary)
-        for server in (primary, *standbys):
-            server.enable_guard()
         primary.stop()
-        primary.start()
-        for standby in standbys:
-            standby.start()  # it follows as soon as the primary has a lease
-        self.say(f"{self.dns.what}, authoritative for {ZONE}, outside the sites")
-        self.dns.start(primary.address)
 
     def start_coordinators(self) -> None:
         """Bootstraps and starts the nodes of the first cluster, applies the services file and arms the service."""
