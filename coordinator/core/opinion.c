@@ -24,6 +24,11 @@ bool opinion_equal(const struct opinion *a, const struct opinion *b)
            a->obstacle == b->obstacle;
 }
 
+bool opinion_fails(const struct opinion *o)
+{
+    return o->word == OPINION_FAILED || o->word == OPINION_GRAY;
+}
+
 void observer_init(struct observer *o)
 {
     *o = (struct observer){ .canary_written_ms = -1, .canary_seen_ms = -1 };

@@ -62,6 +62,7 @@ struct opinion {
 };
 
 bool opinion_equal(const struct opinion *a, const struct opinion *b);
+bool opinion_fails(const struct opinion *o); /* failed or gray */
 
 enum look_outcome {
     LOOK_NEUTRAL, /* says nothing: not made, or a guard that is closed refused the canary */

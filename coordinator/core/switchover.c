@@ -29,9 +29,8 @@ const char *switchover_objection(const struct state *s, service_id service)
     if (!state_heard(s, svc->lease.holder))
         return "the node beside the primary is not in contact";
     own = &svc->views[svc->primary].opinions[state_member_slot(s, svc->lease.holder)];
-    return own->word == OPINION_FAILED || own->word == OPINION_GRAY
-               ? "the node beside the primary does not see it write"
-               : NULL; /* a node that has just started has no opinion yet: trust the lease */
+    return opinion_fails(own) ? "the node beside the primary does not see it write"
+                              : NULL; /* a node that has just started has no opinion yet: trust the lease */
 }
 
 bool switchover_ends_server(const struct service *svc, site_id site)

@@ -3,11 +3,6 @@
 #include "base/check.h"
 #include "core/membership.h"
 
-static bool opinion_fails(const struct opinion *o)
-{
-    return o->word == OPINION_FAILED || o->word == OPINION_GRAY;
-}
-
 /* What is counted, once, for every rule below. Opinions of nodes that are silent are not counted: absence of data is not "down". */
 struct tally {
     unsigned outside, outside_failing; /* voters in other sites; those of them that are heard and say failed or gray */

@@ -128,7 +128,7 @@ static void opinion_log(const struct target *t, const struct opinion *now)
 {
     const struct opinion *was = &t->reported;
     const char *said = "";
-    bool bad = now->word == OPINION_FAILED || now->word == OPINION_GRAY;
+    bool bad = opinion_fails(now);
 
     if (now->word == was->word && now->role == was->role && now->ready == was->ready)
         return; /* the kinds of evidence stand in the cluster's events */
