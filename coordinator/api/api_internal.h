@@ -148,6 +148,8 @@ struct api_judgement api_judge_identity(const struct aws_look *look);
 unsigned api_judge_missing(const struct state *s, const struct api_node *node, struct api_judgement *out);
 /* False: this node has no trouble setting synchronous_standby_names, and `out` is as it was. */
 bool api_judge_standby_names(const struct api_promises *promises, struct api_judgement *out);
+/* Makes `out` a warning when the primary has failed some node's probes for a while, though it is not accused. */
+void api_judge_probes(const struct state *s, service_id service, int64_t now_ms, struct api_judgement *out);
 /* Makes `out` a warning when some node has one about the service. */
 void api_judge_troubles(const struct state *s, service_id service, const struct api_trouble *troubles,
                         struct api_judgement *out);

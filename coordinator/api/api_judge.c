@@ -569,6 +569,8 @@ void api_judge(const struct state *s, service_id service, const struct api_promi
     if (out->health == API_OK && s->services[service].operation.state == OPERATION_WORKING)
         judge_runbook(s, &s->services[service].operation, out);
     if (out->health == API_OK)
+        api_judge_probes(s, service, now_ms, out);
+    if (out->health == API_OK)
         api_judge_troubles(s, service, promises->troubles, out);
     judge_left_sites(s, service, out);
     api_judge_drill(s, service, out);

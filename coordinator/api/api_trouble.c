@@ -9,6 +9,8 @@
 #include <inttypes.h>
 #include <string.h>
 
+#define DEGRADED_MS_MIN 10000 /* after a restart or a move, the nodes see the primary well one after the other */
+
 struct api_judgement api_judge_certificates(const struct api_node *node)
 {
     char summary[TLS_EXPIRY_TEXT_MAX_BYTES] = "", way_out[TLS_EXPIRY_TEXT_MAX_BYTES] = "";
@@ -204,6 +206,30 @@ void api_own_trouble(const struct api *api, struct api_trouble *out)
     judgement = judge_host(&node, found.first);
     if (judgement.health != API_OK)
         take(out, judgement.summary);
+}
+
+void api_judge_probes(const struct state *s, service_id service, int64_t now_ms, struct api_judgement *out)
+{
+    const struct service *svc = &s->services[service];
+    const struct site_view *view = &svc->views[svc->primary];
+    const char *primary = state_site_name(s, svc->primary);
+
+    if (view->verdict != VERDICT_DEGRADED || now_ms - view->verdict_ms < DEGRADED_MS_MIN)
+        return;
+    for (unsigned i = 0; i < NODES_MAX; i++) {
+        const struct member *m = &s->members[i];
+
+        if (m->id == 0 || !m->heard || !opinion_fails(&view->opinions[i]))
+            continue;
+        api_say(out, API_WARNING,
+                "primary %s holds its lease, but fails the probes of node %s at %s: clients there may fail too, and "
+                "that node measures no lag",
+                primary, m->name, state_site_name(s, m->site));
+        api_way_out(out,
+                    "check the network from %s to PostgreSQL at %s; event=opinion in that node's log has the error",
+                    m->name, primary);
+        return;
+    }
 }
 
 void api_judge_troubles(const struct state *s, service_id service, const struct api_trouble *troubles,

@@ -51,6 +51,18 @@ TEST_ON(a_witness_that_is_silent_is_told, struct core *k)
     assert_int_equal(judge(k)->health, API_OK);
 }
 
+/* As behind a new firewall rule. The standby's node measures the lag by its own writes at the primary, so `ready` is only its last reading. */
+TEST_ON(a_node_that_cannot_use_the_primary_is_told, struct core *k)
+{
+    assert_accepted(core_opinion(k, NODE_B, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
+    assert_int_equal(judge(k)->health, API_OK); /* the nodes never change their opinions at the same moment */
+    core_pass(k, 10000);
+    assert_int_equal(judge(k)->health, API_WARNING);
+    assert_non_null(strstr(judge(k)->summary, "node b1 at site-b"));
+    assert_accepted(core_opinion(k, NODE_B, A, OPINION_UP, ROLE_PRIMARY, 0), k);
+    assert_int_equal(judge(k)->health, API_OK);
+}
+
 TEST_ON(a_voter_that_has_not_joined_is_not_missed, struct core *k)
 {
     core_command(k, COMMAND_MEMBER_ADD)->member_add =
