@@ -76,9 +76,14 @@ static void on_looked(void *ctx, const struct data_dir_state *state, const struc
                      !state->glass_broken && (state->rejoining || (err == NULL && is_meant(state, r->scope))));
 }
 
+bool rejoiner_runs(const struct rejoiner *r)
+{
+    return r->child != NULL;
+}
+
 bool rejoiner_is_busy(const struct rejoiner *r)
 {
-    return r->look != NULL || r->child != NULL;
+    return r->look != NULL || rejoiner_runs(r);
 }
 
 void rejoiner_look(struct rejoiner *r, enum rejoin_scope scope)

@@ -28,7 +28,8 @@ struct rejoiner; /* opaque */
 
 /* Copies `config`. Never NULL. */
 struct rejoiner *rejoiner_create(const struct rejoiner_config *config);
-bool rejoiner_is_busy(const struct rejoiner *r);
+bool rejoiner_runs(const struct rejoiner *r);    /* coord-rejoin has not ended */
+bool rejoiner_is_busy(const struct rejoiner *r); /* that, or a look */
 /* Only while it is not busy: each ends with its callback. */
 void rejoiner_look(struct rejoiner *r, enum rejoin_scope scope);
 /* `slots`: this site's replication slot, then those of the other sites, with commas. */

@@ -171,6 +171,8 @@ static void own_guard_answered(struct asked *a, struct daemon_guard *guard)
     look_at_login(guard);
     follow_partner(a, guard);
     a->guard.login = guard->login_found;
+    if (guard->rejoiner != NULL && rejoiner_runs(guard->rejoiner))
+        a->guard.obstacle = OBSTACLE_REJOINS; /* the node forgets that when the service is removed and added again */
     guard_answered(a, &a->guard, NULL);
 }
 

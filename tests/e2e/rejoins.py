@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import time
 
+from lab.postgres import BIN, USER
 from tests.e2e.scenario import Stage, scenario
 
 
@@ -77,3 +78,33 @@ def a_person_has_it_tried_again_when_the_obstacle_is_gone(stage: Stage) -> None:
     lab.node("site-a").await_log("event=rejoin_begins", logged, 15)  # without the order it would begin after half a minute
     await_whole(stage)
     stage.expect("receives from the primary already" in stage.ctl_refused("site-b", "rejoin", "site-a"), "and then there is nothing to do")
+
+
+@scenario(restarts=True, rejoins=True)
+def a_service_that_is_added_again_during_its_rejoin_does_not_move_there(stage: Stage) -> None:
+    """The log has forgotten that coord-rejoin runs, and that program may still stop the server and rewind it."""
+    lab, node, program = stage.lab, stage.lab.node("site-c"), stage.lab.work / "bin/coord-rejoin"
+    real = program.rename(program.with_suffix(".real"))
+    program.write_text(f'#!/bin/sh\n{real} "$@" && sleep 600\n', encoding="utf-8")
+    program.chmod(0o755)
+    lab.with_nothing_under_way(lab.a.kill)
+    stage.moved()
+    lab.node("site-a").start()
+    lab.server("site-b").await_streaming(lab.server("site-a"), 60)
+    lab.until(lambda: not lab.server("site-a").data_dir.with_suffix(".rejoining").exists(), 60, "the real program's end")
+
+    text = lab.services_file.read_text(encoding="utf-8").replace("primary: site-a", "primary: site-b")
+    node.ctl_text("pause", "app")
+    lab.node("site-b").kill()
+    lab.services_file.write_text("services: []\n", encoding="utf-8")
+    lab.until(lambda: node.ctl_text("apply", "-f", str(lab.services_file)), 30, "the service removed")
+    lab.node("site-b").start()
+    lab.services_file.write_text(text, encoding="utf-8")
+    lab.until(lambda: node.ctl_text("apply", "-f", str(lab.services_file)), 30, "the service added again")
+    lab.until(lambda: node.ctl_text("arm", "app"), 30, "the service armed")
+    stage.await_health("warning", "it is being made a standby again")
+    stage.ctl_refused("site-c", "promote", "site-a")
+
+    lab.processes.run([str(BIN / "pg_ctl"), "stop", "-D", str(lab.server("site-a").data_dir)], user=USER)
+    time.sleep(8)  # a standby that receives nothing is looked at for another rejoin, every 5 s
+    stage.expect(lab.node("site-a").alive(), "the node beside it goes on")
