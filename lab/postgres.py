@@ -1,6 +1,7 @@
 """One site's PostgreSQL: made as a primary or as a streaming standby of another site, started and ended by hand, never by itself."""
 from __future__ import annotations
 
+import contextlib
 import os
 import shutil
 import signal
@@ -81,9 +82,9 @@ GRANT SELECT, INSERT, UPDATE ON ledger, health TO app;
 """
 
 
-def is_current(template: Path) -> bool:
-    """Was the archive packed after the last change of what a primary is made from?"""
-    return template.exists() and all(template.stat().st_mtime > source.stat().st_ctime for source in (BIN / "initdb", SETUP, Path(__file__)))
+def template_in(folder: Path) -> Path:
+    """Where labs keep their packed primary. It gets another name when anything changes that a primary is made from."""
+    return folder / f"primary.{max(source.stat().st_ctime_ns for source in (BIN / 'initdb', SETUP, Path(__file__)))}.tar"
 
 
 @dataclass
@@ -143,7 +144,9 @@ class PostgresSite:
         """Keeps this stopped primary as an archive for other labs. They share its system identifier."""
         own = template.with_suffix(f".{self.directory.parent.name}")
         self.processes.run(["tar", "-cf", str(own), "-C", str(self.data_dir), "."])
-        own.rename(template)
+        with contextlib.suppress(FileExistsError):  # the first one stays: another lab may have unpacked half of a pair from it
+            os.link(own, template)
+        own.unlink()
 
     def unpack(self, template: Path, primary: "PostgresSite") -> None:
         """Makes this server from an archive of `pack`: as `primary` itself, or as its standby."""

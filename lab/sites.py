@@ -147,7 +147,7 @@ class Lab:
         self.network.start()
         self._make_sites()
         primary, *standbys = (self.server(site) for site in self.databases)
-        if template is not None and postgres.is_current(template):
+        if template is not None and template.exists():
             for server in (primary, *standbys):
                 server.unpack(template, primary)
         else:

@@ -11,6 +11,7 @@ from lab.ledger import Count
 from lab.nameserver import NameServer
 from lab.network import SITES
 from lab.observe import Events, Seen
+from lab.postgres import template_in
 from lab.processes import LabError
 from lab.sites import DATABASES, NODES, Lab
 
@@ -71,7 +72,7 @@ class Stage:
 
     def open(self) -> None:
         lab = self.lab
-        lab.start_databases(template=lab.build.absolute() / "primary.tar")
+        lab.start_databases(template=template_in(lab.build.absolute()))
         lab.start_coordinators()
         lab.await_ready(serving=False)
         lab.a.appctl("start")

@@ -135,7 +135,7 @@ def a_wrong_bin_dir_is_told_before_it_is_needed(stage: Stage) -> None:
     stage.expect("there is no postgres in its bin_dir" in stage.lab.node("site-c").ctl_text("status"), "status names the key")
 
 
-@scenario(timing=QUIET, calm=True)
+@scenario(timing=QUIET)
 def a_standby_that_has_branched_off_is_not_ready(stage: Stage) -> None:
     """Somebody has promoted it by hand and made it a standby again: its timeline is not in the primary's history."""
     standby, c = stage.lab.server("site-b"), stage.lab.node("site-c")
