@@ -59,7 +59,7 @@ def run_e2e() -> Result:
             side_by_side.Job("e2e: soak", f"a soak of {SOAK_CUT[0]} minute", soak_command(built, *SOAK_CUT), on_disk=True),
             side_by_side.Job("e2e: pages", "what the pages for administrators say, typed word by word",
                              [PYTHON, "-m", "tests.pages", "--build", str(built)])]
-    return side_by_side.run(long + scenarios.jobs("e2e", built, []), per_core=1.5)  # more would slow each other, and so write for longer
+    return side_by_side.run(long + scenarios.jobs("e2e", built, []))
 
 
 class Quickstart(side_by_side.Job):
