@@ -7,7 +7,6 @@ set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
-add_compile_options(-fno-semantic-interposition) # or else -fPIC forbids inlining any function that is not static
 
 option(COORD_SANITIZE "AddressSanitizer and UndefinedBehaviorSanitizer" OFF)
 option(COORD_HARDEN "hardening flags of a release build" OFF)
