@@ -146,8 +146,8 @@ static enum status state_take(const struct state *s, struct storage_end *end, st
 {
     if (state_member_slot(s, end->identity.id) < 0 || s->generation > end->generation)
         return error_set(err, STATUS_REFUSED, "this node is no member in that state, or its generation has not begun");
-    if (s->applied_index >
-        end->last_index + 1) /* --before has cut the log since; its indexes would lie in the future */
+    /* A --before may have cut the log since. The indexes in the state would then lie in the future. */
+    if (s->applied_index > end->last_index + 1)
         return error_set(err, STATUS_REFUSED,
                          "that state is of a later entry than this log's last: choose an older one");
     end->member_count = 0;
