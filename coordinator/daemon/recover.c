@@ -149,7 +149,8 @@ static enum status state_take(const struct state *s, struct storage_end *end, st
     /* A --before may have cut the log since. The indexes in the state would then lie in the future. */
     if (s->applied_index > end->last_index + 1)
         return error_set(err, STATUS_REFUSED,
-                         "that state is of a later entry than this log's last: choose an older one");
+                         "that state is of a later entry than this log's last: choose an older one (coordd recover "
+                         "without --state lists them)");
     end->member_count = 0;
     for (unsigned i = 0; i < NODES_MAX; i++) {
         struct rnode_member *m = &end->members[end->member_count];
