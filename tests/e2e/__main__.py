@@ -34,7 +34,7 @@ def run(scenario: Scenario, build: Path) -> int:
         with Lab(work, build, source=SOURCE, profile=scenario.profile, isolated=scenario.isolated, mode=scenario.mode,
                  timing=scenario.timing, nodes=scenario.nodes, first=scenario.first, dns=scenario.dns, restarts=scenario.restarts,
                  rejoins=scenario.rejoins, databases=scenario.databases) as lab:
-            stage = Stage(lab, said.append, calm=scenario.calm)
+            stage = Stage(lab, said.append)
             try:
                 stage.open()
                 scenario.act(stage)

@@ -36,7 +36,7 @@ def a_standby_full_of_readers_is_promoted(stage: Stage) -> None:
     stage.counts(lost=0)
 
 
-@scenario(calm=True)
+@scenario()
 def a_primary_full_of_readers_is_not_replaced(stage: Stage) -> None:
     server = stage.lab.server("site-a")
     server.execute("ALTER ROLE reader CONNECTION LIMIT -1")
@@ -66,7 +66,7 @@ def try_rule(connection, catalog: str) -> None:
         connection.cursor().execute(f"CREATE RULE never AS ON INSERT TO {catalog} DO NOTHING")
 
 
-@scenario(calm=True)
+@scenario()
 def a_client_that_locks_catalogs_moves_nothing(stage: Stage) -> None:
     server = stage.lab.server("site-a")
     reader, _ = lock_catalog(server, "postgres", "pg_class", "pg_tables")
@@ -84,7 +84,7 @@ def a_client_that_locks_catalogs_moves_nothing(stage: Stage) -> None:
     stage.nothing_moved()
 
 
-@scenario(isolated=True, calm=True)
+@scenario(isolated=True)
 def a_primary_that_is_not_believed_is_not_replaced(stage: Stage) -> None:
     lab, server = stage.lab, stage.lab.server("site-a")
     server.execute("ALTER SYSTEM SET ssl = off")

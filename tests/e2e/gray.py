@@ -7,7 +7,7 @@ from lab.processes import send
 from tests.e2e.scenario import Stage, scenario
 
 
-@scenario(restarts=True, timing={"local_grace": "60s"}, calm=True)
+@scenario(restarts=True, timing={"local_grace": "60s"})
 def a_postmaster_that_stands_still_is_told_and_woken(stage: Stage) -> None:
     lab, node = stage.lab, stage.lab.node("site-a")
     node.ctl_text("pause", "app", "--reason", "a debugger")

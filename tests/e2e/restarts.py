@@ -35,7 +35,7 @@ def silence_s(stage: Stage, since_us: int) -> float:
     return max(after - before for before, after in itertools.pairwise(times)) / 1e6
 
 
-@scenario(profile="region", restarts=True, calm=True)
+@scenario(profile="region", restarts=True)
 def a_server_outlives_the_coordinator_that_is_still_starting_it(stage: Stage) -> None:
     lab, node, server = stage.lab, stage.lab.node("site-a"), stage.lab.server("site-a")
     node.kill()
@@ -68,7 +68,7 @@ def a_primary_that_crashes_again_and_again_is_replaced(stage: Stage) -> None:
     stage.moved(timeout_s=60)
 
 
-@scenario(profile="region", timing={"local_grace": "10s"}, restarts=True, calm=True)
+@scenario(profile="region", timing={"local_grace": "10s"}, restarts=True)
 def a_stop_for_maintenance_lasts_until_the_service_is_resumed(stage: Stage) -> None:
     lab, server, node = stage.lab, stage.lab.server("site-a"), stage.lab.node("site-a")
     node.ctl_text("pause", "app", "--reason", "a new disk")
@@ -81,7 +81,7 @@ def a_stop_for_maintenance_lasts_until_the_service_is_resumed(stage: Stage) -> N
     stage.nothing_moved()
 
 
-@scenario(restarts=True, calm=True)
+@scenario(restarts=True)
 def a_crashed_standby_follows_again(stage: Stage) -> None:
     lab, server = stage.lab, stage.lab.server("site-b")
     kill_postmaster(server)
@@ -93,7 +93,7 @@ def a_crashed_standby_follows_again(stage: Stage) -> None:
     stage.expect(not (server.data_dir / "postmaster.pid").exists(), "a standby that somebody stopped stays stopped")
 
 
-@scenario(profile="region", restarts=True, calm=True)
+@scenario(profile="region", restarts=True)
 def a_primary_starts_when_its_settings_are_mended(stage: Stage) -> None:
     server = stage.lab.server("site-a")
     config = server.data_dir / "lab.conf"

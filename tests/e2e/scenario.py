@@ -43,7 +43,6 @@ class Scenario:
     restarts: bool
     rejoins: bool
     databases: tuple[str, ...]
-    calm: bool
 
 
 ALL: list[Scenario] = []
@@ -52,11 +51,10 @@ ALL: list[Scenario] = []
 def scenario(*, profile: str = "metro", isolated: bool = False, mode: str = "auto", suite: str = "e2e",
              timing: dict[str, str] | None = None, nodes: tuple[str, ...] = NODES,
              first: tuple[str, ...] = (), dns: Callable = NameServer, restarts: bool = False,
-             rejoins: bool = False, databases: tuple[str, ...] = DATABASES, calm: bool = False) -> Callable:
-    """Registers a function as a scenario; its name, with spaces, is the sentence it proves.
-    `calm`: no server is promoted and no gap between writes is measured, so the direct writers try 10 times a second and not 100."""
+             rejoins: bool = False, databases: tuple[str, ...] = DATABASES) -> Callable:
+    """Registers a function as a scenario; its name, with spaces, is the sentence it proves."""
     def register(act: Callable[["Stage"], None]) -> Callable[["Stage"], None]:
-        ALL.append(Scenario(act.__name__, act, profile, isolated, mode, dict(timing or {}), suite, nodes, first, dns, restarts, rejoins, databases, calm))
+        ALL.append(Scenario(act.__name__, act, profile, isolated, mode, dict(timing or {}), suite, nodes, first, dns, restarts, rejoins, databases))
         return act
     return register
 
@@ -68,7 +66,6 @@ class Stage:
     lab: Lab
     say: Callable[[str], None]
     events: "queue.Queue[Seen]" = field(default_factory=queue.Queue)
-    calm: bool = False
 
     def open(self) -> None:
         lab = self.lab
@@ -77,7 +74,7 @@ class Stage:
         lab.await_ready(serving=False)
         lab.a.appctl("start")
         self.client = lab.http_writer(threads=2, pause_ms=40)  # the direct writers are the ones that would see a second primary
-        self.direct = {site: lab.sql_writer(site, threads=1, pause_ms=100 if self.calm else 10) for site in ("site-a", "site-b")}
+        self.direct = {site: lab.sql_writer(site, threads=1) for site in ("site-a", "site-b")}
         self.client.await_acks(10, lab.a.address)
         lab.await_ready()
         lab.await_leader_at(lambda leader: leader.startswith("c"))
@@ -138,7 +135,6 @@ class Stage:
 
     def counts(self, lost: int | None = 0) -> Count:
         """Prints and checks the counts: split-brain must be 0, and lost must equal `lost` (None: asynchronous replication may lose writes under way)."""
-        assert not self.calm, "slow writers could miss a second primary"
         counted = self.lab.count()
         self.say(f"  acknowledged {counted.acknowledged} (site-a {counted.at_old}, site-b {counted.at_new}), lost {counted.lost}, "
                  f"split-brain {counted.split_brain}")

@@ -38,7 +38,7 @@ def a_site_that_dies_is_told_at_once_and_its_failover_counted_down(stage: Stage)
     stage.moved()
 
 
-@scenario(calm=True)
+@scenario()
 def one_wrong_digit_in_the_services_file_moves_nothing(stage: Stage) -> None:
     lab, c = stage.lab, stage.lab.node("site-c")
     right = lab.services_file.read_text(encoding="utf-8")
@@ -62,7 +62,7 @@ def one_wrong_digit_in_the_services_file_moves_nothing(stage: Stage) -> None:
     stage.nothing_moved()
 
 
-@scenario(calm=True)
+@scenario()
 def what_one_host_alone_lacks_is_told_at_the_others(stage: Stage) -> None:
     lab, a, c = stage.lab, stage.lab.node("site-a"), stage.lab.node("site-c")
     right, secret = lab.services_file.read_text(encoding="utf-8"), lab.work / "password"
@@ -87,7 +87,7 @@ def what_one_host_alone_lacks_is_told_at_the_others(stage: Stage) -> None:
     stage.nothing_moved()
 
 
-@scenario(calm=True)
+@scenario()
 def an_address_that_dns_does_not_give_is_told_before_the_disaster(stage: Stage) -> None:
     lab, c = stage.lab, stage.lab.node("site-c")
     right = lab.services_file.read_text(encoding="utf-8")
@@ -103,7 +103,7 @@ def an_address_that_dns_does_not_give_is_told_before_the_disaster(stage: Stage) 
     stage.nothing_moved()
 
 
-@scenario(timing={"local_grace": "15s"}, calm=True)  # time for the server's restart
+@scenario(timing={"local_grace": "15s"})  # time for the server's restart
 def a_server_that_knows_a_later_epoch_is_named_until_it_is_restarted(stage: Stage) -> None:
     """This happens after a trial, when the cluster is made anew while the server keeps running."""
     lab, a = stage.lab, stage.lab.server("site-a")

@@ -85,7 +85,7 @@ def traffic_moves_while_the_api_of_route_53_is_away(stage: Stage) -> None:
     lab.until(lambda: lab.node("site-b").check("/v1/dns/app/site-b")[1].startswith("not known: "), 60, "a coordinator alone says that it does not know")
 
 
-@scenario(dns=lambda *place: Route53(*place, environment() / "ministack"), calm=True)
+@scenario(dns=lambda *place: Route53(*place, environment() / "ministack"))
 def a_wrong_zone_is_told_before_the_disaster_and_a_change_is_followed_until_it_is_in_sync(stage: Stage) -> None:
     lab, b = stage.lab, stage.lab.node("site-b")
     right = lab.services_file.read_text(encoding="utf-8")

@@ -81,7 +81,7 @@ def a_standby_that_does_not_let_its_coordinator_in_is_not_ready(stage: Stage) ->
     stage.counts(lost=0)
 
 
-@scenario(calm=True)
+@scenario()
 def a_standby_that_its_coordinator_may_not_promote_is_not_ready(stage: Stage) -> None:
     """A planned move would stop the primary and then fail for good, since nobody can grant a right at a standby."""
     primary, standby = stage.lab.server("site-a"), stage.lab.server("site-b")
@@ -100,7 +100,7 @@ def a_standby_that_its_coordinator_may_not_promote_is_not_ready(stage: Stage) ->
     await_obstacle(stage, "site-b", "PostgreSQL does not let coordd in")
 
 
-@scenario(calm=True)
+@scenario()
 def a_standby_that_could_not_be_severed_is_told(stage: Stage) -> None:
     """ALTER SYSTEM does not override the command line, so the WAL receiver would go on waiting for a frozen primary."""
     standby = stage.lab.server("site-b")
@@ -111,7 +111,7 @@ def a_standby_that_could_not_be_severed_is_told(stage: Stage) -> None:
     stage.expect("coordd cannot change primary_conninfo" in stage.lab.node("site-c").ctl_text("status"), "status names the setting")
 
 
-@scenario(calm=True)
+@scenario()
 def a_new_service_is_refused_when_its_primary_is_elsewhere(stage: Stage) -> None:
     """As with a file from before a failover. In shadow, the old primary would be opened beside the new one."""
     node, file = stage.lab.node("site-c"), stage.lab.services_file
@@ -125,7 +125,7 @@ def a_new_service_is_refused_when_its_primary_is_elsewhere(stage: Stage) -> None
     node.ctl_text("apply", "-f", str(file))
 
 
-@scenario(calm=True)
+@scenario()
 def a_wrong_bin_dir_is_told_before_it_is_needed(stage: Stage) -> None:
     node = stage.lab.node("site-b")
     node.kill()
