@@ -64,7 +64,7 @@ struct looking {
     enum look look;
     uint64_t looked_index;
     epoch_t epoch;
-    int64_t wall_ms;
+    int64_t wall_ms, begun_us;
 };
 
 static const struct state *state_of(const struct target *t)
@@ -221,6 +221,15 @@ static void take_view(struct target *t, const struct service *svc, const struct 
     observer_read(&t->observer, &read, &svc->config);
 }
 
+/* The latest canary counts, not the one with the highest time: the wall clock may be set back, and the row follows it. */
+static void take_canary(struct target_shared *shared, const struct looking *looking)
+{
+    if (looking->begun_us < shared->canary_begun_us)
+        return;
+    shared->canary_begun_us = looking->begun_us;
+    shared->canary_written_ms = looking->wall_ms;
+}
+
 /* The fresh read also serves as the TCP look: a separate connection would cost the server a process and tell nothing more. */
 static void path_look(struct target *t, const struct probe_result *result, const struct timing *timing)
 {
@@ -316,9 +325,8 @@ static void on_look(void *ctx, const struct probe_result *result)
         look(t, LOOK_READ_FRESH, state_of(t)); /* new connections count, and this turn has tried none */
     if (looking.look == LOOK_READ_PERSISTENT && ok)
         take_view(t, svc, &result->view);
-    if (looking.look == LOOK_CANARY && ok && t->site == t->shared->primary &&
-        looking.wall_ms > t->shared->canary_written_ms)
-        t->shared->canary_written_ms = looking.wall_ms;
+    if (looking.look == LOOK_CANARY && ok && t->site == t->shared->primary)
+        take_canary(t->shared, &looking);
     report(t);
     if (looking.look == LOOK_CANARY && ok)
         config->on_acknowledged(config->ctx, t->service, t->site, looking.epoch, looking.looked_index);
@@ -334,7 +342,7 @@ static void look(struct target *t, enum look look, const struct state *s)
         return;
     looking = malloc(sizeof *looking);
     ASSERT(looking != NULL);
-    *looking = (struct looking){ t, look, s->applied_index, svc->lease.epoch, clock_wall_ms() };
+    *looking = (struct looking){ t, look, s->applied_index, svc->lease.epoch, clock_wall_ms(), clock_now_us() };
     if (look == LOOK_READ_FRESH)
         t->fresh_us = clock_now_us();
     t->open[look]++;

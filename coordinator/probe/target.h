@@ -16,6 +16,7 @@ struct target_shared {
     site_id primary;
     uint64_t primary_lsn;      /* last seen there; 0: not yet */
     int64_t canary_written_ms; /* our wall clock at the last canary that the primary acknowledged; -1: none */
+    int64_t canary_begun_us;   /* when that canary was sent */
 };
 
 struct target_owner {

@@ -4,6 +4,8 @@
 #include <sched.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "io/clock.h"
@@ -176,6 +178,34 @@ TEST(a_standby_that_has_our_canary_is_ready)
 static bool standby_is_not_ready(void)
 {
     return !standby_is_ready();
+}
+
+static time_t wall_step_s;
+
+/* In place of libc's, for this program. */
+int clock_gettime(clockid_t id, struct timespec *out)
+{
+    int failed = (int)syscall(SYS_clock_gettime, id, out);
+
+    out->tv_sec += id == CLOCK_REALTIME ? wall_step_s : 0;
+    return failed;
+}
+
+static bool standby_is_ready_later(void)
+{
+    return standby_is_ready() && probe_of(0, LOOK_CANARY)->begun > 20;
+}
+
+/* NTP corrects this node's clock. The canary's row has the new time at once. */
+TEST(a_wall_clock_that_is_set_back_is_no_lag)
+{
+    wall_step_s = 7200;
+    begin();
+    run_until(primary_is_up, "a primary");
+    run_until(standby_is_ready, "a ready standby");
+    wall_step_s = 0;
+    probe_of(0, LOOK_CANARY)->begun = 0;
+    run_until(standby_is_ready_later, "a standby that stays ready");
 }
 
 /* A bulk load can put a standby far behind in bytes and only a moment behind in time. It would not be promoted. */
