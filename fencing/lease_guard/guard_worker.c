@@ -20,12 +20,13 @@
 
 #include "guard_protocol.h"
 #include "guard_seal.h"
+#include "guard_state.h"
 
 #define READS_PER_TURN_MAX 64 /* of one connection; more than all requests that a node has under way */
 #define CONNECTIONS_MAX 16
 #define BACKLOG 128 /* a client that does not wait finds no room in a full one */
 #define RESTART_SECONDS 1
-#define SEAL_SECONDS 1 /* between two tries to put the seal back while nobody asks */
+#define IDLE_SECONDS 1 /* between two looks at the seal and the socket's file while nobody asks */
 
 enum { POLL_POSTMASTER, POLL_LISTEN, POLL_CONNECTIONS };
 
@@ -38,6 +39,7 @@ struct connection {
 
 struct worker {
     int listen_fd;
+    bool file_lost; /* the socket's file is gone and cannot be made again; that was logged */
     uint64 turn;
     struct connection connections[CONNECTIONS_MAX];
 };
@@ -118,25 +120,40 @@ static void remove_socket(int code, Datum arg)
     unlink(guard_socket_path);
 }
 
-static int listen_begin(void)
+/* -1 after a report at `level`. */
+static int listen_begin(int level)
 {
     struct sockaddr_un address = socket_address();
-    mode_t old_mask;
-    int bound;
+    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    mode_t old_mask = umask(S_IXUSR | S_IRWXG | S_IRWXO); /* mode 0600 from the first moment */
+    bool bound = fd >= 0 && bind(fd, (const struct sockaddr *)&address, sizeof address) == 0;
+
+    umask(old_mask);
+    if (bound && listen(fd, BACKLOG) == 0) {
+        ereport(LOG, (errmsg("lease_guard: listening at \"%s\"", address.sun_path)));
+        return fd;
+    }
+    ereport(level, (errcode_for_file_access(), errmsg("lease_guard: cannot listen at \"%s\": %m", address.sun_path)));
+    if (fd >= 0)
+        close(fd);
+    return -1;
+}
+
+/* coordd's connection outlives the socket's file, so it would miss the file only at a promotion, which connects anew. If the file cannot be made again, a standby's
+ * worker ends, so that the site no longer counts as ready. A primary's goes on: its lease is renewed over the connection that is left. */
+static void restore_socket_file(struct worker *w)
+{
+    struct stat st;
     int fd;
 
-    remove_stale_socket(&address);
-    fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (lstat(guard_socket_path, &st) == 0 || errno != ENOENT)
+        return;
+    fd = listen_begin(guard_status_read().in_recovery ? FATAL : w->file_lost ? DEBUG1 : WARNING);
+    w->file_lost = fd < 0;
     if (fd < 0)
-        ereport(FATAL, (errmsg("lease_guard: no socket: %m")));
-    old_mask = umask(S_IXUSR | S_IRWXG | S_IRWXO); /* mode 0600 from the first moment */
-    bound = bind(fd, (const struct sockaddr *)&address, sizeof address);
-    umask(old_mask);
-    if (bound != 0 || listen(fd, BACKLOG) != 0)
-        ereport(FATAL,
-                (errcode_for_file_access(), errmsg("lease_guard: cannot listen at \"%s\": %m", address.sun_path)));
-    on_proc_exit(remove_socket, (Datum)0);
-    return fd;
+        return;
+    close(w->listen_fd);
+    w->listen_fd = fd;
 }
 
 static void connection_close(struct connection *c)
@@ -238,7 +255,7 @@ static void on_stop(SIGNAL_ARGS)
 static void turn(struct worker *w)
 {
     struct pollfd fds[POLL_CONNECTIONS + CONNECTIONS_MAX];
-    const struct timespec pause = { .tv_sec = SEAL_SECONDS };
+    const struct timespec pause = { .tv_sec = IDLE_SECONDS };
     int ready;
 
     fds[POLL_POSTMASTER] = (struct pollfd){ .fd = postmaster_alive_fds[POSTMASTER_FD_WATCH], .events = POLLIN };
@@ -246,8 +263,8 @@ static void turn(struct worker *w)
     for (int i = 0; i < CONNECTIONS_MAX; i++)
         fds[POLL_CONNECTIONS + i] = (struct pollfd){ .fd = w->connections[i].fd, .events = POLLIN };
 
-    ready = ppoll(fds, lengthof(fds), guard_seal_owed() ? &pause : NULL, &UnBlockSig);
-    if (ready == 0)
+    ready = ppoll(fds, lengthof(fds), &pause, &UnBlockSig);
+    if (ready == 0 && guard_seal_owed())
         guard_seal_follow();
     if (ready < 0) {
         if (errno != EINTR)
@@ -266,16 +283,20 @@ static void turn(struct worker *w)
 
 void guard_worker_main(Datum arg)
 {
+    struct sockaddr_un address = socket_address();
     struct worker w = { 0 };
 
     (void)arg;
     pqsignal(SIGTERM, on_stop);
     for (int i = 0; i < CONNECTIONS_MAX; i++)
         w.connections[i].fd = -1;
-    w.listen_fd = listen_begin();
-    ereport(LOG, (errmsg("lease_guard: listening at \"%s\"", guard_socket_path)));
-    while (!stop_requested)
+    remove_stale_socket(&address);
+    w.listen_fd = listen_begin(FATAL);
+    on_proc_exit(remove_socket, (Datum)0);
+    while (!stop_requested) {
+        restore_socket_file(&w);
         turn(&w);
+    }
     proc_exit(1); /* not 0: that would mean "never start me again" */
 }
 

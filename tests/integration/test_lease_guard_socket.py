@@ -296,5 +296,40 @@ class ClientsTest(unittest.TestCase):
         self.assertLessEqual(switches() - before, 3)
 
 
+class LostFileTest(unittest.TestCase):
+    """coordd keeps its connection when the socket's file is removed, but a promotion needs a new one."""
+
+    def server(self, **arguments):
+        server = Server(start=False, **arguments)
+        folder = os.path.join(server.directory, "run")
+        os.mkdir(folder)
+        server.own(folder)
+        server.guard_path = os.path.join(folder, "guard.sock")
+        server.configure({"lease_guard.socket": f"'{server.guard_path}'"})
+        server.start()
+        self.addCleanup(server.stop, "immediate")
+        kept = server.guard()
+        self.addCleanup(kept.close)
+        fields(kept.ask("now"))
+        return server, folder, kept
+
+    def test_the_file_is_made_again(self):
+        server, _, kept = self.server()
+        os.remove(server.guard_path)
+        self.assertEqual(server.status()["instance"], fields(kept.ask("now"))["instance"])
+        self.assertEqual(stat.S_IMODE(os.stat(server.guard_path).st_mode), 0o600)
+
+    def test_without_its_folder_a_primary_can_be_renewed_and_a_standby_falls_silent(self):
+        primary, primary_folder, to_primary = self.server()
+        primary.must_open()
+        standby, standby_folder, to_standby = self.server(copy_of=primary)
+        for folder, server in ((primary_folder, primary), (standby_folder, standby)):
+            os.rename(folder, f"{folder}.gone")
+            wait_until(lambda server=server: "cannot listen at" in server.log(), "it is logged")
+        self.assertIsNone(to_standby.receive())
+        self.assertEqual([fields(to_primary.ask("status"))["state"] for _ in range(3)], ["open"] * 3)
+        self.assertEqual(primary.log().count("cannot listen at"), 1)
+
+
 if __name__ == "__main__":
     unittest.main()
