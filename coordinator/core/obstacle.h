@@ -37,7 +37,9 @@
       "correct user and dbname in conninfo, or repeat the GRANTs of setup.sql, for coordd",                            \
       "coordd lacks a right that a promotion needs")                                                                   \
     X(OBSTACLE_ALTER_SYSTEM, "no_alter_system", "set allow_alter_system = on and reload PostgreSQL",                   \
-      "a promotion needs ALTER SYSTEM")
+      "a promotion needs ALTER SYSTEM")                                                                                \
+    X(OBSTACLE_DISK_FULL, "disk_full", "make room on the disks of PostgreSQL's data directory and pg_wal",             \
+      "there is no room for the files that a promotion writes")
 enum obstacle { OBSTACLE_LIST(ENUM_NAME) OBSTACLE_COUNT };
 
 /* OBSTACLE_UNKNOWN when there is no such word. */

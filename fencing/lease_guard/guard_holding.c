@@ -1,5 +1,6 @@
 #include "guard_holding.h"
 
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "access/xlog.h"
@@ -14,6 +15,7 @@
 
 #define FIRST_LEASE_WAIT_MS 5000
 #define FIRST_LEASE_LOOK_MS 50
+#define SMALL_FILES_BYTES (64 * 1024) /* postgresql.auto.conf, a timeline's history */
 
 static ClientAuthentication_hook_type next_authentication = NULL;
 
@@ -50,6 +52,15 @@ static XLogRecPtr newest_end(void)
     return flushed;
 }
 
+/* A file system that does not count its blocks or its inodes reports a total of 0. */
+static bool has_no_room(const char *path, uint64 bytes)
+{
+    struct statvfs fs;
+
+    return statvfs(path, &fs) == 0 &&
+           ((fs.f_blocks > 0 && (uint64)fs.f_bavail * fs.f_frsize < bytes) || (fs.f_files > 0 && fs.f_favail == 0));
+}
+
 /* For a standby. Each of these makes pg_promote fail, or ends the server during it. What only delays the replay is reported as lag instead. */
 static const char *obstacle(void)
 {
@@ -61,6 +72,9 @@ static const char *obstacle(void)
         return "replay_paused";
     if (access(".", W_OK) != 0)
         return "read_only";
+    /* Replay can go on in recycled files, but a promotion copies the last segment to a new one. */
+    if (has_no_room(".", SMALL_FILES_BYTES) || has_no_room(XLOGDIR, (uint64)wal_segment_size + SMALL_FILES_BYTES))
+        return "disk_full";
     return "none";
 }
 

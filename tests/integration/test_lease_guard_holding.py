@@ -1,5 +1,7 @@
 """What a server reports about the WAL that it holds. The coordinators let no server lead that lacks acknowledged writes."""
 import os
+import shutil
+import subprocess
 import threading
 import unittest
 
@@ -111,6 +113,27 @@ class HoldingTest(unittest.TestCase):
                 standby.configure({"recovery_target_xid": "''"})
             standby.start()
             self.assertEqual(standby.status()["obstacle"], obstacle)
+
+    @unittest.skipUnless(os.geteuid() == 0, "it mounts a file system")
+    def test_a_standby_without_room_for_a_segment_says_so_and_cannot_be_promoted(self):
+        primary = self.server()
+        primary.must_open()
+        standby = Server(copy_of=primary, start=False)
+        wal, aside = os.path.join(standby.data, "pg_wal"), os.path.join(standby.directory, "wal")
+        shutil.copytree(wal, aside)
+        subprocess.run(["mount", "-t", "tmpfs", "-o", "size=100m", "wal", wal], check=True)
+        self.addCleanup(subprocess.run, ["umount", "--lazy", wal], check=True)
+        shutil.copytree(aside, wal, dirs_exist_ok=True)
+        subprocess.run(["chown", "-R", "--reference", standby.data, wal], check=True)
+        standby.start()
+        wait_until(lambda: self.holds(standby) >= lsn(primary.sql("SELECT pg_current_wal_lsn()")[0][0]), "it streams")
+        self.assertEqual(standby.status()["obstacle"], "none")
+        with open(os.path.join(wal, "ballast"), "wb") as ballast:
+            os.posix_fallocate(ballast.fileno(), 0, shutil.disk_usage(wal).free - (15 << 20))
+        self.assertEqual(standby.status()["obstacle"], "disk_full")
+        standby.sql("SELECT pg_promote(false)")
+        wait_until(lambda: "No space left on device" in standby.log() and "database system is shut down" in standby.log(), "the promotion fails")
+        standby.running = False
 
 
 if __name__ == "__main__":
