@@ -30,20 +30,23 @@ static pid_t sender_of(const char *name)
     return pid;
 }
 
-/* How far the partner has flushed. The caller holds the lock. */
+/* How far the partner has flushed. The caller holds the lock. A standby that tells of more WAL than this server has holds another history, as after an
+ * older copy was restored here. It confirms nothing, since it will never replay what it receives. */
 static XLogRecPtr flushed(const struct guard_partner *p)
 {
-    XLogRecPtr lsn = InvalidXLogRecPtr;
+    XLogRecPtr lsn = InvalidXLogRecPtr, sent = InvalidXLogRecPtr;
 
     for (int i = 0; p->counts && lsn == InvalidXLogRecPtr && i < max_wal_senders; i++) {
         WalSnd *sender = &WalSndCtl->walsnds[i];
 
         SpinLockAcquire(&sender->mutex);
-        if (sender->pid == p->sender)
-            lsn = Min(sender->flush, sender->sentPtr); /* a standby of another branch tells of WAL that is not ours */
+        if (sender->pid == p->sender) {
+            lsn = sender->flush;
+            sent = sender->sentPtr;
+        }
         SpinLockRelease(&sender->mutex);
     }
-    return lsn;
+    return lsn != InvalidXLogRecPtr && lsn <= GetFlushRecPtr(NULL) ? Min(lsn, sent) : InvalidXLogRecPtr;
 }
 
 static void set_required(bool required)

@@ -110,7 +110,8 @@ class PartnerTest(unittest.TestCase):
         self.renew()
         self.assertEqual(second.read_until_ready(), "CZ")
 
-    def test_a_partner_confirms_no_more_than_it_was_sent(self):
+    def test_a_partner_that_tells_of_more_wal_than_there_is_confirms_nothing(self):
+        """So does a standby of the history that was given up for an older copy."""
         self.standby.stop()
         wait_until(lambda: self.primary.sql("SELECT active FROM pg_replication_slots") == [(False,)], "the slot is free")
         connection = psycopg2.connect(self.primary.dsn(), connection_factory=psycopg2.extras.PhysicalReplicationConnection)
@@ -118,8 +119,9 @@ class PartnerTest(unittest.TestCase):
         stream, far = connection.cursor(), 1 << 40
         stream.start_replication(slot_name="site_b", start_lsn=self.primary.sql("SELECT pg_current_wal_flush_lsn()")[0][0])
         stream.send_feedback(write_lsn=far, flush_lsn=far, force=True)
-        wait_until(lambda: self.renew()["confirmed"] != "0", "it counts")
-        self.assertLess(int(self.primary.status()["confirmed"]), far)
+        wait_until(lambda: ("100/0",) in self.primary.sql("SELECT flush_lsn FROM pg_stat_replication"), "it has told so")
+        self.assertEqual([self.renew()["confirmed"] for _ in range(3)], ["0"] * 3)
+        self.unanswered(self.committed())
 
     def test_only_a_newer_order_lets_commits_go_on_alone(self):
         self.standby.stop()
