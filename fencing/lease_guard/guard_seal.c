@@ -17,7 +17,8 @@
 
 #define SEAL_FILE_NEW "lease_guard.seal"
 
-static bool lifted = false; /* by this instance; the postmaster's children inherit it */
+/* This instance has lifted its seal, or began as a standby, whose standby.signal a promotion removes. The postmaster's children inherit it. */
+static bool had_file = false;
 
 static bool is_ours(void)
 {
@@ -62,7 +63,7 @@ static bool seal_write(void)
 
 bool guard_seal_owed(void)
 {
-    return lifted && !guard->bypass && !guard->break_glass && !guard_seal_present();
+    return had_file && !guard->bypass && !guard->break_glass && !guard_seal_present();
 }
 
 /* The instance ends, perhaps before anybody has asked its guard: a single-user server, or a start that failed. */
@@ -78,13 +79,12 @@ void guard_seal_lift(void)
 {
     bool follows;
 
-    lifted = false;
+    had_file = guard_seal_present();
     if (!is_ours())
         return;
     follows = has_followed();
     if (follows ? utime(SEAL_FILE, NULL) != 0 : unlink(SEAL_FILE) != 0)
         ereport(FATAL, (errcode_for_file_access(), errmsg("lease_guard: cannot lift \"%s\": %m", SEAL_FILE)));
-    lifted = !follows;
     on_shmem_exit(put_back, (Datum)0);
     if (follows)
         ereport(WARNING,

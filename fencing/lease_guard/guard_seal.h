@@ -8,7 +8,7 @@
 /* Called before recovery begins; otherwise the seal would make the server start as a standby. A seal that is still owed when the instance ends is
  * put back then. */
 extern void guard_seal_lift(void);
-/* True while the guard enforces and the seal that this instance has lifted is missing. */
+/* True while the guard enforces and the file that this instance started with is gone: its seal, or a standby's standby.signal. */
 extern bool guard_seal_owed(void);
 /* Writes or removes the seal as the guard's state requires. Called after each request to the guard, and by a commit that finds a lease without a seal
  * (the first commit after a promotion). Waits for the disk only when something changes. If the seal cannot be written, that is logged and the guard

@@ -68,6 +68,15 @@ class SealTest(unittest.TestCase):
         wait_until(lambda: os.path.exists(seal), "the seal of a server that runs")
         self.assertEqual(server.sql("SELECT pg_is_in_recovery()"), [(False,)])
 
+    def test_a_promoted_standby_is_sealed_although_nobody_asks_the_guard(self):
+        """Its coordd has died during the promotion. The lease counts as enforced, so another site may be promoted."""
+        standby = self.server(copy_of=self.primary())
+        standby.sql("SELECT pg_promote()")
+        wait_until(lambda: os.path.exists(os.path.join(standby.data, SEAL)), "the seal")
+        standby.configure({"shared_preload_libraries": "''"})
+        standby.restart()
+        self.assert_standby(standby)
+
     def test_no_commit_passes_before_it_is_sealed(self):
         standby = self.server(copy_of=self.primary())
         standby.must_open(epoch=2)
