@@ -5,6 +5,7 @@
 
 #include "access/timeline.h"
 #include "access/xlog_internal.h"
+#include "access/xlogrecovery.h"
 #include "common/controldata_utils.h"
 #include "miscadmin.h"
 
@@ -43,6 +44,8 @@ void guard_timeline_release(void)
         TLHistoryFilePath(path, newest);
         if (!is_reserved(path))
             return;
+        /* After a backend's crash PostgreSQL would still carry out a promotion that was asked for, on this very timeline. */
+        RemovePromoteSignalFiles();
         if (unlink(path) != 0)
             ereport(FATAL, (errcode_for_file_access(), errmsg("lease_guard: cannot remove \"%s\": %m", path)));
         ereport(LOG, (errmsg("lease_guard: timeline %u was kept for a promotion that did not happen", newest)));

@@ -1,5 +1,6 @@
 """Two standbys are promoted one after the other from the same position: each needs a timeline of its own, and PostgreSQL's tools must find their way among them."""
 import os
+import signal
 import unittest
 
 from test_lease_guard_support import Server, root, run, wait_until
@@ -124,6 +125,20 @@ class TimelinesTest(unittest.TestCase):
         self.assertEqual(standby.status()["timeline"], "4")
         standby.restart()  # the files must stay: the server's standbys ask for them
         self.assertEqual(([os.path.exists(path) for path in kept], standby.status()["timeline"]), ([True, True], "4"))
+
+    def test_a_crash_that_lets_the_timelines_go_ends_the_promotion_too(self):
+        """Otherwise the server would be promoted to a timeline that another one has."""
+        standby = self.server(copy_of=self.primary)
+        startup, checkpointer = (standby.sql("SELECT pid FROM pg_stat_activity WHERE backend_type = %s", kind)[0][0]
+                                 for kind in ("startup", "checkpointer"))
+        keep(standby, 2)
+        os.kill(startup, signal.SIGSTOP)  # as if it had much to replay
+        standby.sql("SELECT pg_promote(false)")
+        os.kill(checkpointer, signal.SIGKILL)  # the postmaster kills the stopped one, too, within 5 s
+        wait_until(lambda: "database system is ready" in standby.log().partition("reinitializing")[2], "it is back")
+        self.primary.sql("INSERT INTO words VALUES ('then')")
+        wait_until(lambda: rows(standby) == ["both", "then"], "it still follows")
+        self.assertNotIn("received promote request", standby.log())
 
 
 if __name__ == "__main__":
