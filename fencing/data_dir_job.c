@@ -33,16 +33,22 @@ static void let_go(struct data_dir_job *job)
     free(job);
 }
 
+/* Wakes the loop, and gives up the thread's share. */
+static void finish(struct data_dir_job *job)
+{
+    uint64_t one = 1;
+    ssize_t written = write(job->finished_fd, &one, sizeof one);
+
+    ASSERT(written == (ssize_t)sizeof one);
+    let_go(job);
+}
+
 static void run(void *arg)
 {
     struct data_dir_job *job = arg;
-    uint64_t one = 1;
-    ssize_t written;
 
     (void)data_dir_do(job->path, &job->order, &job->state, &job->err);
-    written = write(job->finished_fd, &one, sizeof one);
-    ASSERT(written == (ssize_t)sizeof one);
-    let_go(job);
+    finish(job);
 }
 
 static void on_poll_closed(uv_handle_t *handle)
@@ -66,8 +72,9 @@ struct data_dir_job *data_dir_job_begin(uv_loop_t *loop, const struct data_dir_o
     struct data_dir_job *job = calloc(1, sizeof *job);
     const uv_thread_options_t options = { .flags = UV_THREAD_HAS_STACK_SIZE, .stack_size = STACK_BYTES };
     uv_thread_t thread;
+    int failed;
 
-    /* A node without memory, descriptors or threads for one job is of no use: its peers go on without it. */
+    /* A node without memory or a descriptor for one job is of no use: its peers go on without it. */
     ASSERT(job != NULL);
     job->path = strdup(path);
     ASSERT(job->path != NULL);
@@ -80,8 +87,15 @@ struct data_dir_job *data_dir_job_begin(uv_loop_t *loop, const struct data_dir_o
     ASSERT(uv_poll_init(loop, &job->finished, job->finished_fd) == 0);
     job->finished.data = job;
     ASSERT(uv_poll_start(&job->finished, UV_READABLE, on_finished) == 0);
-    ASSERT(uv_thread_create_ex(&thread, &options, run, job) == 0);
-    ASSERT(pthread_detach(thread) == 0);
+    failed = uv_thread_create_ex(&thread, &options, run, job);
+    if (failed == 0) {
+        ASSERT(pthread_detach(thread) == 0);
+        return job;
+    }
+    /* PostgreSQL runs under the same account, and often in the same unit, so its clients can use up the limit. */
+    error_set(&job->err, STATUS_FAILED, "no thread to look at %.200s: %s; raise TasksMax= or LimitNPROC= of coordd",
+              path, uv_strerror(failed));
+    finish(job);
     return job;
 }
 

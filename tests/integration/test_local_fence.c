@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <libpq-fe.h>
 #include <signal.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -15,6 +16,7 @@
 #include "tests/test.h"
 
 #define PATIENCE_MS 20000
+#define NOBODY 65534
 #define OTHER ((instance_id)0x1234)
 
 static const struct data_dir_order inspect = { .action = DATA_DIR_INSPECT };
@@ -249,6 +251,19 @@ TEST(a_running_server_without_a_guard_is_not_proven)
 }
 
 /* A path that cannot be used must not count as "no guard is configured". */
+TEST(a_node_that_gets_no_thread_proves_nothing_and_goes_on)
+{
+    struct rlimit was, none = { 0, 0 };
+
+    if (geteuid() != 0)
+        skip(); /* it changes its user, since root has no limit */
+    assert_int_equal(getrlimit(RLIMIT_NPROC, &was), 0);
+    none.rlim_max = was.rlim_max;
+    assert_int_equal(setrlimit(RLIMIT_NPROC, &none) | setresuid(NOBODY, NOBODY, 0), 0);
+    (void)not_proven(&plain, guard_socket, 3, 300, "no thread to look at");
+    assert_int_equal(setresuid(0, 0, 0) | setrlimit(RLIMIT_NPROC, &was), 0);
+}
+
 TEST(a_path_too_long_for_a_socket_is_an_error)
 {
     char path[200] = "";
