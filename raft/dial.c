@@ -5,7 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define TLS_ALERT 0x15 /* the first byte of a TLS record that ends a connection */
+#define KNOWN_NAME_WAIT_MS (HELLO_TIMEOUT_MS / 4) /* the rest must be enough to connect to its last address */
+#define TLS_ALERT 0x15                            /* the first byte of a TLS record that ends a connection */
 
 enum dial_phase { DIAL_START, DIAL_RESOLVING, DIAL_CONNECTING, DIAL_SECURING, DIAL_READING, DIAL_CLOSING };
 
@@ -135,25 +136,29 @@ static void on_connected(uv_connect_t *connect, int uv_status)
         dial_step(d);
 }
 
+/* One address per attempt, another one the next time: the attempts are repeated anyway. */
+static void choose_peer(struct dial *d, const struct resolve_result *result)
+{
+    d->peer = result->addresses[uv_hrtime() % result->address_count];
+    address_set_port(&d->peer, d->port);
+}
+
 static void on_resolved(void *ctx, const struct resolve_result *result, const struct error *err)
 {
     struct dial *d = ctx;
     d->resolve = NULL;
-    if (d->phase != DIAL_RESOLVING) {
-        dial_step(d);
-    } else if (err != NULL) {
+    if (err == NULL)
+        choose_peer(d, result);
+    if (d->phase == DIAL_RESOLVING && d->peer.ss_family == AF_UNSPEC)
         finish(d, err);
-    } else {
-        /* One address per attempt, another one the next time: the attempts are repeated anyway. */
-        d->peer = result->addresses[uv_hrtime() % result->address_count];
-        address_set_port(&d->peer, d->port);
+    else
         dial_step(d);
-    }
 }
 
 static enum status resolve_peer(struct dial *d, struct error *err)
 {
     char host[HOST_TEXT_MAX];
+    struct resolve_result last;
     enum status status = address_split(d->request.hello.to_address, 0, host, &d->port, err);
     if (status != STATUS_OK)
         return status;
@@ -165,7 +170,12 @@ static enum status resolve_peer(struct dial *d, struct error *err)
     }
     if (d->request.resolver == NULL)
         return error_set(err, STATUS_INVALID, "address %s is not numeric", d->request.hello.to_address);
-    d->resolve = resolve_begin(d->request.resolver, host, HELLO_TIMEOUT_MS, on_resolved, d);
+    /* The last address serves if no answer comes in time. Whoever has that address now lacks the node's certificate. */
+    bool known = resolver_recall(d->request.resolver, host, &last);
+    if (known)
+        choose_peer(d, &last);
+    d->resolve = resolve_remembered_begin(d->request.resolver, host, known ? KNOWN_NAME_WAIT_MS : HELLO_TIMEOUT_MS,
+                                          on_resolved, d);
     return STATUS_OK;
 }
 

@@ -32,7 +32,7 @@ static const struct field member_fields[] = {
           .example = "\"127.10.1.1:7400\"",
           .help =
               "Where the other nodes reach this node. A numeric address must match the node's own `listen` byte for "
-              "byte. A DNS name is looked up at each connection; use addresses if the cluster must not depend on DNS."),
+              "byte. A DNS name is looked up at each connection; while that fails, its last address is used."),
     FIELD(config_member, witness, "witness", BOOL, .fallback = "false",
           .help = "true: the node votes from a site without a database. Witnesses are preferred as leader, because "
                   "they do not fail with a primary."),

@@ -9,9 +9,8 @@ static const char *const tls_words[POSTGRES_TLS_COUNT + 1] = {
 
 static const struct field postgres_fields[] = {
     FIELD(site_config, host, "host", TEXT, .required = true, .shape = &shape_host, .example = "10.1.0.5",
-          .help = "The host at which every node reaches this PostgreSQL server. Prefer an address, or a name in "
-                  "/etc/hosts: a node that starts while its resolvers are in the lost site cannot probe, and that "
-                  "holds up the failover."),
+          .help = "The host at which every node reaches this PostgreSQL server. While a name does not resolve, a node "
+                  "uses the address that it last had, also after a restart."),
     FIELD(site_config, port, "port", INT, .min = 1, .max = 65535, .fallback = "5432", .help = "The server's port."),
     FIELD(site_config, user, "user", TEXT, .fallback = "coord",
           .help = "The role that probes and writes the canary. A role other than coord must also be listed in "

@@ -556,7 +556,10 @@ int daemon_run(const struct node_config *config, const char *supervise_path)
 
     init_handles(d);
     d->resolver = resolver_create(&d->loop, NULL, &err); /* the nodes look each other up with it, too */
-    if (d->resolver == NULL || daemon_tls_open(d, &err) != STATUS_OK || create_node(d, &err) != STATUS_OK ||
+    if (d->resolver == NULL)
+        start_failed(d, &err);
+    resolver_use_book(d->resolver, &d->addresses);
+    if (daemon_tls_open(d, &err) != STATUS_OK || create_node(d, &err) != STATUS_OK ||
         create_rooms(d, supervise_path, &err) != STATUS_OK || start_node(d, &err) != STATUS_OK ||
         start_api(d, &err) != STATUS_OK)
         start_failed(d, &err);

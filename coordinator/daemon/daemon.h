@@ -29,6 +29,7 @@
 #include "daemon/kept_states.h"
 #include "fencing/data_dir_job.h"
 #include "fencing/guard_client.h"
+#include "io/address_book.h"
 #include "io/tls.h"
 #include "node/node.h"
 #include "postgres/standby_names.h"
@@ -74,6 +75,7 @@ struct daemon {
     struct tls_context *tls;                  /* NULL: plain TCP */
     enum tls_expiry tls_expiry_said;
     char tls_error[ERROR_TEXT_MAX]; /* why the files as they are now cannot be used; "": they are in force */
+    struct address_book addresses;
     struct resolver *resolver;
     struct http_client *http;
     struct aws *aws; /* this host's identities for Amazon's services */

@@ -1,6 +1,7 @@
-/* The states and reports that this node keeps on disk, for when the log has forgotten them or cannot be trusted. */
+/* What this node keeps on disk: states and reports, for when the log has forgotten them or cannot be trusted, and the addresses of names. */
 #include "daemon/daemon.h"
 
+#include "base/text.h"
 #include "io/clock.h"
 
 static char *make_report(void *ctx, operation_id id, const char *previous, struct error *err)
@@ -10,6 +11,10 @@ static char *make_report(void *ctx, operation_id id, const char *previous, struc
 
 void daemon_keep_open(struct daemon *d)
 {
+    char path[PATH_MAX];
+
+    text_set(path, sizeof path, "%s/node/addresses", d->config->data_dir);
+    address_book_open(&d->addresses, &d->loop, path);
     d->kept = (struct kept_states){ .loop = &d->loop, .data_dir = d->config->data_dir };
     d->reports =
         (struct kept_reports){ .loop = &d->loop, .data_dir = d->config->data_dir, .make = make_report, .ctx = d };

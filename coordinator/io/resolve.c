@@ -15,6 +15,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "io/address_book.h"
 
 #define ARES_TRY_MS 1000 /* only how soon c-ares asks again; the deadline is ours */
 #define ARES_TRIES 3
@@ -32,6 +33,7 @@ struct resolver {
     ares_channel channel;
     uv_timer_t timer;
     struct socket_watch *watches;
+    struct address_book *book; /* NULL: none */
     int open_questions;
     void (*closed)(void *ctx);
     void *closed_ctx;
@@ -39,6 +41,7 @@ struct resolver {
 
 struct resolve {
     struct resolver *resolver;
+    struct address_book *book; /* takes the answer; NULL: none */
     uv_timer_t timer;
     bool asked;   /* c-ares will call back */
     bool closing; /* on_question_closed will */
@@ -232,10 +235,8 @@ static enum status status_of(int ares_status)
     }
 }
 
-static void take_addresses(struct resolve *q, const struct ares_addrinfo *info)
+static void take_addresses(struct resolve_result *result, const struct ares_addrinfo *info)
 {
-    struct resolve_result *result = &q->result;
-
     for (const struct ares_addrinfo_node *n = info->nodes; n != NULL; n = n->ai_next)
         if (result->address_count < RESOLVE_ADDRESSES_MAX && n->ai_addrlen <= sizeof(struct sockaddr_storage))
             memcpy(&result->addresses[result->address_count++], n->ai_addr, n->ai_addrlen);
@@ -247,11 +248,13 @@ static void on_answer(void *ctx, int status, int timeouts, struct ares_addrinfo 
 
     (void)timeouts;
     q->asked = false;
+    if (status == ARES_SUCCESS)
+        take_addresses(&q->result, info);
+    if (status == ARES_SUCCESS && q->result.address_count == 0)
+        status = ARES_ENODATA;
+    if (status == ARES_SUCCESS && q->book != NULL)
+        address_book_put(q->book, q->name, &q->result);
     if (!q->closing) {
-        if (status == ARES_SUCCESS)
-            take_addresses(q, info);
-        if (status == ARES_SUCCESS && q->result.address_count == 0)
-            status = ARES_ENODATA;
         if (status != ARES_SUCCESS)
             error_set(&q->err, status_of(status), "name '%.200s': %s", q->name, ares_strerror(status));
         question_conclude(q);
@@ -292,22 +295,46 @@ static struct resolve *question_create(struct resolver *r, const char *name, uin
     return q;
 }
 
-struct resolve *resolve_begin(struct resolver *r, const char *name, uint32_t timeout_ms, resolve_cb done, void *ctx)
+static struct resolve *ask_addresses(struct resolve *q, struct address_book *book)
 {
     const struct ares_addrinfo_hints hints = { .ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM };
-    struct resolve *q = question_create(r, name, timeout_ms, done, ctx);
 
+    q->book = book;
     if (q->closing)
         return q;
-    if (address_parse(name, 0, &q->result.addresses[0])) {
+    if (address_parse(q->name, 0, &q->result.addresses[0])) {
         q->result.address_count = 1;
         question_conclude(q); /* on_question_closed continues, later */
         return q;
     }
     q->asked = true;
-    ares_getaddrinfo(r->channel, name, NULL, &hints, on_answer, q); /* may call back before it returns (/etc/hosts) */
-    resolver_rearm(r);
+    /* It may call back before it returns (/etc/hosts). */
+    ares_getaddrinfo(q->resolver->channel, q->name, NULL, &hints, on_answer, q);
+    resolver_rearm(q->resolver);
     return q;
+}
+
+struct resolve *resolve_begin(struct resolver *r, const char *name, uint32_t timeout_ms, resolve_cb done, void *ctx)
+{
+    return ask_addresses(question_create(r, name, timeout_ms, done, ctx), NULL);
+}
+
+/* ---- names that are remembered ---- */
+
+void resolver_use_book(struct resolver *r, struct address_book *book)
+{
+    r->book = book;
+}
+
+struct resolve *resolve_remembered_begin(struct resolver *r, const char *name, uint32_t timeout_ms, resolve_cb done,
+                                         void *ctx)
+{
+    return ask_addresses(question_create(r, name, timeout_ms, done, ctx), r->book);
+}
+
+bool resolver_recall(const struct resolver *r, const char *name, struct resolve_result *out)
+{
+    return r->book != NULL && address_book_get(r->book, name, out);
 }
 
 /* ---- name servers ---- */

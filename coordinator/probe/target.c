@@ -390,7 +390,8 @@ static void probes_create(struct target *t)
     }
 }
 
-static void locate(struct target *t, const struct resolve_result *result)
+/* False: the login cannot be built, and that was logged. */
+static bool locate(struct target *t, const struct resolve_result *result)
 {
     char address[ADDRESS_TEXT_MAX];
     char conninfo[PG_CONNINFO_MAX];
@@ -399,7 +400,7 @@ static void locate(struct target *t, const struct resolve_result *result)
     choose_address(t, result, address);
     if (place_login(t->owner.config, &t->place, address, conninfo, &err) != STATUS_OK) {
         trouble(t, &err);
-        return; /* the timer's turn tries again */
+        return false; /* the timer's turn tries again */
     }
     if (!text_equal(conninfo, t->conninfo)) {
         if (t->conninfo[0] != '\0')
@@ -412,7 +413,16 @@ static void locate(struct target *t, const struct resolve_result *result)
         probes_create(t);
     }
     explicit_bzero(conninfo, sizeof conninfo);
-    trouble_over(t);
+    return true;
+}
+
+/* The trouble stands while the name does not resolve, also when its last addresses are known. */
+static void locate_by_book(struct target *t, const struct error *err)
+{
+    struct resolve_result last;
+
+    if (!resolver_recall(t->owner.config->resolver, t->place.host, &last) || locate(t, &last))
+        trouble(t, err);
 }
 
 static void on_resolved(void *ctx, const struct resolve_result *result, const struct error *err)
@@ -421,9 +431,9 @@ static void on_resolved(void *ctx, const struct resolve_result *result, const st
 
     t->resolving = NULL;
     if (!t->closing && err != NULL)
-        trouble(t, err);
-    else if (!t->closing)
-        locate(t, result);
+        locate_by_book(t, err);
+    else if (!t->closing && locate(t, result))
+        trouble_over(t);
     handle_closed(t);
 }
 
@@ -435,7 +445,8 @@ static void locate_begin(struct target *t)
         return;
     t->located_us = now_us;
     t->handles_open++;
-    t->resolving = resolve_begin(t->owner.config->resolver, t->place.host, PLACE_RESOLVE_TIMEOUT_MS, on_resolved, t);
+    t->resolving =
+        resolve_remembered_begin(t->owner.config->resolver, t->place.host, PLACE_RESOLVE_TIMEOUT_MS, on_resolved, t);
 }
 
 static bool fresh_due(const struct target *t, const struct service *svc)

@@ -1,7 +1,7 @@
 /* One (service, site) as this node looks at it: its probes, the address and login that they need, and the observer that turns their looks into an
  * opinion. This module decides when a look is made, which looks apply, and what is logged. The prober decides which targets exist.
  *
- * If the name does not resolve or the secret cannot be read, no look is made and nothing is learned about the site: one log line says why, and the
+ * If the name has never resolved or the secret cannot be read, no look is made and nothing is learned about the site: one log line says why, and the
  * target tries again. While new connections get no good answer, name and secret are read again too, since a server may have moved or a password may have
  * changed. */
 #ifndef COORD_PROBE_TARGET_H

@@ -9,6 +9,7 @@ if(TARGET coordd AND TARGET lease_guard) # on real servers
   coordd_test(coordd_tls 300)
   coordd_test(coordd_api 300)
   coordd_test(coordd_host 300)
+  coordd_test(coordd_names 300)
   coordd_test(dns_plan 1200)
   coordd_test(coordd_flood 600)
   coordd_test(hostile_member 300)

@@ -8,6 +8,7 @@ import sys
 import tempfile
 import unittest
 from pathlib import Path
+from unittest import mock
 
 SOURCE = Path(__file__).resolve().parent.parent.parent
 sys.path.insert(0, str(SOURCE))
@@ -60,13 +61,15 @@ class LabTest(unittest.TestCase):
                 return None
         return self.lab.until(attempt, 30, what)
 
-    def make_nodes(self):
-        """A node at each site, bootstrapped and not started, without databases."""
+    def make_nodes(self, edit=str):
+        """A node at each site, bootstrapped and not started, without databases. `edit` changes the text of each node's file."""
         self.lab.network.start()
         self.lab._prepare()
         self.lab._make_sites()
         for site in SITES:
-            self.lab.node(site).bootstrap()
+            node = self.lab.node(site)
+            with mock.patch.object(node, "config_text", return_value=edit(node.config_text())):
+                node.bootstrap()
 
 
 def main():

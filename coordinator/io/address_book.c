@@ -1,0 +1,146 @@
+#include "io/address_book.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/check.h"
+#include "base/text.h"
+#include "io/disk_file.h"
+#include "io/log.h"
+
+#define LINE_BYTES (HOST_TEXT_MAX + RESOLVE_ADDRESSES_MAX * ADDRESS_TEXT_MAX + 1)
+
+struct copy { /* being written */
+    uv_work_t work;
+    struct address_book *book;
+    struct error err;
+    char text[];
+};
+
+static void say_failure(struct address_book *book, const struct error *err)
+{
+    if (err->status != STATUS_OK && !book->failing)
+        log_event(LOG_LEVEL_WARNING, "addresses_not_kept", "error=%s fix=%s", err->text,
+                  "look at the disk of data_dir: without this file, a node that starts needs its resolvers");
+    book->failing = err->status != STATUS_OK;
+}
+
+void address_book_open(struct address_book *book, uv_loop_t *loop, const char *path)
+{
+    struct error err = ERROR_NONE;
+    size_t length = 0;
+    char *last;
+
+    book->loop = loop;
+    text_set(book->path, sizeof book->path, "%s", path);
+    if (disk_file_read(path, book->text, sizeof book->text - 1, &length, &err) != STATUS_NOT_FOUND)
+        say_failure(book, &err);
+    last = err.status == STATUS_OK ? strrchr(book->text, '\n') : NULL;
+    *(last != NULL ? last + 1 : book->text) = '\0'; /* from here on, every line has its end */
+}
+
+/* Where the name's line begins; at the NUL if it has none. */
+static size_t line_of(const struct address_book *book, const char *name)
+{
+    const char *line = book->text;
+    size_t length = strlen(name);
+
+    while (*line != '\0' && (strncmp(line, name, length) != 0 || line[length] != ' '))
+        line = strchr(line, '\n') + 1;
+    return (size_t)(line - book->text);
+}
+
+bool address_book_get(const struct address_book *book, const char *name, struct resolve_result *out)
+{
+    const char *at = book->text + line_of(book, name);
+
+    *out = (struct resolve_result){ .address_count = 0 };
+    for (at += strcspn(at, " "); *at == ' ' && out->address_count < RESOLVE_ADDRESSES_MAX;) {
+        char address[ADDRESS_TEXT_MAX];
+        size_t length = strcspn(++at, " \n");
+
+        text_set(address, sizeof address, "%.*s", (int)length, at);
+        if (address_parse(address, 0, &out->addresses[out->address_count]))
+            out->address_count++;
+        at += length;
+    }
+    return out->address_count > 0;
+}
+
+/* --- writing --- */
+
+static void save(struct address_book *book);
+
+static void write_copy(uv_work_t *work)
+{
+    struct copy *c = work->data;
+
+    (void)disk_file_write(c->book->path, c->text, strlen(c->text), &c->err); /* nobody changes the path */
+}
+
+static void on_written(uv_work_t *work, int status)
+{
+    struct copy *c = work->data;
+    struct address_book *book = c->book;
+
+    ASSERT(status == 0); /* nobody cancels it */
+    book->writing = false;
+    say_failure(book, &c->err);
+    free(c);
+    if (book->failing)
+        book->unsaved = true; /* the next answer tries again */
+    else
+        save(book);
+}
+
+static void save(struct address_book *book)
+{
+    struct copy *c;
+
+    if (book->writing || !book->unsaved)
+        return;
+    c = calloc(1, sizeof *c + strlen(book->text) + 1);
+    ASSERT(c != NULL);
+    c->work.data = c;
+    c->book = book;
+    memcpy(c->text, book->text, strlen(book->text));
+    book->unsaved = false;
+    book->writing = true;
+    ASSERT(uv_queue_work(book->loop, &c->work, write_copy, on_written) == 0);
+}
+
+static void remove_line(char *line)
+{
+    const char *next = *line != '\0' ? strchr(line, '\n') + 1 : line;
+
+    memmove(line, next, strlen(next) + 1);
+}
+
+static int by_text(const void *a, const void *b)
+{
+    return strcmp(a, b);
+}
+
+void address_book_put(struct address_book *book, const char *name, const struct resolve_result *result)
+{
+    char addresses[RESOLVE_ADDRESSES_MAX][ADDRESS_TEXT_MAX], line[LINE_BYTES];
+    char *old = book->text + line_of(book, name);
+
+    if (strpbrk(name, " \n") != NULL)
+        return; /* DNS allows such a name; no host has one */
+    for (size_t i = 0; i < result->address_count; i++)
+        (void)address_text(&result->addresses[i], false, addresses[i], ADDRESS_TEXT_MAX);
+    qsort(addresses, result->address_count, ADDRESS_TEXT_MAX, by_text);
+    text_set(line, sizeof line, "%s", name);
+    for (size_t i = 0; i < result->address_count; i++)
+        text_add(line, sizeof line, " %s", addresses[i]);
+    text_add(line, sizeof line, "\n");
+    if (strncmp(old, line, strlen(line)) != 0) {
+        remove_line(old);
+        while (strlen(book->text) + strlen(line) >= sizeof book->text)
+            remove_line(book->text);
+        text_add(book->text, sizeof book->text, "%s", line);
+        book->unsaved = true;
+    }
+    save(book);
+}

@@ -1,0 +1,28 @@
+/* The addresses that names last had, kept in a file. A node that runs goes on with the addresses it has when the resolvers are lost with a site. With this
+ * file, a node that starts meanwhile knows them too. Used on the loop only. */
+#ifndef COORD_IO_ADDRESS_BOOK_H
+#define COORD_IO_ADDRESS_BOOK_H
+
+#include <limits.h>
+
+#include "io/resolve.h"
+
+#define ADDRESS_BOOK_BYTES (256 * 1024) /* some 4,000 names; the one that changed longest ago makes room */
+
+struct address_book {
+    uv_loop_t *loop; /* borrowed */
+    char path[PATH_MAX];
+    bool unsaved;
+    bool writing;                  /* in the thread pool: the loop lives until it is done, and so must the book */
+    bool failing;                  /* the last write failed, and that was logged */
+    char text[ADDRESS_BOOK_BYTES]; /* a line for each name: "NAME ADDRESS ADDRESS" */
+};
+
+/* `book` is all zero before. A file that cannot be read is logged, and counts as empty. Blocks: call it only at the start. */
+void address_book_open(struct address_book *book, uv_loop_t *loop, const char *path);
+/* Writes the file, later, if the name has other addresses than before. Their order does not count. */
+void address_book_put(struct address_book *book, const char *name, const struct resolve_result *result);
+/* False: the name is not known. */
+bool address_book_get(const struct address_book *book, const char *name, struct resolve_result *out);
+
+#endif
