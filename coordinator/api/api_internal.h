@@ -139,6 +139,10 @@ bool api_standby_ready(const struct state *s, service_id service, site_id site);
 /* The site that an automatic failover would go to: the first other one that no gate forbids, else the first other one. SITE_NONE: none. */
 site_id api_likely_target(const struct state *s, service_id service, int64_t now_ms);
 
+/* api_judge_partner.c: replaces `out` when the news about the synchronous standby is worse. */
+void api_judge_partner(const struct state *s, const struct service *svc, const struct api_promises *promises,
+                       struct api_judgement *out);
+
 /* api_trouble.c: what only the node itself can see. */
 struct api_judgement api_judge_certificates(const struct api_node *node);
 struct api_judgement api_judge_disk(const struct api_node *node);

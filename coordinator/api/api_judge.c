@@ -4,7 +4,6 @@
 #include "base/text.h"
 #include "core/gates.h"
 #include "core/membership.h"
-#include "core/partner.h"
 #include "core/plan.h"
 #include "core/stand_down.h"
 #include "core/standby.h"
@@ -133,13 +132,16 @@ static bool never_promoted(const struct state *s, const struct service *svc)
     return slot >= 0 && !lease_live(&svc->lease) && view->opinions[slot].role == ROLE_STANDBY;
 }
 
-/* Only the lockout after the last failover blocks the next one. A person ends it with `coordctl resume`. */
-static bool only_lockout(const struct state *s, service_id service, int64_t now_ms)
+/* `coordctl resume` ends all that blocks a failover: a pause, and the lockout after the last one. It does not end the wait after an abort, and
+ * a `sync` service that was paused must first be in sync again. */
+static bool resume_is_enough(const struct state *s, service_id service, int64_t now_ms)
 {
+    const struct service *svc = &s->services[service];
     site_id target = api_likely_target(s, service, now_ms);
+    uint32_t no = target != SITE_NONE ? standing_gates(s, service, target, now_ms) : 0;
 
-    return s->services[service].last_failover_ms != 0 && target != SITE_NONE &&
-           standing_gates(s, service, target, now_ms) == 1u << GATE_LOCKOUT;
+    return no != 0 && (no & ~((1u << GATE_PAUSED) | (1u << GATE_LOCKOUT))) == 0 &&
+           gate_abort_pause_left_ms(svc, now_ms) <= 0 && !(svc->paused && svc->config.replication == REPLICATION_SYNC);
 }
 
 /* A removal or a recovery may have left the site without a member, and no coordd there could get the lease. */
@@ -164,7 +166,8 @@ static void judge_lost(const struct state *s, service_id service, site_id target
     /* The lease may be unenforced, for example after a pause: nobody knows whether the lost site has opened its server. */
     const char *then = svc->lease.enforcement.enforcing ? "" : ", and may need your word that the old server is off";
     /* A pause ends the proof that the standby has every write, and only the primary could renew it. */
-    bool strict = svc->config.replication == REPLICATION_SYNC;
+    bool needs_sync = svc->config.replication == REPLICATION_SYNC ||
+                      !(svc->config.accept_vm_pause || service_switches_off(svc, svc->primary));
     char span[TEXT_SPAN_MAX_BYTES];
 
     if (silence)
@@ -179,7 +182,8 @@ static void judge_lost(const struct state *s, service_id service, site_id target
         text_add(out->summary, sizeof out->summary, "%s", then);
         text_add(out->way_out, sizeof out->way_out,
                  "wait; to fail over now: coordctl promote %s -s %s; to prevent the failover: coordctl pause %s%s", to,
-                 svc->config.name, svc->config.name, strict ? " (after that, only a promotion by hand moves it)" : "");
+                 svc->config.name, svc->config.name,
+                 needs_sync ? " (after that, only a promotion by hand moves it)" : "");
         return;
     }
     text_add(out->summary, sizeof out->summary, ", and the service is not moved: %s", why);
@@ -187,11 +191,12 @@ static void judge_lost(const struct state *s, service_id service, site_id target
         way_to_lease(s, svc->primary, out);
     else if (no_standby)
         api_way_out(out, "start %scoordd at %s", silence ? "" : "PostgreSQL and ", primary);
-    else if ((svc->paused && !strict) || only_lockout(s, service, now_ms))
+    else if (resume_is_enough(s, service, now_ms))
         text_add(out->way_out, sizeof out->way_out, "coordctl resume %s: then the failover may start%s",
                  svc->config.name, then);
     else
-        text_add(out->way_out, sizeof out->way_out, "coordctl promote %s -s %s", to, svc->config.name);
+        text_add(out->way_out, sizeof out->way_out, "coordctl promote %s -s %s%s", to, svc->config.name,
+                 svc->paused ? " (it says what to add during a pause); afterwards coordctl resume" : "");
 }
 
 /* The server at the primary's site is refused the lease: it is another database, an older copy, or runs without its guard. */
@@ -266,7 +271,7 @@ static void judge_primary(const struct state *s, service_id service, int64_t now
                 primary, lease_state_word(svc->lease.state));
         api_way_out(
             out,
-            "pg_ctl promote at %s (its guard stays closed until its lease is granted), or coordctl promote SITE "
+            "SELECT pg_promote() at %s (its guard stays closed until its lease is granted), or coordctl promote SITE "
             "-s %s",
             primary, svc->config.name);
     } else if (verdict_accuses(svc->views[svc->primary].verdict)) {
@@ -318,10 +323,14 @@ static void judge_application(const struct state *s, const struct service *svc, 
 {
     if (!fails_for_all(s, svc, KIND_APPLICATION))
         return;
+    if (out->health == API_WARNING) { /* as in the lockout, when an application is most likely to be down */
+        text_add(out->summary, sizeof out->summary, "; and its application fails its health check");
+        return;
+    }
     api_say(out, API_WARNING,
             "primary %s takes writes, but its application fails its health check; that alone starts no failover",
             state_site_name(s, svc->primary));
-    api_way_out(out, "start the application there, or repeat the takeover steps: coordctl takeover %s",
+    api_way_out(out, "start the application there; or, if a step of `takeover` starts it: coordctl takeover %s",
                 svc->config.name);
 }
 
@@ -351,8 +360,11 @@ static bool judge_promises(const struct state *s, service_id service, const stru
             out, API_CRITICAL,
             "the glass is broken: this node's PostgreSQL takes writes without a lease, and nothing prevents a second "
             "primary");
-        api_way_out(out, "when more than half of the coordinators run: remove lease_guard.break_glass from "
-                         "PostgreSQL's data directory, and restart PostgreSQL");
+        api_way_out(
+            out,
+            "when more than half of the coordinators run: coordctl pause %s, remove lease_guard.break_glass from "
+            "PostgreSQL's data directory, restart PostgreSQL, coordctl resume %s",
+            s->services[service].config.name, s->services[service].config.name);
         return true;
     }
     if (promises->serving == SERVING_BY_PROMISES) {
@@ -481,7 +493,7 @@ static void judge_service(const struct state *s, service_id service, const struc
         api_way_out(out, "wait for the election; if none ends, start coordinators until a majority runs: %s",
                     promises->missing);
     }
-    if (out->health == API_OK)
+    if (out->health != API_CRITICAL)
         judge_application(s, svc, out);
     if (out->health == API_OK && promises->trouble[0] != '\0') {
         api_say(out, API_WARNING, "%s", promises->trouble);
@@ -494,43 +506,8 @@ static void judge_service(const struct state *s, service_id service, const struc
     }
     if (out->health == API_WARNING && !svc->armed)
         api_way_out(out, "coordctl arm %s", svc->config.name);
-    else if (out->health == API_WARNING && (svc->paused || only_lockout(s, service, now_ms)))
+    else if (out->health == API_WARNING && (svc->paused || resume_is_enough(s, service, now_ms)))
         api_way_out(out, "coordctl resume %s", svc->config.name);
-}
-
-static void say_what_is_missing(const struct state *s, const struct service *svc, struct api_judgement *out)
-{
-    const char *partner = state_site_name(s, svc->partner.site);
-    char slot[NAME_MAX_BYTES];
-
-    if (svc->partner.site == SITE_NONE) {
-        text_add(out->summary, sizeof out->summary, "no standby follows it");
-        api_way_out(out, "start a standby and its coordd");
-        return;
-    }
-    partner_slot(s, svc->partner.site, slot);
-    text_add(out->summary, sizeof out->summary, "%s does not confirm its writes", partner);
-    api_way_out(out, "check that %s streams from the slot %s (docs/replication.md)", partner, slot);
-}
-
-static void judge_partner(const struct state *s, const struct service *svc, const struct api_promises *promises,
-                          struct api_judgement *out)
-{
-    const char *primary = state_site_name(s, svc->primary);
-
-    if (!lease_live(&svc->lease) || verdict_accuses(svc->views[svc->primary].verdict) ||
-        (out->health == API_CRITICAL && !operation_only_follows(&svc->operation)))
-        return; /* there is worse news */
-    if (partner_blocks(svc)) {
-        api_say(out, API_CRITICAL, "primary %s acknowledges nothing: replication is sync, and ", primary);
-        say_what_is_missing(s, svc, out);
-        text_add(out->way_out, sizeof out->way_out,
-                 "; to write without a standby, set replication: sync_degradable and coordctl apply");
-    } else if (!api_judge_standby_names(promises, out) && out->health == API_OK && partner_wanted(svc) &&
-               !svc->partner.in_sync) {
-        api_say(out, API_WARNING, "primary %s is asynchronous, so a failover may lose writes: ", primary);
-        say_what_is_missing(s, svc, out);
-    }
 }
 
 /* A runbook moves nothing, so every other problem is shown before it. */
@@ -565,7 +542,7 @@ void api_judge(const struct state *s, service_id service, const struct api_promi
 {
     memset(out, 0, sizeof *out);
     judge_service(s, service, promises, now_ms, out);
-    judge_partner(s, &s->services[service], promises, out);
+    api_judge_partner(s, &s->services[service], promises, out);
     if (out->health == API_OK && s->services[service].operation.state == OPERATION_WORKING)
         judge_runbook(s, &s->services[service].operation, out);
     if (out->health == API_OK)

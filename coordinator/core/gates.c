@@ -40,8 +40,7 @@ static unsigned moving(const struct state *s, service_id but, int64_t now_ms)
     return count;
 }
 
-/* How much longer an aborted failover away from the primary holds up the next; 0 or less: not at all. */
-static int64_t abort_pause_left_ms(const struct service *svc, int64_t now_ms)
+int64_t gate_abort_pause_left_ms(const struct service *svc, int64_t now_ms)
 {
     int64_t aborted_ms = svc->primary < SITES_MAX ? svc->views[svc->primary].aborted_ms : 0;
 
@@ -261,7 +260,7 @@ static bool is_locked_out(const struct question *q)
 {
     const struct service *svc = q->svc;
     int64_t until_ms = svc->last_failover_ms + svc->config.timing.lockout_ms, minute = until_ms / 60000 % 1440;
-    int64_t pause_ms = abort_pause_left_ms(svc, q->now_ms);
+    int64_t pause_ms = gate_abort_pause_left_ms(svc, q->now_ms);
 
     if (pause_ms > 0) {
         because(q, PHRASE_JUST_ABORTED, "%" PRId64, pause_ms);

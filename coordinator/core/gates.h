@@ -61,6 +61,8 @@ struct phrase gates_reason(const struct state *s, service_id service, site_id ta
 struct sentence gates_say(const struct state *s, service_id service, site_id target, uint32_t gates, int64_t now_ms);
 /* How much longer the primary's verdict must last before an automatic failover starts; 0: it has lasted long enough. */
 int64_t gate_hold_down_left_ms(const struct service *svc, int64_t now_ms);
+/* How much longer an aborted failover away from the primary holds up the next; 0 or less: not at all. */
+int64_t gate_abort_pause_left_ms(const struct service *svc, int64_t now_ms);
 
 /* The same for removing a member (`leaves`), or taking its vote. */
 uint32_t gates_check_member(const struct state *s, node_id node, bool leaves, uint32_t overrides);

@@ -102,6 +102,9 @@ TEST_ON(an_application_that_nobody_reaches_is_told, struct core *k)
     assert_int_equal(judge(k)->health, API_WARNING);
     assert_non_null(strstr(judge(k)->summary, "its application fails its health check"));
     assert_non_null(strstr(judge(k)->way_out, "coordctl takeover app"));
+    core_app(k)->last_failover_ms = k->now_ms;
+    assert_says(judge(k)->summary, "lockout after a failover");
+    assert_says(judge(k)->summary, "its application fails its health check");
 }
 
 /* Who reads this at 03:00 needs to know when something happens, and how to hasten or stop it. */
@@ -138,7 +141,21 @@ TEST_ON(a_synchronous_service_is_not_told_that_resume_starts_its_failover, struc
     core_app(k)->partner = (struct partner){ .site = B, .in_sync = true };
     assert_says(judge(k)->way_out, "coordctl pause app (after that, only a promotion by hand moves it)");
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
-    assert_string_equal(judge(k)->way_out, "coordctl promote site-b -s app");
+    assert_says(judge(k)->way_out, "coordctl promote site-b -s app (it says what to add during a pause)");
+}
+
+/* Without its partner, a virtual machine that was only paused could acknowledge writes after the move. */
+TEST_ON(nor_is_a_degradable_one_that_fears_a_paused_machine, struct core *k)
+{
+    core_lose_a(k);
+    core_app(k)->config.replication = REPLICATION_DEGRADABLE;
+    core_app(k)->config.accept_vm_pause = false;
+    core_app(k)->partner = (struct partner){ .site = B, .in_sync = true };
+    assert_says(judge(k)->way_out, "coordctl pause app (after that, only a promotion by hand moves it)");
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    assert_says(judge(k)->way_out, "coordctl promote site-b -s app");
+    core_app(k)->config.accept_vm_pause = true;
+    assert_says(judge(k)->way_out, "coordctl resume app: then the failover may start");
 }
 
 TEST_ON(a_coordinator_that_stays_dead_is_named_first, struct core *k)
@@ -170,7 +187,7 @@ TEST_ON(a_primary_that_was_never_promoted_is_named_with_both_ways_out, struct co
     assert_int_equal(judge(k)->health, API_CRITICAL);
     assert_string_equal(judge(k)->summary,
                         "primary site-a is still a standby and its lease is expired: nothing is written anywhere");
-    assert_non_null(strstr(judge(k)->way_out, "pg_ctl promote at site-a"));
+    assert_non_null(strstr(judge(k)->way_out, "SELECT pg_promote() at site-a"));
     assert_non_null(strstr(judge(k)->way_out, "coordctl promote SITE -s app"));
 }
 
@@ -330,6 +347,8 @@ TEST_ON(a_lockout_names_its_end_and_who_ends_it, struct core *k)
     core_lose_a(k);
     core_app(k)->last_failover_ms = k->now_ms;
     assert_string_equal(judge(k)->way_out, "coordctl resume app: then the failover may start");
+    core_app(k)->views[A].aborted_ms = k->now_ms; /* `resume` does not end that wait */
+    assert_string_equal(judge(k)->way_out, "coordctl promote site-b -s app");
 }
 
 TEST_ON(a_standby_whose_node_is_silent_or_has_just_started_is_not_ready, struct core *k)
@@ -377,7 +396,7 @@ TEST_ON(without_a_leader_what_this_node_does_is_the_news, struct core *k)
               &out);
     assert_int_equal(out.health, API_CRITICAL);
     assert_non_null(strstr(out.summary, "the glass is broken"));
-    assert_non_null(strstr(out.way_out, "remove lease_guard.break_glass"));
+    assert_non_null(strstr(out.way_out, "coordctl pause app, remove lease_guard.break_glass"));
 }
 
 TEST(a_disk_is_judged_by_what_is_free)

@@ -1,0 +1,42 @@
+/* What the line about a service says of its synchronous standby. */
+#include "api/api_internal.h"
+
+#include "base/text.h"
+#include "core/partner.h"
+#include "core/plan.h"
+#include "core/verdict.h"
+
+static void say_what_is_missing(const struct state *s, const struct service *svc, struct api_judgement *out)
+{
+    const char *partner = state_site_name(s, svc->partner.site);
+    char slot[NAME_MAX_BYTES];
+
+    if (svc->partner.site == SITE_NONE) {
+        text_add(out->summary, sizeof out->summary, "no standby follows it");
+        api_way_out(out, "start a standby and its coordd");
+        return;
+    }
+    partner_slot(s, svc->partner.site, slot);
+    text_add(out->summary, sizeof out->summary, "%s does not confirm its writes", partner);
+    api_way_out(out, "check that %s streams from the slot %s (docs/replication.md)", partner, slot);
+}
+
+void api_judge_partner(const struct state *s, const struct service *svc, const struct api_promises *promises,
+                       struct api_judgement *out)
+{
+    const char *primary = state_site_name(s, svc->primary);
+
+    if (!lease_live(&svc->lease) || verdict_accuses(svc->views[svc->primary].verdict) ||
+        (out->health == API_CRITICAL && !operation_only_follows(&svc->operation)))
+        return; /* there is worse news */
+    if (partner_blocks(svc)) {
+        api_say(out, API_CRITICAL, "primary %s acknowledges nothing: replication is sync, and ", primary);
+        say_what_is_missing(s, svc, out);
+        text_add(out->way_out, sizeof out->way_out,
+                 "; to write without a standby, set replication: sync_degradable and coordctl apply");
+    } else if (!api_judge_standby_names(promises, out) && out->health == API_OK && partner_wanted(svc) &&
+               !svc->partner.in_sync) {
+        api_say(out, API_WARNING, "primary %s is asynchronous, so a failover may lose writes: ", primary);
+        say_what_is_missing(s, svc, out);
+    }
+}
