@@ -99,7 +99,8 @@ int ctl_members_recover(const struct ctl *ctl)
         "%sMore than half of the voters are lost for good? Then, and only then:\n"
         "  1. stop coordd at every node that is left\n"
         "  2. at each of them: coordd recover -c FILE        says how far its log goes, and changes nothing\n"
-        "  3. at the one whose log goes furthest: coordd recover -c FILE --force --reason \"WHY\" --confirm CLUSTER\n"
+        "  3. at the one with the highest term, and among those the highest entry:\n"
+        "     coordd recover -c FILE --force --reason \"WHY\" --confirm CLUSTER\n"
         "  4. start it; it is the whole cluster now. Bring the others back under new ids:\n"
         "     coordd quarantine there, then coordctl members add here\n"
         "What the lost nodes had decided and this log does not hold is forgotten; docs/members.md.\n",
