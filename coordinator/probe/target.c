@@ -440,8 +440,9 @@ static void on_resolved(void *ctx, const struct resolve_result *result, const st
 static void locate_begin(struct target *t)
 {
     int64_t now_us = clock_now_us();
+    bool settled = t->conninfo[0] != '\0' && t->read_well && t->trouble[0] == '\0';
 
-    if (t->resolving != NULL || (t->conninfo[0] != '\0' && t->read_well) || now_us - t->located_us < LOCATE_AGAIN_US)
+    if (t->resolving != NULL || settled || now_us - t->located_us < LOCATE_AGAIN_US)
         return;
     t->located_us = now_us;
     t->handles_open++;

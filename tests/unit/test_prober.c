@@ -8,6 +8,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "io/address_book.h"
 #include "io/clock.h"
 
 AROUND_EACH_TEST(open_world, close_world);
@@ -482,6 +483,40 @@ TEST(every_address_of_a_name_gets_its_turn_while_nothing_answers)
     first_address[0] = '\0';
     outcome_there = PROBE_NEUTRAL; /* pg_hba.conf may know only one of them */
     run_until(another_address_is_tried, "a look at the first address again");
+    assert_int_equal(umount("/etc/hosts"), 0);
+}
+
+static bool is_blind(void)
+{
+    struct fake *fresh = NULL;
+
+    for (unsigned i = 0; i < w->fake_count; i++)
+        if (w->fakes[i].look == LOOK_READ_FRESH && text_equal(w->fakes[i].address, "192.0.2.7"))
+            answer(fresh = &w->fakes[i], PROBE_OK, &(struct postgres_view){ .reached = true });
+    return fresh != NULL && fresh->begun > 0 && prober_blind(w->prober, 0, 0) != NULL;
+}
+
+static bool sees_again(void)
+{
+    return !is_blind();
+}
+
+TEST(a_name_that_does_not_resolve_is_probed_at_its_last_address_and_told_until_it_does)
+{
+    static struct address_book book = { .text = "lost.test 192.0.2.7\n" };
+    char hosts[] = "/tmp/test-prober-XXXXXX";
+
+    if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0)
+        skip(); /* it needs an /etc/hosts of its own, and so root */
+    resolver_use_book(w->resolver, &book);
+    service_add();
+    text_set(site(0)->host, sizeof site(0)->host, "lost.test");
+    apply_config();
+    run_until(is_blind, "a good look, and the trouble");
+    assert_int_equal(close(mkstemp(hosts)), 0);
+    write_text(hosts, "192.0.2.7 lost.test\n");
+    assert_int_equal(mount(hosts, "/etc/hosts", NULL, MS_BIND, NULL) | unlink(hosts), 0);
+    run_until(sees_again, "the end of the trouble");
     assert_int_equal(umount("/etc/hosts"), 0);
 }
 
