@@ -80,12 +80,12 @@ void guard_seal_lift(void)
     bool follows;
 
     had_file = guard_seal_present();
+    on_shmem_exit(put_back, (Datum)0);
     if (!is_ours())
         return;
     follows = has_followed();
     if (follows ? utime(SEAL_FILE, NULL) != 0 : unlink(SEAL_FILE) != 0)
         ereport(FATAL, (errcode_for_file_access(), errmsg("lease_guard: cannot lift \"%s\": %m", SEAL_FILE)));
-    on_shmem_exit(put_back, (Datum)0);
     if (follows)
         ereport(WARNING,
                 (errmsg("lease_guard: this server was started without lease_guard, and is a standby since"),

@@ -70,12 +70,19 @@ class SealTest(unittest.TestCase):
 
     def test_a_promoted_standby_is_sealed_although_nobody_asks_the_guard(self):
         """Its coordd has died during the promotion. The lease counts as enforced, so another site may be promoted."""
-        standby = self.server(copy_of=self.primary())
-        standby.sql("SELECT pg_promote()")
-        wait_until(lambda: os.path.exists(os.path.join(standby.data, SEAL)), "the seal")
-        standby.configure({"shared_preload_libraries": "''"})
-        standby.restart()
-        self.assert_standby(standby)
+        primary = self.primary()
+        runs, ends = self.server(copy_of=primary), self.server(copy_of=primary)
+        runs.sql("SELECT pg_promote()")
+        wait_until(lambda: os.path.exists(os.path.join(runs.data, SEAL)), "the seal")
+        worker = ends.worker_pid()
+        os.kill(worker, signal.SIGSTOP)  # the server ends before the worker's next look
+        ends.sql("SELECT pg_promote()")
+        os.kill(ends.postmaster_pid(), signal.SIGQUIT)
+        kill(worker)
+        wait_until(lambda: not os.path.exists(os.path.join(ends.data, "postmaster.pid")), "its end")
+        ends.configure({"shared_preload_libraries": "''"})
+        ends.start()
+        self.assert_standby(ends)
 
     def test_no_commit_passes_before_it_is_sealed(self):
         standby = self.server(copy_of=self.primary())
