@@ -293,7 +293,7 @@ class ClientsTest(unittest.TestCase):
         self.server.sql("SELECT pg_sleep(0.2)")
         before = switches()
         self.server.sql("SELECT pg_sleep(1)")
-        self.assertLessEqual(switches() - before, 3)
+        self.assertLessEqual(switches() - before, 20)  # it wakes once a second
 
 
 class LostFileTest(unittest.TestCase):

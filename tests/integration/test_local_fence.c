@@ -250,7 +250,6 @@ TEST(a_running_server_without_a_guard_is_not_proven)
     assert_true(accepts_a_write(&plain));
 }
 
-/* A path that cannot be used must not count as "no guard is configured". */
 TEST(a_node_that_gets_no_thread_proves_nothing_and_goes_on)
 {
     struct rlimit was, none = { 0, 0 };
@@ -264,6 +263,7 @@ TEST(a_node_that_gets_no_thread_proves_nothing_and_goes_on)
     assert_int_equal(setresuid(0, 0, 0) | setrlimit(RLIMIT_NPROC, &was), 0);
 }
 
+/* A path that cannot be used must not count as "no guard is configured". */
 TEST(a_path_too_long_for_a_socket_is_an_error)
 {
     char path[200] = "";
