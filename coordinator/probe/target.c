@@ -203,15 +203,28 @@ static uint64_t lacks_bytes(const struct target *t)
     return t->shared->primary_lsn > t->received_lsn ? t->shared->primary_lsn - t->received_lsn : 0;
 }
 
+/* A canary that timed out may have committed all the same. Its row is then newer than the last one that was acknowledged, as is a row from before the wall
+ * clock was set back. But that one lies in the future, or stands still. */
+static void take_late_canary(struct target *t, int64_t seen_ms)
+{
+    int64_t *written_ms = &t->shared->canary_written_ms;
+
+    if (*written_ms >= 0 && seen_ms > *written_ms && seen_ms != t->observer.canary_seen_ms &&
+        seen_ms <= clock_wall_ms())
+        *written_ms = seen_ms;
+}
+
 /* What a successful read tells beside "it answers". */
 static void take_view(struct target *t, const struct service *svc, const struct postgres_view *view)
 {
     bool standby = view->in_recovery;
     struct server_read read = { .role = standby ? ROLE_STANDBY : ROLE_PRIMARY,
                                 .streaming = view->receiver_streaming,
-                                .canary_seen_ms = view->canary_own_written_ms > 0 ? view->canary_own_written_ms : -1,
-                                .primary_written_ms = t->shared->canary_written_ms };
+                                .canary_seen_ms = view->canary_own_written_ms > 0 ? view->canary_own_written_ms : -1 };
 
+    if (standby)
+        take_late_canary(t, read.canary_seen_ms);
+    read.primary_written_ms = t->shared->canary_written_ms;
     if (!standby && t->site == svc->primary)
         t->shared->primary_lsn = view->current_lsn;
     t->received_lsn = standby ? view->received_lsn : 0;

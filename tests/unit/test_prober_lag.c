@@ -1,0 +1,127 @@
+/* When a standby is ready: its lag in seconds, by this node's canary, and in bytes. */
+#include "prober_fixture.h"
+
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "io/clock.h"
+
+AROUND_EACH_TEST(open_world, close_world);
+
+static bool standby_is_ready(void)
+{
+    struct postgres_view standby = { .in_recovery = true, .received_lsn = 4000, .receiver_streaming = true };
+
+    answer(probe_of(0, LOOK_CANARY), PROBE_OK, NULL);
+    standby.canary_own_written_ms = clock_wall_ms(); /* no lag */
+    answer(probe_of(1, LOOK_READ_FRESH), PROBE_OK, &standby);
+    answer(probe_of(1, LOOK_READ_PERSISTENT), PROBE_OK, &standby);
+    return opinion_of(1).ready;
+}
+
+TEST(a_standby_that_has_our_canary_is_ready)
+{
+    struct prober_lag lag;
+
+    begin();
+    run_until(primary_is_up, "a primary");
+    run_until(standby_is_ready, "a ready standby");
+    assert_true(opinion_of(1).streaming);
+    assert_true(prober_lag(w->prober, 0, 1, &lag));
+    assert_int_equal(lag.bytes, 1000);
+    assert_int_equal(lag.ms, 0);
+    assert_false(prober_lag(w->prober, 0, 0, &lag)); /* a primary has none */
+}
+
+static bool standby_is_not_ready(void)
+{
+    return !standby_is_ready();
+}
+
+static time_t wall_step_s;
+
+/* In place of libc's, for this program. */
+int clock_gettime(clockid_t id, struct timespec *out)
+{
+    int failed = (int)syscall(SYS_clock_gettime, id, out);
+
+    out->tv_sec += id == CLOCK_REALTIME ? wall_step_s : 0;
+    return failed;
+}
+
+static bool standby_is_ready_later(void)
+{
+    return standby_is_ready() && probe_of(0, LOOK_CANARY)->begun > 20;
+}
+
+/* NTP corrects this node's clock. The canary's row has the new time at once. */
+TEST(a_wall_clock_that_is_set_back_is_no_lag)
+{
+    wall_step_s = 7200;
+    begin();
+    run_until(primary_is_up, "a primary");
+    run_until(standby_is_ready, "a ready standby");
+    wall_step_s = 0;
+    probe_of(0, LOOK_CANARY)->begun = 0;
+    run_until(standby_is_ready_later, "a standby that stays ready");
+}
+
+static int64_t row_ms; /* what the standby has; 0: the latest canary */
+
+static bool ready_while_commits_are_slow(void)
+{
+    struct postgres_view standby = { .in_recovery = true, .received_lsn = 4000, .receiver_streaming = true };
+
+    answer(probe_of(0, LOOK_CANARY), PROBE_FAILED, NULL);
+    standby.canary_own_written_ms = row_ms != 0 ? row_ms : clock_wall_ms();
+    answer(probe_of(1, LOOK_READ_FRESH), PROBE_OK, &standby);
+    answer(probe_of(1, LOOK_READ_PERSISTENT), PROBE_OK, &standby);
+    return opinion_of(1).ready;
+}
+
+static bool twenty_slow_commits(void)
+{
+    (void)ready_while_commits_are_slow();
+    return probe_of(0, LOOK_CANARY)->begun > 20;
+}
+
+static bool is_ready_after_slow_commits(time_t step_s, int64_t standby_ms)
+{
+    wall_step_s = step_s;
+    row_ms = standby_ms;
+    probe_of(0, LOOK_CANARY)->begun = 0;
+    run_until(twenty_slow_commits, "twenty turns");
+    return ready_while_commits_are_slow();
+}
+
+/* The primary's disk is dying. Its failover comes after local_grace, which is longer than max_lag_seconds. */
+TEST(canaries_that_commit_after_their_timeout_are_no_lag)
+{
+    int64_t ahead_ms = clock_wall_ms() + 7200000;
+
+    begin();
+    run_until(primary_is_up, "a primary");
+    run_until(standby_is_ready, "a ready standby");
+    assert_true(is_ready_after_slow_commits(60, 0));
+    assert_false(is_ready_after_slow_commits(60, ahead_ms));   /* a row from before the clock was set back */
+    assert_false(is_ready_after_slow_commits(7201, ahead_ms)); /* which the clock has reached again */
+}
+
+/* A bulk load can put a standby far behind in bytes and only a moment behind in time. It would not be promoted. */
+TEST(a_standby_that_lacks_more_than_max_lag_is_not_ready_unless_it_is_the_partner)
+{
+    struct service *svc = &w->state.services[0];
+
+    begin();
+    svc->config.max_lag_bytes = 1000;
+    run_until(primary_is_up, "a primary");
+    run_until(standby_is_ready, "a standby at the limit");
+    svc->config.max_lag_bytes = 999;
+    run_until(standby_is_not_ready, "a standby beyond it");
+    svc->partner.site = 1;
+    svc->partner.in_sync = true;
+    run_until(standby_is_ready, "a ready partner");
+    svc->partner.site = 2;
+    run_until(standby_is_not_ready, "a standby that is not the partner");
+}
