@@ -80,6 +80,11 @@ enum status timing_check(const struct timing *t, const struct raft_timing *raft,
     if (t->probe_rise > PROBE_LOOKS_MAX || t->probe_fall > PROBE_LOOKS_MAX)
         return error_set(err, STATUS_INVALID, "rise and fall must be at most %u, they are %" PRIu32 " and %" PRIu32,
                          PROBE_LOOKS_MAX, t->probe_rise, t->probe_fall);
+    if (t->probe_timeout_ms > (uint64_t)PROBES_OPEN_MAX * t->probe_interval_ms)
+        return error_set(err, STATUS_INVALID,
+                         "probe_timeout (%" PRIu32 " ms) must be at most %u times probe_interval (%" PRIu32
+                         " ms): at a server that hangs, each probe holds a connection until its timeout",
+                         t->probe_timeout_ms, PROBES_OPEN_MAX, t->probe_interval_ms);
     if (t->ttl_ms > TTL_MS_MAX)
         return error_set(err, STATUS_INVALID, "ttl is %" PRIu32 " ms; at most %u ms", t->ttl_ms, TTL_MS_MAX);
     if (t->margin_ms >= t->ttl_ms)

@@ -17,6 +17,7 @@
 #define TTL_MS_MAX 600000u
 #define MARGIN_MS_MIN 100u
 #define PROBE_LOOKS_MAX 100u /* the limit of `rise` and `fall` */
+#define PROBES_OPEN_MAX 20u  /* the limit of probe_timeout / probe_interval */
 #define HOST_MAX_BYTES 128
 #define URL_MAX_BYTES 200
 #define SWITCH_OFF_MAX_BYTES 120

@@ -80,7 +80,7 @@ static const struct field timing_fields[] = {
     FIELD(timing, probe_interval_ms, "probe_interval", DURATION, .min = 50, .max = 60000,
           .help = "The time from the start of one probe to the start of the next."),
     FIELD(timing, probe_timeout_ms, "probe_timeout", DURATION, .min = 50, .max = 60000,
-          .help = "A probe fails when it gets no answer for this long."),
+          .help = "A probe fails when it gets no answer for this long. At most 20 times probe_interval."),
     FIELD(timing, probe_rise, "rise", INT, .unit = "looks", .min = 1, .max = 100,
           .help = "How many good probes in a row make a node's opinion `up`."),
     FIELD(timing, probe_fall, "fall", INT, .unit = "looks", .min = 2, .max = 100,

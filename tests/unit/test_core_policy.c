@@ -91,6 +91,16 @@ TEST(numbers_of_zero_are_refused)
     assert_refused_with(&t, &metro, "above zero");
 }
 
+TEST(probes_cannot_use_up_the_connections_of_a_server_that_hangs)
+{
+    struct timing t = timing_of(PROFILE_METRO);
+
+    t.probe_timeout_ms = 20 * t.probe_interval_ms;
+    assert_int_equal(timing_check(&t, &metro, NULL), STATUS_OK);
+    t.probe_timeout_ms++;
+    assert_refused_with(&t, &metro, "at most 20 times probe_interval");
+}
+
 TEST(extreme_numbers_do_not_overflow)
 {
     struct timing t = timing_of(PROFILE_METRO);
