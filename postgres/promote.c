@@ -35,6 +35,8 @@ const char *const promote_flaw_sql =
     " (SELECT 'coordd cannot change ' || name || '; move it from the command line of PostgreSQL to postgresql.conf'"
     "  FROM pg_settings WHERE name IN ('primary_conninfo', 'synchronous_standby_names')"
     "  AND source = 'command line' AND setting <> '' LIMIT 1),"
+    " (SELECT 'a promotion could wait for a reader for ever; set ' || name || ' to a time, such as 30s'"
+    "  FROM pg_settings WHERE name LIKE 'max\\_standby\\_%\\_delay' AND setting = '-1' LIMIT 1),"
     " CASE WHEN current_setting('default_transaction_read_only') = 'on'"
     "  THEN 'the promoted server would refuse writes; set default_transaction_read_only = off there'"
     " WHEN NOT EXISTS (SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace"

@@ -224,7 +224,7 @@ TEST(a_role_that_cannot_see_the_receiver_severs_nothing)
 
 static const char *flaw_of(const struct pg_server *s)
 {
-    char sql[2000];
+    char sql[3000];
 
     (void)snprintf(sql, sizeof sql, "SET ROLE coord_local; %s", promote_flaw_sql);
     return pg_server_sql(s, sql);
@@ -250,6 +250,13 @@ TEST(what_would_hang_a_failover_is_found_at_the_standby)
     assert_says(flaw_of(&standby), "any client could lock the catalogs of database coord");
     (void)pg_server_sql(&primary, "REVOKE CONNECT ON DATABASE coord FROM PUBLIC");
     pg_server_await(&standby, "SELECT has_database_privilege('replicator', 'coord', 'CONNECT')", "f");
+    (void)pg_server_sql(&standby, "ALTER SYSTEM SET max_standby_streaming_delay = -1");
+    (void)pg_server_sql(&standby, "SELECT pg_reload_conf()");
+    pg_server_await(&standby, "SHOW max_standby_streaming_delay", "-1");
+    assert_says(flaw_of(&standby), "for a reader for ever; set max_standby_streaming_delay");
+    (void)pg_server_sql(&standby, "ALTER SYSTEM RESET max_standby_streaming_delay");
+    (void)pg_server_sql(&standby, "SELECT pg_reload_conf()");
+    pg_server_await(&standby, "SHOW max_standby_streaming_delay", "30s");
     (void)snprintf(path, sizeof path, "%s/more.conf", standby.data_dir);
     pg_server_configure(&standby, "include 'more.conf'\n");
     write_text(path, "work_mme = 8MB\n");
