@@ -45,7 +45,8 @@ static const struct ctl_command commands[] = {
       "move a service whose primary works: nothing is lost, and the old primary becomes a standby" },
     { "failback", NULL, ctl_switchover, 0, 1, ONE_SERVICE, AT_NODE "-s --reason --dry-run --no-wait",
       "[SERVICE] [--reason TEXT] [--dry-run] [--no-wait]",
-      "a switchover to the site that the services file calls `primary`, as soon as that is ready" },
+      "a switchover to the site that the services file calls `primary`, or that a running drill has left, as soon as "
+      "that is ready" },
     { "takeover", NULL, ctl_takeover, 0, 1, ONE_SERVICE, AT_NODE "-s --reason --no-wait",
       "[SERVICE] [--reason TEXT] [--no-wait]",
       "run the takeover steps (DNS, application) again at the primary's site; also tests them before a failover" },

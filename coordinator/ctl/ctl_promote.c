@@ -334,8 +334,7 @@ static int move(const struct ctl *ctl, const char *from, const char *to)
     return CTL_OK;
 }
 
-/* Waits afterwards until the old primary could take over again. A failback is a switchover to the site that the services file calls `primary`, once that
- * site is ready. */
+/* Waits afterwards until the old primary could take over again. A failback is a switchover to the service's `home` (docs/openapi.yaml), once that site is ready. */
 int ctl_switchover(const struct ctl *ctl)
 {
     bool home = strcmp(ctl->command, "failback") == 0;

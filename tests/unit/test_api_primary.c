@@ -66,6 +66,26 @@ static bool both_say(struct core *k)
     return balancer;
 }
 
+static void expect_home(struct core *k, const char *site)
+{
+    struct api api = { .hooks = hooks };
+    struct json_t *service;
+
+    api.hooks.ctx = k;
+    service = api_view_service(&api, APP, k->now_ms);
+    assert_string_equal(json_look_text(service, "home"), site);
+    json_free(service);
+}
+
+/* After an earlier move, a drill goes to the very site that the services file calls `primary`. */
+TEST_ON(a_failback_goes_to_where_a_drill_has_begun, struct core *k)
+{
+    core_app(k)->drill = (struct drill){ .mode = DRILL_SWITCHOVER, .phase = DRILL_AWAY, .home = B, .away = A };
+    expect_home(k, "site-b");
+    core_app(k)->drill.phase = DRILL_STOPPED;
+    expect_home(k, "site-a");
+}
+
 /* True until `end_us`, false from then on. */
 static void expect_until(struct core *k, int64_t end_us)
 {
