@@ -80,6 +80,10 @@ uint64_t outage_question(const struct service *svc)
     for (unsigned i = 0; op->state == OPERATION_PROMOTED && i < op->run_count; i++)
         if (run_held(&op->runs[i]) && operation_only_follows(op) && plan_run_due(svc, op, &op->runs[i], RUN_HELD_MS))
             return first + 2 + i;
+    for (unsigned i = 0; op->state == OPERATION_RUNNING && i < op->run_count; i++)
+        if (op->runs[i].step == STEP_SWITCH_OFF && !run_ended(&op->runs[i]) &&
+            run_tries(&op->runs[i]) > TAKEOVER_ATTEMPTS)
+            return first + 2 + i;
     if (op->state == OPERATION_RUNNING && op->certified_ms == 0 && !svc->lease.enforcement.enforcing)
         return first + 1;
     return op->state == OPERATION_PROPOSED ? first : 0;

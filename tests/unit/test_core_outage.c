@@ -94,6 +94,22 @@ TEST_ON(engineers_hear_at_once_of_a_failover_that_waits_for_them, struct core *k
     assert_due(k, CUSTOMERS, NOTICE_NONE);
 }
 
+TEST_ON(engineers_hear_of_a_machine_that_cannot_be_switched_off, struct core *k)
+{
+    configure(k);
+    core_app(k)->config.accept_vm_pause = false;
+    text_set(core_app(k)->config.sites[A].switch_off_program, NAME_MAX_BYTES, "off-a1");
+    core_begin_failover(k);
+    assert_accepted(core_step(k, STEP_SEVER, B), k);
+    tell(k, CHAT, NOTICE_BEGAN, "");
+    for (unsigned i = 0; i <= TAKEOVER_ATTEMPTS; i++) {
+        assert_due(k, CHAT, NOTICE_NONE);
+        core_pass(k, MINUTE_MS);
+        assert_accepted(core_assign(k, STEP_SWITCH_OFF, A) && core_failed(k, STEP_SWITCH_OFF, A), k);
+    }
+    tell(k, CHAT, NOTICE_UPDATE, "");
+}
+
 TEST_ON(maintenance_is_no_outage, struct core *k)
 {
     configure(k);
