@@ -42,8 +42,8 @@ groups:
         expr: max(increase(coord_operations_ended_total[10m])) > 0
         labels: { severity: ticket }
         annotations:
-          summary: "a service was moved, or a move was aborted"
-          action: "coordctl incidents; the old primary is to be made a standby again (docs/rejoin.md)"
+          summary: "a move, a drill or a runbook has ended"
+          action: "coordctl incidents; after a move, the old primary is to be made a standby again (docs/rejoin.md)"
       - alert: CoordStandbyNotReady
         expr: max by (service, site) (coord_standby_ready) == 0
         for: 10m

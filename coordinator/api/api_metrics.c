@@ -27,7 +27,7 @@ static void services(FILE *out, const struct state *s)
         { "coord_lease_live", "1 while the primary's lease can be extended." },
         { "coord_lease_enforcing", "1 while the primary's server itself enforces the lease." },
         { "coord_service_armed", "1 while an automatic failover may start." },
-        { "coord_operation_active", "1 while a failover or promotion is under way." },
+        { "coord_operation_active", "1 while a move or a takeover is under way." },
         { "coord_gate_stands", "1 while a failover is wanted and a gate says no." },
         { "coord_sync_missing", "1 while a synchronous service has no standby that confirms its writes." },
     };
@@ -40,7 +40,7 @@ static void services(FILE *out, const struct state *s)
                                         lease_live(&svc->lease),
                                         svc->lease.enforcement.enforcing,
                                         svc->armed && !svc->paused,
-                                        operation_active(&svc->operation),
+                                        operation_active(&svc->operation) && svc->operation.kind != OPERATION_RUNBOOK,
                                         svc->gates_noted != 0,
                                         svc->config.replication != REPLICATION_ASYNC &&
                                             (!svc->partner.in_sync || partner_blocks(svc)) };
@@ -258,7 +258,7 @@ char *api_metrics(const struct api *api)
     one(out, "coord_term", "gauge", "Raft's term: each election raises it.", node.term);
     one(out, "coord_applied_index", "gauge", "The last entry that this node has applied.", s->applied_index);
     one(out, "coord_config_version", "gauge", "The applied version of the services file.", s->config_version);
-    one(out, "coord_operations_ended_total", "counter", "Failovers and promotions that ended, however they ended.",
+    one(out, "coord_operations_ended_total", "counter", "Moves, takeovers and runbooks that have ended in any way.",
         s->incident_count);
     head(out, "coord_api_refused_total", "counter", "Connections and requests that this node's API has refused.");
     (void)fprintf(out, "coord_api_refused_total{what=\"connection\"} %" PRIu64 "\n", api->refused_connections);

@@ -96,8 +96,8 @@ tests:
         exp_alerts:
           - exp_labels: { severity: ticket }
             exp_annotations:
-              summary: a service was moved, or a move was aborted
-              action: "coordctl incidents; the old primary is to be made a standby again (docs/rejoin.md)"
+              summary: a move, a drill or a runbook has ended
+              action: "coordctl incidents; after a move, the old primary is to be made a standby again (docs/rejoin.md)"
 
   - name: coordinators that are all down are noticed, although nobody tells
     interval: 1m

@@ -320,6 +320,16 @@ TEST(the_dry_run_of_a_switchover_asks_the_gates_of_a_switchover)
     assert_int_equal(call("POST", "/v1/services/app/switchover", "{\"site\":\"site-b\"}"), 202);
 }
 
+/* The example alerts page when this gauge stays 1 for five minutes, and a restore or a drill's copy takes longer. */
+TEST(a_runbook_is_no_move_for_the_metrics)
+{
+    api_fixture_begin(FIXTURE_STUCK);
+    assert_int_equal(call("POST", "/v1/config/apply", yaml_body(YAML_BODY("1MiB"), "")), 200);
+    assert_int_equal(call("POST", "/v1/services/app/runbooks/restore", "{}"), 202);
+    assert_int_equal(call("GET", "/metrics", NULL), 200);
+    assert_says(raw, "coord_operation_active{service=\"app\"} 0\n");
+}
+
 TEST(a_services_file_is_compared_applied_and_shown)
 {
     const struct json_t *change;
