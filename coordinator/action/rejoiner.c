@@ -54,6 +54,18 @@ static bool ends(struct rejoiner *r)
     return true;
 }
 
+static void log_failure(const struct rejoiner *r, const char *reason)
+{
+    char fix[200];
+
+    text_set(fix, sizeof fix,
+             "it is tried again by itself, at once by coordctl rejoin %s -s %s; by hand, after coordctl pause: "
+             "docs/rejoin.md",
+             r->config.site, r->config.service);
+    log_event(LOG_LEVEL_ERROR, "rejoin_failed", "service=%s data_dir=%s reason=%s fix=%s", r->config.service,
+              r->config.data_dir, reason, fix);
+}
+
 /* --- is there anything to do? --- */
 
 /* A server that was stopped in order is left alone unless a person says so: somebody may be rewriting its directory. */
@@ -71,6 +83,8 @@ static void on_looked(void *ctx, const struct data_dir_state *state, const struc
     struct rejoiner *r = ctx;
 
     r->look = NULL;
+    if (state->glass_broken && r->scope == REJOIN_ORDERED)
+        log_failure(r, "lease_guard.break_glass is in data_dir; remove it, and type coordctl rejoin again");
     /* A person may have broken the glass since a try that failed. */
     r->config.looked(r->config.ctx,
                      !state->glass_broken && (state->rejoining || (err == NULL && is_meant(state, r->scope))));
@@ -106,18 +120,6 @@ static void last_line(const char *text, char *out, size_t capacity_bytes)
     for (begin = end; begin > 0 && text[begin - 1] != '\n'; begin--)
         ;
     text_set(out, capacity_bytes, "%.*s", (int)(end - begin), text + begin);
-}
-
-static void log_failure(const struct rejoiner *r, const char *reason)
-{
-    char fix[200];
-
-    text_set(fix, sizeof fix,
-             "it is tried again by itself, at once by coordctl rejoin %s -s %s; by hand, after coordctl pause: "
-             "docs/rejoin.md",
-             r->config.site, r->config.service);
-    log_event(LOG_LEVEL_ERROR, "rejoin_failed", "service=%s data_dir=%s reason=%s fix=%s", r->config.service,
-              r->config.data_dir, reason, fix);
 }
 
 static void on_child(void *ctx, const struct child_result *result, const struct error *err)
