@@ -68,7 +68,8 @@ static const struct field local_fields[] = {
     FIELD(config_local, start, "start", TEXT, .shape = &shape_name, .example = "start-postgres",
           .help = "The program under `programs` that starts this server. With this key coordd restarts a server that "
                   "is gone: after a crash, a reboot, or a stop at the service's primary. Run `coordctl pause` before "
-                  "maintenance."),
+                  "maintenance. With systemd, let it start PostgreSQL's unit: systemctl neither stops nor reloads a "
+                  "server that was started in another way."),
     FIELD(config_local, rejoin, "rejoin", TEXT, .shape = &conninfo,
           .example = "\"host=10.2.0.5 user=replicator passfile=/var/lib/postgresql/.pgpass\"",
           .help = "How this server streams from a new primary; `host` lists every server that it may follow, separated "
@@ -293,8 +294,8 @@ static void check_start(const struct node_config *c, const struct config_local *
         return;
     if (allowed_program(&c->allowed, local->start, &lack) == NULL)
         yaml_error(y, local->start,
-                   "there is no program '%s' under programs: add - { name: %s, run: [ \"/usr/bin/pg_ctlcluster\", "
-                   "\"15\", \"main\", \"start\" ] }",
+                   "there is no program '%s' under programs: add - { name: %s, run: [ \"/usr/bin/sudo\", \"-n\", "
+                   "\"/usr/bin/systemctl\", \"start\", \"postgresql@15-main\" ] }",
                    local->start, local->start);
     if (local->guard_socket[0] == '\0')
         yaml_error(y, local->start,

@@ -175,8 +175,9 @@ static void conclude(struct child *c, int supervisor_signal)
     } else if ((number = control_said(c, "signaled")) >= 0) {
         error_set(&c->err, STATUS_FAILED, "%.200s was ended by signal %d (%s)", c->program, number, strsignal(number));
     } else if (control_said(c, "stuck") >= 0) {
-        error_set(&c->err, STATUS_UNKNOWN, "%.200s does not die of SIGKILL (hung in the kernel?); process group %d",
-                  c->program, control_said(c, "started"));
+        error_set(&c->err, STATUS_UNKNOWN,
+                  "%.200s does not die of SIGKILL (behind sudo, or hung in the kernel?); process group %d", c->program,
+                  control_said(c, "started"));
     } else if (control_said(c, "gone") >= 0 && control_said(c, "canceled") >= 0) {
         error_set(&c->err, STATUS_CANCELED, "%.200s was canceled; its process group is dead", c->program);
     } else if (control_said(c, "gone") >= 0) {

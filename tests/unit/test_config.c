@@ -134,8 +134,8 @@ TEST(only_a_server_with_a_guard_is_started)
     expect_node(NODE_HEAD NODE_LOOPBACK NODE_CLUSTER
                 "local:\n"
                 "  - { service: app, data_dir: /pg, bin_dir: /pg/bin, conninfo: host=/run user=coord, start: go }\n",
-                "11:93: there is no program 'go' under programs: add - { name: go, run: [ \"/usr/bin/pg_ctlcluster\", "
-                "\"15\", \"main\", \"start\" ] }\n"
+                "11:93: there is no program 'go' under programs: add - { name: go, run: [ \"/usr/bin/sudo\", \"-n\", "
+                "\"/usr/bin/systemctl\", \"start\", \"postgresql@15-main\" ] }\n"
                 "11:93: coordd starts only a server with lease_guard, because any other would take writes "
                 "without a lease: add guard_socket\n");
 }
