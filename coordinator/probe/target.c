@@ -222,7 +222,7 @@ static void take_view(struct target *t, const struct service *svc, const struct 
                                 .streaming = view->receiver_streaming,
                                 .canary_seen_ms = view->canary_own_written_ms > 0 ? view->canary_own_written_ms : -1 };
 
-    if (standby)
+    if (standby || t->site == t->shared->primary) /* the primary's row too, or a standby is measured against itself */
         take_late_canary(t, read.canary_seen_ms);
     read.primary_written_ms = t->shared->canary_written_ms;
     if (!standby && t->site == svc->primary)

@@ -67,6 +67,7 @@ TEST(a_wall_clock_that_is_set_back_is_no_lag)
     run_until(standby_is_ready_later, "a standby that stays ready");
 }
 
+static bool primary_is_read;
 static int64_t row_ms; /* what the standby has; 0: the latest canary */
 
 static bool ready_while_commits_are_slow(void)
@@ -74,6 +75,9 @@ static bool ready_while_commits_are_slow(void)
     struct postgres_view standby = { .in_recovery = true, .received_lsn = 4000, .receiver_streaming = true };
 
     answer(probe_of(0, LOOK_CANARY), PROBE_FAILED, NULL);
+    if (primary_is_read)
+        answer(probe_of(0, LOOK_READ_PERSISTENT), PROBE_OK,
+               &(struct postgres_view){ .canary_own_written_ms = clock_wall_ms() });
     standby.canary_own_written_ms = row_ms != 0 ? row_ms : clock_wall_ms();
     answer(probe_of(1, LOOK_READ_FRESH), PROBE_OK, &standby);
     answer(probe_of(1, LOOK_READ_PERSISTENT), PROBE_OK, &standby);
@@ -106,6 +110,16 @@ TEST(canaries_that_commit_after_their_timeout_are_no_lag)
     assert_true(is_ready_after_slow_commits(60, 0));
     assert_false(is_ready_after_slow_commits(60, ahead_ms));   /* a row from before the clock was set back */
     assert_false(is_ready_after_slow_commits(7201, ahead_ms)); /* which the clock has reached again */
+}
+
+TEST(but_a_standby_that_replays_them_late_lags)
+{
+    wall_step_s = 0;
+    begin();
+    run_until(primary_is_up, "a primary");
+    run_until(standby_is_ready, "a ready standby");
+    primary_is_read = true;
+    assert_false(is_ready_after_slow_commits(60, clock_wall_ms() + 30000));
 }
 
 /* A bulk load can put a standby far behind in bytes and only a moment behind in time. It would not be promoted. */
