@@ -27,7 +27,8 @@ static const char look_sql[] =
     " current_setting('wal_retrieve_retry_interval'),"
     " (SELECT setting::int > " RETRY_INTERVAL_MS " FROM pg_settings WHERE name = 'wal_retrieve_retry_interval')";
 
-/* A reload applies nothing while a file has a syntax error or an unknown setting, and never overrides the command line. */
+/* A reload applies nothing while a file has a syntax error or an unknown setting, and never overrides the command line. Only the first flaw is
+ * told, so the one that people may keep on purpose comes last. */
 const char *const promote_flaw_sql =
     "WITH files AS (SELECT * FROM pg_show_all_file_settings()) SELECT coalesce("
     " (SELECT format('PostgreSQL would ignore a reload; correct line %s of %s: %s', sourceline, sourcefile, error)"
@@ -35,8 +36,6 @@ const char *const promote_flaw_sql =
     " (SELECT 'coordd cannot change ' || name || '; move it from the command line of PostgreSQL to postgresql.conf'"
     "  FROM pg_settings WHERE name IN ('primary_conninfo', 'synchronous_standby_names')"
     "  AND source = 'command line' AND setting <> '' LIMIT 1),"
-    " (SELECT 'a promotion could wait for a reader for ever; set ' || name || ' to a time, such as 30s'"
-    "  FROM pg_settings WHERE name LIKE 'max\\_standby\\_%\\_delay' AND setting = '-1' LIMIT 1),"
     " CASE WHEN current_setting('default_transaction_read_only') = 'on'"
     "  THEN 'the promoted server would refuse writes; set default_transaction_read_only = off there'"
     " WHEN NOT EXISTS (SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace"
@@ -46,7 +45,9 @@ const char *const promote_flaw_sql =
     "  THEN format('%s cannot write coord.canary in database %s; see setup.sql', current_user, current_database())"
     " WHEN has_database_privilege('public', current_database(), 'CONNECT')"
     "  THEN format('any client could lock the catalogs of database %s; keep clients out of it, as setup.sql does',"
-    "  current_database()) END)"
+    "  current_database()) END,"
+    " (SELECT 'a promotion could wait for a reader for ever; set ' || name || ' to a time, such as 30s'"
+    "  FROM pg_settings WHERE name LIKE 'max\\_standby\\_%\\_delay' AND setting = '-1' LIMIT 1))"
     " WHERE pg_is_in_recovery()";
 
 /* The answer to LOOK: what must be set before the promotion? */
