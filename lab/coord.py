@@ -12,7 +12,7 @@ from pathlib import Path
 
 from lab.network import API_PORT, CHECKS_PORT, COORD_PORT as PORT
 from lab.postgres import BIN, USER, PostgresSite
-from lab.processes import Child, LabError, Processes
+from lab.processes import Child, LabError, Processes, as_user
 
 
 class CtlError(LabError):
@@ -109,7 +109,7 @@ class CoordNode:
 
     def recover_text(self, *options: str, code: int = 0) -> str:
         """The output of `coordd recover`, which must exit with the given code."""
-        argv = ["runuser", "-u", USER, "--", str(self.programs / "coordd"), "recover", "-c", str(self.config_file), *options]
+        argv = [*as_user(USER), str(self.programs / "coordd"), "recover", "-c", str(self.config_file), *options]
         done = subprocess.run(argv, capture_output=True, text=True, timeout=30, check=False, cwd="/")
         if done.returncode != code:
             raise LabError(f"`{' '.join(argv)}` ended with {done.returncode}, not {code}: {done.stdout}{done.stderr}")
@@ -183,15 +183,18 @@ class CoordNode:
         """Like `get`, but as a health checker asks: plain HTTP on the port for checks, without a certificate."""
         return self._read(http.client.HTTPConnection(self.checks, timeout=2), path)
 
-    def status(self) -> dict:
-        """What `coordctl status --json` prints, read from the socket: callers poll too often to start a process each time."""
+    def read(self, what: str) -> dict:
+        """What `coordctl WHAT --json` prints, read from the socket: callers poll too often to start a process each time."""
         try:
-            code, body = self.get("/v1/status")
+            code, body = self.get(f"/v1/{what}")
         except (OSError, http.client.HTTPException) as error:
-            raise LabError(f"{self.name} gives no status: {error!r}; see {self.log}") from error
+            raise LabError(f"{self.name} gives no {what}: {error!r}; see {self.log}") from error
         if code != 200:
-            raise LabError(f"{self.name} gives no status: {code} {body}")
+            raise LabError(f"{self.name} gives no {what}: {code} {body}")
         return json.loads(body)
+
+    def status(self) -> dict:
+        return self.read("status")
 
     def service(self, name: str = "app") -> dict:
         for service in self.status()["services"]:

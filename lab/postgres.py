@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -143,6 +144,8 @@ class PostgresSite:
     def pack(self, template: Path) -> None:
         """Keeps this stopped primary as an archive for other labs. They share its system identifier."""
         own = template.with_suffix(f".{self.directory.parent.name}")
+        last = re.search(r"REDO WAL file: *(\w+)", self.processes.run(["env", "LC_ALL=C", str(BIN / "pg_controldata"), str(self.data_dir)]))[1]
+        self.processes.run([str(BIN / "pg_archivecleanup"), str(self.data_dir / "pg_wal"), last])  # a third of the archive, which each server would unpack
         self.processes.run(["tar", "-cf", str(own), "-C", str(self.data_dir), "."])
         with contextlib.suppress(FileExistsError):  # the first one stays: another lab may have unpacked half of a pair from it
             os.link(own, template)

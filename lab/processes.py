@@ -42,6 +42,12 @@ def ignore_signals() -> None:
         signal.signal(number, signal.SIG_IGN)
 
 
+def as_user(user: str) -> list[str]:
+    """The words before a command that is to run as `user`. runuser would do the same, but its PAM session costs more than most commands."""
+    entry = pwd.getpwnam(user)
+    return ["setpriv", f"--reuid={entry.pw_uid}", f"--regid={entry.pw_gid}", "--init-groups", "env", f"HOME={entry.pw_dir}", f"USER={user}", f"LOGNAME={user}"]
+
+
 @dataclass
 class Identity:
     """The operating system user that a child runs as."""
@@ -126,7 +132,7 @@ class Processes:
         """Runs argv to its end and gives its output; raises with the output when it fails."""
         prefix = ["nsenter", f"--net=/proc/{netns}/ns/net", "--"] if netns else []
         if user:
-            prefix += ["runuser", "-u", user, "--"]
+            prefix += as_user(user)
         done = subprocess.run(prefix + argv, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                               timeout=timeout_s, cwd="/", check=False)
         if done.returncode != 0:

@@ -22,7 +22,7 @@ from lab.machine import switched_off_by
 from lab.nameserver import SERVICE_NAME, ZONE, NameServer
 from lab.network import APPLICATION_PORT, DNS_PORT, POSTGRES_PORT, LoopbackNetwork, NamespaceNetwork
 from lab.postgres import PostgresSite
-from lab.processes import FreezeGuard, LabError, Processes, ignore_signals, kill_at_once, send, stop_at_once
+from lab.processes import FreezeGuard, LabError, Processes, as_user, ignore_signals, kill_at_once, send, stop_at_once
 
 NODES = ("a1", "b1", "c1")
 DATABASES = ("site-a", "site-b")
@@ -178,7 +178,7 @@ class Lab:
             self.node(name).start()
         self.say(f"{len(self.first)} coordd, one cluster")
         self.await_leader()
-        self.until(lambda: len(self.node("site-c").ctl("status")["cluster"]["nodes"]) == len(self.first), 15, "the cluster's first entry")
+        self.until(lambda: len(self.node("site-c").status()["cluster"]["nodes"]) == len(self.first), 15, "the cluster's first entry")
         self.services_file.write_text(self._services(), encoding="utf-8")
         self.node("site-c").ctl_text("apply", "-f", str(self.services_file))
         self.say("services file applied, service armed")
@@ -313,7 +313,7 @@ class Lab:
         if self.build is not None:
             for program in PROGRAMS:
                 shutil.copy2(self.build / program, self.work / "bin")
-        probe = subprocess.run(["runuser", "-u", postgres.USER, "--", "ls", str(self.library / "lab")], capture_output=True, check=False)
+        probe = subprocess.run([*as_user(postgres.USER), "ls", str(self.library / "lab")], capture_output=True, check=False)
         if probe.returncode != 0:
             raise LabError(f"the user {postgres.USER} cannot read below {self.work}: choose another work directory, such as one in /tmp")
 

@@ -14,7 +14,6 @@ from email import message_from_bytes
 from email.message import Message
 
 import yaml
-from aiosmtpd.controller import Controller
 
 from lab import postgres
 from lab.nameserver import SERVICE_NAME
@@ -66,6 +65,7 @@ class Plan:
             folder.mkdir(parents=True)
         self.kubernetes = cluster(self.place)
         self.kubernetes.start = False  # its pods are ready when the application runs
+        from aiosmtpd.controller import Controller  # here, or every scenario would pay for it at its start
         self.mail = Controller(self.box, hostname="127.0.0.1", port=free_port())
         self.mail.start()
 

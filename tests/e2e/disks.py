@@ -115,7 +115,7 @@ class Applied:
         self.number, self.before, self.acknowledged = 0, self.version(), 0
 
     def version(self) -> int:
-        return self.lab.node("site-b").ctl("status")["cluster"]["config_version"]
+        return self.lab.node("site-b").status()["cluster"]["config_version"]
 
     def next(self) -> list[str]:
         """Writes the next file, and returns the arguments for coordctl that apply it."""

@@ -24,7 +24,7 @@ def configure(stage: Stage, lines: str) -> None:
 
 def await_phase(stage: Stage, *phases: str, site: str = "site-b") -> dict:
     node = stage.lab.node(site)
-    return stage.lab.until(lambda: (drill := node.ctl("drill", "status", "app"))["phase"] in phases and drill, PATIENCE_S, f"the drill {' or '.join(phases)}")
+    return stage.lab.until(lambda: (drill := node.read("services/app")["drill"])["phase"] in phases and drill, PATIENCE_S, f"the drill {' or '.join(phases)}")
 
 
 def came_home(stage: Stage, lost: int | None) -> None:

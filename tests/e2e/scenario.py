@@ -115,12 +115,12 @@ class Stage:
         b = self.lab.b
         self.client.await_acks(20, b.address, timeout_s)
         node = self.lab.node("site-b")
-        self.lab.until(lambda: node.ctl("incidents")["incidents"][0]["state"] == "done", timeout_s, "the operation done")
+        self.lab.until(lambda: node.read("incidents")["incidents"][0]["state"] == "done", timeout_s, "the operation done")
         service = node.service()
         self.expect(service["primary"] == "site-b" and service["lease"]["state"] == "live", "the service is at site-b under a live lease")
 
     def operations(self) -> list[dict]:
-        return self.lab.node("site-b").ctl("incidents")["incidents"]
+        return self.lab.node("site-b").read("incidents")["incidents"]
 
     def nothing_moved(self) -> None:
         lab = self.lab

@@ -20,7 +20,7 @@ def followed_as_it_was(stage: Stage, site: str) -> None:
 def ended(stage: Stage, site: str) -> dict:
     """Waits until that site's node shows the operation as done or aborted, and returns the operation."""
     def look() -> dict | None:
-        last = stage.lab.node(site).ctl("incidents")["incidents"][0]
+        last = stage.lab.node(site).read("incidents")["incidents"][0]
         return last if last["state"] in ("done", "aborted") else None
     return stage.lab.until(look, PATIENCE_S, "the end of the switchover")
 

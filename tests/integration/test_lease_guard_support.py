@@ -60,7 +60,8 @@ def run(program, *arguments, check=True, stdin="", environment=None):
 
 def run_as_account(*command, check=True, stdin="", environment=None):
     if os.geteuid() == 0:
-        command = ["runuser", "-u", ACCOUNT, "--", *command]
+        command = ["setpriv", f"--reuid={ACCOUNT}", f"--regid={ACCOUNT}", "--init-groups", *command]  # cheaper than runuser and its PAM session
+        environment = {"HOME": pwd.getpwnam(ACCOUNT).pw_dir, **(environment or {})}
     done = subprocess.run(command, input=stdin, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, cwd="/", check=False,
                           env={**os.environ, **(environment or {})})
     if check and done.returncode != 0:
