@@ -26,6 +26,8 @@ void standby_follow(struct state *s, service_id service)
 {
     struct service *svc = &s->services[service];
     bool writes = primary_writes(s, svc);
+    /* Opinions outlast a primary by `fall` probes, and by a reboot of its node. A guard that enforces ends the writes within a ttl of the last renewal. */
+    int64_t written_ms = svc->lease.enforcement.enforcing ? svc->renewed_ms : s->now_ms;
 
     for (unsigned i = 0; i < svc->config.site_count; i++) {
         site_id site = svc->config.sites[i].site;
@@ -38,7 +40,7 @@ void standby_follow(struct state *s, service_id service)
             view->behind = false;
         } else if (view->unreceived_ms == 0) {
             view->unreceived_ms = s->now_ms;
-        } else if (writes && !view->behind && s->now_ms - view->unreceived_ms > (int64_t)svc->config.max_lag_ms) {
+        } else if (writes && !view->behind && written_ms - view->unreceived_ms > (int64_t)svc->config.max_lag_ms) {
             view->behind = true;
             event_add(s, FACT_BEHIND, service, site, 0, "%" PRId64 "\t%s", s->now_ms - view->unreceived_ms,
                       state_site_name(s, svc->primary));

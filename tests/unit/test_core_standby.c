@@ -56,6 +56,23 @@ TEST_ON(what_it_misses_of_a_dead_primary_is_nothing, struct core *k)
     assert_false(no(k));
 }
 
+/* With the profile `cautious` the nodes need longer to find it dead than max_lag_seconds is. */
+TEST_ON(nor_what_it_misses_while_the_nodes_still_call_it_up, struct core *k)
+{
+    assert_accepted(core_renew(k, true) && b_says(k, true) && b_says(k, false), k);
+    pass_lag(k);
+    assert_accepted(core_opinion(k, NODE_B, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
+    assert_false(no(k));
+}
+
+TEST_ON(a_primary_that_is_not_enforced_writes_without_renewals, struct core *k)
+{
+    assert_accepted(core_renew(k, false) && b_says(k, true) && b_says(k, false), k);
+    pass_lag(k);
+    assert_accepted(core_heard(k, NODE_A, false), k);
+    assert_true(no(k));
+}
+
 TEST_ON(a_short_interruption_costs_nothing, struct core *k)
 {
     assert_accepted(b_says(k, true), k);
