@@ -30,6 +30,17 @@ void node_server_hung_up(struct node *n, service_id service)
     node_wake(n);
 }
 
+/* After the third start in ten minutes the next one waits, so that the site stays failed for long enough to move the service. If it cannot move, restarts go on: a
+ * server that comes and goes is better than none. The wait counts from when the server was last seen to run. */
+static void delay_next_start(struct node *n, service_id service)
+{
+    struct node_service *own = &n->services[service];
+    int64_t now_us = node_now_us(n), first_us = own->restarted_us[own->restart_count % RESTARTS_MAX];
+
+    if (own->restart_count >= RESTARTS_MAX && now_us - first_us < LIVES_WITHIN_US)
+        own->restart_us = now_us + (n->state->services[service].config.timing.local_grace_ms + MOVE_MS) * INT64_C(1000);
+}
+
 /* The guard of a frozen postmaster still answers, so only this node's probes show the failure. */
 void node_restart_beat(struct node *n)
 {
@@ -38,26 +49,22 @@ void node_restart_beat(struct node *n)
     for (unsigned i = 0; slot >= 0 && node_acts(n) && i < n->state->service_end; i++) {
         const struct service *svc = &n->state->services[i];
 
-        if (svc->present && lease_live(&svc->lease) && svc->lease.holder == n->config.self &&
-            evidence_has(svc->views[svc->lease.site].opinions[slot].kinds_failed, KIND_DATABASE) &&
-            n->holder.services[i].silences == 0)
+        if (!svc->present || !lease_live(&svc->lease) || svc->lease.holder != n->config.self ||
+            n->holder.services[i].silences != 0)
+            continue;
+        if (evidence_has(svc->views[svc->lease.site].opinions[slot].kinds_failed, KIND_DATABASE))
             node_server_silent(n, (service_id)i);
+        else
+            delay_next_start(n, (service_id)i);
     }
 }
 
-/* After the third start in ten minutes the next one waits, so that the site stays failed for long enough to move the service. If it cannot move, restarts go on: a
- * server that comes and goes is better than none. */
 void node_server_started(struct node *n, service_id service)
 {
     struct node_service *own = &n->services[service];
-    int64_t now_us = node_now_us(n), *oldest = &own->restarted_us[own->restart_count % RESTARTS_MAX];
 
-    own->restart_us = now_us;
-    *oldest = now_us;
-    own->restart_count++;
-    if (own->restart_count >= RESTARTS_MAX &&
-        now_us - own->restarted_us[own->restart_count % RESTARTS_MAX] < LIVES_WITHIN_US)
-        own->restart_us += (n->state->services[service].config.timing.local_grace_ms + MOVE_MS) * INT64_C(1000);
+    own->restart_us = own->restarted_us[own->restart_count++ % RESTARTS_MAX] = node_now_us(n);
+    delay_next_start(n, service);
     holder_ask_now(&n->holder, service);
     node_wake(n);
 }

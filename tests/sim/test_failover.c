@@ -170,6 +170,23 @@ TEST(postgresql_dies_alone_and_its_own_node_gives_the_proof)
     }
 }
 
+/* It lives longer each time than the next start is delayed. */
+TEST(a_server_that_dies_every_minute_is_replaced)
+{
+    struct world_options options = world_options_default();
+    struct world *w;
+
+    options.timing.local_grace_ms = 8000;
+    w = begin_with(1, &options);
+    for (unsigned i = 0; i < RESTARTS_MAX; i++) {
+        server_kill(&service(w)->servers[0]);
+        expect_untouched(w, 60 * SIM_US_PER_S);
+    }
+    server_kill(&service(w)->servers[0]);
+    expect_moved(w);
+    end(w);
+}
+
 /* One wrong digit in the configuration, then the right one again; and what is wrong there protects no site that dies. */
 TEST(a_wrong_port_moves_nothing)
 {
