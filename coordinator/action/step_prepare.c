@@ -12,6 +12,7 @@
 #define CHECK_MS_MAX 5000u
 #define CHECKPOINTS_MAX 4
 #define SHORT_US (100 * INT64_C(1000))
+#define LONG_US (5 * INT64_C(1000000)) /* half of the time for which a switchover may refuse writes */
 
 struct prepare_step {
     struct local_fence *check; /* NULL: it has ended, and `checkpoint` is under way */
@@ -36,6 +37,9 @@ static void on_checkpoint(void *ctx, const struct session_result *result, const 
     }
     if (err != NULL)
         step_failed(a, "%s", err->text);
+    else if (result->duration_us > LONG_US) /* a shutdown cannot be taken back */
+        step_failed(a, "a checkpoint takes %" PRId64 " s, and so would the shutdown: move when less is written",
+                    result->duration_us / 1000000);
     else
         step_ok(a, "the primary can be closed, and the last checkpoint took %" PRId64 " ms",
                 result->duration_us / 1000);

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import signal
+import time
 
 from lab.postgres import BIN, USER
 from lab.processes import send
@@ -131,3 +132,31 @@ def a_primary_whose_archive_hangs_is_brought_back_when_a_switchover_is_undone(st
     lab.node("site-a").ctl_text("switchover", "site-b", "--no-wait")
     lab.b.kill()
     old_primary_goes_on(stage)
+
+
+@scenario(restarts=True, rejoins=True)
+def a_switchover_does_not_begin_when_checkpoints_stay_slow(stage: Stage) -> None:
+    lab, server = stage.lab, stage.lab.server("site-a")
+
+    def pid_of(condition: str) -> int:
+        return lab.until(lambda: server.execute(f"SELECT pid FROM pg_stat_activity WHERE {condition}"), PATIENCE_S, condition)[0][0]
+
+    def last_checkpoint() -> list[tuple]:
+        return server.execute("SELECT checkpoint_lsn FROM pg_control_checkpoint()")
+
+    await_up_for_all(stage)
+    checkpointer, asker, postmaster = pid_of("wait_event = 'CheckpointerMain'"), 0, server.pids()[0]
+    send(signal.SIGSTOP, [checkpointer])
+    lab.node("site-a").ctl_text("switchover", "site-b", "--no-wait")
+    for seconds in (0.2, 0.2, 0.2, 5.5):
+        asker, before = pid_of(f"wait_event = 'CheckpointStart' AND pid <> {asker}"), last_checkpoint()
+        send(signal.SIGSTOP, [asker])  # so that the checkpointer is stopped again before the next request
+        send(signal.SIGCONT, [checkpointer])
+        lab.until(lambda: last_checkpoint() != before, PATIENCE_S, "the checkpoint")
+        send(signal.SIGSTOP, [pid_of("wait_event = 'CheckpointerMain'")])
+        time.sleep(seconds)
+        send(signal.SIGCONT, [asker])
+    send(signal.SIGCONT, [checkpointer])
+    old_primary_goes_on(stage)
+    report = lab.node("site-a").ctl_text("report", str(ended(stage, "site-a")["id"]))
+    stage.expect("and so would the shutdown" in report and server.pids()[0] == postmaster, "the report says why, and the server was not ended")
