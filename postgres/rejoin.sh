@@ -24,6 +24,8 @@ start=("$@")
 begun=$data.rejoining lost=$data.lost
 written=$begun/data copy=$begun/copy own_files=$begun/settings
 settings=() # for `postgres`
+parted=     # set when a standby is treated as an old primary
+seal_time=946684800 # fencing/lease_guard/seal.h
 fail() { echo "$*" >&2; exit 1; }
 
 # Whoever owns the database may have put functions of their own first in its search path. A standby refuses every serializable query.
@@ -42,7 +44,7 @@ number() { echo $((16#${1%/*} * 4294967296 + 16#${1#*/})); } # of a WAL position
 # --- the new primary ---
 
 ask_primary() {
-    local directory=$data own recovers
+    local directory=$data recovers
     [ -d "$data" ] || directory=$written
     [ -d "$directory" ] || fail "there is no directory $data"
     read -r system timeline _ <<<"$(by_replication IDENTIFY_SYSTEM)" || true
@@ -51,9 +53,9 @@ ask_primary() {
     recovers=$(at_primary 'SELECT pg_is_in_recovery()') || fail "the new primary does not answer in its database postgres"
     [ "$recovers" = f ] || fail "the server that should be the new primary is a standby"
     # A recovery of the cluster, or a promotion by hand, may have left the log without the last failover.
-    own=$(control "$directory" "\(Latest checkpoint's TimeLineID\|Min recovery ending loc's timeline\)" | sort -n | tail -1)
-    [ "$own" -le "$timeline" ] ||
-        fail "this server is on timeline $own and the primary on $timeline, so this one may be the newer one: compare their data before you copy it anew by hand"
+    own_timeline=$(control "$directory" "\(Latest checkpoint's TimeLineID\|Min recovery ending loc's timeline\)" | sort -n | tail -1)
+    [ "$own_timeline" -le "$timeline" ] ||
+        fail "this server is on timeline $own_timeline and the primary on $timeline, so this one may be the newer one: compare their data before you copy it anew by hand"
 }
 
 # Until the new primary has a checkpoint on its own timeline, pg_rewind of PostgreSQL 15 finds nothing to do, and the old server keeps rows that no other has.
@@ -83,8 +85,12 @@ stop_server() {
     fi
     # wal_keep_size keeps our own checkpoints from removing WAL that pg_rewind has to read.
     settings+=(-c statement_timeout=0 -c wal_keep_size=1TB -c lc_messages=C -c log_min_messages=error -c 'search_path=pg_catalog,pg_temp' -c default_transaction_read_only=off)
+    # pg_rewind must learn whether hint bits were logged, not whether the files say so now.
+    settings+=(-c "wal_log_hints=$(control "$data" 'wal_log_hints setting')")
+    rm -f "$data/recovery.signal" # with it the server would promote itself
     mkdir -p "$lost"
     alone template1 </dev/null
+    [ -z "$parted" ] || touch -d "@$seal_time" "$data/standby.signal"
 }
 
 # Runs the SQL on standard input in the old server, in single-user mode: nobody can connect, and nothing is committed.
@@ -105,9 +111,10 @@ branch() {
         function hex(text, i, n) { for (i = 1; i <= length(text); i++) n = n * 16 + index("0123456789ABCDEF", toupper(substr(text, i, 1))) - 1; return n }
         $2 !~ /^[0-9]+$/ { next }
         $1 == "new" { ends[$2] = $3; next }
-        { count++; line[count] = $2; end[count] = $3; if ($2 in ends) common = count }
+        { count++; line[count] = $2; end[count] = $3 }
+        $2 in ends { if (common && ends[line[common]] != end[common]) twice = 1; common = count } # twice: two promotions have taken one number
         END {
-            if (!common) { print "none"; exit }
+            if (!common || twice) { print "none"; exit }
             begin = number(ends[line[common]]) < number(end[common]) ? ends[line[common]] : end[common]
             for (i = common; i <= count; i++) { if (begin != end[i]) print line[i], begin, end[i]; begin = end[i] }
         }'
@@ -187,13 +194,18 @@ was_ended_in_order() {
 
 # True when the old server's last record is part of the new primary's history, and the new primary still has the WAL from there on.
 has_nothing_of_its_own() {
-    local begin last
+    local begin last size name offset ours
     was_ended_in_order || return 1
     mapfile -t parts < <(branch)
     read -r _ begin _ <<<"${parts[0]:-}"
     last=$(control "$data" 'Latest checkpoint location')
     [[ ${#parts[@]} -eq 1 && $begin = */* ]] && [ "$(number "$last")" -lt "$(number "$begin")" ] || return 1
-    [ -n "$(at_primary "SELECT 1 FROM pg_ls_dir('pg_wal', true, false) f WHERE right(f, 16) = '$(segment "$(number "$last")" "$(control "$data" 'Bytes per WAL segment')")' LIMIT 1")" ]
+    # Its position does not prove that: a server that came back from a snapshot writes a checkpoint of its own before the fork.
+    size=$(control "$data" 'Bytes per WAL segment')
+    name=$(segment "$(number "$last")" "$size") offset=$(($(number "$last") % size))
+    ours=$(od -An -v -tx1 -j "$offset" -N 64 "$data/pg_wal/$(printf %08X "$own_timeline")$name" | tr -d ' \n')
+    [ -n "$(at_primary "SELECT 1 FROM pg_ls_dir('pg_wal', true, false) f WHERE CASE WHEN right(f, 16) = '$name'
+        THEN encode(pg_read_binary_file('pg_wal/' || f, $offset, 64, true), 'hex') = '$ours' END LIMIT 1")" ]
 }
 
 # Copies the segments of one timeline from one position to another.
@@ -285,7 +297,7 @@ SQL
 save_tail() {
     local line begin end part last doubt=
     mapfile -t parts < <(branch)
-    [ "${parts[0]:-none}" != none ] || fail "its history and the new primary's have nothing in common"
+    [ "${parts[0]:-none}" != none ] || fail "its history and the new primary's have nothing in common, or use one number for two timelines"
     read -r line begin _ <<<"${parts[0]}"
     save=$lost/timeline-$line-from-${begin/\//-}
     ln -sfn "$save" "$begun/saved"
@@ -453,8 +465,25 @@ has_parted() {
     plan=$(rewind "$data" --dry-run 2>&1) && ! grep -q 'no rewind required' <<<"$plan"
 }
 
-# A primary has a standby.signal too (fencing/lease_guard/seal.h); the file's modification time tells the two apart.
-is_standby() { [ -e "$data/standby.signal" ] && [ "$(stat -c %Y "$data/standby.signal")" != 946684800 ]; }
+# lease_guard keeps a seal only at a server that is out of recovery, so stop_server writes it. If the run fails before that, the server is a standby again.
+treat_as_old_primary() {
+    parted=1
+    trap '[ ! -d "$data" ] || [ -e "$data/standby.signal" ] || touch "$data/standby.signal"' EXIT
+    rm "$data/standby.signal"
+}
+
+# A standby that knows the new timeline aims at it from its start. If it has parted, it then fails to start, or passes over what only it has.
+# Without the file it replays all that it has, and then fetches the file again.
+start_on_own_timeline() {
+    local file
+    for file in "$data"/pg_wal/*.history; do
+        [[ ! -e $file || ! ${file##*/} > $(printf %08X.history "$own_timeline") ]] || rm "$file"
+    done
+    start_server
+}
+
+# A primary has a standby.signal too, its seal; the file's modification time tells the two apart.
+is_standby() { [ -e "$data/standby.signal" ] && [ "$(stat -c %Y "$data/standby.signal")" != "$seal_time" ]; }
 
 ask_primary
 mkdir -p "$begun"
@@ -467,10 +496,10 @@ why='an earlier try broke off' how=copied
 if is_standby; then # an earlier run got this far, perhaps following another primary
     how='it is a standby'
     follow_primary "$data"
-    "$bin/pg_ctl" reload -D "$data" >/dev/null 2>&1 || start_server
+    "$bin/pg_ctl" reload -D "$data" >/dev/null 2>&1 || start_on_own_timeline
     if stands_still; then
         may_rewrite
-        ! has_parted || rm "$data/standby.signal" # from here on, this run and any later one treat the server as an old primary
+        ! has_parted || treat_as_old_primary
     fi
 fi
 ! file=$(grep -o 'config[-_]file=[^"]*' "$data/postmaster.opts" 2>/dev/null) || settings=(-c "$file")
@@ -488,7 +517,6 @@ elif [ -d "$data" ]; then
     save_tail
     save_unarchived
     keep_own_files
-    rm -f "$data/recovery.signal"
     if plan=$(rewind "$data" --dry-run 2>&1); then
         how=rewound
         if ! grep -q 'no rewind required' <<<"$plan"; then

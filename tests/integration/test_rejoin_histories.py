@@ -1,0 +1,81 @@
+"""coord-rejoin at servers whose history is not what their positions and settings suggest."""
+import glob
+import os
+import shutil
+import subprocess
+import unittest
+
+from test_lease_guard_support import run_as_account, wait_until
+from test_rejoin import Pair
+
+SEAL_TIME = 946684800
+
+
+class HistoriesTest(Pair):
+    def test_a_standby_that_has_parted_is_found_after_a_restart_and_never_starts_as_a_primary(self):
+        third = self.server(copy_of=self.old)
+        self.part(also=lambda: wait_until(lambda: third.sql("SELECT count(*) FROM orders WHERE id > 2000")[0][0] == 2, "the third server has them"))
+        self.old = third
+        third.sql("CHECKPOINT")
+        third.stop()
+        run_as_account("cp", f"{self.new.data}/pg_wal/00000002.history", f"{third.data}/pg_wal")  # as its receiver does
+        signal = f"{third.data}/standby.signal"
+        third.configure({"recovery_target_timeline": "current"})
+        self.assertIn("remove recovery_target_timeline", self.rejoin().stdout)
+        self.assertNotEqual(os.stat(signal).st_mtime, SEAL_TIME)
+        third.configure({"recovery_target_timeline": "latest"})
+        failing = '[ "$4" = --dry-run ] && [ ! -e "$2.lost" ] && exit 0; echo permission denied; exit 1'  # it has parted, and cannot be rewound
+        self.assertIn("pg_rewind: permission denied", self.rejoin(pg_rewind=failing).stdout)
+        self.assertEqual(os.stat(signal).st_mtime, SEAL_TIME)
+        self.assertRegex(self.rejoin().stdout, "rewound; it streams on timeline 2")
+        self.assert_whole()
+        self.assert_saved()
+
+    def test_a_checkpoint_of_its_own_before_the_fork_is_not_taken_for_the_primarys(self):
+        """Its host has come back from a snapshot. The first try ends its crash recovery with that checkpoint."""
+        snapshot = f"{self.old.directory}/snapshot"
+        self.old.stop("immediate")
+        subprocess.run(["cp", "-a", self.old.data, snapshot], check=True)
+        self.old.start()
+        self.old.must_open()
+        self.old.sql("UPDATE orders SET word = 'since the snapshot'")
+        self.part(lost=False)
+        shutil.rmtree(self.old.data)
+        os.rename(snapshot, self.old.data)
+        for _ in range(2):
+            self.assertIn("cannot be read to its end", self.rejoin().stdout)
+        self.assertFalse(self.old.running)
+
+    def test_one_number_for_two_timelines_is_refused(self):
+        """Somebody has promoted the old server by hand, and the service has moved twice."""
+        self.part()
+        for server in (self.new, self.old):  # in this order, or the new one would stream from the old one
+            server.stop()
+            run_as_account("touch", f"{server.data}/standby.signal")
+            server.start()
+            server.sql("SELECT pg_promote()")
+            server.must_open(epoch=3)
+            server.sql("CHECKPOINT")
+        self.assertIn("one number for two timelines", self.rejoin().stdout)
+
+    def test_a_recovery_signal_that_was_left_promotes_nothing(self):
+        self.part()
+        run_as_account("touch", f"{self.old.data}/recovery.signal")
+        self.assertRegex(self.rejoin().stdout, "rewound; it streams on timeline 2")
+        self.assert_saved()
+
+    def test_hint_bits_that_were_not_logged_cost_a_new_copy(self):
+        """The setting is in its file, but the server was not restarted since."""
+        if self.old.sql("SHOW data_checksums") == [("on",)]:
+            self.skipTest("with checksums they are logged anyway")
+        self.old.configure({"wal_log_hints": "off"})
+        self.old.restart()
+        self.old.must_open()
+        self.old.configure({"wal_log_hints": "on"})
+        self.part()
+        self.assertRegex(self.rejoin().stdout, "copied; it streams on timeline 2")
+        self.assertTrue(glob.glob(f"{self.old.data}.lost/*/ledger"))
+
+
+if __name__ == "__main__":
+    unittest.main()
