@@ -26,8 +26,10 @@ void standby_follow(struct state *s, service_id service)
 {
     struct service *svc = &s->services[service];
     bool writes = primary_writes(s, svc);
-    /* Opinions outlast a primary by `fall` probes, and by a reboot of its node. A guard that enforces ends the writes within a ttl of the last renewal. */
-    int64_t written_ms = svc->lease.enforcement.enforcing ? svc->renewed_ms : s->now_ms;
+    /* Opinions outlast a primary by `fall` probes, and by a reboot of its node. Behind a guard that enforces, the renewals tell how long it wrote,
+     * unless a node has seen it write without them. */
+    bool guarded = svc->lease.enforcement.enforcing && svc->proof.veto.epoch != svc->lease.epoch;
+    int64_t written_ms = guarded ? svc->renewed_ms : s->now_ms;
 
     for (unsigned i = 0; i < svc->config.site_count; i++) {
         site_id site = svc->config.sites[i].site;

@@ -73,6 +73,15 @@ TEST_ON(a_primary_that_is_not_enforced_writes_without_renewals, struct core *k)
     assert_true(no(k));
 }
 
+TEST_ON(and_so_does_one_whose_glass_was_broken_while_its_node_is_gone, struct core *k)
+{
+    assert_accepted(core_renew(k, true) && b_says(k, true) && b_says(k, false), k);
+    assert_accepted(core_heard(k, NODE_A, false) && core_expire(k), k);
+    pass_lag(k);
+    assert_accepted(core_sight(k, NODE_C, k->state.applied_index), k);
+    assert_true(no(k));
+}
+
 TEST_ON(a_short_interruption_costs_nothing, struct core *k)
 {
     assert_accepted(b_says(k, true), k);
