@@ -15,8 +15,12 @@ void node_server_silent(void *node, service_id service)
     site_id site = state_site(n->state, n->config.site);
     bool primary = svc->primary == site;
 
-    if (n->closing || (primary && switchover_ends_server(svc, site)) || !service_enforced(svc) ||
-        node_now_us(n) < n->services[service].restart_us || n->services[service].rejoin >= REJOIN_ANNOUNCED)
+    if (primary && switchover_ends_server(svc, site)) {
+        n->services[service].restart_us = 0; /* that is no crash: if the move is undone, the server starts at once */
+        return;
+    }
+    if (n->closing || !service_enforced(svc) || node_now_us(n) < n->services[service].restart_us ||
+        n->services[service].rejoin >= REJOIN_ANNOUNCED)
         return;
     n->ports.restart(n->ports.ctx, service, primary || switchover_returns_server(n->state, service, site));
 }

@@ -96,6 +96,34 @@ TEST_ON(a_service_inherits_nothing_from_the_one_that_had_its_place, struct core 
     free(n.state);
 }
 
+static int64_t one_us(void *ctx)
+{
+    (void)ctx;
+    return 1;
+}
+
+static void count_starts(void *count, service_id service, bool primary)
+{
+    (void)service;
+    *(unsigned *)count += primary;
+}
+
+TEST_ON(a_server_that_has_crashed_three_times_starts_at_once_when_its_switchover_is_undone, struct core *k)
+{
+    static struct node n = { .config = { .self = NODE_A, .site = "site-a" }, .services[APP].restart_us = 2 };
+    unsigned count = 0;
+
+    n.state = &k->state;
+    n.ports = (struct node_ports){ .ctx = &count, .now_us = one_us, .restart = count_starts };
+    node_server_silent(&n, APP);
+    assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0) && core_step(k, STEP_PREPARE, A), k);
+    node_server_silent(&n, APP);
+    assert_int_equal(count, 0);
+    core_operation(k)->state = OPERATION_ABORTED;
+    node_server_silent(&n, APP);
+    assert_int_equal(count, 1);
+}
+
 static void count_refusals(void *count, enum log_level level, const char *line)
 {
     (void)level;
