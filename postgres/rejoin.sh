@@ -90,7 +90,8 @@ stop_server() {
     rm -f "$data/recovery.signal" # with it the server would promote itself
     mkdir -p "$lost"
     alone template1 </dev/null
-    [ -z "$parted" ] || touch -d "@$seal_time" "$data/standby.signal"
+    # Only lease_guard lifts a seal for the single-user runs that follow.
+    [[ -z $parted || $("$bin/postgres" -C shared_preload_libraries -D "$data" "${settings[@]}") != *lease_guard* ]] || touch -d "@$seal_time" "$data/standby.signal"
 }
 
 # Runs the SQL on standard input in the old server, in single-user mode: nobody can connect, and nothing is committed.
@@ -473,7 +474,7 @@ treat_as_old_primary() {
 }
 
 # A standby that knows the new timeline aims at it from its start. If it has parted, it then fails to start, or passes over what only it has.
-# Without the file it replays all that it has, and then fetches the file again.
+# Without the file it replays all that it has, and then fetches the file again; unless a restore_command brings it back first.
 start_on_own_timeline() {
     local file
     for file in "$data"/pg_wal/*.history; do
