@@ -2,6 +2,7 @@
 import os
 import stat
 import subprocess
+import time
 import unittest
 
 import psycopg2
@@ -292,8 +293,8 @@ class ClientsTest(unittest.TestCase):
         wait_until(lambda: self.server.ask("now"), "an answer")
         self.server.sql("SELECT pg_sleep(0.2)")
         before = switches()
-        self.server.sql("SELECT pg_sleep(1)")
-        self.assertLessEqual(switches() - before, 20)  # it wakes once a second
+        time.sleep(1)  # it wakes once a second, so no login may lengthen this one
+        self.assertLessEqual(switches() - before, 3)
 
 
 class LostFileTest(unittest.TestCase):
