@@ -128,6 +128,10 @@ class HoldingTest(unittest.TestCase):
         standby.start()
         wait_until(lambda: self.holds(standby) >= lsn(primary.sql("SELECT pg_current_wal_lsn()")[0][0]), "it streams")
         self.assertEqual(standby.status()["obstacle"], "none")
+        inodes = os.statvfs(wal)
+        for count, obstacle in ((inodes.f_files - inodes.f_ffree, "disk_full"), (inodes.f_files, "none")):
+            subprocess.run(["mount", "-o", f"remount,nr_inodes={count}", wal], check=True)
+            self.assertEqual(standby.status()["obstacle"], obstacle)
         with open(os.path.join(wal, "ballast"), "wb") as ballast:
             os.posix_fallocate(ballast.fileno(), 0, shutil.disk_usage(wal).free - (15 << 20))
         self.assertEqual(standby.status()["obstacle"], "disk_full")

@@ -39,10 +39,10 @@ class PartnerTest(unittest.TestCase):
         self.primary.must_open()
         return status
 
-    def canary(self, user):
+    def canary(self, user, statement=INSERT):
         connection = self.primary.connect(user=user, options="'-c synchronous_commit=local -c coord.canary=on'")
         try:
-            execute(connection, INSERT)
+            execute(connection, statement)
         finally:
             connection.close()
 
@@ -110,14 +110,28 @@ class PartnerTest(unittest.TestCase):
         self.renew()
         self.assertEqual(second.read_until_ready(), "CZ")
 
-    def test_a_partner_that_tells_of_more_wal_than_there_is_confirms_nothing(self):
-        """So does a standby of the history that was given up for an older copy."""
+    def false_partner(self):
+        """Takes the partner's slot, and reads nothing."""
         self.standby.stop()
         wait_until(lambda: self.primary.sql("SELECT active FROM pg_replication_slots") == [(False,)], "the slot is free")
         connection = psycopg2.connect(self.primary.dsn(), connection_factory=psycopg2.extras.PhysicalReplicationConnection)
         self.addCleanup(connection.close)
-        stream, far = connection.cursor(), 1 << 40
+        stream = connection.cursor()
         stream.start_replication(slot_name="site_b", start_lsn=self.primary.sql("SELECT pg_current_wal_flush_lsn()")[0][0])
+        return stream
+
+    def test_a_partner_confirms_no_more_than_it_was_sent(self):
+        stream = self.false_partner()
+        self.canary("postgres", "SELECT pg_logical_emit_message(false, 'x', repeat('x', 4 << 20))")  # more than a socket holds
+        self.renew()
+        end = int(self.primary.sql("SELECT pg_current_wal_flush_lsn() - '0/0'")[0][0])
+        stream.send_feedback(write_lsn=end, flush_lsn=end, force=True)
+        wait_until(lambda: self.renew()["confirmed"] != "0", "it counts")
+        self.assertLess(int(self.primary.status()["confirmed"]), end)
+
+    def test_a_partner_that_tells_of_more_wal_than_there_is_confirms_nothing(self):
+        """So does a standby of the history that was given up for an older copy."""
+        stream, far = self.false_partner(), 1 << 40
         stream.send_feedback(write_lsn=far, flush_lsn=far, force=True)
         wait_until(lambda: ("100/0",) in self.primary.sql("SELECT flush_lsn FROM pg_stat_replication"), "it has told so")
         self.assertEqual([self.renew()["confirmed"] for _ in range(3)], ["0"] * 3)
