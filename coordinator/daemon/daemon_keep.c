@@ -18,8 +18,6 @@ void daemon_keep_open(struct daemon *d)
     d->kept = (struct kept_states){ .loop = &d->loop, .data_dir = d->config->data_dir };
     d->reports =
         (struct kept_reports){ .loop = &d->loop, .data_dir = d->config->data_dir, .make = make_report, .ctx = d };
-    if (d->config->tls_given)
-        kept_reports_open(&d->reports);
 }
 
 void daemon_keep(struct daemon *d)

@@ -92,29 +92,64 @@ static void remember_those_in(struct kept_reports *k, DIR *dir)
         k->ids[i] = found[i].id;
 }
 
-void kept_reports_open(struct kept_reports *k)
+struct listing {
+    uv_work_t work;
+    struct kept_reports *kept; /* the loop leaves its `ids`, `count` and `digest` alone meanwhile */
+    bool listed;
+    struct error err;
+};
+
+static void list(uv_work_t *work)
 {
-    struct error err = ERROR_NONE;
+    struct listing *l = work->data;
+    struct kept_reports *k = l->kept;
     char path[PATH_MAX], *text;
     size_t length = 0;
     DIR *dir;
 
-    if (path_of(k, 0, path, &err) == STATUS_OK && (dir = opendir(path)) != NULL) {
+    k->count = 0;
+    if (path_of(k, 0, path, &l->err) == STATUS_OK && (dir = opendir(path)) != NULL) {
         remember_those_in(k, dir);
         (void)closedir(dir);
-    } else if (err.status == STATUS_OK && errno != ENOENT) {
-        error_set(&err, STATUS_FAILED, "%s: %m", path);
+    } else if (l->err.status == STATUS_OK && errno != ENOENT) {
+        error_set(&l->err, STATUS_FAILED, "%s: %m", path);
     }
-    if (k->count > 0 && path_of(k, k->ids[k->count - 1], path, &err) == STATUS_OK) {
+    l->listed = l->err.status == STATUS_OK;
+    if (k->count > 0 && path_of(k, k->ids[k->count - 1], path, &l->err) == STATUS_OK) {
         text = malloc(REPORT_MAX_BYTES + 1);
         ASSERT(text != NULL);
-        if (disk_file_read(path, text, REPORT_MAX_BYTES, &length, &err) == STATUS_OK) {
+        if (disk_file_read(path, text, REPORT_MAX_BYTES, &length, &l->err) == STATUS_OK) {
             text[length] = '\0';
             sha256_text(text, k->digest);
         }
         free(text);
     }
-    say_failure(k, &err);
+}
+
+/* Without the list nothing is written: it could replace a report that is there. A last report that cannot be read gets a second try; then a new chain
+ * is better than no reports. */
+static void on_listed(uv_work_t *work, int status)
+{
+    struct listing *l = work->data;
+    struct kept_reports *k = l->kept;
+
+    ASSERT(status == 0); /* nobody cancels it */
+    k->busy = false;
+    k->known = l->listed && (l->err.status == STATUS_OK || k->failing);
+    if (k->known && l->err.status != STATUS_OK)
+        log_event(LOG_LEVEL_WARNING, "report_chain_begins_anew", "error=%s", l->err.text);
+    say_failure(k, k->known ? &(struct error)ERROR_NONE : &l->err);
+    free(l);
+}
+
+static void list_begin(struct kept_reports *k)
+{
+    struct listing *l = calloc(1, sizeof *l);
+
+    ASSERT(l != NULL);
+    *l = (struct listing){ .kept = k, .work.data = l };
+    k->busy = uv_queue_work(k->loop, &l->work, list, on_listed) == 0;
+    ASSERT(k->busy);
 }
 
 /* --- writing --- */
@@ -154,7 +189,7 @@ static void on_written(uv_work_t *work, int status)
     struct kept_reports *k = r->kept;
 
     ASSERT(status == 0); /* nobody cancels it */
-    k->writing = false;
+    k->busy = false;
     say_failure(k, &r->err);
     if (r->err.status == STATUS_OK) {
         if (r->surplus != 0)
@@ -234,7 +269,7 @@ static operation_id next_due(const struct kept_reports *k, const struct state *s
 
 void kept_reports_follow(struct kept_reports *k, const struct state *s)
 {
-    bool waits = k->writing || (k->failing && s->now_ms < k->retry_ms);
+    bool waits = k->busy || (k->failing && s->now_ms < k->retry_ms);
     operation_id id = waits ? 0 : next_due(k, s);
     struct error err = ERROR_NONE;
     struct report *r;
@@ -243,6 +278,10 @@ void kept_reports_follow(struct kept_reports *k, const struct state *s)
     if (id == 0)
         return;
     k->retry_ms = s->now_ms + KEPT_REPORT_RETRY_MS;
+    if (!k->known) {
+        list_begin(k);
+        return;
+    }
     text = k->make(k->ctx, id, k->digest, &err);
     if (text == NULL) {
         say_failure(k, &err);
@@ -253,6 +292,6 @@ void kept_reports_follow(struct kept_reports *k, const struct state *s)
     *r = (struct report){ .kept = k, .id = id, .text = text, .work.data = r };
     r->previous = k->count > 0 ? k->ids[k->count - 1] : 0;
     r->surplus = k->count == KEPT_REPORTS_MAX ? k->ids[0] : 0;
-    k->writing = uv_queue_work(k->loop, &r->work, write_report, on_written) == 0;
-    ASSERT(k->writing);
+    k->busy = uv_queue_work(k->loop, &r->work, write_report, on_written) == 0;
+    ASSERT(k->busy);
 }

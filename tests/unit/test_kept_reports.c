@@ -1,5 +1,6 @@
 /* The signed reports that a node keeps beside its log: when one is written, what it is chained to, and which of them stay. */
 #include <inttypes.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "kept_fixture.h"
@@ -31,7 +32,6 @@ static char *make(void *ctx, operation_id id, const char *previous, struct error
 static void open_kept(struct place *p)
 {
     p->kept = (struct kept_reports){ .loop = &p->at.loop, .data_dir = p->at.data_dir, .make = make, .ctx = p };
-    kept_reports_open(&p->kept);
 }
 
 static int setup(void **state)
@@ -67,7 +67,7 @@ static void end_operation(struct place *p, operation_id id)
 static void live(struct place *p, int64_t ms)
 {
     p->at.core->state.now_ms += ms;
-    for (unsigned i = 0; i < INCIDENTS_MAX; i++) {
+    for (unsigned i = 0; i <= INCIDENTS_MAX; i++) {
         kept_reports_follow(&p->kept, &p->at.core->state);
         uv_run(&p->at.loop, UV_RUN_DEFAULT);
     }
@@ -153,6 +153,7 @@ TEST_ON(the_oldest_make_room, struct place *p)
     assert_string_not_equal(kept(p, 2), "");
     assert_string_not_equal(kept(p, KEPT_REPORTS_MAX + 1), "");
     open_kept(p);
+    live(p, 0);
     assert_int_equal(p->kept.count, KEPT_REPORTS_MAX);
     assert_int_equal(p->kept.ids[0], 2);
 }
@@ -220,4 +221,63 @@ TEST_ON(what_fails_is_tried_again_a_minute_later, struct place *p)
     live(p, 1);
     assert_string_equal(kept(p, 5), "5 after ''");
     assert_false(p->kept.failing);
+}
+
+/* Puts something unreadable at `name` below the node's folder, or the original back. Permissions would not stop root. */
+static void set_unreadable(const struct place *p, const char *name, bool unreadable)
+{
+    char path[120], aside[130];
+
+    text_set(path, sizeof path, "%s/node/%s", p->at.data_dir, name);
+    text_set(aside, sizeof aside, "%s.aside", path);
+    if (!unreadable) {
+        assert_int_equal(remove(path), 0);
+        assert_int_equal(rename(aside, path), 0);
+        return;
+    }
+    assert_int_equal(rename(path, aside), 0);
+    assert_int_equal(strstr(name, ".pem") != NULL ? mkdir(path, 0700) : symlink(path, path), 0);
+}
+
+static void restart_with_unreadable(struct place *p, const char *name, char digest[SHA256_TEXT_BYTES])
+{
+    end_operation(p, 5);
+    live(p, KEPT_REPORT_AFTER_MS);
+    sha256_text(kept(p, 5), digest);
+    set_unreadable(p, name, true);
+    open_kept(p);
+    end_operation(p, 9);
+    live(p, KEPT_REPORT_AFTER_MS);
+}
+
+TEST_ON(nothing_is_written_until_the_folder_can_be_read, struct place *p)
+{
+    char digest[SHA256_TEXT_BYTES];
+
+    restart_with_unreadable(p, "reports", digest);
+    live(p, KEPT_REPORT_RETRY_MS);
+    set_unreadable(p, "reports", false);
+    live(p, KEPT_REPORT_RETRY_MS);
+    assert_non_null(strstr(kept(p, 9), digest));
+    assert_int_equal(p->made, 2);
+}
+
+TEST_ON(a_read_error_that_passes_does_not_break_the_chain, struct place *p)
+{
+    char digest[SHA256_TEXT_BYTES];
+
+    restart_with_unreadable(p, "reports/5.pem", digest);
+    set_unreadable(p, "reports/5.pem", false);
+    live(p, KEPT_REPORT_RETRY_MS);
+    assert_non_null(strstr(kept(p, 9), digest));
+}
+
+TEST_ON(a_read_error_that_stays_begins_a_new_chain, struct place *p)
+{
+    char digest[SHA256_TEXT_BYTES];
+
+    restart_with_unreadable(p, "reports/5.pem", digest);
+    live(p, KEPT_REPORT_RETRY_MS);
+    assert_string_equal(kept(p, 9), "9 after ''");
+    set_unreadable(p, "reports/5.pem", false);
 }
