@@ -1,11 +1,8 @@
 #include "fencing/data_dir_job.h"
 
 #include <stdatomic.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/eventfd.h>
-#include <unistd.h>
 
 #include "base/check.h"
 
@@ -18,8 +15,9 @@ struct data_dir_job {
     char *path;
     struct data_dir_state state;
     struct error err;
-    int finished_fd; /* written by the thread at its end */
-    uv_poll_t finished;
+    uv_async_t finished; /* needs no descriptor, so a job can begin when none is free */
+    uv_mutex_t lock;     /* of `awaited`: the thread must not touch a closed handle, whose loop may be gone */
+    bool awaited;
     data_dir_job_cb done;
     void *ctx;
 };
@@ -28,7 +26,7 @@ static void let_go(struct data_dir_job *job)
 {
     if (atomic_fetch_sub(&job->owners, 1) > 1)
         return; /* the other owner frees it */
-    (void)close(job->finished_fd);
+    uv_mutex_destroy(&job->lock);
     free(job->path);
     free(job);
 }
@@ -36,10 +34,10 @@ static void let_go(struct data_dir_job *job)
 /* Wakes the loop, and gives up the thread's share. */
 static void finish(struct data_dir_job *job)
 {
-    uint64_t one = 1;
-    ssize_t written = write(job->finished_fd, &one, sizeof one);
-
-    ASSERT(written == (ssize_t)sizeof one);
+    uv_mutex_lock(&job->lock);
+    if (job->awaited)
+        ASSERT(uv_async_send(&job->finished) == 0);
+    uv_mutex_unlock(&job->lock);
     let_go(job);
 }
 
@@ -51,18 +49,24 @@ static void run(void *arg)
     finish(job);
 }
 
-static void on_poll_closed(uv_handle_t *handle)
+static void on_closed(uv_handle_t *handle)
 {
     let_go(handle->data);
 }
 
-static void on_finished(uv_poll_t *poll, int uv_status, int events)
+void data_dir_job_abandon(struct data_dir_job *job)
 {
-    struct data_dir_job *job = poll->data;
+    uv_mutex_lock(&job->lock);
+    job->awaited = false;
+    uv_mutex_unlock(&job->lock);
+    uv_close((uv_handle_t *)&job->finished, on_closed);
+}
 
-    (void)events;
-    ASSERT(uv_status == 0); /* an eventfd has no other state */
-    uv_close((uv_handle_t *)poll, on_poll_closed);
+static void on_finished(uv_async_t *async)
+{
+    struct data_dir_job *job = async->data;
+
+    data_dir_job_abandon(job); /* it lives until on_closed */
     job->done(job->ctx, &job->state, error_or_null(&job->err));
 }
 
@@ -74,7 +78,7 @@ struct data_dir_job *data_dir_job_begin(uv_loop_t *loop, const struct data_dir_o
     uv_thread_t thread;
     int failed;
 
-    /* A node without memory or a descriptor for one job is of no use: its peers go on without it. */
+    /* A node without memory for one job is of no use: its peers go on without it. */
     ASSERT(job != NULL);
     job->path = strdup(path);
     ASSERT(job->path != NULL);
@@ -82,11 +86,10 @@ struct data_dir_job *data_dir_job_begin(uv_loop_t *loop, const struct data_dir_o
     job->order = *order;
     job->done = done;
     job->ctx = ctx;
-    job->finished_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    ASSERT(job->finished_fd >= 0);
-    ASSERT(uv_poll_init(loop, &job->finished, job->finished_fd) == 0);
+    job->awaited = true;
+    ASSERT(uv_mutex_init(&job->lock) == 0);
+    ASSERT(uv_async_init(loop, &job->finished, on_finished) == 0);
     job->finished.data = job;
-    ASSERT(uv_poll_start(&job->finished, UV_READABLE, on_finished) == 0);
     failed = uv_thread_create_ex(&thread, &options, run, job);
     if (failed == 0) {
         ASSERT(pthread_detach(thread) == 0);
@@ -97,9 +100,4 @@ struct data_dir_job *data_dir_job_begin(uv_loop_t *loop, const struct data_dir_o
               path, uv_strerror(failed));
     finish(job);
     return job;
-}
-
-void data_dir_job_abandon(struct data_dir_job *job)
-{
-    uv_close((uv_handle_t *)&job->finished, on_poll_closed);
 }

@@ -263,6 +263,17 @@ TEST(a_node_that_gets_no_thread_proves_nothing_and_goes_on)
     assert_int_equal(setresuid(0, 0, 0) | setrlimit(RLIMIT_NPROC, &was), 0);
 }
 
+TEST(a_node_without_a_free_descriptor_proves_nothing_and_goes_on)
+{
+    struct rlimit was, none = { 0, 0 };
+
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &was), 0);
+    none.rlim_max = was.rlim_max;
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &none), 0);
+    (void)not_proven(&plain, guard_socket, 3, 300, "Too many open files");
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &was), 0);
+}
+
 /* A path that cannot be used must not count as "no guard is configured". */
 TEST(a_path_too_long_for_a_socket_is_an_error)
 {
