@@ -39,7 +39,8 @@ struct connection {
 
 struct worker {
     int listen_fd;
-    bool file_lost; /* the socket's file is gone and cannot be made again; that was logged */
+    bool file_lost;     /* the socket's file is gone and cannot be made again; that was logged */
+    bool accept_failed; /* in the last turn; the client still waits, so asking again at once would spin */
     uint64 turn;
     struct connection connections[CONNECTIONS_MAX];
 };
@@ -184,8 +185,9 @@ static void on_connect(struct worker *w)
     int fd = accept4(w->listen_fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
     struct connection *c;
 
+    w->accept_failed = fd < 0 && errno != EAGAIN && errno != ECONNABORTED;
     if (fd < 0)
-        return; /* it went away again, or no descriptor is free: the next turn tries again */
+        return; /* it went away again, or no descriptor is free */
     c = connection_place(w);
     c->fd = fd;
     c->used = 0;
@@ -259,7 +261,8 @@ static void turn(struct worker *w)
     int ready;
 
     fds[POLL_POSTMASTER] = (struct pollfd){ .fd = postmaster_alive_fds[POSTMASTER_FD_WATCH], .events = POLLIN };
-    fds[POLL_LISTEN] = (struct pollfd){ .fd = w->listen_fd, .events = POLLIN };
+    fds[POLL_LISTEN] = (struct pollfd){ .fd = w->accept_failed ? -1 : w->listen_fd, .events = POLLIN };
+    w->accept_failed = false;
     for (int i = 0; i < CONNECTIONS_MAX; i++)
         fds[POLL_CONNECTIONS + i] = (struct pollfd){ .fd = w->connections[i].fd, .events = POLLIN };
 

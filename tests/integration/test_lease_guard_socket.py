@@ -296,6 +296,28 @@ class ClientsTest(unittest.TestCase):
         time.sleep(1)  # it wakes once a second, so no login may lengthen this one
         self.assertLessEqual(switches() - before, 3)
 
+    def test_a_worker_without_a_free_descriptor_rests_and_takes_the_client_later(self):
+        pid = self.server.worker_pid()
+
+        def ticks():
+            with open(f"/proc/{pid}/stat", encoding="utf-8") as f:
+                return sum(map(int, f.read().rpartition(")")[2].split()[11:13]))
+
+        def limit(count):
+            owner = os.stat(f"/proc/{pid}")
+            subprocess.run(["prlimit", f"--pid={pid}", f"--nofile={count}:"], user=owner.st_uid, group=owner.st_gid, check=True)
+
+        limit(18)  # ppoll needs so many; the 16 clients do not fit beside its files
+        clients = [self.server.guard() for _ in range(16)]
+        for client in clients:
+            self.addCleanup(client.close)
+        before = ticks()
+        time.sleep(1)
+        used = ticks() - before
+        limit(1000)
+        self.assertLessEqual(used, 3)
+        fields(clients[-1].ask("now"))
+
 
 class LostFileTest(unittest.TestCase):
     """coordd keeps its connection when the socket's file is removed, but a promotion needs a new one."""
