@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "io/address.h"
+#include "io/clock.h"
 #include "io/pg.h"
 #include "io/secret.h"
 
@@ -17,7 +18,11 @@ struct place_trial {
     struct site_config place;
     bool leads;
     struct resolve *resolving;
-    struct pg *pg; /* NULL until the address is known */
+    struct resolve_result found;
+    size_t tried;                   /* so many of those addresses */
+    char address[ADDRESS_TEXT_MAX]; /* the last of them */
+    int64_t begun_us;               /* of the first login: all share CONNECT_TIMEOUT_MS */
+    struct pg *pg;                  /* NULL until the addresses are known */
     struct error err;
     place_tried done;
     void *ctx;
@@ -73,26 +78,45 @@ static void on_role(void *ctx, const struct pg_result *result, const struct erro
         t->err = *err;
     else if (t->leads && result->row_count == 0)
         (void)error_set(&t->err, STATUS_REFUSED, "the server is in hot standby mode");
+    if (t->err.status != STATUS_OK && t->found.address_count > 1)
+        (void)error_wrap(&t->err, "%s, address %zu of %zu", t->address, t->tried, t->found.address_count);
     pg_destroy(t->pg, trial_end, t);
 }
+
+static void try_next_address(struct place_trial *t);
 
 /* target_session_attrs cannot tell the role: a primary without a lease poses as a standby (docs/lease_guard.md). */
 static void on_connected(void *ctx, const char *sqlstate, const struct error *err)
 {
     struct place_trial *t = ctx;
+    bool turned_away = err != NULL && (err->status == STATUS_UNREACHABLE || err->status == STATUS_REFUSED);
 
     (void)sqlstate;
-    if (err == NULL && t->leads)
+    if (turned_away && t->tried < t->found.address_count && clock_left_ms(t->begun_us, CONNECT_TIMEOUT_MS) > 0)
+        try_next_address(t); /* the server may listen at only one of them, or pg_hba.conf know only one */
+    else if (err == NULL && t->leads)
         pg_query_begin(t->pg, "SELECT 1 WHERE NOT pg_catalog.pg_is_in_recovery()", NULL, 0, CONNECT_TIMEOUT_MS, on_role,
                        t);
     else
         on_role(t, NULL, err);
 }
 
+static void try_next_address(struct place_trial *t)
+{
+    char conninfo[PG_CONNINFO_MAX];
+
+    (void)address_text(&t->found.addresses[t->tried++], false, t->address, sizeof t->address);
+    if (place_login(t->config, &t->place, t->address, conninfo, &t->err) == STATUS_OK)
+        pg_connect_begin(t->pg, conninfo, NULL, (uint32_t)clock_left_ms(t->begun_us, CONNECT_TIMEOUT_MS), on_connected,
+                         t);
+    else
+        pg_destroy(t->pg, trial_end, t);
+    explicit_bzero(conninfo, sizeof conninfo);
+}
+
 static void on_resolved(void *ctx, const struct resolve_result *result, const struct error *err)
 {
     struct place_trial *t = ctx;
-    char address[ADDRESS_TEXT_MAX], conninfo[PG_CONNINFO_MAX];
 
     t->resolving = NULL;
     if (err != NULL) {
@@ -100,15 +124,10 @@ static void on_resolved(void *ctx, const struct resolve_result *result, const st
         trial_end(t);
         return;
     }
-    (void)address_text(&result->addresses[0], false, address, sizeof address);
-    if (place_login(t->config, &t->place, address, conninfo, &t->err) != STATUS_OK) {
-        trial_end(t);
-        return;
-    }
+    t->found = *result;
+    t->begun_us = clock_now_us();
     t->pg = pg_create(t->config->loop);
-    ASSERT(t->pg != NULL);
-    pg_connect_begin(t->pg, conninfo, NULL, CONNECT_TIMEOUT_MS, on_connected, t);
-    explicit_bzero(conninfo, sizeof conninfo);
+    try_next_address(t);
 }
 
 struct place_trial *place_try(const struct prober_config *config, const struct site_config *place, bool leads,

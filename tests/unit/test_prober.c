@@ -385,17 +385,50 @@ static bool another_address_is_tried(void)
     return fresh != NULL && !text_equal(fresh->address, first_address);
 }
 
-/* PostgreSQL may listen at only one of them, and its clients try them all. */
-TEST(every_address_of_a_name_gets_its_turn_while_nothing_answers)
+static void mount_hosts(const char *text)
 {
     char hosts[] = "/tmp/test-prober-XXXXXX";
 
     if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0)
         skip(); /* it needs an /etc/hosts of its own, and so root */
     assert_int_equal(close(mkstemp(hosts)), 0);
-    write_text(hosts, "192.0.2.1 two.test\n2001:db8::1 two.test\n");
+    write_text(hosts, "%s", text);
     assert_int_equal(mount(hosts, "/etc/hosts", NULL, MS_BIND, NULL), 0);
     assert_int_equal(unlink(hosts), 0);
+}
+
+static struct error trial;
+
+static void on_tried(void *ctx, const struct error *err)
+{
+    (void)ctx;
+    assert_non_null(err);
+    trial = *err;
+}
+
+static bool was_tried(void)
+{
+    return trial.status != STATUS_OK;
+}
+
+/* Nothing listens at either, so the error tells how far the trial went. */
+TEST(a_trial_goes_on_to_the_next_address_of_a_name)
+{
+    mount_hosts("127.0.0.2 two.test\n127.0.0.3 two.test\n");
+    service_add();
+    text_set(site(0)->host, sizeof site(0)->host, "two.test");
+    site(0)->port = 1;
+    prober_try(w->prober, site(0), false, on_tried, NULL);
+    run_until(was_tried, "the trial");
+    assert_int_equal(umount("/etc/hosts"), 0);
+    assert_int_equal(trial.status, STATUS_UNREACHABLE);
+    assert_non_null(strstr(trial.text, ", address 2 of 2: "));
+}
+
+/* PostgreSQL may listen at only one of them, and its clients try them all. */
+TEST(every_address_of_a_name_gets_its_turn_while_nothing_answers)
+{
+    mount_hosts("192.0.2.1 two.test\n2001:db8::1 two.test\n");
     service_add();
     text_set(site(0)->host, sizeof site(0)->host, "two.test");
     apply_config();
