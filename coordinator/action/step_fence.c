@@ -110,10 +110,16 @@ static void on_flushed(void *ctx, const struct session_result *result, const str
 
     (void)result;
     f->session = NULL;
-    if (err == NULL)
+    if (err == NULL) {
         read_position(a);
-    else
+    } else if (err->status == STATUS_TIMED_OUT) {
+        /* A shutdown would wait for the same checkpoint, and cannot be taken back. The closed guard can be opened again. */
+        step_failed(a, "the checkpoint after the guard closed takes too long, and so would the shutdown: move when "
+                       "less is written");
+        end(a);
+    } else {
         end_server(a, true); /* only the shutdown can give a position now */
+    }
 }
 
 static void on_fenced(void *ctx, const struct fence_result *result, const struct error *err)

@@ -186,3 +186,25 @@ void a_switchover_waits_for_commits_that_were_not_written_yet(void **state)
     assert_true(fenced.known);
     assert_in_range(fenced.lsn, committed, UINT64_MAX);
 }
+
+/* Only a server that runs can go on as the primary as soon as the move is given up. */
+void a_switchover_whose_checkpoint_hangs_leaves_the_server_running(void **state)
+{
+    static const char checkpointer[] = "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'";
+    pid_t pid = (pid_t)strtol(pg_server_sql(&primary, checkpointer), NULL, 10);
+    struct exec_local following = local_a;
+    struct rig_node *node;
+
+    (void)state;
+    following.follows = true;
+    node = make_node(NODE_A, &following, 4000);
+    pg_server_await(&primary, "SELECT wait_event FROM pg_stat_activity WHERE backend_type = 'checkpointer'",
+                    "CheckpointerMain");
+    assert_true(pid > 0 && kill(pid, SIGSTOP) == 0);
+    operation()->kind = OPERATION_SWITCHOVER;
+    must_fail(node, STEP_FENCE, SITE_A, "and so would the shutdown");
+    operation()->kind = OPERATION_FAILOVER;
+    assert_int_equal(kill(pid, SIGCONT), 0);
+    close_node(node);
+    assert_int_equal(strtol(pg_server_sql(&primary, checkpointer), NULL, 10), pid);
+}

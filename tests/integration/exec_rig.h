@@ -57,6 +57,7 @@ void text(char *out, size_t capacity_bytes, const char *value);
 /* exec_fences.c */
 void the_target_receives_what_the_old_primary_wrote(void **state);
 void a_switchover_waits_for_commits_that_were_not_written_yet(void **state);
+void a_switchover_whose_checkpoint_hangs_leaves_the_server_running(void **state);
 void a_machine_is_off_when_its_fence_agent_reads_that_back(void **state);
 void only_the_holders_own_machine_is_a_proof(void **state);
 

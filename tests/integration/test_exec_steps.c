@@ -549,6 +549,7 @@ int main(void)
         cmocka_unit_test(reconnect_lets_it_stream_again),
         cmocka_unit_test(sql_waits_for_a_primary),
         cmocka_unit_test(a_switchover_waits_for_commits_that_were_not_written_yet),
+        cmocka_unit_test(a_switchover_whose_checkpoint_hangs_leaves_the_server_running),
         cmocka_unit_test(fence_lists_what_is_proven),
         cmocka_unit_test(a_promotion_that_does_not_stand_is_not_begun),
         cmocka_unit_test(a_service_without_a_server_here_is_a_failure_that_names_the_file),
