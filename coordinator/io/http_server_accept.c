@@ -13,6 +13,7 @@
 #include <sys/socket.h>
 
 #define GROUPS_MAX 256
+#define KEEPALIVE_S 30
 
 /* ---- who is there ---- */
 
@@ -135,6 +136,8 @@ static bool let_in(struct connection *c)
     } else {
         read_address(c);
         (void)uv_tcp_nodelay(channel_tcp(c->channel), 1); /* a failure only costs speed */
+        /* Nothing else frees the place of a follower of events whose machine has vanished while nothing happens. */
+        (void)uv_tcp_keepalive(channel_tcp(c->channel), 1, KEEPALIVE_S);
     }
     if (channel_begin(c->channel, c->listener->tls, &options, &events, &err) != STATUS_OK) {
         http_server_refused(c->server, c->address, err.text);

@@ -125,6 +125,7 @@ static void write_parts(struct connection *c, const char *first, size_t first_by
                         size_t second_bytes, const char *third, size_t third_bytes)
 {
     size_t length = first_bytes + second_bytes + third_bytes;
+    size_t queued_bytes = channel_queue_bytes(c->channel);
     uint8_t *bytes = malloc(length + 1);
 
     ASSERT(bytes != NULL);
@@ -137,6 +138,8 @@ static void write_parts(struct connection *c, const char *first, size_t first_by
         http_connection_close(c);
     else if (!uv_is_active((uv_handle_t *)&c->timer) || c->phase == WRITING)
         http_connection_timer(c, c->server->options.write_timeout_ms);
+    else /* on_timer must see only what the peer has taken */
+        c->queue_bytes += channel_queue_bytes(c->channel) - queued_bytes;
     free(bytes);
 }
 
@@ -382,7 +385,7 @@ static void connection_next(struct connection *c)
     }
     if (c->phase == CLOSING || c->ahead != NULL)
         return;
-    if (c->peer_ended && wants(c))
+    if (c->peer_ended && (wants(c) || c->phase == STREAMING))
         http_connection_close(c);
     else if (!c->peer_ended && (c->keep_alive || c->phase == STREAMING) && channel_resume(c->channel) != STATUS_OK)
         http_connection_close(c);

@@ -1,5 +1,6 @@
 /* Peers that are slow, silent, gone or too many, and the end of the server in the middle of everything. */
 #include "http_fixture.h"
+#include "io/http_server_connection.h"
 #include "tests/test.h"
 
 #include <sys/socket.h>
@@ -59,6 +60,30 @@ TEST(a_peer_that_does_not_read_is_closed)
     pump_until(NULL, &gone, 1);
     (void)close(fd);
     free(chunk);
+}
+
+/* The test fires the timer itself, so a busy machine changes nothing. */
+TEST(a_peer_that_reads_stays_though_the_stream_grows_faster)
+{
+    static char chunk[65536];
+    uv_timer_t *timer;
+    int fd;
+
+    begin((struct http_server_options){ 0 });
+    fd = dial();
+    assert_true(put(fd, "GET /stream HTTP/1.1\r\nHost: h\r\n\r\n", 33));
+    pump_until(NULL, &handled, 1);
+    for (int i = 0; i < 12; i++)
+        http_stream_write(kept, chunk, sizeof chunk);
+    timer = &server->connections->timer;
+    while (recv(fd, chunk, sizeof chunk, MSG_DONTWAIT) > 0)
+        ;
+    (void)uv_run(&loop, UV_RUN_NOWAIT);
+    assert_true(uv_is_active((uv_handle_t *)timer));
+    timer->timer_cb(timer);
+    assert_int_equal(server->connections->phase, STREAMING);
+    (void)close(fd);
+    pump_until(NULL, &gone, 1);
 }
 
 TEST(a_stream_beyond_its_backlog_is_ended)

@@ -223,6 +223,33 @@ TEST(a_peer_that_says_nothing_more_is_answered)
     leave();
 }
 
+TEST(a_stream_ends_with_a_peer_that_has_ended_before_it_began)
+{
+    begin_port((struct http_server_options){ 0 }, node);
+    meet(alice, 0);
+    say("GET /later HTTP/1.1\r\nHost: h\r\n\r\nGET /stream HTTP/1.1\r\nHost: h\r\n\r\n");
+    tls_end(peer.tls);
+    while (handled == 0)
+        carry();
+    http_answer(kept, 200, "text/plain", "late", 4);
+    pump_until(NULL, &gone, 1);
+    leave();
+}
+
+TEST(the_kernel_notices_a_peer_that_has_vanished)
+{
+    int fd, on = 0;
+
+    begin_port((struct http_server_options){ 0 }, node);
+    meet(alice, 0);
+    say("GET /stream HTTP/1.1\r\nHost: h\r\n\r\n");
+    wait_for("one");
+    assert_int_equal(uv_fileno((uv_handle_t *)channel_stream(server->connections->channel), &fd), 0);
+    assert_int_equal(getsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, &(socklen_t){ sizeof on }), 0);
+    assert_true(on);
+    leave();
+}
+
 /* What a peer sends while it waits for its answer stays in the kernel: it costs the server one read and no more. */
 TEST(a_peer_that_waits_is_not_read_on)
 {
