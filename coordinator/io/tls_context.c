@@ -273,6 +273,11 @@ static enum status check_own(struct tls_context *c, struct error *err)
 /* Fills a context that has its paths. */
 static enum status load(struct tls_context *c, struct error *err)
 {
+    struct stat st;
+
+    for (int i = 0; i < FILE_COUNT; i++) /* also of the files after a bad one, or they would seem changed for ever */
+        if (stat(c->paths[i], &st) == 0)
+            c->stamps[i] = stamp_of(&st);
     *err = ERROR_NONE;
     c->ssl = SSL_CTX_new(TLS_method());
     ASSERT(c->ssl != NULL);

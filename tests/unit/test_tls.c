@@ -392,6 +392,7 @@ TEST(a_reload_is_complete_or_not_at_all)
     write_text(tls_fixture_path("mine", "crt"), "half");
     assert_true(tls_context_stale(c));
     assert_int_equal(tls_context_reload(c, &err), STATUS_INVALID);
+    assert_false(tls_context_stale(c));
     pair_open(&after, one, &any_client, c, &any_server);
     carry(&after);
     assert_int_equal(tls_peer(after.client.tls)->id, 7); /* what was read before is in force */
