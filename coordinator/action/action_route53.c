@@ -139,7 +139,6 @@ const struct action action_route53 = {
     .with_bytes = sizeof(struct route53_keys),
     .help = "Points names at the `address` of the new site in a hosted zone of Amazon's Route 53. Route 53 refuses a "
             "writer of an older epoch, however late it comes.",
-    .patience_ms = 15000,
     .ready = ready,
     .points_dns = true,
     .needs_address = true,
@@ -156,7 +155,6 @@ const struct action action_route53_sets = {
     .help =
         "For load balancers and other targets without a fixed address: the name has a weighted record set for each "
         "site, with the site's name as SetIdentifier, or two for failover. The new site's set gets all the traffic.",
-    .patience_ms = 15000,
     .ready = sets_ready,
     .points_dns = true,
     .sound_in_drill = sets_sound_in_drill,

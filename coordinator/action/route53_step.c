@@ -19,6 +19,9 @@
 /* Amazon takes 5 to 10 requests a second of a whole account, and more for a moment. */
 #define REQUESTS_PAUSE_US 250000
 #define REQUESTS_AT_ONCE 10
+/* An attempt that runs out of time has read in vain. At the rate above, three steps of five names each need 8 s together. */
+#define STEPS_AT_ONCE 3
+#define TURN_MS 15000u
 
 /* Asked in this order; only a check asks the first two. */
 enum question { ASK_CHANGE, ASK_ZONE, ASK_RECORDS };
@@ -32,6 +35,7 @@ struct route53_step {
     enum question question;
     struct step_change change; /* whose status a check asks for */
     struct route53_zone zone;
+    bool admitted;  /* this attempt counts in step_line.steps */
     bool changing;  /* this attempt has set step_line.changing */
     unsigned name;  /* index of the name being read; past the last one: the change is sent */
     bool right;     /* all that was read is as it should be */
@@ -69,8 +73,12 @@ const char *route53_step_credentials(const struct route53_keys *keys, const stru
 
 static void release(struct attempt *a)
 {
-    if (((struct route53_step *)a->self)->changing)
+    const struct route53_step *r = a->self;
+
+    if (r->changing)
         a->env->line->changing = false;
+    if (r->admitted)
+        a->env->line->steps--;
 }
 
 /* "app.example.org and 2 more are 192.0.2.2 at Route 53, epoch 7, change C123 (PENDING)". */
@@ -384,22 +392,38 @@ static void ask(struct attempt *a)
     step_http(a, &request, on_answer);
 }
 
-/* The keys are missing only in the first moments after coordd starts. */
-static void take_keys(struct attempt *a)
+/* The time in line does not shorten the step's turn. */
+static void begin_turn(struct route53_step *r)
+{
+    struct attempt *a = r->a;
+    int64_t until_ms = (clock_now_us() - a->t0_us) / 1000 + TURN_MS;
+
+    r->admitted = true;
+    a->env->line->steps++;
+    if (until_ms < a->deadline_ms)
+        a->deadline_ms = (uint32_t)until_ms;
+    next_name(r);
+}
+
+/* The keys are taken last, so that they are fresh. They are missing only in the first moments after coordd starts. */
+static void wait_for_turn(struct attempt *a)
 {
     struct route53_step *r = a->self;
     struct error err = ERROR_NONE;
 
-    if (aws_keys(a->env->aws, r->from, &r->aws, &err) == STATUS_OK) {
-        if (r->a->checks)
+    if (!a->checks && a->env->line->steps == STEPS_AT_ONCE) {
+        step_waits(a, "the steps of other services to end: Route 53 limits the rate of requests");
+        try_again(r, wait_for_turn);
+    } else if (aws_keys(a->env->aws, r->from, &r->aws, &err) == STATUS_OK) {
+        if (a->checks)
             ask(a);
         else
-            next_name(r);
-    } else if (err.status == STATUS_UNREACHABLE) {
+            begin_turn(r);
+    } else if (err.status == STATUS_UNREACHABLE && clock_left_ms(a->t0_us, TURN_MS) > 0) {
         step_waits(a, "%s", err.text);
-        try_again(r, take_keys);
+        try_again(r, wait_for_turn);
     } else {
-        step_end_failed(r->a, "%s", err.text);
+        step_end_failed(a, "%s", err.text);
     }
 }
 
@@ -426,7 +450,7 @@ void route53_step_begin(struct attempt *a)
     else if (sentinel_set(&r->wanted, a->epoch, a->config.name, step_sentinel_site(a), &err) != STATUS_OK)
         step_end_failed(a, "%s", err.text);
     else
-        take_keys(a);
+        wait_for_turn(a);
 }
 
 void route53_step_cancel(struct attempt *a)

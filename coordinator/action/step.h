@@ -46,6 +46,7 @@ struct step_change {
 /* Shared by this node's steps at one DNS provider, so that together they keep to its limits. */
 struct step_line {
     int64_t next_us; /* when the next request is due at the provider's sustained rate */
+    unsigned steps;  /* that are past their wait in line */
     bool changing;   /* a step has a change under way */
     struct step_change changes[STEP_CHANGES_MAX];
 };

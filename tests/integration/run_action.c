@@ -39,7 +39,7 @@ static void start(struct exec *exec, struct runner *runner, char **argv, const s
     a->step = STEP_TAKEOVER;
     a->runner = runner;
     a->t0_us = clock_now_us();
-    a->deadline_ms = text_equal(argv[1], "kubernetes") ? 55000 : 15000; /* kubectl starts slowly */
+    a->deadline_ms = 55000; /* kubectl starts slowly, and steps at Route 53 wait in line */
     a->epoch = strtoull(argv[5], NULL, 10);
     text(a->config.name, NAME_MAX_BYTES, "app");
     a->config.site_count = a->config.takeover_count = 1;

@@ -435,6 +435,11 @@ class Route53(Amazon):
         self.assertEqual(Between.most_changes, 1)
         self.assertGreater(time.monotonic() - before, (3 * len(names) - 11) * 0.25)  # 10 requests at once, then 4 a second
 
+    def test_more_steps_than_the_rate_allows_wait_in_line_and_do_not_starve_each_other(self) -> None:
+        names = tuple(f"app{number}.example.org" for number in range(30))  # 90 requests need 20 s
+        said = self.begin("site-b", 2, names=names).communicate(timeout=120)[0]
+        self.assertEqual(said.count("is 192.0.2.2 at Route 53"), len(names), said)
+
     def test_of_two_writers_at_once_the_newer_one_wins(self) -> None:
         refused = 0
         for epoch in range(2, 2 + 2 * ROUNDS, 2):
