@@ -1,6 +1,7 @@
 /* kubernetes: starts the application at the new site with kubectl. It applies manifests from a folder of the host, scales workloads, and waits until they
  * are ready. Every command states the wanted result, so running it twice does no harm. */
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "action/action.h"
@@ -105,7 +106,9 @@ static const struct field fields[] = {
                   "hosts. It is applied server-side, and overrides others' changes to the same fields."),
     FIELD_LIST(kubernetes_keys, workloads, workload_count, "workloads", TEXTS, .shape = &shape_workload,
                .example = "[ deployment/api, deployment/worker ]",
-               .help = "The workloads that the step waits for, until their newest version runs with all replicas."),
+               .help =
+                   "The workloads that the step waits for, until their newest version runs with all replicas. kubectl "
+                   "cannot wait for a StatefulSet whose updateStrategy is OnDelete: `wait` for its pod instead."),
     FIELD(kubernetes_keys, replicas, "replicas", INT, .min = 1, .max = 10000,
           .help = "How many replicas of each workload to run, for an application that stands by with none. Left out: "
                   "as many as the cluster is already set to."),
@@ -119,7 +122,8 @@ static const struct field fields[] = {
           .help = "Like `apply`, but deletes the objects in those manifests. An object that is already gone is not a "
                   "failure."),
     FIELD(kubernetes_keys, wait, "wait", TEXT, .shape = &shape_object,
-          .help = "Another object that the step waits for at its end, until the object has `condition`."),
+          .help = "Another object that the step waits for at its end, until the object has `condition`. A job that an "
+                  "earlier move has left is complete at once: remove it with a `delete` step before this one."),
     FIELD(kubernetes_keys, condition, "condition", TEXT, .shape = &shape_condition,
           .help = "For `wait`: `Complete` for a job, `Ready` for a pod or a certificate."),
 };
@@ -215,17 +219,42 @@ static void words_for_restart(const struct attempt *a, struct allowed_program *o
                 a->operation, a->name);
 }
 
-/* Only reads: the manifests are sound, the cluster answers and takes the login. An object may be missing, since an earlier step may create it. */
-static void words_for_check(const struct kubernetes_keys *keys, const struct cluster *cluster,
+extern const struct action action_kubernetes;
+
+/* True if this step or one above it in the list may create the step's objects. Of the other actions, only those that point DNS surely do not. */
+static bool may_be_created(const struct attempt *a)
+{
+    bool may = a->takeover >= a->config.takeover_count; /* a runbook may rely on what the takeover has created */
+
+    for (unsigned i = 0; !may && i <= a->takeover; i++) {
+        const struct takeover_step *step = &a->config.takeover[i];
+        const struct action *action = action_named(step->action);
+        struct kubernetes_keys *keys = action == &action_kubernetes ? action_keys(action, step, NULL) : NULL;
+
+        may = keys != NULL ? keys->apply[0] != '\0' : action == NULL || !action->points_dns;
+        free(keys);
+    }
+    return may;
+}
+
+/* Only reads: the manifests are sound, the cluster answers and takes the login, and the workloads exist unless a step may create them. False: there are no
+ * more commands. */
+static bool words_for_check(const struct attempt *a, const struct cluster *cluster, unsigned place,
                             struct allowed_program *out)
 {
+    const struct kubernetes_keys *keys = a->with;
+
     deploy_word(out, "get");
-    deploy_word(out, "--ignore-not-found");
     deploy_word(out, "--output=name");
+    if (manifests_of(keys)[0] != '\0' || keys->workload_count == 0 || may_be_created(a))
+        deploy_word(out, "--ignore-not-found");
     if (manifests_of(keys)[0] != '\0')
         word_for_manifests(keys, cluster, out);
+    else if (keys->workload_count > 0)
+        words_for_workloads(keys, out);
     else
-        deploy_word(out, "%s", keys->workload_count > 0 ? keys->workloads[0] : keys->wait);
+        deploy_word(out, "%s", keys->wait);
+    return place == 0;
 }
 
 /* coord-clone isolates the namespace of an isolated drill before anything is applied there, and clears it afterwards. */
@@ -253,10 +282,8 @@ static bool command_at(const struct kubernetes_keys *keys, const struct cluster 
     deploy_word(out, "%s", cluster->kubectl);
     if (keys->name_space[0] != '\0')
         deploy_word(out, "--namespace=%s", keys->name_space);
-    if (a != NULL && a->checks) {
-        words_for_check(keys, cluster, out);
-        return place == 0;
-    }
+    if (a != NULL && a->checks)
+        return words_for_check(a, cluster, place, out);
     if (manifests_of(keys)[0] != '\0' && place-- == 0) {
         words_for_change(keys, out);
         word_for_manifests(keys, cluster, out);

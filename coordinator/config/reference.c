@@ -31,13 +31,13 @@ static const char *kind_of(const struct field *field, char out[KIND_MAX_BYTES])
     return out;
 }
 
-static const char *default_of(const struct field *field)
+static const char *default_of(const struct record *record, const struct field *field)
 {
     if (field->required)
         return "required";
     if (field->fallback != NULL)
         return field->fallback;
-    return field->type == FIELD_DURATION || field->type == FIELD_INT ? "the profile's" : "none";
+    return text_equal(record->name, "timing") ? "the profile's" : "none";
 }
 
 /* The help as a comment, cut between words at about a hundred columns. */
@@ -97,7 +97,7 @@ static void markdown_mapping(FILE *out, const struct record *record, const char 
     (void)fprintf(out, "| key | value | default | |\n|---|---|---|---|\n");
     for (size_t i = 0; i < record->field_count; i++) {
         const struct field *f = &record->fields[i];
-        (void)fprintf(out, "| `%s` | %s | %s | %s |\n", f->key, kind_of(f, kind), default_of(f), f->help);
+        (void)fprintf(out, "| `%s` | %s | %s | %s |\n", f->key, kind_of(f, kind), default_of(record, f), f->help);
     }
     for (size_t i = 0; i < record->field_count; i++) {
         const struct field *f = &record->fields[i];
@@ -139,7 +139,7 @@ static void man_mapping(FILE *out, const struct record *record, const char *path
         (void)fprintf(out, "\n.br\n");
         print_roff(out, kind_of(f, kind));
         (void)fprintf(out, f->required ? "; " : "; default ");
-        print_roff(out, default_of(f));
+        print_roff(out, default_of(record, f));
         (void)fprintf(out, "\n");
         if (f->record == NULL || f->known_above)
             continue;

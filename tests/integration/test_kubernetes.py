@@ -116,6 +116,12 @@ class Kubernetes(unittest.TestCase):
         config.write_text(config.read_text(encoding="utf-8").replace(TOKEN, "another"), encoding="utf-8")
         self.assertFalse(self.do(workloads=["deployment/api"])[0])
 
+    def test_a_check_finds_a_workload_that_is_missing_and_that_no_step_creates(self) -> None:
+        self.assertTrue(self.do(apply="worker.yaml")[0])
+        with mock.patch.dict(os.environ, RUN_ACTION_CHECK="127.0.0.1:53"):
+            self.assertTrue(self.do(workloads=["deployment/worker"], replicas=3)[0])
+            self.assertRegex(self.do(workloads=["deployment/worker", "deployment/api"], replicas=3)[1], 'deployments.apps "api" not found')
+
     def in_drill(self, manifest: str, **variables: str) -> tuple[bool, str]:
         (self.host / "run").mkdir(exist_ok=True)
         (self.host / "run/pods.yaml").write_text(POLICY.format("coord-clone"), encoding="utf-8")
