@@ -49,7 +49,7 @@ struct rfc2136 {
     struct sockaddr_storage server_address;
     int rounds, silences;
     bool unknown; /* an update was sent and its outcome is not known */
-    bool sentinel_seen, sentinel_ours, sentinel_only, remove;
+    bool sentinel_seen, sentinel_ours, sentinel_only, read_only, remove;
     char seen[DNS_WIRE_VALUE_MAX];
     bool foreign;            /* the last read found something that is no sentinel */
     bool taken;              /* an update has shown that real records stand at the sentinel's name */
@@ -106,8 +106,8 @@ static void server_failed(struct rfc2136 *r)
         step(r, PHASE_RESOLVE);
         return;
     }
-    error_set(&r->err, r->unknown ? STATUS_UNKNOWN : r->server_err.status, "%.80s could not be published: %s", r->name,
-              r->failures);
+    error_set(&r->err, r->unknown ? STATUS_UNKNOWN : r->server_err.status, "%.80s could not be %s: %s", r->name,
+              r->read_only ? "read" : "published", r->failures);
     finish(r);
 }
 
@@ -343,6 +343,10 @@ static void ask(struct rfc2136 *r)
     struct dns_message message;
     enum status status;
 
+    if (r->phase == PHASE_UPDATE && r->read_only) {
+        finish(r);
+        return;
+    }
     if (r->phase == PHASE_SENTINEL)
         status = dns_wire_query(&message, r->sentinel_name, DNS_TYPE_TXT, &r->key, &r->err);
     else if (r->phase == PHASE_ADDRESS)
@@ -464,6 +468,7 @@ struct rfc2136 *rfc2136_begin(uv_loop_t *loop, struct resolver *resolver, const 
                            .deadline_ms = request->deadline_ms,
                            .t0_us = clock_now_us(),
                            .sentinel_only = request->sentinel_only,
+                           .read_only = request->read_only,
                            .remove = request->remove,
                            .done = done,
                            .ctx = ctx };

@@ -6,7 +6,7 @@
  * Cloudflare refuses to create twice.
  *
  * The address record is edited in place, so that its proxy setting and other tools' state stay. Any error ends the attempt. The next attempt reads again, so a
- * lost answer does no harm. */
+ * lost answer does no harm. A check reads the same records and sends no batch. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,6 +14,7 @@
 #include <strings.h>
 
 #include "action/action.h"
+#include "base/check.h"
 #include "base/text.h"
 #include "dns/sentinel.h"
 #include "io/http_client.h"
@@ -266,6 +267,7 @@ static void next(struct cloudflare_step *c, enum phase phase)
                                     .fresh_connection = phase == CHANGE }; /* or libcurl might send it twice */
     int length = snprintf(url, sizeof url, "%s/zones/%s/dns_records", c->keys->endpoint, c->keys->zone);
 
+    ASSERT(!c->a->checks || phase != CHANGE);
     c->phase = phase;
     (void)snprintf(url + length, sizeof url - (size_t)length, phase == CHANGE ? "/batch" : "?per_page=%d&name=%s",
                    RECORDS_MAX, phase == READ_MARK ? c->mark_name : c->name);
@@ -305,6 +307,8 @@ static void on_list(struct cloudflare_step *c, const struct json_t *answer)
 
     if (take_list(c, answer, &why) != STATUS_OK)
         step_end_failed(c->a, "%.80s: %s", c->phase == READ_MARK ? c->mark_name : c->name, why.text);
+    else if (c->phase == READ_ADDRESS && c->a->checks)
+        step_end_ok(c->a, "nothing is in the way");
     else if (c->phase == READ_MARK && step_removes(c->a) && !c->marked)
         end_ok(c, "");
     else if (c->phase == READ_ADDRESS && c->ours && c->kept[0] != '\0' && !c->wrong)
@@ -373,5 +377,6 @@ const struct action action_cloudflare = {
     .needs_address = true,
     .removes = true,
     .by_hand = by_hand,
+    .check = begin,
     .begin = begin,
 };

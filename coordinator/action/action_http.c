@@ -152,8 +152,6 @@ static void begin(struct attempt *a)
         step_end_failed(a, "`at_site` needs the `address` of %s: add it in the services file", a->site_name);
     else if (a->checks && keys->unchecked)
         step_end_ok(a, "the step is `unchecked`");
-    else if (a->checks && keys->url[0] == '\0')
-        step_end_ok(a, "the probes ask the health page all the time");
     else
         ask(a);
 }

@@ -59,6 +59,8 @@ static void on_published(void *ctx, const char *server, const struct error *err)
 
     if (err != NULL)
         step_end_failed(a, "%s", err->text);
+    else if (a->checks)
+        step_end_ok(a, "%.60s takes the key, and nothing is in the way", server);
     else if (step_removes(a))
         step_end_ok(a, STEP_NAME_REMOVED, keys->name);
     else if (step_sentinel_only(a))
@@ -81,12 +83,16 @@ static void publish(struct attempt *a, const char *address, const struct tsig_ke
                                        .service = a->config.name,
                                        .site = step_sentinel_site(a),
                                        .sentinel_only = step_sentinel_only(a),
+                                       .read_only = a->checks,
                                        .remove = step_removes(a),
                                        .deadline_ms = step_left_ms(a) };
 
     for (unsigned i = 0; i < keys->server_count; i++)
         request.servers[i] = keys->servers[i];
-    step_waits(a, "an authority of %.64s to take the update to %s", keys->name, address);
+    if (a->checks)
+        step_waits(a, "an authority of %.64s to answer", keys->name);
+    else
+        step_waits(a, "an authority of %.64s to take the update to %s", keys->name, address);
     a->self = rfc2136_begin(a->env->loop, a->env->resolver, &request, on_published, a);
 }
 
@@ -140,6 +146,7 @@ const struct action action_rfc2136 = {
     .needs_one_family = true,
     .removes = true,
     .by_hand = by_hand,
+    .check = begin,
     .begin = begin,
     .cancel = cancel,
 };

@@ -27,6 +27,12 @@ struct exec {
     struct exec_local locals[SERVICES_MAX];
 };
 
+/* Three failed attempts end such a step, so each of them gets all of `within`. */
+static bool attempts_count(const struct attempt *a, const struct takeover_step *step)
+{
+    return step->once || step->on_failure != ON_FAILURE_RETRY || a->part != PART_NONE;
+}
+
 static void begin_action(struct attempt *a, bool check)
 {
     const struct takeover_step *step = service_config_step(&a->config, a->takeover);
@@ -37,7 +43,8 @@ static void begin_action(struct attempt *a, bool check)
         step_end_failed(a, "node %s knows no action '%s': install a newer coordd there", a->node_name, step->action);
         return;
     }
-    if (action->patience_ms > 0 && a->deadline_ms > action->patience_ms)
+    if (action->patience_ms > 0 && a->deadline_ms > action->patience_ms &&
+        (a->step == STEP_CHECK_STEP || !attempts_count(a, step)))
         a->deadline_ms = action->patience_ms;
     a->checks = check;
     a->with = action_keys(action, step, &err);

@@ -1,5 +1,6 @@
 if(TARGET coord_action AND TARGET lease_guard)
   coord_test(test_exec_steps integration SOURCES ${CMAKE_SOURCE_DIR}/tests/integration/test_exec_steps.c ${CMAKE_SOURCE_DIR}/tests/integration/exec_fences.c
+             ${CMAKE_SOURCE_DIR}/tests/integration/exec_checks.c
              ${CMAKE_SOURCE_DIR}/tests/integration/exec_rig.c
              ${CMAKE_SOURCE_DIR}/tests/integration/dns_servers.c ${CMAKE_SOURCE_DIR}/tests/integration/script_server.c
              LINKS coord_action coord_pg_fixture)

@@ -61,4 +61,9 @@ void a_switchover_whose_checkpoint_hangs_leaves_the_server_running(void **state)
 void a_machine_is_off_when_its_fence_agent_reads_that_back(void **state);
 void only_the_holders_own_machine_is_a_proof(void **state);
 
+/* exec_checks.c */
+void the_check_of_rfc2136_only_reads_and_finds_a_wrong_key(void **state);
+void the_check_of_http_finds_a_health_page_without_tls(void **state);
+void an_attempt_whose_failure_counts_gets_all_its_time(void **state);
+
 #endif

@@ -77,6 +77,13 @@ class Cloudflare(unittest.TestCase):
                 self.assertEqual(self.point_at("site-b", 5), (True, "no record of the drill is left at app.example.org"))
         self.assertEqual(self.there(), ([], []))
 
+    def test_the_regular_check_only_reads_and_finds_a_wrong_token(self) -> None:
+        self.assertTrue(self.point_at("site-a", 4)[0])
+        with mock.patch.dict(os.environ, RUN_ACTION_CHECK="127.0.0.1:53"):
+            self.assertEqual(self.point_at("site-b", 5), (True, "nothing is in the way"))
+            self.assertRegex(self.point_at("site-b", 5, token="wrong")[1], "^Cloudflare answers 40")
+        self.assert_published("site-a", 4)
+
     def test_a_check_creates_no_sentinel(self) -> None:
         with mock.patch.dict(os.environ, CHECK_WITH_PRIMARY="site-a"):
             self.assertEqual(self.point_at("site-b", 5), (True, "this host could write the sentinel of app.example.org"))

@@ -1,0 +1,86 @@
+/* The part of test_exec_steps that checks steps before they are needed, and that looks at an attempt's deadline. */
+#include "base/text.h"
+#include "io/clock.h"
+#include "tests/integration/exec_rig.h"
+#include "tests/integration/script_server.h"
+#include "tests/test.h"
+
+#define WITHIN_MS 60000
+
+static void wake(void *ctx)
+{
+    (void)ctx; /* run_alone() looks by itself */
+}
+
+/* Runs the first step of the takeover at site-b, or its check, without a runner's limits. The attempt lives until the next call. */
+static const struct attempt *run_alone(void (*begin)(struct exec *e, struct attempt *a))
+{
+    static struct runner runner = { .ops = { .wake = wake } };
+    static struct attempt a;
+
+    a = (struct attempt){ .step = STEP_TAKEOVER,
+                          .runner = &runner,
+                          .config = state_now.services[0].config,
+                          .epoch = NEW_EPOCH + 1,
+                          .site = SITE_B,
+                          .site_name = "site-b",
+                          .t0_us = clock_now_us(),
+                          .deadline_ms = WITHIN_MS };
+    begin(node_b->exec, &a);
+    loop_until(&loop, &a.ended);
+    free(a.with);
+    return &a;
+}
+
+void the_check_of_rfc2136_only_reads_and_finds_a_wrong_key(void **state)
+{
+    struct allowed_secret *key = &allowed_here.secrets[0], was = *key;
+    uint8_t count = allowed_here.secret_count;
+    char with[300], found[200];
+
+    (void)state;
+    text_set(with, sizeof with,
+             "{\"zone\": \"example.test\", \"name\": \"new.example.test\", \"servers\": [\"%s\"], \"key\": \"tsig\"}",
+             knot.text);
+    takeover("rfc2136", with);
+    allowed_here.secret_count = 1;
+    *key = (struct allowed_secret){ .name = "tsig" };
+    text(key->from, sizeof key->from, key_reference);
+    assert_detail(&run_alone(exec_check)->result, "takes the key");
+    dig(&knot, "_coord.new.example.test", "TXT", found, sizeof found);
+    assert_string_equal(found, "");
+    assert_int_equal(setenv("COORD_TEST_KEY", "hmac-sha256:other:AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=", 1), 0);
+    text(key->from, sizeof key->from, "env:COORD_TEST_KEY");
+    assert_detail(&run_alone(exec_check)->result, "new.example.test could not be read: ");
+    *key = was;
+    allowed_here.secret_count = count;
+}
+
+/* The probes ask only the primary's. */
+void the_check_of_http_finds_a_health_page_without_tls(void **state)
+{
+    static struct script_server plain;
+    char *url = state_now.services[0].config.sites[SITE_B].health_url;
+    bool ok;
+
+    (void)state;
+    takeover("http", "{}");
+    script_server_start(&plain, &loop, "HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n");
+    text_set(url, URL_MAX_BYTES, "https://127.0.0.1:%u/health", (unsigned)plain.port);
+    ok = run_alone(exec_check)->result.ok;
+    url[0] = '\0';
+    script_server_stop(&plain);
+    assert_false(ok);
+}
+
+void an_attempt_whose_failure_counts_gets_all_its_time(void **state)
+{
+    struct takeover_step *step = &state_now.services[0].config.takeover[0];
+
+    (void)state;
+    takeover("http", "{}");
+    assert_int_equal(run_alone(exec_begin)->deadline_ms, 10000);
+    step->on_failure = ON_FAILURE_CONTINUE;
+    assert_int_equal(run_alone(exec_begin)->deadline_ms, WITHIN_MS);
+    step->on_failure = ON_FAILURE_RETRY;
+}
