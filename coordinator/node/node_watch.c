@@ -9,7 +9,7 @@
 #include "io/log.h"
 
 #define BEAT_VERSION 1
-#define BEAT_BYTES 10
+#define BEAT_BYTES 11
 #define REPORT_DEADLINE_MS 3000u
 
 /* --- opinions --- */
@@ -140,6 +140,7 @@ static void send_beats(struct node *n)
     writer_u8(&w, BEAT_VERSION);
     writer_bool(&w, n->warm);
     writer_i64(&w, n->ports.wall_ms(n->ports.ctx));
+    writer_bool(&w, leader != 0);
     ASSERT(writer_ok(&w));
     /* A lost beat is followed by the next. The leader may be one that this node's state does not show yet. */
     if (leader != 0 && leader != n->config.self)
@@ -155,7 +156,7 @@ static void send_beats(struct node *n)
 void node_hear_beat(struct node *n, node_id from, const uint8_t *bytes, size_t length)
 {
     struct reader r;
-    bool warm;
+    bool warm, follows;
     int64_t wall_ms;
 
     reader_init(&r, bytes, length);
@@ -163,9 +164,11 @@ void node_hear_beat(struct node *n, node_id from, const uint8_t *bytes, size_t l
         return;
     warm = reader_bool(&r);
     wall_ms = reader_i64(&r);
+    follows = reader_bool(&r);
     if (!reader_ok(&r) || wall_ms < 0 || wall_ms > AT_MS_MAX)
         return;
-    leader_heard(&n->leader, n->state, from, warm);
+    if (follows) /* beats also come from a node whose Raft port is closed, and that can neither vote nor learn of a step */
+        leader_heard(&n->leader, n->state, from, warm);
     clocks_heard(&n->clocks, n->state, from, wall_ms - read_own_clock(n, &n->clocks));
 }
 

@@ -63,6 +63,28 @@ TEST_ON(a_node_that_has_got_a_guard_socket_says_so_before_it_has_asked_the_guard
     assert_true(reports(k, *logged, 0));
 }
 
+static int64_t zero(void *ctx)
+{
+    (void)ctx;
+    return 0;
+}
+
+TEST_ON(a_node_that_no_leader_reaches_is_not_heard_though_its_beats_arrive, struct core *k)
+{
+    static struct node n = { .config.self = NODE_A, .ports = { .now_us = zero, .wall_ms = zero } };
+    uint8_t beat[11] = { 1 }; /* the version first, and last whether it knows a leader */
+    int slot = state_member_slot(&k->state, NODE_B);
+
+    n.state = &k->state;
+    leader_init(&n.leader, NODE_A, 250, 50);
+    leader_begin(&n.leader, 1, false, 0);
+    node_hear_beat(&n, NODE_B, beat, sizeof beat);
+    assert_int_equal(n.leader.heard_us[slot], LEADER_NOT_YET);
+    beat[10] = 1;
+    node_hear_beat(&n, NODE_B, beat, sizeof beat);
+    assert_int_not_equal(n.leader.heard_us[slot], LEADER_NOT_YET);
+}
+
 static void install(struct node *n, const struct state *s)
 {
     static uint8_t bytes[SNAPSHOT_MAX_BYTES];
