@@ -33,6 +33,7 @@ struct peer {
     bool wanted; /* it is to be dialed */
     struct dial *dial;
     enum status dialed; /* the result of the last dial: only changes are logged */
+    bool recovered;     /* it has refused a dial as one of an older generation, and accepted none since */
     struct channel *out, *in;
     struct frame *first, *last; /* wait for `out` to drain */
     size_t waiting_bytes;
@@ -185,6 +186,7 @@ static void on_dialed(void *ctx, struct channel *channel, const struct error *er
     struct peer *p = ctx;
     struct messages *m = p->messages;
     bool removed = dial_verdict(p->dial) == HELLO_UNKNOWN_NODE;
+    p->recovered = channel == NULL && (p->recovered || dial_verdict(p->dial) == HELLO_OLD_GENERATION);
     p->dial = NULL;
     p->out = channel;
     log_dial(p, err);
@@ -466,6 +468,14 @@ static void on_sweep(uv_timer_t *timer)
     }
     m->retry_due = !complete;
     sweep_in(m, complete ? SWEEP_IDLE_MS : RETRY_MS);
+}
+
+node_id messages_recovered_peer(const struct messages *m)
+{
+    for (const struct peer *p = m->peers; p < m->peers + MESSAGES_PEERS_MAX; p++)
+        if (p->recovered && p->wanted)
+            return p->id;
+    return 0;
 }
 
 bool messages_has_room(struct messages *m, node_id from)

@@ -47,6 +47,9 @@ struct messages *messages_create(const struct messages_config *config);
 void messages_start(struct messages *m);
 /* Dials new members and disconnects removed ones. Without this call that happens within a second. */
 void messages_follow_members(struct messages *m);
+/* A peer that says that a forced recovery has ended this node's generation; 0: none. Its word stands while it is silent, until it accepts a dial or is
+ * removed. */
+node_id messages_recovered_peer(const struct messages *m);
 bool messages_has_room(struct messages *m, node_id from);
 /* Takes the channel (ready, paused) of a peer whose hello was accepted. Needs messages_has_room. */
 void messages_accept(struct messages *m, const struct hello *hello, struct channel *channel);

@@ -575,6 +575,12 @@ node_id node_uv_id(const struct node_uv *n)
     return n->storage.identity.id;
 }
 
+node_id node_uv_recovered_member(const struct node_uv *n)
+{
+    node_id id = n->raft_messages != NULL ? messages_recovered_peer(n->raft_messages) : 0;
+    return id != 0 && rnode_address(n->rnode, id) != NULL ? id : 0;
+}
+
 struct transport_counters node_uv_counters(const struct node_uv *n)
 {
     struct transport_counters c = transport_counters(n->transport);

@@ -466,6 +466,13 @@ static void judge_service(const struct state *s, service_id service, const struc
 {
     const struct service *svc = &s->services[service];
 
+    if (promises->superseded_by != 0) {
+        api_say(out, API_CRITICAL,
+                "%s has gone on by a forced recovery: what this node knows is old, and it does nothing",
+                state_node_name(s, promises->superseded_by));
+        api_way_out(out, "stop coordd and run coordd quarantine here; if the recovery was a mistake: docs/members.md");
+        return;
+    }
     if (operation_active(&svc->operation) && svc->operation.state != OPERATION_WORKING) {
         judge_operation(s, &svc->operation, out);
         return;

@@ -80,6 +80,8 @@ static void on_beat(uv_timer_t *beat)
 {
     struct daemon *d = beat->data;
 
+    if (!d->closing)
+        node_superseded(&d->node, node_uv_recovered_member(d->raft));
     node_beat(&d->node);
     daemon_peers_beat(d);
     if (node_acts(&d->node))

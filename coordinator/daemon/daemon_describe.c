@@ -144,6 +144,7 @@ static void describe_lease(void *ctx, service_id service, struct api_promises *o
     struct serving_seen seen = node_serving_seen(n, service);
 
     out->glass_broken = guard != NULL && guard->glass_broken;
+    out->superseded_by = n->superseded_by;
     out->leaderless = !node_knows_leader(n);
     node_promise_names(n, service, false, out->missing, sizeof out->missing);
     out->serving = serving_now(&n->state->services[service], &seen, now_us);

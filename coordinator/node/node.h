@@ -150,14 +150,15 @@ struct node {
     int64_t leader_since_us;              /* when the current leader became known */
     int64_t leader_known_us;              /* when a leader was last known; -1: never in this life */
     int64_t transferred_us;
-    uint64_t acts_from; /* the entry with its NODE_STARTED: nothing is done on an older state; 0: not known yet */
-    bool starting;      /* NODE_STARTED is on its way */
-    bool start_refused; /* NODE_STARTED was refused, and this node has logged that */
-    bool initialising;  /* CLUSTER_INIT is on its way */
-    bool recovering;    /* RECOVER is on its way */
-    bool changed;       /* something has changed since the last turn */
-    bool nudge;         /* an entry was applied that some follower must act on */
-    bool resigned;      /* leadership was handed over because this process ends */
+    node_id superseded_by; /* see node_superseded() */
+    uint64_t acts_from;    /* the entry with its NODE_STARTED: nothing is done on an older state; 0: not known yet */
+    bool starting;         /* NODE_STARTED is on its way */
+    bool start_refused;    /* NODE_STARTED was refused, and this node has logged that */
+    bool initialising;     /* CLUSTER_INIT is on its way */
+    bool recovering;       /* RECOVER is on its way */
+    bool changed;          /* something has changed since the last turn */
+    bool nudge;            /* an entry was applied that some follower must act on */
+    bool resigned;         /* leadership was handed over because this process ends */
     bool closing;
     struct command scratch;
     uint8_t entry[ENTRY_MAX_BYTES];
@@ -184,6 +185,9 @@ void node_turn(struct node *n);
 /* Each tick_ms, after everything that the network brought was handled: a renewal that waits in a socket comes before an expiry. */
 void node_tick(struct node *n);
 void node_beat(struct node *n); /* each beat_ms */
+/* Member `by` says that a forced recovery has begun a new generation; 0: none does. The nodes of the old one may have a majority again, and would open
+ * a second primary. So this node does not act meanwhile. It still runs Raft, so that a person can remove a member that is wrong. */
+void node_superseded(struct node *n, node_id by);
 /* The probes' opinion of one site has changed. */
 void node_look_changed(struct node *n, service_id service, site_id site);
 /* A canary was acknowledged that was written in `epoch`, when `looked_index` was applied here. */

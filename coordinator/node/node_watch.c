@@ -90,7 +90,7 @@ static void on_started(void *ctx, enum status status, const struct outcome *outc
         n->start_refused = true;
         log_event(LOG_LEVEL_ERROR, "start_refused", "node=%s reason=%s", n->config.name, outcome->reason);
     }
-    if (status != STATUS_OK || outcome->status != STATUS_OK)
+    if (status != STATUS_OK || outcome->status != STATUS_OK || n->superseded_by != 0)
         return; /* no leader yet, or no member list yet: the next beat tries again */
     n->acts_from = outcome->value;
     log_event(LOG_LEVEL_INFO, "acting", "node=%s from_index=%" PRIu64, n->config.name, n->acts_from);
@@ -103,12 +103,24 @@ static void announce_start(struct node *n)
 {
     struct command c;
 
-    if (n->starting || n->acts_from != 0)
+    if (n->starting || n->acts_from != 0 || n->superseded_by != 0)
         return;
     n->starting = true;
     command_clear(&c, COMMAND_NODE_STARTED);
     c.node_started = (struct command_node_started){ n->config.self, program_version };
     node_submit(n, &c, REPORT_DEADLINE_MS, on_started, n);
+}
+
+void node_superseded(struct node *n, node_id by)
+{
+    if (by != 0 && n->superseded_by == 0) {
+        log_event(LOG_LEVEL_ERROR, "generation_over", "told_by=%" PRIu64 " reason=%s fix=%s", by,
+                  "that member went on by a forced recovery, so this node renews no lease and runs no step",
+                  "stop coordd, and coordd quarantine here; if the recovery was a mistake: docs/members.md");
+        n->acts_from = 0;
+        holder_act_from(&n->holder, 0);
+    }
+    n->superseded_by = by;
 }
 
 /* --- beats --- */

@@ -102,6 +102,27 @@ def a_survivor_is_recovered_when_two_of_three_are_lost(stage: Stage) -> None:
     stage.expect(lab.server("site-b").in_recovery(), "site-b is still a standby")
 
 
+@scenario()
+def a_lost_majority_that_comes_back_after_a_recovery_opens_no_primary(stage: Stage) -> None:
+    lab = stage.lab
+    survivor, lost = lab.node("b1"), (lab.node("a1"), lab.node("c1"))
+    for node in (*lost, survivor):
+        node.kill()
+    cluster = survivor.recover_text().split(" of cluster ")[1][:16]
+    survivor.recover_text("--force", "--reason", "two hosts burnt", "--confirm", cluster)
+    survivor.start()
+    lab.until(lambda: set(roles(survivor)) == {"b1"} and not lab.try_write("site-a"), 20, "a cluster of one, and the end of the lease")
+    for node in lost:
+        node.start()
+    lab.until(lambda: lost[0].leader() in ("a1", "c1"), 20, "a leader of the old generation")
+    stage.old_server_refuses()
+    lab.until(lambda: "b1 has gone on by a forced recovery" in str(lost[0].status()), 10, "the reason in the status")
+    survivor.kill()
+    stage.old_server_refuses(1)
+    lab.until(lambda: lost[0].ctl("members", "remove", "b1"), 10, "b1 removed")
+    lab.until(lambda: lab.try_write("site-a"), 30, "a write, after a person has called the recovery a mistake")
+
+
 @scenario(nodes=("a1", "b1", "c1", "b2", "c2"))
 def the_node_beside_the_standby_need_not_be_the_first_of_its_site(stage: Stage) -> None:
     lab = stage.lab
