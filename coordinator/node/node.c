@@ -98,8 +98,8 @@ bool node_knows_leader(const struct node *n)
 
 static void follow_steps(struct node *n)
 {
-    if (node_acts(n) || n->closing)
-        runner_follow(&n->runner, n->state, node_now_us(n));
+    n->runner.halted = !node_acts(n);
+    runner_follow(&n->runner, n->state, node_now_us(n));
 }
 
 void node_turn(struct node *n)

@@ -271,7 +271,7 @@ void runner_follow(struct runner *r, const struct state *s, int64_t now_us)
     for (struct attempt **link = &r->attempts; *link != NULL;) {
         struct attempt *a = *link;
 
-        if (!a->stale && run_shown(s, a) == NULL)
+        if (!a->stale && (r->halted || run_shown(s, a) == NULL))
             forget(a);
         if (!attempt_over(a, now_us)) {
             if (!a->stale && !a->ended)
@@ -284,7 +284,7 @@ void runner_follow(struct runner *r, const struct state *s, int64_t now_us)
         free(a->with);
         free(a);
     }
-    if (!r->closing)
+    if (!r->closing && !r->halted)
         begin_assigned(r, s, now_us);
 }
 

@@ -25,6 +25,8 @@ struct runner_ops {
 
 struct runner {
     node_id self;
+    bool
+        halted; /* set by the owner while the state must not be acted on: all attempts are cancelled, and none begins */
     uint32_t deadline_ms; /* of each attempt; 0: the plan's. For tests */
     struct runner_ops ops;
     struct attempt *attempts;

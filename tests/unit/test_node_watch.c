@@ -85,6 +85,20 @@ TEST_ON(a_node_that_no_leader_reaches_is_not_heard_though_its_beats_arrive, stru
     assert_int_not_equal(n.leader.heard_us[slot], LEADER_NOT_YET);
 }
 
+TEST_ON(a_node_that_was_joined_with_a_wrong_generation_stops_nobody, struct core *k)
+{
+    static struct node n = { .ports.wake = wake, .acts_from = 1 };
+    struct member *c = &k->state.members[state_member_slot(&k->state, NODE_C)];
+
+    n.state = &k->state;
+    c->joining = true;
+    node_superseded(&n, NODE_C);
+    assert_true(node_acts(&n));
+    c->joining = false;
+    node_superseded(&n, NODE_C);
+    assert_false(node_acts(&n));
+}
+
 static void install(struct node *n, const struct state *s)
 {
     static uint8_t bytes[SNAPSHOT_MAX_BYTES];

@@ -321,6 +321,18 @@ TEST(a_superseded_attempt_is_cancelled_at_once_and_the_next_waits_for_its_end)
 }
 
 /* An undo must not run beside what it undoes. */
+TEST(a_halted_runner_cancels_what_runs_and_begins_nothing)
+{
+    add_run(0, STEP_SEVER, 1, SELF, RUN_ASSIGNED);
+    follow();
+    w->runner.halted = true;
+    run_for(1);
+    follow();
+    assert_int_equal(w->cancel_count, 1);
+    assert_int_equal(w->begun_count, 1);
+    assert_int_equal(w->submission_count, 0);
+}
+
 TEST(a_reconnect_waits_for_the_end_of_the_cancelled_sever)
 {
     struct step_run *run = add_run(0, STEP_SEVER, 1, SELF, RUN_ASSIGNED);
