@@ -17,10 +17,12 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "dns/sentinel.h"
+#include "io/clock.h"
 #include "io/http_client.h"
 #include "io/json.h"
 
 #define REQUEST_MS 4000u
+#define CHECK_PAUSE_US 3000000
 #define ANSWER_MAX_BYTES 65536
 #define AUTOMATIC 1    /* the only ttl that a proxied record may have */
 #define RECORDS_MAX 50 /* at one name: Cloudflare would send more in pages */
@@ -360,6 +362,16 @@ static void begin(struct attempt *a)
         next(c, READ_MARK);
 }
 
+/* Cloudflare takes 1200 requests of a user in five minutes, and then none for five minutes. The checks of two hosts leave two thirds to the steps. */
+static void check(struct attempt *a)
+{
+    struct step_line *line = a->env->line;
+    int64_t now_us = clock_now_us(), at_us = line->check_us > now_us ? line->check_us : now_us;
+
+    line->check_us = at_us + CHECK_PAUSE_US;
+    step_sleep(a, (uint32_t)((at_us - now_us) / 1000), begin);
+}
+
 static void by_hand(const void *with, const char *address, char *out, size_t capacity_bytes)
 {
     text_set(out, capacity_bytes, "set the address of %s to %s in Cloudflare's dashboard",
@@ -377,6 +389,6 @@ const struct action action_cloudflare = {
     .needs_address = true,
     .removes = true,
     .by_hand = by_hand,
-    .check = begin,
+    .check = check,
     .begin = begin,
 };

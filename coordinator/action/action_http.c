@@ -82,7 +82,8 @@ static bool status_fits(const char *expected, int status)
     return expected[0] - '0' == status / 100 && (expected[1] == 'x' || atoi(expected) == status);
 }
 
-/* Ends a check. A page that the step waits for is usually down before the move, so that passes. An unknown name or a bad certificate fails: a move mends neither. */
+/* Ends a check. A page that the step waits for is usually down before the move, so that passes. An unknown name or a bad certificate fails: a move mends neither.
+ * For the site's health page only the name counts, since a load balancer or an ingress may stand in for the application until it runs. */
 static void on_greeted(struct attempt *a, const struct http_response *response, const struct error *err)
 {
     const struct http_keys *keys = a->with;
@@ -91,7 +92,9 @@ static void on_greeted(struct attempt *a, const struct http_response *response, 
     (void)response;
     if (err == NULL)
         step_end_ok(a, "the server answers; the page was not asked");
-    else if (starts_later && (err->status == STATUS_UNREACHABLE || err->status == STATUS_TIMED_OUT))
+    else if (keys->url[0] == '\0'
+                 ? err->status != STATUS_NOT_FOUND
+                 : starts_later && (err->status == STATUS_UNREACHABLE || err->status == STATUS_TIMED_OUT))
         step_end_ok(a, "the server does not answer yet; the step would wait for it");
     else
         step_end_failed(a, "%s", err->text);

@@ -57,20 +57,23 @@ void the_check_of_rfc2136_only_reads_and_finds_a_wrong_key(void **state)
 }
 
 /* The probes ask only the primary's. */
-void the_check_of_http_finds_a_health_page_without_tls(void **state)
+void the_check_of_http_finds_a_health_page_without_an_address(void **state)
 {
-    static struct script_server plain;
+    static struct script_server stand_in;
     char *url = state_now.services[0].config.sites[SITE_B].health_url;
-    bool ok;
+    bool nameless, stood_in;
 
     (void)state;
     takeover("http", "{}");
-    script_server_start(&plain, &loop, "HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n");
-    text_set(url, URL_MAX_BYTES, "https://127.0.0.1:%u/health", (unsigned)plain.port);
-    ok = run_alone(exec_check)->result.ok;
+    text(url, URL_MAX_BYTES, "http://nowhere.onion/health"); /* no resolver is asked for it (RFC 7686) */
+    nameless = run_alone(exec_check)->result.ok;
+    script_server_start(&stand_in, &loop, "HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n");
+    text_set(url, URL_MAX_BYTES, "https://127.0.0.1:%u/health", (unsigned)stand_in.port);
+    stood_in = run_alone(exec_check)->result.ok;
     url[0] = '\0';
-    script_server_stop(&plain);
-    assert_false(ok);
+    script_server_stop(&stand_in);
+    assert_false(nameless);
+    assert_true(stood_in);
 }
 
 void an_attempt_whose_failure_counts_gets_all_its_time(void **state)

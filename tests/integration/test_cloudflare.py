@@ -5,6 +5,7 @@ import json
 import os
 import subprocess
 import tempfile
+import time
 import unittest
 from pathlib import Path
 from unittest import mock
@@ -37,12 +38,12 @@ class Cloudflare(unittest.TestCase):
     def setUp(self) -> None:
         self.zone = self.fake.zone()
 
-    def begin(self, site: str, epoch: int, token: str = TOKEN, **more: object) -> subprocess.Popen[str]:
+    def begin(self, site: str, epoch: int, token: str = TOKEN, steps: int = 1, **more: object) -> subprocess.Popen[str]:
         secret = Path(self.directory.name) / f"token-{site}-{epoch}"
         secret.write_text(token + "\n", encoding="utf-8")
         secret.chmod(0o600)
         keys = {"zone": self.zone.id, "name": NAME, "token": "cloudflare", "endpoint": self.fake.url, **more}
-        return subprocess.Popen([str(BUILD / "tests/run_action"), "cloudflare", json.dumps(keys), site, ADDRESSES[site], str(epoch), "cloudflare",
+        return subprocess.Popen([str(BUILD / "tests/run_action"), "cloudflare", json.dumps([keys] * steps), site, ADDRESSES[site], str(epoch), "cloudflare",
                                  f"file:{secret}"], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True)
 
     def point_at(self, site: str, epoch: int, **more: object) -> tuple[bool, str]:
@@ -83,6 +84,12 @@ class Cloudflare(unittest.TestCase):
             self.assertEqual(self.point_at("site-b", 5), (True, "nothing is in the way"))
             self.assertRegex(self.point_at("site-b", 5, token="wrong")[1], "^Cloudflare answers 40")
         self.assert_published("site-a", 4)
+
+    def test_the_checks_of_many_services_leave_most_of_the_rate_limit_to_the_steps(self) -> None:
+        before = time.monotonic()
+        with mock.patch.dict(os.environ, RUN_ACTION_CHECK="127.0.0.1:53"):
+            self.assertEqual(self.point_at("site-b", 5, steps=2), (True, "nothing is in the way\nnothing is in the way"))
+        self.assertGreater(time.monotonic() - before, 2.9)
 
     def test_a_check_creates_no_sentinel(self) -> None:
         with mock.patch.dict(os.environ, CHECK_WITH_PRIMARY="site-a"):
