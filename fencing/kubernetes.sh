@@ -11,8 +11,8 @@ kube() { kubectl --kubeconfig="$kubeconfig" --namespace="$namespace" --request-t
 
 look() {
     local seen
-    seen=$(kube get "pod/$pod" -o 'jsonpath={.metadata.uid}|{.spec.nodeName}|{.status.phase}|{range .status.containerStatuses[*]}<{.state.terminated.reason}>{end}')
-    IFS='|' read -r uid node phase ends <<<"$seen"
+    seen=$(kube get "pod/$pod" -o 'jsonpath={.metadata.uid}|{.metadata.deletionTimestamp}|{.metadata.finalizers}|{.spec.nodeName}|{.status.phase}|{range .status.containerStatuses[*]}<{.state.terminated.reason}>{end}')
+    IFS='|' read -r uid deleted finalizers node phase ends <<<"$seen"
     ready=$(kube get "node/$node" -o 'jsonpath={.status.conditions[?(@.type=="Ready")].status}')
 }
 
@@ -34,6 +34,8 @@ status)
     look
     echo "Machine: $uid"
     if is_off; then echo "Status: OFF"; exit 2; fi
+    # `off` could not hold this pod, and might hit its successor.
+    [[ ! $deleted || $finalizers == *"$finalizer"* ]] || fail "pod $pod is being deleted already, so its end cannot be proven"
     for verb in patch delete; do
         kube auth can-i --quiet $verb "pod/$pod" || fail "this account may not $verb pod $pod"
     done

@@ -6,10 +6,11 @@
 #include "action/fence_program.h"
 #include "base/check.h"
 #include "base/text.h"
+#include "io/clock.h"
 #include "io/log.h"
 
 #define ASK_MS 30000u
-#define FIRST_MS 2000  /* the configuration may not be known before */
+#define TURN_MS 2000   /* so soon after an apply, a new agent is asked */
 #define AGAIN_MS 30000 /* while an agent fails or none is configured, so that a repair shows soon */
 #define REST_MS 600000
 #define WHY_MAX_BYTES 100
@@ -19,6 +20,8 @@ struct machines {
     uv_timer_t timer;
     struct child *child;                           /* NULL: no agent is running */
     unsigned place;                                /* of the next agent in config.allowed->programs */
+    uint64_t config_version;                       /* at the start of the last round */
+    int64_t due_us;                                /* of the next round, if the configuration stays */
     bool found, failing;                           /* in this round */
     char why[ALLOWED_PROGRAMS_MAX][WHY_MAX_BYTES]; /* the agent fails; "": it works, as far as is known */
     machine_id named[ALLOWED_PROGRAMS_MAX];        /* in the agent's last answer */
@@ -90,7 +93,13 @@ static void on_status(void *ctx, const struct child_result *result, const struct
 static void on_timer(uv_timer_t *timer)
 {
     struct machines *m = timer->data;
+    uint64_t version = m->config.state(m->config.ctx)->config_version;
 
+    if (version == m->config_version && clock_now_us() < m->due_us) {
+        ASSERT(uv_timer_start(timer, on_timer, TURN_MS, 0) == 0);
+        return;
+    }
+    m->config_version = version;
     m->place = 0;
     m->found = m->failing = false;
     go_on(m);
@@ -122,7 +131,8 @@ static void go_on(struct machines *m)
         }
         m->why[m->place][0] = '\0';
     }
-    ASSERT(uv_timer_start(&m->timer, on_timer, m->found && !m->failing ? REST_MS : AGAIN_MS, 0) == 0);
+    m->due_us = clock_now_us() + (m->found && !m->failing ? REST_MS : AGAIN_MS) * INT64_C(1000);
+    ASSERT(uv_timer_start(&m->timer, on_timer, TURN_MS, 0) == 0);
 }
 
 void machines_lack(const struct machines *m, action_lack emit, void *ctx)
@@ -159,7 +169,7 @@ struct machines *machines_create(const struct machines_config *config)
     m->config = *config;
     m->timer.data = m;
     ASSERT(uv_timer_init(config->loop, &m->timer) == 0);
-    ASSERT(uv_timer_start(&m->timer, on_timer, FIRST_MS, 0) == 0);
+    ASSERT(uv_timer_start(&m->timer, on_timer, TURN_MS, 0) == 0);
     return m;
 }
 

@@ -83,6 +83,8 @@ static void on_ended(void *ctx, const struct child_result *result, const struct 
             o->proven = true;
             cancel(o->a);
         }
+    } else if (d->phase == PHASE_CHECK && o->a->step == STEP_SWITCH_OFF && !o->a->env->knows_leader(o->a->env->ctx)) {
+        step_failed(o->a, "no leader is known, so this node cannot tell whether the machine must still go off");
     } else if (!o->cancelled) {
         ask(d, d->phase == PHASE_CHECK ? PHASE_FENCE : PHASE_VERIFY);
         return; /* on_ended continues */

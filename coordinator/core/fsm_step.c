@@ -123,7 +123,8 @@ void fsm_steps_interrupted(struct state *s, node_id node)
         for (unsigned i = 0; svc->present && operation_active(&svc->operation) && i < svc->operation.run_count; i++) {
             struct step_run *run = &svc->operation.runs[i];
 
-            if (run->state != RUN_ASSIGNED || run->node != node || !plan_run_once(&svc->config, run))
+            if (run->state != RUN_ASSIGNED || run->node != node ||
+                (!plan_run_once(&svc->config, run) && run->step != STEP_WATCHDOG)) /* its reset may be this restart */
                 continue;
             (void)run_move(run, RUN_EV_FAILED);
             run->ended_ms = s->now_ms;

@@ -301,9 +301,11 @@ bool plan_run_follows(const struct service_config *config, const struct step_run
 static bool switch_off_is_due(const struct service *svc)
 {
     const struct site_view *old = &svc->views[svc->operation.from];
+    const struct step_run *fence = operation_run(&svc->operation, STEP_FENCE, svc->operation.from);
+    bool may_fence = fence != NULL && fence->state == RUN_ASSIGNED && fence->attempt == 1;
 
     if (certificate_any(&svc->proof, &svc->lease, NULL))
-        return !svc->config.accept_vm_pause && certificate_rests_on_clocks(&svc->proof, &svc->lease);
+        return !may_fence && !svc->config.accept_vm_pause && certificate_rests_on_clocks(&svc->proof, &svc->lease);
     return service_off_proves(svc) && !partner_fences(svc) && old->verdict == VERDICT_DOWN &&
            evidence_has(old->evidence, KIND_NODE);
 }
@@ -349,10 +351,14 @@ bool plan_run_due(const struct service *svc, const struct operation *op, const s
     return true;
 }
 
-/* The service's primary may be taking writes. A service that is paused or in shadow does so without a lease, for as long as its server answers. */
+/* The service's primary may be taking writes. It does so without a lease, for as long as its server answers, if the service is paused or in shadow, the
+ * glass is broken, or the server enforces nothing. */
 static bool may_serve(const struct service *svc)
 {
-    return lease_live(&svc->lease) || (!service_enforced(svc) && !verdict_accuses(svc->views[svc->lease.site].verdict));
+    bool needs_no_lease =
+        !service_enforced(svc) || !svc->lease.enforcement.enforcing || svc->proof.veto.epoch == svc->lease.epoch;
+
+    return lease_live(&svc->lease) || (needs_no_lease && !verdict_accuses(svc->views[svc->lease.site].verdict));
 }
 
 bool plan_machine_serves_others(const struct state *s, const struct service *svc)

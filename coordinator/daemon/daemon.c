@@ -149,6 +149,11 @@ static const char *promotion_objection(void *ctx, const struct attempt *a)
     return runner_promotion_objection(d->node.state, a, node_promises_hold(&d->node, a->service));
 }
 
+static bool knows_leader(void *ctx)
+{
+    return node_knows_leader(&((struct daemon *)ctx)->node);
+}
+
 static uint64_t last_primary_lsn(void *ctx, service_id service)
 {
     return prober_primary_lsn(((struct daemon *)ctx)->prober, service);
@@ -360,6 +365,7 @@ static enum status create_rooms(struct daemon *d, const char *supervise_path, st
                              .locals = locals,
                              .local_count = d->config->local_count,
                              .ctx = d,
+                             .knows_leader = knows_leader,
                              .promotion_objection = promotion_objection,
                              .host_finding = daemon_host_finding,
                              .last_primary_lsn = last_primary_lsn };

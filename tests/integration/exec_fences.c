@@ -47,6 +47,9 @@ void a_machine_is_off_when_its_fence_agent_reads_that_back(void **state)
     allowed_here.program_count = sizeof listed / sizeof listed[0];
     switches_off("good");
     assert_detail(must_succeed(node_b, STEP_SWITCH_OFF, SITE_A), "the machine of site-a is off, says good, after ");
+    leaderless = true;
+    must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "no leader is known");
+    leaderless = false;
     switches_off("dummy");
     assert_detail(must_succeed(node_b, STEP_SWITCH_OFF, SITE_A), "the machine of site-a is off, says dummy, after ");
     switches_off("stays-on");

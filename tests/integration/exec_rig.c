@@ -283,6 +283,14 @@ static void wake(void *ctx)
     (void)ctx; /* turn() follows anyway */
 }
 
+bool leaderless;
+
+static bool knows_leader(void *ctx)
+{
+    (void)ctx;
+    return !leaderless;
+}
+
 struct rig_node *make_node(node_id self, const struct exec_local *local, uint32_t deadline_ms)
 {
     struct rig_node *n = calloc(1, sizeof *n);
@@ -296,6 +304,7 @@ struct rig_node *make_node(node_id self, const struct exec_local *local, uint32_
                                      .state_dir = pg_fixture_dir(),
                                      .locals = local,
                                      .local_count = 1,
+                                     .knows_leader = knows_leader,
                                      .promotion_objection = promotion_objection,
                                      .host_finding = host_finding,
                                      .last_primary_lsn = last_primary_lsn };

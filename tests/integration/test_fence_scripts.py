@@ -95,6 +95,10 @@ class Pod(Agent):
         self.assertEqual(self.agent("on")[0], 0)
         code, said = self.agent("status")
         self.assertEqual((code, "not found" in said), (1, True))
+        cluster.ask("POST", PODS, {"metadata": {"name": "db-0"}, "spec": {"nodeName": "db", "containers": [{"name": "a", "image": "db"}]}})
+        cluster.ask("DELETE", f"{PODS}/db-0", {"gracePeriodSeconds": 600})  # as in an eviction
+        code, said = self.agent("status")
+        self.assertEqual((code, "is being deleted already" in said), (1, True), said)
 
 
 if __name__ == "__main__":

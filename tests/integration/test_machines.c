@@ -65,9 +65,11 @@ TEST(one_that_does_not_answer_is_told_before_it_is_needed)
                                             .allowed = &allowed,
                                             .own = own,
                                             .state = state_now };
-    struct machines *m = machines_create(&config);
+    struct machines *m;
     bool closed = false;
 
+    assert_int_equal(uv_loop_init(&loop), 0);
+    m = machines_create(&config);
     applied->service_end = 2;
     svc->present = true;
     text_set(svc->config.name, NAME_MAX_BYTES, "app");
@@ -100,11 +102,45 @@ TEST(one_that_does_not_answer_is_told_before_it_is_needed)
     assert_int_equal(uv_loop_close(&loop), 0);
 }
 
+TEST(an_agent_is_asked_soon_after_an_apply_has_named_it)
+{
+    const struct machines_config config = { .loop = &loop,
+                                            .child = { .supervise_path = SUPERVISE_PATH },
+                                            .allowed = &allowed,
+                                            .own = own,
+                                            .state = state_now };
+    struct service_config *service = &applied->services[0].config;
+    struct machines *m;
+    bool closed = false;
+
+    assert_int_equal(uv_loop_init(&loop), 0);
+    memset(applied, 0, sizeof *applied);
+    applied->service_end = 1;
+    applied->services[0].present = true;
+    service->site_count = 2;
+    service->sites[B].site = B;
+    m = machines_create(&config);
+    (void)uv_run(&loop, UV_RUN_ONCE); /* a round without an agent */
+    text_set(service->sites[A].switch_off_program, NAME_MAX_BYTES, "pdu");
+    applied->config_version++;
+    assert_in_range(uv_backend_timeout(&loop), 0, 2000);
+    lacks[0] = '\0';
+    for (unsigned turns = 0; turns < 12 && lacks[0] == '\0'; turns++) { /* fewer than it rests for otherwise */
+        (void)uv_run(&loop, UV_RUN_ONCE);
+        machines_lack(m, on_lack, NULL);
+    }
+    assert_says(lacks, "the agent says neither ON nor OFF");
+    machines_close(m, set_flag, &closed);
+    while (!closed)
+        (void)uv_run(&loop, UV_RUN_ONCE);
+    assert_int_equal(uv_loop_close(&loop), 0);
+}
+
 int main(void)
 {
     (void)signal(SIGPIPE, SIG_IGN);
     applied = calloc(1, sizeof *applied);
-    if (applied == NULL || uv_loop_init(&loop) != 0)
+    if (applied == NULL)
         return 1;
     return test_run_all();
 }

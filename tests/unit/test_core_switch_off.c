@@ -94,6 +94,31 @@ TEST_ON(the_machine_stays_on_for_a_paused_service_that_answers, struct core *k)
     assert_int_equal(plan_run_node(&k->state, core_operation(k), off), 0);
 }
 
+TEST_ON(the_machine_stays_on_for_a_service_that_writes_without_its_lease, struct core *k)
+{
+    struct step_run *off = begin_with_a_machine_to_switch_off(k);
+    struct service *other = &k->state.services[APP + 1];
+
+    *other = *core_app(k);
+    k->state.service_end = APP + 2;
+    other->views[A].verdict = VERDICT_DEGRADED;
+    other->lease.enforcement.enforcing = false;
+    assert_int_equal(plan_run_node(&k->state, core_operation(k), off), 0);
+    other->lease.enforcement.enforcing = true;
+    other->proof.veto.epoch = other->lease.epoch; /* a write was seen after the expiry: the glass is broken */
+    assert_int_equal(plan_run_node(&k->state, core_operation(k), off), 0);
+}
+
+TEST_ON(the_machine_stays_on_while_its_own_node_first_tries_to_fence, struct core *k)
+{
+    struct step_run *off = begin_with_a_machine_to_switch_off(k);
+
+    assert_accepted(core_heard(k, NODE_A, true) && core_assign(k, STEP_FENCE, A), k);
+    assert_false(plan_run_due(core_app(k), core_operation(k), off, k->now_ms));
+    assert_accepted(core_failed(k, STEP_FENCE, A), k);
+    assert_true(plan_run_due(core_app(k), core_operation(k), off, k->now_ms));
+}
+
 TEST_ON(a_third_site_switches_off_when_the_target_is_silent, struct core *k)
 {
     struct step_run *off;
@@ -344,5 +369,16 @@ TEST_ON(a_machine_is_reset_once_and_only_when_nothing_else_is_left, struct core 
     assert_accepted(core_assign(k, STEP_WATCHDOG, A), k);
     assert_accepted(core_failed(k, STEP_WATCHDOG, A), k);
     core_pass(k, 60000);
+    assert_false(due(k, STEP_WATCHDOG));
+}
+
+TEST_ON(a_machine_that_is_back_from_its_reset_is_not_reset_again, struct core *k)
+{
+    fail_to_fence(k);
+    assert_accepted(core_assign(k, STEP_WATCHDOG, A), k);
+    core_command(k, COMMAND_NODE_STARTED)->node_started = (struct command_node_started){ NODE_A, program_version };
+    assert_accepted(core_apply(k), k);
+    core_pass(k, 60000);
+    assert_int_equal(core_operation(k)->runs[core_run(k, STEP_WATCHDOG, A)].state, RUN_PENDING);
     assert_false(due(k, STEP_WATCHDOG));
 }
