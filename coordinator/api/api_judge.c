@@ -70,7 +70,7 @@ static void judge_operation(const struct state *s, const struct operation *op, s
     struct plan_wait wait;
 
     plan_wait(s, op, &wait);
-    out->health = op->state == OPERATION_PREPARING ? API_WARNING : API_CRITICAL;
+    out->health = op->state == OPERATION_PREPARING || operation_only_checkpoints(op) ? API_WARNING : API_CRITICAL;
     if (op->state == OPERATION_PREPARING || operation_only_follows(op))
         text_set(out->summary, sizeof out->summary, "%s takes writes; ",
                  state_site_name(s, op->state == OPERATION_PREPARING ? op->from : op->to));
@@ -278,6 +278,11 @@ static void judge_primary(const struct state *s, service_id service, int64_t now
         judge_lost(s, service, target, now_ms, why, out);
     } else if (!lease_live(&svc->lease)) {
         judge_ended_lease(s, svc, out);
+    } else if (verdict_undisputed(s, svc)) {
+        api_say(out, API_CRITICAL,
+                "primary %s fails, says its own node; too few coordinators are in contact for a failover", primary);
+        api_way_out(out, "start the silent coordinators; or coordctl promote %s -s %s",
+                    target != SITE_NONE ? state_site_name(s, target) : "SITE", svc->config.name);
     } else if (service_enforced(svc) && !svc->lease.enforcement.enforcing) {
         api_say(out, API_WARNING,
                 "primary %s; if it is lost, the failover needs a person: its PostgreSQL does not enforce the lease",

@@ -27,7 +27,8 @@ static void services(FILE *out, const struct state *s)
         { "coord_lease_live", "1 while the primary's lease can be extended." },
         { "coord_lease_enforcing", "1 while the primary's server itself enforces the lease." },
         { "coord_service_armed", "1 while an automatic failover may start." },
-        { "coord_operation_active", "1 while a move or a takeover is under way." },
+        { "coord_operation_active",
+          "1 while a move or a takeover is under way, and more than its checkpoint is left." },
         { "coord_gate_stands", "1 while a failover is wanted and a gate says no." },
         { "coord_sync_missing", "1 while a synchronous service has no standby that confirms its writes." },
     };
@@ -40,7 +41,8 @@ static void services(FILE *out, const struct state *s)
                                         lease_live(&svc->lease),
                                         svc->lease.enforcement.enforcing,
                                         svc->armed && !svc->paused,
-                                        operation_active(&svc->operation) && svc->operation.kind != OPERATION_RUNBOOK,
+                                        operation_active(&svc->operation) && svc->operation.kind != OPERATION_RUNBOOK &&
+                                            !operation_only_checkpoints(&svc->operation),
                                         svc->gates_noted != 0,
                                         svc->config.replication != REPLICATION_ASYNC &&
                                             (!svc->partner.in_sync || partner_blocks(svc)) };

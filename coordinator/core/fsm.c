@@ -74,7 +74,7 @@ void fsm_apply(struct state *s, uint64_t index, const struct command *c, struct 
             standby_follow(s, (service_id)i);
             fsm_drill_follow(s, &s->services[i]);
             schedule_follow(s, (service_id)i);
-            outage_follow(&s->services[i], index, s->now_ms);
+            outage_follow(s, &s->services[i], index);
         }
 }
 

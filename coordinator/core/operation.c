@@ -217,6 +217,14 @@ bool operation_only_follows(const struct operation *op)
     return op->state == OPERATION_PROMOTED;
 }
 
+bool operation_only_checkpoints(const struct operation *op)
+{
+    for (unsigned i = 0; i < op->run_count; i++)
+        if (op->runs[i].step != STEP_CHECKPOINT && !run_ended(&op->runs[i]))
+            return false;
+    return op->state == OPERATION_PROMOTED;
+}
+
 bool operation_binds_executor(const struct operation *op, site_id site)
 {
     bool early = op->state == OPERATION_RUNNING || op->state == OPERATION_UNDOING;

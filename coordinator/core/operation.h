@@ -184,6 +184,8 @@ const struct step_run *operation_candidate(const struct operation *op, site_id s
 bool operation_binds_executor(const struct operation *op, site_id site);
 /* Only steps of the services file and the checkpoint are left, so the next failover need not wait for this operation. */
 bool operation_only_follows(const struct operation *op);
+/* The move is over for clients: none waits for the checkpoint. */
+bool operation_only_checkpoints(const struct operation *op);
 /* Since when clients could not write, as far as the cluster saw. A failed or lost primary served until about its last renewal, and at most until the verdict. A
  * healthy primary that is moved by hand serves until it is fenced. */
 int64_t operation_closed_since(const struct operation *op);

@@ -1,6 +1,7 @@
 #include "core/outage.h"
 
 #include "core/fsm_internal.h"
+#include "core/partner.h"
 #include "core/plan.h"
 #include "core/verdict.h"
 
@@ -10,13 +11,13 @@ const char *const outage_words[WORD_COUNT + 1] = {
     [WORD_STATUS] = "status",
 };
 
-static bool primary_lost(const struct service *svc)
+static bool primary_lost(const struct state *s, const struct service *svc)
 {
     const struct operation *op = &svc->operation;
 
     if (op->state == OPERATION_RUNNING)
         return op->kind != OPERATION_SWITCHOVER; /* a switchover stops the primary on purpose, for seconds at most */
-    return verdict_accuses(svc->views[svc->primary].verdict) && !service_misplaced(svc);
+    return (verdict_accuses(svc->views[svc->primary].verdict) || verdict_undisputed(s, svc)) && !service_misplaced(svc);
 }
 
 /* The primary has moved as planned, but a step that leads the clients there keeps failing. */
@@ -33,30 +34,44 @@ static bool switchover_stuck(const struct service *svc)
     return false;
 }
 
-/* No client waits for the checkpoint, nor for a runbook. */
-static bool serves_again(const struct service *svc)
+/* No client waits for a runbook. With `sync` coord's own first write needs no partner, but the clients' writes do. */
+static bool serves_again(const struct state *s, const struct service *svc)
 {
     const struct operation *op = &svc->operation;
 
-    for (unsigned i = 0; op->state == OPERATION_PROMOTED && i < op->run_count; i++)
-        if (op->runs[i].step != STEP_CHECKPOINT && !run_ended(&op->runs[i]))
-            return false;
-    return !primary_lost(svc) && lease_live(&svc->lease) && !svc->takeover_owed;
+    if (op->state == OPERATION_PROMOTED && !operation_only_checkpoints(op))
+        return false;
+    if (partner_strict(svc) && (partner_blocks(svc) || !svc->partner.in_sync))
+        return false;
+    return !primary_lost(s, svc) && lease_live(&svc->lease) && !svc->takeover_owed;
 }
 
-void outage_follow(struct service *svc, uint64_t index, int64_t now_ms)
+/* The site whose loss keeps clients from writing; SITE_NONE: they can write. */
+static site_id site_lost(const struct state *s, const struct service *svc)
+{
+    if (primary_lost(s, svc))
+        return svc->primary;
+    if (switchover_stuck(svc))
+        return svc->operation.from;
+    if (partner_strict(svc) && svc->partner.waited_count >= PARTNER_PATIENCE)
+        return svc->partner.site != SITE_NONE ? svc->partner.site : svc->primary;
+    return SITE_NONE;
+}
+
+void outage_follow(const struct state *s, struct service *svc, uint64_t index)
 {
     struct outage *outage = &svc->outage;
+    site_id lost;
 
     if (svc->primary == SITE_NONE)
         return;
-    if (!outage->lasts && service_enforced(svc) && (primary_lost(svc) || switchover_stuck(svc))) {
+    if (!outage->lasts && service_enforced(svc) && (lost = site_lost(s, svc)) != SITE_NONE) {
         outage->id = index;
-        outage->site = primary_lost(svc) ? svc->primary : svc->operation.from;
-        outage->began_ms = now_ms;
+        outage->site = lost;
+        outage->began_ms = s->now_ms;
         outage->lasts = true;
-    } else if (outage->lasts && serves_again(svc)) {
-        outage->ended_ms = now_ms;
+    } else if (outage->lasts && serves_again(s, svc)) {
+        outage->ended_ms = s->now_ms;
         outage->lasts = false;
     }
 }

@@ -6,6 +6,7 @@
 #include "core/operation.h"
 
 struct service;
+struct state;
 
 #define OUTAGE_STALE_MS 86400000 /* the closing message is dropped if it cannot be sent for this long */
 
@@ -44,7 +45,7 @@ enum outage_word {
 extern const char *const outage_words[WORD_COUNT + 1]; /* NULL at the end */
 
 /* After each entry: an outage begins, or ends. */
-void outage_follow(struct service *svc, uint64_t index, int64_t now_ms);
+void outage_follow(const struct state *s, struct service *svc, uint64_t index);
 /* Before `next` replaces the service's configuration: each receiver keeps what it was told, and a new one hears of no outage that is over. */
 void outage_configure(struct service *svc, const struct service_config *next);
 /* Identifies what the operation needs from a person now: an approval, a fence, or a step. 0: nothing. */

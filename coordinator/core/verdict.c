@@ -6,6 +6,7 @@
 /* What is counted, once, for every rule below. Opinions of nodes that are silent are not counted: absence of data is not "down". */
 struct tally {
     unsigned outside, outside_failing; /* voters in other sites; those of them that are heard and say failed or gray */
+    unsigned outside_heard;
     unsigned inside, inside_heard, inside_failing;
     unsigned up, failing, gray; /* of all that are heard */
     uint8_t kinds;              /* evidence of those that say failed or gray */
@@ -27,6 +28,7 @@ static struct tally count(const struct state *s, const struct site_view *view, s
         if (!m->heard)
             continue;
         t.inside_heard += inside;
+        t.outside_heard += !inside;
         t.up += o->word == OPINION_UP;
         t.gray += o->word == OPINION_GRAY;
         if (!opinion_fails(o))
@@ -64,6 +66,13 @@ bool verdict_is_silence(const struct site_view *view)
 {
     return view->verdict == VERDICT_GRAY &&
            evidence_has(view->evidence, KIND_NODE); /* an ordinary `gray` needs a node of the site that is heard */
+}
+
+bool verdict_undisputed(const struct state *s, const struct service *svc)
+{
+    struct tally t = count(s, &svc->views[svc->primary], svc->primary);
+
+    return t.inside_failing > 0 && t.up == 0 && 2 * t.outside_heard <= t.outside;
 }
 
 void verdict_votes(const struct state *s, service_id service, site_id site, unsigned *needed, unsigned *failing)

@@ -10,6 +10,9 @@ enum verdict verdict_of(const struct state *s, service_id service, site_id site,
 /* `down`, `failed` or `gray`: what may start a failover. */
 bool verdict_accuses(enum verdict verdict);
 
+/* The primary's own node says that it fails and no node says that it works, but too few other voters are heard for a verdict. Nothing is decided on this;
+ * people are told. The service must have a primary. */
+bool verdict_undisputed(const struct state *s, const struct service *svc);
 /* The verdict is `gray` only because the site's lease is proven to have ended and the node that could open its server again is silent. */
 bool verdict_is_silence(const struct site_view *view);
 

@@ -490,3 +490,23 @@ TEST_ON(an_empty_key_of_a_step_has_its_default, struct core *k)
     assert_int_equal(api_judge_missing(&k->state, &node, &out), 1);
     assert_string_equal(out.summary, "service app: this host lists no secret aws");
 }
+
+TEST_ON(a_primary_that_fails_is_critical_though_too_few_are_left_for_a_verdict, struct core *k)
+{
+    assert_accepted(core_heard(k, NODE_C, false), k);
+    for (node_id n = NODE_A; n <= NODE_B; n++)
+        assert_accepted(core_opinion(k, n, A, OPINION_GRAY, ROLE_PRIMARY, 1u << KIND_DATABASE), k);
+    assert_int_equal(judge(k)->health, API_CRITICAL);
+    assert_says(judge(k)->summary, "too few coordinators are in contact");
+}
+
+TEST_ON(a_move_of_which_only_the_checkpoint_is_left_wakes_nobody, struct core *k)
+{
+    core_ready_to_follow(k);
+    core_operation(k)->runs[core_run(k, STEP_CHECKPOINT, B)].state = RUN_PENDING;
+    assert_accepted(core_skip(k, "dns") && core_skip(k, "app"), k);
+    assert_int_equal(judge(k)->health, API_CRITICAL);
+    assert_accepted(core_skip(k, "verify"), k);
+    assert_true(operation_active(core_operation(k)));
+    assert_int_equal(judge(k)->health, API_WARNING);
+}

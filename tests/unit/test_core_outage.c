@@ -169,3 +169,16 @@ TEST_ON(a_receiver_keeps_what_it_was_told_when_the_list_changes, struct core *k)
     assert_due(k, 0, NOTICE_NONE);
     assert_due(k, 1, NOTICE_RESOLVED);
 }
+
+TEST_ON(a_primary_that_fails_is_an_outage_though_too_few_are_left_for_a_verdict, struct core *k)
+{
+    assert_accepted(core_heard(k, NODE_C, false), k);
+    assert_accepted(core_opinion(k, NODE_A, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
+    assert_false(core_app(k)->outage.lasts); /* site-b still finds it up */
+    assert_accepted(core_opinion(k, NODE_B, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
+    assert_int_equal(core_app(k)->views[A].verdict, VERDICT_DEGRADED);
+    assert_accepted(core_renew(k, true), k);
+    assert_true(core_app(k)->outage.lasts);
+    assert_accepted(core_opinion(k, NODE_A, A, OPINION_UP, ROLE_PRIMARY, 0), k);
+    assert_false(core_app(k)->outage.lasts);
+}

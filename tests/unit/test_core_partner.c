@@ -340,3 +340,17 @@ TEST_ON(a_partner_whose_site_is_removed_is_replaced, struct core *k)
     assert_false(core_app(k)->partner.in_sync);
     assert_int_equal(core_app(k)->partner.site, C);
 }
+
+TEST_ON(a_sync_service_without_a_standby_has_an_outage, struct core *k)
+{
+    in_sync(k, REPLICATION_SYNC);
+    renew(k, false, PARTNER_PATIENCE - 1);
+    assert_false(core_app(k)->outage.lasts);
+    renew(k, false, 1);
+    assert_true(core_app(k)->outage.lasts);
+    assert_int_equal(core_app(k)->outage.site, B);
+    renew(k, false, 1);
+    assert_true(core_app(k)->outage.lasts);
+    renew(k, true, 1);
+    assert_false(core_app(k)->outage.lasts);
+}
