@@ -74,7 +74,7 @@ static void begin(struct attempt *a)
                         a->node_name);
         return;
     }
-    if (a->config.replication == REPLICATION_SYNC && a->config.site_count == 2 && !a->local->follows) {
+    if (service_config_needs_rejoin(&a->config) && !a->local->follows) {
         step_end_failed(a,
                         "the new primary would take no writes without a standby: add rejoin: to the file of node %s, "
                         "or set replication: sync_degradable",

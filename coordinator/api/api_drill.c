@@ -6,10 +6,9 @@
 
 #include <inttypes.h>
 
-struct json_t *api_view_drill(const struct state *s, service_id service, int64_t now_ms)
+struct json_t *api_view_drill(const struct state *s, service_id service, const struct drill *d, int64_t now_ms)
 {
-    const struct drill *d = &s->services[service].drill;
-    char waits[GATE_TEXT_MAX_BYTES];
+    char waits[GATE_TEXT_MAX_BYTES] = "";
     struct json_t *o;
 
     if (d->id == 0)
@@ -32,7 +31,8 @@ struct json_t *api_view_drill(const struct state *s, service_id service, int64_t
     api_put_number(o, "ended_ms", d->ended_ms);
     api_put_number(o, "due_ms", d->due_ms != DRILL_BY_HAND_MS ? d->due_ms : 0);
     api_put_number(o, "operation", (int64_t)d->operation);
-    drill_waits(s, service, now_ms, waits, sizeof waits);
+    if (d == &s->services[service].drill)
+        drill_waits(s, service, now_ms, waits, sizeof waits);
     api_put_text(o, "waits_for", waits);
     json_put_text(o, "detail", phrase_say(d->detail).text);
     return o;
@@ -120,7 +120,9 @@ static void on_drill_changed(struct api_submission *submission)
     operation_id id = c->kind == COMMAND_DRILL_START ? submission->outcome.value : c->drill_stop.drill;
     bool known = s->services[submission->service].drill.id == id;
 
-    answer_view(submission, known ? api_view_drill(s, submission->service, api_now_ms(submission->api)) : NULL);
+    answer_view(submission, known ? api_view_drill(s, submission->service, &s->services[submission->service].drill,
+                                                   api_now_ms(submission->api))
+                                  : NULL);
 }
 
 static void on_check_started(struct api_submission *submission)

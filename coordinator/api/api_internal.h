@@ -193,7 +193,7 @@ void api_operation_act(const struct api_call *c);
 
 /* api_drill.c */
 /* The service's present drill, or its last one. Gives; NULL: there was none. */
-struct json_t *api_view_drill(const struct state *s, service_id service, int64_t now_ms);
+struct json_t *api_view_drill(const struct state *s, service_id service, const struct drill *d, int64_t now_ms);
 /* Adds what drills have to say to the judgement of a service. */
 void api_judge_drill(const struct state *s, service_id service, struct api_judgement *out);
 struct json_t *api_view_schedule(const struct service *svc, int64_t now_ms);

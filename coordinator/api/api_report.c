@@ -124,6 +124,7 @@ static struct json_t *view_objective(const struct service_config *config)
 
     json_put_int(o, "recovery_ms", config->objective_ms);
     json_put_int(o, "lost_bytes", (int64_t)config->max_lag_bytes);
+    json_put_bool(o, "needs_rejoin", service_config_needs_rejoin(config));
     return o;
 }
 
@@ -195,39 +196,43 @@ static void put_lines(struct json_t *o, const struct state *s, operation_id id,
 
 /* ---- a drill: there and back ---- */
 
-/* Events of the drill, or of its service while it ran; `of` is the service. */
+struct drill_of_service {
+    const struct drill *drill;
+    service_id service;
+};
+
+/* Events of the drill, or of its service while it ran. */
 static bool belongs_to_drill(const struct event *event, const void *of)
 {
-    const struct service *svc = of;
-    const struct drill *d = &svc->drill;
+    const struct drill_of_service *which = of;
+    const struct drill *d = which->drill;
 
     return event->operation == d->id ||
            (event->at_ms >= d->started_ms && (d->ended_ms == 0 || event->at_ms <= d->ended_ms) &&
-            (event->service == svc->operation.service || event->service == SERVICE_NONE));
+            (event->service == which->service || event->service == SERVICE_NONE));
 }
 
-static struct json_t *drill_record(const struct api *api, service_id service, const char *previous)
+static struct json_t *drill_record(const struct api *api, service_id service, const struct drill *d,
+                                   const char *previous)
 {
     const struct state *s = api_state(api);
-    const struct service *svc = &s->services[service];
     struct json_t *o = begin_record(api, service, previous), *moves = json_make_array();
 
     for (uint32_t back = INCIDENTS_MAX; back > 0; back--) {
         const struct operation *op = api_incident(s, back);
         struct json_t *move;
 
-        if (op == NULL || op->drill != svc->drill.id)
+        if (op == NULL || op->drill != d->id)
             continue;
         move = json_make_object();
         put_move(move, s, op);
         json_append(moves, move);
     }
-    json_put(o, "drill", api_view_drill(s, service, api_now_ms(api)));
+    json_put(o, "drill", api_view_drill(s, service, d, api_now_ms(api)));
     json_put(o, "moves", moves);
     json_put_bool(o, "moves_forgotten",
-                  s->incident_count > INCIDENTS_MAX &&
-                      api_incident(s, INCIDENTS_MAX)->ended_ms >= svc->drill.started_ms);
-    put_lines(o, s, svc->drill.id, belongs_to_drill, svc);
+                  s->incident_count > INCIDENTS_MAX && api_incident(s, INCIDENTS_MAX)->ended_ms >= d->started_ms);
+    put_lines(o, s, d->id, belongs_to_drill, &(struct drill_of_service){ d, service });
     return o;
 }
 
@@ -243,9 +248,13 @@ struct json_t *api_report(const struct api *api, operation_id id, const char *pr
         put_lines(o, s, id, belongs, op);
         return o;
     }
-    for (unsigned i = 0; id != 0 && i < s->service_end; i++)
-        if (s->services[i].present && s->services[i].drill.id == id)
-            return drill_record(api, (service_id)i, previous);
+    for (unsigned i = 0; id != 0 && i < s->service_end; i++) {
+        const struct service *svc = &s->services[i];
+        const struct drill *d = svc->drill.id == id ? &svc->drill : &svc->earlier_drill;
+
+        if (svc->present && d->id == id)
+            return drill_record(api, (service_id)i, d, previous);
+    }
     return NULL;
 }
 

@@ -417,7 +417,7 @@ struct json_t *api_view_service(const struct api *api, service_id service, int64
         json_append(sites, view_site(api, service, &svc->config.sites[i]));
     json_put(o, "sites", sites);
     json_put(o, "operation", operation_active(&svc->operation) ? api_view_operation(s, &svc->operation, true) : NULL);
-    json_put(o, "drill", api_view_drill(s, service, now_ms));
+    json_put(o, "drill", api_view_drill(s, service, &svc->drill, now_ms));
     json_put(o, "schedule", api_view_schedule(svc, now_ms));
     json_put(o, "promises", view_promises(&promises));
     api_put_text(o, "requests", promises.requests);

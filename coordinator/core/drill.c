@@ -93,6 +93,16 @@ static bool move_refused(const struct state *s, service_id service, site_id to, 
            other_drill_moves(s, service, why, capacity_bytes);
 }
 
+/* The machine of the service's primary has a server of another service, as its primary or as a standby. */
+static bool machine_is_shared(const struct state *s, const struct service *svc)
+{
+    for (const struct service *other = s->services; other < s->services + s->service_end; other++)
+        if (other != svc && other->present && service_config_site(&other->config, svc->primary) != NULL &&
+            other->views[svc->primary].executor == svc->lease.holder)
+            return true;
+    return false;
+}
+
 /* True if no failover would follow a real loss of the primary's site now. In a drill that site's nodes keep voting, so the majority is counted here without them. */
 static bool loss_refused(const struct state *s, service_id service, site_id to, int64_t now_ms, char *why,
                          size_t capacity_bytes)
@@ -114,6 +124,10 @@ static bool loss_refused(const struct state *s, service_id service, site_id to, 
     else if (!svc->config.accept_vm_pause && !svc->partner.in_sync && plan_machine_serves_others(s, svc))
         text_set(why, capacity_bytes,
                  "the failover would wait until the machine at %s is off, and it serves another service",
+                 state_site_name(s, svc->primary));
+    else if (!svc->config.accept_vm_pause && !svc->partner.in_sync && service_switches_off(svc, svc->primary) &&
+             machine_is_shared(s, svc))
+        text_set(why, capacity_bytes, "it would switch the machine at %s off, and another service has a server there",
                  state_site_name(s, svc->primary));
     else
         return false;

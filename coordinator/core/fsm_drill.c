@@ -1,5 +1,6 @@
 /* Commands that begin and end a drill, and how a drill follows its operations. */
 #include "core/fsm_internal.h"
+#include "core/partner.h"
 
 #include <inttypes.h>
 
@@ -39,6 +40,7 @@ void fsm_drill_start(struct state *s, const struct command *c, struct outcome *o
         fsm_refuse(o, "no drill of %s can begin: %s", svc->config.name, why);
         return;
     }
+    svc->earlier_drill = svc->drill;
     svc->drill = (struct drill){ .id = s->applied_index,
                                  .mode = in->mode,
                                  .home = svc->primary,
@@ -194,8 +196,25 @@ static void wait_for_person(struct state *s, struct service *svc, enum fact why)
     event_add(s, why, (service_id)(svc - s->services), svc->primary, svc->drill.id, "");
 }
 
+/* The move has ended with coord's own first write, but the clients of a `sync` service still wait for a standby that confirms. */
+static void judge_wait_for_partner(const struct state *s, struct service *svc)
+{
+    const struct operation *op = &svc->operation;
+    /* After a switchover that wait becomes an outage only when the primary has run out of patience. */
+    int64_t noticed_ms = op->ended_ms + (PARTNER_PATIENCE + 2) * (int64_t)svc->config.timing.renew_ms, closed_ms;
+
+    if (svc->drill.phase != DRILL_AWAY || op->drill != svc->drill.id || op->new_epoch == 0 || !partner_strict(svc) ||
+        !svc->outage.lasts || svc->outage.began_ms > noticed_ms)
+        return;
+    closed_ms = s->now_ms - operation_closed_since(op);
+    if (svc->config.objective_ms != 0 && closed_ms > svc->config.objective_ms)
+        svc->drill.detail = phrase_of(PHRASE_TOO_SLOW, "%s\t%" PRId64 "\t%" PRIu32, state_site_name(s, op->to),
+                                      closed_ms, svc->config.objective_ms);
+}
+
 void fsm_drill_follow(struct state *s, struct service *svc)
 {
+    judge_wait_for_partner(s, svc);
     if (drill_is_late(&svc->drill, s->now_ms))
         wait_for_person(s, svc, FACT_DRILL_LATE);
 }

@@ -241,7 +241,8 @@ int64_t operation_closed_since(const struct operation *op)
 
     if (op->kind == OPERATION_FAILOVER || op->detected_ms < op->started_ms)
         return op->renewed_ms != 0 && op->renewed_ms < op->detected_ms ? op->renewed_ms : op->detected_ms;
-    return fence != NULL && fence->state == RUN_DONE ? fence->assigned_ms : op->renewed_ms;
+    /* An earlier attempt may have closed the guard. */
+    return fence != NULL && fence->state == RUN_DONE && fence->attempt == 1 ? fence->assigned_ms : op->renewed_ms;
 }
 
 int64_t operation_recovery_ms(const struct operation *op)

@@ -23,7 +23,8 @@ static enum period period_of(const struct drills_config *config, unsigned row)
     return periods[row];
 }
 
-/* The cluster can start this drill by itself: it has a fixed hour, and nobody needs to approve a step or to switch a machine on again. */
+/* The cluster can start this drill by itself: it has a fixed hour, and nobody needs to approve a step, to switch a machine on again, or perhaps to bring back
+ * the only standby of a `sync` service. */
 static bool moves_unattended(const struct service *svc, unsigned row)
 {
     const struct service_config *c = &svc->config;
@@ -33,8 +34,8 @@ static bool moves_unattended(const struct service *svc, unsigned row)
     for (unsigned i = 0; i < c->takeover_count; i++)
         if (c->takeover[i].approve)
             return false;
-    return row == DRILL_SWITCHOVER ||
-           (row == DRILL_LOSS && (c->accept_vm_pause || !service_switches_off(svc, svc->primary)));
+    return row == DRILL_SWITCHOVER || (row == DRILL_LOSS && !service_config_needs_rejoin(c) &&
+                                       (c->accept_vm_pause || !service_switches_off(svc, svc->primary)));
 }
 
 /* The first start of the configured hour at or after `from_ms`. Time 0 is a Thursday, the fourth day. */

@@ -243,6 +243,8 @@ static void visit_service(struct codec *c, struct service *svc)
         visit_operation(c, &svc->operation);
     if (codec_present(c, svc->drill.id != 0))
         visit_drill(c, &svc->drill);
+    if (codec_present(c, svc->earlier_drill.id != 0))
+        visit_drill(c, &svc->earlier_drill);
     for (unsigned i = 0; i < DRILL_MODE_COUNT; i++)
         visit_time(c, &svc->drill_passed_ms[i]);
     visit_schedule(c, &svc->schedule);

@@ -95,6 +95,7 @@ struct service {
     struct site_view views[SITES_MAX];         /* by site_id */
     struct operation operation;                /* the one that is active, or the last one */
     struct drill drill;                        /* likewise */
+    struct drill earlier_drill;                /* the one before it, whose report may not be kept yet */
     int64_t drill_passed_ms[DRILL_MODE_COUNT]; /* when the last one of each mode came home; 0: none has */
     struct schedule schedule;
     int64_t last_failover_ms; /* start of the last automatic failover that promoted; 0: none */
@@ -173,6 +174,12 @@ bool service_site_heard(const struct state *s, const struct service *svc, site_i
 static inline bool service_enforced(const struct service *svc)
 {
     return svc->armed && !svc->paused && svc->config.mode != MODE_SHADOW;
+}
+
+/* After a move, clients can write only when the old primary has become the new one's standby. No step of the move waits for that. */
+static inline bool service_config_needs_rejoin(const struct service_config *config)
+{
+    return config->replication == REPLICATION_SYNC && config->site_count == 2;
 }
 
 /* Other sites' nodes can switch off the machine of the server at `site`. */

@@ -130,7 +130,13 @@ void ctl_report_recovery(struct ctl_page *page, const struct json_t *move, const
     struct ctl_text judged = ctl_format(" The objective of %s was %s.", ctl_span(wanted_ms).text,
                                         recovery_ms <= wanted_ms ? "met" : "missed");
 
-    if (recovery_ms >= 0)
+    if (json_look_bool(objective, "needs_rejoin") && recovery_ms >= 0)
+        ctl_page_text(
+            page,
+            "With the steps that follow the database, the move to %s took %s. Replication is sync, so clients "
+            "could write only later, when the old primary had become a standby. These times leave that out.",
+            to, ctl_span(recovery_ms).text);
+    else if (recovery_ms >= 0)
         ctl_page_text(page, "With the steps that follow the database, the whole move to %s took %s.%s", to,
                       ctl_span(recovery_ms).text, wanted_ms > 0 ? judged.text : "");
     else if (wanted_ms > 0 && moved(move))

@@ -258,10 +258,13 @@ static operation_id next_due(const struct kept_reports *k, const struct state *s
             due = op->id;
     }
     for (unsigned i = 0; due == 0 && i < s->service_end; i++) {
-        const struct drill *d = &s->services[i].drill;
+        const struct drill *d = &s->services[i].drill, *earlier = &s->services[i].earlier_drill;
 
-        if (s->services[i].present && !d->owes_teardown && !is_too_old(k, s, d->id, d->ended_ms) &&
-            is_due(k, s, d->id, d->ended_ms))
+        if (!s->services[i].present)
+            continue;
+        if (earlier->id != 0 && !is_too_old(k, s, earlier->id, earlier->ended_ms) && !is_there(k, earlier->id))
+            due = earlier->id; /* at once: the next drill would take its place */
+        else if (!d->owes_teardown && !is_too_old(k, s, d->id, d->ended_ms) && is_due(k, s, d->id, d->ended_ms))
             due = d->id;
     }
     return due;

@@ -150,6 +150,7 @@ static void full_service(struct service *svc)
     }
     full_operation(&svc->operation);
     full_drill(&svc->drill);
+    full_drill(&svc->earlier_drill);
     for (unsigned i = 0; i < FINDINGS_KEPT; i++)
         END(svc->schedule.findings[i].facts);
     svc->gates_noted = GATES_ALL;

@@ -81,6 +81,19 @@ TEST(a_report_does_not_take_what_is_forgotten_for_what_never_happened)
     assert_says(out, "The cluster no longer has all operations");
 }
 
+TEST(the_report_of_a_drill_outlives_the_start_of_the_next)
+{
+    char first[24];
+
+    api_fixture_begin(FIXTURE_STUCK);
+    assert_int_equal(run("drill", "start", "--mode", "switchover", "--confirm", "app", "--no-wait", "--json"), 0);
+    (void)snprintf(first, sizeof first, "%d", (int)json_look_int(parsed(), "id", 0));
+    assert_int_equal(run("drill", "stop"), 0);
+    assert_int_equal(run("drill", "start", "--mode", "switchover", "--confirm", "app", "--no-wait"), 0);
+    assert_int_equal(run("report", first, "--json"), 0);
+    assert_string_equal(json_look_text(json_look(parsed(), "drill"), "phase"), "stopped");
+}
+
 TEST(what_blocks_comes_first_and_leaves_nothing)
 {
     api_fixture_begin(FIXTURE_READY);

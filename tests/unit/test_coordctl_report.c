@@ -135,6 +135,15 @@ TEST(hostile_text_stays_text)
     }
 }
 
+TEST(the_objective_is_not_called_met_where_clients_wait_for_a_standby)
+{
+    promote(NULL);
+    change_services("replication: async\n", "replication: sync\n");
+    assert_int_equal(run("report", id), 0);
+    assert_says(out, "Replication is sync");
+    assert_null(strstr(out, "was met"));
+}
+
 TEST(the_loss_is_told_first)
 {
     promote(NULL);

@@ -1,4 +1,5 @@
 /* A drill is driven by the operations that there are anyway: away, a while there, and home. Whatever else moves the service ends it. */
+#include "core/partner.h"
 #include "core_drill_fixture.h"
 
 #include "core/stand_down.h"
@@ -475,4 +476,61 @@ TEST_ON(only_the_site_that_was_left_stands_down_and_only_by_a_runbook_that_exist
     assert_accepted(core_heard(k, NODE_A, true) && core_ready(k, A, true) && core_configure(k, &config), k);
     assert_true(leader_does(k, COMMAND_OPERATION_START));
     assert_int_equal(drill(k)->phase, DRILL_RETURNS);
+}
+
+TEST_ON(no_loss_is_simulated_that_switches_off_the_standby_of_another_service, struct core *k)
+{
+    struct service *svc = core_app(k), *other = svc + 1;
+    char why[DETAIL_MAX_BYTES];
+
+    text_set(svc->config.sites[A].switch_off_program, NAME_MAX_BYTES, "off-a1");
+    svc->config.accept_vm_pause = false;
+    *other = *svc;
+    other->primary = other->lease.site = B;
+    other->lease.holder = NODE_B;
+    k->state.service_end = APP + 2;
+    assert_true(drill_refused(&k->state, APP, DRILL_LOSS, B, why, sizeof why));
+    assert_says(why, "another service has a server there");
+    other->views[A].executor = 9; /* on another machine of that site */
+    assert_false(drill_refused(&k->state, APP, DRILL_LOSS, B, why, sizeof why));
+}
+
+TEST_ON(the_wait_of_a_sync_service_for_its_standby_counts_against_the_objective, struct core *k)
+{
+    struct service *svc = core_app(k);
+
+    svc->config.objective_ms = 60000;
+    go_away(k);
+    svc->config.replication = REPLICATION_SYNC;
+    k->partner.required = true;
+    for (unsigned i = 0; i <= PARTNER_PATIENCE; i++)
+        assert_accepted(core_renew(k, true), k);
+    assert_false(phrase_given(&drill(k)->detail));
+    core_pass(k, 60001);
+    assert_accepted(core_renew(k, true), k);
+    assert_says(phrase_say(drill(k)->detail).text, "to site-b missed the objective");
+}
+
+TEST_ON(a_switchover_whose_fence_was_repeated_counts_from_before_the_first_attempt, struct core *k)
+{
+    int64_t first_ms;
+
+    assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0) && core_step(k, STEP_PREPARE, A), k);
+    assert_accepted(core_assign(k, STEP_FENCE, A), k);
+    first_ms = k->state.now_ms;
+    assert_accepted(core_failed(k, STEP_FENCE, A), k);
+    core_pass(k, 3000);
+    assert_accepted(core_assign(k, STEP_FENCE, A) && core_done_at(k, STEP_FENCE, A, END), k);
+    assert_in_range(operation_closed_since(core_operation(k)), 1, first_ms);
+}
+
+TEST_ON(the_drill_before_the_last_is_remembered, struct core *k)
+{
+    operation_id first;
+
+    assert_accepted(start(k) && stop(k), k);
+    first = drill(k)->id;
+    assert_accepted(start(k), k);
+    assert_int_equal(core_app(k)->earlier_drill.id, first);
+    assert_int_equal(core_app(k)->earlier_drill.phase, DRILL_STOPPED);
 }

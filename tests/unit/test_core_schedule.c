@@ -115,6 +115,9 @@ TEST_ON(a_move_begins_by_itself_in_its_hour_and_once, struct core *k)
     svc->config.takeover[0].approve = true;
     assert_false(schedule_row(svc, DRILL_LOSS, due_ms).automatic);
     svc->config.takeover[0].approve = false;
+    svc->config.replication = REPLICATION_SYNC;
+    assert_false(schedule_row(svc, DRILL_LOSS, due_ms).automatic);
+    svc->config.replication = REPLICATION_ASYNC;
     assert_true(leader_does(k, COMMAND_DRILL_START));
     assert_int_equal(drill(k)->mode, DRILL_LOSS);
     assert_accepted(stop(k), k);

@@ -281,3 +281,13 @@ TEST_ON(a_read_error_that_stays_begins_a_new_chain, struct place *p)
     assert_string_equal(kept(p, 9), "9 after ''");
     set_unreadable(p, "reports/5.pem", false);
 }
+
+TEST_ON(a_drill_is_kept_at_once_when_the_next_one_has_begun, struct place *p)
+{
+    core_app(p->at.core)->earlier_drill =
+        (struct drill){ .id = 5, .phase = DRILL_FAILED, .ended_ms = p->at.core->state.now_ms };
+    live(p, 1);
+    assert_string_equal(kept(p, 5), "5 after ''");
+    live(p, KEPT_REPORT_AFTER_MS);
+    assert_int_equal(p->made, 1);
+}
