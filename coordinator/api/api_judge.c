@@ -478,7 +478,8 @@ static void judge_service(const struct state *s, service_id service, const struc
         api_way_out(out, "stop coordd and run coordd quarantine here; if the recovery was a mistake: docs/members.md");
         return;
     }
-    if (operation_active(&svc->operation) && svc->operation.state != OPERATION_WORKING) {
+    if (operation_active(&svc->operation) && svc->operation.state != OPERATION_WORKING &&
+        !operation_only_checkpoints(&svc->operation)) {
         judge_operation(s, &svc->operation, out);
         return;
     }
@@ -554,6 +555,8 @@ void api_judge(const struct state *s, service_id service, const struct api_promi
 {
     memset(out, 0, sizeof *out);
     judge_service(s, service, promises, now_ms, out);
+    if (out->health != API_CRITICAL && operation_only_checkpoints(&s->services[service].operation))
+        judge_operation(s, &s->services[service].operation, out);
     api_judge_partner(s, &s->services[service], promises, out);
     if (out->health == API_OK && s->services[service].operation.state == OPERATION_WORKING)
         judge_runbook(s, &s->services[service].operation, out);

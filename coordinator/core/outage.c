@@ -34,6 +34,22 @@ static bool switchover_stuck(const struct service *svc)
     return false;
 }
 
+/* With broken glass the server waits for no partner. */
+static bool needs_partner(const struct service *svc)
+{
+    return partner_strict(svc) && svc->lease.enforcement.enforcing;
+}
+
+/* The partner; if there is none, the first site that should have a standby. */
+static site_id missing_standby(const struct service *svc)
+{
+    const struct site_config *sites = svc->config.sites;
+
+    if (svc->partner.site != SITE_NONE)
+        return svc->partner.site;
+    return sites[sites[0].site == svc->primary && svc->config.site_count > 1 ? 1 : 0].site;
+}
+
 /* No client waits for a runbook. With `sync` coord's own first write needs no partner, but the clients' writes do. */
 static bool serves_again(const struct state *s, const struct service *svc)
 {
@@ -41,7 +57,7 @@ static bool serves_again(const struct state *s, const struct service *svc)
 
     if (op->state == OPERATION_PROMOTED && !operation_only_checkpoints(op))
         return false;
-    if (partner_strict(svc) && (partner_blocks(svc) || !svc->partner.in_sync))
+    if (needs_partner(svc) && (partner_blocks(svc) || !svc->partner.in_sync))
         return false;
     return !primary_lost(s, svc) && lease_live(&svc->lease) && !svc->takeover_owed;
 }
@@ -53,8 +69,8 @@ static site_id site_lost(const struct state *s, const struct service *svc)
         return svc->primary;
     if (switchover_stuck(svc))
         return svc->operation.from;
-    if (partner_strict(svc) && svc->partner.waited_count >= PARTNER_PATIENCE)
-        return svc->partner.site != SITE_NONE ? svc->partner.site : svc->primary;
+    if (needs_partner(svc) && svc->partner.waited_count >= PARTNER_PATIENCE)
+        return missing_standby(svc);
     return SITE_NONE;
 }
 

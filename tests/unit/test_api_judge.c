@@ -508,5 +508,10 @@ TEST_ON(a_move_of_which_only_the_checkpoint_is_left_wakes_nobody, struct core *k
     assert_int_equal(judge(k)->health, API_CRITICAL);
     assert_accepted(core_skip(k, "verify"), k);
     assert_true(operation_active(core_operation(k)));
+    for (node_id n = NODE_B; n <= NODE_C; n++)
+        assert_accepted(core_opinion(k, n, B, OPINION_UP, ROLE_PRIMARY, 0), k);
     assert_int_equal(judge(k)->health, API_WARNING);
+    assert_says(judge(k)->summary, "site-b takes writes; failover from");
+    assert_accepted(core_expire(k), k); /* the new primary is lost, too */
+    assert_int_equal(judge(k)->health, API_CRITICAL);
 }

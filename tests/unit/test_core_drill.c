@@ -445,6 +445,9 @@ TEST_ON(a_site_stands_down_only_while_the_new_primary_serves_undisturbed, struct
     assert_refused(start_as(k, DRILL_SWITCHOVER, A, false), k);
     core_expect_reason(k, "`on_leave` has yet to run");
     assert_true(stands_down(k));
+    core_app(k)->config.replication = REPLICATION_SYNC; /* and no standby confirms */
+    assert_false(stands_down(k));
+    core_app(k)->config.replication = REPLICATION_ASYNC;
     assert_accepted(core_heard(k, NODE_A, false), k);
     assert_false(stands_down(k));
     assert_accepted(core_heard(k, NODE_A, true) && core_set(k, SERVICE_PAUSE), k);
@@ -506,6 +509,7 @@ TEST_ON(the_wait_of_a_sync_service_for_its_standby_counts_against_the_objective,
     for (unsigned i = 0; i <= PARTNER_PATIENCE; i++)
         assert_accepted(core_renew(k, true), k);
     assert_false(phrase_given(&drill(k)->detail));
+    assert_int_equal(svc->outage.site, A); /* not the primary, which is well */
     core_pass(k, 60001);
     assert_accepted(core_renew(k, true), k);
     assert_says(phrase_say(drill(k)->detail).text, "to site-b missed the objective");

@@ -354,3 +354,11 @@ TEST_ON(a_sync_service_without_a_standby_has_an_outage, struct core *k)
     renew(k, true, 1);
     assert_false(core_app(k)->outage.lasts);
 }
+
+TEST_ON(a_sync_service_with_broken_glass_has_no_outage, struct core *k)
+{
+    in_sync(k, REPLICATION_SYNC);
+    for (unsigned i = 0; i < 2 * PARTNER_PATIENCE; i++)
+        assert_accepted(core_renew(k, false), k);
+    assert_false(core_app(k)->outage.lasts);
+}
