@@ -14,6 +14,7 @@ struct action {
     /* The action points DNS at a site, and `begin` knows step_sentinel_only(). It must have the keys `zone`, `name` and `ttl`, and may have `also` (more names) and
      * `servers` (the authorities). action/names checks what DNS answers for those names, or for their sentinels if `proxied` is true or it needs no address. */
     bool points_dns;
+    bool checks_beyond_drill; /* a drill tries only the sentinel of a DNS step, and this `check` finds more than that */
     /* The action uses the site's `address` or `health`, so its step is repeated when one is corrected. points_dns implies this. */
     bool reads_site;
     bool needs_address;       /* every site must have an `address` */

@@ -21,7 +21,7 @@ struct checked {
     uint64_t config_version;
     epoch_t epoch;
     int64_t ended_us;
-    bool of_dns;                                      /* `why` is about a step that points DNS */
+    bool beyond_drill;                                /* a drill would not find `why` by itself */
     char why[NAME_MAX_BYTES + DETAIL_MAX_BYTES + 24]; /* "": nothing is known to be wrong */
 };
 
@@ -59,8 +59,8 @@ static void conclude(struct checks *c, const char *why)
     if (why != NULL)
         text_set(last->why, sizeof last->why, "check of %s %s: %s",
                  a->takeover < a->config.takeover_count ? "step" : "receiver", a->name, why);
-    last->of_dns = why != NULL && a->takeover < a->config.takeover_count &&
-                   action_named(a->config.takeover[a->takeover].action)->points_dns;
+    last->beyond_drill = why != NULL && a->takeover < a->config.takeover_count &&
+                         action_named(a->config.takeover[a->takeover].action)->checks_beyond_drill;
     last->ended_us = clock_now_us();
 }
 
@@ -191,7 +191,7 @@ static void on_ended(void *ctx)
     ASSERT(uv_timer_start(&((struct checks *)ctx)->timer, on_turn, 1, TURN_MS) == 0);
 }
 
-void checks_lack(const struct checks *c, bool only_dns, action_lack emit, void *ctx)
+void checks_lack(const struct checks *c, bool only_beyond_drill, action_lack emit, void *ctx)
 {
     const struct state *s = c->config.state(c->config.ctx);
     struct allowed_lack lack = {
@@ -199,7 +199,8 @@ void checks_lack(const struct checks *c, bool only_dns, action_lack emit, void *
     };
 
     for (unsigned i = 0; i < s->service_end; i++)
-        if (s->services[i].present && c->services[i].why[0] != '\0' && (!only_dns || c->services[i].of_dns)) {
+        if (s->services[i].present && c->services[i].why[0] != '\0' &&
+            (!only_beyond_drill || c->services[i].beyond_drill)) {
             text_set(lack.what, sizeof lack.what, "%s", c->services[i].why);
             emit(ctx, &s->services[i].config, &lack);
         }

@@ -20,7 +20,7 @@ struct checks_config { /* all borrowed until closed */
 
 struct checks *checks_create(const struct checks_config *config);
 /* Calls `emit` for each service whose last check failed. */
-void checks_lack(const struct checks *c, bool only_dns, action_lack emit, void *ctx);
+void checks_lack(const struct checks *c, bool only_beyond_drill, action_lack emit, void *ctx);
 /* `closed` fires once, later; `c` is gone then. */
 void checks_close(struct checks *c, void (*closed)(void *ctx), void *ctx);
 

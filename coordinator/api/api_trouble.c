@@ -163,7 +163,7 @@ void api_host_finding(const struct api *api, const char *service, char *out, siz
     struct api_node node = api_self(api);
     struct api_judgement host;
 
-    /* The drill checks each step anew, so an older result must not count a second time. Of DNS it tries only the sentinel. */
+    /* The drill checks each step anew, so an older result must not count a second time. But some checks find more than the drill. */
     if (node.checks != NULL)
         checks_lack(node.checks, true, on_lack, &found);
     node.checks = NULL;
