@@ -142,6 +142,9 @@ TEST(the_objective_is_not_called_met_where_clients_wait_for_a_standby)
     assert_int_equal(run("report", id), 0);
     assert_says(out, "Replication is sync");
     assert_null(strstr(out, "was met"));
+    change_services("objective: 1m\n", "objective: 1ms\n");
+    assert_int_equal(run("report", id), 0);
+    assert_says(out, "was missed");
 }
 
 TEST(the_loss_is_told_first)
