@@ -35,7 +35,7 @@ status)
     echo "Machine: $uid"
     if is_off; then echo "Status: OFF"; exit 2; fi
     # `off` could not hold this pod, and might hit its successor.
-    [[ ! $deleted || $finalizers == *"$finalizer"* ]] || fail "pod $pod is being deleted already, so its end cannot be proven"
+    [[ ! $deleted || $finalizers == *"$finalizer"* ]] || fail "pod $pod is being deleted already, so its end cannot be proven: wait for its successor, whose coordd can fence it"
     for verb in patch delete; do
         kube auth can-i --quiet $verb "pod/$pod" || fail "this account may not $verb pod $pod"
     done
