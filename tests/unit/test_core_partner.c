@@ -351,6 +351,9 @@ TEST_ON(a_sync_service_without_a_standby_has_an_outage, struct core *k)
     assert_int_equal(core_app(k)->outage.site, B);
     renew(k, false, 1);
     assert_true(core_app(k)->outage.lasts);
+    core_app(k)->partner = (struct partner){ .order = core_app(k)->partner.order, .site = B }; /* just chosen */
+    renew(k, false, 1);
+    assert_true(core_app(k)->outage.lasts);
     renew(k, true, 1);
     assert_false(core_app(k)->outage.lasts);
 }

@@ -87,7 +87,7 @@ TEST_ON(a_node_that_no_leader_reaches_is_not_heard_though_its_beats_arrive, stru
 
 TEST_ON(a_node_that_was_joined_with_a_wrong_generation_stops_nobody, struct core *k)
 {
-    static struct node n = { .ports.wake = wake, .acts_from = 1 };
+    static struct node n = { .ports = { .wake = wake, .now_us = zero }, .acts_from = 1 };
     struct member *c = &k->state.members[state_member_slot(&k->state, NODE_C)];
 
     n.state = &k->state;
@@ -97,6 +97,9 @@ TEST_ON(a_node_that_was_joined_with_a_wrong_generation_stops_nobody, struct core
     c->joining = false;
     node_superseded(&n, NODE_C);
     assert_false(node_acts(&n));
+    n.changed = false; /* only the steps get their turn: this node has no lease to follow */
+    node_turn(&n);
+    assert_true(n.runner.halted);
 }
 
 static void install(struct node *n, const struct state *s)
