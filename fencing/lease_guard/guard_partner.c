@@ -64,9 +64,9 @@ enum guard_verdict guard_partner_order(uint64 instance, uint64 order, const char
 {
     struct guard_partner *p = &guard->partner;
 
-    if (instance != guard->instance)
+    if (instance != guard->rules.instance)
         return GUARD_INSTANCE;
-    if (guard->break_glass)
+    if (guard->rules.break_glass)
         return GUARD_BROKEN_GLASS;
     if (order == 0 || order < p->order) /* only this process writes it */
         return GUARD_ORDER;

@@ -79,8 +79,8 @@ static void answer_now(struct fields *f, char *answer)
         print_invalid(answer, "now_takes_nothing");
         return;
     }
-    snprintf(answer, GUARD_ANSWER_BYTES_MAX, "ok instance=%016" PRIx64 " now_us=" INT64_FORMAT "\n", guard->instance,
-             guard_now());
+    snprintf(answer, GUARD_ANSWER_BYTES_MAX, "ok instance=%016" PRIx64 " now_us=" INT64_FORMAT "\n",
+             guard->rules.instance, guard_now());
 }
 
 static void answer_open(struct fields *f, char *answer)

@@ -63,7 +63,7 @@ static bool seal_write(void)
 
 bool guard_seal_owed(void)
 {
-    return had_file && !guard->bypass && !guard->break_glass && !guard_seal_present();
+    return had_file && !guard->rules.bypass && !guard->rules.break_glass && !guard_seal_present();
 }
 
 /* The instance ends, perhaps before anybody has asked its guard: a single-user server, or a start that failed. */
@@ -106,10 +106,10 @@ bool guard_seal_keep(void)
 void guard_seal_follow(void)
 {
     LWLockAcquire(guard->lock, LW_EXCLUSIVE);
-    if ((!guard->bypass || guard->clone) && !guard->break_glass)
-        guard->sealed = guard_seal_keep();
+    if (guard_rules_need_seal(&guard->rules))
+        guard->rules.sealed = guard_seal_keep();
     else if (is_ours())
-        guard->sealed = durable_unlink(SEAL_FILE, LOG) != 0;
+        guard->rules.sealed = durable_unlink(SEAL_FILE, LOG) != 0;
     guard_publish();
     LWLockRelease(guard->lock);
 }

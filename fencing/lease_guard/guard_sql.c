@@ -84,7 +84,7 @@ Datum lease_guard_status(PG_FUNCTION_ARGS)
 
 Datum lease_guard_now(PG_FUNCTION_ARGS)
 {
-    Datum values[] = { instance_datum(guard->instance), Int64GetDatum(guard_now()) };
+    Datum values[] = { instance_datum(guard->rules.instance), Int64GetDatum(guard_now()) };
 
     PG_RETURN_DATUM(row_datum(fcinfo, values, (int)lengthof(values)));
 }

@@ -41,7 +41,7 @@ void guard_clients_end(void) {}
 /* The disk is quick. */
 void guard_seal_follow(void)
 {
-    guard->sealed = !guard->bypass;
+    guard->rules.sealed = !guard->rules.bypass;
     guard_publish();
 }
 
@@ -52,7 +52,7 @@ bool guard_seal_keep(void)
 
 bool guard_seal_present(void)
 {
-    return guard->sealed;
+    return guard->rules.sealed;
 }
 
 struct guard_holding guard_holding_read(const struct guard_status *status)
@@ -165,15 +165,16 @@ static void invariants(uint64 closed_before)
 {
     uint64 gate = pg_atomic_read_u64(&guard->gate_us);
 
-    must(guard->closed_epoch >= closed_before, "a closed epoch was forgotten");
-    if (guard->bypass) {
-        must(guard->closed_epoch == 0 || guard->bypass_epoch > guard->closed_epoch, "a bypass of a closed epoch");
+    must(guard->rules.closed_epoch >= closed_before, "a closed epoch was forgotten");
+    if (guard->rules.bypass) {
+        must(guard->rules.closed_epoch == 0 || guard->rules.bypass_epoch > guard->rules.closed_epoch,
+             "a bypass of a closed epoch");
         must(gate == GUARD_OPEN_UNBOUNDED, "a bypass without an open gate");
         return;
     }
-    must(gate == (uint64)guard->deadline_us, "the gate is not the deadline");
-    must(gate == 0 || guard->epoch > guard->closed_epoch, "open under a closed epoch");
-    must(gate == 0 || guard->deadline_us <= now_us + 3 + (int64)PG_UINT32_MAX * 1000,
+    must(gate == (uint64)guard->rules.deadline_us, "the gate is not the deadline");
+    must(gate == 0 || guard->rules.epoch > guard->rules.closed_epoch, "open under a closed epoch");
+    must(gate == 0 || guard->rules.deadline_us <= now_us + 3 + (int64)PG_UINT32_MAX * 1000,
          "open for longer than can be asked for");
 }
 
@@ -181,7 +182,7 @@ static void invariants(uint64 closed_before)
 static void ask(const uint8_t *bytes, size_t size)
 {
     char line[GUARD_LINE_BYTES_MAX + 1], asked[GUARD_LINE_BYTES_MAX + 1], answer[GUARD_ANSWER_BYTES_MAX];
-    uint64 closed_before = guard->closed_epoch;
+    uint64 closed_before = guard->rules.closed_epoch;
     size_t length;
 
     size = size < GUARD_LINE_BYTES_MAX ? size : GUARD_LINE_BYTES_MAX;
@@ -205,7 +206,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     unsigned lines = 0;
 
     memset(&shared, 0, sizeof shared);
-    shared.instance = INSTANCE;
+    shared.rules.instance = INSTANCE;
     shared.lock = &lock;
     guard = &shared;
     now_us = 1000000;

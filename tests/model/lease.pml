@@ -462,7 +462,7 @@ inline abort()
 
 /* The old site's node has applied the assignment; every server of the epoch is stopped or its guard closed for it. A server that is stopped is one
  * that restarts later. c: coordinator/core/leader.c next_step; coordinator/core/fsm_step.c fsm_step_assign; coordinator/node/runner.c begin_assigned;
- * coordinator/action/step_fence.c begin on_fenced; fencing/local_fence.c guard_is_closed prove_all; fencing/lease_guard/guard_state.c guard_close */
+ * coordinator/action/step_fence.c begin on_fenced; fencing/local_fence.c guard_is_closed prove_all; fencing/lease_guard/guard_rules.c guard_rules_close */
 inline fence_runs()
 {
     running && fence != NAMES_NEWEST && IS_MEMBER(primary) ->
@@ -595,7 +595,7 @@ inline lose_renew(i)
 /* The answer is lost; or the holder has too many samples, or starts anew, and the answer is to nothing that it knows; or the guard refuses to be
  * opened: another instance, a sample in its future, an older epoch, a closed one. world, and c:
  * coordinator/node/holder.c holder_init sample_by_token holder_on_outcome; raft/forward.c on_answer forward_tick;
- * fencing/lease_guard/guard_state.c judge_open */
+ * fencing/lease_guard/guard_rules.c guard_rules_open */
 inline forget_sample(i)
 {
     tx[i].known ->
@@ -605,7 +605,7 @@ inline forget_sample(i)
 }
 
 /* The answer arrives, and the guard is opened. How long the answer and the request to the guard took is in the age.
- * c: coordinator/node/holder.c holder_on_outcome open_guard; fencing/lease_guard/guard_state.c judge_open guard_open;
+ * c: coordinator/node/holder.c holder_on_outcome open_guard; fencing/lease_guard/guard_rules.c guard_rules_open;
  * coordinator/node/node_lease.c on_renewed */
 inline open(i)
 {
@@ -668,7 +668,7 @@ inline lose_grant()
 
 /* --- the server ------------------------------------------------------------------------------------------------------------------------ */
 
-/* A new life of the server, by whatever cause: its guard starts closed and knows nothing. c: fencing/lease_guard/guard_state.c guard_state_init */
+/* A new life of the server, by whatever cause: its guard starts closed and knows nothing. c: fencing/lease_guard/guard_rules.c guard_rules_start */
 inline server_restarts(site_)
 {
     printf("the server at site %d restarts\n", site_);
@@ -774,7 +774,7 @@ inline ask_bypass(site_)
 #else
 #define NOT_CLOSED_FOR_BYPASS(site_) (guard[site_].closed == 0 || guard[site_].bypass_asked - 1 > guard[site_].closed)
 #endif
-/* The server reads it, before it reads whatever the node asked later. c: fencing/lease_guard/guard_state.c guard_bypass_on;
+/* The server reads it, before it reads whatever the node asked later. c: fencing/lease_guard/guard_rules.c guard_rules_bypass;
  * fencing/lease_guard/guard_worker.c answer_lines */
 inline bypass_on(site_)
 {

@@ -360,7 +360,7 @@ inline give_promise(n, h)
     forget_promises(n)
 }
 
-/* c: coordinator/node/holder.c holder_on_promise asked_all; fencing/lease_guard/guard_state.c judge_open guard_open;
+/* c: coordinator/node/holder.c holder_on_promise asked_all; fencing/lease_guard/guard_rules.c guard_rules_open;
  * coordinator/daemon/daemon_guards.c guard_open */
 inline open_on_promise(h)
 {

@@ -187,7 +187,7 @@ void faults_lose_the_guard(struct world *w)
     struct world_service *ws = faults_service(w);
     struct server *s = world_server(ws, ws->primary);
 
-    if (s == NULL || !s->running || s->process.paused || s->break_glass)
+    if (s == NULL || !s->running || s->process.paused || s->guard.break_glass)
         return;
     server_kill(s);
     server_start_without_guard(s);

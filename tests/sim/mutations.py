@@ -81,12 +81,12 @@ BY_SEEDS = {
     'close_is_not_sticky': Mutant(
         'a closed guard opens again for the same epoch',
         (
-            ('tests/sim/server.c', '    if (epoch > g->closed_epoch)\n        g->closed_epoch = epoch;\n', '    if (g->epoch <= epoch)\n        g->deadline_us = 0;\n'),
+            ('fencing/lease_guard/guard_rules.c', 'if (epoch > g->closed_epoch) g->closed_epoch = epoch;', 'if (g->epoch <= epoch) g->deadline_us = 0;'),
         )),
     'guard_starts_open': Mutant(
         'a server that starts lets writes pass until its first lease',
         (
-            ('tests/sim/server.c', 's->guard = (struct guard){ .instance = sim_random(s->world->sim, UINT64_MAX) + 1 };', 's->guard = (struct guard){ .instance = sim_random(s->world->sim, UINT64_MAX) + 1, .deadline_us = INT64_MAX };'),
+            ('fencing/lease_guard/guard_rules.c', '.bypass = clone && drill', '.bypass = clone && drill, .deadline_us = INT64_MAX'),
         )),
     'expiry_proves_without_enforcement': Mutant(
         'EXPIRED is given although the deadline was not reported enforced',
@@ -183,7 +183,8 @@ BY_SEEDS = {
     'a_primary_is_not_sealed': Mutant(
         'a server that is started without lease_guard takes writes',
         (
-            ('tests/sim/server.c', 's->sealed = !s->guard.bypass && !s->break_glass;', 's->sealed = false;'),
+            ('fencing/lease_guard/guard_rules.c', 'return (!g->bypass || g->clone) && !g->break_glass;', 'return false;'),
+            ('fencing/lease_guard/guard_rules.c', 'return g->sealed ? (uint64_t)g->deadline_us : GUARD_CLOSED;', 'return (uint64_t)g->deadline_us;'),
         )),
     'timeline_numbers_are_given_twice': Mutant(
         'a standby is promoted to the timeline that follows its own, whoever has made that one already',
@@ -293,7 +294,7 @@ COVERED = {
     'old_epoch_accepted': Mutant(
         'the guard opens for an epoch that was closed, and for one before its own',
         (
-            ('tests/sim/server.c', 'if (epoch <= g->closed_epoch || epoch < g->epoch)', 'if (0)'),
+            ('fencing/lease_guard/guard_rules.c', 'if (epoch <= g->closed_epoch) return GUARD_EPOCH_CLOSED; if (epoch < g->epoch) return GUARD_EPOCH; wanted_us', 'wanted_us'),
         )),
     'revoked_lease_is_extended': Mutant(
         'a renewal extends a revoked lease',

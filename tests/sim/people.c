@@ -21,7 +21,7 @@ static bool primary_lacks_writes(const struct state *s, const struct service *sv
 
 static void end_of_a_broken_glass(struct world_service *ws, struct server *primary)
 {
-    if (!primary->running || !primary->break_glass || !sim_chance(ws->world->sim, 300000))
+    if (!primary->running || !primary->guard.break_glass || !sim_chance(ws->world->sim, 300000))
         return;
     server_kill(primary); /* it was meant for an hour, and is over */
     server_start(primary);
@@ -381,7 +381,7 @@ static void move_from_a_lost_node(struct world_service *ws)
         }
         if (ws->servers[i].half_written && !ws->servers[i].host_dead) /* copied by hand */
             server_rebuild(&ws->servers[i], &ws->servers[ws->primary]);
-        if (ws->servers[i].running && ws->servers[i].break_glass) { /* gate `able` asks for it */
+        if (ws->servers[i].running && ws->servers[i].guard.break_glass) { /* gate `able` asks for it */
             server_kill(&ws->servers[i]);
             server_start(&ws->servers[i]);
         }

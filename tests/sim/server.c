@@ -35,7 +35,7 @@ bool server_passes(const struct server *s)
 {
     if (!s->running || s->in_recovery || s->replaying || s->process.paused)
         return false;
-    return s->guard.bypass || s->break_glass || server_now_us(s) < s->guard.deadline_us;
+    return (uint64_t)server_now_us(s) < guard_rules_gate_us(&s->guard);
 }
 
 static void note_history(struct server *s)
@@ -71,7 +71,7 @@ bool server_write(struct server *s)
     if (!server_passes(s))
         return false;
     s->wal.lsn++;
-    if (!s->guard.partner.required)
+    if (!s->partner.required)
         server_acknowledge(s, s->wal.lsn);
     return true;
 }
@@ -156,7 +156,13 @@ static void on_replayed(void *ctx)
     world_changed(s->service);
 }
 
-void server_start(struct server *s)
+/* The simulated disk never refuses the seal. */
+static void follow_seal(struct server *s)
+{
+    s->guard.sealed = guard_rules_need_seal(&s->guard);
+}
+
+static void start(struct server *s, bool break_glass)
 {
     ASSERT(!s->running);
     if (s->half_written)
@@ -170,7 +176,9 @@ void server_start(struct server *s)
     if (s->replaying)
         sim_after(s->world->sim, sim_between(s->world->sim, 0, REPLAY_MAX_US), &s->process, on_replayed, NULL, s);
     s->streamed_us = INT64_MIN;
-    s->guard = (struct guard){ .instance = sim_random(s->world->sim, UINT64_MAX) + 1 };
+    s->guard = guard_rules_start(sim_random(s->world->sim, UINT64_MAX) + 1, break_glass, false, false);
+    s->partner = (struct guard_partner){ 0 };
+    follow_seal(s);
     world_changed(s->service);
     sim_after(s->world->sim, 0, &s->process, on_write, NULL, s);
     sim_after(s->world->sim, 0, &s->process, on_push, NULL, s);
@@ -178,10 +186,14 @@ void server_start(struct server *s)
              s->in_recovery ? "standby" : "primary", s->wal.timeline, (unsigned long long)s->wal.lsn);
 }
 
+void server_start(struct server *s)
+{
+    start(s, false);
+}
+
 void server_start_with_broken_glass(struct server *s)
 {
-    server_start(s);
-    s->break_glass = true;
+    start(s, true);
     s->service->glass_broken = true;
     s->service->glass_grants = 0;
     world_changed(s->service);
@@ -194,18 +206,19 @@ void server_start_without_guard(struct server *s)
     server_start(s);
     s->unguarded = true;
     s->guard.bypass = true;
+    follow_seal(s);
     sim_note(s->world->sim, "server %u of service %u has no lease_guard", s->site, s->service->number);
 }
 
 void server_kill(struct server *s)
 {
     ASSERT(s->running);
-    s->sealed = !s->guard.bypass && !s->break_glass;
+    s->sealed = s->guard.sealed;
     s->unguarded = false;
-    s->break_glass = false;
     s->glass_known = false;
     s->running = false;
-    s->guard = (struct guard){ 0 };
+    s->guard = (struct guard_rules){ 0 };
+    s->partner = (struct guard_partner){ 0 };
     sim_process_end(s->world->sim, &s->process);
     sim_note(s->world->sim, "server %u of service %u is dead", s->site, s->service->number);
 }
@@ -267,50 +280,29 @@ void server_rebuild(struct server *s, const struct server *from)
 
 bool guard_open(struct server *s, instance_id instance, epoch_t epoch, int64_t t0_us, uint32_t hold_ms)
 {
-    struct guard *g = &s->guard;
-    int64_t wanted_us = t0_us + (int64_t)hold_ms * SIM_US_PER_MS;
-
-    if (epoch == 0 || t0_us <= 0 || hold_ms == 0 || instance != g->instance || t0_us > server_now_us(s))
-        return false;
-    if (epoch <= g->closed_epoch || epoch < g->epoch)
+    if (guard_rules_open(&s->guard, instance, epoch, t0_us, hold_ms, server_now_us(s)) != GUARD_OK)
         return false;
     world_changed(s->service);
     guard_partner_renewed(s, t0_us);
-    if (epoch > g->epoch || t0_us > g->sample_us) {
-        g->epoch = epoch;
-        g->sample_us = t0_us;
-        g->deadline_us = wanted_us;
-    } else if (t0_us == g->sample_us && wanted_us < g->deadline_us) {
-        g->deadline_us = wanted_us;
-    }
     return true;
 }
 
 bool guard_close(struct server *s, epoch_t epoch)
 {
-    struct guard *g = &s->guard;
+    enum guard_verdict verdict = guard_rules_close(&s->guard, epoch);
 
-    if (epoch > g->closed_epoch)
-        g->closed_epoch = epoch;
-    if (g->epoch <= g->closed_epoch)
-        g->deadline_us = 0;
-    if (g->bypass && g->bypass_epoch <= g->closed_epoch)
-        g->bypass = false;
-    return !s->break_glass;
+    follow_seal(s);
+    return verdict == GUARD_OK;
 }
 
 bool guard_bypass(struct server *s, bool on, instance_id instance, epoch_t epoch)
 {
-    struct guard *g = &s->guard;
-
-    if (!on) {
-        g->bypass = false;
-        return true;
-    }
-    if (instance != g->instance || (g->closed_epoch > 0 && epoch <= g->closed_epoch) || epoch < g->epoch)
+    if (!on)
+        s->guard.bypass = false;
+    else if (guard_rules_bypass(&s->guard, instance, epoch) == GUARD_OK)
+        world_changed(s->service);
+    else
         return false;
-    g->bypass_epoch = g->bypass && g->bypass_epoch > epoch ? g->bypass_epoch : epoch;
-    g->bypass = true;
-    world_changed(s->service);
+    follow_seal(s);
     return true;
 }

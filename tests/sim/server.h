@@ -1,12 +1,13 @@
 /* One simulated PostgreSQL host: a server that is primary or standby, its lease_guard, its WAL, and the application beside it.
  * A write is attempted at every running server all the time; it is acknowledged if and only if the guard lets it pass at that instant.
- * The guard's rules are those of fencing/lease_guard/guard_state.c, word for word. */
+ * The guard's rules are the product's (fencing/lease_guard/guard_rules.c). */
 #ifndef COORD_SIM_SERVER_H
 #define COORD_SIM_SERVER_H
 
 #include "base/ids.h"
 #include "base/limits.h"
 #include "core/lease.h"
+#include "fencing/lease_guard/guard_rules.h"
 
 #include "tests/sim/net.h"
 #include "tests/sim/sim.h"
@@ -26,17 +27,6 @@ struct guard_partner {
     int64_t seen_us;
     bool counts;
     uint64_t last_look_lsn, alone_lsn;
-};
-
-struct guard {
-    instance_id instance;
-    epoch_t epoch;
-    int64_t sample_us;
-    int64_t deadline_us; /* on this server's clock; 0: closed */
-    epoch_t closed_epoch;
-    bool bypass;
-    epoch_t bypass_epoch;
-    struct guard_partner partner;
 };
 
 /* What a server holds, and where it is on which of its service's timelines. */
@@ -69,14 +59,14 @@ struct server {
     bool switched_off;
     bool host_dead;   /* the whole site: nobody answers, not even with a refusal */
     bool application; /* it was started here, and starts again with its host */
-    bool break_glass; /* of this instance: nothing but its end closes it */
     /* The log has a report of the break-glass. Before that, the person who used it is responsible for what follows. */
     bool glass_known;
     bool sealed;       /* of a stopped one: fencing/lease_guard/seal.h */
     bool unguarded;    /* this life has no lease_guard */
     bool ended;        /* in order, by a switchover: it has written nothing since */
     bool half_written; /* its node is making it a standby, or was interrupted at that */
-    struct guard guard;
+    struct guard_rules guard;
+    struct guard_partner partner;
     struct wal wal;
     int64_t streamed_us;         /* own clock, when WAL last arrived; INT64_MIN: not in this life */
     uint64_t primary_lsn;        /* the primary's position, as last told with the WAL */

@@ -11,9 +11,9 @@ struct confirmation {
 
 void guard_partner_order(struct server *s, instance_id instance, uint64_t order, site_id site, bool required)
 {
-    struct guard_partner *p = &s->guard.partner;
+    struct guard_partner *p = &s->partner;
 
-    if (instance != s->guard.instance || s->break_glass || order < p->order)
+    if (instance != s->guard.instance || s->guard.break_glass || order < p->order)
         return;
     if (order > p->order)
         *p = (struct guard_partner){ .order = order, .site = site };
@@ -28,7 +28,7 @@ static uint64_t flushed(const struct guard_partner *p)
 
 struct partner_report guard_partner_look(struct server *s)
 {
-    struct guard_partner *p = &s->guard.partner;
+    struct guard_partner *p = &s->partner;
 
     if (p->seen != p->connection) {
         p->seen = p->connection;
@@ -44,7 +44,7 @@ struct partner_report guard_partner_look(struct server *s)
 
 void guard_partner_renewed(struct server *s, int64_t t0_us)
 {
-    struct guard_partner *p = &s->guard.partner;
+    struct guard_partner *p = &s->partner;
 
     p->counts = p->counts || t0_us >= p->seen_us;
 }
@@ -52,7 +52,7 @@ void guard_partner_renewed(struct server *s, int64_t t0_us)
 static void on_confirmed(void *receiver, unsigned from, const void *data, size_t size_bytes)
 {
     struct server *s = receiver;
-    struct guard_partner *p = &s->guard.partner;
+    struct guard_partner *p = &s->partner;
     const struct confirmation *c = data;
 
     (void)from;
@@ -70,7 +70,7 @@ void server_confirm(const struct server *s, struct server *primary, const struct
 {
     struct confirmation c = { s->site, s->connection, wal->lsn };
 
-    if (primary->guard.partner.order != 0 && primary->guard.partner.site == s->site &&
-        primary->wal.timeline == wal->timeline && wal->lsn <= primary->wal.lsn)
+    if (primary->partner.order != 0 && primary->partner.site == s->site && primary->wal.timeline == wal->timeline &&
+        wal->lsn <= primary->wal.lsn)
         (void)net_send(&s->world->net, s->host, primary->host, &primary->process, on_confirmed, primary, &c, sizeof c);
 }

@@ -53,8 +53,8 @@ static void answer_status(struct server *s, struct simnode *n, const struct guar
 
     reply.guard = (struct holder_guard){ .instance = s->guard.instance,
                                          .now_us = server_now_us(s),
-                                         .enforcing = !s->guard.bypass && !s->break_glass,
-                                         .bypass = s->guard.bypass || s->break_glass,
+                                         .enforcing = !s->guard.bypass && !s->guard.break_glass,
+                                         .bypass = s->guard.bypass || s->guard.break_glass,
                                          .in_recovery = s->in_recovery || s->replaying,
                                          .holding = { .system = s->service->number + 1u,
                                                       .timeline = s->wal.timeline,
@@ -206,10 +206,11 @@ static void on_is_old(void *ctx)
     const struct server *s = simnode_server(r->node, r->service);
 
     arena_enter(&r->node->arena);
-    node_server_is_old(&r->node->node, r->service,
-                       s->half_written ||
-                           (s->running && !s->break_glass && (!s->in_recovery || r->scope != REJOIN_OLD_PRIMARY)) ||
-                           (!s->running && !s->in_recovery && !s->host_dead && r->scope == REJOIN_ENDED));
+    node_server_is_old(
+        &r->node->node, r->service,
+        s->half_written ||
+            (s->running && !s->guard.break_glass && (!s->in_recovery || r->scope != REJOIN_OLD_PRIMARY)) ||
+            (!s->running && !s->in_recovery && !s->host_dead && r->scope == REJOIN_ENDED));
     sim_free(ctx);
 }
 

@@ -216,7 +216,7 @@ bool world_service_settled(struct world_service *ws)
 
     return s != NULL && svc->present && !operation_active(&svc->operation) && svc->primary == ws->primary &&
            lease_live(&svc->lease) && server_passes(s) && ws->dns.site == svc->primary &&
-           (!s->guard.partner.required || ws->world->sim->now_us - s->acknowledged_us < SIM_US_PER_S);
+           (!s->partner.required || ws->world->sim->now_us - s->acknowledged_us < SIM_US_PER_S);
 }
 
 bool world_settled(struct world *w)

@@ -36,7 +36,7 @@ static site_id rightful(const struct world_service *ws)
 /* What a person has overridden is theirs to answer for. */
 static bool overridden(const struct server *s)
 {
-    return s->break_glass && !s->glass_known;
+    return s->guard.break_glass && !s->glass_known;
 }
 
 void world_changed(struct world_service *ws)
@@ -52,7 +52,7 @@ void world_on_acknowledged(struct world_service *ws, struct server *s)
                  "SPLIT BRAIN: site %u acknowledges a write of service %u (guard epoch %" PRIu64
                  "%s), site %u is primary since epoch %" PRIu64,
                  s->site, ws->number, s->guard.epoch, s->guard.bypass ? ", bypass" : "", rightful(ws), ws->epoch);
-    if (!s->guard.bypass && !s->break_glass && !s->guard.partner.required && s->wal.timeline == ws->told.timeline &&
+    if (!s->guard.bypass && !s->guard.break_glass && !s->partner.required && s->wal.timeline == ws->told.timeline &&
         s->wal.lsn <= ws->told.lsn)
         sim_fail(ws->world->sim,
                  "site %u acknowledges a write of service %u at lsn %" PRIu64 ", and the log was told of %" PRIu64,
@@ -86,10 +86,10 @@ static void check_service(struct world_service *ws)
 
     for (unsigned i = 0; i < ws->world->server_count; i++) {
         const struct server *s = &ws->servers[i];
-        if (!server_passes(s) || overridden(s) || s->guard.partner.required)
+        if (!server_passes(s) || overridden(s) || s->partner.required)
             continue; /* what such a one acknowledges is checked write by write */
         passing++;
-        if (ws->in_sync && !s->guard.bypass && !s->break_glass)
+        if (ws->in_sync && !s->guard.bypass && !s->guard.break_glass)
             sim_fail(sim, "site %u would acknowledge alone, and the log says that its partner is in sync (service %u)",
                      i, ws->number);
         if (ws->proven)
@@ -318,7 +318,7 @@ static void on_told(struct world_service *ws, const struct state *s, const struc
 static void on_renewed(struct world_service *ws, instance_id instance)
 {
     for (unsigned i = 0; i < ws->world->server_count; i++)
-        if (ws->servers[i].break_glass && ws->servers[i].guard.instance == instance) {
+        if (ws->servers[i].guard.break_glass && ws->servers[i].guard.instance == instance) {
             ws->servers[i].glass_known = true;
             world_changed(ws);
         }
