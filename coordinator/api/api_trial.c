@@ -56,12 +56,6 @@ static struct trial *trial_create(struct trials *trials, bool must_fail)
     return t;
 }
 
-static bool same_login(const struct site_config *a, const struct site_config *b)
-{
-    return text_equal(a->host, b->host) && a->port == b->port && text_equal(a->user, b->user) &&
-           text_equal(a->dbname, b->dbname) && text_equal(a->password, b->password) && a->tls == b->tls;
-}
-
 static void try_from_each(struct api *api, struct trials *trials, const struct service *svc,
                           const struct site_config *is)
 {
@@ -119,7 +113,7 @@ void api_trial(struct api *api, const struct services_config *config, api_trial_
             const struct site_config *is = &next->sites[j];
             const struct site_config *was = service_config_site(&svc->config, is->site);
 
-            if (was != NULL && !same_login(was, is))
+            if (was != NULL && !record_equal(&postgres_record, was, is))
                 try_from_each(api, trials, svc, is);
         }
     }

@@ -12,7 +12,6 @@
 
 #include <stdbool.h>
 #include <stdint.h>
-#include <string.h>
 #include <uv.h>
 
 #include "base/ids.h"
@@ -27,12 +26,6 @@ struct probe_postgres_config {
     /* The canary commits as the server is set up, not with synchronous_commit = local, so a silent standby shows too. */
     bool as_client;
 };
-
-/* Did a server without a lease refuse the canary, either through its guard or by saying that it is read-only? */
-static inline bool postgres_view_refuses_writes(const struct postgres_view *view)
-{
-    return view->guard_closed || strcmp(view->sqlstate, "25006") == 0;
-}
 
 /* `config` is copied. */
 struct probe *probe_postgres_create(uv_loop_t *loop, const struct probe_postgres_config *config);

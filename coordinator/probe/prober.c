@@ -17,7 +17,7 @@ struct trying {
 struct prober {
     struct prober_config config;
     uint64_t config_version;
-    struct target_shared shared[SERVICES_MAX];
+    struct sight_shared shared[SERVICES_MAX];
     struct target *targets[SERVICES_MAX][SITES_MAX];
     struct trying *trying;
     unsigned closing_count; /* targets that are closing, and trials under way */
@@ -54,11 +54,6 @@ static void forget(struct prober *p, struct target **slot)
     target_close(t);
 }
 
-static void shared_reset(struct target_shared *shared, site_id primary)
-{
-    *shared = (struct target_shared){ .primary = primary, .canary_written_ms = -1 };
-}
-
 struct prober *prober_create(const struct prober_config *config)
 {
     struct prober *p = calloc(1, sizeof *p);
@@ -67,7 +62,7 @@ struct prober *prober_create(const struct prober_config *config)
         return NULL;
     p->config = *config;
     for (unsigned i = 0; i < SERVICES_MAX; i++)
-        shared_reset(&p->shared[i], SITE_NONE);
+        sight_shared_init(&p->shared[i], SITE_NONE);
     return p;
 }
 
@@ -92,7 +87,7 @@ static void follow_primary(struct prober *p, service_id service, const struct se
 
     if (p->shared[service].primary == primary)
         return;
-    shared_reset(&p->shared[service], primary);
+    sight_shared_init(&p->shared[service], primary);
     for (unsigned site = 0; site < SITES_MAX; site++)
         if (p->targets[service][site] != NULL)
             target_primary_changed(p->targets[service][site]);

@@ -21,13 +21,10 @@
 #define NOTE_AGAIN_US (300 * INT64_C(1000000))
 /* A new connection costs the server a process. While the kept one answers, one a second is enough to see that clients still get in. */
 #define FRESH_AGAIN_US INT64_C(1000000)
-#define TOO_MANY_CONNECTIONS "53300"
 
 struct target {
     struct target_owner owner;
-    struct target_shared *shared;
     service_id service;
-    site_id site;
     char service_name[NAME_MAX_BYTES];
     struct site_config place; /* what the probes were made for */
     uint32_t interval_ms;
@@ -40,9 +37,7 @@ struct target {
     bool read_nothing;                /* the last fresh read told nothing */
     bool read_no_canary;              /* the last read on the kept connection could not use the canary table */
     bool wrote_nothing;               /* the last canary told nothing, and not for want of a lease */
-    bool another;                     /* what answers is another database than the service's */
-    struct observer observer;
-    uint64_t received_lsn; /* a standby's, as last seen; 0: none */
+    struct sight sight;
     struct opinion reported;
     char trouble[ERROR_TEXT_MAX];            /* why there are no probes, as last logged; "": none */
     unsigned open[LOOK_COUNT];               /* looks under way */
@@ -50,7 +45,6 @@ struct target {
     int64_t noted_us[LOOK_COUNT]; /* when a look that told nothing was last logged; 0: not since one was OK */
     int64_t refused_us;    /* since when canaries are refused by a guard that is closed; 0: the last one was not */
     epoch_t refused_epoch; /* of those canaries: a new lease gets its own time to open the guard */
-    uint64_t failed_index[LOOK_COUNT]; /* the lease's renewed_index when the look last failed */
     uv_timer_t timer;
     struct resolve *resolving;
     int64_t located_us; /* the last attempt */
@@ -61,10 +55,7 @@ struct target {
 /* One look under way. */
 struct looking {
     struct target *target;
-    enum look look;
-    uint64_t looked_index;
-    epoch_t epoch;
-    int64_t wall_ms, begun_us;
+    struct look_begun begun;
 };
 
 static const struct state *state_of(const struct target *t)
@@ -74,21 +65,19 @@ static const struct state *state_of(const struct target *t)
 
 static const char *site_name(const struct target *t)
 {
-    return state_site_name(state_of(t), t->site);
+    return state_site_name(state_of(t), t->sight.site);
 }
 
 static bool same_place(const struct site_config *a, const struct site_config *b)
 {
-    return text_equal(a->host, b->host) && a->port == b->port && text_equal(a->user, b->user) &&
-           text_equal(a->dbname, b->dbname) && a->tls == b->tls && text_equal(a->password, b->password) &&
-           text_equal(a->health_url, b->health_url);
+    return record_equal(&postgres_record, a, b) && text_equal(a->health_url, b->health_url);
 }
 
 /* Does the service still have the place that the probes were made for? The prober closes a target only some time after the entry was applied, and
  * timers and answers come in between. */
 static bool is_current(const struct target *t, const struct service *svc)
 {
-    const struct site_config *place = svc->present ? service_config_site(&svc->config, t->site) : NULL;
+    const struct site_config *place = svc->present ? service_config_site(&svc->config, t->sight.site) : NULL;
 
     return place != NULL && text_equal(svc->config.name, t->service_name) && same_place(place, &t->place);
 }
@@ -141,13 +130,13 @@ static void opinion_log(const struct target *t, const struct opinion *now)
 
 static void report(struct target *t)
 {
-    struct opinion now = observer_opinion(&t->observer);
+    struct opinion now = observer_opinion(&t->sight.observer);
 
     if (opinion_equal(&now, &t->reported))
         return;
     opinion_log(t, &now);
     t->reported = now;
-    t->owner.config->on_opinion(t->owner.config->ctx, t->service, t->site);
+    t->owner.config->on_opinion(t->owner.config->ctx, t->service, t->sight.site);
 }
 
 /* A look that tells nothing (a wrong password, a missing table, a closed guard) changes no opinion, so it is logged: once, and again now and then while
@@ -190,65 +179,6 @@ static void trouble_over(struct target *t)
 
 /* --- looks --- */
 
-static enum look_outcome outcome_of(const struct probe_result *result)
-{
-    if (result->outcome == PROBE_OK)
-        return LOOK_OK;
-    return result->outcome == PROBE_FAILED ? LOOK_FAILED : LOOK_NEUTRAL;
-}
-
-/* 0 also if the standby was read later than the primary, and has more by now. */
-static uint64_t lacks_bytes(const struct target *t)
-{
-    return t->shared->primary_lsn > t->received_lsn ? t->shared->primary_lsn - t->received_lsn : 0;
-}
-
-/* A canary that timed out may have committed all the same. Its row is then newer than the last one that was acknowledged, as is a row from before the wall
- * clock was set back. But that one lies in the future, or stands still. */
-static void take_late_canary(struct target *t, int64_t seen_ms)
-{
-    int64_t *written_ms = &t->shared->canary_written_ms;
-
-    if (*written_ms >= 0 && seen_ms > *written_ms && seen_ms != t->observer.canary_seen_ms &&
-        seen_ms <= clock_wall_ms())
-        *written_ms = seen_ms;
-}
-
-/* What a successful read tells beside "it answers". */
-static void take_view(struct target *t, const struct service *svc, const struct postgres_view *view)
-{
-    bool standby = view->in_recovery;
-    struct server_read read = { .role = standby ? ROLE_STANDBY : ROLE_PRIMARY,
-                                .streaming = view->receiver_streaming,
-                                .canary_seen_ms = view->canary_own_written_ms > 0 ? view->canary_own_written_ms : -1 };
-
-    if (standby || t->site == t->shared->primary) /* the primary's row too, or a standby is measured against itself */
-        take_late_canary(t, read.canary_seen_ms);
-    read.primary_written_ms = t->shared->canary_written_ms;
-    if (!standby && t->site == svc->primary)
-        t->shared->primary_lsn = view->current_lsn;
-    t->received_lsn = standby ? view->received_lsn : 0;
-    t->read_no_canary = view->no_canary;
-    if (!svc->partner.in_sync || svc->partner.site != t->site) /* what a partner lacks was acknowledged to nobody */
-        read.lacks_bytes = lacks_bytes(t);
-    observer_read(&t->observer, &read, &svc->config);
-}
-
-/* The latest canary counts, not the one with the highest time: the wall clock may be set back, and the row follows it. */
-static void take_canary(struct target_shared *shared, const struct looking *looking)
-{
-    if (looking->begun_us < shared->canary_begun_us)
-        return;
-    shared->canary_begun_us = looking->begun_us;
-    shared->canary_written_ms = looking->wall_ms;
-}
-
-/* The fresh read also serves as the TCP look: a separate connection would cost the server a process and tell nothing more. */
-static void path_look(struct target *t, const struct probe_result *result, const struct timing *timing)
-{
-    observer_look(&t->observer, LOOK_TCP, result->view.reached ? LOOK_OK : outcome_of(result), timing);
-}
-
 static void note_refusal(struct target *t, const struct probe_result *result, epoch_t epoch)
 {
     bool refused = result->outcome == PROBE_NEUTRAL && postgres_view_refuses_writes(&result->view);
@@ -261,43 +191,16 @@ static void note_refusal(struct target *t, const struct probe_result *result, ep
     t->refused_epoch = epoch;
 }
 
-/* A primary may come back from a restart and refuse coord's login, or show a wrong certificate. Such looks tell nothing, so the failure from before would
- * stand, and a server that serves its clients would be replaced. The failure ends once the lease was renewed after it: that shows the right server is
- * back. It stands if the server refuses writes, or is full: clients pile up at a server whose disk hangs. */
-static void end_old_failure(struct target *t, enum look look, const struct probe_result *result,
-                            const struct lease *lease)
+static void note_another_database(struct target *t, const struct service *svc, uint64_t system, bool known)
 {
-    const struct postgres_view *view = &result->view;
-    bool keeps_us_out = result->outcome == PROBE_NEUTRAL && view->reached && !postgres_view_refuses_writes(view) &&
-                        !text_equal(view->sqlstate, TOO_MANY_CONNECTIONS);
-    bool is_back = lease_live(lease) && lease->site == t->site && lease->renewed_index > t->failed_index[look];
-
-    if (result->outcome == PROBE_FAILED)
-        t->failed_index[look] = lease->renewed_index;
-    else if (keeps_us_out && is_back && t->observer.looks[look].is == LOOK_FAILED)
-        observer_forget(&t->observer, look);
-}
-
-/* Does the server at this address hold another database? The port may be wrong, or somebody has replaced our server. The health of such a server says
- * nothing about the service. */
-static bool is_another_database(struct target *t, const struct service *svc, const struct postgres_view *view)
-{
-    bool another = svc->mark.system != 0 && view->system_identifier != 0 && view->system_identifier != svc->mark.system;
-
-    if (another && !t->another)
+    if (!known)
         log_event(LOG_LEVEL_ERROR, "another_database",
                   "service=%s site=%s address=%s system_identifier=%" PRIu64 " expected=%" PRIu64 " fix=%s",
-                  t->service_name, site_name(t), t->address, view->system_identifier, svc->mark.system,
+                  t->service_name, site_name(t), t->address, system, svc->mark.system,
                   "correct host and port in the services file, or make a new copy of the primary there");
-    if (another)
-        text_set(t->said[LOOK_READ_FRESH], PROBE_DETAIL_MAX,
-                 "another database answers there: system identifier %" PRIu64, view->system_identifier);
-    return another;
-}
-
-static bool only_at_primary(enum look look)
-{
-    return look == LOOK_CANARY || look == LOOK_HTTP;
+    text_set(t->said[LOOK_READ_FRESH], PROBE_DETAIL_MAX, "another database answers there: system identifier %" PRIu64,
+             system);
+    t->read_nothing = t->in_vain = true;
 }
 
 static void look(struct target *t, enum look look, const struct state *s);
@@ -305,44 +208,38 @@ static void look(struct target *t, enum look look, const struct state *s);
 /* The service may have been removed or have moved since the look began. */
 static void on_look(void *ctx, const struct probe_result *result)
 {
-    struct looking looking = *(struct looking *)ctx;
-    struct target *t = looking.target;
+    struct target *t = ((struct looking *)ctx)->target;
+    const struct look_begun begun = ((struct looking *)ctx)->begun;
     const struct prober_config *config = t->owner.config;
     const struct service *svc = &state_of(t)->services[t->service];
-    bool ok = result != NULL && result->outcome == PROBE_OK;
+    bool ok = result != NULL && result->outcome == PROBE_OK, was_another = t->sight.another;
 
     free(ctx);
-    t->open[looking.look]--;
+    t->open[begun.look]--;
     if (result == NULL || t->closing || !is_current(t, svc))
         return;
-    if (looking.look == LOOK_READ_FRESH)
-        t->another = ok && is_another_database(t, svc, &result->view);
-    if (t->another) {
-        t->read_nothing = t->in_vain = true;
+    if (sight_take(&t->sight, svc, &begun, result, clock_wall_ms())) {
+        note(t, begun.look, result);
+        if (begun.look == LOOK_CANARY)
+            note_refusal(t, result, begun.epoch);
+    }
+    if (t->sight.another) {
+        if (begun.look == LOOK_READ_FRESH)
+            note_another_database(t, svc, result->view.system_identifier, was_another);
         return;
     }
-    if (!only_at_primary(looking.look) || t->site == t->shared->primary) {
-        note(t, looking.look, result);
-        observer_look(&t->observer, looking.look, outcome_of(result), &svc->config.timing);
-        end_old_failure(t, looking.look, result, &svc->lease);
-        if (looking.look == LOOK_CANARY)
-            note_refusal(t, result, looking.epoch);
-    } /* else the site is no longer primary, and no later look would correct this one */
-    if (looking.look == LOOK_READ_FRESH) {
+    if (begun.look == LOOK_READ_FRESH) {
         t->read_well = ok;
         t->read_nothing = result->outcome == PROBE_NEUTRAL;
         t->in_vain = t->read_nothing || (!ok && !result->view.reached);
-        path_look(t, result, &svc->config.timing);
     }
-    if (looking.look == LOOK_READ_PERSISTENT && !ok && t->read_well && t->open[LOOK_READ_FRESH] == 0)
+    if (begun.look == LOOK_READ_PERSISTENT && !ok && t->read_well && t->open[LOOK_READ_FRESH] == 0)
         look(t, LOOK_READ_FRESH, state_of(t)); /* new connections count, and this turn has tried none */
-    if (looking.look == LOOK_READ_PERSISTENT && ok)
-        take_view(t, svc, &result->view);
-    if (looking.look == LOOK_CANARY && ok && t->site == t->shared->primary)
-        take_canary(t->shared, &looking);
+    if (begun.look == LOOK_READ_PERSISTENT && ok)
+        t->read_no_canary = result->view.no_canary;
     report(t);
-    if (looking.look == LOOK_CANARY && ok)
-        config->on_acknowledged(config->ctx, t->service, t->site, looking.epoch, looking.looked_index);
+    if (begun.look == LOOK_CANARY && ok)
+        config->on_acknowledged(config->ctx, t->service, t->sight.site, begun.epoch, begun.looked_index);
 }
 
 static void look(struct target *t, enum look look, const struct state *s)
@@ -355,7 +252,7 @@ static void look(struct target *t, enum look look, const struct state *s)
         return;
     looking = malloc(sizeof *looking);
     ASSERT(looking != NULL);
-    *looking = (struct looking){ t, look, s->applied_index, svc->lease.epoch, clock_wall_ms(), clock_now_us() };
+    *looking = (struct looking){ t, { look, s->applied_index, svc->lease.epoch, clock_wall_ms(), clock_now_us() } };
     if (look == LOOK_READ_FRESH)
         t->fresh_us = clock_now_us();
     t->open[look]++;
@@ -467,8 +364,8 @@ static bool fresh_due(const struct target *t, const struct service *svc)
 {
     int64_t next_us = t->fresh_us + FRESH_AGAIN_US - (int64_t)svc->config.timing.probe_interval_ms * 500;
 
-    return !t->read_well || t->observer.looks[LOOK_READ_FRESH].is != LOOK_OK || t->open[LOOK_READ_PERSISTENT] > 0 ||
-           clock_now_us() >= next_us;
+    return !t->read_well || t->sight.observer.looks[LOOK_READ_FRESH].is != LOOK_OK ||
+           t->open[LOOK_READ_PERSISTENT] > 0 || clock_now_us() >= next_us;
 }
 
 static void on_turn(uv_timer_t *timer)
@@ -483,17 +380,17 @@ static void on_turn(uv_timer_t *timer)
     if (fresh_due(t, svc))
         look(t, LOOK_READ_FRESH, s);
     look(t, LOOK_READ_PERSISTENT, s);
-    if (svc->primary == t->site) {
+    if (svc->primary == t->sight.site) {
         look(t, LOOK_CANARY, s);
         /* A request that was given up may still load the application. So once the application counts as failed, it gets one request at a time. */
-        if (t->open[LOOK_HTTP] == 0 || t->observer.looks[LOOK_HTTP].is != LOOK_FAILED)
+        if (t->open[LOOK_HTTP] == 0 || t->sight.observer.looks[LOOK_HTTP].is != LOOK_FAILED)
             look(t, LOOK_HTTP, s);
     }
 }
 
 /* --- life --- */
 
-struct target *target_open(const struct target_owner *owner, struct target_shared *shared, service_id service,
+struct target *target_open(const struct target_owner *owner, struct sight_shared *shared, service_id service,
                            site_id site)
 {
     struct target *t = calloc(1, sizeof *t);
@@ -504,14 +401,12 @@ struct target *target_open(const struct target_owner *owner, struct target_share
     ASSERT(t != NULL);
     ASSERT(place != NULL);
     t->owner = *owner;
-    t->shared = shared;
     t->service = service;
-    t->site = site;
     (void)text_copy(t->service_name, sizeof t->service_name, svc->config.name);
     t->place = *place;
     t->interval_ms = svc->config.timing.probe_interval_ms;
     t->located_us = clock_now_us() - LOCATE_AGAIN_US;
-    observer_init(&t->observer);
+    sight_init(&t->sight, shared, site);
     t->timer.data = t;
     ASSERT(uv_timer_init(owner->config->loop, &t->timer) == 0);
     t->handles_open = 1;
@@ -545,9 +440,7 @@ bool target_follows(struct target *t, const struct service *svc)
 
 void target_primary_changed(struct target *t)
 {
-    observer_forget(&t->observer, LOOK_CANARY);
-    observer_forget(&t->observer, LOOK_HTTP);
-    t->observer.canary_written_ms = -1;
+    sight_primary_changed(&t->sight);
     t->refused_us = 0;
     t->wrote_nothing = false;
     t->said[LOOK_CANARY][0] = '\0';
@@ -582,16 +475,16 @@ int64_t target_refused_ms(const struct target *t)
 
 bool target_lag(const struct target *t, struct prober_lag *out)
 {
-    int64_t written_ms = t->observer.canary_written_ms, seen_ms = t->observer.canary_seen_ms;
+    int64_t written_ms = t->sight.observer.canary_written_ms, seen_ms = t->sight.observer.canary_seen_ms;
 
-    if (t->received_lsn == 0 || t->shared->primary_lsn == 0 || written_ms < 0 || seen_ms < 0)
+    if (t->sight.received_lsn == 0 || t->sight.shared->primary_lsn == 0 || written_ms < 0 || seen_ms < 0)
         return false;
-    out->bytes = lacks_bytes(t);
+    out->bytes = sight_lacks_bytes(&t->sight);
     out->ms = written_ms > seen_ms ? written_ms - seen_ms : 0;
     return true;
 }
 
 bool target_measured(const struct target *t)
 {
-    return observer_measured(&t->observer);
+    return observer_measured(&t->sight.observer);
 }

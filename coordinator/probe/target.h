@@ -1,4 +1,4 @@
-/* One (service, site) as this node looks at it: its probes, the address and login that they need, and the observer that turns their looks into an
+/* One (service, site) as this node looks at it: its probes, the address and login that they need, and the sight (core/sight) that turns their looks into an
  * opinion. This module decides when a look is made, which looks apply, and what is logged. The prober decides which targets exist.
  *
  * If the name has never resolved or the secret cannot be read, no look is made and nothing is learned about the site: one log line says why, and the
@@ -11,14 +11,6 @@
 
 struct target; /* opaque; lives until its probes have closed, which may be after its configuration is gone */
 
-/* Shared by the targets of one service; owned by the prober. */
-struct target_shared {
-    site_id primary;
-    uint64_t primary_lsn;      /* last seen there; 0: not yet */
-    int64_t canary_written_ms; /* our wall clock at the last canary that the primary acknowledged; -1: none */
-    int64_t canary_begun_us;   /* when that canary was sent */
-};
-
 struct target_owner {
     const struct prober_config *config; /* borrowed until closed */
     void *ctx;
@@ -26,7 +18,7 @@ struct target_owner {
 };
 
 /* Copies `owner`; borrows `shared` until closed. The applied state has an entry for `site` in `service` now. */
-struct target *target_open(const struct target_owner *owner, struct target_shared *shared, service_id service,
+struct target *target_open(const struct target_owner *owner, struct sight_shared *shared, service_id service,
                            site_id site);
 void target_close(struct target *t);
 

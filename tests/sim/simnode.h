@@ -2,6 +2,7 @@
 #ifndef COORD_SIM_SIMNODE_H
 #define COORD_SIM_SIMNODE_H
 
+#include "core/sight.h"
 #include "node/node.h"
 #include "raft/rnode.h"
 #include "tests/sim/world.h"
@@ -12,22 +13,18 @@
 struct look_slot { /* one look under way */
     uint64_t number;
     bool open;
-    epoch_t epoch;
-    uint64_t looked_index;
+    struct look_begun begun;
     bool canary;
 };
 
 struct watch { /* one node's looks at one server */
     struct simnode *node;
     service_id service;
-    site_id site;
-    struct observer observer;
+    struct sight sight;
     struct look_slot slots[LOOKS_IN_FLIGHT];
     uint64_t next_number;
-    site_id primary; /* as of the last look */
-    uint16_t port;   /* likewise */
+    uint16_t port; /* as of the last look */
     uint64_t config_version;
-    int64_t canary_written_ms; /* at the primary; kept in the watch of the primary's site */
 };
 
 struct effect_slot {         /* one step under way */
@@ -59,7 +56,8 @@ struct simnode {
     struct rnode *rnode;
     struct forward *forward;
     struct message_link link;
-    struct watch *watches; /* by service and site */
+    struct watch *watches;       /* by service and site */
+    struct sight_shared *shared; /* by service */
     struct effect_slot effects[EFFECTS_MAX];
     uint64_t next_effect;
     bool wake_due;

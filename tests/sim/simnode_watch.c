@@ -1,5 +1,5 @@
-/* What a simulated node sees: looks at every server over the network, with a timeout, as probe/prober does. The observers are the real ones
- * (core/opinion). */
+/* What a simulated node sees: looks at every server over the network, with a timeout, where coordd has probe/. The product's core/sight judges
+ * the results. */
 #include "tests/sim/simnode.h"
 
 #include <string.h>
@@ -22,11 +22,9 @@ struct look_request {
 
 struct look_reply {
     struct look_request request;
-    enum role role;
-    bool streaming;
+    struct postgres_view view;
+    enum probe_outcome canary;
     bool application;
-    enum look_outcome canary;
-    int64_t canary_seen_ms;
 };
 
 struct look_timeout {
@@ -50,8 +48,8 @@ bool simnode_look(void *ctx, service_id service, site_id site, struct node_look 
 {
     const struct watch *watch = watch_of(ctx, service, site);
 
-    *out = (struct node_look){ .opinion = observer_opinion(&watch->observer),
-                               .measured = observer_measured(&watch->observer),
+    *out = (struct node_look){ .opinion = observer_opinion(&watch->sight.observer),
+                               .measured = observer_measured(&watch->sight.observer),
                                .config_version = watch->config_version };
     return true;
 }
@@ -63,41 +61,55 @@ static struct look_slot *slot_of(struct watch *watch, uint64_t number)
     return slot->open && slot->number == number ? slot : NULL;
 }
 
-static void look_failed(struct simnode *n, const struct service *svc, struct watch *watch, bool canary)
+static void follow_primary(struct simnode *n, service_id service, site_id primary)
 {
-    struct observer *o = &watch->observer;
-    const struct timing *t = &svc->config.timing;
-
-    observer_look(o, LOOK_READ_FRESH, LOOK_FAILED, t);
-    observer_look(o, LOOK_READ_PERSISTENT, LOOK_FAILED, t);
-    observer_look(o, LOOK_TCP, LOOK_FAILED, t);
-    if (canary)
-        observer_look(o, LOOK_CANARY, LOOK_FAILED, t);
-    if (svc->primary == watch->site)
-        observer_look(o, LOOK_HTTP, LOOK_FAILED, t);
-    node_look_changed(&n->node, watch->service, watch->site);
+    if (n->shared[service].primary == primary)
+        return;
+    sight_shared_init(&n->shared[service], primary);
+    for (site_id site = 0; site < n->world->server_count; site++)
+        sight_primary_changed(&watch_of(n, service, site)->sight);
 }
 
-/* Still, when a look ends: nobody looks at a canary of a standby again. */
-static bool at_primary(const struct watch *watch)
+static void take(struct watch *watch, struct look_begun begun, enum look look, enum probe_outcome outcome,
+                 const struct postgres_view *view)
 {
-    return watch->primary == watch->site;
+    begun.look = look;
+    (void)sight_take(&watch->sight, service_of(watch->node, watch->service), &begun,
+                     &(struct probe_result){ .outcome = outcome, .view = *view }, simnode_wall_ms(watch->node));
+}
+
+/* One request stands for all kinds of look. `reply` NULL: the connection was refused, or no answer came in time. */
+static void look_ended(struct watch *watch, struct look_slot *slot, const struct look_reply *reply)
+{
+    static const struct look_reply failure = { .canary = PROBE_FAILED };
+    struct simnode *n = watch->node;
+    const struct service *svc = service_of(n, watch->service);
+    enum probe_outcome read = reply != NULL ? PROBE_OK : PROBE_FAILED;
+
+    slot->open = false;
+    if (svc == NULL || n->fatal)
+        return;
+    arena_enter(&n->arena);
+    reply = reply != NULL ? reply : &failure;
+    follow_primary(n, watch->service, svc->primary);
+    take(watch, slot->begun, LOOK_READ_FRESH, read, &reply->view);
+    if (slot->canary) {
+        take(watch, slot->begun, LOOK_CANARY, reply->canary, &reply->view);
+        take(watch, slot->begun, LOOK_HTTP, reply->application ? PROBE_OK : PROBE_FAILED, &reply->view);
+    }
+    take(watch, slot->begun, LOOK_READ_PERSISTENT, read, &reply->view);
+    if (slot->canary && reply->canary == PROBE_OK)
+        node_saw_write(&n->node, watch->service, watch->sight.site, slot->begun.epoch, slot->begun.looked_index);
+    node_look_changed(&n->node, watch->service, watch->sight.site);
 }
 
 static void on_look_timeout(void *ctx)
 {
     struct look_timeout *timeout = ctx;
-    struct watch *watch = timeout->watch;
-    struct simnode *n = watch->node;
-    struct look_slot *slot = slot_of(watch, timeout->number);
-    const struct service *svc = service_of(n, watch->service);
+    struct look_slot *slot = slot_of(timeout->watch, timeout->number);
 
-    if (slot != NULL) {
-        slot->open = false;
-        arena_enter(&n->arena);
-        if (svc != NULL && !n->fatal)
-            look_failed(n, svc, watch, slot->canary && at_primary(watch));
-    }
+    if (slot != NULL)
+        look_ended(timeout->watch, slot, NULL);
     raft_free(timeout);
 }
 
@@ -105,47 +117,17 @@ static void on_reply(void *receiver, unsigned from, const void *data, size_t siz
 {
     struct simnode *n = receiver;
     const struct look_reply *reply = data;
-    site_id site = (site_id)reply->request.site;
     struct watch *watch;
     struct look_slot *slot;
-    const struct service *svc;
-    const struct timing *t;
-    int64_t written_ms = -1;
 
     (void)from;
     (void)size_bytes;
-    if (!n->up || n->fatal)
+    if (!n->up)
         return;
-    watch = watch_of(n, reply->request.service, site);
+    watch = watch_of(n, reply->request.service, (site_id)reply->request.site);
     slot = slot_of(watch, reply->request.number);
-    svc = service_of(n, watch->service);
-    if (slot == NULL || svc == NULL)
-        return;
-    arena_enter(&n->arena);
-    slot->open = false;
-    if (reply->request.refused) {
-        look_failed(n, svc, watch, slot->canary && at_primary(watch));
-        return;
-    }
-    t = &svc->config.timing;
-    observer_look(&watch->observer, LOOK_READ_FRESH, LOOK_OK, t);
-    observer_look(&watch->observer, LOOK_READ_PERSISTENT, LOOK_OK, t);
-    observer_look(&watch->observer, LOOK_TCP, LOOK_OK, t);
-    if (slot->canary && at_primary(watch))
-        observer_look(&watch->observer, LOOK_CANARY, reply->canary, t);
-    if (svc->primary == site)
-        observer_look(&watch->observer, LOOK_HTTP, reply->application ? LOOK_OK : LOOK_FAILED, t);
-    if (slot->canary && reply->canary == LOOK_OK) {
-        watch->canary_written_ms = reply->request.wall_ms;
-        node_saw_write(&n->node, watch->service, site, slot->epoch, slot->looked_index);
-    }
-    if (svc->primary < n->world->server_count)
-        written_ms = watch_of(n, watch->service, svc->primary)->canary_written_ms;
-    /* Bytes are not measured here, so every gap reaches the check before PROMOTE, as a sudden one would. */
-    observer_read(&watch->observer,
-                  &(struct server_read){ reply->role, reply->streaming, reply->canary_seen_ms, written_ms, 0 },
-                  &svc->config);
-    node_look_changed(&n->node, watch->service, watch->site);
+    if (slot != NULL)
+        look_ended(watch, slot, reply->request.refused ? NULL : reply);
 }
 
 static void on_request(void *receiver, unsigned from, const void *data, size_t size_bytes)
@@ -156,17 +138,20 @@ static void on_request(void *receiver, unsigned from, const void *data, size_t s
 
     (void)from;
     ASSERT(size_bytes == sizeof(struct look_request));
-    reply.role = s->in_recovery ? ROLE_STANDBY : ROLE_PRIMARY;
-    reply.streaming = s->in_recovery && s->streamed_us != INT64_MIN && server_now_us(s) - s->streamed_us < STREAMING_US;
     reply.application = s->application;
-    reply.canary = LOOK_NEUTRAL;
-    if (reply.request.canary && !s->in_recovery) {
-        if (server_write(s)) {
-            s->wal.canary_ms[reply.request.node] = reply.request.wall_ms;
-            reply.canary = LOOK_OK;
-        }
+    reply.canary = PROBE_NEUTRAL;
+    if (reply.request.canary && server_write(s)) {
+        s->wal.canary_ms[reply.request.node] = reply.request.wall_ms;
+        reply.canary = PROBE_OK;
     }
-    reply.canary_seen_ms = s->wal.canary_ms[reply.request.node];
+    /* The server tells no WAL position, so every gap in bytes reaches the check before PROMOTE, as a sudden one would. */
+    reply.view = (struct postgres_view){ .in_recovery = s->in_recovery,
+                                         .receiver_streaming = s->in_recovery && s->streamed_us != INT64_MIN &&
+                                                               server_now_us(s) - s->streamed_us < STREAMING_US,
+                                         .canary_own_written_ms = s->wal.canary_ms[reply.request.node],
+                                         .system_identifier = s->service->number + 1u,
+                                         .reached = true,
+                                         .guard_closed = reply.request.canary && reply.canary != PROBE_OK };
     if (n->process.life == reply.request.node_life)
         (void)net_send(&s->world->net, s->host, n->host, &n->process, on_reply, n, &reply, sizeof(reply));
 }
@@ -194,32 +179,29 @@ static void look_begin(struct watch *watch, const struct service *svc)
 {
     struct simnode *n = watch->node;
     struct world *w = n->world;
-    struct server *s = &w->services[watch->service].servers[watch->site];
+    struct server *s = &w->services[watch->service].servers[watch->sight.site];
     struct look_slot *slot = &watch->slots[watch->next_number % LOOKS_IN_FLIGHT];
     struct look_request q = { .node = n->number,
                               .node_life = n->process.life,
                               .service = watch->service,
-                              .site = watch->site,
-                              .port = service_config_site(&svc->config, watch->site)->port,
+                              .site = watch->sight.site,
+                              .port = service_config_site(&svc->config, watch->sight.site)->port,
                               .number = watch->next_number++,
-                              .canary = svc->primary == watch->site,
+                              .canary = svc->primary == watch->sight.site,
                               .wall_ms = simnode_wall_ms(n) };
     struct look_timeout *timeout = raft_malloc(sizeof(*timeout));
 
-    if (watch->primary != svc->primary) {
-        watch->primary = svc->primary;
-        observer_forget(&watch->observer, LOOK_CANARY);
-        observer_forget(&watch->observer, LOOK_HTTP);
-        watch->canary_written_ms = -1;
-    }
+    follow_primary(n, watch->service, svc->primary);
     if (watch->port != q.port)
-        observer_init(&watch->observer);
+        sight_init(&watch->sight, watch->sight.shared, watch->sight.site);
     watch->port = q.port;
     watch->config_version = n->node.state->config_version;
     *slot = (struct look_slot){ .number = q.number,
                                 .open = true,
-                                .epoch = svc->lease.epoch,
-                                .looked_index = n->node.state->applied_index,
+                                .begun = { .looked_index = n->node.state->applied_index,
+                                           .epoch = svc->lease.epoch,
+                                           .wall_ms = q.wall_ms,
+                                           .begun_us = simnode_now_us(n) },
                                 .canary = q.canary };
     *timeout = (struct look_timeout){ .watch = watch, .number = q.number };
     sim_after(w->sim, sim_clock_span_us(&n->clock, (int64_t)svc->config.timing.probe_timeout_ms * SIM_US_PER_MS),
@@ -249,15 +231,14 @@ void simnode_watch_start(struct simnode *n)
     int64_t interval_us = (int64_t)w->options.timing.probe_interval_ms * SIM_US_PER_MS;
 
     n->watches = raft_calloc((size_t)w->service_count * w->server_count, sizeof(struct watch));
+    n->shared = raft_calloc(w->service_count, sizeof(struct sight_shared));
     for (unsigned i = 0; i < w->service_count; i++) {
+        sight_shared_init(&n->shared[i], SITE_NONE);
         for (unsigned j = 0; j < w->server_count; j++) {
             struct watch *watch = watch_of(n, (service_id)i, (site_id)j);
             watch->node = n;
             watch->service = (service_id)i;
-            watch->site = (site_id)j;
-            watch->primary = SITE_NONE;
-            watch->canary_written_ms = -1;
-            observer_init(&watch->observer);
+            sight_init(&watch->sight, &n->shared[i], (site_id)j);
             sim_after(w->sim, sim_between(w->sim, 0, interval_us), &n->process, on_look_due, NULL, watch);
         }
     }

@@ -1,0 +1,124 @@
+#include "core/sight.h"
+
+#include "base/text.h"
+
+#define READ_ONLY "25006"
+#define TOO_MANY_CONNECTIONS "53300"
+
+bool postgres_view_refuses_writes(const struct postgres_view *view)
+{
+    return view->guard_closed || text_equal(view->sqlstate, READ_ONLY);
+}
+
+void sight_shared_init(struct sight_shared *shared, site_id primary)
+{
+    *shared = (struct sight_shared){ .primary = primary, .canary_written_ms = -1 };
+}
+
+void sight_init(struct sight *s, struct sight_shared *shared, site_id site)
+{
+    *s = (struct sight){ .shared = shared, .site = site };
+    observer_init(&s->observer);
+}
+
+void sight_primary_changed(struct sight *s)
+{
+    observer_forget(&s->observer, LOOK_CANARY);
+    observer_forget(&s->observer, LOOK_HTTP);
+    s->observer.canary_written_ms = -1;
+}
+
+uint64_t sight_lacks_bytes(const struct sight *s)
+{
+    return s->shared->primary_lsn > s->received_lsn ? s->shared->primary_lsn - s->received_lsn : 0;
+}
+
+static enum look_outcome outcome_of(const struct probe_result *result)
+{
+    if (result->outcome == PROBE_OK)
+        return LOOK_OK;
+    return result->outcome == PROBE_FAILED ? LOOK_FAILED : LOOK_NEUTRAL;
+}
+
+/* A canary that timed out may still have committed, so a newer row counts as written. A row that is dated in the future, or has not changed since the last
+ * read, is ignored: it may date from before the wall clock was set back. */
+static void take_late_canary(struct sight *s, int64_t seen_ms, int64_t wall_ms)
+{
+    int64_t *written_ms = &s->shared->canary_written_ms;
+
+    if (*written_ms >= 0 && seen_ms > *written_ms && seen_ms != s->observer.canary_seen_ms && seen_ms <= wall_ms)
+        *written_ms = seen_ms;
+}
+
+/* What a successful read tells beside "it answers". */
+static void take_view(struct sight *s, const struct service *svc, const struct postgres_view *view, int64_t wall_ms)
+{
+    bool standby = view->in_recovery;
+    struct server_read read = { .role = standby ? ROLE_STANDBY : ROLE_PRIMARY,
+                                .streaming = view->receiver_streaming,
+                                .canary_seen_ms = view->canary_own_written_ms > 0 ? view->canary_own_written_ms : -1 };
+
+    if (standby || s->site == s->shared->primary) /* the primary's row too, or a standby is measured against itself */
+        take_late_canary(s, read.canary_seen_ms, wall_ms);
+    read.primary_written_ms = s->shared->canary_written_ms;
+    if (!standby && s->site == svc->primary)
+        s->shared->primary_lsn = view->current_lsn;
+    s->received_lsn = standby ? view->received_lsn : 0;
+    if (!svc->partner.in_sync || svc->partner.site != s->site) /* what a partner lacks was acknowledged to nobody */
+        read.lacks_bytes = sight_lacks_bytes(s);
+    observer_read(&s->observer, &read, &svc->config);
+}
+
+/* The latest canary counts, not the one with the highest time: the wall clock may be set back, and the row follows it. */
+static void take_canary(struct sight_shared *shared, const struct look_begun *begun)
+{
+    if (begun->begun_us < shared->canary_begun_us)
+        return;
+    shared->canary_begun_us = begun->begun_us;
+    shared->canary_written_ms = begun->wall_ms;
+}
+
+/* A primary may come back from a restart and refuse coord's login, or show a wrong certificate. Such looks tell nothing, so the failure from before would
+ * stand, and a server that serves its clients would be replaced. The failure ends once the lease was renewed after it: that shows the right server is
+ * back. It stands if the server refuses writes, or is full: clients pile up at a server whose disk hangs. */
+static void end_old_failure(struct sight *s, enum look look, const struct probe_result *result,
+                            const struct lease *lease)
+{
+    const struct postgres_view *view = &result->view;
+    bool keeps_us_out = result->outcome == PROBE_NEUTRAL && view->reached && !postgres_view_refuses_writes(view) &&
+                        !text_equal(view->sqlstate, TOO_MANY_CONNECTIONS);
+    bool is_back = lease_live(lease) && lease->site == s->site && lease->renewed_index > s->failed_index[look];
+
+    if (result->outcome == PROBE_FAILED)
+        s->failed_index[look] = lease->renewed_index;
+    else if (keeps_us_out && is_back && s->observer.looks[look].is == LOOK_FAILED)
+        observer_forget(&s->observer, look);
+}
+
+bool sight_take(struct sight *s, const struct service *svc, const struct look_begun *begun,
+                const struct probe_result *result, int64_t wall_ms)
+{
+    const struct postgres_view *view = &result->view;
+    const struct timing *timing = &svc->config.timing;
+    enum look look = begun->look;
+    bool ok = result->outcome == PROBE_OK;
+
+    /* The port may be wrong, or somebody has replaced our server. The health of such a server says nothing about the service. */
+    if (look == LOOK_READ_FRESH)
+        s->another =
+            ok && svc->mark.system != 0 && view->system_identifier != 0 && view->system_identifier != svc->mark.system;
+    if (s->another)
+        return false;
+    if ((look == LOOK_CANARY || look == LOOK_HTTP) && s->site != s->shared->primary)
+        return false; /* no later look would correct this one */
+    observer_look(&s->observer, look, outcome_of(result), timing);
+    end_old_failure(s, look, result, &svc->lease);
+    /* The fresh read also serves as the TCP look: a separate connection would cost the server a process and tell nothing more. */
+    if (look == LOOK_READ_FRESH)
+        observer_look(&s->observer, LOOK_TCP, view->reached ? LOOK_OK : outcome_of(result), timing);
+    if (look == LOOK_READ_PERSISTENT && ok)
+        take_view(s, svc, view, wall_ms);
+    if (look == LOOK_CANARY && ok)
+        take_canary(s->shared, begun);
+    return true;
+}

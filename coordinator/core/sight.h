@@ -1,0 +1,81 @@
+/* What one node knows of one server from its probes: which results count, and what they say of the server's lag. Feeds the observer (core/opinion).
+ * probe/target makes the looks in coordd, and the simulator makes them in its world; both hand their results in here. */
+#ifndef COORD_CORE_SIGHT_H
+#define COORD_CORE_SIGHT_H
+
+#include "core/state.h"
+
+#define PROBE_DETAIL_MAX 120
+
+enum probe_outcome {
+    PROBE_OK,     /* the target gave a healthy answer */
+    PROBE_FAILED, /* no healthy answer, or none in time */
+    PROBE_NEUTRAL /* nothing was learned about the target: our own fault or a look that does not apply now */
+};
+
+/* What a look at PostgreSQL saw beside its outcome. */
+struct postgres_view {
+    /* Of a read that was PROBE_OK: */
+    bool in_recovery;
+    uint64_t current_lsn;  /* a primary's; else 0 */
+    uint64_t received_lsn; /* a standby's; 0: none */
+    bool receiver_streaming;
+    int64_t canary_own_written_ms; /* when this node wrote its row, by its own wall clock: gives the lag. 0: no row */
+    uint64_t system_identifier;
+
+    /* Of any look: */
+    bool reached;      /* the host took the connection, so the path is good, whatever came of the look */
+    bool guard_closed; /* lease_guard refused the canary */
+    bool no_canary;    /* the canary table is missing, or closed to our role */
+    char sqlstate[6];  /* of the server's error, or "" */
+};
+
+struct probe_result {
+    enum probe_outcome outcome;
+    int64_t rtt_us; /* until the answer, or until the look was given up */
+    /* The evidence in one line: "HTTP 200", "connection refused by 192.0.2.1:80". */
+    char detail[PROBE_DETAIL_MAX];
+    struct postgres_view view; /* zeros for HTTP */
+};
+
+/* What was known when a look began. */
+struct look_begun {
+    enum look look;
+    uint64_t looked_index; /* the entry that was applied last */
+    epoch_t epoch;
+    int64_t wall_ms, begun_us;
+};
+
+/* Shared by the sights of one service. */
+struct sight_shared {
+    site_id primary;
+    uint64_t primary_lsn;      /* last seen there; 0: not yet */
+    int64_t canary_written_ms; /* our wall clock at the last canary that the primary acknowledged; -1: none */
+    int64_t canary_begun_us;   /* when that canary was sent */
+};
+
+struct sight {
+    struct sight_shared *shared; /* borrowed */
+    site_id site;
+    struct observer observer;
+    bool another;                      /* the server holds another database than the service's */
+    uint64_t received_lsn;             /* a standby's, as last seen; 0: none */
+    uint64_t failed_index[LOOK_COUNT]; /* the lease's renewed_index when the look last failed */
+};
+
+/* Did a server without a lease refuse the canary, either through its guard or by saying that it is read-only? */
+bool postgres_view_refuses_writes(const struct postgres_view *view);
+
+/* At the start, and whenever the service has another primary. */
+void sight_shared_init(struct sight_shared *shared, site_id primary);
+void sight_init(struct sight *s, struct sight_shared *shared, site_id site);
+/* The service has another primary: forgets the looks that are made only at a primary. */
+void sight_primary_changed(struct sight *s);
+/* Takes the result of a look; `wall_ms` is this node's wall clock now. False: the result does not count, because another database has answered or
+ * because the look is made only at a primary and the site is none any more. */
+bool sight_take(struct sight *s, const struct service *svc, const struct look_begun *begun,
+                const struct probe_result *result, int64_t wall_ms);
+/* WAL that the standby has not received; 0 also if it was read later than the primary, and has more by now. */
+uint64_t sight_lacks_bytes(const struct sight *s);
+
+#endif
