@@ -112,7 +112,8 @@ static void judge(struct amnesia *a, node_id from, const struct amnesia_statemen
         return; /* another node leads by now, and will notice as well */
     seal(a, s->term, s->last_index, ours);
     if (s->last_index <= has || !equal(ours, s->seal, sizeof ours)) {
-        a->config.refused(a->config.ctx, from, "it says that this node forgot something, and cannot prove it");
+        a->config.refused(a->config.ctx, from,
+                          "the sender claims that this node lost acknowledged entries, and cannot prove it");
         return;
     }
     snprintf(reason, sizeof reason,

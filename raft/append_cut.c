@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-/* Entries of one message share batches; what is still referred to stays. */
+/* Frees the entries' memory. Entries of one message share batches, so the batch `kept`, which is still in use, is not freed. */
 static void batches_free(const struct raft_entry *entries, unsigned count, const void *kept)
 {
     const void *freed = NULL;

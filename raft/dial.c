@@ -104,7 +104,7 @@ static void on_bytes(void *ctx, const uint8_t *bytes, size_t length)
     if (d->phase != DIAL_READING)
         return;
     if (length > sizeof d->answer - d->answered) {
-        fail(d, STATUS_REFUSED, "answer", "what listens there is no node of ours");
+        fail(d, STATUS_REFUSED, "answer", "the listener there is not a coord node");
         return;
     }
     memcpy(d->answer + d->answered, bytes, length);
@@ -136,7 +136,7 @@ static void on_connected(uv_connect_t *connect, int uv_status)
         dial_step(d);
 }
 
-/* One address per attempt, another one the next time: the attempts are repeated anyway. */
+/* Each attempt picks one address at random. Attempts are repeated, so the other addresses get their turn. */
 static void choose_peer(struct dial *d, const struct resolve_result *result)
 {
     d->peer = result->addresses[uv_hrtime() % result->address_count];
@@ -170,7 +170,7 @@ static enum status resolve_peer(struct dial *d, struct error *err)
     }
     if (d->request.resolver == NULL)
         return error_set(err, STATUS_INVALID, "address %s is not numeric", d->request.hello.to_address);
-    /* The last address serves if no answer comes in time. Whoever has that address now lacks the node's certificate. */
+    /* If the resolver is too slow, the last known address is used. That is safe: a stranger at that address lacks the node's certificate. */
     bool known = resolver_recall(d->request.resolver, host, &last);
     if (known)
         choose_peer(d, &last);
@@ -211,7 +211,7 @@ static void read_verdict(struct dial *d)
     enum hello_verdict verdict;
     channel_pause(d->channel);
     if (hello_answer_decode(d->answer, &verdict) != STATUS_OK) {
-        error_set(&err, STATUS_REFUSED, "what listens at %s is no node of ours", d->request.hello.to_address);
+        error_set(&err, STATUS_REFUSED, "the listener at %s is not a coord node", d->request.hello.to_address);
         finish(d, &err);
     } else if (verdict != HELLO_ACCEPTED) {
         d->verdict = verdict;
@@ -260,7 +260,7 @@ static void dial_step(struct dial *d)
         return;
     case DIAL_CLOSING:
         if (d->handles_open > 0 || d->resolve != NULL)
-            return; /* the next one of them continues */
+            return; /* the last of their callbacks continues from here */
         d->done(d->ctx, d->channel, error_or_null(&d->err));
         free(d);
         return;

@@ -46,7 +46,7 @@ enum status entry_open(enum entry_kind kind, const void *bytes, size_t length, s
 {
     const char *what = kind == ENTRY_COMMAND ? "log entry" : "snapshot";
     if (length < ENTRY_HEADER_BYTES || length % 8 != 0)
-        return error_set(err, STATUS_CORRUPT, "%s of %zu bytes is no frame of ours", what, length);
+        return error_set(err, STATUS_CORRUPT, "%s of %zu bytes is too short or not a multiple of 8", what, length);
     struct reader r;
     reader_init(&r, bytes, ENTRY_HEADER_BYTES);
     uint32_t magic = reader_u32(&r);

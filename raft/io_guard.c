@@ -23,7 +23,7 @@ struct io_guard_append {
     raft_io_append_cb cb;
     struct io_guard_append *next;
     raft_index last; /* its last entry that has not been cut off since */
-    bool held;       /* inner is done with it or never had it; libraft has not been told, because the guard is dead */
+    bool held;       /* not pending in inner, but libraft has not been told, because the guard is dead */
 };
 
 struct io_guard_snapshot {
@@ -102,7 +102,7 @@ static void receipt_stored(struct io_guard *g, raft_index last)
         g->config.receipt.stored(g->config.owner, last);
 }
 
-/* libraft reads errmsg and the reserved capacity from what it was given. */
+/* Copies errmsg and the reserved capacity from inner to outer, where libraft reads them. */
 static void mirror(struct io_guard *g)
 {
     memcpy(g->outer.errmsg, g->config.inner->errmsg, sizeof g->outer.errmsg);
@@ -312,7 +312,7 @@ static int guard_send(struct raft_io *outer, struct raft_io_send *req, const str
     struct io_guard *g = guard_of(outer);
     if (g->dead)
         return RAFT_NOCONNECTION;       /* a vote or an acknowledgement that rests on a failed write must not leave */
-    struct raft_message corrected = *m; /* every inner io turns it into bytes before it returns */
+    struct raft_message corrected = *m; /* a local copy is enough: inner encodes it before send returns */
     if (m->type == RAFT_INSTALL_SNAPSHOT && m->install_snapshot.last_index == g->loaded_index)
         corrected.install_snapshot.last_term = g->loaded_term;
     if (m->type == RAFT_APPEND_ENTRIES_RESULT && g->outdated)

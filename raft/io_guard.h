@@ -83,7 +83,7 @@ struct io_guard_peer {
 };
 
 struct io_guard {
-    struct raft_io outer; /* what libraft is given; first, so that a raft_io of ours is its guard */
+    struct raft_io outer; /* given to libraft; the first member, so that its address is also the guard's */
     struct io_guard_config config;
     raft_io_tick_cb tick;
     raft_io_recv_cb recv;

@@ -1,4 +1,4 @@
-/* What the guard keeps of each peer, and whom it believes. Only raft/io_guard.c calls this. */
+/* What the guard remembers about each peer, and which messages it accepts. Only raft/io_guard.c calls this. */
 #ifndef COORD_RAFT_IO_GUARD_PEERS_H
 #define COORD_RAFT_IO_GUARD_PEERS_H
 

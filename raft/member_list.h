@@ -15,7 +15,7 @@
 /* The first `capacity` of them; returns how many. */
 size_t member_list_from(const struct raft_configuration *list, struct rnode_member *out, size_t capacity);
 /* CORRUPT: cut short, another format, an unknown role, too long an address, an id or an address twice, more than MEMBER_LIST_MAX; `count` is 0
- * then. libraft 0.22.1 frees a list that it refuses twice: it is given none that is not good here. */
+ * then. libraft 0.22.1 has a double free when it refuses a list, so libraft gets only lists that pass this check. */
 enum status member_list_decode(const uint8_t *bytes, size_t length, struct rnode_member out[MEMBER_LIST_MAX],
                                size_t *count);
 

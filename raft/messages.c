@@ -33,7 +33,7 @@ struct peer {
     bool wanted; /* it is to be dialed */
     struct dial *dial;
     enum status dialed; /* the result of the last dial: only changes are logged */
-    bool recovered;     /* it has refused a dial as one of an older generation, and accepted none since */
+    bool recovered; /* the peer has refused our dial because our generation is older, and has accepted no dial since */
     struct channel *out, *in;
     struct frame *first, *last; /* wait for `out` to drain */
     size_t waiting_bytes;
@@ -157,7 +157,8 @@ static void on_out_bytes(void *ctx, const uint8_t *bytes, size_t length)
     struct peer *p = ctx;
     (void)bytes, (void)length;
     out_drop(p);
-    p->messages->config.refused(p->messages->config.ctx, p->id, "it wrote into a connection that it may only read");
+    p->messages->config.refused(p->messages->config.ctx, p->id,
+                                "the peer wrote into a connection that it may only read");
 }
 
 static void on_out_ended(void *ctx, const struct error *err)

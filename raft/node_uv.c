@@ -175,9 +175,10 @@ static void on_forgot(void *ctx, node_id id, uint64_t acknowledged, uint64_t has
     bool told = amnesia_tell(&n->amnesia, messages_link(n->messages), id);
     log_event(LOG_LEVEL_ERROR, "member_forgot", "member=%" PRIu64 " acknowledged=%" PRIu64 " has=%" PRIu64 " fix=%s",
               id, acknowledged, has,
-              told ? "it is heard no more: coordd quarantine there, then remove it and add it again"
-                   : "it is heard no more, and does not know it: stop it, coordd quarantine there, then remove it and "
-                     "add it again");
+              told ? "the member lost entries and is now ignored: run coordd quarantine there, then remove the member "
+                     "and add it again"
+                   : "the member lost entries and is now ignored, but could not be told: stop its coordd, run coordd "
+                     "quarantine there, then remove the member and add it again");
 }
 
 static void on_withheld(void *ctx, node_id candidate)
@@ -197,7 +198,9 @@ static void on_refused(void *ctx, node_id from, const char *reason)
     snprintf(peer, sizeof peer, "node %" PRIu64, from);
     if (refusals_note(&n->refusals, clock_now_us(), peer, reason, &count))
         log_event(LOG_LEVEL_ERROR, "raft_message_refused", "node=%" PRIu64 " reason=%s count=%" PRIu64 " fix=%s", from,
-                  reason, count, "no coordd sends this: who has that node's key? coordctl members remove ends it");
+                  reason, count,
+                  "coordd never sends such a message, so that node's key may be stolen: lock the node out with "
+                  "coordctl members remove");
 }
 
 static void on_lie(void *ctx, node_id from, const char *reason)

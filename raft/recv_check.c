@@ -46,23 +46,23 @@ static const char *check_entry(const struct raft_entry *e, raft_index index)
         return NULL;
     if (entry_open(ENTRY_COMMAND, e->buf.base, e->buf.len, &view, &err) != STATUS_OK)
         return "it has an entry whose frame is broken";
-    return view.index == index && view.term == e->term ? NULL : "it has an entry that belongs to another place";
+    return view.index == index && view.term == e->term ? NULL : "an entry's frame names another index or term";
 }
 
 static const char *check_entries(const struct raft *raft, raft_index settled, const struct raft_append_entries *args)
 {
     raft_term before = args->prev_log_term;
     if ((args->prev_log_index == 0) != (before == 0) || before > args->term)
-        return "it goes on behind an entry that cannot be";
+        return "the previous entry has an impossible index or term";
     if (args->n_entries > 0 && args->prev_log_index == 0 && raft->trail.offset != 0)
-        return "it begins with entries that this log has put into a snapshot";
+        return "the message begins with entries that this log has put into a snapshot";
     if (contradicts(raft, settled, args->prev_log_index, before))
         return CONTRADICTS;
     for (unsigned i = 0; i < args->n_entries; i++) {
         const struct raft_entry *e = &args->entries[i];
         raft_index index = args->prev_log_index + 1 + i;
         if (e->term == 0 || e->term < before || e->term > args->term)
-            return "the terms of its entries cannot be";
+            return "an entry has an impossible term";
         if (contradicts(raft, settled, index, e->term))
             return CONTRADICTS;
         const char *wrong = check_entry(e, index);
@@ -77,7 +77,7 @@ static const char *check_snapshot(const struct raft *raft, raft_index settled, c
 {
     if (args->last_index == 0 || args->last_term == 0 || args->last_term > args->term ||
         args->conf_index > args->last_index)
-        return "its snapshot ends at an entry that cannot be";
+        return "the snapshot has an impossible index or term";
     if (args->last_index > raft->commit_index && args->last_index - raft->commit_index > RECV_INDEX_STEP_MAX)
         return "its snapshot ends far above our log";
     return contradicts(raft, settled, args->last_index, args->last_term) ? CONTRADICTS : NULL;
@@ -109,7 +109,7 @@ const char *recv_check(const struct raft *raft, const struct recv_facts *facts, 
     if (term == ours && facts->acknowledged > settled)
         settled = facts->acknowledged;
     if (term == 0)
-        return "it is of no term";
+        return "the message has term 0";
     if (ours > 0 && term > ours && term - ours > RECV_TERM_STEP_MAX) /* a node that has just joined learns any */
         return "its term is far above ours";
     if (leads && term < ours)

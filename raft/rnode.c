@@ -69,7 +69,7 @@ static bool barrier_submit(struct rnode *node, raft_barrier_cb released, uint64_
 
 static void on_barrier_released(struct raft_barrier *request, int status)
 {
-    (void)status; /* at_rest has seen it applied, or this node does not lead that term any more */
+    (void)status; /* either at_rest has seen the barrier applied, or this node no longer leads that term */
     free(request);
 }
 
@@ -109,7 +109,7 @@ static void publish(struct rnode *node)
     node->config.on_leadership(node->config.ctx, &now);
 }
 
-/* The only place that looks at what libraft has become, after each of its turns. */
+/* Runs after each turn of libraft. No other place checks how libraft's state has changed. */
 static void at_rest(void *ctx)
 {
     struct rnode *node = ctx;
@@ -215,10 +215,10 @@ enum status rnode_start(struct rnode *node, struct error *err)
 {
     int rv = raft_start(&node->raft);
     if (rv != 0)
-        return error_set(err, STATUS_FAILED, "the Raft log cannot be started from: %s: %s", raft_strerror(rv),
+        return error_set(err, STATUS_FAILED, "cannot start from the Raft log: %s: %s", raft_strerror(rv),
                          raft_errmsg(&node->raft));
     if (node->guard.dead)
-        return error_set(err, STATUS_FAILED, "the Raft log cannot be started from");
+        return error_set(err, STATUS_FAILED, "cannot start from the Raft log");
     node->started = true;
     at_rest(node); /* a cluster of one elects itself in raft_start */
     return STATUS_OK;

@@ -19,7 +19,7 @@ struct proposal {
     uint64_t term;
     rnode_propose_cb done;
     void *ctx;
-    struct proposal *next; /* in the queue of those that are decided and whose `done` is due */
+    struct proposal *next; /* in the queue of decided proposals whose `done` is still to be called */
     size_t outcome_bytes;
     uint8_t outcome[OUTCOME_MAX_BYTES];
 };
@@ -43,7 +43,7 @@ struct rnode {
     unsigned transfer_next;
     bool transferring;
     struct raft_change changes[RNODE_CHANGES_KEPT];
-    unsigned change_number; /* of the last one that was begun */
+    unsigned change_number; /* of the most recently started change */
     bool changing;
     uint64_t change_index; /* of the last entry with a member list that is not known to be committed; 0: none */
     bool change_undone;    /* a later leader has removed it from the log */

@@ -64,8 +64,8 @@ void rnode_members_at_rest(struct rnode *node)
         node->change_undone = true;
     node->change_index = index;
     if (node->change_undone && node->guard.oldest == NULL)
-        io_guard_fail(&node->guard, "a change of the members that stood in this log was undone by a new leader: this "
-                                    "node takes the list from its log again");
+        io_guard_fail(&node->guard, "a new leader has undone a change of the members in this log: this node must "
+                                    "restart to reload the member list");
 }
 
 bool rnode_lag(struct rnode *node, node_id id, uint64_t *entries)
@@ -81,7 +81,7 @@ bool rnode_lag(struct rnode *node, node_id id, uint64_t *entries)
 static size_t seats_of(const struct rnode *node, struct raft_seat *out, size_t capacity)
 {
     int64_t since_us = node->config.now_us(node->config.ctx) - 2 * (int64_t)node->config.timing.election_ms * 1000;
-    struct rnode_member members[2 * NODES_MAX]; /* one that is to leave may still sit beside its successor */
+    struct rnode_member members[2 * NODES_MAX]; /* a leaving member may still be listed beside its successor */
     size_t count = rnode_members(node, members, sizeof members / sizeof members[0]);
     ASSERT(count <= capacity);
     for (size_t i = 0; i < count; i++)

@@ -167,7 +167,7 @@ static enum status aside_check(const char *data_dir, const char *name, const str
                          aside);
     if (storage_identity_read(path, &was, &unread) != STATUS_OK)
         log_event(LOG_LEVEL_WARNING, "quarantine_unreadable", "directory=%s joins_as=%" PRIu64 " error=%s", aside,
-                  identity->id, unread.text); /* the id that `coordctl members add` gives is never one of before */
+                  identity->id, unread.text); /* safe to go on: `coordctl members add` never reuses an id */
     else if (was.id == identity->id)
         return error_set(err, STATUS_REFUSED,
                          "%s: the log of node %" PRIu64 " was lost or put aside: it comes back under a new id, the one "

@@ -110,8 +110,8 @@ static enum status metadata_check(struct check *c, struct receipt_content *found
     uint64_t apart =
         one_newer ? one.metadata_version - two.metadata_version : two.metadata_version - one.metadata_version;
     if (one.metadata_version > 0 && two.metadata_version > 0 && apart != 1)
-        return error_set(c->err, STATUS_CORRUPT, "%s/metadata1 and metadata2 (term and vote) do not follow each other",
-                         c->dir);
+        return error_set(c->err, STATUS_CORRUPT,
+                         "%s/metadata1 and metadata2 (term and vote) do not have consecutive versions", c->dir);
     if (told == NULL)
         return found->metadata_version > 0 ? STATUS_OK
                                            : error_set(c->err, STATUS_CORRUPT, "%s has lost its term and vote", c->dir);
@@ -191,7 +191,7 @@ static uint64_t snapshot_index(const struct check *c)
     return c->snapshot.name[0] != '\0' ? c->snapshot.last : 0;
 }
 
-/* May segment i join the log? *drop: nothing connects it, and nothing in it was acknowledged. */
+/* May segment i join the log? *drop: the segment is left over from a truncation, or follows a gap and holds no acknowledged entry. */
 static enum status segment_connect(struct check *c, size_t i, bool *drop)
 {
     const struct file *f = &c->files[i];
@@ -205,7 +205,7 @@ static enum status segment_connect(struct check *c, size_t i, bool *drop)
     if (f->first <= c->last)
         return error_set(c->err, STATUS_CORRUPT, "%s/%s holds entries that another file holds, too", c->dir, f->name);
     if (f->first <= needed_from)
-        return STATUS_OK; /* what is missing before it is in the snapshot */
+        return STATUS_OK; /* the snapshot covers the entries that are missing before this segment */
     *drop = c->told != NULL && missing > c->told->last_index;
     if (*drop)
         return STATUS_OK;
@@ -257,7 +257,7 @@ static enum status open_check(struct check *c, size_t i, bool *ended)
         log_event(LOG_LEVEL_WARNING, "log_end_torn",
                   "file=%s/%s byte=%zu entry=%" PRIu64 " reason=a write that was never acknowledged did not finish",
                   c->dir, f->name, scan.good_bytes, c->last + 1);
-        if (scan.entries == 0) /* libraft does not go on when the first block is the one that is missing */
+        if (scan.entries == 0) /* libraft refuses to load a segment whose first block is missing */
             return file_drop(c, f, "its first write did not finish");
     }
     if (torn || scan.end == SEGMENT_ZEROS || scan.end == SEGMENT_WHOLE)
@@ -281,7 +281,7 @@ static enum status segments_check(struct check *c)
         status = open_check(c, i, &ended);
     if (status != STATUS_OK || c->last >= snapshot_index(c))
         return status;
-    /* A snapshot from the leader was stored, and what it replaces was not removed before a crash: libraft does not start from that. */
+    /* The node crashed after storing a leader's snapshot and before removing the segments that the snapshot replaces. libraft cannot start with both. */
     for (i = 0; status == STATUS_OK && i < c->count; i++)
         status = file_drop(c, &c->files[i], "the snapshot replaces it");
     c->last = snapshot_index(c);

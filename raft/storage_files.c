@@ -56,7 +56,7 @@ enum status storage_identity_decode(const uint8_t *in, size_t length, struct sto
     reader_bytes(&r, out->address, sizeof out->address);
     uint32_t crc = reader_u32(&r);
     if (magic == IDENTITY_MAGIC && *version > STORAGE_FORMAT)
-        return STATUS_REFUSED; /* its checksum is where that version puts it */
+        return STATUS_REFUSED; /* a newer format may keep its checksum elsewhere */
     if (!reader_done(&r) || magic != IDENTITY_MAGIC || *version == 0 || out->id == 0 ||
         crc != crc32c(0, in, STORAGE_IDENTITY_BYTES - 4) || memchr(out->address, 0, sizeof out->address) == NULL)
         return STATUS_CORRUPT;
@@ -149,15 +149,15 @@ enum status storage_generation_write(const char *node_dir, const struct storage_
     return disk_file_write(path, text, length, err);
 }
 
-/* Whoever is not the user that coordd runs as is told who that is. */
+/* The error for EACCES. Names the owner of data_dir, because the command must run as that user. */
 static enum status denied(const char *data_dir, const char *path, struct error *err)
 {
     struct stat st;
     if (stat(data_dir, &st) != 0)
         return error_set(err, STATUS_FAILED, "%s: %s", path, strerror(EACCES));
     const struct passwd *owner = getpwuid(st.st_uid);
-    return error_set(err, STATUS_FAILED, "%s: %s: %s belongs to the user %s (uid %u): be that user", path,
-                     strerror(EACCES), data_dir, owner != NULL ? owner->pw_name : "?", (unsigned)st.st_uid);
+    return error_set(err, STATUS_FAILED, "%s: %s: %s belongs to the user %s (uid %u): run the command as that user",
+                     path, strerror(EACCES), data_dir, owner != NULL ? owner->pw_name : "?", (unsigned)st.st_uid);
 }
 
 enum status storage_lock(const char *data_dir, int *fd, struct error *err)
@@ -203,7 +203,7 @@ enum status storage_io_init(struct raft_io *io, struct raft_uv_transport *transp
     int rv = raft_uv_init(io, loop, raft_dir, transport);
     if (rv != 0)
         return error_set(err, STATUS_FAILED, "%s: %s: %s", raft_dir, raft_strerror(rv), io->errmsg);
-    raft_uv_set_auto_recovery(io, false); /* it renames a damaged segment and forgets what was acknowledged */
+    raft_uv_set_auto_recovery(io, false); /* else libraft renames a damaged segment and loses its entries */
     return STATUS_OK;
 }
 

@@ -132,7 +132,7 @@ static enum status log_cut(const struct storage_uv *storage, uint64_t index, str
         return err->status;
     cut_watch_init(&watch, &c.io, on_cut_failed, &failure);
     enum status status = receipt_lower_to(storage, index - 1, err);
-    int rv = c.io.load(&c.io, &term, &vote, &snapshot, &start, &entries, &count); /* it cuts only what it has loaded */
+    int rv = c.io.load(&c.io, &term, &vote, &snapshot, &start, &entries, &count); /* truncate needs a loaded log */
     if (rv == 0)
         loaded_free(snapshot, entries, count);
     if (rv == 0 && status == STATUS_OK)
@@ -157,7 +157,7 @@ static void on_put(struct raft_io_snapshot_put *put, int status)
     *(int *)put->data = status;
 }
 
-/* As if a leader had sent a snapshot that ends behind this log: libraft removes what it replaces when it is on the disk. */
+/* Stores the snapshot as if a leader had sent it. The snapshot ends after this log, so libraft removes the log once the snapshot is on disk. */
 static int state_put(struct closed_io *c, struct raft_snapshot *snapshot)
 {
     int status = RAFT_IOERR;
@@ -168,7 +168,7 @@ static int state_put(struct closed_io *c, struct raft_snapshot *snapshot)
     struct raft_snapshot *old = NULL;
     struct raft_entry *entries = NULL;
     size_t count = 0;
-    int rv = c->io.load(&c->io, &term, &vote, &old, &start, &entries, &count); /* it replaces only what it has loaded */
+    int rv = c->io.load(&c->io, &term, &vote, &old, &start, &entries, &count); /* snapshot_put needs a loaded log */
     if (rv != 0)
         return rv;
     loaded_free(old, entries, count);

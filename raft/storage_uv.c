@@ -27,7 +27,7 @@ static enum status space_check(const struct storage_uv *storage, struct error *e
     return STATUS_OK;
 }
 
-/* ---- what it has told others ---- */
+/* ---- the receipt: what this node has acknowledged ---- */
 
 static enum status condemned_check(const struct storage_uv *storage, struct error *err)
 {

@@ -12,7 +12,7 @@
 #define ENTRY_HEAD_BYTES 13 /* term, type and length */
 #define ENTRIES_MAX 1024    /* of one message; all of them are appended in one turn of the loop */
 #define MEMBER_LIST_MAX_BYTES 4096
-#define VOTE_RESULT_VERSION 2 /* below it libraft takes a pre-vote for a vote; it reads no other message's version */
+#define VOTE_RESULT_VERSION 2 /* below 2, libraft takes a pre-vote for a vote; no other message's version is read */
 
 /* The fields of fixed size, in the order in which they are sent. Each list ends with NULL. */
 struct head {
@@ -227,7 +227,7 @@ enum status wire_decode(uint8_t type, const uint8_t *bytes, size_t length, size_
     if (status != STATUS_OK || reader_done(&r))
         return status;
     wire_free(out);
-    return error_set(err, STATUS_CORRUPT, "its %zu bytes are no message of type %u", length, type);
+    return error_set(err, STATUS_CORRUPT, "its %zu bytes are not a valid message of type %u", length, type);
 }
 
 void wire_free(struct raft_message *m)

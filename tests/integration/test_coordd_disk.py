@@ -135,7 +135,7 @@ cluster:
         command = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups", program, "quarantine", "-c", self.file]
         done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
         self.assertEqual(done.returncode, 1, done.stderr)
-        self.assertIn(f"Permission denied: {self.data} belongs to the user root (uid 0): be that user", done.stderr)
+        self.assertIn(f"Permission denied: {self.data} belongs to the user root (uid 0): run the command as that user", done.stderr)
         self.assertNotIn("nothing to put aside", done.stderr)
         self.assertTrue((self.data / "node").exists())
 

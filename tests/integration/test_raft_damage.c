@@ -198,7 +198,7 @@ static const struct row {
     { "metadata one version and 2^31 terms ahead", LOG, CALL(metadata_jumped), STATUS_CORRUPT,
       "is damaged: it says term|" LOST },
     { "metadata three versions ahead", LOG, CALL(metadata_three_ahead), STATUS_CORRUPT,
-      "do not follow each other|" LOST },
+      "do not have consecutive versions|" LOST },
     { "open file flipped", LOG, FLIP(FIRST_OPEN, 60), STATUS_CORRUPT, "open-|which this node has acknowledged|" LOST },
     { "last entry flipped", LOG, FLIP(FIRST_OPEN, -20), STATUS_CORRUPT,
       "open-|which this node has acknowledged|" LOST },

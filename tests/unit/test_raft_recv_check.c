@@ -61,7 +61,7 @@ TEST_ON(a_vote_is_asked_for_oneself_and_in_a_possible_term, struct rig *r)
     m.request_vote.term = UINT64_MAX; /* the next term would be 0 */
     expect_refused(r, &m, "far above ours");
     m.request_vote.term = 0;
-    expect_refused(r, &m, "no term");
+    expect_refused(r, &m, "has term 0");
     m.request_vote.term = 5;
     r->recv(&r->inner, &m);
     assert_int_equal(r->messages, 1);
@@ -117,11 +117,16 @@ TEST_ON(entries_that_cannot_be_never_get_to_the_log, struct rig *r)
         raft_term previous_term, term;
         const char *why;
     } wrong[] = {
-        { 30, 0, 5, "behind an entry that cannot be" }, { 0, 4, 5, "behind an entry that cannot be" },
-        { 30, 6, 6, "behind an entry that cannot be" }, { 0, 0, 5, "put into a snapshot" },
-        { 15, 1, 5, "contradicts what is committed" },  { 21, 3, 5, "contradicts what is committed" },
-        { 20, 2, 3, "contradicts what is committed" },  { 30, 4, 3, "the terms of its entries" },
-        { 30, 4, 6, "the terms of its entries" },       { 30, 4, 0, "the terms of its entries" },
+        { 30, 0, 5, "previous entry has an impossible" },
+        { 0, 4, 5, "previous entry has an impossible" },
+        { 30, 6, 6, "previous entry has an impossible" },
+        { 0, 0, 5, "put into a snapshot" },
+        { 15, 1, 5, "contradicts what is committed" },
+        { 21, 3, 5, "contradicts what is committed" },
+        { 20, 2, 3, "contradicts what is committed" },
+        { 30, 4, 3, "an impossible term" },
+        { 30, 4, 6, "an impossible term" },
+        { 30, 4, 0, "an impossible term" },
     };
     struct raft_message m;
     log_make(r);
@@ -134,7 +139,7 @@ TEST_ON(entries_that_cannot_be_never_get_to_the_log, struct rig *r)
     expect_refused(r, &m, "frame is broken");
     m = entry_message(30, 4, 5);
     entry_seal(ENTRY_COMMAND, 32, 5, m.append_entries.entries[0].buf.base, 8);
-    expect_refused(r, &m, "another place");
+    expect_refused(r, &m, "another index or term");
     m = entry_message(30, 4, 5);
     m.append_entries.entries[0].type = RAFT_CHANGE;
     expect_refused(r, &m, "member list");
@@ -172,8 +177,8 @@ TEST_ON(a_snapshot_takes_nothing_back_that_is_committed, struct rig *r)
         raft_index last, list;
         raft_term term;
         const char *why;
-    } wrong[] = { { 0, 0, 5, "cannot be" },   { 40, 1, 0, "cannot be" },         { 40, 1, 6, "cannot be" },
-                  { 40, 41, 5, "cannot be" }, { UINT64_MAX, 1, 5, "far above" }, { 21, 1, 3, "contradicts" } };
+    } wrong[] = { { 0, 0, 5, "impossible" },   { 40, 1, 0, "impossible" },        { 40, 1, 6, "impossible" },
+                  { 40, 41, 5, "impossible" }, { UINT64_MAX, 1, 5, "far above" }, { 21, 1, 3, "contradicts" } };
     struct raft_message m = { .type = RAFT_INSTALL_SNAPSHOT, .server_id = 2 };
     log_make(r);
     for (size_t i = 0; i <= sizeof wrong / sizeof wrong[0]; i++) {

@@ -139,7 +139,7 @@ TEST(unknown_types_and_wrong_heads_are_refused)
     expect(9, "unknown type 9");
     begin(33);
     writer_u8(&out, 2); /* neither true nor false */
-    expect(RAFT_REQUEST_VOTE, "34 bytes are no message of type 3");
+    expect(RAFT_REQUEST_VOTE, "34 bytes are not a valid message of type 3");
 }
 
 TEST(entries_beyond_their_limits_are_refused)
@@ -154,7 +154,7 @@ TEST(entries_beyond_their_limits_are_refused)
         { 1025, 1025, 8, RAFT_COMMAND, "announces 1025 entries" },
         { UINT32_MAX, 1, 8, RAFT_COMMAND, "announces 4294967295 entries" },
         { 4, 3, 8, RAFT_COMMAND, "ends within an entry" },
-        { 2, 3, 8, RAFT_COMMAND, "no message of type 1" },
+        { 2, 3, 8, RAFT_COMMAND, "not a valid message of type 1" },
         { 1, 1, 0, RAFT_COMMAND, "entry of 0 bytes" },
         { 1, 1, 12, RAFT_COMMAND, "entry of 12 bytes" },
         { 1, 1, ENTRY_MAX_BYTES + 8, RAFT_COMMAND, "entry of 65544 bytes" },
