@@ -121,7 +121,7 @@ static void on_tcp_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 
     (void)buf;
     if (n < 0) {
-        fail(x, STATUS_TIMED_OUT, (int)n); /* it was sent: what became of it is unknown */
+        fail(x, STATUS_TIMED_OUT, (int)n); /* the request was sent, and its outcome is unknown */
         return;
     }
     x->answer_bytes += (size_t)n;

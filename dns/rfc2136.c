@@ -16,7 +16,7 @@
 #include "io/clock.h"
 
 #define ATTEMPT_MS_DEFAULT 1000
-#define ROUNDS_MAX 8   /* at one server: lost races and updates that do not show */
+#define ROUNDS_MAX 8   /* per server: retries after a lost race, or after an update that the server does not show */
 #define SILENCES_MAX 2 /* at one server */
 #define ROUND_PAUSE_MS 50
 

@@ -135,9 +135,8 @@ static void turn_set(struct list_reading *r, const struct xml_element *e)
                         "%.80s has a record of type %s that is neither weighted nor for failover", r->look->name,
                         set->type);
     } else if (!set->weighted && !set->alias && !set->checked) { /* Route 53 would refuse it as PRIMARY */
-        (void)error_set(&r->err, STATUS_REFUSED,
-                        "%.80s: the record of %.40s needs a health check, as it is for failover", r->look->name,
-                        set->identifier);
+        (void)error_set(&r->err, STATUS_REFUSED, "%.80s: the failover record of %.40s needs a health check",
+                        r->look->name, set->identifier);
     } else if (own != set->answered) {
         delete_set(r, e);
         add(r->batch, r->batch->creates, "<Change><Action>CREATE</Action>%.*s%s%.*s</Change>",
@@ -159,7 +158,7 @@ static void set_ends(struct list_reading *r, const struct xml_element *e)
     if (look->kind == ROUTE53_SETS) {
         turn_set(r, e);
     } else if (r->set.identifier[0] != '\0') {
-        (void)error_set(&r->err, STATUS_REFUSED, "%.80s has a record with SetIdentifier, which route53_sets is for",
+        (void)error_set(&r->err, STATUS_REFUSED, "%.80s has a record with SetIdentifier: use action route53_sets",
                         look->name);
     } else {
         memcpy(look->value, r->set.value, sizeof look->value);
@@ -232,7 +231,7 @@ enum status route53_read_list(const char *xml, size_t length_bytes, struct route
     if (!r.whole)
         return error_set(err, STATUS_INVALID, "the answer is no list of records");
     if (batch->full)
-        return error_set(err, STATUS_FULL, "more records stand at %.100s than fit one change", look->name);
+        return error_set(err, STATUS_FULL, "%.100s has too many records for one change", look->name);
     if (look->more && look->next_type[0] == '\0')
         return error_set(err, STATUS_INVALID, "the list does not say where its next page begins");
     if (look->more)

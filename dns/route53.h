@@ -24,8 +24,8 @@ struct route53_batch {
 
 enum route53_kind {
     ROUTE53_ADDRESS, /* A, AAAA and CNAME: all are replaced by one new record */
-    ROUTE53_SETS,    /* the same types, one record for each site (SetIdentifier); that of `site` is to be answered */
-    ROUTE53_MARK,    /* TXT: the sentinel */
+    ROUTE53_SETS, /* the same types, one record for each site (SetIdentifier); Route 53 must answer with the record of `site` */
+    ROUTE53_MARK, /* TXT: the sentinel */
 };
 
 /* One name that is looked at. */

@@ -81,7 +81,7 @@ static bool is_postgres(const char *exe)
     return strstr(name, "postgres") != NULL; /* also "postgres (deleted)", after an upgrade */
 }
 
-/* What every account may know of a process. All zero: it is gone, or even this could not be read. */
+/* What any account can read about a process. All zero: the process is gone, or could not be read. */
 struct process_sign {
     char name[16];
     char state; /* a letter of proc(5) */
@@ -354,7 +354,7 @@ static enum status inspect(const struct directory *d, struct processes *found, s
     } else if (found->count > 0 || state->attached_count > 0) {
         state->life = DATA_DIR_ORPHANED;
     } else if (lock.postmaster != 0 && !memory_seen && pid_namespace_of("self") != FIRST_PID_NAMESPACE) {
-        return not_here(d, err); /* not stopped in order, and nothing shows that we would see it */
+        return not_here(d, err); /* no clean shutdown, and the server may run in a namespace that we cannot see */
     } else {
         state->life = DATA_DIR_EMPTY;
     }
@@ -414,7 +414,7 @@ static enum status signal_all(const struct directory *d, const struct data_dir_o
 
     if (order->action == DATA_DIR_KILL && state.postmaster != 0 && state.postmaster != order->pid)
         return status; /* it has started since the caller looked */
-    /* The postmaster first: it would replace the processes that die. */
+    /* Kill the postmaster first: it would restart the processes that die. */
     if (status == STATUS_OK && state.postmaster != 0)
         status = process_signal(d, state.postmaster, signal_number, NO_WAIT, err);
     for (uint32_t i = 0; status == STATUS_OK && order->action != DATA_DIR_STOP && i < found.count; i++)

@@ -8,7 +8,7 @@
 
 #define STACK_BYTES (512 * 1024)
 
-/* Owned by two, the loop and the thread; the last one frees it. */
+/* Shared by the loop and the thread; the last owner frees the job. */
 struct data_dir_job {
     atomic_int owners;
     struct data_dir_order order;
@@ -78,7 +78,7 @@ struct data_dir_job *data_dir_job_begin(uv_loop_t *loop, const struct data_dir_o
     uv_thread_t thread;
     int failed;
 
-    /* A node without memory for one job is of no use: its peers go on without it. */
+    /* Out of memory ends this node; the other nodes carry on. */
     ASSERT(job != NULL);
     job->path = strdup(path);
     ASSERT(job->path != NULL);

@@ -169,6 +169,6 @@ enum status guard_answer_parse(enum guard_request_kind kind, const char *line, s
     if (kind == GUARD_REQUEST_STATUS)
         read_status(&c, &answer->status);
     if (c.bad || *c.at != '\0')
-        return error_set(err, STATUS_CORRUPT, "lease_guard: an answer that is not of its protocol");
+        return error_set(err, STATUS_CORRUPT, "lease_guard: the answer breaks the protocol");
     return STATUS_OK;
 }

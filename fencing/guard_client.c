@@ -188,7 +188,7 @@ static void on_line(struct guard_client *g, const char *line)
     r->answer.peer_pid = g->link->peer_pid;
     if (guard_answer_parse(r->kind, line, &r->answer, &r->err) == STATUS_CORRUPT) {
         unqueue(r);
-        link_broken(g, STATUS_UNKNOWN, "an answer that is not of the protocol");
+        link_broken(g, STATUS_UNKNOWN, "an answer that breaks the protocol");
     }
     finish(r);
 }
@@ -302,7 +302,7 @@ __attribute__((format(printf, 6, 7))) static void begin(struct guard_client *g, 
     struct guard_request **place = &g->queue;
     va_list args;
 
-    ASSERT(r != NULL); /* a node without memory for one request is of no use: its peers go on without it */
+    ASSERT(r != NULL); /* out of memory ends this node; the other nodes carry on */
     ASSERT(!g->destroying);
     ASSERT(uv_timer_init(g->loop, &r->timer) == 0);
     g->handles_open++;

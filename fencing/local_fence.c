@@ -317,7 +317,7 @@ static void step_decide(struct local_fence *f)
                         f->request.data_dir, f->state.process_count, (int)f->state.some_process,
                         f->state.attached_count);
         if (f->request.check_only || f->state.process_count == 0)
-            pause_begin(f); /* attached by something that stands elsewhere: only time or an operator ends it */
+            pause_begin(f); /* a check kills nothing; nor do we kill processes outside the directory */
         else
             job_begin(f, KILLED, DATA_DIR_KILL, 0);
         return;
@@ -394,7 +394,7 @@ static void fence_step(struct local_fence *f)
         if (f->guard_proven && !f->request.check_only)
             prove_all(f, f->answer.status.instance);
         else
-            guard_failed(f); /* another server answers at that socket, or it has just ended; or a check looks further */
+            guard_failed(f); /* the socket is another server's, or the server has just ended, or this is a check */
         return;
     case DECIDE:
         step_decide(f);
@@ -421,7 +421,7 @@ struct local_fence *local_fence_begin(uv_loop_t *loop, const struct local_fence_
 {
     struct local_fence *f = malloc(sizeof *f);
 
-    ASSERT(f != NULL); /* a node without memory for one operation is of no use: its peers go on without it */
+    ASSERT(f != NULL); /* out of memory ends this node; the other nodes carry on */
     *f = (struct local_fence){
         .loop = loop, .request = *request, .open_count = 2, .t0_us = clock_now_us(), .done = done, .ctx = ctx
     };

@@ -97,7 +97,7 @@ struct preload *preload_begin(uv_loop_t *loop, const struct child_config *child,
     const char *argv[] = { "cat", options, NULL };
     struct child_request request = { .argv = argv, .t0_us = clock_now_us(), .deadline_ms = timeout_ms };
 
-    ASSERT(p != NULL); /* a node without memory for one operation is of no use: its peers go on without it */
+    ASSERT(p != NULL); /* out of memory ends this node; the other nodes carry on */
     p->loop = loop;
     p->config = *child;
     p->t0_us = request.t0_us;

@@ -10,7 +10,7 @@
  * a short interval is set first, and the old value is put back on the new primary. */
 #define RETRY_INTERVAL_MS "100"
 
-/* In their order. Each begins when the answer to the one before it is in. */
+/* The steps, in order. Each step begins when the previous step has its answer. */
 enum promote_phase { LOOK, NAMES, INTERVAL, RELOAD, PROMOTE, ASK, ASKED, RESTORE, RESTORED, POSITION, LAST };
 
 struct promote {

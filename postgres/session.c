@@ -77,7 +77,7 @@ void *session_begin(struct session_request request, size_t size_bytes, void (*st
 {
     struct session *s = calloc(1, size_bytes);
 
-    ASSERT(s != NULL); /* a node without memory for one operation is of no use: its peers go on without it */
+    ASSERT(s != NULL); /* out of memory ends this node; the other nodes carry on */
     s->pg = pg_create(request.loop);
     ASSERT(s->pg != NULL);
     ASSERT(uv_timer_init(request.loop, &s->timer) == 0);

@@ -15,9 +15,9 @@
 /* How often the server is polled for a change: short compared with a failover, cheap compared with a query. */
 #define SESSION_POLL_MS 5
 
-/* What an operation found. Its header says which members it fills. */
+/* The result of an operation. Each operation's header says which members the operation fills. */
 struct session_result {
-    struct position position; /* a primary's current one, or the greatest that a standby holds; without a gap */
+    struct position position; /* a primary's current position, or the end of a standby's WAL up to the first gap */
     bool in_recovery;         /* a standby, or a server in crash or point-in-time recovery */
     bool receiver_running;    /* a WAL receiver process exists */
     bool receiver_streaming;

@@ -17,7 +17,7 @@
 /* Bounds how long a promotion may sleep after the receiver has ended; the default is 5 s. */
 #define SEVERED_RETRY_INTERVAL "100ms"
 
-/* In their order. Each begins when the answer to the one before it is in. */
+/* The steps, in order. Each step begins when the previous step has its answer. */
 enum sever_phase { LOOK, SAVE, SET_CONNINFO, SET_INTERVAL, RELOAD, GONE, GONE_WAIT, POSITION, LAST };
 enum unsever_phase {
     BACK_LOAD,
@@ -168,7 +168,7 @@ static void unsever_step(struct session *s)
         if (session_cell(s, CONNINFO)[0] == '\0' || text_equal(session_cell(s, CONNINFO), v->saved.primary_conninfo))
             session_alter(s, "primary_conninfo", v->saved.primary_conninfo);
         else
-            session_next(s); /* somebody has set it since, and that value is newer */
+            session_next(s); /* somebody has set primary_conninfo since the sever: keep the newer value */
         return;
     case BACK_INTERVAL:
         session_alter(s, "wal_retrieve_retry_interval", v->saved.retry_interval);

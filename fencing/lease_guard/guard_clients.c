@@ -152,7 +152,7 @@ void guard_clients_end(void)
     for (int i = 0; i < MaxBackends; i++) {
         int pid = (int)pg_atomic_read_u32(&client_pids[i]);
 
-        /* Not the session that has asked for the close: it waits for the answer. */
+        /* Spares the session that asked for the close: that session is waiting for the answer. */
         if (pid != 0 && pid != MyProcPid && pid == ProcGlobal->allProcs[i].pid)
             (void)kill(pid, SIGTERM); /* as pg_terminate_backend() */
     }

@@ -18,7 +18,7 @@ int64 guard_clock_early_us(void)
     int64 boottime = read_us(CLOCK_BOOTTIME);
     int64 monotonic = read_us(CLOCK_MONOTONIC); /* read later, so that the difference is too small, never too large */
 
-    /* Each reading is cut to whole microseconds: take one off, so that the cut of the difference cannot add one. */
+    /* Each reading is truncated to whole microseconds, which can make the difference 1 us too large: subtract 1. */
     return read_us(CLOCK_MONOTONIC_RAW) + (boottime - monotonic) - 1;
 }
 

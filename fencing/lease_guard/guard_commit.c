@@ -82,8 +82,8 @@ static void report_why_closed(const struct guard_status *s, char *detail, size_t
 static const char *way_out(const struct guard_status *s)
 {
     if (s->clone)
-        return "Nothing but the drill opens it. If it is the last copy that you have, remove the file coord.clone and "
-               "restart it.";
+        return "Only the drill can open this copy. If it is the last copy that you have, remove the file coord.clone "
+               "and restart the server.";
     return "The primary of this service is probably another server by now: connect anew through the service's name. "
            "\"coordctl status\" tells who holds the lease. If no coordinator can be started, the file "
            "lease_guard.break_glass opens this server.";
@@ -132,7 +132,7 @@ static void check_before(void)
     pg_atomic_fetch_add_u64(&guard->refused_before, 1);
     ereport(ERROR, (errcode(ERRCODE_LEASE_GUARD_NO_PARTNER),
                     errmsg("lease_guard: this service commits synchronously, and no standby follows this server"),
-                    errhint("Writes go on when one does. \"coordctl status\" tells how to go on without.")));
+                    errhint("Writes need a standby. \"coordctl status\" tells how to go on without one.")));
 }
 
 /* Nothing here may fail or wait: the transaction is committed, but its locks and its memory are still held. */

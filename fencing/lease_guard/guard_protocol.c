@@ -163,7 +163,7 @@ static void answer_status(struct fields *f, char *answer)
         return;
     }
     now_us =
-        guard_now(); /* the early clock, and before all else: a lease is counted from it. The state is judged by the late one. */
+        guard_now(); /* read first, from the early clock: a lease is counted from this time. The state is judged by the late clock. */
     s = guard_status_read();
     h = guard_holding_read(&s);
     p = guard_partner_look(now_us);

@@ -88,8 +88,8 @@ void guard_seal_lift(void)
         ereport(FATAL, (errcode_for_file_access(), errmsg("lease_guard: cannot lift \"%s\": %m", SEAL_FILE)));
     if (follows)
         ereport(WARNING,
-                (errmsg("lease_guard: this server was started without lease_guard, and is a standby since"),
-                 errhint("If it is the service's primary still, \"SELECT pg_promote()\" makes it take writes again.")));
+                (errmsg("lease_guard: this server was started without lease_guard, and has been a standby since then"),
+                 errhint("If it is still the service's primary, \"SELECT pg_promote()\" makes it take writes again.")));
 }
 
 /* A standby's own standby.signal is removed when its recovery ends, so it does not count as a seal. In any other recovery our seal stays. The seal must

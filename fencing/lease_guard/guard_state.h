@@ -28,7 +28,7 @@ struct guard_partner {
 struct guard_shared {
     pg_atomic_uint64 gate_us; /* commits pass while the clock is below this; always guard_rules_gate_us() of `rules` */
     pg_atomic_uint32 partner_required;
-    char padding[PG_CACHE_LINE_SIZE - 12]; /* what every commit reads shares its line with nothing that changes often */
+    char padding[PG_CACHE_LINE_SIZE - 12]; /* keeps busy fields off the cache line that every commit reads */
 
     pg_atomic_uint64 refused_before; /* with an error, before anything was written */
     pg_atomic_uint64 refused_after;  /* after the flush: the connection was ended without an answer */

@@ -24,7 +24,7 @@
 
 #define READS_PER_TURN_MAX 64 /* of one connection; more than all requests that a node has under way */
 #define CONNECTIONS_MAX 16
-#define BACKLOG 128 /* a client that does not wait finds no room in a full one */
+#define BACKLOG 128 /* generous, because a non-blocking connect fails when the backlog is full */
 #define RESTART_SECONDS 1
 #define IDLE_SECONDS 1 /* between two looks at the seal and the socket's file while nobody asks */
 
@@ -86,7 +86,7 @@ static struct sockaddr_un socket_address(void)
     return address;
 }
 
-/* A socket file that nobody serves is a leftover of a crash. One that somebody serves belongs to another server with the same setting. */
+/* A socket file without a listener is left over from a crash. A socket with a listener belongs to another server with the same setting. */
 static void remove_stale_socket(const struct sockaddr_un *address)
 {
     struct stat st;
@@ -281,7 +281,7 @@ static void turn(struct worker *w)
         if (fds[POLL_CONNECTIONS + i].revents != 0)
             on_readable(w, &w->connections[i]);
     if (fds[POLL_LISTEN].revents != 0)
-        on_connect(w); /* last, because it may give away a place that this turn has looked at */
+        on_connect(w); /* last, because a new client may take over a slot whose poll result is read above */
 }
 
 void guard_worker_main(Datum arg)

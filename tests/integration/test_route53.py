@@ -195,7 +195,7 @@ class Route53(Amazon):
 
     def test_what_stands_in_the_way_is_named(self) -> None:
         self.make(TTL=60, SetIdentifier="one", Weight=10, ResourceRecords=[{"Value": "198.51.100.7"}])
-        self.assertEqual(self.point_at("site-b", 2), (False, "Route 53: app.example.org has a record with SetIdentifier, which route53_sets is for"))
+        self.assertEqual(self.point_at("site-b", 2), (False, "Route 53: app.example.org has a record with SetIdentifier: use action route53_sets"))
         self.assertEqual(self.there(), (["198.51.100.7"], []))
 
     def test_the_records_of_a_name_are_read_page_by_page(self) -> None:

@@ -71,7 +71,7 @@ TEST(an_alias_makes_way_and_sets_of_others_do_not)
     assert_string_equal(batch.deletes, DELETE(SET("a.org.", "A", ALIAS)));
     assert_int_equal(read_address("a.org", LIST(SET("a.org.", "AAAA", WEIGHTED("x", "0")) SET("a.org.", "A", ""))),
                      STATUS_REFUSED);
-    assert_string_equal(err.text, "a.org has a record with SetIdentifier, which route53_sets is for");
+    assert_string_equal(err.text, "a.org has a record with SetIdentifier: use action route53_sets");
     assert_int_equal(read_address("a.org", "<html><body>Welcome to this hotel</body></html>"), STATUS_INVALID);
     assert_string_equal(err.text, "the answer is no list of records");
     assert_int_equal(
@@ -116,7 +116,7 @@ TEST(a_site_without_its_set_gets_nothing)
                                                   "<SetIdentifier>site-b</SetIdentifier>"
                                                   "<Failover>SECONDARY</Failover>"))),
                      STATUS_REFUSED);
-    assert_string_equal(err.text, "a.org: the record of site-b needs a health check, as it is for failover");
+    assert_string_equal(err.text, "a.org: the failover record of site-b needs a health check");
     assert_int_equal(read_sets("site-b", LIST(SET("a.org.", "A", ""))), STATUS_REFUSED);
     assert_string_equal(err.text, "a.org has a record of type A that is neither weighted nor for failover");
     assert_int_equal(read_sets("site-b", LIST("")), STATUS_REFUSED);
