@@ -149,13 +149,13 @@ static int quarantine(const struct node_config *config)
     }
     if (identity.id == 0)
         identity.id = config->id; /* its identity is what is damaged */
-    (void)printf("the log of node %s (id %" PRIu64 ") is now %s\n"
-                 "The node never comes back under that id: it may have forgotten what it acknowledged. Against a node "
-                 "that runs:\n"
-                 "  coordctl members remove %s\n"
-                 "  coordctl members add %s --site %s --address %s%s   (prints the new id and what to do here)\n",
-                 config->node, identity.id, moved_to, config->node, config->node, config->site,
-                 config_own(config)->address, config->witness ? " --witness" : "");
+    (void)printf(
+        "the log of node %s (id %" PRIu64 ") is now %s\n"
+        "This id cannot be used again: the node may have lost entries that it acknowledged. At a running node, type:\n"
+        "  coordctl members remove %s\n"
+        "  coordctl members add %s --site %s --address %s%s   (prints the new id and what to do here)\n",
+        config->node, identity.id, moved_to, config->node, config->node, config->site, config_own(config)->address,
+        config->witness ? " --witness" : "");
     return EXIT_SUCCESS;
 }
 
@@ -196,7 +196,7 @@ static int run(const struct node_config *config)
         (void)fprintf(stderr, "coordd: coord-supervise is not beside coordd: install both into one directory\n");
         return EXIT_FAILURE;
     }
-    /* libpq would send it to any server that asks, and the cluster's configuration names the servers. */
+    /* libpq would send PGPASSWORD to any server that asks for a password, and the servers come from the cluster's configuration. */
     (void)unsetenv("PGPASSWORD");
     (void)signal(SIGPIPE, SIG_IGN);
     allow_open_files();

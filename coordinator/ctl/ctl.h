@@ -34,7 +34,7 @@ struct ctl_remote;
 struct http_call_request;
 struct http_call_answer;
 
-/* The parsed command line. Every option may stand anywhere; ctl_dispatch refuses those that are not the command's own. */
+/* The parsed command line. Options may appear anywhere; ctl_dispatch refuses options that the command does not take. */
 struct ctl {
     const char *command, *sub; /* its name, and its second word; NULL: none was typed */
     const char *socket_path;
@@ -69,7 +69,7 @@ struct ctl {
 
 /* In all of these a request is a GET when `body` is NULL, else a POST. A JSON body is taken. */
 
-/* One request, and nothing is printed. *code gets the HTTP code (0: none came), `err` what happened. */
+/* Sends one request and prints nothing. *code gets the HTTP code (0: no answer), `err` the error. */
 struct json_t *ctl_try(const struct ctl *ctl, const char *target, const char *body, int *code, struct error *err);
 struct json_t *ctl_try_get(const struct ctl *ctl, const char *target); /* NULL: no answer came */
 /* Gives the answer of a 2xx. NULL: the failure was printed (on err, or as JSON on out), and *exit_code is set. */
@@ -77,9 +77,9 @@ struct json_t *ctl_call(const struct ctl *ctl, const char *target, struct json_t
 /* Prints the answer, as one JSON line or through `print`, and returns the exit code. */
 typedef void (*ctl_printer)(const struct ctl *ctl, const struct json_t *answer);
 int ctl_show(const struct ctl *ctl, const char *target, struct json_t *body, ctl_printer print);
-/* The same for a POST that does no harm when it is sent twice: it is sent again while nobody can tell whether it was done. */
+/* Like ctl_show, for a POST that is safe to repeat: the POST is repeated while its outcome is unknown. */
 int ctl_show_until_known(const struct ctl *ctl, const char *target, struct json_t *body, ctl_printer print);
-/* A body with those of --reason, --site, --dry-run and --force (with its confirmation) that were given. Gives. */
+/* Gives a request body with the options that were typed, out of --reason, --site, --dry-run and --force (with its confirmation). */
 struct json_t *ctl_body(const struct ctl *ctl);
 /* Says what went wrong and the way out, on err or as JSON on out; returns the exit code that belongs to `status`. */
 int ctl_fail(const struct ctl *ctl, enum status status, const char *fix, const char *format, ...)
@@ -134,7 +134,7 @@ bool ctl_lists(const struct json_t *object, const char *key, const char *word); 
 const struct json_t *ctl_find(const struct json_t *list, const char *key, const char *word);
 /* The number of that key as text; "0" when there is none. */
 struct ctl_text ctl_digits(const struct json_t *object, const char *key);
-/* The number of that key; no sum of a few of them overflows, whatever a node sends. */
+/* The number at `key`, clamped so that adding a few such numbers cannot overflow, whatever a node sends. */
 int64_t ctl_number(const struct json_t *object, const char *key, int64_t otherwise);
 
 enum ctl_color { CTL_PLAIN, CTL_GREEN, CTL_YELLOW, CTL_RED, CTL_BOLD };

@@ -49,7 +49,7 @@ static void say_line(const struct ctl *ctl, const char *lead, const char *text)
     (void)fputs("\n", ctl->err);
 }
 
-/* With gates that say no, the message is only the first one's reason: each of them gets a line instead. */
+/* If gates have refused, the message holds only the first gate's reason, so one line per gate is printed instead. */
 static void say_refusal(const struct ctl *ctl, const struct json_t *body)
 {
     const struct json_t *gates = json_look(body, "gates");
@@ -208,7 +208,7 @@ static struct json_t *call_until_known(const struct ctl *ctl, const char *target
 {
     int64_t until_us = clock_now_us() + PATIENCE_US;
     char *text = json_print(body);
-    struct json_t *answer, *open = NULL; /* the first answer that left it open whether it was done */
+    struct json_t *answer, *open = NULL; /* the first answer with an unknown outcome */
     struct error err = ERROR_NONE;
     int code = 0;
     bool refused = false;

@@ -45,8 +45,8 @@ static const struct ctl_command commands[] = {
       "move a service whose primary works: nothing is lost, and the old primary becomes a standby" },
     { "failback", NULL, ctl_switchover, 0, 1, ONE_SERVICE, AT_NODE "-s --reason --dry-run --no-wait",
       "[SERVICE] [--reason TEXT] [--dry-run] [--no-wait]",
-      "a switchover to the site that the services file calls `primary`, or that a running drill has left, as soon as "
-      "that is ready" },
+      "switch back to the services file's `primary` site, or to the site that a running drill has left, once that site "
+      "is ready" },
     { "takeover", NULL, ctl_takeover, 0, 1, ONE_SERVICE, AT_NODE "-s --reason --no-wait",
       "[SERVICE] [--reason TEXT] [--no-wait]",
       "run the takeover steps (DNS, application) again at the primary's site; also tests them before a failover" },
@@ -54,8 +54,8 @@ static const struct ctl_command commands[] = {
       "RUNBOOK [ARGUMENT] [-s SERVICE] [--site SITE] [--reason TEXT] [--no-wait]",
       "begin one of the service's runbooks, where its primary is; its programs are given the argument" },
     { "rejoin", NULL, ctl_rejoin, 1, 1, ONE_SERVICE, AT_NODE "-s", "SITE [-s SERVICE]",
-      "make the server of that site a standby of the primary, now: its coordinator does so by itself, but waits longer "
-      "after each try that failed" },
+      "make the site's server a standby of the primary now; coordd also tries by itself, but waits longer after each "
+      "failure" },
     { "apply", NULL, ctl_apply, 0, 1, AS_GIVEN, AT_NODE "-f --file --base --dry-run --force",
       "-f FILE [--base VERSION] [--dry-run] [--force=address]", "replace the services file" },
     { "diff", NULL, ctl_apply, 0, 1, AS_GIVEN, AT_NODE "-f --file --base", "-f FILE [--base VERSION]",
@@ -281,7 +281,7 @@ static void print_words(const struct ctl *ctl, const char *list)
         ctl_print(ctl, "%.*s\n", (int)strcspn(list, " |"), list);
 }
 
-/* What the command is about, as the node knows it; nothing when none answers. */
+/* Prints the names of the sites or services that the command takes, as the node knows them. Prints nothing if no node answers. */
 static void print_names(const struct ctl *ctl, const char *usage)
 {
     struct json_t *status;

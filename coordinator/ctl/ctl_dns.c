@@ -365,7 +365,7 @@ static enum status find_places(struct plan *p, const struct service_config *serv
             (site->publish_address[0] == '\0' || (strchr(site->publish_address, ':') == NULL) !=
                                                      (strchr(service->sites[0].publish_address, ':') == NULL))) {
             text_set(p->fix, sizeof p->fix, "write `address` for each site of %s, all IPv4 or all IPv6", service->name);
-            return error_set(err, STATUS_INVALID, "%s at %s has no `address` that a record could have", service->name,
+            return error_set(err, STATUS_INVALID, "%s at %s has no `address` that suits the DNS record", service->name,
                              name);
         }
         p->places[i] = (struct place){ name, site->publish_address };
@@ -398,10 +398,10 @@ static enum status plan_pairs(struct plan *p, const struct target *t, struct err
     struct pair pair = { .service = t->service->name, .step = t->word, .zone = t->zone, .ttl_s = t->ttl_s };
 
     if (strncmp(t->name, HOME, sizeof HOME - 1) != 0) {
-        text_set(p->fix, sizeof p->fix, "in the services file let it write " HOME "%.200s, apply that, and ask again",
-                 t->name);
-        return error_set(err, STATUS_INVALID, "step %s of %s changes %.200s itself, which clients ask", t->step,
-                         t->service->name, t->name);
+        text_set(p->fix, sizeof p->fix,
+                 "in the services file let the step write " HOME "%.200s, apply the file, and try again", t->name);
+        return error_set(err, STATUS_INVALID, "step %s of %s changes %.200s directly, the name that clients look up",
+                         t->step, t->service->name, t->name);
     }
     pair.now = p->now;
     pair.type = strchr(p->places[0].address, ':') != NULL ? "AAAA" : "A";

@@ -13,10 +13,10 @@
 
 struct survey {
     const struct ctl *ctl;
-    char target[NAME_MAX_BYTES]; /* where it would go; "": nobody knows */
+    char target[NAME_MAX_BYTES]; /* where the service would move; "": unknown */
     struct json_t *findings;     /* objects: blocks, what, way_out */
     struct json_t *asked;        /* a key for each node that has answered */
-    struct json_t *first;        /* what the first of them has answered; NULL: none has */
+    struct json_t *first;        /* the answer of the first node; NULL: no node has answered */
 };
 
 /* Adds a finding once, though several nodes may report it. */
@@ -176,7 +176,7 @@ static int64_t last_move(const struct survey *d, const struct json_t *incidents)
     return 0;
 }
 
-/* Steps that nobody has seen work for long may have stopped working. */
+/* Warns that no move was seen to work for a year: untested steps may have stopped working. */
 static void miss_a_drill(struct survey *d)
 {
     const char *service = d->ctl->service;

@@ -78,7 +78,7 @@ static struct json_t *ask_patiently(const struct ctl *ctl, int *exit_code)
     }
 }
 
-/* Changes with the phase and with what the drill waits for, but not with a time that runs. */
+/* A text that changes with the drill's phase and with what the drill waits for, but not with a running timer. */
 static struct ctl_text gist_of(const struct json_t *drill)
 {
     const char *waits_for = ctl_word_or(drill, "waits_for", "");
@@ -150,7 +150,7 @@ static int confirm(const struct ctl *ctl)
         return CTL_OK;
     if (!ctl->interactive)
         return ctl_usage(ctl, "drill start: to start anyway without a terminal, add --confirm %s", ctl->service);
-    return ctl_confirm(ctl, count > 0 ? "The drill may stop in the middle because of what was found."
+    return ctl_confirm(ctl, count > 0 ? "The findings above may stop the drill halfway."
                                       : "Clients will notice this drill.");
 }
 

@@ -65,8 +65,7 @@ static int follow(const struct ctl *ctl, const char *target)
     ASSERT(s != NULL);
     s->ctl = ctl;
     if (ctl_request(ctl, &request, &answer, &err) != STATUS_OK) {
-        bool lost =
-            err.status == STATUS_UNKNOWN; /* after it had begun; nothing was asked for that may have been done */
+        bool lost = err.status == STATUS_UNKNOWN; /* the stream broke; a read has no outcome to doubt */
         exit_code = ctl_fail(ctl, lost ? STATUS_UNREACHABLE : err.status,
                              lost ? "coordctl events -f at another node, or here when coordd runs again"
                                   : ctl_contact_fix(ctl, err.status),

@@ -50,7 +50,7 @@ static void check_host(struct yaml *y, struct node_config *config, struct known_
         actions_lack(&services->services[i], known_site(cluster, config->site), &config->allowed, say_lack, y);
 }
 
-/* Reads one file as what it is; its mistakes stay in the result. */
+/* Reads a file as a services file or a node file, depending on its keys. The result holds the file's mistakes. */
 static struct yaml *check_file(const char *path, struct known_cluster *cluster, const char **kind)
 {
     struct yaml *y = yaml_from_file(path);
@@ -120,7 +120,7 @@ int ctl_config_check(const struct ctl *ctl)
     bool good = true;
 
     memset(&cluster, 0, sizeof cluster);
-    /* First the node files say which sites there are, then a services file what it asks of them. */
+    /* Two passes, so that the order of the files does not matter: node files name the sites, and the services file says what those sites need. */
     for (size_t i = 0; i < 2 * ctl->operand_count; i++) {
         const char *kind;
         yaml_destroy(check_file(ctl->operands[i % ctl->operand_count], &cluster, &kind));

@@ -94,7 +94,7 @@ static struct json_t *allow_changes(const struct right *rights, size_t count)
     return statement;
 }
 
-/* What a step's check asks. A change has no id before it is made. */
+/* Allows the requests of a step's check. The policy cannot name a single change, because a change gets its id only when it is made. */
 static void allow_checks(struct json_t *statements, const struct json_t *zones)
 {
     struct json_t *same = json_make_array(), *changes = json_make_array();

@@ -85,7 +85,7 @@ static struct json_t *facts_json(const char *path, const struct pki_facts *facts
     return o;
 }
 
-/* Reads the new certificate back, so that what is printed is what stands in the file. */
+/* Reads the new certificate back from its file, so that the output shows what was really written. */
 static int say_made(const struct ctl *ctl, const char *certificate, const char *key, const char *next)
 {
     struct error err = ERROR_NONE;
@@ -138,7 +138,7 @@ int ctl_pki_init(const struct ctl *ctl)
 
 /* ---- node, server and client ---- */
 
-/* The authority's certificate lies beside each certificate, for whoever gets the directory. */
+/* The authority's certificate is copied into each certificate's directory: the recipient needs both. */
 static enum status copy_authority(const char *from, const char *to, struct error *err)
 {
     static char bytes[AUTHORITY_MAX_BYTES];

@@ -130,7 +130,7 @@ static void print_plan(const struct ctl *ctl, const struct json_t *plan)
 
 /* ---- the flowchart ---- */
 
-/* What could mean something to Mermaid or HTML is written as its number. */
+/* Characters that may be special to Mermaid or HTML are written as numeric codes. */
 static void print_label(const struct ctl *ctl, const char *text)
 {
     for (; *text != '\0'; text++) {

@@ -36,7 +36,7 @@ static void say_time(struct following *f)
     ctl_print(f->ctl, "%7.2f s  ", (double)(clock_now_us() - f->started_us) / 1e6);
 }
 
-/* What is new of one step; NULL: nothing. An attempt that fails like the one before is no news, or a DNS server that is away fills the screen. */
+/* The step's news; NULL: none. An attempt that fails like the previous attempt is not shown: an unreachable DNS server would fill the screen. */
 static const char *news_of(struct following *f, size_t i, const struct json_t *step)
 {
     const char *state = json_look_text(step, "state");
@@ -131,7 +131,7 @@ static void say_aborted(struct following *f, const struct json_t *operation)
                   ctl_word(operation, "from"), ctl_word(operation, "to"), ctl_word(operation, "service"));
 }
 
-/* An operation also ends as `done` when its steps were skipped. NULL: it has done what it was for. */
+/* An operation also ends as `done` when its steps were skipped. Returns how the operation was given up; NULL: it reached its goal. */
 static const char *given_up_how(const struct json_t *operation)
 {
     const struct json_t *canary = ctl_find(json_look(operation, "steps"), "step", "canary");
@@ -184,7 +184,7 @@ int ctl_follow(const struct ctl *ctl, int64_t id)
             ended = look(&f, operation, id);
         else if (f.misses > MISSES_MAX)
             ended = 1 + ctl_fail(ctl, STATUS_NOT_FOUND, "coordctl status",
-                                 "operation %" PRId64 " is not known here: it may have made room for later ones", id);
+                                 "operation %" PRId64 " is not known here: newer operations may have replaced it", id);
         else if (code != 404 && !f.lost_said && !ctl->json) {
             say_time(&f);
             ctl_print(ctl, "this node does not answer (%s); the operation goes on without it\n",

@@ -31,7 +31,7 @@ static char *page_of(const struct ctl *ctl, const struct json_t *record, const c
     return page;
 }
 
-/* What a signed text holds. NULL and `err`: no record. */
+/* The record inside a signed text. NULL, with `err` set: the text holds no record. */
 static struct json_t *record_of(const struct tls_signed *seen, struct error *err)
 {
     struct json_t *record = json_read(seen->text, strlen(seen->text), err);
@@ -143,7 +143,7 @@ static int compare(const struct ctl *ctl, const char *path, const char *file, co
     else if (strcmp(file, pem) != 0 && (page[same] != '\0' || file[same] != '\0'))
         exit_code = ctl_fail(ctl, STATUS_REFUSED, "coordctl report verify FILE --format html shows what was signed",
                              "%s: its record is signed, but line %zu of the page is not what this coordctl makes of "
-                             "it: the page was changed, or an earlier coordctl made it in other words",
+                             "the record: the page was changed, or an earlier coordctl worded it differently",
                              path, line);
     free(page);
     return exit_code;
@@ -216,7 +216,7 @@ static void add_links(struct links *links, const char *path, const struct json_t
         add_link(links, file, ctl_word(record, "previous"), pem);
 }
 
-/* Each link but the oldest of its chain must find the one before it. */
+/* Checks that the link's predecessor is among `links`. Only the oldest link of a chain needs none. */
 static int check_link(const struct ctl *ctl, const struct links *links, const struct link *link)
 {
     static const char fix[] = "compare with the files in node/reports of the other nodes";

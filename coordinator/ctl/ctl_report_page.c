@@ -205,7 +205,7 @@ void ctl_report_proofs(struct ctl_page *page, const struct json_t *record)
 
 /* ---- where the time went ---- */
 
-/* What decided how long the fence took: the proof that was first. */
+/* Advice for a faster fence. The advice depends on which proof arrived first, because that proof ended the wait. */
 static const char *fence_advice(const struct json_t *record)
 {
     const char *kind = ctl_word(operation_of(record), "certificate");
@@ -408,7 +408,7 @@ static void say_follow_up(struct ctl_page *page, const struct json_t *record)
         { 0, "this report was read and is accepted" },
         { 1, "what was lost is restored or given up, and every site is ready" },
         { 7, "each deviation and each slow phase above has an owner" },
-        { 30, "they are mended, and a promotion has shown it" },
+        { 30, "the deviations and slow phases are fixed, as shown by a promotion" },
     };
     const struct json_t *drill = json_look(record, "drill");
     int64_t ended_ms =

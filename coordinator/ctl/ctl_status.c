@@ -212,7 +212,7 @@ static void print_operation(const struct ctl *ctl, const struct json_t *operatio
     ctl_by_hand(ctl, operation);
 }
 
-/* Without a leader the lease is what it was when the node last heard of one. */
+/* Without a leader, the lease is shown as it was when this node last knew a leader. */
 static void print_service(const struct ctl *ctl, const struct json_t *service, bool led)
 {
     const char *health = ctl_word(service, "health"), *way_out = json_look_text(service, "way_out");

@@ -229,7 +229,7 @@ static void close_handle(struct daemon *d, uv_handle_t *handle)
     uv_close(handle, on_handle_closed);
 }
 
-/* Each stage ends when what it closed is closed; the next begins then. Raft comes first: it ends every submission that waits. */
+/* Closes in stages; a stage begins when the previous stage's handles are closed. Raft goes first, because closing Raft ends all waiting submissions. */
 static void step_close(struct daemon *d)
 {
     if (d->handles_open > 0)
@@ -498,8 +498,8 @@ static enum status start_node(struct daemon *d, struct error *err)
     known = rnode_address(node_uv_rnode(d->raft), d->config->id);
     if (known != NULL && !text_equal(known, own->address))
         return error_set(err, STATUS_INVALID,
-                         "the cluster knows this node at %s, and the configuration says %s: nobody would find it; a "
-                         "node with a new address is a new node (docs/members.md)",
+                         "the cluster knows this node at %s, and the configuration says %s: the other nodes could not "
+                         "reach it; to change the address, add it as a new node (docs/members.md)",
                          known, own->address);
     return STATUS_OK;
 }

@@ -41,8 +41,8 @@ struct asked; /* daemon_guards.c */
 struct daemon_guard { /* one local server's lease_guard, and what was logged about it */
     struct daemon *daemon;
     struct guard_client *client;   /* NULL: the node's file names no guard socket */
-    char silent[ERROR_TEXT_MAX];   /* why it gave no answer; "": it did */
-    char refused[16];              /* why it did not open; "": it did */
+    char silent[ERROR_TEXT_MAX];   /* why the guard did not answer; "": it answered */
+    char refused[16];              /* why the guard did not open; "": it opened */
     bool glass_broken;             /* the server was started with the break-glass file: no lease closes it */
     instance_id own;               /* the server life that was verified to run in our data_dir */
     struct data_dir_job *looking;  /* checks this for the server that answers now; NULL: no check runs */

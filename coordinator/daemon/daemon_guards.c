@@ -97,7 +97,7 @@ static void on_flaw(void *ctx, const struct pg_result *result, const struct erro
     pg_close(guard->login);
 }
 
-/* Without an answer the last one stands, as after a login that a busy server has refused. */
+/* If the query fails, the previous finding is kept, as after a busy server has refused the login. */
 static void on_rights(void *ctx, const struct pg_result *result, const struct error *err)
 {
     struct daemon_guard *guard = ctx;
@@ -165,7 +165,7 @@ static void follow_partner(const struct asked *a, struct daemon_guard *guard)
     standby_names_follow(guard->standby_names, a->guard.instance, slot);
 }
 
-/* It is our server's guard that has answered. */
+/* Handles an answer from the guard that is verified to run in our data_dir. */
 static void own_guard_answered(struct asked *a, struct daemon_guard *guard)
 {
     look_at_login(guard);
@@ -203,7 +203,7 @@ static void on_status(void *ctx, const struct guard_answer *answer, const struct
     const struct guard_status *s = &answer->status;
 
     if (guard == NULL || (err == NULL && s->instance != guard->own && guard->looking != NULL)) {
-        free(a); /* the holder forgets what it asked */
+        free(a); /* the holder gets no answer to this request */
         return;
     }
     a->guard = (struct holder_guard){ .instance = s->instance,
@@ -377,7 +377,7 @@ static void is_old(void *ctx, service_id service, enum rejoin_scope scope)
         if (scope == REJOIN_ORDERED)
             log_event(LOG_LEVEL_ERROR, "rejoin_failed", "service=%s reason=%s fix=%s", service_name(d, service),
                       "this node's file does not say how",
-                      "add rejoin: to it, or make it a standby by hand: docs/rejoin.md");
+                      "add rejoin: to this node's file, or make the server a standby by hand: docs/rejoin.md");
         node_server_is_old(&d->node, service, false); /* a person makes it a standby, or there is none */
         return;
     }

@@ -26,13 +26,13 @@ struct kept_reports {
     size_t count;
     operation_id removed;           /* the highest that has made room since the start */
     char digest[SHA256_TEXT_BYTES]; /* of the last one; "": there is none */
-    bool known;                     /* the four above say what is on disk; it is read when the first report is due */
-    bool busy;                      /* in the thread pool: the loop lives until it is done */
-    bool failing;                   /* the last try failed, and that was logged */
-    int64_t retry_ms;               /* after a failure: the earliest next try */
+    bool known;       /* the four members above match the disk, which is read when the first report is due */
+    bool busy;        /* in the thread pool: the loop lives until it is done */
+    bool failing;     /* the last try failed, and that was logged */
+    int64_t retry_ms; /* after a failure: the earliest next try */
 };
 
-/* To be called often, on a struct that began with its first four members set and zeros. Writes the next one when it is due. */
+/* Writes the next report when one is due; call it often. Before the first call, set the first four members of `k` and zero the rest. */
 void kept_reports_follow(struct kept_reports *k, const struct state *s);
 
 #endif

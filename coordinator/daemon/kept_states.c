@@ -196,7 +196,7 @@ static void on_written(uv_work_t *work, int status)
         k->written = c->changes;
     else if (!k->failing)
         log_event(LOG_LEVEL_WARNING, "state_not_kept", "error=%s fix=%s", c->err.text,
-                  "make room in data_dir: without it the cluster has no way back from a stolen node key");
+                  "make room in data_dir: the kept states are needed to recover from a stolen node key");
     k->failing = failed;
     free(c);
 }

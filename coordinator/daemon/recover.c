@@ -145,11 +145,12 @@ static void say_kept(const struct node_config *config)
 static enum status state_take(const struct state *s, struct storage_end *end, struct error *err)
 {
     if (state_member_slot(s, end->identity.id) < 0 || s->generation > end->generation)
-        return error_set(err, STATUS_REFUSED, "this node is no member in that state, or its generation has not begun");
+        return error_set(err, STATUS_REFUSED,
+                         "that state does not list this node as a member, or is of a later generation than this log");
     /* A --before may have cut the log since. The indexes in the state would then lie in the future. */
     if (s->applied_index > end->last_index + 1)
         return error_set(err, STATUS_REFUSED,
-                         "that state is of a later entry than this log's last: choose an older one (coordd recover "
+                         "that state is newer than the last entry of this log: choose an older one (coordd recover "
                          "without --state lists them)");
     end->member_count = 0;
     for (unsigned i = 0; i < NODES_MAX; i++) {
@@ -184,7 +185,7 @@ static void objection(const struct recover_line *line, const struct storage_end 
     for (size_t i = 0; i < end->member_count && text[0] == '\0'; i++)
         if (end->members[i].id != end->identity.id && member_answers(end->members[i].address))
             text_set(text, ERROR_TEXT_MAX,
-                     "member %" PRIu64 " answers at %s: it is not lost; stop its coordd if you mean it",
+                     "member %" PRIu64 " answers at %s: it is not lost; to recover anyway, stop its coordd first",
                      end->members[i].id, end->members[i].address);
 }
 

@@ -7,7 +7,7 @@
 
 #include "io/resolve.h"
 
-#define ADDRESS_BOOK_BYTES (256 * 1024) /* some 4,000 names; the one that changed longest ago makes room */
+#define ADDRESS_BOOK_BYTES (256 * 1024) /* about 4,000 names; when full, the name that changed longest ago is dropped */
 
 struct address_book {
     uv_loop_t *loop; /* borrowed */

@@ -322,7 +322,7 @@ static void on_child(void *ctx, const struct child_result *result, const struct 
         close_when_idle(i->aws);
     } else if (err != NULL) {
         fail_with(i, err->status, err->text);
-    } else if (result->exit_code != 0) { /* what it wrote may hold a secret: it is not repeated */
+    } else if (result->exit_code != 0) { /* the program's output may hold a secret, so the error omits it */
         text_set(why, sizeof why, "credential_process ended with code %d", result->exit_code);
         fail_with(i, STATUS_FAILED, why);
     } else {

@@ -158,8 +158,7 @@ static enum status role_of_profile(const struct profiles *p, const char *profile
     struct aws_role *role = &out->roles[out->role_count];
 
     if (out->role_count == AWS_ROLES_MAX)
-        return error_set(err, STATUS_INVALID, "profile %.60s: more than %d roles, one behind the other", profile,
-                         AWS_ROLES_MAX);
+        return error_set(err, STATUS_INVALID, "profile %.60s: a chain of more than %d roles", profile, AWS_ROLES_MAX);
     out->role_count++;
     (void)setting(p, profile, "role_arn", role->arn, sizeof role->arn);
     (void)setting(p, profile, "external_id", role->external_id, sizeof role->external_id);

@@ -107,7 +107,7 @@ static enum status rr_add(ldns_rr_list *list, const struct dns_record *record, l
     return STATUS_OK;
 }
 
-/* ldns leaks when it is given a name that is none or a secret that is not base64. */
+/* ldns leaks memory when it is given an invalid name, or a secret that is not base64. */
 static bool key_ok(const struct tsig_key *key)
 {
     ldns_rdf *name = ldns_dname_new_frm_str(key->name);

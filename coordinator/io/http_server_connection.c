@@ -364,7 +364,7 @@ void http_connection_ended(void *ctx, const struct error *err)
 
     if (err != NULL && err->status != STATUS_UNREACHABLE && c->phase == HANDSHAKING)
         http_server_refused(c->server, c->address, err->text);
-    c->peer_ended = true; /* a peer that has said all it wanted may still wait for the answer */
+    c->peer_ended = true; /* a peer that has finished sending may still wait for the answer */
     if (err != NULL || (c->phase != ANSWERING && c->phase != WRITING))
         http_connection_close(c);
 }
@@ -378,7 +378,7 @@ static void connection_next(struct connection *c)
     c->phase = IDLE;
     http_connection_timer(c, c->server->options.idle_timeout_ms);
     if (waiting > 0) {
-        c->ahead = NULL; /* parsing may put what is left into a fresh one */
+        c->ahead = NULL; /* parsing may store the unread bytes in a new buffer */
         c->ahead_bytes = 0;
         http_connection_bytes(c, bytes, waiting);
         free(bytes);

@@ -31,7 +31,7 @@ struct http_exchange {
 
 struct connection {
     struct http_server *server;
-    struct http_listener *listener; /* that took it */
+    struct http_listener *listener; /* accepted this connection */
     struct connection *next;
     struct channel *channel;
     uv_timer_t timer;

@@ -24,7 +24,7 @@ static bool decode(char *text, bool is_path)
         if (*in == '%') {
             int high = hex(in[1]), low = high >= 0 ? hex(in[2]) : -1;
             if (low < 0 || (high == 0 && low == 0) || (is_path && high * 16 + low == '/'))
-                return false; /* a '/' that is no separator: what a proxy filters must be what is answered here */
+                return false; /* a bad escape, a NUL, or an encoded '/', which could slip past a proxy's path filter */
             *out++ = (char)(high * 16 + low);
             in += 2;
         } else {

@@ -188,7 +188,7 @@ static void password_withheld(struct pg *pg)
     drop(pg);
 }
 
-/* libpq's status does not tell: asked at a deadline, it takes a connection that is still under way for one that is made. */
+/* Asks the kernel whether the socket is connected. At a deadline, libpq's status may report a pending connection as established. */
 static bool has_peer(const struct pg *pg)
 {
     struct sockaddr_storage peer;

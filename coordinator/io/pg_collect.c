@@ -46,7 +46,7 @@ void pg_connect_judge(const char *message, char sqlstate[6], struct error *err)
     else if (strstr(line, "does not support SSL") != NULL)
         (void)error_set(err, STATUS_INVALID, "its PostgreSQL has no TLS: coordctl pki server, ssl = on");
     else if (strstr(line, "certificate") != NULL)
-        (void)error_set(err, STATUS_INVALID, "not believed (coordctl pki server makes a certificate): %s", line);
+        (void)error_set(err, STATUS_INVALID, "certificate refused (coordctl pki server makes one): %s", line);
     else if (strstr(line, "authentication method requirement") != NULL) /* `require_auth` of pg_conninfo.c */
         (void)error_set(err, STATUS_INVALID, "it asks for the password in the clear: scram-sha-256 in pg_hba.conf");
     else

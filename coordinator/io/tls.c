@@ -77,7 +77,7 @@ static enum status refused_by_peer(int alert, struct error *err)
                      SSL_alert_desc_string_long(alert));
 }
 
-/* What OpenSSL's queue holds, as a sentence about the peer. */
+/* Turns OpenSSL's error queue into a sentence about the peer. */
 static enum status refusal_text(const struct tls *t, struct error *err)
 {
     unsigned long first = ERR_peek_error();

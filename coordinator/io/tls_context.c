@@ -213,7 +213,8 @@ static enum status load_authority(struct tls_context *c, struct error *err)
     for (int i = 0; i < sk_X509_num(all); i++) {
         X509 *one = sk_X509_value(all, i);
         if (X509_check_ca(one) == 0 && err->status == STATUS_OK)
-            error_set(err, STATUS_INVALID, "authority %s: its certificate %d is no authority's (CA:TRUE is missing)",
+            error_set(err, STATUS_INVALID,
+                      "authority %s: its certificate %d is not a CA certificate (CA:TRUE is missing)",
                       c->paths[FILE_AUTHORITY], i + 1);
         ASSERT(X509_STORE_add_cert(SSL_CTX_get_cert_store(c->ssl), one) == 1);
         ASSERT(SSL_CTX_add_client_CA(c->ssl, one) == 1);
@@ -258,7 +259,7 @@ static enum status check_own(struct tls_context *c, struct error *err)
     ASSERT(SSL_CTX_get0_chain_certs(c->ssl, &chain) == 1);
     code = tls_verify_timeless(c, own, chain, &c->validity.authority_end_s);
     if (code != X509_V_OK)
-        return error_set(err, STATUS_INVALID, "certificate %s is not of the authority in %s: %s",
+        return error_set(err, STATUS_INVALID, "certificate %s cannot be verified by the authority in %s: %s",
                          c->paths[FILE_CERTIFICATE], c->paths[FILE_AUTHORITY], X509_verify_cert_error_string(code));
     if (X509_check_purpose(own, X509_PURPOSE_SSL_CLIENT, 0) != 1 ||
         (c->identity.kind == TLS_NODE && X509_check_purpose(own, X509_PURPOSE_SSL_SERVER, 0) != 1))
@@ -329,8 +330,9 @@ enum status tls_context_reload(struct tls_context *c, struct error *err)
 
     context_init(&next, c->paths[FILE_CERTIFICATE], c->paths[FILE_KEY], c->paths[FILE_AUTHORITY]);
     if (load(&next, err) == STATUS_OK && !tls_identity_equal(&next.identity, &c->identity))
-        error_set(err, STATUS_INVALID, "certificate %s is now that of %s, and this is %s", c->paths[FILE_CERTIFICATE],
-                  tls_identity_text(&next.identity, is), tls_identity_text(&c->identity, was));
+        error_set(err, STATUS_INVALID, "certificate %s now names %s, but this process runs as %s",
+                  c->paths[FILE_CERTIFICATE], tls_identity_text(&next.identity, is),
+                  tls_identity_text(&c->identity, was));
     if (err->status == STATUS_OK) {
         context_close(c);
         *c = next;

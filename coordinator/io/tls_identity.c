@@ -13,7 +13,7 @@ const char *tls_kind_word(enum tls_kind kind)
     return (unsigned)kind < TLS_KIND_COUNT ? words[kind] : words[TLS_NOBODY];
 }
 
-/* A node's id has one spelling, so that no two certificates look different and are the same. */
+/* A node's id has only one valid spelling, so that two certificates that look different never name the same node. */
 static bool parse_id(const char *text, size_t length, uint64_t *id)
 {
     uint64_t value = 0;

@@ -51,7 +51,7 @@ static void on_text(void *ctx, const XML_Char *text, int length)
     struct reading *r = ctx;
 
     if (r->wrong != NULL)
-        return; /* expat ends an empty element that it was stopped in */
+        return; /* expat may still call back after the parser was stopped */
     if (r->text_bytes + (size_t)length + 1 > r->capacity) {
         r->capacity = 2 * (r->text_bytes + (size_t)length + 1);
         r->text = realloc(r->text, r->capacity);

@@ -303,7 +303,7 @@ static void walk_mapping(struct yaml *y, const struct record *record, struct fy_
             written[field - record->fields] = pair;
         }
     }
-    for (size_t i = 0; i < record->field_count; i++) { /* in the table's order: a row may rest on those above it */
+    for (size_t i = 0; i < record->field_count; i++) { /* in table order: a field may depend on earlier fields */
         const struct field *field = &record->fields[i];
         char expected[FIELD_EXPECTED_MAX_BYTES];
 

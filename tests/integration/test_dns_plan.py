@@ -121,7 +121,8 @@ class DnsPlan(support.LabTest):
         self.apply(self.lab.dns.step)
         self.assertRegex(refused(), r"cannot reach node a1 at 127.10.1.1, a private address\s.*--address a1=HOST")
         self.apply(self.lab.dns.step.replace(HOME, SERVICE_NAME))
-        self.assertRegex(refused("--address", self.addresses), rf"changes {SERVICE_NAME} itself, which clients ask\s.*write {HOME}, apply that")
+        self.assertRegex(refused("--address", self.addresses),
+                         rf"changes {SERVICE_NAME} directly, the name that clients look up\s.*write {HOME}, apply the file")
         self.apply(self.lab.dns.step, sites='site-b, address: "2001:db8::1"')
         self.assertIn("all IPv4 or all IPv6", refused("--address", self.addresses))
 

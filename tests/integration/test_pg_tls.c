@@ -117,7 +117,7 @@ TEST(another_name_or_authority_is_not_believed_and_told_the_way_out)
     must_fail(&with, "does not match host name \"db-b.example.com\"");
     with = login(ADDRESS);
     with.authority = at("other.crt");
-    must_fail(&with, "not believed (coordctl pki server makes a certificate): SSL error: certificate verify failed");
+    must_fail(&with, "certificate refused (coordctl pki server makes one): SSL error: certificate verify failed");
 }
 
 TEST(a_certificate_of_the_account_is_not_looked_at)

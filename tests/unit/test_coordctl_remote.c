@@ -130,7 +130,7 @@ TEST(a_certificate_that_is_no_good_is_told_before_anything_is_sent)
         const char *name, *says;
     } cases[] = { { "late", "late.crt expired on " },
                   { "early", "is the clock of this machine right?" },
-                  { "stranger", "stranger.crt is not of the authority in " },
+                  { "stranger", "stranger.crt cannot be verified by the authority in " },
                   { "anonymous", "it must name exactly one of coord:node:ID" },
                   { "nobody", "nobody.crt: No such file or directory" } };
 

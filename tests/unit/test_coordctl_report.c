@@ -67,7 +67,7 @@ TEST(a_page_is_checked_by_coordctl_and_its_record_by_openssl_alone)
     write_file("changed", replaced(page, "Data lost: none.", "Data lost: None."));
     assert_int_equal(verify("changed"), 1);
     assert_says(err, "changed.html: its record is signed, but line ");
-    assert_says(err, ": the page was changed, or an earlier coordctl made it in other words\n");
+    assert_says(err, ": the page was changed, or an earlier coordctl worded it differently\n");
     write_file("changed", replaced(page, "</body>", "<p>and more</p></body>"));
     assert_int_equal(verify("changed"), 1);
     write_file("changed", replaced(page, "<!DOCTYPE html>", "<!DOCTYPE html><p>and before</p>"));

@@ -322,8 +322,8 @@ TEST(each_bad_file_is_named_with_what_is_wrong)
 {
     expect_no_context("nowhere", "node1", "ca", STATUS_NOT_FOUND, "nowhere.crt: No such file");
     expect_no_context("node1", "node2", "ca", STATUS_INVALID, "node2.key: it is not the key of certificate");
-    expect_no_context("node1", "node1", "other-ca", STATUS_INVALID, "node1.crt is not of the authority in");
-    expect_no_context("node1", "node1", "node1", STATUS_INVALID, "is no authority's");
+    expect_no_context("node1", "node1", "other-ca", STATUS_INVALID, "node1.crt cannot be verified by the authority in");
+    expect_no_context("node1", "node1", "node1", STATUS_INVALID, "is not a CA certificate");
     expect_no_context("nameless", "nameless", "ca", STATUS_INVALID, "exactly one of coord:node:ID");
     expect_no_context("twofold", "twofold", "ca", STATUS_INVALID, "exactly one of coord:node:ID");
     expect_no_context("misspelt", "misspelt", "ca", STATUS_INVALID, "exactly one of coord:node:ID");
@@ -386,7 +386,7 @@ TEST(a_reload_is_complete_or_not_at_all)
     tls_fixture_issue("mine", "ca", "coord:node:8", 0, 0);
     assert_true(tls_context_stale(c));
     assert_int_equal(tls_context_reload(c, &err), STATUS_INVALID);
-    expect_text(&err, STATUS_INVALID, "is now that of node 8, and this is node 7");
+    expect_text(&err, STATUS_INVALID, "now names node 8, but this process runs as node 7");
     assert_false(tls_context_stale(c)); /* it is not tried again before it changes again */
 
     write_text(tls_fixture_path("mine", "crt"), "half");
