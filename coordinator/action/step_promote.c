@@ -6,6 +6,7 @@
 
 #include "action/step_session.h"
 #include "action/steps.h"
+#include "core/promotion.h"
 #include "fencing/data_dir_job.h"
 #include "fencing/guard_client.h"
 #include "postgres/position.h"
@@ -54,16 +55,6 @@ static void on_promoted(void *ctx, const struct session_result *result, const st
     end(p);
 }
 
-/* NULL, or why a promotion could let writes through that no lease covers. */
-static const char *guard_objection(const struct attempt *a, const struct guard_status *status)
-{
-    if (!a->enforced)
-        return NULL; /* never armed, paused or shadow: its guard is open by design, and the state says so */
-    if (status->state == GUARD_BYPASS)
-        return "bypassed";
-    return status->enforcing ? NULL : "not enforcing";
-}
-
 static void on_reserved(void *ctx, const struct data_dir_state *state, const struct error *err)
 {
     struct promote_step *p = ctx;
@@ -105,7 +96,9 @@ static void on_guard(void *ctx, const struct guard_answer *answer, const struct 
 {
     struct promote_step *p = ctx;
     struct attempt *a = p->a;
-    const char *objection = err == NULL ? guard_objection(a, &answer->status) : NULL;
+    const char *objection = err == NULL ? promotion_guard_objection(a->enforced, answer->status.state == GUARD_BYPASS,
+                                                                    answer->status.enforcing)
+                                        : NULL;
 
     if (err != NULL)
         step_failed(a, "lease_guard of %s does not say that it is enforcing: %s", a->site_name, err->text);

@@ -305,7 +305,7 @@ static bool switch_off_is_due(const struct service *svc)
     bool may_fence = fence != NULL && fence->state == RUN_ASSIGNED && fence->attempt == 1;
 
     if (certificate_any(&svc->proof, &svc->lease, NULL))
-        return !may_fence && !svc->config.accept_vm_pause && certificate_rests_on_clocks(&svc->proof, &svc->lease);
+        return !may_fence && promotion_needs_machine_off(svc);
     return service_off_proves(svc) && !partner_fences(svc) && old->verdict == VERDICT_DOWN &&
            evidence_has(old->evidence, KIND_NODE);
 }

@@ -8,14 +8,16 @@
 #include "core/plan.h"
 #include "core/standby.h"
 
-/* A guest that its hypervisor pauses may acknowledge a write long after its lease has ended. Unless the service has accept_vm_pause, the promotion waits until the
- * machine is off, or for a proof that does not depend on that machine's clock. */
+bool promotion_needs_machine_off(const struct service *svc)
+{
+    return !svc->config.accept_vm_pause && certificate_rests_on_clocks(&svc->proof, &svc->lease);
+}
+
 static bool waits_for_the_machine(const struct service *svc, const struct operation *op)
 {
     const struct step_run *off = operation_run(op, STEP_SWITCH_OFF, SITE_NONE);
 
-    return !svc->config.accept_vm_pause && off != NULL && off->state != RUN_DONE &&
-           certificate_rests_on_clocks(&svc->proof, &svc->lease);
+    return off != NULL && off->state != RUN_DONE && promotion_needs_machine_off(svc);
 }
 
 bool promotion_allowed(const struct state *s, const struct operation *op, epoch_t old_epoch, site_id site,
@@ -44,6 +46,28 @@ bool promotion_allowed(const struct state *s, const struct operation *op, epoch_
     if (svc->views[site].executor == 0)
         text_set(why, capacity_bytes, "the site has no executor");
     return svc->views[site].executor != 0;
+}
+
+/* --- at the site, just before pg_promote --- */
+
+const char *promotion_objection(const struct service *svc, node_id node, site_id site, epoch_t epoch,
+                                bool promises_hold)
+{
+    if (svc->operation.state != OPERATION_PROMOTED || svc->primary != site || svc->lease.site != site ||
+        svc->lease.epoch != epoch || svc->lease.holder != node)
+        return "the site is not primary in this epoch any more, or another node of it holds the lease";
+    if (!certificate_rows[svc->operation.certificate].covers_promises && promises_hold)
+        return "this node has promised the old primary not to take over; the promise runs out within a ttl";
+    return NULL;
+}
+
+const char *promotion_guard_objection(bool enforced, bool bypassed, bool enforcing)
+{
+    if (!enforced)
+        return NULL; /* never armed, paused or shadow: the guard is open by design, and the state says so */
+    if (bypassed)
+        return "bypassed";
+    return enforcing ? NULL : "not enforcing";
 }
 
 /* --- which site --- */

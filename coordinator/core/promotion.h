@@ -1,6 +1,6 @@
 /* May this site be promoted now? A wrong answer can lose an acknowledged write. The old primary must be proven unable to acknowledge. The site must be the standby
  * that lacks least, and no more than the policy allows. The leader asks before it proposes PROMOTE, and every node asks again when it applies the entry; only the
- * second answer counts. */
+ * second answer counts. The site's node asks a last time before it calls pg_promote. */
 #ifndef COORD_CORE_PROMOTION_H
 #define COORD_CORE_PROMOTION_H
 
@@ -9,6 +9,16 @@
 /* True: allowed, by the certificate *kind. False: `why` says what is missing. `old_epoch` is the epoch that the promotion ends. */
 bool promotion_allowed(const struct state *s, const struct operation *op, epoch_t old_epoch, site_id site,
                        enum certificate_kind *kind, char *why, size_t capacity_bytes);
+
+/* A guest that its hypervisor pauses may acknowledge a write long after its lease has ended. True: the proof depends on that machine's clock, and the service
+ * has no accept_vm_pause. The promotion then waits until the machine is off, or for another proof. */
+bool promotion_needs_machine_off(const struct service *svc);
+
+/* NULL if `node` may call pg_promote at `site` now; else why not. `promises_hold` is node_promises_hold(). */
+const char *promotion_objection(const struct service *svc, node_id node, site_id site, epoch_t epoch,
+                                bool promises_hold);
+/* NULL, or what the server's guard is, if it would let writes through that no lease covers. `enforced` is service_enforced(). */
+const char *promotion_guard_objection(bool enforced, bool bypassed, bool enforcing);
 
 /* The site to promote; SITE_NONE: none yet, and `why` says what is awaited.
  *

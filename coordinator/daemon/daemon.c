@@ -142,7 +142,7 @@ const struct state *daemon_state(void *daemon)
     return ((struct daemon *)daemon)->node.state;
 }
 
-static const char *promotion_objection(void *ctx, const struct attempt *a)
+static const char *objects_to_promotion(void *ctx, const struct attempt *a)
 {
     struct daemon *d = ctx;
 
@@ -366,7 +366,7 @@ static enum status create_rooms(struct daemon *d, const char *supervise_path, st
                              .local_count = d->config->local_count,
                              .ctx = d,
                              .knows_leader = knows_leader,
-                             .promotion_objection = promotion_objection,
+                             .promotion_objection = objects_to_promotion,
                              .host_finding = daemon_host_finding,
                              .last_primary_lsn = last_primary_lsn };
     struct prober_config prober = { .loop = &d->loop,
@@ -431,7 +431,7 @@ static void init_node(struct daemon *d)
     const struct storage_generation *generation = node_uv_generation(d->raft);
     struct node_setup setup = { .self = d->config->id,
                                 .machine = fence_program_own_machine(d->config->machine_id),
-                                .tick_ms = raft_timing_of(d->config->timing).heartbeat_ms / 2,
+                                .tick_ms = node_tick_ms(d->config->timing),
                                 .beat_ms = timing_of(d->config->timing).probe_interval_ms,
                                 .first = &d->first,
                                 .recovery = { .generation = generation->number, .node = d->config->id } };

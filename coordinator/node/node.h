@@ -182,6 +182,10 @@ void node_on_message(void *node, node_id from, uint8_t type, const uint8_t *byte
 
 /* After ports.wake(). */
 void node_turn(struct node *n);
+static inline uint32_t node_tick_ms(enum timing_profile profile)
+{
+    return raft_timing_of(profile).heartbeat_ms / 2;
+}
 /* Each tick_ms, after everything that the network brought was handled: a renewal that waits in a socket comes before an expiry. */
 void node_tick(struct node *n);
 void node_beat(struct node *n); /* each beat_ms */

@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "core/partner.h"
 #include "core/plan.h"
+#include "core/promotion.h"
 #include "io/log.h"
 
 #define RESUBMIT_US INT64_C(100000) /* after a submission that is not, or may not be, in the log */
@@ -37,14 +38,9 @@ static const struct step_run *run_shown(const struct state *s, const struct atte
 
 const char *runner_promotion_objection(const struct state *s, const struct attempt *a, bool promises_hold)
 {
-    const struct service *svc = &s->services[a->service];
-
-    if (run_shown(s, a) == NULL || svc->operation.state != OPERATION_PROMOTED || svc->primary != a->site ||
-        svc->lease.site != a->site || svc->lease.epoch != a->epoch || svc->lease.holder != a->runner->self)
-        return "the site is not primary in this epoch any more, or another node of it holds the lease";
-    if (!certificate_rows[svc->operation.certificate].covers_promises && promises_hold)
-        return "this node has promised the old primary not to take over; the promise runs out within a ttl";
-    return NULL;
+    if (run_shown(s, a) == NULL)
+        return "this attempt is not assigned to this node any more";
+    return promotion_objection(&s->services[a->service], a->runner->self, a->site, a->epoch, promises_hold);
 }
 
 /* ---- the end of a step, and its report ---- */

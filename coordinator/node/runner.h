@@ -25,8 +25,8 @@ struct runner_ops {
 
 struct runner {
     node_id self;
-    bool
-        halted; /* set by the owner while the state must not be acted on: all attempts are cancelled, and none begins */
+    /* Set by the owner while the state must not be acted on: all attempts are cancelled, and none begins. */
+    bool halted;
     uint32_t deadline_ms; /* of each attempt; 0: the plan's. For tests */
     struct runner_ops ops;
     struct attempt *attempts;
@@ -40,8 +40,7 @@ void runner_follow(struct runner *r, const struct state *s, int64_t now_us);
 /* Cancels what is under way; nothing is submitted any more. Then runner_follow() until `count` is 0. */
 void runner_close(struct runner *r);
 
-/* NULL if pg_promote may run now; else why not. The applied state must still show this attempt assigned here, its operation promoted, and its site primary in its
- * epoch, and no promise of this node may forbid it. `promises_hold` is node_promises_hold(). */
+/* promotion_objection() for this attempt, which the applied state must still show as assigned here. */
 const char *runner_promotion_objection(const struct state *s, const struct attempt *a, bool promises_hold);
 
 #endif

@@ -58,7 +58,7 @@ static uint64_t last_primary_lsn(void *ctx, service_id service)
     return primary_lsn;
 }
 
-static const char *promotion_objection(void *ctx, const struct attempt *a)
+static const char *objects_to_promotion(void *ctx, const struct attempt *a)
 {
     (void)ctx;
     return runner_promotion_objection(&state_now, a, false);
@@ -305,7 +305,7 @@ struct rig_node *make_node(node_id self, const struct exec_local *local, uint32_
                                      .locals = local,
                                      .local_count = 1,
                                      .knows_leader = knows_leader,
-                                     .promotion_objection = promotion_objection,
+                                     .promotion_objection = objects_to_promotion,
                                      .host_finding = host_finding,
                                      .last_primary_lsn = last_primary_lsn };
 

@@ -425,7 +425,7 @@ inline apply_word()
 }
 
 /* After a person's word the promoting node waits for what it has promised itself; every other certificate says that nothing is left to wait for.
- * c: coordinator/node/runner.c runner_promotion_objection; coordinator/action/step_promote.c on_guard; coordinator/node/node_promise.c node_promises_hold */
+ * c: coordinator/core/promotion.c promotion_objection; coordinator/action/step_promote.c on_guard; coordinator/node/node_promise.c node_promises_hold */
 inline promotion_begins()
 {
 #ifndef BROKEN_OPERATOR_IGNORES_PROMISE

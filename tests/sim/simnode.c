@@ -332,7 +332,7 @@ static void init_node(struct simnode *n)
     const struct world *w = n->world;
     struct node_setup setup = { .self = n->id,
                                 .machine = w->options.ladder ? n->host + 1 : 0,
-                                .tick_ms = raft_timing_of(w->options.profile).heartbeat_ms / 2,
+                                .tick_ms = node_tick_ms(w->options.profile),
                                 .beat_ms = w->options.timing.probe_interval_ms,
                                 .first_token = sim_random(w->sim, UINT64_MAX),
                                 .first = &n->first };

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "core/plan.h"
+#include "core/promotion.h"
 
 #define RESULT_DEADLINE_MS 5000u
 #define EFFECT_MAX_US (80 * SIM_US_PER_MS)
@@ -363,7 +364,8 @@ static void on_effect_due(void *ctx)
 
         if (why != NULL) {
             slot_end(n, slot, false, why);
-        } else if (a->step == STEP_PROMOTE && s->guard.bypass && a->enforced) {
+        } else if (a->step == STEP_PROMOTE &&
+                   promotion_guard_objection(a->enforced, s->guard.bypass || s->guard.break_glass, true) != NULL) {
             slot_end(n, slot, false, "lease_guard is bypassed");
         } else if (!is_dns(&d->effect) && !s->running) {
             slot_end(n, slot, false, "no server runs here");
