@@ -307,8 +307,8 @@ static void take_file(const struct api_call *c, const struct apply_request *in, 
         applying_free(a);
     } else if (in->base_version != NO_BASE && (uint64_t)in->base_version != s->config_version) {
         api_refuse(c->x, STATUS_REFUSED, AGAIN,
-                   "the configuration is at version %" PRIu64 ", yours starts from %" PRId64, s->config_version,
-                   in->base_version);
+                   "the configuration is at version %" PRIu64 " (by %s), yours starts from %" PRId64, s->config_version,
+                   event_last_configurer(s, NULL).text, in->base_version);
         applying_free(a);
     } else {
         apply(a, &context, dry_run, in->force[0] != '\0');

@@ -5,6 +5,7 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "base/bytes.h"
 #include "base/check.h"
 #include "base/text.h"
 #include "core/state.h"
@@ -69,4 +70,34 @@ const struct event *event_get(const struct state *s, uint64_t number)
     const struct event *e = &s->events.slots[number % EVENTS_MAX];
 
     return number != 0 && e->number == number ? e : NULL;
+}
+
+struct configurer {
+    struct sentence name, who;
+};
+
+static void take_configurer(void *ctx, const char *name, const char *value)
+{
+    struct configurer *c = ctx;
+
+    if (text_equal(name, "name"))
+        (void)text_copy(c->name.text, sizeof c->name.text, value);
+    else if (text_equal(name, "who"))
+        (void)text_copy(c->who.text, sizeof c->who.text, value);
+}
+
+struct sentence event_last_configurer(const struct state *s, const char *removed)
+{
+    const struct event *e;
+
+    for (uint64_t number = s->events.last_number; (e = event_get(s, number)) != NULL; number--) {
+        struct configurer found = { 0 };
+
+        if (e->fact != FACT_REMOVED && e->fact != FACT_CONFIGURED)
+            continue;
+        (void)event_say(s, e, take_configurer, &found);
+        if (removed == NULL || text_equal(found.name.text, removed))
+            return found.who;
+    }
+    return (struct sentence){ "somebody" };
 }

@@ -55,6 +55,8 @@ void event_add(struct state *s, enum fact fact, service_id service, site_id site
                const char *format, ...) __attribute__((format(printf, 6, 7)));
 /* The event's sentence. For `each` (may be NULL) see struct sentence_frame. */
 struct sentence event_say(const struct state *s, const struct event *e, sentence_each each, void *ctx);
+/* Who has last removed the service `removed`; with NULL, who has last changed any service. "somebody" if that event is not kept. */
+struct sentence event_last_configurer(const struct state *s, const char *removed);
 /* Event `number`, or NULL when it is not kept (any more). */
 const struct event *event_get(const struct state *s, uint64_t number);
 

@@ -151,7 +151,7 @@ static bool is_as_seen(const struct state *s, const char *name, uint64_t replace
     const struct service *svc = service != SERVICE_NONE ? &s->services[service] : NULL;
 
     if (svc == NULL && replaces != 0)
-        fsm_refuse(o, "service %s was removed meanwhile", name);
+        fsm_refuse(o, "service %s was removed meanwhile, by %.60s", name, event_last_configurer(s, name).text);
     else if (svc != NULL && svc->config_version != replaces)
         fsm_refuse(o, "service %s was changed meanwhile, by %.60s in version %" PRIu64, name, svc->configured_by,
                    svc->config_version);

@@ -408,7 +408,7 @@ TEST(a_services_file_is_compared_and_applied)
     assert_says(out, "1 change to version 1; nothing was applied\n");
     assert_int_equal(run("apply", long_name, path), 2);
     assert_int_equal(run("apply", "-f", path, "--base", "7"), 1);
-    assert_says(err, "the configuration is at version 1, yours starts from 7");
+    assert_says(err, "the configuration is at version 1 (by node c1), yours starts from 7");
     assert_int_equal(run_with(yaml, "apply", "-f", "-"), 0);
     assert_says(out, "applied as version 2: 1 change\n");
     assert_int_equal(run("diff", "-f", path), 0);

@@ -75,7 +75,7 @@ TEST_ON(of_two_who_change_a_service_the_second_learns_of_the_first, struct core 
     assert_refused(configure_from(k, 0), k); /* who thought that it is new */
     assert_accepted(core_remove(k), k);
     assert_refused(configure_from(k, 2), k);
-    core_expect_reason(k, "service app was removed meanwhile");
+    core_expect_reason(k, "service app was removed meanwhile, by test");
     assert_accepted(configure_from(k, 0), k);
     assert_int_equal(k->state.config_version, 4);
 }
