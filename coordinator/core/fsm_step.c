@@ -123,8 +123,9 @@ void fsm_steps_interrupted(struct state *s, node_id node)
         for (unsigned i = 0; svc->present && operation_active(&svc->operation) && i < svc->operation.run_count; i++) {
             struct step_run *run = &svc->operation.runs[i];
 
+            /* The other steps are short and may be repeated under their old number. A watchdog's reset may be this restart. */
             if (run->state != RUN_ASSIGNED || run->node != node ||
-                (!plan_run_once(&svc->config, run) && run->step != STEP_WATCHDOG)) /* its reset may be this restart */
+                (run->step != STEP_TAKEOVER && run->step != STEP_WATCHDOG))
                 continue;
             (void)run_move(run, RUN_EV_FAILED);
             run->ended_ms = s->now_ms;

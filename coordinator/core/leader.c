@@ -230,26 +230,29 @@ static bool next_executor(const struct state *s, service_id service, struct comm
     return false;
 }
 
-/* How long to wait for the result of a step whose node is silent. A checkpoint may take minutes and can safely be repeated, so it gets no time. A `takeover` step
- * must not wait long for a host that is gone, but a short network break should not restart its program. */
-static uint32_t silent_patience_ms(const struct step_run *run, uint32_t deadline_ms)
+static bool has_waited(const struct leader *l, const struct state *s, int64_t since_us, uint32_t span_ms)
 {
-    uint32_t most_ms = run->step == STEP_CHECKPOINT ? 0 : run->step == STEP_TAKEOVER ? SILENT_TAKEOVER_MS : deadline_ms;
-
-    return most_ms < deadline_ms ? most_ms : deadline_ms;
+    return l->counted_us - since_us > lease_count_us(span_ms, s->drift_ppm) + ATTEMPT_SLACK_US;
 }
 
-/* The attempt is past its node's own deadline, by which that node has ended it. */
+/* The attempt is past its node's own deadline, by which that node has ended it. A silent node gets less time for two kinds of step. A checkpoint may take
+ * minutes and can safely be repeated. A `takeover` step must not wait long for a host that is gone, but a short network break should not restart its program. */
 static bool overdue(const struct leader *l, const struct state *s, service_id service, unsigned r)
 {
     const struct step_run *run = &s->services[service].operation.runs[r];
     const struct leader_run *seen = &l->runs[service][r];
-    uint32_t deadline_ms = plan_deadline_ms(&s->services[service].config, run);
-    uint32_t waited_ms = state_heard(s, run->node) ? deadline_ms : silent_patience_ms(run, deadline_ms);
-    int64_t patience_us = lease_count_us(waited_ms, s->drift_ppm) + ATTEMPT_SLACK_US;
+    int slot = state_member_slot(s, run->node);
+    int64_t heard_us = slot >= 0 && l->heard_us[slot] > seen->since_us ? l->heard_us[slot] : seen->since_us;
 
-    return run->state == RUN_ASSIGNED && seen->operation == s->services[service].operation.id &&
-           seen->attempt == run->attempt && l->counted_us - seen->since_us > patience_us;
+    if (run->state != RUN_ASSIGNED || seen->operation != s->services[service].operation.id ||
+        seen->attempt != run->attempt)
+        return false;
+    if (has_waited(l, s, seen->since_us, plan_deadline_ms(&s->services[service].config, run)))
+        return true;
+    if (state_heard(s, run->node))
+        return false;
+    return run->step == STEP_CHECKPOINT ? has_waited(l, s, seen->since_us, 0)
+                                        : run->step == STEP_TAKEOVER && has_waited(l, s, heard_us, SILENT_TAKEOVER_MS);
 }
 
 static bool next_step(const struct leader *l, const struct state *s, service_id service, int64_t now_ms,

@@ -275,7 +275,7 @@ TEST_ON(each_attempt_of_each_operation_gets_its_whole_time, struct core *k)
         core_operation(k)->runs[core_run(k, STEP_SEVER, B)].attempt += i == 1;
         assert_false(leader_proposes(k, COMMAND_STEP_RESULT));
     }
-    leader_run(k, 10 * SECOND_US);
+    leader_run_deaf(k, 10 * SECOND_US);
     assert_true(leader_proposes(k, COMMAND_STEP_RESULT));
 }
 
@@ -294,7 +294,7 @@ TEST_ON(a_checkpoint_of_a_silent_node_is_given_up_soon, struct core *k)
     assert_accepted(core_step(k, STEP_PROMOTE, B), k);
     assert_accepted(core_assign(k, STEP_CHECKPOINT, B), k);
     core_app(k)->lease.ttl_ms = 60000; /* its end is another matter */
-    leader_run(k, 10 * SECOND_US);
+    leader_run_deaf(k, 10 * SECOND_US);
     assert_false(leader_proposes(k, COMMAND_STEP_RESULT));
     assert_accepted(core_heard(k, NODE_B, false), k);
     leader_run(k, TICK_US);
@@ -426,11 +426,25 @@ TEST_ON(what_a_silent_node_should_do_is_given_up_after_a_while, struct core *k)
     assert_accepted(core_assign(k, STEP_APP, B), k);
     leader_run(k, TICK_US);
     assert_accepted(core_heard(k, NODE_B, false), k);
-    leader_run(k, 10 * SECOND_US);
+    leader_run_deaf(k, 10 * SECOND_US);
     assert_false(leader_proposes(k, COMMAND_STEP_RESULT));
-    leader_run(k, 10 * SECOND_US);
+    leader_run_deaf(k, 10 * SECOND_US);
     assert_true(leader_proposes(k, COMMAND_STEP_RESULT));
     assert_int_equal(next.step_result.run, core_run(k, STEP_APP, B));
+}
+
+TEST_ON(a_short_break_does_not_end_a_step_that_has_run_for_long, struct core *k)
+{
+    move_to_b(k);
+    core_app(k)->config.takeover[1].within_ms = 600000;
+    core_app(k)->lease.ttl_ms = 600000;
+    assert_accepted(core_assign(k, STEP_APP, B), k);
+    leader_run(k, 60 * SECOND_US);
+    assert_accepted(core_heard(k, NODE_B, false), k);
+    leader_run_deaf(k, 10 * SECOND_US);
+    assert_false(leader_proposes(k, COMMAND_STEP_RESULT));
+    leader_run_deaf(k, 10 * SECOND_US);
+    assert_true(leader_proposes(k, COMMAND_STEP_RESULT));
 }
 
 TEST_ON(a_step_of_a_silent_node_is_not_assigned, struct core *k)
