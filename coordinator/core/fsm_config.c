@@ -60,17 +60,17 @@ static const char *change_refused(const struct service *svc, const struct servic
         return lease_runs(&svc->lease)
                    ? "it is in use but missing from the file: a typo in its name? To remove it: pause it, stop its "
                      "primary's coordinator, and wait for a ttl"
-               : fsm_promises_may_run(svc)
-                   ? "its primary may go on by promises: a coordinator at another of its sites must be heard first"
-                   : NULL;
+               : fsm_promises_may_run(svc) ? "promises may still let its primary write: start coordd at a standby's "
+                                             "site, wait one ttl, and apply again"
+                                           : NULL;
     if (misleads_teardown(svc, next))
         return "drill-isolated cannot change before its drill is torn down (coordctl drill status)";
     if (svc->primary != SITE_NONE && service_config_site(next, svc->primary) == NULL)
         return "its primary's site is missing under sites";
     for (unsigned i = 0; i < svc->config.site_count && fsm_promises_may_run(svc); i++)
         if (service_config_site(next, svc->config.sites[i].site) == NULL)
-            return "its primary may go on by promises of a site that is missing under sites: the coordinator there "
-                   "must be heard first";
+            return "a site is missing under sites, and its promises may still let the primary write: start coordd "
+                   "there, wait one ttl, and apply again";
     return NULL;
 }
 

@@ -45,6 +45,18 @@ TEST_ON(home_it_goes_when_that_is_ready, struct core *k)
     assert_true(leader_does(k, COMMAND_OPERATION_START));
 }
 
+TEST_ON(its_home_stays_in_the_services_file, struct core *k)
+{
+    struct service_config config;
+
+    go_away(k);
+    config = core_app(k)->config;
+    config.sites[0].site = C;
+    config.primary = B;
+    assert_refused(core_configure(k, &config), k);
+    core_expect_reason(k, "coordctl drill stop");
+}
+
 TEST_ON(a_person_may_bring_it_home, struct core *k)
 {
     assert_accepted(start_as(k, DRILL_SWITCHOVER, B, true), k);

@@ -185,7 +185,7 @@ TEST_ON(a_service_whose_primary_may_go_on_by_promises_is_not_removed, struct cor
     core_primary(k);
     assert_accepted(core_expire_alone(k), k);
     assert_refused(core_remove(k), k);
-    core_expect_reason(k, "may go on by promises");
+    core_expect_reason(k, "promises may still let its primary write");
     assert_accepted(core_promises_ended(k, NODE_B), k);
     assert_accepted(core_remove(k), k);
 }

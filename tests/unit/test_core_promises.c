@@ -180,7 +180,7 @@ TEST_ON(a_site_that_may_have_promised_is_not_dropped, struct core *k)
     assert_accepted(core_expire_alone(k), k);
     config.site_count = 1;
     assert_refused(core_configure(k, &config), k);
-    core_expect_reason(k, "may go on by promises of a site that is missing");
+    core_expect_reason(k, "a site is missing under sites, and its promises");
     assert_accepted(core_promises_ended(k, NODE_B), k);
     assert_accepted(core_configure(k, &config), k);
 }
