@@ -90,9 +90,10 @@ static struct json_t *view_progress(const struct state *s, const struct operatio
 {
     struct json_t *o = json_make_object(), *after = json_make_array();
     int64_t last_ms = estimate_step_ms(s, op, run);
+    uint32_t behind = plan_run_behind(&s->services[op->service].config, op, run);
 
     for (unsigned i = 0; i < op->run_count; i++)
-        if (!run_ended(&op->runs[i]) && plan_run_follows(&s->services[op->service].config, run, &op->runs[i]))
+        if (!run_ended(&op->runs[i]) && (behind & 1u << i) != 0)
             json_append_text(after, op->runs[i].name);
     json_put(o, "after", after);
     json_put_bool(o, "needs_person", run_held(run));

@@ -18,7 +18,9 @@ void fsm_ask_people(struct state *s, const struct service *svc)
 
 void fsm_ask_after(struct state *s, const struct service *svc, const struct step_run *ended)
 {
-    for (unsigned i = 0; i < svc->operation.run_count; i++)
-        if (plan_run_follows(&svc->config, &svc->operation.runs[i], ended))
-            fsm_ask_for(s, svc, &svc->operation.runs[i]);
+    const struct operation *op = &svc->operation;
+
+    for (const struct step_run *run = op->runs; run < op->runs + op->run_count; run++)
+        if (run_held(run) && (plan_run_behind(&svc->config, op, run) & 1u << (ended - op->runs)) != 0)
+            fsm_ask_for(s, svc, run);
 }

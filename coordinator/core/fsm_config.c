@@ -67,6 +67,8 @@ static const char *change_refused(const struct service *svc, const struct servic
         return "drill-isolated cannot change before its drill is torn down (coordctl drill status)";
     if (svc->primary != SITE_NONE && service_config_site(next, svc->primary) == NULL)
         return "its primary's site is missing under sites";
+    if (drill_active(&svc->drill) && service_config_site(next, svc->drill.home) == NULL)
+        return "its drill must return to a site that is missing under sites: coordctl drill stop ends the drill";
     for (unsigned i = 0; i < svc->config.site_count && fsm_promises_may_run(svc); i++)
         if (service_config_site(next, svc->config.sites[i].site) == NULL)
             return "a site is missing under sites, and its promises may still let the primary write: start coordd "
@@ -241,7 +243,8 @@ static service_id place_for(const struct state *s, const char *name)
 }
 
 /* Steps whose keys were corrected begin anew, even if they had succeeded. A running attempt is given up; its node sees that in the state.
- * A corrected address or health page repeats only the steps that read it: a flush or a restore must not run again. */
+ * A corrected address or health page repeats only the steps that read it: a flush or a restore must not run again. A change of `approve`
+ * concerns only a step that is still to begin. */
 static void begin_mended_steps(struct state *s, struct service *svc, const struct service_config *next)
 {
     const struct service_config *now = &svc->config;
@@ -253,9 +256,9 @@ static void begin_mended_steps(struct state *s, struct service *svc, const struc
         struct step_run *run = &svc->operation.runs[i];
         const struct takeover_step *a = service_config_step(now, run->takeover);
         const struct takeover_step *b = service_config_step(next, run->takeover);
+        bool mended = (moved && b->reads_site) || !text_equal(a->action, b->action) || !text_equal(a->with, b->with);
 
-        if (run->step != STEP_TAKEOVER ||
-            (!(moved && b->reads_site) && text_equal(a->action, b->action) && text_equal(a->with, b->with)))
+        if (run->step != STEP_TAKEOVER || !(mended || (run->state == RUN_PENDING && a->approve != b->approve)))
             continue;
         run_begin_anew(run, b);
         fsm_ask_for(s, svc, run);

@@ -174,7 +174,7 @@ const char *run_move(struct step_run *run, enum run_event event)
 
 void run_begin_anew(struct step_run *run, const struct takeover_step *step)
 {
-    bool held = step->approve || (step->once && (run->attempt > 0 || run_held(run)));
+    bool held = step->approve || (step->once && (run->attempt > 0 || run->retry_after_ms == RUN_HELD_MS));
 
     (void)run_move(run, RUN_EV_MENDED);
     run->ended_ms = 0;

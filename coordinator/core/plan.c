@@ -297,6 +297,27 @@ bool plan_run_follows(const struct service_config *config, const struct step_run
     return false;
 }
 
+_Static_assert(RUNS_MAX <= 32, "plan_run_behind() has one bit for each run");
+
+/* The recursion ends, because each level adds a run to `behind`. */
+static uint32_t add_behind(const struct service_config *config, const struct operation *op, const struct step_run *run,
+                           uint32_t behind)
+{
+    for (unsigned i = 0; i < op->run_count; i++) {
+        if ((behind & BIT(i)) != 0 || !plan_run_follows(config, run, &op->runs[i]))
+            continue;
+        behind |= BIT(i);
+        if (run_ended(&op->runs[i]))
+            behind = add_behind(config, op, &op->runs[i], behind);
+    }
+    return behind;
+}
+
+uint32_t plan_run_behind(const struct service_config *config, const struct operation *op, const struct step_run *run)
+{
+    return add_behind(config, op, run, 0);
+}
+
 /* The machine stays on if the old primary's own node or the partner can fence it, or has done so. */
 static bool switch_off_is_due(const struct service *svc)
 {
@@ -324,6 +345,7 @@ static bool watchdog_is_due(const struct service *svc, const struct step_run *ru
 bool plan_run_due(const struct service *svc, const struct operation *op, const struct step_run *run, int64_t now_ms)
 {
     const struct plan_step *step = plan_step_of(run->step);
+    uint32_t behind;
 
     if (run->state != RUN_PENDING || now_ms < run->retry_after_ms)
         return false;
@@ -345,8 +367,9 @@ bool plan_run_due(const struct service *svc, const struct operation *op, const s
         return false;
     if (run->step == STEP_SWITCH_OFF && !switch_off_is_due(svc))
         return false;
+    behind = plan_run_behind(&svc->config, op, run);
     for (unsigned i = 0; i < op->run_count; i++)
-        if (!run_ended(&op->runs[i]) && plan_run_follows(&svc->config, run, &op->runs[i]))
+        if (!run_ended(&op->runs[i]) && (behind & BIT(i)) != 0)
             return false;
     return true;
 }

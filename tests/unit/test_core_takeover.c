@@ -215,3 +215,70 @@ TEST_ON(a_step_whose_keys_are_corrected_counts_anew_and_asks_again, struct core 
     assert_accepted(core_failed(k, STEP_DNS, B), k);
     assert_true(core_event_says(k, EVENT_ALARM, "waits for a person: coordctl retry "));
 }
+
+TEST_ON(a_step_that_is_skipped_before_its_turn_keeps_the_order_of_the_others, struct core *k)
+{
+    struct takeover_step *steps = core_app(k)->config.takeover; /* dns, then app, then verify */
+
+    text_set(steps[1].after[0], NAME_MAX_BYTES, "dns");
+    text_set(steps[2].after[0], NAME_MAX_BYTES, "app");
+    steps[1].after_count = steps[2].after_count = 1;
+    steps[2].approve = true;
+    core_ready_to_follow(k);
+    assert_accepted(core_skip(k, "app"), k);
+    assert_false(core_event_says(k, EVENT_ALARM, "waits for a person"));
+    assert_accepted(core_step(k, STEP_DNS, B), k);
+    assert_true(core_event_says(k, EVENT_ALARM, "waits for a person"));
+}
+
+TEST_ON(without_the_canary_the_steps_still_wait_for_the_promotion, struct core *k)
+{
+    core_ready_to_promote(k);
+    assert_accepted(core_promote(k, B), k);
+    assert_accepted(core_skip(k, "canary"), k);
+    assert_refused(core_assign(k, STEP_DNS, B), k);
+    assert_accepted(core_step(k, STEP_PROMOTE, B), k);
+    assert_accepted(core_assign(k, STEP_DNS, B), k);
+}
+
+TEST_ON(a_skipped_step_that_runs_once_asks_when_it_is_corrected, struct core *k)
+{
+    struct service_config config;
+
+    core_app(k)->config.takeover[0].once = true;
+    assert_accepted(core_start(k, OPERATION_TAKEOVER, A, 0), k);
+    assert_accepted(core_skip(k, "dns"), k);
+    config = core_app(k)->config;
+    text_set(config.takeover[0].with, WITH_MAX_BYTES, "{\"program\": \"other\"}");
+    assert_accepted(core_configure(k, &config), k);
+    assert_refused(core_assign(k, STEP_DNS, A), k);
+    assert_accepted(core_begin(k, "dns"), k);
+    assert_accepted(core_assign(k, STEP_DNS, A), k);
+}
+
+TEST_ON(approve_may_be_added_and_removed_while_a_step_has_not_begun, struct core *k)
+{
+    struct service_config config = core_app(k)->config;
+
+    core_ready_to_follow(k);
+    assert_accepted(core_step(k, STEP_APP, B), k);
+    config.takeover[0].approve = config.takeover[1].approve = true;
+    assert_accepted(core_configure(k, &config), k);
+    assert_int_equal(core_operation(k)->runs[core_run(k, STEP_APP, B)].state, RUN_DONE);
+    assert_refused(core_assign(k, STEP_DNS, B), k);
+    config.takeover[0].approve = false;
+    assert_accepted(core_configure(k, &config), k);
+    assert_accepted(core_assign(k, STEP_DNS, B), k);
+}
+
+/* The leader times attempts. Under the old number, the step would get only what is left of its deadline. */
+TEST_ON(after_a_restart_a_step_gets_a_new_attempt, struct core *k)
+{
+    core_ready_to_follow(k);
+    assert_accepted(core_assign(k, STEP_DNS, B), k);
+    core_command(k, COMMAND_NODE_STARTED)->node_started =
+        (struct command_node_started){ NODE_B, k->state.cluster_version };
+    assert_accepted(core_apply(k), k);
+    core_pass(k, 60000);
+    assert_accepted(core_assign(k, STEP_DNS, B), k);
+}
