@@ -212,6 +212,7 @@ static int issue(const struct ctl *ctl, const struct issue *issue, const char *n
                                    .not_before_s = now_s - SLACK_S,
                                    .not_after_s = now_s + issue->days * DAY_S };
     struct places places;
+    struct pki_facts made;
     struct error err = ERROR_NONE;
 
     if (find_places(&places, ctl->operands[0], ctl->operands[1], ctl->sub, &err) != STATUS_OK ||
@@ -219,6 +220,11 @@ static int issue(const struct ctl *ctl, const struct issue *issue, const char *n
         return ctl_fail(ctl, err.status,
                         err.status == STATUS_NOT_FOUND ? "coordctl pki init DIR makes the authority" : NULL, "%s",
                         err.text);
+    if (pki_read(places.certificate, &made, &err) == STATUS_OK && made.not_after_s + DAY_S <= request.not_after_s)
+        (void)fprintf(ctl->err,
+                      "coordctl: this certificate ends with its authority, before %" PRId64
+                      " days are over. Replace the authority by then (docs/certificates.md)\n",
+                      issue->days);
     return say_made(ctl, places.certificate, places.key, next);
 }
 

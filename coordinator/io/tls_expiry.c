@@ -32,7 +32,7 @@ static void utc(int64_t at_s, char out[32])
 enum tls_expiry tls_expiry_say(const struct tls_validity *v, int64_t now_s, char summary[TLS_EXPIRY_TEXT_MAX_BYTES],
                                char way_out[TLS_EXPIRY_TEXT_MAX_BYTES])
 {
-    bool authority = v->authority_end_s < v->certificate_end_s;
+    bool authority = v->authority_end_s <= v->certificate_end_s; /* renewing alone would not help */
     int64_t end_s = authority ? v->authority_end_s : v->certificate_end_s;
     const char *what = authority ? "the authority of this node's certificate" : "this node's certificate";
     enum tls_expiry expiry = expiry_of(end_s, now_s);

@@ -284,6 +284,15 @@ TEST(coordctl_makes_a_cluster_without_a_node)
     assert_says(program_out, " days left\n");
 }
 
+TEST(coordctl_says_when_the_authority_cuts_a_certificate_short)
+{
+    assert_int_equal(coordctl("pki", "init", directory, "--days", "20"), 0);
+    assert_int_equal(coordctl("pki", "node", directory, "a1", "--id", "1", "--days", "20"), 0);
+    assert_string_equal(program_err, "");
+    assert_int_equal(coordctl("pki", "node", directory, "b1", "--id", "2"), 0);
+    assert_says(program_err, "this certificate ends with its authority");
+}
+
 TEST(coordctl_names_what_stands_in_the_way)
 {
     char pki[80];

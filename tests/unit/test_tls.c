@@ -471,6 +471,7 @@ TEST(an_end_is_said_30_7_and_1_days_before)
     expect_expiry(0, far, TLS_EXPIRY_NOW, "this node's certificate has expired (", "coordctl pki node");
     expect_expiry(9 * DAY_S, 8 * DAY_S, TLS_EXPIRY_MONTH, "the authority of this node's certificate ends in 8 days (",
                   "coordctl pki init");
+    expect_expiry(8 * DAY_S, 8 * DAY_S, TLS_EXPIRY_MONTH, "the authority of ", "coordctl pki init");
     expect_expiry(far, -1, TLS_EXPIRY_NOW, "the authority of this node's certificate has expired", "coordctl pki init");
     assert_int_equal(
         tls_expiry_say(
