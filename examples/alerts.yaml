@@ -16,7 +16,7 @@ groups:
         labels: { severity: page }
         annotations:
           summary: "no coordinator leads, or none can be scraped: no failover is possible"
-          action: "start coordd until more than half of the nodes run; coordctl status names them"
+          action: "start coordd until more than half of the nodes run; coordctl status names them. If they run, the scraper's certificate may have expired (docs/alerts.md)"
       - alert: CoordFailoverImpossible
         expr: max by (service) (coord_failover_possible) == 0 unless on (service) coord_service_mode{mode="shadow"}
         for: 10m

@@ -14,6 +14,7 @@
 
 #define SERVERS_MAX 9
 #define PATH_MAX_BYTES 512
+#define WARN_BEFORE_S (30 * 86400)
 #define PORT_FIX "is this the port of the key `api` in its node file (mostly 7401; 7400 is the nodes' own)? then: "
 #define CERTIFICATE_FIX                                                                                                \
     "coordctl pki show FILE says what a certificate is good for; a new one: coordctl pki client DIR NAME --role "      \
@@ -83,6 +84,17 @@ static enum status check_validity(const struct ctl_remote *r, struct error *err)
     return STATUS_OK;
 }
 
+/* A certificate that was made for a few days is not warned of from its first hour: only in the last third of its life. */
+static void warn_of_expiry(const struct ctl *ctl)
+{
+    struct tls_validity v = tls_context_validity(ctl->remote->tls);
+    int64_t left_s = v.certificate_end_s - (int64_t)time(NULL);
+
+    if (left_s <= WARN_BEFORE_S && 3 * left_s <= v.certificate_end_s - v.certificate_begin_s)
+        (void)fprintf(ctl->err, "coordctl: your certificate %s expires on %.19s; a new one: coordctl pki client\n",
+                      ctl->remote->certificate, ctl_time(v.certificate_end_s * 1000, true).text);
+}
+
 static enum status make_ready(struct ctl_remote *r, struct error *err)
 {
     struct tls_files files = { .certificate = r->certificate, .key = r->key, .authority = r->authority };
@@ -142,6 +154,8 @@ enum status ctl_request(const struct ctl *ctl, struct http_call_request *request
     *answer = (struct http_call_answer){ .code = 0 };
     if (make_ready(ctl->remote, err) != STATUS_OK)
         return err->status;
+    if (!ctl->remote->asked)
+        warn_of_expiry(ctl);
     return call_servers(ctl, request, answer, err);
 }
 

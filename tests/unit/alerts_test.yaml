@@ -109,7 +109,7 @@ tests:
           - exp_labels: { severity: page }
             exp_annotations:
               summary: "no coordinator leads, or none can be scraped: no failover is possible"
-              action: start coordd until more than half of the nodes run; coordctl status names them
+              action: start coordd until more than half of the nodes run; coordctl status names them. If they run, the scraper's certificate may have expired (docs/alerts.md)
 
   - name: a standby that lags, a silent node, an old certificate
     interval: 1m

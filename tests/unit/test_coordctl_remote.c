@@ -158,6 +158,21 @@ TEST(a_certificate_that_is_no_good_is_told_before_anything_is_sent)
     assert_says(err, "a server asks for a certificate: --pki DIR");
 }
 
+TEST(a_certificate_that_ends_soon_is_told_once)
+{
+    tls_fixture_issue("ending", "ca", "coord:operator:ending", -336 * DAY_S, 29 * DAY_S);
+    tls_fixture_issue("lasting", "ca", "coord:operator:lasting", -334 * DAY_S, 31 * DAY_S);
+    tls_fixture_issue("brief", "ca", "coord:operator:brief", -4 * DAY_S, 3 * DAY_S);
+    api_fixture_begin_port(FIXTURE_READY, "node");
+    assert_int_equal(run_as("ending", "promote", "site-b", "-s", "app"), 0); /* several requests */
+    assert_says(err, "ending.crt expires on ");
+    assert_null(strstr(strstr(err, "expires on ") + 1, "expires on "));
+    assert_int_equal(run_as("lasting", "incidents"), 0);
+    assert_string_equal(err, "");
+    assert_int_equal(run_as("brief", "incidents"), 0);
+    assert_string_equal(err, "");
+}
+
 TEST(a_server_of_another_cluster_is_refused)
 {
     api_fixture_begin_port(FIXTURE_READY, "node");
