@@ -937,7 +937,7 @@ components:
       properties:
         cluster: { type: string, description: "16 hexadecimal digits" }
         number: { type: integer, description: "among the operations that ended in this cluster; 0: it has not ended" }
-        previous: { type: [ string, "null" ], description: "of a report that a node keeps: the SHA-256 of the one that it kept before" }
+        previous: { type: [ string, "null" ], description: "of a report that a node keeps: the SHA-256 of the one that it kept before, or empty for its first" }
         made_ms: { type: integer, description: "when this report was made" }
         made_by: { type: string, description: "the node that made it" }
         made_with: { type: string, description: "its program" }

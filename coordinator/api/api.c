@@ -364,7 +364,7 @@ void api_get_report(const struct api_call *c)
 
     if (!number_named(c, &id))
         return;
-    record = api_report(c->api, id, "");
+    record = api_report(c->api, id, NULL);
     if (record == NULL) {
         refuse_number(c, id);
         return;
@@ -378,7 +378,7 @@ void api_get_report(const struct api_call *c)
         api_refuse(c->x, STATUS_INVALID, NULL, "format: expected json or signed");
         return;
     }
-    text = api_report_signed(c->api, id, "", &err);
+    text = api_report_signed(c->api, id, NULL, &err);
     if (text != NULL)
         answer_text(c->x, 200, text);
     else

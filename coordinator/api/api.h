@@ -123,7 +123,7 @@ enum status api_listen_tcp(struct api *api, const char *address, struct tls_cont
  * connections from the other one. */
 enum status api_listen_checks(struct api *api, const char *address, struct error *err);
 /* The report of an operation as JSON, signed with this node's certificate (io/tls_signed.h). `previous`: the SHA-256 of the report that was kept before it;
- * "": none. Gives: free() it. NULL and `err`: the node has no certificate that can sign, or the operation is not kept. */
+ * "": it is the first; NULL: this one is not kept. Gives: free() it. NULL and `err`: the node has no certificate that can sign, or the operation is not kept. */
 char *api_report_signed(const struct api *api, operation_id id, const char *previous, struct error *err);
 void api_own_trouble(const struct api *api, struct api_trouble *out);
 /* The first problem of this node that concerns the service, with its way out; "": there is none. */

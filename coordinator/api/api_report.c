@@ -138,7 +138,7 @@ static struct json_t *begin_record(const struct api *api, service_id service, co
     struct api_node node = api_self(api);
 
     json_put_format(o, "cluster", "%016" PRIx64, node.cluster);
-    api_put_text(o, "previous", previous);
+    json_put_text(o, "previous", previous);
     json_put_int(o, "made_ms", now_ms);
     json_put_text(o, "made_by", node.name);
     json_put_text(o, "made_with", "coordd " COORD_VERSION);

@@ -174,10 +174,10 @@ static int say_verified(const struct ctl *ctl, const char *path, const struct tl
     return CTL_OK;
 }
 
-/* One link of the cluster's chain of operations (`node` is ""), or of the chain of the files that a node keeps. */
+/* One link of the cluster's chain of operations (`node` is 0), or of the chain of the files that a node keeps. */
 struct link {
     const char *path;
-    char node[NAME_MAX_BYTES];
+    uint64_t node; /* the signer's id: a node that is added again has its old name, and a new chain */
     int64_t place; /* the operation's number, or when the file was made */
     char previous[SHA256_TEXT_BYTES], digest[SHA256_TEXT_BYTES];
 };
@@ -197,11 +197,12 @@ static void add_link(struct links *links, struct link link, const char *previous
 }
 
 /* The previous digest is read from the hashed text itself. An operation that has not ended is no link. */
-static void add_links(struct links *links, const char *path, const struct json_t *record, const char *pem)
+static void add_links(struct links *links, const char *path, const struct json_t *record, const char *pem,
+                      uint64_t node)
 {
     static const char lead[] = "previous=";
     const struct json_t *moves = json_look(record, "moves");
-    struct link file = { .path = path, .place = ctl_number(record, "made_ms", 0) };
+    struct link file = { .path = path, .node = node, .place = ctl_number(record, "made_ms", 0) };
 
     for (size_t i = 0; i <= json_item_count(moves); i++) {
         const struct json_t *move = i == 0 ? record : json_item(moves, i - 1);
@@ -211,7 +212,6 @@ static void add_links(struct links *links, const char *path, const struct json_t
             add_link(links, (struct link){ .path = path, .place = ctl_number(move, "number", 0) },
                      text + sizeof lead - 1, text);
     }
-    text_set(file.node, sizeof file.node, "%s", ctl_word(record, "made_by"));
     if (json_look_text(record, "previous") != NULL)
         add_link(links, file, ctl_word(record, "previous"), pem);
 }
@@ -221,10 +221,10 @@ static int check_link(const struct ctl *ctl, const struct links *links, const st
 {
     static const char fix[] = "compare with the files in node/reports of the other nodes";
     const struct link *before = NULL;
-    bool found = false, of_files = link->node[0] != '\0';
+    bool found = false, of_files = link->node != 0;
 
     for (const struct link *other = links->all; other < links->all + links->count; other++) {
-        if (!text_equal(other->node, link->node))
+        if (other->node != link->node)
             continue;
         if (!of_files && other->place == link->place && !text_equal(other->digest, link->digest))
             return ctl_fail(ctl, STATUS_REFUSED, fix, "the chain is broken: %s and %s differ about number %" PRId64,
@@ -265,7 +265,7 @@ static int verify_file(const struct ctl *ctl, const char *path, const char *auth
     if (exit_code == CTL_OK && !anew)
         exit_code = say_verified(ctl, path, &seen, record);
     if (exit_code == CTL_OK)
-        add_links(links, path, record, pem);
+        add_links(links, path, record, pem, seen.signer.id);
     json_free(record);
     free(seen.text);
     free(pem);

@@ -86,6 +86,19 @@ TEST_ON(a_failback_goes_to_where_a_drill_has_begun, struct core *k)
     expect_home(k, "site-a");
 }
 
+/* With null, coordctl would not take it for a link of the node's chain. */
+TEST_ON(the_first_report_that_a_node_keeps_has_an_empty_previous, struct core *k)
+{
+    struct api api = { .hooks = hooks };
+    struct json_t *record;
+
+    api.hooks.ctx = k;
+    core_begin_failover(k);
+    record = api_report(&api, core_operation(k)->id, "");
+    assert_non_null(json_look_text(record, "previous"));
+    json_free(record);
+}
+
 /* True until `end_us`, false from then on. */
 static void expect_until(struct core *k, int64_t end_us)
 {

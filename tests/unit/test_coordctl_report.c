@@ -220,18 +220,28 @@ TEST(several_reports_are_held_against_each_other)
 }
 
 /* Leaves the signed record in `out`. */
-static void sign(const char *record)
+static void sign(const char *signer, const char *record)
 {
     assert_int_equal(program_run("openssl", record,
                                  (const char *const[]){ "cms", "-sign", "-nodetach", "-outform", "PEM", "-signer",
-                                                        tls_fixture_path("node", "crt"), "-inkey",
-                                                        tls_fixture_path("node", "key"), NULL }),
+                                                        tls_fixture_path(signer, "crt"), "-inkey",
+                                                        tls_fixture_path(signer, "key"), NULL }),
                      0);
+}
+
+TEST(a_signature_after_the_end_of_its_certificate_does_not_count)
+{
+    tls_fixture_issue("late", "ca", "coord:node:3", -2 * DAY_S, -DAY_S);
+    sign("late", "{}");
+    write_file("late", out);
+    assert_int_equal(verify("late"), 1);
+    assert_says(err, "refused: ");
+    assert_says(err, "the signature does not hold");
 }
 
 TEST(what_was_seen_lost_need_not_be_all)
 {
-    sign("{\"lost_bytes\":1024,\"operation\":{\"past_no_return\":true,\"from\":\"a\",\"to\":\"b\"}}");
+    sign("node", "{\"lost_bytes\":1024,\"operation\":{\"past_no_return\":true,\"from\":\"a\",\"to\":\"b\"}}");
     assert_int_equal(run_with(replaced(out, "", ""), "report", "verify", "-", "--authority",
                               tls_fixture_path("ca", "crt"), "--format", "html"),
                      0);
@@ -240,18 +250,26 @@ TEST(what_was_seen_lost_need_not_be_all)
 
 TEST(a_kept_file_that_was_taken_out_is_missed)
 {
-    char digest[SHA256_TEXT_BYTES] = "0", record[200];
+    char digest[SHA256_TEXT_BYTES] = "", record[200];
 
     for (char name[] = "k1"; name[1] <= '3'; name[1]++) {
         (void)snprintf(record, sizeof record, "{\"made_by\":\"c1\",\"made_ms\":%c,\"previous\":\"%s\"}", name[1],
                        digest);
-        sign(record);
+        sign("node", record);
         sha256_text(out, digest);
         write_file(name, out);
     }
     assert_int_equal(verify_two("k1", "k2"), 0);
     assert_int_equal(verify_two("k1", "k3"), 1);
     assert_says(err, "among the files that its node has kept");
+    sign("node", "{\"made_by\":\"c1\",\"made_ms\":0,\"previous\":\"\"}");
+    write_file("swapped", out);
+    assert_int_equal(verify_two("swapped", "k2"), 1);
+
+    tls_fixture_issue("added", "ca", "coord:node:4", 0, 0); /* under the name of the node that was removed */
+    sign("added", "{\"made_by\":\"c1\",\"made_ms\":4,\"previous\":\"\"}");
+    write_file("anew", out);
+    assert_int_equal(verify_two("k3", "anew"), 0);
 }
 
 TEST(each_operation_is_chained_to_the_one_before)
@@ -268,6 +286,7 @@ TEST(each_operation_is_chained_to_the_one_before)
         assert_int_equal(run("report", id, "--format", "signed"), 0);
         assert_int_equal(tls_signed_open(out, NULL, &seen, &why), STATUS_OK);
         record = json_read(seen.text, strlen(seen.text), &why);
+        assert_null(json_look_text(record, "previous")); /* it is none of the files that the node keeps */
         text = json_look_text(json_look(record, "chain"), "text");
         (void)snprintf(first_line, sizeof first_line, "previous=%s\n", digest);
         assert_says(text, first_line);
