@@ -26,10 +26,19 @@ static char *text_of(BIO *bio)
 char *tls_signed_make(const struct tls_context *c, const char *text, struct error *err)
 {
     STACK_OF(X509) *chain = NULL;
-    BIO *in = BIO_new_mem_buf(text, -1), *out = BIO_new(BIO_s_mem());
+    int64_t now_s = (int64_t)time(NULL);
+    BIO *in, *out;
     CMS_ContentInfo *cms;
     char *pem = NULL;
 
+    if (now_s < c->validity.certificate_begin_s || now_s >= c->validity.certificate_end_s ||
+        now_s >= c->validity.authority_end_s) {
+        error_set(err, STATUS_REFUSED, "the certificate %s cannot sign: it is not valid now, or its authority is not",
+                  c->paths[FILE_CERTIFICATE]);
+        return NULL;
+    }
+    in = BIO_new_mem_buf(text, -1);
+    out = BIO_new(BIO_s_mem());
     ASSERT(in != NULL && out != NULL);
     ASSERT(SSL_CTX_get0_chain_certs(c->ssl, &chain) == 1);
     ERR_clear_error();

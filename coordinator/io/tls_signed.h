@@ -5,7 +5,8 @@
 
 #include "io/tls.h"
 
-/* Gives: free() it. NULL and `err`: no CMS can be made with this key (Ed25519). */
+/* Gives: free() it. NULL and `err`: no CMS can be made with this key (Ed25519), or the certificate or its authority is not valid now (REFUSED):
+ * tls_signed_open would never accept that signature. */
 char *tls_signed_make(const struct tls_context *c, const char *text, struct error *err);
 
 struct tls_signed {

@@ -17,12 +17,14 @@ static int open_all(void **state)
     tls_fixture_issue("node", "ca", "coord:node:3", 0, 0);
     tls_fixture_issue("alice", "ca", "coord:operator:alice", 0, 0);
     tls_fixture_issue("late", "ca", "coord:node:3", -2 * DAY_S, -DAY_S);
+    tls_fixture_issue("early", "ca", "coord:node:3", DAY_S / 2, DAY_S);
     tls_fixture_issue("stranger", "other", "coord:node:3", 0, 0);
     return 0;
 }
 
 AROUND_ALL_TESTS(open_all, tls_fixture_teardown);
 
+/* NULL: the certificate is not valid now. */
 static char *signed_by(const char *name, const char *authority)
 {
     struct tls_context *c = tls_fixture_context(name, authority);
@@ -30,7 +32,7 @@ static char *signed_by(const char *name, const char *authority)
     char *pem = tls_signed_make(c, text, &err);
 
     tls_context_destroy(c);
-    assert_non_null(pem);
+    assert_int_equal(err.status, pem != NULL ? STATUS_OK : STATUS_REFUSED);
     return pem;
 }
 
@@ -90,7 +92,7 @@ TEST(only_a_node_of_this_authority_counts)
 {
     static const struct {
         const char *name, *authority;
-    } cases[] = { { "alice", "ca" }, { "stranger", "other" }, { "late", "ca" } };
+    } cases[] = { { "alice", "ca" }, { "stranger", "other" } };
     struct tls_signed seen;
 
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
@@ -101,6 +103,12 @@ TEST(only_a_node_of_this_authority_counts)
     }
     assert_int_equal(open_with("no signature at all", "ca", &seen), STATUS_INVALID);
     assert_int_equal(open_with("", NULL, &seen), STATUS_INVALID);
+}
+
+TEST(a_certificate_that_is_not_valid_now_signs_nothing)
+{
+    assert_null(signed_by("late", "ca"));
+    assert_null(signed_by("early", "ca"));
 }
 
 /* Reports are kept for years, certificates are not. */
@@ -114,10 +122,12 @@ TEST(a_signature_outlives_its_certificate)
          lasts_s *= 2) { /* a busy machine may sign too late */
         free(pem);
         free(seen.text);
+        seen.text = NULL;
         end_s = (int64_t)time(NULL) + lasts_s;
         tls_fixture_issue("brief", "ca", "coord:node:3", -DAY_S, lasts_s);
         pem = signed_by("brief", "ca");
-        assert_int_equal(open_with(pem, NULL, &seen), STATUS_OK);
+        if (pem != NULL)
+            assert_int_equal(open_with(pem, NULL, &seen), STATUS_OK);
     }
     free(seen.text);
     while ((int64_t)time(NULL) <= end_s + 1)
