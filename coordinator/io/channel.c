@@ -258,9 +258,10 @@ const struct tls_identity *channel_peer(const struct channel *c)
     return c->tls != NULL ? tls_peer(c->tls) : NULL;
 }
 
-enum status channel_check_again(const struct channel *c, const struct tls_context *tls, struct error *err)
+enum status channel_check_again(const struct channel *c, const struct tls_context *tls, bool by_clock,
+                                struct error *err)
 {
-    return c->tls != NULL ? tls_check_again(c->tls, tls, err) : STATUS_OK;
+    return c->tls != NULL ? tls_check_again(c->tls, tls, by_clock, err) : STATUS_OK;
 }
 
 bool channel_host(const struct channel *c, char out[ADDRESS_TEXT_MAX])

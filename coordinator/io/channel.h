@@ -45,7 +45,8 @@ void channel_set_events(struct channel *c, const struct channel_events *events);
 /* The peer's certificate; NULL without TLS. */
 const struct tls_identity *channel_peer(const struct channel *c);
 /* tls_check_again; OK without TLS. */
-enum status channel_check_again(const struct channel *c, const struct tls_context *tls, struct error *err);
+enum status channel_check_again(const struct channel *c, const struct tls_context *tls, bool by_clock,
+                                struct error *err);
 
 /* Only when ready. Copies the bytes. UNREACHABLE: the channel is broken; close it. FAILED: out of memory. */
 enum status channel_write(struct channel *c, const uint8_t *bytes, size_t length);

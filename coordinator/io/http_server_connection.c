@@ -253,12 +253,13 @@ const llhttp_settings_t http_parser_settings = { .on_message_begin = on_message_
                                                  .on_body = on_body,
                                                  .on_message_complete = on_message_complete };
 
-/* Closes a connection whose authority has been taken out of our file. Otherwise a thief could keep the connection, and its rights, for ever. */
-static bool still_believed(struct connection *c)
+/* Closes a connection whose authority has been taken out of our file, or with `by_clock` one whose certificate has expired. Otherwise a thief could keep
+ * the connection, and its rights, for ever. */
+static bool still_believed(struct connection *c, bool by_clock)
 {
     struct error err = ERROR_NONE;
 
-    if (channel_check_again(c->channel, c->listener->tls, &err) == STATUS_OK)
+    if (channel_check_again(c->channel, c->listener->tls, by_clock, &err) == STATUS_OK)
         return true;
     http_server_refused(c->server, c->address, err.text);
     http_connection_close(c);
@@ -270,7 +271,7 @@ static void dispatch(struct connection *c)
 {
     struct http_exchange *x;
 
-    if (!still_believed(c))
+    if (!still_believed(c, true))
         return;
     c->target.text[c->target_bytes] = '\0';
     if (strlen(c->target.text) != c->target_bytes || !http_target_parse(&c->target)) {
@@ -439,7 +440,7 @@ void http_stream_write(struct http_exchange *exchange, const void *data, size_t 
     struct connection *c = exchange->connection;
     char size[24];
 
-    if (c->phase == CLOSING || exchange->head || data_bytes == 0 || !still_believed(c))
+    if (c->phase == CLOSING || exchange->head || data_bytes == 0 || !still_believed(c, false))
         return; /* on_gone is on its way */
     if (channel_queue_bytes(c->channel) + data_bytes > HTTP_BACKLOG_MAX_BYTES) {
         http_connection_close(c);

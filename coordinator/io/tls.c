@@ -288,15 +288,18 @@ bool tls_ended(const struct tls *t)
     return t->ended;
 }
 
-enum status tls_check_again(const struct tls *t, const struct tls_context *c, struct error *err)
+enum status tls_check_again(const struct tls *t, const struct tls_context *c, bool by_clock, struct error *err)
 {
     X509 *peer = SSL_get0_peer_certificate(t->ssl);
     char text[TLS_IDENTITY_TEXT_MAX_BYTES];
-    int code;
+    int code = X509_V_OK;
 
-    if (peer == NULL || SSL_get_SSL_CTX(t->ssl) == c->ssl)
+    if (peer == NULL)
         return STATUS_OK;
-    code = tls_verify_timeless(c, peer, SSL_get_peer_cert_chain(t->ssl), NULL);
+    if (by_clock && X509_cmp_current_time(X509_get0_notAfter(peer)) <= 0)
+        code = X509_V_ERR_CERT_HAS_EXPIRED;
+    else if (SSL_get_SSL_CTX(t->ssl) != c->ssl)
+        code = tls_verify_timeless(c, peer, SSL_get_peer_cert_chain(t->ssl), NULL);
     if (code == X509_V_OK)
         return STATUS_OK;
     return error_set(err, STATUS_REFUSED, "the certificate it has shown (%s) is no longer accepted: %s",

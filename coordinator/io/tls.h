@@ -92,8 +92,9 @@ void tls_end(struct tls *t);
 size_t tls_output_bytes(const struct tls *t);
 size_t tls_output(struct tls *t, uint8_t *out, size_t capacity);
 
-/* REFUSED when `c` has been reloaded since the handshake, and no longer has the authority of the peer's certificate. Ignores the time. */
-enum status tls_check_again(const struct tls *t, const struct tls_context *c, struct error *err);
+/* REFUSED when `c` has been reloaded since the handshake, and no longer has the authority of the peer's certificate. With `by_clock`, also when
+ * that certificate has expired. */
+enum status tls_check_again(const struct tls *t, const struct tls_context *c, bool by_clock, struct error *err);
 
 bool tls_established(const struct tls *t);
 bool tls_ended(const struct tls *t);                      /* the peer has said that it writes nothing more */

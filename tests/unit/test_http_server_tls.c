@@ -309,6 +309,26 @@ TEST(an_open_connection_ends_with_its_authority)
     tls_context_destroy(thief);
 }
 
+TEST(an_open_connection_takes_no_request_after_its_certificate_has_expired)
+{
+    struct tls_context *brief;
+
+    begin_port((struct http_server_options){ 0 }, node);
+    tls_fixture_issue("brief", "ca", "coord:operator:alice", -DAY_S, 5);
+    brief = tls_fixture_context("brief", "ca");
+    meet(brief, 0);
+    say("GET /one HTTP/1.1\r\nHost: h\r\n\r\n");
+    wait_for("one");
+    while (clock_wall_ms() / 1000 <= tls_context_validity(brief).certificate_end_s)
+        (void)usleep(100000);
+    say("POST /two HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n");
+    wait_for(NULL);
+    assert_int_equal(handled, 1);
+    assert_says(refused_why, "operator alice) is no longer accepted: certificate has expired");
+    leave();
+    tls_context_destroy(brief);
+}
+
 TEST(a_stream_goes_out_and_ends_with_its_peer)
 {
     static char line[60001];
