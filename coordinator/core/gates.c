@@ -8,6 +8,7 @@
 #include "core/partner.h"
 #include "core/stand_down.h"
 #include "core/standby.h"
+#include "core/switchover.h"
 #include "core/verdict.h"
 
 ENUM_WORDS(gate_word, enum gate, GATE_LIST, "no_gate");
@@ -20,6 +21,8 @@ ENUM_WORDS(gate_word, enum gate, GATE_LIST, "no_gate");
 #define ABORT_PAUSE_MS 60000
 /* The least hold_down when only the primary's coordinator is silent: a restart or upgrade of coordd takes less. */
 #define COORDD_STARTS_MS 15000
+/* The least local_grace after an aborted switchover: the old primary must finish its shutdown, start, and be seen to write. */
+#define SERVER_RETURNS_MS 30000
 
 /* The operation has not reached its first write yet. The later steps (DNS, application) take minutes and do not hold up the next service. */
 static bool moves(const struct operation *op, int64_t now_ms)
@@ -81,10 +84,21 @@ static int64_t probes_rise_left_ms(const struct service *svc, int64_t now_ms)
     return looks_ended_ms + t->ttl_ms + (int64_t)t->probe_rise * t->probe_interval_ms - now_ms;
 }
 
+/* coord itself has stopped the primary, and starts it only after the abort. A failover would lose the writes that the switchover has refused to lose. */
+static int64_t server_returns_left_ms(const struct service *svc, int64_t now_ms)
+{
+    int64_t grace_ms = svc->config.timing.local_grace_ms;
+
+    if (!gets_local_grace(svc) || !switchover_undone(svc))
+        return 0;
+    return svc->operation.ended_ms + (grace_ms > SERVER_RETURNS_MS ? grace_ms : SERVER_RETURNS_MS) - now_ms;
+}
+
 int64_t gate_hold_down_left_ms(const struct service *svc, int64_t now_ms)
 {
     int64_t since_ms = svc->primary < SITES_MAX ? svc->views[svc->primary].verdict_ms : now_ms;
     int64_t rise_ms = probes_rise_left_ms(svc, now_ms);
+    int64_t returns_ms = server_returns_left_ms(svc, now_ms);
     int64_t left_ms;
 
     /* A node starts its server only while the service is enforced, so local_grace does not pass during a pause or in shadow. */
@@ -93,6 +107,8 @@ int64_t gate_hold_down_left_ms(const struct service *svc, int64_t now_ms)
     left_ms = patience_ms(svc) - (now_ms - since_ms);
     if (left_ms < rise_ms)
         left_ms = rise_ms;
+    if (left_ms < returns_ms)
+        left_ms = returns_ms;
     return left_ms > 0 ? left_ms : 0;
 }
 

@@ -48,6 +48,14 @@ bool switchover_ended_server(const struct state *s, service_id service, site_id 
     return view->unreceived_ms != 0 && view->unreceived_ms <= view->switched_ms;
 }
 
+bool switchover_undone(const struct service *svc)
+{
+    const struct operation *op = &svc->operation;
+    const struct step_run *fence = operation_run(op, STEP_FENCE, op->from);
+
+    return op->kind == OPERATION_SWITCHOVER && op->state == OPERATION_ABORTED && fence != NULL && fence->attempt > 0;
+}
+
 bool switchover_returns_server(const struct state *s, service_id service, site_id site)
 {
     const struct service *svc = &s->services[service];

@@ -18,6 +18,9 @@ bool switchover_ends_server(const struct service *svc, site_id site);
  * stopped it. */
 bool switchover_ended_server(const struct state *s, service_id service, site_id site);
 
+/* The service's last operation is a switchover that was aborted when it may have begun to shut the primary down. */
+bool switchover_undone(const struct service *svc);
+
 /* The old primary at `site` should be started again: the new one is lost or could not be promoted, and an operator may want to go back. */
 bool switchover_returns_server(const struct state *s, service_id service, site_id site);
 

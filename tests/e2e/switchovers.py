@@ -30,6 +30,14 @@ def await_up_for_all(stage: Stage) -> None:
     stage.lab.until(lambda: stage.lab.node("site-a").service()["sites"][0]["evidence"].count(" up") == 3, PATIENCE_S, "site-a up for all nodes")
 
 
+def switch_over_without_replication(stage: Stage) -> None:
+    """Begins a switchover to a standby that answers, but receives nothing any more."""
+    lab = stage.lab
+    send(signal.SIGSTOP, [lab.server("site-b").execute("SELECT pid FROM pg_stat_wal_receiver")[0][0]])
+    lab.server("site-a").execute("SELECT pg_terminate_backend(pid) FROM pg_stat_replication WHERE usename = 'replicator'")
+    lab.node("site-a").ctl_text("switchover", "site-b", "--no-wait")
+
+
 def old_primary_goes_on(stage: Stage) -> None:
     """The operation was given up, and clients are served where they were before."""
     lab, node, operation = stage.lab, stage.lab.node("site-a"), ended(stage, "site-a")
@@ -89,11 +97,18 @@ def a_switchover_to_a_standby_that_stands_still_is_undone(stage: Stage) -> None:
     lab.node("site-a").ctl_text("switchover", "site-b", "--no-wait")
     send(signal.SIGSTOP, frozen)
     old_primary_goes_on(stage)
-    await_up_for_all(stage)  # else the standby that comes back takes over at once
     send(signal.SIGCONT, frozen)
     await_whole(stage, "site-b")
     lab.node("site-a").ctl_text("switchover", "site-b", timeout_s=2 * PATIENCE_S)
     stage.moved()
+
+
+@scenario(restarts=True, rejoins=True)
+def no_failover_follows_a_switchover_that_is_undone_because_replication_stalls(stage: Stage) -> None:
+    """The standby answers and still counts as ready, but lacks the last writes."""
+    await_up_for_all(stage)
+    switch_over_without_replication(stage)
+    old_primary_goes_on(stage)
 
 
 @scenario(restarts=True, rejoins=True)

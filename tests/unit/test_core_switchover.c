@@ -180,6 +180,54 @@ TEST_ON(writes_are_refused_for_ten_seconds_at_most, struct core *k)
     assert_accepted(core_grant(k, A, true), k);
 }
 
+static void fail_a(struct core *k)
+{
+    for (node_id node = NODE_A; node <= NODE_C; node++)
+        assert_accepted(core_opinion(k, node, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
+    assert_int_equal(core_app(k)->views[A].verdict, VERDICT_FAILED);
+}
+
+/* The target lacks writes, which a failover would lose. */
+static void abort_after_the_shutdown(struct core *k)
+{
+    prepare(k);
+    assert_accepted(core_assign(k, STEP_FENCE, A) && core_done_at(k, STEP_FENCE, A, END), k);
+    fail_a(k);
+    core_pass(k, 10000);
+    assert_accepted(core_abort(k), k);
+}
+
+TEST_ON(no_failover_follows_an_abort_before_the_old_primary_had_time_to_start, struct core *k)
+{
+    abort_after_the_shutdown(k);
+    core_pass(k, 29999);
+    assert_refused(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    core_expect_reason(k, "gate hold_down");
+    core_pass(k, 1);
+    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+}
+
+TEST_ON(a_long_local_grace_counts_from_the_abort, struct core *k)
+{
+    core_app(k)->config.timing.local_grace_ms = 60000;
+    abort_after_the_shutdown(k);
+    assert_int_equal(gate_hold_down_left_ms(core_app(k), k->state.now_ms), 60000);
+}
+
+TEST_ON(a_site_that_is_down_after_an_abort_gets_no_time, struct core *k)
+{
+    abort_after_the_shutdown(k);
+    core_lose_a(k);
+    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+}
+
+TEST_ON(a_server_that_has_failed_before_the_fence_gets_no_more_time, struct core *k)
+{
+    prepare(k);
+    fail_a(k);
+    assert_accepted(core_abort(k) && core_start(k, OPERATION_FAILOVER, B, 0), k);
+}
+
 TEST_ON(its_server_stays_down_until_it_is_known_as_what_it_starts, struct core *k)
 {
     assert_false(switchover_ends_server(core_app(k), A));
