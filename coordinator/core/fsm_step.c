@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/text.h"
+#include "core/gates.h"
 #include "core/plan.h"
 #include "core/stand_down.h"
 
@@ -134,6 +135,22 @@ void fsm_steps_interrupted(struct state *s, node_id node)
         }
 }
 
+/* The preparation may have taken hours, so the target's gates are asked again before writes stop. A lag that has passed meanwhile does not count. */
+static void end_preparation(struct state *s, struct service *svc, const struct step_run *prepare)
+{
+    const uint32_t of_target = 1u << GATE_ABLE | 1u << GATE_STANDBY | 1u << GATE_READY;
+    struct operation *op = &svc->operation;
+    uint32_t no = gates_check(s, op->service, op->to, op->kind, op->overrides, s->now_ms) & of_target;
+
+    if (no != 0) {
+        (void)fsm_abort(s, svc, prepare->name, gates_reason(s, op->service, op->to, no, s->now_ms));
+        return;
+    }
+    (void)operation_move(op, OPERATION_EV_START);
+    op->old_epoch = svc->lease.epoch; /* the lease may have been granted anew meanwhile */
+    fsm_begin_fencing(s, svc);
+}
+
 void fsm_step_result(struct state *s, const struct command *c, struct outcome *o)
 {
     const struct command_step_result *in = &c->step_result;
@@ -169,11 +186,8 @@ void fsm_step_result(struct state *s, const struct command *c, struct outcome *o
         if ((proven >> k & 1u) != 0)
             fsm_certify(s, svc, (enum certificate_kind)k, in->result.detail);
     fsm_ask_after(s, svc, run);
-    if (run->step == STEP_PREPARE) {
-        (void)operation_move(&svc->operation, OPERATION_EV_START);
-        svc->operation.old_epoch = svc->lease.epoch; /* the lease may have been granted anew meanwhile */
-        fsm_begin_fencing(s, svc);
-    }
+    if (run->step == STEP_PREPARE)
+        end_preparation(s, svc, run);
     fsm_settle(s, svc);
 }
 

@@ -115,6 +115,54 @@ TEST_ON(what_is_in_the_way_at_the_old_primary_ends_it_and_nobody_notices, struct
     assert_accepted(core_renew(k, true), k);
 }
 
+static void assert_given_up_unnoticed(struct core *k, const char *why)
+{
+    assert_int_equal(core_operation(k)->state, OPERATION_ABORTED);
+    assert_true(core_event_says(k, EVENT_OPERATION, why));
+    assert_accepted(core_renew(k, true), k);
+}
+
+TEST_ON(the_primary_is_not_stopped_for_a_target_that_has_fallen_behind_meanwhile, struct core *k)
+{
+    begin(k);
+    assert_accepted(core_ready(k, B, false), k);
+    prepared(k);
+    assert_given_up_unnoticed(k, "make site-b stream from the primary");
+}
+
+TEST_ON(the_primary_is_not_stopped_for_a_target_that_is_no_standby_any_more, struct core *k)
+{
+    assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 1u << GATE_READY), k);
+    assert_accepted(core_opinion(k, NODE_B, B, OPINION_UP, ROLE_PRIMARY, 0), k);
+    prepared(k);
+    assert_given_up_unnoticed(k, "site-b");
+}
+
+TEST_ON(the_primary_is_not_stopped_for_a_target_that_has_an_obstacle_now, struct core *k)
+{
+    begin(k);
+    core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)].obstacle = OBSTACLE_SILENT;
+    prepared(k);
+    assert_given_up_unnoticed(k, "site-b");
+}
+
+TEST_ON(a_target_may_lag_while_the_primary_prepares, struct core *k)
+{
+    begin(k);
+    assert_accepted(core_ready(k, B, false), k);
+    assert_false(undone(k, ""));
+    assert_accepted(core_ready(k, B, true), k);
+    prepared(k);
+    assert_int_equal(core_operation(k)->state, OPERATION_RUNNING);
+}
+
+TEST_ON(a_target_that_was_forced_need_not_be_ready_after_the_preparation, struct core *k)
+{
+    assert_accepted(core_ready(k, B, false) && core_start(k, OPERATION_SWITCHOVER, B, 1u << GATE_READY), k);
+    prepared(k);
+    assert_int_equal(core_operation(k)->state, OPERATION_RUNNING);
+}
+
 TEST_ON(the_target_receives_all_before_it_is_promoted, struct core *k)
 {
     prepare(k);
