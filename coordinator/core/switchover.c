@@ -60,7 +60,7 @@ bool switchover_returns_server(const struct state *s, service_id service, site_i
 {
     const struct service *svc = &s->services[service];
     bool moves_nothing = svc->operation.kind == OPERATION_RUNBOOK || svc->operation.kind == OPERATION_TAKEOVER;
-    bool ended = moves_nothing ? switchover_ended_server(s, service, site) : switchover_ends_server(svc, site);
+    bool ended = switchover_ended_server(s, service, site) && (moves_nothing || switchover_ends_server(svc, site));
     const struct step_run *promote = unfinished_promotion(svc);
 
     return svc->primary != site && ended &&

@@ -402,6 +402,26 @@ TEST_ON(only_the_server_that_it_has_shut_down_counts_as_ended, struct core *k)
     assert_false(switchover_ended_server(&k->state, APP, A));
 }
 
+/* If it is stopped now, a person has stopped it. */
+TEST_ON(it_does_not_start_once_it_has_followed, struct core *k)
+{
+    finish(k);
+    assert_accepted(core_ready(k, A, true), k);
+    core_pass(k, 1000);
+    assert_accepted(core_opinion(k, NODE_A, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
+    lose_b(k);
+    assert_false(switchover_returns_server(&k->state, APP, A));
+}
+
+TEST_ON(it_starts_when_the_switchover_is_done_and_it_has_not_followed_yet, struct core *k)
+{
+    finish(k);
+    core_pass(k, 1000);
+    assert_accepted(core_opinion(k, NODE_A, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
+    lose_b(k);
+    assert_true(switchover_returns_server(&k->state, APP, A));
+}
+
 TEST_ON(it_starts_also_when_the_takeover_steps_were_run_again_meanwhile, struct core *k)
 {
     finish(k);
