@@ -33,7 +33,8 @@ struct control {
     uint64_t redo;
     uint32_t timeline;
 };
-enum { CONTROL_SHUT_DOWN = 1, CONTROL_STANDBY_SHUT_DOWN = 2 }; /* DB_SHUTDOWNED, DB_SHUTDOWNED_IN_RECOVERY */
+/* DB_SHUTDOWNED, DB_SHUTDOWNED_IN_RECOVERY, DB_IN_PRODUCTION */
+enum { CONTROL_SHUT_DOWN = 1, CONTROL_STANDBY_SHUT_DOWN = 2, CONTROL_IN_PRODUCTION = 6 };
 
 struct directory {
     const char *path;
@@ -350,7 +351,10 @@ static enum status inspect(const struct directory *d, struct processes *found, s
         state->life = DATA_DIR_RUNNING;
         state->postmaster = lock.postmaster;
         state->stands_still = process_sign(lock.postmaster).state == 'T';
-        state->written_out = lock.stopping && control_read(d, &control) && control.state == CONTROL_SHUT_DOWN;
+        if (lock.stopping && control_read(d, &control)) {
+            state->written_out = control.state == CONTROL_SHUT_DOWN;
+            state->awaits_clients = control.state == CONTROL_IN_PRODUCTION;
+        }
     } else if (found->count > 0 || state->attached_count > 0) {
         state->life = DATA_DIR_ORPHANED;
     } else if (lock.postmaster != 0 && !memory_seen && pid_namespace_of("self") != FIRST_PID_NAMESPACE) {

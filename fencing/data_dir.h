@@ -34,6 +34,8 @@ struct data_dir_state {
     bool stands_still; /* the postmaster was sent SIGSTOP */
     /* The server is shutting down and has written its last record; it only waits for an archive or a receiver. */
     bool written_out;
+    /* The server is shutting down, and its last checkpoint has not begun: it waits for a session or a logical receiver. */
+    bool awaits_clients;
     uint32_t process_count;
     pid_t some_process; /* one of them, for the message; 0: none */
     uint64_t attached_count;

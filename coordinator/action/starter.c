@@ -15,14 +15,14 @@
 
 #define KILLS_MAX 20 /* per starter_begin(), which is called again while the guard is silent */
 #define ASK_MS 10000u
-#define WRITTEN_OUT_US INT64_C(10000000) /* an archive may take as long for its last file */
+#define WAITS_US_MAX INT64_C(10000000) /* an archive may take as long for its last file */
 #define START_MS 600000u /* both `pg_ctl start` and systemctl wait for crash recovery, or give up earlier */
 
 struct starter {
     struct starter_config config;
-    bool primary;
+    bool primary, own_shutdown;
     unsigned kills;
-    int64_t written_out_us;    /* since when the server has only waited to exit; 0: it does not */
+    int64_t waits_us;          /* since when the shutdown has only waited for others; 0: it does not */
     struct data_dir_job *look; /* at most one of these three is under way */
     struct preload *preload;
     struct child *program;
@@ -111,16 +111,17 @@ static void on_preload(void *ctx, bool preloaded, const struct error *err)
 
 static void look(struct starter *s, enum data_dir_action action);
 
-/* A primary is shutting down but is needed again. Everything is on its disk, and the archive or receiver that it waits for may never answer. */
+/* A primary is shutting down but is needed again, and the archive or receiver that it waits for may never answer. After its last checkpoint everything is on
+ * its disk. Before that checkpoint, ending it costs a crash recovery, so only coord's own shutdown is ended. A checkpoint that is being written is left to finish. */
 static bool waits_too_long(struct starter *s, const struct data_dir_state *state)
 {
     int64_t now_us = clock_now_us();
 
-    if (!s->primary || !state->written_out)
-        s->written_out_us = 0;
-    else if (s->written_out_us == 0)
-        s->written_out_us = now_us;
-    return s->written_out_us != 0 && now_us - s->written_out_us > WRITTEN_OUT_US;
+    if (!s->primary || !(state->written_out || (s->own_shutdown && state->awaits_clients)))
+        s->waits_us = 0;
+    else if (s->waits_us == 0)
+        s->waits_us = now_us;
+    return s->waits_us != 0 && now_us - s->waits_us > WAITS_US_MAX;
 }
 
 static void on_looked(void *ctx, const struct data_dir_state *state, const struct error *err)
@@ -173,11 +174,12 @@ static void look(struct starter *s, enum data_dir_action action)
                                  action == DATA_DIR_INSPECT ? on_looked : on_killed, s);
 }
 
-void starter_begin(struct starter *s, bool primary)
+void starter_begin(struct starter *s, bool primary, bool own_shutdown)
 {
     if (s->look != NULL || s->preload != NULL || s->program != NULL)
         return;
     s->primary = primary;
+    s->own_shutdown = own_shutdown;
     s->kills = 0;
     look(s, DATA_DIR_INSPECT);
 }

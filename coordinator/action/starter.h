@@ -25,8 +25,9 @@ struct starter; /* opaque */
 
 /* Copies `config`. Never NULL. */
 struct starter *starter_create(const struct starter_config *config);
-/* Does nothing while the previous call is still at work. `primary`: the server must run, even if somebody shut it down. */
-void starter_begin(struct starter *s, bool primary);
+/* Does nothing while the previous call is still at work. `primary`: the server must run, even if somebody shut it down. `own_shutdown`: if the server
+ * is shutting down, coord has told it to. */
+void starter_begin(struct starter *s, bool primary, bool own_shutdown);
 /* Ends what is under way. `closed` fires once, perhaps before this returns; `s` is gone then. */
 void starter_close(struct starter *s, void (*closed)(void *ctx), void *ctx);
 

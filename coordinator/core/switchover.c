@@ -56,6 +56,11 @@ bool switchover_undone(const struct service *svc)
     return op->kind == OPERATION_SWITCHOVER && op->state == OPERATION_ABORTED && fence != NULL && fence->attempt > 0;
 }
 
+bool switchover_owns_shutdown(const struct service *svc)
+{
+    return switchover_undone(svc) && svc->lease.epoch == svc->operation.old_epoch;
+}
+
 bool switchover_returns_server(const struct state *s, service_id service, site_id site)
 {
     const struct service *svc = &s->services[service];

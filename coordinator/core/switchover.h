@@ -21,6 +21,9 @@ bool switchover_ended_server(const struct state *s, service_id service, site_id 
 /* The service's last operation is a switchover that was aborted when it may have begun to shut the primary down. */
 bool switchover_undone(const struct service *svc);
 
+/* And the primary has had no lease since. If its server is shutting down, the switchover has begun that, and no operator. */
+bool switchover_owns_shutdown(const struct service *svc);
+
 /* The old primary at `site` should be started again: the new one is lost or could not be promoted, and an operator may want to go back. */
 bool switchover_returns_server(const struct state *s, service_id service, site_id site);
 

@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "core/partner.h"
+#include "core/switchover.h"
 #include "io/clock.h"
 #include "io/log.h"
 #include "io/pg.h"
@@ -322,10 +323,11 @@ static bool guarded(void *ctx, service_id service)
 
 static void restart(void *ctx, service_id service, bool primary)
 {
+    const struct daemon *d = ctx;
     struct daemon_guard *guard = daemon_guard_of(ctx, service);
 
     if (guard != NULL && guard->starter != NULL)
-        starter_begin(guard->starter, primary);
+        starter_begin(guard->starter, primary, switchover_owns_shutdown(&d->node.state->services[service]));
 }
 
 /* SERVICE_NONE: the guard's service is not in the configuration now. */

@@ -149,6 +149,24 @@ def a_primary_whose_archive_hangs_is_brought_back_when_a_switchover_is_undone(st
     old_primary_goes_on(stage)
 
 
+@scenario(restarts=True, rejoins=True, timing={"local_grace": "60s"})  # time for the server's restart
+def a_primary_whose_shutdown_waits_for_a_subscriber_is_brought_back_when_a_switchover_is_undone(stage: Stage) -> None:
+    """The shutdown's checkpoint does not begin before each logical receiver has confirmed everything."""
+    lab, server = stage.lab, stage.lab.server("site-a")
+    server.execute("ALTER SYSTEM SET wal_level = logical", "postgres")
+    server.execute("ALTER SYSTEM SET wal_sender_timeout = 0", "postgres")  # as for a receiver that answers, but confirms nothing
+    lab.a.kill_postgres()
+    lab.until(lambda: lab.try_write("site-a"), PATIENCE_S, "a write at the server that was started again")
+    subscriber = lab.processes.start("subscriber", [str(BIN / "pg_recvlogical"), "-d", server.conninfo(USER, "app", local=True), "-S", "subscriber",
+                                                    "--create-slot", "--start", "-f", "/dev/null", "-F", "0"], lab.work / "log/subscriber.log", user=USER)
+    lab.until(lambda: server.execute("SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'", "postgres") == [(2,)], PATIENCE_S, "a second receiver")
+    lab.await_ready(PATIENCE_S)
+    await_up_for_all(stage)
+    send(signal.SIGSTOP, [subscriber.pid])
+    switch_over_without_replication(stage)
+    old_primary_goes_on(stage)
+
+
 @scenario(restarts=True, rejoins=True)
 def a_switchover_does_not_begin_when_checkpoints_stay_slow(stage: Stage) -> None:
     lab, server = stage.lab, stage.lab.server("site-a")

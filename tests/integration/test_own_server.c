@@ -72,7 +72,7 @@ TEST(shared_memory_that_keeps_the_server_from_starting_is_told)
     text_set(lock, sizeof lock, "%d\n\n\n\n\n\n0 %d\n", (int)getpid(), memory);
     file_with("/postmaster.pid", lock);
     log_set_sink(on_log, NULL);
-    starter_begin(s, true);
+    starter_begin(s, true, false);
     (void)uv_run(&loop, UV_RUN_DEFAULT);
     starter_close(s, on_closed, NULL);
     assert_non_null(strstr(logged, "shared memory"));

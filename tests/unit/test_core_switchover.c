@@ -269,6 +269,15 @@ TEST_ON(a_site_that_is_down_after_an_abort_gets_no_time, struct core *k)
     assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
 }
 
+TEST_ON(a_shutdown_after_the_next_grant_is_an_operators, struct core *k)
+{
+    assert_false(switchover_owns_shutdown(core_app(k)));
+    abort_after_the_shutdown(k);
+    assert_true(switchover_owns_shutdown(core_app(k)));
+    assert_accepted(core_expire(k) && core_grant(k, A, true), k);
+    assert_false(switchover_owns_shutdown(core_app(k)));
+}
+
 TEST_ON(a_server_that_has_failed_before_the_fence_gets_no_more_time, struct core *k)
 {
     prepare(k);
