@@ -24,7 +24,7 @@ struct exec_local {
     const char *drill_dir;    /* "": no clone is made here */
     uint64_t drill_rate_bytes;
     const char *drill_listen, *drill_user; /* "": no pod reaches the clone */
-    bool follows;                          /* this node restarts it and rejoins it as a standby */
+    const char *rejoin;                    /* as for pg_conninfo_follow(); NULL: this node does not make it a standby */
 };
 
 /* io/http_client.h is not included: its struct http_request clashes with that of io/http_server.h. */

@@ -62,6 +62,28 @@ static void on_checked(void *ctx, const struct fence_result *result, const struc
     p->checkpoint = checkpoint_begin(step_session(a, on_checkpoint));
 }
 
+/* This node can make its server a standby of the only other site. False: the attempt has failed and ended. */
+static bool can_follow(struct attempt *a)
+{
+    const struct site_config *target = &a->config.sites[a->config.sites[0].site == a->site ? 1 : 0];
+    char stream[2000];
+    struct error err;
+
+    if (a->local->rejoin == NULL)
+        step_end_failed(a,
+                        "the new primary would take no writes without a standby: add rejoin: to the file of node %s, "
+                        "or set replication: sync_degradable",
+                        a->node_name);
+    else if (pg_conninfo_follow(a->local->rejoin, target->host, target->port, NULL, stream, sizeof stream, &err) ==
+             STATUS_REFUSED)
+        step_end_failed(
+            a, "the new primary would take no writes without a standby: add %.60s to the hosts of rejoin: at node %s",
+            target->host, a->node_name);
+    else
+        return true;
+    return false;
+}
+
 static void begin(struct attempt *a)
 {
     struct local_fence_request request = { .check_only = true, .child = a->env->child, .timeout_ms = CHECK_MS_MAX };
@@ -74,13 +96,8 @@ static void begin(struct attempt *a)
                         a->node_name);
         return;
     }
-    if (service_config_needs_rejoin(&a->config) && !a->local->follows) {
-        step_end_failed(a,
-                        "the new primary would take no writes without a standby: add rejoin: to the file of node %s, "
-                        "or set replication: sync_degradable",
-                        a->node_name);
+    if (service_config_needs_rejoin(&a->config) && !can_follow(a))
         return;
-    }
     request.data_dir = a->local->data_dir;
     request.bin_dir = a->local->bin_dir;
     request.guard_socket = a->local->guard_socket;

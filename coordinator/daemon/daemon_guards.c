@@ -460,7 +460,7 @@ struct exec_local daemon_exec_local(const struct config_local *local)
                                 .drill_rate_bytes = local->drill_rate_bytes,
                                 .drill_listen = local->drill_listen,
                                 .drill_user = local->drill_user,
-                                .follows = local->rejoin[0] != '\0' };
+                                .rejoin = local->rejoin[0] != '\0' ? local->rejoin : NULL };
 }
 
 void daemon_guard_ports(struct node_ports *ports)

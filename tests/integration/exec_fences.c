@@ -144,6 +144,22 @@ static void receive_says_what_is_missing(uint64_t received_lsn, bool stalled)
                     999 * received_lsn);
 }
 
+static void prepare_needs_the_target_in_rejoin(void)
+{
+    char *host = state_now.services[0].config.sites[SITE_B].host;
+    struct exec_local following = local_a;
+    struct rig_node *node;
+
+    following.rejoin = "host=b.example user=replicator";
+    node = make_node(NODE_A, &following, 0);
+    text(host, HOST_MAX_BYTES, "10.2.0.5");
+    must_fail(node, STEP_PREPARE, SITE_A, "add 10.2.0.5 to the hosts of rejoin:");
+    text(host, HOST_MAX_BYTES, "b.example");
+    (void)must_succeed(node, STEP_PREPARE, SITE_A);
+    host[0] = '\0';
+    close_node(node);
+}
+
 void the_target_receives_what_the_old_primary_wrote(void **state)
 {
     struct rig_node *patient_for_4_s = make_node(NODE_B, &local_b, 4000);
@@ -153,6 +169,7 @@ void the_target_receives_what_the_old_primary_wrote(void **state)
     (void)state;
     state_now.services[0].config.replication = REPLICATION_SYNC;
     must_fail(node_a, STEP_PREPARE, SITE_A, "would take no writes");
+    prepare_needs_the_target_in_rejoin();
     state_now.services[0].config.replication = REPLICATION_ASYNC;
     assert_detail(must_succeed(node_a, STEP_PREPARE, SITE_A), "the last checkpoint took");
     begin_after_fence(node_b, STEP_RECEIVE, lsn);
@@ -199,7 +216,7 @@ void a_switchover_whose_checkpoint_hangs_leaves_the_server_running(void **state)
     struct rig_node *node;
 
     (void)state;
-    following.follows = true;
+    following.rejoin = "host=b.example user=replicator";
     node = make_node(NODE_A, &following, 4000);
     pg_server_await(&primary, "SELECT wait_event FROM pg_stat_activity WHERE backend_type = 'checkpointer'",
                     "CheckpointerMain");
