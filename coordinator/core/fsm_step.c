@@ -124,10 +124,13 @@ void fsm_steps_interrupted(struct state *s, node_id node)
         for (unsigned i = 0; svc->present && operation_active(&svc->operation) && i < svc->operation.run_count; i++) {
             struct step_run *run = &svc->operation.runs[i];
 
-            /* The other steps are short and may be repeated under their old number. A watchdog's reset may be this restart. */
-            if (run->state != RUN_ASSIGNED || run->node != node ||
-                (run->step != STEP_TAKEOVER && run->step != STEP_WATCHDOG))
+            if (run->state != RUN_ASSIGNED || run->node != node)
                 continue;
+            if (!plan_run_once(&svc->config, run) && run->step != STEP_WATCHDOG) { /* its reset may be this restart */
+                if (run->step == STEP_TAKEOVER) /* it begins anew and may take hours, so the leader must time it anew */
+                    run->assigned_ms = s->now_ms;
+                continue;
+            }
             (void)run_move(run, RUN_EV_FAILED);
             run->ended_ms = s->now_ms;
             attempt_failed(s, svc, run, phrase_of(PHRASE_INTERRUPTED, ""));

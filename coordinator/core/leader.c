@@ -90,6 +90,11 @@ static void note_stall(struct leader *l, int64_t now_us)
         l->wants_transfer = true;
 }
 
+static bool is_timed(const struct leader_run *seen, const struct operation *op, const struct step_run *run)
+{
+    return seen->operation == op->id && seen->attempt == run->attempt && seen->assigned_ms == run->assigned_ms;
+}
+
 static void start_counts(struct leader *l, const struct state *s)
 {
     for (unsigned i = 0; i < s->service_end; i++) {
@@ -102,8 +107,9 @@ static void start_counts(struct leader *l, const struct state *s)
         if (op->state != OPERATION_RUNNING || promotion_candidate(s, op, why, sizeof why) != SITE_NONE)
             l->candidate_us[i] = l->counted_us;
         for (unsigned r = 0; s->services[i].present && r < op->run_count; r++)
-            if (l->runs[i][r].operation != op->id || l->runs[i][r].attempt != op->runs[r].attempt)
-                l->runs[i][r] = (struct leader_run){ op->id, op->runs[r].attempt, l->counted_us };
+            if (!is_timed(&l->runs[i][r], op, &op->runs[r]))
+                l->runs[i][r] =
+                    (struct leader_run){ op->id, op->runs[r].attempt, op->runs[r].assigned_ms, l->counted_us };
     }
 }
 
@@ -244,8 +250,7 @@ static bool overdue(const struct leader *l, const struct state *s, service_id se
     int slot = state_member_slot(s, run->node);
     int64_t heard_us = slot >= 0 && l->heard_us[slot] > seen->since_us ? l->heard_us[slot] : seen->since_us;
 
-    if (run->state != RUN_ASSIGNED || seen->operation != s->services[service].operation.id ||
-        seen->attempt != run->attempt)
+    if (run->state != RUN_ASSIGNED || !is_timed(seen, &s->services[service].operation, run))
         return false;
     if (has_waited(l, s, seen->since_us, plan_deadline_ms(&s->services[service].config, run)))
         return true;

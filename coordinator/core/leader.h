@@ -25,6 +25,7 @@ struct leader_count { /* times one lease, from when this leader applied its last
 struct leader_run { /* times one open attempt */
     operation_id operation;
     uint32_t attempt;
+    int64_t assigned_ms; /* changes when the node restarts */
     int64_t since_us;
 };
 

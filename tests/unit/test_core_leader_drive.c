@@ -447,6 +447,25 @@ TEST_ON(a_short_break_does_not_end_a_step_that_has_run_for_long, struct core *k)
     assert_true(leader_proposes(k, COMMAND_STEP_RESULT));
 }
 
+TEST_ON(after_a_restart_of_its_node_a_step_has_its_whole_time_again, struct core *k)
+{
+    move_to_b(k);
+    core_app(k)->config.takeover[1].within_ms = 60000;
+    core_app(k)->lease.ttl_ms = 600000;
+    assert_accepted(core_skip(k, "checkpoint"), k);
+    assert_accepted(core_skip(k, "dns"), k);
+    assert_accepted(core_assign(k, STEP_APP, B), k);
+    leader_run(k, 40 * SECOND_US);
+    core_pass(k, 40000);
+    core_command(k, COMMAND_NODE_STARTED)->node_started =
+        (struct command_node_started){ NODE_B, k->state.cluster_version };
+    assert_accepted(core_apply(k), k);
+    leader_run(k, 50 * SECOND_US);
+    assert_false(leader_proposes(k, COMMAND_STEP_RESULT));
+    leader_run(k, 20 * SECOND_US);
+    assert_true(leader_proposes(k, COMMAND_STEP_RESULT));
+}
+
 TEST_ON(a_step_of_a_silent_node_is_not_assigned, struct core *k)
 {
     lose_a(k);

@@ -270,15 +270,3 @@ TEST_ON(approve_may_be_added_and_removed_while_a_step_has_not_begun, struct core
     assert_accepted(core_configure(k, &config), k);
     assert_accepted(core_assign(k, STEP_DNS, B), k);
 }
-
-/* The leader times attempts. Under the old number, the step would get only what is left of its deadline. */
-TEST_ON(after_a_restart_a_step_gets_a_new_attempt, struct core *k)
-{
-    core_ready_to_follow(k);
-    assert_accepted(core_assign(k, STEP_DNS, B), k);
-    core_command(k, COMMAND_NODE_STARTED)->node_started =
-        (struct command_node_started){ NODE_B, k->state.cluster_version };
-    assert_accepted(core_apply(k), k);
-    core_pass(k, 60000);
-    assert_accepted(core_assign(k, STEP_DNS, B), k);
-}
