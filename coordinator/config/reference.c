@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/field.h"
 #include "base/text.h"
+#include "core/policy.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -31,13 +32,24 @@ static const char *kind_of(const struct field *field, char out[KIND_MAX_BYTES])
     return out;
 }
 
-static const char *default_of(const struct record *record, const struct field *field)
+static const char *default_of(const struct record *record, const struct field *field, char out[KIND_MAX_BYTES])
 {
+    char value[FIELD_VALUE_MAX_BYTES];
+
     if (field->required)
         return "required";
     if (field->fallback != NULL)
         return field->fallback;
-    return text_equal(record->name, "timing") ? "the profile's" : "none";
+    if (record != record_field(&service_record, "timing")->record)
+        return "none";
+    out[0] = '\0';
+    for (enum timing_profile profile = 0; profile < PROFILE_COUNT; profile++) {
+        struct timing timing = timing_of(profile);
+
+        field_print(field, field_load(field, (const char *)&timing + field->offset), value);
+        text_add(out, KIND_MAX_BYTES, "%s%s %s", profile > 0 ? ", " : "", timing_profile_word(profile), value);
+    }
+    return out;
 }
 
 /* The help as a comment, cut between words at about a hundred columns. */
@@ -90,14 +102,15 @@ static void sample_file(FILE *out, const struct record *record, const char *path
 
 static void markdown_mapping(FILE *out, const struct record *record, const char *path)
 {
-    char inner[PATH_MAX_BYTES], kind[KIND_MAX_BYTES];
+    char inner[PATH_MAX_BYTES], kind[KIND_MAX_BYTES], fallback[KIND_MAX_BYTES];
 
     if (path[0] != '\0')
         (void)fprintf(out, "\n### `%s`\n\n", path);
     (void)fprintf(out, "| key | value | default | |\n|---|---|---|---|\n");
     for (size_t i = 0; i < record->field_count; i++) {
         const struct field *f = &record->fields[i];
-        (void)fprintf(out, "| `%s` | %s | %s | %s |\n", f->key, kind_of(f, kind), default_of(record, f), f->help);
+        (void)fprintf(out, "| `%s` | %s | %s | %s |\n", f->key, kind_of(f, kind), default_of(record, f, fallback),
+                      f->help);
     }
     for (size_t i = 0; i < record->field_count; i++) {
         const struct field *f = &record->fields[i];
@@ -126,7 +139,7 @@ static void print_roff(FILE *out, const char *text)
 
 static void man_mapping(FILE *out, const struct record *record, const char *path)
 {
-    char inner[PATH_MAX_BYTES], kind[KIND_MAX_BYTES];
+    char inner[PATH_MAX_BYTES], kind[KIND_MAX_BYTES], fallback[KIND_MAX_BYTES];
 
     for (size_t i = 0; i < record->field_count; i++) {
         const struct field *f = &record->fields[i];
@@ -139,7 +152,7 @@ static void man_mapping(FILE *out, const struct record *record, const char *path
         (void)fprintf(out, "\n.br\n");
         print_roff(out, kind_of(f, kind));
         (void)fprintf(out, f->required ? "; " : "; default ");
-        print_roff(out, default_of(record, f));
+        print_roff(out, default_of(record, f, fallback));
         (void)fprintf(out, "\n");
         if (f->record == NULL || f->known_above)
             continue;

@@ -183,12 +183,16 @@ static void check_steps(const struct reading *r, const struct service_config *c,
 
 static void add_default_steps(struct service_config *c)
 {
+    const struct record *record = record_field(&service_record, "takeover")->record;
+
     for (const struct action *const *action = actions; *action != NULL; action++) {
         struct takeover_step *step = &c->takeover[c->takeover_count];
 
         if ((*action)->default_step == NULL)
             continue;
-        *step = (struct takeover_step){ .within_ms = 300000, .retry_ms = 1000 };
+        for (const struct field *f = record->fields; f < record->fields + record->field_count; f++)
+            if (f->fallback != NULL)
+                ASSERT(field_put_written(f, f->fallback, (char *)step + f->offset, NULL) == STATUS_OK);
         text_set(step->name, sizeof step->name, "%s", (*action)->default_step);
         text_set(step->action, sizeof step->action, "%s", (*action)->with->name);
         c->takeover_count++;

@@ -107,7 +107,7 @@ static const struct field takeover_fields[] = {
           .help = "The step's name in `after`, in reports and in `coordctl skip`."),
     FIELD(takeover_step, action, "action", TEXT, .required = true, .example = "http",
           .help = "What the step does: one of the actions below."),
-    FIELD_CHOICE(takeover_step, with, action, "with", .example = "{ program: start-app }",
+    FIELD_CHOICE(takeover_step, with, action, "with", .example = "{ url: \"https://app.example.org/healthz\" }",
                  .help = "The action's own keys."),
     FIELD_LIST(takeover_step, after, after_count, "after", TEXTS, .shape = &shape_name,
                .help = "Earlier steps in the list that must end before this step begins. Left out: the step begins "

@@ -1,6 +1,7 @@
 /* The node's file, the services file, and the pages that are printed from their tables. */
 #include "action/action.h"
 #include "base/shape.h"
+#include "base/text.h"
 #include "config/config.h"
 #include "config/reference.h"
 #include "config/services.h"
@@ -295,6 +296,40 @@ TEST(the_tables_are_sound)
         check_fallbacks(actions[i]->with);
         assert_true(actions[i]->with_bytes <= WITH_RECORD_MAX_BYTES);
     }
+}
+
+/* action/names and config/services_drill find these keys by name in the steps of every such action (action.h). */
+TEST(each_action_that_points_dns_has_the_common_keys)
+{
+    static const struct field common[] = { { .key = "zone", .type = FIELD_TEXT, .required = true },
+                                           { .key = "name", .type = FIELD_TEXT, .required = true },
+                                           { .key = "ttl", .type = FIELD_INT, .required = true },
+                                           { .key = "also", .type = FIELD_TEXTS, .required = false },
+                                           { .key = "servers", .type = FIELD_TEXTS, .required = false },
+                                           { .key = "proxied", .type = FIELD_BOOL, .required = false } };
+
+    for (unsigned i = 0; actions[i] != NULL; i++)
+        for (size_t k = 0; actions[i]->points_dns && k < sizeof common / sizeof common[0]; k++) {
+            const struct field *f = record_field(actions[i]->with, common[k].key);
+
+            if (f != NULL ? f->type != common[k].type : common[k].required)
+                fail_msg("action %s: key '%s' is missing, or of another type", actions[i]->with->name, common[k].key);
+        }
+}
+
+TEST(the_example_of_a_step_is_accepted)
+{
+    const struct record *record = record_field(&service_record, "takeover")->record;
+    const struct site_names names = { .choices = action_records() };
+    struct takeover_step step = { 0 };
+    char text[300];
+    struct yaml *y;
+
+    text_set(text, sizeof text, "{ step: %s, action: %s, with: %s }", record_field(record, "step")->example,
+             record_field(record, "action")->example, record_field(record, "with")->example);
+    y = yaml_from_bytes("s.yaml", text, strlen(text));
+    (void)yaml_walk(y, record, &names, &step);
+    assert_string_equal(mistakes_of(y), "");
 }
 
 static char *slurp(const char *path)
