@@ -159,6 +159,17 @@ static void begin(struct attempt *a)
         ask(a);
 }
 
+static void by_hand(const void *with, const char *site, char *out, size_t capacity_bytes)
+{
+    const struct http_keys *keys = with;
+
+    if (keys->url[0] == '\0')
+        text_set(out, capacity_bytes, "open the `health` page of %s", site);
+    else
+        text_set(out, capacity_bytes, "send %s %s%s%s, and expect %s", methods[keys->method], keys->url,
+                 keys->body[0] != '\0' ? " with the body " : "", keys->body, keys->status);
+}
+
 const struct action action_http = {
     .with = &record,
     .with_bytes = sizeof(struct http_keys),
@@ -167,5 +178,6 @@ const struct action action_http = {
     .help = "Asks a page until it answers as expected; or tells somebody of the move.",
     .default_step = "health",
     .reads_site = true,
+    .by_hand = by_hand,
     .begin = begin,
 };

@@ -103,6 +103,14 @@ static void cancel(struct attempt *a)
     message_cancel(a->self);
 }
 
+static void by_hand(const void *with, const char *site, char *out, size_t capacity_bytes)
+{
+    const struct notify_keys *keys = with;
+
+    (void)site;
+    text_set(out, capacity_bytes, "tell %s: %s", keys->receiver.to, keys->text);
+}
+
 const struct action action_notify = {
     .with = &record,
     .with_bytes = sizeof(struct notify_keys),
@@ -110,6 +118,7 @@ const struct action action_notify = {
     .patience_ms = 30000,
     .ready = ready,
     .check = begin,
+    .by_hand = by_hand,
     .begin = begin,
     .cancel = cancel,
 };

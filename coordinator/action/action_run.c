@@ -120,6 +120,13 @@ static void check(struct attempt *a)
     step_program(a, &test, false, on_ended);
 }
 
+static void by_hand(const void *with, const char *site, char *out, size_t capacity_bytes)
+{
+    const struct run_keys *keys = with;
+
+    text_set(out, capacity_bytes, "at %s, run the program that the node's file lists as %s", site, keys->program);
+}
+
 const struct action action_run = {
     .with = &record,
     .with_bytes = sizeof(struct run_keys),
@@ -127,5 +134,6 @@ const struct action action_run = {
     .ready = ready,
     .check = check,
     .target = "program",
+    .by_hand = by_hand,
     .begin = begin,
 };

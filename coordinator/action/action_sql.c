@@ -104,11 +104,19 @@ static void begin(struct attempt *a)
     explicit_bzero(login, sizeof login);
 }
 
+static void by_hand(const void *with, const char *site, char *out, size_t capacity_bytes)
+{
+    const struct sql_keys *keys = with;
+
+    text_set(out, capacity_bytes, "in psql at %s, with the login %s: %s", site, keys->login, keys->statement);
+}
+
 const struct action action_sql = {
     .with = &record,
     .with_bytes = sizeof(struct sql_keys),
     .help = "Runs a statement at the new primary, and can compare the answer with an expected value.",
     .ready = ready,
     .check = begin,
+    .by_hand = by_hand,
     .begin = begin,
 };

@@ -114,7 +114,15 @@ TEST_ON(a_person_learns_how_to_do_it_by_hand, struct core *k)
              "{\"zone\": \"023e105f4ecef8ad9ca31a8372d0c353\", \"name\": \"app.example.org\", \"token\": \"cf\"}");
     config->takeover[1].approve = true;
     config->takeover[1].on_failure = ON_FAILURE_CONTINUE;
+    text_set(config->takeover[1].action, NAME_MAX_BYTES, "run");
+    text_set(config->takeover[1].with, WITH_MAX_BYTES, "{\"program\": \"start-app\"}");
+    text_set(config->takeover[2].action, NAME_MAX_BYTES, "http");
+    text_set(config->takeover[2].with, WITH_MAX_BYTES, "{\"url\": \"https://app.example.org/up\"}");
     plan = plan_at(k, NODE_C);
+    assert_string_equal(json_look_text(step_named(plan, "app"), "by_hand"),
+                        "at site-b, run the program that the node's file lists as start-app");
+    assert_string_equal(json_look_text(step_named(plan, "verify"), "by_hand"),
+                        "send GET https://app.example.org/up, and expect 2xx");
     assert_string_equal(json_look_text(step_named(plan, "fence"), "by_hand"),
                         "switch the old primary off (virsh destroy a1)");
     assert_non_null(strstr(json_look_text(step_named(plan, "dns"), "by_hand"), "192.0.2.2"));
