@@ -22,7 +22,7 @@ struct json_t *api_view_drill(const struct state *s, service_id service, const s
     json_put_text(o, "home", state_site_name(s, d->home));
     json_put_text(o, "away", state_site_name(s, d->away));
     json_put_text(o, "by", d->who);
-    json_put_text(o, "reason", d->reason);
+    json_put_text(o, "reason", phrase_say(phrase_quote(d->reason)).text);
     json_put_int(o, "soak_ms", d->soak_ms);
     json_put_bool(o, "stay", d->by_hand);
     json_put_bool(o, "owes_teardown", d->owes_teardown);

@@ -540,10 +540,11 @@ static void judge_left_sites(const struct state *s, service_id service, struct a
 
     for (unsigned i = 0; out->health == API_OK && i < svc->config.site_count; i++) {
         site_id site = svc->config.sites[i].site;
+        struct phrase why;
 
-        if ((svc->leave_due & (1u << site)) != 0 ||
-            !stand_down_pending(s, service, site, out->way_out, sizeof out->way_out))
+        if ((svc->leave_due & (1u << site)) != 0 || !stand_down_pending(s, service, site, &why))
             continue;
+        api_way_out(out, "%s", phrase_say(why).text);
         api_say(out, API_WARNING,
                 "the application may still run at %s: the move skipped a step, or runbook %s was aborted",
                 state_site_name(s, site), svc->config.on_leave);

@@ -103,9 +103,10 @@ static struct api_submission start_of(const struct api_call *c, enum operation_k
 }
 
 /* A caller who overrides the gate gap or standby does not want to wait for the present primary, and gets no switchover. */
-static enum operation_kind kind_of_move(const struct state *s, service_id service, uint32_t overrides)
+static enum operation_kind kind_of_move(const struct state *s, service_id service, uint32_t overrides,
+                                        struct phrase *why)
 {
-    return (overrides & (1u << GATE_GAP | 1u << GATE_STANDBY)) == 0 && switchover_objection(s, service) == NULL
+    return (overrides & (1u << GATE_GAP | 1u << GATE_STANDBY)) == 0 && !switchover_refused(s, service, why)
                ? OPERATION_SWITCHOVER
                : OPERATION_PROMOTE;
 }
@@ -118,13 +119,14 @@ void api_promote(const struct api_call *c)
     struct command_operation_start *start = &submission.command.operation_start;
     bool switchover = text_equal(c->part[3], "switchover"); /* a switchover overrides no gate */
     struct api_body in;
+    struct phrase why = { 0 };
     char fix[200];
 
     if (!api_read_body(c, "site", switchover ? "reason dry_run" : "reason dry_run force confirm", &in) ||
         !api_overrides(c, &in, GATES_OF_SERVICES, svc->config.name, &start->overrides) ||
         !api_choose_site(c, in.site, SITE_NONE, &start->to))
         return;
-    start->kind = kind_of_move(s, c->service, start->overrides);
+    start->kind = kind_of_move(s, c->service, start->overrides, &why);
     if (svc->primary == start->to && !operation_active(&svc->operation)) {
         if (c->api->hooks.place_known(c->api->hooks.ctx, c->service))
             api_answer(c->x, 200, started_body(s, start, 0, "it is the primary already", json_make_array()));
@@ -133,9 +135,10 @@ void api_promote(const struct api_call *c)
     } else if (switchover && start->kind != OPERATION_SWITCHOVER) {
         text_set(fix, sizeof fix, "if the primary is lost: coordctl promote %s -s %s", in.site, svc->config.name);
         api_refuse(c->x, STATUS_REFUSED, fix, "a switchover of %s is not possible: %s", svc->config.name,
-                   switchover_objection(s, c->service));
-    } else if (start->kind == OPERATION_SWITCHOVER && stand_down_pending(s, c->service, start->to, fix, sizeof fix)) {
-        api_refuse(c->x, STATUS_REFUSED, fix, "%s is not prepared to take %s back", in.site, svc->config.name);
+                   phrase_say(why).text);
+    } else if (start->kind == OPERATION_SWITCHOVER && stand_down_pending(s, c->service, start->to, &why)) {
+        api_refuse(c->x, STATUS_REFUSED, phrase_say(why).text, "%s is not prepared to take %s back", in.site,
+                   svc->config.name);
     } else if (in.dry_run) {
         answer_dry_run(s, c->x, start);
     } else {

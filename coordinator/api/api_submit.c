@@ -73,7 +73,11 @@ bool api_read_body(const struct api_call *c, const char *required, const char *o
             fields[record.field_count++] = field;
     }
     memset(out, 0, sizeof *out);
-    return api_read_record(c, &record, out);
+    if (!api_read_record(c, &record, out))
+        return false;
+    text_clean(out->reason, strlen(out->reason),
+               false); /* a person's reason must not pass for a phrase of the leader */
+    return true;
 }
 
 bool api_overrides(const struct api_call *c, const struct api_body *in, uint32_t gates, const char *name, uint32_t *out)

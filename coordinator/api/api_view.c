@@ -171,7 +171,7 @@ struct json_t *api_view_operation(const struct state *s, const struct operation 
     api_put_number(o, "promoted_ms", op->promoted_ms);
     api_put_number(o, "ended_ms", op->ended_ms);
     json_put_text(o, "by", op->kind == OPERATION_FAILOVER ? "automatic" : op->who);
-    json_put_text(o, "reason", op->reason);
+    json_put_text(o, "reason", phrase_say(phrase_quote(op->reason)).text);
     api_put_text(o, "runbook", op->runbook);
     api_put_text(o, "argument", op->argument);
     for (int g = 0; g < GATE_COUNT; g++)

@@ -12,21 +12,35 @@
 
 ENUM_WORDS(command_word, enum command_kind, COMMAND_LIST, "unknown");
 
-/* A text of a command has no control characters. They would pass for the marks of a phrase (core/phrase.h), or for a new line in a report's evidence (core/chain).
- * A writer turns them into blanks, and a reader refuses them. */
-static void visit_line(struct codec *c, char *field, size_t capacity_bytes)
+/* A text of a command has no control characters, except for the marks of a phrase where it may be one. Others would pass for those marks (core/phrase.h), or for a new line in a report's
+ * evidence (core/chain). A writer turns them into blanks, and a reader refuses them. */
+static void visit_text(struct codec *c, char *field, size_t capacity_bytes, bool may_be_phrase)
 {
+    static const char marks[] = { PHRASE_OPENS, PHRASE_CLOSES, '\t', '\0' };
     char line[DETAIL_MAX_BYTES];
+    const char *kept;
 
     ASSERT(capacity_bytes <= sizeof line);
     if (c->reading)
         codec_text(c, field, capacity_bytes);
+    kept = may_be_phrase && field[0] == PHRASE_OPENS ? marks : "";
     for (size_t i = 0; i < capacity_bytes; i++)
-        line[i] = field[i] != '\0' && (unsigned char)field[i] < ' ' ? ' ' : field[i];
+        line[i] = (unsigned char)field[i] < ' ' && strchr(kept, field[i]) == NULL ? ' ' : field[i];
     if (!c->reading)
         codec_text(c, line, capacity_bytes);
     else if (memcmp(line, field, capacity_bytes) != 0)
         codec_refuse(c);
+}
+
+static void visit_line(struct codec *c, char *field, size_t capacity_bytes)
+{
+    visit_text(c, field, capacity_bytes, false);
+}
+
+/* A person's reason is a line, and the leader's is a phrase. */
+static void visit_reason(struct codec *c, char reason[DETAIL_MAX_BYTES])
+{
+    visit_text(c, reason, DETAIL_MAX_BYTES, true);
 }
 
 static void visit_cluster_init(struct codec *c, struct command *m)
@@ -87,14 +101,14 @@ static void visit_drill_start(struct codec *c, struct command *m)
     codec_u32(c, &m->drill_start.soak_ms);
     codec_bool(c, &m->drill_start.by_hand);
     codec_bool(c, &m->drill_start.scheduled);
-    visit_line(c, m->drill_start.reason, sizeof(m->drill_start.reason));
+    visit_reason(c, m->drill_start.reason);
 }
 
 static void visit_drill_stop(struct codec *c, struct command *m)
 {
     codec_u64(c, &m->drill_stop.drill);
     codec_bool(c, &m->drill_stop.failed);
-    visit_line(c, m->drill_stop.reason, sizeof(m->drill_stop.reason));
+    visit_reason(c, m->drill_stop.reason);
 }
 
 static void visit_node_heard(struct codec *c, struct command *m)
@@ -193,7 +207,7 @@ static void visit_operation_start(struct codec *c, struct command *m)
     codec_u64(c, &m->operation_start.epoch);
     codec_mask32(c, &m->operation_start.overrides, GATE_COUNT);
     codec_bool(c, &m->operation_start.of_drill);
-    visit_line(c, m->operation_start.reason, sizeof(m->operation_start.reason));
+    visit_reason(c, m->operation_start.reason);
     visit_line(c, m->operation_start.runbook, sizeof(m->operation_start.runbook));
     visit_line(c, m->operation_start.argument, sizeof(m->operation_start.argument));
 }
@@ -202,7 +216,7 @@ static void visit_operation_start(struct codec *c, struct command *m)
 static void visit_operation_id(struct codec *c, struct command *m)
 {
     codec_u64(c, &m->operation_approve.operation);
-    visit_line(c, m->operation_approve.reason, sizeof(m->operation_approve.reason));
+    visit_text(c, m->operation_approve.reason, DETAIL_MAX_BYTES, m->kind == COMMAND_OPERATION_ABORT);
 }
 
 static void visit_step_assign(struct codec *c, struct command *m)

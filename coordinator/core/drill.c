@@ -50,17 +50,17 @@ bool drill_expects(const struct drill *d, enum operation_kind kind, site_id from
 }
 
 /* True if `no` has a gate; `why` then has the reason of the first. */
-static bool gate_stands(const struct state *s, service_id service, site_id to, uint32_t no, int64_t now_ms, char *why,
-                        size_t capacity_bytes)
+static bool gate_stands(const struct state *s, service_id service, site_id to, uint32_t no, int64_t now_ms,
+                        struct phrase *why)
 {
     if (no != 0)
-        text_set(why, capacity_bytes, "%s", gates_say(s, service, to, no, now_ms).text);
+        *why = gates_reason(s, service, to, no, now_ms);
     return no != 0;
 }
 
 /* Only one service fails over at a time, so a simulated loss during another move would stop the writes and then fail. A drill that has already begun waits only
  * for a simulated loss, which ends by itself. */
-static bool other_drill_moves(const struct state *s, service_id service, char *why, size_t capacity_bytes)
+static bool other_drill_moves(const struct state *s, service_id service, struct phrase *why)
 {
     const struct service *svc = &s->services[service];
 
@@ -69,8 +69,7 @@ static bool other_drill_moves(const struct state *s, service_id service, char *w
         bool moves = d->mode != DRILL_ISOLATED && (d->phase == DRILL_LEAVES || d->phase == DRILL_RETURNS);
 
         if (other != svc && other->present && (drill_active(&svc->drill) ? drill_simulates_loss(other) : moves)) {
-            text_set(why, capacity_bytes, "a drill is moving %s (coordctl drill stop %s ends it)", other->config.name,
-                     other->config.name);
+            *why = phrase_of(PHRASE_OTHER_DRILL, "%s\t%s", other->config.name, other->config.name);
             return true;
         }
     }
@@ -78,19 +77,11 @@ static bool other_drill_moves(const struct state *s, service_id service, char *w
 }
 
 /* True if a switchover to `to` would be refused now; `why` has the reason. */
-static bool move_refused(const struct state *s, service_id service, site_id to, int64_t now_ms, char *why,
-                         size_t capacity_bytes)
+static bool move_refused(const struct state *s, service_id service, site_id to, int64_t now_ms, struct phrase *why)
 {
-    const char *objection;
-
-    if (gate_stands(s, service, to, gates_check(s, service, to, OPERATION_SWITCHOVER, 0, now_ms), now_ms, why,
-                    capacity_bytes))
-        return true;
-    objection = switchover_objection(s, service);
-    if (objection != NULL)
-        text_set(why, capacity_bytes, "%s", objection);
-    return objection != NULL || stand_down_pending(s, service, to, why, capacity_bytes) ||
-           other_drill_moves(s, service, why, capacity_bytes);
+    return gate_stands(s, service, to, gates_check(s, service, to, OPERATION_SWITCHOVER, 0, now_ms), now_ms, why) ||
+           switchover_refused(s, service, why) || stand_down_pending(s, service, to, why) ||
+           other_drill_moves(s, service, why);
 }
 
 /* The machine of the service's primary has a server of another service, as its primary or as a standby. */
@@ -104,31 +95,26 @@ static bool machine_is_shared(const struct state *s, const struct service *svc)
 }
 
 /* True if no failover would follow a real loss of the primary's site now. In a drill that site's nodes keep voting, so the majority is counted here without them. */
-static bool loss_refused(const struct state *s, service_id service, site_id to, int64_t now_ms, char *why,
-                         size_t capacity_bytes)
+static bool loss_refused(const struct state *s, service_id service, site_id to, int64_t now_ms, struct phrase *why)
 {
     const struct service *svc = &s->services[service];
     uint32_t no = gates_check(s, service, to, OPERATION_FAILOVER, 1u << GATE_HOLD_DOWN, now_ms);
     unsigned left = 0;
 
-    if (gate_stands(s, service, to, no, now_ms, why, capacity_bytes))
+    if (gate_stands(s, service, to, no, now_ms, why))
         return true;
     for (unsigned i = 0; i < NODES_MAX; i++)
         left +=
             s->members[i].id != 0 && s->members[i].voter && s->members[i].heard && s->members[i].site != svc->primary;
     if (2 * left <= member_voters(s, 0).count)
-        text_set(why, capacity_bytes, "without %s no majority of the coordinators is in contact",
-                 state_site_name(s, svc->primary));
+        *why = phrase_of(PHRASE_NO_MAJORITY_LEFT, "%s", state_site_name(s, svc->primary));
     else if (!svc->lease.enforcement.enforcing)
-        text_set(why, capacity_bytes, "PostgreSQL at %s does not enforce the lease", state_site_name(s, svc->primary));
+        *why = phrase_of(PHRASE_NOT_ENFORCING, "%s", state_site_name(s, svc->primary));
     else if (!svc->config.accept_vm_pause && !svc->partner.in_sync && plan_machine_serves_others(s, svc))
-        text_set(why, capacity_bytes,
-                 "the failover would wait until the machine at %s is off, and it serves another service",
-                 state_site_name(s, svc->primary));
+        *why = phrase_of(PHRASE_MACHINE_SERVES, "%s", state_site_name(s, svc->primary));
     else if (!svc->config.accept_vm_pause && !svc->partner.in_sync && service_switches_off(svc, svc->primary) &&
              machine_is_shared(s, svc))
-        text_set(why, capacity_bytes, "it would switch the machine at %s off, and another service has a server there",
-                 state_site_name(s, svc->primary));
+        *why = phrase_of(PHRASE_MACHINE_SHARED, "%s", state_site_name(s, svc->primary));
     else
         return false;
     return true;
@@ -140,8 +126,7 @@ static bool primary_fails(const struct service *svc)
 }
 
 /* There is no standby to copy at `to`, or the service may need it soon. An operation delays the drill that has begun, and a move ends it (fsm_drill_meets). */
-static bool clone_refused(const struct state *s, service_id service, site_id to, int64_t now_ms, char *why,
-                          size_t capacity_bytes)
+static bool clone_refused(const struct state *s, service_id service, site_id to, int64_t now_ms, struct phrase *why)
 {
     uint32_t asked = 1u << GATE_TARGET | 1u << GATE_STANDBY;
 
@@ -149,8 +134,8 @@ static bool clone_refused(const struct state *s, service_id service, site_id to,
         asked |= 1u << GATE_OPERATION;
     if (!primary_fails(&s->services[service]))
         return gate_stands(s, service, to, gates_check(s, service, to, OPERATION_RUNBOOK, 0, now_ms) & asked, now_ms,
-                           why, capacity_bytes);
-    text_set(why, capacity_bytes, "the primary does not serve");
+                           why);
+    *why = phrase_of(PHRASE_NOT_SERVING, "");
     return true;
 }
 
@@ -160,32 +145,31 @@ static bool teardown_owed(const struct service *svc)
     return svc->drill.owes_teardown && service_config_site(&svc->config, svc->drill.away) != NULL;
 }
 
-bool drill_refused(const struct state *s, service_id service, enum drill_mode mode, site_id to, char *why,
-                   size_t capacity_bytes)
+bool drill_refused(const struct state *s, service_id service, enum drill_mode mode, site_id to, struct phrase *why)
 {
     const struct drill *d = &s->services[service].drill;
 
     ASSERT((unsigned)mode < DRILL_MODE_COUNT);
     if (drill_active(d)) {
-        text_set(why, capacity_bytes, "drill %" PRIu64 " is under way", d->id);
+        *why = phrase_of(PHRASE_DRILL_UNDER_WAY, "%" PRIu64, d->id);
         return true;
     }
     if (teardown_owed(&s->services[service])) {
-        text_set(why, capacity_bytes, "the clone of drill %" PRIu64 " is not removed yet (coordctl drill status)",
-                 d->id);
+        *why = phrase_of(PHRASE_CLONE_LEFT, "%" PRIu64, d->id);
         return true;
     }
     if (mode == DRILL_ISOLATED)
-        return clone_refused(s, service, to, s->now_ms, why, capacity_bytes);
-    return move_refused(s, service, to, s->now_ms, why, capacity_bytes) ||
-           (mode == DRILL_LOSS && loss_refused(s, service, to, s->now_ms, why, capacity_bytes));
+        return clone_refused(s, service, to, s->now_ms, why);
+    return move_refused(s, service, to, s->now_ms, why) ||
+           (mode == DRILL_LOSS && loss_refused(s, service, to, s->now_ms, why));
 }
 
 void drill_waits(const struct state *s, service_id service, int64_t now_ms, char *what, size_t capacity_bytes)
 {
     const struct service *svc = &s->services[service];
     const struct drill *d = &svc->drill;
-    char why[GATE_TEXT_MAX_BYTES], span[TEXT_SPAN_MAX_BYTES];
+    char span[TEXT_SPAN_MAX_BYTES];
+    struct phrase why;
 
     what[0] = '\0';
     if (!drill_active(d) && teardown_owed(svc))
@@ -204,16 +188,16 @@ void drill_waits(const struct state *s, service_id service, int64_t now_ms, char
         text_set(what, capacity_bytes, "the end of its time at %s, in %s", state_site_name(s, d->away),
                  text_span(span, d->due_ms - now_ms));
     else if (d->mode != DRILL_ISOLATED &&
-             move_refused(s, service, d->phase == DRILL_AWAY ? d->home : d->away, now_ms, why, sizeof why))
-        text_set(what, capacity_bytes, "%s", why);
+             move_refused(s, service, d->phase == DRILL_AWAY ? d->home : d->away, now_ms, &why))
+        text_set(what, capacity_bytes, "%s", phrase_say(why).text);
 }
 
-static bool give_up(const struct drill *d, const char *why, struct command *out)
+static bool give_up(const struct drill *d, struct phrase why, struct command *out)
 {
     command_clear(out, COMMAND_DRILL_STOP);
     out->drill_stop.drill = d->id;
     out->drill_stop.failed = true;
-    text_set(out->drill_stop.reason, DETAIL_MAX_BYTES, "%s", why);
+    phrase_put(out->drill_stop.reason, DETAIL_MAX_BYTES, why);
     return true;
 }
 
@@ -230,19 +214,19 @@ bool drill_ends(const struct state *s, service_id service, int64_t now_ms, struc
     const struct service *svc = &s->services[service];
     const struct drill *d = &svc->drill;
     const struct step_run *off = d->operation != 0 ? operation_run(&svc->operation, STEP_SWITCH_OFF, d->home) : NULL;
-    char why[GATE_TEXT_MAX_BYTES];
+    struct phrase why;
 
     if (d->mode == DRILL_ISOLATED && (d->phase == DRILL_LEAVES || d->phase == DRILL_AWAY))
-        return clone_refused(s, service, d->away, now_ms, why, sizeof why) && give_up(d, why, out);
+        return clone_refused(s, service, d->away, now_ms, &why) && give_up(d, why, out);
     if (!drill_simulates_loss(svc))
         return false;
     if (site_fails(s, svc, d->home) && (off == NULL || off->attempt == 0))
-        return give_up(d, "the primary's site has really failed", out);
+        return give_up(d, phrase_of(PHRASE_REALLY_FAILED, ""), out);
     if (now_ms - d->started_ms > DRILL_LOSS_MS + svc->lease.ttl_ms + svc->config.timing.hold_down_ms)
-        return give_up(d, "no standby was promoted in time", out);
+        return give_up(d, phrase_of(PHRASE_NONE_PROMOTED, ""), out);
     if (!service_enforced(svc))
-        return give_up(d, "the service was paused, or put into shadow", out);
-    return d->operation == 0 && loss_refused(s, service, d->away, now_ms, why, sizeof why) && give_up(d, why, out);
+        return give_up(d, phrase_of(PHRASE_PAUSED_MEANWHILE, ""), out);
+    return d->operation == 0 && loss_refused(s, service, d->away, now_ms, &why) && give_up(d, why, out);
 }
 
 static bool begin_part(const struct state *s, service_id service, enum drill_part part, struct command *out)
@@ -251,7 +235,7 @@ static bool begin_part(const struct state *s, service_id service, enum drill_par
 
     command_start(out, s, service, OPERATION_RUNBOOK, d->away);
     (void)text_copy(out->operation_start.runbook, NAME_MAX_BYTES, drill_part_word(part));
-    text_set(out->operation_start.reason, DETAIL_MAX_BYTES, "drill %" PRIu64, d->id);
+    phrase_put(out->operation_start.reason, DETAIL_MAX_BYTES, phrase_of(PHRASE_DRILL, "%" PRIu64 "\t", d->id));
     return true;
 }
 
@@ -275,18 +259,19 @@ bool drill_next(const struct state *s, service_id service, int64_t now_ms, struc
     const struct service *svc = &s->services[service];
     const struct drill *d = &svc->drill;
     site_id to = d->phase == DRILL_AWAY ? d->home : d->away;
-    char why[GATE_TEXT_MAX_BYTES];
+    struct phrase why;
 
     if (d->mode == DRILL_ISOLATED)
         return next_isolated(s, service, now_ms, out);
     if (!drill_active(d) || d->operation != 0 || now_ms < d->due_ms || drill_simulates_loss(svc) ||
         drill_is_late(d, now_ms))
         return false;
-    if (move_refused(s, service, to, now_ms, why, sizeof why)) /* the way home waits for as long as it takes */
+    if (move_refused(s, service, to, now_ms, &why)) /* the way home waits for as long as it takes */
         return d->phase == DRILL_LEAVES && now_ms - d->phase_ms > DRILL_BEGIN_MS && give_up(d, why, out);
     command_start(out, s, service, OPERATION_SWITCHOVER, to);
     out->operation_start.of_drill = true;
-    text_set(out->operation_start.reason, DETAIL_MAX_BYTES, "drill %" PRIu64 ", %s", d->id,
-             d->phase == DRILL_AWAY ? "the way home" : d->reason);
+    why = d->phase == DRILL_AWAY ? phrase_of(PHRASE_WAY_HOME, "%" PRIu64, d->id)
+                                 : phrase_of(PHRASE_DRILL, "%" PRIu64 "\t%s", d->id, d->reason);
+    phrase_put(out->operation_start.reason, DETAIL_MAX_BYTES, why);
     return true;
 }

@@ -52,8 +52,8 @@ struct drill {
     int64_t started_ms, phase_ms, ended_ms;
     int64_t due_ms; /* the next operation begins no sooner */
     char who[WHO_MAX_BYTES];
-    char reason[DETAIL_MAX_BYTES];
-    struct phrase detail; /* how the drill ended; while it is active: why it will fail, if it will */
+    char reason[DETAIL_MAX_BYTES]; /* for phrase_quote() */
+    struct phrase detail;          /* how the drill ended; while it is active: why it will fail, if it will */
 };
 
 struct state;
@@ -87,8 +87,7 @@ bool drill_is_late(const struct drill *d, int64_t now_ms);
 bool drill_expects(const struct drill *d, enum operation_kind kind, site_id from, site_id to);
 
 /* True: a drill of the service to `to` cannot begin now, and `why` says why. */
-bool drill_refused(const struct state *s, service_id service, enum drill_mode mode, site_id to, char *why,
-                   size_t capacity_bytes);
+bool drill_refused(const struct state *s, service_id service, enum drill_mode mode, site_id to, struct phrase *why);
 
 /* Says in words what the drill waits for; "" while its operation is under way. */
 void drill_waits(const struct state *s, service_id service, int64_t now_ms, char *what, size_t capacity_bytes);

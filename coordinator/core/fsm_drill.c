@@ -6,7 +6,6 @@
 
 #include "base/bytes.h"
 #include "base/text.h"
-#include "core/gates.h"
 
 static void enter(struct state *s, struct drill *d, enum drill_phase phase)
 {
@@ -32,12 +31,12 @@ void fsm_drill_start(struct state *s, const struct command *c, struct outcome *o
 {
     const struct command_drill_start *in = &c->drill_start;
     struct service *svc = fsm_service(s, in->service, o);
-    char why[GATE_TEXT_MAX_BYTES];
+    struct phrase why;
 
     if (svc == NULL)
         return;
-    if (drill_refused(s, in->service, in->mode, in->to, why, sizeof why)) {
-        fsm_refuse(o, "no drill of %s can begin: %s", svc->config.name, why);
+    if (drill_refused(s, in->service, in->mode, in->to, &why)) {
+        fsm_refuse(o, "no drill of %s can begin: %s", svc->config.name, phrase_say(why).text);
         return;
     }
     svc->earlier_drill = svc->drill;

@@ -91,7 +91,7 @@ static const char *start_refused(const struct state *s, const struct command_ope
         return "the log has moved on: no drill waits for this move";
     if (in->kind == OPERATION_FAILOVER && !verdict_accuses(svc->views[in->from].verdict))
         return "the primary is not down, failed or gray";
-    return in->kind == OPERATION_SWITCHOVER ? switchover_objection(s, in->service) : NULL;
+    return NULL;
 }
 
 /* Ends the operation without undoing anything. The nodes cancel the steps that are running. */
@@ -216,7 +216,7 @@ void fsm_operation_start(struct state *s, const struct command *c, struct outcom
     struct service *svc = fsm_service(s, in->service, o);
     bool automatic = in->kind == OPERATION_FAILOVER;
     uint32_t overrides = automatic ? 0 : in->overrides;
-    char pending[DETAIL_MAX_BYTES];
+    struct phrase objection;
     const char *why;
     uint32_t no;
 
@@ -236,10 +236,13 @@ void fsm_operation_start(struct state *s, const struct command *c, struct outcom
         return;
     }
     why = start_refused(s, in);
-    if (in->kind == OPERATION_SWITCHOVER && stand_down_pending(s, in->service, in->to, pending, sizeof pending))
-        why = pending;
     if (why != NULL) {
         fsm_refuse(o, "%s", why);
+        return;
+    }
+    if (in->kind == OPERATION_SWITCHOVER &&
+        (stand_down_pending(s, in->service, in->to, &objection) || switchover_refused(s, in->service, &objection))) {
+        fsm_refuse(o, "%s", phrase_say(objection).text);
         return;
     }
     fsm_drill_meets(s, svc, in);

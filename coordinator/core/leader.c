@@ -292,11 +292,11 @@ static bool next_step(const struct leader *l, const struct state *s, service_id 
     return false;
 }
 
-static bool undo(const struct operation *op, struct command *out, const char *why)
+static bool undo(const struct operation *op, struct command *out, struct phrase why)
 {
     command_clear(out, COMMAND_OPERATION_ABORT);
     out->operation_abort.operation = op->id;
-    text_set(out->operation_abort.reason, DETAIL_MAX_BYTES, "%s", why);
+    phrase_put(out->operation_abort.reason, DETAIL_MAX_BYTES, why);
     return true;
 }
 
@@ -309,9 +309,9 @@ static bool next_switchover_undone(const struct leader *l, const struct state *s
                                    struct command *out)
 {
     const struct operation *op = &s->services[service].operation;
-    char why[DETAIL_MAX_BYTES];
+    struct phrase why;
 
-    return switchover_fails(s, op, l->counted_us - l->candidate_us[service], why, sizeof why) && undo(op, out, why);
+    return switchover_fails(s, op, l->counted_us - l->candidate_us[service], &why) && undo(op, out, why);
 }
 
 /* Aborts an operation that keeps both sites from serving: the old primary answers its own node but has lost its lease, and no standby can take over. Also aborts a
@@ -322,13 +322,13 @@ static bool next_give_up(const struct leader *l, const struct state *s, service_
     const struct operation *op = &svc->operation;
     int slot = state_member_slot(s, svc->lease.holder);
     const struct opinion *own;
-    char why[DETAIL_MAX_BYTES], reason[DETAIL_MAX_BYTES];
+    char why[DETAIL_MAX_BYTES];
     struct plan_wait wait;
 
     if (op->kind == OPERATION_SWITCHOVER)
         return next_switchover_undone(l, s, service, out);
     if (promotion_lacks_too_much(s, op) && promotion_candidate(s, op, why, sizeof why) == SITE_NONE)
-        return undo(op, out, why);
+        return undo(op, out, promotion_lack_reason(s, op, operation_candidate(op, op->to)));
     if (slot < 0 || !s->members[slot].heard ||
         (!target_lost(s, op) &&
          l->counted_us - l->candidate_us[service] < GIVE_UP_US + (int64_t)svc->lease.ttl_ms * 1000))
@@ -337,15 +337,14 @@ static bool next_give_up(const struct leader *l, const struct state *s, service_
     if (own->role != ROLE_PRIMARY || (own->word != OPINION_UP && own->word != OPINION_GRAY) ||
         promotion_candidate(s, op, why, sizeof why) != SITE_NONE)
         return false;
-    if (target_lost(s, op)) {
-        text_set(reason, sizeof reason, "%s answers, and %s does not", state_site_name(s, op->from),
-                 state_site_name(s, op->to));
-        return undo(op, out, reason);
-    }
+    if (target_lost(s, op))
+        return undo(
+            op, out,
+            phrase_of(PHRASE_ONLY_OLD_ANSWERS, "%s\t%s", state_site_name(s, op->from), state_site_name(s, op->to)));
     plan_wait(s, op, &wait); /* for a standby, or for the proof before it */
-    text_set(reason, sizeof reason, "%s answers, and for %d s this has waited for %s", state_site_name(s, op->from),
-             (int)(GIVE_UP_US / 1000000), wait.what);
-    return undo(op, out, reason);
+    return undo(
+        op, out,
+        phrase_of(PHRASE_IN_VAIN, "%s\t%d\t%s", state_site_name(s, op->from), (int)(GIVE_UP_US / 1000000), wait.what));
 }
 
 static bool next_promote(const struct state *s, service_id service, struct command *out)
@@ -414,7 +413,7 @@ static bool note_gates(const struct service *svc, service_id service, site_id ta
     return true;
 }
 
-static void why_lost(const struct state *s, service_id service, int64_t now_ms, char *out, size_t capacity_bytes)
+static struct phrase why_lost(const struct state *s, service_id service, int64_t now_ms)
 {
     const struct service *svc = &s->services[service];
     const struct site_view *view = &svc->views[svc->primary];
@@ -423,14 +422,11 @@ static void why_lost(const struct state *s, service_id service, int64_t now_ms, 
 
     verdict_votes(s, service, svc->primary, &needed, &failing);
     if (drill_expects(&svc->drill, OPERATION_FAILOVER, svc->primary, svc->drill.away))
-        text_set(out, capacity_bytes, "drill %" PRIu64 " treats %s as lost", svc->drill.id, primary);
-    else if (verdict_is_silence(view))
-        text_set(out, capacity_bytes,
-                 "nothing is written at %s: its lease has ended and its coordinator is silent, for %" PRId64 " ms",
-                 primary, now_ms - view->verdict_ms);
-    else
-        text_set(out, capacity_bytes, "%s is %s: %u voters outside say so (%u needed), for %" PRId64 " ms", primary,
-                 verdict_word(view->verdict), failing, needed, now_ms - view->verdict_ms);
+        return phrase_of(PHRASE_SIMULATED_LOSS, "%" PRIu64 "\t%s", svc->drill.id, primary);
+    if (verdict_is_silence(view))
+        return phrase_of(PHRASE_SILENCE, "%s\t%" PRId64, primary, now_ms - view->verdict_ms);
+    return phrase_of(PHRASE_ACCUSED, "%s\t%s\t%u\t%u\t%" PRId64, primary, verdict_word(view->verdict), failing, needed,
+                     now_ms - view->verdict_ms);
 }
 
 static bool next_decision(const struct leader *l, const struct state *s, service_id service, int64_t now_ms,
@@ -454,7 +450,7 @@ static bool next_decision(const struct leader *l, const struct state *s, service
     if (gates != 0 || (svc->gates_noted & boot) != 0)
         return note_gates(svc, service, target, gates, out);
     command_start(out, s, service, OPERATION_FAILOVER, target);
-    why_lost(s, service, now_ms, out->operation_start.reason, DETAIL_MAX_BYTES);
+    phrase_put(out->operation_start.reason, DETAIL_MAX_BYTES, why_lost(s, service, now_ms));
     return true;
 }
 
@@ -467,7 +463,7 @@ static bool next_takeover(const struct state *s, service_id service, struct comm
         verdict_accuses(svc->views[svc->primary].verdict))
         return false;
     command_start(out, s, service, OPERATION_TAKEOVER, svc->primary);
-    text_set(out->operation_start.reason, DETAIL_MAX_BYTES, "a failover interrupted these steps and was then aborted");
+    phrase_put(out->operation_start.reason, DETAIL_MAX_BYTES, phrase_of(PHRASE_TAKEOVER_OWED, ""));
     return true;
 }
 
@@ -508,11 +504,9 @@ static bool next_for_service(const struct leader *l, const struct state *s, serv
     case OPERATION_PROPOSED:
         if (verdict_accuses(svc->views[svc->operation.from].verdict))
             return false;
-        command_clear(out, COMMAND_OPERATION_ABORT);
-        out->operation_abort.operation = svc->operation.id;
-        text_set(out->operation_abort.reason, DETAIL_MAX_BYTES, "%s is %s again",
-                 state_site_name(s, svc->operation.from), verdict_word(svc->views[svc->operation.from].verdict));
-        return true;
+        return undo(&svc->operation, out,
+                    phrase_of(PHRASE_BACK, "%s\t%s", state_site_name(s, svc->operation.from),
+                              verdict_word(svc->views[svc->operation.from].verdict)));
     case OPERATION_NONE:
     case OPERATION_DONE:
     case OPERATION_ABORTED:

@@ -126,8 +126,8 @@ struct operation {
     int64_t started_ms, certified_ms, promoted_ms, ended_ms; /* display times; 0: not yet */
     int64_t followed_ms[FOLLOWED_COUNT];
     char who[WHO_MAX_BYTES];
-    char reason[DETAIL_MAX_BYTES];
-    char runbook[NAME_MAX_BYTES]; /* "": none */
+    char reason[DETAIL_MAX_BYTES]; /* for phrase_quote() */
+    char runbook[NAME_MAX_BYTES];  /* "": none */
     char argument[ARGUMENT_MAX_BYTES];
     operation_id drill; /* the drill that it belongs to; 0: it is real */
     uint32_t overrides; /* bit per gate that was overridden by hand */

@@ -62,6 +62,11 @@ struct phrase phrase_quote(const char *text)
     return p;
 }
 
+void phrase_put(char *reason, size_t capacity_bytes, struct phrase p)
+{
+    text_set(reason, capacity_bytes, "%s", p.facts);
+}
+
 bool phrase_given(const struct phrase *p)
 {
     return p->facts[0] != '\0';

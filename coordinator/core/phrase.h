@@ -11,6 +11,7 @@
 
 #include <stdarg.h>
 #include <stdbool.h>
+#include <stddef.h>
 
 #define PHRASE_MAX_BYTES 240
 #define SENTENCE_TEXT_MAX_BYTES 400
@@ -36,8 +37,9 @@ struct phrase phrase_of_list(enum phrase_kind kind, const char *format, va_list 
     __attribute__((format(printf, 2, 0)));
 /* "REPAIR at SITE: REASON". */
 struct phrase phrase_of_obstacle(enum obstacle obstacle, const char *site);
-/* Only for a text that came in an entry, which holds no mark of a phrase (core/command_codec.c). */
+/* Only for a text that came in an entry: a line without the marks of a phrase, or a reason that the leader has given by phrase_put(). */
 struct phrase phrase_quote(const char *text);
+void phrase_put(char *reason, size_t capacity_bytes, struct phrase p);
 bool phrase_given(const struct phrase *p);
 struct sentence phrase_say(struct phrase p);
 

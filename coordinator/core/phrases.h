@@ -38,6 +38,45 @@
     X(PHRASE_NO_QUORUM, "no_quorum", "without {node} there are {voters} voters, of which {heard} are heard and {needed} are needed: nothing could be decided any more") \
     X(PHRASE_ONE_VOTER, "one_voter", "without {node} only {voters} voter remains: losing that one would lose the cluster; add another node first") \
     X(PHRASE_HOLDS_LEASE, "holds_lease", "{node} holds the lease of service {service}, or runs a step for it: without it the primary refuses writes until another node of its site has the lease") \
+    /* Why no switchover or drill can begin, or go on */ \
+    X(PHRASE_NOT_ENFORCED, "not_enforced", "it is paused, in shadow or not armed, so nothing would stop writes at its primary") \
+    X(PHRASE_NOT_SERVING, "not_serving", "the primary does not serve") \
+    X(PHRASE_NOT_PROMOTED, "not_promoted", "the primary is not promoted yet") \
+    X(PHRASE_HOLDER_SILENT, "holder_silent", "the node beside the primary is not in contact") \
+    X(PHRASE_HOLDER_SEES_NO_WRITE, "holder_sees_no_write", "the node beside the primary does not see it write") \
+    X(PHRASE_LEAVE_DUE, "leave_due", "`on_leave` has yet to run: wait a minute, or coordctl run {runbook} --site {site} -s {service}") \
+    X(PHRASE_LEAVE_OWED, "leave_owed", "`on_leave` has yet to run: coordctl run {runbook} --site {site} -s {service}") \
+    X(PHRASE_DRILL_UNDER_WAY, "drill_under_way", "drill {drill} is under way") \
+    X(PHRASE_CLONE_LEFT, "clone_left", "the clone of drill {drill} is not removed yet (coordctl drill status)") \
+    X(PHRASE_OTHER_DRILL, "other_drill", "a drill is moving {service} (coordctl drill stop {service} ends it)") \
+    X(PHRASE_NO_MAJORITY_LEFT, "no_majority_left", "without {site} no majority of the coordinators is in contact") \
+    X(PHRASE_NOT_ENFORCING, "not_enforcing", "PostgreSQL at {site} does not enforce the lease") \
+    X(PHRASE_MACHINE_SERVES, "machine_serves", "the failover would wait until the machine at {site} is off, and it serves another service") \
+    X(PHRASE_MACHINE_SHARED, "machine_shared", "it would switch the machine at {site} off, and another service has a server there") \
+    X(PHRASE_REALLY_FAILED, "really_failed", "the primary's site has really failed") \
+    X(PHRASE_NONE_PROMOTED, "none_promoted", "no standby was promoted in time") \
+    X(PHRASE_PAUSED_MEANWHILE, "paused_meanwhile", "the service was paused, or put into shadow") \
+    /* Why the leader begins an operation or a drill */ \
+    X(PHRASE_ACCUSED, "accused", "{site} is {verdict}: {voters} voters outside say so ({needed} needed), for {since} ms") \
+    X(PHRASE_SILENCE, "silence", "nothing is written at {site}: its lease has ended and its coordinator is silent, for {since} ms") \
+    X(PHRASE_SIMULATED_LOSS, "simulated_loss", "drill {drill} treats {site} as lost") \
+    X(PHRASE_DRILL, "drill", "drill {drill}[, {reason}]") \
+    X(PHRASE_WAY_HOME, "way_home", "drill {drill}, the way home") \
+    X(PHRASE_SCHEDULE, "schedule", "the schedule") \
+    X(PHRASE_TAKEOVER_OWED, "takeover_owed", "a failover interrupted these steps and was then aborted") \
+    X(PHRASE_NOT_MOVED, "not_moved", "early steps ran there, and the service has not moved there") \
+    X(PHRASE_LEFT, "left", "the service has left that site") \
+    /* Why the leader aborts an operation */ \
+    X(PHRASE_BACK, "back", "{site} is {verdict} again") \
+    X(PHRASE_TARGET_LOST, "target_lost", "{site} does not answer") \
+    X(PHRASE_ONLY_OLD_ANSWERS, "only_old_answers", "{from} answers, and {to} does not") \
+    X(PHRASE_IN_VAIN, "in_vain", "{site} answers, and for {seconds} s this has waited for {what}") \
+    X(PHRASE_REFUSED_TOO_LONG, "refused_too_long", "writes were refused for {seconds} s, and it still waited for {what}") \
+    X(PHRASE_NOT_PREPARED, "not_prepared", "{site} is not ready for it: {detail}") \
+    X(PHRASE_FENCER_SILENT, "fencer_silent", "the node beside {site} does not answer") \
+    X(PHRASE_NOT_ALL_RECEIVED, "not_all_received", "{to} has not received all that {from} wrote: {bytes} bytes are missing") \
+    X(PHRASE_LACKS, "lacks", "{site} lacks {bytes} bytes of WAL, max_lag is {allowed_bytes}; to lose them: coordctl promote with --force=ready,gap") \
+    X(PHRASE_CHECKER_SILENT, "checker_silent", "a node that the check needs is not in contact") \
     /* Why a step that reported success counts as failed */ \
     X(PHRASE_NO_POSITION, "no_position", "the step reported no position in the WAL") \
     X(PHRASE_UNCOVERED, "uncovered", "the fence does not cover every server that was opened in this epoch") \

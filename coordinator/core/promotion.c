@@ -171,6 +171,18 @@ bool promotion_lacks_too_much(const struct state *s, const struct operation *op)
     return operation_by_hand(op) && target != NULL && target->state == RUN_DONE && lacks_too_much(s, op, target);
 }
 
+struct phrase promotion_lack_reason(const struct state *s, const struct operation *op, const struct step_run *standby)
+{
+    const char *site = state_site_name(s, standby->site);
+    bool known;
+    uint64_t bytes = promotion_lacks(op, standby, &known);
+
+    if (op->kind == OPERATION_SWITCHOVER)
+        return phrase_of(PHRASE_NOT_ALL_RECEIVED, "%s\t%s\t%" PRIu64, site, state_site_name(s, op->from), bytes);
+    return phrase_of(PHRASE_LACKS, "%s\t%" PRIu64 "\t%" PRIu64, site, bytes,
+                     s->services[op->service].config.max_lag_bytes);
+}
+
 /* Whether this run's standby can be the candidate. In a synchronous service only the partner can: while the partner still replays, another standby may look
  * further ahead and yet hold less. */
 static bool competes(const struct service *svc, const struct step_run *run)
@@ -185,7 +197,7 @@ site_id promotion_candidate(const struct state *s, const struct operation *op, c
     const struct service *svc = &s->services[op->service];
     const struct step_run *best = NULL;
     const struct step_run *target = operation_candidate(op, op->to);
-    bool lost, known;
+    bool lost;
 
     why[0] = '\0';
     for (unsigned i = 0; i < op->run_count; i++) {
@@ -224,16 +236,8 @@ site_id promotion_candidate(const struct state *s, const struct operation *op, c
                  best->position.timeline);
         return SITE_NONE;
     }
-    if (lacks_too_much(s, op, best) && op->kind == OPERATION_SWITCHOVER) {
-        text_set(why, capacity_bytes, "%s has not received all that %s wrote: %" PRIu64 " bytes are missing",
-                 state_site_name(s, best->site), state_site_name(s, op->from), promotion_lacks(op, best, &known));
-        return SITE_NONE;
-    }
     if (lacks_too_much(s, op, best)) {
-        text_set(why, capacity_bytes,
-                 "%s lacks %" PRIu64 " bytes of WAL, max_lag is %" PRIu64
-                 "; to lose them: coordctl promote with --force=ready,gap",
-                 state_site_name(s, best->site), promotion_lacks(op, best, &known), svc->config.max_lag_bytes);
+        text_set(why, capacity_bytes, "%s", phrase_say(promotion_lack_reason(s, op, best)).text);
         return SITE_NONE;
     }
     return best->site;

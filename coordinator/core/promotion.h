@@ -35,5 +35,6 @@ site_id promotion_candidate(const struct state *s, const struct operation *op, c
 uint64_t promotion_lacks(const struct operation *op, const struct step_run *standby, bool *known);
 /* A move by hand must be undone: its target lacks more than the policy's lag and nobody has accepted that loss, or in a switchover lacks anything. */
 bool promotion_lacks_too_much(const struct state *s, const struct operation *op);
+struct phrase promotion_lack_reason(const struct state *s, const struct operation *op, const struct step_run *standby);
 
 #endif

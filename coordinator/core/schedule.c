@@ -99,7 +99,7 @@ bool schedule_ends(const struct state *s, service_id service, struct command *ou
         return false;
     command_clear(out, COMMAND_OPERATION_ABORT);
     out->operation_abort.operation = op->id;
-    text_set(out->operation_abort.reason, DETAIL_MAX_BYTES, "a node that the check needs is not in contact");
+    phrase_put(out->operation_abort.reason, DETAIL_MAX_BYTES, phrase_of(PHRASE_CHECKER_SILENT, ""));
     return true;
 }
 
@@ -128,7 +128,7 @@ bool schedule_next(const struct state *s, service_id service, int64_t now_ms, st
                            : move_is_due(svc, DRILL_LOSS, now_ms)     ? DRILL_LOSS
                                                                       : DRILL_ISOLATED;
     bool moves = mode != DRILL_ISOLATED;
-    char why[GATE_TEXT_MAX_BYTES];
+    struct phrase why;
 
     if (!(check || isolated || moves) || svc->paused || !service_site_heard(s, svc, svc->primary) ||
         svc->views[svc->primary].verdict != VERDICT_UP ||
@@ -137,19 +137,17 @@ bool schedule_next(const struct state *s, service_id service, int64_t now_ms, st
     for (unsigned i = 0; i < svc->config.site_count; i++) {
         site_id to = svc->config.sites[i].site;
 
-        if ((isolated || moves) && !drill_refused(s, service, mode, to, why, sizeof why)) {
+        if ((isolated || moves) && !drill_refused(s, service, mode, to, &why)) {
             command_clear(out, COMMAND_DRILL_START);
-            out->drill_start = (struct command_drill_start){ .service = service,
-                                                             .mode = mode,
-                                                             .to = to,
-                                                             .soak_ms = moves ? SOAK_MS : 0,
-                                                             .scheduled = true,
-                                                             .reason = "the schedule" };
+            out->drill_start = (struct command_drill_start){
+                .service = service, .mode = mode, .to = to, .soak_ms = moves ? SOAK_MS : 0, .scheduled = true
+            };
+            phrase_put(out->drill_start.reason, DETAIL_MAX_BYTES, phrase_of(PHRASE_SCHEDULE, ""));
             return true;
         }
         if (check && to != svc->primary && service_site_heard(s, svc, to) && !drill_simulates_loss(svc)) {
             command_start(out, s, service, OPERATION_RUNBOOK, to);
-            (void)text_copy(out->operation_start.reason, DETAIL_MAX_BYTES, "the schedule");
+            phrase_put(out->operation_start.reason, DETAIL_MAX_BYTES, phrase_of(PHRASE_SCHEDULE, ""));
             (void)text_copy(out->operation_start.runbook, NAME_MAX_BYTES, drill_part_word(PART_CHECK));
             return true;
         }

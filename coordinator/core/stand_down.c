@@ -40,20 +40,19 @@ void stand_down_operation_ended(struct service *svc)
         svc->leave_owed = with_site(svc->leave_owed, op->to, false);
 }
 
-bool stand_down_pending(const struct state *s, service_id service, site_id site, char *why, size_t capacity_bytes)
+bool stand_down_pending(const struct state *s, service_id service, site_id site, struct phrase *why)
 {
     const struct service *svc = &s->services[service];
 
     if ((svc->leave_owed & (1u << site)) == 0 || service_config_runbook(&svc->config, svc->config.on_leave) == NULL)
         return false;
-    text_set(why, capacity_bytes, "`on_leave` has yet to run: %scoordctl run %s --site %s -s %s",
-             (svc->leave_due & (1u << site)) != 0 ? "wait a minute, or " : "", svc->config.on_leave,
-             state_site_name(s, site), svc->config.name);
+    *why = phrase_of((svc->leave_due & (1u << site)) != 0 ? PHRASE_LEAVE_DUE : PHRASE_LEAVE_OWED, "%s\t%s\t%s",
+                     svc->config.on_leave, state_site_name(s, site), svc->config.name);
     return true;
 }
 
 static bool start_at_one_of(const struct state *s, service_id service, uint8_t sites, const char *runbook,
-                            const char *reason, struct command *out)
+                            struct phrase reason, struct command *out)
 {
     const struct service *svc = &s->services[service];
 
@@ -66,7 +65,7 @@ static bool start_at_one_of(const struct state *s, service_id service, uint8_t s
             continue;
         command_start(out, s, service, OPERATION_RUNBOOK, site);
         text_set(out->operation_start.runbook, NAME_MAX_BYTES, "%s", runbook);
-        text_set(out->operation_start.reason, DETAIL_MAX_BYTES, "%s", reason);
+        phrase_put(out->operation_start.reason, DETAIL_MAX_BYTES, reason);
         return true;
     }
     return false;
@@ -80,11 +79,11 @@ bool stand_down_next(const struct state *s, service_id service, int64_t now_ms, 
     /* While no primary serves, the next failover needs what runs at the other sites. */
     if (!lease_live(&svc->lease) || verdict_accuses(svc->views[svc->primary].verdict) || partner_blocks(svc))
         return false;
-    if (!in_drill && start_at_one_of(s, service, svc->undo_owed, svc->config.on_abort,
-                                     "early steps ran there, and the service has not moved there", out))
+    if (!in_drill &&
+        start_at_one_of(s, service, svc->undo_owed, svc->config.on_abort, phrase_of(PHRASE_NOT_MOVED, ""), out))
         return true;
     if (!service_enforced(svc) || now_ms - svc->operation.ended_ms < SETTLE_MS ||
         (in_drill && (svc->drill.mode == DRILL_ISOLATED || svc->drill.phase != DRILL_AWAY)))
         return false;
-    return start_at_one_of(s, service, svc->leave_due, svc->config.on_leave, "the service has left that site", out);
+    return start_at_one_of(s, service, svc->leave_due, svc->config.on_leave, phrase_of(PHRASE_LEFT, ""), out);
 }

@@ -12,7 +12,7 @@ void stand_down_owe_undo(struct service *svc, site_id site, bool owed);
 void stand_down_moved(struct service *svc, site_id from, site_id to);
 void stand_down_operation_ended(struct service *svc);
 /* True: a planned move to the site must wait for `on_leave`, and `why` says so. */
-bool stand_down_pending(const struct state *s, service_id service, site_id site, char *why, size_t capacity_bytes);
+bool stand_down_pending(const struct state *s, service_id service, site_id site, struct phrase *why);
 /* For a leader, while no operation is active. True: `out` starts one of the two. */
 bool stand_down_next(const struct state *s, service_id service, int64_t now_ms, struct command *out);
 

@@ -1,6 +1,5 @@
 #include "core/switchover.h"
 
-#include "base/text.h"
 #include "core/plan.h"
 #include "core/promotion.h"
 #include "core/verdict.h"
@@ -15,22 +14,23 @@ static const struct step_run *unfinished_promotion(const struct service *svc)
     return promote != NULL && !run_ended(promote) ? promote : NULL;
 }
 
-const char *switchover_objection(const struct state *s, service_id service)
+bool switchover_refused(const struct state *s, service_id service, struct phrase *why)
 {
     const struct service *svc = &s->services[service];
-    const struct opinion *own;
 
     if (!service_enforced(svc))
-        return "it is paused, in shadow or not armed, so nothing would stop writes at its primary";
-    if (svc->primary == SITE_NONE || !lease_live(&svc->lease) || verdict_accuses(svc->views[svc->primary].verdict))
-        return "the primary does not serve";
-    if (unfinished_promotion(svc) != NULL)
-        return "the primary is not promoted yet";
-    if (!state_heard(s, svc->lease.holder))
-        return "the node beside the primary is not in contact";
-    own = &svc->views[svc->primary].opinions[state_member_slot(s, svc->lease.holder)];
-    return opinion_fails(own) ? "the node beside the primary does not see it write"
-                              : NULL; /* a node that has just started has no opinion yet: trust the lease */
+        *why = phrase_of(PHRASE_NOT_ENFORCED, "");
+    else if (svc->primary == SITE_NONE || !lease_live(&svc->lease) || verdict_accuses(svc->views[svc->primary].verdict))
+        *why = phrase_of(PHRASE_NOT_SERVING, "");
+    else if (unfinished_promotion(svc) != NULL)
+        *why = phrase_of(PHRASE_NOT_PROMOTED, "");
+    else if (!state_heard(s, svc->lease.holder))
+        *why = phrase_of(PHRASE_HOLDER_SILENT, "");
+    else if (opinion_fails(&svc->views[svc->primary].opinions[state_member_slot(s, svc->lease.holder)]))
+        *why = phrase_of(PHRASE_HOLDER_SEES_NO_WRITE, "");
+    else
+        return false; /* also if the node has just started and has no opinion yet: the lease is trusted */
+    return true;
 }
 
 bool switchover_ends_server(const struct service *svc, site_id site)
@@ -80,32 +80,28 @@ bool switchover_target_lost(const struct state *s, const struct operation *op)
            view->opinions[state_member_slot(s, view->executor)].word == OPINION_FAILED;
 }
 
-bool switchover_fails(const struct state *s, const struct operation *op, int64_t waited_us, char *why,
-                      size_t capacity_bytes)
+bool switchover_fails(const struct state *s, const struct operation *op, int64_t waited_us, struct phrase *why)
 {
     const struct service *svc = &s->services[op->service];
     const struct step_run *prepare = operation_run(op, STEP_PREPARE, op->from);
     const struct step_run *fence = operation_run(op, STEP_FENCE, op->from);
-    const char *objection = op->state == OPERATION_PREPARING ? switchover_objection(s, op->service) : NULL;
     struct plan_wait wait;
 
-    if (op->state == OPERATION_RUNNING && promotion_candidate(s, op, why, capacity_bytes) != SITE_NONE)
+    if (op->state == OPERATION_RUNNING && promotion_candidate(s, op, wait.what, sizeof wait.what) != SITE_NONE)
         return false;
+    if (op->state == OPERATION_PREPARING && switchover_refused(s, op->service, why))
+        return true;
     if (promotion_lacks_too_much(s, op))
-        return true; /* `why` says how much */
-    if (objection != NULL)
-        text_set(why, capacity_bytes, "%s", objection);
+        *why = promotion_lack_reason(s, op, operation_candidate(op, op->to));
     else if (switchover_target_lost(s, op))
-        text_set(why, capacity_bytes, "%s does not answer", state_site_name(s, op->to));
+        *why = phrase_of(PHRASE_TARGET_LOST, "%s", state_site_name(s, op->to));
     else if (prepare->state == RUN_PENDING && prepare->attempt > 0)
-        text_set(why, capacity_bytes, "%s is not ready for it: %s", state_site_name(s, op->from),
-                 phrase_say(prepare->detail).text);
+        *why = phrase_of(PHRASE_NOT_PREPARED, "%s\t%s", state_site_name(s, op->from), prepare->detail.facts);
     else if (fence != NULL && !run_ended(fence) && !state_heard(s, svc->lease.holder))
-        text_set(why, capacity_bytes, "the node beside %s does not answer", state_site_name(s, op->from));
+        *why = phrase_of(PHRASE_FENCER_SILENT, "%s", state_site_name(s, op->from));
     else if (waited_us > REFUSES_S_MAX * INT64_C(1000000)) {
         plan_wait(s, op, &wait);
-        text_set(why, capacity_bytes, "writes were refused for %d s, and it still waited for %s", REFUSES_S_MAX,
-                 wait.what);
+        *why = phrase_of(PHRASE_REFUSED_TOO_LONG, "%d\t%s", REFUSES_S_MAX, wait.what);
     } else
         return false;
     return true;

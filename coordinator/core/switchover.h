@@ -7,8 +7,8 @@
 
 #include <stddef.h>
 
-/* NULL: the primary holds a live lease under a guard that enforces it, and the node beside it does not call its server dead. Else why not, for a person. */
-const char *switchover_objection(const struct state *s, service_id service);
+/* False: the primary holds a live lease under a guard that enforces it, and the node beside it does not call its server dead. True: `why` says what is amiss. */
+bool switchover_refused(const struct state *s, service_id service, struct phrase *why);
 
 /* The service's last operation is a switchover that shuts down the server at `site`, or has done so. That server starts again if the switchover is undone, or as a
  * standby of the new primary. */
@@ -32,7 +32,6 @@ bool switchover_target_lost(const struct state *s, const struct operation *op);
 
 /* True: give the switchover up, and let the old primary go on; `why` has the reason. `waited_us` is how long writes have been refused with no standby to promote,
  * as the leader counts. */
-bool switchover_fails(const struct state *s, const struct operation *op, int64_t waited_us, char *why,
-                      size_t capacity_bytes);
+bool switchover_fails(const struct state *s, const struct operation *op, int64_t waited_us, struct phrase *why);
 
 #endif

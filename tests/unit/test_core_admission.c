@@ -151,6 +151,20 @@ TEST_ON(no_text_of_an_entry_becomes_part_of_a_phrase, struct core *k)
     assert_int_equal(command_decode(&read_back, entry, length, &err), STATUS_CORRUPT);
 }
 
+TEST_ON(the_leaders_reason_is_a_phrase_that_holds_no_line_end, struct core *k)
+{
+    struct command *c = core_command(k, COMMAND_OPERATION_ABORT);
+    struct error err = ERROR_NONE;
+    size_t length = 0;
+
+    phrase_put(c->operation_abort.reason, DETAIL_MAX_BYTES, phrase_of(PHRASE_BACK, "site-a\tu\np"));
+    assert_int_equal(command_encode(c, k->state.cluster_version, entry, sizeof entry, &length), STATUS_OK);
+    assert_int_equal(command_decode(&read_back, entry, length, &err), STATUS_OK);
+    assert_string_equal(phrase_say(phrase_quote(read_back.operation_abort.reason)).text, "site-a is u p again");
+    entry[length - 1] = '\n';
+    assert_int_equal(command_decode(&read_back, entry, length, &err), STATUS_CORRUPT);
+}
+
 TEST_ON(no_name_hides_the_node_that_passed_a_skip_on, struct core *k)
 {
     struct command *c;

@@ -433,18 +433,18 @@ TEST_ON(a_machine_that_the_drill_switches_off_has_not_really_failed, struct core
 TEST_ON(no_loss_is_simulated_whose_failover_waits_for_a_machine_that_must_stay_on, struct core *k)
 {
     struct service *svc = core_app(k);
-    char why[DETAIL_MAX_BYTES];
+    struct phrase why;
 
     text_set(svc->config.sites[A].switch_off_program, NAME_MAX_BYTES, "off-a1");
     k->state.services[APP + 1] = *svc;
     k->state.service_end = APP + 2;
-    assert_false(drill_refused(&k->state, APP, DRILL_LOSS, B, why, sizeof why));
+    assert_false(drill_refused(&k->state, APP, DRILL_LOSS, B, &why));
     svc->config.accept_vm_pause = false;
-    assert_true(drill_refused(&k->state, APP, DRILL_LOSS, B, why, sizeof why));
-    assert_non_null(strstr(why, "serves another service"));
+    assert_true(drill_refused(&k->state, APP, DRILL_LOSS, B, &why));
+    assert_non_null(strstr(phrase_say(why).text, "serves another service"));
     svc->partner.site = B; /* its sever is a proof that needs no clock */
     svc->partner.in_sync = true;
-    assert_false(drill_refused(&k->state, APP, DRILL_LOSS, B, why, sizeof why));
+    assert_false(drill_refused(&k->state, APP, DRILL_LOSS, B, &why));
 }
 
 TEST_ON(a_site_stands_down_only_while_the_new_primary_serves_undisturbed, struct core *k)
@@ -496,7 +496,7 @@ TEST_ON(only_the_site_that_was_left_stands_down_and_only_by_a_runbook_that_exist
 TEST_ON(no_loss_is_simulated_that_switches_off_the_standby_of_another_service, struct core *k)
 {
     struct service *svc = core_app(k), *other = svc + 1;
-    char why[DETAIL_MAX_BYTES];
+    struct phrase why;
 
     text_set(svc->config.sites[A].switch_off_program, NAME_MAX_BYTES, "off-a1");
     svc->config.accept_vm_pause = false;
@@ -504,10 +504,10 @@ TEST_ON(no_loss_is_simulated_that_switches_off_the_standby_of_another_service, s
     other->primary = other->lease.site = B;
     other->lease.holder = NODE_B;
     k->state.service_end = APP + 2;
-    assert_true(drill_refused(&k->state, APP, DRILL_LOSS, B, why, sizeof why));
-    assert_says(why, "another service has a server there");
+    assert_true(drill_refused(&k->state, APP, DRILL_LOSS, B, &why));
+    assert_says(phrase_say(why).text, "another service has a server there");
     other->views[A].executor = 9; /* on another machine of that site */
-    assert_false(drill_refused(&k->state, APP, DRILL_LOSS, B, why, sizeof why));
+    assert_false(drill_refused(&k->state, APP, DRILL_LOSS, B, &why));
 }
 
 TEST_ON(the_wait_of_a_sync_service_for_its_standby_counts_against_the_objective, struct core *k)

@@ -32,7 +32,8 @@ TEST_ON(a_failover_is_started_when_every_gate_says_yes, struct core *k)
     assert_int_equal(next.operation_start.from, A);
     assert_string_equal(next.who, "leader c1");
     assert_int_equal(next.operation_start.to, B);
-    assert_non_null(strstr(next.operation_start.reason, "site-a is down: 2 voters outside say so (2 needed)"));
+    assert_non_null(strstr(phrase_say(phrase_quote(next.operation_start.reason)).text,
+                           "site-a is down: 2 voters outside say so (2 needed)"));
 }
 
 TEST_ON(a_coordinator_that_stays_dead_costs_a_failover, struct core *k)
@@ -47,7 +48,7 @@ TEST_ON(a_coordinator_that_stays_dead_costs_a_failover, struct core *k)
     core_pass(k, 1000);
     assert_true(leader_proposes(k, COMMAND_OPERATION_START));
     assert_int_equal(next.operation_start.to, B);
-    assert_non_null(strstr(next.operation_start.reason,
+    assert_non_null(strstr(phrase_say(phrase_quote(next.operation_start.reason)).text,
                            "nothing is written at site-a: its lease has ended and its coordinator is silent"));
 }
 
@@ -506,8 +507,9 @@ TEST_ON(an_operation_in_vain_gives_a_living_primary_back, struct core *k)
     assert_false(gives_up(k));
     leader_run(k, TICK_US);
     assert_true(gives_up(k));
-    assert_non_null(strstr(next.operation_abort.reason, "site-b: its coordinator is not in contact"));
-    assert_non_null(strstr(next.operation_abort.reason, "site-a answers"));
+    assert_non_null(strstr(phrase_say(phrase_quote(next.operation_abort.reason)).text,
+                           "site-b: its coordinator is not in contact"));
+    assert_non_null(strstr(phrase_say(phrase_quote(next.operation_abort.reason)).text, "site-a answers"));
 }
 
 /* By hand the standby is asked only after the proof: it is not what is missing. */
@@ -519,7 +521,8 @@ TEST_ON(a_move_that_gets_no_proof_is_given_up_for_that, struct core *k)
     leader_applied(&leader, &k->state);
     leader_run(k, GIVE_UP_US + TTL_US + TICK_US);
     assert_true(gives_up(k));
-    assert_non_null(strstr(next.operation_abort.reason, "certainty that site-a takes no more writes"));
+    assert_non_null(strstr(phrase_say(phrase_quote(next.operation_abort.reason)).text,
+                           "certainty that site-a takes no more writes"));
 }
 
 TEST_ON(an_operation_in_vain_waits_when_the_primary_is_dead, struct core *k)
@@ -562,7 +565,8 @@ TEST_ON(a_planned_move_to_a_site_that_is_lost_gives_the_primary_back_at_once, st
     assert_false(gives_up(k));
     assert_accepted(core_heard(k, NODE_B, false), k);
     assert_true(gives_up(k));
-    assert_string_equal(next.operation_abort.reason, "site-a answers, and site-b does not");
+    assert_string_equal(phrase_say(phrase_quote(next.operation_abort.reason)).text,
+                        "site-a answers, and site-b does not");
     assert_accepted(core_heard(k, NODE_B, true), k);
     assert_false(gives_up(k));
     assert_accepted(core_opinion(k, NODE_B, B, OPINION_FAILED, ROLE_UNKNOWN, 1), k);
@@ -579,7 +583,8 @@ TEST_ON(a_planned_move_that_would_lose_too_much_is_undone, struct core *k)
     leader_applied(&leader, &k->state);
     leader_run(k, TICK_US);
     assert_true(gives_up(k));
-    assert_non_null(strstr(next.operation_abort.reason, "lacks 1475190080 bytes of WAL, max_lag is 1000"));
+    assert_non_null(strstr(phrase_say(phrase_quote(next.operation_abort.reason)).text,
+                           "lacks 1475190080 bytes of WAL, max_lag is 1000"));
     k->command = next;
     assert_accepted(core_apply(k), k);
     assert_true(core_event_says(k, EVENT_OPERATION, "--force=ready,gap")); /* the way out is not cut off */

@@ -8,6 +8,13 @@ AROUND_EACH_TEST(leader_setup, core_teardown);
 
 #define END 0x1000 /* of the old primary's WAL */
 
+static struct sentence objection(const struct core *k)
+{
+    struct phrase why;
+
+    return switchover_refused(&k->state, APP, &why) ? phrase_say(why) : (struct sentence){ "" };
+}
+
 static void begin(struct core *k)
 {
     assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
@@ -61,7 +68,7 @@ static bool undone(struct core *k, const char *why)
 {
     if (!leader_proposes(k, COMMAND_OPERATION_ABORT))
         return false;
-    assert_says(next.operation_abort.reason, why);
+    assert_says(phrase_say(phrase_quote(next.operation_abort.reason)).text, why);
     return true;
 }
 
@@ -319,10 +326,10 @@ TEST_ON(a_promotion_that_fails_leaves_a_way_back, struct core *k)
     core_pass(k, 1000);
     assert_accepted(core_assign(k, STEP_PROMOTE, B), k);
     assert_true(switchover_returns_server(&k->state, APP, A));
-    assert_string_equal(switchover_objection(&k->state, APP), "the primary is not promoted yet");
+    assert_string_equal(objection(k).text, "the primary is not promoted yet");
     assert_accepted(core_done(k, STEP_PROMOTE, B), k);
     assert_false(switchover_returns_server(&k->state, APP, A));
-    assert_null(switchover_objection(&k->state, APP));
+    assert_string_equal(objection(k).text, "");
 }
 
 /* Else nobody would ever start it again. When it has followed, somebody who stops it may be rewriting its directory. */
@@ -354,15 +361,15 @@ TEST_ON(the_same_position_on_another_timeline_is_not_all, struct core *k)
 TEST_ON(a_primary_that_is_paused_closed_or_failed_is_not_moved, struct core *k)
 {
     assert_accepted(core_opinion(k, NODE_A, A, OPINION_FAILED, ROLE_UNKNOWN, 1), k);
-    assert_non_null(strstr(switchover_objection(&k->state, APP), "does not see it write"));
+    assert_non_null(strstr(objection(k).text, "does not see it write"));
     for (node_id node = NODE_B; node <= NODE_C; node++)
         assert_accepted(core_opinion(k, node, A, OPINION_FAILED, ROLE_UNKNOWN, 1), k);
-    assert_string_equal(switchover_objection(&k->state, APP), "the primary does not serve");
+    assert_string_equal(objection(k).text, "the primary does not serve");
     assert_accepted(core_opinion(k, NODE_A, A, OPINION_UP, ROLE_PRIMARY, 0) && core_expire(k), k);
     assert_refused(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
     core_expect_reason(k, "the primary does not serve");
     assert_accepted(core_grant(k, A, true) && core_set(k, SERVICE_PAUSE), k);
-    assert_non_null(strstr(switchover_objection(&k->state, APP), "nothing would stop writes"));
+    assert_non_null(strstr(objection(k).text, "nothing would stop writes"));
 }
 
 /* No failover can begin while the switchover is under way. */
@@ -376,14 +383,14 @@ TEST_ON(a_primary_that_is_lost_while_it_prepares_ends_it, struct core *k)
 
 TEST_ON(the_old_primarys_node_is_not_needed_after_the_fence, struct core *k)
 {
-    char why[DETAIL_MAX_BYTES];
+    struct phrase why;
 
     prepare(k);
     assert_accepted(core_assign(k, STEP_FENCE, A) && core_done_at(k, STEP_FENCE, A, END), k);
     assert_accepted(core_heard(k, NODE_A, false), k);
     assert_false(undone(k, ""));
     assert_accepted(core_assign(k, STEP_RECEIVE, B) && core_done_at(k, STEP_RECEIVE, B, END), k);
-    assert_false(switchover_fails(&k->state, core_operation(k), 60 * SECOND_US, why, sizeof why)); /* however late */
+    assert_false(switchover_fails(&k->state, core_operation(k), 60 * SECOND_US, &why)); /* however late */
 }
 
 /* A person may have stopped that server on purpose. */
