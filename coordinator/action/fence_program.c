@@ -8,7 +8,8 @@
 #include "io/clock.h"
 #include "io/log.h"
 
-#define MACHINE_MIN_BYTES 16 /* an outlet's number or a short host name may exist twice */
+#define MACHINE_MIN_BYTES 16           /* an outlet's number or a short host name may exist twice */
+#define MACHINE_UNREAD ((machine_id)1) /* the agent has tried to name its machine, and failed */
 
 static const char *file_name(const struct allowed_program *program)
 {
@@ -82,10 +83,15 @@ static machine_id machine_named(const char *line)
 
 machine_id fence_program_machine(const struct allowed_program *program, const struct child_result *result)
 {
-    const char *said = strstr(result->output, "Machine: ");
+    const char *said = strstr(result->output, "Machine:");
 
-    if (said != NULL)
-        return machine_named(said + strlen("Machine: "));
+    if (said != NULL) {
+        machine_id named;
+
+        said += strlen("Machine:");
+        named = machine_named(said + strspn(said, " "));
+        return named != 0 ? named : MACHINE_UNREAD;
+    }
     if (!plug_is_machine(program))
         return 0;
     for (unsigned i = program->option_count; i-- > 0;) /* an agent uses the last of `plug` and `port` */
@@ -96,6 +102,8 @@ machine_id fence_program_machine(const struct allowed_program *program, const st
 
 const char *fence_program_astray(const struct allowed_program *program, machine_id named, machine_id reported)
 {
+    if (named == MACHINE_UNREAD)
+        return "prints `Machine:` without an id of 16 characters or more";
     if (named == 0 || named == reported)
         return NULL;
     if (reported != 0)

@@ -20,7 +20,8 @@ enum power fence_program_reads(const struct child_result *result);
 void fence_program_said(const struct allowed_program *program, const struct child_result *result, char *out,
                         size_t capacity_bytes);
 
-/* The machine that an answer to `status` is about: its line "Machine: ID", else the option `plug` of fence_aws. 0: not known. */
+/* The machine that an answer to `status` is about: its line "Machine: ID", else the option `plug` of fence_aws. 0: the agent names none.
+ * A line without an id gives a value that fence_program_astray() refuses. */
 machine_id fence_program_machine(const struct allowed_program *program, const struct child_result *result);
 /* The machine that the file's first line names. Blocks, so call it only when the process starts. */
 machine_id fence_program_own_machine(const char *path);

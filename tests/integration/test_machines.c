@@ -1,6 +1,7 @@
 /* action/machines: which of the other sites' machines this node could not switch off, by what their fence agents say. */
 #include <signal.h>
 
+#include "action/fence_program.h"
 #include "action/machines.h"
 #include "base/text.h"
 #include "tests/test.h"
@@ -100,6 +101,23 @@ TEST(one_that_does_not_answer_is_told_before_it_is_needed)
     while (!closed)
         (void)uv_run(&loop, UV_RUN_ONCE);
     assert_int_equal(uv_loop_close(&loop), 0);
+}
+
+/* A script that could not read the id may be talking to any machine. */
+TEST(an_agent_that_prints_the_line_without_an_id_gets_no_order)
+{
+    static const char *const answers[] = { "Machine: \nStatus: ON\n", "Machine:\n",
+                                           "Machine: To Be Filled By O.E.M.\n" };
+    const struct allowed_program *agent = &allowed.programs[0];
+
+    for (size_t i = 0; i < sizeof answers / sizeof answers[0]; i++) {
+        machine_id named = fence_program_machine(agent, &(struct child_result){ .output = answers[i] });
+
+        assert_non_null(fence_program_astray(agent, named, 7));
+        assert_says(fence_program_astray(agent, named, 7), "without an id");
+    }
+    assert_null(fence_program_astray(
+        agent, fence_program_machine(agent, &(struct child_result){ .output = "Status: ON\n" }), 7));
 }
 
 TEST(an_agent_is_asked_soon_after_an_apply_has_named_it)
