@@ -33,6 +33,7 @@ struct peer {
     bool wanted; /* it is to be dialed */
     struct dial *dial;
     enum status dialed; /* the result of the last dial: only changes are logged */
+    bool member;
     bool recovered; /* the peer has refused our dial because our generation is older, and has accepted no dial since */
     struct channel *out, *in;
     struct frame *first, *last; /* wait for `out` to drain */
@@ -441,13 +442,13 @@ void messages_follow_members(struct messages *m)
     struct rnode_member members[2 * NODES_MAX];
     size_t count = m->config.members(m->config.ctx, members, sizeof members / sizeof members[0]);
     for (struct peer *p = m->peers; p < m->peers + MESSAGES_PEERS_MAX; p++)
-        p->wanted = false;
+        p->wanted = p->member = false;
     for (size_t i = 0; i < count; i++) {
         bool is_new = peer_find(m, members[i].id) == NULL;
         struct peer *p = peer_add(m, members[i].id, members[i].address);
         if (p == NULL)
             continue;
-        p->wanted = true;
+        p->wanted = p->member = true;
         if (is_new)
             peer_dial(p);
     }
@@ -474,7 +475,7 @@ static void on_sweep(uv_timer_t *timer)
 node_id messages_recovered_peer(const struct messages *m)
 {
     for (const struct peer *p = m->peers; p < m->peers + MESSAGES_PEERS_MAX; p++)
-        if (p->recovered && p->wanted)
+        if (p->recovered && p->member)
             return p->id;
     return 0;
 }

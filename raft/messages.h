@@ -47,7 +47,7 @@ struct messages *messages_create(const struct messages_config *config);
 void messages_start(struct messages *m);
 /* Dials new members and disconnects removed ones. Without this call that happens within a second. */
 void messages_follow_members(struct messages *m);
-/* A peer that says that a forced recovery has ended this node's generation; 0: none. The claim counts until that peer accepts a dial or is removed,
+/* A member that says that a forced recovery has ended this node's generation; 0: none. The claim counts until that peer accepts a dial or is removed,
  * even if the peer falls silent. */
 node_id messages_recovered_peer(const struct messages *m);
 bool messages_has_room(struct messages *m, node_id from);
