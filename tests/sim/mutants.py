@@ -29,7 +29,7 @@ FAILED_TEST = re.compile(r"^\[  FAILED  \] (\w+)$", re.MULTILINE)
 
 
 class Stale(Exception):
-    """The text that a mutant replaces is not in the sources exactly once any more: update the mutant."""
+    """The text that a mutant replaces is not in the product exactly once: update the mutant."""
 
 
 @dataclass
@@ -42,6 +42,8 @@ def edited(name: str, mutant: Mutant) -> dict[str, str]:
     """The contents of the files that the mutant changes, after the change."""
     files: dict[str, str] = {}
     for file, text, replacement in mutant.edits:
+        if file.startswith("tests/"):
+            raise Stale(f"{name}: {file} is not the product")
         content = files.get(file) or (SOURCE / file).read_text(encoding="utf-8")
         pattern = r"\s*".join(re.escape(word) for word in text.split())
         files[file], count = re.subn(pattern, lambda _: replacement, content)  # pylint: disable=cell-var-from-loop

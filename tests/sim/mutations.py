@@ -315,7 +315,8 @@ COVERED = {
     'promotion_without_a_last_look': Mutant(
         'pg_promote runs although the right has moved on',
         (
-            ('coordinator/node/runner.c', 'if (run_shown(s, a) == NULL || svc->operation.state != OPERATION_PROMOTED || svc->primary != a->site || svc->lease.site != a->site || svc->lease.epoch != a->epoch || svc->lease.holder != a->runner->self)', 'if (0)'),
+            ('coordinator/node/runner.c', 'if (run_shown(s, a) == NULL) return "this attempt', 'if (0) return "this attempt'),
+            ('coordinator/core/promotion.c', 'if (svc->operation.state != OPERATION_PROMOTED || svc->primary != site || svc->lease.site != site || svc->lease.epoch != epoch || svc->lease.holder != node)', 'if (0)'),
         )),
 }
 
