@@ -222,6 +222,12 @@ void fsm_operation_start(struct state *s, const struct command *c, struct outcom
 
     if (svc == NULL)
         return;
+    if ((in->kind == OPERATION_TAKEOVER || in->kind == OPERATION_RUNBOOK) && switchover_awaits_server(svc, s->now_ms)) {
+        fsm_refuse(
+            o, "the primary of %s is starting again after an aborted switchover: wait until it serves, at most %d s",
+            svc->config.name, SERVER_RETURNS_MS / 1000);
+        return;
+    }
     if (in->kind == OPERATION_TAKEOVER) {
         start_takeover(s, svc, c, o);
         return;

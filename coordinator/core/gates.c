@@ -21,8 +21,6 @@ ENUM_WORDS(gate_word, enum gate, GATE_LIST, "no_gate");
 #define ABORT_PAUSE_MS 60000
 /* The least hold_down when only the primary's coordinator is silent: a restart or upgrade of coordd takes less. */
 #define COORDD_STARTS_MS 15000
-/* The least local_grace after an aborted switchover: the old primary must finish its shutdown, start, and be seen to write. */
-#define SERVER_RETURNS_MS 30000
 
 /* The operation has not reached its first write yet. The later steps (DNS, application) take minutes and do not hold up the next service. */
 static bool moves(const struct operation *op, int64_t now_ms)

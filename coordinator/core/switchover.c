@@ -56,6 +56,12 @@ bool switchover_undone(const struct service *svc)
     return op->kind == OPERATION_SWITCHOVER && op->state == OPERATION_ABORTED && fence != NULL && fence->attempt > 0;
 }
 
+bool switchover_awaits_server(const struct service *svc, int64_t now_ms)
+{
+    return switchover_undone(svc) && now_ms - svc->operation.ended_ms < SERVER_RETURNS_MS &&
+           (!lease_live(&svc->lease) || verdict_accuses(svc->views[svc->primary].verdict));
+}
+
 bool switchover_owns_shutdown(const struct service *svc)
 {
     return switchover_undone(svc) && svc->lease.epoch == svc->operation.old_epoch;

@@ -21,7 +21,12 @@ bool switchover_ended_server(const struct state *s, service_id service, site_id 
 /* The service's last operation is a switchover that was aborted when it may have begun to shut the primary down. */
 bool switchover_undone(const struct service *svc);
 
-/* And the primary has had no lease since. If its server is shutting down, the switchover has begun that, and no operator. */
+/* The least local_grace after that: the old primary must finish its shutdown, start, and be seen to write. */
+#define SERVER_RETURNS_MS 30000
+/* That time is not over, and the primary does not serve yet. No other work may take the switchover's place as the last operation. */
+bool switchover_awaits_server(const struct service *svc, int64_t now_ms);
+
+/* switchover_undone(), and the primary has had no lease since. If its server is shutting down, the switchover has begun that, and no operator. */
 bool switchover_owns_shutdown(const struct service *svc);
 
 /* The old primary at `site` should be started again: the new one is lost or could not be promoted, and an operator may want to go back. */

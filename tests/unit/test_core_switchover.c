@@ -170,6 +170,18 @@ TEST_ON(a_target_that_was_forced_need_not_be_ready_after_the_preparation, struct
     assert_int_equal(core_operation(k)->state, OPERATION_RUNNING);
 }
 
+/* The wait before a failover, and the end of a shutdown that hangs, both go by the last operation. */
+TEST_ON(no_steps_are_begun_while_the_primary_of_an_aborted_switchover_starts, struct core *k)
+{
+    prepare(k);
+    assert_accepted(core_assign(k, STEP_FENCE, A), k);
+    assert_accepted(core_abort(k), k);
+    assert_refused(core_start(k, OPERATION_TAKEOVER, A, 0), k);
+    core_expect_reason(k, "is starting again");
+    core_pass(k, SERVER_RETURNS_MS);
+    assert_accepted(core_start(k, OPERATION_TAKEOVER, A, 0), k);
+}
+
 TEST_ON(the_target_receives_all_before_it_is_promoted, struct core *k)
 {
     prepare(k);
