@@ -166,8 +166,12 @@ static void by_hand(const void *with, const char *site, char *out, size_t capaci
     if (keys->url[0] == '\0')
         text_set(out, capacity_bytes, "open the `health` page of %s", site);
     else
-        text_set(out, capacity_bytes, "send %s %s%s%s, and expect %s", methods[keys->method], keys->url,
-                 keys->body[0] != '\0' ? " with the body " : "", keys->body, keys->status);
+        text_set(out, capacity_bytes, "send %s %s%s%s", methods[keys->method], keys->url,
+                 keys->body[0] != '\0' ? " with the body " : "", keys->body);
+    if (keys->at_site)
+        text_add(out, capacity_bytes, " at the `address` of %s, whatever DNS says", site);
+    text_add(out, capacity_bytes, ", and expect %s%s%s", keys->status, keys->contains[0] != '\0' ? " with " : "",
+             keys->contains);
 }
 
 const struct action action_http = {

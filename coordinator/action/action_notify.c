@@ -108,7 +108,8 @@ static void by_hand(const void *with, const char *site, char *out, size_t capaci
     const struct notify_keys *keys = with;
 
     (void)site;
-    text_set(out, capacity_bytes, "tell %s: %s", keys->receiver.to, keys->text);
+    text_set(out, capacity_bytes, "send this to the receiver %s, with any words in braces filled in: %s",
+             keys->receiver.to, keys->text);
 }
 
 const struct action action_notify = {

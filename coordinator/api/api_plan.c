@@ -72,7 +72,9 @@ static struct json_t *view_step(const struct view *v, const struct step_run *run
         node = v->s->services[v->op.service].views[v->op.to].executor;
     if (run->step == STEP_WATCHDOG)
         node = v->s->services[v->op.service].lease.holder;
-    if (own != NULL)
+    if (drill_part_of(v->op.runbook) == PART_ISOLATED) /* an instruction would name the real server, not the clone */
+        by_hand[0] = '\0';
+    else if (own != NULL)
         action_by_hand(v->config, own, run->site, state_site_name(v->s, run->site), by_hand, sizeof by_hand);
     else
         plan_by_hand(v->config, v->op.from, run->step, by_hand, sizeof by_hand);

@@ -34,7 +34,7 @@ TEST(each_step_stands_below_the_one_that_it_waits_for)
         "          by hand: set the address of app.example.org to 127.10.2.1 in Cloudflare's dashboard\n"
         "        - verify at site-b, by b1, within 5 min\n"
         "            http\n"
-        "            by hand: open the `health` page of site-b\n"
+        "            by hand: open the `health` page of site-b, and expect 2xx\n"
         "\n"
         "To see whether b1 lacks a program or a secret for these steps, run this command at that node\n");
 }
