@@ -113,11 +113,13 @@ static const char *waited_for(const struct service_config *config, const struct 
                               const struct step_run *run)
 {
     const struct step_run *last = NULL;
+    uint32_t behind;
 
     if (run->step != STEP_TAKEOVER || !text_equal(service_config_step(config, run->takeover)->name, run->name))
         return NULL;
+    behind = plan_run_behind(config, op, run);
     for (const struct step_run *other = op->runs; other < run; other++)
-        if (run_ended(other) && other->ended_ms <= run->assigned_ms && plan_run_follows(config, run, other) &&
+        if (run_ended(other) && other->ended_ms <= run->assigned_ms && (behind & 1u << (other - op->runs)) != 0 &&
             (last == NULL || other->ended_ms >= last->ended_ms))
             last = other;
     return last != NULL ? last->name : NULL;

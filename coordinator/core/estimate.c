@@ -32,6 +32,7 @@ struct estimate estimate_of(const struct state *s, const struct operation *op, i
     for (unsigned i = 0; e.known && i < op->run_count; i++) {
         const struct step_run *run = &op->runs[i];
         int64_t last_ms, spent_ms = run->state == RUN_ASSIGNED ? now_ms - run->assigned_ms : 0;
+        uint32_t behind = plan_run_behind(&s->services[op->service].config, op, run);
 
         if (run_ended(run))
             continue;
@@ -39,7 +40,7 @@ struct estimate estimate_of(const struct state *s, const struct operation *op, i
         e.known = last_ms >= 0;
         e.overdue = e.overdue || phrase_given(&run->detail) || spent_ms > last_ms + last_ms / 2 + SLACK_MS;
         for (unsigned k = 0; k < i; k++)
-            if (ends_in_ms[k] > ends_in_ms[i] && plan_run_follows(&s->services[op->service].config, run, &op->runs[k]))
+            if (ends_in_ms[k] > ends_in_ms[i] && (behind & 1u << k) != 0)
                 ends_in_ms[i] = ends_in_ms[k];
         ends_in_ms[i] += last_ms > spent_ms ? last_ms - spent_ms : 0;
         if (ends_in_ms[i] > e.left_ms)

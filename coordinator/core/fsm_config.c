@@ -258,7 +258,8 @@ static void begin_mended_steps(struct state *s, struct service *svc, const struc
         const struct takeover_step *b = service_config_step(next, run->takeover);
         bool mended = (moved && b->reads_site) || !text_equal(a->action, b->action) || !text_equal(a->with, b->with);
 
-        if (run->step != STEP_TAKEOVER || !(mended || (run->state == RUN_PENDING && a->approve != b->approve)))
+        if (run->step != STEP_TAKEOVER ||
+            !(mended || (run->state == RUN_PENDING && run_tries(run) == 0 && a->approve != b->approve)))
             continue;
         run_begin_anew(run, b);
         fsm_ask_for(s, svc, run);

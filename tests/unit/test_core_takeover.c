@@ -268,5 +268,8 @@ TEST_ON(approve_may_be_added_and_removed_while_a_step_has_not_begun, struct core
     assert_refused(core_assign(k, STEP_DNS, B), k);
     config.takeover[0].approve = false;
     assert_accepted(core_configure(k, &config), k);
-    assert_accepted(core_assign(k, STEP_DNS, B), k);
+    fail_times(k, STEP_DNS, 1);
+    config.takeover[0].approve = true;
+    assert_accepted(core_configure(k, &config), k);
+    assert_int_equal(run_tries(&core_operation(k)->runs[core_run(k, STEP_DNS, B)]), 1);
 }
