@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "core/admission.h"
 #include "core/gates.h"
+#include "core/leader_steps.h"
 #include "core/plan.h"
 #include "core/promotion.h"
 #include "core/stand_down.h"
@@ -15,9 +16,6 @@
 
 #define STALL_TICKS 5 /* a tick that comes this many intervals late is a stall */
 #define STALL_WINDOW_US (60 * INT64_C(1000000))
-#define SILENT_TAKEOVER_MS 15000u
-/* The result of an attempt may arrive this long after its node's own deadline. */
-#define ATTEMPT_SLACK_US (2 * INT64_C(1000000))
 
 void leader_init(struct leader *l, node_id self, uint32_t beat_ms, uint32_t tick_ms)
 {
@@ -90,26 +88,19 @@ static void note_stall(struct leader *l, int64_t now_us)
         l->wants_transfer = true;
 }
 
-static bool is_timed(const struct leader_run *seen, const struct operation *op, const struct step_run *run)
-{
-    return seen->operation == op->id && seen->attempt == run->attempt && seen->assigned_ms == run->assigned_ms;
-}
-
 static void start_counts(struct leader *l, const struct state *s)
 {
     for (unsigned i = 0; i < s->service_end; i++) {
         const struct operation *op = &s->services[i].operation;
-        char why[DETAIL_MAX_BYTES];
+        struct phrase why;
 
         if (l->counts[i].since_us == LEADER_NOT_YET || l->counts[i].epoch != s->services[i].lease.epoch)
             l->counts[i] =
                 (struct leader_count){ s->services[i].lease.epoch, s->services[i].lease.renewed_index, l->counted_us };
-        if (op->state != OPERATION_RUNNING || promotion_candidate(s, op, why, sizeof why) != SITE_NONE)
+        if (op->state != OPERATION_RUNNING || promotion_candidate(s, op, &why) != SITE_NONE)
             l->candidate_us[i] = l->counted_us;
-        for (unsigned r = 0; s->services[i].present && r < op->run_count; r++)
-            if (!is_timed(&l->runs[i][r], op, &op->runs[r]))
-                l->runs[i][r] =
-                    (struct leader_run){ op->id, op->runs[r].attempt, op->runs[r].assigned_ms, l->counted_us };
+        if (s->services[i].present)
+            leader_steps_time(l, op);
     }
 }
 
@@ -236,62 +227,6 @@ static bool next_executor(const struct state *s, service_id service, struct comm
     return false;
 }
 
-static bool has_waited(const struct leader *l, const struct state *s, int64_t since_us, uint32_t span_ms)
-{
-    return l->counted_us - since_us > lease_count_us(span_ms, s->drift_ppm) + ATTEMPT_SLACK_US;
-}
-
-/* The attempt is past its node's own deadline, by which that node has ended it. A silent node gets less time for two kinds of step. A checkpoint may take
- * minutes and can safely be repeated. A `takeover` step must not wait long for a host that is gone, but a short network break should not restart its program. */
-static bool overdue(const struct leader *l, const struct state *s, service_id service, unsigned r)
-{
-    const struct step_run *run = &s->services[service].operation.runs[r];
-    const struct leader_run *seen = &l->runs[service][r];
-    int slot = state_member_slot(s, run->node);
-    int64_t heard_us = slot >= 0 && l->heard_us[slot] > seen->since_us ? l->heard_us[slot] : seen->since_us;
-
-    if (run->state != RUN_ASSIGNED || !is_timed(seen, &s->services[service].operation, run))
-        return false;
-    if (has_waited(l, s, seen->since_us, plan_deadline_ms(&s->services[service].config, run)))
-        return true;
-    if (state_heard(s, run->node))
-        return false;
-    return run->step == STEP_CHECKPOINT ? has_waited(l, s, seen->since_us, 0)
-                                        : run->step == STEP_TAKEOVER && has_waited(l, s, heard_us, SILENT_TAKEOVER_MS);
-}
-
-static bool next_step(const struct leader *l, const struct state *s, service_id service, int64_t now_ms,
-                      struct command *out)
-{
-    const struct operation *op = &s->services[service].operation;
-
-    for (unsigned k = 0; k < 2u * op->run_count; k++) {
-        const unsigned r = k % op->run_count;
-        const struct step_run *run = &op->runs[r];
-
-        if ((run->step == STEP_TAKEOVER) != (k >= op->run_count))
-            continue; /* the database's steps come first, however often early steps fail */
-        if (overdue(l, s, service, r)) {
-            command_clear(out, COMMAND_STEP_RESULT);
-            out->step_result = (struct command_step_result){
-                .operation = op->id, .run = (uint8_t)r, .attempt = run->attempt, .epoch = run->epoch
-            };
-            text_set(out->step_result.result.detail, DETAIL_MAX_BYTES,
-                     "no result from node %s, which is %s (its deadline is %" PRIu32 " ms)",
-                     state_node_name(s, run->node), state_heard(s, run->node) ? "heard" : "silent",
-                     plan_deadline_ms(&s->services[service].config, run));
-            return true;
-        }
-        if (plan_run_due(&s->services[service], op, run, now_ms) && state_heard(s, plan_run_node(s, op, run))) {
-            command_clear(out, COMMAND_STEP_ASSIGN);
-            out->step_assign =
-                (struct command_step_assign){ op->id, (uint8_t)r, run->attempt + 1, plan_run_node(s, op, run) };
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool undo(const struct operation *op, struct command *out, struct phrase why)
 {
     command_clear(out, COMMAND_OPERATION_ABORT);
@@ -322,20 +257,20 @@ static bool next_give_up(const struct leader *l, const struct state *s, service_
     const struct operation *op = &svc->operation;
     int slot = state_member_slot(s, svc->lease.holder);
     const struct opinion *own;
-    char why[DETAIL_MAX_BYTES];
+    struct phrase why;
     struct plan_wait wait;
 
     if (op->kind == OPERATION_SWITCHOVER)
         return next_switchover_undone(l, s, service, out);
-    if (promotion_lacks_too_much(s, op) && promotion_candidate(s, op, why, sizeof why) == SITE_NONE)
-        return undo(op, out, promotion_lack_reason(s, op, operation_candidate(op, op->to)));
+    if (promotion_lacks_too_much(s, op) && promotion_candidate(s, op, &why) == SITE_NONE)
+        return undo(op, out, why);
     if (slot < 0 || !s->members[slot].heard ||
         (!target_lost(s, op) &&
          l->counted_us - l->candidate_us[service] < GIVE_UP_US + (int64_t)svc->lease.ttl_ms * 1000))
         return false;
     own = &svc->views[op->from].opinions[slot];
     if (own->role != ROLE_PRIMARY || (own->word != OPINION_UP && own->word != OPINION_GRAY) ||
-        promotion_candidate(s, op, why, sizeof why) != SITE_NONE)
+        promotion_candidate(s, op, &why) != SITE_NONE)
         return false;
     if (target_lost(s, op))
         return undo(
@@ -352,10 +287,11 @@ static bool next_promote(const struct state *s, service_id service, struct comma
     const struct service *svc = &s->services[service];
     const struct operation *op = &svc->operation;
     enum certificate_kind kind;
-    char why[DETAIL_MAX_BYTES];
-    site_id site = promotion_candidate(s, op, why, sizeof why);
+    char refusal[DETAIL_MAX_BYTES];
+    struct phrase why;
+    site_id site = promotion_candidate(s, op, &why);
 
-    if (site == SITE_NONE || !promotion_allowed(s, op, svc->lease.epoch, site, &kind, why, sizeof why))
+    if (site == SITE_NONE || !promotion_allowed(s, op, svc->lease.epoch, site, &kind, refusal, sizeof refusal))
         return false;
     command_clear(out, COMMAND_PROMOTE);
     out->promote = (struct command_promote){ svc->operation.id, svc->lease.epoch, site };
@@ -491,15 +427,15 @@ static bool next_for_service(const struct leader *l, const struct state *s, serv
         return true;
     switch (svc->operation.state) {
     case OPERATION_PREPARING:
-        return next_switchover_undone(l, s, service, out) || next_step(l, s, service, now_ms, out);
+        return next_switchover_undone(l, s, service, out) || leader_steps_next(l, s, service, now_ms, out);
     case OPERATION_RUNNING:
         return next_promote(s, service, out) || next_give_up(l, s, service, out) ||
-               next_step(l, s, service, now_ms, out);
+               leader_steps_next(l, s, service, now_ms, out);
     case OPERATION_UNDOING:
-        return next_step(l, s, service, now_ms, out);
+        return leader_steps_next(l, s, service, now_ms, out);
     case OPERATION_PROMOTED:
     case OPERATION_WORKING:
-        return next_step(l, s, service, now_ms, out) ||
+        return leader_steps_next(l, s, service, now_ms, out) ||
                (operation_only_follows(&svc->operation) && next_decision(l, s, service, now_ms, out));
     case OPERATION_PROPOSED:
         if (verdict_accuses(svc->views[svc->operation.from].verdict))

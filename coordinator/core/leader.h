@@ -26,6 +26,8 @@ struct leader_run { /* times one open attempt */
     operation_id operation;
     uint32_t attempt;
     int64_t assigned_ms; /* changes when the node restarts */
+    bool
+        restarted; /* only one restart gets the time anew, or a node that keeps restarting would hold the step for ever */
     int64_t since_us;
 };
 

@@ -66,6 +66,15 @@
     X(PHRASE_TAKEOVER_OWED, "takeover_owed", "a failover interrupted these steps and was then aborted") \
     X(PHRASE_NOT_MOVED, "not_moved", "early steps ran there, and the service has not moved there") \
     X(PHRASE_LEFT, "left", "the service has left that site") \
+    /* Why there is no standby to promote */ \
+    X(PHRASE_BRANCHED, "branched", "{site} has branched off: the primary was never on its timeline {timeline}") \
+    X(PHRASE_EXECUTOR_SILENT, "executor_silent", "{site}: its coordinator is not in contact") \
+    X(PHRASE_STANDBY_WAITS, "standby_waits", "{site} waits for {what}[; last: {detail}]") \
+    X(PHRASE_NO_CANDIDATE, "no_candidate", "the service has no standby") \
+    X(PHRASE_OTHER_NOT_READY, "other_not_ready", "{target} is lost, and {site} was not ready") \
+    X(PHRASE_AHEAD, "ahead", "{site} is ahead of {target} (0x{lsn} on timeline {timeline}): abort, and promote that site") \
+    X(PHRASE_NOT_ALL_RECEIVED, "not_all_received", "{to} has not received all that {from} wrote: {bytes} bytes are missing") \
+    X(PHRASE_LACKS, "lacks", "{site} lacks {bytes} bytes of WAL, max_lag is {allowed_bytes}; to lose them: coordctl promote with --force=ready,gap") \
     /* Why the leader aborts an operation */ \
     X(PHRASE_BACK, "back", "{site} is {verdict} again") \
     X(PHRASE_TARGET_LOST, "target_lost", "{site} does not answer") \
@@ -74,8 +83,6 @@
     X(PHRASE_REFUSED_TOO_LONG, "refused_too_long", "writes were refused for {seconds} s, and it still waited for {what}") \
     X(PHRASE_NOT_PREPARED, "not_prepared", "{site} is not ready for it: {detail}") \
     X(PHRASE_FENCER_SILENT, "fencer_silent", "the node beside {site} does not answer") \
-    X(PHRASE_NOT_ALL_RECEIVED, "not_all_received", "{to} has not received all that {from} wrote: {bytes} bytes are missing") \
-    X(PHRASE_LACKS, "lacks", "{site} lacks {bytes} bytes of WAL, max_lag is {allowed_bytes}; to lose them: coordctl promote with --force=ready,gap") \
     X(PHRASE_CHECKER_SILENT, "checker_silent", "a node that the check needs is not in contact") \
     /* Why a step that reported success counts as failed */ \
     X(PHRASE_NO_POSITION, "no_position", "the step reported no position in the WAL") \

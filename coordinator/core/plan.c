@@ -403,11 +403,11 @@ static bool can_take_over(const struct state *s, const struct operation *op)
 {
     const uint32_t of_target = BIT(GATE_TARGET) | BIT(GATE_STANDBY) | BIT(GATE_ABLE) | BIT(GATE_READY) | BIT(GATE_GAP);
     const struct step_run *sever = operation_run(op, STEP_SEVER, op->to);
-    char why[DETAIL_MAX_BYTES];
+    struct phrase why;
 
     if (op->certified_ms == 0 && sever != NULL && sever->attempt == 0)
         return (gates_check(s, op->service, op->to, op->kind, 0, s->now_ms) & of_target) == 0;
-    return promotion_candidate(s, op, why, sizeof why) != SITE_NONE;
+    return promotion_candidate(s, op, &why) != SITE_NONE;
 }
 
 /* The node that switches the old primary's machine off: one at another site, preferably the target's. 0 if none is heard, or if the machine must stay on. It must
@@ -520,7 +520,7 @@ void plan_wait(const struct state *s, const struct operation *op, struct plan_wa
 {
     const struct service *svc = &s->services[op->service];
     const struct step_run *fence = operation_run(op, STEP_FENCE, SITE_NONE);
-    char why[DETAIL_MAX_BYTES] = "";
+    struct phrase why;
     char waiting[DETAIL_MAX_BYTES];
 
     *out = (struct plan_wait){ .what = "" };
@@ -545,8 +545,8 @@ void plan_wait(const struct state *s, const struct operation *op, struct plan_wa
             way_out(s, op, STEP_FENCE, "", out);
         return;
     }
-    if (op->state == OPERATION_RUNNING && promotion_candidate(s, op, why, sizeof why) == SITE_NONE) {
-        text_set(out->what, sizeof out->what, "a standby to promote: %s", why);
+    if (op->state == OPERATION_RUNNING && promotion_candidate(s, op, &why) == SITE_NONE) {
+        text_set(out->what, sizeof out->what, "a standby to promote: %s", phrase_say(why).text);
         way_out(s, op, STEP_SEVER, "", out);
         return;
     }

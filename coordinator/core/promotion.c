@@ -24,6 +24,7 @@ bool promotion_allowed(const struct state *s, const struct operation *op, epoch_
                        enum certificate_kind *kind, char *why, size_t capacity_bytes)
 {
     const struct service *svc = &s->services[op->service];
+    struct phrase no_candidate;
 
     if (op->state != OPERATION_RUNNING || old_epoch != svc->lease.epoch || old_epoch != op->old_epoch) {
         text_set(why, capacity_bytes,
@@ -39,7 +40,7 @@ bool promotion_allowed(const struct state *s, const struct operation *op, epoch_
         text_set(why, capacity_bytes, "the machine of %s is not off yet", state_site_name(s, op->from));
         return false;
     }
-    if (site >= SITES_MAX || promotion_candidate(s, op, why, capacity_bytes) != site) {
+    if (site >= SITES_MAX || promotion_candidate(s, op, &no_candidate) != site) {
         text_set(why, capacity_bytes, "%s is not the candidate", state_site_name(s, site));
         return false;
     }
@@ -89,8 +90,8 @@ static bool has_branched(const struct service *svc, const struct operation *op, 
 enum chance { CHANCE_OPEN, CHANCE_GONE, CHANCE_TAKEN };
 
 /* `why` says what is in its way. */
-static enum chance chance_of(const struct state *s, const struct operation *op, const struct step_run *run, char *why,
-                             size_t capacity_bytes)
+static enum chance chance_of(const struct state *s, const struct operation *op, const struct step_run *run,
+                             struct phrase *why)
 {
     static const struct opinion nothing = { 0 };
     int slot = state_member_slot(s, plan_run_node(s, op, run));
@@ -104,21 +105,18 @@ static enum chance chance_of(const struct state *s, const struct operation *op, 
     bool tried = run->state == RUN_PENDING && run->attempt >= SEVER_TRIES;
 
     if (fit && has_branched(&s->services[op->service], op, run)) {
-        text_set(why, capacity_bytes, "%s has branched off: the primary was never on its timeline %" PRIu32,
-                 state_site_name(s, run->site), run->position.timeline);
+        *why = phrase_of(PHRASE_BRANCHED, "%s\t%" PRIu32, state_site_name(s, run->site), run->position.timeline);
         return operation_by_hand(op) && run->site == op->to ? CHANCE_OPEN : CHANCE_GONE;
     }
     if (fit && run->state == RUN_DONE && run->position.known)
         return CHANCE_TAKEN;
     if (!heard)
-        text_set(why, capacity_bytes, "%s: its coordinator is not in contact", state_site_name(s, run->site));
+        *why = phrase_of(PHRASE_EXECUTOR_SILENT, "%s", state_site_name(s, run->site));
     else if (own->obstacle != OBSTACLE_NONE)
-        text_set(why, capacity_bytes, "%s",
-                 phrase_say(phrase_of_obstacle(own->obstacle, state_site_name(s, run->site))).text);
+        *why = phrase_of_obstacle(own->obstacle, state_site_name(s, run->site));
     else
-        text_set(why, capacity_bytes, "%s waits for %s%s%s", state_site_name(s, run->site),
-                 plan_step_of(run->step)->what, phrase_given(&run->detail) ? "; last: " : "",
-                 phrase_say(run->detail).text);
+        *why = phrase_of(PHRASE_STANDBY_WAITS, "%s\t%s\t%s", state_site_name(s, run->site),
+                         plan_step_of(run->step)->what, run->detail.facts);
     if (operation_by_hand(op) && run->site == op->to)
         return CHANCE_OPEN;
     return fit && !tried ? CHANCE_OPEN : CHANCE_GONE;
@@ -171,7 +169,7 @@ bool promotion_lacks_too_much(const struct state *s, const struct operation *op)
     return operation_by_hand(op) && target != NULL && target->state == RUN_DONE && lacks_too_much(s, op, target);
 }
 
-struct phrase promotion_lack_reason(const struct state *s, const struct operation *op, const struct step_run *standby)
+static struct phrase lack_reason(const struct state *s, const struct operation *op, const struct step_run *standby)
 {
     const char *site = state_site_name(s, standby->site);
     bool known;
@@ -192,21 +190,21 @@ static bool competes(const struct service *svc, const struct step_run *run)
     return run->step == STEP_RECEIVE || (run->step == STEP_SEVER && (may_lose || !partner_forbids(svc, run->site)));
 }
 
-site_id promotion_candidate(const struct state *s, const struct operation *op, char *why, size_t capacity_bytes)
+site_id promotion_candidate(const struct state *s, const struct operation *op, struct phrase *why)
 {
     const struct service *svc = &s->services[op->service];
     const struct step_run *best = NULL;
     const struct step_run *target = operation_candidate(op, op->to);
     bool lost;
 
-    why[0] = '\0';
+    *why = (struct phrase){ 0 };
     for (unsigned i = 0; i < op->run_count; i++) {
         const struct step_run *run = &op->runs[i];
         enum chance chance;
 
         if (!competes(svc, run))
             continue;
-        chance = chance_of(s, op, run, why, capacity_bytes);
+        chance = chance_of(s, op, run, why);
         if (chance == CHANCE_OPEN)
             return SITE_NONE;
         if (chance == CHANCE_GONE)
@@ -216,28 +214,25 @@ site_id promotion_candidate(const struct state *s, const struct operation *op, c
             best = run;
     }
     if (best == NULL) {
-        if (why[0] == '\0' && partner_required(svc))
-            text_set(why, capacity_bytes, "%s", gates_say(s, op->service, op->to, 1u << GATE_GAP, s->now_ms).text);
-        else if (why[0] == '\0')
-            text_set(why, capacity_bytes, "the service has no standby");
+        if (!phrase_given(why) && partner_required(svc))
+            *why = gates_reason(s, op->service, op->to, 1u << GATE_GAP, s->now_ms);
+        else if (!phrase_given(why))
+            *why = phrase_of(PHRASE_NO_CANDIDATE, "");
         return SITE_NONE;
     }
     lost = best->site != op->to &&
            (target == NULL || !target->position.known || ahead(&target->position, &best->position));
     if (lost && op->kind == OPERATION_FAILOVER && !was_ready(s, svc, best->site)) {
-        text_set(why, capacity_bytes, "%s is lost, and %s was not ready", state_site_name(s, op->to),
-                 state_site_name(s, best->site));
+        *why = phrase_of(PHRASE_OTHER_NOT_READY, "%s\t%s", state_site_name(s, op->to), state_site_name(s, best->site));
         return SITE_NONE;
     }
     if (operation_by_hand(op) && best->site != op->to) {
-        text_set(why, capacity_bytes,
-                 "%s is ahead of %s (0x%" PRIx64 " on timeline %" PRIu32 "): abort, and promote that site",
-                 state_site_name(s, best->site), state_site_name(s, op->to), best->position.lsn,
-                 best->position.timeline);
+        *why = phrase_of(PHRASE_AHEAD, "%s\t%s\t%" PRIx64 "\t%" PRIu32, state_site_name(s, best->site),
+                         state_site_name(s, op->to), best->position.lsn, best->position.timeline);
         return SITE_NONE;
     }
     if (lacks_too_much(s, op, best)) {
-        text_set(why, capacity_bytes, "%s", phrase_say(promotion_lack_reason(s, op, best)).text);
+        *why = lack_reason(s, op, best);
         return SITE_NONE;
     }
     return best->site;

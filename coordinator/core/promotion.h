@@ -28,13 +28,12 @@ const char *promotion_guard_objection(bool enforced, bool bypassed, bool enforci
  *
  * A promotion by hand keeps its target and waits for it, even if another standby is ahead. A failover whose target is lost may take another that was ready. */
 #define SEVER_TRIES 3
-site_id promotion_candidate(const struct state *s, const struct operation *op, char *why, size_t capacity_bytes);
+site_id promotion_candidate(const struct state *s, const struct operation *op, struct phrase *why);
 
 /* How many bytes of the old primary's WAL the standby is known to lack. The primary's position is the one seen when the standby was severed, or the one that the
  * fence read, whichever is further. `known` is false if there is neither. */
 uint64_t promotion_lacks(const struct operation *op, const struct step_run *standby, bool *known);
 /* A move by hand must be undone: its target lacks more than the policy's lag and nobody has accepted that loss, or in a switchover lacks anything. */
 bool promotion_lacks_too_much(const struct state *s, const struct operation *op);
-struct phrase promotion_lack_reason(const struct state *s, const struct operation *op, const struct step_run *standby);
 
 #endif

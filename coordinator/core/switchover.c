@@ -93,13 +93,13 @@ bool switchover_fails(const struct state *s, const struct operation *op, int64_t
     const struct step_run *fence = operation_run(op, STEP_FENCE, op->from);
     struct plan_wait wait;
 
-    if (op->state == OPERATION_RUNNING && promotion_candidate(s, op, wait.what, sizeof wait.what) != SITE_NONE)
+    if (op->state == OPERATION_RUNNING && promotion_candidate(s, op, why) != SITE_NONE)
         return false;
     if (op->state == OPERATION_PREPARING && switchover_refused(s, op->service, why))
         return true;
     if (promotion_lacks_too_much(s, op))
-        *why = promotion_lack_reason(s, op, operation_candidate(op, op->to));
-    else if (switchover_target_lost(s, op))
+        return true; /* `why` is from promotion_candidate() */
+    if (switchover_target_lost(s, op))
         *why = phrase_of(PHRASE_TARGET_LOST, "%s", state_site_name(s, op->to));
     else if (prepare->state == RUN_PENDING && prepare->attempt > 0)
         *why = phrase_of(PHRASE_NOT_PREPARED, "%s\t%s", state_site_name(s, op->from), prepare->detail.facts);

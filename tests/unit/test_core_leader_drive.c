@@ -463,6 +463,8 @@ TEST_ON(after_a_restart_of_its_node_a_step_has_its_whole_time_again, struct core
     assert_accepted(core_apply(k), k);
     leader_run(k, 50 * SECOND_US);
     assert_false(leader_proposes(k, COMMAND_STEP_RESULT));
+    core_pass(k, 50000);
+    assert_accepted(core_apply(k), k); /* a second restart gains no time */
     leader_run(k, 20 * SECOND_US);
     assert_true(leader_proposes(k, COMMAND_STEP_RESULT));
 }

@@ -3,16 +3,16 @@
 
 AROUND_EACH_TEST(core_setup, core_teardown);
 
-static char why[DETAIL_MAX_BYTES];
+static struct phrase why;
 
 static site_id candidate(struct core *k)
 {
-    return promotion_candidate(&k->state, core_operation(k), why, sizeof why);
+    return promotion_candidate(&k->state, core_operation(k), &why);
 }
 
 static void assert_why(const char *part)
 {
-    assert_says(why, part);
+    assert_says(phrase_say(why).text, part);
 }
 
 static bool due(struct core *k, enum step step)

@@ -7,7 +7,7 @@ static char why[DETAIL_MAX_BYTES];
 
 static site_id candidate(struct core *k)
 {
-    return promotion_candidate(&k->state, core_operation(k), why, sizeof why);
+    return promotion_candidate(&k->state, core_operation(k), &(struct phrase){ 0 });
 }
 
 static void sever_at(struct core *k, site_id site, uint32_t timeline, uint64_t lsn)
