@@ -280,7 +280,7 @@ static struct json_t *view_site(const struct api *api, service_id service, const
     int slot = state_member_slot(s, view->executor);
     const struct opinion *own = slot >= 0 ? &view->opinions[slot] : NULL;
     bool standby = svc->primary != config->site && own != NULL && own->role == ROLE_STANDBY;
-    struct api_lag lag = { .ms = 0 }; /* what would be lost if the primary were lost now; after its loss, what is */
+    struct api_lag lag = { .ms = 0 }; /* behind the primary's last known position: what a failover loses */
     bool lag_known = standby && api->hooks.lag(api->hooks.ctx, service, config->site, &lag);
     struct json_t *o = json_make_object();
     char text[400];

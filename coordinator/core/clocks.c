@@ -79,6 +79,6 @@ void clocks_say(const struct clocks *c, const struct state *s, unsigned slot, ch
     int64_t ms = off_ms(c, s, slot);
 
     text_set(out, capacity_bytes,
-             "%s's clock is %" PRId64 " s %s the others, so it shall not lead: set it there (timedatectl)",
+             "%s's clock is %" PRId64 " s %s the others, so it is not chosen to lead: set that clock (timedatectl)",
              s->members[slot].name, (ms < 0 ? -ms : ms) / 1000, ms < 0 ? "behind" : "ahead of");
 }

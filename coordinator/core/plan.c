@@ -510,7 +510,7 @@ static bool proof_by_itself(const struct state *s, const struct service *svc, ch
     if (!svc->lease.enforcement.enforcing)
         text_set(out, capacity_bytes, "its PostgreSQL does not enforce the lease, so waiting is not enough");
     else if (promised)
-        text_set(out, capacity_bytes, "no coordinator is in contact that can say that its lease has ended");
+        text_set(out, capacity_bytes, "promises may extend its lease, and no standby's coordd is in contact");
     else
         text_set(out, capacity_bytes, "it wrote after its lease had ended");
     return false;

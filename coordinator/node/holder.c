@@ -126,8 +126,8 @@ static void follow_enforcement(struct holder *h, const struct service *svc, serv
         h->ops.guard.bypass(h->ops.guard.ctx, service, bypass, guard->instance, svc->lease.epoch);
 }
 
-/* An old primary that has come back starts closed, but does not know why. Closing the epoch that another site holds tells it that it is deposed, and it sends its
- * clients away. This costs nothing: no epoch up to this one is ever granted to its site. */
+/* A restarted old primary is closed, but does not know that it was replaced. Closing the current epoch at its guard makes the guard disconnect the clients. That is
+ * safe: this site is never granted that epoch or an earlier one. */
 static void follow_primary(struct holder *h, const struct service *svc, service_id service, site_id site,
                            const struct holder_guard *guard)
 {

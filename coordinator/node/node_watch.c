@@ -119,7 +119,7 @@ void node_superseded(struct node *n, node_id by)
         by = 0; /* it never had the log: somebody has joined it with a wrong --generation */
     if (by != 0 && n->superseded_by == 0) {
         log_event(LOG_LEVEL_ERROR, "generation_over", "told_by=%" PRIu64 " reason=%s fix=%s", by,
-                  "that member went on by a forced recovery, so this node renews no lease and runs no step",
+                  "the member in told_by has made a forced recovery, so this node renews no lease and runs no step",
                   "stop coordd, and coordd quarantine here; if the recovery was a mistake: docs/members.md");
         n->acts_from = 0;
         holder_act_from(&n->holder, 0);

@@ -357,7 +357,7 @@ TEST_ON(a_person_may_vouch_when_waiting_proves_nothing, struct core *k)
     assert_accepted(core_renew(k, false), k);
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
     assert_refused(core_vouch(k), k);
-    core_expect_reason(k, "node b1 has yet to say that its promises are over");
+    core_expect_reason(k, "may still write on a promise of node b1");
     assert_accepted(core_promises_ended(k, NODE_B), k);
     assert_accepted(core_vouch(k), k);
     assert_true(certificate_counts(&core_app(k)->proof, CERT_OPERATOR, &core_app(k)->lease));

@@ -198,7 +198,7 @@ TEST_ON(a_person_is_asked_to_vouch_only_when_waiting_gives_no_proof, struct core
     assert_accepted(core_expire_alone(k), k);
     assert_waits(k, "by itself within", "wait, or");
     assert_accepted(core_heard(k, NODE_B, false), k);
-    assert_waits(k, "no coordinator is in contact", "--fenced");
+    assert_waits(k, "no standby's coordd is in contact", "--fenced");
     assert_accepted(core_heard(k, NODE_B, true), k);
     assert_accepted(core_promises_ended(k, NODE_B), k);
     assert_accepted(core_sight(k, NODE_C, k->state.applied_index), k);
