@@ -5,7 +5,7 @@ import signal
 import unittest
 
 import psycopg2
-from test_lease_guard_support import CLOSED, PATIENCE_S, Server, execute, fields, kill, run, run_as_account, wait_until
+from test_lease_guard_support import CLOSED, PATIENCE_S, Server, execute, fields, kill, run, run_as_account
 
 MARK = "coord.clone"
 
@@ -88,8 +88,7 @@ class CloneTest(unittest.TestCase):
         clone.sql("SELECT pg_promote()")
         connection = clone.connect()
         kill(execute(connection, "SELECT pg_backend_pid()")[0][0], signal.SIGKILL)
-        wait_until(lambda: "all server processes terminated; reinitializing" in clone.log(), "PostgreSQL begins anew")
-        wait_until(lambda: clone.status()["in_recovery"] == "0", "it has recovered")
+        clone.wait_out_crash()
         self.assert_closed(clone)
 
     def test_put_in_the_place_of_the_real_directory_it_is_still_a_clone(self):
