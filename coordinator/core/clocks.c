@@ -6,14 +6,26 @@
 
 #define STEP_MS 1000 /* a wall clock that gains or loses more between two beats was set; less is drift */
 
-void clocks_heard(struct clocks *c, const struct state *s, node_id node, int64_t ahead_ms)
+/* The node's member slot. Before the cluster's first entry there are no members, yet that entry needs a time: any place will do. -1: none. */
+static int place_of(const struct clocks *c, const struct state *s, node_id node)
 {
-    int slot = state_member_slot(s, node);
+    if (s->cluster_id != 0)
+        return state_member_slot(s, node);
+    for (int i = 0; i < NODES_MAX; i++)
+        if (c->of[i] == node || c->of[i] == 0)
+            return i;
+    return -1;
+}
+
+void clocks_heard(struct clocks *c, const struct state *s, node_id node, int64_t ahead_ms, bool doubts)
+{
+    int slot = place_of(c, s, node);
 
     if (slot < 0)
         return;
     c->of[slot] = node;
     c->ahead_ms[slot] = ahead_ms;
+    c->doubts[slot] = doubts;
 }
 
 void clocks_own(struct clocks *c, const struct state *s, node_id self, int64_t wall_ms, int64_t monotonic_ms)
@@ -23,12 +35,12 @@ void clocks_own(struct clocks *c, const struct state *s, node_id self, int64_t w
     for (unsigned i = 0; (step_ms > STEP_MS || step_ms < -STEP_MS) && i < NODES_MAX; i++)
         c->ahead_ms[i] -= step_ms;
     c->own_ms = wall_ms - monotonic_ms;
-    clocks_heard(c, s, self, 0);
+    clocks_heard(c, s, self, 0, false);
 }
 
 static bool known(const struct clocks *c, const struct state *s, unsigned slot)
 {
-    return s->members[slot].id != 0 && c->of[slot] == s->members[slot].id;
+    return c->of[slot] != 0 && (s->cluster_id == 0 || c->of[slot] == s->members[slot].id);
 }
 
 static unsigned sorted(const struct clocks *c, const struct state *s, int64_t out[NODES_MAX])
@@ -46,6 +58,14 @@ static unsigned sorted(const struct clocks *c, const struct state *s, int64_t ou
         count++;
     }
     return count;
+}
+
+bool clocks_compared(const struct clocks *c, const struct state *s)
+{
+    int64_t ahead_ms[NODES_MAX];
+    unsigned count = sorted(c, s, ahead_ms);
+
+    return count >= 3 || (count == 2 && ahead_ms[1] - ahead_ms[0] <= CLOCK_OFF_MS);
 }
 
 int64_t clocks_middle_ms(const struct clocks *c, const struct state *s)
@@ -72,6 +92,16 @@ uint32_t clocks_off(const struct clocks *c, const struct state *s)
         if (known(c, s, i) && (off_ms(c, s, i) > CLOCK_OFF_MS || off_ms(c, s, i) < -CLOCK_OFF_MS))
             off |= 1u << i;
     return off;
+}
+
+uint32_t clocks_unfit(const struct clocks *c, const struct state *s)
+{
+    uint32_t unfit = clocks_off(c, s);
+
+    for (unsigned i = 0; i < NODES_MAX; i++)
+        if (known(c, s, i) && c->doubts[i])
+            unfit |= 1u << i;
+    return unfit;
 }
 
 void clocks_say(const struct clocks *c, const struct state *s, unsigned slot, char *out, size_t capacity_bytes)

@@ -64,7 +64,7 @@ void leader_end(struct leader *l);
 void leader_applied(struct leader *l, const struct state *s);
 /* `warm`: that node was in contact with the previous leader, without a gap as long as a ttl. So there was a quorum. */
 void leader_heard(struct leader *l, const struct state *s, node_id node, bool warm);
-/* Call on each beat, with the result of clocks_off(). */
+/* Call before leader_transfer_to(), with the result of clocks_unfit(). */
 void leader_clocks(struct leader *l, uint32_t off);
 void leader_tick(struct leader *l, const struct state *s, int64_t now_us);
 /* The display time for an entry that this leader admits or proposes now. `wall_ms` is the median of the nodes' wall clocks. The result follows it, but within a
@@ -76,7 +76,7 @@ void leader_proposed_done(struct leader *l, unsigned slot);
 /* The member in this slot has not been heard for too long. For a member not heard in this term yet, the time counts from the term's start. */
 bool leader_silent(const struct leader *l, const struct state *s, unsigned slot);
 /* The node to hand leadership to; 0: keep it. This node hands over when it has lost its vote, an operator asked for another leader, it is at a primary's site, a
- * witness could lead, it stalls, or its wall clock is wrong. For a better site alone it does not hand over while a lease is running out. */
+ * witness could lead, it stalls, or its wall clock is wrong. For a better site or a better clock it does not hand over while a lease is running out. */
 node_id leader_transfer_to(const struct leader *l, const struct state *s);
 /* Who should lead when this node ends; 0: nobody is heard. */
 node_id leader_successor(const struct leader *l, const struct state *s);

@@ -70,7 +70,7 @@ node_id leader_transfer_to(const struct leader *l, const struct state *s)
         return leader_successor(l, s);
     if (l->counted_us < SETTLED_ELECTIONS * (int64_t)s->election_ms * 1000)
         return 0;
-    if (l->wants_transfer || clock_off(l, (unsigned)self))
+    if (l->wants_transfer || (clock_off(l, (unsigned)self) && !counts_a_lease_down(l, s)))
         return leader_successor(l, s);
     if (l->cold) /* QUORUM_BACK must be in the log first */
         return 0;

@@ -70,7 +70,7 @@ static bool leads(void *ctx, int64_t *now_ms)
 {
     struct daemon *d = ctx;
 
-    if (!d->node.leader.leading || !node_acts(&d->node) || d->closing)
+    if (!d->node.leader.leading || !node_acts(&d->node) || !node_may_stamp(&d->node) || d->closing)
         return false;
     *now_ms = node_stamp_ms(&d->node);
     return true;

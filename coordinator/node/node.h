@@ -196,7 +196,10 @@ void node_superseded(struct node *n, node_id by);
 void node_look_changed(struct node *n, service_id service, site_id site);
 /* A canary was acknowledged that was written in `epoch`, when `looked_index` was applied here. */
 void node_saw_write(struct node *n, service_id service, site_id site, epoch_t epoch, uint64_t looked_index);
-/* At the leader: the time that an entry would get now. */
+/* False while a new leader waits for other nodes' clocks: at most two beats, and only when it has heard too few of them since it started. The log's time never goes
+ * back, so a single stamp from a clock that is ahead would stay. */
+bool node_may_stamp(const struct node *n);
+/* At the leader, once node_may_stamp(): the time that an entry would get now. */
 int64_t node_stamp_ms(struct node *n);
 /* The guard beside this node has ended its connection between two questions. */
 void node_server_hung_up(struct node *n, service_id service);

@@ -13,6 +13,13 @@
 #define PROPOSAL_DEADLINE_MS 10000u
 #define COLD_US_MIN (10 * INT64_C(1000000))
 #define TRANSFER_PAUSE_US (5 * INT64_C(1000000))
+#define CLOCK_WAIT_BEATS 2 /* every follower that runs has sent a beat by then */
+
+bool node_may_stamp(const struct node *n)
+{
+    return n->leader.stamped_us != LEADER_NOT_YET || clocks_compared(&n->clocks, n->state) ||
+           node_now_us(n) - n->leader_since_us > CLOCK_WAIT_BEATS * (int64_t)n->config.beat_ms * 1000;
+}
 
 int64_t node_stamp_ms(struct node *n)
 {
@@ -130,7 +137,7 @@ void node_drive(struct node *n)
     struct command c;
     unsigned slot = 0;
 
-    if (!n->leader.leading || n->closing)
+    if (!n->leader.leading || n->closing || !node_may_stamp(n))
         return;
     if (n->state->cluster_id == 0) {
         initialise(n);
@@ -217,5 +224,6 @@ void node_lead_tick(struct node *n)
     leader_tick(&n->leader, n->state, now_us);
     node_drive(n);
     follow_members(n);
+    leader_clocks(&n->leader, clocks_unfit(&n->clocks, n->state));
     hand_over(n, now_us);
 }

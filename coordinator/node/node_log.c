@@ -168,16 +168,26 @@ struct rnode_fsm node_fsm(struct node *n)
                                .snapshot_bytes_max = SNAPSHOT_MAX_BYTES };
 }
 
+/* The leader is not ready for this command, and its sender will try again. A cluster, and each generation of it, begins with one particular entry. */
+static bool comes_too_early(const struct node *n, const uint8_t *bytes, size_t length)
+{
+    uint8_t kind = length < 2 ? 0 : bytes[1];
+
+    return !node_may_stamp(n) || (n->state->cluster_id == 0 && kind != COMMAND_CLUSTER_INIT) ||
+           (node_recovery_due(n) && kind != COMMAND_RECOVER);
+}
+
 enum status node_admit(void *node, node_id from, uint8_t *bytes, size_t *length, size_t capacity)
 {
     struct node *n = node;
-    struct admission in = { .self = n->config.self, .from = from, .at_ms = node_stamp_ms(n) };
+    struct admission in = { .self = n->config.self, .from = from };
     struct error err = ERROR_NONE;
     char sender[32];
     uint64_t count = 0;
 
-    if (node_recovery_due(n) && (*length < 2 || bytes[1] != COMMAND_RECOVER))
+    if (comes_too_early(n, bytes, *length))
         return STATUS_NO_LEADER;
+    in.at_ms = node_stamp_ms(n);
     if (admission_judge(n->state, &in, &n->scratch, bytes, length, capacity, &err) == STATUS_OK)
         return STATUS_OK;
     n->refused_commands++;

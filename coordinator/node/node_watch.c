@@ -9,7 +9,7 @@
 #include "io/log.h"
 
 #define BEAT_VERSION 1
-#define BEAT_BYTES 11
+#define BEAT_BYTES 12
 #define REPORT_DEADLINE_MS 3000u
 
 /* --- opinions --- */
@@ -147,6 +147,13 @@ int64_t node_wall_ms(const struct node *n)
     return wall_ms + clocks_middle_ms(&clocks, n->state);
 }
 
+static bool doubts_own_clock(const struct node *n)
+{
+    int slot = state_member_slot(n->state, n->config.self);
+
+    return slot >= 0 && (clocks_off(&n->clocks, n->state) >> slot & 1u) != 0;
+}
+
 static void send_beats(struct node *n)
 {
     node_id leader = rnode_leadership(n->rnode).leader;
@@ -158,6 +165,7 @@ static void send_beats(struct node *n)
     writer_bool(&w, n->warm);
     writer_i64(&w, n->ports.wall_ms(n->ports.ctx));
     writer_bool(&w, leader != 0);
+    writer_bool(&w, doubts_own_clock(n));
     ASSERT(writer_ok(&w));
     /* A lost beat is followed by the next. The leader may be one that this node's state does not show yet. */
     if (leader != 0 && leader != n->config.self)
@@ -173,7 +181,7 @@ static void send_beats(struct node *n)
 void node_hear_beat(struct node *n, node_id from, const uint8_t *bytes, size_t length)
 {
     struct reader r;
-    bool warm, follows;
+    bool warm, follows, doubts;
     int64_t wall_ms;
 
     reader_init(&r, bytes, length);
@@ -182,11 +190,12 @@ void node_hear_beat(struct node *n, node_id from, const uint8_t *bytes, size_t l
     warm = reader_bool(&r);
     wall_ms = reader_i64(&r);
     follows = reader_bool(&r);
+    doubts = reader_bool(&r);
     if (!reader_ok(&r) || wall_ms < 0 || wall_ms > AT_MS_MAX)
         return;
     if (follows) /* beats also come from a node whose Raft port is closed, and that can neither vote nor learn of a step */
         leader_heard(&n->leader, n->state, from, warm);
-    clocks_heard(&n->clocks, n->state, from, wall_ms - read_own_clock(n, &n->clocks));
+    clocks_heard(&n->clocks, n->state, from, wall_ms - read_own_clock(n, &n->clocks), doubts);
 }
 
 void node_beat(struct node *n)
@@ -194,7 +203,6 @@ void node_beat(struct node *n)
     if (n->closing)
         return;
     (void)read_own_clock(n, &n->clocks);
-    leader_clocks(&n->leader, clocks_off(&n->clocks, n->state));
     send_beats(n);
     announce_start(n);
     report_opinions(n);

@@ -82,7 +82,8 @@ static enum status admit(void *ctx, node_id from, uint8_t *bytes, size_t *length
     enum status status = node_admit(&n->node, from, bytes, length, capacity);
 
     /* Nobody lies here: what is refused is a renewal that was handed on and says something new, or comes from a node that was removed. */
-    if (status != STATUS_OK && kind != COMMAND_RENEW && state_member_slot(n->node.state, from) >= 0)
+    if (status != STATUS_OK && status != STATUS_NO_LEADER && kind != COMMAND_RENEW &&
+        state_member_slot(n->node.state, from) >= 0)
         sim_fail(n->world->sim, "node %u refuses a command of kind %s", n->number, command_word(kind));
     return status;
 }
