@@ -55,8 +55,10 @@ const char *promotion_objection(const struct service *svc, node_id node, site_id
                                 bool promises_hold)
 {
     if (svc->operation.state != OPERATION_PROMOTED || svc->primary != site || svc->lease.site != site ||
-        svc->lease.epoch != epoch || svc->lease.holder != node)
-        return "the site is not primary in this epoch any more, or another node of it holds the lease";
+        svc->lease.epoch != epoch)
+        return "the site is not primary in this epoch any more";
+    if (svc->lease.holder != node) /* the server that was severed and measured may be another than the one here */
+        return "the node that began the promotion is gone: start it, or run SELECT pg_promote() at this site's standby";
     if (!certificate_rows[svc->operation.certificate].covers_promises && promises_hold)
         return "this node has promised the old primary not to take over; the promise runs out within a ttl";
     return NULL;

@@ -61,13 +61,15 @@ void people_rebuild(struct world_service *ws)
         rebuild_others(ws, primary);
 }
 
+/* Nothing is left that would run pg_promote: it has run, or the node that was to run it is lost and has a successor. */
 static bool promotion_is_over(const struct service *svc, const struct server *s)
 {
     return !operation_active(&svc->operation) ||
-           (svc->operation.state == OPERATION_PROMOTED && s->wal.timeline >= svc->mark.newest_timeline);
+           (svc->operation.state == OPERATION_PROMOTED &&
+            (s->wal.timeline >= svc->mark.newest_timeline || svc->views[s->site].executor != svc->lease.holder));
 }
 
-/* `pg_ctl promote` at the primary's site: an operation was given up after its point of no return, or the server was started without lease_guard, and is a standby
+/* `pg_ctl promote` at the primary's site, as status or the failed step advises: its node is lost, or the server was started without lease_guard and is a standby
  * since. */
 static void people_promote(struct world_service *ws)
 {

@@ -456,6 +456,9 @@ TEST(a_promotion_stands_only_while_the_state_says_so)
     svc->lease.site = 0;
     assert_non_null(runner_promotion_objection(&w->state, a, promises_hold));
     svc->lease.site = 1;
+    svc->lease.holder = SELF + 1;
+    assert_non_null(strstr(runner_promotion_objection(&w->state, a, promises_hold), "SELECT pg_promote()"));
+    svc->lease.holder = SELF;
     svc->operation.state = OPERATION_UNDOING;
     assert_non_null(runner_promotion_objection(&w->state, a, promises_hold));
     svc->operation.state = OPERATION_PROMOTED;
