@@ -195,15 +195,19 @@ static node_id node_beside_server(const struct state *s, const struct service *s
     return state_site_node(s, site);
 }
 
-/* The node that should be the executor: normally the one beside the server. But the last holder stays while no other node could get the lease, which is the case
- * when no node is heard that can say PROMISES_ENDED. */
+/* The node that should be the executor: normally the one beside the server. But the last holder stays while no other node could do its work: pg_promote is still
+ * to be run, or no node is heard that can say PROMISES_ENDED, without which nobody else gets the lease. */
 static node_id due_executor(const struct state *s, const struct service *svc, site_id site)
 {
     const struct lease *lease = &svc->lease;
-    bool only_holder = lease_ended(lease) && lease->site == site && lease->promises_ended_index == 0 &&
-                       svc->config.site_count > 1 && state_promiser_heard(s, svc) == 0;
+    const struct step_run *promote = operation_run(&svc->operation, STEP_PROMOTE, site);
+    bool promotes = svc->operation.state == OPERATION_PROMOTED && promote != NULL && !run_ended(promote);
+    bool only_holder = lease_ended(lease) && lease->promises_ended_index == 0 && svc->config.site_count > 1 &&
+                       state_promiser_heard(s, svc) == 0;
 
-    return only_holder && state_heard(s, lease->holder) ? lease->holder : node_beside_server(s, svc, site);
+    if (lease->site == site && (promotes || only_holder) && state_heard(s, lease->holder))
+        return lease->holder;
+    return node_beside_server(s, svc, site);
 }
 
 static bool next_executor(const struct state *s, service_id service, struct command *out)

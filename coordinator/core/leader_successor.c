@@ -39,15 +39,33 @@ static node_id best_successor(const struct leader *l, const struct state *s, boo
     return member_best_leader(s, candidates, anyone);
 }
 
-/* A successor would count the whole ttl anew, and a failover may be waiting for its end. */
+/* The service's lease runs, and this leader has counted it since before `before_us` (counted time) without a renewal. */
+static bool counts_since(const struct leader *l, const struct state *s, service_id service, int64_t before_us)
+{
+    const struct service *svc = &s->services[service];
+    int64_t since_us = l->counts[service].since_us;
+
+    return svc->present && lease_runs(&svc->lease) && since_us != LEADER_NOT_YET && since_us < before_us;
+}
+
+/* Some lease was not renewed in this term. A successor would count the whole ttl anew, so a row of short terms would put its end off for ever. */
+static bool inherited_a_lease(const struct leader *l, const struct state *s)
+{
+    int64_t after_first_tick_us = 2 * (int64_t)l->tick_ms * 1000 + 1;
+
+    for (unsigned i = 0; i < s->service_end; i++)
+        if (counts_since(l, s, (service_id)i, after_first_tick_us))
+            return true;
+    return false;
+}
+
+/* Some lease is overdue, and a failover may be waiting for its end. */
 static bool counts_a_lease_down(const struct leader *l, const struct state *s)
 {
     for (unsigned i = 0; i < s->service_end; i++) {
-        const struct service *svc = &s->services[i];
-        int64_t since_us = l->counts[i].since_us;
+        int64_t late_us = LATE_RENEWALS * (int64_t)s->services[i].config.timing.renew_ms * 1000;
 
-        if (svc->present && lease_runs(&svc->lease) && since_us != LEADER_NOT_YET &&
-            l->counted_us - since_us > LATE_RENEWALS * (int64_t)svc->config.timing.renew_ms * 1000)
+        if (counts_since(l, s, (service_id)i, l->counted_us - late_us))
             return true;
     }
     return false;
@@ -68,7 +86,7 @@ node_id leader_transfer_to(const struct leader *l, const struct state *s)
         return 0;
     if (self < 0 || !s->members[self].voter) /* removed, or demoted: at once */
         return leader_successor(l, s);
-    if (l->counted_us < SETTLED_ELECTIONS * (int64_t)s->election_ms * 1000)
+    if (l->counted_us < SETTLED_ELECTIONS * (int64_t)s->election_ms * 1000 || inherited_a_lease(l, s))
         return 0;
     if (l->wants_transfer || (clock_off(l, (unsigned)self) && !counts_a_lease_down(l, s)))
         return leader_successor(l, s);

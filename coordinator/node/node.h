@@ -147,6 +147,7 @@ struct node {
     uint64_t events_seen;                 /* the last event that this node has logged, or skipped as a follower */
     uint64_t contact_term;                /* of the leader that became known last */
     bool warm;                            /* the previous leader was known until recently, so there was a quorum */
+    int64_t first_leader_us;              /* when a leader first became known in this life */
     int64_t leader_since_us;              /* when the current leader became known */
     int64_t leader_known_us;              /* when a leader was last known; -1: never in this life */
     int64_t transferred_us;
@@ -196,7 +197,7 @@ void node_superseded(struct node *n, node_id by);
 void node_look_changed(struct node *n, service_id service, site_id site);
 /* A canary was acknowledged that was written in `epoch`, when `looked_index` was applied here. */
 void node_saw_write(struct node *n, service_id service, site_id site, epoch_t epoch, uint64_t looked_index);
-/* False while a new leader waits for other nodes' clocks: at most two beats, and only when it has heard too few of them since it started. The log's time never goes
+/* False while a leader that has just started waits for other nodes' clocks: at most two beats, once in its life. The log's time never goes
  * back, so a single stamp from a clock that is ahead would stay. */
 bool node_may_stamp(const struct node *n);
 /* At the leader, once node_may_stamp(): the time that an entry would get now. */

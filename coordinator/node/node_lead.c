@@ -15,10 +15,17 @@
 #define TRANSFER_PAUSE_US (5 * INT64_C(1000000))
 #define CLOCK_WAIT_BEATS 2 /* every follower that runs has sent a beat by then */
 
+static bool is_alone(const struct node *n)
+{
+    struct rnode_member members[2];
+
+    return rnode_members(n->rnode, members, 2) == 1;
+}
+
 bool node_may_stamp(const struct node *n)
 {
     return n->leader.stamped_us != LEADER_NOT_YET || clocks_compared(&n->clocks, n->state) ||
-           node_now_us(n) - n->leader_since_us > CLOCK_WAIT_BEATS * (int64_t)n->config.beat_ms * 1000;
+           node_now_us(n) - n->first_leader_us > CLOCK_WAIT_BEATS * (int64_t)n->config.beat_ms * 1000 || is_alone(n);
 }
 
 int64_t node_stamp_ms(struct node *n)
@@ -47,6 +54,7 @@ void node_on_leadership(void *node, const struct rnode_leadership *now)
     if (n->closing)
         return; /* a closing node ignores changes of leadership */
     if (now->leader != 0 && now->term != n->contact_term) {
+        n->first_leader_us = n->contact_term == 0 ? now_us : n->first_leader_us;
         n->contact_term = now->term;
         n->leader_since_us = now_us;
         n->warm = !cold;

@@ -283,6 +283,21 @@ TEST_ON(the_last_holder_keeps_the_place_while_nobody_else_could_be_given_the_lea
     assert_false(leader_proposes(k, COMMAND_EXECUTOR_SET));
 }
 
+/* No other node may run pg_promote, and the failed step tells the operator to start this one. */
+TEST_ON(the_node_that_began_a_promotion_gets_its_place_back, struct core *k)
+{
+    core_ready_to_promote(k);
+    assert_accepted(core_promote(k, B), k);
+    k->state.members[4] = (struct member){ .id = 15, .site = B, .heard = true };
+    core_app(k)->lease.holder = 15;
+    assert_accepted(core_expire_alone(k), k);
+    core_app(k)->lease.promises_ended_index = k->state.applied_index;
+    assert_true(leader_proposes(k, COMMAND_EXECUTOR_SET));
+    assert_int_equal(next.executor_set.node, 15);
+    core_operation(k)->runs[core_run(k, STEP_PROMOTE, B)].state = RUN_DONE;
+    assert_false(leader_proposes(k, COMMAND_EXECUTOR_SET));
+}
+
 /* The log would refuse it, and the leader would propose nothing else for the service. */
 TEST_ON(a_standbys_executor_is_replaced_unless_it_has_severed, struct core *k)
 {
@@ -368,6 +383,26 @@ TEST_ON(a_leader_without_a_vote_hands_over_at_once_to_a_voter_that_it_hears, str
     assert_int_equal(leader_transfer_to(&leader, &k->state), 0);
 }
 
+/* Otherwise a row of short terms would put the end of a dead holder's lease off for ever. */
+TEST_ON(no_leader_hands_over_before_it_has_seen_each_lease_renewed, struct core *k)
+{
+    enum { BETTER_SITE, STALLS, WANTED, REASONS };
+
+    core_app(k)->config.timing.renew_ms = 1500; /* so that no renewal is overdue yet */
+    for (unsigned reason = 0; reason < REASONS; reason++) {
+        leader_init(&leader, NODE_B, BEAT_MS, TICK_MS);
+        leader_begin(&leader, 2, false, now_us);
+        leader_run(k, 2 * SECOND_US);
+        leader.wants_transfer = reason == STALLS;
+        k->state.lead_wanted = NODE_C;
+        k->state.lead_wanted_ms = reason == WANTED ? INT64_MAX : 0;
+        assert_int_equal(leader_transfer_to(&leader, &k->state), 0);
+        renew_as(k, 2000);
+        leader_run(k, SECOND_US);
+        assert_int_equal(leader_transfer_to(&leader, &k->state), NODE_C);
+    }
+}
+
 TEST_ON(a_node_whose_clock_is_wrong_does_not_lead, struct core *k)
 {
     leader_clocks(&leader, 1u << state_member_slot(&k->state, NODE_C)); /* its own */
@@ -399,6 +434,7 @@ TEST_ON(a_leader_that_ends_is_followed_by_the_best_that_is_heard, struct core *k
 TEST_ON(three_stalls_in_a_minute_make_the_leader_hand_over, struct core *k)
 {
     leader_run(k, 2 * SECOND_US);
+    renew_as(k, 2000);
     for (unsigned i = 0; i < 3; i++) {
         assert_int_equal(leader_transfer_to(&leader, &k->state), 0);
         now_us += 15 * SECOND_US;
@@ -410,6 +446,7 @@ TEST_ON(three_stalls_in_a_minute_make_the_leader_hand_over, struct core *k)
 TEST_ON(stalls_that_are_far_apart_are_forgiven, struct core *k)
 {
     leader_run(k, 2 * SECOND_US);
+    renew_as(k, 2000);
     for (unsigned i = 0; i < 10; i++) {
         now_us += 15 * SECOND_US;
         leader_run(k, 30 * SECOND_US);

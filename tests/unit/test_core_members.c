@@ -231,6 +231,8 @@ TEST_ON(what_is_unwise_is_said, struct core *k)
 TEST_ON(a_person_s_wish_who_leads_stands_for_a_while, struct core *k)
 {
     leader_run(k, 10 * SECOND_US);
+    assert_accepted(core_renew(k, true), k);
+    leader_applied(&leader, &k->state);
     assert_int_equal(leader_transfer_to(&leader, &k->state), 0);
     assert_accepted(want_lead(k, NODE_A), k);
     assert_int_equal(leader_transfer_to(&leader, &k->state), NODE_A);
