@@ -317,10 +317,10 @@ void api_get_incidents(const struct api_call *c)
     for (unsigned i = 0; i < s->service_end; i++)
         if (s->services[i].present && operation_active(&s->services[i].operation) &&
             (only == SERVICE_NONE || only == i))
-            json_append(list, api_view_operation(s, &s->services[i].operation, false));
+            json_append(list, api_view_operation(s, &s->services[i].operation, false, api_now_ms(c->api)));
     for (uint32_t back = 1; api_incident(s, back) != NULL; back++)
         if (only == SERVICE_NONE || only == api_incident(s, back)->service)
-            json_append(list, api_view_operation(s, api_incident(s, back), false));
+            json_append(list, api_view_operation(s, api_incident(s, back), false, s->now_ms));
     json_put(body, "incidents", list);
     api_answer(c->x, 200, body);
 }

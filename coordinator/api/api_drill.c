@@ -130,7 +130,7 @@ static void on_check_started(struct api_submission *submission)
     const struct state *s = api_state(submission->api);
     const struct operation *op = api_find_operation(s, submission->outcome.value);
 
-    answer_view(submission, op != NULL ? api_view_operation(s, op, true) : NULL);
+    answer_view(submission, op != NULL ? api_view_operation(s, op, true, api_now_ms(submission->api)) : NULL);
 }
 
 static bool choose_site(const struct api_call *c, const char *name, site_id *site)

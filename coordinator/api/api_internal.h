@@ -100,7 +100,8 @@ struct json_t *api_view_gates(const struct state *s, service_id service, site_id
                               uint32_t overrides, int64_t now_ms);
 /* What would keep the service from moving by itself: the gates, a missing majority, and a guard that does not enforce the lease. */
 struct json_t *api_view_obstacles(const struct state *s, service_id service, site_id target, bool led, int64_t now_ms);
-struct json_t *api_view_operation(const struct state *s, const struct operation *op, bool with_steps);
+/* Times that run are counted up to `now_ms`: the log's own time stands still while a dead primary renews nothing. */
+struct json_t *api_view_operation(const struct state *s, const struct operation *op, bool with_steps, int64_t now_ms);
 struct json_t *api_view_event(const struct state *s, const struct event *event);
 /* Puts "heard", which is null while no leader is known. */
 void api_put_heard(struct json_t *o, const struct member *m, const struct api_node *node);

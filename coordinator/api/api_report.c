@@ -170,7 +170,7 @@ static void put_move(struct json_t *o, const struct state *s, const struct opera
 
     json_put_int(o, "number", number_of(s, op->id));
     json_put(o, "chain", view_link(s, number_of(s, op->id)));
-    json_put(o, "operation", api_view_operation(s, op, true));
+    json_put(o, "operation", api_view_operation(s, op, true, s->now_ms));
     json_put_text(o, "proof", op->new_epoch != 0 ? certificate_rows[op->certificate].why : NULL);
     put_span(o, "lost_bytes", lost_bytes(op));
     json_put_int(o, "closed_since_ms", op->new_epoch != 0 ? operation_closed_since(op) : 0);

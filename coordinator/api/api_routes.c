@@ -52,7 +52,7 @@ static void get_operation(const struct api_call *c)
 
     if (op == NULL)
         return;
-    view = api_view_operation(s, op, true);
+    view = api_view_operation(s, op, true, api_now_ms(c->api));
     aborted = abort_of(s, op);
     json_put_text(view, "aborted", aborted != NULL ? event_say(s, aborted, NULL, NULL).text : NULL);
     api_answer(c->x, 200, view);

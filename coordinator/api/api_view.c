@@ -88,7 +88,8 @@ static void say_by_hand(const struct state *s, const struct operation *op, const
 }
 
 /* For whoever watches a step that has not ended. */
-static struct json_t *view_progress(const struct state *s, const struct operation *op, const struct step_run *run)
+static struct json_t *view_progress(const struct state *s, const struct operation *op, const struct step_run *run,
+                                    int64_t now_ms)
 {
     struct json_t *o = json_make_object(), *after = json_make_array();
     int64_t last_ms = estimate_step_ms(s, op, run);
@@ -102,7 +103,7 @@ static struct json_t *view_progress(const struct state *s, const struct operatio
     if (last_ms >= 0)
         json_put_int(o, "last_time_ms", last_ms);
     if (run->state == RUN_ASSIGNED) {
-        json_put_int(o, "running_ms", s->now_ms - run->assigned_ms);
+        json_put_int(o, "running_ms", now_ms - run->assigned_ms);
         api_put_text(o, "output", run->output);
     }
     return o;
@@ -125,7 +126,8 @@ static const char *waited_for(const struct service_config *config, const struct 
     return last != NULL ? last->name : NULL;
 }
 
-static struct json_t *view_run(const struct state *s, const struct operation *op, const struct step_run *run)
+static struct json_t *view_run(const struct state *s, const struct operation *op, const struct step_run *run,
+                               int64_t now_ms)
 {
     struct json_t *o = json_make_object();
     char by_hand[1000];
@@ -140,7 +142,7 @@ static struct json_t *view_run(const struct state *s, const struct operation *op
     json_put_text(o, "detail", phrase_say(run->detail).text);
     json_put_text(o, "waited_for", waited_for(&s->services[op->service].config, op, run));
     if (operation_active(op) && !run_ended(run))
-        json_put(o, "progress", view_progress(s, op, run));
+        json_put(o, "progress", view_progress(s, op, run, now_ms));
     say_by_hand(s, op, run, by_hand, sizeof by_hand);
     api_put_text(o, "by_hand", by_hand);
     if (run->position.known)
@@ -151,11 +153,11 @@ static struct json_t *view_run(const struct state *s, const struct operation *op
     return o;
 }
 
-struct json_t *api_view_operation(const struct state *s, const struct operation *op, bool with_steps)
+struct json_t *api_view_operation(const struct state *s, const struct operation *op, bool with_steps, int64_t now_ms)
 {
     struct json_t *o = json_make_object(), *list = json_make_array();
     struct plan_wait wait;
-    const struct estimate end = estimate_of(s, op, s->now_ms);
+    const struct estimate end = estimate_of(s, op, now_ms);
 
     json_put_int(o, "id", (int64_t)op->id);
     json_put_text(o, "kind", operation_kind_word(op->kind));
@@ -191,7 +193,7 @@ struct json_t *api_view_operation(const struct state *s, const struct operation 
     api_put_text(o, "way_out", wait.way_out);
     list = json_make_array();
     for (unsigned i = 0; with_steps && i < op->run_count; i++)
-        json_append(list, view_run(s, op, &op->runs[i]));
+        json_append(list, view_run(s, op, &op->runs[i], now_ms));
     json_put(o, "steps", list);
     return o;
 }
@@ -421,7 +423,8 @@ struct json_t *api_view_service(const struct api *api, service_id service, int64
     for (unsigned i = 0; i < svc->config.site_count; i++)
         json_append(sites, view_site(api, service, &svc->config.sites[i]));
     json_put(o, "sites", sites);
-    json_put(o, "operation", operation_active(&svc->operation) ? api_view_operation(s, &svc->operation, true) : NULL);
+    json_put(o, "operation",
+             operation_active(&svc->operation) ? api_view_operation(s, &svc->operation, true, now_ms) : NULL);
     json_put(o, "drill", api_view_drill(s, service, &svc->drill, now_ms));
     json_put(o, "schedule", api_view_schedule(svc, now_ms));
     json_put(o, "promises", view_promises(&promises));

@@ -193,3 +193,17 @@ TEST_ON(a_node_that_hears_a_leader_and_has_not_caught_up_names_no_primary, struc
     assert_int_equal(api_primary(&api, APP, "site-a", &why), 503);
     catching_up = false;
 }
+
+/* The lease has ended and nobody renews one, so no entry moves the log's time. */
+TEST_ON(the_time_of_a_step_that_hangs_runs_although_the_log_stands_still, struct core *k)
+{
+    struct json_t *view;
+    const struct json_t *step;
+
+    core_begin_failover(k);
+    assert_accepted(core_assign(k, STEP_SEVER, B), k);
+    view = api_view_operation(&k->state, core_operation(k), true, k->state.now_ms + 9000);
+    step = json_item(json_look(view, "steps"), core_run(k, STEP_SEVER, B));
+    assert_int_equal(json_look_int(json_look(step, "progress"), "running_ms", -1), 9000);
+    json_free(view);
+}
