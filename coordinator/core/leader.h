@@ -77,7 +77,7 @@ void leader_proposed_done(struct leader *l, unsigned slot);
 bool leader_silent(const struct leader *l, const struct state *s, unsigned slot);
 /* The node to hand leadership to; 0: keep it. This node hands over when it has lost its vote, an operator asked for another leader, it is at a primary's site, a
  * witness could lead, it stalls, or its wall clock is wrong. A voter keeps the lead until it has seen each lease renewed or ended; for a better site or clock it also waits
- * while a lease is overdue. */
+ * while a lease is overdue or an operation is being timed. */
 node_id leader_transfer_to(const struct leader *l, const struct state *s);
 /* Who should lead when this node ends; 0: nobody is heard. */
 node_id leader_successor(const struct leader *l, const struct state *s);

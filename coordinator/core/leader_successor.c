@@ -6,10 +6,10 @@
 #define SETTLED_ELECTIONS 4 /* a new leader leads this many election timeouts before it hands over */
 #define LATE_RENEWALS 2     /* a lease that has missed so many is probably running out */
 
-/* The node that an operator asked to lead, until that request runs out; 0: none. */
-static node_id wanted_leader(const struct state *s)
+/* The node that an operator asked to lead, until that request runs out; 0: none. The log's time stands still while no entry is written; the leader's does not. */
+static node_id wanted_leader(const struct leader *l, const struct state *s)
 {
-    return s->lead_wanted_ms > s->now_ms ? s->lead_wanted : 0;
+    return s->lead_wanted_ms > s->now_ms && s->lead_wanted_ms > l->stamp_us / 1000 ? s->lead_wanted : 0;
 }
 
 static bool clock_off(const struct leader *l, unsigned slot)
@@ -29,7 +29,7 @@ static bool can_lead(const struct leader *l, const struct state *s, unsigned slo
 /* The node that an operator asked for, if it can lead; else the best of those that can. 0: none. */
 static node_id best_successor(const struct leader *l, const struct state *s, bool anyone)
 {
-    int wanted = state_member_slot(s, wanted_leader(s));
+    int wanted = state_member_slot(s, wanted_leader(l, s));
     uint32_t candidates = 0;
 
     if (wanted >= 0 && can_lead(l, s, (unsigned)wanted))
@@ -59,13 +59,24 @@ static bool inherited_a_lease(const struct leader *l, const struct state *s)
     return false;
 }
 
-/* Some lease is overdue, and a failover may be waiting for its end. */
-static bool counts_a_lease_down(const struct leader *l, const struct state *s)
+/* The leader times this operation: how long it has had no candidate, or how long a silent node has had a step. */
+static bool is_timed(const struct state *s, const struct operation *op)
+{
+    for (unsigned r = 0; operation_active(op) && r < op->run_count; r++)
+        if (op->runs[r].state == RUN_ASSIGNED && !state_heard(s, op->runs[r].node))
+            return true;
+    return op->state == OPERATION_PREPARING || op->state == OPERATION_RUNNING;
+}
+
+/* Somebody may be waiting for the end of a count that a successor would begin anew: that of an overdue lease, or of an operation. */
+static bool counts_down(const struct leader *l, const struct state *s)
 {
     for (unsigned i = 0; i < s->service_end; i++) {
-        int64_t late_us = LATE_RENEWALS * (int64_t)s->services[i].config.timing.renew_ms * 1000;
+        const struct service *svc = &s->services[i];
+        int64_t late_us = LATE_RENEWALS * (int64_t)svc->config.timing.renew_ms * 1000;
 
-        if (counts_since(l, s, (service_id)i, l->counted_us - late_us))
+        if (counts_since(l, s, (service_id)i, l->counted_us - late_us) ||
+            (svc->present && is_timed(s, &svc->operation)))
             return true;
     }
     return false;
@@ -79,7 +90,7 @@ node_id leader_successor(const struct leader *l, const struct state *s)
 node_id leader_transfer_to(const struct leader *l, const struct state *s)
 {
     int self = state_member_slot(s, l->self);
-    node_id wanted = wanted_leader(s), best;
+    node_id wanted = wanted_leader(l, s), best;
     int slot;
 
     if (!l->leading || s->cluster_id == 0)
@@ -88,7 +99,7 @@ node_id leader_transfer_to(const struct leader *l, const struct state *s)
         return leader_successor(l, s);
     if (l->counted_us < SETTLED_ELECTIONS * (int64_t)s->election_ms * 1000 || inherited_a_lease(l, s))
         return 0;
-    if (l->wants_transfer || (clock_off(l, (unsigned)self) && !counts_a_lease_down(l, s)))
+    if (l->wants_transfer || (clock_off(l, (unsigned)self) && !counts_down(l, s)))
         return leader_successor(l, s);
     if (l->cold) /* QUORUM_BACK must be in the log first */
         return 0;
@@ -98,7 +109,7 @@ node_id leader_transfer_to(const struct leader *l, const struct state *s)
         return 0;
     if (best == wanted)
         return best;
-    if (s->members[self].witness || counts_a_lease_down(l, s))
+    if (s->members[self].witness || counts_down(l, s))
         return 0;
     return s->members[slot].witness || state_site_is_primary(s, s->members[self].site) ? best : 0;
 }

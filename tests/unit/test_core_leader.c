@@ -403,6 +403,40 @@ TEST_ON(no_leader_hands_over_before_it_has_seen_each_lease_renewed, struct core 
     }
 }
 
+static node_id transfer_from_b(struct core *k)
+{
+    leader_init(&leader, NODE_B, BEAT_MS, TICK_MS);
+    leader_begin(&leader, 2, false, now_us);
+    leader_run(k, 2 * SECOND_US);
+    core_app(k)->lease.renewed_index++; /* as a renewal, so that no lease is in the way */
+    leader_applied(&leader, &k->state);
+    return leader_transfer_to(&leader, &k->state);
+}
+
+/* A witness that stalls gives the lead up again and again. If it got it back each time, no leader would give a hopeless failover up, or a lost node's step. */
+TEST_ON(a_leader_that_times_an_operation_does_not_move_to_a_better_site, struct core *k)
+{
+    core_ready_to_promote(k);
+    assert_int_equal(transfer_from_b(k), 0);
+    assert_accepted(core_promote(k, B), k);
+    assert_accepted(core_assign(k, STEP_PROMOTE, B), k);
+    assert_int_equal(transfer_from_b(k), NODE_C);
+    assert_accepted(core_heard(k, NODE_A, false), k);
+    core_operation(k)->runs[core_run(k, STEP_PROMOTE, B)].node = NODE_A;
+    assert_int_equal(transfer_from_b(k), 0);
+}
+
+TEST_ON(a_wish_who_leads_runs_out_although_no_entry_is_written, struct core *k)
+{
+    leader_run(k, 2 * SECOND_US);
+    renew_as(k, 2000);
+    k->state.lead_wanted = NODE_B;
+    k->state.lead_wanted_ms = k->state.now_ms + 1000;
+    assert_int_equal(leader_transfer_to(&leader, &k->state), NODE_B);
+    (void)leader_stamp_ms(&leader, &k->state, k->state.now_ms + 1000, now_us);
+    assert_int_equal(leader_transfer_to(&leader, &k->state), 0);
+}
+
 TEST_ON(a_node_whose_clock_is_wrong_does_not_lead, struct core *k)
 {
     leader_clocks(&leader, 1u << state_member_slot(&k->state, NODE_C)); /* its own */
