@@ -316,7 +316,8 @@ COVERED = {
         'pg_promote runs although the right has moved on',
         (
             ('coordinator/node/runner.c', 'if (run_shown(s, a) == NULL) return "this attempt', 'if (0) return "this attempt'),
-            ('coordinator/core/promotion.c', 'if (svc->operation.state != OPERATION_PROMOTED || svc->primary != site || svc->lease.site != site || svc->lease.epoch != epoch || svc->lease.holder != node)', 'if (0)'),
+            ('coordinator/core/promotion.c', 'if (svc->operation.state != OPERATION_PROMOTED || svc->primary != site || svc->lease.site != site || svc->lease.epoch != epoch)', 'if (0)'),
+            ('coordinator/core/promotion.c', 'if (svc->lease.holder != node)', 'if (0)'),
         )),
 }
 
