@@ -101,7 +101,6 @@ class SealTest(unittest.TestCase):
         connection = server.connect()
         kill(execute(connection, "SELECT pg_backend_pid()")[0][0], signal.SIGKILL)
         server.wait_out_crash()
-        self.assertEqual(server.status()["in_recovery"], "0")
         server.must_open()
         server.sql("INSERT INTO words VALUES ('second')")
         self.assertEqual(server.status()["sealed"], "1")

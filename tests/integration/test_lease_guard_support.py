@@ -175,6 +175,8 @@ class Server:
     def wait_out_crash(self):
         """Waits until the server accepts connections after the crash of one process. The guard reports the end of recovery a moment before that."""
         wait_until(lambda: "ready to accept connections" in self.log().partition("terminated; reinitializing")[2], "PostgreSQL has recovered")
+        if self.status()["in_recovery"] != "0":
+            raise AssertionError("the server has come back as a standby")
 
     def reload(self):
         run("pg_ctl", "-D", self.data, "reload")

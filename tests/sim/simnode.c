@@ -79,11 +79,11 @@ static enum status admit(void *ctx, node_id from, uint8_t *bytes, size_t *length
 {
     struct simnode *n = ctx;
     uint8_t kind = bytes[1];
+    bool awaits_clocks = !node_may_stamp(&n->node);
     enum status status = node_admit(&n->node, from, bytes, length, capacity);
 
     /* Nobody lies here: what is refused is a renewal that was handed on and says something new, or comes from a node that was removed. */
-    if (status != STATUS_OK && status != STATUS_NO_LEADER && kind != COMMAND_RENEW &&
-        state_member_slot(n->node.state, from) >= 0)
+    if (status != STATUS_OK && !awaits_clocks && kind != COMMAND_RENEW && state_member_slot(n->node.state, from) >= 0)
         sim_fail(n->world->sim, "node %u refuses a command of kind %s", n->number, command_word(kind));
     return status;
 }

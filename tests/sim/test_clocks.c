@@ -41,6 +41,23 @@ TEST(a_machine_that_boots_with_a_wrong_clock_does_not_put_the_log_ahead)
     }
 }
 
+/* The two clocks disagree, and no third one will come. */
+TEST(a_leader_does_not_wait_for_the_clock_of_a_node_that_stays_down)
+{
+    struct world_options options = world_options_default();
+    struct world *w = boot(create_with(1, &options));
+
+    for (site_id site = 0; site < 3; site++)
+        site_kill(w, site);
+    w->nodes[1]->wall_jump_ms = HOUR_MS;
+    site_start(w, 0);
+    site_start(w, 1);
+    world_run(w, 5 * SIM_US_PER_S);
+    assert_true(world_settled(w));
+    assert_time_is_not_ahead(w, w->nodes[0]);
+    end(w);
+}
+
 /* Node 1 has restarted after node 0 was lost, so its median is of four clocks and the others' of five. Nodes 1 and 4 each take the other's clock for right and
  * their own for wrong. While the lead goes back and forth, no leader counts a lease to its end. */
 TEST(nodes_that_disagree_about_the_right_time_do_not_pass_the_lead_back_and_forth)

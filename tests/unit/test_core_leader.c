@@ -441,6 +441,8 @@ TEST_ON(a_node_whose_clock_is_wrong_does_not_lead, struct core *k)
 {
     leader_clocks(&leader, 1u << state_member_slot(&k->state, NODE_C)); /* its own */
     leader_run(k, 2 * SECOND_US);
+    renew_as(k, 2000);
+    leader_run(k, 3 * (int64_t)core_app(k)->config.timing.renew_ms * 1000);
     assert_int_equal(leader_transfer_to(&leader, &k->state), 0); /* a successor would count the overdue lease anew */
     renew_as(k, 2000);
     assert_int_equal(leader_transfer_to(&leader, &k->state), NODE_B);
