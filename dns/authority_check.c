@@ -1,4 +1,4 @@
-/* Resolves each authority's name, asks it, and judges its answer. `done` fires when every one has answered or timed out. */
+/* Resolves each authority's name, asks at all its addresses, and judges the first answer. `done` fires when every one has answered or timed out. */
 #include "dns/authority_check.h"
 
 #include <inttypes.h>
@@ -13,10 +13,17 @@
 #include "dns/sentinel.h"
 #include "io/clock.h"
 
+struct question {
+    struct authority *authority;
+    struct dns_exchange *exchange; /* NULL: over, or never begun */
+};
+
 struct authority {
     struct authority_check *check;
     struct resolve *resolving;
-    struct dns_exchange *exchange;
+    struct question questions[RESOLVE_ADDRESSES_MAX]; /* one for each address */
+    size_t open_count;
+    bool answered;
     char text[HOST_TEXT_MAX + 8];
     char host[HOST_TEXT_MAX];
     uint16_t port;
@@ -102,23 +109,35 @@ static void judge(struct authority_answer *answer, const struct authority_check 
                        found > 1 ? " and others" : "", may_say ? "" : ", not authoritative");
 }
 
+static void cancel_questions(struct authority *a)
+{
+    for (size_t i = 0; i < RESOLVE_ADDRESSES_MAX; i++)
+        if (a->questions[i].exchange != NULL)
+            dns_exchange_cancel(a->questions[i].exchange); /* on_reply continues */
+}
+
+/* Without an answer the last error stays: that of an address that was waited for, rather than of one without a route. */
 static void on_reply(void *ctx, const struct dns_reply *reply, const struct error *err)
 {
-    struct authority *a = ctx;
+    struct question *q = ctx;
+    struct authority *a = q->authority;
 
-    a->exchange = NULL;
-    if (err != NULL)
+    q->exchange = NULL;
+    if (!a->answered && err != NULL) {
         take_error(answer_of(a), err);
-    else
+    } else if (!a->answered) {
+        a->answered = true;
         judge(answer_of(a), a->check, reply);
-    authority_over(a);
+        cancel_questions(a);
+    }
+    if (--a->open_count == 0)
+        authority_over(a);
 }
 
 static void on_resolved(void *ctx, const struct resolve_result *result, const struct error *err)
 {
     struct authority *a = ctx;
     struct authority_check *c = a->check;
-    struct sockaddr_storage server;
     uint64_t left_ms = clock_left_ms(c->begun_us, c->timeout_ms);
 
     a->resolving = NULL;
@@ -127,9 +146,15 @@ static void on_resolved(void *ctx, const struct resolve_result *result, const st
         authority_over(a);
         return;
     }
-    server = result->addresses[0];
-    address_set_port(&server, a->port);
-    a->exchange = dns_exchange_begin(c->loop, &server, &c->question, NULL, (uint32_t)left_ms, on_reply, a);
+    a->open_count = result->address_count;
+    for (size_t i = 0; i < result->address_count; i++) {
+        struct sockaddr_storage server = result->addresses[i];
+        struct question *q = &a->questions[i];
+
+        address_set_port(&server, a->port);
+        q->authority = a;
+        q->exchange = dns_exchange_begin(c->loop, &server, &c->question, NULL, (uint32_t)left_ms, on_reply, q);
+    }
 }
 
 static enum status request_take(struct authority_check *c, const struct authority_check_request *request)
@@ -199,7 +224,6 @@ void authority_check_cancel(struct authority_check *c)
     for (size_t i = 0; i < c->result.answer_count; i++) {
         if (c->authorities[i].resolving != NULL)
             resolve_cancel(c->authorities[i].resolving);
-        if (c->authorities[i].exchange != NULL)
-            dns_exchange_cancel(c->authorities[i].exchange);
+        cancel_questions(&c->authorities[i]);
     }
 }

@@ -17,7 +17,7 @@
 
 #define ATTEMPT_MS_DEFAULT 1000
 #define ROUNDS_MAX 8   /* per server: retries after a lost race, or after an update that the server does not show */
-#define SILENCES_MAX 2 /* at one server */
+#define SILENCES_MAX 2 /* at a server with one address; each further address adds one */
 #define ROUND_PAUSE_MS 50
 
 enum phase { PHASE_RESOLVE, PHASE_SENTINEL, PHASE_ADDRESS, PHASE_UPDATE, PHASE_PAUSE, PHASE_OVER };
@@ -46,7 +46,9 @@ struct rfc2136 {
     struct resolve *resolving;
     struct dns_exchange *exchange;
     size_t server; /* index */
-    struct sockaddr_storage server_address;
+    struct sockaddr_storage
+        addresses[RESOLVE_ADDRESSES_MAX]; /* those of the server that may be reached; the first is in use */
+    size_t address_count;
     int rounds, silences;
     bool unknown; /* an update was sent and its outcome is not known */
     bool sentinel_seen, sentinel_ours, sentinel_only, read_only, remove;
@@ -274,12 +276,27 @@ static void on_update(struct rfc2136 *r, const struct dns_reply *reply)
     server_failed(r);
 }
 
+/* A silent address goes to the end of the line, and one that cannot be reached leaves it. */
+static void next_address(struct rfc2136 *r, bool keep)
+{
+    struct sockaddr_storage first = r->addresses[0];
+
+    memmove(r->addresses, r->addresses + 1, --r->address_count * sizeof first);
+    if (keep)
+        r->addresses[r->address_count++] = first;
+}
+
 static void on_silence(struct rfc2136 *r, const struct error *err)
 {
-    r->server_err = *err;
-    if (r->phase == PHASE_UPDATE && err->status != STATUS_UNREACHABLE)
+    bool reached = err->status != STATUS_UNREACHABLE;
+
+    if (reached || r->silences == 0) /* a dead address must not hide the news of one that may work */
+        r->server_err = *err;
+    if (reached && r->phase == PHASE_UPDATE)
         r->unknown = true;
-    if (err->status == STATUS_UNREACHABLE || ++r->silences >= SILENCES_MAX)
+    r->silences += reached;
+    next_address(r, reached);
+    if (r->address_count == 0 || r->silences >= SILENCES_MAX + (int)r->address_count - 1)
         server_failed(r);
     else
         step(r, PHASE_SENTINEL); /* what happened is unknown: read before anything is sent again */
@@ -356,7 +373,7 @@ static void ask(struct rfc2136 *r)
     if (status != STATUS_OK)
         finish(r);
     else
-        r->exchange = dns_exchange_begin(r->loop, &r->server_address, &message, &r->key, r->attempt_ms, on_reply, r);
+        r->exchange = dns_exchange_begin(r->loop, &r->addresses[0], &message, &r->key, r->attempt_ms, on_reply, r);
 }
 
 static void on_resolved(void *ctx, const struct resolve_result *result, const struct error *err)
@@ -370,8 +387,11 @@ static void on_resolved(void *ctx, const struct resolve_result *result, const st
         error_set(&r->server_err, STATUS_UNREACHABLE, "DNS server %s: %.300s", server_now(r)->text, err->text);
         server_failed(r);
     } else {
-        r->server_address = result->addresses[0];
-        address_set_port(&r->server_address, server_now(r)->port);
+        r->address_count = result->address_count;
+        for (size_t i = 0; i < r->address_count; i++) {
+            r->addresses[i] = result->addresses[i];
+            address_set_port(&r->addresses[i], server_now(r)->port);
+        }
         step(r, PHASE_SENTINEL);
     }
 }

@@ -84,6 +84,20 @@ TEST_ON_BOTH(each_authority_is_asked_and_judged, const struct dns_server *s)
     assert_int_equal(o.err.status, STATUS_INVALID);
 }
 
+TEST_ON_BOTH(an_authority_is_heard_at_any_of_its_addresses, const struct dns_server *s)
+{
+    char server[64];
+    const char *servers[] = { server };
+
+    (void)snprintf(server, sizeof server, "several.example.test%s", strrchr(s->text, ':'));
+    assert_true(nsupdate(s, "update delete " NAME " A\nupdate add " NAME " 1 A 198.51.100.7"));
+    for (unsigned i = 0; i < 5; i++) {
+        check(servers, 1, NAME, "198.51.100.7");
+        assert_true(o.checked.answers[0].matches);
+        assert_string_equal(o.checked.answers[0].detail, "198.51.100.7 ttl 1");
+    }
+}
+
 TEST_ON_BOTH(a_frozen_authority_costs_the_timeout_and_a_cancel_answers, const struct dns_server *s)
 {
     const char *servers[] = { s->text };

@@ -337,6 +337,29 @@ TEST_ON_BOTH(a_dead_server_is_passed_over, const struct dns_server *s)
     assert_text(dead);
 }
 
+/* A name with an address that is dead, as on a host with IPv6 and no route. The resolver may give either one first. */
+TEST_ON_BOTH(each_address_of_a_server_is_tried, const struct dns_server *s)
+{
+    struct rfc2136_request request = request_for(s, "site-a", "198.51.100.7", 7);
+    char server[64];
+
+    (void)snprintf(server, sizeof server, "several.example.test%s", strrchr(s->text, ':'));
+    request.servers[0] = server;
+    clear(s);
+    for (unsigned i = 0; i < 5; i++, request.epoch++) {
+        publish_request(&request);
+        assert_string_equal(o.err.text, "");
+    }
+    assert_dig(s, SENTINEL, "TXT", "\"epoch=11 service=app site=site-a\"");
+    if (s == &bind_server) /* it is the resolver, too */
+        return;
+    dns_server_freeze(s);
+    request.attempt_ms = 200;
+    publish_request(&request);
+    assert_int_equal(o.err.status, STATUS_TIMED_OUT); /* the news of the address that may work, not of a dead one */
+    dns_server_thaw(s);
+}
+
 TEST_ON_BOTH(a_later_server_does_not_hide_why_the_first_one_failed, const struct dns_server *s)
 {
     static const struct tsig_key wrong = { .algorithm = "hmac-sha256",
