@@ -323,11 +323,19 @@ static bool check_scores_low(const struct question *q)
     return schedule_disarms(q->svc);
 }
 
-/* Computed by the leader, which stores the result in gates_noted. */
+/* Computed by the leader, which stores the result in gates_noted. It may do so before its QUORUM_BACK, with which the time begins to run; so the event about
+ * the gate tells no time left. */
 static bool primary_may_be_booting(const struct question *q)
 {
-    because(q, PHRASE_BOOT, "%s\t%d\t%s\t%s", primary_name(q), BOOT_GRACE_MIN, target_name(q), q->svc->config.name);
-    return ((q->svc->gates_noted >> GATE_BOOT) & 1u) != 0;
+    bool noted = ((q->svc->gates_noted >> GATE_BOOT) & 1u) != 0;
+    int64_t left_ms = q->s->quorum_ms + BOOT_GRACE_MS - q->now_ms;
+    char left[24] = "";
+
+    if (noted && left_ms > 0)
+        text_set(left, sizeof left, "%" PRId64, left_ms);
+    because(q, PHRASE_BOOT, "%s\t%d\t%s\t%s\t%s", primary_name(q), BOOT_GRACE_MIN, left, target_name(q),
+            q->svc->config.name);
+    return noted;
 }
 
 static bool address_may_be_wrong(const struct question *q)

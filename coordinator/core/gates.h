@@ -48,6 +48,7 @@ enum {
 
 #define GATE_TEXT_MAX_BYTES 240
 #define BOOT_GRACE_MIN 5 /* how long GATE_BOOT may stand */
+#define BOOT_GRACE_MS (BOOT_GRACE_MIN * INT64_C(60000))
 
 const char *gate_word(enum gate gate);
 /* "ready,gap", as --force takes them. */

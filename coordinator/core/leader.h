@@ -14,7 +14,6 @@
 #define LEADER_SLOT_CLUSTER SERVICES_MAX
 #define LEADER_NOT_YET INT64_C(-1)
 
-#define BOOT_GRACE_MS (BOOT_GRACE_MIN * INT64_C(60000))
 #define GIVE_UP_US (30 * INT64_C(1000000))
 
 struct leader_count { /* times one lease, from when this leader applied its last renewal */

@@ -107,13 +107,15 @@ TEST_ON(a_cold_leader_waits_for_a_site_that_it_never_heard, struct core *k)
     assert_false(leader_proposes(k, COMMAND_GATES_NOTED)); /* once */
     why = gates_say(&k->state, APP, B, 1u << GATE_BOOT, k->now_ms);
     assert_non_null(strstr(why.text, "site-a may still be starting"));
-    assert_non_null(strstr(why.text, "coordctl promote site-b -s app"));
+    assert_says(why.text, "up to 5 min, or coordctl promote site-b -s app"); /* they have not begun yet */
     assert_refused(core_start(k, OPERATION_FAILOVER, B, 0), k);
     assert_false(leader_proposes(k, COMMAND_QUORUM_BACK)); /* another node may know better */
     hear(k, NODE_B, SECOND_US);
     let_it(k, COMMAND_QUORUM_BACK);
     assert_false(leader_proposes(k, COMMAND_QUORUM_BACK));
-    core_pass(k, BOOT_GRACE_MS - 1);
+    core_pass(k, BOOT_GRACE_MS - 14000);
+    assert_says(gates_say(&k->state, APP, B, 1u << GATE_BOOT, k->now_ms).text, "up to 5 min (14 s left), or");
+    core_pass(k, 14000 - 1);
     assert_false(leader_proposes(k, COMMAND_OPERATION_START));
     core_pass(k, 1);
     let_it(k, COMMAND_GATES_NOTED);
