@@ -480,6 +480,9 @@ static void way_out(const struct state *s, const struct operation *op, enum step
 static void wait_for_run(const struct state *s, const struct operation *op, const struct step_run *run,
                          struct plan_wait *out)
 {
+    node_id node = run->state == RUN_ASSIGNED ? run->node : plan_run_node(s, op, run);
+    bool silent = state_member_slot(s, node) >= 0 && !state_heard(s, node);
+
     if (run_held(run)) {
         text_set(out->what, sizeof out->what, "a person (step %s at %s)%s%s", run->name, state_site_name(s, run->site),
                  phrase_given(&run->detail) ? "; last try: " : "", phrase_say(run->detail).text);
@@ -488,11 +491,16 @@ static void wait_for_run(const struct state *s, const struct operation *op, cons
                  phrase_given(&run->detail) ? "retry" : "approve", op->id, run->name, op->id, run->name);
         return;
     }
-    text_set(out->what, sizeof out->what, "%s (step %s at %s)%s%s", steps[run->step].what, run->name,
-             state_site_name(s, run->site), phrase_given(&run->detail) ? "; last try: " : "",
-             phrase_say(run->detail).text);
-    if (!phrase_given(&run->detail)) /* its first try is under way */
+    text_set(out->what, sizeof out->what, "%s (step %s at %s)", steps[run->step].what, run->name,
+             state_site_name(s, run->site));
+    if (silent) {
+        text_add(out->what, sizeof out->what, "; its node %s is not in contact", state_node_name(s, node));
+        text_set(out->way_out, sizeof out->way_out, "start coordd at %s; if it is lost: ", state_node_name(s, node));
+    } else if (!phrase_given(&run->detail)) { /* its first try is under way */
         text_set(out->way_out, sizeof out->way_out, "wait; if it hangs: ");
+    }
+    if (phrase_given(&run->detail))
+        text_add(out->what, sizeof out->what, "; last try: %s", phrase_say(run->detail).text);
     way_out(s, op, run->step, run->name, out);
 }
 

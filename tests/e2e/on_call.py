@@ -1,6 +1,7 @@
 """The rows of docs/runbook.md that no other scenario covers: `coordctl status` says what the page quotes, and the command that the page gives helps."""
 from __future__ import annotations
 
+import dataclasses
 import re
 import shlex
 import signal
@@ -167,4 +168,27 @@ def a_move_waits_for_its_standby_and_then_for_dns(stage: Stage) -> None:
     reader.node.ctl_text("apply", "-f", str(lab.services_file))
     reader.node.ctl_text("takeover", timeout_s=60)
     stage.moved()
+    stage.counts(lost=0)
+
+
+@scenario(suite="on-call", nodes=("a1", "b1", "c1", "b2", "c2"))
+def a_promotion_whose_node_is_lost_is_finished_as_the_runbook_says(stage: Stage) -> None:
+    """pg_promote fails after the point of no return, and another node takes the place of the one that tried."""
+    lab, c = stage.lab, stage.lab.node("c1")
+    first, second, target = lab.node("b1"), lab.node("b2"), lab.server("site-b")
+    lab.server("site-a").execute("ALTER FUNCTION pg_promote RENAME TO pg_promote_gone", "coord")
+    lab.server("site-a").await_replayed(target)
+    lab.await_ready()
+    c.ctl_text("promote", "site-b", "-s", "app", "--no-wait")
+    lab.until(lambda: "does not exist" in str(c.service()), 30, "pg_promote fails")
+    second.kill()
+    first.kill()
+    lab.until(lambda: "its node b1 is not in contact" in str(c.service()), 30, "the lost node is named")
+    second.config_file.write_text(dataclasses.replace(second, postgres=first.postgres).config_text(), encoding="utf-8")
+    second.start()
+    lab.until(lambda: "run SELECT pg_promote() at this site's standby" in str(c.service()), 120, "the attempt has run out, and the way out is named")
+    stage.expect(target.in_recovery(), "the other node does not promote")
+    target.execute("SELECT pg_promote()", "postgres")
+    lab.until(lambda: lab.try_write("site-b"), 60, "site-b takes writes")
+    lab.until(lambda: c.read("incidents")["incidents"][0]["state"] == "done", 60, "the operation is done")
     stage.counts(lost=0)

@@ -188,6 +188,18 @@ static void assert_waits(struct core *k, const char *what, const char *way_out)
     assert_non_null(strstr(wait.way_out, way_out));
 }
 
+TEST_ON(a_step_whose_node_is_silent_names_it, struct core *k)
+{
+    core_ready_to_promote(k);
+    assert_accepted(core_promote(k, B), k);
+    assert_waits(k, "(step promote at site-b)", "wait; if it hangs: ");
+    assert_accepted(core_heard(k, NODE_B, false), k);
+    assert_waits(k, "its node b1 is not in contact", "start coordd at b1; if it is lost: ");
+    assert_accepted(core_heard(k, NODE_B, true) && core_assign(k, STEP_PROMOTE, B) && core_heard(k, NODE_B, false), k);
+    core_app(k)->views[B].executor = NODE_C; /* the attempt stays where it is */
+    assert_waits(k, "its node b1 is not in contact", "start coordd at b1; if it is lost: ");
+}
+
 TEST_ON(a_person_is_asked_to_vouch_only_when_waiting_gives_no_proof, struct core *k)
 {
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
