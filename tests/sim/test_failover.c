@@ -423,6 +423,28 @@ static struct world_options region(void)
     return options;
 }
 
+/* Its ttl, hold_down and election are longer than the leader's fixed patience, after which it gives a failover up. */
+TEST(the_profile_cautious_sits_out_a_minute_and_then_moves_the_service)
+{
+    struct world_options options = world_options_default();
+
+    options.profile = PROFILE_CAUTIOUS;
+    options.timing = timing_of(PROFILE_CAUTIOUS);
+    for (uint64_t seed = 1; seed <= 3; seed++) {
+        struct world *w = begin_with(seed, &options);
+
+        site_kill(w, 0);
+        expect_untouched(w, 60 * (int64_t)SIM_US_PER_S);
+        site_start(w, 0);
+        expect_untouched(w, 180 * (int64_t)SIM_US_PER_S);
+        assert_true(world_settled(w));
+        site_kill(w, 0);
+        expect_untouched(w, options.timing.hold_down_ms * (int64_t)SIM_US_PER_MS);
+        expect_moved_within(w, 60 * (int64_t)SIM_US_PER_S);
+        end(w);
+    }
+}
+
 TEST(thirty_percent_loss_for_five_minutes_moves_nothing)
 {
     struct world_options options = region();
