@@ -122,6 +122,9 @@ enum status api_listen_tcp(struct api *api, const char *address, struct tls_cont
 /* A separate port for health checkers that ask where a service is. It has no TLS, and answers only the paths that need no role. A flood at this port takes no
  * connections from the other one. */
 enum status api_listen_checks(struct api *api, const char *address, struct error *err);
+/* The present time as the log counts it: by the median of all nodes' clocks, and never before the last entry. */
+int64_t api_now_ms(const struct api *api);
+
 /* The report of an operation as JSON, signed with this node's certificate (io/tls_signed.h). `previous`: the SHA-256 of the report that was kept before it;
  * "": it is the first; NULL: this one is not kept. Gives: free() it. NULL and `err`: the node has no certificate that can sign, or the operation is not kept. */
 char *api_report_signed(const struct api *api, operation_id id, const char *previous, struct error *err);

@@ -56,9 +56,6 @@ static inline struct api_node api_self(const struct api *api)
     return node;
 }
 
-/* The present time as the log counts it: by the median of all nodes' clocks, and never before the last entry. */
-int64_t api_now_ms(const struct api *api);
-
 /* api.c: answering. `body` is taken. */
 void api_answer(struct http_exchange *x, int code, struct json_t *body);
 /* The error body of docs/openapi.yaml with the HTTP code that belongs to `status`; `fix` may be NULL. */

@@ -211,9 +211,9 @@ static bool is_there(const struct kept_reports *k, operation_id id)
     return false;
 }
 
-static bool is_due(const struct kept_reports *k, const struct state *s, operation_id id, int64_t ended_ms)
+static bool is_due(const struct kept_reports *k, operation_id id, int64_t ended_ms, int64_t now_ms)
 {
-    return ended_ms != 0 && s->now_ms - ended_ms >= KEPT_REPORT_AFTER_MS && !is_there(k, id);
+    return ended_ms != 0 && now_ms - ended_ms >= KEPT_REPORT_AFTER_MS && !is_there(k, id);
 }
 
 static bool is_pushed_out(const struct state *s, int64_t ended_ms)
@@ -245,7 +245,7 @@ static operation_id oldest_pushed_out(const struct kept_reports *k, const struct
 }
 
 /* The oldest operation whose report is due and missing; a drill comes after its operations. 0: none. */
-static operation_id next_due(const struct kept_reports *k, const struct state *s)
+static operation_id next_due(const struct kept_reports *k, const struct state *s, int64_t now_ms)
 {
     uint32_t kept = s->incident_count < INCIDENTS_MAX ? s->incident_count : INCIDENTS_MAX;
     operation_id due = oldest_pushed_out(k, s);
@@ -254,7 +254,7 @@ static operation_id next_due(const struct kept_reports *k, const struct state *s
         const struct operation *op = &s->incidents[(s->incident_count - back) % INCIDENTS_MAX];
 
         /* An early report lacks what happens later, but is better than none. */
-        if (back > INCIDENTS_MAX / 2 ? !is_there(k, op->id) : is_due(k, s, op->id, op->ended_ms))
+        if (back > INCIDENTS_MAX / 2 ? !is_there(k, op->id) : is_due(k, op->id, op->ended_ms, now_ms))
             due = op->id;
     }
     for (unsigned i = 0; due == 0 && i < s->service_end; i++) {
@@ -264,23 +264,23 @@ static operation_id next_due(const struct kept_reports *k, const struct state *s
             continue;
         if (earlier->id != 0 && !is_too_old(k, s, earlier->id, earlier->ended_ms) && !is_there(k, earlier->id))
             due = earlier->id; /* at once: the next drill would take its place */
-        else if (!d->owes_teardown && !is_too_old(k, s, d->id, d->ended_ms) && is_due(k, s, d->id, d->ended_ms))
+        else if (!d->owes_teardown && !is_too_old(k, s, d->id, d->ended_ms) && is_due(k, d->id, d->ended_ms, now_ms))
             due = d->id;
     }
     return due;
 }
 
-void kept_reports_follow(struct kept_reports *k, const struct state *s)
+void kept_reports_follow(struct kept_reports *k, const struct state *s, int64_t now_ms)
 {
-    bool waits = k->busy || (k->failing && s->now_ms < k->retry_ms);
-    operation_id id = waits ? 0 : next_due(k, s);
+    bool waits = k->busy || (k->failing && now_ms < k->retry_ms);
+    operation_id id = waits ? 0 : next_due(k, s, now_ms);
     struct error err = ERROR_NONE;
     struct report *r;
     char *text;
 
     if (id == 0)
         return;
-    k->retry_ms = s->now_ms + KEPT_REPORT_RETRY_MS;
+    k->retry_ms = now_ms + KEPT_REPORT_RETRY_MS;
     if (!k->known) {
         list_begin(k);
         return;

@@ -32,7 +32,8 @@ struct kept_reports {
     int64_t retry_ms; /* after a failure: the earliest next try */
 };
 
-/* Writes the next report when one is due; call it often. Before the first call, set the first four members of `k` and zero the rest. */
-void kept_reports_follow(struct kept_reports *k, const struct state *s);
+/* Writes the next report when one is due; call it often. Before the first call, set the first four members of `k` and zero the rest.
+ * `now_ms` is the present time as the log counts it; the state's own time stands still while no entry is written. */
+void kept_reports_follow(struct kept_reports *k, const struct state *s, int64_t now_ms);
 
 #endif

@@ -12,6 +12,7 @@ struct place {
     struct kept_place at;
     struct kept_reports kept;
     unsigned made;
+    int64_t quiet_ms; /* since the last entry */
     bool unable;
 };
 
@@ -68,7 +69,7 @@ static void live(struct place *p, int64_t ms)
 {
     p->at.core->state.now_ms += ms;
     for (unsigned i = 0; i <= INCIDENTS_MAX; i++) {
-        kept_reports_follow(&p->kept, &p->at.core->state);
+        kept_reports_follow(&p->kept, &p->at.core->state, p->at.core->state.now_ms + p->quiet_ms);
         uv_run(&p->at.loop, UV_RUN_DEFAULT);
     }
 }
@@ -96,6 +97,20 @@ TEST_ON(a_report_is_kept_once_when_clients_have_followed, struct place *p)
     assert_string_equal(kept(p, 5), "5 after ''");
     live(p, KEPT_REPORT_AFTER_MS);
     assert_int_equal(p->made, 1);
+}
+
+/* After a failover that was aborted, no lease may be live, and then no entry moves the log's time. */
+TEST_ON(a_report_is_kept_and_tried_again_while_the_log_stands_still, struct place *p)
+{
+    end_operation(p, 5);
+    p->unable = true;
+    p->quiet_ms = KEPT_REPORT_AFTER_MS;
+    live(p, 0);
+    assert_int_equal(p->made, 1);
+    p->unable = false;
+    p->quiet_ms += KEPT_REPORT_RETRY_MS;
+    live(p, 0);
+    assert_string_equal(kept(p, 5), "5 after ''");
 }
 
 TEST_ON(each_holds_the_digest_of_the_one_before_also_after_a_restart, struct place *p)
