@@ -61,11 +61,12 @@ struct api_node {
 /* What this node observes of a service's primary. None of it is in the log. */
 struct api_promises {
     enum serving serving;
-    bool glass_broken;     /* this node's server takes writes without any lease */
-    bool leaderless;       /* this node knows no leader at this moment */
-    node_id superseded_by; /* has gone on by a forced recovery, so this node does nothing; 0: nobody */
-    bool given;            /* no leader answers, and this node has promised the primary's not to take over */
-    int64_t ms;            /* BY_PROMISES, CLOSED: how long it has been so; given: how long the promise still lasts */
+    bool glass_broken;           /* this node's server takes writes without any lease */
+    bool leaderless;             /* this node knows no leader at this moment */
+    bool unheard_since_election; /* the last renewal is late, and older than the leader's term */
+    node_id superseded_by;       /* has gone on by a forced recovery, so this node does nothing; 0: nobody */
+    bool given;                  /* no leader answers, and this node has promised the primary's not to take over */
+    int64_t ms; /* BY_PROMISES, CLOSED: how long it has been so; given: how long the promise still lasts */
     char nodes[NODES_MAX *
                NAME_MAX_BYTES]; /* the nodes that promised; CLOSED: those that did not, and why; given: the receiver */
     char

@@ -466,6 +466,19 @@ static bool judge_silence(const struct state *s, service_id service, const struc
     return true;
 }
 
+static void judge_election(const char *primary, const struct api_promises *promises, struct api_judgement *out)
+{
+    if (promises->leaderless) {
+        api_say(out, API_WARNING, "primary %s; this node knows no leader, and without one no failover is possible",
+                primary);
+        api_way_out(out, "wait for the election; if none ends, start coordinators until a majority runs: %s",
+                    promises->missing);
+    } else if (promises->unheard_since_election) {
+        api_say(out, API_WARNING, "primary %s has not renewed its lease with the new leader yet", primary);
+        api_way_out(out, "wait a few seconds: it renews, or status says that it does not answer");
+    }
+}
+
 static void judge_service(const struct state *s, service_id service, const struct api_promises *promises,
                           int64_t now_ms, struct api_judgement *out)
 {
@@ -500,12 +513,8 @@ static void judge_service(const struct state *s, service_id service, const struc
         judge_primary(s, service, now_ms, out);
     if (out->health != API_CRITICAL)
         judge_logins(s, svc, out);
-    if (out->health == API_OK && promises->leaderless) {
-        api_say(out, API_WARNING, "primary %s; this node knows no leader, and without one no failover is possible",
-                state_site_name(s, svc->primary));
-        api_way_out(out, "wait for the election; if none ends, start coordinators until a majority runs: %s",
-                    promises->missing);
-    }
+    if (out->health == API_OK)
+        judge_election(state_site_name(s, svc->primary), promises, out);
     if (out->health != API_CRITICAL)
         judge_application(s, svc, out);
     if (out->health == API_OK && promises->trouble[0] != '\0') {

@@ -92,6 +92,11 @@ static void name_refusals(const struct node *n, service_id service, char *out, s
     }
 }
 
+static bool is_late(const struct service *svc, int64_t unrenewed_ms)
+{
+    return unrenewed_ms > 2 * (int64_t)svc->config.timing.renew_ms && unrenewed_ms > LATE_MS_MIN;
+}
+
 /* 0 while nothing is late. Without a leader nothing can be renewed, and that is said elsewhere. A lost leader stays known for an election timeout, so a follower
  * counts only until it last heard the leader. A holder that asks for promises has sent its renewals. */
 static int64_t unrenewed_ms(const struct node *n, service_id service, int64_t now_us)
@@ -99,7 +104,6 @@ static int64_t unrenewed_ms(const struct node *n, service_id service, int64_t no
     const struct service *svc = &n->state->services[service];
     const struct node_service *seen = &n->services[service];
     int64_t since_us = seen->seen_us > n->leader_since_us ? seen->seen_us : n->leader_since_us;
-    int64_t late_ms = 2 * (int64_t)svc->config.timing.renew_ms;
     int64_t ms;
 
     if (!lease_live(&svc->lease) || !node_knows_leader(n) || seen->asking)
@@ -107,7 +111,15 @@ static int64_t unrenewed_ms(const struct node *n, service_id service, int64_t no
     if (!n->leader.leading)
         now_us = rnode_last_heard_us(n->rnode, rnode_leadership(n->rnode).leader);
     ms = now_us > since_us ? (now_us - since_us) / 1000 : 0;
-    return ms > late_ms && ms > LATE_MS_MIN ? ms : 0;
+    return is_late(svc, ms) ? ms : 0;
+}
+
+/* unrenewed_ms() begins anew with each leader, but an election is no sign of life from the primary: the loss of its site may have caused it. */
+static bool unheard_since_election(const struct node *n, service_id service, int64_t now_us)
+{
+    int64_t seen_us = n->services[service].seen_us;
+
+    return seen_us < n->leader_since_us && is_late(&n->state->services[service], (now_us - seen_us) / 1000);
 }
 
 /* The first of: a site that this node cannot probe, and what is wrong with the server beside it. */
@@ -162,6 +174,7 @@ static void describe_lease(void *ctx, service_id service, struct api_promises *o
     }
     out->troubles = d->troubles;
     out->unrenewed_ms = unrenewed_ms(n, service, now_us);
+    out->unheard_since_election = unheard_since_election(n, service, now_us);
     if (!d->closing && d->names != NULL) {
         out->names = names_view(d->names, service);
         requests_say(d->requests, service, out->requests, sizeof out->requests);

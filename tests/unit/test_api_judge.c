@@ -247,6 +247,15 @@ TEST_ON(a_node_that_knows_no_leader_does_not_say_ok, struct core *k)
     assert_says(judge_with(k, &seen)->way_out, "b1, c1");
 }
 
+/* The election may be due to the loss of the primary's site. */
+TEST_ON(an_election_alone_does_not_bring_the_ok_back, struct core *k)
+{
+    struct api_promises seen = { .serving = SERVING_BY_LOG, .unheard_since_election = true };
+
+    assert_int_equal(judge_with(k, &seen)->health, API_WARNING);
+    assert_says(judge_with(k, &seen)->summary, "has not renewed its lease with the new leader yet");
+}
+
 /* docs/upgrade.md advises this pause. */
 TEST_ON(a_paused_primary_writes_on_without_its_node, struct core *k)
 {

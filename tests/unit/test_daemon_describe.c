@@ -102,6 +102,30 @@ TEST(the_primary_is_not_blamed_for_a_leader_that_is_lost)
     assert_int_equal(unrenewed_ms(&d), 0);
 }
 
+static bool unheard_since_election(struct daemon *d)
+{
+    struct api_promises seen = { .unheard_since_election = false };
+
+    daemon_describe(d).promises(d, 0, &seen);
+    return seen.unheard_since_election;
+}
+
+TEST(a_renewal_that_was_late_before_an_election_is_still_missing_after_it)
+{
+    static struct state s = { .services[0] = { .lease.state = LEASE_LIVE, .config.timing.renew_ms = 60000 } };
+    static struct rnode raft = { .published.leader = 3, .guard.peers[0].id = 3 };
+    static struct daemon d = { .closing = true, .node = { .state = &s, .rnode = &raft, .ports.now_us = now_us } };
+
+    d.node.leader_since_us = raft.guard.peers[0].heard_us = clock_now_us();
+    d.node.services[0].seen_us = d.node.leader_since_us - 5000000;
+    assert_false(unheard_since_election(&d)); /* a handover between two renewals */
+    s.services[0].config.timing.renew_ms = 1000;
+    assert_true(unheard_since_election(&d));
+    assert_int_equal(unrenewed_ms(&d), 0);
+    d.node.leader_since_us -= 6000000;
+    assert_false(unheard_since_election(&d)); /* it has renewed with this leader */
+}
+
 static void count_not_listed(void *count, enum log_level level, const char *line)
 {
     (void)level;
