@@ -24,7 +24,6 @@ static const struct step_method *const steps[STEP_COUNT] = {
 struct exec {
     struct step_env env;
     struct step_line line;
-    struct exec_local locals[SERVICES_MAX];
 };
 
 /* Three failed attempts end such a step, so each of them gets all of `within`. */
@@ -80,8 +79,8 @@ void exec_begin(struct exec *e, struct attempt *a)
 {
     a->env = &e->env;
     for (unsigned i = 0; i < e->env.local_count; i++)
-        if (text_equal(e->locals[i].service, a->config.name))
-            a->local = &e->locals[i];
+        if (text_equal(e->env.locals[i].service, a->config.name))
+            a->local = &e->env.locals[i];
     if (a->step == STEP_TAKEOVER || step_removes(a))
         begin_action(a, false);
     else if (a->step == STEP_CHECK_STEP)
@@ -122,11 +121,7 @@ struct exec *exec_create(const struct step_env *env)
 {
     struct exec *e = step_memory(sizeof *e);
 
-    ASSERT(env->local_count <= SERVICES_MAX);
-    for (unsigned i = 0; i < env->local_count; i++)
-        e->locals[i] = env->locals[i];
     e->env = *env;
-    e->env.locals = e->locals;
     e->env.line = &e->line;
     return e;
 }

@@ -6,7 +6,7 @@
 
 struct exec; /* opaque */
 
-/* Copies `env` and its `locals`; borrows all that they point to until destroyed. */
+/* Copies `env`; borrows all that it points to until destroyed. */
 struct exec *exec_create(const struct step_env *env);
 /* No attempt is under way. */
 void exec_destroy(struct exec *e);

@@ -3,6 +3,7 @@
 #ifndef COORD_ACTION_STEP_H
 #define COORD_ACTION_STEP_H
 
+#include "action/local_server.h"
 #include "io/allowed.h"
 #include "io/child.h"
 #include "io/pg.h"
@@ -13,19 +14,6 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <uv.h>
-
-/* A PostgreSQL server on this host, from the node's own file. */
-struct exec_local {
-    const char *service;
-    const char *data_dir;
-    const char *bin_dir;
-    const char *conninfo;
-    const char *guard_socket; /* "": no lease_guard */
-    const char *drill_dir;    /* "": no clone is made here */
-    uint64_t drill_rate_bytes;
-    const char *drill_listen, *drill_user; /* "": no pod reaches the clone */
-    const char *rejoin;                    /* as for pg_conninfo_follow(); NULL: this node does not make it a standby */
-};
 
 /* io/http_client.h is not included: its struct http_request clashes with that of io/http_server.h. */
 struct aws;
@@ -61,7 +49,7 @@ struct step_env {
     struct step_line *line; /* set by exec_create() */
     struct child_config child;
     const struct allowed *allowed; /* what the node's file lists */
-    const struct exec_local *locals;
+    const struct local_server *locals;
     unsigned local_count;
     node_id self;
     const char *state_dir; /* this node's; the settings of severed standbys are saved here */

@@ -70,7 +70,7 @@ static void end_server(struct attempt *a, bool runs)
     struct fence_step *f = a->self;
     struct data_dir_order order = { DATA_DIR_END, .timeout_ms = step_left_ms(a) / 2 };
 
-    if (!a->in_order || a->cancelled || (runs && a->local->rejoin == NULL)) {
+    if (!a->in_order || a->cancelled || (runs && a->local->rejoin[0] == '\0')) {
         end(a);
         return;
     }

@@ -69,7 +69,7 @@ static bool can_follow(struct attempt *a)
     char stream[2000];
     struct error err;
 
-    if (a->local->rejoin == NULL)
+    if (a->local->rejoin[0] == '\0')
         step_end_failed(a,
                         "the new primary would take no writes without a standby: add rejoin: to the file of node %s, "
                         "or set replication: sync_degradable",

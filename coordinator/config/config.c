@@ -49,42 +49,42 @@ static const struct shape shape_drill_dir = {
 };
 
 static const struct field local_fields[] = {
-    FIELD(config_local, service, "service", TEXT, .required = true, .shape = &shape_name, .example = "app",
+    FIELD(local_server, service, "service", TEXT, .required = true, .shape = &shape_name, .example = "app",
           .help = "The service's name in the services file."),
-    FIELD(config_local, data_dir, "data_dir", TEXT, .required = true, .shape = &shape_path,
+    FIELD(local_server, data_dir, "data_dir", TEXT, .required = true, .shape = &shape_path,
           .example = "/var/lib/postgresql/15/main", .help = "PostgreSQL's data directory."),
-    FIELD(config_local, bin_dir, "bin_dir", TEXT, .required = true, .shape = &shape_path,
+    FIELD(local_server, bin_dir, "bin_dir", TEXT, .required = true, .shape = &shape_path,
           .example = "/usr/lib/postgresql/15/bin",
           .help = "The directory of this server's `postgres` program: `pg_config --bindir`."),
-    FIELD(config_local, conninfo, "conninfo", TEXT, .required = true, .shape = &conninfo,
+    FIELD(local_server, conninfo, "conninfo", TEXT, .required = true, .shape = &conninfo,
           .example = "\"host=/run/postgresql port=5432 user=coord_local dbname=coord\"",
           .help =
               "How this node reaches its own server, to promote it: `host` is the directory of its socket or a numeric "
               "address. The role needs the rights that `coord_local` has (examples/setup.sql), and no more."),
-    FIELD(config_local, guard_socket, "guard_socket", TEXT, .shape = &shape_path,
+    FIELD(local_server, guard_socket, "guard_socket", TEXT, .shape = &shape_path,
           .example = "/run/postgresql/lease_guard.sock",
           .help = "The socket on which lease_guard listens inside this server. Without this key there is no automatic "
                   "proof that a lost primary has stopped."),
-    FIELD(config_local, start, "start", TEXT, .shape = &shape_name, .example = "start-postgres",
+    FIELD(local_server, start, "start", TEXT, .shape = &shape_name, .example = "start-postgres",
           .help = "The program under `programs` that starts this server. With this key coordd restarts a server that "
                   "is gone: after a crash, a reboot, or a stop at the service's primary. Run `coordctl pause` before "
                   "maintenance. With systemd, let it start PostgreSQL's unit: systemctl neither stops nor reloads a "
                   "server that was started in another way."),
-    FIELD(config_local, rejoin, "rejoin", TEXT, .shape = &conninfo,
+    FIELD(local_server, rejoin, "rejoin", TEXT, .shape = &conninfo,
           .example = "\"host=10.2.0.5 user=replicator passfile=/var/lib/postgresql/.pgpass\"",
           .help = "How this server streams from a new primary; `host` lists every server that it may follow, separated "
                   "by commas. With this key coordd makes the server a standby again after the service has moved "
                   "(docs/rejoin.md); without the key a person must."),
-    FIELD(config_local, drill_dir, "drill_dir", TEXT, .shape = &shape_drill_dir,
+    FIELD(local_server, drill_dir, "drill_dir", TEXT, .shape = &shape_drill_dir,
           .example = "/var/lib/postgresql/drill-app",
           .help = "Where an isolated drill puts its clone of this server (docs/isolated-drill.md). The drill makes and "
                   "removes the directory. Left out: this host makes no clone."),
-    FIELD(config_local, drill_rate_bytes, "drill_rate", SIZE, .min = 32768, .max = 1073741824, .fallback = "32MiB",
+    FIELD(local_server, drill_rate_bytes, "drill_rate", SIZE, .min = 32768, .max = 1073741824, .fallback = "32MiB",
           .help = "How much of the standby is copied per second for a clone."),
-    FIELD(config_local, drill_listen, "drill_listen", TEXT, .shape = &shape_address, .example = "10.1.0.5:5439",
+    FIELD(local_server, drill_listen, "drill_listen", TEXT, .shape = &shape_address, .example = "10.1.0.5:5439",
           .help = "An address of this host where the Kubernetes pods of an isolated drill reach the clone. Needs socat "
                   "and openssl. Left out: no other host reaches the clone."),
-    FIELD(config_local, drill_user, "drill_user", TEXT, .example = "app",
+    FIELD(local_server, drill_user, "drill_user", TEXT, .example = "app",
           .help = "The only role that may log in at `drill_listen`. Each clone gets a new password for it. The role "
                   "must not be a superuser."),
 };
@@ -286,7 +286,7 @@ static void check_members(struct node_config *c, struct yaml *y)
         yaml_error(y, c->site, "site is '%s', the cluster list says '%s' for node '%s'", c->site, own->site, c->node);
 }
 
-static void check_start(const struct node_config *c, const struct config_local *local, struct yaml *y)
+static void check_start(const struct node_config *c, const struct local_server *local, struct yaml *y)
 {
     struct allowed_lack lack;
 
@@ -330,7 +330,7 @@ static void check_drill_dir(const struct node_config *c, uint32_t i, struct yaml
                        c->local[j].service);
 }
 
-static void check_rejoin(const struct config_local *local, struct yaml *y)
+static void check_rejoin(const struct local_server *local, struct yaml *y)
 {
     struct error err;
 

@@ -4,6 +4,7 @@
 #ifndef COORD_CONFIG_H
 #define COORD_CONFIG_H
 
+#include "action/local_server.h"
 #include "base/limits.h"
 #include "base/status.h"
 #include "core/policy.h"
@@ -14,11 +15,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define CONFIG_PATH_MAX_BYTES 256
-#define CONFIG_SOCKET_MAX_BYTES 108   /* sun_path */
-#define CONFIG_DRILL_DIR_MAX_BYTES 80 /* the socket of a clone lies below it */
-#define CONFIG_CONNINFO_MAX_BYTES 512
-
 /* One initial member of the cluster; the same list stands at each node and is used by `coordd bootstrap` only. */
 struct config_member {
     uint64_t id;
@@ -26,21 +22,6 @@ struct config_member {
     char site[NAME_MAX_BYTES];
     char address[ADDRESS_MAX_BYTES];
     bool witness;
-};
-
-/* A PostgreSQL server on this host. */
-struct config_local {
-    char service[NAME_MAX_BYTES];
-    char data_dir[CONFIG_PATH_MAX_BYTES];
-    char bin_dir[CONFIG_PATH_MAX_BYTES];
-    char conninfo[CONFIG_CONNINFO_MAX_BYTES];
-    char guard_socket[CONFIG_SOCKET_MAX_BYTES]; /* "" : no lease_guard */
-    char start[NAME_MAX_BYTES];                 /* of `programs`; "": coordd does not start it */
-    char rejoin[CONFIG_CONNINFO_MAX_BYTES]; /* how it streams from another primary; "": a person makes it a standby */
-    char drill_dir[CONFIG_DRILL_DIR_MAX_BYTES]; /* "": no isolated drill here */
-    uint64_t drill_rate_bytes;                  /* in a second */
-    char drill_listen[ADDRESS_MAX_BYTES];       /* "": no pod reaches the clone */
-    char drill_user[NAME_MAX_BYTES * 2];
 };
 
 /* This node's certificate, and the authorities that it trusts. */
@@ -70,7 +51,7 @@ struct node_config {
     uint8_t cluster_count;
     struct config_member cluster[NODES_MAX];
     uint8_t local_count;
-    struct config_local local[SERVICES_MAX];
+    struct local_server local[SERVICES_MAX];
     struct allowed allowed;
     uint8_t resolver_count;
     char resolvers[RESOLVERS_MAX][ADDRESS_MAX_BYTES];

@@ -355,14 +355,13 @@ static void start_timers(struct daemon *d)
 static enum status create_rooms(struct daemon *d, const char *supervise_path, struct error *err)
 {
     const struct config_tls *tls = &d->config->tls;
-    struct exec_local locals[SERVICES_MAX];
     struct step_env exec = { .loop = &d->loop,
                              .resolver = d->resolver,
                              .child = { .supervise_path = supervise_path, .grace_ms = CHILD_GRACE_MS },
                              .allowed = &d->config->allowed,
                              .self = d->config->id,
                              .state_dir = d->config->data_dir,
-                             .locals = locals,
+                             .locals = d->config->local,
                              .local_count = d->config->local_count,
                              .ctx = d,
                              .knows_leader = knows_leader,
@@ -381,8 +380,6 @@ static enum status create_rooms(struct daemon *d, const char *supervise_path, st
                                     .on_acknowledged = on_acknowledged };
     struct api_hooks hooks = daemon_describe(d);
 
-    for (unsigned i = 0; i < d->config->local_count; i++)
-        locals[i] = daemon_exec_local(&d->config->local[i]);
     d->http = exec.http = prober.http = http_client_create(&d->loop, d->resolver, err);
     if (d->http == NULL)
         return err->status;

@@ -124,8 +124,7 @@ void daemon_guards_open(struct daemon *d, const struct child_config *child);
 void daemon_guards_close(struct daemon *d, void (*closed)(void *ctx));
 struct daemon_guard *daemon_guard_of(struct daemon *d, service_id service); /* NULL when this host has none */
 void daemon_host_finding(void *daemon, const char *service, char *out, size_t capacity_bytes);
-struct exec_local daemon_exec_local(const struct config_local *local); /* borrows its texts */
-void daemon_guard_ports(struct node_ports *ports);                     /* with the daemon as ctx */
+void daemon_guard_ports(struct node_ports *ports); /* with the daemon as ctx */
 
 /* daemon_describe.c: for the API, with the daemon as ctx. */
 struct api_hooks daemon_describe(struct daemon *d);

@@ -354,7 +354,7 @@ static void on_hung_up(void *ctx)
         node_server_hung_up(&guard->daemon->node, service_of(guard));
 }
 
-static struct starter *starter_of(struct daemon *d, const struct config_local *local, const struct child_config *child)
+static struct starter *starter_of(struct daemon *d, const struct local_server *local, const struct child_config *child)
 {
     struct allowed_lack lack;
     struct starter_config config = { .loop = &d->loop,
@@ -421,7 +421,7 @@ static void on_rejoined(void *ctx, bool done)
         node_server_rejoined(&guard->daemon->node, service_of(guard), done);
 }
 
-static struct rejoiner *rejoiner_of(struct daemon *d, const struct config_local *local,
+static struct rejoiner *rejoiner_of(struct daemon *d, const struct local_server *local,
                                     const struct child_config *child)
 {
     const struct config_tls *tls = &d->config->tls;
@@ -447,20 +447,6 @@ static struct rejoiner *rejoiner_of(struct daemon *d, const struct config_local 
 void daemon_host_finding(void *daemon, const char *service, char *out, size_t capacity_bytes)
 {
     api_host_finding(((struct daemon *)daemon)->api, service, out, capacity_bytes);
-}
-
-struct exec_local daemon_exec_local(const struct config_local *local)
-{
-    return (struct exec_local){ .service = local->service,
-                                .data_dir = local->data_dir,
-                                .bin_dir = local->bin_dir,
-                                .conninfo = local->conninfo,
-                                .guard_socket = local->guard_socket,
-                                .drill_dir = local->drill_dir,
-                                .drill_rate_bytes = local->drill_rate_bytes,
-                                .drill_listen = local->drill_listen,
-                                .drill_user = local->drill_user,
-                                .rejoin = local->rejoin[0] != '\0' ? local->rejoin : NULL };
 }
 
 void daemon_guard_ports(struct node_ports *ports)

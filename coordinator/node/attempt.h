@@ -5,9 +5,9 @@
 #include "core/state.h"
 
 struct runner;
-struct step_env;   /* what coordd's steps share (action/step.h); the simulator has none */
-struct exec_local; /* likewise */
-struct step_work;  /* likewise */
+struct step_env;     /* what coordd's steps share (action/step.h); the simulator has none */
+struct local_server; /* likewise */
+struct step_work;    /* likewise */
 
 enum attempt_phase { ATTEMPT_RUNNING, ATTEMPT_REPORTING };
 
@@ -50,7 +50,7 @@ struct attempt {
     void *with;             /* the action's keys; freed with the attempt */
     struct step_work *work; /* what action/step runs for it; NULL: nothing */
     const struct step_env *env;
-    const struct exec_local *local; /* NULL: this node's file names no server of the service */
+    const struct local_server *local; /* NULL: this node's file names no server of the service */
 
     /* The runner's. */
     struct runner *runner;

@@ -147,10 +147,10 @@ static void receive_says_what_is_missing(uint64_t received_lsn, bool stalled)
 static void prepare_needs_the_target_in_rejoin(void)
 {
     char *host = state_now.services[0].config.sites[SITE_B].host;
-    struct exec_local following = local_a;
+    struct local_server following = local_a;
     struct rig_node *node;
 
-    following.rejoin = "host=b.example user=replicator";
+    strcpy(following.rejoin, "host=b.example user=replicator");
     node = make_node(NODE_A, &following, 0);
     text(host, HOST_MAX_BYTES, "10.2.0.5");
     must_fail(node, STEP_PREPARE, SITE_A, "add 10.2.0.5 to the hosts of rejoin:");
@@ -212,11 +212,11 @@ void a_switchover_whose_checkpoint_hangs_leaves_the_server_running(void **state)
 {
     static const char checkpointer[] = "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'";
     pid_t pid = (pid_t)strtol(pg_server_sql(&primary, checkpointer), NULL, 10);
-    struct exec_local following = local_a;
+    struct local_server following = local_a;
     struct rig_node *node;
 
     (void)state;
-    following.rejoin = "host=b.example user=replicator";
+    strcpy(following.rejoin, "host=b.example user=replicator");
     node = make_node(NODE_A, &following, 4000);
     pg_server_await(&primary, "SELECT wait_event FROM pg_stat_activity WHERE backend_type = 'checkpointer'",
                     "CheckpointerMain");

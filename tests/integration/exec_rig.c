@@ -18,7 +18,7 @@ struct pg_server primary, standby;
 struct dns_server knot;
 struct rig_node *node_a, *node_b, *node_b_hasty;
 struct state state_now;
-struct exec_local local_b;
+struct local_server local_b;
 struct allowed allowed_here = { .file = "/etc/coord/node.yaml" };
 char guard_b[200], key_reference[220];
 uint64_t primary_lsn;
@@ -27,7 +27,7 @@ bool submitted;
 
 static struct resolver *resolver;
 static struct http_client *http;
-struct exec_local local_a;
+struct local_server local_a;
 static char guard_a[200], key_path[200];
 
 static void submit(void *ctx, const struct command *command, submitted_cb done, void *done_ctx)
@@ -189,6 +189,14 @@ bool write_is_acknowledged(const struct pg_server *s, const char *sql)
 
 /* --- the world ------------------------------------------------------------------------------------------------------------------- */
 
+void describe_server(struct local_server *out, const struct pg_server *server, const char *guard_socket)
+{
+    *out = (struct local_server){ .service = "app", .bin_dir = PG_BIN_DIR };
+    assert_true(text_copy(out->data_dir, sizeof out->data_dir, server->data_dir));
+    assert_true(text_copy(out->conninfo, sizeof out->conninfo, server->socket_conninfo));
+    assert_true(text_copy(out->guard_socket, sizeof out->guard_socket, guard_socket));
+}
+
 static void make_servers(void)
 {
     pg_server_create(&primary, "a", "");
@@ -199,18 +207,8 @@ static void make_servers(void)
     (void)open_guard(guard_a, OLD_EPOCH); /* nobody follows it before */
     pg_server_create_standby(&standby, "b", &primary);
     (void)snprintf(guard_b, sizeof guard_b, "%s/pg_stat_tmp/lease_guard.sock", standby.data_dir);
-    local_a = (struct exec_local){ .service = "app",
-                                   .data_dir = primary.data_dir,
-                                   .bin_dir = PG_BIN_DIR,
-                                   .conninfo = primary.socket_conninfo,
-                                   .guard_socket = guard_a,
-                                   .drill_dir = "" };
-    local_b = (struct exec_local){ .service = "app",
-                                   .data_dir = standby.data_dir,
-                                   .bin_dir = PG_BIN_DIR,
-                                   .conninfo = standby.socket_conninfo,
-                                   .guard_socket = guard_b,
-                                   .drill_dir = "" };
+    describe_server(&local_a, &primary, guard_a);
+    describe_server(&local_b, &standby, guard_b);
 }
 
 static void make_key(void)
@@ -291,7 +289,7 @@ static bool knows_leader(void *ctx)
     return !leaderless;
 }
 
-struct rig_node *make_node(node_id self, const struct exec_local *local, uint32_t deadline_ms)
+struct rig_node *make_node(node_id self, const struct local_server *local, uint32_t deadline_ms)
 {
     struct rig_node *n = calloc(1, sizeof *n);
     const struct runner_ops ops = { .ctx = n, .begin = begin, .cancel = cancel, .submit = submit, .wake = wake };

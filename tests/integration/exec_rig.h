@@ -22,7 +22,7 @@ struct rig_node { /* what a coordd has for steps */
 };
 extern struct rig_node *node_a, *node_b, *node_b_hasty; /* the last has little patience */
 extern struct state state_now;
-extern struct exec_local local_a, local_b;
+extern struct local_server local_a, local_b;
 extern struct allowed allowed_here; /* on both hosts */
 extern char guard_b[200], key_reference[220];
 extern uint64_t primary_lsn;            /* what the prober of both nodes saw last */
@@ -34,7 +34,8 @@ extern bool leaderless; /* no node knows a leader */
 int exec_rig_open(void **state);
 int exec_rig_close(void **state);
 
-struct rig_node *make_node(node_id self, const struct exec_local *local, uint32_t deadline_ms);
+void describe_server(struct local_server *out, const struct pg_server *server, const char *guard_socket);
+struct rig_node *make_node(node_id self, const struct local_server *local, uint32_t deadline_ms);
 void close_node(struct rig_node *n);
 void follow(struct rig_node *n); /* the state has changed */
 void turn(struct rig_node *n);   /* of the loop, a millisecond later */

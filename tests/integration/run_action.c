@@ -107,8 +107,7 @@ int main(int argc, char **argv)
 {
     static struct runner runner = { .ops = { .wake = wake } };
     static struct allowed allowed = { .file = "node.yaml", .secret_count = 1 };
-    const struct exec_local local = { .service = "app",
-                                      .drill_dir = getenv("DRILL_DIR") != NULL ? getenv("DRILL_DIR") : "" };
+    struct local_server local = { .service = "app" };
     struct step_env config = { .allowed = &allowed,
                                .locals = &local,
                                .local_count = 1,
@@ -120,6 +119,7 @@ int main(int argc, char **argv)
     struct exec *exec;
     uv_loop_t loop;
 
+    ASSERT(getenv("DRILL_DIR") == NULL || text_copy(local.drill_dir, sizeof local.drill_dir, getenv("DRILL_DIR")));
     if (argc != 8 && argc != 9)
         return 2;
     log_set_level(LOG_LEVEL_ERROR);

@@ -119,11 +119,11 @@ static void a_promotion_that_does_not_stand_is_not_begun(void **state)
 
 static void a_service_without_a_server_here_is_a_failure_that_names_the_file(void **state)
 {
-    struct exec_local other = local_b;
+    struct local_server other = local_b;
     struct rig_node *e;
 
     (void)state;
-    other.service = "other";
+    strcpy(other.service, "other");
     e = make_node(NODE_B, &other, 0);
     must_fail(e, STEP_SEVER, SITE_B, "the file of node b1 names no PostgreSQL server of service app");
     close_node(e);
@@ -131,19 +131,19 @@ static void a_service_without_a_server_here_is_a_failure_that_names_the_file(voi
 
 static void a_site_without_guard_is_not_promoted(void **state)
 {
-    struct exec_local bare = local_b;
+    struct local_server bare = local_b;
     struct rig_node *e;
 
     (void)state;
-    bare.guard_socket = "";
+    strcpy(bare.guard_socket, "");
     e = make_node(NODE_B, &bare, 0);
     must_fail(e, STEP_PROMOTE, SITE_B, "site site-b has no lease_guard");
     close_node(e);
-    bare.guard_socket = "/nowhere/lease_guard.sock";
+    strcpy(bare.guard_socket, "/nowhere/lease_guard.sock");
     e = make_node(NODE_B, &bare, 0);
     must_fail(e, STEP_PROMOTE, SITE_B, "lease_guard of site-b does not say that it is enforcing");
     close_node(e);
-    bare.guard_socket = local_a.guard_socket; /* as when a clone has taken the socket over */
+    strcpy(bare.guard_socket, local_a.guard_socket); /* as when a clone has taken the socket over */
     e = make_node(NODE_B, &bare, 0);
     must_fail(e, STEP_PROMOTE, SITE_B, "is not lease_guard of the server in ");
     close_node(e);
@@ -163,7 +163,7 @@ static void promote_makes_a_primary_that_still_refuses_writes(void **state)
 static void a_second_promotion_from_the_same_position_makes_another_timeline(void **state)
 {
     static struct pg_server other;
-    struct exec_local local = local_b;
+    struct local_server local;
     char guard[200], source[300];
     const char *rewind[] = { "pg_rewind", "--dry-run", "-D", other.data_dir, "--source-server", source, NULL };
     struct rig_node *e;
@@ -171,9 +171,7 @@ static void a_second_promotion_from_the_same_position_makes_another_timeline(voi
     (void)state;
     pg_server_create_standby(&other, "c", &primary);
     (void)snprintf(guard, sizeof guard, "%s/pg_stat_tmp/lease_guard.sock", other.data_dir);
-    local.data_dir = other.data_dir;
-    local.conninfo = other.socket_conninfo;
-    local.guard_socket = guard;
+    describe_server(&local, &other, guard);
     e = make_node(NODE_B, &local, 0);
     state_now.services[0].mark.newest_timeline = 1;
     must_fail(e, STEP_PROMOTE, SITE_B, "the server at site-b was promoted to timeline 1 already");
