@@ -1,4 +1,4 @@
-/* Resolves each authority's name, asks at all its addresses, and judges the first answer. `done` fires when every one has answered or timed out. */
+/* Resolves each authority's name, asks at all its addresses, and takes the first valid answer. `done` fires when every one has answered or timed out. */
 #include "dns/authority_check.h"
 
 #include <inttypes.h>
@@ -23,7 +23,7 @@ struct authority {
     struct resolve *resolving;
     struct question questions[RESOLVE_ADDRESSES_MAX]; /* one for each address */
     size_t open_count;
-    bool answered;
+    bool replied; /* an address has sent something, if only a refusal */
     char text[HOST_TEXT_MAX + 8];
     char host[HOST_TEXT_MAX];
     uint16_t port;
@@ -116,19 +116,22 @@ static void cancel_questions(struct authority *a)
             dns_exchange_cancel(a->questions[i].exchange); /* on_reply continues */
 }
 
-/* Without an answer the last error stays: that of an address that was waited for, rather than of one without a route. */
+/* A valid answer counts before a refusal, and that before an error. Of errors the last stays: an address that was waited for says more than one without a route. */
 static void on_reply(void *ctx, const struct dns_reply *reply, const struct error *err)
 {
     struct question *q = ctx;
     struct authority *a = q->authority;
+    struct authority_answer *answer = answer_of(a);
 
     q->exchange = NULL;
-    if (!a->answered && err != NULL) {
-        take_error(answer_of(a), err);
-    } else if (!a->answered) {
-        a->answered = true;
-        judge(answer_of(a), a->check, reply);
-        cancel_questions(a);
+    if (err != NULL && !a->replied) {
+        take_error(answer, err);
+    } else if (err == NULL && !answer->heard) {
+        a->replied = true;
+        answer->ttl_s = 0;
+        judge(answer, a->check, reply);
+        if (answer->heard)
+            cancel_questions(a);
     }
     if (--a->open_count == 0)
         authority_over(a);

@@ -71,10 +71,13 @@ static void fail(struct dns_exchange *x, enum status status, int reason)
     conclude(x);
 }
 
+/* The last two come from a host that has IPv6 switched off. */
 static enum status status_of(int reason)
 {
-    return reason == UV_ECONNREFUSED || reason == UV_EHOSTUNREACH || reason == UV_ENETUNREACH ? STATUS_UNREACHABLE
-                                                                                              : STATUS_TIMED_OUT;
+    bool undelivered = reason == UV_ECONNREFUSED || reason == UV_EHOSTUNREACH || reason == UV_ENETUNREACH ||
+                       reason == UV_EADDRNOTAVAIL || reason == UV_EAFNOSUPPORT;
+
+    return undelivered ? STATUS_UNREACHABLE : STATUS_TIMED_OUT;
 }
 
 static void tcp_start(struct dns_exchange *x);

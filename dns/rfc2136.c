@@ -290,7 +290,8 @@ static void on_silence(struct rfc2136 *r, const struct error *err)
 {
     bool reached = err->status != STATUS_UNREACHABLE;
 
-    if (reached || r->silences == 0) /* a dead address must not hide the news of one that may work */
+    if (reached || r->silences == 0 ||
+        r->address_count == 1) /* a dead address must not hide the news of one that may work */
         r->server_err = *err;
     if (reached && r->phase == PHASE_UPDATE)
         r->unknown = true;

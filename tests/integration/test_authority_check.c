@@ -1,4 +1,6 @@
 /* authority_check, dns_exchange and resolve against real Knot and real BIND. Each test runs once for each server. */
+#include <unistd.h>
+
 #include "dns/authority_check.h"
 #include "dns/dns_exchange.h"
 #include "dns_rig.h"
@@ -96,6 +98,40 @@ TEST_ON_BOTH(an_authority_is_heard_at_any_of_its_addresses, const struct dns_ser
         assert_true(o.checked.answers[0].matches);
         assert_string_equal(o.checked.answers[0].detail, "198.51.100.7 ttl 1");
     }
+}
+
+/* One address refuses, as an access list for IPv6 may, and it does so before the frozen Knot can answer at another. */
+TEST(a_quick_refusal_does_not_hide_the_answer_of_another_address)
+{
+    char server[64];
+    const char *servers[] = { server };
+    struct authority_check_request request = {
+        .servers = servers, .server_count = 1, .name = "ns1.example.test", .address = "127.0.0.1", .timeout_ms = WAIT_MS
+    };
+    struct sockaddr_storage address;
+    socklen_t address_bytes = sizeof address;
+    int fd = socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK, 0);
+    uint8_t message[512];
+    ssize_t length;
+
+    (void)snprintf(server, sizeof server, "several.example.test:%u", knot.port);
+    assert_true(address_parse("127.0.0.7", knot.port, &address));
+    assert_int_equal(bind(fd, (struct sockaddr *)&address, sizeof(struct sockaddr_in)), 0);
+    dns_server_freeze(&knot);
+    memset(&o, 0, sizeof o);
+    authority_check_begin(&loop, resolver, &request, on_checked, NULL);
+    while ((length = recvfrom(fd, message, sizeof message, 0, (struct sockaddr *)&address, &address_bytes)) < 0 &&
+           o.calls == 0)
+        (void)uv_run(&loop, UV_RUN_NOWAIT);
+    assert_true(length > 12);
+    message[2] |= 0x80; /* QR and RCODE: RFC 1035, 4.1.1 */
+    message[3] = DNS_REFUSED;
+    assert_int_equal(sendto(fd, message, (size_t)length, 0, (struct sockaddr *)&address, address_bytes), length);
+    (void)uv_run(&loop, UV_RUN_NOWAIT);
+    dns_server_thaw(&knot);
+    run();
+    assert_true(o.checked.answers[0].matches);
+    assert_int_equal(close(fd), 0);
 }
 
 TEST_ON_BOTH(a_frozen_authority_costs_the_timeout_and_a_cancel_answers, const struct dns_server *s)

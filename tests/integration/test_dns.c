@@ -354,7 +354,6 @@ TEST_ON_BOTH(each_address_of_a_server_is_tried, const struct dns_server *s)
     if (s == &bind_server) /* it is the resolver, too */
         return;
     dns_server_freeze(s);
-    request.attempt_ms = 200;
     publish_request(&request);
     assert_int_equal(o.err.status, STATUS_TIMED_OUT); /* the news of the address that may work, not of a dead one */
     dns_server_thaw(s);
