@@ -270,8 +270,20 @@ static operation_id next_due(const struct kept_reports *k, const struct state *s
     return due;
 }
 
-void kept_reports_follow(struct kept_reports *k, const struct state *s, int64_t now_ms)
+/* A node that is cut off sees no entries either, but it must wait for them: a report is written only once. */
+static bool log_stands_still(struct kept_reports *k, const struct state *s, bool knows_leader)
 {
+    if (!knows_leader || s->applied_index != k->seen_index)
+        k->quiet_beats = 0;
+    else if (k->quiet_beats < KEPT_REPORT_QUIET_BEATS)
+        k->quiet_beats++;
+    k->seen_index = s->applied_index;
+    return k->quiet_beats == KEPT_REPORT_QUIET_BEATS;
+}
+
+void kept_reports_follow(struct kept_reports *k, const struct state *s, bool knows_leader, int64_t present_ms)
+{
+    int64_t now_ms = log_stands_still(k, s, knows_leader) ? present_ms : s->now_ms;
     bool waits = k->busy || (k->failing && now_ms < k->retry_ms);
     operation_id id = waits ? 0 : next_due(k, s, now_ms);
     struct error err = ERROR_NONE;

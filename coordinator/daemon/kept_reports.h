@@ -13,6 +13,7 @@
 #define KEPT_REPORTS_MAX (2u * SERVICES_MAX) /* the loss of a site with every service, and the way back */
 #define KEPT_REPORT_AFTER_MS INT64_C(300000)
 #define KEPT_REPORT_RETRY_MS INT64_C(60000)
+#define KEPT_REPORT_QUIET_BEATS 20u /* far longer than a lost leader stays known */
 
 /* Gives the signed report, which holds `previous` ("": there is none before it); NULL and `err`. */
 typedef char *(*kept_report_make)(void *ctx, operation_id id, const char *previous, struct error *err);
@@ -30,10 +31,12 @@ struct kept_reports {
     bool busy;        /* in the thread pool: the loop lives until it is done */
     bool failing;     /* the last try failed, and that was logged */
     int64_t retry_ms; /* after a failure: the earliest next try */
+    uint64_t seen_index;
+    unsigned quiet_beats; /* in a row, with a leader and without a new entry */
 };
 
-/* Writes the next report when one is due; call it often. Before the first call, set the first four members of `k` and zero the rest.
- * `now_ms` is the present time as the log counts it; the state's own time stands still while no entry is written. */
-void kept_reports_follow(struct kept_reports *k, const struct state *s, int64_t now_ms);
+/* Writes the next report when one is due; call it at each beat. Before the first call, set the first four members of `k` and zero the rest.
+ * `present_ms` is the present time as the log counts it; the state's own time stands still while no entry is written. */
+void kept_reports_follow(struct kept_reports *k, const struct state *s, bool knows_leader, int64_t present_ms);
 
 #endif

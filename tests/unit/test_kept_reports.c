@@ -13,6 +13,7 @@ struct place {
     struct kept_reports kept;
     unsigned made;
     int64_t quiet_ms; /* since the last entry */
+    bool cut_off;
     bool unable;
 };
 
@@ -68,8 +69,8 @@ static void end_operation(struct place *p, operation_id id)
 static void live(struct place *p, int64_t ms)
 {
     p->at.core->state.now_ms += ms;
-    for (unsigned i = 0; i <= INCIDENTS_MAX; i++) {
-        kept_reports_follow(&p->kept, &p->at.core->state, p->at.core->state.now_ms + p->quiet_ms);
+    for (unsigned i = 0; i <= INCIDENTS_MAX + (p->quiet_ms > 0 ? KEPT_REPORT_QUIET_BEATS : 0); i++) {
+        kept_reports_follow(&p->kept, &p->at.core->state, !p->cut_off, p->at.core->state.now_ms + p->quiet_ms);
         uv_run(&p->at.loop, UV_RUN_DEFAULT);
     }
 }
@@ -111,6 +112,22 @@ TEST_ON(a_report_is_kept_and_tried_again_while_the_log_stands_still, struct plac
     p->quiet_ms += KEPT_REPORT_RETRY_MS;
     live(p, 0);
     assert_string_equal(kept(p, 5), "5 after ''");
+}
+
+TEST_ON(a_node_that_was_cut_off_keeps_no_report_before_it_has_caught_up, struct place *p)
+{
+    struct state *s = &p->at.core->state;
+
+    end_operation(p, 5);
+    p->quiet_ms = KEPT_REPORT_AFTER_MS;
+    p->cut_off = true;
+    live(p, 0);
+    for (unsigned beat = 1; beat <= 3 * KEPT_REPORT_QUIET_BEATS; beat++) {
+        s->applied_index += beat % (KEPT_REPORT_QUIET_BEATS / 2) == 0; /* old entries trickle in */
+        kept_reports_follow(&p->kept, s, true, s->now_ms + p->quiet_ms);
+        uv_run(&p->at.loop, UV_RUN_DEFAULT);
+    }
+    assert_int_equal(p->made, 0);
 }
 
 TEST_ON(each_holds_the_digest_of_the_one_before_also_after_a_restart, struct place *p)
