@@ -329,12 +329,12 @@ static bool primary_may_be_booting(const struct question *q)
 {
     bool noted = ((q->svc->gates_noted >> GATE_BOOT) & 1u) != 0;
     int64_t left_ms = q->s->quorum_ms + BOOT_GRACE_MS - q->now_ms;
-    char left[24] = "";
 
     if (noted && left_ms > 0)
-        text_set(left, sizeof left, "%" PRId64, left_ms);
-    because(q, PHRASE_BOOT, "%s\t%d\t%s\t%s\t%s", primary_name(q), BOOT_GRACE_MIN, left, target_name(q),
-            q->svc->config.name);
+        because(q, PHRASE_BOOT_LEFT, "%s\t%" PRId64 "\t%s\t%s", primary_name(q), left_ms, target_name(q),
+                q->svc->config.name);
+    else
+        because(q, PHRASE_BOOT, "%s\t%d\t%s\t%s", primary_name(q), BOOT_GRACE_MIN, target_name(q), q->svc->config.name);
     return noted;
 }
 

@@ -33,7 +33,8 @@
     X(PHRASE_ONE_EVIDENCE, "one_evidence", "a failover needs a second kind of evidence that {site} is down: add `health` to the site, or a coordinator there") \
     X(PHRASE_PARALLEL, "parallel", "another service is being moved: this one is next") \
     X(PHRASE_LOW_SCORE, "low_score", "the last check scores {score}, below the threshold of {threshold}: mend what it found, then coordctl drill start {service} --mode check") \
-    X(PHRASE_BOOT, "boot", "the coordinators have just come back, and {site} may still be starting: waits up to {minutes} min[ ({left_ms} left)], or coordctl promote {target} -s {service}") \
+    X(PHRASE_BOOT, "boot", "the coordinators have just come back, and {site} may still be starting: waits up to {minutes} min, or coordctl promote {target} -s {service}") \
+    X(PHRASE_BOOT_LEFT, "boot_left", "the coordinators have just come back, and {site} may still be starting: waits another {left_ms}, or coordctl promote {target} -s {service}") \
     X(PHRASE_NEW_ADDRESS, "new_address", "nobody reaches PostgreSQL of {site} at {host} port {port}, which is new in configuration {version}, although the server runs: correct host and port, then coordctl apply") \
     X(PHRASE_NO_QUORUM, "no_quorum", "without {node} there are {voters} voters, of which {heard} are heard and {needed} are needed: nothing could be decided any more") \
     X(PHRASE_ONE_VOTER, "one_voter", "without {node} only {voters} voter remains: losing that one would lose the cluster; add another node first") \

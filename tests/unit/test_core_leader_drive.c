@@ -114,7 +114,7 @@ TEST_ON(a_cold_leader_waits_for_a_site_that_it_never_heard, struct core *k)
     let_it(k, COMMAND_QUORUM_BACK);
     assert_false(leader_proposes(k, COMMAND_QUORUM_BACK));
     core_pass(k, BOOT_GRACE_MS - 14000);
-    assert_says(gates_say(&k->state, APP, B, 1u << GATE_BOOT, k->now_ms).text, "up to 5 min (14 s left), or");
+    assert_says(gates_say(&k->state, APP, B, 1u << GATE_BOOT, k->now_ms).text, "waits another 14 s, or");
     core_pass(k, 14000 - 1);
     assert_false(leader_proposes(k, COMMAND_OPERATION_START));
     core_pass(k, 1);
