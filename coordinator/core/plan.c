@@ -481,6 +481,7 @@ static void wait_for_run(const struct state *s, const struct operation *op, cons
                          struct plan_wait *out)
 {
     node_id node = run->state == RUN_ASSIGNED ? run->node : plan_run_node(s, op, run);
+    node_id other = state_site_node(s, run->site);
     bool silent = state_member_slot(s, node) >= 0 && !state_heard(s, node);
 
     if (run_held(run)) {
@@ -495,7 +496,10 @@ static void wait_for_run(const struct state *s, const struct operation *op, cons
              state_site_name(s, run->site));
     if (silent) {
         text_add(out->what, sizeof out->what, "; its node %s is not in contact", state_node_name(s, node));
-        text_set(out->way_out, sizeof out->way_out, "start coordd at %s; if it is lost: ", state_node_name(s, node));
+        text_set(out->way_out, sizeof out->way_out, "start coordd at %s", state_node_name(s, node));
+        if (op->state == OPERATION_PROMOTED && state_heard(s, other))
+            text_add(out->way_out, sizeof out->way_out, ", or wait until %s gets the step", state_node_name(s, other));
+        text_add(out->way_out, sizeof out->way_out, "; if that fails: ");
     } else if (!phrase_given(&run->detail)) { /* its first try is under way */
         text_set(out->way_out, sizeof out->way_out, "wait; if it hangs: ");
     }

@@ -194,10 +194,10 @@ TEST_ON(a_step_whose_node_is_silent_names_it, struct core *k)
     assert_accepted(core_promote(k, B), k);
     assert_waits(k, "(step promote at site-b)", "wait; if it hangs: ");
     assert_accepted(core_heard(k, NODE_B, false), k);
-    assert_waits(k, "its node b1 is not in contact", "start coordd at b1; if it is lost: ");
+    assert_waits(k, "its node b1 is not in contact", "start coordd at b1; if that fails: ");
     assert_accepted(core_heard(k, NODE_B, true) && core_assign(k, STEP_PROMOTE, B) && core_heard(k, NODE_B, false), k);
-    core_app(k)->views[B].executor = NODE_C; /* the attempt stays where it is */
-    assert_waits(k, "its node b1 is not in contact", "start coordd at b1; if it is lost: ");
+    k->state.members[4] = (struct member){ .id = 15, .name = "b2", .site = B, .heard = true };
+    assert_waits(k, "its node b1 is not in contact", "start coordd at b1, or wait until b2 gets the step; if");
 }
 
 TEST_ON(a_person_is_asked_to_vouch_only_when_waiting_gives_no_proof, struct core *k)
