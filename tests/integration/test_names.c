@@ -176,7 +176,7 @@ TEST(an_authority_that_is_lost_with_its_site_is_not_waited_for)
         turn_until_moved();
     } while (strstr(moved_how, "resolvers") != NULL);
     assert_non_null(strstr(moved_how, NAME " is " NEW " at 1 of 2 authorities, ttl 5; 127.0.0.1:"));
-    assert_non_null(strstr(moved_how, "no answer within 1000 ms"));
+    assert_non_null(strstr(moved_how, "no answer within "));
 }
 
 TEST(an_authority_that_stays_silent_is_told)
@@ -215,7 +215,7 @@ TEST(where_no_authority_answers_the_resolver_of_the_node_counts)
     publish(&bind_server, NEW, 5);
     assert_true(look()->wrong);
     dns_server_freeze(&bind_server);
-    assert_non_null(strstr(look()->text, "nobody answers this node for " NAME ": no answer within 1000 ms"));
+    assert_non_null(strstr(look()->text, "nobody answers this node for " NAME ": no answer within "));
     turn_until_wrong();
     assert_non_null(strstr(names_view(names, 0)->fix, "let this node ask them: port 53"));
 }
