@@ -46,8 +46,8 @@ struct rfc2136 {
     struct resolve *resolving;
     struct dns_exchange *exchange;
     size_t server; /* index */
-    struct sockaddr_storage
-        addresses[RESOLVE_ADDRESSES_MAX]; /* those of the server that may be reached; the first is in use */
+    /* Those of the server that may be reached; the first is in use. */
+    struct sockaddr_storage addresses[RESOLVE_ADDRESSES_MAX];
     size_t address_count;
     int rounds, silences;
     bool unknown; /* an update was sent and its outcome is not known */
@@ -290,8 +290,8 @@ static void on_silence(struct rfc2136 *r, const struct error *err)
 {
     bool reached = err->status != STATUS_UNREACHABLE;
 
-    if (reached || r->silences == 0 ||
-        r->address_count == 1) /* a dead address must not hide the news of one that may work */
+    /* A dead address must not hide the news of one that may work. */
+    if (reached || r->silences == 0 || r->address_count == 1)
         r->server_err = *err;
     if (reached && r->phase == PHASE_UPDATE)
         r->unknown = true;
