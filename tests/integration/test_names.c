@@ -1,4 +1,6 @@
 /* action/names against a real Knot and a real BIND that answer for the same zone, as two authorities of it do. */
+#include <stdlib.h>
+
 #include "action/action.h"
 #include "action/names.h"
 #include "base/text.h"
@@ -165,6 +167,17 @@ TEST(a_look_for_the_old_address_does_not_say_that_clients_have_followed)
     assert_int_equal(moved_count, 0);
 }
 
+/* A server has a second, less the time that finding its address took. */
+static void assert_waited_a_second_at_most(const char *text, const char *before_ms)
+{
+    const char *found = strstr(text, before_ms);
+    char *unit = NULL;
+
+    assert_non_null(found);
+    assert_in_range(strtoul(found + strlen(before_ms), &unit, 10), 1, 1000);
+    assert_memory_equal(unit, " ms", 3);
+}
+
 TEST(an_authority_that_is_lost_with_its_site_is_not_waited_for)
 {
     (void)look();
@@ -176,7 +189,7 @@ TEST(an_authority_that_is_lost_with_its_site_is_not_waited_for)
         turn_until_moved();
     } while (strstr(moved_how, "resolvers") != NULL);
     assert_non_null(strstr(moved_how, NAME " is " NEW " at 1 of 2 authorities, ttl 5; 127.0.0.1:"));
-    assert_non_null(strstr(moved_how, "no answer within "));
+    assert_waited_a_second_at_most(moved_how, "no answer within ");
 }
 
 TEST(an_authority_that_stays_silent_is_told)
@@ -215,7 +228,7 @@ TEST(where_no_authority_answers_the_resolver_of_the_node_counts)
     publish(&bind_server, NEW, 5);
     assert_true(look()->wrong);
     dns_server_freeze(&bind_server);
-    assert_non_null(strstr(look()->text, "nobody answers this node for " NAME ": no answer within "));
+    assert_waited_a_second_at_most(look()->text, "nobody answers this node for " NAME ": no answer within ");
     turn_until_wrong();
     assert_non_null(strstr(names_view(names, 0)->fix, "let this node ask them: port 53"));
 }
