@@ -279,6 +279,15 @@ class Lab:
         self.writers.append(writer)
         return writer
 
+    def freeze_between_writes(self, writer: Writer) -> int:
+        """Freezes site-a while `writer` has no write under way. Its next write waits in the server's socket, and must be refused on waking.
+        A commit that had already passed the guard would be answered on waking (docs/safety.md, "Limits"), and a client cannot tell that from a second primary."""
+        writer.hold()
+        try:
+            return self.a.freeze()
+        finally:
+            writer.release()
+
     def with_nothing_under_way(self, act: Callable[[], int]) -> int:
         """Holds the writers, waits until the standby has every acknowledged write, acts, and lets them go on."""
         for writer in self.writers:

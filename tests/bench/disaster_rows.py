@@ -109,7 +109,7 @@ def host_crash(stage: Stage) -> int:
 
 @disaster("freeze", "every process of site-a stands still, and goes on once the service has moved")
 def freeze(stage: Stage) -> int:
-    since = stage.lab.a.freeze()
+    since = stage.lab.freeze_between_writes(stage.direct["site-a"])
     moves(stage)
     stage.lab.a.resume()
     return since

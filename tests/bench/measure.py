@@ -47,7 +47,8 @@ def one_failover(lab: Lab, case: str, place: str) -> Sample:
         lab.await_leader_at(lambda leader: leader in ("b1", "c1"))
     else:
         lead_from_site_a(lab)
-    lost_us = {"kill_site": lab.a.kill, "kill_sync_site": lab.a.kill, "freeze_site": lab.a.freeze, "postgres_alone": lab.a.kill_postgres}[case]()
+    lost_us = {"kill_site": lab.a.kill, "kill_sync_site": lab.a.kill, "freeze_site": lambda: lab.freeze_between_writes(direct[0]),
+               "postgres_alone": lab.a.kill_postgres}[case]()
     postgres_s = first_write(lab, direct[1], lost_us)
     client_s = first_write(lab, client, lost_us)
     if case == "freeze_site":

@@ -3,15 +3,19 @@
 A synchronous standby that does not exist holds the commit between the two checks for as long as the test wants; PostgreSQL's commit_delay
 does the same inside the flush itself.
 """
+import os
+import random
 import signal
 import socket
 import threading
 import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor, wait
+from pathlib import Path
 
 import psycopg2
 
-from test_lease_guard_support import CLOSED, RawClient, Server, execute, run_as_account, wait_until
+from test_lease_guard_support import CLOSED, RawClient, Server, execute, kill, run_as_account, wait_until
 
 CRASH_WORDS = ("PANIC", "terminating any other active server processes", "was terminated by signal")
 
@@ -307,6 +311,60 @@ class FreezeTest(unittest.TestCase):
         held = dict(self.server.sql("SELECT writer, count(*) FROM t GROUP BY writer"))
         for writer, count in enumerate(self.acknowledged):  # counts of the last freeze; the table also has the rows of earlier freezes
             self.assertGreaterEqual(held.get(writer, 0), count)
+
+
+class LateAnswerTest(unittest.TestCase):
+    """A backend that is frozen between its last check and its answer sends the answer on waking. No guard can prevent that (docs/safety.md, "Limits")."""
+
+    FREEZES = int(os.environ.get("LEASE_GUARD_FREEZES", "80"))
+
+    def setUp(self):
+        self.server = Server({"fsync": "on"})
+        self.addCleanup(self.server.stop, mode="immediate")
+        self.server.must_open()
+        self.server.sql("CREATE TABLE t (freeze_number int)")
+        self.observer = self.server.connect()
+        self.addCleanup(self.observer.close)
+
+    def write(self, connection, number):
+        try:
+            while True:
+                execute(connection, "INSERT INTO t VALUES (%s)", number)
+                self.acknowledged += 1
+                time.sleep(0.005)  # as the client of tests/bench/failover
+        except psycopg2.Error as error:
+            self.assertIn(error.pgcode, (CLOSED, None))
+        finally:
+            connection.close()
+
+    def freeze(self, number):
+        """Gives the rows that another session saw under the lease, and the answers that came after its end. None if the frozen backend held a lock that the other needed."""
+        self.server.must_open()
+        connection = self.server.connect()
+        pid, self.acknowledged = connection.get_backend_pid(), 0
+        with ThreadPoolExecutor(2) as pool:
+            writing = pool.submit(self.write, connection, number)
+            time.sleep(random.uniform(0.005, 0.011))
+            kill(pid, signal.SIGSTOP)
+            try:
+                wait_until(lambda: "\nState:\tT" in Path(f"/proc/{pid}/status").read_text(), "the backend stands still")
+                counting = pool.submit(execute, self.observer, "SELECT count(*) FROM t WHERE freeze_number = %s", number)
+                counted = wait([counting], timeout=1).done
+            finally:
+                self.server.let_lease_end()
+                before = self.acknowledged
+                kill(pid, signal.SIGCONT)
+            writing.result()
+        return (counting.result()[0][0], self.acknowledged - before) if counted else None
+
+    def test_only_what_was_committed_under_the_lease_is_answered_on_waking(self):
+        judged = late = 0
+        for number in range(self.FREEZES):
+            if found := self.freeze(number):
+                self.assertLessEqual(self.acknowledged, found[0], "a write was acknowledged that was not committed when the lease ended")
+                judged, late = judged + 1, late + found[1]
+        self.assertGreater(judged, self.FREEZES // 2)
+        print(f"{late} answers on waking in {judged} freezes")
 
 
 if __name__ == "__main__":
