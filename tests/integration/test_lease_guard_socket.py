@@ -250,6 +250,7 @@ class ClientsTest(unittest.TestCase):
         self.assertIn("now_us=", guard.ask("now"))
         for _ in range(40):
             leaked.append(self.server.guard())
+            self.assertIn("now_us=", leaked[-1].ask("now"))  # or many might wait in the backlog, and be accepted in a row
             self.assertIn("now_us=", guard.ask("now"))  # the active connection is kept
         self.assertIsNone(leaked[0].receive())
         for connection in (*leaked, guard):
