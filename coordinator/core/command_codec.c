@@ -25,7 +25,7 @@ static void visit_text(struct codec *c, char *field, size_t capacity_bytes, bool
         codec_text(c, field, capacity_bytes);
     kept = may_be_phrase && field[0] == PHRASE_OPENS ? marks : "";
     for (size_t i = 0; i < capacity_bytes; i++)
-        line[i] = (unsigned char)field[i] < ' ' && strchr(kept, field[i]) == NULL ? ' ' : field[i];
+        line[i] = field[i] != '\0' && (unsigned char)field[i] < ' ' && strchr(kept, field[i]) == NULL ? ' ' : field[i];
     if (!c->reading)
         codec_text(c, line, capacity_bytes);
     else if (memcmp(line, field, capacity_bytes) != 0)

@@ -43,7 +43,7 @@ static void log_events(struct node *n)
 static void forget_removed_services(struct node *n)
 {
     for (unsigned i = 0; n->config_version != n->state->config_version && i < SERVICES_MAX; i++) {
-        const char *name = node_service_name(n, (service_id)i);
+        const char *name = i < n->state->service_end ? node_service_name(n, (service_id)i) : "";
 
         if (text_equal(n->services[i].name, name))
             continue;
