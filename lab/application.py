@@ -19,7 +19,7 @@ import psycopg2
 
 
 class Pool:
-    """Open connections to the one database; a connection that failed is dropped, never handed out again."""
+    """Open connections to the one database; one that has ended is dropped. A refused statement keeps its connection, as in any pool."""
 
     def __init__(self, conninfo: str) -> None:
         self.conninfo = conninfo
@@ -35,13 +35,11 @@ class Pool:
         try:
             with connection.cursor() as cursor:
                 cursor.execute(sql, values)
-                rows = cursor.fetchall() if cursor.description else []
-        except BaseException:
-            connection.close()
-            raise
-        with self.lock:
-            self.idle.append(connection)
-        return rows
+                return cursor.fetchall() if cursor.description else []
+        finally:
+            if not connection.closed:
+                with self.lock:
+                    self.idle.append(connection)
 
 
 class Handler(BaseHTTPRequestHandler):
