@@ -120,11 +120,11 @@ class PostgresSite:
         host = str(self.run_dir) if local else self.address
         return f"host={host} port={PORT} user={user} dbname={dbname} sslmode=disable"
 
-    def create_primary(self) -> None:
+    def create_primary(self, wal_segment_mb: int = 16) -> None:
         """initdb, roles and tables; ends with a server that runs without the guard and, until it is started again, without fsync."""
         self._make_dirs()
-        self.processes.run([str(BIN / "initdb"), "-D", str(self.data_dir), "-A", "trust", "-E", "UTF8", "--locale=C.UTF-8", "-k", "-N"],
-                           user=USER)
+        self.processes.run([str(BIN / "initdb"), "-D", str(self.data_dir), "-A", "trust", "-E", "UTF8", "--locale=C.UTF-8", "-k", "-N",
+                            f"--wal-segsize={wal_segment_mb}"], user=USER)
         self._write_config()
         self._write_access()
         self.start_without_waiting("-F", "-c", f"max_connections={CONNECTIONS_BEFORE}")
@@ -145,7 +145,7 @@ class PostgresSite:
         """Keeps this stopped primary as an archive for other labs. They share its system identifier."""
         own = template.with_suffix(f".{self.directory.parent.name}")
         last = re.search(r"REDO WAL file: *(\w+)", self.processes.run(["env", "LC_ALL=C", str(BIN / "pg_controldata"), str(self.data_dir)]))[1]
-        self.processes.run([str(BIN / "pg_archivecleanup"), str(self.data_dir / "pg_wal"), last])  # a third of the archive, which each server would unpack
+        self.processes.run([str(BIN / "pg_archivecleanup"), str(self.data_dir / "pg_wal"), last])  # each server would unpack them
         self.processes.run(["tar", "-cf", str(own), "-C", str(self.data_dir), "."])
         with contextlib.suppress(FileExistsError):  # the first one stays: another lab may have unpacked half of a pair from it
             os.link(own, template)

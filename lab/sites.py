@@ -151,7 +151,8 @@ class Lab:
             for server in (primary, *standbys):
                 server.unpack(template, primary)
         else:
-            self._create_databases(primary, standbys)
+            # Small WAL segments make the archive a third smaller, and promotions and rewinds cheaper. The quickstart and the benchmarks keep the default.
+            self._create_databases(primary, standbys, wal_segment_mb=16 if template is None else 1)
             if template is not None:
                 primary.pack(template)
         for server in (primary, *standbys):
@@ -162,9 +163,9 @@ class Lab:
         self.say(f"{self.dns.what}, authoritative for {ZONE}, outside the sites")
         self.dns.start(primary.address)
 
-    def _create_databases(self, primary: PostgresSite, standbys: list[PostgresSite]) -> None:
+    def _create_databases(self, primary: PostgresSite, standbys: list[PostgresSite], wal_segment_mb: int) -> None:
         self.say(f"PostgreSQL primary at {primary.site}")
-        primary.create_primary()
+        primary.create_primary(wal_segment_mb)
         for standby in standbys:
             self.say(f"streaming standby at {standby.site}")
             standby.create_standby_of(primary)

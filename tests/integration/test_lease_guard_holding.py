@@ -7,7 +7,7 @@ import unittest
 
 import psycopg2
 
-from test_lease_guard_support import Server, wait_until
+from test_lease_guard_support import SEGMENT_BYTES, Server, wait_until
 
 PAGE = 8192  # of WAL
 
@@ -133,7 +133,7 @@ class HoldingTest(unittest.TestCase):
             subprocess.run(["mount", "-o", f"remount,nr_inodes={count}", wal], check=True)
             self.assertEqual(standby.status()["obstacle"], obstacle)
         with open(os.path.join(wal, "ballast"), "wb") as ballast:
-            os.posix_fallocate(ballast.fileno(), 0, shutil.disk_usage(wal).free - (15 << 20))
+            os.posix_fallocate(ballast.fileno(), 0, shutil.disk_usage(wal).free - SEGMENT_BYTES * 15 // 16)
         self.assertEqual(standby.status()["obstacle"], "disk_full")
         standby.sql("SELECT pg_promote(false)")
         wait_until(lambda: "No space left on device" in standby.log() and "database system is shut down" in standby.log(), "the promotion fails")

@@ -20,6 +20,7 @@ SO = os.environ["LEASE_GUARD_SO"]
 BIN = os.environ["PG_BINDIR"]
 PATIENCE_S = float(os.environ.get("LEASE_GUARD_PATIENCE_S", "60"))  # for everything that must happen, on a busy machine
 ACCOUNT = "postgres" if os.geteuid() == 0 else pwd.getpwuid(os.geteuid()).pw_name
+SEGMENT_BYTES = 1 << 20  # of the WAL; small, since hundreds of servers copy, fill and rewind them
 
 CLOSED = "LG001"
 NO_PARTNER = "LG002"
@@ -38,7 +39,8 @@ def root():
         if os.geteuid() == 0:
             account = pwd.getpwnam(ACCOUNT)
             os.chown(_root, account.pw_uid, account.pw_gid)
-        run("initdb", "-D", os.path.join(_root, "template"), "-A", "trust", "-U", "postgres", "-N", "-E", "UTF8", "--locale=C")
+        run("initdb", "-D", os.path.join(_root, "template"), "-A", "trust", "-U", "postgres", "-N", "-E", "UTF8", "--locale=C",
+            f"--wal-segsize={SEGMENT_BYTES >> 20}")
         atexit.register(_clean_up)
     return _root
 

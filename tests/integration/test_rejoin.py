@@ -10,7 +10,7 @@ import time
 import unittest
 import unittest.mock
 
-from test_lease_guard_support import BIN, Server, run, run_as_account, wait_until
+from test_lease_guard_support import BIN, SEGMENT_BYTES, Server, run, run_as_account, wait_until
 
 REJOIN = os.environ["COORD_REJOIN"]
 
@@ -194,7 +194,7 @@ class RejoinTest(Pair):
         settings = os.path.join(other.data, "postgresql.conf")
         shutil.move(settings, other.directory)
         shutil.rmtree(other.data)
-        run("initdb", "-D", other.data, "-A", "trust", "-U", "postgres", "-N")
+        run("initdb", "-D", other.data, "-A", "trust", "-U", "postgres", "-N", f"--wal-segsize={SEGMENT_BYTES >> 20}")
         shutil.move(os.path.join(other.directory, "postgresql.conf"), settings)
         other.start()
         other.must_open()
