@@ -260,20 +260,33 @@ static void check_timing(const struct reading *r, const struct service_config *c
                "timing of service '%s': %s", c->name, err.text);
 }
 
+/* The first service of the file that names the same server before `site` of `mine` does, or NULL. */
+static const struct service_config *owner_of(const struct reading *r, const struct service_config *mine,
+                                             const struct site_config *site)
+{
+    for (const struct service_config *theirs = r->config->services; theirs <= mine; theirs++)
+        for (const struct site_config *other = theirs->sites;
+             other < theirs->sites + theirs->site_count && other != site; other++)
+            if (strcmp(site->host, other->host) == 0 && site->port == other->port)
+                return theirs;
+    return NULL;
+}
+
 static void check_uniqueness(const struct reading *r, const struct service_config *mine)
 {
-    for (const struct service_config *theirs = r->config->services; theirs <= mine; theirs++) {
-        if (theirs < mine && strcmp(mine->name, theirs->name) == 0)
-            yaml_error(r->y, mine->name, "service '%s' stands twice", mine->name);
-        for (uint8_t i = 0; i < mine->site_count; i++)
-            for (uint8_t j = 0; j < (theirs < mine ? theirs->site_count : i); j++) {
-                if (strcmp(mine->sites[i].host, theirs->sites[j].host) != 0 ||
-                    mine->sites[i].port != theirs->sites[j].port)
-                    continue;
-                yaml_error(r->y, mine->sites[i].host,
-                           "%s port %u already belongs to service '%s': one PostgreSQL, one site of one service",
-                           mine->sites[i].host, (unsigned)mine->sites[i].port, theirs->name);
-            }
+    const struct service_config *first = r->config->services;
+
+    while (strcmp(mine->name, first->name) != 0)
+        first++;
+    if (first != mine)
+        yaml_error(r->y, mine->name, "service '%s' stands twice", mine->name);
+    for (const struct site_config *site = mine->sites; site < mine->sites + mine->site_count; site++) {
+        const struct service_config *owner = owner_of(r, mine, site);
+
+        if (owner != NULL)
+            yaml_error(r->y, site->host,
+                       "%s port %u already belongs to service '%s': one PostgreSQL, one site of one service",
+                       site->host, (unsigned)site->port, owner->name);
     }
 }
 

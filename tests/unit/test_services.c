@@ -218,6 +218,11 @@ TEST(one_server_belongs_to_one_site_of_one_service_and_one_name_too)
     expect_services(
         "services:\n" SERVICE("app", "") SITE("site-a", "10.0.0.1", "") SITE("site-b", "10.0.0.1", ""),
         "11:27: 10.0.0.1 port 5432 already belongs to service 'app': one PostgreSQL, one site of one service\n");
+    expect_services(
+        "services:\n" SERVICE("app", "") SITE("site-a", "10.0.0.1", "") SITE("site-b", "10.0.0.1", "")
+            SERVICE("shop", "") SITE("site-a", "10.0.0.1", "") SITE("site-b", "10.0.0.3", ""),
+        "11:27: 10.0.0.1 port 5432 already belongs to service 'app': one PostgreSQL, one site of one service\n"
+        "19:27: 10.0.0.1 port 5432 already belongs to service 'app': one PostgreSQL, one site of one service\n");
 }
 
 #define PAIR SERVICE("app", "") SITE("site-a", "10.0.0.1", "") SITE("site-b", "10.0.0.2", "") "    takeover:\n"
