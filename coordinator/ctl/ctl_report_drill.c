@@ -59,8 +59,15 @@ static void say_result(struct ctl_page *page, const struct json_t *record)
                             "missing here. A report that was kept earlier may have them (docs/reports.md).");
     if (count > 0 || !forgotten)
         ctl_page_text(page, "%s.", count > 0 ? text : "The drill has not moved the service");
-    for (size_t i = 0; i < json_item_count(moves); i++)
+    for (size_t i = 0; i < json_item_count(moves); i++) {
+        const struct json_t *operation = json_look(json_item(moves, i), "operation");
+
+        if (ctl_is(operation, "state", "aborted") && !ctl_is(operation, "kind", "runbook"))
+            ctl_page_text(page,
+                          "A move to %s was undone. It may have stopped writes, too; for how long is not measured.",
+                          ctl_word(operation, "to"));
         ctl_report_recovery(page, json_item(moves, i), json_look(record, "objective"));
+    }
     if (json_look_bool(drill, "active"))
         ctl_page_text(page, "It has not ended: it waits for %s.",
                       ctl_word_or(drill, "waits_for", "its present operation"));

@@ -94,6 +94,19 @@ TEST(the_report_of_a_drill_outlives_the_start_of_the_next)
     assert_string_equal(json_look_text(json_look(parsed(), "drill"), "phase"), "stopped");
 }
 
+TEST(the_report_of_a_drill_names_a_move_that_was_undone)
+{
+    char drill[24];
+
+    api_fixture_begin(FIXTURE_STUCK);
+    assert_int_equal(run("drill", "start", "--mode", "switchover", "--confirm", "app", "--no-wait", "--json"), 0);
+    (void)snprintf(drill, sizeof drill, "%d", (int)json_look_int(parsed(), "id", 0));
+    await("status", "\"preparing\"");
+    assert_int_equal(run("drill", "stop"), 0);
+    assert_int_equal(run("report", drill), 0);
+    assert_says(out, "A move to site-b was undone. It may have stopped writes");
+}
+
 TEST(what_blocks_comes_first_and_leaves_nothing)
 {
     api_fixture_begin(FIXTURE_READY);
