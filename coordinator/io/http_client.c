@@ -494,6 +494,19 @@ static void sign(struct http *h, const struct http_request *request)
     curl_free(scheme);
 }
 
+#define AUTHORITIES_KEPT_S 300L /* a new authority is trusted after so long */
+
+/* Reading the host's bundle of authorities blocks for 60 ms. libcurl keeps what it has read, but only if it has no directory of authorities beside the
+ * bundle, and Debian builds it with both. They hold the same. */
+static void keep_authorities(CURL *easy)
+{
+    char *bundle = NULL;
+
+    if (curl_easy_getinfo(easy, CURLINFO_CAINFO, &bundle) == CURLE_OK && bundle != NULL)
+        (void)curl_easy_setopt(easy, CURLOPT_CAPATH, NULL);
+    (void)curl_easy_setopt(easy, CURLOPT_CA_CACHE_TIMEOUT, AUTHORITIES_KEPT_S);
+}
+
 static void easy_set(struct http *h, const struct http_request *request)
 {
     h->easy = curl_easy_init();
@@ -503,6 +516,7 @@ static void easy_set(struct http *h, const struct http_request *request)
     if (request->signature != NULL)
         sign(h, request);
     method_set(h, request);
+    keep_authorities(h->easy);
     (void)curl_easy_setopt(h->easy, CURLOPT_CURLU, h->url);
     (void)curl_easy_setopt(h->easy, CURLOPT_PRIVATE, h);
     (void)curl_easy_setopt(h->easy, CURLOPT_ERRORBUFFER, h->curl_error);
