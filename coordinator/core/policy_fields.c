@@ -78,7 +78,8 @@ static const struct field timing_fields[] = {
     FIELD(timing, ttl_ms, "ttl", DURATION, .min = 500, .max = TTL_MS_MAX,
           .help = "How long a lease lasts after a renewal; a lost site costs about this long."),
     FIELD(timing, probe_interval_ms, "probe_interval", DURATION, .min = 50, .max = 60000,
-          .help = "The time from the start of one probe to the start of the next."),
+          .help = "The time from the start of one probe to the start of the next. While a server is well, only every "
+                  "tenth probe opens a new connection."),
     FIELD(timing, probe_timeout_ms, "probe_timeout", DURATION, .min = 50, .max = 60000,
           .help = "A probe fails when it gets no answer for this long. At most 20 times probe_interval."),
     FIELD(timing, probe_rise, "rise", INT, .unit = "looks", .min = 1, .max = 100,

@@ -78,7 +78,7 @@ static void take_canary(struct sight_shared *shared, const struct look_begun *be
     shared->canary_written_ms = begun->wall_ms;
 }
 
-/* A primary may come back from a restart and refuse coord's login, or show a wrong certificate. Such looks tell nothing, so the failure from before would
+/* A primary may come back from a restart and refuse coord's login or show a wrong certificate, or the login may have to wait. Such looks tell nothing, so the failure from before would
  * stand, and a server that serves its clients would be replaced. The failure ends once the lease was renewed after it: that shows the right server is
  * back. It stands if the server refuses writes, or is full: clients pile up at a server whose disk hangs. */
 static void end_old_failure(struct sight *s, enum look look, const struct probe_result *result,
@@ -95,6 +95,13 @@ static void end_old_failure(struct sight *s, enum look look, const struct probe_
         observer_forget(&s->observer, look);
 }
 
+bool sight_is_another(const struct service *svc, const struct probe_result *read)
+{
+    uint64_t system = read->view.system_identifier;
+
+    return read->outcome == PROBE_OK && svc->mark.system != 0 && system != 0 && system != svc->mark.system;
+}
+
 bool sight_take(struct sight *s, const struct service *svc, const struct look_begun *begun,
                 const struct probe_result *result, int64_t wall_ms)
 {
@@ -103,10 +110,13 @@ bool sight_take(struct sight *s, const struct service *svc, const struct look_be
     enum look look = begun->look;
     bool ok = result->outcome == PROBE_OK;
 
+    if (result->put_off) {
+        end_old_failure(s, look, result, &svc->lease);
+        return false;
+    }
     /* The port may be wrong, or somebody has replaced our server. The health of such a server says nothing about the service. */
     if (look == LOOK_READ_FRESH)
-        s->another =
-            ok && svc->mark.system != 0 && view->system_identifier != 0 && view->system_identifier != svc->mark.system;
+        s->another = sight_is_another(svc, result);
     if (s->another)
         return false;
     if ((look == LOOK_CANARY || look == LOOK_HTTP) && s->site != s->shared->primary)

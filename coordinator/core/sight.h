@@ -32,6 +32,7 @@ struct postgres_view {
 
 struct probe_result {
     enum probe_outcome outcome;
+    bool put_off;   /* PROBE_NEUTRAL: the server was there, and this node had no time to log in (probe/login_pace) */
     int64_t rtt_us; /* until the answer, or until the look was given up */
     /* The evidence in one line: "HTTP 200", "connection refused by 192.0.2.1:80". */
     char detail[PROBE_DETAIL_MAX];
@@ -71,8 +72,10 @@ void sight_shared_init(struct sight_shared *shared, site_id primary);
 void sight_init(struct sight *s, struct sight_shared *shared, site_id site);
 /* The service has another primary: forgets the looks that are made only at a primary. */
 void sight_primary_changed(struct sight *s);
-/* Takes the result of a look; `wall_ms` is this node's wall clock now. False: the result does not count, because another database has answered or
- * because the look is made only at a primary and the site is none any more. */
+/* The read was answered by a database that is not the service's. */
+bool sight_is_another(const struct service *svc, const struct probe_result *read);
+/* Takes the result of a look; `wall_ms` is this node's wall clock now. False: the result does not count, because the look was put off, another database
+ * has answered, or the look is made only at a primary and the site is none any more. */
 bool sight_take(struct sight *s, const struct service *svc, const struct look_begun *begun,
                 const struct probe_result *result, int64_t wall_ms);
 /* WAL that the standby has not received; 0 also if it was read later than the primary, and has more by now. */

@@ -3,9 +3,11 @@
  * `err`, and a timer of zero delivers it. */
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include "base/check.h"
+#include "io/clock.h"
 #include "io/pg_internal.h"
 
 enum pg_operation { PG_IDLE, PG_CONNECT, PG_QUERY, PG_AWAIT };
@@ -25,6 +27,9 @@ struct pg {
     bool patient;
     bool late;    /* the operation has timed out, and the connection is kept */
     bool reached; /* the other side took the connection */
+    bool asked;   /* may_log_in, in this connect */
+    bool (*may_log_in)(void *ctx);
+    int64_t login_us;
     enum pg_operation operation;
     struct error err; /* of the operation under way */
     char sqlstate[6]; /* of a refused connection */
@@ -196,13 +201,30 @@ static bool has_peer(const struct pg *pg)
     return getpeername(PQsocket(pg->conn), (struct sockaddr *)&peer, &(socklen_t){ sizeof peer }) == 0;
 }
 
+/* Asks the kernel for the number of unread bytes. A recv() would take an error off the socket, which libpq has to find. */
+static bool login_put_off(struct pg *pg)
+{
+    int unread = 0;
+
+    if (pg->may_log_in == NULL || pg->asked || ioctl(PQsocket(pg->conn), FIONREAD, &unread) != 0 || unread == 0)
+        return false;
+    pg->asked = true;
+    return !pg->may_log_in(pg->done_ctx);
+}
+
 /* True when the operation has ended. */
 static bool connect_step(struct pg *pg)
 {
+    const int64_t begun_us = clock_now_us();
     PostgresPollingStatusType next;
 
     watch_stop(pg);
+    if (login_put_off(pg)) {
+        (void)error_set(&pg->err, STATUS_FULL, "too many logins at once");
+        return true;
+    }
     next = PQconnectPoll(pg->conn);
+    pg->login_us += clock_now_us() - begun_us;
     if (next == PGRES_POLLING_OK || (next != PGRES_POLLING_FAILED && has_peer(pg)))
         pg->reached = true;
     switch (next) {
@@ -352,7 +374,8 @@ void pg_connect_begin(struct pg *pg, const char *conninfo, const char *options, 
 
     begin(pg, PG_CONNECT, timeout_ms, ctx);
     pg->done.connected = done;
-    pg->reached = false;
+    pg->reached = pg->asked = false;
+    pg->login_us = 0;
     drop(pg);
     if (pg_keywords_parse(&keywords, conninfo, options, &pg->err) != STATUS_OK) {
         finish_later(pg);
@@ -415,6 +438,16 @@ void pg_set_patient(struct pg *pg)
 bool pg_is_late(const struct pg *pg)
 {
     return pg->late;
+}
+
+void pg_ask_before_login(struct pg *pg, bool (*may)(void *ctx))
+{
+    pg->may_log_in = may;
+}
+
+int64_t pg_login_us(const struct pg *pg)
+{
+    return pg->login_us;
 }
 
 bool pg_was_reached(const struct pg *pg)

@@ -73,6 +73,11 @@ bool pg_is_late(const struct pg *pg);
 /* Waits until the server sends anything on the kept connection, or the connection is lost; then closes it and calls `done` without an error.
  * STATUS_TIMED_OUT: still nothing, and the connection stays. A second call while waiting restarts the deadline. */
 void pg_await_begin(struct pg *pg, uint32_t timeout_ms, pg_connect_cb done, void *ctx);
+/* From now on, each connect calls `may` with its own `ctx` once, when the server has first answered and before the costly part of the login. False ends
+ * the connect with STATUS_FULL. A server that is gone or hangs never gets that far. */
+void pg_ask_before_login(struct pg *pg, bool (*may)(void *ctx));
+/* For how long the last connect has kept the loop busy. */
+int64_t pg_login_us(const struct pg *pg);
 /* The server accepted the last connection, whether or not the login succeeded. */
 bool pg_was_reached(const struct pg *pg);
 

@@ -38,7 +38,7 @@ struct line {
     struct probe_postgres *probe;
     struct pg *pg;
     struct queued_look *queue;
-    uv_timer_t timer; /* runs while a connect or query may outlast the first look */
+    uv_timer_t timer; /* runs while a connect or query may outlast the first look, and before on_put_off */
     bool reused;      /* the query under way uses a connection that has answered before */
     bool plain;       /* and reads no canary */
     bool gone;        /* it is being destroyed */
@@ -58,6 +58,8 @@ struct probe_postgres {
     bool as_client;
     epoch_t epoch;
     char *conninfo;
+    struct login_pace *pace;
+    int64_t put_off_us;        /* no connection is opened before this time */
     struct line *persistent;   /* NULL for fresh looks */
     struct line *lines;        /* all that are open */
     uint32_t plain_reads;      /* how many more go without the canary table */
@@ -66,6 +68,14 @@ struct probe_postgres {
 };
 
 static void line_step(struct line *line);
+
+static bool may_log_in(void *ctx)
+{
+    struct probe_postgres *p = ((struct line *)ctx)->probe;
+
+    p->put_off_us = p->pace != NULL ? login_pace_ask(p->pace, clock_now_us()) : 0;
+    return p->put_off_us == 0;
+}
 
 static struct line *line_create(struct probe_postgres *p)
 {
@@ -76,6 +86,7 @@ static struct line *line_create(struct probe_postgres *p)
     line->pg = pg_create(p->loop);
     ASSERT(line->pg != NULL);
     pg_set_patient(line->pg);
+    pg_ask_before_login(line->pg, may_log_in);
     ASSERT(uv_timer_init(p->loop, &line->timer) == 0);
     line->timer.data = line;
     line->next = p->lines;
@@ -282,11 +293,26 @@ static void ask(struct line *line)
                    params, canary ? 3 : 1, allow_ms(line), on_answer, line);
 }
 
+/* The server has answered, and it is this node that has no time for the login. So the looks tell nothing. */
+static void on_put_off(uv_timer_t *timer)
+{
+    struct probe_result r = {
+        .outcome = PROBE_NEUTRAL, .put_off = true, .detail = "its login waits for its turn", .view.reached = true
+    };
+
+    looks_end(timer->data, ANY, &r);
+    line_step(timer->data);
+}
+
 static void on_connected(void *ctx, const char *sqlstate, const struct error *err)
 {
     struct line *line = ctx;
 
-    if (err != NULL)
+    if (line->probe->pace != NULL)
+        login_pace_spent(line->probe->pace, pg_login_us(line->pg));
+    if (err != NULL && err->status == STATUS_FULL)
+        on_put_off(&line->timer);
+    else if (err != NULL)
         line_failed(line, sqlstate, err);
     else
         line_step(line);
@@ -351,6 +377,8 @@ static void line_step(struct line *line)
         await(line);
     } else if (pg_is_open(line->pg)) {
         ask(line);
+    } else if (clock_now_us() < line->probe->put_off_us) {
+        ASSERT(uv_timer_start(&line->timer, on_put_off, 0, 0) == 0);
     } else {
         connect_begin(line);
     }
@@ -411,6 +439,7 @@ struct probe *probe_postgres_create(uv_loop_t *loop, const struct probe_postgres
     p->kind = config->look;
     p->node = config->node;
     p->as_client = config->as_client;
+    p->pace = config->pace;
     p->conninfo = strdup(config->conninfo);
     ASSERT(p->conninfo != NULL);
     if (p->kind != POSTGRES_FRESH)

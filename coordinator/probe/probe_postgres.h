@@ -15,6 +15,7 @@
 #include <uv.h>
 
 #include "base/ids.h"
+#include "probe/login_pace.h"
 #include "probe/probe.h"
 
 enum postgres_look { POSTGRES_READ, POSTGRES_FRESH, POSTGRES_CANARY };
@@ -25,6 +26,7 @@ struct probe_postgres_config {
     node_id node; /* whose canary row is written, or reported as own */
     /* The canary commits as the server is set up, not with synchronous_commit = local, so a silent standby shows too. */
     bool as_client;
+    struct login_pace *pace; /* borrowed until the probe is closed; NULL: no login waits */
 };
 
 /* `config` is copied. */

@@ -6,10 +6,15 @@
 #include "probe/place.h"
 #include "probe/target.h"
 
+/* An apply may try hundreds of servers, and each login keeps the loop busy (probe/login_pace). A trial cannot be put off as a look can, so they begin in turn. */
+#define TRIAL_SPACING_MS 20
+
 struct trying {
     struct prober *prober;
     struct trying *next;
-    struct place_trial *trial;
+    struct place_trial *trial; /* NULL: it waits for its turn */
+    struct site_config place;
+    bool leads;
     place_tried done;
     void *ctx;
 };
@@ -19,8 +24,10 @@ struct prober {
     uint64_t config_version;
     struct sight_shared shared[SERVICES_MAX];
     struct target *targets[SERVICES_MAX][SITES_MAX];
-    struct trying *trying;
-    unsigned closing_count; /* targets that are closing, and trials under way */
+    struct login_pace pace;
+    struct trying *trying;  /* the newest first */
+    uv_timer_t timer;       /* runs from the start of a trial until the next may begin */
+    unsigned closing_count; /* targets that are closing, trials, and the timer while it closes */
     bool closing;
     void (*closed)(void *ctx);
     void *closed_ctx;
@@ -35,7 +42,7 @@ static void maybe_closed(struct prober *p)
     free(p);
 }
 
-static void on_target_closed(void *ctx)
+static void on_part_closed(void *ctx)
 {
     struct prober *p = ctx;
 
@@ -61,6 +68,8 @@ struct prober *prober_create(const struct prober_config *config)
     if (p == NULL)
         return NULL;
     p->config = *config;
+    ASSERT(uv_timer_init(config->loop, &p->timer) == 0);
+    p->timer.data = p;
     for (unsigned i = 0; i < SERVICES_MAX; i++)
         sight_shared_init(&p->shared[i], SITE_NONE);
     return p;
@@ -68,7 +77,7 @@ struct prober *prober_create(const struct prober_config *config)
 
 static void follow_config(struct prober *p, service_id service, const struct service *svc)
 {
-    const struct target_owner owner = { .config = &p->config, .ctx = p, .closed = on_target_closed };
+    const struct target_owner owner = { .config = &p->config, .pace = &p->pace, .ctx = p, .closed = on_part_closed };
 
     for (unsigned site = 0; site < SITES_MAX; site++) {
         struct target **slot = &p->targets[service][site];
@@ -165,16 +174,40 @@ static void on_tried(void *ctx, const struct error *err)
     maybe_closed(p);
 }
 
+static void begin_next_trial(uv_timer_t *timer)
+{
+    struct prober *p = timer->data;
+    struct trying *oldest = NULL;
+
+    for (struct trying *t = p->trying; t != NULL && t->trial == NULL; t = t->next)
+        oldest = t;
+    if (oldest == NULL)
+        return;
+    oldest->trial = place_try(&p->config, &oldest->place, oldest->leads, on_tried, oldest);
+    ASSERT(uv_timer_start(timer, begin_next_trial, TRIAL_SPACING_MS, 0) == 0);
+}
+
 void prober_try(struct prober *p, const struct site_config *place, bool leads, place_tried done, void *ctx)
 {
     struct trying *t = calloc(1, sizeof *t);
 
     ASSERT(t != NULL);
     ASSERT(!p->closing);
-    *t = (struct trying){ .prober = p, .next = p->trying, .done = done, .ctx = ctx };
+    *t = (struct trying){ .prober = p, .next = p->trying, .place = *place, .leads = leads, .done = done, .ctx = ctx };
     p->trying = t;
     p->closing_count++;
-    t->trial = place_try(&p->config, place, leads, on_tried, t);
+    if (!uv_is_active((uv_handle_t *)&p->timer))
+        begin_next_trial(&p->timer);
+}
+
+static void on_timer_closed(uv_handle_t *timer)
+{
+    const struct error canceled = { .status = STATUS_CANCELED, .text = "canceled" };
+    struct prober *p = timer->data;
+
+    while (p->trying != NULL && p->trying->trial == NULL)
+        on_tried(p->trying, &canceled);
+    on_part_closed(p);
 }
 
 void prober_close(struct prober *p, void (*closed)(void *ctx), void *ctx)
@@ -182,10 +215,12 @@ void prober_close(struct prober *p, void (*closed)(void *ctx), void *ctx)
     p->closing = true;
     p->closed = closed;
     p->closed_ctx = ctx;
+    p->closing_count++;
+    uv_close((uv_handle_t *)&p->timer, on_timer_closed);
     for (struct trying *t = p->trying; t != NULL; t = t->next)
-        place_try_cancel(t->trial);
+        if (t->trial != NULL)
+            place_try_cancel(t->trial);
     for (unsigned i = 0; i < SERVICES_MAX; i++)
         for (unsigned site = 0; site < SITES_MAX; site++)
             forget(p, &p->targets[i][site]);
-    maybe_closed(p); /* a target's `closed` comes later, always */
 }

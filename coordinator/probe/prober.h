@@ -57,7 +57,7 @@ uint64_t prober_primary_lsn(const struct prober *p, service_id service);
  * if the login worked, with STATUS_CANCELED if the prober was closed. Copies `place`. */
 void prober_try(struct prober *p, const struct site_config *place, bool leads,
                 void (*done)(void *ctx, const struct error *err), void *ctx);
-/* `closed` fires once, and before this returns if there was no target; `p` is gone then. */
+/* `closed` fires once, later; `p` is gone then. */
 void prober_close(struct prober *p, void (*closed)(void *ctx), void *ctx);
 
 #endif

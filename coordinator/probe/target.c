@@ -19,8 +19,12 @@
 
 #define LOCATE_AGAIN_US (2 * INT64_C(1000000)) /* between two attempts to find the address and the login */
 #define NOTE_AGAIN_US (300 * INT64_C(1000000))
-/* A new connection costs the server a process. While the kept one answers, one a second is enough to see that clients still get in. */
-#define FRESH_AGAIN_US INT64_C(1000000)
+/* A new connection costs the server a process, and the node a login. While the kept ones answer, it only shows that clients still get in. So it is made at
+ * every tenth turn, and by a node with many services about ten times a second in all. */
+#define FRESH_TURNS 10
+#define FRESH_SPACING_US INT64_C(100000)
+/* A request over TLS keeps the loop busy for about 6 ms. A node with many services makes twenty a second in all. */
+#define HTTPS_SPACING_US INT64_C(50000)
 
 struct target {
     struct target_owner owner;
@@ -32,6 +36,7 @@ struct target {
     char conninfo[PG_CONNINFO_MAX];   /* "": there are no probes yet */
     struct probe *probes[LOOK_COUNT]; /* NULL: this look is not made */
     int64_t fresh_us;                 /* when the last look on a new connection began */
+    int64_t http_us;                  /* when the last look at the application began */
     bool read_well;                   /* the last fresh read got a good answer */
     bool in_vain;                     /* the last fresh read at this address got no connection, or told nothing */
     bool read_nothing;                /* the last fresh read told nothing */
@@ -223,6 +228,12 @@ static void on_look(void *ctx, const struct probe_result *result)
         if (begun.look == LOOK_CANARY)
             note_refusal(t, result, begun.epoch);
     }
+    if (result->put_off) {
+        if (begun.look == LOOK_READ_FRESH)
+            t->fresh_us = 0; /* it is still due */
+        report(t);
+        return;
+    }
     if (t->sight.another) {
         if (begun.look == LOOK_READ_FRESH)
             note_another_database(t, svc, result->view.system_identifier, was_another);
@@ -233,7 +244,8 @@ static void on_look(void *ctx, const struct probe_result *result)
         t->read_nothing = result->outcome == PROBE_NEUTRAL;
         t->in_vain = t->read_nothing || (!ok && !result->view.reached);
     }
-    if (begun.look == LOOK_READ_PERSISTENT && !ok && t->read_well && t->open[LOOK_READ_FRESH] == 0)
+    if (begun.look == LOOK_READ_PERSISTENT && (!ok || sight_is_another(svc, result)) && t->read_well &&
+        t->open[LOOK_READ_FRESH] == 0)
         look(t, LOOK_READ_FRESH, state_of(t)); /* new connections count, and this turn has tried none */
     if (begun.look == LOOK_READ_PERSISTENT && ok)
         t->read_no_canary = result->view.no_canary;
@@ -255,6 +267,8 @@ static void look(struct target *t, enum look look, const struct state *s)
     *looking = (struct looking){ t, { look, s->applied_index, svc->lease.epoch, clock_wall_ms(), clock_now_us() } };
     if (look == LOOK_READ_FRESH)
         t->fresh_us = clock_now_us();
+    if (look == LOOK_HTTP)
+        t->http_us = clock_now_us();
     t->open[look]++;
     probe->begin(probe, svc->config.timing.probe_timeout_ms, svc->lease.epoch, on_look, looking);
 }
@@ -279,7 +293,7 @@ static void choose_address(const struct target *t, const struct resolve_result *
 static struct probe *probe_create(const struct target *t, enum look look)
 {
     const struct prober_config *config = t->owner.config;
-    struct probe_postgres_config postgres = { .conninfo = t->conninfo, .node = config->self };
+    struct probe_postgres_config postgres = { .conninfo = t->conninfo, .node = config->self, .pace = t->owner.pace };
 
     if (config->probe_create != NULL)
         return config->probe_create(look, t->address, t->conninfo);
@@ -362,10 +376,28 @@ static void locate_begin(struct target *t)
 
 static bool fresh_due(const struct target *t, const struct service *svc)
 {
-    int64_t next_us = t->fresh_us + FRESH_AGAIN_US - (int64_t)svc->config.timing.probe_interval_ms * 500;
+    const struct damper *looks = t->sight.observer.looks;
+    int64_t interval_us = (int64_t)svc->config.timing.probe_interval_ms * 1000;
+    int64_t own_us = FRESH_TURNS * interval_us - interval_us / 2;
+    int64_t all_us = (int64_t)state_of(t)->service_end * svc->config.site_count * FRESH_SPACING_US;
+    bool writes_falter =
+        looks[LOOK_CANARY].is != LOOK_FAILED && (t->open[LOOK_CANARY] > 0 || looks[LOOK_CANARY].fails > 0);
 
-    return !t->read_well || t->sight.observer.looks[LOOK_READ_FRESH].is != LOOK_OK ||
-           t->open[LOOK_READ_PERSISTENT] > 0 || clock_now_us() >= next_us;
+    if (!t->read_well || looks[LOOK_READ_FRESH].is != LOOK_OK || t->sight.another ||
+        t->open[LOOK_READ_PERSISTENT] > 0 || writes_falter)
+        return true;
+    return t->fresh_us == 0 || clock_now_us() - t->fresh_us >= (own_us > all_us ? own_us : all_us);
+}
+
+static bool http_due(const struct target *t, const struct service *svc)
+{
+    int64_t until_us = clock_now_us() + (int64_t)svc->config.timing.probe_interval_ms * 500;
+
+    /* A request that was given up may still load the application. So once the application counts as failed, it gets one request at a time. */
+    if (t->open[LOOK_HTTP] > 0 && t->sight.observer.looks[LOOK_HTTP].is == LOOK_FAILED)
+        return false;
+    return strncasecmp(t->place.health_url, "https:", 6) != 0 ||
+           until_us - t->http_us >= state_of(t)->service_end * HTTPS_SPACING_US;
 }
 
 static void on_turn(uv_timer_t *timer)
@@ -382,8 +414,7 @@ static void on_turn(uv_timer_t *timer)
     look(t, LOOK_READ_PERSISTENT, s);
     if (svc->primary == t->sight.site) {
         look(t, LOOK_CANARY, s);
-        /* A request that was given up may still load the application. So once the application counts as failed, it gets one request at a time. */
-        if (t->open[LOOK_HTTP] == 0 || t->sight.observer.looks[LOOK_HTTP].is != LOOK_FAILED)
+        if (http_due(t, svc))
             look(t, LOOK_HTTP, s);
     }
 }

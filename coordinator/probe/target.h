@@ -7,12 +7,14 @@
 #ifndef COORD_PROBE_TARGET_H
 #define COORD_PROBE_TARGET_H
 
+#include "probe/login_pace.h"
 #include "probe/prober.h"
 
 struct target; /* opaque; lives until its probes have closed, which may be after its configuration is gone */
 
 struct target_owner {
     const struct prober_config *config; /* borrowed until closed */
+    struct login_pace *pace;            /* likewise */
     void *ctx;
     void (*closed)(void *ctx); /* once per target_close, later */
 };

@@ -22,6 +22,7 @@ static struct pg_server server;
 struct seen {
     bool ended;
     bool canceled;
+    bool put_off;
     enum probe_outcome outcome;
     char detail[PROBE_DETAIL_MAX];
     int64_t rtt_us;
@@ -43,6 +44,7 @@ static void on_look(void *ctx, const struct probe_result *result)
         return;
     }
     seen->outcome = result->outcome;
+    seen->put_off = result->put_off;
     seen->rtt_us = result->rtt_us;
     (void)snprintf(seen->detail, sizeof seen->detail, "%s", result->detail);
     seen->view = result->view;
@@ -440,6 +442,38 @@ TEST(looks_recover_from_a_stall_though_a_login_takes_longer_than_their_interval)
     (void)pg_server_sql(&server, "SELECT pg_reload_conf()");
     expect(seen[0], PROBE_FAILED);
     assert_true(recovered);
+}
+
+TEST(a_login_beyond_the_pace_is_put_off_and_a_dead_server_fails_all_the_same)
+{
+    const int64_t hour_us = 3600 * INT64_C(1000000);
+    char dead[300];
+
+    (void)snprintf(dead, sizeof dead, "host=127.0.0.1 port=%u user=coord", pg_fixture_free_port());
+    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+        struct login_pace pace = { .paid_us = clock_now_us() + hour_us, .retry_us = clock_now_us() + hour_us };
+        struct probe_postgres_config config = { .conninfo = dead, .look = kinds[i], .node = 2, .pace = &pace };
+        struct probe *probe = probe_postgres_create(&loop, &config);
+        int64_t retry_us = pace.retry_us;
+
+        expect(look(probe, PATIENCE_MS), PROBE_FAILED);
+        close_probe(probe);
+        config.conninfo = server.tcp_conninfo;
+        probe = probe_postgres_create(&loop, &config);
+        for (int n = 0; n < 3; n++)
+            assert_true(look(probe, PATIENCE_MS).put_off);
+        assert_int_equal(pace.retry_us, retry_us + LOGIN_SPACING_US); /* only the first has connected */
+        close_probe(probe);
+
+        pace.retry_us = 0;
+        probe = probe_postgres_create(&loop, &config);
+        assert_true(look(probe, PATIENCE_MS).put_off);
+        pace.paid_us = 0;
+        pause_ms(2 * LOGIN_SPACING_US / 1000);
+        expect(look(probe, PATIENCE_MS), PROBE_OK);
+        assert_true(pace.paid_us > 0);
+        close_probe(probe);
+    }
 }
 
 TEST(hanging_looks_delay_nothing)

@@ -225,16 +225,20 @@ bool everything_is_looked_at(void)
     return true;
 }
 
-/* Ends every open look of the probe, the oldest first. */
+void answer_with(struct fake *f, const struct probe_result *result)
+{
+    for (unsigned i = 0; i < w->look_count; i++)
+        if (w->looks[i].fake == f && w->looks[i].done != NULL)
+            look_end(&w->looks[i], result);
+}
+
 void answer(struct fake *f, enum probe_outcome outcome, const struct postgres_view *view)
 {
     struct probe_result r = { .outcome = outcome, .detail = "as the test says" };
 
     if (view != NULL)
         r.view = *view;
-    for (unsigned i = 0; i < w->look_count; i++)
-        if (w->looks[i].fake == f && w->looks[i].done != NULL)
-            look_end(&w->looks[i], &r);
+    answer_with(f, &r);
 }
 
 struct opinion opinion_of(unsigned site_number)

@@ -66,6 +66,7 @@ void begin(void); /* service_add, and a look of each kind has begun */
 struct fake *probe_of(unsigned site_number, enum look look);
 /* Ends every open look of the probe, the oldest first. */
 void answer(struct fake *f, enum probe_outcome outcome, const struct postgres_view *view);
+void answer_with(struct fake *f, const struct probe_result *result);
 struct opinion opinion_of(unsigned site_number);
 bool everything_is_looked_at(void);
 bool primary_is_up(void);

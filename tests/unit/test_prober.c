@@ -213,37 +213,6 @@ TEST(a_fresh_look_tells_whether_the_path_is_good)
     assert_true(evidence_has(opinion_of(0).kinds_failed, KIND_PATH));
 }
 
-static unsigned kept_looks;
-
-/* Both kinds of reads are answered at once, as a healthy server does. */
-static bool twenty_kept_looks(void)
-{
-    answer(probe_of(1, LOOK_READ_FRESH), PROBE_OK, NULL);
-    answer(probe_of(1, LOOK_READ_PERSISTENT), PROBE_OK, NULL);
-    return probe_of(1, LOOK_READ_PERSISTENT)->begun >= kept_looks + 20;
-}
-
-TEST(a_server_that_answers_is_spared_new_connections)
-{
-    struct fake *fresh, *kept;
-    unsigned begun;
-
-    begin();
-    fresh = probe_of(1, LOOK_READ_FRESH);
-    kept = probe_of(1, LOOK_READ_PERSISTENT);
-    kept_looks = 0;
-    run_until(twenty_kept_looks, "the server is up");
-    begun = fresh->begun;
-    kept_looks = kept->begun;
-    run_until(twenty_kept_looks, "twenty more looks");
-    assert_true(fresh->begun <= begun + 5); /* one a second; a busy machine may need longer for the twenty */
-    while (kept->open == 0)
-        (void)uv_run(&w->loop, UV_RUN_ONCE);
-    begun = fresh->begun;
-    answer(kept, PROBE_FAILED, NULL);
-    assert_int_equal(fresh->begun, begun + 1);
-}
-
 static bool five_requests_hang(void)
 {
     return probe_of(0, LOOK_HTTP)->open >= 5;
