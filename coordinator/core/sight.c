@@ -1,8 +1,11 @@
 #include "core/sight.h"
 
+#include <string.h>
+
 #include "base/text.h"
 
 #define READ_ONLY "25006"
+#define STARTS_OR_STOPS "57P" /* how those SQLSTATEs begin */
 #define TOO_MANY_CONNECTIONS "53300"
 
 bool postgres_view_refuses_writes(const struct postgres_view *view)
@@ -80,7 +83,8 @@ static void take_canary(struct sight_shared *shared, const struct look_begun *be
 
 /* A primary may come back from a restart and refuse coord's login or show a wrong certificate, or the login may have to wait. Such looks tell nothing, so the failure from before would
  * stand, and a server that serves its clients would be replaced. The failure ends once the lease was renewed after it: that shows the right server is
- * back. It stands if the server refuses writes, or is full: clients pile up at a server whose disk hangs. */
+ * back. It stands if the server refuses writes, or is full: clients pile up at a server whose disk hangs. A login that waits
+ * says nothing about the disk, so it ends only the failure of a server that was away. */
 static void end_old_failure(struct sight *s, enum look look, const struct probe_result *result,
                             const struct lease *lease)
 {
@@ -89,10 +93,13 @@ static void end_old_failure(struct sight *s, enum look look, const struct probe_
                         !text_equal(view->sqlstate, TOO_MANY_CONNECTIONS);
     bool is_back = lease_live(lease) && lease->site == s->site && lease->renewed_index > s->failed_index[look];
 
-    if (result->outcome == PROBE_FAILED)
+    if (result->outcome == PROBE_FAILED) {
         s->failed_index[look] = lease->renewed_index;
-    else if (keeps_us_out && is_back && s->observer.looks[look].is == LOOK_FAILED)
+        s->was_away[look] = !view->reached || strncmp(view->sqlstate, STARTS_OR_STOPS, strlen(STARTS_OR_STOPS)) == 0;
+    } else if ((result->put_off ? s->was_away[look] : keeps_us_out) && is_back &&
+               s->observer.looks[look].is == LOOK_FAILED) {
         observer_forget(&s->observer, look);
+    }
 }
 
 bool sight_is_another(const struct service *svc, const struct probe_result *read)

@@ -62,6 +62,7 @@ struct sight {
     bool another;                      /* the server holds another database than the service's */
     uint64_t received_lsn;             /* a standby's, as last seen; 0: none */
     uint64_t failed_index[LOOK_COUNT]; /* the lease's renewed_index when the look last failed */
+    bool was_away[LOOK_COUNT];         /* at that failure the server was gone, starting or stopping; it did not hang */
 };
 
 /* Did a server without a lease refuse the canary, either through its guard or by saying that it is read-only? */

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #define LOOK_MS 200u
+#define APPLY_MS_DEFAULT 60000 /* the node tries the servers that are new in the file, 50 a second */
 #define FIRST_ENTRY_LOOKS 50u
 #define FILE_MAX_BYTES (1024 * 1024) /* as text in a JSON body it must stay below the server's limit */
 
@@ -85,6 +86,7 @@ int ctl_apply(const struct ctl *ctl)
     const char *target =
         ctl->dry_run || strcmp(command, "diff") == 0 ? "/v1/config/apply?dry_run=1" : "/v1/config/apply";
     const char *file = ctl->file != NULL ? ctl->file : ctl->operands[0], *name;
+    struct ctl patient = *ctl;
     struct json_t *body;
     char *yaml, *end;
     int exit_code = CTL_OK;
@@ -114,9 +116,10 @@ int ctl_apply(const struct ctl *ctl)
     if (ctl->force != NULL)
         json_put_text(body, "force", ctl->force);
     await_first_entry(ctl);
+    patient.timeout_ms = ctl->timeout_ms > 0 ? ctl->timeout_ms : APPLY_MS_DEFAULT;
     if (ctl->base != NULL) /* sent a second time, it would conflict with itself */
-        return ctl_show(ctl, target, body, print_answer);
-    return ctl_show_until_known(ctl, target, body, print_answer);
+        return ctl_show(&patient, target, body, print_answer);
+    return ctl_show_until_known(&patient, target, body, print_answer);
 }
 
 static void print_file(const struct ctl *ctl, const struct json_t *answer)

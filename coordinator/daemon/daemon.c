@@ -252,7 +252,7 @@ static void step_close(struct daemon *d)
         d->handles_open = 1;
         daemon_peers_close(d);
         daemon_guards_close(d, on_closed);
-        prober_close(d->prober, on_closed, d); /* last, because it may call back before it returns */
+        prober_close(d->prober, on_closed, d);
     } else if (d->names != NULL) {
         daemon_watch_close(d, on_closed);
     } else if (d->api != NULL) {

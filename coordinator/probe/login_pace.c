@@ -1,11 +1,8 @@
 #include "probe/login_pace.h"
 
-#include <inttypes.h>
-
 #include "io/log.h"
 
 #define SPACING_MAX_US INT64_C(200000) /* a login that seems to cost more has met a stall of the process */
-#define LOGGED_WAIT_US (5 * INT64_C(1000000))
 #define LOG_AGAIN_US (60 * INT64_C(1000000))
 
 static int64_t after(int64_t last_us, int64_t now_us)
@@ -20,14 +17,14 @@ int64_t login_pace_ask(struct login_pace *pace, int64_t now_us)
         return 0;
     }
     pace->retry_us = after(pace->retry_us, now_us);
-    if (pace->retry_us - now_us >= LOGGED_WAIT_US &&
-        (pace->logged_us == 0 || now_us - pace->logged_us >= LOG_AGAIN_US)) {
+    if (pace->retry_us - now_us < LOGIN_WAIT_MAX_US)
+        return pace->retry_us;
+    pace->retry_us = now_us + LOGIN_WAIT_MAX_US;
+    if (pace->logged_us == 0 || now_us - pace->logged_us >= LOG_AGAIN_US) {
         pace->logged_us = now_us;
-        log_event(LOG_LEVEL_WARNING, "logins_wait", "logins=%" PRId64 " reason=%s",
-                  (pace->retry_us - now_us) / LOGIN_SPACING_US,
+        log_event(LOG_LEVEL_WARNING, "logins_wait", "reason=%s",
                   "this node makes at most 30 logins a second, so its opinions of many servers come late; that ends by "
-                  "itself, "
-                  "unless servers refuse the login (event=look_tells_nothing)");
+                  "itself, unless servers refuse the login (event=look_tells_nothing)");
     }
     return pace->retry_us;
 }

@@ -454,15 +454,16 @@ TEST(a_login_beyond_the_pace_is_put_off_and_a_dead_server_fails_all_the_same)
         struct login_pace pace = { .paid_us = clock_now_us() + hour_us, .retry_us = clock_now_us() + hour_us };
         struct probe_postgres_config config = { .conninfo = dead, .look = kinds[i], .node = 2, .pace = &pace };
         struct probe *probe = probe_postgres_create(&loop, &config);
-        int64_t retry_us = pace.retry_us;
+        int64_t retry_us;
 
         expect(look(probe, PATIENCE_MS), PROBE_FAILED);
         close_probe(probe);
         config.conninfo = server.tcp_conninfo;
         probe = probe_postgres_create(&loop, &config);
-        for (int n = 0; n < 3; n++)
-            assert_true(look(probe, PATIENCE_MS).put_off);
-        assert_int_equal(pace.retry_us, retry_us + LOGIN_SPACING_US); /* only the first has connected */
+        assert_true(look(probe, PATIENCE_MS).put_off);
+        retry_us = pace.retry_us;
+        assert_true(look(probe, PATIENCE_MS).put_off);
+        assert_true(pace.retry_us == retry_us || clock_now_us() >= retry_us); /* it has not connected before its time */
         close_probe(probe);
 
         pace.retry_us = 0;

@@ -13,8 +13,8 @@ static void turn(enum look hangs)
 {
     const struct fake *kept = probe_of(0, LOOK_READ_PERSISTENT);
 
-    for (unsigned begun = kept->begun; kept->begun == begun;)
-        (void)uv_run(&w->loop, UV_RUN_ONCE);
+    for (unsigned begun = kept->begun; kept->begun == begun; uv_sleep(1))
+        (void)uv_run(&w->loop, UV_RUN_NOWAIT); /* UV_RUN_ONCE may run a timer twice */
     for (unsigned site = 0; site < 2; site++)
         for (enum look look = 0; look < LOOK_COUNT; look++)
             if (look != hangs)
@@ -113,6 +113,7 @@ static enum opinion_word after_all_end_with(const struct probe_result *result)
 /* Hundreds of primaries come back at once. The last in the queue must not be replaced for a failure that is over. */
 TEST(a_primary_that_is_back_is_not_accused_while_its_login_waits)
 {
+    const struct probe_result starts = { .outcome = PROBE_FAILED, .view = { .reached = true, .sqlstate = "57P03" } };
     struct lease *lease = &w->state.services[0].lease;
 
     begin();
@@ -121,6 +122,21 @@ TEST(a_primary_that_is_back_is_not_accused_while_its_login_waits)
     assert_int_equal(after_all_end_with(&put_off), OPINION_FAILED);
     lease->renewed_index++;
     assert_int_equal(after_all_end_with(&put_off), OPINION_UNKNOWN);
+    assert_int_equal(after_all_end_with(&starts), OPINION_FAILED);
+    lease->renewed_index++;
+    assert_int_equal(after_all_end_with(&put_off), OPINION_UNKNOWN);
+}
+
+TEST(a_primary_that_hangs_stays_accused_while_its_login_waits)
+{
+    struct lease *lease = &w->state.services[0].lease;
+
+    begin();
+    *lease = (struct lease){ .state = LEASE_LIVE, .site = 0, .renewed_index = 90 };
+    assert_int_equal(after_all_end_with(&(struct probe_result){ .outcome = PROBE_FAILED, .view.reached = true }),
+                     OPINION_FAILED);
+    lease->renewed_index++;
+    assert_int_equal(after_all_end_with(&put_off), OPINION_FAILED);
 }
 
 TEST(with_many_services_an_application_is_asked_less_often_if_that_needs_tls)
@@ -142,7 +158,8 @@ TEST(of_a_thousand_logins_a_few_are_made_at_once_and_the_others_get_turns)
     for (int i = 0; i < LOGINS_AT_ONCE; i++)
         assert_int_equal(login_pace_ask(&pace, SECOND_US), 0);
     for (int i = 1; i <= 1000; i++)
-        assert_int_equal(login_pace_ask(&pace, SECOND_US), SECOND_US + i * LOGIN_SPACING_US);
+        assert_int_equal(login_pace_ask(&pace, SECOND_US) - SECOND_US,
+                         i <= 151 ? i * LOGIN_SPACING_US : LOGIN_WAIT_MAX_US);
     for (int i = 1; i <= 1000; i++)
         assert_int_equal(login_pace_ask(&pace, SECOND_US + i * LOGIN_SPACING_US), 0);
 }
