@@ -151,7 +151,7 @@ class Lab:
             for server in (primary, *standbys):
                 server.unpack(template, primary)
         else:
-            # Small WAL segments make the archive a third smaller, and promotions and rewinds cheaper. The quickstart and the benchmarks keep the default.
+            # Small WAL segments make the archive a third smaller, and promotions and rewinds cheaper. The quickstart and tests/bench/failover keep the default.
             self._create_databases(primary, standbys, wal_segment_mb=16 if template is None else 1)
             if template is not None:
                 primary.pack(template)
