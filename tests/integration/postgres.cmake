@@ -14,3 +14,6 @@ coord_test(test_pg_tls integration SOURCES ${CMAKE_SOURCE_DIR}/tests/integration
            LINKS coord_io_pg coord_io_pki coord_pg_fixture)
 
 coord_test(test_pg integration SOURCES ${CMAKE_SOURCE_DIR}/tests/integration/test_pg.c LINKS coord_io_pg coord_pg_fixture)
+if(TARGET test_probe_postgres)
+  target_link_options(test_probe_postgres PRIVATE -Wl,--wrap=PQconnectPoll)
+endif()

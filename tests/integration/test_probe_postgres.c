@@ -477,6 +477,32 @@ TEST(a_login_beyond_the_pace_is_put_off_and_a_dead_server_fails_all_the_same)
     }
 }
 
+static useconds_t poll_us; /* each step of a login takes so much longer */
+
+PostgresPollingStatusType __real_PQconnectPoll(PGconn *conn);
+PostgresPollingStatusType __wrap_PQconnectPoll(PGconn *conn);
+
+PostgresPollingStatusType __wrap_PQconnectPoll(PGconn *conn)
+{
+    if (poll_us > 0)
+        (void)usleep(poll_us);
+    return __real_PQconnectPoll(conn);
+}
+
+TEST(a_slow_login_makes_the_next_ones_wait_longer)
+{
+    const int64_t paid_us = clock_now_us() + 10 * LOGIN_SPACING_US;
+    struct login_pace pace = { .paid_us = paid_us };
+    struct probe *probe = probe_postgres_create(
+        &loop, &(struct probe_postgres_config){ .conninfo = server.tcp_conninfo, .node = 2, .pace = &pace });
+
+    poll_us = 50000;
+    expect(look(probe, PATIENCE_MS), PROBE_OK);
+    poll_us = 0;
+    assert_true(pace.paid_us >= paid_us + 3 * 50000);
+    close_probe(probe);
+}
+
 TEST(hanging_looks_delay_nothing)
 {
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++)

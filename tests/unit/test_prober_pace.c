@@ -68,6 +68,9 @@ TEST(with_many_services_only_a_sign_of_trouble_brings_a_new_connection_at_once)
     turn(LOOK_CANARY);
     assert_int_equal(looks_in(1, LOOK_READ_FRESH), 1);
     assert_int_equal(looks_in(5, LOOK_READ_FRESH), 0);
+    turn(LOOK_CANARY);
+    answer(probe_of(0, LOOK_CANARY), PROBE_FAILED, NULL);
+    assert_int_equal(looks_in(1, LOOK_READ_FRESH), 1);
 }
 
 /* The kept connection is opened anew within a look, so a server can be exchanged without one failure. */
