@@ -73,9 +73,8 @@ class Stage:
         lab.start_coordinators()
         lab.await_ready(serving=False)
         lab.a.appctl("start")
-        self.client = lab.http_writer(threads=1, pause_ms=40)
-        # These are the ones that would see a second primary. Their pause is an eighth of the shortest `margin`; tests/bench/failover writes five times as often.
-        self.direct = {site: lab.sql_writer(site, threads=1, pause_ms=25) for site in ("site-a", "site-b")}
+        self.client = lab.http_writer(threads=2, pause_ms=40)  # the direct writers are the ones that would see a second primary
+        self.direct = {site: lab.sql_writer(site, threads=1) for site in ("site-a", "site-b")}
         self.client.await_acks(10, lab.a.address)
         lab.await_ready()
         lab.await_leader_at(lambda leader: leader.startswith("c"))
