@@ -121,15 +121,26 @@ branch() {
         }'
 }
 
+# pg_waldump takes the size of a segment from the first one that its directory lists, and gives up if that one was made ahead and holds only zeros.
+# So it gets a directory without those.
+link_written_segments() {
+    local file first
+    mkdir "$save/wal"
+    for file in "$data/pg_wal/"????????????????????????; do
+        ! read -rd '' -n1 first <"$file" || [ -z "$first" ] || printf '%s\0' "$file"
+    done | xargs -0r ln -srt "$save/wal"
+}
+waldump() { "$bin/pg_waldump" -p "$save/wal" "$@"; }
+
 # Prints the old server's WAL records since the histories parted. The options choose their kinds: some kinds print a user's text, which may look like a record.
 own_records() { # OPTION...
     local part line begin end
     for part in "${parts[@]}"; do
         read -r line begin end <<<"$part"
         if [ "$end" != - ]; then
-            "$bin/pg_waldump" -p "$data/pg_wal" -t "$line" -s "$begin" -e "$end" "$@"
+            waldump -t "$line" -s "$begin" -e "$end" "$@"
         else
-            "$bin/pg_waldump" -p "$data/pg_wal" -t "$line" -s "$begin" "$@" 2>"$save/end" || true # pg_waldump reports the end of the WAL as an error
+            waldump -t "$line" -s "$begin" "$@" 2>"$save/end" || true # pg_waldump reports the end of the WAL as an error
         fi
     done
 }
@@ -155,11 +166,11 @@ earlier_records() { # TIMELINE BEGIN
     [ -s "$save/transactions" ] || return 0
     while at=$(((at - 1) / size * size)) && [[ $status = 1 && -e $data/pg_wal/$(printf %08X "$1")$(segment $at "$size") ]]; do
         to=$from from=$(printf %X/%X $((at >> 32)) $((at % 4294967296)))
-        next=$("$bin/pg_waldump" -p "$data/pg_wal" -t "$1" -s "$from" -e "$to" -r Standby 2>/dev/null | # it complains of a record that crosses the end
+        next=$(waldump -t "$1" -s "$from" -e "$to" -r Standby 2>/dev/null | # it complains of a record that crosses the end
             awk '!found && match($0, /nextXid [0-9]+/) { found = 1; print substr($0, RSTART + 8, RLENGTH - 8) }') || true
         [ -z "$next" ] || ! awk -v n="$next" '($1 - n + 2 ^ 32) % 2 ^ 32 >= 2 ^ 31 { exit 1 }' "$save/transactions" || status=0 # ids wrap around
     done
-    "$bin/pg_waldump" -p "$data/pg_wal" -t "$1" -s "$from" -e "$2" -r Heap -r Heap2 2>/dev/null && return $status
+    waldump -t "$1" -s "$from" -e "$2" -r Heap -r Heap2 2>/dev/null && return $status
 }
 
 # Prints "DATABASE TABLESPACE FILE BLOCKS ROWS" for the WAL records on standard input that belong to the transactions in the file $1.
@@ -314,14 +325,16 @@ save_tail() {
         read -r line begin end <<<"$part"
         save_segments "$line" "$begin" "${end/#-/$last}"
     done
+    link_written_segments
     own_records -r Transaction -r XLOG | committed "$save/last" >"$save/transactions"
-    [ "$(number "$(cat "$save/last")")" = "$(number "$last")" ] || fail "what only it has cannot be read to its end: $(tail -1 "$save/end")"
+    end=$(cat "$save/last") # empty when no record could be read
+    [ "$(number "${end:-0/0}")" = "$(number "$last")" ] || fail "what only it has cannot be read to its end: $(tail -1 "$save/end")"
     read -r line begin _ <<<"${parts[0]}"
     { earlier_records "$line" "$begin" || : >"$save/doubt"; own_records -r Heap -r Heap2; } | changes "$save/transactions" >"$save/changes"
     [ ! -e "$save/doubt" ] || doubt=" (rows that they wrote before $begin may be missing: that WAL is gone)"
     save_rows
     { echo "$(wc -l <"$save/transactions") transactions that only $data had, from ${parts[*]/%-/$last}$doubt: see $save"; cat "$save"/tables*; } >"$save/ledger.new"
-    rm -f "$save"/{changes,databases,doubt,end,last} "$save"/tables*
+    rm -rf "$save"/{changes,databases,doubt,end,last,wal} "$save"/tables*
     sync "$save"/*
     mv "$save/ledger.new" "$save/ledger"
     sync "$save" "$lost"

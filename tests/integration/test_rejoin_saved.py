@@ -3,7 +3,7 @@ import glob
 import os
 import unittest
 
-from test_lease_guard_support import run, run_as_account
+from test_lease_guard_support import SEGMENT_BYTES, run, run_as_account
 from test_rejoin import REJOIN, Pair
 
 
@@ -93,6 +93,15 @@ class SavedTest(Pair):
         self.assertNotIn("may be missing", done.stdout)
         self.assertIn("postgres public.t: 5000 INSERT", self.saved("ledger"))
         self.assertEqual(self.saved("postgres.public.t.*.csv").count("\n"), 1 + 5000)
+
+    def test_segments_that_were_made_ahead_and_are_still_empty(self):
+        """pg_waldump takes the size of a segment from whichever the directory lists first. With so many, that is one of these."""
+        self.straddle()
+        run_as_account("truncate", "-s", str(SEGMENT_BYTES), *(f"{self.old.data}/pg_wal/0000000100000001{number:08X}" for number in range(250)))
+        done = self.rejoin()
+        self.assertEqual(done.returncode, 0, done.stdout)
+        self.assertNotIn("may be missing", done.stdout)
+        self.assertIn("postgres public.t: 5000 INSERT", self.saved("ledger"))
 
     def test_it_says_when_the_wal_of_such_rows_is_gone(self):
         self.straddle(also=lambda: (self.await_replay(), self.old.sql("CHECKPOINT")))
