@@ -65,9 +65,7 @@ static bool writes(void)
 
 static void report_why_closed(const struct guard_status *s, char *detail, size_t size)
 {
-    if (s->open)
-        snprintf(detail, size, "Its data directory cannot be sealed: the server's log says why.");
-    else if (s->clone)
+    if (s->clone)
         snprintf(detail, size, "It is a copy that was made for a drill, and no server of the service.");
     else if (guard_epoch_closed(s))
         snprintf(detail, size, "Epoch " UINT64_FORMAT " was closed.", s->closed_epoch);
@@ -101,8 +99,14 @@ static void refuse_while_closed(void)
         guard_seal_follow();
         if (guard_passes())
             return;
+        s = guard_status_read(); /* the lease may have ended meanwhile */
     }
     pg_atomic_fetch_add_u64(&guard->refused_before, 1);
+    /* Not LG001: probes take that for a sound server that waits for its lease, and would never replace this one. */
+    if (s.open)
+        ereport(ERROR, (errcode(ERRCODE_IO_ERROR), errmsg("lease_guard: the data directory cannot be sealed"),
+                        errdetail("No commit passes without the seal."),
+                        errhint("The disk may be full or read-only: the server's log says why.")));
     report_why_closed(&s, detail, sizeof detail);
     ereport(ERROR, (errcode(ERRCODE_LEASE_GUARD_CLOSED), errmsg("lease_guard: this server may not commit writes now"),
                     errdetail_internal("%s", detail), errhint("%s", way_out(&s))));

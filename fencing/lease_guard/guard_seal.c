@@ -43,8 +43,9 @@ static bool has_followed(void)
     return followed;
 }
 
-/* The file appears complete or not at all: without its special time it would make this server a standby. */
-static bool seal_write(void)
+/* The file appears with its special time or not at all: without that time it would make this server a standby. A full disk has no block for the text.
+ * A server that `may_serve` then stays closed, and is replaced; one that is finished gets an empty seal, which works just as well. */
+static bool seal_write(bool may_serve)
 {
     static const char text[] = SEAL_TEXT;
     const struct timespec times[] = { { .tv_sec = SEAL_TIME }, { .tv_sec = SEAL_TIME } };
@@ -52,7 +53,8 @@ static bool seal_write(void)
     bool written;
 
     errno = ENOSPC; /* what a short write means */
-    written = fd >= 0 && write(fd, text, sizeof text - 1) == (ssize_t)(sizeof text - 1) && futimens(fd, times) == 0;
+    written = fd >= 0 && (write(fd, text, sizeof text - 1) == (ssize_t)(sizeof text - 1) || !may_serve) &&
+              futimens(fd, times) == 0;
     if (!written)
         ereport(LOG, (errcode_for_file_access(), errmsg("lease_guard: cannot write \"%s\": %m", SEAL_FILE_NEW),
                       errdetail("No commit passes under a lease before \"%s\" is there.", SEAL_FILE)));
@@ -72,7 +74,7 @@ static void put_back(int code, Datum arg)
     (void)code;
     (void)arg;
     if (guard_seal_owed())
-        (void)seal_write();
+        (void)seal_write(false);
 }
 
 void guard_seal_lift(void)
@@ -96,11 +98,13 @@ void guard_seal_lift(void)
  * not appear before the server has read whether it starts as a standby; once it replays WAL, it has. */
 bool guard_seal_keep(void)
 {
+    bool may_serve = guard->rules.closed_epoch == 0 || guard->rules.epoch > guard->rules.closed_epoch;
+
     if (is_ours())
         return true;
     if (!RecoveryInProgress())
-        return guard_seal_present() || seal_write();
-    return !guard_seal_present() && !XLogRecPtrIsInvalid(GetXLogReplayRecPtr(NULL)) && seal_write();
+        return guard_seal_present() || seal_write(may_serve);
+    return !guard_seal_present() && !XLogRecPtrIsInvalid(GetXLogReplayRecPtr(NULL)) && seal_write(may_serve);
 }
 
 void guard_seal_follow(void)

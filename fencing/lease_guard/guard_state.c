@@ -37,8 +37,10 @@ void guard_state_init(struct guard_shared *shared, const struct guard_start *sta
 void guard_publish(void)
 {
     uint64 gate_us = guard_rules_gate_us(&guard->rules);
+    /* A primary with a lease and no seal is about to be replaced, so its standby must be able to fetch the last commits. */
+    bool leased = guard->rules.deadline_us != 0 && !RecoveryInProgress();
 
-    guard->opened = guard->opened || (gate_us != GUARD_CLOSED && !guard->rules.clone);
+    guard->opened = guard->opened || ((gate_us != GUARD_CLOSED || leased) && !guard->rules.clone);
     pg_atomic_write_u64(&guard->gate_us, gate_us);
     pg_memory_barrier(); /* seen by every commit before the answer is written */
 }

@@ -35,7 +35,7 @@ struct guard_shared {
 
     LWLock *lock; /* protects all below */
     struct guard_rules rules;
-    bool opened;      /* a commit of the service may have passed */
+    bool opened;      /* it has had a lease or a bypass: a commit of the service may have passed */
     uint64 found_lsn; /* guard_holding_found() */
     struct guard_partner partner;
 };

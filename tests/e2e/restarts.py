@@ -68,6 +68,16 @@ def a_primary_that_crashes_again_and_again_is_replaced(stage: Stage) -> None:
     stage.moved(timeout_s=60)
 
 
+@scenario(profile="region", timing={"local_grace": "5s"}, restarts=True)
+def a_primary_that_comes_back_and_cannot_be_sealed_is_replaced(stage: Stage) -> None:
+    """On a full disk a crash recovery may just succeed. The server then answers and holds its lease, and its guard lets no commit pass."""
+    server = stage.lab.server("site-a")
+    (server.data_dir / "lease_guard.seal").mkdir()  # in the way of the file that becomes the seal
+    kill_postmaster(server)
+    stage.moved(timeout_s=60)
+    stage.counts(lost=0)
+
+
 @scenario(profile="region", timing={"local_grace": "10s"}, restarts=True)
 def a_stop_for_maintenance_lasts_until_the_service_is_resumed(stage: Stage) -> None:
     lab, server, node = stage.lab, stage.lab.server("site-a"), stage.lab.node("site-a")

@@ -2,6 +2,7 @@
 import os
 import shutil
 import signal
+import subprocess
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -89,12 +90,50 @@ class SealTest(unittest.TestCase):
         standby.must_open(epoch=2)
         os.mkdir(os.path.join(standby.data, "lease_guard.seal"))  # in the way of the file that becomes the seal
         standby.sql("SELECT pg_promote()")
-        with self.assertRaisesRegex(psycopg2.Error, "cannot be sealed"):
+        with self.assertRaisesRegex(psycopg2.errors.IoError, "cannot be sealed"):  # probes count LG001 as a sign of life
             standby.sql("INSERT INTO words VALUES ('second')")
         self.assertIn('cannot write "lease_guard.seal"', standby.log())
         os.rmdir(os.path.join(standby.data, "lease_guard.seal"))
         standby.sql("INSERT INTO words VALUES ('second')")  # nobody has asked the guard anything since
         self.assertTrue(os.path.exists(os.path.join(standby.data, SEAL)))
+
+    def test_its_standby_may_fetch_the_rest_from_a_server_that_cannot_be_sealed(self):
+        server = self.primary()
+        standby = self.server(copy_of=server, start=False)
+        server.sql("INSERT INTO words VALUES ('second')")
+        server.stop("immediate")
+        os.mkdir(os.path.join(server.data, "lease_guard.seal"))
+        server.start()
+        server.must_open()
+        standby.configure({"unix_socket_directories": f"'{standby.directory}'"})
+        standby.start()
+        wait_until(lambda: standby.sql("SELECT count(*) FROM words") == [(2,)], "the standby has the last write")
+        self.assertEqual(server.status()["sealed"], "0")
+
+    @unittest.skipUnless(os.geteuid() == 0, "it mounts a file system")
+    def test_on_a_full_disk_it_takes_no_writes_and_is_sealed_when_its_epoch_or_it_ends(self):
+        server = self.server(start=False)
+        seal, aside = os.path.join(server.data, SEAL), f"{server.data}-aside"
+        subprocess.run(["bash", "-ec", 'mv "$0" "$1"; mkdir "$0"; mount -t tmpfs -o size=100m data "$0"; cp -aT "$1" "$0"', server.data, aside], check=True)
+        self.addCleanup(subprocess.run, ["umount", "--lazy", server.data], check=True)
+        self.addCleanup(server.stop, "immediate")
+        ballast = os.path.join(server.data, "ballast")
+        for end in (lambda: server.ask("close epoch=1"), lambda: server.stop("immediate")):
+            server.start()
+            server.must_open()
+            connection = server.connect()
+            with open(ballast, "wb") as file:
+                os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(server.data).free)
+            os.link(seal, f"{ballast}.seal")  # its block stays in use
+            os.unlink(seal)
+            self.assertEqual((server.status()["sealed"], server.status()["sealed"]), ("0", "0"))  # it tries again after each request
+            with self.assertRaisesRegex(psycopg2.errors.IoError, "cannot be sealed"):
+                execute(connection, "SELECT txid_current()")
+            end()
+            self.assertEqual(os.stat(seal).st_mtime, os.stat(f"{ballast}.seal").st_mtime)
+            os.unlink(ballast)
+            os.unlink(f"{ballast}.seal")
+            server.stop("immediate")
 
     def test_a_crash_of_one_process_leaves_a_primary(self):
         server = self.primary()
