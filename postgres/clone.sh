@@ -5,7 +5,7 @@
 # `coord-clone run DIRECTORY PROGRAM...` runs a program in the copy's network, where it finds the copy at 127.0.0.1:5432 and no other host.
 # With ADDRESS:PORT and ROLE after RATE, pods may log in to the copy. `coord-clone admit|clear DIRECTORY KUBECTL NAMESPACE [--kustomize=FOLDER]` prepares and empties their namespace.
 #
-#   check for room -> write the mark -> pg_basebackup from the standby, with its WAL -> write new settings -> start without a network -> pg_promote -> a first write
+#   check for room -> write the mark -> pg_basebackup from the standby, with its WAL -> write new settings -> start without a network -> promote -> a first write
 #
 # Why the copy cannot affect the service:
 #   - the mark `coord.clone` is written first and removed last: lease_guard gives a marked server no lease, wherever its directory lies (docs/decisions/0036)
@@ -132,6 +132,7 @@ port = 5432
 shared_preload_libraries = '$library'
 max_logical_replication_workers = 0
 archive_mode = off
+hot_standby = off
 fsync = off
 full_page_writes = off
 shared_buffers = 64MB
@@ -240,6 +241,17 @@ ends() { # CODE
     rmdir "$home"
 }
 
+# Nobody can connect before the promotion: a hot standby may wait for the end of a transaction that the copy will never see.
+promote() {
+    own_network "$bin/pg_ctl" start -w -t 86400 -D "$copy" -l "$log" -o '-c lease_guard.drill=on' >/dev/null 9<&- ||
+        fail "the copy does not start: $(grep -m1 'FATAL\|PANIC' "$log" || tail -1 "$log")"
+    "$bin/pg_ctl" promote -W -D "$copy" >/dev/null 2>&1 || true # if the server has ended, the wait says why
+    until "$bin/pg_isready" -q -h "$run" -p 5432 -U "$account" -d postgres; do
+        "$bin/pg_ctl" status -D "$copy" >/dev/null || fail "the copy cannot be promoted: $(grep 'FATAL\|PANIC' "$log" | grep -vm1 'the database system is' || tail -1 "$log")"
+        sleep 0.1
+    done
+}
+
 make() {
     local size checkpoint_s as_of
     prepare
@@ -247,10 +259,9 @@ make() {
     size=$(du -sm "$copy" | cut -f1)
     configure
     [ -z "$listen" ] || configure_for_pods
-    own_network "$bin/pg_ctl" start -w -t 86400 -D "$copy" -l "$log" -o '-c lease_guard.drill=on' >/dev/null 9<&- ||
-        fail "the copy does not start: $(grep -m1 'FATAL\|PANIC' "$log" || tail -1 "$log")"
-    checkpoint_s=$(at_copy 'SELECT extract(epoch FROM checkpoint_time) FROM pg_control_checkpoint()') # perhaps no commit follows the primary's last checkpoint
-    [ "$(at_copy 'SELECT pg_promote(true, 3600)')" = t ] || fail "the copy cannot be promoted: $(tail -1 "$log")"
+    # Perhaps no commit follows the primary's last checkpoint.
+    checkpoint_s=$(TZ=UTC "$bin/pg_controldata" -D "$copy" | sed -n 's/^Time of latest checkpoint: *//p' | date -uf - +%s)
+    promote
     at_copy 'CREATE SCHEMA coord_drill' || fail "the copy takes no writes"
     [ -z "$listen" ] || open_for_pods
     as_of=$(at_copy "SELECT to_char(greatest(pg_last_xact_replay_timestamp(), to_timestamp($checkpoint_s)) AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS')")

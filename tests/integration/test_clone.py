@@ -97,6 +97,17 @@ class CloneTest(unittest.TestCase):
         self.assertEqual(self.clone("drop").stdout, "nothing is left of it\n")
         self.assert_nothing_left()
 
+    def test_a_transaction_with_many_subtransactions_is_open_meanwhile(self):
+        """A standby that starts from such a checkpoint lets nobody in until it has seen that transaction end, and the copy never will."""
+        connection = self.primary.connect()
+        self.addCleanup(connection.close)
+        connection.cursor().execute("BEGIN;" + "SAVEPOINT s; INSERT INTO orders VALUES (0);" * 100)
+        self.primary.sql("CHECKPOINT")
+        self.follow()
+        self.standby.sql("CHECKPOINT")
+        run_as_account("timeout", "100", *self.command("make"))
+        self.assertEqual(self.ask("SELECT count(*) FROM orders"), [(100000,)])
+
     def test_it_follows_nobody_gets_no_lease_and_reaches_no_network(self):
         self.clone("make")
         self.assertEqual(self.ask("SELECT current_setting('primary_conninfo'), current_setting('archive_mode'), "
