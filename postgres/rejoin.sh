@@ -26,6 +26,7 @@ written=$begun/data copy=$begun/copy own_files=$begun/settings
 settings=() # for `postgres`
 parted=     # set when a standby is treated as an old primary
 seal_time=946684800 # fencing/lease_guard/seal.h
+unsaved='not saved, since the table was dropped, emptied or rewritten afterwards'
 fail() { echo "$*" >&2; exit 1; }
 
 # Whoever owns the database may have put functions of their own first in its search path. A standby refuses every serializable query.
@@ -122,13 +123,16 @@ branch() {
 }
 
 # pg_waldump takes the size of a segment from the first one that its directory lists, and gives up if that one was made ahead and holds only zeros.
-# So it gets a directory without those.
+# So it gets a directory without those. A promotion may have renamed the last segment of a timeline to .partial.
 link_written_segments() {
     local file first
     mkdir "$save/wal"
     for file in "$data/pg_wal/"????????????????????????; do
         ! read -rd '' -n1 first <"$file" || [ -z "$first" ] || printf '%s\0' "$file"
     done | xargs -0r ln -srt "$save/wal"
+    for file in "$data/pg_wal/"*.partial; do
+        [[ ! -e $file || -e $save/wal/$(basename "$file" .partial) ]] || ln -sr "$file" "$save/wal/$(basename "$file" .partial)"
+    done
 }
 waldump() { "$bin/pg_waldump" -p "$save/wal" "$@"; }
 
@@ -222,12 +226,12 @@ has_nothing_of_its_own() {
 
 # Copies the segments of one timeline from one position to another.
 save_segments() { # TIMELINE BEGIN END
-    local size from to name
+    local size from to file name
     size=$(control "$data" 'Bytes per WAL segment')
     from=$(segment "$(number "$2")" "$size") to=$(segment "$(number "$3")" "$size")
-    for name in "$data/pg_wal/$(printf %08X "$1")"*; do
-        name=${name##*/}
-        [[ ${#name} -ne 24 || ${name:8} < $from || ${name:8} > $to ]] || cp -a "$data/pg_wal/$name" "$save/"
+    for file in "$data/pg_wal/$(printf %08X "$1")"*; do
+        name=${file##*/} name=${name%.partial}
+        [[ ${#name} -ne 24 || ${name:8} < $from || ${name:8} > $to ]] || cp -a "$file" "$save/"
     done
 }
 segment() { printf %08X%08X $(($1 / 4294967296)) $(($1 % 4294967296 / $2)); }
@@ -240,14 +244,17 @@ fork_segment() { # DIRECTORY
 
 # A rewind removes the segments that still wait for the archive, and so does a standby. The new primary archives only from the segment on in which the histories parted.
 save_unarchived() {
-    local name fork waiting=()
+    local name status fork mode waiting=()
     fork=$(fork_segment "$data")
-    for name in "$data/pg_wal/archive_status/"*.ready; do
-        name=$(basename "$name" .ready)
-        [[ ! -f $data/pg_wal/$name || -e $lost/unarchived/$name || (${#name} -eq 24 && ! ${name:8} < $fork) ]] || waiting+=("$name")
+    mode=$("$bin/postgres" -C archive_mode -D "$data" "${settings[@]}" 2>/dev/null) || mode=off # only its start program may know where its settings are
+    for name in "$data/pg_wal/"*; do
+        name=${name##*/} status=$data/pg_wal/archive_status/$name
+        # A .ready file is not synced, so a power cut may have lost the last one.
+        [[ -e $status.ready || ($mode != off && ${#name} -eq 24 && ! -e $status.done) ]] || continue
+        [[ -e $lost/unarchived/$name || (${#name} -eq 24 && ! ${name:8} < $fork) ]] || waiting+=("$name")
     done
     [ ${#waiting[@]} -gt 0 ] || return 0
-    room $((${#waiting[@]} * $(control "$data" 'Bytes per WAL segment') / 1024 + 65536)) "for ${#waiting[@]} WAL files that still wait for the archive (make room, or archive them and remove their .ready files)"
+    room $((${#waiting[@]} * $(control "$data" 'Bytes per WAL segment') / 1024 + 65536)) "for ${#waiting[@]} WAL files that still wait for the archive (make room, or archive them and rename their .ready files to .done)"
     mkdir -p "$lost/unarchived"
     for name in "${waiting[@]}"; do
         cp -a "$data/pg_wal/$name" "$begun/part"
@@ -262,7 +269,7 @@ save_unarchived() {
 # role that may read this one table. All of that is rolled back.
 save_rows() {
     local database name
-    settings+=(-c coord.save="$save" -c constraint_exclusion=off -c lock_timeout=5s) # a prepared transaction may hold a lock, and nobody can connect to end it
+    settings+=(-c coord.save="$save" -c coord.unsaved="$unsaved" -c constraint_exclusion=off -c lock_timeout=5s) # a prepared transaction may hold a lock, and nobody can connect to end it
     alone template1 <<<"DO 'BEGIN EXECUTE format(''COPY (SELECT oid, datname FROM pg_database) TO %L'', current_setting(''coord.save'') || ''/databases''); END'"
     while IFS=$'\t' read -r database name; do
         printf -v name %b "$name"
@@ -278,12 +285,16 @@ DECLARE
     place text;
 BEGIN
     FOR changed IN
-        SELECT c.oid::regclass AS name, c.relnamespace::regnamespace AS schema, c.relfilenode AS file, word[4] AS blocks, word[5] AS rows
-        FROM string_to_table(pg_read_file(saved || '/changes'), E'\n') line, regexp_match(line, '^(\d+) (\d+) (\d+) (\S+) (.*)') word,
-            pg_class c, pg_database d
-        WHERE d.datname = current_database() AND word[1]::oid = d.oid AND c.oid = pg_filenode_relation(word[2]::oid, word[3]::oid)
-            AND c.relkind = 'r' AND c.relnamespace <> 'pg_catalog'::regnamespace
+        SELECT c.oid::regclass AS name, c.relnamespace::regnamespace AS schema, word[3] AS file, word[4] AS blocks, word[5] AS rows
+        FROM string_to_table(pg_read_file(saved || '/changes'), E'\n') line CROSS JOIN regexp_match(line, '^(\d+) (\d+) (\d+) (\S+) (.*)') word
+            JOIN pg_database d ON d.datname = current_database() AND word[1]::oid = d.oid
+            LEFT JOIN pg_class c ON c.oid = pg_filenode_relation(word[2]::oid, word[3]::oid)
+        WHERE c.oid IS NULL OR (c.relkind = 'r' AND c.relnamespace <> 'pg_catalog'::regnamespace)
     LOOP
+        IF changed.name IS NULL THEN
+            tables := tables || format('%s: %s, file %s: %s', current_setting('coord.unsaved'), current_database(), changed.file, changed.rows);
+            CONTINUE;
+        END IF;
         tables := tables || format('%s %s: %s', current_database(), changed.name, changed.rows);
         place := CASE WHEN changed.blocks <> '{}' THEN format($where$ctid = ANY (ARRAY(SELECT format('(%%s,%%s)', block, item)::tid
             FROM unnest(%L::bigint[]) block, generate_series(1, current_setting('block_size')::int / 28) item)) AND $where$, changed.blocks) END;
@@ -304,6 +315,8 @@ BEGIN
 END $do$
 SQL
     done <"$save/databases"
+    awk -v unsaved="$unsaved" 'NR == FNR { known[$1]; next } # database 0 is the shared catalogs
+        $1 != 0 && !($1 in known) { rows = $0; sub(/^[^}]*} /, "", rows); print unsaved ": dropped database " $1 ", file " $3 ": " rows }' "$save"/{databases,changes} >"$save/tables"
 }
 
 save_tail() {
@@ -320,7 +333,6 @@ save_tail() {
     last=$(control "$data" 'Latest checkpoint location')
     room $((($(number "$last") - $(number "$begin")) / 512 + 65536)) # the WAL, and as much for the rows
     mkdir -p "$save"
-    : >"$save/tables"
     for part in "${parts[@]}"; do
         read -r line begin end <<<"$part"
         save_segments "$line" "$begin" "${end/#-/$last}"
@@ -333,6 +345,7 @@ save_tail() {
     { earlier_records "$line" "$begin" || : >"$save/doubt"; own_records -r Heap -r Heap2; } | changes "$save/transactions" >"$save/changes"
     [ ! -e "$save/doubt" ] || doubt=" (rows that they wrote before $begin may be missing: that WAL is gone)"
     save_rows
+    ! grep -q "^$unsaved" "$save"/tables* || doubt+=" (some rows are only in the saved WAL)"
     { echo "$(wc -l <"$save/transactions") transactions that only $data had, from ${parts[*]/%-/$last}$doubt: see $save"; cat "$save"/tables*; } >"$save/ledger.new"
     rm -rf "$save"/{changes,databases,doubt,end,last,wal} "$save"/tables*
     sync "$save"/*
@@ -424,7 +437,7 @@ has_wal() {
     local line=${parts[0]%% *} file
     [ -f "$written/pg_wal/$(sed -n 's/^START WAL LOCATION.*(file \(.*\))/\1/p' "$written/backup_label")" ] || return 1
     for file in "$written/pg_wal/"????????"$(fork_segment "$written")"; do
-        [[ ${file##*/} < $(printf %08X "$line")z ]] || return 0 # of a later timeline
+        [[ ! -e $file || ${file##*/} < $(printf %08X "$line")z ]] || return 0 # of a later timeline
     done
     return 1
 }
@@ -442,12 +455,20 @@ copy_anew() { # from DIRECTORY, which stays until the copy streams
     mv -T "$copy" "$data"
 }
 
+# Prints the query for the timeline that the standby receives. A receiver is `streaming` from its login on, also while it asks for WAL that is gone.
+# So it must have got a message, which makes its two times differ; unless the new primary has nothing to send.
+streamed_timeline() {
+    local end
+    end=$(at_primary 'SELECT pg_current_wal_flush_lsn()') || fail "the new primary does not answer any more"
+    echo "SELECT received_tli FROM pg_stat_wal_receiver WHERE status = 'streaming' AND (last_msg_send_time <> last_msg_receipt_time OR receive_start_lsn = '$end')"
+}
+
 await_streaming() {
-    local seen
+    local seen query
     SECONDS=0
     while "$bin/pg_ctl" status -D "$data" >/dev/null; do
-        at_primary 'SELECT 1' >/dev/null
-        seen=$(ask -d "$local" -c "SELECT received_tli FROM pg_stat_wal_receiver WHERE status = 'streaming'" 2>/dev/null || true)
+        query=$(streamed_timeline)
+        seen=$(ask -d "$local" -c "$query" 2>/dev/null || true)
         [ "$seen" != "$timeline" ] || return 0
         [ $SECONDS -lt 900 ] || fail "it runs as a standby, and receives nothing: its own log has the reason"
         sleep 0.5
@@ -459,12 +480,11 @@ start_server() { "$bin/pg_ctl" status -D "$data" >/dev/null || "${start[@]}" 9>&
 
 # True when the server runs and for 20 s neither streams nor replays.
 stands_still() {
-    local seen position before=
+    local seen query position before=
     SECONDS=0
     while [ $SECONDS -lt 20 ]; do
-        at_primary 'SELECT 1' >/dev/null || fail "the new primary does not answer any more"
-        read -r seen position <<<"$(ask -F ' ' -d "$local" -c "SELECT coalesce((SELECT received_tli FROM pg_stat_wal_receiver
-            WHERE status = 'streaming'), 0), pg_last_wal_replay_lsn()" 2>/dev/null)" || true
+        query=$(streamed_timeline) || exit
+        read -r seen position <<<"$(ask -F ' ' -d "$local" -c "SELECT coalesce(($query), 0), pg_last_wal_replay_lsn()" 2>/dev/null)" || true
         [ "${seen:-0}" != "$timeline" ] || return 1
         [ "${position:-}" = "$before" ] || SECONDS=0 before=${position:-}
         sleep 0.5

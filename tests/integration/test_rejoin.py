@@ -285,7 +285,7 @@ class RejoinTest(Pair):
 
     def test_it_is_copied_when_no_link_can_keep_that_wal(self):
         self.part_after_a_slow_checkpoint()
-        run_as_account("bash", "-c", 'echo "$1" >"$0" && chmod +x "$0"', f"{self.old.directory}/ln", '#!/bin/bash\n[ "$1" = -sfn ] && exec /usr/bin/ln "$@"')
+        run_as_account("bash", "-c", 'echo "$1" >"$0" && chmod +x "$0"', f"{self.old.directory}/ln", '#!/bin/bash\n[[ $1 = -s* ]] && exec /usr/bin/ln "$@"')
         done = self.rejoin(environment={"PATH": f"{self.old.directory}:{os.environ['PATH']}"})
         self.assertRegex(done.stdout, "(?m)^copied; it streams on timeline 2")
         self.assert_whole()

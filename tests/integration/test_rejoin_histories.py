@@ -3,9 +3,11 @@ import glob
 import os
 import shutil
 import subprocess
+import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
-from test_lease_guard_support import run_as_account, wait_until
+from test_lease_guard_support import BIN, SEGMENT_BYTES, run_as_account, wait_until
 from test_rejoin import Pair
 
 SEAL_TIME = 946684800
@@ -57,6 +59,51 @@ class HistoriesTest(Pair):
             server.must_open(epoch=3)
             server.sql("CHECKPOINT")
         self.assertIn("one number for two timelines", self.rejoin().stdout)
+
+    def test_a_server_that_was_promoted_in_vain_while_it_archives(self):
+        """Its promotion has renamed the last segment of the old timeline to .partial. The new primary had less, and took the next number."""
+        third = self.server(copy_of=self.old, settings={"archive_mode": "on", "archive_command": "'true'"})
+
+        def promote_third():
+            wait_until(lambda: third.sql("SELECT count(*) FROM orders WHERE word = 'changed'")[0][0] == 1, "the third server has them")
+            third.sql("SELECT pg_promote()")
+            third.stop("immediate")
+            self.new.configure({"recovery_target_timeline": "current"})
+            run_as_account("cp", f"{third.data}/pg_wal/00000002.history", f"{self.new.data}/pg_wal")
+
+        self.part(also=promote_third)
+        self.old = third
+        self.assertRegex(self.rejoin().stdout, "it streams on timeline 3")
+        self.assert_saved()
+        self.assertTrue(glob.glob(f"{self.old.data}.lost/timeline-*/00000001*.partial"))
+
+    def test_it_is_copied_when_no_segment_of_the_fork_is_left(self):
+        """The last common checkpoint lies in an earlier segment."""
+        fork = self.old.sql("SELECT pg_walfile_name(pg_switch_wal() + %s)", SEGMENT_BYTES)[0][0]
+        self.part()
+        done = self.rejoin(pg_rewind=f'{BIN}/pg_rewind "$@" || exit; [ "$4" = --dry-run ] || rm "$2"/pg_wal/*{fork[8:]}')
+        self.assertRegex(done.stdout, "copied; it streams on timeline 2")
+
+    def test_a_receiver_that_has_got_nothing_does_not_stream(self):
+        """PostgreSQL calls it streaming from its login on, also in the moment before it hears that its WAL is gone. A FIFO makes that moment last."""
+        self.part()
+        self.assertEqual(self.rejoin().returncode, 0)
+        self.old.configure({"wal_retrieve_retry_interval": "100"})
+        self.old.stop()
+        self.new.sql("INSERT INTO orders VALUES (4002, 'new')")
+        segment = f"{self.new.data}/pg_wal/" + self.new.sql("SELECT pg_walfile_name(pg_switch_wal())")[0][0]
+        os.rename(segment, f"{self.new.data}/aside")
+        run_as_account("mkfifo", segment)
+        self.old.start()
+        wait_until(lambda: self.old.sql("SELECT status FROM pg_stat_wal_receiver") == [("streaming",)], "its receiver waits")
+        with ThreadPoolExecutor(1) as pool:
+            rejoin = pool.submit(self.rejoin)
+            time.sleep(2)
+            early, fifo = rejoin.done(), os.open(segment, os.O_RDWR)
+            os.rename(f"{self.new.data}/aside", segment)
+            os.close(fifo)
+        self.assertFalse(early)
+        self.assertIn("it streams on timeline 2", rejoin.result().stdout)
 
     def test_a_recovery_signal_that_was_left_promotes_nothing(self):
         self.part()

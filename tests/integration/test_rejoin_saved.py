@@ -107,6 +107,13 @@ class SavedTest(Pair):
         self.straddle(also=lambda: (self.await_replay(), self.old.sql("CHECKPOINT")))
         self.assertIn("may be missing", self.rejoin().stdout)
 
+    def test_it_says_which_rows_are_only_in_the_wal(self):
+        self.old.sql('CREATE DATABASE "our db"')
+        self.part(also=lambda: (self.old.sql("VACUUM FULL orders"), self.in_our_db("CREATE TABLE t AS SELECT 77"), self.old.sql('DROP DATABASE "our db"')))
+        self.assertIn("some rows are only in the saved WAL", self.rejoin().stdout)
+        self.assertRegex(self.saved("ledger"), r"(?m)^not saved, .*: postgres, file \d+: 2 INSERT, 1 UPDATE$")
+        self.assertRegex(self.saved("ledger"), r"(?m)^not saved, .*: dropped database \d+, file \d+: 1 INSERT$")
+
     def test_transaction_ids_above_two_billion(self):
         """Half of a busy database's life has them, and awk rounds such a number."""
         self.new.stop()
@@ -126,12 +133,13 @@ class SavedTest(Pair):
         self.old.configure({"archive_mode": "on", "archive_command": "'false'"})
         self.old.restart()
         self.old.must_open()
-        name = self.old.sql("SELECT pg_walfile_name(pg_switch_wal())")[0][0]
+        names = [self.old.sql("SELECT pg_walfile_name(pg_switch_wal()) FROM txid_current(), pg_logical_emit_message(true, '', '')")[0][0] for _ in range(2)]
         self.part()
+        os.unlink(f"{self.old.data}/pg_wal/archive_status/{names[1]}.ready")  # it is not synced, so a power cut can lose it
         done = self.rejoin()
         self.assertIn(f"WAL that it had not archived is in {self.old.data}.lost/unarchived", done.stdout)
-        run("pg_waldump", "-n", "1", f"{self.old.data}.lost/unarchived/{name}")
-        self.assertEqual(os.listdir(f"{self.old.data}.lost/unarchived"), [name])  # the new primary archives the next one
+        run("pg_waldump", "-n", "1", f"{self.old.data}.lost/unarchived/{names[0]}")
+        self.assertEqual(sorted(os.listdir(f"{self.old.data}.lost/unarchived")), names)  # the new primary archives the next one
 
     def test_what_it_writes_after_a_try_is_saved_too(self):
         self.part()
