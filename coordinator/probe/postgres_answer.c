@@ -10,13 +10,14 @@
 
 /* All of this is in shared memory or in the page cache: a read must not wait for a disk, which only the canary tests.
  * A standby has replayed more than it has received after a restart, or while it reads an archive.
- * The receiver notices a cut path only after wal_receiver_timeout. Canaries arrive all the time, so 10 s of silence count as not streaming. */
+ * The receiver notices a cut path only after wal_receiver_timeout. Canaries arrive all the time, so 10 s of silence count as not streaming.
+ * It is `streaming` from its login on, also while it asks again and again for WAL that is gone; its two times are equal until a message has come. */
 #define READ_COLUMNS                                                                                                   \
     "SELECT pg_is_in_recovery(),"                                                                                      \
     " CASE WHEN pg_is_in_recovery() THEN NULL ELSE pg_current_wal_lsn() END - '0/0'::pg_lsn,"                          \
     " greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) - '0/0'::pg_lsn,"                                  \
     " (SELECT CASE WHEN last_msg_receipt_time < clock_timestamp() - interval '10 s' THEN 'silent' ELSE status END"     \
-    "  FROM pg_stat_wal_receiver),"                                                                                    \
+    "  FROM pg_stat_wal_receiver WHERE last_msg_send_time IS DISTINCT FROM last_msg_receipt_time),"                    \
     " (SELECT system_identifier FROM pg_control_system()),"
 
 const char *const postgres_read_sql = READ_COLUMNS

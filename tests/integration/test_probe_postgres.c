@@ -1,4 +1,5 @@
 /* probe_postgres against a real server: running, stopped as a whole or in its postmaster alone, refusing, gone. */
+#include <fcntl.h>
 #include <inttypes.h>
 #include <libpq-fe.h>
 #include <netinet/tcp.h>
@@ -119,6 +120,34 @@ TEST(a_standby_that_restarts_without_its_primary_has_what_it_replayed)
     close_probe(fresh);
     pg_server_signal_wait(&standby, SIGINT);
     (void)pg_server_sql(&server, "ALTER ROLE coord RESET default_transaction_isolation");
+}
+
+/* The primary's sender waits for ever at a FIFO that stands where the standby's next segment was. */
+TEST(a_standby_streams_only_once_it_has_received_something)
+{
+    struct pg_server standby;
+    struct probe *fresh;
+    char segment[PATH_MAX];
+
+    pg_server_create_standby(&standby, "starved", &server);
+    pg_server_await(&standby, "SELECT last_msg_send_time <> last_msg_receipt_time FROM pg_stat_wal_receiver", "t");
+    fresh = probe_of(POSTGRES_FRESH, standby.tcp_conninfo);
+    (void)pg_server_sql(&server, "CREATE TABLE streamed ()");
+    assert_true(look(fresh, PATIENCE_MS).view.receiver_streaming);
+    pg_server_signal_wait(&standby, SIGINT);
+    (void)snprintf(segment, sizeof segment, "%s/pg_wal/%s", server.data_dir,
+                   pg_server_sql(&server, "SELECT pg_walfile_name(pg_switch_wal())"));
+    (void)pg_server_sql(&server, "DROP TABLE streamed");
+    assert_int_equal(unlink(segment), 0);
+    assert_int_equal(pg_fixture_run((const char *[]){ "/usr/bin/mkfifo", segment, NULL }), 0);
+    pg_server_start(&standby, true);
+    pg_server_await(&standby, "SELECT status FROM pg_stat_wal_receiver", "streaming");
+    assert_false(look(fresh, PATIENCE_MS).view.receiver_streaming);
+    close_probe(fresh);
+    pg_server_signal_wait(&standby, SIGINT);
+    assert_int_equal(close(open(segment, O_RDWR)), 0); /* the sender fails, and ends */
+    assert_int_equal(unlink(segment), 0);
+    (void)pg_server_sql(&server, "CHECKPOINT"); /* a recovery must not need that segment */
 }
 
 TEST(a_canary_without_a_table_says_nothing_about_the_server)
