@@ -103,6 +103,7 @@ static void on_line(void *ctx, enum log_level level, const char *line)
     (void)level;
     w->lines_troubled += strstr(line, "event=site_not_looked_at") != NULL;
     w->lines_nothing += strstr(line, "event=look_tells_nothing") != NULL;
+    w->lines_logins_wait += strstr(line, "event=logins_wait") != NULL;
 }
 
 /* --- the world --- */
@@ -143,11 +144,10 @@ void apply_config(void)
     prober_on_state(w->prober);
 }
 
-int open_world(void **state)
+static int open_with(bool fakes)
 {
     struct error err = ERROR_NONE;
 
-    (void)state;
     w = calloc(1, sizeof *w);
     assert_non_null(w);
     assert_int_equal(uv_loop_init(&w->loop), 0);
@@ -160,12 +160,24 @@ int open_world(void **state)
                                                        .resolver = w->resolver,
                                                        .allowed = &allowed,
                                                        .self = 1,
-                                                       .probe_create = fake_create,
+                                                       .probe_create = fakes ? fake_create : NULL,
                                                        .state = applied_state,
                                                        .on_opinion = on_opinion,
                                                        .on_acknowledged = on_acknowledged });
     assert_non_null(w->prober);
     return 0;
+}
+
+int open_world(void **state)
+{
+    (void)state;
+    return open_with(true);
+}
+
+int open_world_with_real_probes(void **state)
+{
+    (void)state;
+    return open_with(false);
 }
 
 /* Whatever is under way ends, every look's `done` has come, and nothing is left on the loop. */

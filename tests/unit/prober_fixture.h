@@ -48,12 +48,13 @@ struct world {
     epoch_t acknowledged_epoch;
     uint64_t acknowledged_index;
     unsigned closed_count, resolver_closed;
-    unsigned lines_troubled, lines_nothing;
+    unsigned lines_troubled, lines_nothing, lines_logins_wait;
 };
 extern struct world *w;
 extern struct allowed allowed; /* what this host lists */
 
 int open_world(void **state); /* for cmocka */
+int open_world_with_real_probes(void **state);
 /* Whatever is under way ends, every look's `done` has come, and nothing is left on the loop. */
 int close_world(void **state);
 struct site_config *site(unsigned number);

@@ -1,4 +1,7 @@
 /* What keeps a node's probes cheap, however many services it has: few new connections, few requests over TLS, and logins in turn. */
+#include <sys/socket.h>
+#include <unistd.h>
+
 #include "io/clock.h"
 #include "prober_fixture.h"
 
@@ -186,6 +189,37 @@ TEST(slow_logins_take_a_third_of_the_time_and_a_stall_is_not_charged)
     assert_in_range(logins_that_cost(100), 1800, 1820);
     assert_in_range(logins_that_cost(40000), 485, 500);
     assert_in_range(logins_that_cost(10 * SECOND_US), 285, 300);
+}
+
+static int listener;
+
+/* Plays servers that send the first byte of their answer: from then on a login counts. */
+static bool logins_wait(void)
+{
+    for (int fd; (fd = accept(listener, NULL, NULL)) >= 0; close(fd))
+        (void)send(fd, "R", 1, MSG_NOSIGNAL);
+    return w->lines_logins_wait > 0;
+}
+
+TEST(the_real_probes_of_all_services_share_one_pace)
+{
+    struct sockaddr_in address = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
+
+    assert_int_equal(close_world(NULL), 0);
+    assert_int_equal(open_world_with_real_probes(NULL), 0);
+    listener = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0);
+    assert_int_equal(bind(listener, (struct sockaddr *)&address, sizeof address), 0);
+    assert_int_equal(getsockname(listener, (struct sockaddr *)&address, &(socklen_t){ sizeof address }), 0);
+    assert_int_equal(listen(listener, 1024), 0);
+    service_add();
+    w->state.services[0].config.site_count = 1;
+    w->state.services[0].config.timing = timing_of(PROFILE_METRO);
+    *site(0) = (struct site_config){ .host = "127.0.0.1", .port = ntohs(address.sin_port), .user = "coord" };
+    for (w->state.service_end = 1; w->state.service_end < 100; w->state.service_end++)
+        w->state.services[w->state.service_end] = w->state.services[0];
+    apply_config();
+    run_until(logins_wait, "more logins than have a turn in five seconds");
+    assert_int_equal(close(listener), 0);
 }
 
 static unsigned refused, canceled;
