@@ -67,6 +67,8 @@ static void report_why_closed(const struct guard_status *s, char *detail, size_t
 {
     if (s->clone)
         snprintf(detail, size, "It is a copy that was made for a drill, and no server of the service.");
+    else if (s->open && s->in_recovery)
+        snprintf(detail, size, "It is still a standby.");
     else if (guard_epoch_closed(s))
         snprintf(detail, size, "Epoch " UINT64_FORMAT " was closed.", s->closed_epoch);
     else if (s->epoch == 0)
@@ -90,20 +92,21 @@ static const char *way_out(const struct guard_status *s)
 static void refuse_while_closed(void)
 {
     struct guard_status s;
+    bool unsealed = false;
     char detail[128];
 
     if (likely(guard_passes()))
         return;
     s = guard_status_read();
     if (s.open) {
-        guard_seal_follow();
+        unsealed = !guard_seal_follow() && !s.in_recovery;
         if (guard_passes())
             return;
         s = guard_status_read(); /* the lease may have ended meanwhile */
     }
     pg_atomic_fetch_add_u64(&guard->refused_before, 1);
     /* Not LG001: probes take that for a sound server that waits for its lease, and would never replace this one. */
-    if (s.open)
+    if (unsealed)
         ereport(ERROR, (errcode(ERRCODE_IO_ERROR), errmsg("lease_guard: the data directory cannot be sealed"),
                         errdetail("No commit passes without the seal."),
                         errhint("The disk may be full or read-only: the server's log says why.")));

@@ -203,7 +203,7 @@ void guard_protocol_answer(char *line, size_t size, char answer[GUARD_ANSWER_BYT
     for (size_t i = 0; i < lengthof(commands); i++) {
         if (strcmp(word, commands[i].word) == 0) {
             commands[i].answer(&f, answer);
-            guard_seal_follow();
+            (void)guard_seal_follow();
             return;
         }
     }

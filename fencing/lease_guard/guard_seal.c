@@ -100,6 +100,11 @@ bool guard_seal_keep(void)
 {
     bool may_serve = guard->rules.closed_epoch == 0 || guard->rules.epoch > guard->rules.closed_epoch;
 
+    /* A data directory that has turned read-only fails the clients, while the canary may go on in the cache and a WAL that lies elsewhere. */
+    if (!RecoveryInProgress() && access(".", W_OK) != 0) {
+        ereport(LOG, (errcode_for_file_access(), errmsg("lease_guard: cannot write in the data directory: %m")));
+        return false;
+    }
     if (is_ours())
         return true;
     if (!RecoveryInProgress())
@@ -107,13 +112,17 @@ bool guard_seal_keep(void)
     return !guard_seal_present() && !XLogRecPtrIsInvalid(GetXLogReplayRecPtr(NULL)) && seal_write(may_serve);
 }
 
-void guard_seal_follow(void)
+bool guard_seal_follow(void)
 {
+    bool sealed;
+
     LWLockAcquire(guard->lock, LW_EXCLUSIVE);
     if (guard_rules_need_seal(&guard->rules))
         guard->rules.sealed = guard_seal_keep();
     else if (is_ours())
         guard->rules.sealed = durable_unlink(SEAL_FILE, LOG) != 0;
     guard_publish();
+    sealed = guard->rules.sealed;
     LWLockRelease(guard->lock);
+    return sealed;
 }

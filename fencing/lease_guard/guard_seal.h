@@ -12,8 +12,8 @@ extern void guard_seal_lift(void);
 extern bool guard_seal_owed(void);
 /* Writes or removes the seal as the guard's state requires. Called after each request to the guard, and by a commit that finds a lease without a seal
  * (the first commit after a promotion). Waits for the disk only when something changes. If the seal cannot be written, that is logged and the guard
- * stays closed. */
-extern void guard_seal_follow(void);
+ * stays closed. Returns whether the data directory is sealed now. */
+extern bool guard_seal_follow(void);
 /* Writes the seal if it is missing. False: there is no seal. The caller holds the guard's lock. */
 extern bool guard_seal_keep(void);
 /* Would a server that starts here without lease_guard begin in recovery? */

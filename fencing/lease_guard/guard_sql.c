@@ -51,7 +51,7 @@ static uint64 epoch_argument(FunctionCallInfo fcinfo, int position)
 
 static void refuse_unless_ok(const char *what, enum guard_verdict verdict)
 {
-    guard_seal_follow();
+    (void)guard_seal_follow();
     if (verdict != GUARD_OK)
         ereport(ERROR, (errcode(ERRCODE_LEASE_GUARD_OPEN_REFUSED),
                         errmsg("lease_guard: %s refused: %s", what, guard_verdict_word(verdict))));

@@ -268,7 +268,7 @@ static void turn(struct worker *w)
 
     ready = ppoll(fds, lengthof(fds), &pause, &UnBlockSig);
     if (ready == 0 && guard_seal_owed())
-        guard_seal_follow();
+        (void)guard_seal_follow();
     if (ready < 0) {
         if (errno != EINTR)
             ereport(FATAL, (errmsg("lease_guard: ppoll failed: %m")));

@@ -97,6 +97,23 @@ class SealTest(unittest.TestCase):
         standby.sql("INSERT INTO words VALUES ('second')")  # nobody has asked the guard anything since
         self.assertTrue(os.path.exists(os.path.join(standby.data, SEAL)))
 
+    def test_a_data_directory_that_turns_read_only_ends_its_writes(self):
+        server = self.primary()
+        self.addCleanup(os.chmod, server.data, 0o700)
+        os.chmod(server.data, 0o500)
+        server.must_open()
+        server.status()  # the guard has looked at the seal once it answers the next request
+        with self.assertRaises(psycopg2.errors.IoError):
+            server.sql("INSERT INTO words VALUES ('second')")
+        os.chmod(server.data, 0o700)
+        server.sql("INSERT INTO words VALUES ('second')")
+
+    def test_a_standby_with_a_lease_does_not_blame_its_disk(self):
+        standby = self.server(copy_of=self.primary())
+        standby.must_open(epoch=2)
+        with self.assertRaisesRegex(psycopg2.Error, "still a standby"):
+            standby.sql("CREATE DATABASE early")
+
     def test_its_standby_may_fetch_the_rest_from_a_server_that_cannot_be_sealed(self):
         server = self.primary()
         standby = self.server(copy_of=server, start=False)
