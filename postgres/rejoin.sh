@@ -168,7 +168,7 @@ earlier_records() { # TIMELINE BEGIN
     local size at from=$2 to next status=1
     size=$(control "$data" 'Bytes per WAL segment') at=$(number "$2")
     [ -s "$save/transactions" ] || return 0
-    while at=$(((at - 1) / size * size)) && [[ $status = 1 && -e $data/pg_wal/$(printf %08X "$1")$(segment $at "$size") ]]; do
+    while at=$(((at - 1) / size * size)) && [[ $status = 1 && -e $save/wal/$(printf %08X "$1")$(segment $at "$size") ]]; do
         to=$from from=$(printf %X/%X $((at >> 32)) $((at % 4294967296)))
         next=$(waldump -t "$1" -s "$from" -e "$to" -r Standby 2>/dev/null | # it complains of a record that crosses the end
             awk '!found && match($0, /nextXid [0-9]+/) { found = 1; print substr($0, RSTART + 8, RLENGTH - 8) }') || true
@@ -254,7 +254,7 @@ save_unarchived() {
         [[ -e $lost/unarchived/$name || (${#name} -eq 24 && ! ${name:8} < $fork) ]] || waiting+=("$name")
     done
     [ ${#waiting[@]} -gt 0 ] || return 0
-    room $((${#waiting[@]} * $(control "$data" 'Bytes per WAL segment') / 1024 + 65536)) "for ${#waiting[@]} WAL files that still wait for the archive (make room, or archive them and rename their .ready files to .done)"
+    room $((${#waiting[@]} * $(control "$data" 'Bytes per WAL segment') / 1024 + 65536)) "for ${#waiting[@]} WAL files that still wait for the archive (make room, or archive them and give each a .done file in pg_wal/archive_status in place of its .ready)"
     mkdir -p "$lost/unarchived"
     for name in "${waiting[@]}"; do
         cp -a "$data/pg_wal/$name" "$begun/part"

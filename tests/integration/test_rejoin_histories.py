@@ -73,7 +73,9 @@ class HistoriesTest(Pair):
 
         self.part(also=promote_third)
         self.old = third
-        self.assertRegex(self.rejoin().stdout, "it streams on timeline 3")
+        said = self.rejoin().stdout
+        self.assertIn("it streams on timeline 3", said)
+        self.assertNotIn("may be missing", said)
         self.assert_saved()
         self.assertTrue(glob.glob(f"{self.old.data}.lost/timeline-*/00000001*.partial"))
 
