@@ -243,11 +243,14 @@ ends() { # CODE
 
 # Nobody can connect before the promotion: a hot standby may wait for the end of a transaction that the copy will never see.
 promote() {
+    local said
     own_network "$bin/pg_ctl" start -w -t 86400 -D "$copy" -l "$log" -o '-c lease_guard.drill=on' >/dev/null 9<&- ||
         fail "the copy does not start: $(grep -m1 'FATAL\|PANIC' "$log" || tail -1 "$log")"
-    "$bin/pg_ctl" promote -W -D "$copy" >/dev/null 2>&1 || true # if the server has ended, the wait says why
+    said=$("$bin/pg_ctl" promote -W -D "$copy" 2>&1) || ! "$bin/pg_ctl" status -D "$copy" >/dev/null || fail "the copy cannot be promoted: $said"
+    SECONDS=0
     until "$bin/pg_isready" -q -h "$run" -p 5432 -U "$account" -d postgres; do
         "$bin/pg_ctl" status -D "$copy" >/dev/null || fail "the copy cannot be promoted: $(grep 'FATAL\|PANIC' "$log" | grep -vm1 'the database system is' || tail -1 "$log")"
+        [ $SECONDS -lt 86400 ] || fail "the copy has not finished its replay in a day"
         sleep 0.1
     done
 }
