@@ -159,7 +159,8 @@ static void judge_lost(const struct state *s, service_id service, site_id target
 {
     const struct service *svc = &s->services[service];
     const char *primary = state_site_name(s, svc->primary), *to = state_site_name(s, target);
-    bool silence = verdict_is_silence(&svc->views[svc->primary]);
+    bool silence = verdict_is_silence(&svc->views[svc->primary]), guard = silence && state_heard(s, svc->lease.holder);
+    const char *repair = guard ? "restart PostgreSQL at " : silence ? "start coordd at " : "";
     uint32_t no = target != SITE_NONE ? standing_gates(s, service, target, now_ms) : 1u << GATE_TARGET;
     bool no_standby = (no & ((1u << GATE_STANDBY) | (1u << GATE_TARGET) | (1u << GATE_ABLE))) != 0;
     int64_t left_ms = gate_hold_down_left_ms(svc, now_ms);
@@ -171,10 +172,11 @@ static void judge_lost(const struct state *s, service_id service, site_id target
     char span[TEXT_SPAN_MAX_BYTES];
 
     if (silence)
-        api_say(out, API_CRITICAL, "nothing is written: the coordinator of primary %s is silent", primary);
+        api_say(out, API_CRITICAL, "nothing is written: the %s of primary %s is silent",
+                guard ? "lease_guard" : "coordinator", primary);
     else
         api_say(out, API_CRITICAL, "primary %s is %s", primary, verdict_word(svc->views[svc->primary].verdict));
-    api_way_out(out, "%s%s%s", silence ? "start coordd at " : "", silence ? primary : "", silence ? "; or " : "");
+    api_way_out(out, "%s%s%s", repair, silence ? primary : "", silence ? "; or " : "");
     if (no == 0) {
         text_add(out->summary, sizeof out->summary, "; unless it recovers, a failover to %s %s %s%s", to,
                  svc->config.mode == MODE_PROPOSE ? "is proposed" : "starts", left_ms > 0 ? "in " : "now",
@@ -190,7 +192,7 @@ static void judge_lost(const struct state *s, service_id service, site_id target
     if (no_standby && state_site_node(s, svc->primary) == 0)
         way_to_lease(s, svc->primary, out);
     else if (no_standby)
-        api_way_out(out, "start %scoordd at %s", silence ? "" : "PostgreSQL and ", primary);
+        api_way_out(out, "%s%s", silence ? repair : "start PostgreSQL and coordd at ", primary);
     else if (resume_is_enough(s, service, now_ms))
         text_add(out->way_out, sizeof out->way_out, "coordctl resume %s: then the failover may start%s",
                  svc->config.name, then);
@@ -207,7 +209,7 @@ static bool judge_server(const struct state *s, const struct service *svc, struc
     enum obstacle obstacle = slot >= 0 ? view->opinions[slot].obstacle : OBSTACLE_UNKNOWN;
 
     if (lease_live(&svc->lease) || obstacle == OBSTACLE_NONE || obstacle == OBSTACLE_UNKNOWN ||
-        view->opinions[slot].word == OPINION_FAILED)
+        view->opinions[slot].word == OPINION_FAILED || verdict_is_silence(view))
         return false;
     api_say(out, API_CRITICAL, "nothing is written: %s",
             phrase_say(phrase_of_obstacle(obstacle, state_site_name(s, svc->primary))).text);

@@ -59,7 +59,7 @@
     X(PHRASE_PAUSED_MEANWHILE, "paused_meanwhile", "the service was paused, or put into shadow") \
     /* Why the leader begins an operation or a drill */ \
     X(PHRASE_ACCUSED, "accused", "{site} is {verdict}: {voters} voters outside say so ({needed} needed), for {since} ms") \
-    X(PHRASE_SILENCE, "silence", "nothing is written at {site}: its lease has ended and its coordinator is silent, for {since} ms") \
+    X(PHRASE_SILENCE, "silence", "nothing is written at {site}: its lease has ended and its coordinator or its guard is silent, for {since} ms") \
     X(PHRASE_SIMULATED_LOSS, "simulated_loss", "drill {drill} treats {site} as lost") \
     X(PHRASE_DRILL, "drill", "drill {drill}[, {reason}]") \
     X(PHRASE_WAY_HOME, "way_home", "drill {drill}, the way home") \

@@ -83,11 +83,20 @@ void verdict_votes(const struct state *s, service_id service, site_id site, unsi
     *failing = t.outside_failing;
 }
 
-/* The primary provably takes no writes, and its node is silent. How well the database answers probes does not matter then. */
+/* The server runs, and its own node gets no answer from its guard. A server that is gone is `failed` instead. */
+static bool guard_is_silent(const struct state *s, const struct service *svc)
+{
+    int slot = state_member_slot(s, svc->lease.holder);
+    const struct opinion *o = slot >= 0 ? &svc->views[svc->primary].opinions[slot] : NULL;
+
+    return o != NULL && o->word == OPINION_UP && o->obstacle == OBSTACLE_SILENT;
+}
+
+/* The primary provably takes no writes, and nobody can open it again. How well the database answers probes does not matter then. */
 static bool closed_for_good(const struct state *s, const struct service *svc)
 {
     return certificate_expiry_is_proof(&svc->lease) && svc->proof.veto.epoch != svc->lease.epoch &&
-           !state_heard(s, svc->lease.holder);
+           (!state_heard(s, svc->lease.holder) || guard_is_silent(s, svc));
 }
 
 enum verdict verdict_of(const struct state *s, service_id service, site_id site, uint8_t *evidence)

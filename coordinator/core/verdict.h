@@ -13,7 +13,7 @@ bool verdict_accuses(enum verdict verdict);
 /* The primary's own node says that it fails and no node says that it works, but too few other voters are heard for a verdict. Nothing is decided on this;
  * people are told. The service must have a primary. */
 bool verdict_undisputed(const struct state *s, const struct service *svc);
-/* The verdict is `gray` only because the site's lease is proven to have ended and the node that could open its server again is silent. */
+/* The verdict is `gray` only because the site's lease is proven to have ended and the node that could open its server again, or the server's guard, is silent. */
 bool verdict_is_silence(const struct site_view *view);
 
 /* How many voters outside the site are needed to call it failed or down, and how many do. */

@@ -1,9 +1,12 @@
 """Coordinators die in the middle of an operation, or too many of them: an operation is finished, and nothing moves without need."""
 from __future__ import annotations
 
+import signal
 import time
+from pathlib import Path
 
 from lab.network import SITES
+from lab.processes import send
 from tests.e2e.rejoins import await_whole
 from tests.e2e.scenario import Failed, Stage, scenario
 
@@ -96,6 +99,27 @@ def nothing_moves_when_the_primarys_own_coordinator_dies(stage: Stage) -> None:
     stage.direct["site-a"].await_acks(200, lab.a.address)
     time.sleep(2)
     stage.nothing_moved()
+
+
+def title_of(pid: int) -> bytes:
+    try:
+        return Path(f"/proc/{pid}/cmdline").read_bytes()
+    except (FileNotFoundError, ProcessLookupError):  # a client's session that has ended meanwhile
+        return b""
+
+
+@scenario(restarts=True)
+def the_service_moves_when_the_primarys_guard_stays_silent(stage: Stage) -> None:
+    """PostgreSQL answers probes and coordd runs, but no lease reaches the guard."""
+    lab = stage.lab
+    (worker,) = [pid for pid in lab.server("site-a").pids() if b"lease_guard" in title_of(pid)]
+    lab.a.frozen = [worker]  # so that the lab wakes it at the end
+    send(signal.SIGSTOP, lab.a.frozen)
+    stage.await_health("critical", "the lease_guard of primary site-a is silent; unless it recovers, a failover")
+    stage.expect("restart PostgreSQL at site-a" in lab.node("site-b").service()["way_out"], "status names the repair")
+    stage.moved(60)
+    stage.old_server_refuses()
+    stage.counts(lost=0)
 
 
 @scenario(restarts=True, rejoins=True)

@@ -173,6 +173,15 @@ TEST_ON(a_coordinator_that_stays_dead_is_named_first, struct core *k)
     assert_string_equal(judge(k)->way_out, "start coordd at site-a");
 }
 
+TEST_ON(a_guard_that_stays_silent_is_named_first, struct core *k)
+{
+    assert_accepted(core_opinion(k, NODE_A, A, OPINION_UP, ROLE_PRIMARY, 1), k);
+    core_app(k)->views[A].opinions[0].obstacle = OBSTACLE_SILENT;
+    assert_accepted(core_expire(k), k);
+    assert_says(judge(k)->summary, "the lease_guard of primary site-a is silent; unless it recovers, a failover");
+    assert_says(judge(k)->way_out, "restart PostgreSQL at site-a; or wait");
+}
+
 TEST_ON(a_primary_whose_lease_has_ended_writes_nothing, struct core *k)
 {
     assert_accepted(core_expire(k), k);

@@ -48,8 +48,9 @@ TEST_ON(a_coordinator_that_stays_dead_costs_a_failover, struct core *k)
     core_pass(k, 1000);
     assert_true(leader_proposes(k, COMMAND_OPERATION_START));
     assert_int_equal(next.operation_start.to, B);
-    assert_non_null(strstr(phrase_say(phrase_quote(next.operation_start.reason)).text,
-                           "nothing is written at site-a: its lease has ended and its coordinator is silent"));
+    assert_non_null(
+        strstr(phrase_say(phrase_quote(next.operation_start.reason)).text,
+               "nothing is written at site-a: its lease has ended and its coordinator or its guard is silent"));
 }
 
 TEST_ON(a_gate_that_says_no_is_noted_once_and_nothing_starts, struct core *k)

@@ -150,6 +150,23 @@ TEST_ON(a_closed_server_whose_coordinator_is_silent_is_gray, struct core *k)
     assert_int_equal(verdict(k), VERDICT_UP);
 }
 
+TEST_ON(a_closed_server_that_runs_and_whose_guard_is_silent_is_gray, struct core *k)
+{
+    struct opinion *own = &core_app(k)->views[A].opinions[0];
+
+    says(k, NODE_A, OPINION_UP, 0);
+    own->obstacle = OBSTACLE_SILENT;
+    assert_accepted(core_heard(k, NODE_A, true), k);
+    assert_int_equal(verdict(k), VERDICT_UP); /* its lease is live */
+    assert_accepted(core_expire(k), k);
+    assert_int_equal(verdict(k), VERDICT_GRAY);
+    assert_true(verdict_is_silence(&core_app(k)->views[A]));
+    own->word = OPINION_UNKNOWN; /* its node has just started, and the obstacle is from before */
+    assert_false(verdict_accuses(verdict_of(&k->state, APP, A, &(uint8_t){ 0 })));
+    says(k, NODE_A, OPINION_UP, 0);
+    assert_int_equal(verdict(k), VERDICT_UP);
+}
+
 TEST_ON(silence_accuses_nobody_who_may_still_write, struct core *k)
 {
     assert_accepted(core_heard(k, NODE_A, false), k);
