@@ -94,19 +94,24 @@ void guard_seal_lift(void)
                  errhint("If it is still the service's primary, \"SELECT pg_promote()\" makes it take writes again.")));
 }
 
+/* A data directory that has turned read-only fails the clients, while the canary may go on in the cache and a WAL that lies elsewhere. */
+static bool directory_is_writable(void)
+{
+    if (access(".", W_OK) == 0)
+        return true;
+    if (guard->rules.sealed) /* only the first time: every request and every refused commit comes here */
+        ereport(LOG, (errcode_for_file_access(), errmsg("lease_guard: cannot write in the data directory: %m")));
+    return false;
+}
+
 /* A standby's own standby.signal is removed when its recovery ends, so it does not count as a seal. In any other recovery our seal stays. The seal must
  * not appear before the server has read whether it starts as a standby; once it replays WAL, it has. */
 bool guard_seal_keep(void)
 {
     bool may_serve = guard->rules.closed_epoch == 0 || guard->rules.epoch > guard->rules.closed_epoch;
 
-    /* A data directory that has turned read-only fails the clients, while the canary may go on in the cache and a WAL that lies elsewhere. */
-    if (!RecoveryInProgress() && access(".", W_OK) != 0) {
-        ereport(LOG, (errcode_for_file_access(), errmsg("lease_guard: cannot write in the data directory: %m")));
-        return false;
-    }
     if (is_ours())
-        return true;
+        return RecoveryInProgress() || directory_is_writable();
     if (!RecoveryInProgress())
         return guard_seal_present() || seal_write(may_serve);
     return !guard_seal_present() && !XLogRecPtrIsInvalid(GetXLogReplayRecPtr(NULL)) && seal_write(may_serve);
