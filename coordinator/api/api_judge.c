@@ -123,13 +123,14 @@ static bool no_failover(const struct state *s, service_id service, site_id targe
     return true;
 }
 
-/* An aborted operation can leave a primary that was never promoted: its own node sees a standby. A person must promote it, or another site. */
+/* An aborted operation can leave a primary that was never promoted: its own node sees a standby. A person must promote it, or another site.
+ * With an obstacle the guard may be missing, and the promoted server would write without a lease. */
 static bool never_promoted(const struct state *s, const struct service *svc)
 {
-    const struct site_view *view = &svc->views[svc->primary];
-    int slot = state_member_slot(s, view->executor);
+    int slot = state_member_slot(s, svc->views[svc->primary].executor);
+    const struct opinion *own = slot >= 0 ? &svc->views[svc->primary].opinions[slot] : NULL;
 
-    return slot >= 0 && !lease_live(&svc->lease) && view->opinions[slot].role == ROLE_STANDBY;
+    return own != NULL && !lease_live(&svc->lease) && own->role == ROLE_STANDBY && own->obstacle == OBSTACLE_NONE;
 }
 
 /* `coordctl resume` ends all that blocks a failover: a pause, and the lockout after the last one. It does not end the wait after an abort, and
@@ -160,7 +161,8 @@ static void judge_lost(const struct state *s, service_id service, site_id target
     const struct service *svc = &s->services[service];
     const char *primary = state_site_name(s, svc->primary), *to = state_site_name(s, target);
     bool silence = verdict_is_silence(&svc->views[svc->primary]), guard = silence && state_heard(s, svc->lease.holder);
-    const char *repair = guard ? "restart PostgreSQL at " : silence ? "start coordd at " : "";
+    const char *repair =
+        guard ? "correct guard_socket, or restart PostgreSQL with lease_guard, at " : "start coordd at ";
     uint32_t no = target != SITE_NONE ? standing_gates(s, service, target, now_ms) : 1u << GATE_TARGET;
     bool no_standby = (no & ((1u << GATE_STANDBY) | (1u << GATE_TARGET) | (1u << GATE_ABLE))) != 0;
     int64_t left_ms = gate_hold_down_left_ms(svc, now_ms);
@@ -176,7 +178,7 @@ static void judge_lost(const struct state *s, service_id service, site_id target
                 guard ? "lease_guard" : "coordinator", primary);
     else
         api_say(out, API_CRITICAL, "primary %s is %s", primary, verdict_word(svc->views[svc->primary].verdict));
-    api_way_out(out, "%s%s%s", repair, silence ? primary : "", silence ? "; or " : "");
+    api_way_out(out, "%s%s%s", silence ? repair : "", silence ? primary : "", silence ? "; or " : "");
     if (no == 0) {
         text_add(out->summary, sizeof out->summary, "; unless it recovers, a failover to %s %s %s%s", to,
                  svc->config.mode == MODE_PROPOSE ? "is proposed" : "starts", left_ms > 0 ? "in " : "now",

@@ -179,7 +179,11 @@ TEST_ON(a_guard_that_stays_silent_is_named_first, struct core *k)
     core_app(k)->views[A].opinions[0].obstacle = OBSTACLE_SILENT;
     assert_accepted(core_expire(k), k);
     assert_says(judge(k)->summary, "the lease_guard of primary site-a is silent; unless it recovers, a failover");
-    assert_says(judge(k)->way_out, "restart PostgreSQL at site-a; or wait");
+    assert_says(judge(k)->way_out, "correct guard_socket, or restart PostgreSQL with lease_guard, at site-a; or wait");
+    /* Started without lease_guard, the sealed server is a standby. Promoted by hand, it would write without a lease. */
+    core_app(k)->views[A].opinions[0].role = ROLE_STANDBY;
+    assert_says(judge(k)->summary, "the lease_guard of primary site-a is silent");
+    assert_null(strstr(judge(k)->way_out, "pg_promote"));
 }
 
 TEST_ON(a_primary_whose_lease_has_ended_writes_nothing, struct core *k)
