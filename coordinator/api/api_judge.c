@@ -127,10 +127,9 @@ static bool no_failover(const struct state *s, service_id service, site_id targe
  * With an obstacle the guard may be missing, and the promoted server would write without a lease. */
 static bool never_promoted(const struct state *s, const struct service *svc)
 {
-    int slot = state_member_slot(s, svc->views[svc->primary].executor);
-    const struct opinion *own = slot >= 0 ? &svc->views[svc->primary].opinions[slot] : NULL;
+    const struct opinion *own = service_own_opinion(s, svc, svc->primary);
 
-    return own != NULL && !lease_live(&svc->lease) && own->role == ROLE_STANDBY && own->obstacle == OBSTACLE_NONE;
+    return !lease_live(&svc->lease) && own->role == ROLE_STANDBY && own->obstacle == OBSTACLE_NONE;
 }
 
 /* `coordctl resume` ends all that blocks a failover: a pause, and the lockout after the last one. It does not end the wait after an abort, and
@@ -206,12 +205,11 @@ static void judge_lost(const struct state *s, service_id service, site_id target
 /* The server at the primary's site is refused the lease: it is another database, an older copy, or runs without its guard. */
 static bool judge_server(const struct state *s, const struct service *svc, struct api_judgement *out)
 {
-    const struct site_view *view = &svc->views[svc->primary];
-    int slot = state_member_slot(s, view->executor);
-    enum obstacle obstacle = slot >= 0 ? view->opinions[slot].obstacle : OBSTACLE_UNKNOWN;
+    const struct opinion *own = service_own_opinion(s, svc, svc->primary);
+    enum obstacle obstacle = own->obstacle;
 
     if (lease_live(&svc->lease) || obstacle == OBSTACLE_NONE || obstacle == OBSTACLE_UNKNOWN ||
-        view->opinions[slot].word == OPINION_FAILED || verdict_is_silence(view))
+        own->word == OPINION_FAILED || verdict_is_silence(&svc->views[svc->primary]))
         return false;
     api_say(out, API_CRITICAL, "nothing is written: %s",
             phrase_say(phrase_of_obstacle(obstacle, state_site_name(s, svc->primary))).text);
@@ -230,9 +228,9 @@ static void judge_ended_lease(const struct state *s, const struct service *svc, 
     const struct site_view *view = &svc->views[svc->primary];
     const char *primary = state_site_name(s, svc->primary);
     /* A lease from before a recovery passes to another node without a proof (core/fsm_lease.c). */
-    bool needs_proof = lease_ended(&svc->lease) && svc->lease.renewed_index > s->generation_index;
+    bool needs_proof = lease_ended(&svc->lease) && !service_lease_predates_recovery(s, svc);
 
-    if (needs_proof && svc->lease.promises_ended_index == 0 && view->executor != svc->lease.holder &&
+    if (needs_proof && service_promises_may_run(svc) && view->executor != svc->lease.holder &&
         state_promiser_heard(s, svc) == 0) {
         api_say(out, API_CRITICAL,
                 "nothing is written: the lease of %s (epoch %" PRIu64
@@ -244,7 +242,7 @@ static void judge_ended_lease(const struct state *s, const struct service *svc, 
             "start the coordinator that held the lease, or switch its server off and coordctl promote SITE -s %s, then "
             "coordctl approve ID --fenced",
             svc->config.name);
-    } else if (needs_proof && svc->lease.promises_ended_index != 0 && service_holder_unproven(svc, view->executor)) {
+    } else if (needs_proof && !service_promises_may_run(svc) && service_holder_unproven(svc, view->executor)) {
         api_say(out, API_CRITICAL,
                 "nothing is written: the lease of %s (epoch %" PRIu64
                 ") is %s, the node that held it was replaced, and nothing proves that its server is closed",
@@ -278,7 +276,7 @@ static void judge_primary(const struct state *s, service_id service, int64_t now
             "SELECT pg_promote() at %s (its guard stays closed until its lease is granted), or coordctl promote SITE "
             "-s %s",
             primary, svc->config.name);
-    } else if (verdict_accuses(svc->views[svc->primary].verdict)) {
+    } else if (verdict_accuses_primary(svc)) {
         judge_lost(s, service, target, now_ms, why, out);
     } else if (!lease_live(&svc->lease)) {
         judge_ended_lease(s, svc, out);
@@ -348,7 +346,7 @@ static bool judge_address(const struct state *s, service_id service, int64_t now
 {
     const struct service *svc = &s->services[service];
 
-    if (!service_misplaced(svc) || !verdict_accuses(svc->views[svc->primary].verdict))
+    if (!service_misplaced(svc) || !verdict_accuses_primary(svc))
         return false;
     api_say(out, API_WARNING, "no automatic failover is possible: %s",
             gates_say(s, service, svc->primary, 1u << GATE_ADDRESS, now_ms).text);
@@ -440,8 +438,7 @@ static bool judge_unattended(const struct state *s, const struct service *svc, c
                              struct api_judgement *out)
 {
     if (service_enforced(svc) || lease_live(&svc->lease) || svc->lease.enforcement.known_index < svc->enforced_index ||
-        state_heard(s, svc->lease.holder) || promises->refused_ms != 0 ||
-        verdict_accuses(svc->views[svc->primary].verdict))
+        state_heard(s, svc->lease.holder) || promises->refused_ms != 0 || verdict_accuses_primary(svc))
         return false;
     api_say(out, API_WARNING,
             "primary %s takes writes without a lease, which is not enforced now; its coordinator is not in contact",
@@ -458,7 +455,7 @@ static bool judge_silence(const struct state *s, service_id service, const struc
     site_id target = api_likely_target(s, service, now_ms);
     char why[GATE_TEXT_MAX_BYTES];
 
-    if (promises->unrenewed_ms == 0 || verdict_accuses(svc->views[svc->primary].verdict))
+    if (promises->unrenewed_ms == 0 || verdict_accuses_primary(svc))
         return false;
     api_say(out, API_WARNING,
             "%s does not answer, for %" PRId64 " s: its site, its PostgreSQL or its coordinator may be lost; ",

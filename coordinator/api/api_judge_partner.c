@@ -26,7 +26,7 @@ void api_judge_partner(const struct state *s, const struct service *svc, const s
 {
     const char *primary = state_site_name(s, svc->primary);
 
-    if (!lease_live(&svc->lease) || verdict_accuses(svc->views[svc->primary].verdict) ||
+    if (!lease_live(&svc->lease) || verdict_accuses_primary(svc) ||
         (out->health == API_CRITICAL && !operation_only_follows(&svc->operation)))
         return; /* there is worse news */
     if (partner_blocks(svc)) {

@@ -279,9 +279,8 @@ static struct json_t *view_site(const struct api *api, service_id service, const
     const struct state *s = api_state(api);
     const struct service *svc = &s->services[service];
     const struct site_view *view = &svc->views[config->site];
-    int slot = state_member_slot(s, view->executor);
-    const struct opinion *own = slot >= 0 ? &view->opinions[slot] : NULL;
-    bool standby = svc->primary != config->site && own != NULL && own->role == ROLE_STANDBY;
+    const struct opinion *own = service_own_opinion(s, svc, config->site);
+    bool standby = svc->primary != config->site && own->role == ROLE_STANDBY;
     struct api_lag lag = { .ms = 0 }; /* behind the primary's last known position: what a failover loses */
     bool lag_known = standby && api->hooks.lag(api->hooks.ctx, service, config->site, &lag);
     struct json_t *o = json_make_object();
@@ -290,7 +289,7 @@ static struct json_t *view_site(const struct api *api, service_id service, const
     put_site(o, "site", s, config->site);
     if (svc->primary == config->site)
         json_put_text(o, "role", "primary");
-    else if (own == NULL || own->role == ROLE_UNKNOWN)
+    else if (own->role == ROLE_UNKNOWN)
         json_put_text(o, "role", "unknown");
     else
         json_put_text(o, "role",
@@ -306,12 +305,12 @@ static struct json_t *view_site(const struct api *api, service_id service, const
     json_put_format(o, "postgres", "%s:%u", config->host, (unsigned)config->port);
     json_put_bool(o, "ready", api_standby_ready(s, service, config->site));
     json_put_text(o, "obstacle",
-                  own == NULL                      ? NULL
-                  : !s->members[slot].heard        ? "its coordinator is silent" /* what it said last is old */
-                  : own->obstacle != OBSTACLE_NONE ? obstacle_why(own->obstacle)
-                  : own->word != OPINION_UP        ? "its server has not answered"
-                                                   : NULL);
-    json_put_bool(o, "streaming", own != NULL && own->streaming);
+                  view->executor == 0               ? NULL
+                  : !state_heard(s, view->executor) ? "its coordinator is silent" /* what it said last is old */
+                  : own->obstacle != OBSTACLE_NONE  ? obstacle_why(own->obstacle)
+                  : own->word != OPINION_UP         ? "its server has not answered"
+                                                    : NULL);
+    json_put_bool(o, "streaming", own->streaming);
     api_put_known(o, "lag_ms", lag_known, lag.ms);
     api_put_known(o, "lag_bytes", lag_known, (int64_t)lag.bytes);
     return o;

@@ -122,7 +122,7 @@ static bool loss_refused(const struct state *s, service_id service, site_id to, 
 
 static bool primary_fails(const struct service *svc)
 {
-    return svc->primary == SITE_NONE || verdict_accuses(svc->views[svc->primary].verdict);
+    return svc->primary == SITE_NONE || verdict_accuses_primary(svc);
 }
 
 /* There is no standby to copy at `to`, or the service may need it soon. An operation delays the drill that has begun, and a move ends it (fsm_drill_meets). */
@@ -201,14 +201,6 @@ static bool give_up(const struct drill *d, struct phrase why, struct command *ou
     return true;
 }
 
-/* The node of `site` is silent, or finds its own server failed. */
-static bool site_fails(const struct state *s, const struct service *svc, site_id site)
-{
-    int slot = state_member_slot(s, svc->views[site].executor);
-
-    return slot < 0 || !s->members[slot].heard || svc->views[site].opinions[slot].word == OPINION_FAILED;
-}
-
 bool drill_ends(const struct state *s, service_id service, int64_t now_ms, struct command *out)
 {
     const struct service *svc = &s->services[service];
@@ -220,7 +212,7 @@ bool drill_ends(const struct state *s, service_id service, int64_t now_ms, struc
         return clone_refused(s, service, d->away, now_ms, &why) && give_up(d, why, out);
     if (!drill_simulates_loss(svc))
         return false;
-    if (site_fails(s, svc, d->home) && (off == NULL || off->attempt == 0))
+    if (service_site_lost(s, svc, d->home) && (off == NULL || off->attempt == 0))
         return give_up(d, phrase_of(PHRASE_REALLY_FAILED, ""), out);
     if (now_ms - d->started_ms > DRILL_LOSS_MS + svc->lease.ttl_ms + svc->config.timing.hold_down_ms)
         return give_up(d, phrase_of(PHRASE_NONE_PROMOTED, ""), out);

@@ -60,16 +60,17 @@ static const char *change_refused(const struct service *svc, const struct servic
         return lease_runs(&svc->lease)
                    ? "it is in use but missing from the file: a typo in its name? To remove it: pause it, stop its "
                      "primary's coordinator, and wait for a ttl"
-               : fsm_promises_may_run(svc) ? "promises may still let its primary write: start coordd at a standby's "
-                                             "site, wait one ttl, and apply again"
-                                           : NULL;
+               : service_promises_may_run(svc)
+                   ? "promises may still let its primary write: start coordd at a standby's "
+                     "site, wait one ttl, and apply again"
+                   : NULL;
     if (misleads_teardown(svc, next))
         return "drill-isolated cannot change before its drill is torn down (coordctl drill status)";
     if (svc->primary != SITE_NONE && service_config_site(next, svc->primary) == NULL)
         return "its primary's site is missing under sites";
     if (drill_active(&svc->drill) && service_config_site(next, svc->drill.home) == NULL)
         return "its drill must return to a site that is missing under sites: coordctl drill stop ends the drill";
-    for (unsigned i = 0; i < svc->config.site_count && fsm_promises_may_run(svc); i++)
+    for (unsigned i = 0; i < svc->config.site_count && service_promises_may_run(svc); i++)
         if (service_config_site(next, svc->config.sites[i].site) == NULL)
             return "a site is missing under sites, and its promises may still let the primary write: start coordd "
                    "there, wait one ttl, and apply again";

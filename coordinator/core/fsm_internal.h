@@ -31,8 +31,6 @@ struct service *fsm_operation(struct state *s, operation_id id, struct outcome *
 void fsm_certify(struct state *s, struct service *svc, enum certificate_kind kind, const char *how);
 /* Gives EXPIRED when the lease's end is proof and it was not given yet. */
 void fsm_certify_expiry(struct state *s, struct service *svc);
-/* The lease has ended, but its holder may still serve on promises from other sites' nodes: nothing in the log rules that out yet. */
-bool fsm_promises_may_run(const struct service *svc);
 
 /* The node has started again, and would repeat its open attempts. Those of steps with `once` fail instead. */
 void fsm_steps_interrupted(struct state *s, node_id node);

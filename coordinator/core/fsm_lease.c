@@ -45,22 +45,15 @@ static const char *others_are_standbys(const struct state *s, const struct servi
 {
     for (unsigned i = 0; i < svc->config.site_count; i++) {
         site_id site = svc->config.sites[i].site;
-        int slot = state_member_slot(s, svc->views[site].executor);
 
         if (site == primary)
             continue;
-        if (slot < 0 || !s->members[slot].heard)
+        if (!service_site_heard(s, svc, site))
             return "another eligible site has no coordinator in contact: the first grant needs all of them";
-        if (svc->views[site].opinions[slot].role != ROLE_STANDBY)
+        if (service_own_opinion(s, svc, site)->role != ROLE_STANDBY)
             return "another eligible site's server is not seen in recovery by its own node";
     }
     return NULL;
-}
-
-bool fsm_promises_may_run(const struct service *svc)
-{
-    return lease_ended(&svc->lease) && svc->lease.promises_ended_index == 0 && svc->config.site_count > 1 &&
-           !certificate_covers_promises(&svc->proof, &svc->lease);
 }
 
 /* Another node of the site asks for the lease, perhaps for another server. The end of the new lease would prove nothing about the last holder's server. That
@@ -68,7 +61,7 @@ bool fsm_promises_may_run(const struct service *svc)
  * break-glass), or have written after the expiry. So this grant needs the same proof as a promotion. */
 static const char *other_holder(const struct service *svc, node_id asks)
 {
-    if (svc->lease.holder != asks && fsm_promises_may_run(svc))
+    if (svc->lease.holder != asks && service_promises_may_run(svc))
         return "the last holder may go on by promises: another site's node says when they are over";
     if (service_holder_unproven(svc, asks))
         return "another node held the lease, and nothing proves that its server is closed: make sure of it, then "
@@ -76,16 +69,9 @@ static const char *other_holder(const struct service *svc, node_id asks)
     return NULL;
 }
 
-/* The lease is from before a forced recovery. The lost part of the log may have given the lease to another site, whose guard may be open for a ttl. The recovery
- * has also removed the nodes that may have given promises. */
-static bool of_an_earlier_generation(const struct state *s, const struct lease *lease)
-{
-    return s->generation_index != 0 && lease->renewed_index <= s->generation_index;
-}
-
 static const char *grant_refused(const struct state *s, const struct service *svc, const struct command_grant *in)
 {
-    const char *other = of_an_earlier_generation(s, &svc->lease) ? NULL : other_holder(svc, in->node);
+    const char *other = service_lease_predates_recovery(s, svc) ? NULL : other_holder(svc, in->node);
     const char *server = server_refused(svc, &in->enforcement);
 
     if (in->site >= SITES_MAX || service_config_site(&svc->config, in->site) == NULL)
@@ -102,7 +88,7 @@ static const char *grant_refused(const struct state *s, const struct service *sv
         return "the server's lease_guard is not enforcing";
     if (server != NULL)
         return server;
-    if (of_an_earlier_generation(s, &svc->lease) && svc->lease.state == LEASE_REVOKED)
+    if (service_lease_predates_recovery(s, svc) && svc->lease.state == LEASE_REVOKED)
         return "the lease is from before the recovery: it runs out first";
     if (other != NULL)
         return other;

@@ -110,22 +110,17 @@ int64_t gate_hold_down_left_ms(const struct service *svc, int64_t now_ms)
     return left_ms > 0 ? left_ms : 0;
 }
 
-static int target_slot(const struct state *s, const struct service *svc, site_id target)
+static node_id target_node(const struct state *s, const struct service *svc, site_id target)
 {
     node_id executor = target < SITES_MAX ? svc->views[target].executor : 0;
 
-    return state_member_slot(s, executor != 0 ? executor : state_site_node(s, target));
+    return executor != 0 ? executor : state_site_node(s, target);
 }
 
 /* The opinion of the target's own executor, which is kept when that node falls silent. Without such a node, all of it is unknown. */
 static const struct opinion *target_opinion(const struct state *s, const struct service *svc, site_id target)
 {
-    static const struct opinion unknown = { .word = OPINION_UNKNOWN,
-                                            .role = ROLE_UNKNOWN,
-                                            .obstacle = OBSTACLE_UNKNOWN };
-    int slot = target_slot(s, svc, target);
-
-    return slot >= 0 && target < SITES_MAX ? &svc->views[target].opinions[slot] : &unknown;
+    return service_opinion(s, svc, target, target_node(s, svc, target));
 }
 
 static bool is_old_primary(const struct state *s, const struct service *svc, site_id target)
@@ -257,7 +252,8 @@ static bool target_is_not_ready(const struct question *q)
     else
         because(q, target_opinion(q->s, svc, q->target)->streaming ? PHRASE_LAGS : PHRASE_LAGGED,
                 "%s\t%" PRIu32 "\t%" PRIu64, target_name(q), svc->config.max_lag_ms, svc->config.max_lag_bytes);
-    return q->target >= SITES_MAX || !standby_ready(svc, q->target, target_slot(q->s, svc, q->target));
+    return q->target >= SITES_MAX ||
+           !standby_ready(svc, q->target, state_member_slot(q->s, target_node(q->s, svc, q->target)));
 }
 
 /* core/promotion asks again, once the gap is measured. */

@@ -241,7 +241,7 @@ static bool undo(const struct operation *op, struct command *out, struct phrase 
 
 static bool target_lost(const struct state *s, const struct operation *op)
 {
-    return op->kind == OPERATION_PROMOTE && switchover_target_lost(s, op);
+    return op->kind == OPERATION_PROMOTE && service_site_lost(s, &s->services[op->service], op->to);
 }
 
 static bool next_switchover_undone(const struct leader *l, const struct state *s, service_id service,
@@ -259,8 +259,7 @@ static bool next_give_up(const struct leader *l, const struct state *s, service_
 {
     const struct service *svc = &s->services[service];
     const struct operation *op = &svc->operation;
-    int slot = state_member_slot(s, svc->lease.holder);
-    const struct opinion *own;
+    const struct opinion *own = service_opinion(s, svc, op->from, svc->lease.holder);
     struct phrase why;
     struct plan_wait wait;
 
@@ -268,11 +267,10 @@ static bool next_give_up(const struct leader *l, const struct state *s, service_
         return next_switchover_undone(l, s, service, out);
     if (promotion_lacks_too_much(s, op) && promotion_candidate(s, op, &why) == SITE_NONE)
         return undo(op, out, why);
-    if (slot < 0 || !s->members[slot].heard ||
+    if (!state_heard(s, svc->lease.holder) ||
         (!target_lost(s, op) &&
          l->counted_us - l->candidate_us[service] < GIVE_UP_US + (int64_t)svc->lease.ttl_ms * 1000))
         return false;
-    own = &svc->views[op->from].opinions[slot];
     if (own->role != ROLE_PRIMARY || (own->word != OPINION_UP && own->word != OPINION_GRAY) ||
         promotion_candidate(s, op, &why) != SITE_NONE)
         return false;
@@ -379,7 +377,7 @@ static bool next_decision(const struct leader *l, const struct state *s, service
 
     if (svc->primary == SITE_NONE)
         return false;
-    if (!verdict_accuses(svc->views[svc->primary].verdict))
+    if (!verdict_accuses_primary(svc))
         return note_gates(svc, service, svc->primary, 0, out);
     target = best_target(s, service, now_ms, &gates);
     if (target == SITE_NONE)
@@ -400,7 +398,7 @@ static bool next_takeover(const struct state *s, service_id service, struct comm
     const struct service *svc = &s->services[service];
 
     if (!svc->takeover_owed || svc->config.takeover_count == 0 || !lease_live(&svc->lease) ||
-        verdict_accuses(svc->views[svc->primary].verdict))
+        verdict_accuses_primary(svc))
         return false;
     command_start(out, s, service, OPERATION_TAKEOVER, svc->primary);
     phrase_put(out->operation_start.reason, DETAIL_MAX_BYTES, phrase_of(PHRASE_TAKEOVER_OWED, ""));

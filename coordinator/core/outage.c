@@ -17,7 +17,7 @@ static bool primary_lost(const struct state *s, const struct service *svc)
 
     if (op->state == OPERATION_RUNNING)
         return op->kind != OPERATION_SWITCHOVER; /* a switchover stops the primary on purpose, for seconds at most */
-    return (verdict_accuses(svc->views[svc->primary].verdict) || verdict_undisputed(s, svc)) && !service_misplaced(svc);
+    return (verdict_accuses_primary(svc) || verdict_undisputed(s, svc)) && !service_misplaced(svc);
 }
 
 /* The primary has moved as planned, but a step that leads the clients there keeps failing. */

@@ -40,9 +40,7 @@ void partner_slot(const struct state *s, site_id site, char slot[NAME_MAX_BYTES]
 
 static bool is_rewritten(const struct state *s, const struct service *svc, site_id site)
 {
-    int slot = site == SITE_NONE ? -1 : state_member_slot(s, svc->views[site].executor);
-
-    return slot >= 0 && svc->views[site].opinions[slot].obstacle == OBSTACLE_REJOINS;
+    return service_own_opinion(s, svc, site)->obstacle == OBSTACLE_REJOINS;
 }
 
 /* The first standby that streams, in the order of the configuration from behind `last` on, so that each gets its turn. */
@@ -89,7 +87,7 @@ static void on_unconfirmed(struct state *s, struct service *svc)
     bool other = next != SITE_NONE && next != p->site;
     bool was_blocked = partner_blocks(svc);
 
-    if (verdict_accuses(svc->views[svc->primary].verdict) && !service_misplaced(svc))
+    if (verdict_accuses_primary(svc) && !service_misplaced(svc))
         return; /* the primary is what fails, and its failover needs the partner */
     if (p->waited_count < PARTNER_PATIENCE)
         p->waited_count++;

@@ -95,10 +95,9 @@ enum chance { CHANCE_OPEN, CHANCE_GONE, CHANCE_TAKEN };
 static enum chance chance_of(const struct state *s, const struct operation *op, const struct step_run *run,
                              struct phrase *why)
 {
-    static const struct opinion nothing = { 0 };
-    int slot = state_member_slot(s, plan_run_node(s, op, run));
-    bool heard = slot >= 0 && s->members[slot].heard; /* also after it was severed: its site may be gone by now */
-    const struct opinion *own = heard ? &s->services[op->service].views[run->site].opinions[slot] : &nothing;
+    node_id node = plan_run_node(s, op, run);
+    bool heard = state_heard(s, node); /* also after it was severed: its site may be gone by now */
+    const struct opinion *own = service_opinion(s, &s->services[op->service], run->site, node);
     /* Only an operator may choose an old primary. It may hold writes that nobody else has, and lack what was acknowledged since, on a timeline that only looks
      * newer. */
     bool forced = run->site == op->to && ((op->overrides >> GATE_STANDBY) & 1u) != 0;

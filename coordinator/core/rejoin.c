@@ -5,11 +5,9 @@
 /* A standby that was restarted, or whose network was repaired, streams again by itself long before this. */
 #define STUCK_MS 60000
 
-static bool sees_it_up(const struct state *s, const struct site_view *view, node_id node)
+static bool sees_it_up(const struct state *s, const struct service *svc, node_id node)
 {
-    int slot = state_member_slot(s, node);
-
-    return slot >= 0 && view->opinions[slot].word == OPINION_UP;
+    return service_opinion(s, svc, svc->primary, node)->word == OPINION_UP;
 }
 
 /* One observer without a path makes the verdict `degraded`, perhaps for days. Then the nodes beside the two servers must both see the primary up. */
@@ -18,7 +16,7 @@ static bool seen_to_write(const struct state *s, const struct service *svc, node
     const struct site_view *view = &svc->views[svc->primary];
 
     return view->verdict == VERDICT_UP || (view->verdict == VERDICT_DEGRADED && state_heard(s, svc->lease.holder) &&
-                                           sees_it_up(s, view, svc->lease.holder) && sees_it_up(s, view, node));
+                                           sees_it_up(s, svc, svc->lease.holder) && sees_it_up(s, svc, node));
 }
 
 const char *rejoin_objection(const struct state *s, service_id service, site_id site, node_id node)
@@ -46,20 +44,17 @@ const char *rejoin_objection(const struct state *s, service_id service, site_id 
 
 bool rejoin_announced(const struct state *s, service_id service, site_id site, node_id node)
 {
-    int slot = state_member_slot(s, node);
-
-    return slot >= 0 && site < SITES_MAX &&
-           s->services[service].views[site].opinions[slot].obstacle == OBSTACLE_REJOINS;
+    return service_opinion(s, &s->services[service], site, node)->obstacle == OBSTACLE_REJOINS;
 }
 
 enum rejoin_scope rejoin_scope(const struct state *s, service_id service, site_id site, int64_t taken_ms)
 {
     const struct site_view *view = &s->services[service].views[site];
-    int slot = state_member_slot(s, view->executor);
 
     if (view->rejoin_until_ms > s->now_ms && view->rejoin_until_ms != taken_ms)
         return REJOIN_ORDERED;
-    if (switchover_ended_server(s, service, site) && (slot < 0 || view->opinions[slot].role != ROLE_STANDBY))
+    if (switchover_ended_server(s, service, site) &&
+        service_own_opinion(s, &s->services[service], site)->role != ROLE_STANDBY)
         return REJOIN_ENDED;
     if (view->left_behind)
         return REJOIN_STUCK;

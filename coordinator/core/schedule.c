@@ -82,7 +82,7 @@ bool schedule_disarms(const struct service *svc)
 
     if (svc->schedule.low_since_ms == 0 || svc->primary == SITE_NONE)
         return false;
-    if (verdict_accuses(svc->views[svc->primary].verdict) && svc->views[svc->primary].verdict_ms < served_ms)
+    if (verdict_accuses_primary(svc) && svc->views[svc->primary].verdict_ms < served_ms)
         served_ms = svc->views[svc->primary].verdict_ms;
     return served_ms - svc->schedule.low_since_ms > 2 * verdict_takes_ms;
 }

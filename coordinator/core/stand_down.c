@@ -77,7 +77,7 @@ bool stand_down_next(const struct state *s, service_id service, int64_t now_ms, 
     bool in_drill = drill_active(&svc->drill);
 
     /* While no primary serves, the next failover needs what runs at the other sites. */
-    if (!lease_live(&svc->lease) || verdict_accuses(svc->views[svc->primary].verdict) || partner_blocks(svc))
+    if (!lease_live(&svc->lease) || verdict_accuses_primary(svc) || partner_blocks(svc))
         return false;
     if (!in_drill &&
         start_at_one_of(s, service, svc->undo_owed, svc->config.on_abort, phrase_of(PHRASE_NOT_MOVED, ""), out))

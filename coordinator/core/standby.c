@@ -6,9 +6,7 @@
 
 bool standby_receives(const struct state *s, const struct service *svc, site_id site)
 {
-    int slot = state_member_slot(s, svc->views[site].executor);
-
-    return slot >= 0 && s->members[slot].heard && svc->views[site].opinions[slot].streaming;
+    return service_site_heard(s, svc, site) && service_own_opinion(s, svc, site)->streaming;
 }
 
 /* Some node that is heard sees the primary acknowledge writes. */

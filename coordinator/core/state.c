@@ -112,6 +112,37 @@ bool service_site_heard(const struct state *s, const struct service *svc, site_i
     return site < SITES_MAX && state_heard(s, svc->views[site].executor);
 }
 
+const struct opinion *service_opinion(const struct state *s, const struct service *svc, site_id site, node_id node)
+{
+    static const struct opinion unknown = { .word = OPINION_UNKNOWN,
+                                            .role = ROLE_UNKNOWN,
+                                            .obstacle = OBSTACLE_UNKNOWN };
+    int slot = state_member_slot(s, node);
+
+    return slot >= 0 && site < SITES_MAX ? &svc->views[site].opinions[slot] : &unknown;
+}
+
+const struct opinion *service_own_opinion(const struct state *s, const struct service *svc, site_id site)
+{
+    return service_opinion(s, svc, site, site < SITES_MAX ? svc->views[site].executor : 0);
+}
+
+bool service_site_lost(const struct state *s, const struct service *svc, site_id site)
+{
+    return !service_site_heard(s, svc, site) || service_own_opinion(s, svc, site)->word == OPINION_FAILED;
+}
+
+bool service_promises_may_run(const struct service *svc)
+{
+    return lease_ended(&svc->lease) && svc->lease.promises_ended_index == 0 && svc->config.site_count > 1 &&
+           !certificate_covers_promises(&svc->proof, &svc->lease);
+}
+
+bool service_lease_predates_recovery(const struct state *s, const struct service *svc)
+{
+    return s->generation_index != 0 && svc->lease.renewed_index <= s->generation_index;
+}
+
 bool service_holder_unproven(const struct service *svc, node_id asks)
 {
     return svc->lease.holder != asks && svc->lease.state != LEASE_NONE && service_enforced(svc) &&

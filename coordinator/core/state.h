@@ -169,6 +169,12 @@ node_id state_promiser_heard(const struct state *s, const struct service *svc);
 
 /* The executor of the site is heard; false for SITE_NONE. */
 bool service_site_heard(const struct state *s, const struct service *svc, site_id site);
+/* What `node` last said of the server at `site`; it is kept when that node falls silent. All unknown for SITE_NONE and for a node that is no member. */
+const struct opinion *service_opinion(const struct state *s, const struct service *svc, site_id site, node_id node);
+/* The same, of the site's executor. */
+const struct opinion *service_own_opinion(const struct state *s, const struct service *svc, site_id site);
+/* The executor of the site is silent, or finds its own server failed. */
+bool service_site_lost(const struct state *s, const struct service *svc, site_id site);
 
 /* The deadline is enforced for this service: armed, not paused, not in shadow. Otherwise its guard is open and EXPIRED proves nothing. */
 static inline bool service_enforced(const struct service *svc)
@@ -235,5 +241,10 @@ static inline bool service_awaits(const struct service *svc, enum followed what)
 
 /* `asks` is another node than the last holder of an enforced service's lease, and nothing proves that the last holder's server is closed. */
 bool service_holder_unproven(const struct service *svc, node_id asks);
+/* The lease has ended in the log, but its holder may not know, and may keep its server open by the promises of other nodes. */
+bool service_promises_may_run(const struct service *svc);
+/* The lease is from before a forced recovery. The lost part of the log may have given the lease to another site, whose guard may be open for a ttl. The recovery
+ * has also removed the nodes that may have given promises. */
+bool service_lease_predates_recovery(const struct state *s, const struct service *svc);
 
 #endif

@@ -20,13 +20,13 @@ bool switchover_refused(const struct state *s, service_id service, struct phrase
 
     if (!service_enforced(svc))
         *why = phrase_of(PHRASE_NOT_ENFORCED, "");
-    else if (svc->primary == SITE_NONE || !lease_live(&svc->lease) || verdict_accuses(svc->views[svc->primary].verdict))
+    else if (svc->primary == SITE_NONE || !lease_live(&svc->lease) || verdict_accuses_primary(svc))
         *why = phrase_of(PHRASE_NOT_SERVING, "");
     else if (unfinished_promotion(svc) != NULL)
         *why = phrase_of(PHRASE_NOT_PROMOTED, "");
     else if (!state_heard(s, svc->lease.holder))
         *why = phrase_of(PHRASE_HOLDER_SILENT, "");
-    else if (opinion_fails(&svc->views[svc->primary].opinions[state_member_slot(s, svc->lease.holder)]))
+    else if (opinion_fails(service_opinion(s, svc, svc->primary, svc->lease.holder)))
         *why = phrase_of(PHRASE_HOLDER_SEES_NO_WRITE, "");
     else
         return false; /* also if the node has just started and has no opinion yet: the lease is trusted */
@@ -59,7 +59,7 @@ bool switchover_undone(const struct service *svc)
 bool switchover_awaits_server(const struct service *svc, int64_t now_ms)
 {
     return switchover_undone(svc) && now_ms - svc->operation.ended_ms < SERVER_RETURNS_MS &&
-           (!lease_live(&svc->lease) || verdict_accuses(svc->views[svc->primary].verdict));
+           (!lease_live(&svc->lease) || verdict_accuses_primary(svc));
 }
 
 bool switchover_owns_shutdown(const struct service *svc)
@@ -74,16 +74,7 @@ bool switchover_returns_server(const struct state *s, service_id service, site_i
     bool ended = switchover_ended_server(s, service, site) && (moves_nothing || switchover_ends_server(svc, site));
     const struct step_run *promote = unfinished_promotion(svc);
 
-    return svc->primary != site && ended &&
-           (verdict_accuses(svc->views[svc->primary].verdict) || (promote != NULL && promote->attempt > 1));
-}
-
-bool switchover_target_lost(const struct state *s, const struct operation *op)
-{
-    const struct site_view *view = &s->services[op->service].views[op->to];
-
-    return !state_heard(s, view->executor) ||
-           view->opinions[state_member_slot(s, view->executor)].word == OPINION_FAILED;
+    return svc->primary != site && ended && (verdict_accuses_primary(svc) || (promote != NULL && promote->attempt > 1));
 }
 
 bool switchover_fails(const struct state *s, const struct operation *op, int64_t waited_us, struct phrase *why)
@@ -99,7 +90,7 @@ bool switchover_fails(const struct state *s, const struct operation *op, int64_t
         return true;
     if (promotion_lacks_too_much(s, op))
         return true; /* `why` is from promotion_candidate() */
-    if (switchover_target_lost(s, op))
+    if (service_site_lost(s, &s->services[op->service], op->to))
         *why = phrase_of(PHRASE_TARGET_LOST, "%s", state_site_name(s, op->to));
     else if (prepare->state == RUN_PENDING && prepare->attempt > 0)
         *why = phrase_of(PHRASE_NOT_PREPARED, "%s\t%s", state_site_name(s, op->from), prepare->detail.facts);

@@ -32,9 +32,6 @@ bool switchover_owns_shutdown(const struct service *svc);
 /* The old primary at `site` should be started again: the new one is lost or could not be promoted, and an operator may want to go back. */
 bool switchover_returns_server(const struct state *s, service_id service, site_id site);
 
-/* The node of the target is silent, or says that its server has ended. */
-bool switchover_target_lost(const struct state *s, const struct operation *op);
-
 /* True: give the switchover up, and let the old primary go on; `why` has the reason. `waited_us` is how long writes have been refused with no standby to promote,
  * as the leader counts. */
 bool switchover_fails(const struct state *s, const struct operation *op, int64_t waited_us, struct phrase *why);

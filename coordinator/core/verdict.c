@@ -62,6 +62,11 @@ bool verdict_accuses(enum verdict verdict)
     return verdict == VERDICT_DOWN || verdict == VERDICT_FAILED || verdict == VERDICT_GRAY;
 }
 
+bool verdict_accuses_primary(const struct service *svc)
+{
+    return svc->primary != SITE_NONE && verdict_accuses(svc->views[svc->primary].verdict);
+}
+
 bool verdict_is_silence(const struct site_view *view)
 {
     return view->verdict == VERDICT_GRAY &&
@@ -86,10 +91,9 @@ void verdict_votes(const struct state *s, service_id service, site_id site, unsi
 /* The server runs, and its own node gets no answer from its guard. A server that is gone is `failed` instead. */
 static bool guard_is_silent(const struct state *s, const struct service *svc)
 {
-    int slot = state_member_slot(s, svc->lease.holder);
-    const struct opinion *o = slot >= 0 ? &svc->views[svc->primary].opinions[slot] : NULL;
+    const struct opinion *o = service_opinion(s, svc, svc->primary, svc->lease.holder);
 
-    return o != NULL && o->word == OPINION_UP && o->obstacle == OBSTACLE_SILENT;
+    return o->word == OPINION_UP && o->obstacle == OBSTACLE_SILENT;
 }
 
 /* The primary provably takes no writes, and nobody can open it again. How well the database answers probes does not matter then. */

@@ -9,6 +9,7 @@ enum verdict verdict_of(const struct state *s, service_id service, site_id site,
 
 /* `down`, `failed` or `gray`: what may start a failover. */
 bool verdict_accuses(enum verdict verdict);
+bool verdict_accuses_primary(const struct service *svc); /* false without a primary */
 
 /* The primary's own node says that it fails and no node says that it works, but too few other voters are heard for a verdict. Nothing is decided on this;
  * people are told. The service must have a primary. */
