@@ -1,5 +1,4 @@
-/* Only one connection counts at a time, and only after a lease was renewed while it was there. A failover ends the lease first and severs the partner
- * second. So a connection that takes the slot after that confirms nothing, whether it comes from the standby or from a copy with its settings. */
+/* Reads PostgreSQL's slots and WAL senders for partner_rules.h, and makes commits wait. Only the worker changes the rules' state. */
 #include "guard_partner.h"
 
 #include "access/xlog.h"
@@ -30,28 +29,29 @@ static pid_t sender_of(const char *name)
     return pid;
 }
 
-/* How far the partner has flushed. The caller holds the lock. A standby that tells of more WAL than this server has holds another history, as after an
- * older copy was restored here. It confirms nothing, since it will never replay what it receives. */
-static XLogRecPtr flushed(const struct guard_partner *p)
+/* How far the partner is believed to have flushed. The caller holds the lock. */
+static XLogRecPtr flushed(const struct partner_rules *p)
 {
-    XLogRecPtr lsn = InvalidXLogRecPtr, sent = InvalidXLogRecPtr;
-
-    for (int i = 0; p->counts && lsn == InvalidXLogRecPtr && i < max_wal_senders; i++) {
+    for (int i = 0; p->sender != 0 && i < max_wal_senders; i++) {
         WalSnd *sender = &WalSndCtl->walsnds[i];
+        XLogRecPtr lsn, sent;
+        uint64 pid;
 
         SpinLockAcquire(&sender->mutex);
-        if (sender->pid == p->sender) {
-            lsn = sender->flush;
-            sent = sender->sentPtr;
-        }
+        pid = (uint64)sender->pid;
+        lsn = sender->flush;
+        sent = sender->sentPtr;
         SpinLockRelease(&sender->mutex);
+        if (pid != 0 && partner_rules_believe(p, pid, lsn, GetFlushRecPtr(NULL)))
+            return Min(lsn, sent);
     }
-    return lsn != InvalidXLogRecPtr && lsn <= GetFlushRecPtr(NULL) ? Min(lsn, sent) : InvalidXLogRecPtr;
+    return InvalidXLogRecPtr;
 }
 
-static void set_required(bool required)
+/* Commits read this copy without the lock. */
+static void publish_required(void)
 {
-    pg_atomic_write_u32(&guard->partner_required, required);
+    pg_atomic_write_u32(&guard->partner_required, guard->partner.required);
     pg_memory_barrier(); /* a commit that missed the flag lies before the WAL end that is read next */
 }
 
@@ -62,66 +62,41 @@ bool guard_partner_required(void)
 
 enum guard_verdict guard_partner_order(uint64 instance, uint64 order, const char *slot, bool required)
 {
-    struct guard_partner *p = &guard->partner;
-
-    if (instance != guard->rules.instance)
-        return GUARD_INSTANCE;
-    if (guard->rules.break_glass)
-        return GUARD_BROKEN_GLASS;
-    if (order == 0 || order < p->order) /* only this process writes it */
-        return GUARD_ORDER;
-    LWLockAcquire(guard->lock, LW_EXCLUSIVE);
-    set_required(required || (order == p->order && guard_partner_required()));
-    if (order > p->order) {
-        *p = (struct guard_partner){ .order = order };
-        strlcpy(p->slot, slot, sizeof p->slot);
-    }
-    LWLockRelease(guard->lock);
-    return GUARD_OK;
-}
-
-static XLogRecPtr look_at_sender(struct guard_partner *p, int64 now_us)
-{
-    pid_t sender = sender_of(p->slot);
-    XLogRecPtr lsn;
+    uint64 last_order = guard->partner.order;
+    enum guard_verdict verdict;
 
     LWLockAcquire(guard->lock, LW_EXCLUSIVE);
-    if (sender != p->sender) {
-        p->sender = sender;
-        p->seen_us = now_us;
-        p->counts = false;
-    }
-    lsn = flushed(p);
+    verdict = partner_rules_order(&guard->partner, &guard->rules, instance, order, required);
+    if (guard->partner.order != last_order)
+        strlcpy(guard->partner_slot, slot, sizeof guard->partner_slot);
+    publish_required();
     LWLockRelease(guard->lock);
-    return lsn;
+    return verdict;
 }
 
 struct guard_partner_status guard_partner_look(int64 now_us)
 {
-    struct guard_partner *p = &guard->partner;
+    struct partner_rules *p = &guard->partner;
     XLogRecPtr lsn;
+    pid_t sender;
 
-    if (p->slot[0] == '\0' || RecoveryInProgress())
-        return (struct guard_partner_status){ .order = p->order, .required = guard_partner_required() };
-    lsn = look_at_sender(p, now_us);
-    if (lsn != InvalidXLogRecPtr && lsn >= p->last_look_lsn)
-        set_required(true);
-    p->last_look_lsn = GetFlushRecPtr(NULL);
-    if (!guard_partner_required())
-        return (struct guard_partner_status){ .order = p->order };
-    if (p->alone_lsn == InvalidXLogRecPtr)
-        p->alone_lsn = guard_holding_inserted();
-    return (struct guard_partner_status){ p->order, true, lsn >= p->alone_lsn ? lsn : InvalidXLogRecPtr };
+    if (guard->partner_slot[0] == '\0' || RecoveryInProgress())
+        return (struct guard_partner_status){ .order = p->order, .required = p->required };
+    sender = sender_of(guard->partner_slot);
+    LWLockAcquire(guard->lock, LW_EXCLUSIVE);
+    partner_rules_see(p, (uint64)sender, now_us);
+    lsn = flushed(p);
+    partner_rules_catch_up(p, lsn, GetFlushRecPtr(NULL));
+    publish_required();
+    lsn = partner_rules_confirmed(p, lsn, guard_holding_inserted());
+    LWLockRelease(guard->lock);
+    return (struct guard_partner_status){ p->order, p->required, lsn };
 }
 
 void guard_partner_renewed(int64 t0_us)
 {
-    struct guard_partner *p = &guard->partner;
-
-    if (p->counts || p->sender == 0 || t0_us < p->seen_us)
-        return;
     LWLockAcquire(guard->lock, LW_EXCLUSIVE);
-    p->counts = true;
+    partner_rules_renewed(&guard->partner, t0_us);
     LWLockRelease(guard->lock);
 }
 
@@ -130,7 +105,7 @@ bool guard_partner_missing(void)
     bool missing;
 
     LWLockAcquire(guard->lock, LW_SHARED);
-    missing = guard_partner_required() && guard->partner.slot[0] == '\0';
+    missing = guard_partner_required() && guard->partner_slot[0] == '\0';
     LWLockRelease(guard->lock);
     return missing;
 }

@@ -13,21 +13,11 @@
 #include "storage/lwlock.h"
 
 #include "guard_rules.h"
-
-/* guard_partner.h */
-struct guard_partner {
-    uint64 order;
-    char slot[NAMEDATALEN];
-    pid_t sender;         /* the process that streams from the slot; 0: none */
-    int64 seen_us;        /* since when */
-    bool counts;          /* a lease was renewed since */
-    uint64 last_look_lsn; /* flushed here at the last look: a partner that has come so far has caught up */
-    uint64 alone_lsn;     /* commits up to here may have been answered without the partner */
-};
+#include "partner_rules.h"
 
 struct guard_shared {
     pg_atomic_uint64 gate_us; /* commits pass while the clock is below this; always guard_rules_gate_us() of `rules` */
-    pg_atomic_uint32 partner_required;
+    pg_atomic_uint32 partner_required;     /* always partner.required */
     char padding[PG_CACHE_LINE_SIZE - 12]; /* keeps busy fields off the cache line that every commit reads */
 
     pg_atomic_uint64 refused_before; /* with an error, before anything was written */
@@ -37,7 +27,8 @@ struct guard_shared {
     struct guard_rules rules;
     bool opened;      /* it has had a lease or a bypass: a commit of the service may have passed */
     uint64 found_lsn; /* guard_holding_found() */
-    struct guard_partner partner;
+    struct partner_rules partner;
+    char partner_slot[NAMEDATALEN]; /* named by partner.order; "": no partner */
 };
 
 struct guard_status {

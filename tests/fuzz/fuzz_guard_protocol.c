@@ -63,7 +63,7 @@ struct guard_holding guard_holding_read(const struct guard_status *status)
 enum guard_verdict guard_partner_order(uint64 instance, uint64 order, const char *slot, bool required)
 {
     (void)required;
-    strcpy(guard->partner.slot, slot);
+    strcpy(guard->partner_slot, slot);
     guard->partner.order = order;
     return instance == INSTANCE ? GUARD_OK : GUARD_INSTANCE;
 }

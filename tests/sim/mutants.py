@@ -16,12 +16,13 @@ from pathlib import Path
 
 from lab.build import build
 from tests.result import Result
-from tests.sim.mutations import BY_FAILSAFE, BY_RAFT_ROOM, BY_SEEDS, COVERED, WHY_COVERED, Mutant
+from tests.sim.mutations import BY_FAILSAFE, BY_PARTNER_RULES, BY_RAFT_ROOM, BY_SEEDS, COVERED, WHY_COVERED, Mutant
 
 SOURCE = Path(__file__).resolve().parents[2]
 SEEDS_MAX = 2000
 JOBS = 2
-BY_TEST = {"test_raft_room": BY_RAFT_ROOM, "test_failsafe": BY_FAILSAFE}
+BY_TEST = {"test_raft_room": BY_RAFT_ROOM, "test_failsafe": BY_FAILSAFE, "test_partner_rules": BY_PARTNER_RULES}
+EVERY = {name: mutant for group in (BY_SEEDS, *BY_TEST.values(), COVERED) for name, mutant in group.items()}
 RUN_S_MAX = 900
 
 FIRST = re.compile(r"^seed (\d+) failed: (.*)$", re.MULTILINE)
@@ -55,7 +56,7 @@ def edited(name: str, mutant: Mutant) -> dict[str, str]:
 def stale() -> list[str]:
     """One message for each mutant that no longer fits the sources."""
     wrong = []
-    for name, mutant in {**BY_SEEDS, **BY_RAFT_ROOM, **BY_FAILSAFE, **COVERED}.items():
+    for name, mutant in EVERY.items():
         try:
             edited(name, mutant)
         except Stale as why:
@@ -125,8 +126,7 @@ def row(name: str, mutant: Mutant, found: Found) -> str:
 
 
 def run(names: list[str] | None = None) -> Result:
-    every = {**BY_SEEDS, **BY_RAFT_ROOM, **BY_FAILSAFE, **COVERED}
-    wanted = names or [name for name in every if name not in COVERED]
+    wanted = names or [name for name in EVERY if name not in COVERED]
     wrong = stale()
     if wrong:
         return Result(failed=[f"mutants: {why}" for why in wrong])
@@ -134,14 +134,14 @@ def run(names: list[str] | None = None) -> Result:
     result = Result()
     print("| mutant | what it breaks | first seed | what finds it |\n|---|---|---|---|", flush=True)
     with concurrent.futures.ThreadPoolExecutor(JOBS) as pool:
-        searches = {name: pool.submit(search, linker, name, every[name]) for name in wanted}
+        searches = {name: pool.submit(search, linker, name, EVERY[name]) for name in wanted}
         for name, pending in searches.items():
             try:
                 found = pending.result()
             except (subprocess.CalledProcessError, subprocess.TimeoutExpired) as broken:
                 result.add(Result(failed=[f"mutants: {name}: {broken}"]))
                 continue
-            print(row(name, every[name], found), flush=True)
+            print(row(name, EVERY[name], found), flush=True)
             if bool(found.seed) == (name not in COVERED):
                 result.add(Result(passed=1))
             else:

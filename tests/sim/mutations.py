@@ -29,6 +29,11 @@ BY_SEEDS = {
             ('coordinator/core/partner.c', 'report->partner.confirmed_lsn != 0 && report->partner.confirmed_lsn >= p->awaited_lsn', 'true'),
             ('coordinator/core/partner.c', ': p->awaited_lsn;', ': 0;'),
         )),
+    'any_connection_confirms': Mutant(
+        "the guard believes whoever uses the partner's slot, also after the lease's last renewal",
+        (
+            ('fencing/lease_guard/partner_rules.c', 'p->counts && sender == p->sender &&', ''),
+        )),
     'ack_fence_out_of_sync': Mutant(
         'the severed partner is proof although the service has fallen back',
         (
@@ -270,6 +275,20 @@ BY_FAILSAFE = {
         'an executor that the holder has never asked says that its promises are over',
         (
             ('coordinator/core/state.c', '&& svc->views[site].executor_index <= svc->lease.enforcement.known_index', ''),
+        )),
+}
+
+# Found by test_partner_rules: 2,000 seeds do not meet the moment in which they matter.
+BY_PARTNER_RULES = {
+    'repeated_order_ends_the_wait': Mutant(
+        'an order that is repeated takes back that commits wait for the partner',
+        (
+            ('fencing/lease_guard/partner_rules.c', 'p->required || required', 'required'),
+        )),
+    'earlier_writes_need_no_partner': Mutant(
+        'the partner is confirmed while it lacks what was answered before commits began to wait',
+        (
+            ('fencing/lease_guard/partner_rules.c', 'flushed_lsn >= p->alone_lsn ? flushed_lsn : 0', 'flushed_lsn'),
         )),
 }
 

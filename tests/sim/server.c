@@ -177,7 +177,7 @@ static void start(struct server *s, bool break_glass)
         sim_after(s->world->sim, sim_between(s->world->sim, 0, REPLAY_MAX_US), &s->process, on_replayed, NULL, s);
     s->streamed_us = INT64_MIN;
     s->guard = guard_rules_start(sim_random(s->world->sim, UINT64_MAX) + 1, break_glass, false, false);
-    s->partner = (struct guard_partner){ 0 };
+    s->partner = (struct partner_rules){ 0 };
     follow_seal(s);
     world_changed(s->service);
     sim_after(s->world->sim, 0, &s->process, on_write, NULL, s);
@@ -218,7 +218,7 @@ void server_kill(struct server *s)
     s->glass_known = false;
     s->running = false;
     s->guard = (struct guard_rules){ 0 };
-    s->partner = (struct guard_partner){ 0 };
+    s->partner = (struct partner_rules){ 0 };
     sim_process_end(s->world->sim, &s->process);
     sim_note(s->world->sim, "server %u of service %u is dead", s->site, s->service->number);
 }
@@ -283,7 +283,7 @@ bool guard_open(struct server *s, instance_id instance, epoch_t epoch, int64_t t
     if (guard_rules_open(&s->guard, instance, epoch, t0_us, hold_ms, server_now_us(s)) != GUARD_OK)
         return false;
     world_changed(s->service);
-    guard_partner_renewed(s, t0_us);
+    partner_rules_renewed(&s->partner, t0_us);
     return true;
 }
 

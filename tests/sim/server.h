@@ -1,13 +1,13 @@
 /* One simulated PostgreSQL host: a server that is primary or standby, its lease_guard, its WAL, and the application beside it.
  * A write is attempted at every running server all the time; it is acknowledged if and only if the guard lets it pass at that instant.
- * The guard's rules are the product's (fencing/lease_guard/guard_rules.c). */
+ * The guard's rules are the product's (fencing/lease_guard/guard_rules.c and partner_rules.c). */
 #ifndef COORD_SIM_SERVER_H
 #define COORD_SIM_SERVER_H
 
 #include "base/ids.h"
 #include "base/limits.h"
 #include "core/lease.h"
-#include "fencing/lease_guard/guard_rules.h"
+#include "fencing/lease_guard/partner_rules.h"
 
 #include "tests/sim/net.h"
 #include "tests/sim/sim.h"
@@ -18,15 +18,9 @@
 struct world;
 struct world_service;
 
-struct guard_partner {
-    uint64_t order;
+struct partner_slot { /* the replication slot that the guard's order names */
     site_id site;
-    bool required;
-    uint64_t connection, flushed_lsn; /* the newest one that has used the site's slot */
-    uint64_t seen;                    /* the connection that the last status found */
-    int64_t seen_us;
-    bool counts;
-    uint64_t last_look_lsn, alone_lsn;
+    uint64_t connection, flushed_lsn; /* the newest one that has used it */
 };
 
 /* What a server holds, and where it is on which of its service's timelines. */
@@ -66,7 +60,8 @@ struct server {
     bool ended;        /* in order, by a switchover: it has written nothing since */
     bool half_written; /* its node is making it a standby, or was interrupted at that */
     struct guard_rules guard;
-    struct guard_partner partner;
+    struct partner_rules partner;
+    struct partner_slot slot;
     struct wal wal;
     int64_t streamed_us;         /* own clock, when WAL last arrived; INT64_MIN: not in this life */
     uint64_t primary_lsn;        /* the primary's position, as last told with the WAL */
@@ -121,6 +116,5 @@ bool guard_close(struct server *s, epoch_t epoch);
 bool guard_bypass(struct server *s, bool on, instance_id instance, epoch_t epoch);
 void guard_partner_order(struct server *s, instance_id instance, uint64_t order, site_id site, bool required);
 struct partner_report guard_partner_look(struct server *s);
-void guard_partner_renewed(struct server *s, int64_t t0_us);
 
 #endif

@@ -12,7 +12,8 @@ coord_test(test_raft_io_mem sim SOURCES sim/test_raft_io_mem.c LINKS sim_raft)
 coord_test(test_raft_room sim SOURCES sim/test_raft_room.c LINKS sim_raft)
 
 sim_library(sim_cluster sim/server.c sim/server_partner.c sim/world.c sim/world_check.c sim/faults.c sim/faults_machine.c sim/people.c
-            sim/simnode.c sim/simnode_guard.c sim/simnode_watch.c sim/simnode_steps.c ${CMAKE_SOURCE_DIR}/fencing/lease_guard/guard_rules.c)
+            sim/simnode.c sim/simnode_guard.c sim/simnode_watch.c sim/simnode_steps.c ${CMAKE_SOURCE_DIR}/fencing/lease_guard/guard_rules.c
+            ${CMAKE_SOURCE_DIR}/fencing/lease_guard/partner_rules.c)
 target_link_libraries(sim_cluster PUBLIC sim_raft coord_node)
 add_executable(sim_world sim/sim_world.c)
 target_compile_options(sim_world PRIVATE "SHELL:-iquote ${CMAKE_SOURCE_DIR}" "SHELL:-iquote ${CMAKE_SOURCE_DIR}/coordinator")
@@ -24,3 +25,4 @@ coord_test(test_failover sim SOURCES sim/test_failover.c LINKS sim_cluster)
 coord_test(test_submit sim SOURCES sim/test_submit.c LINKS sim_cluster)
 coord_test(test_clocks sim SOURCES sim/test_clocks.c LINKS sim_cluster)
 coord_test(test_failsafe sim SOURCES sim/test_failsafe.c LINKS sim_cluster)
+coord_test(test_partner_rules sim SOURCES sim/test_partner_rules.c LINKS sim_cluster)
