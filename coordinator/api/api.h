@@ -83,6 +83,10 @@ struct api_promises {
     char requests[300];        /* how many requests arrive at each site; "": the service names no counter */
 };
 
+/* For hooks.promises: fills in what the node itself knows. `out` begins as all zero; the caller adds what guard, probes and DNS show. */
+struct node;
+void api_describe_lease(const struct node *n, service_id service, struct api_promises *out);
+
 /* `err` NULL: the server let the node in. */
 typedef void (*api_tried)(void *ctx, const struct error *err);
 
