@@ -180,6 +180,8 @@ static void on_recv(struct raft_io *inner, struct raft_message *m)
     mirror(g);
     if (m->type == RAFT_REQUEST_VOTE)
         learn_term(g, m);
+    else if (m->type == RAFT_TIMEOUT_NOW)
+        g->handed_term = m->timeout_now.term + 1;
     else if (m->type == RAFT_APPEND_ENTRIES) {
         g->outdated = m->append_entries.term < g->config.raft->current_term;
         if (!g->outdated)
@@ -317,6 +319,8 @@ static int guard_send(struct raft_io *outer, struct raft_io_send *req, const str
         corrected.install_snapshot.last_term = g->loaded_term;
     if (m->type == RAFT_APPEND_ENTRIES_RESULT && g->outdated)
         reject(&corrected.append_entries_result);
+    if (m->type == RAFT_REQUEST_VOTE && m->request_vote.term != g->handed_term)
+        corrected.request_vote.disrupt_leader = false;
     io_guard_peer_sent(g, &corrected);
     return mirrored(g, g->config.inner->send(g->config.inner, req, &corrected, cb));
 }

@@ -22,7 +22,9 @@
  * 15. only a candidate hears of votes: libraft looks at `in_pre_vote` before it looks at its state. In a follower that byte is part
  *     of a pointer, and one time in 256 a late answer to a pre-vote ends the term of a healthy leader;
  * 16. an append that would cut the log is dropped while this node writes a snapshot; the leader sends it again. libraft may forget the cut then
- *     (UvBarrier loses the second barrier), and would store the new entries behind the old ones and acknowledge them.
+ *     (UvBarrier loses the second barrier), and would store the new entries behind the old ones and acknowledge them;
+ * 17. a node that is handed the lead may depose a leader in that one election. libraft keeps the permission for as long as the node is a
+ *     candidate, so one that cannot win would end every later term.
  *
  * After `fatal` returned (it does so only in a simulator or a test) the guard is dead: nothing passes in either direction until close. */
 #ifndef COORD_RAFT_IO_GUARD_H
@@ -95,6 +97,7 @@ struct io_guard {
     node_id led_by;
     raft_term told_term; /* the last term in which this node acknowledged entries, and up to which */
     raft_index told_index;
+    raft_term handed_term;   /* the last term for which a leader told this node to stand */
     raft_index next_index;   /* where the next append begins */
     raft_index loaded_index; /* of the snapshot that was last read in order to be sent */
     raft_term loaded_term;
