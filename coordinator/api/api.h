@@ -11,6 +11,7 @@
 #include "action/names.h"
 #include "core/clocks.h"
 #include "core/command.h"
+#include "core/links.h"
 #include "io/allowed.h"
 #include "io/aws_identity.h"
 #include "io/tls.h"
@@ -56,6 +57,7 @@ struct api_node {
     const struct aws *aws;                 /* this host's identities for Amazon's services; borrowed; NULL: none */
     const struct api_trouble *troubles;    /* by the member's slot; borrowed; NULL: not known */
     const struct clocks *clocks;           /* the nodes' wall clocks, as heard here; borrowed; NULL: not known */
+    struct links links;
 };
 
 /* What this node observes of a service's primary. None of it is in the log. */
@@ -79,6 +81,7 @@ struct api_promises {
     char trouble[API_TROUBLE_MAX_BYTES];
     const struct names_view *names;     /* what DNS answers for the service; borrowed; NULL: not known */
     const struct api_trouble *troubles; /* as in struct api_node */
+    struct links links;                 /* likewise */
     const char *standby_names; /* why this node cannot set synchronous_standby_names; borrowed; NULL or "": it can */
     char requests[300];        /* how many requests arrive at each site; "": the service names no counter */
 };

@@ -96,7 +96,8 @@ struct json_t *api_view_why(const struct api *api, service_id service, int64_t n
 struct json_t *api_view_gates(const struct state *s, service_id service, site_id target, enum operation_kind kind,
                               uint32_t overrides, int64_t now_ms);
 /* What would keep the service from moving by itself: the gates, a missing majority, and a guard that does not enforce the lease. */
-struct json_t *api_view_obstacles(const struct state *s, service_id service, site_id target, bool led, int64_t now_ms);
+struct json_t *api_view_obstacles(const struct state *s, service_id service, site_id target,
+                                  const struct api_node *self, int64_t now_ms);
 /* Times that run are counted up to `now_ms`: the log's own time stands still while a dead primary renews nothing. */
 struct json_t *api_view_operation(const struct state *s, const struct operation *op, bool with_steps, int64_t now_ms);
 struct json_t *api_view_event(const struct state *s, const struct event *event);
@@ -130,12 +131,17 @@ void api_judge(const struct state *s, service_id service, const struct api_promi
 void api_say(struct api_judgement *out, enum api_health health, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 void api_way_out(struct api_judgement *out, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* True: without site `lost`, the voters that are heard now would be no majority. `why` says so, with the repair. */
-bool api_too_few_left(const struct state *s, site_id lost, char *why, size_t capacity);
 /* True: the gates that ask how the site is doing would let a failover go there. */
 bool api_standby_ready(const struct state *s, service_id service, site_id site);
 /* The site that an automatic failover would go to: the first other one that no gate forbids, else the first other one. SITE_NONE: none. */
 site_id api_likely_target(const struct state *s, service_id service, int64_t now_ms);
+
+/* api_majority.c */
+/* True: without site `lost`, the voters that are heard now could elect no leader. `why` says so, with the repair. */
+bool api_no_majority(const struct state *s, const struct links *links, site_id lost, char *why, size_t capacity);
+/* When two nodes do not reach each other, the first makes `out` a warning, and the second appends a text. */
+void api_judge_links(const struct state *s, const struct links *links, site_id primary, struct api_judgement *out);
+void api_warn_of_links(const struct state *s, const struct api_node *node, struct json_t *warnings);
 
 /* api_judge_partner.c: replaces `out` when the news about the synchronous standby is worse. */
 void api_judge_partner(const struct state *s, const struct service *svc, const struct api_promises *promises,

@@ -3,7 +3,6 @@
 
 #include "base/text.h"
 #include "core/gates.h"
-#include "core/membership.h"
 #include "core/plan.h"
 #include "core/stand_down.h"
 #include "core/standby.h"
@@ -93,32 +92,12 @@ static void gate_in_words(const struct state *s, service_id service, site_id tar
              no != 0 ? gates_say(s, service, target, no, now_ms).text : "no other site is configured");
 }
 
-bool api_too_few_left(const struct state *s, site_id lost, char *why, size_t capacity)
-{
-    unsigned voters = member_voters(s, 0).count, left = 0;
-    const char *silent = NULL;
-
-    for (unsigned i = 0; i < NODES_MAX; i++) {
-        const struct member *m = &s->members[i];
-
-        if (!member_votes(m) || m->site == lost)
-            continue;
-        left += m->heard ? 1 : 0;
-        if (!m->heard)
-            silent = m->name;
-    }
-    text_set(why, capacity, "without %s %u of %u coordinators would be left, and no majority could decide: %s%s",
-             state_site_name(s, lost), left, voters,
-             silent != NULL ? "start coordd at " : "add a coordinator at another site", silent != NULL ? silent : "");
-    return 2 * left <= voters;
-}
-
 /* True: an automatic failover to `target` (SITE_NONE: there is none) would not start by itself, and `why` says what blocks it. */
-static bool no_failover(const struct state *s, service_id service, site_id target, int64_t now_ms, char *why,
-                        size_t capacity)
+static bool no_failover(const struct state *s, const struct links *links, service_id service, site_id target,
+                        int64_t now_ms, char *why, size_t capacity)
 {
     if (target != SITE_NONE && standing_gates(s, service, target, now_ms) == 0)
-        return api_too_few_left(s, s->services[service].primary, why, capacity);
+        return api_no_majority(s, links, s->services[service].primary, why, capacity);
     gate_in_words(s, service, target, now_ms, why, capacity);
     return true;
 }
@@ -260,7 +239,8 @@ static void judge_ended_lease(const struct state *s, const struct service *svc, 
     }
 }
 
-static void judge_primary(const struct state *s, service_id service, int64_t now_ms, struct api_judgement *out)
+static void judge_primary(const struct state *s, const struct links *links, service_id service, int64_t now_ms,
+                          struct api_judgement *out)
 {
     const struct service *svc = &s->services[service];
     const char *primary = state_site_name(s, svc->primary);
@@ -289,7 +269,7 @@ static void judge_primary(const struct state *s, service_id service, int64_t now
         api_say(out, API_WARNING,
                 "primary %s; if it is lost, the failover needs a person: its PostgreSQL does not enforce the lease",
                 primary);
-    } else if (no_failover(s, service, target, now_ms, why, sizeof why)) {
+    } else if (no_failover(s, links, service, target, now_ms, why, sizeof why)) {
         api_say(out, API_WARNING, "primary %s; no automatic failover is possible: %s", primary, why);
     } else {
         api_say(out, API_OK, "primary %s, epoch %" PRIu64 "; %s is ready%s", primary, svc->lease.epoch,
@@ -460,7 +440,7 @@ static bool judge_silence(const struct state *s, service_id service, const struc
     api_say(out, API_WARNING,
             "%s does not answer, for %" PRId64 " s: its site, its PostgreSQL or its coordinator may be lost; ",
             state_site_name(s, svc->primary), promises->unrenewed_ms / 1000);
-    if (no_failover(s, service, target, now_ms, why, sizeof why))
+    if (no_failover(s, &promises->links, service, target, now_ms, why, sizeof why))
         text_add(out->summary, sizeof out->summary, "no automatic failover is possible: %s", why);
     else
         text_add(out->summary, sizeof out->summary, "unless it recovers, %s takes over", state_site_name(s, target));
@@ -511,7 +491,7 @@ static void judge_service(const struct state *s, service_id service, const struc
         judge_address(s, service, now_ms, out))
         return;
     if (!judge_server(s, svc, out))
-        judge_primary(s, service, now_ms, out);
+        judge_primary(s, &promises->links, service, now_ms, out);
     if (out->health != API_CRITICAL)
         judge_logins(s, svc, out);
     if (out->health == API_OK)
@@ -575,6 +555,8 @@ void api_judge(const struct state *s, service_id service, const struct api_promi
         api_judge_probes(s, service, now_ms, out);
     if (out->health == API_OK)
         api_judge_troubles(s, service, promises->troubles, out);
+    if (out->health == API_OK)
+        api_judge_links(s, &promises->links, s->services[service].primary, out);
     judge_left_sites(s, service, out);
     api_judge_drill(s, service, out);
 }

@@ -60,6 +60,7 @@ void api_describe_lease(const struct node *n, service_id service, struct api_pro
     struct serving_seen seen = node_serving_seen(n, service);
 
     out->superseded_by = n->superseded_by;
+    out->links = n->links;
     out->leaderless = !node_knows_leader(n);
     node_promise_names(n, service, false, out->missing, sizeof out->missing);
     out->serving = serving_now(&n->state->services[service], &seen, now_us);

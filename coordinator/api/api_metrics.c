@@ -81,7 +81,7 @@ static bool failover_possible(const struct state *s, service_id service, const s
 
     return node->leader != 0 && target != SITE_NONE && svc->lease.enforcement.enforcing &&
            (gates_check(s, service, target, OPERATION_FAILOVER, 0, now_ms) & ~(1u << GATE_HOLD_DOWN)) == 0 &&
-           !api_too_few_left(s, svc->primary, why, sizeof why);
+           !api_no_majority(s, &node->links, svc->primary, why, sizeof why);
 }
 
 static void health(FILE *out, const struct api *api, const struct api_node *node)

@@ -118,7 +118,7 @@ struct json_t *api_view_plan(const struct state *s, service_id service, const st
     json_put_text(o, "target", state_site_name(s, target));
     json_put_int(o, "hold_down_ms", svc->config.timing.hold_down_ms);
     api_put_text(o, "waits_for", wait.what);
-    json_put(o, "gates", api_view_obstacles(s, service, target, v.self->leader != 0, now_ms));
+    json_put(o, "gates", api_view_obstacles(s, service, target, v.self, now_ms));
     for (unsigned i = 0; i < v.op.run_count; i++)
         json_append(steps, view_step(&v, &v.op.runs[i]));
     json_put(o, "steps", steps);

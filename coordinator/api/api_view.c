@@ -228,12 +228,13 @@ struct json_t *api_view_gates(const struct state *s, service_id service, site_id
     return list;
 }
 
-struct json_t *api_view_obstacles(const struct state *s, service_id service, site_id target, bool led, int64_t now_ms)
+struct json_t *api_view_obstacles(const struct state *s, service_id service, site_id target,
+                                  const struct api_node *self, int64_t now_ms)
 {
     const struct service *svc = &s->services[service];
     struct json_t *list = api_view_gates(s, service, target, OPERATION_FAILOVER, 0, now_ms);
     char why[GATE_TEXT_MAX_BYTES] = "no leader: nothing can be decided";
-    bool majority = led && !api_too_few_left(s, svc->primary, why, sizeof why);
+    bool majority = self->leader != 0 && !api_no_majority(s, &self->links, svc->primary, why, sizeof why);
 
     add_gate(list, "majority", majority, majority ? "" : why, false);
     if (service_enforced(svc) && lease_live(&svc->lease) && !svc->lease.enforcement.enforcing)
@@ -454,9 +455,8 @@ struct json_t *api_view_why(const struct api *api, service_id service, int64_t n
     put_site(o, "target", s, target);
     /* Before the first lease there is no primary to lose, and the gates would take the future primary for a standby. */
     json_put(o, "gates",
-             svc->primary != SITE_NONE && target != SITE_NONE
-                 ? api_view_obstacles(s, service, target, node.leader != 0, now_ms)
-                 : json_make_array());
+             svc->primary != SITE_NONE && target != SITE_NONE ? api_view_obstacles(s, service, target, &node, now_ms)
+                                                              : json_make_array());
     /* The last ones of this service, and what was said of nodes: a silent node is evidence for every service. */
     for (uint64_t n = s->events.last_number; n >= 1 && found < WHY_EVENTS_MAX; n--) {
         const struct event *event = event_get(s, n);
@@ -488,6 +488,7 @@ static struct json_t *view_cluster(const struct state *s, const struct api_node 
     struct json_t *o = json_make_object(), *nodes = json_make_array(), *warnings = api_view_warnings(s);
 
     api_warn_of_clocks(s, node, warnings);
+    api_warn_of_links(s, node, warnings);
     api_warn_of_troubles(s, node, warnings);
     if (node->leader != 0 && state_member_slot(s, node->leader) < 0) /* before the cluster's first entry */
         json_put_format(o, "leader", "node %" PRIu64, node->leader);

@@ -75,9 +75,10 @@ void leader_heard(struct leader *l, const struct state *s, node_id node, bool wa
         l->cold = false;
 }
 
-void leader_clocks(struct leader *l, uint32_t off)
+void leader_unfit(struct leader *l, uint32_t clocks_off, uint32_t links_cut)
 {
-    l->clocks_off = off;
+    l->clocks_off = clocks_off;
+    l->links_cut = links_cut;
 }
 
 static void note_stall(struct leader *l, int64_t now_us)

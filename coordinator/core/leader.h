@@ -45,6 +45,7 @@ struct leader {
     int64_t stalls_us[3];        /* caller's time of the last stalls */
     bool wants_transfer;         /* three stalls within a minute */
     uint32_t clocks_off;         /* bit per member slot: its wall clock is wrong (core/clocks.h) */
+    uint32_t links_cut;          /* likewise: it does not reach all others (core/links.h) */
     int64_t heard_us[NODES_MAX]; /* counted time, by member slot; LEADER_NOT_YET: not in this term */
     node_id heard_of[NODES_MAX]; /* the member that heard_us refers to: slots are reused */
     struct leader_count counts[SERVICES_MAX];
@@ -63,8 +64,8 @@ void leader_end(struct leader *l);
 void leader_applied(struct leader *l, const struct state *s);
 /* `warm`: that node was in contact with the previous leader, without a gap as long as a ttl. So there was a quorum. */
 void leader_heard(struct leader *l, const struct state *s, node_id node, bool warm);
-/* Call before leader_transfer_to(), with the result of clocks_unfit(). */
-void leader_clocks(struct leader *l, uint32_t off);
+/* Call before leader_transfer_to(), with the results of clocks_unfit() and links_cut_members(). */
+void leader_unfit(struct leader *l, uint32_t clocks_off, uint32_t links_cut);
 void leader_tick(struct leader *l, const struct state *s, int64_t now_us);
 /* The display time for an entry that this leader admits or proposes now. `wall_ms` is the median of the nodes' wall clocks. The result follows it, but within a
  * term runs at between 15/16 and twice the speed of the caller's clock. So a wall clock that jumps ahead and back neither ends every wait at once nor prolongs it. */

@@ -26,8 +26,8 @@ static bool can_lead(const struct leader *l, const struct state *s, unsigned slo
            !leader_silent(l, s, slot);
 }
 
-/* The node that an operator asked for, if it can lead; else the best of those that can. 0: none. */
-static node_id best_successor(const struct leader *l, const struct state *s, bool anyone)
+/* The node that an operator asked for, if it can lead; else the best of those that can, but none of `left_out` (a bit per slot). 0: none. */
+static node_id best_successor(const struct leader *l, const struct state *s, uint32_t left_out, bool anyone)
 {
     int wanted = state_member_slot(s, wanted_leader(l, s));
     uint32_t candidates = 0;
@@ -36,7 +36,7 @@ static node_id best_successor(const struct leader *l, const struct state *s, boo
         return s->members[wanted].id;
     for (unsigned i = 0; i < NODES_MAX; i++)
         candidates |= can_lead(l, s, i) ? 1u << i : 0;
-    return member_best_leader(s, candidates, anyone);
+    return member_best_leader(s, candidates & ~left_out, anyone);
 }
 
 /* The service's lease runs, and this leader has counted it since before `before_us` (counted time) without a renewal. */
@@ -84,7 +84,9 @@ static bool counts_down(const struct leader *l, const struct state *s)
 
 node_id leader_successor(const struct leader *l, const struct state *s)
 {
-    return best_successor(l, s, true);
+    node_id linked = best_successor(l, s, l->links_cut, true);
+
+    return linked != 0 ? linked : best_successor(l, s, 0, true);
 }
 
 node_id leader_transfer_to(const struct leader *l, const struct state *s)
@@ -99,11 +101,14 @@ node_id leader_transfer_to(const struct leader *l, const struct state *s)
         return leader_successor(l, s);
     if (l->counted_us < SETTLED_ELECTIONS * (int64_t)s->election_ms * 1000 || inherited_a_lease(l, s))
         return 0;
-    if (l->wants_transfer || (clock_off(l, (unsigned)self) && !counts_down(l, s)))
+    if (l->wants_transfer)
         return leader_successor(l, s);
+    /* Neither a better clock nor a better site is worth a leader that hears fewer nodes, or an election that cannot be won. */
+    if (clock_off(l, (unsigned)self) && !counts_down(l, s))
+        return best_successor(l, s, l->links_cut, true);
     if (l->cold) /* QUORUM_BACK must be in the log first */
         return 0;
-    best = best_successor(l, s, false);
+    best = best_successor(l, s, l->links_cut, false);
     slot = state_member_slot(s, best);
     if (slot < 0 || wanted == l->self)
         return 0;

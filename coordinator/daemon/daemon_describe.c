@@ -36,6 +36,7 @@ static void describe_node(void *ctx, struct api_node *out)
     out->checks = d->checks;
     out->troubles = d->troubles;
     out->aws = d->aws;
+    out->links = d->node.links;
     out->clocks = &d->node.clocks;
     if (d->raft != NULL) {
         out->connections = node_uv_counters(d->raft);

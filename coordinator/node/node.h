@@ -19,6 +19,7 @@
 #include "core/clocks.h"
 #include "core/fsm.h"
 #include "core/leader.h"
+#include "core/links.h"
 #include "core/rejoin.h"
 #include "io/refusals.h"
 #include "node/holder.h"
@@ -135,6 +136,7 @@ struct node {
     struct state *state; /* as applied now */
     struct leader leader;
     struct clocks clocks; /* of the other nodes, as they are heard here */
+    struct links links;
     struct holder holder;
     struct promises promises;
     struct runner runner;

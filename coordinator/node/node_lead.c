@@ -232,6 +232,6 @@ void node_lead_tick(struct node *n)
     leader_tick(&n->leader, n->state, now_us);
     node_drive(n);
     follow_members(n);
-    leader_clocks(&n->leader, clocks_unfit(&n->clocks, n->state));
+    leader_unfit(&n->leader, clocks_unfit(&n->clocks, n->state), links_cut_members(&n->links, n->state));
     hand_over(n, now_us);
 }

@@ -1,5 +1,5 @@
 /* What this node sees, and how the others learn of it: changes of opinion go into the log and are repeated until the applied state shows them; a beat tells
- * the others that this node lives, and what its wall clock says. */
+ * the others that this node lives, what its wall clock says, and whose beats it misses. */
 #include "node/node_parts.h"
 
 #include <inttypes.h>
@@ -9,7 +9,7 @@
 #include "io/log.h"
 
 #define BEAT_VERSION 1
-#define BEAT_BYTES 12
+#define BEAT_BYTES 14
 #define REPORT_DEADLINE_MS 3000u
 
 /* --- opinions --- */
@@ -166,6 +166,7 @@ static void send_beats(struct node *n)
     writer_i64(&w, n->ports.wall_ms(n->ports.ctx));
     writer_bool(&w, leader != 0);
     writer_bool(&w, doubts_own_clock(n));
+    writer_u16(&w, links_beat(&n->links, n->state, n->config.self, leader != 0));
     ASSERT(writer_ok(&w));
     /* A lost beat is followed by the next. The leader may be one that this node's state does not show yet. */
     if (leader != 0 && leader != n->config.self)
@@ -183,6 +184,7 @@ void node_hear_beat(struct node *n, node_id from, const uint8_t *bytes, size_t l
     struct reader r;
     bool warm, follows, doubts;
     int64_t wall_ms;
+    uint16_t misses;
 
     reader_init(&r, bytes, length);
     if (reader_u8(&r) != BEAT_VERSION)
@@ -191,11 +193,13 @@ void node_hear_beat(struct node *n, node_id from, const uint8_t *bytes, size_t l
     wall_ms = reader_i64(&r);
     follows = reader_bool(&r);
     doubts = reader_bool(&r);
+    misses = reader_u16(&r);
     if (!reader_ok(&r) || wall_ms < 0 || wall_ms > AT_MS_MAX)
         return;
     if (follows) /* beats also come from a node whose Raft port is closed, and that can neither vote nor learn of a step */
         leader_heard(&n->leader, n->state, from, warm);
     clocks_heard(&n->clocks, n->state, from, wall_ms - read_own_clock(n, &n->clocks), doubts);
+    links_heard(&n->links, n->state, from, misses);
 }
 
 void node_beat(struct node *n)

@@ -9,6 +9,7 @@ import time
 from typing import Callable
 
 from lab.ledger import Writer
+from lab.network import SITES
 from tests.e2e.scenario import Stage, scenario
 
 FLAP_S = 3
@@ -45,6 +46,25 @@ def replaced(stage: Stage, break_it: Callable[[str], None]) -> None:
     stage.old_server_refuses(2)
     counted = stage.counts(lost=None)
     stage.expect(counted.lost <= len(late), f"only writes of the site that was cut off are lost: {counted.lost} of {len(late)}")
+
+
+@scenario(isolated=True)
+def status_tells_that_standby_and_witness_do_not_see_each_other(stage: Stage) -> None:
+    """The primary's node leads and hears both, so the log shows nothing wrong. But without it the other two could elect no leader."""
+    lab = stage.lab
+    lab.node("site-a").ctl_text("members", "transfer", "a1")
+    lab.await_leader_at(lambda leader: leader == "a1")
+    lab.network.cut_between("site-b", "site-c")
+    words = "without site-a no leader could be elected"
+    for site in SITES:
+        lab.until(lambda site=site: words in lab.node(site).service()["summary"], 30, f"status at {site} says: {words}")
+    stage.say(f"  {lab.node('site-a').service()['summary']}")
+    gates = lab.node("site-a").read("services/app/why")["gates"]
+    stage.expect(any(gate["gate"] == "majority" and not gate["passed"] for gate in gates), "`why` says so too")
+    stage.expect(any("does not reach" in text for text in lab.node("site-a").read("status")["cluster"]["warnings"]), "and the cluster has a warning")
+    lab.network.heal()
+    stage.await_health("ok", "site-b is ready")
+    stage.nothing_moved()
 
 
 @scenario(profile="region", isolated=True)

@@ -12,7 +12,7 @@ if(TARGET coord_api)
   endforeach()
   coord_test(test_ctl_call unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_ctl_call.c LINKS coord_ctl)
   target_link_options(test_ctl_call PRIVATE -Wl,--wrap=ctl_request,--wrap=clock_now_us,--wrap=usleep)
-  foreach(name test_api_judge test_api_plan test_api_primary)
+  foreach(name test_api_judge test_api_links test_api_plan test_api_primary)
     coord_test(${name} unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/${name}.c LINKS core_fixture coord_api)
   endforeach()
   coord_test(test_daemon_describe unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_daemon_describe.c

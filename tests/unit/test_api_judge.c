@@ -73,7 +73,8 @@ TEST_ON(a_voter_that_has_not_joined_is_not_missed, struct core *k)
 
 static bool blocks(struct core *k, bool led, const char *name)
 {
-    struct json_t *list = api_view_obstacles(&k->state, APP, B, led, k->now_ms);
+    struct json_t *list =
+        api_view_obstacles(&k->state, APP, B, &(struct api_node){ .leader = led ? NODE_C : 0 }, k->now_ms);
     bool found = false;
 
     for (size_t i = 0; i < json_item_count(list); i++)

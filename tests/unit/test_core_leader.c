@@ -439,7 +439,7 @@ TEST_ON(a_wish_who_leads_runs_out_although_no_entry_is_written, struct core *k)
 
 TEST_ON(a_node_whose_clock_is_wrong_does_not_lead, struct core *k)
 {
-    leader_clocks(&leader, 1u << state_member_slot(&k->state, NODE_C)); /* its own */
+    leader_unfit(&leader, 1u << state_member_slot(&k->state, NODE_C), 0); /* its own */
     leader_run(k, 2 * SECOND_US);
     renew_as(k, 2000);
     leader_run(k, 3 * (int64_t)core_app(k)->config.timing.renew_ms * 1000);
@@ -448,7 +448,7 @@ TEST_ON(a_node_whose_clock_is_wrong_does_not_lead, struct core *k)
     assert_int_equal(leader_transfer_to(&leader, &k->state), NODE_B);
     leader_init(&leader, NODE_B, BEAT_MS, TICK_MS);
     leader_begin(&leader, 2, false, now_us);
-    leader_clocks(&leader, 1u << state_member_slot(&k->state, NODE_C)); /* the witness, which would lead else */
+    leader_unfit(&leader, 1u << state_member_slot(&k->state, NODE_C), 0); /* the witness, which would lead else */
     leader_run(k, 2 * SECOND_US);
     renew_as(k, 2000);
     assert_int_equal(leader_transfer_to(&leader, &k->state), 0);

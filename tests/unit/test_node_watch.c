@@ -72,7 +72,7 @@ static int64_t zero(void *ctx)
 TEST_ON(a_node_that_no_leader_reaches_is_not_heard_though_its_beats_arrive, struct core *k)
 {
     static struct node n = { .config.self = NODE_A, .ports = { .now_us = zero, .wall_ms = zero } };
-    uint8_t beat[12] = { 1 }; /* byte 0 is the version; byte 10 says whether it knows a leader */
+    uint8_t beat[14] = { 1 }; /* byte 0 is the version; byte 10 says whether it knows a leader */
     int slot = state_member_slot(&k->state, NODE_B);
 
     n.state = &k->state;
