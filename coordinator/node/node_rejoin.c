@@ -34,6 +34,9 @@ void node_rejoin_tick(struct node *n, service_id service)
     const struct service *svc = &n->state->services[service];
     enum rejoin_scope scope;
 
+    if (own->rejoins_failed > 0 &&
+        svc->primary == own_site(n)) /* a person has repaired it, and moved the service back */
+        own->rejoins_failed = 0;
     if (own->rejoin == REJOIN_NONE) {
         /* A person may have started the server after a failed try. One more try removes what that one has left. */
         if (objection(n, service) != NULL || (receives(n, service) && own->rejoins_failed == 0) ||

@@ -187,3 +187,16 @@ TEST_ON(a_recovery_at_a_node_that_was_removed_is_refused_once, struct core *k)
     log_set_sink(NULL, NULL);
     assert_int_equal(count, 1);
 }
+
+/* A person has repaired the server and failed back before the next try. The verdict on a silent guard needs OBSTACLE_SILENT. */
+TEST_ON(a_failed_rejoin_is_forgotten_when_the_site_is_the_primary_again, struct core *k)
+{
+    static struct node n = { .config = { .self = NODE_B, .site = "site-b" }, .services[APP].rejoins_failed = 1 };
+
+    n.state = &k->state;
+    node_rejoin_tick(&n, APP);
+    assert_int_equal(node_rejoin_obstacle(&n, APP, OBSTACLE_SILENT), OBSTACLE_STRANDED);
+    core_ready_to_follow(k);
+    node_rejoin_tick(&n, APP);
+    assert_int_equal(node_rejoin_obstacle(&n, APP, OBSTACLE_SILENT), OBSTACLE_SILENT);
+}
