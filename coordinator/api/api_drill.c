@@ -135,7 +135,7 @@ static void on_check_started(struct api_submission *submission)
 
 static bool choose_site(const struct api_call *c, const char *name, site_id *site)
 {
-    return api_choose_site(c, name, api_likely_target(api_state(c->api), c->service, api_now_ms(c->api)), site);
+    return api_choose_site(c, name, gates_best_target(api_state(c->api), c->service, api_now_ms(c->api)), site);
 }
 
 void api_drill_check(const struct api_call *c)

@@ -133,8 +133,6 @@ void api_say(struct api_judgement *out, enum api_health health, const char *form
 void api_way_out(struct api_judgement *out, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* True: the gates that ask how the site is doing would let a failover go there. */
 bool api_standby_ready(const struct state *s, service_id service, site_id site);
-/* The site that an automatic failover would go to: the first other one that no gate forbids, else the first other one. SITE_NONE: none. */
-site_id api_likely_target(const struct state *s, service_id service, int64_t now_ms);
 
 /* api_majority.c */
 /* True: without site `lost`, the voters that are heard now could elect no leader. `why` says so, with the repair. */

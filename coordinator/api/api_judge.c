@@ -47,23 +47,6 @@ bool api_standby_ready(const struct state *s, service_id service, site_id site)
     return (gates_check(s, service, site, OPERATION_FAILOVER, 0, 0) & asked) == 0;
 }
 
-site_id api_likely_target(const struct state *s, service_id service, int64_t now_ms)
-{
-    const struct service *svc = &s->services[service];
-    site_id first = SITE_NONE;
-
-    for (unsigned i = 0; i < svc->config.site_count; i++) {
-        site_id site = svc->config.sites[i].site;
-        if (site == svc->primary)
-            continue;
-        if (standing_gates(s, service, site, now_ms) == 0)
-            return site;
-        if (first == SITE_NONE)
-            first = site;
-    }
-    return first;
-}
-
 static void judge_operation(const struct state *s, const struct operation *op, struct api_judgement *out)
 {
     struct plan_wait wait;
@@ -108,7 +91,8 @@ static bool never_promoted(const struct state *s, const struct service *svc)
 {
     const struct opinion *own = service_own_opinion(s, svc, svc->primary);
 
-    return !lease_live(&svc->lease) && own->role == ROLE_STANDBY && own->obstacle == OBSTACLE_NONE;
+    return !lease_live(&svc->lease) && !service_site_lost(s, svc, svc->primary) && own->role == ROLE_STANDBY &&
+           own->obstacle == OBSTACLE_NONE;
 }
 
 /* `coordctl resume` ends all that blocks a failover: a pause, and the lockout after the last one. It does not end the wait after an abort, and
@@ -116,7 +100,7 @@ static bool never_promoted(const struct state *s, const struct service *svc)
 static bool resume_is_enough(const struct state *s, service_id service, int64_t now_ms)
 {
     const struct service *svc = &s->services[service];
-    site_id target = api_likely_target(s, service, now_ms);
+    site_id target = gates_best_target(s, service, now_ms);
     uint32_t no = target != SITE_NONE ? standing_gates(s, service, target, now_ms) : 0;
 
     return no != 0 && (no & ~((1u << GATE_PAUSED) | (1u << GATE_LOCKOUT))) == 0 &&
@@ -244,7 +228,7 @@ static void judge_primary(const struct state *s, const struct links *links, serv
 {
     const struct service *svc = &s->services[service];
     const char *primary = state_site_name(s, svc->primary);
-    site_id target = api_likely_target(s, service, now_ms);
+    site_id target = gates_best_target(s, service, now_ms);
     char why[GATE_TEXT_MAX_BYTES];
 
     gate_in_words(s, service, target, now_ms, why, sizeof why);
@@ -432,7 +416,7 @@ static bool judge_silence(const struct state *s, service_id service, const struc
                           int64_t now_ms, struct api_judgement *out)
 {
     const struct service *svc = &s->services[service];
-    site_id target = api_likely_target(s, service, now_ms);
+    site_id target = gates_best_target(s, service, now_ms);
     char why[GATE_TEXT_MAX_BYTES];
 
     if (promises->unrenewed_ms == 0 || verdict_accuses_primary(svc))

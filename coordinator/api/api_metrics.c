@@ -76,7 +76,7 @@ static void drills(FILE *out, const struct state *s)
 static bool failover_possible(const struct state *s, service_id service, const struct api_node *node, int64_t now_ms)
 {
     const struct service *svc = &s->services[service];
-    site_id target = api_likely_target(s, service, now_ms);
+    site_id target = gates_best_target(s, service, now_ms);
     char why[GATE_TEXT_MAX_BYTES];
 
     return node->leader != 0 && target != SITE_NONE && svc->lease.enforcement.enforcing &&

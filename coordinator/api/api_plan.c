@@ -5,6 +5,7 @@
 #include "action/action.h"
 #include "action/fence_program.h"
 #include "base/text.h"
+#include "core/gates.h"
 #include "core/plan.h"
 
 #include <string.h>
@@ -97,7 +98,7 @@ static struct json_t *view_step(const struct view *v, const struct step_run *run
 struct json_t *api_view_plan(const struct state *s, service_id service, const struct api_node *self, int64_t now_ms)
 {
     const struct service *svc = &s->services[service];
-    site_id target = api_likely_target(s, service, now_ms);
+    site_id target = gates_best_target(s, service, now_ms);
     struct view v = { .s = s, .config = &svc->config, .self = self };
     struct plan_wait wait;
     struct json_t *o, *steps;

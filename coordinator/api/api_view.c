@@ -441,7 +441,7 @@ struct json_t *api_view_why(const struct api *api, service_id service, int64_t n
     const struct state *s = api_state(api);
     const struct service *svc = &s->services[service];
     struct json_t *o = json_make_object(), *lines = json_make_array();
-    site_id target = api_likely_target(s, service, now_ms);
+    site_id target = gates_best_target(s, service, now_ms);
     struct api_promises promises = api_promises_of(api, service);
     struct api_judgement judgement;
     struct api_node node = api_self(api);

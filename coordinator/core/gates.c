@@ -438,6 +438,28 @@ uint32_t gates_check(const struct state *s, service_id service, site_id target, 
     return ask(&q, asked & ~(overrides & GATES_OVERRIDABLE));
 }
 
+site_id gates_best_target(const struct state *s, service_id service, int64_t now_ms)
+{
+    const struct service *svc = &s->services[service];
+    site_id best = SITE_NONE;
+    unsigned fewest = GATE_COUNT + 1;
+
+    for (unsigned i = 0; i < svc->config.site_count; i++) {
+        site_id site = svc->config.sites[i].site;
+        unsigned count = 0;
+
+        if (site == svc->primary)
+            continue;
+        for (uint32_t no = gates_check(s, service, site, OPERATION_FAILOVER, 0, now_ms); no != 0; no >>= 1)
+            count += no & 1u;
+        if (count < fewest) {
+            fewest = count;
+            best = site;
+        }
+    }
+    return best;
+}
+
 struct phrase gates_reason(const struct state *s, service_id service, site_id target, uint32_t gates, int64_t now_ms)
 {
     return reason_of_first(about_move(s, service, target, OPERATION_FAILOVER, now_ms), gates & GATES_OF_SERVICES);

@@ -316,32 +316,6 @@ static bool too_early(const struct leader *l, const struct state *s, site_id sit
     return true;
 }
 
-/* The eligible site with the fewest gates in its way; the first configured of equals. */
-static site_id best_target(const struct state *s, service_id service, int64_t now_ms, uint32_t *gates)
-{
-    const struct service *svc = &s->services[service];
-    site_id best = SITE_NONE;
-    unsigned fewest = GATE_COUNT + 1;
-
-    for (unsigned i = 0; i < svc->config.site_count; i++) {
-        site_id site = svc->config.sites[i].site;
-        uint32_t no;
-        unsigned count = 0;
-
-        if (site == svc->primary)
-            continue;
-        no = gates_check(s, service, site, OPERATION_FAILOVER, 0, now_ms);
-        for (unsigned g = 0; g < GATE_COUNT; g++)
-            count += (no >> g) & 1u;
-        if (count < fewest) {
-            fewest = count;
-            best = site;
-            *gates = no;
-        }
-    }
-    return best;
-}
-
 static bool note_gates(const struct service *svc, service_id service, site_id target, uint32_t gates,
                        struct command *out)
 {
@@ -373,16 +347,17 @@ static bool next_decision(const struct leader *l, const struct state *s, service
 {
     const struct service *svc = &s->services[service];
     const uint32_t boot = 1u << GATE_BOOT;
-    uint32_t gates = 0;
+    uint32_t gates;
     site_id target;
 
     if (svc->primary == SITE_NONE)
         return false;
     if (!verdict_accuses_primary(svc))
         return note_gates(svc, service, svc->primary, 0, out);
-    target = best_target(s, service, now_ms, &gates);
+    target = gates_best_target(s, service, now_ms);
     if (target == SITE_NONE)
         return false;
+    gates = gates_check(s, service, target, OPERATION_FAILOVER, 0, now_ms);
     gates &= ~boot; /* that bit is an earlier note: decide anew */
     if (too_early(l, s, svc->primary, now_ms))
         gates |= boot;

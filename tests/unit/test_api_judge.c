@@ -538,3 +538,21 @@ TEST_ON(a_move_of_which_only_the_checkpoint_is_left_wakes_nobody, struct core *k
     assert_accepted(core_expire(k), k); /* the new primary is lost, too */
     assert_int_equal(judge(k)->health, API_CRITICAL);
 }
+
+/* The site is lost just after pg_promote, before its node has reported the new role. */
+TEST_ON(a_primary_that_is_lost_is_not_called_a_standby, struct core *k)
+{
+    assert_accepted(core_opinion(k, NODE_A, A, OPINION_UP, ROLE_STANDBY, 0), k);
+    core_lose_a(k);
+    assert_says(judge(k)->summary, "primary site-a is down");
+}
+
+TEST_ON(of_two_blocked_sites_status_names_the_one_that_the_leader_would_take, struct core *k)
+{
+    core_add_c(k);
+    assert_accepted(core_ready(k, B, false) && core_ready(k, C, false), k);
+    assert_accepted(core_opinion(k, NODE_B, B, OPINION_FAILED, ROLE_STANDBY, 1u << KIND_DATABASE), k);
+    core_lose_a(k);
+    assert_says(judge(k)->summary, "site-c");
+    assert_says(judge(k)->way_out, "coordctl promote site-c");
+}
