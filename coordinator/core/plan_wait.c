@@ -1,0 +1,154 @@
+/* What an operation waits for, and the command that ends the wait. */
+#include "core/plan.h"
+
+#include <inttypes.h>
+
+#include "base/text.h"
+#include "core/partner.h"
+#include "core/promotion.h"
+
+void plan_by_hand(const struct service_config *config, site_id from, enum step step, char *out, size_t capacity_bytes)
+{
+    const struct site_config *old =
+        step == STEP_FENCE || step == STEP_SWITCH_OFF ? service_config_site(config, from) : NULL;
+    const char *words = plan_step_of(step)->by_hand;
+
+    text_set(out, capacity_bytes, "%s", words != NULL ? words : "");
+    if (old != NULL && old->switch_off[0] != '\0')
+        text_add(out, capacity_bytes, " (%s)", old->switch_off);
+}
+
+static void way_out(const struct state *s, const struct operation *op, enum step which, const char *name,
+                    struct plan_wait *out)
+{
+    const struct service_config *config = &s->services[op->service].config;
+    const struct plan_step *step = plan_step_of(which);
+    const char *service = config->name;
+    char by_hand[DETAIL_MAX_BYTES + SWITCH_OFF_MAX_BYTES];
+
+    plan_by_hand(config, op->from, which, by_hand, sizeof by_hand);
+    if (by_hand[0] != '\0')
+        text_add(out->way_out, sizeof out->way_out, "%s, then ", by_hand);
+    switch (step->way) {
+    case PLAN_WAY_ABORT:
+        text_add(out->way_out, sizeof out->way_out, "coordctl abort %" PRIu64, op->id);
+        return;
+    case PLAN_WAY_FENCED:
+        text_add(out->way_out, sizeof out->way_out,
+                 "coordctl approve %" PRIu64 " --fenced --reason \"WHY\" --confirm %s", op->id, service);
+        return;
+    case PLAN_WAY_SKIP:
+        text_add(out->way_out, sizeof out->way_out, "coordctl skip %" PRIu64 " %s --reason \"WHY\"", op->id, name);
+        return;
+    case PLAN_WAY_ELSEWHERE:
+        text_add(out->way_out, sizeof out->way_out,
+                 "coordctl promote SITE -s %s --force=operation --reason \"WHY\" --confirm %s", service, service);
+        return;
+    }
+}
+
+static void wait_for_run(const struct state *s, const struct operation *op, const struct step_run *run,
+                         struct plan_wait *out)
+{
+    node_id node = run->state == RUN_ASSIGNED ? run->node : plan_run_node(s, op, run);
+    node_id other = state_site_node(s, run->site);
+    bool silent = state_member_slot(s, node) >= 0 && !state_heard(s, node);
+
+    if (run_held(run)) {
+        text_set(out->what, sizeof out->what, "a person (step %s at %s)%s%s", run->name, state_site_name(s, run->site),
+                 phrase_given(&run->detail) ? "; last try: " : "", phrase_say(run->detail).text);
+        text_set(out->way_out, sizeof out->way_out,
+                 "coordctl %s %" PRIu64 " %s, or coordctl skip %" PRIu64 " %s --reason \"WHY\"",
+                 phrase_given(&run->detail) ? "retry" : "approve", op->id, run->name, op->id, run->name);
+        return;
+    }
+    text_set(out->what, sizeof out->what, "%s (step %s at %s)", plan_step_of(run->step)->what, run->name,
+             state_site_name(s, run->site));
+    if (silent) {
+        text_add(out->what, sizeof out->what, "; its node %s is not in contact", state_node_name(s, node));
+        text_set(out->way_out, sizeof out->way_out, "start coordd at %s", state_node_name(s, node));
+        if (op->state == OPERATION_PROMOTED && state_heard(s, other))
+            text_add(out->way_out, sizeof out->way_out, ", or wait until %s gets the step", state_node_name(s, other));
+        text_add(out->way_out, sizeof out->way_out, "; if that fails: ");
+    } else if (!phrase_given(&run->detail)) { /* its first try is under way */
+        text_set(out->way_out, sizeof out->way_out, "wait; if it hangs: ");
+    }
+    if (phrase_given(&run->detail))
+        text_add(out->what, sizeof out->what, "; last try: %s", phrase_say(run->detail).text);
+    way_out(s, op, run->step, run->name, out);
+}
+
+/* True: waiting will give the proof, and `out` says how soon. False: `out` says why waiting will not. */
+static bool proof_by_itself(const struct state *s, const struct service *svc, char *out, size_t capacity_bytes)
+{
+    bool runs = lease_runs(&svc->lease), promised = svc->lease.promises_ended_index == 0;
+    char span[TEXT_SPAN_MAX_BYTES];
+
+    if (svc->lease.enforcement.enforcing && (runs || (promised && state_promiser_heard(s, svc) != 0))) {
+        text_set(out, capacity_bytes, "by itself within %s, when its lease has ended",
+                 text_span(span, svc->lease.ttl_ms));
+        return true;
+    }
+    if (!svc->lease.enforcement.enforcing)
+        text_set(out, capacity_bytes, "its PostgreSQL does not enforce the lease, so waiting is not enough");
+    else if (promised)
+        text_set(out, capacity_bytes, "promises may extend its lease, and no standby's coordd is in contact");
+    else
+        text_set(out, capacity_bytes, "it wrote after its lease had ended");
+    return false;
+}
+
+void plan_wait(const struct state *s, const struct operation *op, struct plan_wait *out)
+{
+    const struct service *svc = &s->services[op->service];
+    const struct step_run *fence = operation_run(op, STEP_FENCE, SITE_NONE);
+    struct phrase why;
+    char waiting[DETAIL_MAX_BYTES];
+
+    *out = (struct plan_wait){ .what = "" };
+    if (!operation_active(op))
+        return;
+    if (op->state == OPERATION_PROPOSED) {
+        text_set(out->what, sizeof out->what, "approval");
+        text_set(out->way_out, sizeof out->way_out, "coordctl approve %" PRIu64 ", or coordctl abort %" PRIu64, op->id,
+                 op->id);
+        return;
+    }
+    if (op->state == OPERATION_RUNNING && !certificate_any(&svc->proof, &svc->lease, NULL)) {
+        bool soon = proof_by_itself(s, svc, waiting, sizeof waiting);
+        struct phrase failure = fence != NULL ? fence->detail : (struct phrase){ 0 };
+
+        text_set(out->what, sizeof out->what, "certainty that %s takes no more writes: %s%s%s",
+                 state_site_name(s, op->from), waiting, phrase_given(&failure) ? "; fencing it failed: " : "",
+                 phrase_say(failure).text);
+        if (soon)
+            text_set(out->way_out, sizeof out->way_out, "wait, or coordctl abort %" PRIu64, op->id);
+        else
+            way_out(s, op, STEP_FENCE, "", out);
+        return;
+    }
+    if (op->state == OPERATION_RUNNING && promotion_candidate(s, op, &why) == SITE_NONE) {
+        text_set(out->what, sizeof out->what, "a standby to promote: %s", phrase_say(why).text);
+        way_out(s, op, STEP_SEVER, "", out);
+        return;
+    }
+    for (unsigned i = 0; i < op->run_count;
+         i++) /* a step that needs a person is named before those that end by themselves */
+        if (run_held(&op->runs[i]) && operation_only_follows(op) && plan_run_due(svc, op, &op->runs[i], RUN_HELD_MS)) {
+            wait_for_run(s, op, &op->runs[i], out);
+            return;
+        }
+    for (unsigned i = 0; i < op->run_count; i++) {
+        const struct step_run *run = &op->runs[i];
+
+        if (op->state == OPERATION_RUNNING && run->step != STEP_SWITCH_OFF)
+            continue; /* all else that leads to the promotion is there */
+        if (op->state == OPERATION_PROMOTED && run->step == STEP_TAKEOVER && !operation_only_follows(op))
+            continue; /* an early step: the first write matters more */
+        if (!run_ended(run) && (run->state == RUN_ASSIGNED || phrase_given(&run->detail) ||
+                                plan_run_due(svc, op, run, run_held(run) ? RUN_HELD_MS : s->now_ms))) {
+            wait_for_run(s, op, run, out);
+            return;
+        }
+    }
+}
