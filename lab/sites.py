@@ -328,7 +328,7 @@ class Lab:
             raise LabError(f"the user {postgres.USER} cannot read below {self.work}: choose another work directory, such as one in /tmp")
 
     def _make_sites(self) -> None:
-        authority = self._make_directory("pki") / "authority"
+        authority = self.make_directory("pki") / "authority"
         if self.build is not None:
             self.processes.run([str(self.work / "bin/coordctl"), "pki", "init", str(authority), "--name", "lab"], user=postgres.USER)
         cluster = [member for member in self.members if member.name in self.first]
@@ -338,14 +338,14 @@ class Lab:
             site = self.sites[member.site]
             directory, log = site.directory, f"{site.name}.coordd.log"
             if site.nodes:
-                directory, log = self._make_directory(f"{site.name}/{member.name}"), f"{site.name}.coordd.{member.name}.log"
+                directory, log = self.make_directory(f"{site.name}/{member.name}"), f"{site.name}.coordd.{member.name}.log"
             server = None if site.nodes else site.postgres
             known = cluster if member in cluster else [*cluster, member]
             site.nodes.append(CoordNode(self.processes, member, directory, self.work / "bin", self.work / "log" / log, known, self.profile,
                                         server, authority, site.namespace, self._allowed(site), self.restarts, self.rejoins))
 
     def _make_site(self, name: str) -> None:
-        site = Site(name, self.network.address(name), self._make_directory(name), self.processes, self.network.namespace(name))
+        site = Site(name, self.network.address(name), self.make_directory(name), self.processes, self.network.namespace(name))
         if name in self.databases:
             library = self.work / "bin/lease_guard.so" if self.build is not None else None
             site.postgres = PostgresSite(self.processes, name, site.address, site.directory, library, self.network.client_addresses,
@@ -363,7 +363,7 @@ class Lab:
                            user=postgres.USER)
         return authority / f"db-{site.name}"
 
-    def _make_directory(self, name: str) -> Path:
+    def make_directory(self, name: str) -> Path:
         directory = self.work / name
         directory.mkdir()
         shutil.chown(directory, postgres.USER, postgres.USER)

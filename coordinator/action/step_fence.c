@@ -1,5 +1,6 @@
 /* At the old site: proves that every server that may have been opened in the old epoch is stopped, or that its guard is closed for that epoch. A server
- * with a guard is left running, read-only. A server without one is stopped, since nothing else ends its acknowledgements.
+ * with a guard is left running, read-only. A server without one is stopped, since nothing else ends its acknowledgements. So is a server
+ * that the first attempt could not fence, if its machine would be switched off but must stay on.
  * In a switchover the closed server is then shut down in order, and the target receives its last record. So the old server has written nothing that the
  * target lacks, and can follow without a rewind. If the shutdown takes too long, the only cost is a rewind. */
 #include <inttypes.h>
@@ -158,7 +159,7 @@ static void begin(struct attempt *a)
         return;
     request.data_dir = a->local->data_dir;
     request.guard_socket = a->local->guard_socket;
-    request.stop = a->local->guard_socket[0] == '\0';
+    request.stop = a->stops || a->local->guard_socket[0] == '\0';
     a->self = f = step_memory(sizeof *f);
     step_waits(a, "proof that the servers of %s opened in epoch %" PRIu64 " are stopped or closed", a->site_name,
                a->old_epoch);

@@ -421,6 +421,15 @@ static node_id switches_off(const struct state *s, const struct operation *op)
     return plan_machine_serves_others(s, svc) || !can_take_over(s, op) ? 0 : node;
 }
 
+bool plan_fence_stops(const struct state *s, const struct operation *op)
+{
+    const struct service *svc = &s->services[op->service];
+    const struct step_run *off = operation_run(op, STEP_SWITCH_OFF, SITE_NONE);
+
+    return off != NULL && off->state == RUN_PENDING && promotion_needs_machine_off(svc) &&
+           plan_machine_serves_others(s, svc) && can_take_over(s, op);
+}
+
 node_id plan_run_node(const struct state *s, const struct operation *op, const struct step_run *run)
 {
     const struct service *svc = &s->services[op->service];

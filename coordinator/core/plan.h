@@ -73,6 +73,8 @@ node_id plan_run_node(const struct state *s, const struct operation *op, const s
 
 /* The lease's holder also holds, or last held, the lease of another service that may be serving, so its machine must stay on. */
 bool plan_machine_serves_others(const struct state *s, const struct service *svc);
+/* The failover waits only for the old primary's machine to be off, and that must stay on for another service. The fence then stops the server instead. */
+bool plan_fence_stops(const struct state *s, const struct operation *op);
 
 /* What an operator can do when a built-in step fails; "": nothing. `from` is the old primary's site. */
 void plan_by_hand(const struct service_config *config, site_id from, enum step step, char *out, size_t capacity_bytes);

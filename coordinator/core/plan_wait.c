@@ -64,7 +64,12 @@ static void wait_for_run(const struct state *s, const struct operation *op, cons
     }
     text_set(out->what, sizeof out->what, "%s (step %s at %s)", plan_step_of(run->step)->what, run->name,
              state_site_name(s, run->site));
-    if (silent) {
+    if (run->step == STEP_SWITCH_OFF && plan_fence_stops(s, op)) {
+        text_add(out->what, sizeof out->what, "; it stays on for another service, so its node must stop this server");
+        text_set(out->way_out, sizeof out->way_out,
+                 "see that coordd runs at %s, and wait; if it hangs, move the other services, or ",
+                 state_site_name(s, run->site));
+    } else if (silent) {
         text_add(out->what, sizeof out->what, "; its node %s is not in contact", state_node_name(s, node));
         text_set(out->way_out, sizeof out->way_out, "start coordd at %s", state_node_name(s, node));
         if (op->state == OPERATION_PROMOTED && state_heard(s, other))

@@ -34,6 +34,7 @@ struct attempt {
     uint8_t instance_count;            /* fence: every server life that may have been opened in old_epoch */
     instance_id instances[INSTANCES_MAX];
     enum drill_part part;      /* of the runbook that it belongs to */
+    bool stops;                /* fence: the server is stopped, by SIGKILL if it hangs */
     bool in_order;             /* fence: a switchover, whose old primary follows without a rewind */
     char slot[NAME_MAX_BYTES]; /* sever: the server must be the partner, which streams from this slot; "": any */
     uint32_t timeline;         /* promote: the number that the new one gets */

@@ -186,6 +186,7 @@ static void fill(struct attempt *a, const struct state *s, const struct service 
     (void)text_copy(a->site_name, sizeof a->site_name, state_site_name(s, run->site));
     (void)text_copy(a->node_name, sizeof a->node_name, state_node_name(s, a->runner->self));
     a->enforced = service_enforced(svc);
+    a->stops = run->step == STEP_FENCE && run->attempt > 1 && plan_fence_stops(s, &svc->operation);
     a->in_order = run->step == STEP_FENCE && svc->operation.kind == OPERATION_SWITCHOVER;
     a->timeline = svc->mark.newest_timeline;
     a->target_lsn = svc->mark.target_lsn;

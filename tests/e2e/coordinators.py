@@ -108,13 +108,18 @@ def title_of(pid: int) -> bytes:
         return b""
 
 
-@scenario(restarts=True)
-def the_service_moves_when_the_primarys_guard_stays_silent(stage: Stage) -> None:
-    """PostgreSQL answers probes and coordd runs, but no lease reaches the guard."""
+def freeze_the_primarys_guard(stage: Stage) -> None:
     lab = stage.lab
     (worker,) = [pid for pid in lab.server("site-a").pids() if b"lease_guard" in title_of(pid)]
     lab.a.frozen = [worker]  # so that the lab wakes it at the end
     send(signal.SIGSTOP, lab.a.frozen)
+
+
+@scenario(restarts=True)
+def the_service_moves_when_the_primarys_guard_stays_silent(stage: Stage) -> None:
+    """PostgreSQL answers probes and coordd runs, but no lease reaches the guard."""
+    lab = stage.lab
+    freeze_the_primarys_guard(stage)
     stage.await_health("critical", "the lease_guard of primary site-a is silent; unless it recovers, a failover")
     stage.expect("restart PostgreSQL with lease_guard, at site-a" in lab.node("site-b").service()["way_out"], "status names the repair")
     stage.moved(60)

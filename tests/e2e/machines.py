@@ -6,6 +6,9 @@ import shutil
 from pathlib import Path
 
 from lab.machine import Machine
+from lab.network import POSTGRES_PORT
+from lab.postgres import BIN, PostgresSite
+from tests.e2e.coordinators import freeze_the_primarys_guard
 from tests.e2e.scenario import Stage, scenario
 
 
@@ -38,6 +41,41 @@ def a_new_fence_method_is_one_program_and_one_line_of_a_nodes_file(stage: Stage)
     lab.with_nothing_under_way(freeze)
     moved_by_device(stage)
     stage.expect(not lab.processes.of_site("site-a"), "no process of site-a is left")
+
+
+@scenario(restarts=True)
+def a_server_whose_guard_hangs_is_killed_when_its_machine_must_stay_on(stage: Stage) -> None:
+    lab = stage.lab
+    machine = Machine(lab.processes, lab.a.kill, lab.work / "machine", lab.work / "log/machine.log")
+    other = add_a_service_at_site_a(stage)
+    fence_site_a_by(stage, "off-site-a", machine.directory / "id")
+    lab.until(lambda: lab.node("site-c").service("other")["lease"]["state"] == "live", 60, "a lease for the other service")
+    freeze_the_primarys_guard(stage)
+    stage.moved(60)
+    stage.expect(stage.operations()[0]["certificate"] == "AGENT", "the old primary's node has given the proof")
+    stage.expect(not machine.is_off() and other.execute("SELECT 1") == [(1,)], "the machine is on, and the other server answers")
+    stage.counts(lost=0)
+
+
+def add_a_service_at_site_a(stage: Stage) -> PostgresSite:
+    """Starts a second pair and writes it into the files, which fence_site_a_by() then puts into force. Returns its primary."""
+    lab = stage.lab
+    pair = primary, standby = [PostgresSite(lab.processes, site, lab.network.address(site, 101), lab.make_directory(f"other-{site}"),
+                                            lab.work / "bin/lease_guard.so", lab.network.client_addresses) for site in lab.databases]
+    primary.create_primary(wal_segment_mb=1)
+    standby.create_standby_of(primary)
+    primary.stop()
+    for server in pair:
+        server.enable_guard()
+        server.start()
+    config = lab.node("site-a").config_file
+    local = (f'  - {{ service: other, data_dir: {primary.data_dir}, bin_dir: {BIN}, guard_socket: {primary.guard_socket}, '
+             f'conninfo: "{primary.conninfo("coord_local", "coord", local=True)}" }}\n')
+    config.write_text(config.read_text(encoding="utf-8").replace("local:\n", "local:\n" + local), encoding="utf-8")
+    sites = ", ".join(f"{{ site: {server.site}, postgres: {{ host: {server.address}, port: {POSTGRES_PORT}, user: coord }} }}" for server in pair)
+    with open(lab.services_file, "a", encoding="utf-8") as services:
+        services.write(f"  - {{ name: other, profile: metro, mode: shadow, primary: site-a, sites: [ {sites} ] }}\n")
+    return primary
 
 
 def fence_site_a_by(stage: Stage, program: str, machine_id: Path) -> None:

@@ -436,6 +436,8 @@ void simnode_begin(void *ctx, struct attempt *a)
     *slot = (struct effect_slot){ .attempt = a, .number = ++n->next_effect };
     a->self = slot;
     e = effect_of(n, a, index);
+    if (a->stops && server->running)
+        server_kill(server);
     if (server == NULL || sim_chance(s, n->world->options.step_fails_ppm)) {
         slot_end(n, slot, false, "failed for a reason of its own");
     } else if (a->step == STEP_SWITCH_OFF || a->step == STEP_WATCHDOG) {

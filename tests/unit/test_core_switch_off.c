@@ -59,6 +59,28 @@ TEST_ON(the_machine_stays_on_while_it_may_serve_or_its_node_can_fence, struct co
     assert_false(plan_run_due(core_app(k), op, off, k->now_ms));
 }
 
+TEST_ON(a_server_is_stopped_only_in_place_of_a_machine_that_must_stay_on, struct core *k)
+{
+    struct service *other = &k->state.services[APP + 1];
+    struct operation *op = core_operation(k);
+    struct plan_wait wait;
+
+    (void)begin_with_a_machine_to_switch_off(k);
+    assert_false(plan_fence_stops(&k->state, op));
+    *other = *core_app(k);
+    other->lease.state = LEASE_LIVE;
+    k->state.service_end = APP + 2;
+    assert_true(plan_fence_stops(&k->state, op));
+    plan_wait(&k->state, op, &wait);
+    assert_says(wait.what, "it stays on for another service");
+    assert_says(wait.way_out, "--confirm app");
+    core_app(k)->config.accept_vm_pause = true;
+    assert_false(plan_fence_stops(&k->state, op));
+    core_app(k)->config.accept_vm_pause = false;
+    k->state.members[state_member_slot(&k->state, NODE_B)].heard = false;
+    assert_false(plan_fence_stops(&k->state, op)); /* nobody could take over */
+}
+
 /* The old primary may come back, and is all that there is. */
 TEST_ON(nothing_is_switched_off_while_nobody_can_take_over, struct core *k)
 {
