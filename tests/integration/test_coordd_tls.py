@@ -94,7 +94,7 @@ class Certificates(support.LabTest):
     def test_a_node_of_another_authority_stays_outside_until_it_has_the_right_one(self):
         stranger, leader = self.lab.node("site-c"), self.lab.node("site-a")
         proper = stranger.authority
-        stranger.authority = self.lab._make_directory("pki-other") / "authority"
+        stranger.authority = self.lab.make_directory("pki-other") / "authority"
         self.lab.processes.run([str(stranger.programs / "coordctl"), "pki", "init", str(stranger.authority)], user=postgres.USER)
         self.lab.processes.run([str(stranger.programs / "coordctl"), "pki", "node", str(stranger.authority), stranger.name, "--id",
                                 str(stranger.me.id)], user=postgres.USER)

@@ -17,63 +17,6 @@
 #define CALM_SERVICE_US (4 * (int64_t)SIM_US_PER_S) /* more for each, since one is moved at a time */
 #define CALM_HELP_US (40 * (int64_t)SIM_US_PER_S)   /* then a person aborts what waits for one */
 
-static bool at_site(const struct simnode *n, site_id site)
-{
-    return n->site == site;
-}
-
-void site_kill(struct world *w, site_id site)
-{
-    sim_note(w->sim, "site %u dies", site);
-    for (unsigned i = 0; i < w->options.node_count; i++)
-        if (at_site(w->nodes[i], site) && w->nodes[i]->up)
-            simnode_crash(w->nodes[i]);
-    for (unsigned i = 0; i < w->service_count; i++) {
-        struct server *s = world_server(&w->services[i], site);
-        if (s == NULL)
-            continue;
-        s->host_dead = true;
-        if (s->running)
-            server_kill(s);
-    }
-}
-
-void site_start(struct world *w, site_id site)
-{
-    for (unsigned i = 0; i < w->options.node_count; i++)
-        if (at_site(w->nodes[i], site) && !w->nodes[i]->up)
-            simnode_start(w->nodes[i]);
-    for (unsigned i = 0; i < w->service_count; i++) {
-        struct server *s = world_server(&w->services[i], site);
-        if (s == NULL)
-            continue;
-        s->host_dead = false;
-        if (!s->running && !s->switched_off)
-            server_start(s);
-    }
-}
-
-void site_pause(struct world *w, site_id site, bool pause)
-{
-    sim_note(w->sim, "site %u %s", site, pause ? "is paused" : "goes on");
-    for (unsigned i = 0; i < w->options.node_count; i++)
-        if (at_site(w->nodes[i], site) && w->nodes[i]->up && w->nodes[i]->process.paused != pause) {
-            if (pause)
-                sim_process_pause(&w->nodes[i]->process);
-            else
-                sim_process_resume(w->sim, &w->nodes[i]->process);
-        }
-    for (unsigned i = 0; i < w->service_count; i++) {
-        struct server *s = world_server(&w->services[i], site);
-        if (s == NULL || !s->running || s->process.paused == pause)
-            continue;
-        if (pause)
-            server_pause(s);
-        else
-            server_resume(s);
-    }
-}
-
 void faults_end(struct world *w)
 {
     sim_note(w->sim, "faults end");
@@ -101,9 +44,8 @@ struct undo {
     unsigned a; /* node, site, or server: service * WORLD_DATA_SITES_MAX + site */
 };
 
-static void on_undo(void *ctx)
+static void undo(const struct undo *u)
 {
-    struct undo *u = ctx;
     struct world *w = u->world;
     struct simnode *n = u->a < w->options.node_count ? w->nodes[u->a] : NULL;
     struct server *s = &w->services[u->a / WORLD_DATA_SITES_MAX].servers[u->a % WORLD_DATA_SITES_MAX];
@@ -145,6 +87,14 @@ static void on_undo(void *ctx)
         sim_note(w->sim, "network heals");
         break;
     }
+}
+
+static void on_undo(void *ctx)
+{
+    struct undo *u = ctx;
+
+    if (!u->world->faults_last)
+        undo(u);
     sim_free(u);
 }
 
@@ -224,7 +174,7 @@ static void fault_site(struct world *w)
     default:
         sim_note(w->sim, "site %u is cut off", site);
         for (unsigned i = 0; i < w->options.node_count; i++)
-            if (at_site(w->nodes[i], site))
+            if (w->nodes[i]->site == site)
                 net_partition(&w->net, 1u << w->nodes[i]->host, true);
         faults_later(w, UNDO_NET, 0, 12000);
     }
@@ -437,7 +387,7 @@ static void draw(struct world *w, const struct faults_options *o)
     }
 }
 
-static void restart_fatal(struct world *w)
+void faults_restart_fatal(struct world *w)
 {
     for (unsigned i = 0; i < w->options.node_count; i++)
         if (w->nodes[i]->up && w->nodes[i]->fatal) {
@@ -512,7 +462,7 @@ static void calm_down(struct world *w)
     faults_end(w);
     while (s->now_us < begin_us + limit_us && !s->failed && !calm(w)) {
         (void)world_run_until(w, calm, 2 * SIM_US_PER_S);
-        restart_fatal(w);
+        faults_restart_fatal(w);
         help_all(w, s->now_us > begin_us + CALM_HELP_US);
     }
     if (!s->failed)
@@ -583,7 +533,7 @@ void faults_run(struct world *w, const struct faults_options *o)
 
     while (s->now_us < end_us && !s->failed) {
         world_run(w, sim_between(s, 1000, o->every_max_us));
-        restart_fatal(w);
+        faults_restart_fatal(w);
         if (w->options.leaders_only)
             fault_leader(w);
         else

@@ -1,4 +1,4 @@
-/* What faults.c and people.c share; nobody else includes it. */
+/* What faults.c, people.c and status_check.c share; nobody else includes it. */
 #ifndef COORD_SIM_FAULTS_INTERNAL_H
 #define COORD_SIM_FAULTS_INTERNAL_H
 
@@ -19,6 +19,8 @@ enum undo_kind {
 
 /* Ends the fault of this kind at `a`, at a time that is drawn now. */
 void faults_later(struct world *w, enum undo_kind kind, unsigned a, int64_t most_ms);
+/* As a service manager does: starts the nodes again that have ended by themselves. */
+void faults_restart_fatal(struct world *w);
 /* Any of them. */
 struct world_service *faults_service(struct world *w);
 /* Where one of the services is primary. */

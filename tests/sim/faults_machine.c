@@ -213,3 +213,57 @@ void faults_cut_two_sites(struct world *w)
     net_cut(&w->net, b, a, true);
     faults_later(w, UNDO_NET, 0, 30000);
 }
+
+/* --- all machines of a site --- */
+
+void site_kill(struct world *w, site_id site)
+{
+    sim_note(w->sim, "site %u dies", site);
+    for (unsigned i = 0; i < w->options.node_count; i++)
+        if (w->nodes[i]->site == site && w->nodes[i]->up)
+            simnode_crash(w->nodes[i]);
+    for (unsigned i = 0; i < w->service_count; i++) {
+        struct server *s = world_server(&w->services[i], site);
+        if (s == NULL)
+            continue;
+        s->host_dead = true;
+        if (s->running)
+            server_kill(s);
+    }
+}
+
+void site_start(struct world *w, site_id site)
+{
+    for (unsigned i = 0; i < w->options.node_count; i++)
+        if (w->nodes[i]->site == site && !w->nodes[i]->up)
+            simnode_start(w->nodes[i]);
+    for (unsigned i = 0; i < w->service_count; i++) {
+        struct server *s = world_server(&w->services[i], site);
+        if (s == NULL)
+            continue;
+        s->host_dead = false;
+        if (!s->running && !s->switched_off)
+            server_start(s);
+    }
+}
+
+void site_pause(struct world *w, site_id site, bool pause)
+{
+    sim_note(w->sim, "site %u %s", site, pause ? "is paused" : "goes on");
+    for (unsigned i = 0; i < w->options.node_count; i++)
+        if (w->nodes[i]->site == site && w->nodes[i]->up && w->nodes[i]->process.paused != pause) {
+            if (pause)
+                sim_process_pause(&w->nodes[i]->process);
+            else
+                sim_process_resume(w->sim, &w->nodes[i]->process);
+        }
+    for (unsigned i = 0; i < w->service_count; i++) {
+        struct server *s = world_server(&w->services[i], site);
+        if (s == NULL || !s->running || s->process.paused == pause)
+            continue;
+        if (pause)
+            server_pause(s);
+        else
+            server_resume(s);
+    }
+}

@@ -29,6 +29,16 @@ BY_SEEDS = {
             ('coordinator/core/partner.c', 'report->partner.confirmed_lsn != 0 && report->partner.confirmed_lsn >= p->awaited_lsn', 'true'),
             ('coordinator/core/partner.c', ': p->awaited_lsn;', ': 0;'),
         )),
+    'status_does_not_count_the_voters': Mutant(
+        "status says ok although no majority would be left without the primary's site",
+        (
+            ('coordinator/api/api_majority.c', 'return 2 * left <= voters;', 'return false;'),
+        )),
+    'status_does_not_ask_for_the_lag': Mutant(
+        'status says ok although the standby is not ready',
+        (
+            ('coordinator/api/api_judge.c', '& ~GATES_OF_THE_MOMENT', '& ~GATES_OF_THE_MOMENT & ~(1u << GATE_READY)'),
+        )),
     'any_connection_confirms': Mutant(
         "the guard believes whoever uses the partner's slot, also after the lease's last renewal",
         (

@@ -56,7 +56,7 @@ struct server {
     /* The log has a report of the break-glass. Before that, the person who used it is responsible for what follows. */
     bool glass_known;
     bool sealed;       /* of a stopped one: fencing/lease_guard/seal.h */
-    bool unguarded;    /* this life has no lease_guard */
+    bool unguarded;    /* no lease_guard answers in this life */
     bool ended;        /* in order, by a switchover: it has written nothing since */
     bool half_written; /* its node is making it a standby, or was interrupted at that */
     struct guard_rules guard;

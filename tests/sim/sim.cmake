@@ -11,10 +11,10 @@ target_link_libraries(sim_raft PUBLIC coord_raft_core)
 coord_test(test_raft_io_mem sim SOURCES sim/test_raft_io_mem.c LINKS sim_raft)
 coord_test(test_raft_room sim SOURCES sim/test_raft_room.c LINKS sim_raft)
 
-sim_library(sim_cluster sim/server.c sim/server_partner.c sim/world.c sim/world_check.c sim/faults.c sim/faults_machine.c sim/people.c
+sim_library(sim_cluster sim/server.c sim/server_partner.c sim/world.c sim/world_check.c sim/faults.c sim/faults_machine.c sim/people.c sim/status_check.c
             sim/simnode.c sim/simnode_guard.c sim/simnode_watch.c sim/simnode_steps.c ${CMAKE_SOURCE_DIR}/fencing/lease_guard/guard_rules.c
             ${CMAKE_SOURCE_DIR}/fencing/lease_guard/partner_rules.c)
-target_link_libraries(sim_cluster PUBLIC sim_raft coord_node)
+target_link_libraries(sim_cluster PUBLIC sim_raft coord_node coord_api)
 add_executable(sim_world sim/sim_world.c)
 target_compile_options(sim_world PRIVATE "SHELL:-iquote ${CMAKE_SOURCE_DIR}" "SHELL:-iquote ${CMAKE_SOURCE_DIR}/coordinator")
 target_link_libraries(sim_world PRIVATE sim_cluster)
@@ -26,3 +26,4 @@ coord_test(test_submit sim SOURCES sim/test_submit.c LINKS sim_cluster)
 coord_test(test_clocks sim SOURCES sim/test_clocks.c LINKS sim_cluster)
 coord_test(test_failsafe sim SOURCES sim/test_failsafe.c LINKS sim_cluster)
 coord_test(test_partner_rules sim SOURCES sim/test_partner_rules.c LINKS sim_cluster)
+coord_test(test_handover sim SOURCES sim/test_handover.c LINKS sim_cluster)

@@ -2,6 +2,7 @@
  * fails its number, what failed, and the last notes.
  *   --seed N --verbose   one seed, with every note as it happens
  *   --seconds N          how long faults happen in each (40)
+ *   --status             every seed ends with status_check(), not every third
  *   --keep-going         do not stop at the first seed that fails */
 #include <inttypes.h>
 #include <malloc.h>
@@ -11,6 +12,7 @@
 #include <time.h>
 
 #include "tests/sim/faults.h"
+#include "tests/sim/status_check.h"
 
 #define SIM_NODES_MAX 7
 #define METRO_SERVICES_MAX 6 /* more of them run at the pace of a region: the same life at a quarter of the events */
@@ -19,6 +21,7 @@ struct run_options {
     uint64_t first;
     uint64_t last;
     int64_t seconds;
+    uint64_t status_every;
     bool verbose;
     bool keep_going;
 };
@@ -30,6 +33,7 @@ struct totals {
     uint64_t operations;
     uint64_t promotions;
     uint64_t acknowledged;
+    uint64_t oks_tried;
     uint64_t failures;
 };
 
@@ -118,9 +122,11 @@ static bool run_seed(const struct run_options *run, uint64_t seed, struct totals
                                                 .people = !options.leaders_only && sim_chance(s, 700000),
                                                 .servers = sim_chance(s, 800000),
                                                 .sites = sim_chance(s, 800000) });
+    if (!s->failed && seed % run->status_every == 0)
+        totals->oks_tried += status_check(w);
     failed = s->failed;
     if (failed)
-        sim_print_failure(s, "sim_world");
+        sim_print_failure(s, run->status_every == 1 ? "sim_world --status" : "sim_world");
     totals->simulated_us += s->now_us;
     totals->events += s->event_count;
     totals->entries += w->entry_count;
@@ -154,6 +160,8 @@ static bool parse(struct run_options *run, int argc, char **argv)
                 return false;
         } else if (strcmp(argv[i], "--seconds") == 0 && i + 1 < argc) {
             run->seconds = strtoll(argv[++i], NULL, 10);
+        } else if (strcmp(argv[i], "--status") == 0) {
+            run->status_every = 1;
         } else if (strcmp(argv[i], "--verbose") == 0) {
             run->verbose = true;
         } else if (strcmp(argv[i], "--keep-going") == 0) {
@@ -175,13 +183,14 @@ static double elapsed_s(const struct timespec *begin)
 
 int main(int argc, char **argv)
 {
-    struct run_options run = { .first = 1, .last = 100, .seconds = 40 };
+    struct run_options run = { .first = 1, .last = 100, .seconds = 40, .status_every = 3 };
     struct totals totals = { 0 };
     struct timespec begin;
     uint64_t seeds = 0;
 
     if (!parse(&run, argc, argv)) {
-        fprintf(stderr, "usage: %s [--seeds A..B | --seed N] [--seconds N] [--verbose] [--keep-going]\n", argv[0]);
+        fprintf(stderr, "usage: %s [--seeds A..B | --seed N] [--seconds N] [--status] [--verbose] [--keep-going]\n",
+                argv[0]);
         return 2;
     }
     /* A state is mostly untouched pages. Left to itself, glibc soon takes it from the heap and clears it, which is a third of a run. */
@@ -195,9 +204,9 @@ int main(int argc, char **argv)
     }
     printf("%" PRIu64 " seeds, %" PRIu64 " failed; %.2f simulated hours in %.1f s (%.2f hours/s); %" PRIu64
            " entries, %" PRIu64 " operations, %" PRIu64 " promotions, %" PRIu64 " acknowledged writes, %" PRIu64
-           " events\n",
+           " events, %" PRIu64 " primaries lost while status said ok\n",
            seeds, totals.failures, (double)totals.simulated_us / 3.6e9, elapsed_s(&begin),
            (double)totals.simulated_us / 3.6e9 / elapsed_s(&begin), totals.entries, totals.operations,
-           totals.promotions, totals.acknowledged, totals.events);
+           totals.promotions, totals.acknowledged, totals.events, totals.oks_tried);
     return totals.failures == 0 ? 0 : 1;
 }

@@ -104,7 +104,7 @@ static void send_request(struct simnode *n, struct guard_request *q)
 
     q->node = n->number;
     q->node_life = n->process.life;
-    if (s->running)
+    if (s->running && !s->unguarded)
         (void)net_send(&n->world->net, n->host, s->host, &s->process, on_request, s, q, sizeof(*q));
     else if (q->kind == REQUEST_STATUS) /* nobody listens */
         (void)net_send(&n->world->net, n->host, n->host, &n->process, on_reply, n,
@@ -225,7 +225,7 @@ static void on_rejoined(void *ctx)
     struct server *s = simnode_server(r->node, r->service);
     const struct server *primary = &s->service->servers[r->primary];
     bool done = primary->running && !primary->in_recovery && !primary->process.paused && !s->host_dead &&
-                sim_chance(s->world->sim, REJOIN_PPM);
+                (s->world->faults_last || sim_chance(s->world->sim, REJOIN_PPM));
 
     if (done && !s->running && !s->half_written)
         server_follow(s);

@@ -100,6 +100,7 @@ struct world {
     struct world_service services[WORLD_SERVICES_MAX];
     struct command *scratch; /* a command is large */
     int64_t thawed_us;       /* when the last frozen host went on, or will */
+    bool faults_last;        /* no fault ends by itself any more, and no rejoin fails by chance */
     bool changed;            /* some service has `changed` set */
 
     uint64_t applied_index;

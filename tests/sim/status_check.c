@@ -1,0 +1,204 @@
+/* First people repair what the faults have left, and status must return to ok. Then flaws come that nobody repairs, such as a firewall between two
+ * nodes. If a node still says ok when it has had time to notice them, the primary is lost for good. */
+#include "tests/sim/status_check.h"
+
+#include "tests/sim/faults_internal.h"
+
+#define FLAWS_MAX 3
+#define REPAIR_S 300 /* a rejoin that has failed four times waits 240 s */
+#define NOTICE_S 15  /* max_lag_seconds is up to 10 */
+#define QUIET_S 8    /* a leader tries to hand over every 5 s */
+#define ELECTIONS_S 90
+#define FAILOVER_S 40   /* beside the ttl; a silent coordinator alone gets 15 s */
+#define PER_SERVICE_S 4 /* one is moved at a time */
+
+struct api_judgement status_at(const struct simnode *n, service_id service)
+{
+    const struct state *s = n->node.state;
+    int64_t wall_ms = node_wall_ms(&n->node);
+    struct api_promises seen = { .glass_broken = false };
+    struct api_judgement out;
+
+    api_describe_lease(&n->node, service, &seen);
+    api_judge(s, service, &seen, wall_ms > s->now_ms ? wall_ms : s->now_ms, &out);
+    return out;
+}
+
+/* The status of the node that has the best news. */
+static struct api_judgement best_status(const struct world_service *ws)
+{
+    struct api_judgement best = { API_CRITICAL, "no node answers", "" };
+
+    for (unsigned i = 0; i < ws->world->options.node_count; i++) {
+        const struct simnode *n = ws->world->nodes[i];
+
+        if (n->up && !n->fatal && !n->process.paused && node_acts(&n->node)) {
+            struct api_judgement said = status_at(n, ws->number);
+
+            best = said.health <= best.health ? said : best;
+        }
+    }
+    return best;
+}
+
+static void run_a_second(struct world *w)
+{
+    world_run(w, SIM_US_PER_S);
+    faults_restart_fatal(w);
+}
+
+/* No repair brings a node back that is lost for good, or adds the witness that a cluster never had. */
+static bool can_be_ok(const struct world *w)
+{
+    for (unsigned i = 0; i < w->options.node_count; i++)
+        if (w->nodes[i]->wiped)
+            return false;
+    return w->options.witness_sites > 0;
+}
+
+static void repair(struct world_service *ws)
+{
+    struct world *w = ws->world;
+
+    for (unsigned i = 0; i < w->server_count; i++)
+        faults_mend_settings(&ws->servers[i]);
+    for (unsigned second = 0; !w->sim->failed && can_be_ok(w) && best_status(ws).health != API_OK; second++) {
+        if (second == REPAIR_S)
+            sim_fail(w->sim, "all is repaired, and status of service %u says: %s", ws->number, best_status(ws).summary);
+        people_help(ws, false);
+        run_a_second(w);
+    }
+}
+
+static void add_a_flaw(struct world_service *ws)
+{
+    struct world *w = ws->world;
+    struct simnode *n = w->nodes[sim_random(w->sim, w->options.node_count)];
+    unsigned other = w->nodes[sim_random(w->sim, w->options.node_count)]->host;
+    struct server *s = &ws->servers[sim_random(w->sim, w->server_count)];
+
+    switch (sim_random(w->sim, 8)) {
+    case 0:
+        if (n->up)
+            simnode_crash(n);
+        return;
+    case 1:
+        sim_note(w->sim, "server %u of service %u falls behind", s->site, ws->number);
+        s->lagging = true;
+        return;
+    case 2:
+        sim_note(w->sim, "server %u of service %u is paused", s->site, ws->number);
+        if (s->running)
+            server_pause(s);
+        return;
+    case 3:
+        faults_wall_clock(w);
+        return;
+    default:
+        if (n->host == other)
+            return;
+        sim_note(w->sim, "hosts %u and %u do not see each other", n->host, other);
+        net_cut(&w->net, n->host, other, true);
+        if (sim_chance(w->sim, 500000))
+            net_cut(&w->net, other, n->host, true);
+    }
+}
+
+static uint64_t newest_led_term(const struct world *w)
+{
+    uint64_t term = 0;
+
+    for (unsigned i = 0; i < w->options.node_count; i++)
+        term = w->nodes[i]->node.leader.term > term ? w->nodes[i]->node.leader.term : term;
+    return term;
+}
+
+/* Whatever the flaws are, elections must end: each new leader counts every lease anew. */
+static void let_the_nodes_notice(struct world *w)
+{
+    for (unsigned second = 0, quiet_s = 0; !w->sim->failed && (second < NOTICE_S || quiet_s < QUIET_S); second++) {
+        uint64_t term = newest_led_term(w);
+
+        if (second == ELECTIONS_S)
+            sim_fail(w->sim, "the lead does not come to rest");
+        run_a_second(w);
+        quiet_s = newest_led_term(w) == term ? quiet_s + 1 : 0;
+    }
+}
+
+static void lose_the_primary(struct world_service *ws)
+{
+    struct world *w = ws->world;
+    struct server *s = &ws->servers[ws->primary];
+
+    switch (sim_random(w->sim, 7)) {
+    case 0:
+        site_kill(w, s->site);
+        return;
+    case 1:
+        site_pause(w, s->site, true);
+        return;
+    case 2:
+        sim_note(w->sim, "site %u is cut off", s->site);
+        net_partition(&w->net, 1u << s->host, true);
+        return;
+    case 3:
+        if (s->running)
+            server_kill(s);
+        s->switched_off = true; /* so that its node does not start it */
+        return;
+    case 4:
+        sim_note(w->sim, "server %u of service %u is paused", s->site, ws->number);
+        server_pause(s);
+        return;
+    case 5:
+        sim_note(w->sim, "the guard of server %u of service %u enforces, but answers no more", s->site, ws->number);
+        s->unguarded = true;
+        return;
+    default:
+        for (unsigned i = 0; i < w->options.node_count; i++)
+            if (w->nodes[i]->site == s->site && w->nodes[i]->up)
+                simnode_crash(w->nodes[i]);
+    }
+}
+
+/* In mode `propose`, status says that a failover waits for approval. */
+static bool has_moved(const struct world_service *ws, site_id from)
+{
+    return ws->operation_state == OPERATION_PROPOSED ||
+           (ws->primary != from && server_passes(&ws->servers[ws->primary]) && ws->dns.site == ws->primary);
+}
+
+static void expect_a_failover(struct world_service *ws)
+{
+    struct world *w = ws->world;
+    unsigned limit_s = FAILOVER_S + 2 * world_service(ws)->lease.ttl_ms / 1000 + PER_SERVICE_S * w->service_count;
+    site_id from = ws->primary;
+
+    sim_note(w->sim, "status of service %u is ok: %s", ws->number, best_status(ws).summary);
+    lose_the_primary(ws);
+    for (unsigned second = 0; !w->sim->failed && !has_moved(ws, from); second++) {
+        if (second == limit_s)
+            sim_fail(w->sim, "status said ok, but service %u has not moved: %s", ws->number, best_status(ws).summary);
+        run_a_second(w);
+    }
+}
+
+bool status_check(struct world *w)
+{
+    struct world_service *ws = faults_service(w);
+    unsigned flaws = (unsigned)sim_random(w->sim, FLAWS_MAX + 1);
+
+    if (w->options.mode == MODE_SHADOW || w->options.leaders_only)
+        return false;
+    w->faults_last = true;
+    w->options.step_fails_ppm = 0;
+    repair(ws);
+    for (unsigned i = 0; i < flaws; i++)
+        add_a_flaw(ws);
+    let_the_nodes_notice(w);
+    if (w->sim->failed || best_status(ws).health != API_OK)
+        return false;
+    expect_a_failover(ws);
+    return true;
+}
