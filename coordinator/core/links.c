@@ -7,12 +7,14 @@ uint16_t links_beat(struct links *l, const struct state *s, node_id self, bool k
     uint16_t misses = 0;
 
     for (unsigned i = 0; i < NODES_MAX; i++) {
-        if (!s->members[i].heard)
+        if (!s->members[i].heard) {
             l->misses[i] = l->missed_count[i] = 0;
-        else if (l->missed_count[i] == LINK_CUT_BEATS)
+        } else if (l->missed_count[i] == LINK_CUT_BEATS) {
             misses |= (uint16_t)(1u << i);
-        else if (knows_leader) /* without one, a node that has died stays heard in the log */
+            l->misses[i] = 0;      /* what that member said last is old */
+        } else if (knows_leader) { /* without one, a node that has died stays heard in the log */
             l->missed_count[i]++;
+        }
     }
     links_heard(l, s, self, misses);
     return misses;

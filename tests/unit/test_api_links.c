@@ -35,6 +35,7 @@ TEST_ON(a_link_is_cut_after_ten_missed_beats_and_whole_with_the_next_that_arrive
 {
     struct links links = { 0 };
 
+    links_heard(&links, &k->state, NODE_B, bit_of(k, NODE_C)); /* too old to count by then */
     assert_int_equal(beats(k, &links, LINK_CUT_BEATS, true), 0);
     assert_int_equal(beats(k, &links, 1, true), bit_of(k, NODE_B));
     assert_int_equal(judge(k, &links).health, API_WARNING);
