@@ -42,8 +42,8 @@ static XLogRecPtr flushed(const struct partner_rules *p)
         lsn = sender->flush;
         sent = sender->sentPtr;
         SpinLockRelease(&sender->mutex);
-        if (pid != 0 && partner_rules_believe(p, pid, lsn, GetFlushRecPtr(NULL)))
-            return Min(lsn, sent);
+        if (pid == p->sender)
+            return partner_rules_believe(p, pid, lsn, GetFlushRecPtr(NULL)) ? Min(lsn, sent) : InvalidXLogRecPtr;
     }
     return InvalidXLogRecPtr;
 }
