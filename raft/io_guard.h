@@ -23,7 +23,7 @@
  *     of a pointer, and one time in 256 a late answer to a pre-vote ends the term of a healthy leader;
  * 16. an append that would cut the log is dropped while this node writes a snapshot; the leader sends it again. libraft may forget the cut then
  *     (UvBarrier loses the second barrier), and would store the new entries behind the old ones and acknowledge them;
- * 17. a node that is handed the lead may depose a leader in that one election. libraft keeps the permission for as long as the node is a
+ * 17. the vote requests of a node that is handed the lead may depose a leader in that one election. libraft keeps the permission for as long as the node is a
  *     candidate, so one that cannot win would end every later term.
  *
  * After `fatal` returned (it does so only in a simulator or a test) the guard is dead: nothing passes in either direction until close. */
