@@ -183,7 +183,8 @@ static void step_round(struct local_fence *f)
 {
     f->guard_err = ERROR_NONE;
     f->guard_proven = false;
-    if (f->guard == NULL || f->stop_ordered) {
+    /* The round that can give the proof always tries the socket: the server that was stopped may not be the one that serves it. */
+    if (f->guard == NULL || (f->stop_ordered && !f->sealed)) {
         job_begin(f, DECIDE, DATA_DIR_INSPECT, 0);
         return; /* on_job continues */
     }
@@ -268,7 +269,8 @@ static void step_running(struct local_fence *f)
             job_begin(f, KILLED, DATA_DIR_KILL, f->state.postmaster);
         else
             pause_begin(f);
-    } else if (f->request.stop) {
+    } else if (f->request.stop &&
+               f->guard_err.status != STATUS_NOT_FOUND) { /* not if the guard stands in another directory */
         job_begin(f, STOP, DATA_DIR_SEAL, 0);
     } else {
         (void)error_set(&f->obstacle, STATUS_FAILED,
@@ -343,8 +345,6 @@ static void step_proven(struct local_fence *f)
 {
     if (f->request.check_only)
         check_preloaded(f);
-    else if (f->result.running != 0 && f->request.stop)
-        job_begin(f, STOP, DATA_DIR_SEAL, 0);
     else
         fence_end(f);
 }

@@ -27,7 +27,7 @@ struct local_fence_request { /* the texts are borrowed until `done` */
     uint32_t timeout_ms;
 
     epoch_t epoch; /* writes of this epoch and of every older one must end */
-    bool stop;     /* end the server too: seal its directory, then an immediate stop */
+    bool stop;     /* end a server that is not proven closed: seal its directory, then an immediate stop */
 
     /* Instead of a fence: could a fence prove anything, and would the server serve again after its next start? Changes nothing. */
     bool check_only;

@@ -426,8 +426,8 @@ bool plan_fence_stops(const struct state *s, const struct operation *op)
     const struct service *svc = &s->services[op->service];
     const struct step_run *off = operation_run(op, STEP_SWITCH_OFF, SITE_NONE);
 
-    return off != NULL && off->state == RUN_PENDING && promotion_needs_machine_off(svc) &&
-           plan_machine_serves_others(s, svc) && can_take_over(s, op);
+    return op->state == OPERATION_RUNNING && off != NULL && off->state == RUN_PENDING &&
+           promotion_needs_machine_off(svc) && plan_machine_serves_others(s, svc) && can_take_over(s, op);
 }
 
 node_id plan_run_node(const struct state *s, const struct operation *op, const struct step_run *run)

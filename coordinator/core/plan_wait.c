@@ -52,6 +52,7 @@ static void wait_for_run(const struct state *s, const struct operation *op, cons
 {
     node_id node = run->state == RUN_ASSIGNED ? run->node : plan_run_node(s, op, run);
     node_id other = state_site_node(s, run->site);
+    struct phrase last_try = run->detail;
     bool silent = state_member_slot(s, node) >= 0 && !state_heard(s, node);
 
     if (run_held(run)) {
@@ -65,6 +66,9 @@ static void wait_for_run(const struct state *s, const struct operation *op, cons
     text_set(out->what, sizeof out->what, "%s (step %s at %s)", plan_step_of(run->step)->what, run->name,
              state_site_name(s, run->site));
     if (run->step == STEP_SWITCH_OFF && plan_fence_stops(s, op)) {
+        const struct step_run *fence = operation_run(op, STEP_FENCE, run->site);
+
+        last_try = fence != NULL ? fence->detail : last_try;
         text_add(out->what, sizeof out->what, "; it stays on for another service, so its node must stop this server");
         text_set(out->way_out, sizeof out->way_out,
                  "see that coordd runs at %s, and wait; if it hangs, move the other services, or ",
@@ -78,8 +82,8 @@ static void wait_for_run(const struct state *s, const struct operation *op, cons
     } else if (!phrase_given(&run->detail)) { /* its first try is under way */
         text_set(out->way_out, sizeof out->way_out, "wait; if it hangs: ");
     }
-    if (phrase_given(&run->detail))
-        text_add(out->what, sizeof out->what, "; last try: %s", phrase_say(run->detail).text);
+    if (phrase_given(&last_try))
+        text_add(out->what, sizeof out->what, "; last try: %s", phrase_say(last_try).text);
     way_out(s, op, run->step, run->name, out);
 }
 

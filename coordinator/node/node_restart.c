@@ -2,6 +2,7 @@
  * ports.restart checks the host. A start is safe at any time, because a server starts behind a closed guard that only a lease opens. */
 #include "node/node_parts.h"
 
+#include "core/plan.h"
 #include "core/switchover.h"
 
 #define LIVES_WITHIN_US (600 * INT64_C(1000000)) /* RESTARTS_MAX starts within this time are a crash loop */
@@ -15,7 +16,7 @@ void node_server_silent(void *node, service_id service)
     site_id site = state_site(n->state, n->config.site);
     bool primary = svc->primary == site;
 
-    if (primary && switchover_ends_server(svc, site)) {
+    if (primary && (switchover_ends_server(svc, site) || plan_fence_stops(n->state, &svc->operation))) {
         n->services[service].restart_us = 0; /* that is no crash: if the move is undone, the server starts at once */
         return;
     }

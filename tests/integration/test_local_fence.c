@@ -410,6 +410,29 @@ TEST(a_closed_server_that_is_not_sealed_is_not_proven)
     (void)proven(&guarded, guard_socket, 7, false);
 }
 
+TEST(a_server_whose_guard_closes_is_not_stopped)
+{
+    instance_id instance = guard_status().instance;
+
+    assert_int_equal(proven(&guarded, guard_socket, 7, true).running, instance);
+}
+
+/* data_dir names a copy, and the real server serves the guard's socket. */
+TEST(to_stop_the_server_of_another_directory_proves_nothing)
+{
+    struct local_fence_request request = { .epoch = 7, .stop = true, .timeout_ms = 900 };
+
+    (void)fence(&plain, guard_socket, request, STATUS_TIMED_OUT);
+    assert_true(accepts_a_write(&plain)); /* the guard has answered from another directory */
+    pg_server_signal_all(&guarded, SIGSTOP);
+    request.timeout_ms = 5000;
+    assert_false(fence(&plain, guard_socket, request, STATUS_TIMED_OUT).result.proven);
+    pg_server_signal_all(&guarded, SIGCONT);
+    pg_server_signal_wait(&plain, SIGQUIT);
+    shell("rm -f %s/standby.signal", plain.data_dir);
+    pg_server_start(&plain, true);
+}
+
 TEST(a_frozen_server_is_stopped_when_asked)
 {
     instance_id instance = guard_status().instance;

@@ -66,13 +66,14 @@ TEST_ON(a_server_is_stopped_only_in_place_of_a_machine_that_must_stay_on, struct
     struct plan_wait wait;
 
     (void)begin_with_a_machine_to_switch_off(k);
+    assert_accepted(core_heard(k, NODE_A, true) && core_assign(k, STEP_FENCE, A) && core_failed(k, STEP_FENCE, A), k);
     assert_false(plan_fence_stops(&k->state, op));
     *other = *core_app(k);
     other->lease.state = LEASE_LIVE;
     k->state.service_end = APP + 2;
     assert_true(plan_fence_stops(&k->state, op));
     plan_wait(&k->state, op, &wait);
-    assert_says(wait.what, "it stays on for another service");
+    assert_says(wait.what, "it stays on for another service, so its node must stop this server; last try: ");
     assert_says(wait.way_out, "--confirm app");
     core_app(k)->config.accept_vm_pause = true;
     assert_false(plan_fence_stops(&k->state, op));

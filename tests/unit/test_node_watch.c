@@ -200,3 +200,24 @@ TEST_ON(a_failed_rejoin_is_forgotten_when_the_site_is_the_primary_again, struct 
     node_rejoin_tick(&n, APP);
     assert_int_equal(node_rejoin_obstacle(&n, APP, OBSTACLE_SILENT), OBSTACLE_SILENT);
 }
+
+TEST_ON(a_server_that_the_fence_stops_is_started_again_only_after_an_abort, struct core *k)
+{
+    static struct node n = { .config = { .self = NODE_A, .site = "site-a" } };
+    unsigned count = 0;
+
+    n.state = &k->state;
+    n.ports = (struct node_ports){ .ctx = &count, .now_us = one_us, .restart = count_starts };
+    core_app(k)->config.accept_vm_pause = false;
+    text_set(core_app(k)->config.sites[A].switch_off_program, NAME_MAX_BYTES, "off-a1");
+    core_begin_failover(k);
+    assert_accepted(core_step(k, STEP_SEVER, B), k);
+    k->state.services[APP + 1] = *core_app(k);
+    k->state.services[APP + 1].lease.state = LEASE_LIVE;
+    k->state.service_end = APP + 2;
+    node_server_silent(&n, APP);
+    assert_int_equal(count, 0);
+    core_operation(k)->state = OPERATION_ABORTED;
+    node_server_silent(&n, APP);
+    assert_int_equal(count, 1);
+}
