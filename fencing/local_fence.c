@@ -55,6 +55,7 @@ struct local_fence {
     bool ending;
     struct error guard_err; /* why the guard proved nothing in this round */
     bool guard_proven;
+    bool guard_elsewhere;  /* in some round it did not stand in our directory, whose server may be a stranger */
     struct error obstacle; /* why the last round proved nothing */
     struct error err;
     struct fence_result result;
@@ -269,8 +270,7 @@ static void step_running(struct local_fence *f)
             job_begin(f, KILLED, DATA_DIR_KILL, f->state.postmaster);
         else
             pause_begin(f);
-    } else if (f->request.stop &&
-               f->guard_err.status != STATUS_NOT_FOUND) { /* not if the guard stands in another directory */
+    } else if (f->request.stop && !f->guard_elsewhere) {
         job_begin(f, STOP, DATA_DIR_SEAL, 0);
     } else {
         (void)error_set(&f->obstacle, STATUS_FAILED,
@@ -391,6 +391,7 @@ static void fence_step(struct local_fence *f)
         return;
     case HOLDS:
         f->guard_proven = f->answer_err.status == STATUS_OK;
+        f->guard_elsewhere = f->guard_elsewhere || f->answer_err.status == STATUS_NOT_FOUND;
         if (f->guard_proven && !f->request.check_only)
             prove_all(f, f->answer.status.instance);
         else
