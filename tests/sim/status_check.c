@@ -60,8 +60,10 @@ static void repair(struct world_service *ws)
 {
     struct world *w = ws->world;
 
-    for (unsigned i = 0; i < w->server_count; i++)
+    for (unsigned i = 0; i < w->server_count; i++) {
         faults_mend_settings(&ws->servers[i]);
+        site_start(w, (site_id)i); /* coord does not start what a fence has stopped */
+    }
     for (unsigned second = 0; !w->sim->failed && can_be_ok(w) && best_status(ws).health != API_OK; second++) {
         if (second == REPAIR_S)
             sim_fail(w->sim, "all is repaired, and status of service %u says: %s", ws->number, best_status(ws).summary);
