@@ -60,3 +60,19 @@ TEST(the_lead_stays_with_the_only_node_that_reaches_all)
     assert_true(simnode_leads(w->nodes[2]));
     end(w);
 }
+
+TEST(only_a_leader_that_must_go_hands_over_to_a_node_with_a_cut_link)
+{
+    struct world_options options = world_options_default();
+    struct world *w = boot(create_with(1, &options));
+    struct node *witness = &w->nodes[2]->node;
+
+    world_run(w, 10 * SIM_US_PER_S);
+    leader_unfit(&witness->leader, 1u << 2, 1u << 1); /* its own clock is wrong */
+    assert_int_equal(leader_transfer_to(&witness->leader, witness->state), w->nodes[0]->id);
+    assert_int_equal(leader_successor(&witness->leader, witness->state), w->nodes[0]->id);
+    leader_unfit(&witness->leader, 1u << 2, 1u << 0 | 1u << 1);
+    assert_int_equal(leader_transfer_to(&witness->leader, witness->state), 0);
+    assert_int_equal(leader_successor(&witness->leader, witness->state), w->nodes[1]->id);
+    end(w);
+}
