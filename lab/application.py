@@ -11,8 +11,9 @@ import argparse
 import json
 import os
 import select
+import socketserver
 import threading
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http import HTTPStatus
 from pathlib import Path
 
 import psycopg2
@@ -42,20 +43,34 @@ class Pool:
                     self.idle.append(connection)
 
 
-class Handler(BaseHTTPRequestHandler):
-    protocol_version = "HTTP/1.1"
+class Handler(socketserver.StreamRequestHandler):
+    """As much of HTTP/1.1 as the lab's clients speak. http.server needs longer to read a request than PostgreSQL needs to commit it."""
+
     pool: Pool
     site: str
     arrived = 0
     lock = threading.Lock()
 
-    def do_POST(self) -> None:
+    def handle(self) -> None:
+        while first := self.rfile.readline():
+            method, path, version = first.decode().split()
+            headers = {}
+            while line := self.rfile.readline().strip():
+                name, _, value = line.lower().partition(b":")
+                headers[name] = value.strip()
+            body = self.rfile.read(int(headers.get(b"content-length", 0)))
+            if (method, path) == ("POST", "/write"):
+                self.write(body)
+            elif method == "GET":
+                self.get(path)
+            else:
+                self.answer(404, {"error": "no such path"})
+            if version != "HTTP/1.1" or headers.get(b"connection") == b"close":
+                return
+
+    def write(self, body: bytes) -> None:
         with Handler.lock:
             Handler.arrived += 1
-        body = self.rfile.read(int(self.headers.get("Content-Length", "0")))
-        if self.path != "/write":
-            self.answer(404, {"error": "no such path"})
-            return
         try:
             number = int(json.loads(body)["id"])
         except (ValueError, KeyError, TypeError):
@@ -64,14 +79,14 @@ class Handler(BaseHTTPRequestHandler):
         self.answer_from_database("INSERT INTO ledger (id) VALUES (%s) RETURNING server", (number,),
                                   lambda rows: {"id": number, "server": rows[0][0], "site": self.site})
 
-    def do_GET(self) -> None:
-        if self.path == "/health":
+    def get(self, path: str) -> None:
+        if path == "/health":
             self.answer_from_database("INSERT INTO health VALUES (host(inet_server_addr()), clock_timestamp()) ON CONFLICT (server) "
                                       "DO UPDATE SET checked_at = excluded.checked_at RETURNING server", (),
                                       lambda rows: {"healthy": True, "database": rows[0][0], "site": self.site})
-        elif self.path == "/count":
+        elif path == "/count":
             self.answer_from_database("SELECT count(*) FROM ledger", (), lambda rows: {"count": rows[0][0], "site": self.site})
-        elif self.path == "/requests":
+        elif path == "/requests":
             self.answer(200, Handler.arrived)
         else:
             self.answer(404, {"error": "no such path"})
@@ -85,21 +100,13 @@ class Handler(BaseHTTPRequestHandler):
         self.answer(200, describe(rows))
 
     def answer(self, code: int, content: dict | int) -> None:
-        body = (json.dumps(content) + "\n").encode()
-        try:
-            self.send_response(code)
-            self.send_header("Content-Type", "application/json")
-            self.send_header("Content-Length", str(len(body)))
-            self.end_headers()
-            self.wfile.write(body)
-        except (BrokenPipeError, ConnectionResetError):
-            self.close_connection = True  # a client that gave up waiting
-
-    def log_message(self, format: str, *args) -> None:
-        pass  # a log line for each write would be noise
+        body = json.dumps(content) + "\n"
+        head = f"HTTP/1.1 {code} {HTTPStatus(code).phrase}\r\nContent-Type: application/json\r\nContent-Length: {len(body)}\r\n\r\n"
+        self.wfile.write((head + body).encode())
 
 
-class Server(ThreadingHTTPServer):
+class Server(socketserver.ThreadingTCPServer):
+    allow_reuse_address = True
     daemon_threads = True
     request_queue_size = 64
 

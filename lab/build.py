@@ -13,8 +13,8 @@ class BuildFailed(Exception):
     """The text holds the first error and says where the whole output is."""
 
 
-# The product's programs. The tests' own programs need libraries that only tests/run installs.
-PROGRAMS = ("coordd", "coordctl", "coord-supervise", "lease_guard")
+# The product's programs, and the lab's client. The tests' own programs need libraries that only tests/run installs.
+PROGRAMS = ("coordd", "coordctl", "coord-supervise", "lease_guard", "lab_writer")
 
 
 def build(source: Path, preset: str, targets: tuple[str, ...] = (), *, directory: Path | None = None, options: tuple[str, ...] = ()) -> Path:

@@ -20,17 +20,15 @@ class Ack:
 
 
 class Writer:
-    """The lab's handle on one writer process."""
+    """The lab's handle on one process of lab/writer.c."""
 
-    def __init__(self, processes: Processes, name: str, kind: list[str], record: Path, log: Path, first_id: int, *, library: Path,
-                 threads: int = 2, pause_ms: float = 10, timeout_ms: float = 500, netns: int | None = None) -> None:
+    def __init__(self, processes: Processes, name: str, kind: list[str], record: Path, log: Path, first_id: int, *, program: Path,
+                 threads: int = 2, pause_ms: int = 10, netns: int | None = None) -> None:
         self.name, self.record, self.processes = name, record, processes
         self.known: list[Ack] = []
         self.read_bytes = 0
-        argv = ["/usr/bin/python3", "-m", "lab.writer", "--record", str(record), "--first-id", str(first_id), "--threads", str(threads),
-                "--pause-ms", str(pause_ms), "--timeout-ms", str(timeout_ms), *kind]
-        self.child: Child = processes.start(f"writer.{name}", argv, log, stdin=subprocess.PIPE, stdout=subprocess.PIPE, netns=netns,
-                                            env={"PYTHONPATH": str(library)})
+        argv = [str(program), str(record), str(first_id), str(threads), str(pause_ms), *kind]
+        self.child: Child = processes.start(f"writer.{name}", argv, log, stdin=subprocess.PIPE, stdout=subprocess.PIPE, netns=netns)
         self._expect("ready")
 
     def hold(self) -> None:

@@ -100,12 +100,12 @@ class Lab:
                  dns: Callable[..., NameServer] = NameServer, restarts: bool = False, rejoins: bool = False) -> None:
         self.work, self.build, self.source, self.profile, self.mode, self.say = work, build, source, profile, mode, say
         self.timing = dict(timing or {})
+        self.tools = (build or source / "build/release").absolute() / "lab"
         self.processes = Processes()
         self.network: LoopbackNetwork | NamespaceNetwork
         hosts = [place_of(name) for name in nodes]
         if isolated:
-            relay = (build or source / "build/release").absolute() / "lab/lab_relay"
-            self.network = NamespaceNetwork(hosts, self.processes, relay, work / "log/network.log")
+            self.network = NamespaceNetwork(hosts, self.processes, self.tools / "lab_relay", work / "log/network.log")
         else:
             self.network = LoopbackNetwork(hosts)
         self.databases = databases
@@ -261,7 +261,7 @@ class Lab:
 
     def http_writer(self, **options) -> Writer:
         """A client of the application: resolves the service's name at the authority before each connection."""
-        return self._writer("http", ["http", f"{self.dns.address}:{self.dns.port}", SERVICE_NAME, str(APPLICATION_PORT)], **options)
+        return self._writer("http", ["http", self.dns.address, str(self.dns.port), SERVICE_NAME, str(APPLICATION_PORT)], **options)
 
     def sql_writer(self, site: str, inside: bool = False, **options) -> Writer:
         """A client of one PostgreSQL server. With `inside` it runs in the site, so a cut does not separate it from the server.
@@ -276,7 +276,7 @@ class Lab:
     def _writer(self, name: str, kind: list[str], **options) -> Writer:
         number = len(self.writers) + 1
         writer = Writer(self.processes, name, kind, self.work / f"acks.{number}.{name}", self.work / "log" / f"writer.{name}.log",
-                        number * 1_000_000_000, library=self.library, **options)
+                        number * 1_000_000_000, program=self.tools / "lab_writer", **options)
         self.writers.append(writer)
         return writer
 

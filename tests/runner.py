@@ -57,6 +57,7 @@ def run_e2e() -> Result:
                        ["sh", "-c", "./quickstart --json && ! grep -sqx postgres /proc/[0-9]*/comm"], on_disk=True),
             side_by_side.Job("e2e: quickstart route53", "the quickstart at an emulator of Route 53", [str(SOURCE / "quickstart"), "--dns", "route53"]),
             side_by_side.Job("e2e: soak", f"a soak of {SOAK_CUT[0]} minute", soak_command(built, *SOAK_CUT), on_disk=True),
+            side_by_side.Job("e2e: lab", "without coord the lab sees a second primary", [PYTHON, "-m", "lab.selfcheck", "--isolated"]),
             side_by_side.Job("e2e: pages", "what the pages for administrators say, typed word by word",
                              [PYTHON, "-m", "tests.pages", "--build", str(built)])]
     return side_by_side.run(long + scenarios.jobs("e2e", built, []))

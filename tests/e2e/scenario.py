@@ -73,7 +73,7 @@ class Stage:
         lab.start_coordinators()
         lab.await_ready(serving=False)
         lab.a.appctl("start")
-        self.client = lab.http_writer(threads=2, pause_ms=40)  # the direct writers are the ones that would see a second primary
+        self.client = lab.http_writer(threads=2, pause_ms=60)  # the direct writers are the ones that would see a second primary
         self.direct = {site: lab.sql_writer(site, threads=1) for site in ("site-a", "site-b")}
         self.client.await_acks(10, lab.a.address)
         lab.await_ready()
