@@ -8,7 +8,7 @@ target_link_options(test_lease_guard_clock PRIVATE -Wl,--wrap=clock_gettime)
 # An extension with a worker of its own, which the guard must not take for one of PostgreSQL's.
 coord_postgres_module(test_lease_guard_worker ${CMAKE_CURRENT_LIST_DIR}/test_lease_guard_worker.c)
 
-# lease_guard on a real server. Each script is one test: its servers share one initdb.
+# lease_guard on a real server.
 foreach(subject commit after_flush server socket setup peers clients holding partner timelines seal clone)
   add_test(NAME lease_guard_${subject}
            COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_LIST_DIR}/test_lease_guard_${subject}.py -v)

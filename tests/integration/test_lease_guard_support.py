@@ -4,6 +4,8 @@ Servers listen on a Unix socket in their own directory only. PostgreSQL refuses 
 Environment: LEASE_GUARD_SO (the built library), PG_BINDIR.
 """
 import atexit
+import fcntl
+import functools
 import os
 import pwd
 import shutil
@@ -39,10 +41,23 @@ def root():
         if os.geteuid() == 0:
             account = pwd.getpwnam(ACCOUNT)
             os.chown(_root, account.pw_uid, account.pw_gid)
-        run("initdb", "-D", os.path.join(_root, "template"), "-A", "trust", "-U", "postgres", "-N", "-E", "UTF8", "--locale=C",
-            f"--wal-segsize={SEGMENT_BYTES >> 20}")
         atexit.register(_clean_up)
     return _root
+
+
+@functools.cache
+def template():
+    """An archive of what initdb makes. All test programs of a build share it; it gets another name when initdb or this file changes."""
+    changed_ns = max(os.stat(source).st_ctime_ns for source in (os.path.join(BIN, "initdb"), __file__))
+    path = os.path.join(os.path.dirname(SO), f"initdb.{changed_ns}.tar")
+    with open(f"{path}.lock", "w", encoding="utf-8") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not os.path.exists(path):
+            made = os.path.join(root(), "template")
+            run("initdb", "-D", made, "-A", "trust", "-U", "postgres", "-N", "-E", "UTF8", "--locale=C", f"--wal-segsize={SEGMENT_BYTES >> 20}")
+            subprocess.run(["tar", "-cf", f"{path}.new", "-C", made, "."], check=True)
+            os.rename(f"{path}.new", path)
+    return path
 
 
 def _clean_up():
@@ -72,14 +87,16 @@ def run_as_account(*command, check=True, stdin="", environment=None):
 
 
 def wait_until(condition, what):
-    end = time.monotonic() + PATIENCE_S
+    """Asks less often the longer it waits: most conditions open a session, which costs the server 10 ms."""
+    end, pause_s = time.monotonic() + PATIENCE_S, 0.02
     while True:
         value = condition()
         if value:
             return value
         if time.monotonic() > end:
             raise AssertionError(f"not within {PATIENCE_S} s: {what}")
-        time.sleep(0.02)
+        time.sleep(pause_s)
+        pause_s = min(1.5 * pause_s, 0.2)
 
 
 class GuardSocket:
@@ -137,7 +154,8 @@ class Server:
         os.mkdir(self.directory)
         self.own(self.directory)
         if copy_of is None:
-            subprocess.run(["cp", "-a", os.path.join(root(), "template"), self.data], check=True)
+            os.mkdir(self.data)
+            subprocess.run(["tar", "-xf", template(), "-C", self.data], check=True)
         else:
             run("pg_basebackup", "-D", self.data, "-d", copy_of.dsn(), "-R", "-c", "fast", "--no-sync")
         self.configure({
