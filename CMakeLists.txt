@@ -57,10 +57,9 @@ function(coord_test name kind)
 endfunction()
 
 foreach(room coordinator/base coordinator/core coordinator/io raft coordinator/probe coordinator/node postgres dns fencing
-             fencing/lease_guard deploy coordinator/action coordinator/config coordinator/api coordinator/ctl coordinator lab)
-  if(EXISTS ${CMAKE_SOURCE_DIR}/${room}/CMakeLists.txt)
-    add_subdirectory(${room})
-  endif()
+             fencing/lease_guard deploy coordinator/action coordinator/config coordinator/api coordinator/ctl coordinator/daemon
+             coordinator lab)
+  add_subdirectory(${room})
 endforeach()
 pkg_check_modules(CMOCKA cmocka)
 if(CMOCKA_FOUND)

@@ -15,9 +15,7 @@ if(TARGET coord_api)
   foreach(name test_api_judge test_api_links test_api_plan test_api_primary)
     coord_test(${name} unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/${name}.c LINKS core_fixture coord_api)
   endforeach()
-  coord_test(test_daemon_describe unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_daemon_describe.c
-             ${CMAKE_SOURCE_DIR}/coordinator/daemon/daemon_describe.c ${CMAKE_SOURCE_DIR}/coordinator/daemon/daemon_watch.c
-             LINKS coord_api coord_probe coord_raft coord_postgres)
+  coord_test(test_daemon_describe unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_daemon_describe.c LINKS coord_daemon)
 endif()
 
 # What wakes people, against invented series: no server runs.

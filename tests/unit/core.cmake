@@ -10,9 +10,9 @@ if(TARGET coord_core)
 endif()
 if(TARGET coord_node)
   coord_test(test_kept_states unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_kept_states.c ${CMAKE_CURRENT_LIST_DIR}/kept_fixture.c
-             ${CMAKE_SOURCE_DIR}/coordinator/daemon/kept_states.c LINKS core_fixture coord_node)
+             LINKS core_fixture coord_daemon)
   coord_test(test_kept_reports unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_kept_reports.c ${CMAKE_CURRENT_LIST_DIR}/kept_fixture.c
-             ${CMAKE_SOURCE_DIR}/coordinator/daemon/kept_reports.c LINKS core_fixture coord_node coord_io_tls)
+             LINKS core_fixture coord_daemon)
   foreach(module holder holder_promises)
     coord_test(test_${module} unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_${module}.c ${CMAKE_CURRENT_LIST_DIR}/holder_fixture.c LINKS core_fixture coord_node)
   endforeach()
