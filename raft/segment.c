@@ -8,6 +8,7 @@
 #include <raft.h>
 
 #include <stdbool.h>
+#include <string.h>
 
 #define SEGMENT_FORMAT 1
 #define BATCH_FIXED_BYTES 16 /* the two checksums and n */
@@ -46,10 +47,8 @@ uint32_t segment_crc(uint32_t previous, const uint8_t *bytes, size_t length)
 
 static bool only_zeros(const uint8_t *bytes, size_t length)
 {
-    for (size_t i = 0; i < length; i++)
-        if (bytes[i] != 0)
-            return false;
-    return true;
+    /* Each byte equals the one before it. A segment that was made ahead has 8 MiB of them. */
+    return length == 0 || (bytes[0] == 0 && memcmp(bytes, bytes + 1, length - 1) == 0);
 }
 
 struct batch {

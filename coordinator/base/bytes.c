@@ -10,24 +10,30 @@ void writer_init(struct writer *w, void *base, size_t capacity_bytes)
     w->overrun = false;
 }
 
+/* Where the next `length_bytes` go; NULL: they do not fit. */
+static uint8_t *writer_take(struct writer *w, size_t length_bytes)
+{
+    w->overrun = w->overrun || length_bytes > w->capacity - w->used;
+    if (w->overrun)
+        return NULL;
+    w->used += length_bytes;
+    return w->base + w->used - length_bytes;
+}
+
 void writer_bytes(struct writer *w, const void *data, size_t length_bytes)
 {
-    if (w->overrun || length_bytes > w->capacity - w->used) {
-        w->overrun = true;
-        return;
-    }
-    if (length_bytes > 0)
-        memcpy(w->base + w->used, data, length_bytes);
-    w->used += length_bytes;
+    uint8_t *to = length_bytes > 0 ? writer_take(w, length_bytes) : NULL;
+
+    if (to != NULL)
+        memcpy(to, data, length_bytes);
 }
 
 static void write_integer(struct writer *w, uint64_t value, unsigned width_bytes)
 {
-    uint8_t raw[8];
+    uint8_t *to = writer_take(w, width_bytes);
 
-    for (unsigned i = 0; i < width_bytes; i++)
-        raw[i] = (uint8_t)(value >> (8 * i));
-    writer_bytes(w, raw, width_bytes);
+    for (unsigned i = 0; to != NULL && i < width_bytes; i++)
+        to[i] = (uint8_t)(value >> (8 * i));
 }
 
 void writer_u8(struct writer *w, uint8_t value)
@@ -80,26 +86,33 @@ void reader_init(struct reader *r, const void *base, size_t length_bytes)
     r->bad = false;
 }
 
+/* Where the next `length_bytes` are; NULL: there are not so many. */
+static const uint8_t *reader_take(struct reader *r, size_t length_bytes)
+{
+    r->bad = r->bad || length_bytes > r->length - r->used;
+    if (r->bad)
+        return NULL;
+    r->used += length_bytes;
+    return r->base + r->used - length_bytes;
+}
+
 void reader_bytes(struct reader *r, void *out, size_t length_bytes)
 {
-    if (r->bad || length_bytes > r->length - r->used) {
-        r->bad = true;
+    const uint8_t *from = length_bytes > 0 ? reader_take(r, length_bytes) : NULL;
+
+    if (from != NULL)
+        memcpy(out, from, length_bytes);
+    else if (length_bytes > 0)
         memset(out, 0, length_bytes);
-        return;
-    }
-    if (length_bytes > 0)
-        memcpy(out, r->base + r->used, length_bytes);
-    r->used += length_bytes;
 }
 
 static uint64_t read_integer(struct reader *r, unsigned width_bytes)
 {
-    uint8_t raw[8];
+    const uint8_t *from = reader_take(r, width_bytes);
     uint64_t value = 0;
 
-    reader_bytes(r, raw, width_bytes);
-    for (unsigned i = 0; i < width_bytes; i++)
-        value |= (uint64_t)raw[i] << (8 * i);
+    for (unsigned i = 0; from != NULL && i < width_bytes; i++)
+        value |= (uint64_t)from[i] << (8 * i);
     return value;
 }
 

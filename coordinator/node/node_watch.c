@@ -14,12 +14,22 @@
 
 /* --- opinions --- */
 
+/* A function of its own: a command takes 84 KiB of stack, and a hardened build touches every page of a frame
+ * at each call. */
+static void submit_opinion(struct node *n, service_id service, site_id site, const struct node_look *look)
+{
+    struct command c;
+
+    command_clear(&c, COMMAND_OPINION);
+    c.opinion = (struct command_opinion){ n->config.self, look->config_version, service, site, look->opinion };
+    node_submit_unheeded(n, &c, REPORT_DEADLINE_MS, &n->services[service].reporting[site]);
+}
+
 void node_look_changed(struct node *n, service_id service, site_id site)
 {
     int slot = state_member_slot(n->state, n->config.self);
     const struct site_view *view = &n->state->services[service].views[site];
     struct node_look now;
-    struct command c;
 
     if (slot < 0 || n->closing || n->services[service].reporting[site] ||
         !n->ports.look(n->ports.ctx, service, site, &now))
@@ -35,11 +45,8 @@ void node_look_changed(struct node *n, service_id service, site_id site)
     /* The last obstacle stands until the guard is asked again. NO_SOCKET does not: it would keep this node from being the executor, and only that one asks. */
     if (now.opinion.obstacle == OBSTACLE_UNKNOWN && view->opinions[slot].obstacle != OBSTACLE_NO_SOCKET)
         now.opinion.obstacle = view->opinions[slot].obstacle;
-    if (!view_lacks(view, (unsigned)slot, &now.opinion, now.config_version))
-        return;
-    command_clear(&c, COMMAND_OPINION);
-    c.opinion = (struct command_opinion){ n->config.self, now.config_version, service, site, now.opinion };
-    node_submit_unheeded(n, &c, REPORT_DEADLINE_MS, &n->services[service].reporting[site]);
+    if (view_lacks(view, (unsigned)slot, &now.opinion, now.config_version))
+        submit_opinion(n, service, site, &now);
 }
 
 /* Submits each opinion that the applied state does not show yet. */

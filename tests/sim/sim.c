@@ -215,12 +215,12 @@ void sim_process_end(struct sim *s, struct sim_process *p)
 
 int64_t sim_clock_now_us(const struct sim *s, const struct sim_clock *clock)
 {
-    return clock->offset_us + s->now_us + (int64_t)((__int128)s->now_us * clock->rate_ppm / 1000000);
+    return clock->offset_us + s->now_us + s->now_us * clock->rate_ppm / 1000000;
 }
 
 int64_t sim_clock_span_us(const struct sim_clock *clock, int64_t local_us)
 {
-    return (int64_t)((__int128)local_us * 1000000 / (1000000 + clock->rate_ppm));
+    return local_us * 1000000 / (1000000 + clock->rate_ppm);
 }
 
 static void hold(struct sim_process *p, struct sim_event *e)
