@@ -115,16 +115,31 @@ static uint64_t newest_led_term(const struct world *w)
     return term;
 }
 
-/* Whatever the flaws are, elections must end: each new leader counts every lease anew. */
-static void let_the_nodes_notice(struct world *w)
+/* Changes whenever a server that falls behind begins another life, as after a rejoin. Its lag then starts from nothing. */
+static instance_id lagging_lives(const struct world_service *ws)
 {
-    for (unsigned second = 0, quiet_s = 0; !w->sim->failed && (second < NOTICE_S || quiet_s < QUIET_S); second++) {
+    instance_id lives = 0;
+
+    for (unsigned i = 0; i < ws->world->server_count; i++)
+        lives += ws->servers[i].lagging ? ws->servers[i].guard.instance : 0;
+    return lives;
+}
+
+/* Whatever the flaws are, elections must end: each new leader counts every lease anew. */
+static void let_the_nodes_notice(struct world_service *ws)
+{
+    struct world *w = ws->world;
+
+    for (unsigned second = 0, seen_s = 0, quiet_s = 0; !w->sim->failed && (seen_s < NOTICE_S || quiet_s < QUIET_S);
+         second++) {
         uint64_t term = newest_led_term(w);
+        instance_id lives = lagging_lives(ws);
 
         if (second == ELECTIONS_S)
             sim_fail(w->sim, "the lead does not come to rest");
         run_a_second(w);
         quiet_s = newest_led_term(w) == term ? quiet_s + 1 : 0;
+        seen_s = lagging_lives(ws) == lives ? seen_s + 1 : 0;
     }
 }
 
@@ -198,7 +213,7 @@ bool status_check(struct world *w)
     repair(ws);
     for (unsigned i = 0; i < flaws; i++)
         add_a_flaw(ws);
-    let_the_nodes_notice(w);
+    let_the_nodes_notice(ws);
     if (w->sim->failed || best_status(ws).health != API_OK)
         return false;
     expect_a_failover(ws);
