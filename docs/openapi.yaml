@@ -82,7 +82,7 @@ paths:
   /v1/dns/{service}/{site}:
     get:
       security: []
-      summary: For Route 53's health checkers - 200 while the service is at that site, else 503. Unlike .../primary it stays 200 while nothing is written there and no other site has been promoted; 503 for every site when this node may have missed a promotion (no leader was heard for the lease's ttl). Needs no role; also on the port `checks`.
+      summary: For Route 53's health checkers - 200 while the service is at that site, else 503. Unlike .../primary it stays 200 while nothing is written there and no other site has been promoted; 503 for every site when this node may have missed a promotion (no leader was heard for the lease's ttl, or the node has been behind the leader for so long). Needs no role; also on the port `checks`.
       parameters: [ { $ref: "#/components/parameters/service" }, { name: site, in: path, required: true, schema: { type: string } } ]
       responses:
         "200": { description: "text/plain `here epoch=N`" }

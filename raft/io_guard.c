@@ -184,9 +184,11 @@ static void on_recv(struct raft_io *inner, struct raft_message *m)
         g->handed_term = m->timeout_now.term + 1;
     else if (m->type == RAFT_APPEND_ENTRIES) {
         g->outdated = m->append_entries.term < g->config.raft->current_term;
-        if (!g->outdated)
+        if (!g->outdated) {
+            io_guard_peer_committed(g, m->append_entries.leader_commit);
             append_skip(&m->append_entries, g->config.raft->commit_index,
                         recv_term_at(g->config.raft, g->config.raft->commit_index));
+        }
         (void)append_cut(&m->append_entries);
     }
     g->recv(&g->outer, m);

@@ -2,7 +2,7 @@
  * Knows nothing of libuv: the simulator's in-memory raft_io gets the same guard.
  *
  *  1. state changes are seen: after every call into libraft `after` runs, with libraft at rest; there the owner compares state and term;
- *  2. (the barrier of a new term is rnode's part;)
+ *  2. a follower knows how long it has lacked what the leader has committed. A leader that gets no answers sends heartbeats, and no new entries;
  *  3. an InstallSnapshot that arrives while this node writes a snapshot is dropped (0.22.1 dereferences NULL if it is our own, and leaks
  *     the message if it is one from the leader; the leader sends it again), and so is one of an old term (as 14);
  *  4. a write that failed - term, vote, append, truncate, snapshot - is fatal: the library goes on with what is only in memory;
@@ -101,7 +101,9 @@ struct io_guard {
     raft_index next_index;   /* where the next append begins */
     raft_index loaded_index; /* of the snapshot that was last read in order to be sent */
     raft_term loaded_term;
-    bool outdated; /* libraft looks at an append of an older term */
+    bool outdated;         /* libraft looks at an append of an older term */
+    raft_index owed_index; /* committed, as a leader said at owed_us; it stays until this node has it */
+    int64_t owed_us;
     int64_t ticked_us;
     int64_t waited_us; /* how long no append has completed while one was under way, counted in ticks */
     bool dead;
@@ -117,6 +119,8 @@ struct io_guard {
 void io_guard_init(struct io_guard *guard, const struct io_guard_config *config);
 /* INT64_MIN: never. */
 int64_t io_guard_last_heard_us(const struct io_guard *guard, node_id id);
+/* As rnode_behind_us(). */
+int64_t io_guard_behind_us(const struct io_guard *guard);
 /* Ends the node as a failed write does. For faults found above the guard, such as an entry that cannot be decoded. */
 void io_guard_fail(struct io_guard *guard, const char *format, ...) __attribute__((format(printf, 2, 3)));
 

@@ -35,6 +35,23 @@ int64_t io_guard_last_heard_us(const struct io_guard *g, node_id id)
     return peer != NULL ? peer->heard_us : INT64_MIN;
 }
 
+void io_guard_peer_committed(struct io_guard *g, raft_index index)
+{
+    if (g->owed_index <= g->config.raft->commit_index) {
+        g->owed_index = index;
+        g->owed_us = g->config.now_us(g->config.owner);
+    } else if (index < g->owed_index) {
+        g->owed_index = index; /* so a false leader's number does not outlast it */
+    }
+}
+
+int64_t io_guard_behind_us(const struct io_guard *g)
+{
+    if (g->owed_index <= g->config.raft->commit_index || (int)raft_state(g->config.raft) == RAFT_LEADER)
+        return 0;
+    return g->config.now_us(g->config.owner) - g->owed_us;
+}
+
 static void note_answer(struct io_guard *g, struct io_guard_peer *peer, const struct raft_append_entries_result *answer)
 {
     if ((int)raft_state(g->config.raft) != RAFT_LEADER || answer->term != g->config.raft->current_term)

@@ -323,3 +323,8 @@ int64_t rnode_last_heard_us(const struct rnode *node, node_id id)
 {
     return io_guard_last_heard_us(&node->guard, id);
 }
+
+int64_t rnode_behind_us(const struct rnode *node)
+{
+    return io_guard_behind_us(&node->guard);
+}

@@ -152,5 +152,8 @@ const char *rnode_address(const struct rnode *node, node_id id);
 /* When a Raft message of that node last arrived, on now_us's clock; INT64_MIN never. Followers hear the leader and candidates only;
  * the leader hears everybody each heartbeat. */
 int64_t rnode_last_heard_us(const struct rnode *node, node_id id);
+/* For how long, at least, this node has lacked an entry that a leader called committed; 0: it lacks none. Knowing a leader does not mean being up to date:
+ * the answers of this node may not arrive there, or its disk may be slow. */
+int64_t rnode_behind_us(const struct rnode *node);
 
 #endif

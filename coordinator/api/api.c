@@ -128,7 +128,7 @@ void api_get_dns(const struct api_call *c)
     } else if (svc->primary == SITE_NONE) {
         answer_text(c->x, 503, "not known: no site has had the lease yet\n");
     } else if (!c->api->hooks.place_known(c->api->hooks.ctx, c->service)) {
-        answer_text(c->x, 503, "not known: no leader was heard here for longer than the lease's ttl\n");
+        answer_text(c->x, 503, "not known: this node has had no news from a leader for longer than the lease's ttl\n");
     } else if (svc->primary != site) {
         answer_text(c->x, 503, "elsewhere\n");
     } else {

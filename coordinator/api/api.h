@@ -74,7 +74,9 @@ struct api_promises {
     char
         missing[NODES_MAX * NAME_MAX_BYTES]; /* the other coordinators, which are to be started until a majority runs */
     int64_t
-        unrenewed_ms;   /* how long no renewal came, though the lease is live and a leader is known; 0: none is late */
+        unrenewed_ms;  /* how long no renewal came, though the lease is live and a leader is known; 0: none is late */
+    int64_t behind_ms; /* how long this node has lacked entries of the leader that it hears; 0: not for long */
+    node_id leader;
     int64_t refused_ms; /* how long the primary has refused this node's writes; 0: it takes them, or does not answer */
     char refused[16];   /* why lease_guard refuses the lease that this node holds; "": it does not */
     /* A site whose database this node cannot see, or else what is wrong with the server beside it; and what to do. "": neither. */

@@ -525,6 +525,24 @@ static void judge_left_sites(const struct state *s, service_id service, struct a
     }
 }
 
+/* An old state shows no renewals, so the primary would get the blame. Bad news is still told, since it may be this node's own. */
+static void judge_behind(const struct state *s, const struct api_promises *promises, struct api_judgement *out)
+{
+    int leader = state_member_slot(s, promises->leader);
+
+    if (promises->behind_ms == 0)
+        return;
+    if (out->health == API_CRITICAL) {
+        text_add(out->summary, sizeof out->summary, "; but this node is %" PRId64 " s behind the leader",
+                 promises->behind_ms / 1000);
+        return;
+    }
+    api_say(out, API_WARNING, "this node is behind the leader, for %" PRId64 " s: what it shows may be old",
+            promises->behind_ms / 1000);
+    api_way_out(out, "coordctl status at another node; check the network from this node to %s, and this node's disk",
+                leader >= 0 ? s->members[leader].address : "the leader");
+}
+
 void api_judge(const struct state *s, service_id service, const struct api_promises *promises, int64_t now_ms,
                struct api_judgement *out)
 {
@@ -543,6 +561,7 @@ void api_judge(const struct state *s, service_id service, const struct api_promi
         api_judge_links(s, &promises->links, s->services[service].primary, out);
     judge_left_sites(s, service, out);
     api_judge_drill(s, service, out);
+    judge_behind(s, promises, out);
 }
 
 void api_say_status(const struct api *api, service_id service, char *out, size_t capacity_bytes)

@@ -44,7 +44,7 @@ void node_init(struct node *n, const struct node_setup *config, const struct nod
 
     n->config = *config;
     n->ports = *ports;
-    n->leader_known_us = -1;
+    n->leader_known_us = n->current_us = -1;
     n->transferred_us = INT64_MIN / 2;
     n->state = calloc(1, sizeof *n->state);
     ASSERT(n->state != NULL);

@@ -152,6 +152,7 @@ struct node {
     int64_t first_leader_us;              /* when a leader first became known in this life */
     int64_t leader_since_us;              /* when the current leader became known */
     int64_t leader_known_us;              /* when a leader was last known; -1: never in this life */
+    int64_t current_us;                   /* when the applied state was last known to be the leader's; -1: likewise */
     int64_t transferred_us;
     node_id superseded_by; /* see node_superseded() */
     uint64_t acts_from;    /* the entry with its NODE_STARTED: nothing is done on an older state; 0: not known yet */

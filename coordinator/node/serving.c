@@ -11,7 +11,7 @@ bool serving_overdue(const struct service *svc, const struct serving_seen *seen,
 
 static bool heard(uint32_t ttl_ms, const struct serving_seen *seen, int64_t now_us)
 {
-    return seen->leader_us >= 0 && now_us - seen->leader_us < (int64_t)ttl_ms * 1000;
+    return seen->current_us >= 0 && now_us - seen->current_us < (int64_t)ttl_ms * 1000;
 }
 
 bool serving_place_known(const struct service *svc, const struct serving_seen *seen, int64_t now_us)

@@ -6,18 +6,18 @@
 #include "core/state.h"
 
 enum serving {
-    SERVING_NOT_KNOWN,  /* no leader was known here for a ttl, so the lease may be revoked */
+    SERVING_NOT_KNOWN,  /* this node has had no news from a leader for a ttl, so the lease may be revoked */
     SERVING_NOT,        /* no lease is live */
     SERVING_CLOSED,     /* the lease is live in the log, but this node could not extend it in time */
     SERVING_BY_LOG,     /* its lease is live */
     SERVING_BY_PROMISES /* this node's server writes on promises, without the log */
 };
 
-struct serving_seen {  /* by this node */
-    int64_t leader_us; /* when a leader was known last; -1: never in this life of the process */
-    bool held;         /* the lease is held by this node, which opens the server's guard */
-    bool on_promises;  /* the guard was last opened by promises */
-    int64_t opened_us; /* when the guard was last opened */
+struct serving_seen {   /* by this node */
+    int64_t current_us; /* when its state was last known to be the leader's; -1: never in this life of the process */
+    bool held;          /* the lease is held by this node, which opens the server's guard */
+    bool on_promises;   /* the guard was last opened by promises */
+    int64_t opened_us;  /* when the guard was last opened */
 };
 
 /* The service is still where this node's state says: had another site been promoted, this node would know. */

@@ -226,7 +226,7 @@ static void hook_node(void *ctx, struct api_node *out)
 
 static void hook_promises(void *ctx, service_id service, struct api_promises *out)
 {
-    struct serving_seen seen = { .leader_us = child.mode == FIXTURE_NO_LEADER ? -1 : 0 };
+    struct serving_seen seen = { .current_us = child.mode == FIXTURE_NO_LEADER ? -1 : 0 };
 
     (void)ctx;
     out->serving = serving_now(&hook_state(NULL)->services[service], &seen, 0);
@@ -234,7 +234,7 @@ static void hook_promises(void *ctx, service_id service, struct api_promises *ou
 
 static bool hook_place_known(void *ctx, service_id service)
 {
-    struct serving_seen seen = { .leader_us = child.mode == FIXTURE_NO_LEADER ? -1 : 0 };
+    struct serving_seen seen = { .current_us = child.mode == FIXTURE_NO_LEADER ? -1 : 0 };
 
     (void)ctx;
     return serving_place_known(&hook_state(NULL)->services[service], &seen, 0);

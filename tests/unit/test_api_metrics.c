@@ -32,7 +32,7 @@ TEST(health_metrics_and_primary_need_no_reading)
     api_fixture_end();
     api_fixture_begin(FIXTURE_NO_LEADER);
     assert_int_equal(call("GET", "/v1/dns/app/site-a", NULL), 503);
-    assert_string_equal(raw, "not known: no leader was heard here for longer than the lease's ttl\n");
+    assert_string_equal(raw, "not known: this node has had no news from a leader for longer than the lease's ttl\n");
     assert_int_equal(call("GET", "/v1/dns/app/site-b", NULL), 503);
     assert_int_equal(call("GET", "/healthz", NULL), 503);
     assert_int_equal(call("GET", "/v1/services/app/sites/site-a/primary", NULL), 503); /* it may be elsewhere by now */

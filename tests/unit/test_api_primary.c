@@ -113,11 +113,11 @@ TEST_ON(at_the_holder_both_end_with_the_guard, struct core *k)
     const struct service *svc = core_app(k);
     int64_t hold_us = ((int64_t)svc->lease.ttl_ms - svc->config.timing.margin_ms) * 1000;
 
-    seen = (struct serving_seen){ .leader_us = 90000000, .held = true, .opened_us = 100000000 };
+    seen = (struct serving_seen){ .current_us = 90000000, .held = true, .opened_us = 100000000 };
     expect_until(k, seen.opened_us + hold_us);
     seen.on_promises = true;
     expect_until(k, seen.opened_us + hold_us);
-    seen.leader_us = INT64_MAX / 2; /* a leader that takes no renewal opens no guard */
+    seen.current_us = INT64_MAX / 2; /* a leader that takes no renewal opens no guard */
     expect_until(k, seen.opened_us + hold_us);
 }
 
@@ -127,7 +127,7 @@ TEST_ON(at_the_holder_a_lowered_ttl_counts_at_once, struct core *k)
     const struct timing *t = &core_app(k)->config.timing;
 
     core_app(k)->lease.ttl_ms = 2 * t->ttl_ms;
-    seen = (struct serving_seen){ .leader_us = -1, .held = true };
+    seen = (struct serving_seen){ .current_us = -1, .held = true };
     now_us = ((int64_t)t->ttl_ms - t->margin_ms) * 1000;
     assert_false(both_say(k));
     now_us--;
@@ -136,9 +136,9 @@ TEST_ON(at_the_holder_a_lowered_ttl_counts_at_once, struct core *k)
 
 TEST_ON(elsewhere_both_end_when_the_lease_may_have, struct core *k)
 {
-    seen = (struct serving_seen){ .leader_us = 100000000 };
-    expect_until(k, seen.leader_us + (int64_t)core_app(k)->lease.ttl_ms * 1000);
-    seen.leader_us = -1;
+    seen = (struct serving_seen){ .current_us = 100000000 };
+    expect_until(k, seen.current_us + (int64_t)core_app(k)->lease.ttl_ms * 1000);
+    seen.current_us = -1;
     now_us = 0;
     assert_false(both_say(k));
 }
@@ -147,15 +147,15 @@ TEST_ON(elsewhere_both_end_when_the_lease_may_have, struct core *k)
 TEST_ON(a_server_that_is_not_held_to_its_lease_is_known_by_the_log, struct core *k)
 {
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
-    seen = (struct serving_seen){ .leader_us = 100000000, .held = true, .opened_us = 1 };
-    expect_until(k, seen.leader_us + (int64_t)core_app(k)->lease.ttl_ms * 1000);
+    seen = (struct serving_seen){ .current_us = 100000000, .held = true, .opened_us = 1 };
+    expect_until(k, seen.current_us + (int64_t)core_app(k)->lease.ttl_ms * 1000);
 }
 
 TEST_ON(after_the_end_in_the_log_neither_says_yes, struct core *k)
 {
     assert_accepted(core_expire(k), k);
     now_us = 100000000;
-    seen = (struct serving_seen){ .leader_us = now_us, .held = true, .opened_us = now_us };
+    seen = (struct serving_seen){ .current_us = now_us, .held = true, .opened_us = now_us };
     assert_false(both_say(k));
 }
 
@@ -166,18 +166,18 @@ TEST_ON(a_place_is_known_until_another_site_may_be_promoted, struct core *k)
     const struct service *svc = core_app(k);
     int64_t ttl_us = (int64_t)svc->lease.ttl_ms * 1000, hold_us = ttl_us - (int64_t)svc->config.timing.margin_ms * 1000;
 
-    seen = (struct serving_seen){ .leader_us = 100000000 };
+    seen = (struct serving_seen){ .current_us = 100000000 };
     assert_true(serving_place_known(svc, &seen, 100000000 + ttl_us - 1));
     assert_false(serving_place_known(svc, &seen, 100000000 + ttl_us));
-    seen.leader_us = -1;
+    seen.current_us = -1;
     assert_false(serving_place_known(svc, &seen, 0));
-    seen = (struct serving_seen){ .leader_us = -1, .held = true, .on_promises = true, .opened_us = 100000000 };
+    seen = (struct serving_seen){ .current_us = -1, .held = true, .on_promises = true, .opened_us = 100000000 };
     assert_true(serving_place_known(svc, &seen, 100000000 + hold_us - 1)); /* its server is open: no other one is */
     assert_false(serving_place_known(svc, &seen, 100000000 + hold_us));
     assert_accepted(core_expire(k), k); /* nothing is written, and nobody has been promoted: the place is what it was */
-    seen = (struct serving_seen){ .leader_us = 100000000 };
+    seen = (struct serving_seen){ .current_us = 100000000 };
     assert_true(serving_place_known(core_app(k), &seen, 100000000));
-    seen = (struct serving_seen){ .leader_us = -1, .held = true, .opened_us = 100000000 };
+    seen = (struct serving_seen){ .current_us = -1, .held = true, .opened_us = 100000000 };
     assert_false(serving_place_known(core_app(k), &seen, 100000000));
 }
 
@@ -187,7 +187,7 @@ TEST_ON(a_node_that_hears_a_leader_and_has_not_caught_up_names_no_primary, struc
     const char *why;
 
     api.hooks.ctx = k;
-    seen = (struct serving_seen){ .leader_us = now_us };
+    seen = (struct serving_seen){ .current_us = now_us };
     assert_int_equal(api_primary(&api, APP, "site-a", &why), 200);
     catching_up = true;
     assert_int_equal(api_primary(&api, APP, "site-a", &why), 503);

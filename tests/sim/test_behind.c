@@ -1,0 +1,66 @@
+/* A node that hears the leader, while its own answers do not arrive. The leader then sends it no new entries, so it knows a leader and an old state. */
+#include "tests/sim/scenario.h"
+#include "tests/sim/status_check.h"
+
+static bool knows_the_place(const struct simnode *n)
+{
+    struct serving_seen seen = node_serving_seen(&n->node, 0);
+
+    return serving_place_known(&n->node.state->services[0], &seen, simnode_now_us(n));
+}
+
+/* Five nodes, and a witness among them that does not lead. */
+static struct simnode *a_witness_falls_mute(uint64_t seed)
+{
+    struct world_options options = world_options_default();
+    struct simnode *mute;
+    struct world *w;
+
+    options.witness_sites = 3;
+    options.node_count = 5;
+    w = boot(create_with(seed, &options));
+    world_run(w, 10 * SIM_US_PER_S);
+    mute = w->nodes[simnode_leads(w->nodes[4]) ? 3 : 4];
+    assert_true(knows_the_place(mute));
+    assert_int_equal(status_at(mute, 0).health, API_OK);
+    for (unsigned i = 0; i < options.node_count; i++)
+        if (w->nodes[i] != mute)
+            net_cut(&w->net, mute->host, w->nodes[i]->host, true);
+    world_run(w, 30 * SIM_US_PER_S);
+    assert_true(node_knows_leader(&mute->node));
+    return mute;
+}
+
+TEST(status_there_blames_that_node_and_not_the_primary)
+{
+    for (uint64_t seed = 1; seed <= 3; seed++) {
+        struct simnode *mute = a_witness_falls_mute(seed);
+        struct api_judgement said = status_at(mute, 0);
+
+        assert_int_equal(said.health, API_WARNING);
+        assert_says(said.summary, "this node is behind the leader");
+        assert_says(said.way_out, "check the network from this node to");
+        net_heal(&mute->world->net);
+        world_run(mute->world, 10 * SIM_US_PER_S);
+        assert_int_equal(status_at(mute, 0).health, API_OK);
+        assert_true(knows_the_place(mute));
+        end(mute->world);
+    }
+}
+
+static bool has_moved(struct world *w)
+{
+    return service(w)->primary == 1;
+}
+
+/* One health check that says "here" is enough for Route 53, so this node alone would keep clients at the lost site. */
+TEST(it_sends_no_client_to_a_primary_that_was_replaced)
+{
+    struct simnode *mute = a_witness_falls_mute(1);
+
+    site_kill(mute->world, 0);
+    assert_true(world_run_until(mute->world, has_moved, 30 * SIM_US_PER_S));
+    assert_int_equal(mute->node.state->services[0].primary, 0);
+    assert_false(knows_the_place(mute));
+    end(mute->world);
+}
