@@ -16,6 +16,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/crc32c.h"
 #include "fencing/lease_guard/seal.h"
 
 #define PROCESSES_MAX 16384 /* of one server; the list lies on the stack of data_dir_job's thread */
@@ -71,6 +72,20 @@ static enum status directory_open(struct directory *d, const char *path, struct 
         return error_set(err, STATUS_FAILED, "processes of %s can be seen only by root and by its owner (uid %u)", path,
                          (unsigned)d->stat.st_uid);
     return STATUS_OK;
+}
+
+/* The path tells the directory from a snapshot that is mounted elsewhere. Inode and time of birth tell it from a copy that has taken its path. The device is
+ * left out, because its number may change at each boot. Never 0. */
+static directory_id directory_identify(const struct directory *d)
+{
+    uint64_t signs[] = { d->stat.st_ino, 0, 0 };
+    struct statx more;
+
+    if (statx(AT_FDCWD, d->path, 0, STATX_BTIME, &more) == 0 && (more.stx_mask & STATX_BTIME) != 0) {
+        signs[1] = (uint64_t)more.stx_btime.tv_sec;
+        signs[2] = more.stx_btime.tv_nsec;
+    }
+    return crc32c(crc32c(0, d->path, strlen(d->path)), signs, sizeof signs) | 1u;
 }
 
 /* A shell that somebody left in the directory is no server. */
@@ -507,6 +522,12 @@ enum status data_dir_do(const char *path, const struct data_dir_order *order, st
     *state = (struct data_dir_state){ .rejoining = order->action == DATA_DIR_INSPECT && access(rejoining, F_OK) == 0 };
     if (directory_open(&d, path, err) != STATUS_OK)
         return err->status;
+    state->directory = directory_identify(&d);
+    if (order->directory != 0 && order->directory != state->directory)
+        return error_set(err, STATUS_REFUSED,
+                         "the server that held the lease ran in another directory, and may still run: put it back, or "
+                         "correct data_dir under local: (%s)",
+                         path);
     switch (order->action) {
     case DATA_DIR_INSPECT:
         return inspect(&d, &found, state, err);

@@ -13,6 +13,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "base/ids.h"
 #include "base/status.h"
 
 enum data_dir_life {
@@ -29,6 +30,7 @@ struct data_dir_end {
 };
 
 struct data_dir_state {
+    directory_id directory; /* after every order */
     enum data_dir_life life;
     pid_t postmaster;  /* 0: none */
     bool stands_still; /* the postmaster was sent SIGSTOP */
@@ -74,6 +76,7 @@ enum data_dir_action {
 
 struct data_dir_order {
     enum data_dir_action action;
+    directory_id directory;  /* STATUS_REFUSED, and nothing is done, if the path leads to another one; 0: any */
     pid_t pid;               /* HOLDS, KILL */
     uint32_t timeline, next; /* RESERVE */
     uint32_t timeout_ms;     /* END */

@@ -160,9 +160,10 @@ static void on_preload(void *ctx, bool preloaded, const struct error *err)
 
 static void job_begin(struct local_fence *f, enum fence_phase next, enum data_dir_action action, pid_t pid)
 {
+    const struct data_dir_order order = { action, .directory = f->request.directory, .pid = pid };
+
     f->phase = next;
-    f->job =
-        data_dir_job_begin(f->loop, &(struct data_dir_order){ action, .pid = pid }, f->request.data_dir, on_job, f);
+    f->job = data_dir_job_begin(f->loop, &order, f->request.data_dir, on_job, f);
 }
 
 /* This round proved nothing, and `obstacle` says why. The next round may find the obstacle gone. */
@@ -289,6 +290,11 @@ static bool guard_was_there(const struct local_fence *f)
 
 static void step_decide(struct local_fence *f)
 {
+    if (f->answer_err.status == STATUS_REFUSED) { /* it is another directory, and waiting does not change that */
+        f->err = f->answer_err;
+        fence_end(f);
+        return;
+    }
     if (f->answer_err.status != STATUS_OK) {
         f->obstacle = f->answer_err;
         pause_begin(f);

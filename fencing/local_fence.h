@@ -26,8 +26,9 @@ struct local_fence_request { /* the texts are borrowed until `done` */
     const char *guard_socket; /* "": no guard is asked */
     uint32_t timeout_ms;
 
-    epoch_t epoch; /* writes of this epoch and of every older one must end */
-    bool stop;     /* end a server that is not proven closed: seal its directory, then an immediate stop */
+    epoch_t epoch;          /* writes of this epoch and of every older one must end */
+    directory_id directory; /* in which the epoch's servers ran: nothing is proven in another one; 0: not known */
+    bool stop;              /* end a server that is not proven closed: seal its directory, then an immediate stop */
 
     /* Instead of a fence: could a fence prove anything, and would the server serve again after its next start? Changes nothing. */
     bool check_only;

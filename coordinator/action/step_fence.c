@@ -69,7 +69,7 @@ static void on_server_ended(void *ctx, const struct data_dir_state *state, const
 static void end_server(struct attempt *a, bool runs)
 {
     struct fence_step *f = a->self;
-    struct data_dir_order order = { DATA_DIR_END, .timeout_ms = step_left_ms(a) / 2 };
+    struct data_dir_order order = { DATA_DIR_END, .directory = a->directory, .timeout_ms = step_left_ms(a) / 2 };
 
     if (!a->in_order || a->cancelled || (runs && a->local->rejoin[0] == '\0')) {
         end(a);
@@ -158,6 +158,7 @@ static void begin(struct attempt *a)
     if (!step_has_local(a))
         return;
     request.data_dir = a->local->data_dir;
+    request.directory = a->directory;
     request.guard_socket = a->local->guard_socket;
     request.stop = a->stops || a->local->guard_socket[0] == '\0';
     a->self = f = step_memory(sizeof *f);

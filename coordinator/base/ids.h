@@ -11,6 +11,8 @@ typedef uint64_t epoch_t;      /* rises with each grant, from one counter, never
 typedef uint64_t operation_id; /* the log index of the entry that started it; 0 is no operation */
 typedef uint64_t instance_id;  /* random, made with a PostgreSQL server's shared memory; 0 is no instance */
 typedef uint64_t machine_id;   /* a hash of the id that its hardware or platform gives a machine; 0: not known */
+typedef uint32_t
+    directory_id; /* a hash that tells a data directory from its copies (fencing/data_dir.c); 0: not known */
 
 #define SITE_NONE ((site_id)0xff)
 #define SERVICE_NONE ((service_id)0xff)

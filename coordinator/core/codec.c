@@ -272,6 +272,7 @@ void codec_enforcement(struct codec *c, struct enforcement *e)
     codec_u64(c, &e->instance);
     codec_u64(c, &e->known_index);
     codec_u64(c, &e->machine);
+    codec_u32(c, &e->directory);
     codec_u64(c, &e->holding.system);
     codec_u32(c, &e->holding.timeline);
     codec_bool(c, &e->holding.in_recovery);

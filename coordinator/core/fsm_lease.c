@@ -69,6 +69,13 @@ static const char *other_holder(const struct service *svc, node_id asks)
     return NULL;
 }
 
+/* The holder's data_dir is another directory now, and the server in the old one may still be open. That ends by itself within a ttl. */
+static bool old_directory_open(const struct state *s, const struct service *svc, const struct command_grant *in)
+{
+    return in->node == svc->lease.holder && lease_changes_directory(&svc->lease, &in->enforcement) &&
+           (lease_runs(&svc->lease) || (service_promises_may_run(svc) && state_promiser_heard(s, svc) != 0));
+}
+
 static const char *grant_refused(const struct state *s, const struct service *svc, const struct command_grant *in)
 {
     const char *other = service_lease_predates_recovery(s, svc) ? NULL : other_holder(svc, in->node);
@@ -92,6 +99,8 @@ static const char *grant_refused(const struct state *s, const struct service *sv
         return "the lease is from before the recovery: it runs out first";
     if (other != NULL)
         return other;
+    if (old_directory_open(s, svc, in))
+        return "the last lease is of a server in another directory: it runs out first";
     if (svc->primary == SITE_NONE)
         return in->site == svc->config.primary
                    ? others_are_standbys(s, svc, in->site)

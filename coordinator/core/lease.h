@@ -38,7 +38,8 @@ struct enforcement {
     uint64_t known_index;
     struct holding holding;
     struct partner_report partner;
-    machine_id machine; /* that the server runs on */
+    machine_id machine;     /* that the server runs on */
+    directory_id directory; /* that the server was seen to run in */
 };
 
 struct lease {
@@ -81,6 +82,9 @@ static inline bool lease_forbids_since(const struct lease *l, uint64_t index)
     return l->state == LEASE_EXPIRED && index >= l->ended_index && l->promises_ended_index != 0 &&
            index >= l->promises_ended_index;
 }
+
+/* `next` reports another server than the lease has opened, in another data directory. A fence looks at one directory, so no lease may cover both. */
+bool lease_changes_directory(const struct lease *l, const struct enforcement *next);
 
 /* Each returns NULL when it changed the lease, else the reason why it did not. `index` is the log index of the entry. */
 const char *lease_grant(struct lease *l, site_id site, node_id holder, epoch_t epoch, uint64_t index, uint32_t ttl_ms,

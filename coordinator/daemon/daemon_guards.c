@@ -171,6 +171,7 @@ static void own_guard_answered(struct asked *a, struct daemon_guard *guard)
 {
     look_at_login(guard);
     follow_partner(a, guard);
+    a->guard.directory = guard->own_directory;
     a->guard.login = guard->login_found;
     if (guard->rejoiner != NULL && rejoiner_runs(guard->rejoiner))
         a->guard.obstacle = OBSTACLE_REJOINS; /* the node forgets that when the service is removed and added again */
@@ -184,7 +185,6 @@ static void on_looked(void *ctx, const struct data_dir_state *state, const struc
     struct asked *a = guard->looks_for;
     const struct holder_guard elsewhere = { .obstacle = OBSTACLE_ELSEWHERE };
 
-    (void)state;
     guard->looking = NULL;
     guard->looks_for = NULL;
     if (err != NULL) {
@@ -192,6 +192,7 @@ static void on_looked(void *ctx, const struct data_dir_state *state, const struc
         return;
     }
     guard->own = a->guard.instance;
+    guard->own_directory = state->directory;
     guard->login_due_us = 0; /* another life of the server, perhaps with other settings */
     own_guard_answered(a, guard);
 }

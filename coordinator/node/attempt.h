@@ -31,6 +31,7 @@ struct attempt {
     struct service_config config;
     char argument[ARGUMENT_MAX_BYTES]; /* of a runbook */
     machine_id machine;                /* switch_off: that the holder of old_epoch has reported */
+    directory_id directory;            /* fence: likewise */
     uint8_t instance_count;            /* fence: every server life that may have been opened in old_epoch */
     instance_id instances[INSTANCES_MAX];
     enum drill_part part;      /* of the runbook that it belongs to */

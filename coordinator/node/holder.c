@@ -229,6 +229,7 @@ void holder_on_guard(struct holder *h, const struct state *s, service_id service
                                    .instance = guard->instance,
                                    .known_index = sample->known_index,
                                    .machine = h->machine,
+                                   .directory = guard->directory,
                                    .holding = guard->holding,
                                    .partner = guard->partner };
     sample->instance = guard->instance;

@@ -20,6 +20,7 @@
 /* What the guard beside this node says; fencing/guard_client's answer in core's words. */
 struct holder_guard {
     instance_id instance;
+    directory_id directory;
     int64_t now_us; /* of the server's clock */
     bool enforcing;
     bool bypass;

@@ -9,7 +9,7 @@
 
 #include "core/command.h"
 
-#define PROMISE_MESSAGE_MAX_BYTES 104
+#define PROMISE_MESSAGE_MAX_BYTES 108
 
 /* A holder's question: the renewal that the log did not answer, so that a node that knows a leader can hand it on. */
 struct promise_ask {

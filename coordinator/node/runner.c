@@ -198,6 +198,7 @@ static void fill(struct attempt *a, const struct state *s, const struct service 
     (void)text_copy(a->argument, sizeof a->argument, svc->operation.argument);
     if (svc->lease.epoch == a->old_epoch) {
         a->machine = svc->lease.enforcement.machine;
+        a->directory = svc->lease.enforcement.directory;
         a->instance_count = svc->lease.instance_count;
         memcpy(a->instances, svc->lease.instances, sizeof a->instances);
     }

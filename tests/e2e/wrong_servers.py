@@ -230,3 +230,21 @@ def a_clone_that_takes_over_the_guards_socket_is_not_led_by(stage: Stage) -> Non
     server.start()
     lab.until(lambda: lab.try_write("site-a"), 30, "the service's own server leads again")
     stage.expect(lab.node("site-c").service()["primary"] == "site-a", "site-a is the primary")
+
+
+@scenario(timing={**QUIET, "ttl": "8s"})
+def a_fence_in_another_data_directory_proves_nothing(stage: Stage) -> None:
+    """The primary's node comes back with a file that names a copy. No server runs there, but the real one is open until its lease ends."""
+    lab, node = stage.lab, stage.lab.node("site-a")
+    server = lab.server("site-a")
+    copy = copy_of(server, "copy")
+    text = node.config_text().replace(f"data_dir: {server.data_dir}\n", f"data_dir: {copy}\n").replace("lease_guard.sock", "copy.sock")
+    stage.follow("site-c")
+    node.kill()
+    node.config_file.write_text(text, encoding="utf-8")
+    node.start()
+    lab.node("site-c").ctl_text("promote", "site-b", "-s", "app", *FORCE, timeout_s=60)  # forced, so it is no switchover
+    stage.moved()
+    stage.counts(lost=None)
+    stage.await_event("step", 0, containing="the server that held the lease ran in another directory")
+    stage.await_event("promote", 0, containing="certificate EXPIRED")

@@ -244,6 +244,28 @@ TEST(a_guard_of_another_directory_proves_nothing)
     assert_non_null(strstr(err.text, "pg_ctl stop -m immediate -D"));
 }
 
+/* As when a backup is restored, and the server was only thought to be stopped. */
+TEST(a_directory_that_has_taken_the_path_of_a_running_server_proves_nothing)
+{
+    struct local_fence_request request = { .epoch = 1, .stop = true, .timeout_ms = PATIENCE_MS };
+    struct data_dir_state real, copy;
+    struct outcome o;
+
+    assert_int_equal(data_dir_do(plain.data_dir, &inspect, &real, &ERROR_NONE), STATUS_OK);
+    assert_int_equal(real.life, DATA_DIR_RUNNING);
+    request.directory = real.directory;
+    shell("D=%s; mv $D $D.real && mkdir $D && chown --reference=$D.real $D", plain.data_dir);
+    assert_int_equal(data_dir_do(plain.data_dir, &inspect, &copy, &ERROR_NONE), STATUS_OK);
+    assert_int_equal(copy.life, DATA_DIR_EMPTY);
+    o = fence(&plain, "", request, STATUS_REFUSED);
+    assert_false(o.result.proven);
+    assert_says(o.err.text, "ran in another directory");
+    shell("D=%s; rmdir $D && mv $D.real $D", plain.data_dir); /* rmdir fails if the copy was sealed */
+    assert_int_equal(data_dir_do(plain.data_dir, &inspect, &copy, &ERROR_NONE), STATUS_OK);
+    assert_int_equal(copy.directory, real.directory);
+    assert_true(accepts_a_write(&plain));
+}
+
 TEST(a_running_server_without_a_guard_is_not_proven)
 {
     (void)not_proven(&plain, "", 9, 300, "");

@@ -248,7 +248,7 @@ bool core_grant(struct core *k, site_id site, bool enforcing)
                                        .node = svc->views[site].executor,
                                        .last_epoch = svc->lease.epoch,
                                        .enforcement = { enforcing, INSTANCE, k->state.applied_index, k->holding,
-                                                        k->partner, k->machine } };
+                                                        k->partner, k->machine, 0 } };
     return core_apply(k);
 }
 
@@ -268,7 +268,8 @@ bool core_renew(struct core *k, bool enforcing)
                                   k->state.applied_index,
                                   k->holding,
                                   k->partner,
-                                  k->machine };
+                                  k->machine,
+                                  0 };
 
     return renew(k, svc->lease.holder, svc->lease.epoch, svc->config.timing.ttl_ms, report);
 }
@@ -276,7 +277,7 @@ bool core_renew(struct core *k, bool enforcing)
 bool core_renew_as(struct core *k, node_id node, epoch_t epoch, instance_id instance, uint32_t ttl_ms)
 {
     return renew(k, node, epoch, ttl_ms,
-                 (struct enforcement){ true, instance, k->state.applied_index, k->holding, k->partner, k->machine });
+                 (struct enforcement){ true, instance, k->state.applied_index, k->holding, k->partner, k->machine, 0 });
 }
 
 bool core_promises_ended(struct core *k, node_id node)

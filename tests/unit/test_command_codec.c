@@ -211,7 +211,7 @@ TEST(commands_are_small)
     command_clear(&f->one, COMMAND_RENEW);
     (void)text_copy(f->one.who, sizeof(f->one.who), "node frankfurt-2");
     assert_int_equal(command_encode(&f->one, program_version, f->bytes, sizeof(f->bytes), &length), STATUS_OK);
-    assert_true(length < 100);
+    assert_true(length < 104);
 }
 
 /* With one step of each list: the next ones are read by the same code, and each byte costs time here. */

@@ -45,7 +45,7 @@ TEST_ON(a_grant_needs_the_sites_executor, struct core *k)
                                        A,
                                        NODE_B,
                                        core_app(k)->lease.epoch,
-                                       { true, INSTANCE, core_app(k)->enforced_index, k->holding, k->partner, 0 } };
+                                       { true, INSTANCE, core_app(k)->enforced_index, k->holding, k->partner, 0, 0 } };
     assert_refused(core_apply(k), k);
     core_expect_reason(k, "not the site's executor");
     c->grant.node = 0;
@@ -69,10 +69,45 @@ TEST_ON(a_late_duplicate_of_a_grant_is_refused, struct core *k)
     assert_accepted(core_expire(k), k);
     c = core_command(k, COMMAND_GRANT);
     c->grant = (struct command_grant){
-        APP, A, NODE_A, epoch - 1, { true, INSTANCE, core_app(k)->enforced_index, k->holding, k->partner, 0 }
+        APP, A, NODE_A, epoch - 1, { true, INSTANCE, core_app(k)->enforced_index, k->holding, k->partner, 0, 0 }
     };
     assert_refused(core_apply(k), k);
     core_expect_reason(k, "the log has moved on");
+}
+
+static bool grant_in_another_directory(struct core *k)
+{
+    struct enforcement report = { .enforcing = true,
+                                  .instance = INSTANCE + 1,
+                                  .known_index = k->state.applied_index,
+                                  .holding = k->holding,
+                                  .directory = 9 };
+
+    core_command(k, COMMAND_GRANT)->grant = (struct command_grant){ APP, A, NODE_A, core_app(k)->lease.epoch, report };
+    return core_apply(k);
+}
+
+TEST_ON(a_server_in_another_directory_waits_until_the_first_is_closed, struct core *k)
+{
+    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_accepted(core_abort(k), k);
+    assert_accepted(core_promises_ended(k, NODE_B), k);
+    assert_refused(grant_in_another_directory(k), k); /* the lease is revoked, and runs */
+    core_expect_reason(k, "another directory");
+    assert_accepted(core_grant(k, A, true), k);
+    assert_accepted(core_expire_alone(k), k);
+    assert_refused(grant_in_another_directory(k), k); /* a promise may extend it */
+    core_expect_reason(k, "another directory");
+    assert_accepted(core_promises_ended(k, NODE_B), k);
+    assert_accepted(grant_in_another_directory(k), k);
+    assert_int_equal(core_app(k)->lease.enforcement.directory, 9);
+}
+
+TEST_ON(a_server_in_another_directory_waits_for_no_silent_node, struct core *k)
+{
+    assert_accepted(core_expire_alone(k), k);
+    assert_accepted(core_heard(k, NODE_B, false), k);
+    assert_accepted(grant_in_another_directory(k), k);
 }
 
 TEST_ON(a_grant_over_a_live_lease_is_refused, struct core *k)
@@ -165,7 +200,7 @@ TEST_ON(a_report_of_an_old_setting_confesses_nothing, struct core *k)
                                 A,
                                 NODE_A,
                                 core_app(k)->lease.epoch,
-                                { false, INSTANCE, core_app(k)->enforced_index - 1, k->holding, k->partner, 0 } };
+                                { false, INSTANCE, core_app(k)->enforced_index - 1, k->holding, k->partner, 0, 0 } };
     assert_refused(core_apply(k), k);
     assert_true(core_proven(k));
 }
@@ -248,7 +283,7 @@ TEST_ON(a_report_from_before_a_pause_says_nothing_after_it, struct core *k)
     assert_accepted(core_set(k, SERVICE_RESUME), k);
     c = core_command(k, COMMAND_RENEW);
     c->renew = (struct command_renew){
-        APP, core_app(k)->lease.epoch, NODE_A, 2000, { true, INSTANCE, before, k->holding, k->partner, 0 }
+        APP, core_app(k)->lease.epoch, NODE_A, 2000, { true, INSTANCE, before, k->holding, k->partner, 0, 0 }
     }; /* "enforcing", and delayed */
     assert_accepted(core_apply(k), k);
     assert_false(core_app(k)->lease.enforcement.enforcing);

@@ -18,9 +18,11 @@ static bool ask_as(struct core *k, instance_id instance)
     if (lease_live(&core_app(k)->lease))
         assert_accepted(core_expire(k), k);
     c = core_command(k, COMMAND_GRANT);
-    c->grant = (struct command_grant){
-        APP, A, NODE_A, core_app(k)->lease.epoch, { true, instance, k->state.applied_index, k->holding, k->partner, 0 }
-    };
+    c->grant = (struct command_grant){ APP,
+                                       A,
+                                       NODE_A,
+                                       core_app(k)->lease.epoch,
+                                       { true, instance, k->state.applied_index, k->holding, k->partner, 0, 0 } };
     return core_apply(k);
 }
 

@@ -78,7 +78,7 @@ TEST_ON(a_renewal_that_knows_the_future_is_refused, struct core *k)
                                        core_app(k)->lease.epoch,
                                        NODE_A,
                                        2000,
-                                       { true, INSTANCE, k->state.applied_index + 1, k->holding, k->partner, 0 } };
+                                       { true, INSTANCE, k->state.applied_index + 1, k->holding, k->partner, 0, 0 } };
     assert_refused(core_apply(k), k);
     core_expect_reason(k, "which is not before its own");
 }

@@ -199,10 +199,11 @@ TEST_ON(a_question_survives_and_nothing_else_is_read_as_one, struct core *k)
     size_t length = 0;
 
     (void)k;
-    ask =
-        (struct promise_ask){ UINT64_MAX,
-                              UINT64_MAX - 1,
-                              { SERVICES_MAX - 1, 3, 4, 5, { true, 6, 7, { 8, 9, true, 10 }, { 11, true, 12 }, 13 } } };
+    ask = (struct promise_ask){
+        UINT64_MAX,
+        UINT64_MAX - 1,
+        { SERVICES_MAX - 1, 3, 4, 5, { true, 6, 7, { 8, 9, true, 10 }, { 11, true, 12 }, 13, 14 } }
+    };
     assert_int_equal(promise_ask_encode(&ask, bytes, PROMISE_MESSAGE_MAX_BYTES, &length), STATUS_OK);
     assert_int_equal(promise_ask_decode(&read, bytes, length), STATUS_OK);
     assert_int_equal(read.token, ask.token);
@@ -215,6 +216,7 @@ TEST_ON(a_question_survives_and_nothing_else_is_read_as_one, struct core *k)
     assert_int_equal(read.renew.enforcement.instance, 6);
     assert_int_equal(read.renew.enforcement.known_index, 7);
     assert_int_equal(read.renew.enforcement.holding.lsn, 10);
+    assert_int_equal(read.renew.enforcement.directory, 14);
     for (size_t cut = 0; cut < length; cut++)
         assert_int_equal(promise_ask_decode(&read, bytes, cut), STATUS_CORRUPT);
     assert_int_equal(promise_ask_decode(&read, bytes, length + 1), STATUS_CORRUPT);
