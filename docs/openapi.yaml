@@ -32,7 +32,7 @@ paths:
       summary: This process runs and its log moves. Needs no role.
       responses:
         "200": { description: "text/plain `ok`" }
-        "503": { description: "text/plain: what is wrong (no leader, closing)" }
+        "503": { description: "text/plain: what is wrong (no leader, behind the leader, closing)" }
   /metrics:
     get:
       summary: Prometheus text. It names services, sites and nodes, so the scraper is a viewer, with a certificate (Prometheus - `tls_config` with `cert_file` and `key_file`).
@@ -73,7 +73,7 @@ paths:
   /v1/services/{service}/sites/{site}/primary:
     get:
       security: []
-      summary: For load balancers - 200 while that site is the primary of the current epoch and its lease is live, as far as this node can know, else 503. The primary's own node knows when its server's right to write ends, also by promises; another one cannot know without a leader for longer than the lease's ttl. The service's `summary` and `promises` rest on the same. Needs no role.
+      summary: For load balancers - 200 while that site is the primary of the current epoch and its lease is live, as far as this node can know, else 503. The primary's own node knows when its server's right to write ends, also by promises; another one cannot know when it has had no leader, or has been behind it, for longer than the lease's ttl. The service's `summary` and `promises` rest on the same. Needs no role.
       parameters: [ { $ref: "#/components/parameters/service" }, { name: site, in: path, required: true, schema: { type: string } } ]
       responses:
         "200": { description: "text/plain `primary epoch=N`" }

@@ -101,9 +101,11 @@ struct io_guard {
     raft_index next_index;   /* where the next append begins */
     raft_index loaded_index; /* of the snapshot that was last read in order to be sent */
     raft_term loaded_term;
-    bool outdated;         /* libraft looks at an append of an older term */
-    raft_index owed_index; /* committed, as a leader said at owed_us; it stays until this node has it */
+    bool outdated;              /* libraft looks at an append of an older term */
+    raft_index committed_index; /* as a leader said last */
+    raft_index owed_index;      /* as a leader said at owed_us; it stays until this node has it */
     int64_t owed_us;
+    int64_t paid_us; /* the owed_us of the last index that this node has reached; -1: none */
     int64_t ticked_us;
     int64_t waited_us; /* how long no append has completed while one was under way, counted in ticks */
     bool dead;
@@ -119,8 +121,9 @@ struct io_guard {
 void io_guard_init(struct io_guard *guard, const struct io_guard_config *config);
 /* INT64_MIN: never. */
 int64_t io_guard_last_heard_us(const struct io_guard *guard, node_id id);
-/* As rnode_behind_us(). */
+/* As rnode_behind_us() and rnode_current_us(). */
 int64_t io_guard_behind_us(const struct io_guard *guard);
+int64_t io_guard_current_us(const struct io_guard *guard);
 /* Ends the node as a failed write does. For faults found above the guard, such as an entry that cannot be decoded. */
 void io_guard_fail(struct io_guard *guard, const char *format, ...) __attribute__((format(printf, 2, 3)));
 

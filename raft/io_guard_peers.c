@@ -37,7 +37,9 @@ int64_t io_guard_last_heard_us(const struct io_guard *g, node_id id)
 
 void io_guard_peer_committed(struct io_guard *g, raft_index index)
 {
+    g->committed_index = index;
     if (g->owed_index <= g->config.raft->commit_index) {
+        g->paid_us = g->owed_index != 0 ? g->owed_us : -1;
         g->owed_index = index;
         g->owed_us = g->config.now_us(g->config.owner);
     } else if (index < g->owed_index) {
@@ -50,6 +52,13 @@ int64_t io_guard_behind_us(const struct io_guard *g)
     if (g->owed_index <= g->config.raft->commit_index || (int)raft_state(g->config.raft) == RAFT_LEADER)
         return 0;
     return g->config.now_us(g->config.owner) - g->owed_us;
+}
+
+int64_t io_guard_current_us(const struct io_guard *g)
+{
+    if (g->committed_index <= g->config.raft->commit_index || (int)raft_state(g->config.raft) == RAFT_LEADER)
+        return g->config.now_us(g->config.owner);
+    return g->owed_index <= g->config.raft->commit_index ? g->owed_us : g->paid_us;
 }
 
 static void note_answer(struct io_guard *g, struct io_guard_peer *peer, const struct raft_append_entries_result *answer)

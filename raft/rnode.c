@@ -328,3 +328,8 @@ int64_t rnode_behind_us(const struct rnode *node)
 {
     return io_guard_behind_us(&node->guard);
 }
+
+int64_t rnode_current_us(const struct rnode *node)
+{
+    return io_guard_current_us(&node->guard);
+}

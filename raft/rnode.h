@@ -155,5 +155,8 @@ int64_t rnode_last_heard_us(const struct rnode *node, node_id id);
 /* For how long, at least, this node has lacked an entry that a leader called committed; 0: it lacks none. Knowing a leader does not mean being up to date:
  * the answers of this node may not arrive there, or its disk may be slow. */
 int64_t rnode_behind_us(const struct rnode *node);
+/* While a leader is known: this node has all that was committed until then, on now_us's clock; -1: no such time is known. After a time without contact
+ * that is long ago, although the node has only just learned that it is behind. */
+int64_t rnode_current_us(const struct rnode *node);
 
 #endif

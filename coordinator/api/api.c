@@ -77,8 +77,12 @@ static void answer_text(struct http_exchange *x, int code, const char *text)
 
 void api_get_healthz(const struct api_call *c)
 {
-    if (api_self(c->api).leader == 0)
+    struct api_node self = api_self(c->api);
+
+    if (self.leader == 0)
         answer_text(c->x, 503, "no leader is known: nothing can be changed\n");
+    else if (self.behind)
+        answer_text(c->x, 503, "this node is behind the leader: coordctl status says more\n");
     else
         answer_text(c->x, 200, "ok\n");
 }
@@ -90,7 +94,7 @@ int api_primary(const struct api *api, service_id service, const char *site_name
 
     *why = NULL;
     if (promises.serving == SERVING_NOT_KNOWN)
-        *why = "no leader is known here for longer than the lease's ttl: not known to be the primary";
+        *why = "this node has had no news from a leader for longer than the lease's ttl: not known to be the primary";
     else if (s->services[service].primary == SITE_NONE || state_site(s, site_name) != s->services[service].primary)
         *why = "not the primary";
     else if (!serving_writes(promises.serving))

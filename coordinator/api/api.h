@@ -40,6 +40,7 @@ struct api_node {
     uint64_t cluster;     /* of the data directory: what `coordd join` is told */
     uint64_t generation;  /* likewise */
     node_id leader;       /* 0: none known, nothing can enter the log */
+    bool behind;          /* it hears that leader, and lacks its entries: node_behind_ms() */
     bool starting;        /* it has just started, and has not caught up with the log yet */
     uint32_t election_ms; /* by `timing` in the node's own file; 0: not known */
     bool tls;             /* false: plain TCP between nodes, and no certificate */
@@ -75,7 +76,7 @@ struct api_promises {
         missing[NODES_MAX * NAME_MAX_BYTES]; /* the other coordinators, which are to be started until a majority runs */
     int64_t
         unrenewed_ms;  /* how long no renewal came, though the lease is live and a leader is known; 0: none is late */
-    int64_t behind_ms; /* how long this node has lacked entries of the leader that it hears; 0: not for long */
+    int64_t behind_ms; /* node_behind_ms() */
     node_id leader;
     int64_t refused_ms; /* how long the primary has refused this node's writes; 0: it takes them, or does not answer */
     char refused[16];   /* why lease_guard refuses the lease that this node holds; "": it does not */

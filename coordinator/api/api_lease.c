@@ -53,13 +53,6 @@ static bool unheard_since_election(const struct node *n, service_id service, int
     return seen_us < n->leader_since_us && is_late(&n->state->services[service], (now_us - seen_us) / 1000);
 }
 
-static int64_t behind_ms(const struct node *n, service_id service)
-{
-    int64_t ms = node_knows_leader(n) ? rnode_behind_us(n->rnode) / 1000 : 0;
-
-    return is_late(&n->state->services[service], ms) ? ms : 0;
-}
-
 void api_describe_lease(const struct node *n, service_id service, struct api_promises *out)
 {
     const struct node_service *lease = &n->services[service];
@@ -84,7 +77,7 @@ void api_describe_lease(const struct node *n, service_id service, struct api_pro
         text_set(out->nodes, sizeof out->nodes, "%s", state_node_name(n->state, n->promises.given[service].to));
     }
     out->unrenewed_ms = unrenewed_ms(n, service, now_us);
-    out->behind_ms = behind_ms(n, service);
+    out->behind_ms = node_behind_ms(n);
     out->leader = out->behind_ms != 0 ? rnode_leadership(n->rnode).leader : 0;
     out->unheard_since_election = unheard_since_election(n, service, now_us);
 }

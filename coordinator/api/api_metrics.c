@@ -79,7 +79,7 @@ static bool failover_possible(const struct state *s, service_id service, const s
     site_id target = gates_best_target(s, service, now_ms);
     char why[GATE_TEXT_MAX_BYTES];
 
-    return node->leader != 0 && target != SITE_NONE && svc->lease.enforcement.enforcing &&
+    return node->leader != 0 && !node->behind && target != SITE_NONE && svc->lease.enforcement.enforcing &&
            (gates_check(s, service, target, OPERATION_FAILOVER, 0, now_ms) & ~(1u << GATE_HOLD_DOWN)) == 0 &&
            !api_no_majority(s, &node->links, svc->primary, why, sizeof why);
 }

@@ -233,9 +233,12 @@ struct json_t *api_view_obstacles(const struct state *s, service_id service, sit
 {
     const struct service *svc = &s->services[service];
     struct json_t *list = api_view_gates(s, service, target, OPERATION_FAILOVER, 0, now_ms);
-    char why[GATE_TEXT_MAX_BYTES] = "no leader: nothing can be decided";
-    bool majority = self->leader != 0 && !api_no_majority(s, &self->links, svc->primary, why, sizeof why);
+    char why[GATE_TEXT_MAX_BYTES];
+    bool majority;
 
+    text_set(why, sizeof why, "%s",
+             self->behind ? "this node is behind the leader: ask another one" : "no leader: nothing can be decided");
+    majority = self->leader != 0 && !self->behind && !api_no_majority(s, &self->links, svc->primary, why, sizeof why);
     add_gate(list, "majority", majority, majority ? "" : why, false);
     if (service_enforced(svc) && lease_live(&svc->lease) && !svc->lease.enforcement.enforcing)
         add_gate(list, "guard", false,

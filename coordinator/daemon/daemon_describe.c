@@ -20,6 +20,7 @@ static void describe_node(void *ctx, struct api_node *out)
     };
     text_set(out->name, sizeof out->name, "%s", d->config->node);
     text_set(out->site, sizeof out->site, "%s", d->config->site);
+    out->behind = node_behind_ms(&d->node) != 0;
     out->starting = !node_acts(&d->node) && clock_now_us() - d->started_us < STARTING_US;
     out->election_ms = raft_timing_of(d->config->timing).election_ms;
     out->tls = d->tls != NULL;

@@ -22,7 +22,9 @@ void daemon_keep_open(struct daemon *d)
 
 void daemon_keep(struct daemon *d)
 {
+    bool current = node_knows_leader(&d->node) && node_behind_ms(&d->node) == 0;
+
     kept_states_follow(&d->kept, d->node.state, clock_now_us());
     if (d->config->tls_given && d->api != NULL) /* without a certificate nobody could check them */
-        kept_reports_follow(&d->reports, d->node.state, node_knows_leader(&d->node), api_now_ms(d->api));
+        kept_reports_follow(&d->reports, d->node.state, current, api_now_ms(d->api));
 }

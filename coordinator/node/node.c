@@ -94,6 +94,13 @@ bool node_knows_leader(const struct node *n)
     return n->rnode != NULL && rnode_leadership(n->rnode).leader != 0;
 }
 
+int64_t node_behind_ms(const struct node *n)
+{
+    int64_t ms = node_knows_leader(n) ? rnode_behind_us(n->rnode) / 1000 : 0;
+
+    return ms > NODE_BEHIND_MS_MIN ? ms : 0;
+}
+
 /* --- its turns --- */
 
 static void follow_steps(struct node *n)

@@ -225,6 +225,9 @@ void node_submit_patiently(struct node *n, const struct command *c, unsigned dea
 /* The applied state is at least as new as this life of the process: steps and leases may be acted on. */
 bool node_acts(const struct node *n);
 bool node_knows_leader(const struct node *n);
+#define NODE_BEHIND_MS_MIN 1500
+/* For how long this node has lacked entries of the leader that it hears; 0: it hears none, or has lacked none for longer than NODE_BEHIND_MS_MIN. */
+int64_t node_behind_ms(const struct node *n);
 /* The median of all nodes' wall clocks, as far as this node knows them. */
 int64_t node_wall_ms(const struct node *n);
 /* A promise that this node has given for the service, or may have given before a restart, still holds. */

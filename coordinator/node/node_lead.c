@@ -227,7 +227,7 @@ void node_lead_tick(struct node *n)
 
     if (node_knows_leader(n)) {
         n->leader_known_us = now_us;
-        n->current_us = node_current_us(n);
+        n->current_us = rnode_current_us(n->rnode);
     }
     if (!n->leader.leading)
         return;

@@ -8,11 +8,6 @@ static inline int64_t node_now_us(const struct node *n)
 {
     return n->ports.now_us(n->ports.ctx);
 }
-/* While a leader is known: the applied state shows all that was decided until then. */
-static inline int64_t node_current_us(const struct node *n)
-{
-    return node_now_us(n) - rnode_behind_us(n->rnode);
-}
 /* Something has changed: the next turn looks at everything. */
 static inline void node_wake(struct node *n)
 {

@@ -9,24 +9,41 @@ static bool knows_the_place(const struct simnode *n)
     return serving_place_known(&n->node.state->services[0], &seen, simnode_now_us(n));
 }
 
-/* Five nodes, and a witness among them that does not lead. */
-static struct simnode *a_witness_falls_mute(uint64_t seed)
+/* One that does not lead. */
+static struct simnode *a_witness_of_five(uint64_t seed)
 {
     struct world_options options = world_options_default();
-    struct simnode *mute;
+    struct simnode *witness;
     struct world *w;
 
     options.witness_sites = 3;
     options.node_count = 5;
     w = boot(create_with(seed, &options));
     world_run(w, 10 * SIM_US_PER_S);
-    mute = w->nodes[simnode_leads(w->nodes[4]) ? 3 : 4];
-    assert_true(knows_the_place(mute));
-    assert_int_equal(status_at(mute, 0).health, API_OK);
-    for (unsigned i = 0; i < options.node_count; i++)
-        if (w->nodes[i] != mute)
-            net_cut(&w->net, mute->host, w->nodes[i]->host, true);
-    world_run(w, 30 * SIM_US_PER_S);
+    witness = w->nodes[simnode_leads(w->nodes[4]) ? 3 : 4];
+    assert_true(knows_the_place(witness));
+    assert_int_equal(status_at(witness, 0).health, API_OK);
+    return witness;
+}
+
+static void cut_from(const struct simnode *n, bool both_ways)
+{
+    struct world *w = n->world;
+
+    for (unsigned i = 0; i < w->options.node_count; i++) {
+        if (w->nodes[i] == n)
+            continue;
+        net_cut(&w->net, n->host, w->nodes[i]->host, true);
+        net_cut(&w->net, w->nodes[i]->host, n->host, both_ways);
+    }
+}
+
+static struct simnode *a_witness_falls_mute(uint64_t seed)
+{
+    struct simnode *mute = a_witness_of_five(seed);
+
+    cut_from(mute, false);
+    world_run(mute->world, 30 * SIM_US_PER_S);
     assert_true(node_knows_leader(&mute->node));
     return mute;
 }
@@ -63,4 +80,26 @@ TEST(it_sends_no_client_to_a_primary_that_was_replaced)
     assert_int_equal(mute->node.state->services[0].primary, 0);
     assert_false(knows_the_place(mute));
     end(mute->world);
+}
+
+/* It learns only now that it is behind, but its state is as old as the cut. */
+TEST(a_node_that_hears_the_leader_again_does_not_take_its_old_state_for_new)
+{
+    struct simnode *cut = a_witness_of_five(1);
+    struct world *w = cut->world;
+
+    cut_from(cut, true);
+    world_run(w, 30 * SIM_US_PER_S); /* more entries than the leader sends without an answer */
+    site_kill(w, 0);
+    world_run(w, 30 * SIM_US_PER_S);
+    assert_true(has_moved(w));
+    net_heal(&w->net);
+    cut_from(cut, false);
+    for (unsigned ms = 0; ms < 5000; ms += 10) {
+        world_run(w, 10 * SIM_US_PER_MS);
+        assert_false(knows_the_place(cut) && cut->node.state->services[0].primary == 0);
+    }
+    assert_true(node_knows_leader(&cut->node));
+    assert_int_equal(cut->node.state->services[0].primary, 0);
+    end(w);
 }

@@ -36,7 +36,7 @@ TEST(health_metrics_and_primary_need_no_reading)
     assert_int_equal(call("GET", "/v1/dns/app/site-b", NULL), 503);
     assert_int_equal(call("GET", "/healthz", NULL), 503);
     assert_int_equal(call("GET", "/v1/services/app/sites/site-a/primary", NULL), 503); /* it may be elsewhere by now */
-    assert_says(raw, "no leader is known here");
+    assert_says(raw, "no news from a leader");
     assert_int_equal(call("GET", "/v1/status", NULL), 200);
     assert_true(json_look_null(json_item(json_look(json_look(answer, "cluster"), "nodes"), 0), "heard"));
     api_fixture_end();

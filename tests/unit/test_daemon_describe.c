@@ -75,7 +75,7 @@ static int64_t unrenewed_ms(struct daemon *d)
 TEST(a_node_tells_when_it_knows_no_leader)
 {
     static struct state s;
-    static struct rnode raft = { .guard.config.raft = &raft.raft };
+    static struct rnode raft = { .guard.config = { .raft = &raft.raft, .now_us = now_us } };
     static struct daemon d = { .closing = true, .node = { .state = &s, .rnode = &raft, .ports.now_us = now_us } };
     struct api_promises seen = { .leaderless = false };
 
@@ -89,7 +89,8 @@ TEST(a_node_tells_when_it_knows_no_leader)
 TEST(the_primary_is_not_blamed_for_a_leader_that_is_lost)
 {
     static struct state s = { .services[0].lease.state = LEASE_LIVE };
-    static struct rnode raft = { .published.leader = 3, .guard = { .config.raft = &raft.raft, .peers[0].id = 3 } };
+    static struct rnode raft = { .published.leader = 3,
+                                 .guard = { .config = { .raft = &raft.raft, .now_us = now_us }, .peers[0].id = 3 } };
     static struct daemon d = { .closing = true, .node = { .state = &s, .rnode = &raft, .ports.now_us = now_us } };
     int64_t renewed_us = clock_now_us() - 5000000;
 
@@ -113,7 +114,8 @@ static bool unheard_since_election(struct daemon *d)
 TEST(a_renewal_that_was_late_before_an_election_is_still_missing_after_it)
 {
     static struct state s = { .services[0] = { .lease.state = LEASE_LIVE, .config.timing.renew_ms = 60000 } };
-    static struct rnode raft = { .published.leader = 3, .guard = { .config.raft = &raft.raft, .peers[0].id = 3 } };
+    static struct rnode raft = { .published.leader = 3,
+                                 .guard = { .config = { .raft = &raft.raft, .now_us = now_us }, .peers[0].id = 3 } };
     static struct daemon d = { .closing = true, .node = { .state = &s, .rnode = &raft, .ports.now_us = now_us } };
 
     d.node.leader_since_us = raft.guard.peers[0].heard_us = clock_now_us();
