@@ -74,18 +74,20 @@ static enum status directory_open(struct directory *d, const char *path, struct 
     return STATUS_OK;
 }
 
-/* The path tells the directory from a snapshot that is mounted elsewhere. Inode and time of birth tell it from a copy that has taken its path. The device is
+/* The path, without links, tells the directory from a snapshot that is mounted elsewhere. Inode and time of birth tell it from a copy that has taken its path. The device is
  * left out, because its number may change at each boot. Never 0. */
 static directory_id directory_identify(const struct directory *d)
 {
     uint64_t signs[] = { d->stat.st_ino, 0, 0 };
+    char resolved[PATH_MAX];
+    const char *path = realpath(d->path, resolved) != NULL ? resolved : d->path;
     struct statx more;
 
-    if (statx(AT_FDCWD, d->path, 0, STATX_BTIME, &more) == 0 && (more.stx_mask & STATX_BTIME) != 0) {
+    if (statx(AT_FDCWD, path, 0, STATX_BTIME, &more) == 0 && (more.stx_mask & STATX_BTIME) != 0) {
         signs[1] = (uint64_t)more.stx_btime.tv_sec;
         signs[2] = more.stx_btime.tv_nsec;
     }
-    return crc32c(crc32c(0, d->path, strlen(d->path)), signs, sizeof signs) | 1u;
+    return crc32c(crc32c(0, path, strlen(path)), signs, sizeof signs) | 1u;
 }
 
 /* A shell that somebody left in the directory is no server. */
@@ -524,10 +526,10 @@ enum status data_dir_do(const char *path, const struct data_dir_order *order, st
         return err->status;
     state->directory = directory_identify(&d);
     if (order->directory != 0 && order->directory != state->directory)
-        return error_set(err, STATUS_REFUSED,
-                         "the server that held the lease ran in another directory, and may still run: put it back, or "
-                         "correct data_dir under local: (%s)",
-                         path);
+        return error_set(
+            err, STATUS_REFUSED,
+            "the server that held the lease ran in another directory than data_dir is now: correct that key, "
+            "or make sure that it has stopped and approve --fenced");
     switch (order->action) {
     case DATA_DIR_INSPECT:
         return inspect(&d, &found, state, err);

@@ -220,6 +220,12 @@ static void judge_ended_lease(const struct state *s, const struct service *svc, 
                 "nothing is written: the lease of %s (epoch %" PRIu64 ") is %s, and no new one is granted yet", primary,
                 svc->lease.epoch, lease_state_word(svc->lease.state));
         way_to_lease(s, svc->primary, out);
+        if (service_server_unproven(s, svc))
+            text_add(
+                out->way_out, sizeof out->way_out,
+                "; if its data directory was replaced: make sure that the old server has stopped, coordctl pause %s, "
+                "wait until its lease is live, coordctl resume %s",
+                svc->config.name, svc->config.name);
     }
 }
 

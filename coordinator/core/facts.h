@@ -102,6 +102,7 @@
     X(FACT_BEHIND, "behind", EVENT_ALARM, "{service}: {site} has received nothing for {ms} ms while {primary} wrote: it may take over when it streams again") \
     X(FACT_MACHINE_OFF, "machine_off", EVENT_ALARM, "{service}: the machine of {site} is off: operation {operation} ordered it off and was then aborted. Make sure that the machine is on") \
     X(FACT_MACHINE_MAYBE_OFF, "machine_off", EVENT_ALARM, "{service}: the machine of {site} may be off: operation {operation} ordered it off and was then aborted. Make sure that the machine is on") \
+    X(FACT_OTHER_DIRECTORY, "other_directory", EVENT_ALARM, "{service}: a server in another data directory leads at {site} now. Make sure that the one before it has stopped: no lease or fence will end its writes") \
     X(FACT_OLDER_COPY, "database", EVENT_ALARM, "{service}: the server at {site} now lacks writes that were acknowledged: every other site needs a new copy")
 /* clang-format on */
 

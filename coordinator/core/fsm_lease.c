@@ -69,17 +69,23 @@ static const char *other_holder(const struct service *svc, node_id asks)
     return NULL;
 }
 
-/* The holder's data_dir is another directory now, and the server in the old one may still be open. That ends by itself within a ttl. */
-static bool old_directory_open(const struct state *s, const struct service *svc, const struct command_grant *in)
+/* The holder asks for a server in another directory. No later fence or expiry will say anything about the server in the old one, so that must be closed first. */
+static const char *other_directory(const struct state *s, const struct service *svc, const struct command_grant *in)
 {
-    return in->node == svc->lease.holder && lease_changes_directory(&svc->lease, &in->enforcement) &&
-           (lease_runs(&svc->lease) || (service_promises_may_run(svc) && state_promiser_heard(s, svc) != 0));
+    if (in->node != svc->lease.holder || !lease_changes_directory(&svc->lease, &in->enforcement))
+        return NULL;
+    if (lease_runs(&svc->lease) || (service_promises_may_run(svc) && state_promiser_heard(s, svc) != 0))
+        return "the last lease is of a server in another directory: it runs out first";
+    if (service_server_unproven(s, svc))
+        return "the last lease is of a server in another directory, which did not enforce it: make sure that it has "
+               "stopped, then pause, wait for the lease, and resume";
+    return NULL;
 }
 
 static const char *grant_refused(const struct state *s, const struct service *svc, const struct command_grant *in)
 {
     const char *other = service_lease_predates_recovery(s, svc) ? NULL : other_holder(svc, in->node);
-    const char *server = server_refused(svc, &in->enforcement);
+    const char *server = server_refused(svc, &in->enforcement), *directory = other_directory(s, svc, in);
 
     if (in->site >= SITES_MAX || service_config_site(&svc->config, in->site) == NULL)
         return "the site is not one of the service's";
@@ -97,10 +103,8 @@ static const char *grant_refused(const struct state *s, const struct service *sv
         return server;
     if (service_lease_predates_recovery(s, svc) && svc->lease.state == LEASE_REVOKED)
         return "the lease is from before the recovery: it runs out first";
-    if (other != NULL)
-        return other;
-    if (old_directory_open(s, svc, in))
-        return "the last lease is of a server in another directory: it runs out first";
+    if (other != NULL || directory != NULL)
+        return other != NULL ? other : directory;
     if (svc->primary == SITE_NONE)
         return in->site == svc->config.primary
                    ? others_are_standbys(s, svc, in->site)
@@ -124,9 +128,12 @@ void fsm_grant(struct state *s, const struct command *c, struct outcome *o)
     const struct command_grant *in = &c->grant;
     struct service *svc = fsm_service(s, in->service, o);
     const char *why;
+    bool leaves_a_server;
 
     if (svc == NULL)
         return;
+    leaves_a_server = lease_changes_directory(&svc->lease, &in->enforcement) && !svc->lease.enforcement.enforcing &&
+                      !certificate_any(&svc->proof, &svc->lease, NULL);
     if (confesses(svc, in)) { /* accepted, since it changes something; but nothing is granted */
         svc->lease.enforcement.enforcing = false;
         certificate_void_guarded(&svc->proof);
@@ -143,6 +150,8 @@ void fsm_grant(struct state *s, const struct command *c, struct outcome *o)
         fsm_refuse(o, "%s", why);
         return;
     }
+    if (leaves_a_server)
+        event_add(s, FACT_OTHER_DIRECTORY, in->service, in->site, 0, "");
     follow_server(s, in->service, &in->enforcement);
     s->epoch_counter++;
     svc->primary = in->site;

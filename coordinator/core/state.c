@@ -143,6 +143,13 @@ bool service_lease_predates_recovery(const struct state *s, const struct service
     return s->generation_index != 0 && svc->lease.renewed_index <= s->generation_index;
 }
 
+bool service_server_unproven(const struct state *s, const struct service *svc)
+{
+    return lease_ended(&svc->lease) && service_enforced(svc) && !service_lease_predates_recovery(s, svc) &&
+           (!svc->lease.enforcement.enforcing || svc->proof.veto.epoch == svc->lease.epoch) &&
+           !certificate_any(&svc->proof, &svc->lease, NULL);
+}
+
 bool service_holder_unproven(const struct service *svc, node_id asks)
 {
     return svc->lease.holder != asks && svc->lease.state != LEASE_NONE && service_enforced(svc) &&

@@ -241,6 +241,8 @@ static inline bool service_awaits(const struct service *svc, enum followed what)
 
 /* `asks` is another node than the last holder of an enforced service's lease, and nothing proves that the last holder's server is closed. */
 bool service_holder_unproven(const struct service *svc, node_id asks);
+/* The service is enforced, but the end of its lease has not closed the server: it did not enforce that lease, or was seen to write after it. */
+bool service_server_unproven(const struct state *s, const struct service *svc);
 /* The lease has ended in the log, but its holder may not know, and may keep its server open by the promises of other nodes. */
 bool service_promises_may_run(const struct service *svc);
 /* The lease is from before a forced recovery. The lost part of the log may have given the lease to another site, whose guard may be open for a ttl. The recovery

@@ -177,6 +177,7 @@ void faults_restore(struct world *w)
         return;
     server_kill(s);
     s->wal = copy;
+    s->restored_count++;
     sim_note(w->sim, "an older copy is put back at site %u (service %u)", s->site, ws->number);
     server_start(s);
 }

@@ -419,6 +419,14 @@ static bool executor_waits_for_lease(const struct service *svc)
            svc->views[svc->primary].executor != svc->lease.holder;
 }
 
+/* As status says; in these worlds the server of the old directory has always stopped. */
+static bool new_directory_needs_a_pause(const struct world_service *ws, const struct service *svc)
+{
+    return service_server_unproven(world_state(ws->world), svc) &&
+           state_heard(world_state(ws->world), svc->lease.holder) && svc->lease.enforcement.directory != 0 &&
+           svc->lease.enforcement.directory != server_directory(&ws->servers[svc->lease.site]);
+}
+
 /* The node that runs it is gone, and its deadline is long: they start the application themselves. */
 static void deploy_by_hand(struct world_service *ws)
 {
@@ -444,7 +452,7 @@ void people_help(struct world_service *ws, bool abort)
 
     people_rebuild(ws);
     people_promote(ws);
-    if (abort && executor_waits_for_lease(svc) && service_enforced(svc)) {
+    if ((abort && executor_waits_for_lease(svc) && service_enforced(svc)) || new_directory_needs_a_pause(ws, svc)) {
         operator_set(ws, SERVICE_PAUSE);
     } else if ((!svc->armed || svc->paused) && !(abort && executor_waits_for_lease(svc))) {
         operator_set(ws, SERVICE_ARM);

@@ -42,6 +42,7 @@ struct server {
     site_id site;
     unsigned host;
     uint16_t port; /* where clients and looks reach it; its lease_guard is reached beside it, whatever this is */
+    unsigned restored_count; /* each older copy comes in a directory of its own */
     struct sim_process process;
     struct sim_clock clock;
     bool running;
@@ -73,6 +74,11 @@ struct server {
     unsigned history_count;      /* samples, ever, of this timeline */
     struct acknowledged history[HISTORY_MAX];
 };
+
+static inline directory_id server_directory(const struct server *s)
+{
+    return s->restored_count + 1;
+}
 
 void server_init(struct server *s, struct world_service *service, site_id site, unsigned host);
 /* Started with the break-glass file: by a person, at the rightful primary only. */

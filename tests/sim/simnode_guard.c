@@ -52,6 +52,7 @@ static void answer_status(struct server *s, struct simnode *n, const struct guar
     struct guard_reply reply = { .service = q->service, .token = q->token, .known = s->running };
 
     reply.guard = (struct holder_guard){ .instance = s->guard.instance,
+                                         .directory = server_directory(s),
                                          .now_us = server_now_us(s),
                                          .enforcing = !s->guard.bypass && !s->guard.break_glass,
                                          .bypass = s->guard.bypass || s->guard.break_glass,

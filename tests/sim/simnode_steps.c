@@ -425,6 +425,8 @@ void simnode_begin(void *ctx, struct attempt *a)
     struct simnode *n = ctx;
     struct sim *s = n->world->sim;
     struct server *server = simnode_server(n, a->service);
+    bool elsewhere =
+        a->step == STEP_FENCE && server != NULL && a->directory != 0 && a->directory != server_directory(server);
     unsigned index = 0;
     struct effect_slot *slot;
     struct effect e;
@@ -436,10 +438,12 @@ void simnode_begin(void *ctx, struct attempt *a)
     *slot = (struct effect_slot){ .attempt = a, .number = ++n->next_effect };
     a->self = slot;
     e = effect_of(n, a, index);
-    if (a->stops && server->running)
+    if (a->stops && server->running && !elsewhere)
         server_kill(server);
     if (server == NULL || sim_chance(s, n->world->options.step_fails_ppm)) {
         slot_end(n, slot, false, "failed for a reason of its own");
+    } else if (elsewhere) {
+        slot_end(n, slot, false, "the server that held the lease ran in another directory");
     } else if (a->step == STEP_SWITCH_OFF || a->step == STEP_WATCHDOG) {
         switch_off(n, slot);
     } else if (!server->running && a->step == STEP_FENCE) {

@@ -218,6 +218,17 @@ TEST_ON(a_holder_that_was_replaced_and_proves_nothing_is_named_with_the_way_out,
         strstr(judge(k)->way_out, "then coordctl pause app, wait until its lease is live, and coordctl resume app"));
 }
 
+TEST_ON(after_a_lease_that_was_not_enforced_a_new_directory_has_its_way_out, struct core *k)
+{
+    assert_accepted(core_expire(k), k);
+    assert_null(strstr(judge(k)->way_out, "data directory"));
+    assert_accepted(core_grant(k, A, true), k);
+    assert_accepted(core_renew(k, false), k);
+    assert_accepted(core_expire(k), k);
+    assert_says(judge(k)->way_out, "if its data directory was replaced");
+    assert_says(judge(k)->way_out, "coordctl resume app");
+}
+
 TEST_ON(a_wrong_address_is_named_and_no_failover_proposed, struct core *k)
 {
     static struct service_config config;

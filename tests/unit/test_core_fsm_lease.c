@@ -101,6 +101,26 @@ TEST_ON(a_server_in_another_directory_waits_until_the_first_is_closed, struct co
     assert_accepted(core_promises_ended(k, NODE_B), k);
     assert_accepted(grant_in_another_directory(k), k);
     assert_int_equal(core_app(k)->lease.enforcement.directory, 9);
+    assert_false(core_event_says(k, EVENT_ALARM, "another data directory"));
+}
+
+TEST_ON(a_server_that_may_write_for_ever_is_left_behind_only_in_a_pause, struct core *k)
+{
+    assert_accepted(core_renew(k, false), k);
+    assert_accepted(core_expire(k), k);
+    assert_refused(grant_in_another_directory(k), k);
+    core_expect_reason(k, "then pause");
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    assert_accepted(grant_in_another_directory(k), k);
+    assert_true(core_event_says(k, EVENT_ALARM, "Make sure that the one before it has stopped"));
+}
+
+TEST_ON(so_is_one_that_wrote_after_its_lease, struct core *k)
+{
+    assert_accepted(core_expire(k), k);
+    assert_accepted(core_sight(k, NODE_C, k->state.applied_index), k);
+    assert_refused(grant_in_another_directory(k), k);
+    core_expect_reason(k, "then pause");
 }
 
 TEST_ON(a_server_in_another_directory_waits_for_no_silent_node, struct core *k)
