@@ -40,9 +40,23 @@ void session_resume(struct session *s, const struct error *err)
     drive(s);
 }
 
+void session_checked(struct session *s, const struct error *err)
+{
+    s->checking = NULL;
+    (void)uv_timer_stop(&s->timer);
+    session_resume(s, err);
+}
+
 static void on_timer(uv_timer_t *timer)
 {
-    session_resume(timer->data, NULL);
+    struct session *s = timer->data;
+
+    if (s->checking != NULL) {
+        s->check->abandon(s->checking);
+        s->checking = NULL;
+        (void)error_set(&s->err, STATUS_TIMED_OUT, "the server could not be identified in time: its disk may hang");
+    }
+    session_resume(s, NULL);
 }
 
 static void on_connected(void *ctx, const char *sqlstate, const struct error *err)
@@ -56,6 +70,10 @@ static void on_connected(void *ctx, const char *sqlstate, const struct error *er
                             "clients have taken every connection: end some sessions, then limit them with ALTER ROLE "
                             "... CONNECTION LIMIT");
         (void)error_wrap(&s->err, "PostgreSQL");
+    } else if (s->check != NULL && !s->canceled) {
+        s->checking = s->check->begin(s, pg_backend(s->pg));
+        session_wait(s, left_ms(s));
+        return; /* session_checked() or on_timer() continues */
     }
     drive(s);
 }
@@ -85,6 +103,7 @@ void *session_begin(struct session_request request, size_t size_bytes, void (*st
     s->t0_us = clock_now_us();
     s->timeout_ms = request.timeout_ms;
     s->size_bytes = size_bytes;
+    s->check = request.check;
     s->step = step;
     s->done = request.done;
     s->ctx = request.ctx;

@@ -28,10 +28,18 @@ struct session_result {
 /* Fires once, later; then the session frees itself. `result` is NULL when `err` is set. */
 typedef void (*session_cb)(void *ctx, const struct session_result *result, const struct error *err);
 
+/* Finds out whether the connection has reached the server that is meant. No statement is sent before it says yes. */
+struct session;
+struct session_check {
+    void *(*begin)(struct session *s, int backend_pid); /* gives its work, which ends with session_checked(), later */
+    void (*abandon)(void *work);
+};
+
 struct session_request { /* copied */
     uv_loop_t *loop;
     const char *conninfo;
-    uint32_t timeout_ms; /* of the whole operation */
+    const struct session_check *check; /* NULL: none */
+    uint32_t timeout_ms;               /* of the whole operation */
     session_cb done;
     void *ctx;
 };
@@ -45,6 +53,8 @@ struct session {
     size_t size_bytes;
     bool canceled;
     bool closing;
+    const struct session_check *check;
+    void *checking; /* NULL: the check is not under way */
     struct error err;
     char sqlstate[6];               /* of the last failure */
     const struct pg_result *answer; /* of the last query; valid only within the step that follows it */
@@ -57,6 +67,9 @@ struct session {
 
 /* `done` gets STATUS_CANCELED, unless the operation has ended already. */
 void session_cancel(struct session *s);
+
+/* The end of a check. `err`: why the operation must not be done at this server, or NULL. */
+void session_checked(struct session *s, const struct error *err);
 
 /* --- for the operations --- */
 

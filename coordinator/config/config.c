@@ -60,7 +60,8 @@ static const struct field local_fields[] = {
           .example = "\"host=/run/postgresql port=5432 user=coord_local dbname=coord\"",
           .help =
               "How this node reaches its own server, to promote it: `host` is the directory of its socket or a numeric "
-              "address. The role needs the rights that `coord_local` has (examples/setup.sql), and no more."),
+              "address. It must lead to the server in `data_dir`, and not through a pooler. The role needs the rights "
+              "that `coord_local` has (examples/setup.sql), and no more."),
     FIELD(local_server, guard_socket, "guard_socket", TEXT, .shape = &shape_path,
           .example = "/run/postgresql/lease_guard.sock",
           .help = "The socket on which lease_guard listens inside this server. Without this key there is no automatic "

@@ -39,7 +39,9 @@
     X(OBSTACLE_ALTER_SYSTEM, "no_alter_system", "set allow_alter_system = on and reload PostgreSQL",                   \
       "a promotion needs ALTER SYSTEM")                                                                                \
     X(OBSTACLE_DISK_FULL, "disk_full", "make room on the disks of PostgreSQL's data directory and pg_wal",             \
-      "there is no room for the files that a promotion writes")
+      "there is no room for the files that a promotion writes")                                                        \
+    X(OBSTACLE_CONNINFO, "other_server",                                                                               \
+      "correct host and port of conninfo under local:", "conninfo leads to another server than the one in data_dir")
 enum obstacle { OBSTACLE_LIST(ENUM_NAME) OBSTACLE_COUNT };
 
 /* OBSTACLE_UNKNOWN when there is no such word. */

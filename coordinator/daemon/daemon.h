@@ -40,21 +40,22 @@ struct asked; /* daemon_guards.c */
 
 struct daemon_guard { /* one local server's lease_guard, and what was logged about it */
     struct daemon *daemon;
-    struct guard_client *client;   /* NULL: the node's file names no guard socket */
-    char silent[ERROR_TEXT_MAX];   /* why the guard did not answer; "": it answered */
-    char refused[16];              /* why the guard did not open; "": it opened */
-    bool glass_broken;             /* the server was started with the break-glass file: no lease closes it */
-    instance_id own;               /* the server life that was verified to run in our data_dir */
-    directory_id own_directory;    /* where that life was found */
-    struct data_dir_job *looking;  /* checks this for the server that answers now; NULL: no check runs */
-    struct asked *looks_for;       /* the guard's answer that waits for that check */
-    struct starter *starter;       /* NULL: the node's file does not say how to start it */
-    struct pg *login;              /* to test whether the server lets this node in */
-    int64_t login_due_us;          /* when the next test is due */
-    enum obstacle login_found;     /* by the last test that came to an end */
-    char no_login[ERROR_TEXT_MAX]; /* why the login is refused; "": it works, as far as is known */
-    char flaw[ERROR_TEXT_MAX];     /* why a failover to this server would hang; "": nothing was found */
-    bool wrong_bin_dir;            /* it held no `postgres` when this node started */
+    struct guard_client *client;     /* NULL: the node's file names no guard socket */
+    char silent[ERROR_TEXT_MAX];     /* why the guard did not answer; "": it answered */
+    char refused[16];                /* why the guard did not open; "": it opened */
+    bool glass_broken;               /* the server was started with the break-glass file: no lease closes it */
+    instance_id own;                 /* the server life that was verified to run in our data_dir */
+    directory_id own_directory;      /* where that life was found */
+    struct data_dir_job *looking;    /* checks this for the server that answers now; NULL: no check runs */
+    struct asked *looks_for;         /* the guard's answer that waits for that check */
+    struct starter *starter;         /* NULL: the node's file does not say how to start it */
+    struct pg *login;                /* to test whether the server lets this node in */
+    struct data_dir_job *login_look; /* checks that the login has reached our server; NULL: no check runs */
+    int64_t login_due_us;            /* when the next test is due */
+    enum obstacle login_found;       /* by the last test that came to an end */
+    char no_login[ERROR_TEXT_MAX];   /* why the login is refused; "": it works, as far as is known */
+    char flaw[ERROR_TEXT_MAX];       /* why a failover to this server would hang; "": nothing was found */
+    bool wrong_bin_dir;              /* it held no `postgres` when this node started */
     struct standby_names *standby_names;
     struct rejoiner *rejoiner; /* NULL: the node's file does not say how to rejoin */
 };

@@ -111,6 +111,24 @@ static void on_rights(void *ctx, const struct pg_result *result, const struct er
         pg_close(guard->login);
 }
 
+/* If the directory cannot be looked at, the previous finding is kept. */
+static void on_backend(void *ctx, const struct data_dir_state *state, const struct error *err)
+{
+    struct daemon_guard *guard = ctx;
+
+    (void)state;
+    guard->login_look = NULL;
+    if (err == NULL) {
+        pg_query_begin(guard->login, rights_sql, NULL, 0, LOGIN_TIMEOUT_MS, on_rights, guard);
+        return;
+    }
+    if (err->status == STATUS_NOT_FOUND) {
+        guard->login_found = OBSTACLE_CONNINFO;
+        text_set(guard->flaw, sizeof guard->flaw, "%s", obstacle_why(OBSTACLE_CONNINFO)); /* told at a primary, too */
+    }
+    pg_close(guard->login);
+}
+
 /* The login failed for a lasting reason. A server that is full, starting or slow may well let this node in when it is promoted. */
 static bool keeps_out(const char *sqlstate, const struct error *err)
 {
@@ -125,10 +143,13 @@ static bool keeps_out(const char *sqlstate, const struct error *err)
 static void on_login(void *ctx, const char *sqlstate, const struct error *err)
 {
     struct daemon_guard *guard = ctx;
-    const char *service = guard->daemon->config->local[guard - guard->daemon->guards].service;
+    const struct local_server *local = &guard->daemon->config->local[guard - guard->daemon->guards];
+    const char *service = local->service;
 
     if (err == NULL)
-        pg_query_begin(guard->login, rights_sql, NULL, 0, LOGIN_TIMEOUT_MS, on_rights, guard);
+        guard->login_look = data_dir_job_begin(
+            &guard->daemon->loop, &(struct data_dir_order){ DATA_DIR_HOLDS, .pid = pg_backend(guard->login) },
+            local->data_dir, on_backend, guard);
     else if (keeps_out(sqlstate, err))
         guard->login_found = OBSTACLE_LOGIN;
     else
@@ -145,7 +166,7 @@ static void look_at_login(struct daemon_guard *guard)
 {
     int64_t now_us = clock_now_us();
 
-    if (now_us < guard->login_due_us || pg_is_busy(guard->login))
+    if (now_us < guard->login_due_us || pg_is_busy(guard->login) || guard->login_look != NULL)
         return;
     guard->login_due_us = now_us + LOGIN_PERIOD_US;
     pg_connect_begin(guard->login, guard->daemon->config->local[guard - guard->daemon->guards].conninfo, NULL,
@@ -153,13 +174,15 @@ static void look_at_login(struct daemon_guard *guard)
 }
 
 /* Makes synchronous_standby_names name the partner that the guard waits for. Not for a guard under an older order, which is about to get the new one or is
- * deposed. */
+ * deposed; and not before a login has shown which server `conninfo` leads to. */
 static void follow_partner(const struct asked *a, struct daemon_guard *guard)
 {
     const struct state *s = a->daemon->node.state;
     const struct partner *partner = &s->services[a->service].partner;
     char slot[NAME_MAX_BYTES];
 
+    if (guard->login_found == OBSTACLE_UNKNOWN || guard->login_found == OBSTACLE_CONNINFO)
+        return;
     if (a->guard.in_recovery || (a->guard.partner.required && a->guard.partner.order != partner->order))
         return;
     partner_slot(s, a->guard.partner.required ? partner->site : SITE_NONE, slot);
@@ -492,6 +515,8 @@ void daemon_guards_close(struct daemon *d, void (*closed)(void *ctx))
             continue;
         if (d->guards[i].looking != NULL)
             data_dir_job_abandon(d->guards[i].looking);
+        if (d->guards[i].login_look != NULL)
+            data_dir_job_abandon(d->guards[i].login_look);
         free(d->guards[i].looks_for);
         d->handles_open++;
         guard_client_destroy(d->guards[i].client, closed, d);

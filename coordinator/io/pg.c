@@ -468,6 +468,11 @@ void pg_await_begin(struct pg *pg, uint32_t timeout_ms, pg_connect_cb done, void
         finish_later(pg);
 }
 
+int pg_backend(const struct pg *pg)
+{
+    return PQbackendPID(pg->conn);
+}
+
 bool pg_is_open(const struct pg *pg)
 {
     return pg->open;

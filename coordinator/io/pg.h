@@ -81,6 +81,8 @@ int64_t pg_login_us(const struct pg *pg);
 /* The server accepted the last connection, whether or not the login succeeded. */
 bool pg_was_reached(const struct pg *pg);
 
+/* The process that serves this open connection, by the number that it has on the server's machine. */
+int pg_backend(const struct pg *pg);
 /* Connected, as far as is known; the other side may be gone. */
 bool pg_is_open(const struct pg *pg);
 /* An operation is under way. */

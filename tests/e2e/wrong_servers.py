@@ -248,3 +248,19 @@ def a_fence_in_another_data_directory_proves_nothing(stage: Stage) -> None:
     stage.counts(lost=None)
     stage.await_event("step", 0, containing="the server that held the lease ran in another directory")
     stage.await_event("promote", 0, containing="certificate EXPIRED")
+
+
+@scenario()
+def a_standby_whose_conninfo_leads_to_another_server_is_not_ready(stage: Stage) -> None:
+    """As on a host with two servers, when the port was copied from the other entry. A promotion would sever and promote that one."""
+    lab, node = stage.lab, stage.lab.node("site-b")
+    right = node.config_text()
+    node.kill()
+    node.config_file.write_text(right.replace(f"host={lab.server('site-b').run_dir} ", f"host={lab.server('site-a').run_dir} "), encoding="utf-8")
+    node.start()
+    await_obstacle(stage, "site-b", "conninfo leads to another server")
+    nobody_moves_it(stage, "correct host and port of conninfo under local: at site-b")
+    node.kill()
+    node.config_file.write_text(right, encoding="utf-8")
+    node.start()
+    lab.await_ready()

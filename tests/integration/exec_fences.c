@@ -228,3 +228,28 @@ void a_switchover_whose_checkpoint_hangs_leaves_the_server_running(void **state)
     close_node(node);
     assert_int_equal(strtol(pg_server_sql(&primary, checkpointer), NULL, 10), pid);
 }
+
+/* Both would succeed at the standby, which is not the server of that node. */
+void nothing_is_done_at_another_server_than_the_one_in_data_dir(void **state)
+{
+    struct local_server mixed = local_a;
+    struct rig_node *node;
+
+    (void)state;
+    text(mixed.conninfo, sizeof mixed.conninfo, local_b.conninfo);
+    node = make_node(NODE_A, &mixed, 0);
+    must_fail(node, STEP_SEVER, SITE_A, "leads to another server than the one in its data_dir");
+    must_fail(node, STEP_PREPARE, SITE_A, "leads to another server than the one in its data_dir");
+    close_node(node);
+    assert_string_equal(pg_server_sql(&standby, "SELECT status FROM pg_stat_wal_receiver"), "streaming");
+}
+
+void a_node_that_has_come_up_on_another_machine_fences_nothing(void **state)
+{
+    struct lease *lease = &state_now.services[0].lease;
+
+    (void)state;
+    lease->enforcement.machine = RIG_MACHINE + 1;
+    must_fail(node_a, STEP_FENCE, SITE_A, "held the lease on another machine");
+    lease->enforcement.machine = RIG_MACHINE; /* the next fences succeed with it */
+}
