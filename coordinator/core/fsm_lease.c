@@ -26,12 +26,21 @@ static const char *server_refused(const struct service *svc, const struct enforc
     return service_enforced(svc) && obstacle != OBSTACLE_NONE ? obstacle_why(obstacle) : NULL;
 }
 
-/* Moves the mark to what this server holds. A server in recovery may still reach the old mark, so it raises no alarm. */
-static void follow_server(struct state *s, service_id service, const struct enforcement *report)
+/* `next` reports another server in another data directory. A fence looks at one directory, so an enforced lease never covers both. */
+static bool changes_directory(const struct enforcement *last, const struct enforcement *next)
+{
+    return last->instance != 0 && next->instance != last->instance && next->directory != last->directory;
+}
+
+/* Moves the mark to what this server holds. A server in recovery may still reach the old mark, so it raises no alarm. `last` is the report before. */
+static void follow_server(struct state *s, service_id service, const struct enforcement *last,
+                          const struct enforcement *report)
 {
     struct service *svc = &s->services[service];
     enum obstacle accepted = mark_objection(&svc->mark, &report->holding, report->instance);
 
+    if (changes_directory(last, report) && !last->enforcing)
+        event_add(s, FACT_OTHER_DIRECTORY, service, svc->lease.site, 0, "");
     if (accepted == OBSTACLE_DATABASE)
         event_add(s, FACT_DATABASE, service, svc->lease.site, 0, "%" PRIu64 "\t%" PRIu64, report->holding.system,
                   svc->mark.system);
@@ -72,7 +81,8 @@ static const char *other_holder(const struct service *svc, node_id asks)
 /* The holder asks for a server in another directory. No later fence or expiry will say anything about the server in the old one, so that must be closed first. */
 static const char *other_directory(const struct state *s, const struct service *svc, const struct command_grant *in)
 {
-    if (in->node != svc->lease.holder || !lease_changes_directory(&svc->lease, &in->enforcement))
+    if (!service_enforced(svc) || in->node != svc->lease.holder ||
+        !changes_directory(&svc->lease.enforcement, &in->enforcement))
         return NULL;
     if (lease_runs(&svc->lease) || (service_promises_may_run(svc) && state_promiser_heard(s, svc) != 0))
         return "the last lease is of a server in another directory: it runs out first";
@@ -127,13 +137,12 @@ void fsm_grant(struct state *s, const struct command *c, struct outcome *o)
 {
     const struct command_grant *in = &c->grant;
     struct service *svc = fsm_service(s, in->service, o);
+    struct enforcement before;
     const char *why;
-    bool leaves_a_server;
 
     if (svc == NULL)
         return;
-    leaves_a_server = lease_changes_directory(&svc->lease, &in->enforcement) && !svc->lease.enforcement.enforcing &&
-                      !certificate_any(&svc->proof, &svc->lease, NULL);
+    before = svc->lease.enforcement;
     if (confesses(svc, in)) { /* accepted, since it changes something; but nothing is granted */
         svc->lease.enforcement.enforcing = false;
         certificate_void_guarded(&svc->proof);
@@ -150,9 +159,7 @@ void fsm_grant(struct state *s, const struct command *c, struct outcome *o)
         fsm_refuse(o, "%s", why);
         return;
     }
-    if (leaves_a_server)
-        event_add(s, FACT_OTHER_DIRECTORY, in->service, in->site, 0, "");
-    follow_server(s, in->service, &in->enforcement);
+    follow_server(s, in->service, &before, &in->enforcement);
     s->epoch_counter++;
     svc->primary = in->site;
     svc->proof = (struct proof){ 0 };
@@ -165,6 +172,15 @@ void fsm_grant(struct state *s, const struct command *c, struct outcome *o)
         event_add(s, FACT_WITHDRAWN, in->service, in->site, svc->operation.id, "");
         fsm_archive(s, svc);
     }
+}
+
+static const char *renewal_refused(const struct service *svc, const struct enforcement *report)
+{
+    if (partner_ignored(svc, report))
+        return "the server's lease_guard does not wait for the standby";
+    if (service_enforced(svc) && changes_directory(&svc->lease.enforcement, report))
+        return "the lease is of a server in another directory; it runs out, and a new grant follows";
+    return server_refused(svc, report);
 }
 
 void fsm_renew(struct state *s, const struct command *c, struct outcome *o)
@@ -187,8 +203,7 @@ void fsm_renew(struct state *s, const struct command *c, struct outcome *o)
         return;
     }
     before = svc->lease.enforcement;
-    why = partner_ignored(svc, &in->enforcement) ? "the server's lease_guard does not wait for the standby"
-                                                 : server_refused(svc, &in->enforcement);
+    why = renewal_refused(svc, &in->enforcement);
     if (why == NULL)
         why =
             lease_renew(&svc->lease, in->node, in->epoch, s->applied_index, in->ttl_ms, believed(svc, in->enforcement));
@@ -198,7 +213,7 @@ void fsm_renew(struct state *s, const struct command *c, struct outcome *o)
     }
     o->value = in->epoch;
     svc->renewed_ms = s->now_ms;
-    follow_server(s, in->service, &in->enforcement);
+    follow_server(s, in->service, &before, &in->enforcement);
     partner_renewed(s, svc);
     if (before.enforcing != svc->lease.enforcement.enforcing)
         event_add(s,

@@ -76,13 +76,6 @@ static bool has_moved(const struct lease *l, const struct enforcement *next)
     return l->moved || (last->instance != 0 && next->instance != last->instance && next->machine != last->machine);
 }
 
-bool lease_changes_directory(const struct lease *l, const struct enforcement *next)
-{
-    const struct enforcement *last = &l->enforcement;
-
-    return last->instance != 0 && next->instance != last->instance && next->directory != last->directory;
-}
-
 const char *lease_grant(struct lease *l, site_id site, node_id holder, epoch_t epoch, uint64_t index, uint32_t ttl_ms,
                         struct enforcement enforcement)
 {
@@ -132,8 +125,6 @@ const char *lease_renew(struct lease *l, node_id holder, epoch_t epoch, uint64_t
         return "another node is the executor";
     if (!report_is_later(&l->enforcement, &enforcement))
         return "the holder's last report is later, or may be of a later life of the server";
-    if (lease_changes_directory(l, &enforcement))
-        return "the lease is of a server in another directory; it runs out, and a new grant follows";
     why = remember_instance(l, enforcement.instance);
     if (why != NULL)
         return why;

@@ -83,9 +83,6 @@ static inline bool lease_forbids_since(const struct lease *l, uint64_t index)
            index >= l->promises_ended_index;
 }
 
-/* `next` reports another server than the lease has opened, in another data directory. A fence looks at one directory, so no lease may cover both. */
-bool lease_changes_directory(const struct lease *l, const struct enforcement *next);
-
 /* Each returns NULL when it changed the lease, else the reason why it did not. `index` is the log index of the entry. */
 const char *lease_grant(struct lease *l, site_id site, node_id holder, epoch_t epoch, uint64_t index, uint32_t ttl_ms,
                         struct enforcement enforcement);

@@ -87,6 +87,32 @@ static bool grant_in_another_directory(struct core *k)
     return core_apply(k);
 }
 
+static bool renew_in(struct core *k, instance_id instance, directory_id directory)
+{
+    struct enforcement report = { .enforcing = true,
+                                  .instance = instance,
+                                  .known_index = k->state.applied_index,
+                                  .holding = k->holding,
+                                  .directory = directory };
+
+    core_command(k, COMMAND_RENEW)->renew =
+        (struct command_renew){ APP, core_app(k)->lease.epoch, NODE_A, 2000, report };
+    return core_apply(k);
+}
+
+TEST_ON(a_lease_stays_with_one_directory_except_in_a_pause, struct core *k)
+{
+    assert_accepted(renew_in(k, INSTANCE, 7), k); /* the same server, whose directory was renamed */
+    assert_accepted(renew_in(k, INSTANCE + 1, 7), k);
+    assert_refused(renew_in(k, INSTANCE + 2, 9), k);
+    core_expect_reason(k, "another directory");
+    assert_false(core_event_says(k, EVENT_ALARM, "another data directory"));
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    assert_accepted(renew_in(k, INSTANCE + 2, 9), k);
+    assert_true(core_event_says(k, EVENT_ALARM, "another data directory"));
+    assert_int_equal(core_app(k)->lease.enforcement.directory, 9);
+}
+
 TEST_ON(a_server_in_another_directory_waits_until_the_first_is_closed, struct core *k)
 {
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);

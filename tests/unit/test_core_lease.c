@@ -218,24 +218,6 @@ TEST(only_another_life_on_another_machine_has_moved)
     assert_int_equal(l.ttl_ms, 1000);
 }
 
-TEST(a_lease_stays_with_one_data_directory)
-{
-    struct lease l = { .state = LEASE_NONE };
-    struct enforcement report = { .instance = 1, .known_index = 101, .directory = 7 };
-
-    assert_null(lease_grant(&l, A, HOLDER, EPOCH, 100, 2000, (struct enforcement){ 0 })); /* a promotion */
-    assert_null(lease_renew(&l, HOLDER, EPOCH, 102, 2000, report));
-    report = (struct enforcement){ .instance = 1, .known_index = 102, .directory = 9 }; /* another path to it */
-    assert_null(lease_renew(&l, HOLDER, EPOCH, 103, 2000, report));
-    report = (struct enforcement){ .instance = 2, .known_index = 103, .directory = 9 };
-    assert_null(lease_renew(&l, HOLDER, EPOCH, 104, 2000, report));
-    report = (struct enforcement){ .instance = 3, .known_index = 104, .directory = 7 };
-    assert_says(lease_renew(&l, HOLDER, EPOCH, 105, 2000, report), "another directory");
-    assert_int_equal(l.renewed_index, 104);
-    assert_int_equal(l.instance_count, 2);
-    assert_int_equal(l.enforcement.directory, 9);
-}
-
 /* Its first renewal was under way for so long that the next life, with broken glass, was first. */
 TEST(an_earlier_life_that_is_new_to_the_log_does_not_speak_for_the_next_one)
 {
