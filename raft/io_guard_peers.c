@@ -37,6 +37,8 @@ int64_t io_guard_last_heard_us(const struct io_guard *g, node_id id)
 
 void io_guard_peer_committed(struct io_guard *g, raft_index index)
 {
+    if (index < g->config.raft->commit_index)
+        return; /* a new leader that does not know yet what is committed */
     g->committed_index = index;
     if (g->owed_index <= g->config.raft->commit_index) {
         g->paid_us = g->owed_index != 0 ? g->owed_us : -1;
