@@ -52,7 +52,6 @@ struct step_env {
     const struct local_server *locals;
     unsigned local_count;
     node_id self;
-    machine_id machine;    /* that this node runs on */
     const char *state_dir; /* this node's; the settings of severed standbys are saved here */
     void *ctx;             /* of the owner's callbacks */
     /* The last WAL position that this node's prober saw at the service's primary; 0: not known. */

@@ -157,10 +157,6 @@ static void begin(struct attempt *a)
 
     if (!step_has_local(a))
         return;
-    if (a->machine != 0 && a->env->machine != 0 && a->machine != a->env->machine) { /* as from a snapshot of its disk */
-        step_end_failed(a, "node %s held the lease on another machine, where its server may still run", a->node_name);
-        return;
-    }
     request.data_dir = a->local->data_dir;
     request.directory = a->directory;
     request.guard_socket = a->local->guard_socket;

@@ -360,7 +360,6 @@ static enum status create_rooms(struct daemon *d, const char *supervise_path, st
                              .child = { .supervise_path = supervise_path, .grace_ms = CHILD_GRACE_MS },
                              .allowed = &d->config->allowed,
                              .self = d->config->id,
-                             .machine = d->node.config.machine,
                              .state_dir = d->config->data_dir,
                              .locals = d->config->local,
                              .local_count = d->config->local_count,

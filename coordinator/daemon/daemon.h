@@ -51,6 +51,7 @@ struct daemon_guard { /* one local server's lease_guard, and what was logged abo
     struct starter *starter;         /* NULL: the node's file does not say how to start it */
     struct pg *login;                /* to test whether the server lets this node in */
     struct data_dir_job *login_look; /* checks that the login has reached our server; NULL: no check runs */
+    bool login_own;                  /* the last such check has found it there */
     int64_t login_due_us;            /* when the next test is due */
     enum obstacle login_found;       /* by the last test that came to an end */
     char no_login[ERROR_TEXT_MAX];   /* why the login is refused; "": it works, as far as is known */

@@ -3,6 +3,7 @@
 #include "daemon/daemon.h"
 
 #include "base/text.h"
+#include "core/partner.h"
 #include "io/clock.h"
 
 /* A node calls itself starting for at most this long: enough to hear a leader. Without one, operators must still learn what the node knows. */
@@ -118,7 +119,9 @@ static void describe_lease(void *ctx, service_id service, struct api_promises *o
     }
     if (guard != NULL && d->node.services[service].held_epoch != 0) {
         text_set(out->refused, sizeof out->refused, "%s", guard->refused);
-        out->standby_names = standby_names_error(guard->standby_names);
+        out->standby_names = !guard->login_own && partner_wanted(&d->node.state->services[service])
+                                 ? guard->no_login
+                                 : standby_names_error(guard->standby_names);
     }
 }
 

@@ -119,10 +119,12 @@ static void on_backend(void *ctx, const struct data_dir_state *state, const stru
     (void)state;
     guard->login_look = NULL;
     if (err == NULL) {
+        guard->login_own = true;
         pg_query_begin(guard->login, rights_sql, NULL, 0, LOGIN_TIMEOUT_MS, on_rights, guard);
         return;
     }
     if (err->status == STATUS_NOT_FOUND) {
+        guard->login_own = false;
         guard->login_found = OBSTACLE_CONNINFO;
         text_set(guard->flaw, sizeof guard->flaw, "%s", obstacle_why(OBSTACLE_CONNINFO)); /* told at a primary, too */
     }
@@ -181,7 +183,7 @@ static void follow_partner(const struct asked *a, struct daemon_guard *guard)
     const struct partner *partner = &s->services[a->service].partner;
     char slot[NAME_MAX_BYTES];
 
-    if (guard->login_found == OBSTACLE_UNKNOWN || guard->login_found == OBSTACLE_CONNINFO)
+    if (!guard->login_own)
         return;
     if (a->guard.in_recovery || (a->guard.partner.required && a->guard.partner.order != partner->order))
         return;

@@ -243,13 +243,3 @@ void nothing_is_done_at_another_server_than_the_one_in_data_dir(void **state)
     close_node(node);
     assert_string_equal(pg_server_sql(&standby, "SELECT status FROM pg_stat_wal_receiver"), "streaming");
 }
-
-void a_node_that_has_come_up_on_another_machine_fences_nothing(void **state)
-{
-    struct lease *lease = &state_now.services[0].lease;
-
-    (void)state;
-    lease->enforcement.machine = RIG_MACHINE + 1;
-    must_fail(node_a, STEP_FENCE, SITE_A, "held the lease on another machine");
-    lease->enforcement.machine = RIG_MACHINE; /* the next fences succeed with it */
-}

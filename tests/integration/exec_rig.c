@@ -299,7 +299,6 @@ struct rig_node *make_node(node_id self, const struct local_server *local, uint3
                                      .child = { .supervise_path = SUPERVISE_PATH, .grace_ms = 100 },
                                      .allowed = &allowed_here,
                                      .self = self,
-                                     .machine = RIG_MACHINE,
                                      .state_dir = pg_fixture_dir(),
                                      .locals = local,
                                      .local_count = 1,

@@ -11,7 +11,6 @@
 enum { SITE_A, SITE_B };
 #define NODE_A 1u
 #define NODE_B 2u
-#define RIG_MACHINE 7u
 #define OLD_EPOCH 4u
 #define NEW_EPOCH 5u
 
@@ -63,7 +62,6 @@ void a_switchover_waits_for_commits_that_were_not_written_yet(void **state);
 void a_switchover_whose_checkpoint_hangs_leaves_the_server_running(void **state);
 void a_machine_is_off_when_its_fence_agent_reads_that_back(void **state);
 void nothing_is_done_at_another_server_than_the_one_in_data_dir(void **state);
-void a_node_that_has_come_up_on_another_machine_fences_nothing(void **state);
 void only_the_holders_own_machine_is_a_proof(void **state);
 
 /* exec_checks.c */

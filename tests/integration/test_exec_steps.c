@@ -547,7 +547,6 @@ int main(void)
         cmocka_unit_test(sever_reports_the_frozen_position_and_its_gap),
         cmocka_unit_test(reconnect_lets_it_stream_again),
         cmocka_unit_test(sql_waits_for_a_primary),
-        cmocka_unit_test(a_node_that_has_come_up_on_another_machine_fences_nothing),
         cmocka_unit_test(a_switchover_waits_for_commits_that_were_not_written_yet),
         cmocka_unit_test(a_switchover_whose_checkpoint_hangs_leaves_the_server_running),
         cmocka_unit_test(fence_lists_what_is_proven),
