@@ -48,6 +48,7 @@ class TimelinesTest(unittest.TestCase):
         os.mkdir(self.archive)
         Server.own(self.archive)
         self.primary = self.server(settings={
+            "wal_keep_size": "'64MB'",  # in place of coord's slots: each copy's checkpoint would remove WAL that another server still needs
             "wal_log_hints": "on", "archive_mode": "on", "archive_command": f"'test -f {self.archive}/%f || cp %p {self.archive}/%f'"})
         self.primary.must_open()
         self.primary.sql("CREATE TABLE words AS SELECT 'both' AS word")
