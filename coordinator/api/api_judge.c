@@ -450,6 +450,20 @@ static void judge_election(const char *primary, const struct api_promises *promi
     }
 }
 
+static void judge_unguarded(const struct state *s, const struct service *svc, struct api_judgement *out)
+{
+    const char *site = state_site_name(s, svc->config.primary);
+
+    api_say(out, API_WARNING,
+            "not guarded yet: %s gets its first lease when its coordinator runs and its PostgreSQL has loaded "
+            "lease_guard",
+            site);
+    api_way_out(out, "set shared_preload_libraries = 'lease_guard' there and restart PostgreSQL; journalctl -u "
+                     "coordd says what else is missing");
+    if (service_own_opinion(s, svc, svc->config.primary)->obstacle == OBSTACLE_OTHER_SERVICE)
+        api_way_out(out, "%s", phrase_say(phrase_of_obstacle(OBSTACLE_OTHER_SERVICE, site)).text);
+}
+
 static void judge_service(const struct state *s, service_id service, const struct api_promises *promises,
                           int64_t now_ms, struct api_judgement *out)
 {
@@ -468,12 +482,7 @@ static void judge_service(const struct state *s, service_id service, const struc
         return;
     }
     if (svc->primary == SITE_NONE) {
-        api_say(out, API_WARNING,
-                "not guarded yet: %s gets its first lease when its coordinator runs and its PostgreSQL has loaded "
-                "lease_guard",
-                state_site_name(s, svc->config.primary));
-        api_way_out(out, "set shared_preload_libraries = 'lease_guard' there and restart PostgreSQL; journalctl -u "
-                         "coordd says what else is missing");
+        judge_unguarded(s, svc, out);
         return;
     }
     if (judge_promises(s, service, promises, out) || judge_refusal(s, svc, promises, out) ||

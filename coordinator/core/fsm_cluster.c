@@ -205,7 +205,8 @@ void fsm_node_heard(struct state *s, const struct command *c, struct outcome *o)
 static void obstacle_changed(struct state *s, const struct command_opinion *in, enum obstacle before)
 {
     enum obstacle now = in->opinion.obstacle;
-    bool alarm = now == OBSTACLE_DATABASE || now == OBSTACLE_LACKS || now == OBSTACLE_STRANDED;
+    bool alarm =
+        now == OBSTACLE_DATABASE || now == OBSTACLE_OTHER_SERVICE || now == OBSTACLE_LACKS || now == OBSTACLE_STRANDED;
 
     if (now == OBSTACLE_UNKNOWN || (now == OBSTACLE_NONE && before == OBSTACLE_UNKNOWN))
         return;

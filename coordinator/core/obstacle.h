@@ -41,7 +41,9 @@
     X(OBSTACLE_DISK_FULL, "disk_full", "make room on the disks of PostgreSQL's data directory and pg_wal",             \
       "there is no room for the files that a promotion writes")                                                        \
     X(OBSTACLE_CONNINFO, "other_server",                                                                               \
-      "correct host and port of conninfo under local:", "conninfo leads to another server than the one in data_dir")
+      "correct host and port of conninfo under local:", "conninfo leads to another server than the one in data_dir")   \
+    X(OBSTACLE_OTHER_SERVICE, "other_service", "correct the names under local:, or start the other service's server,", \
+      "its server holds the database of another service")
 enum obstacle { OBSTACLE_LIST(ENUM_NAME) OBSTACLE_COUNT };
 
 /* OBSTACLE_UNKNOWN when there is no such word. */

@@ -176,16 +176,36 @@ static void ask_promises(struct holder *h, const struct state *s, struct holder_
         h->ops.ask(h->ops.ctx, sample->asked[i], &ask);
 }
 
+/* The server has the database of another service, whose own server should be on this host and has not been found. The node's file may list it under the wrong name.
+ * A pause would then open that service's old primary. If the other server was found, this one is a copy of it, which a pause may accept. */
+static bool is_of_other_service(const struct holder *h, const struct state *s, service_id service, uint64_t system)
+{
+    if (system == 0 || system == s->services[service].mark.system)
+        return false;
+    for (unsigned i = 0; i < s->service_end; i++)
+        if (s->services[i].mark.system == system && h->services[i].system != system &&
+            executes_at(h, s, &s->services[i]) != SITE_NONE)
+            return true;
+    return false;
+}
+
 /* Finds the obstacle that this node reports for its server. `guard` is NULL if the guard did not answer. */
-static void look_for_obstacle(struct holder_service *hs, const struct service *svc, site_id site,
+static void look_for_obstacle(struct holder *h, const struct state *s, service_id service, site_id site,
                               const struct holder_guard *guard)
 {
+    const struct service *svc = &s->services[service];
+    struct holder_service *hs = &h->services[service];
+
     hs->silences = guard == NULL ? hs->silences + 1 : 0;
     if (guard == NULL && hs->silences < SILENCES)
         return;
     hs->timeline = guard != NULL ? guard->holding.timeline : 0;
+    if (guard != NULL)
+        hs->system = guard->holding.system;
     if (guard == NULL)
         hs->obstacle = OBSTACLE_SILENT;
+    else if (is_of_other_service(h, s, service, hs->system))
+        hs->obstacle = OBSTACLE_OTHER_SERVICE;
     else if (guard->obstacle != OBSTACLE_NONE)
         hs->obstacle = guard->obstacle;
     else if (guard->bypass && svc->primary != site && svc->primary != SITE_NONE)
@@ -218,10 +238,11 @@ void holder_on_guard(struct holder *h, const struct state *s, service_id service
     if (sample == NULL || sample->submitted)
         return; /* an answer to nothing that is open */
     if (site != SITE_NONE)
-        look_for_obstacle(&h->services[service], svc, site, guard);
+        look_for_obstacle(h, s, service, site, guard);
     if (site != SITE_NONE && guard == NULL)
         h->ops.server_silent(h->ops.ctx, service);
-    if (guard == NULL || guard->instance == 0 || site == SITE_NONE || sample->known_index < svc->enforced_index) {
+    if (guard == NULL || guard->instance == 0 || site == SITE_NONE || sample->known_index < svc->enforced_index ||
+        h->services[service].obstacle == OBSTACLE_OTHER_SERVICE) {
         sample->token = 0;
         return;
     }

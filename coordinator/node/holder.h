@@ -80,6 +80,7 @@ struct holder_sample { /* one transmission: in memory only */
 struct holder_service {
     int64_t due_us;     /* the next sample */
     epoch_t seen_epoch; /* a new one is renewed at once */
+    uint64_t system;    /* the server's system identifier, when its guard last answered; 0: it never has */
     uint32_t timeline;  /* of the server, as its guard said last; 0: not known */
     bool local;         /* this host has a server of the service */
     unsigned next_sample;

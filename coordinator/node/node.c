@@ -17,13 +17,27 @@ static void runner_wake(void *ctx)
     n->ports.wake(n->ports.ctx);
 }
 
+/* What forbids the step at the server beside this node. */
+static enum obstacle step_obstacle(const struct node *n, const struct attempt *a)
+{
+    if (a->site != state_site(n->state, n->config.site))
+        return OBSTACLE_NONE;
+    if (n->services[a->service].rejoin >= REJOIN_ANNOUNCED)
+        return OBSTACLE_REJOINS; /* a position read now could get a half-written directory promoted */
+    /* A failover severs at every site, ready or not. Its abort must still end: `reconnect` changes nothing where nothing was severed. */
+    if (holder_obstacle(&n->holder, a->service) == OBSTACLE_OTHER_SERVICE && a->step != STEP_RECONNECT)
+        return OBSTACLE_OTHER_SERVICE;
+    return OBSTACLE_NONE;
+}
+
 static void runner_begin(void *ctx, struct attempt *a)
 {
     struct node *n = ctx;
+    enum obstacle obstacle = step_obstacle(n, a);
 
-    if (n->services[a->service].rejoin >= REJOIN_ANNOUNCED && a->site == state_site(n->state, n->config.site)) {
-        text_set(a->result.detail, sizeof a->result.detail, "%s", obstacle_why(OBSTACLE_REJOINS));
-        attempt_end(a); /* a position read now could get a half-written directory promoted */
+    if (obstacle != OBSTACLE_NONE) {
+        text_set(a->result.detail, sizeof a->result.detail, "%s", obstacle_why(obstacle));
+        attempt_end(a);
         return;
     }
     n->ports.begin(n->ports.ctx, a);

@@ -264,3 +264,23 @@ def a_standby_whose_conninfo_leads_to_another_server_is_not_ready(stage: Stage) 
     node.config_file.write_text(right, encoding="utf-8")
     node.start()
     lab.await_ready()
+
+
+@scenario(timing=QUIET)
+def an_old_primary_under_the_name_of_another_service_stays_closed(stage: Stage) -> None:
+    """A second service begins in shadow, which opens its primary. But the node's file lists the first one's old primary under that name."""
+    lab, node, c = stage.lab, stage.lab.node("site-a"), stage.lab.node("site-c")
+    c.ctl_text("promote", "site-b", "-s", "app", *FORCE, timeout_s=60)
+    stage.moved()
+    lab.server("site-a").stop()
+    lab.server("site-a").start()
+    places = ", ".join(f"{{ site: {site.name}, postgres: {{ host: {site.address}, port: {PORT + 1}, user: coord }} }}" for site in (lab.a, lab.b))
+    with lab.services_file.open("a", encoding="utf-8") as file:
+        file.write(f"  - {{ name: shop, profile: metro, mode: shadow, primary: site-a, sites: [ {places} ] }}\n")
+    c.ctl_text("apply", "-f", str(lab.services_file))
+    node.kill()
+    node.config_file.write_text(node.config_text().replace("service: app", "service: shop"), encoding="utf-8")
+    node.start()
+    lab.until(lambda: "correct the names under local:" in c.service("shop")["way_out"] or lab.try_write("site-a"), 30, "status names the repair")
+    stage.old_server_refuses(1)
+    stage.counts(lost=None)

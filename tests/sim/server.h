@@ -41,7 +41,8 @@ struct server {
     struct world_service *service;
     site_id site;
     unsigned host;
-    uint16_t port; /* where clients and looks reach it; its lease_guard is reached beside it, whatever this is */
+    uint16_t port;   /* where clients and looks reach it; its lease_guard is reached beside it, whatever this is */
+    uint64_t system; /* the system identifier that its guard tells */
     unsigned restored_count; /* each older copy comes in a directory of its own */
     struct sim_process process;
     struct sim_clock clock;

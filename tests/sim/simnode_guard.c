@@ -57,7 +57,7 @@ static void answer_status(struct server *s, struct simnode *n, const struct guar
                                          .enforcing = !s->guard.bypass && !s->guard.break_glass,
                                          .bypass = s->guard.bypass || s->guard.break_glass,
                                          .in_recovery = s->in_recovery || s->replaying,
-                                         .holding = { .system = s->service->number + 1u,
+                                         .holding = { .system = s->system,
                                                       .timeline = s->wal.timeline,
                                                       .in_recovery = s->in_recovery || s->replaying,
                                                       .lsn = s->replaying ? 1 : s->wal.lsn },

@@ -149,7 +149,7 @@ static void on_request(void *receiver, unsigned from, const void *data, size_t s
                                          .receiver_streaming = s->in_recovery && s->streamed_us != INT64_MIN &&
                                                                server_now_us(s) - s->streamed_us < STREAMING_US,
                                          .canary_own_written_ms = s->wal.canary_ms[reply.request.node],
-                                         .system_identifier = s->service->number + 1u,
+                                         .system_identifier = s->system,
                                          .reached = true,
                                          .guard_closed = reply.request.canary && reply.canary != PROBE_OK };
     if (n->process.life == reply.request.node_life)

@@ -394,6 +394,40 @@ TEST_ON(a_pause_allows_an_open_guard_and_an_older_copy_at_the_primary, struct co
     assert_int_equal(answered(k, &guard), OBSTACLE_NONE);
 }
 
+/* A second service at the same sites has database 8, and the server that the node's file lists for the first one holds it. */
+static void exchange_names(struct core *k)
+{
+    k->state.services[1] = *core_app(k);
+    k->state.services[1].mark.system = 8;
+    k->state.service_end = 2;
+    guard.holding = (struct holding){ .system = 8, .timeline = 1, .lsn = 1 };
+}
+
+TEST_ON(a_pause_opens_no_server_of_another_service, struct core *k)
+{
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    exchange_names(k);
+    assert_int_equal(answered(k, &guard), OBSTACLE_OTHER_SERVICE);
+    assert_int_equal(effect_count, holder_count(ASKED));
+}
+
+TEST_ON(the_primary_of_another_service_is_not_closed_as_an_old_one, struct core *k)
+{
+    holder_begin(NODE_B);
+    exchange_names(k);
+    assert_int_equal(answered(k, &guard), OBSTACLE_OTHER_SERVICE);
+    assert_int_equal(holder_count(CLOSED), 0);
+}
+
+TEST_ON(a_pause_opens_a_copy_of_a_service_that_has_no_server_on_this_host, struct core *k)
+{
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    exchange_names(k);
+    k->state.services[1].views[A].executor = NODE_C;
+    (void)answered(k, &guard);
+    assert_int_equal(holder_count(BYPASSED), 1);
+}
+
 /* Another server answers at the guard's socket: it is neither renewed nor opened. */
 TEST_ON(a_guard_of_another_server_is_not_renewed, struct core *k)
 {
