@@ -463,12 +463,21 @@ streamed_timeline() {
     echo "SELECT received_tli FROM pg_stat_wal_receiver WHERE status = 'streaming' AND (last_msg_send_time <> last_msg_receipt_time OR receive_start_lsn = '$end')"
 }
 
+# Prints the standby's answer, or nothing if it gives none. Another server's answer would have the old directory deleted before its copy streams.
+at_standby() {
+    local pid answer
+    { read -r pid && read -r answer; } < <(ask -F ' ' -d "$local" -c "SELECT max(pid) FROM pg_stat_activity WHERE backend_type = 'checkpointer'" -c "$1" 2>/dev/null) || true
+    [ -n "$pid" ] || return 0
+    [ "/proc/$pid/cwd" -ef "$data" ] || fail "conninfo leads to another server than the one in $data, so nothing shows whether it streams"
+    echo "${answer:-}"
+}
+
 await_streaming() {
     local seen query
     SECONDS=0
     while "$bin/pg_ctl" status -D "$data" >/dev/null; do
         query=$(streamed_timeline)
-        seen=$(ask -d "$local" -c "$query" 2>/dev/null || true)
+        seen=$(at_standby "$query")
         [ "$seen" != "$timeline" ] || return 0
         [ $SECONDS -lt 900 ] || fail "it runs as a standby, and receives nothing: its own log has the reason"
         sleep 0.5
@@ -484,7 +493,8 @@ stands_still() {
     SECONDS=0
     while [ $SECONDS -lt 20 ]; do
         query=$(streamed_timeline) || exit
-        read -r seen position <<<"$(ask -F ' ' -d "$local" -c "SELECT coalesce(($query), 0), pg_last_wal_replay_lsn()" 2>/dev/null)" || true
+        seen=$(at_standby "SELECT coalesce(($query), 0), pg_last_wal_replay_lsn()") || exit
+        read -r seen position <<<"$seen"
         [ "${seen:-0}" != "$timeline" ] || return 1
         [ "${position:-}" = "$before" ] || SECONDS=0 before=${position:-}
         sleep 0.5

@@ -35,9 +35,9 @@ class CloneTest(unittest.TestCase):
         end = self.primary.sql("SELECT pg_current_wal_lsn()")[0][0]
         wait_until(lambda: self.standby.sql("SELECT pg_last_wal_replay_lsn() >= %s", end)[0][0], "the standby has everything")
 
-    def command(self, order, *, source=None, rate="1048576", pods=()):
+    def command(self, order, *, source=None, local=None, rate="1048576", pods=()):
         source = source or self.standby
-        return [CLONE, order, self.home, *([source.data, BIN, source.dsn(), rate, *pods] if order == "make" else [])]
+        return [CLONE, order, self.home, *([source.data, BIN, (local or source).dsn(), rate, *pods] if order == "make" else [])]
 
     def clone(self, order, *, check=True, environment=None, **changed):
         return run_as_account(*self.command(order, **changed), check=check, environment=environment)
@@ -69,6 +69,11 @@ class CloneTest(unittest.TestCase):
         self.standby.restart()
         self.clone("make", rate="10240")
         self.assertNotIn("idle-session timeout", self.standby.log())
+
+    def test_another_standby_than_the_one_in_the_directory_is_not_copied(self):
+        """The drill would pass with another service's data, and hand it to this service's pods."""
+        self.refuses("make", "conninfo leads to another server", local=self.server(copy_of=self.primary))
+        self.assert_nothing_left()
 
     def assert_nothing_left(self):
         self.assertEqual(os.listdir(os.path.dirname(self.home)), [])

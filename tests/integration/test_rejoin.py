@@ -58,7 +58,7 @@ class Pair(unittest.TestCase):
 
     def command(self, **changed):
         primary = changed.get("primary", f"host={self.new.directory} port=5432 user=postgres")
-        return [changed.get("script", REJOIN), changed.get("data", self.old.data), self.programs(changed["pg_rewind"]) if "pg_rewind" in changed else BIN, primary, self.old.dsn(), "site_a",
+        return [changed.get("script", REJOIN), changed.get("data", self.old.data), self.programs(changed["pg_rewind"]) if "pg_rewind" in changed else BIN, primary, changed.get("local", self.old).dsn(), "site_a",
                 os.path.join(BIN, "pg_ctl"), "-D", self.old.data, "-l", self.old.log_path, "-w", "start"]
 
     def programs(self, pg_rewind):
@@ -109,6 +109,17 @@ class RejoinTest(Pair):
         self.assert_saved()
         again = self.rejoin()  # by hand, though nothing is wrong
         self.assertRegex(again.stdout, "it is a standby; it streams on timeline 2")
+
+    def test_another_standby_that_streams_is_not_taken_for_it(self):
+        self.part()
+        other = self.server(copy_of=self.new)  # its checkpoint removes the WAL that a rewind needs
+        for _ in ("the copy", "a run that finds a standby"):
+            done = self.rejoin(local=other)
+            self.assertNotEqual(done.returncode, 0, done.stdout)
+            self.assertIn("conninfo leads to another server", done.stdout)
+            self.assertTrue(os.path.exists(f"{self.old.data}.rejoining/data/PG_VERSION"))
+        self.assertEqual(self.rejoin().returncode, 0)
+        self.assert_whole()
 
     def test_one_that_was_ended_in_order_follows_as_it_is(self):
         """Nothing is rewritten, so this also works on a mount point and before the new primary has made a checkpoint."""
