@@ -86,6 +86,28 @@ TEST(positions_of_a_pair_agree)
     assert_true(p.position.lsn > 0 && s.position.lsn >= p.position.lsn);
 }
 
+static bool check_abandoned;
+
+/* Takes the rest of the session's time, however long the login took. */
+static void *check_that_hangs(struct session *s, int backend_pid)
+{
+    (void)backend_pid;
+    s->timeout_ms = 0;
+    return &check_abandoned;
+}
+
+TEST(a_server_that_cannot_be_identified_in_time_is_left_alone)
+{
+    static const struct session_check check = { check_that_hangs, set_flag };
+    struct session_request request = at(&standby);
+
+    request.check = &check;
+    (void)ends(sever_begin(request, saved_path, ""), STATUS_TIMED_OUT);
+    assert_says(outcome.err.text, "could not be identified");
+    assert_true(check_abandoned);
+    assert_true(position_of(&standby).receiver_streaming);
+}
+
 TEST(a_severed_standby_stays_where_it_is_until_it_is_reversed)
 {
     struct session_result frozen = sever(&standby, "", STATUS_OK), again;

@@ -218,6 +218,7 @@ static void hook_node(void *ctx, struct api_node *out)
     out->space = (struct space){ .level = SPACE_LOW, .free_bytes = 200u << 20 };
     out->data_dir = "/var/lib/coord";
     out->starting = child.mode == FIXTURE_STARTING && child.served++ < 2;
+    out->behind = child.mode == FIXTURE_BEHIND;
     if (child.mode == FIXTURE_NO_LEADER)
         out->leader = 0;
     if (child.mode == FIXTURE_NO_LEADER || child.mode == FIXTURE_LAGGING)

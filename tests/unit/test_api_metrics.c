@@ -64,3 +64,15 @@ TEST(an_alert_can_rest_on_whether_a_failover_is_possible)
     assert_says(raw, "coord_failover_possible{service=\"app\"} 0\n");
     api_fixture_end();
 }
+
+TEST(a_node_that_is_behind_vouches_for_nothing)
+{
+    api_fixture_begin(FIXTURE_BEHIND);
+    assert_int_equal(call("GET", "/healthz", NULL), 503);
+    assert_says(raw, "behind the leader");
+    assert_int_equal(call("GET", "/metrics", NULL), 200);
+    assert_says(raw, "coord_failover_possible{service=\"app\"} 0\n");
+    assert_int_equal(call("GET", "/v1/services/app/why", NULL), 200);
+    assert_says(raw, "this node is behind the leader: ask another one");
+    api_fixture_end();
+}

@@ -3,6 +3,7 @@
 #include "daemon/daemon.h"
 #include "io/clock.h"
 #include "io/log.h"
+#include "raft/io_guard_peers.h"
 #include "raft/rnode_internal.h"
 #include "tests/test.h"
 
@@ -126,6 +127,21 @@ TEST(a_renewal_that_was_late_before_an_election_is_still_missing_after_it)
     assert_int_equal(unrenewed_ms(&d), 0);
     d.node.leader_since_us -= 6000000;
     assert_false(unheard_since_election(&d)); /* it has renewed with this leader */
+}
+
+TEST(the_old_commit_index_of_a_new_leader_does_not_end_a_nodes_lag)
+{
+    static struct rnode raft = { .published.leader = 3,
+                                 .raft.commit_index = 10,
+                                 .guard.config = { .raft = &raft.raft, .now_us = now_us } };
+    static struct node n = { .rnode = &raft };
+
+    io_guard_peer_committed(&raft.guard, 20);
+    raft.guard.owed_us -= 5000000;
+    io_guard_peer_committed(&raft.guard, 5);
+    assert_true(node_behind_ms(&n) >= 5000);
+    raft.raft.commit_index = 20;
+    assert_int_equal(node_behind_ms(&n), 0);
 }
 
 static void count_not_listed(void *count, enum log_level level, const char *line)
