@@ -21,13 +21,17 @@ def ask(server: str, arguments: list[str]) -> int:
 
 
 def serve(listener: socket.socket) -> None:
+    models = None  # the client's descriptions of the API, which take longer to read than a request takes
     while True:
         with listener.accept()[0] as link:
             from awscli.clidriver import create_clidriver  # imported here so that `ask` need not load the client
+            driver = create_clidriver()
+            models = models or driver.session.get_component("data_loader")
+            driver.session.register_component("data_loader", models)
             arguments, [given, output], _, _ = socket.recv_fds(link, 1 << 20, 2)
             with open(given, encoding="utf-8") as sys.stdin, open(output, "w", encoding="utf-8") as sys.stdout:
                 try:
-                    code = create_clidriver().main(json.loads(arguments))
+                    code = driver.main(json.loads(arguments))
                 except SystemExit as end:  # wrong arguments
                     code = end.code
             sys.stdin, sys.stdout = sys.__stdin__, sys.__stdout__

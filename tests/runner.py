@@ -194,6 +194,7 @@ def main() -> int:
     if wrong:
         parser.error(f"unknown kind {wrong[0]!r}; expected one of {', '.join(kinds)}")
     signal.signal(signal.SIGINT, signal.SIG_DFL)  # Ctrl-C ends us at once: no thread starts another test, and running tests end with us
+    os.environ.pop("PYTHONDONTWRITEBYTECODE", None)  # or each start of an emulator's client compiles it anew (lab/packages.py)
     for folder in ("lab", "tests"):  # compile once here, not in each of hundreds of processes that may not write here
         compileall.compile_dir(SOURCE / folder, maxlevels=1, quiet=1)
     total = run_all({kind: kinds[kind] for kind in options.kinds or DEFAULT})

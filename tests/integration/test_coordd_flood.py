@@ -35,14 +35,14 @@ class Flood(support.LabTest):
 
     def test_members_come_back_while_strangers_hold_both_ports(self):
         lab = self.lab
-        lab.start_databases()
+        lab.start_databases(support.TEMPLATE)
         lab.start_coordinators()
         lab.await_ready(serving=False)
         writer = lab.sql_writer("site-a", threads=1)
         self.forget(writer.child)
         writer.await_acks(10)
+        self.flood("strangers", HELD, RATE // 10, *(node.api for node in lab.nodes))  # first, since it takes 20 s to build up
         self.flood("strangers", HELD, RATE, *(node.raft_address for node in lab.nodes))
-        self.flood("strangers", HELD, RATE // 10, *(node.api for node in lab.nodes))
         for node in lab.nodes:
             since = node.log.stat().st_size
             self.restart(node)

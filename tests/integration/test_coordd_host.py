@@ -92,7 +92,7 @@ class Host(support.LabTest):
         self.lab.until(lambda: node.ctl_text("promote", "site-b", "-s", "app", "--no-wait"), 30, "a promotion that is not refused")
 
     def test_a_host_runs_only_what_its_own_file_lists(self):
-        self.lab.start_databases()
+        self.lab.start_databases(support.TEMPLATE)
         self.lab.start_coordinators()
         self.lab.await_ready(serving=False)
         self.operator()

@@ -115,7 +115,7 @@ class Sigterm(support.LabTest):
 
     def test_while_a_service_runs_and_moves(self):
         lab = self.lab
-        lab.start_databases()
+        lab.start_databases(support.TEMPLATE)
         lab.start_coordinators()
         lab.await_ready(serving=False)
         for _ in range(ROUNDS):

@@ -14,10 +14,12 @@ SOURCE = Path(__file__).resolve().parent.parent.parent
 sys.path.insert(0, str(SOURCE))
 from as_node import Messages  # noqa: E402
 from lab.network import SITES  # noqa: E402
+from lab.postgres import template_in  # noqa: E402
 from lab.processes import CLONE_NEWNET, leave_on_signals  # noqa: E402
 from lab.sites import Lab  # noqa: E402
 
 BUILD = Path(os.environ["COORD_BUILD"])
+TEMPLATE = template_in(BUILD)
 # Of nodes without databases.
 SERVICES = """services:
   - name: app

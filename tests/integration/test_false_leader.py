@@ -50,7 +50,7 @@ class FalseLeader(support.LabTest):
     def setUp(self):
         super().setUp()
         self.lab.timing = {"hold_down": "60s"}  # a busy machine is no site that is down
-        self.lab.start_databases()
+        self.lab.start_databases(support.TEMPLATE)
         self.lab.start_coordinators()
         self.lab.await_ready(serving=False)
         self.a, self.b, self.thief = (self.lab.node(name) for name in ("a1", "b1", "c1"))

@@ -136,7 +136,7 @@ class HostileMember(support.LabTest):
     def setUp(self):
         super().setUp()
         self.lab.timing = {"hold_down": "60s"}  # a busy machine is no site that is down
-        self.lab.start_databases()
+        self.lab.start_databases(support.TEMPLATE)
         self.lab.start_coordinators()
         self.lab.await_ready(serving=False)
         self.witness, self.nodes = self.lab.node("site-c"), (self.lab.node("site-a"), self.lab.node("site-b"))

@@ -42,14 +42,14 @@ def run(count: int = SEEDS) -> Result:
     started = time.monotonic()
     result = Result()
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count() or 1) as pool:
-        chunks = list(pool.map(lambda first: run_chunk(program, first, min(first + CHUNK - 1, count)), range(1, count + 1, CHUNK)))
+        # The first seeds run twice. A second run gets other addresses, so a read of uninitialised memory changes the result.
+        again, *chunks = pool.map(lambda first: run_chunk(program, first, min(first + CHUNK - 1, count)), (1, *range(1, count + 1, CHUNK)))
     for chunk in chunks:
         if chunk.failed:  # it stopped at the first seed that fails, and said how to see it again
             print(f"- sim_world {chunk.seeds}\n{chunk.said[-6000:]}", flush=True)
             result.add(Result(failed=[f"sim: seeds {chunk.seeds}"]))
         else:
             result.add(Result(passed=1))
-    again = run_chunk(program, 1, min(CHUNK, count))  # a second run gets other addresses, so a read of uninitialised memory changes the result
     if again.did != chunks[0].did:
         print(f"- sim_world {again.seeds}: once {chunks[0].did}, then {again.did}", flush=True)
         result.add(Result(failed=["sim: the same seeds do the same again"]))
