@@ -90,7 +90,9 @@ static void on_request(void *receiver, unsigned from, const void *data, size_t s
             sim_note(s->world->sim, "server %u of service %u: bypass %s", s->site, q->service, q->on ? "on" : "off");
         return;
     case REQUEST_PARTNER:
-        if (!sim_chance(s->world->sim, ORDER_LOST_PPM))
+        if (!s->world->options.leaders_only && sim_chance(s->world->sim, ORDER_LOST_PPM))
+            sim_note(s->world->sim, "server %u of service %u: a partner order is lost", s->site, q->service);
+        else
             guard_partner_order(s, q->instance, q->order, q->site, q->on);
         return;
     case REQUEST_CLOSE:
