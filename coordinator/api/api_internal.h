@@ -268,4 +268,15 @@ struct json_t *api_success(const char *message);
 /* Answers that a command did not enter the log, or may not have. `done`: "nothing was done", or what was done before. */
 void api_refuse_submission(struct http_exchange *x, enum status status, const char *done);
 
+/* --- api_judge_lease.c --- */
+
+/* Sets the way out for a site that asks for no lease. */
+void api_way_to_lease(const struct state *s, site_id site, struct api_judgement *out);
+/* The server at the primary's site is refused the lease: it is another database, an older copy, or runs without its guard. */
+bool api_judge_server(const struct state *s, const struct service *svc, struct api_judgement *out);
+/* The lease of the primary is not live, and no verdict accuses its site. */
+void api_judge_ended_lease(const struct state *s, const struct service *svc, struct api_judgement *out);
+/* The service has had no lease yet. */
+void api_judge_unguarded(const struct state *s, const struct service *svc, struct api_judgement *out);
+
 #endif

@@ -107,15 +107,6 @@ static bool resume_is_enough(const struct state *s, service_id service, int64_t 
            gate_abort_pause_left_ms(svc, now_ms) <= 0 && !(svc->paused && svc->config.replication == REPLICATION_SYNC);
 }
 
-/* A removal or a recovery may have left the site without a member, and no coordd there could get the lease. */
-static void way_to_lease(const struct state *s, site_id site, struct api_judgement *out)
-{
-    if (state_site_node(s, site) == 0)
-        api_way_out(out, "%s has no coordinator: coordctl members add one there", state_site_name(s, site));
-    else
-        api_way_out(out, "check that PostgreSQL and coordd run at %s (journalctl -u coordd)", state_site_name(s, site));
-}
-
 /* The primary is down, failed or gray: when the service moves, or why it does not. */
 static void judge_lost(const struct state *s, service_id service, site_id target, int64_t now_ms, const char *why,
                        struct api_judgement *out)
@@ -154,7 +145,7 @@ static void judge_lost(const struct state *s, service_id service, site_id target
     }
     text_add(out->summary, sizeof out->summary, ", and the service is not moved: %s", why);
     if (no_standby && state_site_node(s, svc->primary) == 0)
-        way_to_lease(s, svc->primary, out);
+        api_way_to_lease(s, svc->primary, out);
     else if (no_standby)
         api_way_out(out, "%s%s", silence ? repair : "start PostgreSQL and coordd at ", primary);
     else if (resume_is_enough(s, service, now_ms))
@@ -163,70 +154,6 @@ static void judge_lost(const struct state *s, service_id service, site_id target
     else
         text_add(out->way_out, sizeof out->way_out, "coordctl promote %s -s %s%s", to, svc->config.name,
                  svc->paused ? " (it says what to add during a pause); afterwards coordctl resume" : "");
-}
-
-/* The server at the primary's site is refused the lease: it is another database, an older copy, or runs without its guard. */
-static bool judge_server(const struct state *s, const struct service *svc, struct api_judgement *out)
-{
-    const struct opinion *own = service_own_opinion(s, svc, svc->primary);
-    enum obstacle obstacle = own->obstacle;
-
-    if (lease_live(&svc->lease) || obstacle == OBSTACLE_NONE || obstacle == OBSTACLE_UNKNOWN ||
-        own->word == OPINION_FAILED || verdict_is_silence(&svc->views[svc->primary]))
-        return false;
-    api_say(out, API_CRITICAL, "nothing is written: %s",
-            phrase_say(phrase_of_obstacle(obstacle, state_site_name(s, svc->primary))).text);
-    api_way_out(out, "coordctl promote SITE -s %s", svc->config.name);
-    if (obstacle == OBSTACLE_LACKS || obstacle == OBSTACLE_DATABASE)
-        text_add(out->way_out, sizeof out->way_out,
-                 "; or, to keep the server that runs there: coordctl pause %s, wait until its lease is live, coordctl "
-                 "resume %s",
-                 svc->config.name, svc->config.name);
-    return true;
-}
-
-/* The lease of the primary is not live, and no verdict accuses its site. */
-static void judge_ended_lease(const struct state *s, const struct service *svc, struct api_judgement *out)
-{
-    const struct site_view *view = &svc->views[svc->primary];
-    const char *primary = state_site_name(s, svc->primary);
-    /* A lease from before a recovery passes to another node without a proof (core/fsm_lease.c). */
-    bool needs_proof = lease_ended(&svc->lease) && !service_lease_predates_recovery(s, svc);
-
-    if (needs_proof && service_promises_may_run(svc) && view->executor != svc->lease.holder &&
-        state_promiser_heard(s, svc) == 0) {
-        api_say(out, API_CRITICAL,
-                "nothing is written: the lease of %s (epoch %" PRIu64
-                ") is %s and the node that held it was replaced. The old server may still be open on the promises of "
-                "other nodes, and no node that could rule this out is in contact",
-                primary, svc->lease.epoch, lease_state_word(svc->lease.state));
-        api_way_out(
-            out,
-            "start the coordinator that held the lease, or switch its server off and coordctl promote SITE -s %s, then "
-            "coordctl approve ID --fenced",
-            svc->config.name);
-    } else if (needs_proof && !service_promises_may_run(svc) && service_holder_unproven(svc, view->executor)) {
-        api_say(out, API_CRITICAL,
-                "nothing is written: the lease of %s (epoch %" PRIu64
-                ") is %s, the node that held it was replaced, and nothing proves that its server is closed",
-                primary, svc->lease.epoch, lease_state_word(svc->lease.state));
-        api_way_out(
-            out,
-            "make sure that no other server of %s takes writes, then coordctl pause %s, wait until its lease is "
-            "live, and coordctl resume %s",
-            primary, svc->config.name, svc->config.name);
-    } else {
-        api_say(out, API_CRITICAL,
-                "nothing is written: the lease of %s (epoch %" PRIu64 ") is %s, and no new one is granted yet", primary,
-                svc->lease.epoch, lease_state_word(svc->lease.state));
-        way_to_lease(s, svc->primary, out);
-        if (service_server_unproven(s, svc))
-            text_add(
-                out->way_out, sizeof out->way_out,
-                "; if its data directory was replaced: make sure that the old server has stopped, coordctl pause %s, "
-                "wait until its lease is live, coordctl resume %s",
-                svc->config.name, svc->config.name);
-    }
 }
 
 static void judge_primary(const struct state *s, const struct links *links, service_id service, int64_t now_ms,
@@ -249,7 +176,7 @@ static void judge_primary(const struct state *s, const struct links *links, serv
     } else if (verdict_accuses_primary(svc)) {
         judge_lost(s, service, target, now_ms, why, out);
     } else if (!lease_live(&svc->lease)) {
-        judge_ended_lease(s, svc, out);
+        api_judge_ended_lease(s, svc, out);
     } else if (verdict_undisputed(s, svc)) {
         api_say(out, API_CRITICAL,
                 "primary %s fails, says its own node; too few coordinators are in contact for a failover", primary);
@@ -413,7 +340,7 @@ static bool judge_unattended(const struct state *s, const struct service *svc, c
     api_say(out, API_WARNING,
             "primary %s takes writes without a lease, which is not enforced now; its coordinator is not in contact",
             state_site_name(s, svc->primary));
-    way_to_lease(s, svc->primary, out);
+    api_way_to_lease(s, svc->primary, out);
     return true;
 }
 
@@ -450,20 +377,6 @@ static void judge_election(const char *primary, const struct api_promises *promi
     }
 }
 
-static void judge_unguarded(const struct state *s, const struct service *svc, struct api_judgement *out)
-{
-    const char *site = state_site_name(s, svc->config.primary);
-
-    api_say(out, API_WARNING,
-            "not guarded yet: %s gets its first lease when its coordinator runs and its PostgreSQL has loaded "
-            "lease_guard",
-            site);
-    api_way_out(out, "set shared_preload_libraries = 'lease_guard' there and restart PostgreSQL; journalctl -u "
-                     "coordd says what else is missing");
-    if (service_own_opinion(s, svc, svc->config.primary)->obstacle == OBSTACLE_OTHER_SERVICE)
-        api_way_out(out, "%s", phrase_say(phrase_of_obstacle(OBSTACLE_OTHER_SERVICE, site)).text);
-}
-
 static void judge_service(const struct state *s, service_id service, const struct api_promises *promises,
                           int64_t now_ms, struct api_judgement *out)
 {
@@ -482,14 +395,14 @@ static void judge_service(const struct state *s, service_id service, const struc
         return;
     }
     if (svc->primary == SITE_NONE) {
-        judge_unguarded(s, svc, out);
+        api_judge_unguarded(s, svc, out);
         return;
     }
     if (judge_promises(s, service, promises, out) || judge_refusal(s, svc, promises, out) ||
         judge_unattended(s, svc, promises, out) || judge_silence(s, service, promises, now_ms, out) ||
         judge_address(s, service, now_ms, out))
         return;
-    if (!judge_server(s, svc, out))
+    if (!api_judge_server(s, svc, out))
         judge_primary(s, &promises->links, service, now_ms, out);
     if (out->health != API_CRITICAL)
         judge_logins(s, svc, out);

@@ -1,0 +1,97 @@
+/* What status says of a primary that has no lease, and how it gets one. */
+#include "api/api_internal.h"
+
+#include <inttypes.h>
+
+#include "base/text.h"
+#include "core/verdict.h"
+
+/* A removal or a recovery may have left the site without a member, and no coordd there could get the lease. */
+void api_way_to_lease(const struct state *s, site_id site, struct api_judgement *out)
+{
+    if (state_site_node(s, site) == 0)
+        api_way_out(out, "%s has no coordinator: coordctl members add one there", state_site_name(s, site));
+    else
+        api_way_out(out, "check that PostgreSQL and coordd run at %s (journalctl -u coordd)", state_site_name(s, site));
+}
+
+/* A guard that a pause has opened stays open until its node closes it. An operator who reads "nothing is written" may vouch for the fence. */
+static const char *writes_without_lease(const struct service *svc)
+{
+    return svc->lease.enforcement.enforcing ? "nothing is written" : "writes have stopped, or go on without a lease";
+}
+
+bool api_judge_server(const struct state *s, const struct service *svc, struct api_judgement *out)
+{
+    const struct opinion *own = service_own_opinion(s, svc, svc->primary);
+    enum obstacle obstacle = own->obstacle;
+
+    if (lease_live(&svc->lease) || obstacle == OBSTACLE_NONE || obstacle == OBSTACLE_UNKNOWN ||
+        own->word == OPINION_FAILED || verdict_is_silence(&svc->views[svc->primary]))
+        return false;
+    api_say(out, API_CRITICAL, "%s: %s", writes_without_lease(svc),
+            phrase_say(phrase_of_obstacle(obstacle, state_site_name(s, svc->primary))).text);
+    api_way_out(out, "coordctl promote SITE -s %s", svc->config.name);
+    if (obstacle == OBSTACLE_LACKS || obstacle == OBSTACLE_DATABASE)
+        text_add(out->way_out, sizeof out->way_out,
+                 "; or, to keep the server that runs there: coordctl pause %s, wait until its lease is live, coordctl "
+                 "resume %s",
+                 svc->config.name, svc->config.name);
+    return true;
+}
+
+void api_judge_ended_lease(const struct state *s, const struct service *svc, struct api_judgement *out)
+{
+    const struct site_view *view = &svc->views[svc->primary];
+    const char *primary = state_site_name(s, svc->primary);
+    /* A lease from before a recovery passes to another node without a proof (core/fsm_lease.c). */
+    bool needs_proof = lease_ended(&svc->lease) && !service_lease_predates_recovery(s, svc);
+
+    if (needs_proof && service_promises_may_run(svc) && view->executor != svc->lease.holder &&
+        state_promiser_heard(s, svc) == 0) {
+        api_say(out, API_CRITICAL,
+                "%s: the lease of %s (epoch %" PRIu64
+                ") is %s and the node that held it was replaced. The old server may still be open on the promises of "
+                "other nodes, and no node that could rule this out is in contact",
+                writes_without_lease(svc), primary, svc->lease.epoch, lease_state_word(svc->lease.state));
+        api_way_out(
+            out,
+            "start the coordinator that held the lease, or switch its server off and coordctl promote SITE -s %s, then "
+            "coordctl approve ID --fenced",
+            svc->config.name);
+    } else if (needs_proof && !service_promises_may_run(svc) && service_holder_unproven(svc, view->executor)) {
+        api_say(out, API_CRITICAL,
+                "%s: the lease of %s (epoch %" PRIu64
+                ") is %s, the node that held it was replaced, and nothing proves that its server is closed",
+                writes_without_lease(svc), primary, svc->lease.epoch, lease_state_word(svc->lease.state));
+        api_way_out(
+            out,
+            "make sure that no other server of %s takes writes, then coordctl pause %s, wait until its lease is "
+            "live, and coordctl resume %s",
+            primary, svc->config.name, svc->config.name);
+    } else {
+        api_say(out, API_CRITICAL, "%s: the lease of %s (epoch %" PRIu64 ") is %s, and no new one is granted yet",
+                writes_without_lease(svc), primary, svc->lease.epoch, lease_state_word(svc->lease.state));
+        api_way_to_lease(s, svc->primary, out);
+        if (service_server_unproven(s, svc))
+            text_add(
+                out->way_out, sizeof out->way_out,
+                "; if its data directory was replaced: make sure that the old server has stopped, coordctl pause %s, "
+                "wait until its lease is live, coordctl resume %s",
+                svc->config.name, svc->config.name);
+    }
+}
+
+void api_judge_unguarded(const struct state *s, const struct service *svc, struct api_judgement *out)
+{
+    const char *site = state_site_name(s, svc->config.primary);
+
+    api_say(out, API_WARNING,
+            "not guarded yet: %s gets its first lease when its coordinator runs and its PostgreSQL has loaded "
+            "lease_guard",
+            site);
+    api_way_out(out, "set shared_preload_libraries = 'lease_guard' there and restart PostgreSQL; journalctl -u "
+                     "coordd says what else is missing");
+    if (service_own_opinion(s, svc, svc->config.primary)->obstacle == OBSTACLE_OTHER_SERVICE)
+        api_way_out(out, "%s", phrase_say(phrase_of_obstacle(OBSTACLE_OTHER_SERVICE, site)).text);
+}
