@@ -14,6 +14,7 @@ enum plan_way { PLAN_WAY_ABORT, PLAN_WAY_FENCED, PLAN_WAY_SKIP, PLAN_WAY_ELSEWHE
 struct plan_step {
     uint32_t needs;       /* bit per step that must have ended before */
     bool after_promote;   /* runs after the point of no return only */
+    bool at_server;       /* reads or changes the PostgreSQL of its site */
     bool safety;          /* can't be skipped */
     uint32_t deadline_ms; /* plan_deadline_ms() */
     uint32_t retry_ms;    /* pause after a failed attempt */

@@ -176,16 +176,31 @@ static void ask_promises(struct holder *h, const struct state *s, struct holder_
         h->ops.ask(h->ops.ctx, sample->asked[i], &ask);
 }
 
-/* The server has the database of another service, whose own server should be on this host and has not been found. The node's file may list it under the wrong name.
- * A pause would then open that service's old primary. If the other server was found, this one is a copy of it, which a pause may accept. */
-static bool is_of_other_service(const struct holder *h, const struct state *s, service_id service, uint64_t system)
+/* Some node at the site has found the service's database under the service's name. */
+static bool server_found(const struct holder *h, const struct state *s, unsigned service, site_id site)
 {
+    const struct service *svc = &s->services[service];
+
+    if (svc->views[site].executor == h->self)
+        return h->services[service].system == svc->mark.system;
+    return service_site_heard(s, svc, site) && service_own_opinion(s, svc, site)->obstacle == OBSTACLE_NONE;
+}
+
+/* The server has the database of another service, whose own server at this site has not been found. The node's file may list it under the wrong name, and a pause
+ * would then open that service's old primary. If the other server was found, this one is a copy of it, which a pause may accept. */
+static bool is_of_other_service(const struct holder *h, const struct state *s, service_id service, site_id site)
+{
+    uint64_t system = h->services[service].system;
+
     if (system == 0 || system == s->services[service].mark.system)
         return false;
-    for (unsigned i = 0; i < s->service_end; i++)
-        if (s->services[i].mark.system == system && h->services[i].system != system &&
-            executes_at(h, s, &s->services[i]) != SITE_NONE)
+    for (unsigned i = 0; i < s->service_end; i++) {
+        const struct service *other = &s->services[i];
+
+        if (other->present && other->mark.system == system && service_config_site(&other->config, site) != NULL &&
+            !server_found(h, s, i, site))
             return true;
+    }
     return false;
 }
 
@@ -200,12 +215,12 @@ static void look_for_obstacle(struct holder *h, const struct state *s, service_i
     if (guard == NULL && hs->silences < SILENCES)
         return;
     hs->timeline = guard != NULL ? guard->holding.timeline : 0;
-    if (guard != NULL)
+    if (guard != NULL && guard->instance != 0)
         hs->system = guard->holding.system;
-    if (guard == NULL)
-        hs->obstacle = OBSTACLE_SILENT;
-    else if (is_of_other_service(h, s, service, hs->system))
+    if (is_of_other_service(h, s, service, site)) /* also while it is stopped: it is not ours to start */
         hs->obstacle = OBSTACLE_OTHER_SERVICE;
+    else if (guard == NULL)
+        hs->obstacle = OBSTACLE_SILENT;
     else if (guard->obstacle != OBSTACLE_NONE)
         hs->obstacle = guard->obstacle;
     else if (guard->bypass && svc->primary != site && svc->primary != SITE_NONE)
@@ -241,8 +256,13 @@ void holder_on_guard(struct holder *h, const struct state *s, service_id service
         look_for_obstacle(h, s, service, site, guard);
     if (site != SITE_NONE && guard == NULL)
         h->ops.server_silent(h->ops.ctx, service);
-    if (guard == NULL || guard->instance == 0 || site == SITE_NONE || sample->known_index < svc->enforced_index ||
-        h->services[service].obstacle == OBSTACLE_OTHER_SERVICE) {
+    if (guard == NULL || guard->instance == 0 || site == SITE_NONE || sample->known_index < svc->enforced_index) {
+        sample->token = 0;
+        return;
+    }
+    if (h->services[service].obstacle == OBSTACLE_OTHER_SERVICE) {
+        if (service_enforced(svc))
+            follow_enforcement(h, svc, service, site, guard); /* a bypass may end, and none begins */
         sample->token = 0;
         return;
     }

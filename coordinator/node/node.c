@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "core/plan.h"
 
 static void runner_submit(void *ctx, const struct command *command, submitted_cb done, void *done_ctx)
 {
@@ -24,8 +25,8 @@ static enum obstacle step_obstacle(const struct node *n, const struct attempt *a
         return OBSTACLE_NONE;
     if (n->services[a->service].rejoin >= REJOIN_ANNOUNCED)
         return OBSTACLE_REJOINS; /* a position read now could get a half-written directory promoted */
-    /* A failover severs at every site, ready or not. Its abort must still end: `reconnect` changes nothing where nothing was severed. */
-    if (holder_obstacle(&n->holder, a->service) == OBSTACLE_OTHER_SERVICE && a->step != STEP_RECONNECT)
+    /* No gate prevents this: a failover severs at every site, ready or not. */
+    if (holder_obstacle(&n->holder, a->service) == OBSTACLE_OTHER_SERVICE && plan_step_of(a->step)->at_server)
         return OBSTACLE_OTHER_SERVICE;
     return OBSTACLE_NONE;
 }

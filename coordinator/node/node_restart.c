@@ -21,7 +21,8 @@ void node_server_silent(void *node, service_id service)
         return;
     }
     if (n->closing || !service_enforced(svc) || node_now_us(n) < n->services[service].restart_us ||
-        n->services[service].rejoin >= REJOIN_ANNOUNCED)
+        n->services[service].rejoin >= REJOIN_ANNOUNCED ||
+        holder_obstacle(&n->holder, service) == OBSTACLE_OTHER_SERVICE)
         return;
     n->ports.restart(n->ports.ctx, service, primary || switchover_returns_server(n->state, service, site));
 }

@@ -40,6 +40,18 @@ TEST(a_failover_severs_no_standby_of_another_service)
     end(w);
 }
 
+TEST(the_stopped_server_of_another_service_is_not_started)
+{
+    struct world *w = two_services_at_three_sites();
+
+    w->services[1].servers[THIRD].system = service(w)->servers[0].system;
+    assert_int_equal(obstacle_there(w), OBSTACLE_OTHER_SERVICE);
+    server_kill(&service(w)->servers[THIRD]);
+    world_run(w, 120 * SIM_US_PER_S);
+    assert_false(service(w)->servers[THIRD].running);
+    end(w);
+}
+
 TEST(a_copy_beside_the_original_is_only_another_database)
 {
     struct world *w = two_services_at_three_sites();

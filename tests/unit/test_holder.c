@@ -419,13 +419,25 @@ TEST_ON(the_primary_of_another_service_is_not_closed_as_an_old_one, struct core 
     assert_int_equal(holder_count(CLOSED), 0);
 }
 
-TEST_ON(a_pause_opens_a_copy_of_a_service_that_has_no_server_on_this_host, struct core *k)
+TEST_ON(a_pause_opens_a_copy_once_another_node_has_found_the_original, struct core *k)
 {
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     exchange_names(k);
     k->state.services[1].views[A].executor = NODE_C;
+    k->state.services[1].views[A].opinions[2].obstacle = OBSTACLE_DATABASE;
+    assert_int_equal(answered(k, &guard), OBSTACLE_OTHER_SERVICE);
+    k->state.services[1].views[A].opinions[2].obstacle = OBSTACLE_NONE;
     (void)answered(k, &guard);
     assert_int_equal(holder_count(BYPASSED), 1);
+}
+
+TEST_ON(a_bypass_ends_though_the_names_were_exchanged_in_the_pause, struct core *k)
+{
+    exchange_names(k);
+    guard.bypass = true;
+    assert_int_equal(answered(k, &guard), OBSTACLE_OTHER_SERVICE);
+    assert_int_equal(holder_count(BYPASSED), 1);
+    assert_false(holder_last(BYPASSED)->on);
 }
 
 /* Another server answers at the guard's socket: it is neither renewed nor opened. */
