@@ -66,7 +66,9 @@ def check(lab: Lab) -> None:
         lab.network.heal()
 
     lab.with_nothing_under_way(lab.a.kill)
-    expect(not lab.processes.of_site("site-a"), "no process of a killed site is left")
+    # A killed process is listed until it has had a processor to end on.
+    lab.until(lambda: not lab.processes.of_site("site-a"), 10, "no process of a killed site is left")
+    print("ok  no process of a killed site is left", flush=True)
     b.execute("SELECT pg_promote()", "postgres")
     lab.b.appctl("start")
     point_dns_at(lab, lab.b.address)
