@@ -81,7 +81,7 @@ class HistoriesTest(Pair):
 
     def test_it_is_copied_when_no_segment_of_the_fork_is_left(self):
         """The last common checkpoint lies in an earlier segment."""
-        fork = self.old.sql("SELECT pg_walfile_name(pg_switch_wal() + %s)", SEGMENT_BYTES)[0][0]
+        fork = self.old.sql("SELECT pg_walfile_name(pg_switch_wal() + %s)", SEGMENT_BYTES - 1)[0][0]  # at a boundary the name differs since PostgreSQL 17
         self.part()
         done = self.rejoin(pg_rewind=f'{BIN}/pg_rewind "$@" || exit; [ "$4" = --dry-run ] || rm "$2"/pg_wal/*{fork[8:]}')
         self.assertRegex(done.stdout, "copied; it streams on timeline 2")
