@@ -81,7 +81,7 @@ room() { df -Pk "$1" | awk 'NR == 2 { printf "%.0f\n", $4 - $2 / 10 }'; } # mawk
 prepare() {
     local needs has
     [ "/proc/$(at_standby "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'")/cwd" -ef "$data" ] ||
-        fail "conninfo leads to another server than the one in $data"
+        fail "conninfo leads to another server than the one in data_dir: correct it under local:, and restart coordd"
     [ "$(at_standby 'SELECT pg_is_in_recovery()')" = t ] || fail "the server here is no standby: a drill does not copy a primary"
     [ "$(at_standby "SELECT count(*) FROM pg_tablespace")" = 2 ] || fail "the database has tablespaces, which cannot be copied beside their originals"
     library=$(at_standby "SELECT trim(both ' \"' from name) FROM unnest(string_to_array(current_setting('shared_preload_libraries'), ',')) name WHERE name ~ 'lease_guard' LIMIT 1")

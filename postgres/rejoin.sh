@@ -468,7 +468,7 @@ at_standby() {
     local pid answer
     { read -r pid && read -r answer; } < <(ask -F ' ' -d "$local" -c "SELECT max(pid) FROM pg_stat_activity WHERE backend_type = 'checkpointer'" -c "$1" 2>/dev/null) || true
     [ -n "$pid" ] || return 0
-    [ "/proc/$pid/cwd" -ef "$data" ] || fail "conninfo leads to another server than the one in $data, so nothing shows whether it streams"
+    [ "/proc/$pid/cwd" -ef "$data" ] || fail "conninfo leads to another server than the one in data_dir: correct it under local:, and restart coordd"
     echo "${answer:-}"
 }
 
