@@ -427,6 +427,18 @@ TEST_ON(a_pause_opens_a_copy_once_another_node_has_found_the_original, struct co
     k->state.services[1].views[A].opinions[2].obstacle = OBSTACLE_DATABASE;
     assert_int_equal(answered(k, &guard), OBSTACLE_OTHER_SERVICE);
     k->state.services[1].views[A].opinions[2].obstacle = OBSTACLE_NONE;
+    k->state.members[2].heard = false;
+    assert_int_equal(answered(k, &guard), OBSTACLE_OTHER_SERVICE);
+    k->state.members[2].heard = true;
+    (void)answered(k, &guard);
+    assert_int_equal(holder_count(BYPASSED), 1);
+}
+
+TEST_ON(a_pause_opens_a_copy_of_a_service_that_is_not_at_this_site, struct core *k)
+{
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    exchange_names(k);
+    k->state.services[1].config.sites[0].site = C;
     (void)answered(k, &guard);
     assert_int_equal(holder_count(BYPASSED), 1);
 }
