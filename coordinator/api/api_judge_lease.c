@@ -21,14 +21,34 @@ static const char *writes_without_lease(const struct service *svc)
     return svc->lease.enforcement.enforcing ? "nothing is written" : "writes have stopped, or go on without a lease";
 }
 
+/* A promotion is no way out: the service's real server may be open under the other service's lease. */
+static void judge_doubt(const struct state *s, const struct service *svc, enum obstacle obstacle,
+                        struct api_judgement *out)
+{
+    const char *primary = state_site_name(s, svc->primary);
+
+    if (lease_live(&svc->lease))
+        api_say(out, API_WARNING, "no automatic failover from %s is possible: %s", primary, obstacle_why(obstacle));
+    else
+        api_say(out, API_CRITICAL, "primary %s gets no lease: %s", primary, obstacle_why(obstacle));
+    api_way_out(out,
+                "compare the names under local: at %s with host and port in the services file; correct the wrong one, "
+                "then restart coordd or coordctl apply",
+                primary);
+}
+
 bool api_judge_server(const struct state *s, const struct service *svc, struct api_judgement *out)
 {
     const struct opinion *own = service_own_opinion(s, svc, svc->primary);
     enum obstacle obstacle = own->obstacle;
 
-    if (lease_live(&svc->lease) || obstacle == OBSTACLE_NONE || obstacle == OBSTACLE_UNKNOWN ||
-        own->word == OPINION_FAILED || verdict_is_silence(&svc->views[svc->primary]))
+    if ((lease_live(&svc->lease) && !obstacle_is_doubt(obstacle)) || obstacle == OBSTACLE_NONE ||
+        obstacle == OBSTACLE_UNKNOWN || own->word == OPINION_FAILED || verdict_is_silence(&svc->views[svc->primary]))
         return false;
+    if (obstacle_is_doubt(obstacle)) {
+        judge_doubt(s, svc, obstacle, out);
+        return true;
+    }
     api_say(out, API_CRITICAL, "%s: %s", writes_without_lease(svc),
             phrase_say(phrase_of_obstacle(obstacle, state_site_name(s, svc->primary))).text);
     api_way_out(out, "coordctl promote SITE -s %s", svc->config.name);
@@ -50,10 +70,10 @@ void api_judge_ended_lease(const struct state *s, const struct service *svc, str
     if (needs_proof && service_promises_may_run(svc) && view->executor != svc->lease.holder &&
         state_promiser_heard(s, svc) == 0) {
         api_say(out, API_CRITICAL,
-                "%s: the lease of %s (epoch %" PRIu64
+                "the lease of %s (epoch %" PRIu64
                 ") is %s and the node that held it was replaced. The old server may still be open on the promises of "
                 "other nodes, and no node that could rule this out is in contact",
-                writes_without_lease(svc), primary, svc->lease.epoch, lease_state_word(svc->lease.state));
+                primary, svc->lease.epoch, lease_state_word(svc->lease.state));
         api_way_out(
             out,
             "start the coordinator that held the lease, or switch its server off and coordctl promote SITE -s %s, then "
@@ -85,6 +105,7 @@ void api_judge_ended_lease(const struct state *s, const struct service *svc, str
 void api_judge_unguarded(const struct state *s, const struct service *svc, struct api_judgement *out)
 {
     const char *site = state_site_name(s, svc->config.primary);
+    enum obstacle obstacle = service_own_opinion(s, svc, svc->config.primary)->obstacle;
 
     api_say(out, API_WARNING,
             "not guarded yet: %s gets its first lease when its coordinator runs and its PostgreSQL has loaded "
@@ -92,6 +113,6 @@ void api_judge_unguarded(const struct state *s, const struct service *svc, struc
             site);
     api_way_out(out, "set shared_preload_libraries = 'lease_guard' there and restart PostgreSQL; journalctl -u "
                      "coordd says what else is missing");
-    if (service_own_opinion(s, svc, svc->config.primary)->obstacle == OBSTACLE_OTHER_SERVICE)
-        api_way_out(out, "%s", phrase_say(phrase_of_obstacle(OBSTACLE_OTHER_SERVICE, site)).text);
+    if (obstacle_is_doubt(obstacle))
+        api_way_out(out, "%s", phrase_say(phrase_of_obstacle(obstacle, site)).text);
 }

@@ -22,3 +22,8 @@ const char *obstacle_why(enum obstacle obstacle)
 {
     return (unsigned)obstacle < OBSTACLE_COUNT ? obstacles[obstacle].why : "";
 }
+
+bool obstacle_is_doubt(enum obstacle obstacle)
+{
+    return obstacle == OBSTACLE_OTHER_SERVICE || obstacle == OBSTACLE_UNCONFIRMED;
+}

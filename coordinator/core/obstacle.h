@@ -4,6 +4,8 @@
 
 #include "base/words.h"
 
+#include <stdbool.h>
+
 /* X(enumerator, word, repair, reason); operators read "REPAIR at SITE: REASON" (core/phrase.h). For obstacles that lease_guard reports, the word is the one that it sends. */
 #define OBSTACLE_LIST(X)                                                                                               \
     X(OBSTACLE_UNKNOWN, "unknown", "start coordd", "no coordinator there has asked lease_guard yet")                   \
@@ -42,12 +44,18 @@
       "there is no room for the files that a promotion writes")                                                        \
     X(OBSTACLE_CONNINFO, "other_server",                                                                               \
       "correct host and port of conninfo under local:", "conninfo leads to another server than the one in data_dir")   \
-    X(OBSTACLE_OTHER_SERVICE, "other_service", "correct the names under local:, or start the other service's server,", \
-      "its server holds the database of another service")
+    X(OBSTACLE_OTHER_SERVICE, "other_service",                                                                         \
+      "correct the names under local:, or host and port in the services file,",                                        \
+      "its server may be another service's, since a different one answers at this service's address")                  \
+    X(OBSTACLE_UNCONFIRMED, "unconfirmed",                                                                             \
+      "check the names under local:, and host, port and login in the services file,",                                  \
+      "its server may be another service's, and has not yet answered at this service's address")
 enum obstacle { OBSTACLE_LIST(ENUM_NAME) OBSTACLE_COUNT };
 
 /* OBSTACLE_UNKNOWN when there is no such word. */
 enum obstacle obstacle_from_word(const char *word);
 const char *obstacle_why(enum obstacle obstacle);
+/* The server may be another service's. */
+bool obstacle_is_doubt(enum obstacle obstacle);
 
 #endif

@@ -22,6 +22,7 @@ struct postgres_view {
     bool receiver_streaming;
     int64_t canary_own_written_ms; /* when this node wrote its row, by its own wall clock: gives the lag. 0: no row */
     uint64_t system_identifier;
+    instance_id instance; /* as the server's lease_guard shows it; 0: it has none */
 
     /* Of any look: */
     bool reached;      /* the host took the connection, so the path is good, whatever came of the look */

@@ -169,6 +169,11 @@ static void on_acknowledged(void *ctx, service_id service, site_id site, epoch_t
     node_saw_write(&((struct daemon *)ctx)->node, service, site, epoch, looked_index);
 }
 
+static void on_read(void *ctx, service_id service, site_id site, instance_id instance)
+{
+    node_saw_server(&((struct daemon *)ctx)->node, service, site, instance);
+}
+
 static void on_leadership(void *ctx, const struct rnode_leadership *now)
 {
     node_on_leadership(&((struct daemon *)ctx)->node, now);
@@ -377,7 +382,8 @@ static enum status create_rooms(struct daemon *d, const char *supervise_path, st
                                     .ctx = d,
                                     .state = daemon_state,
                                     .on_opinion = on_opinion,
-                                    .on_acknowledged = on_acknowledged };
+                                    .on_acknowledged = on_acknowledged,
+                                    .on_read = on_read };
     struct api_hooks hooks = daemon_describe(d);
 
     d->http = exec.http = prober.http = http_client_create(&d->loop, d->resolver, err);

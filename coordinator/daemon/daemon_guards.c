@@ -183,7 +183,7 @@ static void follow_partner(const struct asked *a, struct daemon_guard *guard)
     const struct partner *partner = &s->services[a->service].partner;
     char slot[NAME_MAX_BYTES];
 
-    if (!guard->login_own)
+    if (!guard->login_own || holder_leaves_alone(&a->daemon->node.holder, s, a->service))
         return;
     if (a->guard.in_recovery || (a->guard.partner.required && a->guard.partner.order != partner->order))
         return;

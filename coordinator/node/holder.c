@@ -176,32 +176,55 @@ static void ask_promises(struct holder *h, const struct state *s, struct holder_
         h->ops.ask(h->ops.ctx, sample->asked[i], &ask);
 }
 
-/* Some node at the site has found the service's database under the service's name. */
-static bool server_found(const struct holder *h, const struct state *s, unsigned service, site_id site)
+/* Another service at this site has a database with the same system identifier as this server's. */
+static bool is_shared(const struct holder *h, const struct state *s, service_id service, site_id site)
 {
-    const struct service *svc = &s->services[service];
+    uint64_t system = h->services[service].identity.system;
 
-    if (svc->views[site].executor == h->self)
-        return h->services[service].system == svc->mark.system;
-    return service_site_heard(s, svc, site) && service_own_opinion(s, svc, site)->obstacle == OBSTACLE_NONE;
-}
-
-/* The server has the database of another service, whose own server at this site has not been found. The node's file may list it under the wrong name, and a pause
- * would then open that service's old primary. If the other server was found, this one is a copy of it, which a pause may accept. */
-static bool is_of_other_service(const struct holder *h, const struct state *s, service_id service, site_id site)
-{
-    uint64_t system = h->services[service].system;
-
-    if (system == 0 || system == s->services[service].mark.system)
-        return false;
-    for (unsigned i = 0; i < s->service_end; i++) {
+    for (unsigned i = 0; system != 0 && i < s->service_end; i++) {
         const struct service *other = &s->services[i];
 
-        if (other->present && other->mark.system == system && service_config_site(&other->config, site) != NULL &&
-            !server_found(h, s, i, site))
+        if (i != service && other->present &&
+            (other->mark.system == system || h->services[i].identity.system == system) &&
+            service_config_site(&other->config, site) != NULL)
             return true;
     }
     return false;
+}
+
+/* The node's file may list another service's server under this name, and a shared system identifier would not show that. Then the service's address decides.
+ * The directory of the last lease needs no probe, so that a primary is opened at once after a restart. */
+static enum obstacle doubt(const struct holder *h, const struct state *s, service_id service, site_id site)
+{
+    const struct identity *id = &h->services[service].identity;
+    const struct lease *lease = &s->services[service].lease;
+
+    if (id->match == IDENTITY_SAME || !is_shared(h, s, service, site))
+        return OBSTACLE_NONE;
+    if (id->match == IDENTITY_OTHER)
+        return OBSTACLE_OTHER_SERVICE;
+    return lease->site == site && id->directory != 0 && id->directory == lease->enforcement.directory
+               ? OBSTACLE_NONE
+               : OBSTACLE_UNCONFIRMED;
+}
+
+void holder_on_probe(struct holder *h, service_id service, instance_id instance)
+{
+    identity_on_probe(&h->services[service].identity, instance);
+}
+
+bool holder_doubts(const struct holder *h, service_id service)
+{
+    return obstacle_is_doubt(holder_obstacle(h, service));
+}
+
+/* The mistake may as well be in the services file, and that must not close a primary. So a server that holds the lease keeps it. */
+bool holder_leaves_alone(const struct holder *h, const struct state *s, service_id service)
+{
+    const struct lease *lease = &s->services[service].lease;
+
+    return holder_doubts(h, service) &&
+           !(lease_live(lease) && opened_by_log(lease, h->services[service].identity.instance));
 }
 
 /* Finds the obstacle that this node reports for its server. `guard` is NULL if the guard did not answer. */
@@ -210,15 +233,17 @@ static void look_for_obstacle(struct holder *h, const struct state *s, service_i
 {
     const struct service *svc = &s->services[service];
     struct holder_service *hs = &h->services[service];
+    enum obstacle doubted;
 
     hs->silences = guard == NULL ? hs->silences + 1 : 0;
     if (guard == NULL && hs->silences < SILENCES)
         return;
     hs->timeline = guard != NULL ? guard->holding.timeline : 0;
     if (guard != NULL && guard->instance != 0)
-        hs->system = guard->holding.system;
-    if (is_of_other_service(h, s, service, site)) /* also while it is stopped: it is not ours to start */
-        hs->obstacle = OBSTACLE_OTHER_SERVICE;
+        identity_on_guard(&hs->identity, guard->holding.system, guard->instance, guard->directory);
+    doubted = doubt(h, s, service, site);
+    if (doubted != OBSTACLE_NONE) /* also while the server is stopped */
+        hs->obstacle = doubted;
     else if (guard == NULL)
         hs->obstacle = OBSTACLE_SILENT;
     else if (guard->obstacle != OBSTACLE_NONE)
@@ -260,13 +285,14 @@ void holder_on_guard(struct holder *h, const struct state *s, service_id service
         sample->token = 0;
         return;
     }
-    if (h->services[service].obstacle == OBSTACLE_OTHER_SERVICE) {
+    if (holder_leaves_alone(h, s, service)) {
         if (service_enforced(svc))
             follow_enforcement(h, svc, service, site, guard); /* a bypass may end, and none begins */
         sample->token = 0;
         return;
     }
-    report = (struct enforcement){ .enforcing = guard->enforcing && !guard->bypass,
+    /* The end of a lease at a doubted server would prove nothing about the server that the clients use. */
+    report = (struct enforcement){ .enforcing = guard->enforcing && !guard->bypass && !holder_doubts(h, service),
                                    .instance = guard->instance,
                                    .known_index = sample->known_index,
                                    .machine = h->machine,

@@ -12,6 +12,7 @@
 #ifndef COORD_NODE_HOLDER_H
 #define COORD_NODE_HOLDER_H
 
+#include "node/identity.h"
 #include "node/promise.h"
 
 /* Transmissions of one service that may wait for an answer; an older one is forgotten, and its answer with it. */
@@ -80,7 +81,6 @@ struct holder_sample { /* one transmission: in memory only */
 struct holder_service {
     int64_t due_us;     /* the next sample */
     epoch_t seen_epoch; /* a new one is renewed at once */
-    uint64_t system;    /* the server's system identifier, when its guard last answered; 0: it never has */
     uint32_t timeline;  /* of the server, as its guard said last; 0: not known */
     bool local;         /* this host has a server of the service */
     unsigned next_sample;
@@ -89,6 +89,7 @@ struct holder_service {
     bool partner_told;   /* the guard's last answer made the holder send the partner order */
     unsigned silences;   /* questions in a row that the guard did not answer */
     enum obstacle obstacle;
+    struct identity identity;
     struct holder_sample samples[HOLDER_SAMPLES_MAX];
 };
 
@@ -118,6 +119,12 @@ void holder_ask_now(struct holder *h, service_id service);
 /* `guard` is NULL when it did not answer: that transmission ends without a renewal. */
 void holder_on_guard(struct holder *h, const struct state *s, service_id service, uint64_t token,
                      const struct holder_guard *guard);
+/* This life of a server has answered at the service's address at this node's site; 0: one without lease_guard. */
+void holder_on_probe(struct holder *h, service_id service, instance_id instance);
+/* The server beside this node may be another service's, so no step and no rejoin may touch it. */
+bool holder_doubts(const struct holder *h, service_id service);
+/* The holder doubts the server, and does not even renew a lease for it. */
+bool holder_leaves_alone(const struct holder *h, const struct state *s, service_id service);
 /* Why the server beside this node could not lead, for its opinion; OBSTACLE_UNKNOWN: not asked yet in this life. */
 enum obstacle holder_obstacle(const struct holder *h, service_id service);
 /* Only a renewal that the log accepted opens the guard, or the promises of all that were asked. */

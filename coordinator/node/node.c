@@ -26,8 +26,8 @@ static enum obstacle step_obstacle(const struct node *n, const struct attempt *a
     if (n->services[a->service].rejoin >= REJOIN_ANNOUNCED)
         return OBSTACLE_REJOINS; /* a position read now could get a half-written directory promoted */
     /* No gate prevents this: a failover severs at every site, ready or not. */
-    if (holder_obstacle(&n->holder, a->service) == OBSTACLE_OTHER_SERVICE && plan_step_of(a->step)->at_server)
-        return OBSTACLE_OTHER_SERVICE;
+    if (holder_doubts(&n->holder, a->service) && plan_step_of(a->step)->at_server)
+        return holder_obstacle(&n->holder, a->service);
     return OBSTACLE_NONE;
 }
 

@@ -19,6 +19,8 @@ static const char *objection(const struct node *n, service_id service)
 {
     if (!node_acts(n) || !node_knows_leader(n))
         return "this node does not know what the log says now";
+    if (holder_obstacle(&n->holder, service) == OBSTACLE_UNKNOWN || holder_doubts(&n->holder, service))
+        return "the server may be another service's";
     return rejoin_objection(n->state, service, own_site(n), n->config.self);
 }
 

@@ -60,6 +60,12 @@ static void report_opinions(struct node *n)
     }
 }
 
+void node_saw_server(struct node *n, service_id service, site_id site, instance_id instance)
+{
+    if (site == state_site(n->state, n->config.site))
+        holder_on_probe(&n->holder, service, instance);
+}
+
 static void on_sighted(void *ctx, enum status status, const struct outcome *outcome)
 {
     (void)ctx;

@@ -7,6 +7,8 @@
  * guard_partner.c holds an answer back until the standby of a synchronous service has the commit. This file loads them. */
 #include "postgres.h"
 
+#include <inttypes.h>
+
 #include "fmgr.h"
 #include "miscadmin.h"
 #include "storage/ipc.h"
@@ -66,8 +68,21 @@ static void on_shmem_startup(void)
     LWLockRelease(AddinShmemInitLock);
 }
 
+/* A setting, since a probe can read that in any database, without CREATE EXTENSION. */
+static const char *show_instance(void)
+{
+    static char digits[17];
+
+    snprintf(digits, sizeof digits, "%016" PRIx64, guard != NULL ? guard->rules.instance : 0);
+    return digits;
+}
+
 static void define_settings(void)
 {
+    static char *unused; /* show_instance() gives the value */
+
+    DefineCustomStringVariable("lease_guard.instance", "Shows the random number of this life of the server.", NULL,
+                               &unused, "", PGC_INTERNAL, GUC_DISALLOW_IN_FILE, NULL, NULL, show_instance);
     DefineCustomStringVariable("lease_guard.socket", "Local socket on which leases are taken.",
                                "Relative paths start at the data directory.", &guard_socket_path,
                                "pg_stat_tmp/lease_guard.sock", PGC_POSTMASTER, GUC_SUPERUSER_ONLY, NULL, NULL, NULL);

@@ -268,19 +268,42 @@ def a_standby_whose_conninfo_leads_to_another_server_is_not_ready(stage: Stage) 
 
 @scenario(timing=QUIET)
 def an_old_primary_under_the_name_of_another_service_stays_closed(stage: Stage) -> None:
-    """A second service begins in shadow, which opens its primary. But the node's file lists the first one's old primary under that name."""
+    """A copy of the first service becomes a second one, in shadow, which opens its primary. The two have the same system identifier."""
     lab, node, c = stage.lab, stage.lab.node("site-a"), stage.lab.node("site-c")
+    old, right = lab.server("site-a"), node.config_text()
+    copy, standby = copy_of(old, "shop"), copy_of(old, "shop-standby")
+    (standby / "standby.signal").touch()
     c.ctl_text("promote", "site-b", "-s", "app", *FORCE, timeout_s=60)
     stage.moved()
     node.kill()
-    lab.server("site-a").stop()
-    lab.server("site-a").start()  # its guard has forgotten the fence
+    old.stop()
+    old.start()  # its guard has forgotten the fence
     places = ", ".join(f"{{ site: {site.name}, postgres: {{ host: {site.address}, port: {PORT + 1}, user: coord }} }}" for site in (lab.a, lab.b))
     with lab.services_file.open("a", encoding="utf-8") as file:
         file.write(f"  - {{ name: shop, profile: metro, mode: shadow, primary: site-a, sites: [ {places} ] }}\n")
     c.ctl_text("apply", "-f", str(lab.services_file))
-    node.config_file.write_text(node.config_text().replace("service: app", "service: shop"), encoding="utf-8")
-    node.start()
-    lab.until(lambda: "correct the names under local:" in c.service("shop")["way_out"] or lab.try_write("site-a"), 30, "status names the repair")
-    stage.old_server_refuses(1)
+
+    def list_servers(old_as: str, copy_as: str) -> None:
+        entry = (f"  - {{ service: {copy_as}, data_dir: {copy}, bin_dir: {BIN}, guard_socket: {old.run_dir}/shop.sock,\n"
+                 f'      conninfo: "host={old.run_dir} port={PORT + 1} user=coord_local dbname=coord" }}\n')
+        node.kill()
+        node.config_file.write_text(right.replace("  - service: app\n", f"{entry}  - service: {old_as}\n"), encoding="utf-8")
+        node.start()
+
+    def await_status(words: str) -> None:
+        lab.until(lambda: words in "{summary} {way_out}".format(**c.service("shop")) or lab.try_write("site-a"), 30, f"status says: {words}")
+        stage.old_server_refuses(1)
+
+    list_servers(old_as="shop", copy_as="app")
+    await_status("has not yet answered at this service's address")
+    for directory, server in ((copy, old), (standby, lab.server("site-b"))):
+        lab.processes.start(directory.name, [str(BIN / "postgres"), "-D", str(directory), "-h", server.address, "-p", str(PORT + 1), "-k", str(server.run_dir),
+                                             "-c", f"lease_guard.socket={server.run_dir}/shop.sock"], lab.work / "log/shop.log", user=USER)
+    list_servers(old_as="app", copy_as="shop")
+    lab.until(lambda: c.service("shop")["lease"]["state"] == "live", 30, "the copy has its lease")
+    node.kill()
+    old.stop()
+    old.start()
+    list_servers(old_as="shop", copy_as="app")
+    await_status("a different one answers at this service's address")
     stage.counts(lost=None)

@@ -21,7 +21,8 @@ void server_init(struct server *s, struct world_service *service, site_id site, 
     sim_process_init(&s->process);
     s->clock.offset_us = sim_between(w->sim, 1, 1000 * (int64_t)SIM_US_PER_S);
     s->clock.rate_ppm = world_draw_ppm(w);
-    s->system = service->number + 1u;
+    s->system = w->options.one_system ? 1 : service->number + 1u;
+    s->at_address = s;
     s->wal.timeline = 1;
     for (unsigned i = 0; i < NODES_MAX; i++)
         s->wal.canary_ms[i] = -1;

@@ -43,6 +43,8 @@ struct server {
     unsigned host;
     uint16_t port;   /* where clients and looks reach it; its lease_guard is reached beside it, whatever this is */
     uint64_t system; /* the system identifier that its guard tells */
+    struct server
+        *at_address;         /* what looks at its address reach: itself, unless a node's file has exchanged two names */
     unsigned restored_count; /* each older copy comes in a directory of its own */
     struct sim_process process;
     struct sim_clock clock;

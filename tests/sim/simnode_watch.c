@@ -92,6 +92,8 @@ static void look_ended(struct watch *watch, struct look_slot *slot, const struct
     arena_enter(&n->arena);
     reply = reply != NULL ? reply : &failure;
     follow_primary(n, watch->service, svc->primary);
+    if (read == PROBE_OK)
+        node_saw_server(&n->node, watch->service, watch->sight.site, reply->view.instance);
     take(watch, slot->begun, LOOK_READ_FRESH, read, &reply->view);
     if (slot->canary) {
         take(watch, slot->begun, LOOK_CANARY, reply->canary, &reply->view);
@@ -150,6 +152,7 @@ static void on_request(void *receiver, unsigned from, const void *data, size_t s
                                                                server_now_us(s) - s->streamed_us < STREAMING_US,
                                          .canary_own_written_ms = s->wal.canary_ms[reply.request.node],
                                          .system_identifier = s->system,
+                                         .instance = s->unguarded ? 0 : s->guard.instance,
                                          .reached = true,
                                          .guard_closed = reply.request.canary && reply.canary != PROBE_OK };
     if (n->process.life == reply.request.node_life)
@@ -179,7 +182,7 @@ static void look_begin(struct watch *watch, const struct service *svc)
 {
     struct simnode *n = watch->node;
     struct world *w = n->world;
-    struct server *s = &w->services[watch->service].servers[watch->sight.site];
+    struct server *s = w->services[watch->service].servers[watch->sight.site].at_address;
     struct look_slot *slot = &watch->slots[watch->next_number % LOOKS_IN_FLIGHT];
     struct look_request q = { .node = n->number,
                               .node_life = n->process.life,

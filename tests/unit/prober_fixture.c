@@ -92,6 +92,14 @@ static void on_acknowledged(void *ctx, service_id service, site_id site, epoch_t
     w->acknowledged_index = looked_index;
 }
 
+static void on_read(void *ctx, service_id service, site_id site, instance_id instance)
+{
+    (void)ctx;
+    (void)service;
+    (void)site;
+    (void)instance;
+}
+
 static void on_closed(void *count)
 {
     ++*(unsigned *)count;
@@ -163,7 +171,8 @@ static int open_with(bool fakes)
                                                        .probe_create = fakes ? fake_create : NULL,
                                                        .state = applied_state,
                                                        .on_opinion = on_opinion,
-                                                       .on_acknowledged = on_acknowledged });
+                                                       .on_acknowledged = on_acknowledged,
+                                                       .on_read = on_read });
     assert_non_null(w->prober);
     return 0;
 }

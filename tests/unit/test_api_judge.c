@@ -190,13 +190,22 @@ TEST_ON(a_guard_that_stays_silent_is_named_first, struct core *k)
 /* An operator who reads "nothing is written" would vouch for the fence. */
 TEST_ON(a_primary_that_its_node_has_lost_sight_of_in_a_pause_may_still_write, struct core *k)
 {
-    core_app(k)->views[A].opinions[0].obstacle = OBSTACLE_OTHER_SERVICE;
+    core_app(k)->views[A].opinions[0].obstacle = OBSTACLE_ELSEWHERE;
     assert_accepted(core_expire(k), k);
-    assert_says(judge(k)->summary, "nothing is written: correct the names under local:");
+    assert_says(judge(k)->summary, "nothing is written: correct data_dir under local:");
     core_app(k)->lease.enforcement.enforcing = false;
-    assert_says(judge(k)->summary, "or go on without a lease: correct the names under local:");
+    assert_says(judge(k)->summary, "or go on without a lease: correct data_dir under local:");
     core_app(k)->views[A].opinions[0].obstacle = OBSTACLE_NONE;
     assert_says(judge(k)->summary, "or go on without a lease: the lease of site-a");
+}
+
+TEST_ON(no_promotion_is_advised_while_the_primary_may_be_another_services, struct core *k)
+{
+    core_app(k)->views[A].opinions[0].obstacle = OBSTACLE_OTHER_SERVICE;
+    assert_says(judge(k)->summary, "no automatic failover from site-a is possible: its server may be another");
+    assert_accepted(core_expire(k), k);
+    assert_says(judge(k)->summary, "primary site-a gets no lease: its server may be another");
+    assert_says(judge(k)->way_out, "compare the names under local: at site-a");
 }
 
 TEST_ON(a_primary_whose_lease_has_ended_writes_nothing, struct core *k)

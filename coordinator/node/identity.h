@@ -1,0 +1,28 @@
+/* Is the server that the node's file lists for a service the one that answers at the service's address? The node's file and the services file are written
+ * apart, so a mistake in one of them shows as a difference. node/holder decides when the answer matters. */
+#ifndef COORD_NODE_IDENTITY_H
+#define COORD_NODE_IDENTITY_H
+
+#include "base/ids.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum identity_match { IDENTITY_UNKNOWN, IDENTITY_SAME, IDENTITY_OTHER };
+
+/* All zeros: nothing is known. */
+struct identity {
+    /* From the guard's last answer: */
+    uint64_t system;
+    instance_id instance;
+    directory_id directory;
+
+    bool probed;               /* a probe was answered since then, */
+    instance_id at_address;    /* by this life of a server */
+    enum identity_match match; /* holds for `directory`, also while its server is stopped */
+};
+
+void identity_on_probe(struct identity *id, instance_id instance);
+void identity_on_guard(struct identity *id, uint64_t system, instance_id instance, directory_id directory);
+
+#endif
