@@ -21,12 +21,12 @@ static void runner_wake(void *ctx)
 /* What forbids the step at the server beside this node. */
 static enum obstacle step_obstacle(const struct node *n, const struct attempt *a)
 {
-    if (a->site != state_site(n->state, n->config.site))
+    if (a->site != state_site(n->state, n->config.site) || !plan_step_of(a->step)->at_server)
         return OBSTACLE_NONE;
     if (n->services[a->service].rejoin >= REJOIN_ANNOUNCED)
         return OBSTACLE_REJOINS; /* a position read now could get a half-written directory promoted */
     /* No gate prevents this: a failover severs at every site, ready or not. */
-    if (holder_doubts(&n->holder, a->service) && plan_step_of(a->step)->at_server)
+    if (holder_doubts(&n->holder, a->service))
         return holder_obstacle(&n->holder, a->service);
     return OBSTACLE_NONE;
 }

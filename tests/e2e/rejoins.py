@@ -99,6 +99,10 @@ def a_service_that_is_added_again_during_its_rejoin_does_not_move_there(stage: S
     lab.until(lambda: not lab.server("site-a").data_dir.with_suffix(".rejoining").exists(), 60, "the real program's end")
 
     text = lab.services_file.read_text(encoding="utf-8").replace("primary: site-a", "primary: site-b")
+    (lab.work / "backup-time").touch()
+    lab.services_file.write_text(text + "    runbooks: [ { runbook: tidy, steps: [ { step: look, action: run, with: { program: backup-time }, on_failure: abort } ] } ]\n", encoding="utf-8")
+    node.ctl_text("apply", "-f", str(lab.services_file))
+    node.ctl_text("run", "tidy", "--site", "site-a", "-s", "app")  # as `on_leave` does: a step that does not touch the server runs meanwhile
     node.ctl_text("pause", "app")
     lab.node("site-b").kill()
     lab.services_file.write_text("services: []\n", encoding="utf-8")
