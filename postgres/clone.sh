@@ -79,8 +79,10 @@ run_inside() { # PROGRAM...
 room() { df -Pk "$1" | awk 'NR == 2 { printf "%.0f\n", $4 - $2 / 10 }'; } # mawk's %d ends at 2 TiB
 
 prepare() {
-    local needs has
-    [ "/proc/$(at_standby "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'")/cwd" -ef "$data" ] ||
+    local needs has pid
+    pid=$(at_standby "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'") ||
+        fail "the standby does not answer at conninfo: start it, or see its log"
+    [ "/proc/$pid/cwd" -ef "$data" ] ||
         fail "conninfo leads to another server than the one in data_dir: correct it under local:, and restart coordd"
     [ "$(at_standby 'SELECT pg_is_in_recovery()')" = t ] || fail "the server here is no standby: a drill does not copy a primary"
     [ "$(at_standby "SELECT count(*) FROM pg_tablespace")" = 2 ] || fail "the database has tablespaces, which cannot be copied beside their originals"
@@ -292,7 +294,7 @@ case $order in
 make)
     data=$3 bin=$4 account=$(id -un) rate=$6 listen=${7:-} role=${8:-}
     standby="$5 user=$account"
-    database=$(at_standby 'SELECT current_database()') || fail "the standby does not let $account in"
+    database=$(at_standby 'SELECT current_database()') || fail "the standby does not answer, or does not let $account in: start it, or see its log"
     drop # what an earlier drill has left
     trap 'ends $?' EXIT
     trap 'exit 1' TERM INT HUP

@@ -75,6 +75,10 @@ class CloneTest(unittest.TestCase):
         self.refuses("make", "conninfo leads to another server", local=self.server(copy_of=self.primary))
         self.assert_nothing_left()
 
+    def test_a_standby_that_is_stopped_is_no_mistake_in_the_file(self):
+        self.standby.stop()
+        self.refuses("make", "the standby does not answer")
+
     def assert_nothing_left(self):
         self.assertEqual(os.listdir(os.path.dirname(self.home)), [])
         places = [os.path.join("/proc", pid, "cwd") for pid in os.listdir("/proc") if pid.isdigit()]
