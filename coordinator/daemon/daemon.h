@@ -53,6 +53,7 @@ struct daemon_guard { /* one local server's lease_guard, and what was logged abo
     struct data_dir_job *login_look; /* checks that the login has reached our server; NULL: no check runs */
     bool login_own;                  /* the last such check has found it there */
     int64_t login_due_us;            /* when the next test is due */
+    unsigned login_failures;         /* tests in a row that did not get in */
     enum obstacle login_found;       /* by the last test that came to an end */
     char no_login[ERROR_TEXT_MAX];   /* why the login is refused; "": it works, as far as is known */
     char flaw[ERROR_TEXT_MAX];       /* why a failover to this server would hang; "": nothing was found */

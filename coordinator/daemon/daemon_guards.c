@@ -18,7 +18,9 @@
 #define GUARD_TIMEOUT_MS 1000u
 #define LOGIN_TIMEOUT_MS 2000u
 #define LOGIN_PERIOD_US 10000000
+#define LOGIN_FAILURES 2 /* in a row, before status warns: one may be a busy moment */
 #define NO_PRIVILEGE "42501"
+#define STARTS_OR_STOPS "57P03"
 
 /* The service's local guard; NULL when this host has none. */
 struct daemon_guard *daemon_guard_of(struct daemon *d, service_id service)
@@ -148,12 +150,15 @@ static void on_login(void *ctx, const char *sqlstate, const struct error *err)
     const struct local_server *local = &guard->daemon->config->local[guard - guard->daemon->guards];
     const char *service = local->service;
 
+    guard->login_failures = err == NULL || text_equal(sqlstate, STARTS_OR_STOPS) ? 0 : guard->login_failures + 1;
     if (err == NULL)
         guard->login_look = data_dir_job_begin(
             &guard->daemon->loop, &(struct data_dir_order){ DATA_DIR_HOLDS, .pid = pg_backend(guard->login) },
             local->data_dir, on_backend, guard);
     else if (keeps_out(sqlstate, err))
         guard->login_found = OBSTACLE_LOGIN;
+    else if (guard->login_failures >= LOGIN_FAILURES)
+        text_set(guard->flaw, sizeof guard->flaw, "coordd cannot log in by conninfo under local: (%s)", err->text);
     else
         return;
     if (err != NULL && !text_equal(guard->no_login, err->text))

@@ -81,6 +81,17 @@ def a_standby_that_does_not_let_its_coordinator_in_is_not_ready(stage: Stage) ->
     stage.counts(lost=0)
 
 
+@scenario(suite="on-call")
+def a_login_that_keeps_failing_at_the_standby_is_told(stage: Stage) -> None:
+    """The answer is that of a full server, which is no obstacle, since it may pass. So is a login that times out."""
+    primary = stage.lab.server("site-a")
+    primary.execute("ALTER ROLE coord_local CONNECTION LIMIT 0")
+    stage.lab.until(lambda: "a failover of app to site-b may not work: coordd cannot log in" in stage.lab.node("site-c").ctl_text("status"), 60, "a warning")
+    stage.await_health("warning", "a failover may not work")
+    primary.execute("ALTER ROLE coord_local CONNECTION LIMIT -1")
+    stage.lab.await_ready()
+
+
 @scenario()
 def a_standby_that_its_coordinator_may_not_promote_is_not_ready(stage: Stage) -> None:
     """A planned move would stop the primary and then fail for good, since nobody can grant a right at a standby."""
