@@ -90,6 +90,7 @@ struct holder_service {
     unsigned silences;   /* questions in a row that the guard did not answer */
     enum obstacle obstacle;
     struct identity identity;
+    struct holding holding; /* of the server, as the log is told */
     struct holder_sample samples[HOLDER_SAMPLES_MAX];
 };
 

@@ -199,6 +199,22 @@ def last_nights_copy_at_the_primary_is_not_led_by(stage: Stage) -> None:
 
 
 @scenario(timing=QUIET)
+def a_primary_that_was_started_without_its_guard_leads_again_as_status_advises(stage: Stage) -> None:
+    lab, c = stage.lab, stage.lab.node("site-c")
+    server = lab.server("site-a")
+    server.stop()
+    server.start_without_waiting("-c", "shared_preload_libraries=")
+    server.await_running()
+    lab.until(lambda: c.service()["lease"]["state"] == "expired", 30, "the lease has run out")
+    server.stop()
+    server.start()
+    lab.until(lambda: "SELECT pg_promote() at site-a" in c.service()["way_out"], 30, "status advises a promotion by hand")
+    server.execute("SELECT pg_promote()")
+    lab.await_ready()
+    stage.nothing_moved()
+
+
+@scenario(timing=QUIET)
 def last_nights_copy_at_a_target_is_promoted_only_on_purpose(stage: Stage) -> None:
     """pg_promote fails after the point of no return, and somebody repairs the target from a backup."""
     lab, c = stage.lab, stage.lab.node("site-c")
