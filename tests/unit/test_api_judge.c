@@ -159,6 +159,17 @@ TEST_ON(nor_is_a_degradable_one_that_fears_a_paused_machine, struct core *k)
     assert_says(judge(k)->way_out, "coordctl resume app: then the failover may start");
 }
 
+TEST_ON(writes_hang_when_the_partner_fails_while_renewals_are_handed_on, struct core *k)
+{
+    core_app(k)->config.replication = REPLICATION_DEGRADABLE;
+    core_app(k)->partner = (struct partner){ .site = B, .in_sync = true };
+    assert_accepted(core_opinion(k, NODE_B, B, OPINION_FAILED, ROLE_STANDBY, 0), k);
+    assert_int_equal(judge(k)->health, API_WARNING); /* the next renewals end the wait */
+    assert_accepted(core_heard(k, NODE_A, false), k);
+    assert_int_equal(judge(k)->health, API_CRITICAL);
+    assert_says(judge(k)->summary, "acknowledges nothing: its standby site-b has failed");
+}
+
 TEST_ON(a_coordinator_that_stays_dead_is_named_first, struct core *k)
 {
     assert_accepted(core_heard(k, NODE_A, false), k);
