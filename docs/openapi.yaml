@@ -928,8 +928,8 @@ components:
         service: { type: [ string, "null" ] }
         site: { type: [ string, "null" ] }
         operation: { type: [ integer, "null" ] }
-        fact: { type: string, description: "one word for what happened: granted, lease_ended, verdict, promoted, step_failed ... (coordinator/core/facts.h has all)" }
-        facts: { type: object, additionalProperties: { type: string }, description: "what else the sentence says, by name: epoch, node, who, reason ...; `cause` is one word for a reason that coord gives itself (coordinator/core/phrases.h has all)" }
+        fact: { type: string, description: "one word for what happened: granted, lease_ended, verdict, promoted, step_failed ... (coordinator/core/sentences.h has all)" }
+        facts: { type: object, additionalProperties: { type: string }, description: "what else the sentence says, by name: epoch, node, who, reason ...; `cause` is one word for a reason that coord gives itself (coordinator/core/sentences.h has all)" }
         text: { type: string, description: "the sentence for people" }
     Report:
       type: object

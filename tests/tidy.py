@@ -235,9 +235,9 @@ def check_examples(source: Path, build: Path) -> list[str]:
 def check_phrases(source: Path) -> list:
     """No compiler sees whether a phrase is given as many values as its sentence names."""
     core = source / "coordinator/core"
-    rows = re.findall(r'X\((PHRASE_\w+), "(\w+)", "(.*)"\)', (core / "phrases.h").read_text())
+    rows = re.findall(r'X\((PHRASE_\w+), "(\w+)", "(.*)"\)', (core / "sentences.h").read_text())
     names = {name: sentence.count("{") for name, _, sentence in rows}
-    words = [word for _, word, _ in rows] + re.findall(r'X\(OBSTACLE_\w+, "(\w+)"', (core / "obstacle.h").read_text())
+    words = [word for _, word, _ in rows] + re.findall(r'X\(OBSTACLE_\w+, "(\w+)"', (core / "sentences.h").read_text())
     wrong, unused = [f"the word {word} stands twice" for word in set(words) if words.count(word) > 1], set(names)
     for path in sorted(core.glob("*.c")):
         for kinds, given in re.findall(r'\b(?:phrase_of|because)\(([^";{]*)((?:"[^"]*"|\s|PRI\w+)+)', path.read_text()):

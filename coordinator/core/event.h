@@ -1,10 +1,9 @@
-/* What happened: a bounded, replicated ring of events. An event holds values, and becomes a sentence only when it is read (core/facts.h). Decides nothing. */
+/* What happened: a bounded, replicated ring of events. An event holds values, and becomes a sentence only when it is read (core/sentences.h). Decides nothing. */
 #ifndef COORD_CORE_EVENT_H
 #define COORD_CORE_EVENT_H
 
 #include "base/ids.h"
 #include "base/words.h"
-#include "core/facts.h"
 #include "core/phrase.h"
 
 #include <stdint.h>

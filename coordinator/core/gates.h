@@ -1,5 +1,5 @@
 /* May a service be moved now, may a member leave now? Each gate that says no has a reason, and an operator can override most gates by name. A set of gates is a
- * number with a bit for each. A new gate is a row here, its function in gates.c, and its sentence in core/phrases.h. */
+ * number with a bit for each. A new gate is a row here, its function in gates.c, and its sentence in core/sentences.h. */
 #ifndef COORD_CORE_GATES_H
 #define COORD_CORE_GATES_H
 

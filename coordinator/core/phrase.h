@@ -1,4 +1,4 @@
-/* A reason, kept as facts: which phrase (core/phrases.h), and its values. It becomes a sentence only where somebody reads it.
+/* A reason, kept as facts: which phrase (core/sentences.h), and its values. It becomes a sentence only where somebody reads it.
  *
  * fsm_apply() must not put a sentence of its own into the state. Nodes of two versions would hold different states as soon as one sentence was corrected, and
  * replaying the log would change the hashes of core/chain. A text that came in an entry, such as an operator's reason, is the same everywhere and is kept as it is. */
@@ -7,7 +7,7 @@
 
 #include "base/words.h"
 #include "core/obstacle.h"
-#include "core/phrases.h"
+#include "core/sentences.h"
 
 #include <stdarg.h>
 #include <stdbool.h>

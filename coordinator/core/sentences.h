@@ -1,0 +1,244 @@
+/* Every sentence about the replicated state. The state holds a row's word and its values; core/phrase fills in the sentence when somebody reads it.
+ *
+ * A sentence may be reworded at any time, but its word and the order of its values must stay. A value is a name, a number, a text that came in an entry, or a
+ * phrase. [...] is left out when its value is empty. A name that ends with _ms is said as a span ("14 s"). */
+#ifndef COORD_CORE_SENTENCES_H
+#define COORD_CORE_SENTENCES_H
+
+/* clang-format off */
+
+/* Events: X(enumerator, word for programs, kind, sentence). Rows with the same word are the same event for a program, with different causes.
+ * {service}, {site} and {operation} are members of the event. The other values follow the order of event_add()'s arguments. */
+#define FACT_LIST(X) \
+    X(FACT_VERDICT, "verdict", EVENT_VERDICT, "{service}: {site} is {verdict} (was {before})[; evidence: {evidence}]") \
+    X(FACT_ENTRY_REFUSED, "entry_refused", EVENT_ALARM, "entry {entry} was refused: no node can read it. It was written by a defective coordd, or by somebody with a node's key") \
+    X(FACT_INITIALISED, "initialised", EVENT_CLUSTER, "cluster of {nodes} nodes initialised") \
+    X(FACT_LOCKOUT_ENDED, "lockout_ended", EVENT_SERVICE, "{service} may fail over again: its lockout was ended by {who}") \
+    X(FACT_PAUSE_OVER, "pause_over", EVENT_SERVICE, "{service} resumed: the time of its pause is up ({reason})") \
+    X(FACT_REJOIN, "rejoin", EVENT_SERVICE, "{service}: {who} has ordered that the server at {site} be made a standby now") \
+    X(FACT_PAUSED, "paused", EVENT_SERVICE, "{service} paused [for {span_ms} ]{reason}") \
+    X(FACT_SERVICE_SET, "service_set", EVENT_SERVICE, "{service} {change} by {who}") \
+    X(FACT_NODE_STARTED, "node_started", EVENT_NODE, "node {node} has started") \
+    X(FACT_VERSION, "version", EVENT_NODE, "every node runs a coordd of cluster version {version}: older ones can no longer be started") \
+    X(FACT_QUORUM_BACK, "quorum_back", EVENT_CLUSTER, "the cluster has a quorum; a site that has not been heard since gets {minutes} min to start before a failover") \
+    X(FACT_CONTACT, "contact", EVENT_NODE, "node {node} at {site} is {contact}") \
+    X(FACT_SERVER, "server", EVENT_OPINION, "{service}: {finding}") \
+    X(FACT_SERVER_FIT, "server", EVENT_OPINION, "{service}: nothing keeps the server at {site} from being the primary any more") \
+    X(FACT_SERVER_UNFIT, "server_unfit", EVENT_ALARM, "{service}: {finding}") \
+    X(FACT_OPINION, "opinion", EVENT_OPINION, "node {node} says {service} of {site} is {opinion} (was {before})[; failed: {looks}]") \
+    X(FACT_EXECUTOR, "executor", EVENT_NODE, "node {node} is the executor of {service} at {site}") \
+    X(FACT_SHADOW, "shadow", EVENT_SHADOW, "{service}: {site} would be promoted now, but mode is shadow") \
+    X(FACT_GATE, "gate", EVENT_GATE, "{service} is not moved to {site}: gate {gate}: {reason}") \
+    X(FACT_GATES_CLEAR, "gates_clear", EVENT_GATE, "{service}: no gate stands in the way any more") \
+    X(FACT_CONFIGURED, "configured", EVENT_CONFIG, "{service} {change} by {who}: configuration version {version}") \
+    X(FACT_REMOVED, "removed", EVENT_CONFIG, "service {name} removed by {who}: configuration version {version}") \
+    X(FACT_DATABASE, "database", EVENT_ALARM, "{service}: {site} has another database now (system identifier {system}, it was {before}): every other site needs a new copy") \
+    X(FACT_GLASS_BROKEN, "glass_broken", EVENT_ALARM, "{service}: PostgreSQL at {site} takes writes without a lease (lease_guard.break_glass?): no failover before it is restarted without that file, or fenced") \
+    X(FACT_GRANTED, "granted", EVENT_LEASE, "{service}: lease granted to {site}, epoch {epoch}, held by node {node}") \
+    X(FACT_GRANTED_UNENFORCED, "granted", EVENT_LEASE, "{service}: lease granted to {site}, epoch {epoch}, held by node {node} (not enforcing)") \
+    X(FACT_WITHDRAWN, "withdrawn", EVENT_OPERATION, "operation {operation} withdrawn: {site} is back") \
+    X(FACT_ENFORCED, "enforced", EVENT_LEASE, "{service}: PostgreSQL at {site} enforces the lease") \
+    X(FACT_NOT_ENFORCED, "not_enforced", EVENT_LEASE, "{service}: PostgreSQL at {site} does NOT enforce the lease: if it is lost, a failover needs a person") \
+    X(FACT_ENFORCEMENT_LOST, "enforcement_lost", EVENT_ALARM, "{service}: PostgreSQL at {site} does NOT enforce the lease: if it is lost, a failover needs a person") \
+    X(FACT_IN_SYNC, "in_sync", EVENT_SERVICE, "{service} is synchronous: {site} holds every acknowledged write") \
+    X(FACT_UNSYNCED_PAUSED, "out_of_sync", EVENT_ALARM, "{service}: writes no longer wait for {site}: the service is paused or in shadow") \
+    X(FACT_UNSYNCED_CONFIG, "out_of_sync", EVENT_ALARM, "{service}: writes no longer wait for {site}: the configuration has changed") \
+    X(FACT_UNSYNCED_GUARD, "out_of_sync", EVENT_ALARM, "{service}: writes no longer wait for {site}: the primary's lease_guard does not enforce") \
+    X(FACT_UNSYNCED_RECOVERED, "out_of_sync", EVENT_ALARM, "{service}: writes no longer wait for {site}: the cluster was recovered by force") \
+    X(FACT_UNSYNCED_SILENT, "out_of_sync", EVENT_ALARM, "{service}: writes no longer wait for {site}: it has stopped confirming writes") \
+    X(FACT_UNSYNCED_REJOINS, "out_of_sync", EVENT_ALARM, "{service}: writes no longer wait for {site}: its server is being rebuilt as a standby") \
+    X(FACT_WRITES_WAIT, "writes_wait", EVENT_ALARM, "{service}: no write is acknowledged: replication is sync, and {site} does not confirm") \
+    X(FACT_CERTIFICATE, "certificate", EVENT_CERTIFICATE, "{service}: certificate {certificate}: {site} can no longer acknowledge in epoch {epoch}: {proof}") \
+    X(FACT_CERTIFICATE_SEVERED, "certificate", EVENT_CERTIFICATE, "{service}: certificate {certificate}: {site} can no longer acknowledge in epoch {epoch}: each write needs the standby, which is severed[ ({proof})]") \
+    X(FACT_CERTIFICATE_EXPIRED, "certificate", EVENT_CERTIFICATE, "{service}: certificate {certificate}: {site} can no longer acknowledge in epoch {epoch}: its lease ran out, lease_guard was enforcing it, and no promise extends it[ ({proof})]") \
+    X(FACT_LEASE_ENDED, "lease_ended", EVENT_LEASE, "{service}: the lease of {site} has ended, epoch {epoch}") \
+    X(FACT_MAY_WRITE, "may_write", EVENT_ALARM, "{service}: {site} may still take writes: nothing shows that it enforced the lease. A failover needs a fence or a person now") \
+    X(FACT_WRITES_GO_ON, "writes_go_on", EVENT_LEASE, "{service}: {site} may go on taking writes: the service is not enforced") \
+    X(FACT_PROMISES_ENDED, "promises_ended", EVENT_LEASE, "{service}: {site} can no longer extend its lease, says node {node} (1 of 2 conditions for a failover)") \
+    X(FACT_SIGHTING, "sighting", EVENT_ALARM, "{service}: node {node} wrote at {site} after its lease had ended: lease_guard does not work there. A failover needs a fence or `approve --fenced`") \
+    X(FACT_VOUCHED, "vouched", EVENT_ALARM, "{service}: {who} vouches that {site} is fenced: {reason}") \
+    X(FACT_PROMOTED, "promoted", EVENT_PROMOTE, "{service}: point of no return: {site} is primary in epoch {epoch} (certificate {certificate}, candidate at timeline {timeline} {lsn})") \
+    X(FACT_VOTER_ADDED, "member_added", EVENT_NODE, "node {node} (id {id}, {address}) at {site} added with a vote by {who}") \
+    X(FACT_MEMBER_ADDED, "member_added", EVENT_NODE, "node {node} (id {id}, {address}) at {site} added without a vote by {who}") \
+    X(FACT_MEMBER_FORCED, "member_forced", EVENT_ALARM, "gate {gate} overridden for node {node} by {who}: {reason}") \
+    X(FACT_MEMBER_REMOVED, "member_removed", EVENT_NODE, "node {node} (id {id}) removed by {who}") \
+    X(FACT_VOTE_GIVEN, "vote", EVENT_NODE, "node {node} gets a vote as soon as it is heard and has caught up, by {who}") \
+    X(FACT_VOTE_TAKEN, "vote", EVENT_NODE, "node {node} loses its vote, by {who}") \
+    X(FACT_LEAD, "lead", EVENT_NODE, "node {node} shall lead for {minutes} minutes, says {who}") \
+    X(FACT_RECOVERED, "recovered", EVENT_ALARM, "generation {generation} begins with node {node} alone: a forced recovery by {who}: {reason}") \
+    X(FACT_MEMBER_LOST, "member_lost", EVENT_NODE, "node {node} (id {id}) removed by the recovery: add it under a new id") \
+    X(FACT_OPERATION_ENDED, "operation_ended", EVENT_OPERATION, "{service}: operation {operation} {state} after {ms} ms") \
+    X(FACT_REVOKED, "revoked", EVENT_LEASE, "{service}: lease of {site} revoked, epoch {epoch}") \
+    X(FACT_PROPOSED, "proposed", EVENT_ALARM, "{service}: failover from {from} to {site} is proposed: coordctl approve {operation} (or abort)") \
+    X(FACT_OPERATION_STARTED, "operation_started", EVENT_OPERATION, "{service}: {kind} from {from} to {site} starts, by {who}: {reason}") \
+    X(FACT_TAKEOVER, "takeover", EVENT_OPERATION, "{service}: the takeover steps run again at {site}, by {who}[: {reason}]") \
+    X(FACT_RUNBOOK, "runbook", EVENT_OPERATION, "{service}: runbook {runbook} begins at {site}, by {who}[: {reason}]") \
+    X(FACT_APPROVED, "approved", EVENT_OPERATION, "{service}: operation {operation} approved by {who}: {reason}") \
+    X(FACT_ABORTED, "aborted", EVENT_OPERATION, "{service}: operation {operation} aborted by {who}: {reason}") \
+    X(FACT_STEP_FAILED, "step_failed", EVENT_STEP, "{step} at {site} failed (attempt {attempt}): {detail}") \
+    X(FACT_ACTION_FAILED, "action_failed", EVENT_ALARM, "{step} at {site} failed (attempt {attempt}): {detail}") \
+    X(FACT_STEP_DONE, "step_done", EVENT_STEP, "{step} at {site} done in {ms} ms: {detail}") \
+    X(FACT_STEP_SKIPPED, "step_skipped", EVENT_ALARM, "step {step} at {site} skipped by {who}: {reason}") \
+    X(FACT_STEP_GIVEN_UP, "step_skipped", EVENT_ALARM, "step {step} at {site} is skipped: on_failure is `continue`") \
+    X(FACT_STEP_HELD, "step_held", EVENT_ALARM, "{service}: operation {operation} waits for a person: coordctl {word} {operation} {step}") \
+    X(FACT_STEP_BEGUN, "step_begun", EVENT_STEP, "step {step} at {site} begins, by {who}[: {reason}]") \
+    X(FACT_TOLD_BEGAN, "notified", EVENT_SERVICE, "{service}: {receiver} was told that the outage has begun") \
+    X(FACT_TOLD_UPDATE, "notified", EVENT_SERVICE, "{service}: {receiver} was told that the outage goes on") \
+    X(FACT_TOLD_RESOLVED, "notified", EVENT_SERVICE, "{service}: {receiver} was told that the outage is over") \
+    X(FACT_NOT_NOTIFIED, "not_notified", EVENT_ALARM, "{service}: {receiver} was not told of the outage; coord tries again: {detail}") \
+    X(FACT_LEFT_OUT, "not_notified", EVENT_ALARM, "{service}: the mail server of {receiver} has refused {detail}; the other recipients get the mail") \
+    X(FACT_NAMES_MOVED, "names_moved", EVENT_OPERATION, "{service}: all authoritative name servers now point at {site}: {detail}") \
+    X(FACT_REQUESTS_MOVED, "requests_moved", EVENT_OPERATION, "{service}: 9 of 10 requests arrive at {site}: {detail}") \
+    X(FACT_DRILL_STARTED, "drill_started", EVENT_OPERATION, "{service}: drill {operation} ({mode}) with {site}, by {who}[: {reason}]") \
+    X(FACT_DRILL_AWAY, "drill_away", EVENT_OPERATION, "{service}: drill {operation}: {site} is the primary now; the next move is back to {home}") \
+    X(FACT_DRILL_LATE, "drill_stays", EVENT_ALARM, "{service}: drill {operation} stays at {site}, because its way home is more than an hour late: coordctl failback {service}") \
+    X(FACT_DRILL_UNDONE, "drill_stays", EVENT_ALARM, "{service}: drill {operation} stays at {site}, because its way home was undone: coordctl failback {service}") \
+    X(FACT_DRILL_PASSED, "drill_passed", EVENT_OPERATION, "{service}: drill {operation} {result}: {detail}") \
+    X(FACT_DRILL_ENDED, "drill_ended", EVENT_ALARM, "{service}: drill {operation} {result}, and {site} is the primary: {detail}") \
+    X(FACT_DRILL_LEFT, "drill_left", EVENT_ALARM, "{service}: drill {operation} may have left something at {site}; do step {step} by hand: {detail}") \
+    X(FACT_CLONE_FORGOTTEN, "drill_left", EVENT_ALARM, "{service}: the clone of drill {operation} may still run at {site}, and coord can no longer remove it: coord-clone drop DRILL_DIR there") \
+    X(FACT_DRILL_OVERDUE, "drill_overdue", EVENT_ALARM, "{service}: a drill is overdue: coordctl drill start {service} --mode {mode}") \
+    X(FACT_CHECKED, "checked", EVENT_OPERATION, "{service}: the check for {site} scores {score} of 100[: {finding}]") \
+    X(FACT_DISARMED, "disarmed", EVENT_ALARM, "{service}: automatic failover is off: the check scores {score}, and the threshold is {threshold} (coordctl drill check {service})") \
+    X(FACT_REARMED, "rearmed", EVENT_SERVICE, "{service}: automatic failover is on again: the check scores {score}, and the threshold is {threshold}") \
+    X(FACT_BEHIND, "behind", EVENT_ALARM, "{service}: {site} has received nothing for {ms} ms while {primary} wrote: it may take over when it streams again") \
+    X(FACT_MACHINE_OFF, "machine_off", EVENT_ALARM, "{service}: the machine of {site} is off: operation {operation} ordered it off and was then aborted. Make sure that the machine is on") \
+    X(FACT_MACHINE_MAYBE_OFF, "machine_off", EVENT_ALARM, "{service}: the machine of {site} may be off: operation {operation} ordered it off and was then aborted. Make sure that the machine is on") \
+    X(FACT_OTHER_DIRECTORY, "other_directory", EVENT_ALARM, "{service}: a server in another data directory leads at {site} now. Make sure that the one before it has stopped: no lease or fence will end its writes") \
+    X(FACT_OLDER_COPY, "database", EVENT_ALARM, "{service}: the server at {site} now lacks writes that were acknowledged: every other site needs a new copy")
+
+/* Reasons: X(enumerator, word, sentence). */
+#define PHRASE_LIST(X) \
+    X(PHRASE_BY, "by", "by {who}[: {reason}]") \
+    /* Why a gate says no */ \
+    X(PHRASE_UNDER_WAY, "under_way", "operation {operation} is under way ({state})") \
+    X(PHRASE_IS_PRIMARY, "is_primary", "{site} is the primary already") \
+    X(PHRASE_NO_SITE, "no_site", "{site} is no site of the service: add it under `sites` of the services file") \
+    X(PHRASE_NO_CONTACT, "no_contact", "{site} is not in contact: start coordd there, or mend its network") \
+    X(PHRASE_OLD_PRIMARY, "old_primary", "{site} still runs as an old primary; to make it a standby again: docs/rejoin.md") \
+    X(PHRASE_WAS_OLD_PRIMARY, "was_old_primary", "{site} was last seen as an old primary; to make it a standby again: docs/rejoin.md") \
+    X(PHRASE_NO_STANDBY, "no_standby", "no standby answers at {site} ({role}, {opinion}): start PostgreSQL there as a standby") \
+    X(PHRASE_NOT_ARMED, "not_armed", "it was never armed: coordctl arm {service}") \
+    X(PHRASE_PAUSED, "paused", "it is paused [{left_ms} longer, ]{why} (coordctl resume {service})") \
+    X(PHRASE_MODE, "mode", "mode is {mode}: coord moves nothing until the services file says mode: auto or propose") \
+    X(PHRASE_VM_PAUSE, "vm_pause", "the services file says neither accept_vm_pause: true (a server that a hypervisor pauses may wake with its clock behind) nor, for {site}, switch_off_program") \
+    X(PHRASE_UNRECEIVED, "unreceived", "make {site} stream from the primary: it has received nothing for {silent_ms} while the primary wrote; {allowed_ms} are allowed") \
+    X(PHRASE_LAGS, "lags", "wait until {site} is within {allowed_ms} and {allowed_bytes} bytes of the primary: it streams and lags") \
+    X(PHRASE_LAGGED, "lagged", "make {site} stream from the primary: when last measured it lagged by more than {allowed_ms} or {allowed_bytes} bytes, or it has branched off") \
+    X(PHRASE_ONLY_PARTNER, "only_partner", "only {site} is known to hold every acknowledged write: promote that site") \
+    X(PHRASE_NO_PARTNER, "no_partner", "replication is sync, and no standby is known to hold every acknowledged write") \
+    X(PHRASE_JUST_ABORTED, "just_aborted", "a failover was aborted; the next may begin in {left_ms}") \
+    X(PHRASE_LOCKOUT, "lockout", "lockout after a failover until {time} UTC ({left_ms} left): coordctl resume {service} ends it") \
+    X(PHRASE_HOLD_DOWN, "hold_down", "failover starts in {left_ms} if {site} stays {verdict}[ ({key})]") \
+    X(PHRASE_LOOKS_AGAIN, "looks_again", "failover starts in {left_ms} if {site} stays {verdict}: the service was just resumed or armed, and the probes look again") \
+    X(PHRASE_NOT_DOWN, "not_down", "{site} is {verdict}; a failover waits until it is down for {wait_ms}") \
+    X(PHRASE_ONE_EVIDENCE, "one_evidence", "a failover needs a second kind of evidence that {site} is down: add `health` to the site, or a coordinator there") \
+    X(PHRASE_PARALLEL, "parallel", "another service is being moved: this one is next") \
+    X(PHRASE_LOW_SCORE, "low_score", "the last check scores {score}, below the threshold of {threshold}: mend what it found, then coordctl drill start {service} --mode check") \
+    X(PHRASE_BOOT, "boot", "the coordinators have just come back, and {site} may still be starting: waits up to {minutes} min, or coordctl promote {target} -s {service}") \
+    X(PHRASE_BOOT_LEFT, "boot_left", "the coordinators have just come back, and {site} may still be starting: waits another {left_ms}, or coordctl promote {target} -s {service}") \
+    X(PHRASE_NEW_ADDRESS, "new_address", "nobody reaches PostgreSQL of {site} at {host} port {port}, which is new in configuration {version}, although the server runs: correct host and port, then coordctl apply") \
+    X(PHRASE_NO_QUORUM, "no_quorum", "without {node} there are {voters} voters, of which {heard} are heard and {needed} are needed: nothing could be decided any more") \
+    X(PHRASE_ONE_VOTER, "one_voter", "without {node} only {voters} voter remains: losing that one would lose the cluster; add another node first") \
+    X(PHRASE_HOLDS_LEASE, "holds_lease", "{node} holds the lease of service {service}, or runs a step for it: without it the primary refuses writes until another node of its site has the lease") \
+    /* Why no switchover or drill can begin, or go on */ \
+    X(PHRASE_NOT_ENFORCED, "not_enforced", "it is paused, in shadow or not armed, so nothing would stop writes at its primary") \
+    X(PHRASE_NOT_SERVING, "not_serving", "the primary does not serve") \
+    X(PHRASE_NOT_PROMOTED, "not_promoted", "the primary is not promoted yet") \
+    X(PHRASE_HOLDER_SILENT, "holder_silent", "the node beside the primary is not in contact") \
+    X(PHRASE_HOLDER_SEES_NO_WRITE, "holder_sees_no_write", "the node beside the primary does not see it write") \
+    X(PHRASE_LEAVE_DUE, "leave_due", "`on_leave` has yet to run: wait a minute, or coordctl run {runbook} --site {site} -s {service}") \
+    X(PHRASE_LEAVE_OWED, "leave_owed", "`on_leave` has yet to run: coordctl run {runbook} --site {site} -s {service}") \
+    X(PHRASE_DRILL_UNDER_WAY, "drill_under_way", "drill {drill} is under way") \
+    X(PHRASE_CLONE_LEFT, "clone_left", "the clone of drill {drill} is not removed yet (coordctl drill status)") \
+    X(PHRASE_OTHER_DRILL, "other_drill", "a drill is moving {service} (coordctl drill stop {service} ends it)") \
+    X(PHRASE_NO_MAJORITY_LEFT, "no_majority_left", "without {site} no majority of the coordinators is in contact") \
+    X(PHRASE_NOT_ENFORCING, "not_enforcing", "PostgreSQL at {site} does not enforce the lease") \
+    X(PHRASE_MACHINE_SERVES, "machine_serves", "the failover would wait until the machine at {site} is off, and it serves another service") \
+    X(PHRASE_MACHINE_SHARED, "machine_shared", "it would switch the machine at {site} off, and another service has a server there") \
+    X(PHRASE_REALLY_FAILED, "really_failed", "the primary's site has really failed") \
+    X(PHRASE_NONE_PROMOTED, "none_promoted", "no standby was promoted in time") \
+    X(PHRASE_PAUSED_MEANWHILE, "paused_meanwhile", "the service was paused, or put into shadow") \
+    /* Why the leader begins an operation or a drill */ \
+    X(PHRASE_ACCUSED, "accused", "{site} is {verdict}: {voters} voters outside say so ({needed} needed), for {since} ms") \
+    X(PHRASE_SILENCE, "silence", "nothing is written at {site}: its lease has ended and its coordinator or its guard is silent, for {since} ms") \
+    X(PHRASE_SIMULATED_LOSS, "simulated_loss", "drill {drill} treats {site} as lost") \
+    X(PHRASE_DRILL, "drill", "drill {drill}[, {reason}]") \
+    X(PHRASE_WAY_HOME, "way_home", "drill {drill}, the way home") \
+    X(PHRASE_SCHEDULE, "schedule", "the schedule") \
+    X(PHRASE_TAKEOVER_OWED, "takeover_owed", "a failover interrupted these steps and was then aborted") \
+    X(PHRASE_NOT_MOVED, "not_moved", "early steps ran there, and the service has not moved there") \
+    X(PHRASE_LEFT, "left", "the service has left that site") \
+    /* Why there is no standby to promote */ \
+    X(PHRASE_BRANCHED, "branched", "{site} has branched off: the primary was never on its timeline {timeline}") \
+    X(PHRASE_EXECUTOR_SILENT, "executor_silent", "{site}: its coordinator is not in contact") \
+    X(PHRASE_STANDBY_WAITS, "standby_waits", "{site} waits for {what}[; last: {detail}]") \
+    X(PHRASE_NO_CANDIDATE, "no_candidate", "the service has no standby") \
+    X(PHRASE_OTHER_NOT_READY, "other_not_ready", "{target} is lost, and {site} was not ready") \
+    X(PHRASE_AHEAD, "ahead", "{site} is ahead of {target} (0x{lsn} on timeline {timeline}): abort, and promote that site") \
+    X(PHRASE_NOT_ALL_RECEIVED, "not_all_received", "{to} has not received all that {from} wrote: {bytes} bytes are missing") \
+    X(PHRASE_LACKS, "lacks", "{site} lacks {bytes} bytes of WAL, max_lag is {allowed_bytes}; to lose them: coordctl promote with --force=ready,gap") \
+    /* Why the leader aborts an operation */ \
+    X(PHRASE_BACK, "back", "{site} is {verdict} again") \
+    X(PHRASE_TARGET_LOST, "target_lost", "{site} does not answer") \
+    X(PHRASE_ONLY_OLD_ANSWERS, "only_old_answers", "{from} answers, and {to} does not") \
+    X(PHRASE_IN_VAIN, "in_vain", "{site} answers, and for {seconds} s this has waited for {what}") \
+    X(PHRASE_REFUSED_TOO_LONG, "refused_too_long", "writes were refused for {seconds} s, and it still waited for {what}") \
+    X(PHRASE_NOT_PREPARED, "not_prepared", "{site} is not ready for it: {detail}") \
+    X(PHRASE_FENCER_SILENT, "fencer_silent", "the node beside {site} does not answer") \
+    X(PHRASE_CHECKER_SILENT, "checker_silent", "a node that the check needs is not in contact") \
+    /* Why a step that reported success counts as failed */ \
+    X(PHRASE_NO_POSITION, "no_position", "the step reported no position in the WAL") \
+    X(PHRASE_UNCOVERED, "uncovered", "the fence does not cover every server that was opened in this epoch") \
+    X(PHRASE_HOLDS_LESS, "holds_less", "the standby holds less than it has confirmed: it still replays, or an older copy was put there") \
+    X(PHRASE_LEASE_RUNS, "lease_runs", "the lease can still be extended") \
+    X(PHRASE_NOT_HOLDER, "not_holder", "only the lease's holder can prove that its servers are stopped or closed") \
+    /* Why a step or an operation ended early */ \
+    X(PHRASE_INTERRUPTED, "interrupted", "coordd was restarted during the step: look whether the step had its effect") \
+    X(PHRASE_SKIPPED, "skipped", "skipped by {who}: {reason}") \
+    X(PHRASE_NOT_NEEDED, "not_needed", "not needed: another proof or candidate was first") \
+    X(PHRASE_FOR_FAILOVER, "for_failover", "given up: a failover takes priority") \
+    X(PHRASE_FOR_PROMOTION, "for_promotion", "given up: another promotion follows") \
+    X(PHRASE_FOR_ABORT, "for_abort", "given up: it was aborted") \
+    X(PHRASE_FOR_STEP, "for_step", "given up: step {step} failed") \
+    X(PHRASE_ON_FAILURE, "on_failure", "the step has failed, and on_failure is `abort`") \
+    X(PHRASE_DRILL_STOPPED, "drill_stopped", "its drill was stopped") \
+    /* How a drill or a check ended */ \
+    X(PHRASE_HOME, "home", "{site} is the primary again") \
+    X(PHRASE_CLONE_TESTED, "clone_tested", "a clone of the standby was promoted, tested and removed") \
+    X(PHRASE_OTHER_MOVE, "other_move", "a {kind} from {from} to {to} begins that is no part of it (operation {operation})") \
+    X(PHRASE_NEVER_LEFT, "never_left", "operation {operation} was undone, and the service has not left {site}") \
+    X(PHRASE_UNMEASURED, "unmeasured", "the move to {site} does not show that clients are served: a step was skipped") \
+    X(PHRASE_TOO_SLOW, "too_slow", "the move to {site} missed the objective: it took {took} ms, and {allowed} ms are allowed") \
+    X(PHRASE_STEP_FAILED, "step_failed", "step {step} failed: {detail}") \
+    X(PHRASE_STEP_NOT_DONE, "step_not_done", "step {step} was not done: {detail}") \
+    X(PHRASE_FINDING, "finding", "step {step} at {site}: {detail}")
+
+/* What keeps a server from taking over: X(enumerator, word, repair, reason), said as "REPAIR at SITE: REASON". lease_guard sends these words, too. */
+#define OBSTACLE_LIST(X) \
+    X(OBSTACLE_UNKNOWN, "unknown", "start coordd", "no coordinator there has asked lease_guard yet") \
+    X(OBSTACLE_NONE, "none", "", "") \
+    X(OBSTACLE_NO_SOCKET, "no_guard_socket", "list the service and its guard_socket under local: in the node file", "coordd knows no guard_socket for the service") \
+    X(OBSTACLE_SILENT, "guard_silent", "start PostgreSQL with lease_guard in shared_preload_libraries", "lease_guard does not answer") \
+    X(OBSTACLE_ELSEWHERE, "guard_elsewhere", "correct data_dir under local:, or give each server a lease_guard.socket of its own", "another server answers at guard_socket, or one that coordd cannot see") \
+    X(OBSTACLE_OPEN, "guard_open", "remove lease_guard.break_glass and restart PostgreSQL", "lease_guard enforces nothing") \
+    X(OBSTACLE_DATABASE, "other_database", "make a new copy of the primary", "its server holds another database than the service's") \
+    X(OBSTACLE_LACKS, "lacks_writes", "put the newest copy back", "it lacks writes that were acknowledged") \
+    X(OBSTACLE_TARGET, "recovery_target", "remove recovery_target* and restart PostgreSQL", "with that setting the server stops when it is promoted") \
+    X(OBSTACLE_PAUSED, "replay_paused", "SELECT pg_wal_replay_resume()", "replay is paused, by hand or because a setting is lower than the primary's") \
+    X(OBSTACLE_HOT_STANDBY, "hot_standby", "set hot_standby = on and restart PostgreSQL", "nobody can connect to promote it") \
+    X(OBSTACLE_LOGIN, "no_login", "correct pg_hba.conf, pg_ident.conf or conninfo under local:", "PostgreSQL does not let coordd in") \
+    X(OBSTACLE_READ_ONLY, "read_only", "make the data directory writable", "it cannot be promoted read-only") \
+    X(OBSTACLE_REJOINS, "rejoins", "wait for the server", "it is being made a standby again") \
+    X(OBSTACLE_STRANDED, "stranded", "see event=rejoin_failed in coordd's log", "it could not be made a standby again, and is tried again") \
+    X(OBSTACLE_CLONE, "clone", "make a new copy of the primary", "its server is a copy that was made for a drill") \
+    X(OBSTACLE_RIGHTS, "no_rights", "correct user and dbname in conninfo, or repeat the GRANTs of setup.sql, for coordd", "coordd lacks a right that a promotion needs") \
+    X(OBSTACLE_ALTER_SYSTEM, "no_alter_system", "set allow_alter_system = on and reload PostgreSQL", "a promotion needs ALTER SYSTEM") \
+    X(OBSTACLE_DISK_FULL, "disk_full", "make room on the disks of PostgreSQL's data directory and pg_wal", "there is no room for the files that a promotion writes") \
+    X(OBSTACLE_CONNINFO, "other_server", "correct host and port of conninfo under local:", "conninfo leads to another server than the one in data_dir") \
+    X(OBSTACLE_OTHER_SERVICE, "other_service", "correct the names under local:, or host and port in the services file,", "its server may be another service's, since a different one answers at this service's address") \
+    X(OBSTACLE_UNCONFIRMED, "unconfirmed", "check the names under local:, and host, port and login in the services file,", "its server may be another service's, and has not yet answered at this service's address")
+
+/* clang-format on */
+
+#endif
