@@ -127,7 +127,7 @@ static void on_removed(void *ctx, node_id told_by)
         log_event(LOG_LEVEL_WARNING, "removal_not_proven",
                   "told_by=%" PRIu64 " said=%u others=%zu waits_for=%s way_out=%s", told_by, said, count,
                   "more than half of the other members to say that this node was removed",
-                  "coordctl members list at another node: if this one is not in it, stop it");
+                  "run coordctl members list at another node; if this node is not listed, stop its coordd");
 }
 
 static struct messages *connections_for(struct node_uv *n, const struct hello *hello)

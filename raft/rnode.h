@@ -132,7 +132,7 @@ unsigned rnode_undecided(const struct rnode *node);
 void rnode_nudge(struct rnode *node);
 
 struct rnode_leadership rnode_leadership(const struct rnode *node);
-/* Is this node the published leader of exactly this term, now? What every completion asks. */
+/* True if this node is still the published leader of `term`. Each completion checks this before it acts. */
 bool rnode_leads(const struct rnode *node, uint64_t term);
 uint64_t rnode_last_index(const struct rnode *node); /* where the log ends, committed or not */
 /* How far this node has acknowledged the log to the leader of its current term; 0: not at all. */

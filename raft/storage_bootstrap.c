@@ -169,11 +169,11 @@ static enum status aside_check(const char *data_dir, const char *name, const str
         log_event(LOG_LEVEL_WARNING, "quarantine_unreadable", "directory=%s joins_as=%" PRIu64 " error=%s", aside,
                   identity->id, unread.text); /* safe to go on: `coordctl members add` never reuses an id */
     else if (was.id == identity->id)
-        return error_set(err, STATUS_REFUSED,
-                         "%s: the log of node %" PRIu64 " was lost or put aside: it comes back under a new id, the one "
-                         "that `coordctl members add` prints; if that was another cluster's, move that directory away "
-                         "first",
-                         aside, was.id);
+        return error_set(
+            err, STATUS_REFUSED,
+            "%s: the log of node %" PRIu64 " was lost or put aside. Join with the new id that "
+            "`coordctl members add` prints. If that log is another cluster's, move that directory away first",
+            aside, was.id);
     return STATUS_OK;
 }
 

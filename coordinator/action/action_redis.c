@@ -102,8 +102,10 @@ static enum status add_primary(const struct attempt *a, const struct url_login *
         deploy_word(program, "%s", primary.host);
         deploy_word(program, "%s", primary.port[0] != '\0' ? primary.port : "6379");
         if (text_equal(own->host, primary.host) && text_equal(own->port, primary.port))
-            (void)error_set(err, STATUS_INVALID,
-                            "secret %s names the Redis that is to follow it: correct one of the two", secret);
+            (void)error_set(
+                err, STATUS_INVALID,
+                "secret %s names this site's Redis, which cannot follow itself: correct one of the two secrets",
+                secret);
     }
     explicit_bzero(&primary, sizeof primary);
     return err->status;

@@ -125,7 +125,7 @@ const char *step_address(struct attempt *a)
 bool step_address_ready(const struct site_config *here, struct allowed_lack *lack)
 {
     text_set(lack->what, sizeof lack->what, "this site has no `address` in the services file");
-    text_set(lack->fix, sizeof lack->fix, "add address: IP to it under sites: DNS must know what to point at");
+    text_set(lack->fix, sizeof lack->fix, "add `address: IP` to this site under `sites`: the DNS step needs it");
     return here->publish_address[0] != '\0';
 }
 

@@ -67,9 +67,9 @@ struct api_promises {
     bool glass_broken;           /* this node's server takes writes without any lease */
     bool leaderless;             /* this node knows no leader at this moment */
     bool unheard_since_election; /* the last renewal is late, and older than the leader's term */
-    node_id superseded_by;       /* has gone on by a forced recovery, so this node does nothing; 0: nobody */
-    bool given;                  /* no leader answers, and this node has promised the primary's not to take over */
-    int64_t ms; /* BY_PROMISES, CLOSED: how long it has been so; given: how long the promise still lasts */
+    node_id superseded_by; /* the member that has made a forced recovery, after which this node does nothing; 0: none */
+    bool given;            /* no leader answers, and this node has promised the primary's not to take over */
+    int64_t ms;            /* BY_PROMISES, CLOSED: how long it has been so; given: how long the promise still lasts */
     char nodes[NODES_MAX *
                NAME_MAX_BYTES]; /* the nodes that promised; CLOSED: those that did not, and why; given: the receiver */
     char
@@ -80,7 +80,7 @@ struct api_promises {
     node_id leader;
     int64_t refused_ms; /* how long the primary has refused this node's writes; 0: it takes them, or does not answer */
     char refused[16];   /* why lease_guard refuses the lease that this node holds; "": it does not */
-    /* A site whose database this node cannot see, or else what is wrong with the server beside it; and what to do. "": neither. */
+    /* A problem and its fix: this node cannot probe some site, or the server beside it has a fault. "": no problem. */
     char trouble[API_TROUBLE_MAX_BYTES];
     const struct names_view *names;     /* what DNS answers for the service; borrowed; NULL: not known */
     const struct api_trouble *troubles; /* as in struct api_node */

@@ -272,7 +272,8 @@ static void apply(struct applying *a, const struct services_context *context, bo
     if (!allowed(a, &refused) && !dry_run) {
         api_refuse(a->x, STATUS_REFUSED, NULL, "nothing was applied: %s", refused.reason);
     } else if (a->count == 0 && !dry_run && api_self(a->api).leader == 0) { /* it may have missed another apply */
-        api_refuse_submission(a->x, STATUS_NO_LEADER, "the file equals what this node knew last, which may be old");
+        api_refuse_submission(a->x, STATUS_NO_LEADER,
+                              "the file matches this node's copy of the configuration, which may be old");
     } else if (a->count == 0 || dry_run) {
         api_answer(a->x, 200, answer_body(version, false, refused.reason, a->differences));
         a->differences = NULL;

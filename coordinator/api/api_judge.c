@@ -153,7 +153,7 @@ static void judge_lost(const struct state *s, service_id service, site_id target
                  svc->config.name, then);
     else
         text_add(out->way_out, sizeof out->way_out, "coordctl promote %s -s %s%s", to, svc->config.name,
-                 svc->paused ? " (it says what to add during a pause); afterwards coordctl resume" : "");
+                 svc->paused ? " (during a pause it asks for more options); afterwards coordctl resume" : "");
 }
 
 static void judge_primary(const struct state *s, const struct links *links, service_id service, int64_t now_ms,
@@ -373,7 +373,7 @@ static void judge_election(const char *primary, const struct api_promises *promi
                     promises->missing);
     } else if (promises->unheard_since_election) {
         api_say(out, API_WARNING, "primary %s has not renewed its lease with the new leader yet", primary);
-        api_way_out(out, "wait a few seconds: it renews, or status says that it does not answer");
+        api_way_out(out, "wait a few seconds, then run coordctl status again");
     }
 }
 

@@ -44,7 +44,7 @@ static struct json_t *view_after(const struct view *v, const struct step_run *ru
     return list;
 }
 
-/* What this node's file does not list for the step; "": nothing. NULL: another node runs it, and knows. */
+/* What the step needs and this node's file lacks; "": nothing. NULL: another node runs the step. */
 static const char *lack_of(const struct view *v, const struct step_run *run, node_id node, struct allowed_lack *lack)
 {
     const struct site_config *at = service_config_site(v->config, run->site);

@@ -53,7 +53,7 @@ struct api_judgement api_judge_identity(const struct aws_look *look)
     if (look->error[0] == '\0' && !over)
         return out; /* none and no error: they are being fetched for the first time */
     api_say(&out, API_WARNING, "%s: %s",
-            none   ? "this host has no keys for Amazon's services, so it could not move a name there"
+            none   ? "this host has no keys for Amazon's services, so it cannot change Route 53 records"
             : over ? "this host's keys for Amazon's services have ended, and may be refused"
                    : "this host's keys for Amazon's services cannot be renewed",
             look->error);

@@ -58,8 +58,8 @@ static const char *change_refused(const struct service *svc, const struct servic
                "corrected)";
     if (next == NULL)
         return lease_runs(&svc->lease)
-                   ? "it is in use but missing from the file: a typo in its name? To remove it: pause it, stop its "
-                     "primary's coordinator, and wait for a ttl"
+                   ? "it is in use but missing from the file: check its name for a typo. To remove it: pause it, stop "
+                     "coordd at its primary, and wait one ttl"
                : service_promises_may_run(svc)
                    ? "promises may still let its primary write: start coordd at a standby's "
                      "site, wait one ttl, and apply again"

@@ -125,7 +125,7 @@ static const char *grant_refused(const struct state *s, const struct service *sv
 }
 
 /* The site whose lease has ended now reports that its server enforces nothing (break-glass). The end of that lease then proves nothing. */
-static bool confesses(const struct service *svc, const struct command_grant *in)
+static bool admits_open_guard(const struct service *svc, const struct command_grant *in)
 {
     return lease_ended(&svc->lease) && in->last_epoch == svc->lease.epoch && in->site == svc->lease.site &&
            in->node == svc->views[in->site].executor && service_enforced(svc) &&
@@ -143,7 +143,7 @@ void fsm_grant(struct state *s, const struct command *c, struct outcome *o)
     if (svc == NULL)
         return;
     before = svc->lease.enforcement;
-    if (confesses(svc, in)) { /* accepted, since it changes something; but nothing is granted */
+    if (admits_open_guard(svc, in)) { /* accepted, since it changes something; but nothing is granted */
         svc->lease.enforcement.enforcing = false;
         certificate_void_guarded(&svc->proof);
         partner_choose(s, svc, FACT_UNSYNCED_GUARD);

@@ -17,7 +17,7 @@ enum obstacle mark_objection(const struct mark *mark, const struct holding *has,
         return OBSTACLE_LACKS;
     if (mark->lsn == 0) /* a promotion is under way: the lease is granted before pg_promote */
         return has->in_recovery || has->timeline >= mark->timeline ? OBSTACLE_NONE : OBSTACLE_LACKS;
-    /* On another timeline its position says nothing: it has branched off, and nobody knows where. */
+    /* A server on another timeline has branched off at an unknown point, so its position cannot be compared. */
     return has->timeline == mark->timeline && has->lsn >= mark->lsn ? OBSTACLE_NONE : OBSTACLE_LACKS;
 }
 

@@ -63,8 +63,8 @@ void plan_runbook(const struct state *s, struct operation *op, const char *name)
 
 /* `run` does not begin before `other` has ended. */
 bool plan_run_follows(const struct service_config *config, const struct step_run *run, const struct step_run *other);
-/* A bit for each run of `op` that must have ended before `run` begins: those that it follows and, through each that has ended, those that this one follows.
- * So a step that is skipped before its turn, or one that is corrected after its end, does not change the order of the others. */
+/* A bit for each run of `op` that must end before `run` begins: its predecessors and, recursively, the predecessors of any that have ended.
+ * So skipping or correcting a step keeps the others in order. */
 uint32_t plan_run_behind(const struct service_config *config, const struct operation *op, const struct step_run *run);
 /* The run may be assigned now: its needs have ended and its pause is over. */
 bool plan_run_due(const struct service *svc, const struct operation *op, const struct step_run *run, int64_t now_ms);

@@ -69,7 +69,8 @@ static void wait_for_run(const struct state *s, const struct operation *op, cons
         const struct step_run *fence = operation_run(op, STEP_FENCE, run->site);
 
         last_try = fence != NULL ? fence->detail : last_try;
-        text_add(out->what, sizeof out->what, "; it stays on for another service, so its node must stop this server");
+        text_add(out->what, sizeof out->what,
+                 "; another service needs the machine, so coordd there must stop PostgreSQL");
         text_set(out->way_out, sizeof out->way_out,
                  "see that coordd runs at %s, and wait; if it hangs, move the other services, or ",
                  state_site_name(s, run->site));

@@ -158,7 +158,7 @@ static bool lacks_too_much(const struct state *s, const struct operation *op, co
     if (op->kind == OPERATION_SWITCHOVER)
         return !holds_all(op, standby);
     if (partner_fences(&s->services[op->service]))
-        return false; /* whatever it lacks was acknowledged to nobody */
+        return false; /* no client got an answer for the WAL that this standby lacks */
     return promotion_lacks(op, standby, &known) > s->services[op->service].config.max_lag_bytes &&
            ((op->overrides >> GATE_GAP) & 1u) == 0;
 }

@@ -121,9 +121,9 @@
     X(PHRASE_NOT_ARMED, "not_armed", "it was never armed: coordctl arm {service}") \
     X(PHRASE_PAUSED, "paused", "it is paused [{left_ms} longer, ]{why} (coordctl resume {service})") \
     X(PHRASE_MODE, "mode", "mode is {mode}: coord moves nothing until the services file says mode: auto or propose") \
-    X(PHRASE_VM_PAUSE, "vm_pause", "the services file says neither accept_vm_pause: true (a server that a hypervisor pauses may wake with its clock behind) nor, for {site}, switch_off_program") \
+    X(PHRASE_VM_PAUSE, "vm_pause", "a virtual machine that was paused could wake and still write: set accept_vm_pause: true, or give {site} a switch_off_program") \
     X(PHRASE_UNRECEIVED, "unreceived", "make {site} stream from the primary: it has received nothing for {silent_ms} while the primary wrote; {allowed_ms} are allowed") \
-    X(PHRASE_LAGS, "lags", "wait until {site} is within {allowed_ms} and {allowed_bytes} bytes of the primary: it streams and lags") \
+    X(PHRASE_LAGS, "lags", "{site} streams but lags: wait until it is within {allowed_ms} and {allowed_bytes} bytes of the primary") \
     X(PHRASE_LAGGED, "lagged", "make {site} stream from the primary: when last measured it lagged by more than {allowed_ms} or {allowed_bytes} bytes, or it has branched off") \
     X(PHRASE_ONLY_PARTNER, "only_partner", "only {site} is known to hold every acknowledged write: promote that site") \
     X(PHRASE_NO_PARTNER, "no_partner", "replication is sync, and no standby is known to hold every acknowledged write") \
@@ -182,8 +182,8 @@
     X(PHRASE_BACK, "back", "{site} is {verdict} again") \
     X(PHRASE_TARGET_LOST, "target_lost", "{site} does not answer") \
     X(PHRASE_ONLY_OLD_ANSWERS, "only_old_answers", "{from} answers, and {to} does not") \
-    X(PHRASE_IN_VAIN, "in_vain", "{site} answers, and for {seconds} s this has waited for {what}") \
-    X(PHRASE_REFUSED_TOO_LONG, "refused_too_long", "writes were refused for {seconds} s, and it still waited for {what}") \
+    X(PHRASE_IN_VAIN, "in_vain", "{site} still answers, and the operation has waited {seconds} s for {what}") \
+    X(PHRASE_REFUSED_TOO_LONG, "refused_too_long", "writes were refused for {seconds} s, and the switchover was still waiting for {what}") \
     X(PHRASE_NOT_PREPARED, "not_prepared", "{site} is not ready for it: {detail}") \
     X(PHRASE_FENCER_SILENT, "fencer_silent", "the node beside {site} does not answer") \
     X(PHRASE_CHECKER_SILENT, "checker_silent", "a node that the check needs is not in contact") \
@@ -206,7 +206,7 @@
     /* How a drill or a check ended */ \
     X(PHRASE_HOME, "home", "{site} is the primary again") \
     X(PHRASE_CLONE_TESTED, "clone_tested", "a clone of the standby was promoted, tested and removed") \
-    X(PHRASE_OTHER_MOVE, "other_move", "a {kind} from {from} to {to} begins that is no part of it (operation {operation})") \
+    X(PHRASE_OTHER_MOVE, "other_move", "a {kind} from {from} to {to} began outside the drill (operation {operation})") \
     X(PHRASE_NEVER_LEFT, "never_left", "operation {operation} was undone, and the service has not left {site}") \
     X(PHRASE_UNMEASURED, "unmeasured", "the move to {site} does not show that clients are served: a step was skipped") \
     X(PHRASE_TOO_SLOW, "too_slow", "the move to {site} missed the objective: it took {took} ms, and {allowed} ms are allowed") \

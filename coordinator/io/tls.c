@@ -73,7 +73,7 @@ static int on_verify(int good, X509_STORE_CTX *check)
 
 static enum status refused_by_peer(int alert, struct error *err)
 {
-    return error_set(err, STATUS_REFUSED, "it refuses this side: %s (its log says more)",
+    return error_set(err, STATUS_REFUSED, "the peer refuses the connection: %s (its log says more)",
                      SSL_alert_desc_string_long(alert));
 }
 

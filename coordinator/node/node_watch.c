@@ -129,7 +129,7 @@ void node_superseded(struct node *n, node_id by)
     int slot = state_member_slot(n->state, by);
 
     if (slot >= 0 && n->state->members[slot].joining)
-        by = 0; /* it never had the log: somebody has joined it with a wrong --generation */
+        by = 0; /* that member never had the log: it was joined with a wrong --generation */
     if (by != 0 && n->superseded_by == 0) {
         log_event(LOG_LEVEL_ERROR, "generation_over", "told_by=%" PRIu64 " reason=%s fix=%s", by,
                   "the member in told_by has made a forced recovery, so this node renews no lease and runs no step",

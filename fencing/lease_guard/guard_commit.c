@@ -105,7 +105,7 @@ static void refuse_while_closed(void)
         s = guard_status_read(); /* the lease may have ended meanwhile */
     }
     pg_atomic_fetch_add_u64(&guard->refused_before, 1);
-    /* Not LG001: probes take that for a sound server that waits for its lease, and would never replace this one. */
+    /* Do not use LG001 here: probes read that code as a healthy server without a lease, so no failover would start. */
     if (unsealed)
         ereport(ERROR, (errcode(ERRCODE_IO_ERROR), errmsg("lease_guard: the data directory cannot be sealed"),
                         errdetail("No commit passes without the seal."),

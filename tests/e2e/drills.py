@@ -83,7 +83,7 @@ def a_real_failure_ends_a_drill_and_is_mended(stage: Stage) -> None:
     lab.b.kill()
     stage.client.await_acks(20, lab.a.address, PATIENCE_S)
     drill = await_phase(stage, "stopped", site="site-a")
-    stage.expect("a failover from site-b to site-a begins" in drill["detail"], f"the drill has ended: {drill['detail']}")
+    stage.expect("a failover from site-b to site-a began" in drill["detail"], f"the drill has ended: {drill['detail']}")
 
 
 @scenario(restarts=True, rejoins=True)

@@ -96,7 +96,7 @@ cluster:
         aside = self.quarantine()
         self.not_done(self.coordd("bootstrap"), str(aside), "under a new id", "coordctl members add", "coordd join",
                       "never by a second bootstrap", "move that directory away")
-        self.not_done(self.join(1), str(aside), "node 1", "under a new id", "coordctl members add",
+        self.not_done(self.join(1), str(aside), "node 1", "Join with the new id", "coordctl members add",
                       "move that directory away")
         done = self.join(4)
         self.assertEqual((done.returncode, done.stderr), (0, ""))

@@ -64,33 +64,34 @@ TEST(a_certificate_of_another_node_is_refused)
     expect_refusal(context("node1", "ca"), context("node3", "ca"),
                    "refuses us: its certificate belongs to another node", "certificate=\"node 3\" node=2");
     expect_refusal(context("node3", "ca"), context("node2", "ca"), "its certificate is that of node 3, not of node 1",
-                   "it refuses this side: ");
+                   "the peer refuses the connection: ");
 }
 
 TEST(a_certificate_of_another_authority_is_refused)
 {
     expect_refusal(context("node1", "ca"), context("stranger2", "other-ca"),
-                   "is not accepted: ", "it refuses this side: unknown CA");
+                   "is not accepted: ", "the peer refuses the connection: unknown CA");
 }
 
 /* It believes our authority, and we do not believe its own. */
 TEST(a_dialer_whom_only_its_own_authority_knows_is_refused)
 {
     tls_fixture_join("both", "other-ca", "ca");
-    expect_refusal(context("node1", "ca"), context("stranger2", "both"), "answer: it refuses this side: unknown CA",
-                   "(node 2) is not accepted: ");
+    expect_refusal(context("node1", "ca"), context("stranger2", "both"),
+                   "answer: the peer refuses the connection: unknown CA", "(node 2) is not accepted: ");
 }
 
 TEST(an_expired_certificate_is_refused)
 {
-    expect_refusal(context("node1", "ca"), context("expired2", "ca"), "it refuses this side: certificate expired",
+    expect_refusal(context("node1", "ca"), context("expired2", "ca"),
+                   "the peer refuses the connection: certificate expired",
                    "(node 2) is not accepted: certificate has expired");
 }
 
 TEST(an_operator_is_no_node)
 {
-    expect_refusal(context("node1", "ca"), context("alice", "ca"),
-                   "answer: it refuses this side: ", "its certificate is that of operator alice, not of a node");
+    expect_refusal(context("node1", "ca"), context("alice", "ca"), "answer: the peer refuses the connection: ",
+                   "its certificate is that of operator alice, not of a node");
 }
 
 TEST(plain_tcp_and_tls_refuse_each_other)

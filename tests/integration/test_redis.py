@@ -84,7 +84,7 @@ user default off\nuser {USER} on ~* &* +@all >{PASSWORD}\nmasteruser {USER}\nmas
         self.do("promote", self.url(self.replica))
         self.assertIn("is the primary's site", self.do("follow", self.url(self.replica))[1])
         self.assertEqual(self.ask(self.replica, "SET", "who", "b"), "OK")
-        self.assertIn("names the Redis that is to follow it", self.follow(self.primary)[1])
+        self.assertIn("which cannot follow itself", self.follow(self.primary)[1])
         self.assertIn("has not copied its primary yet", self.follow(free_port())[1])
         self.wait(lambda: self.follow(self.replica)[0])
         self.assertEqual(self.ask(self.primary, "GET", "who"), "b")

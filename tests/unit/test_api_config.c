@@ -85,7 +85,7 @@ TEST(a_node_without_a_leader_cannot_say_that_nothing_differs)
     same = json_print(body);
     assert_int_equal(call("POST", "/v1/config/apply?dry_run=1", same), 200);
     assert_int_equal(call("POST", "/v1/config/apply", same), 503);
-    assert_says(answer_text("message"), "the file equals what this node knew last");
+    assert_says(answer_text("message"), "the file matches this node's copy of the configuration");
     free(same);
     json_free(body);
 }

@@ -142,7 +142,7 @@ TEST_ON(a_synchronous_service_is_not_told_that_resume_starts_its_failover, struc
     core_app(k)->partner = (struct partner){ .site = B, .in_sync = true };
     assert_says(judge(k)->way_out, "coordctl pause app (after that, only a promotion by hand moves it)");
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
-    assert_says(judge(k)->way_out, "coordctl promote site-b -s app (it says what to add during a pause)");
+    assert_says(judge(k)->way_out, "coordctl promote site-b -s app (during a pause it asks for more options)");
 }
 
 /* Without its partner, a virtual machine that was only paused could acknowledge writes after the move. */

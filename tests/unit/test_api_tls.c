@@ -143,7 +143,7 @@ TEST(a_certificate_that_is_not_valid_here_is_refused_and_counted)
     api_fixture_begin_port(FIXTURE_READY, "node");
     assert_int_equal(call_as("late", "GET", "/healthz", NULL), 0); /* a bad certificate is not the same as none */
     assert_int_equal(err.status, STATUS_REFUSED);
-    assert_non_null(strstr(err.text, "it refuses this side: certificate expired"));
+    assert_non_null(strstr(err.text, "the peer refuses the connection: certificate expired"));
     assert_int_equal(metric("coord_api_refused_total{what=\"connection\"} "), 1);
     assert_int_equal(call_as("stranger", "GET", "/healthz", NULL), 0);
     assert_int_equal(err.status, STATUS_REFUSED); /* it does not know this node either */

@@ -77,7 +77,7 @@ TEST_ON(what_is_real_goes_on_and_ends_it, struct core *k)
     core_begin_failover(k);
     assert_int_equal(core_operation(k)->drill, 0);
     assert_int_equal(drill(k)->phase, DRILL_STOPPED);
-    assert_true(core_event_says(k, EVENT_ALARM, "a failover from site-a to site-b begins that is no part of it"));
+    assert_true(core_event_says(k, EVENT_ALARM, "a failover from site-a to site-b began outside the drill"));
     assert_int_equal(core_app(k)->drill_passed_ms[DRILL_SWITCHOVER], 0);
 }
 

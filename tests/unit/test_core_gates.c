@@ -176,7 +176,7 @@ TEST_ON(shadow_decides_and_does_nothing, struct core *k)
 TEST_ON(a_virtual_machine_that_may_be_paused_is_said_to_be_accepted, struct core *k)
 {
     core_app(k)->config.accept_vm_pause = false;
-    assert_automatic_no(k, GATE_VM_PAUSE, "says neither accept_vm_pause: true ");
+    assert_automatic_no(k, GATE_VM_PAUSE, "set accept_vm_pause: true, or give site-a");
     text_set(core_app(k)->config.sites[A].switch_off_program, NAME_MAX_BYTES, "off-a1");
     assert_int_equal(automatic(k, B) & BIT(GATE_VM_PAUSE), 0);
 }

@@ -514,7 +514,7 @@ TEST_ON(an_operation_in_vain_gives_a_living_primary_back, struct core *k)
     assert_true(gives_up(k));
     assert_non_null(strstr(phrase_say(phrase_quote(next.operation_abort.reason)).text,
                            "site-b: its coordinator is not in contact"));
-    assert_non_null(strstr(phrase_say(phrase_quote(next.operation_abort.reason)).text, "site-a answers"));
+    assert_non_null(strstr(phrase_say(phrase_quote(next.operation_abort.reason)).text, "site-a still answers"));
 }
 
 /* By hand the standby is asked only after the proof: it is not what is missing. */

@@ -73,7 +73,7 @@ TEST_ON(a_server_is_stopped_only_in_place_of_a_machine_that_must_stay_on, struct
     k->state.service_end = APP + 2;
     assert_true(plan_fence_stops(&k->state, op));
     plan_wait(&k->state, op, &wait);
-    assert_says(wait.what, "it stays on for another service, so its node must stop this server; last try: ");
+    assert_says(wait.what, "another service needs the machine, so coordd there must stop PostgreSQL; last try: ");
     assert_says(wait.way_out, "--confirm app");
     core_app(k)->config.accept_vm_pause = true;
     assert_false(plan_fence_stops(&k->state, op));

@@ -141,14 +141,15 @@ TEST(two_nodes_know_each_other)
 TEST(another_node_than_the_dialed_one_is_refused)
 {
     expect_meeting("node2", &(struct tls_options){ .side = TLS_CLIENT, .peer_kind = TLS_NODE, .peer_id = 3 },
-                   &any_server, "its certificate is that of node 1, not of node 3", "it refuses this side: ");
+                   &any_server, "its certificate is that of node 1, not of node 3",
+                   "the peer refuses the connection: ");
 }
 
 TEST(a_person_is_no_node)
 {
     const struct tls_options nodes = { .side = TLS_SERVER, .peer_kind = TLS_NODE };
     expect_meeting("alice", &any_client, &nodes,
-                   "it refuses this side: ", "its certificate is that of operator alice, not of a node");
+                   "the peer refuses the connection: ", "its certificate is that of operator alice, not of a node");
     expect_meeting("alice", &any_client, &any_server, NULL, NULL);
 }
 
@@ -156,15 +157,15 @@ TEST(another_authority_is_refused_by_both)
 {
     expect_meeting("stranger", &any_client, &any_server,
                    "the certificate it shows (node 1) is not accepted: another authority signed it",
-                   "it refuses this side: unknown CA");
+                   "the peer refuses the connection: unknown CA");
 }
 
 TEST(a_certificate_out_of_its_time_is_refused)
 {
-    expect_meeting("expired", &any_client, &any_server, "it refuses this side: certificate expired",
+    expect_meeting("expired", &any_client, &any_server, "the peer refuses the connection: certificate expired",
                    "(node 2) is not accepted: certificate has expired");
     expect_meeting("early", &any_client, &any_server,
-                   "it refuses this side: ", "(node 2) is not accepted: certificate is not yet valid");
+                   "the peer refuses the connection: ", "(node 2) is not accepted: certificate is not yet valid");
 }
 
 TEST(without_a_certificate_only_where_it_is_optional)
