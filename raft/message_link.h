@@ -19,7 +19,6 @@ enum message_type {
     MESSAGE_FORGOT = 3,       /* leader to a member that lost entries: the member's last statement */
     MESSAGE_STATEMENT = 4,    /* a member to its leader: what it has acknowledged (raft/amnesia.h) */
     MESSAGE_APPLICATION = 64, /* first one for the layers above: opinions, renewals, promises */
-    MESSAGE_TYPE_MAX = 255,
 };
 
 struct message_link {

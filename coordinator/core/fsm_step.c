@@ -114,8 +114,8 @@ static void attempt_failed(struct state *s, struct service *svc, struct step_run
     run->detail = why;
     if (!news && (run->attempt & (run->attempt - 1)) != 0)
         return; /* the same again: recorded at attempts 1, 2, 4, 8 ... */
-    event_add(s, step->on_failure == PLAN_ALERT ? FACT_ACTION_FAILED : FACT_STEP_FAILED, svc->operation.service,
-              run->site, svc->operation.id, "%s\t%" PRIu32 "\t%s", run->name, run->attempt, why.facts);
+    event_add(s, step->alarms ? FACT_ACTION_FAILED : FACT_STEP_FAILED, svc->operation.service, run->site,
+              svc->operation.id, "%s\t%" PRIu32 "\t%s", run->name, run->attempt, why.facts);
 }
 
 void fsm_steps_interrupted(struct state *s, node_id node)

@@ -61,7 +61,7 @@ static const struct plan_step steps[STEP_COUNT] = {
                       .by_hand = "look at PostgreSQL's log there" },
     [STEP_TAKEOVER] = { .needs = BIT(STEP_CANARY) | BIT(STEP_MAKE_CLONE),
                         .after_promote = true,
-                        .on_failure = PLAN_ALERT, /* its times are the configuration's */
+                        .alarms = true, /* its times are the configuration's */
                         .what = "the action to succeed",
                         .way = PLAN_WAY_SKIP,
                         .by_hand = "do it by hand" },

@@ -4,11 +4,6 @@
 
 #include "core/command.h"
 
-enum plan_failure {
-    PLAN_RETRY, /* until it works: the operation waits and says so */
-    PLAN_ALERT  /* the same, and an alarm with each failure */
-};
-
 enum plan_way { PLAN_WAY_ABORT, PLAN_WAY_FENCED, PLAN_WAY_SKIP, PLAN_WAY_ELSEWHERE };
 
 struct plan_step {
@@ -18,10 +13,10 @@ struct plan_step {
     bool safety;          /* can't be skipped */
     uint32_t deadline_ms; /* plan_deadline_ms() */
     uint32_t retry_ms;    /* pause after a failed attempt */
-    enum plan_failure on_failure;
-    const char *what;    /* for people: what the operation waits for while this runs */
-    enum plan_way way;   /* the command that ends the wait */
-    const char *by_hand; /* what a person does before that command; NULL: nothing */
+    bool alarms;          /* a failed attempt is an alarm */
+    const char *what;     /* for people: what the operation waits for while this runs */
+    enum plan_way way;    /* the command that ends the wait */
+    const char *by_hand;  /* what a person does before that command; NULL: nothing */
 };
 
 /* What an operation waits for, and the exact command that ends the wait; both "" when it waits for nothing. */
