@@ -5,6 +5,7 @@
 #include "core/codec.h"
 #include "core/command.h"
 #include "core/version.h"
+#include "raft/rnode.h"
 #include "tests/test.h"
 
 #define BYTES_MAX (1024 * 1024)
@@ -190,6 +191,7 @@ TEST(every_command_kind_survives_with_every_field)
     for (unsigned kind = 0; kind < COMMAND_KIND_COUNT; kind++) {
         full_command(&f->one, (enum command_kind)kind);
         assert_int_equal(command_encode(&f->one, program_version, f->bytes, sizeof(f->bytes), &length), STATUS_OK);
+        assert_in_range(length, 1, RNODE_PAYLOAD_MAX_BYTES); /* also the largest service is one entry */
         memset(&f->two, 0xee, sizeof(f->two));
         assert_int_equal(command_decode(&f->two, f->bytes, length, &err), STATUS_OK);
         assert_int_equal(command_encode(&f->two, program_version, f->again, sizeof(f->again), &again), STATUS_OK);
