@@ -152,6 +152,13 @@ uint64_t holder_transmit(struct core *k)
     return holder_last(ASKED)->token;
 }
 
+enum obstacle holder_answered(struct core *k, const struct holder_guard *answer)
+{
+    holder_tick(&holder, &k->state, now_us += 2000000);
+    holder_on_guard(&holder, &k->state, APP, holder_last(ASKED)->token, answer);
+    return holder_obstacle(&holder, APP);
+}
+
 epoch_t holder_epoch(struct core *k)
 {
     return core_app(k)->lease.epoch;

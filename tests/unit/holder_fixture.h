@@ -41,6 +41,8 @@ struct effect *holder_last(enum effect_kind kind);
 unsigned holder_count(enum effect_kind kind);
 /* One transmission up to its submission; its token. */
 uint64_t holder_transmit(struct core *k);
+/* The guard is asked once and gives this answer (NULL: none); the obstacle that the holder then reports. */
+enum obstacle holder_answered(struct core *k, const struct holder_guard *answer);
 epoch_t holder_epoch(struct core *k);
 
 #endif

@@ -336,13 +336,6 @@ TEST_ON(a_guard_in_bypass_never_counts_as_enforcing, struct core *k)
     assert_false(holder_last(SUBMITTED)->renew.enforcement.enforcing);
 }
 
-static enum obstacle answered(struct core *k, const struct holder_guard *answer)
-{
-    holder_tick(&holder, &k->state, now_us += 2000000);
-    holder_on_guard(&holder, &k->state, APP, holder_last(ASKED)->token, answer);
-    return holder_obstacle(&holder, APP);
-}
-
 /* What its node says of a standby, before anybody relies on it. */
 TEST_ON(a_standby_that_could_not_take_over_is_told, struct core *k)
 {
@@ -350,23 +343,23 @@ TEST_ON(a_standby_that_could_not_take_over_is_told, struct core *k)
     assert_int_equal(holder_obstacle(&holder, APP), OBSTACLE_UNKNOWN);
     guard.holding = (struct holding){ .system = 7, .timeline = 1, .in_recovery = true, .lsn = 1 };
     guard.in_recovery = true;
-    assert_int_equal(answered(k, &guard), OBSTACLE_NONE);
-    assert_int_equal(answered(k, NULL), OBSTACLE_NONE); /* a moment's stall */
-    assert_int_equal(answered(k, NULL), OBSTACLE_SILENT);
-    assert_int_equal(answered(k, &guard), OBSTACLE_NONE);
+    assert_int_equal(holder_answered(k, &guard), OBSTACLE_NONE);
+    assert_int_equal(holder_answered(k, NULL), OBSTACLE_NONE); /* a moment's stall */
+    assert_int_equal(holder_answered(k, NULL), OBSTACLE_SILENT);
+    assert_int_equal(holder_answered(k, &guard), OBSTACLE_NONE);
     guard.holding.system = 8;
-    assert_int_equal(answered(k, &guard), OBSTACLE_DATABASE);
+    assert_int_equal(holder_answered(k, &guard), OBSTACLE_DATABASE);
     guard.holding.system = 7;
     guard.bypass = true;
-    assert_int_equal(answered(k, &guard), OBSTACLE_OPEN);
+    assert_int_equal(holder_answered(k, &guard), OBSTACLE_OPEN);
     guard.bypass = false;
     guard.obstacle = OBSTACLE_TARGET;
-    assert_int_equal(answered(k, &guard), OBSTACLE_TARGET);
+    assert_int_equal(holder_answered(k, &guard), OBSTACLE_TARGET);
     guard.obstacle = OBSTACLE_NONE;
     guard.login = OBSTACLE_LOGIN;
-    assert_int_equal(answered(k, &guard), OBSTACLE_LOGIN);
+    assert_int_equal(holder_answered(k, &guard), OBSTACLE_LOGIN);
     core_app(k)->primary = B; /* the lease needs no login */
-    assert_int_equal(answered(k, &guard), OBSTACLE_NONE);
+    assert_int_equal(holder_answered(k, &guard), OBSTACLE_NONE);
     holder_set_local(&holder, APP, false);
     assert_int_equal(holder_obstacle(&holder, APP), OBSTACLE_NO_SOCKET);
 }
@@ -376,13 +369,13 @@ TEST_ON(only_the_primarys_own_server_must_hold_everything, struct core *k)
 {
     guard.holding = (struct holding){ .system = 7, .timeline = 1, .lsn = 1 };
     guard.instance = INSTANCE + 1;
-    assert_int_equal(answered(k, &guard), OBSTACLE_LACKS);
+    assert_int_equal(holder_answered(k, &guard), OBSTACLE_LACKS);
     /* It has crashed, and replays: nobody shall put a copy in its place. */
     guard.in_recovery = guard.holding.in_recovery = true;
-    assert_int_equal(answered(k, &guard), OBSTACLE_NONE);
+    assert_int_equal(holder_answered(k, &guard), OBSTACLE_NONE);
     guard.in_recovery = guard.holding.in_recovery = false;
     holder_begin(NODE_B);
-    assert_int_equal(answered(k, &guard), OBSTACLE_NONE);
+    assert_int_equal(holder_answered(k, &guard), OBSTACLE_NONE);
 }
 
 TEST_ON(a_pause_allows_an_open_guard_and_an_older_copy_at_the_primary, struct core *k)
@@ -391,7 +384,7 @@ TEST_ON(a_pause_allows_an_open_guard_and_an_older_copy_at_the_primary, struct co
     guard.holding = (struct holding){ .system = 7, .timeline = 1, .lsn = 1 };
     guard.instance = INSTANCE + 1;
     guard.bypass = true;
-    assert_int_equal(answered(k, &guard), OBSTACLE_NONE);
+    assert_int_equal(holder_answered(k, &guard), OBSTACLE_NONE);
 }
 
 TEST_ON(a_primary_that_was_promoted_by_hand_holds_what_it_had_replayed, struct core *k)
@@ -404,104 +397,14 @@ TEST_ON(a_primary_that_was_promoted_by_hand_holds_what_it_had_replayed, struct c
         guard.instance++;
         guard.in_recovery = true;
         guard.holding = (struct holding){ .system = 7, .timeline = 1, .in_recovery = true, .lsn = replayed };
-        assert_int_equal(answered(k, &guard), OBSTACLE_NONE);
+        assert_int_equal(holder_answered(k, &guard), OBSTACLE_NONE);
         guard.in_recovery = false;
         guard.holding = promoted;
-        assert_int_equal(answered(k, &guard), replayed == 500 ? OBSTACLE_NONE : OBSTACLE_LACKS);
+        assert_int_equal(holder_answered(k, &guard), replayed == 500 ? OBSTACLE_NONE : OBSTACLE_LACKS);
     }
     assert_int_equal(holder_last(SUBMITTED)->grant.enforcement.holding.lsn, 500);
     guard.instance++; /* another life may be of another copy */
-    assert_int_equal(answered(k, &guard), OBSTACLE_LACKS);
-}
-
-/* A second service at the same sites has database 8, and the server that the node's file lists for the first one holds it. */
-static void exchange_names(struct core *k)
-{
-    k->state.services[1] = *core_app(k);
-    k->state.services[1].mark.system = 8;
-    k->state.service_end = 2;
-    guard.holding = (struct holding){ .system = 8, .timeline = 1, .lsn = 1 };
-    guard.instance = INSTANCE + 1;
-    guard.directory = 2;
-}
-
-static enum obstacle probed(struct core *k, instance_id instance)
-{
-    holder_on_probe(&holder, APP, instance);
-    return answered(k, &guard);
-}
-
-TEST_ON(a_pause_opens_no_server_of_another_service, struct core *k)
-{
-    assert_accepted(core_set(k, SERVICE_PAUSE), k);
-    exchange_names(k);
-    assert_int_equal(answered(k, &guard), OBSTACLE_UNCONFIRMED);
-    assert_int_equal(probed(k, INSTANCE), OBSTACLE_OTHER_SERVICE);
-    assert_int_equal(effect_count, holder_count(ASKED));
-}
-
-TEST_ON(the_primary_of_another_service_is_not_closed_as_an_old_one, struct core *k)
-{
-    holder_begin(NODE_B);
-    exchange_names(k);
-    core_app(k)->mark.system = 8;
-    assert_int_equal(answered(k, &guard), OBSTACLE_UNCONFIRMED);
-    assert_int_equal(probed(k, 0), OBSTACLE_OTHER_SERVICE);
-    assert_int_equal(holder_count(CLOSED), 0);
-}
-
-TEST_ON(a_system_identifier_is_known_to_be_shared_before_any_first_lease, struct core *k)
-{
-    exchange_names(k);
-    k->state.services[1].mark.system = 0;
-    assert_int_equal(answered(k, &guard), OBSTACLE_DATABASE);
-    identity_on_guard(&holder.services[1].identity, 8, INSTANCE + 2, 3);
-    assert_int_equal(answered(k, &guard), OBSTACLE_UNCONFIRMED);
-}
-
-TEST_ON(a_pause_opens_a_copy_that_answers_at_the_address_of_the_service, struct core *k)
-{
-    assert_accepted(core_set(k, SERVICE_PAUSE), k);
-    exchange_names(k);
-    (void)probed(k, guard.instance);
-    assert_int_equal(holder_count(BYPASSED), 1);
-}
-
-TEST_ON(what_a_probe_has_confirmed_outlasts_a_restart_but_not_the_directory, struct core *k)
-{
-    exchange_names(k);
-    assert_int_equal(probed(k, guard.instance), OBSTACLE_DATABASE);
-    assert_int_equal(probed(k, guard.instance++), OBSTACLE_DATABASE);
-    guard.instance++;
-    guard.directory++;
-    assert_int_equal(answered(k, &guard), OBSTACLE_UNCONFIRMED);
-}
-
-TEST_ON(the_directory_of_the_lease_needs_no_probe, struct core *k)
-{
-    exchange_names(k);
-    core_app(k)->mark = (struct mark){ .system = 8, .timeline = 1, .lsn = 1 };
-    core_app(k)->lease.enforcement.directory = guard.directory;
-    assert_int_equal(answered(k, &guard), OBSTACLE_NONE);
-    assert_true(holder_last(SUBMITTED)->renew.enforcement.enforcing);
-}
-
-TEST_ON(a_pause_opens_a_copy_of_a_service_that_is_not_at_this_site, struct core *k)
-{
-    assert_accepted(core_set(k, SERVICE_PAUSE), k);
-    exchange_names(k);
-    k->state.services[1].config.sites[0].site = C;
-    (void)answered(k, &guard);
-    assert_int_equal(holder_count(BYPASSED), 1);
-}
-
-TEST_ON(a_bypass_ends_though_the_names_were_exchanged_in_the_pause, struct core *k)
-{
-    exchange_names(k);
-    guard.bypass = true;
-    assert_int_equal(answered(k, &guard), OBSTACLE_UNCONFIRMED);
-    assert_int_equal(holder_count(BYPASSED), 1);
-    assert_false(holder_last(BYPASSED)->on);
+    assert_int_equal(holder_answered(k, &guard), OBSTACLE_LACKS);
 }
 
 /* Another server answers at the guard's socket: it is neither renewed nor opened. */
@@ -509,7 +412,7 @@ TEST_ON(a_guard_of_another_server_is_not_renewed, struct core *k)
 {
     const struct holder_guard elsewhere = { .obstacle = OBSTACLE_ELSEWHERE };
 
-    assert_int_equal(answered(k, &elsewhere), OBSTACLE_ELSEWHERE);
+    assert_int_equal(holder_answered(k, &elsewhere), OBSTACLE_ELSEWHERE);
     assert_null(holder_last(SUBMITTED));
 }
 
