@@ -361,6 +361,12 @@ static unsigned furthest(const struct world_service *ws)
     return best;
 }
 
+/* A person has vouched for it, or its fence has stopped it. No node starts such a server. */
+static bool is_stopped_old_primary(const struct server *s)
+{
+    return !s->host_dead && (s->switched_off || (!s->running && !s->in_recovery && !s->half_written));
+}
+
 static void move_from_a_lost_node(struct world_service *ws)
 {
     struct world *w = ws->world;
@@ -376,8 +382,7 @@ static void move_from_a_lost_node(struct world_service *ws)
 
         if (i == ws->primary || !site_has_node(w, (site_id)i))
             continue;
-        if (ws->servers[i].switched_off &&
-            !ws->servers[i].host_dead) { /* an old primary that was vouched for: all that is left */
+        if (is_stopped_old_primary(&ws->servers[i])) { /* all that is left; gate `standby` asks for its start */
             ws->servers[i].switched_off = false;
             server_start(&ws->servers[i]);
         }
