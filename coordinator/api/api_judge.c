@@ -195,6 +195,21 @@ static void judge_primary(const struct state *s, const struct links *links, serv
     }
 }
 
+/* Another node hands the renewals on, so the lease looks healthy. But no step can be assigned to the holder. */
+static void judge_unheard_holder(const struct state *s, const struct service *svc, struct api_judgement *out)
+{
+    const char *holder = state_node_name(s, svc->lease.holder);
+
+    if (state_heard(s, svc->lease.holder) || !plan_failover_needs_holder(s, svc))
+        return;
+    api_say(out, API_WARNING,
+            "primary %s; if its PostgreSQL fails, the failover needs a person: another service needs the machine, and "
+            "the leader does not reach %s, which would have to stop the server",
+            state_site_name(s, svc->primary), holder);
+    api_way_out(out, "mend the network; or give the lead to a node that reaches %s: coordctl members transfer NODE",
+                holder);
+}
+
 /* Every node that looks at the primary has this evidence against it. */
 static bool fails_for_all(const struct state *s, const struct service *svc, enum evidence_kind kind)
 {
@@ -408,6 +423,8 @@ static void judge_service(const struct state *s, service_id service, const struc
         judge_logins(s, svc, out);
     if (out->health == API_OK)
         judge_election(state_site_name(s, svc->primary), promises, out);
+    if (out->health == API_OK)
+        judge_unheard_holder(s, svc, out);
     if (out->health != API_CRITICAL)
         judge_application(s, svc, out);
     if (out->health == API_OK && promises->trouble[0] != '\0') {

@@ -110,7 +110,7 @@ static bool loss_refused(const struct state *s, service_id service, site_id to, 
         *why = phrase_of(PHRASE_NO_MAJORITY_LEFT, "%s", state_site_name(s, svc->primary));
     else if (!svc->lease.enforcement.enforcing)
         *why = phrase_of(PHRASE_NOT_ENFORCING, "%s", state_site_name(s, svc->primary));
-    else if (!svc->config.accept_vm_pause && !svc->partner.in_sync && plan_machine_serves_others(s, svc))
+    else if (plan_failover_needs_holder(s, svc))
         *why = phrase_of(PHRASE_MACHINE_SERVES, "%s", state_site_name(s, svc->primary));
     else if (!svc->config.accept_vm_pause && !svc->partner.in_sync && service_switches_off(svc, svc->primary) &&
              machine_is_shared(s, svc))

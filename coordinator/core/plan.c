@@ -401,6 +401,11 @@ bool plan_machine_serves_others(const struct state *s, const struct service *svc
     return false;
 }
 
+bool plan_failover_needs_holder(const struct state *s, const struct service *svc)
+{
+    return !svc->config.accept_vm_pause && !svc->partner.in_sync && plan_machine_serves_others(s, svc);
+}
+
 static node_id heard_at(const struct state *s, const struct service *svc, site_id site)
 {
     return service_site_heard(s, svc, site) ? svc->views[site].executor : 0;

@@ -71,6 +71,8 @@ node_id plan_run_node(const struct state *s, const struct operation *op, const s
 bool plan_machine_serves_others(const struct state *s, const struct service *svc);
 /* The failover waits only for the old primary's machine to be off, and that must stay on for another service. The fence then stops the server instead. */
 bool plan_fence_stops(const struct state *s, const struct operation *op);
+/* A failover that began now could neither trust the clocks nor switch the machine off, so it would wait for the primary's node. */
+bool plan_failover_needs_holder(const struct state *s, const struct service *svc);
 
 /* What an operator can do when a built-in step fails; "": nothing. `from` is the old primary's site. */
 void plan_by_hand(const struct service_config *config, site_id from, enum step step, char *out, size_t capacity_bytes);

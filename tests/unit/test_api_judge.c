@@ -170,6 +170,20 @@ TEST_ON(writes_hang_when_the_partner_fails_while_renewals_are_handed_on, struct 
     assert_says(judge(k)->summary, "acknowledges nothing: its standby site-b has failed");
 }
 
+TEST_ON(a_failover_that_would_wait_for_an_unheard_holder_is_told, struct core *k)
+{
+    core_app(k)->config.accept_vm_pause = false;
+    text_set(core_app(k)->config.sites[A].switch_off_program, NAME_MAX_BYTES, "off-a1");
+    assert_accepted(core_heard(k, NODE_A, false), k);
+    assert_int_equal(judge(k)->health, API_OK); /* the machine can be switched off */
+    k->state.services[APP + 1] = *core_app(k);
+    k->state.service_end = APP + 2;
+    assert_int_equal(judge(k)->health, API_WARNING);
+    assert_says(judge(k)->summary, "the leader does not reach a1, which would have to stop the server");
+    k->state.members[state_member_slot(&k->state, NODE_A)].heard = true;
+    assert_int_equal(judge(k)->health, API_OK);
+}
+
 TEST_ON(a_coordinator_that_stays_dead_is_named_first, struct core *k)
 {
     assert_accepted(core_heard(k, NODE_A, false), k);
