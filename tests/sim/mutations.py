@@ -302,6 +302,29 @@ BY_PARTNER_RULES = {
         )),
 }
 
+BY_OTHER_SERVICE = {
+    'address_is_not_compared': Mutant(
+        "a server counts as this service's although another one answers at the address",
+        (
+            ('coordinator/node/identity.c', 'match = IDENTITY_OTHER;', 'match = IDENTITY_SAME;'),
+        )),
+    'doubted_server_is_severed': Mutant(
+        "a failover severs a standby that may be another service's",
+        (
+            ('coordinator/node/node.c', 'if (holder_doubts(&n->holder, a->service))', 'if (0)'),
+        )),
+    'doubted_server_is_rewound': Mutant(
+        "a primary that may be another service's is made a standby",
+        (
+            ('coordinator/node/node_rejoin.c', '|| holder_doubts(&n->holder, service)', ''),
+        )),
+    'doubted_lease_is_a_proof': Mutant(
+        "the end of a lease counts as proof although the server may be another service's",
+        (
+            ('coordinator/node/holder.c', '&& !guard->bypass && !holder_doubts(h, service)', '&& !guard->bypass'),
+        )),
+}
+
 # Not found by design: what the mutant breaks is covered by another check. Only asked for by name.
 COVERED = {
     'snapshot_at_the_wrong_index': Mutant(
