@@ -319,6 +319,8 @@ static int guard_send(struct raft_io *outer, struct raft_io_send *req, const str
     struct raft_message corrected = *m; /* a local copy is enough: inner encodes it before send returns */
     if (m->type == RAFT_INSTALL_SNAPSHOT && m->install_snapshot.last_index == g->loaded_index)
         corrected.install_snapshot.last_term = g->loaded_term;
+    if (m->type == RAFT_INSTALL_SNAPSHOT && corrected.install_snapshot.last_term > m->install_snapshot.term)
+        return RAFT_NOCONNECTION; /* this node lost the lead during the load; the peer would suspect a stolen key */
     if (m->type == RAFT_APPEND_ENTRIES_RESULT && g->outdated)
         reject(&corrected.append_entries_result);
     if (m->type == RAFT_REQUEST_VOTE && m->request_vote.term != g->handed_term)

@@ -9,7 +9,7 @@
  *  5. RAFT_UNAVAILABLE is fatal: the library would stay silent for ever;
  *  6. an append that does not complete is a hung disk: `stalled` first, fatal later;
  *  7. the time of the last message of each peer is kept;
- *  8. a snapshot that is sent carries its own term (libraft may send that of an older one with it);
+ *  8. a snapshot that is sent carries its own term (libraft may send that of an older one with it), and one of a later term than its message is not sent;
  *  9. a peer's higher term is learned from its pre-vote (or a longer log behind a higher term would never be elected);
  * 10. `receipt` records what this node promises to others: term and vote before libraft acts on them, and the end of the log after an append
  *     and before a cut;

@@ -344,6 +344,22 @@ static void answer_for_a_second(struct rig *r, raft_index rejected, raft_index l
         answer(r, 2, rejected, last);
 }
 
+/* The node lost the lead, and took a newer snapshot, while it loaded one for a follower. */
+TEST_ON(a_snapshot_of_a_later_term_than_its_message_is_not_sent, struct rig *r)
+{
+    struct raft_io_send req;
+    struct raft_message m = { .type = RAFT_INSTALL_SNAPSHOT,
+                              .server_id = 2,
+                              .install_snapshot = { .term = 4, .last_index = 225, .last_term = 4 } };
+    r->guard.loaded_index = 225;
+    r->guard.loaded_term = 5;
+    assert_int_equal(rig_outer(r)->send(rig_outer(r), &req, &m, NULL), RAFT_NOCONNECTION);
+    assert_int_equal(r->sends, 0);
+    m.install_snapshot.term = 5;
+    assert_int_equal(rig_outer(r)->send(rig_outer(r), &req, &m, NULL), 0);
+    assert_int_equal(r->sends, 1);
+}
+
 TEST_ON(another_term_and_a_snapshot_begin_anew, struct rig *r)
 {
     struct raft_io_send req;
