@@ -10,7 +10,6 @@ import psycopg2
 from lab import screen
 from lab.observe import Events, Seen, Watch, now_us
 from lab.outcome import Outcome, OldServer
-from lab.processes import LabError
 from lab.network import APPLICATION_PORT
 from lab.sites import Lab
 
@@ -55,8 +54,7 @@ class FailoverStory:
         screen.heading("site-a is killed whole: application, PostgreSQL, coordd, at once")
         pids = lab.processes.of_site("site-a")
         self.killed_us = lab.with_nothing_under_way(lab.a.kill)
-        if lab.processes.of_site("site-a"):
-            raise LabError("processes of site-a have survived")
+        lab.until(lambda: not lab.processes.of_site("site-a"), 10, "no process of site-a is left")  # SIGKILL takes a moment
         screen.moment(0, "kill", f"{len(pids)} processes of site-a are gone; the standby had every acknowledged write", True)
 
     def follow(self) -> None:
