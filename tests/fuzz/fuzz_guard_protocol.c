@@ -39,10 +39,11 @@ int64 guard_clock_late_us(void)
 void guard_clients_end(void) {}
 
 /* The disk is quick. */
-void guard_seal_follow(void)
+bool guard_seal_follow(void)
 {
     guard->rules.sealed = !guard->rules.bypass;
     guard_publish();
+    return guard->rules.sealed;
 }
 
 bool guard_seal_keep(void)

@@ -212,7 +212,8 @@ static void promises(void)
 {
     struct promise_ask ask = { .token = 77,
                                .config_version = 3,
-                               .renew = { 0, 1, 1, 2000, { true, 0xa1, 25, { 7, 1, false, 9 }, { 3, true, 9 }, 5 } } };
+                               .renew = {
+                                   0, 1, 1, 2000, { true, 0xa1, 25, { 7, 1, false, 9 }, { 3, true, 9 }, 5, 6 } } };
     struct promise_answer answer = { 0, 77, 1, PROMISE_GIVEN };
     size_t length = 0;
 
