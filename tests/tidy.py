@@ -240,7 +240,8 @@ def check_phrases(source: Path) -> list:
     words = [word for _, word, _ in rows] + re.findall(r'X\(OBSTACLE_\w+, "(\w+)"', (core / "sentences.h").read_text())
     wrong, unused = [f"the word {word} stands twice" for word in set(words) if words.count(word) > 1], set(names)
     for path in sorted(core.glob("*.c")):
-        for kinds, given in re.findall(r'\b(?:phrase_of|because)\(([^";{]*)((?:"[^"]*"|\s|PRI\w+)+)', path.read_text()):
+        text = re.sub(r"\.what = (PHRASE_\w+)", r'phrase_of(\1, "")', path.read_text())  # as plan_step_what() says a row of the plan
+        for kinds, given in re.findall(r'\b(?:phrase_of|because)\(([^";{]*)((?:"[^"]*"|\s|PRI\w+)+)', text):
             values = 0 if given.strip() == '""' else given.count("\\t") + 1
             for name in set(re.findall(r"PHRASE_\w+", kinds)) & set(names):
                 unused.discard(name)

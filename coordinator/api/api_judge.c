@@ -58,7 +58,7 @@ static void judge_operation(const struct state *s, const struct operation *op, s
                  state_site_name(s, op->state == OPERATION_PREPARING ? op->from : op->to));
     text_add(out->summary, sizeof out->summary, "%s from %s to %s (operation %" PRIu64 ", %s) waits for %s",
              operation_kind_word(op->kind), state_site_name(s, op->from), state_site_name(s, op->to), op->id,
-             operation_state_word(op->state), wait.what[0] != '\0' ? wait.what : "its next step");
+             operation_state_word(op->state), phrase_given(&wait.what) ? phrase_say(wait.what).text : "its next step");
     if (wait.way_out[0] != '\0')
         api_way_out(out, "%s", wait.way_out);
     else
@@ -449,7 +449,7 @@ static void judge_runbook(const struct state *s, const struct operation *op, str
 
     plan_wait(s, op, &wait);
     api_say(out, API_WARNING, "runbook %s (operation %" PRIu64 ") waits for %s", op->runbook, op->id,
-            wait.what[0] != '\0' ? wait.what : "its next step");
+            phrase_given(&wait.what) ? phrase_say(wait.what).text : "its next step");
     api_way_out(out, "%s", wait.way_out);
 }
 

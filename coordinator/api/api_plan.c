@@ -83,7 +83,7 @@ static struct json_t *view_step(const struct view *v, const struct step_run *run
     json_put_text(o, "site", state_site_name(v->s, run->site));
     json_put_text(o, "node", node != 0 ? state_node_name(v->s, node) : NULL);
     json_put(o, "after", view_after(v, run));
-    json_put_text(o, "waits_for", own == NULL ? plan_step_of(run->step)->what : NULL);
+    json_put_text(o, "waits_for", own == NULL ? phrase_say(plan_step_what(run->step)).text : NULL);
     json_put_text(o, "action", own != NULL ? own->action : NULL);
     json_put(o, "with", own != NULL && own->with[0] != '\0' ? json_read(own->with, strlen(own->with), NULL) : NULL);
     json_put_int(o, "within_ms", plan_deadline_ms(v->config, run));
@@ -118,7 +118,7 @@ struct json_t *api_view_plan(const struct state *s, service_id service, const st
     json_put_text(o, "primary", state_site_name(s, svc->primary));
     json_put_text(o, "target", state_site_name(s, target));
     json_put_int(o, "hold_down_ms", svc->config.timing.hold_down_ms);
-    api_put_text(o, "waits_for", wait.what);
+    api_put_text(o, "waits_for", phrase_say(wait.what).text);
     json_put(o, "gates", api_view_obstacles(s, service, target, v.self, now_ms));
     for (unsigned i = 0; i < v.op.run_count; i++)
         json_append(steps, view_step(&v, &v.op.runs[i]));

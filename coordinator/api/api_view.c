@@ -189,7 +189,7 @@ struct json_t *api_view_operation(const struct state *s, const struct operation 
         json_put_bool(o, "overdue", end.overdue);
     }
     plan_wait(s, op, &wait);
-    api_put_text(o, "waits_for", wait.what);
+    api_put_text(o, "waits_for", phrase_say(wait.what).text);
     api_put_text(o, "way_out", wait.way_out);
     list = json_make_array();
     for (unsigned i = 0; with_steps && i < op->run_count; i++)

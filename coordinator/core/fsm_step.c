@@ -154,6 +154,19 @@ static void end_preparation(struct state *s, struct service *svc, const struct s
     fsm_begin_fencing(s, svc);
 }
 
+/* A result without a node is the leader's, who has stopped waiting for the node's own. */
+static struct phrase failure_of(const struct state *s, const struct service *svc, const struct step_run *run,
+                                const struct command_step_result *in)
+{
+    const char *node = state_node_name(s, run->node);
+
+    if (in->node != 0)
+        return phrase_quote(in->result.detail);
+    if (!state_heard(s, run->node))
+        return phrase_of(PHRASE_RUNNER_SILENT, "%s", node);
+    return phrase_of(PHRASE_NO_RESULT, "%s\t%" PRIu32, node, plan_deadline_ms(&svc->config, run));
+}
+
 void fsm_step_result(struct state *s, const struct command *c, struct outcome *o)
 {
     const struct command_step_result *in = &c->step_result;
@@ -172,7 +185,7 @@ void fsm_step_result(struct state *s, const struct command *c, struct outcome *o
                    in->epoch);
         return;
     }
-    why = in->result.ok ? success_refused(&success, &proven) : phrase_quote(in->result.detail);
+    why = in->result.ok ? success_refused(&success, &proven) : failure_of(s, svc, run, in);
     failed = !in->result.ok || phrase_given(&why);
     (void)run_move(run, failed ? RUN_EV_FAILED : RUN_EV_OK); /* an assigned run accepts both events */
     run->ended_ms = s->now_ms;

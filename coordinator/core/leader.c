@@ -280,9 +280,9 @@ static bool next_give_up(const struct leader *l, const struct state *s, service_
             op, out,
             phrase_of(PHRASE_ONLY_OLD_ANSWERS, "%s\t%s", state_site_name(s, op->from), state_site_name(s, op->to)));
     plan_wait(s, op, &wait); /* for a standby, or for the proof before it */
-    return undo(
-        op, out,
-        phrase_of(PHRASE_IN_VAIN, "%s\t%d\t%s", state_site_name(s, op->from), (int)(GIVE_UP_US / 1000000), wait.what));
+    return undo(op, out,
+                phrase_of(PHRASE_IN_VAIN, "%s\t%d\t%s", state_site_name(s, op->from), (int)(GIVE_UP_US / 1000000),
+                          wait.what.facts));
 }
 
 static bool next_promote(const struct state *s, service_id service, struct command *out)

@@ -1,8 +1,5 @@
 #include "core/leader_steps.h"
 
-#include <inttypes.h>
-
-#include "base/text.h"
 #include "core/plan.h"
 
 #define SILENT_TAKEOVER_MS 15000u
@@ -67,10 +64,6 @@ bool leader_steps_next(const struct leader *l, const struct state *s, service_id
             out->step_result = (struct command_step_result){
                 .operation = op->id, .run = (uint8_t)r, .attempt = run->attempt, .epoch = run->epoch
             };
-            text_set(out->step_result.result.detail, DETAIL_MAX_BYTES,
-                     "no result from node %s, which is %s (its deadline is %" PRIu32 " ms)",
-                     state_node_name(s, run->node), state_heard(s, run->node) ? "heard" : "silent",
-                     plan_deadline_ms(&s->services[service].config, run));
             return true;
         }
         if (plan_run_due(&s->services[service], op, run, now_ms) && state_heard(s, plan_run_node(s, op, run))) {

@@ -7,25 +7,26 @@
 enum plan_way { PLAN_WAY_ABORT, PLAN_WAY_FENCED, PLAN_WAY_SKIP, PLAN_WAY_ELSEWHERE };
 
 struct plan_step {
-    uint32_t needs;       /* bit per step that must have ended before */
-    bool after_promote;   /* runs after the point of no return only */
-    bool at_server;       /* reads or changes the PostgreSQL of its site */
-    bool safety;          /* can't be skipped */
-    uint32_t deadline_ms; /* plan_deadline_ms() */
-    uint32_t retry_ms;    /* pause after a failed attempt */
-    bool alarms;          /* a failed attempt is an alarm */
-    const char *what;     /* for people: what the operation waits for while this runs */
-    enum plan_way way;    /* the command that ends the wait */
-    const char *by_hand;  /* what a person does before that command; NULL: nothing */
+    uint32_t needs;        /* bit per step that must have ended before */
+    bool after_promote;    /* runs after the point of no return only */
+    bool at_server;        /* reads or changes the PostgreSQL of its site */
+    bool safety;           /* can't be skipped */
+    uint32_t deadline_ms;  /* plan_deadline_ms() */
+    uint32_t retry_ms;     /* pause after a failed attempt */
+    bool alarms;           /* a failed attempt is an alarm */
+    enum phrase_kind what; /* what the operation waits for while this runs: plan_step_what() */
+    enum plan_way way;     /* the command that ends the wait */
+    const char *by_hand;   /* what a person does before that command; NULL: nothing */
 };
 
-/* What an operation waits for, and the exact command that ends the wait; both "" when it waits for nothing. */
+/* What an operation waits for, and the exact command that ends the wait; both are empty when it waits for nothing. */
 struct plan_wait {
-    char what[2 * DETAIL_MAX_BYTES];
+    struct phrase what;
     char way_out[2 * DETAIL_MAX_BYTES];
 };
 
 const struct plan_step *plan_step_of(enum step step);
+struct phrase plan_step_what(enum step step);
 /* The time limit of one attempt, and the pause after a failed one. A step of the services file sets its own; the others have the plan's. */
 uint32_t plan_deadline_ms(const struct service_config *config, const struct step_run *run);
 uint32_t plan_retry_ms(const struct service_config *config, const struct step_run *run);

@@ -7,6 +7,11 @@
 #include "core/partner.h"
 #include "core/promotion.h"
 
+struct phrase plan_step_what(enum step step)
+{
+    return phrase_of(plan_step_of(step)->what, "");
+}
+
 void plan_by_hand(const struct service_config *config, site_id from, enum step step, char *out, size_t capacity_bytes)
 {
     const struct site_config *old =
@@ -52,30 +57,27 @@ static void wait_for_run(const struct state *s, const struct operation *op, cons
 {
     node_id node = run->state == RUN_ASSIGNED ? run->node : plan_run_node(s, op, run);
     node_id other = state_site_node(s, run->site);
-    struct phrase last_try = run->detail;
+    struct phrase last_try = run->detail, hindrance = { 0 };
     bool silent = state_member_slot(s, node) >= 0 && !state_heard(s, node);
 
     if (run_held(run)) {
-        text_set(out->what, sizeof out->what, "a person (step %s at %s)%s%s", run->name, state_site_name(s, run->site),
-                 phrase_given(&run->detail) ? "; last try: " : "", phrase_say(run->detail).text);
+        out->what =
+            phrase_of(PHRASE_WAIT_PERSON, "%s\t%s\t%s", run->name, state_site_name(s, run->site), last_try.facts);
         text_set(out->way_out, sizeof out->way_out,
                  "coordctl %s %" PRIu64 " %s, or coordctl skip %" PRIu64 " %s --reason \"WHY\"",
                  phrase_given(&run->detail) ? "retry" : "approve", op->id, run->name, op->id, run->name);
         return;
     }
-    text_set(out->what, sizeof out->what, "%s (step %s at %s)", plan_step_of(run->step)->what, run->name,
-             state_site_name(s, run->site));
     if (run->step == STEP_SWITCH_OFF && plan_fence_stops(s, op)) {
         const struct step_run *fence = operation_run(op, STEP_FENCE, run->site);
 
         last_try = fence != NULL ? fence->detail : last_try;
-        text_add(out->what, sizeof out->what,
-                 "; another service needs the machine, so coordd there must stop PostgreSQL");
+        hindrance = phrase_of(PHRASE_MACHINE_NEEDED, "");
         text_set(out->way_out, sizeof out->way_out,
                  "see that coordd runs at %s, and wait; if it hangs, move the other services, or ",
                  state_site_name(s, run->site));
     } else if (silent) {
-        text_add(out->what, sizeof out->what, "; its node %s is not in contact", state_node_name(s, node));
+        hindrance = phrase_of(PHRASE_NODE_SILENT, "%s", state_node_name(s, node));
         text_set(out->way_out, sizeof out->way_out, "start coordd at %s", state_node_name(s, node));
         if (op->state == OPERATION_PROMOTED && state_heard(s, other))
             text_add(out->way_out, sizeof out->way_out, ", or wait until %s gets the step", state_node_name(s, other));
@@ -83,28 +85,24 @@ static void wait_for_run(const struct state *s, const struct operation *op, cons
     } else if (!phrase_given(&run->detail)) { /* its first try is under way */
         text_set(out->way_out, sizeof out->way_out, "wait; if it hangs: ");
     }
-    if (phrase_given(&last_try))
-        text_add(out->what, sizeof out->what, "; last try: %s", phrase_say(last_try).text);
+    out->what = phrase_of(PHRASE_WAIT_STEP, "%s\t%s\t%s\t%s\t%s", plan_step_what(run->step).facts, run->name,
+                          state_site_name(s, run->site), hindrance.facts, last_try.facts);
     way_out(s, op, run->step, run->name, out);
 }
 
-/* True: waiting will give the proof, and `out` says how soon. False: `out` says why waiting will not. */
-static bool proof_by_itself(const struct state *s, const struct service *svc, char *out, size_t capacity_bytes)
+/* True: waiting will give the proof, and `outlook` says how soon. False: `outlook` says why waiting will not. */
+static bool proof_by_itself(const struct state *s, const struct service *svc, struct phrase *outlook)
 {
     bool runs = lease_runs(&svc->lease), promised = svc->lease.promises_ended_index == 0;
-    char span[TEXT_SPAN_MAX_BYTES];
 
     if (svc->lease.enforcement.enforcing && (runs || (promised && state_promiser_heard(s, svc) != 0))) {
-        text_set(out, capacity_bytes, "by itself within %s, when its lease has ended",
-                 text_span(span, svc->lease.ttl_ms));
+        *outlook = phrase_of(PHRASE_PROOF_SOON, "%" PRIu32, svc->lease.ttl_ms);
         return true;
     }
     if (!svc->lease.enforcement.enforcing)
-        text_set(out, capacity_bytes, "its PostgreSQL does not enforce the lease, so waiting is not enough");
-    else if (promised)
-        text_set(out, capacity_bytes, "promises may extend its lease, and no standby's coordd is in contact");
+        *outlook = phrase_of(PHRASE_PROOF_UNENFORCED, "");
     else
-        text_set(out, capacity_bytes, "it wrote after its lease had ended");
+        *outlook = phrase_of(promised ? PHRASE_PROOF_PROMISED : PHRASE_PROOF_WROTE, "");
     return false;
 }
 
@@ -113,24 +111,21 @@ void plan_wait(const struct state *s, const struct operation *op, struct plan_wa
     const struct service *svc = &s->services[op->service];
     const struct step_run *fence = operation_run(op, STEP_FENCE, SITE_NONE);
     struct phrase why;
-    char waiting[DETAIL_MAX_BYTES];
 
-    *out = (struct plan_wait){ .what = "" };
+    *out = (struct plan_wait){ 0 };
     if (!operation_active(op))
         return;
     if (op->state == OPERATION_PROPOSED) {
-        text_set(out->what, sizeof out->what, "approval");
+        out->what = phrase_of(PHRASE_WAIT_APPROVAL, "");
         text_set(out->way_out, sizeof out->way_out, "coordctl approve %" PRIu64 ", or coordctl abort %" PRIu64, op->id,
                  op->id);
         return;
     }
     if (op->state == OPERATION_RUNNING && !certificate_any(&svc->proof, &svc->lease, NULL)) {
-        bool soon = proof_by_itself(s, svc, waiting, sizeof waiting);
-        struct phrase failure = fence != NULL ? fence->detail : (struct phrase){ 0 };
+        bool soon = proof_by_itself(s, svc, &why);
 
-        text_set(out->what, sizeof out->what, "certainty that %s takes no more writes: %s%s%s",
-                 state_site_name(s, op->from), waiting, phrase_given(&failure) ? "; fencing it failed: " : "",
-                 phrase_say(failure).text);
+        out->what = phrase_of(PHRASE_WAIT_PROOF, "%s\t%s\t%s", state_site_name(s, op->from), why.facts,
+                              fence != NULL ? fence->detail.facts : "");
         if (soon)
             text_set(out->way_out, sizeof out->way_out, "wait, or coordctl abort %" PRIu64, op->id);
         else
@@ -138,7 +133,7 @@ void plan_wait(const struct state *s, const struct operation *op, struct plan_wa
         return;
     }
     if (op->state == OPERATION_RUNNING && promotion_candidate(s, op, &why) == SITE_NONE) {
-        text_set(out->what, sizeof out->what, "a standby to promote: %s", phrase_say(why).text);
+        out->what = phrase_of(PHRASE_WAIT_STANDBY, "%s", why.facts);
         way_out(s, op, STEP_SEVER, "", out);
         return;
     }

@@ -117,7 +117,7 @@ static enum chance chance_of(const struct state *s, const struct operation *op, 
         *why = phrase_of_obstacle(own->obstacle, state_site_name(s, run->site));
     else
         *why = phrase_of(PHRASE_STANDBY_WAITS, "%s\t%s\t%s", state_site_name(s, run->site),
-                         plan_step_of(run->step)->what, run->detail.facts);
+                         plan_step_what(run->step).facts, run->detail.facts);
     if (operation_by_hand(op) && run->site == op->to)
         return CHANCE_OPEN;
     return fit && !tried ? CHANCE_OPEN : CHANCE_GONE;

@@ -178,6 +178,36 @@
     X(PHRASE_AHEAD, "ahead", "{site} is ahead of {target} (0x{lsn} on timeline {timeline}): abort, and promote that site") \
     X(PHRASE_NOT_ALL_RECEIVED, "not_all_received", "{to} has not received all that {from} wrote: {bytes} bytes are missing") \
     X(PHRASE_LACKS, "lacks", "{site} lacks {bytes} bytes of WAL, max_lag is {allowed_bytes}; to lose them: coordctl promote with --force=ready,gap") \
+    /* What an operation waits for */ \
+    X(PHRASE_WAIT_APPROVAL, "wait_approval", "approval") \
+    X(PHRASE_WAIT_STANDBY, "wait_standby", "a standby to promote: {why}") \
+    X(PHRASE_WAIT_PROOF, "wait_proof", "certainty that {site} takes no more writes: {outlook}[; fencing it failed: {detail}]") \
+    X(PHRASE_PROOF_SOON, "proof_soon", "by itself within {ttl_ms}, when its lease has ended") \
+    X(PHRASE_PROOF_UNENFORCED, "proof_unenforced", "its PostgreSQL does not enforce the lease, so waiting is not enough") \
+    X(PHRASE_PROOF_PROMISED, "proof_promised", "promises may extend its lease, and no standby's coordd is in contact") \
+    X(PHRASE_PROOF_WROTE, "proof_wrote", "it wrote after its lease had ended") \
+    X(PHRASE_WAIT_PERSON, "wait_person", "a person (step {step} at {site})[; last try: {detail}]") \
+    X(PHRASE_WAIT_STEP, "wait_step", "{what} (step {step} at {site})[; {hindrance}][; last try: {detail}]") \
+    X(PHRASE_MACHINE_NEEDED, "machine_needed", "another service needs the machine, so coordd there must stop PostgreSQL") \
+    X(PHRASE_NODE_SILENT, "node_silent", "its node {node} is not in contact") \
+    /* What a step waits for */ \
+    X(PHRASE_WAIT_SEVER, "wait_sever", "the standby's WAL receiver to end and its position to be read") \
+    X(PHRASE_WAIT_FENCE, "wait_fence", "the old site's node to prove its servers stopped or closed (or the lease to expire)") \
+    X(PHRASE_WAIT_WATCHDOG, "wait_watchdog", "the watchdog of the old primary's machine to be armed") \
+    X(PHRASE_WAIT_SWITCH_OFF, "wait_switch_off", "the machine of the old primary to be off") \
+    X(PHRASE_WAIT_PROMOTE, "wait_promote", "pg_promote at the target") \
+    X(PHRASE_WAIT_CHECKPOINT, "wait_checkpoint", "a checkpoint on the new timeline") \
+    X(PHRASE_WAIT_CANARY, "wait_canary", "the first acknowledged write at the target") \
+    X(PHRASE_WAIT_TAKEOVER, "wait_takeover", "the action to succeed") \
+    X(PHRASE_WAIT_RECONNECT, "wait_reconnect", "the standby's WAL receiver to be allowed again") \
+    X(PHRASE_WAIT_PREPARE, "wait_prepare", "a checkpoint at the old primary, which takes writes until it is done") \
+    X(PHRASE_WAIT_MAKE_CLONE, "wait_make_clone", "a clone of the standby to be copied and promoted") \
+    X(PHRASE_WAIT_DROP_CLONE, "wait_drop_clone", "the clone to be removed") \
+    X(PHRASE_WAIT_REMOVE, "wait_remove", "the removal of what a step of the drill has made") \
+    X(PHRASE_WAIT_CHECK_HOST, "wait_check_host", "the check of a host") \
+    X(PHRASE_WAIT_CHECK_BACKUP, "wait_check_backup", "the time of the newest backup") \
+    X(PHRASE_WAIT_CHECK_STEP, "wait_check_step", "the check of a step") \
+    X(PHRASE_WAIT_RECEIVE, "wait_receive", "the standby to receive what the old primary wrote before it ended") \
     /* Why the leader aborts an operation */ \
     X(PHRASE_BACK, "back", "{site} is {verdict} again") \
     X(PHRASE_TARGET_LOST, "target_lost", "{site} does not answer") \
@@ -194,6 +224,8 @@
     X(PHRASE_LEASE_RUNS, "lease_runs", "the lease can still be extended") \
     X(PHRASE_NOT_HOLDER, "not_holder", "only the lease's holder can prove that its servers are stopped or closed") \
     /* Why a step or an operation ended early */ \
+    X(PHRASE_NO_RESULT, "no_result", "node {node} gave no result within {deadline_ms}") \
+    X(PHRASE_RUNNER_SILENT, "runner_silent", "no result from node {node}, which is not in contact") \
     X(PHRASE_INTERRUPTED, "interrupted", "coordd was restarted during the step: look whether the step had its effect") \
     X(PHRASE_SKIPPED, "skipped", "skipped by {who}: {reason}") \
     X(PHRASE_NOT_NEEDED, "not_needed", "not needed: another proof or candidate was first") \

@@ -98,7 +98,7 @@ bool switchover_fails(const struct state *s, const struct operation *op, int64_t
         *why = phrase_of(PHRASE_FENCER_SILENT, "%s", state_site_name(s, op->from));
     else if (waited_us > REFUSES_S_MAX * INT64_C(1000000)) {
         plan_wait(s, op, &wait);
-        *why = phrase_of(PHRASE_REFUSED_TOO_LONG, "%d\t%s", REFUSES_S_MAX, wait.what);
+        *why = phrase_of(PHRASE_REFUSED_TOO_LONG, "%d\t%s", REFUSES_S_MAX, wait.what.facts);
     } else
         return false;
     return true;

@@ -66,7 +66,7 @@ static void judge_late(struct attempt *a)
         return;
     memset(&a->result, 0, sizeof a->result);
     text_set(a->result.detail, sizeof a->result.detail, "not within %" PRIu32 " ms; it waited for %s", a->deadline_ms,
-             a->waits_for[0] != '\0' ? a->waits_for : plan_step_of(a->step)->what);
+             a->waits_for[0] != '\0' ? a->waits_for : phrase_say(plan_step_what(a->step)).text);
 }
 
 static void on_submitted(void *ctx, enum status status, const struct outcome *outcome)

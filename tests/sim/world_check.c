@@ -253,9 +253,10 @@ static void check_wait(struct world_service *ws, const struct state *s, const st
     struct plan_wait wait;
 
     plan_wait(s, &svc->operation, &wait);
-    if (wait.what[0] != '\0' && wait.way_out[0] == '\0')
-        sim_fail(ws->world->sim, "service %u waits for '%s' and no command ends it", ws->number, wait.what);
-    if (wait.what[0] != '\0' || svc->operation.state == OPERATION_RUNNING)
+    if (phrase_given(&wait.what) && wait.way_out[0] == '\0')
+        sim_fail(ws->world->sim, "service %u waits for '%s' and no command ends it", ws->number,
+                 phrase_say(wait.what).text);
+    if (phrase_given(&wait.what) || svc->operation.state == OPERATION_RUNNING)
         return; /* a running one that waits for nothing is promoted next */
     for (unsigned i = 0; i < svc->operation.run_count; i++)
         if (!run_ended(&svc->operation.runs[i]))

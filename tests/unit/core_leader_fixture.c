@@ -49,3 +49,14 @@ bool leader_proposes(struct core *k, enum command_kind kind)
             return true;
     return false;
 }
+
+void leader_carry_on(struct core *k)
+{
+    unsigned slot;
+
+    while (leader_next(&leader, &k->state, k->now_ms, &k->command, &slot)) {
+        (void)core_apply(k);
+        leader_applied(&leader, &k->state);
+        leader_proposed_done(&leader, slot);
+    }
+}

@@ -22,5 +22,7 @@ void leader_run(struct core *k, int64_t span_us);
 void leader_run_deaf(struct core *k, int64_t span_us);
 /* A command of this kind is proposed now, whatever else is; asking changes nothing. */
 bool leader_proposes(struct core *k, enum command_kind kind);
+/* Applies what the leader wants until it wants no more. */
+void leader_carry_on(struct core *k);
 
 #endif

@@ -1,19 +1,7 @@
-/* What the leader decides and drives: when a failover starts, how it is carried on, when it is given up. */
+/* What the leader decides and drives: when a failover starts, and how it is carried on. */
 #include "core_leader_fixture.h"
 
 AROUND_EACH_TEST(leader_setup, core_teardown);
-
-/* Applies what the leader wants until it wants no more; the kind of the first. */
-static void carry_on(struct core *k)
-{
-    unsigned slot;
-
-    while (leader_next(&leader, &k->state, k->now_ms, &k->command, &slot)) {
-        (void)core_apply(k);
-        leader_applied(&leader, &k->state);
-        leader_proposed_done(&leader, slot);
-    }
-}
 
 /* --- decisions --- */
 
@@ -60,7 +48,7 @@ TEST_ON(a_gate_that_says_no_is_noted_once_and_nothing_starts, struct core *k)
     assert_false(leader_proposes(k, COMMAND_OPERATION_START));
     assert_true(leader_proposes(k, COMMAND_GATES_NOTED));
     assert_int_equal(next.gates_noted.gates, 1u << GATE_READY);
-    carry_on(k);
+    leader_carry_on(k);
     assert_false(leader_proposes(k, COMMAND_GATES_NOTED));
     assert_accepted(core_ready(k, B, true), k);
     assert_true(leader_proposes(k, COMMAND_OPERATION_START));
@@ -217,7 +205,7 @@ TEST_ON(a_proposal_whose_reason_is_gone_is_withdrawn, struct core *k)
 {
     core_app(k)->config.mode = MODE_PROPOSE;
     lose_a(k);
-    carry_on(k);
+    leader_carry_on(k);
     assert_int_equal(core_operation(k)->state, OPERATION_PROPOSED);
     assert_false(leader_proposes(k, COMMAND_OPERATION_ABORT));
     assert_accepted(core_heard(k, NODE_A, true), k);
@@ -230,11 +218,11 @@ TEST_ON(a_proposal_whose_reason_is_gone_is_withdrawn, struct core *k)
 TEST_ON(a_failover_is_carried_to_its_point_of_no_return_and_beyond, struct core *k)
 {
     lose_a(k);
-    carry_on(k); /* starts, and assigns the sever; the old site's node is silent */
+    leader_carry_on(k); /* starts, and assigns the sever; the old site's node is silent */
     assert_int_equal(core_operation(k)->runs[core_run(k, STEP_SEVER, B)].state, RUN_ASSIGNED);
     assert_int_equal(core_operation(k)->runs[core_run(k, STEP_FENCE, A)].state, RUN_PENDING);
     assert_accepted(core_done(k, STEP_SEVER, B), k);
-    carry_on(k);
+    leader_carry_on(k);
     assert_int_equal(core_operation(k)->state, OPERATION_PROMOTED);
     assert_int_equal(core_operation(k)->runs[core_run(k, STEP_PROMOTE, B)].state, RUN_ASSIGNED);
     assert_int_equal(core_operation(k)->runs[core_run(k, STEP_CANARY, B)].state, RUN_PENDING);
@@ -244,11 +232,16 @@ TEST_ON(no_promotion_is_proposed_without_proof, struct core *k)
 {
     assert_accepted(core_renew(k, false), k);
     lose_a(k);
-    carry_on(k);
+    leader_carry_on(k);
     assert_accepted(core_done(k, STEP_SEVER, B), k);
-    carry_on(k);
+    leader_carry_on(k);
     assert_int_equal(core_operation(k)->state, OPERATION_RUNNING);
     assert_false(leader_proposes(k, COMMAND_PROMOTE));
+}
+
+static struct sentence last_try(struct core *k, enum step step)
+{
+    return phrase_say(core_operation(k)->runs[core_run(k, step, B)].detail);
 }
 
 TEST_ON(an_attempt_without_a_result_ends_after_its_deadline, struct core *k)
@@ -256,7 +249,7 @@ TEST_ON(an_attempt_without_a_result_ends_after_its_deadline, struct core *k)
     int64_t deadline_us = lease_count_us(plan_step_of(STEP_SEVER)->deadline_ms, k->state.drift_ppm);
 
     lose_a(k);
-    carry_on(k);
+    leader_carry_on(k);
     leader_run(k, deadline_us + 2 * SECOND_US); /* time for the result to arrive */
     assert_false(leader_proposes(k, COMMAND_STEP_RESULT));
     leader_run(k, 2 * TICK_US);
@@ -266,12 +259,15 @@ TEST_ON(an_attempt_without_a_result_ends_after_its_deadline, struct core *k)
     leader_lead(k, 2); /* the next leader gives the node the whole time again */
     leader_run(k, deadline_us);
     assert_false(leader_proposes(k, COMMAND_STEP_RESULT));
+    leader_run(k, 3 * SECOND_US);
+    let_it(k, COMMAND_STEP_RESULT);
+    assert_says(last_try(k, STEP_SEVER).text, "node b1 gave no result within 5");
 }
 
 TEST_ON(each_attempt_of_each_operation_gets_its_whole_time, struct core *k)
 {
     lose_a(k);
-    carry_on(k);
+    leader_carry_on(k);
     for (unsigned i = 0; i < 2; i++) {
         leader_run(k, 10 * SECOND_US);
         assert_true(leader_proposes(k, COMMAND_STEP_RESULT));
@@ -302,9 +298,8 @@ TEST_ON(a_checkpoint_of_a_silent_node_is_given_up_soon, struct core *k)
     assert_false(leader_proposes(k, COMMAND_STEP_RESULT));
     assert_accepted(core_heard(k, NODE_B, false), k);
     leader_run(k, TICK_US);
-    assert_true(leader_proposes(k, COMMAND_STEP_RESULT));
-    assert_int_equal(next.step_result.run, core_run(k, STEP_CHECKPOINT, B));
-    assert_non_null(strstr(next.step_result.result.detail, "which is silent"));
+    let_it(k, COMMAND_STEP_RESULT);
+    assert_says(last_try(k, STEP_CHECKPOINT).text, "no result from node b1, which is not in contact");
 }
 
 /* The new primary at B takes writes; DNS and the application are still to follow. */
@@ -475,7 +470,7 @@ TEST_ON(after_a_restart_of_its_node_a_step_has_its_whole_time_again, struct core
 TEST_ON(a_step_of_a_silent_node_is_not_assigned, struct core *k)
 {
     lose_a(k);
-    carry_on(k);
+    leader_carry_on(k);
     assert_accepted(core_failed(k, STEP_SEVER, B), k);
     core_pass(k, 60000);
     k->state.members[1].heard = false;
@@ -483,114 +478,4 @@ TEST_ON(a_step_of_a_silent_node_is_not_assigned, struct core *k)
     k->state.members[1].heard = true;
     assert_true(leader_proposes(k, COMMAND_STEP_ASSIGN));
     assert_int_equal(next.step_assign.attempt, 2);
-}
-
-/* A gray primary that lives, an operation against it whose lease has run out, and a target whose node is lost. */
-static void begin_in_vain(struct core *k)
-{
-    for (node_id n = NODE_A; n <= NODE_C; n++)
-        assert_accepted(core_opinion(k, n, A, OPINION_GRAY, ROLE_PRIMARY, 1), k);
-    carry_on(k);
-    assert_int_equal(core_operation(k)->state, OPERATION_RUNNING);
-    assert_accepted(core_expire(k), k);
-    assert_accepted(core_heard(k, NODE_B, false), k);
-    leader_applied(&leader, &k->state);
-    leader_run(k, TICK_US);
-}
-
-#define TTL_US (core_app(k)->lease.ttl_ms * INT64_C(1000))
-
-static bool gives_up(struct core *k)
-{
-    return leader_proposes(k, COMMAND_OPERATION_ABORT);
-}
-
-TEST_ON(an_operation_in_vain_gives_a_living_primary_back, struct core *k)
-{
-    begin_in_vain(k);
-    leader_run(k, GIVE_UP_US + TTL_US - 2 * TICK_US);
-    assert_false(gives_up(k));
-    leader_run(k, TICK_US);
-    assert_true(gives_up(k));
-    assert_non_null(strstr(phrase_say(phrase_quote(next.operation_abort.reason)).text,
-                           "site-b: its coordinator is not in contact"));
-    assert_non_null(strstr(phrase_say(phrase_quote(next.operation_abort.reason)).text, "site-a still answers"));
-}
-
-/* By hand the standby is asked only after the proof: it is not what is missing. */
-TEST_ON(a_move_that_gets_no_proof_is_given_up_for_that, struct core *k)
-{
-    assert_accepted(core_renew(k, false), k);
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
-    assert_accepted(core_expire(k), k);
-    leader_applied(&leader, &k->state);
-    leader_run(k, GIVE_UP_US + TTL_US + TICK_US);
-    assert_true(gives_up(k));
-    assert_non_null(strstr(phrase_say(phrase_quote(next.operation_abort.reason)).text,
-                           "certainty that site-a takes no more writes"));
-}
-
-TEST_ON(an_operation_in_vain_waits_when_the_primary_is_dead, struct core *k)
-{
-    begin_in_vain(k);
-    assert_accepted(core_opinion(k, NODE_A, A, OPINION_FAILED, ROLE_UNKNOWN, 1), k);
-    leader_run(k, 10 * GIVE_UP_US);
-    assert_false(gives_up(k));
-    assert_accepted(core_opinion(k, NODE_A, A, OPINION_FAILED, ROLE_PRIMARY, 1), k); /* the role that it last saw */
-    assert_false(gives_up(k));
-    assert_accepted(core_opinion(k, NODE_A, A, OPINION_UP, ROLE_STANDBY, 0), k);
-    assert_false(gives_up(k));
-    assert_accepted(core_opinion(k, NODE_A, A, OPINION_GRAY, ROLE_PRIMARY, 1), k);
-    assert_true(gives_up(k));
-    assert_accepted(core_heard(k, NODE_A, false), k);
-    assert_false(gives_up(k));
-}
-
-TEST_ON(an_operation_that_can_end_is_not_given_up, struct core *k)
-{
-    core_app(k)->lease.enforcement.enforcing = false; /* its expiry proves nothing: the operation waits for the fence */
-    begin_in_vain(k);
-    leader_run(k, GIVE_UP_US - SECOND_US);
-    assert_accepted(core_heard(k, NODE_B, true), k);
-    assert_accepted(core_step(k, STEP_SEVER, B), k); /* a candidate */
-    leader_run(k, GIVE_UP_US);
-    assert_false(gives_up(k));
-    assert_accepted(core_heard(k, NODE_B, false), k); /* the wait begins anew */
-    assert_false(gives_up(k));
-    leader_run(k, 2 * GIVE_UP_US);
-    assert_true(gives_up(k));
-    assert_accepted(core_heard(k, NODE_B, true), k);
-    assert_false(gives_up(k));
-}
-
-TEST_ON(a_planned_move_to_a_site_that_is_lost_gives_the_primary_back_at_once, struct core *k)
-{
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
-    leader_applied(&leader, &k->state);
-    assert_false(gives_up(k));
-    assert_accepted(core_heard(k, NODE_B, false), k);
-    assert_true(gives_up(k));
-    assert_string_equal(phrase_say(phrase_quote(next.operation_abort.reason)).text,
-                        "site-a answers, and site-b does not");
-    assert_accepted(core_heard(k, NODE_B, true), k);
-    assert_false(gives_up(k));
-    assert_accepted(core_opinion(k, NODE_B, B, OPINION_FAILED, ROLE_UNKNOWN, 1), k);
-    assert_true(gives_up(k));
-}
-
-/* What is lost is known only when the target is severed: it stops before anything is lost, and says how much it would be. */
-TEST_ON(a_planned_move_that_would_lose_too_much_is_undone, struct core *k)
-{
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 1u << GATE_READY), k);
-    assert_accepted(core_expire(k), k);
-    assert_accepted(core_step(k, STEP_SEVER, B), k);
-    core_operation(k)->runs[core_run(k, STEP_SEVER, B)].position.gap_bytes = 1475190080;
-    leader_applied(&leader, &k->state);
-    leader_run(k, TICK_US);
-    assert_true(gives_up(k));
-    assert_non_null(strstr(phrase_say(phrase_quote(next.operation_abort.reason)).text,
-                           "lacks 1475190080 bytes of WAL, max_lag is 1000"));
-    k->command = next;
-    assert_accepted(core_apply(k), k);
-    assert_true(core_event_says(k, EVENT_OPERATION, "--force=ready,gap")); /* the way out is not cut off */
 }

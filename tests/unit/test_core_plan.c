@@ -57,7 +57,7 @@ TEST_ON(every_step_has_a_deadline_and_words, struct core *k)
                 assert_true(step->deadline_ms <= TTL_MS_MAX);
             assert_true(step->retry_ms > 0);
         }
-        assert_true(step->what[0] != '\0');
+        assert_says(plan_step_what((enum step)s).facts, "wait_");
         assert_int_equal(step->needs & (1u << s), 0);
     }
 }
@@ -184,7 +184,7 @@ static void assert_waits(struct core *k, const char *what, const char *way_out)
     struct plan_wait wait;
 
     plan_wait(&k->state, core_operation(k), &wait);
-    assert_non_null(strstr(wait.what, what));
+    assert_non_null(strstr(phrase_say(wait.what).text, what));
     assert_non_null(strstr(wait.way_out, way_out));
 }
 

@@ -33,7 +33,8 @@ TEST_ON(a_person_who_vouches_for_it_needs_no_machine, struct core *k)
     assert_accepted(core_assign(k, STEP_SWITCH_OFF, A), k);
     assert_accepted(core_failed(k, STEP_SWITCH_OFF, A), k);
     plan_wait(&k->state, core_operation(k), &wait);
-    assert_non_null(strstr(wait.what, "the machine of the old primary to be off (step switch_off at site-a)"));
+    assert_non_null(
+        strstr(phrase_say(wait.what).text, "the machine of the old primary to be off (step switch_off at site-a)"));
     assert_non_null(strstr(wait.way_out, "switch the old primary off, then coordctl approve "));
     assert_accepted(core_vouch(k), k);
     assert_accepted(core_promote(k, B), k);
@@ -73,7 +74,8 @@ TEST_ON(a_server_is_stopped_only_in_place_of_a_machine_that_must_stay_on, struct
     k->state.service_end = APP + 2;
     assert_true(plan_fence_stops(&k->state, op));
     plan_wait(&k->state, op, &wait);
-    assert_says(wait.what, "another service needs the machine, so coordd there must stop PostgreSQL; last try: ");
+    assert_says(phrase_say(wait.what).text,
+                "another service needs the machine, so coordd there must stop PostgreSQL; last try: ");
     assert_says(wait.way_out, "--confirm app");
     core_app(k)->config.accept_vm_pause = true;
     assert_false(plan_fence_stops(&k->state, op));

@@ -19,8 +19,8 @@ static void assert_waits(struct core *k, const char *what, const char *way_out)
     struct plan_wait wait;
 
     plan_wait(&k->state, core_operation(k), &wait);
-    if (strstr(wait.what, what) == NULL || strstr(wait.way_out, way_out) == NULL)
-        fail_msg("it waits for %s; way out: %s", wait.what, wait.way_out);
+    if (strstr(phrase_say(wait.what).text, what) == NULL || strstr(wait.way_out, way_out) == NULL)
+        fail_msg("it waits for %s; way out: %s", phrase_say(wait.what).text, wait.way_out);
 }
 
 TEST_ON(a_step_that_asks_begins_when_a_person_says_so, struct core *k)
