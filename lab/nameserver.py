@@ -82,12 +82,12 @@ class NameServer:
         """The entry of the TSIG key under `secrets` in a node's file."""
         return f'{{ name: tsig, from: "file:{self.key_file}" }}'
 
-    def start(self, service_address: str) -> None:
-        """Starts knotd and waits until it answers with the service's address."""
+    def start(self, service_address: str, records: str = "") -> None:
+        """Starts knotd and waits until it answers with the service's address. `records` are more lines of the zone's file."""
         self.directory.mkdir()
         values = dict(directory=self.directory, address=self.address, port=self.port, secret=self.secret, key_name=KEY_NAME, zone=ZONE)
         (self.directory / "knot.conf").write_text(CONFIG.format(**values))
-        (self.directory / f"{ZONE}.zone").write_text(ZONE_FILE.format(service_address=service_address, **values))
+        (self.directory / f"{ZONE}.zone").write_text(ZONE_FILE.format(service_address=service_address, **values) + records)
         self.key_file.write_text(f"hmac-sha256:{KEY_NAME}:{self.secret}\n")
         for path in (self.directory, *self.directory.iterdir()):
             path.chmod(0o700 if path.is_dir() else 0o600)
