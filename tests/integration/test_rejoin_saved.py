@@ -108,8 +108,11 @@ class SavedTest(Pair):
         self.assertIn("may be missing", self.rejoin().stdout)
 
     def test_it_says_which_rows_are_only_in_the_wal(self):
+        self.old.configure({"wal_keep_size": "'64MB'"})  # in place of coord's slot: DROP DATABASE makes a checkpoint, which would remove the lost writes' WAL
+        self.old.reload()
         self.old.sql('CREATE DATABASE "our db"')
-        self.part(also=lambda: (self.old.sql("VACUUM FULL orders"), self.in_our_db("CREATE TABLE t AS SELECT 77"), self.old.sql('DROP DATABASE "our db"')))
+        self.part(also=lambda: (self.old.sql("VACUUM FULL orders"), self.in_our_db("CREATE TABLE t AS SELECT 77"),
+                                self.old.sql("SELECT pg_switch_wal()"), self.old.sql('DROP DATABASE "our db"')))
         self.assertIn("some rows are only in the saved WAL", self.rejoin().stdout)
         self.assertRegex(self.saved("ledger"), r"(?m)^not saved, .*: postgres, file \d+: 2 INSERT, 1 UPDATE$")
         self.assertRegex(self.saved("ledger"), r"(?m)^not saved, .*: dropped database \d+, file \d+: 1 INSERT$")
