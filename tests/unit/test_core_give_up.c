@@ -31,7 +31,7 @@ TEST_ON(an_operation_in_vain_gives_a_living_primary_back, struct core *k)
     leader_run(k, TICK_US);
     assert_true(gives_up(k));
     assert_non_null(strstr(phrase_say(phrase_quote(next.operation_abort.reason)).text,
-                           "site-b: its coordinator is not in contact"));
+                           "for a standby to promote: site-b: its coordinator is not in contact"));
     assert_non_null(strstr(phrase_say(phrase_quote(next.operation_abort.reason)).text, "site-a still answers"));
 }
 

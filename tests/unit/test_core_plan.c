@@ -215,6 +215,8 @@ TEST_ON(a_person_is_asked_to_vouch_only_when_waiting_gives_no_proof, struct core
     assert_accepted(core_promises_ended(k, NODE_B), k);
     assert_accepted(core_sight(k, NODE_C, k->state.applied_index), k);
     assert_waits(k, "it wrote after", "--fenced");
+    assert_accepted(core_assign(k, STEP_FENCE, A) && core_failed(k, STEP_FENCE, A), k);
+    assert_waits(k, "had ended; fencing it failed: it did not work", "--fenced");
 }
 
 TEST_ON(a_failed_step_waits_before_it_is_due_again, struct core *k)

@@ -242,6 +242,7 @@ TEST_ON(writes_are_refused_for_ten_seconds_at_most, struct core *k)
     assert_false(undone(k, ""));
     leader_run(k, 2 * SECOND_US);
     assert_true(undone(k, "writes were refused for 10 s"));
+    assert_true(undone(k, "still waiting for a standby to promote: site-b waits for the standby to receive"));
     assert_accepted(core_abort(k), k);
     assert_int_equal(core_operation(k)->state, OPERATION_ABORTED); /* nothing was severed */
     assert_accepted(core_grant(k, A, true), k);
