@@ -22,7 +22,7 @@ struct counter { /* of one service at one site */
     double count; /* at at_us */
     int64_t at_us;
     double rate;   /* a second */
-    char why[100]; /* why the rate is not known */
+    char why[250]; /* why the rate is not known */
 };
 
 struct counted { /* one service */
