@@ -87,7 +87,8 @@ static void on_looked(void *ctx, const struct data_dir_state *state, const struc
         log_failure(r, "lease_guard.break_glass is in data_dir; remove it, and type coordctl rejoin again");
     /* A person may have broken the glass since a try that failed. */
     r->config.looked(r->config.ctx,
-                     !state->glass_broken && (state->rejoining || (err == NULL && is_meant(state, r->scope))));
+                     !state->glass_broken && (state->rejoining || (err == NULL && is_meant(state, r->scope))),
+                     state->rejoining ? 0 : state->directory);
 }
 
 bool rejoiner_runs(const struct rejoiner *r)

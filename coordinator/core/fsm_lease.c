@@ -47,6 +47,7 @@ static void follow_server(struct state *s, service_id service, const struct enfo
     else if (accepted == OBSTACLE_LACKS && !report->holding.in_recovery)
         event_add(s, FACT_OLDER_COPY, service, svc->lease.site, 0, "");
     mark_follow(&svc->mark, &report->holding, report->instance);
+    svc->views[svc->lease.site].led_in = report->directory;
 }
 
 /* The first grant trusts the configuration, so it needs a check: the own node of every other eligible site must see a standby there. */

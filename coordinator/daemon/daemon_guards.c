@@ -411,11 +411,11 @@ static void is_old(void *ctx, service_id service, enum rejoin_scope scope)
             log_event(LOG_LEVEL_ERROR, "rejoin_failed", "service=%s reason=%s fix=%s", service_name(d, service),
                       "this node's file does not say how",
                       "add rejoin: to this node's file, or make the server a standby by hand: docs/rejoin.md");
-        node_server_is_old(&d->node, service, false); /* a person makes it a standby, or there is none */
+        node_server_is_old(&d->node, service, false, 0); /* a person makes it a standby, or there is none */
         return;
     }
     if (rejoiner_is_busy(guard->rejoiner)) /* since before the service was removed and added again */
-        node_server_is_old(&d->node, service, false);
+        node_server_is_old(&d->node, service, false, 0);
     else
         rejoiner_look(guard->rejoiner, scope);
 }
@@ -436,12 +436,12 @@ static void rejoin(void *ctx, service_id service, const struct site_config *prim
     rejoiner_begin(daemon_guard_of(d, service)->rejoiner, primary, slots);
 }
 
-static void on_looked_for_old(void *ctx, bool old)
+static void on_looked_for_old(void *ctx, bool old, directory_id directory)
 {
     struct daemon_guard *guard = ctx;
 
     if (service_of(guard) != SERVICE_NONE)
-        node_server_is_old(&guard->daemon->node, service_of(guard), old);
+        node_server_is_old(&guard->daemon->node, service_of(guard), old, directory);
 }
 
 static void on_rejoined(void *ctx, bool done)

@@ -63,7 +63,7 @@ void node_rejoin_tick(struct node *n, service_id service)
     }
 }
 
-void node_server_is_old(struct node *n, service_id service, bool old)
+void node_server_is_old(struct node *n, service_id service, bool old, directory_id directory)
 {
     struct node_service *own = &n->services[service];
 
@@ -71,7 +71,9 @@ void node_server_is_old(struct node *n, service_id service, bool old)
         return;
     if (!old && receives(n, service))
         own->rejoins_failed = 0;
-    own->rejoin = old ? REJOIN_ANNOUNCED : REJOIN_NONE;
+    if (old && directory != 0)
+        holder_on_directory(&n->holder, n->state, service, directory);
+    own->rejoin = old && !holder_doubts(&n->holder, service) ? REJOIN_ANNOUNCED : REJOIN_NONE;
     own->rejoin_us = node_now_us(n) + LOOK_US;
 }
 

@@ -6,6 +6,7 @@ import time
 from pathlib import Path
 
 from lab.postgres import BIN, PORT, USER, PostgresSite
+from tests.e2e.rejoins import await_whole
 from tests.e2e.scenario import Stage, scenario
 
 QUIET = {"hold_down": "120s", "local_grace": "120s"}  # nothing moves by itself while a server is exchanged
@@ -293,28 +294,44 @@ def a_standby_whose_conninfo_leads_to_another_server_is_not_ready(stage: Stage) 
     lab.await_ready()
 
 
+def add_shop(stage: Stage) -> None:
+    """A second service, in shadow, for copies of the first one that listen on the next port. The two have the same system identifier."""
+    lab = stage.lab
+    places = ", ".join(f"{{ site: {site.name}, postgres: {{ host: {site.address}, port: {PORT + 1}, user: coord }} }}" for site in (lab.a, lab.b))
+    with lab.services_file.open("a", encoding="utf-8") as file:
+        file.write(f"  - {{ name: shop, profile: metro, mode: shadow, primary: site-a, sites: [ {places} ] }}\n")
+    lab.node("site-c").ctl_text("apply", "-f", str(lab.services_file))
+
+
+def start_shop(stage: Stage, primary: Path, standby: Path) -> None:
+    lab = stage.lab
+    (standby / "standby.signal").touch()
+    for directory, server in ((primary, lab.server("site-a")), (standby, lab.server("site-b"))):
+        lab.processes.start(directory.name, [str(BIN / "postgres"), "-D", str(directory), "-h", server.address, "-p", str(PORT + 1), "-k", str(server.run_dir),
+                                             "-c", f"lease_guard.socket={server.run_dir}/shop.sock"], lab.work / "log/shop.log", user=USER)
+
+
+def shop_entry(beside: PostgresSite, directory: Path, name: str) -> str:
+    return (f"  - {{ service: {name}, data_dir: {directory}, bin_dir: {BIN}, guard_socket: {beside.run_dir}/shop.sock,\n"
+            f'      conninfo: "host={beside.run_dir} port={PORT + 1} user=coord_local dbname=coord" }}\n')
+
+
 @scenario(timing=QUIET)
 def an_old_primary_under_the_name_of_another_service_stays_closed(stage: Stage) -> None:
-    """A copy of the first service becomes a second one, in shadow, which opens its primary. The two have the same system identifier."""
+    """Shadow opens the primary of the second service."""
     lab, node, c = stage.lab, stage.lab.node("site-a"), stage.lab.node("site-c")
     old, right = lab.server("site-a"), node.config_text()
     copy, standby = copy_of(old, "shop"), copy_of(old, "shop-standby")
-    (standby / "standby.signal").touch()
     c.ctl_text("promote", "site-b", "-s", "app", *FORCE, timeout_s=60)
     stage.moved()
     node.kill()
     old.stop()
     old.start()  # its guard has forgotten the fence
-    places = ", ".join(f"{{ site: {site.name}, postgres: {{ host: {site.address}, port: {PORT + 1}, user: coord }} }}" for site in (lab.a, lab.b))
-    with lab.services_file.open("a", encoding="utf-8") as file:
-        file.write(f"  - {{ name: shop, profile: metro, mode: shadow, primary: site-a, sites: [ {places} ] }}\n")
-    c.ctl_text("apply", "-f", str(lab.services_file))
+    add_shop(stage)
 
     def list_servers(old_as: str, copy_as: str) -> None:
-        entry = (f"  - {{ service: {copy_as}, data_dir: {copy}, bin_dir: {BIN}, guard_socket: {old.run_dir}/shop.sock,\n"
-                 f'      conninfo: "host={old.run_dir} port={PORT + 1} user=coord_local dbname=coord" }}\n')
         node.kill()
-        node.config_file.write_text(right.replace("  - service: app\n", f"{entry}  - service: {old_as}\n"), encoding="utf-8")
+        node.config_file.write_text(right.replace("  - service: app\n", f"{shop_entry(old, copy, copy_as)}  - service: {old_as}\n"), encoding="utf-8")
         node.start()
 
     def await_status(words: str) -> None:
@@ -323,9 +340,7 @@ def an_old_primary_under_the_name_of_another_service_stays_closed(stage: Stage) 
 
     list_servers(old_as="shop", copy_as="app")
     await_status("has not yet answered at this service's address")
-    for directory, server in ((copy, old), (standby, lab.server("site-b"))):
-        lab.processes.start(directory.name, [str(BIN / "postgres"), "-D", str(directory), "-h", server.address, "-p", str(PORT + 1), "-k", str(server.run_dir),
-                                             "-c", f"lease_guard.socket={server.run_dir}/shop.sock"], lab.work / "log/shop.log", user=USER)
+    start_shop(stage, copy, standby)
     list_servers(old_as="app", copy_as="shop")
     lab.until(lambda: c.service("shop")["lease"]["state"] == "live", 30, "the copy has its lease")
     node.kill()
@@ -334,3 +349,33 @@ def an_old_primary_under_the_name_of_another_service_stays_closed(stage: Stage) 
     list_servers(old_as="shop", copy_as="app")
     await_status("a different one answers at this service's address")
     stage.counts(lost=None)
+
+
+@scenario(restarts=True, rejoins=True)
+def a_stopped_primary_of_another_service_is_not_rewound(stage: Stage) -> None:
+    """The host comes back with a wrong data_dir and starts no server, so no guard and no probe can show the mistake."""
+    lab, node, c = stage.lab, stage.lab.node("site-a"), stage.lab.node("site-c")
+    old, right = lab.server("site-a"), node.config_text()
+    copy = copy_of(old, "shop")
+    start_shop(stage, copy, copy_of(old, "shop-standby"))
+    add_shop(stage)
+
+    def restart_with(text: str) -> None:
+        node.kill()
+        node.config_file.write_text(text, encoding="utf-8")
+        node.start()
+
+    restart_with(right.replace("local:\n", "local:\n" + shop_entry(old, copy, "shop")))
+    lab.until(lambda: c.service("shop")["lease"]["state"] == "live" and c.service()["health"] == "ok", 60, "both services have their leases")
+    lab.with_nothing_under_way(lab.a.kill)
+    stage.moved()
+    restart_with(right.replace(f"data_dir: {old.data_dir}\n", f"data_dir: {copy}\n"))
+
+    def rewound() -> bool:
+        return "event=rejoin_begins" in node.log.read_text(encoding="utf-8")
+
+    lab.until(lambda: rewound() or "may be another service's" in c.service()["summary"], 30, "status doubts the server")
+    stage.expect("start PostgreSQL" in c.service()["summary"] and not rewound(), "the other service's primary is left alone, and status says what ends the doubt")
+    restart_with(right)
+    await_whole(stage)  # the directory that held the lease needs no start by hand
+    stage.counts(lost=0)

@@ -30,8 +30,9 @@ static void on_closed(void *ctx)
     (void)ctx;
 }
 
-static void on_looked(void *ctx, bool old)
+static void on_looked(void *ctx, bool old, directory_id directory)
 {
+    assert_int_equal(directory, 0); /* so that no doubt about the directory holds it up */
     *(bool *)ctx = old;
 }
 

@@ -213,7 +213,8 @@ static void on_is_old(void *ctx)
         &r->node->node, r->service,
         s->half_written ||
             (s->running && !s->guard.break_glass && (!s->in_recovery || r->scope != REJOIN_OLD_PRIMARY)) ||
-            (!s->running && !s->in_recovery && !s->host_dead && r->scope == REJOIN_ENDED));
+            (!s->running && !s->in_recovery && !s->host_dead && r->scope == REJOIN_ENDED),
+        s->half_written ? 0 : server_directory(s));
     sim_free(ctx);
 }
 

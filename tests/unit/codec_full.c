@@ -145,6 +145,7 @@ static void full_service(struct service *svc)
         svc->views[i].behind = true;
         svc->views[i].rejoin_until_ms = INT64_MAX;
         svc->views[i].unseen_version = UINT64_MAX;
+        svc->views[i].led_in = UINT32_MAX;
         for (unsigned k = 0; k < NODES_MAX; k++)
             full_opinion(&svc->views[i].opinions[k]);
     }

@@ -75,6 +75,29 @@ TEST_ON(the_directory_of_the_lease_needs_no_probe, struct core *k)
     assert_true(holder_last(SUBMITTED)->renew.enforcement.enforcing);
 }
 
+/* The node at B has started anew, and its server is stopped. */
+static bool doubts_stopped_server(struct core *k, directory_id directory)
+{
+    holder_begin(NODE_B);
+    holder_on_directory(&holder, &k->state, APP, directory);
+    return holder_doubts(&holder, APP);
+}
+
+TEST_ON(a_stopped_server_of_a_shared_database_is_known_only_by_where_the_service_has_led, struct core *k)
+{
+    exchange_names(k);
+    core_app(k)->views[B].led_in = 5;
+    assert_false(doubts_stopped_server(k, 2));
+    core_app(k)->mark.system = 8;
+    assert_false(doubts_stopped_server(k, 5));
+    assert_true(doubts_stopped_server(k, 2));
+    for (unsigned i = 0; i < 5; i++)
+        assert_int_equal(holder_answered(k, NULL), OBSTACLE_UNCONFIRMED);
+    (void)probed(k, guard.instance); /* somebody has started it */
+    holder_on_directory(&holder, &k->state, APP, guard.directory);
+    assert_false(holder_doubts(&holder, APP));
+}
+
 TEST_ON(a_pause_opens_a_copy_of_a_service_that_is_not_at_this_site, struct core *k)
 {
     assert_accepted(core_set(k, SERVICE_PAUSE), k);

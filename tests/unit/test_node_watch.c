@@ -129,7 +129,7 @@ TEST_ON(a_service_inherits_nothing_from_the_one_that_had_its_place, struct core 
     install(&n, &k->state);
     assert_int_equal(n.services[APP].held_epoch, 0);
     assert_int_equal(n.holder.services[APP].samples[0].token, 0);
-    node_server_is_old(&n, APP, true); /* late answers */
+    node_server_is_old(&n, APP, true, 0); /* late answers */
     node_server_rejoined(&n, APP, false);
     assert_int_equal(node_rejoin_obstacle(&n, APP, OBSTACLE_SILENT), OBSTACLE_SILENT);
     free(n.state);
