@@ -213,14 +213,14 @@ void holder_on_probe(struct holder *h, service_id service, instance_id instance)
     identity_on_probe(&h->services[service].identity, instance);
 }
 
-/* A server that has not answered since coordd's start is taken to hold the service's database: coord-rejoin refuses any other by itself. */
+/* A server that has not answered in this directory is taken to hold the service's database: coord-rejoin refuses any other by itself. */
 void holder_on_directory(struct holder *h, const struct state *s, service_id service, directory_id directory)
 {
     const struct service *svc = &s->services[service];
     struct holder_service *hs = &h->services[service];
     site_id site = executes_at(h, s, svc);
 
-    if (site == SITE_NONE || hs->identity.system != 0 || directory == svc->views[site].led_in)
+    if (site == SITE_NONE || directory == hs->identity.directory || directory == svc->views[site].led_in)
         return;
     hs->identity = (struct identity){ .system = svc->mark.system, .directory = directory };
     if (doubt(h, s, service, site) != OBSTACLE_NONE)

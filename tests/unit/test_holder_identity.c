@@ -96,6 +96,8 @@ TEST_ON(a_stopped_server_of_a_shared_database_is_known_only_by_where_the_service
     (void)probed(k, guard.instance); /* somebody has started it */
     holder_on_directory(&holder, &k->state, APP, guard.directory);
     assert_false(holder_doubts(&holder, APP));
+    holder_on_directory(&holder, &k->state, APP, guard.directory + 1); /* another volume was mounted there */
+    assert_true(holder_doubts(&holder, APP));
 }
 
 TEST_ON(a_pause_opens_a_copy_of_a_service_that_is_not_at_this_site, struct core *k)
