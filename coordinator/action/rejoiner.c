@@ -88,7 +88,7 @@ static void on_looked(void *ctx, const struct data_dir_state *state, const struc
     /* A person may have broken the glass since a try that failed. */
     r->config.looked(r->config.ctx,
                      !state->glass_broken && (state->rejoining || (err == NULL && is_meant(state, r->scope))),
-                     state->rejoining ? 0 : state->directory);
+                     state->rejoining && state->standby ? 0 : state->directory);
 }
 
 bool rejoiner_runs(const struct rejoiner *r)

@@ -20,7 +20,7 @@ struct rejoiner_config { /* all borrowed until closed */
     const char *authority; /* a file: who signs the certificates of PostgreSQL servers */
     const struct allowed_program *start; /* starts the server */
     void *ctx;
-    /* `old`: the server falls within the scope. `directory` is 0 if a rejoin has begun there already. */
+    /* `old`: the server falls within the scope. `directory` is 0 if an unfinished rejoin has moved it away, or has left a standby in it. */
     void (*looked)(void *ctx, bool old, directory_id directory);
     void (*rejoined)(void *ctx, bool done);
 };

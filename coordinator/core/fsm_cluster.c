@@ -118,6 +118,8 @@ void fsm_rejoin(struct state *s, const struct command *c, struct outcome *o)
         why = "its server receives from the primary already";
     if (why == NULL && rejoin_announced(s, in->service, in->site, node))
         why = "it is being made a standby already";
+    if (why == NULL && obstacle_is_doubt(service_own_opinion(s, svc, in->site)->obstacle))
+        why = "its server may be another service's: coordctl status says what to check";
     if (why != NULL) {
         fsm_refuse(o, "%s", why);
         return;

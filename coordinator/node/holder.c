@@ -176,7 +176,8 @@ static void ask_promises(struct holder *h, const struct state *s, struct holder_
         h->ops.ask(h->ops.ctx, sample->asked[i], &ask);
 }
 
-/* Another service at this site has a database with the same system identifier as this server's. */
+/* Another service at this site has a database with the same system identifier as this server's. Before a rewind it is enough that it might have: a service that
+ * has never had a lease has no known identifier. */
 static bool is_shared(const struct holder *h, const struct state *s, service_id service, site_id site)
 {
     uint64_t system = h->services[service].identity.system;
@@ -185,7 +186,8 @@ static bool is_shared(const struct holder *h, const struct state *s, service_id 
         const struct service *other = &s->services[i];
 
         if (i != service && other->present &&
-            (other->mark.system == system || h->services[i].identity.system == system) &&
+            (other->mark.system == system || h->services[i].identity.system == system ||
+             (other->mark.system == 0 && h->services[service].to_be_rewritten)) &&
             service_config_site(&other->config, site) != NULL)
             return true;
     }
@@ -219,12 +221,16 @@ void holder_on_directory(struct holder *h, const struct state *s, service_id ser
     const struct service *svc = &s->services[service];
     struct holder_service *hs = &h->services[service];
     site_id site = executes_at(h, s, svc);
+    enum obstacle doubted;
 
-    if (site == SITE_NONE || directory == hs->identity.directory || directory == svc->views[site].led_in)
+    if (site == SITE_NONE || directory == svc->views[site].led_in)
         return;
-    hs->identity = (struct identity){ .system = svc->mark.system, .directory = directory };
-    if (doubt(h, s, service, site) != OBSTACLE_NONE)
-        hs->obstacle = OBSTACLE_UNCONFIRMED;
+    if (directory != hs->identity.directory)
+        hs->identity = (struct identity){ .system = svc->mark.system, .directory = directory };
+    hs->to_be_rewritten = true;
+    doubted = doubt(h, s, service, site);
+    if (doubted != OBSTACLE_NONE)
+        hs->obstacle = doubted;
 }
 
 bool holder_doubts(const struct holder *h, service_id service)

@@ -84,10 +84,11 @@ struct holder_service {
     uint32_t timeline;  /* of the server, as its guard said last; 0: not known */
     bool local;         /* this host has a server of the service */
     unsigned next_sample;
-    unsigned unanswered; /* renewals since the log has last answered one */
-    bool on_promises;    /* the guard was last opened by promises, not by the log */
-    bool partner_told;   /* the guard's last answer made the holder send the partner order */
-    unsigned silences;   /* questions in a row that the guard did not answer */
+    unsigned unanswered;  /* renewals since the log has last answered one */
+    bool on_promises;     /* the guard was last opened by promises, not by the log */
+    bool partner_told;    /* the guard's last answer made the holder send the partner order */
+    bool to_be_rewritten; /* a rejoin has wanted a directory in which the service has not led */
+    unsigned silences;    /* questions in a row that the guard did not answer */
     enum obstacle obstacle;
     struct identity identity;
     struct holding holding; /* of the server, as the log is told */

@@ -212,7 +212,7 @@ void node_server_hung_up(struct node *n, service_id service);
 /* ports.restart has just started the server. */
 void node_server_started(struct node *n, service_id service);
 /* The answers to ports.is_old and ports.rejoin. One that the service at this place does not wait for is ignored.
- * `directory` is where an old server lies; 0: a rejoin has begun there already, and only its end lets the server start. */
+ * `directory` is where an old server lies; 0: an unfinished rejoin has moved it away or has left a standby in it, and goes on. */
 void node_server_is_old(struct node *n, service_id service, bool old, directory_id directory);
 void node_server_rejoined(struct node *n, service_id service, bool done);
 /* Answers of the guard: holder_on_guard(&n->holder, n->state, ...). */

@@ -376,6 +376,8 @@ def a_stopped_primary_of_another_service_is_not_rewound(stage: Stage) -> None:
 
     lab.until(lambda: rewound() or "may be another service's" in c.service()["summary"], 30, "status doubts the server")
     stage.expect("start PostgreSQL" in c.service()["summary"] and not rewound(), "the other service's primary is left alone, and status says what ends the doubt")
+    node.await_log("event=rejoin_failed service=app")
+    stage.expect("may be another service's" in stage.ctl_refused("site-c", "rejoin", "site-a", "-s", "app"), "an order does not change that")
     restart_with(right)
     await_whole(stage)  # the directory that held the lease needs no start by hand
     stage.counts(lost=0)

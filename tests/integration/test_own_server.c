@@ -13,6 +13,7 @@
 AROUND_ALL_TESTS(NULL, loop_close);
 
 static char data_dir[200], logged[LOG_LINE_MAX];
+static directory_id looked_at;
 
 /* `suffix` follows the path of the data directory. */
 static void file_with(const char *suffix, const char *text)
@@ -32,7 +33,7 @@ static void on_closed(void *ctx)
 
 static void on_looked(void *ctx, bool old, directory_id directory)
 {
-    assert_int_equal(directory, 0); /* so that no doubt about the directory holds it up */
+    looked_at = directory;
     *(bool *)ctx = old;
 }
 
@@ -46,12 +47,17 @@ TEST(a_rejoin_that_broke_off_goes_on_unless_the_glass_is_broken)
     rejoiner_look(r, REJOIN_OLD_PRIMARY);
     (void)uv_run(&loop, UV_RUN_DEFAULT);
     assert_true(old);
+    assert_int_not_equal(looked_at, 0); /* somebody may have repaired the server since, and made it a primary */
+    file_with("/standby.signal", "");
+    rejoiner_look(r, REJOIN_OLD_PRIMARY);
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    assert_true(old && looked_at == 0);
     file_with("/lease_guard.break_glass", "");
     rejoiner_look(r, REJOIN_OLD_PRIMARY);
     (void)uv_run(&loop, UV_RUN_DEFAULT);
     rejoiner_close(r, on_closed, NULL);
     assert_false(old);
-    shell("rm %s.rejoining %s/lease_guard.break_glass", data_dir, data_dir);
+    shell("rm %s.rejoining %s/lease_guard.break_glass %s/standby.signal", data_dir, data_dir, data_dir);
 }
 
 static void on_log(void *ctx, enum log_level level, const char *line)

@@ -82,6 +82,19 @@ static bool order(struct core *k, site_id site)
     return core_apply(k);
 }
 
+TEST_ON(an_order_is_refused_for_a_server_that_may_be_of_another_service, struct core *k)
+{
+    struct opinion *own = &core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)];
+
+    k->holding.lsn = 0x9000;
+    assert_accepted(core_renew(k, true), k);
+    core_app(k)->views[B].unreceived_ms = 1;
+    own->obstacle = OBSTACLE_UNCONFIRMED;
+    assert_refused(order(k, B), k);
+    own->obstacle = OBSTACLE_SILENT;
+    assert_accepted(order(k, B), k);
+}
+
 static bool receives(struct core *k, bool streaming)
 {
     struct command *c = core_command(k, COMMAND_OPINION);

@@ -100,6 +100,20 @@ TEST_ON(a_stopped_server_of_a_shared_database_is_known_only_by_where_the_service
     assert_true(holder_doubts(&holder, APP));
 }
 
+TEST_ON(no_server_is_rewound_unseen_beside_a_service_whose_database_is_unknown, struct core *k)
+{
+    exchange_names(k);
+    core_app(k)->mark = (struct mark){ .system = 8, .timeline = 1, .lsn = 1 };
+    k->state.services[1].mark.system = 0;
+    assert_true(doubts_stopped_server(k, guard.directory));
+
+    holder_begin(NODE_B); /* the same for one that runs */
+    assert_int_equal(holder_answered(k, &guard), OBSTACLE_NONE);
+    holder_on_directory(&holder, &k->state, APP, guard.directory);
+    assert_int_equal(holder_answered(k, &guard), OBSTACLE_UNCONFIRMED);
+    assert_int_equal(probed(k, guard.instance), OBSTACLE_NONE);
+}
+
 TEST_ON(a_pause_opens_a_copy_of_a_service_that_is_not_at_this_site, struct core *k)
 {
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
