@@ -1,6 +1,7 @@
 """Fourteen disasters, each a function: it does the harm, mends the hardware as soon as the service has moved, and never touches what a person would repair."""
 from __future__ import annotations
 
+import os
 import signal
 import time
 from dataclasses import asdict, dataclass
@@ -234,6 +235,7 @@ def leader_lost(stage: Stage) -> int:
 def measure(lab: Lab, row: Disaster, say: Callable[[str], None]) -> Row:
     stage = Stage(lab, say)
     stage.open()
+    os.sync()  # or a crash recovery would also write out the lab's newly unpacked servers
     since = row.act(stage)
     stage.client.await_acks(20, timeout_s=MOVES_WITHIN_S)
     whole = None
