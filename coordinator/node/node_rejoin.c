@@ -73,12 +73,10 @@ void node_server_is_old(struct node *n, service_id service, bool old, directory_
         own->rejoins_failed = 0;
     if (old && directory != 0)
         holder_on_directory(&n->holder, n->state, service, directory);
-    own->rejoin = old ? REJOIN_ANNOUNCED : REJOIN_NONE;
-    if (old && holder_doubts(&n->holder, service)) {
-        own->rejoin = REJOIN_NONE;
+    if (old && holder_doubts(&n->holder, service))
         log_event(LOG_LEVEL_ERROR, "rejoin_failed", "service=%s reason=%s", n->state->services[service].config.name,
                   phrase_say(phrase_of_obstacle(holder_obstacle(&n->holder, service), n->config.site)).text);
-    }
+    own->rejoin = old && objection(n, service) == NULL ? REJOIN_ANNOUNCED : REJOIN_NONE;
     own->rejoin_us = node_now_us(n) + LOOK_US;
 }
 
