@@ -35,9 +35,9 @@ class CloneTest(unittest.TestCase):
         end = self.primary.sql("SELECT pg_current_wal_lsn()")[0][0]
         wait_until(lambda: self.standby.sql("SELECT pg_last_wal_replay_lsn() >= %s", end)[0][0], "the standby has everything")
 
-    def command(self, order, *, source=None, local=None, rate="1048576", pods=()):
+    def command(self, order, *, source=None, local=None, rate="1048576", pods=(), programs=BIN):
         source = source or self.standby
-        return [CLONE, order, self.home, *([source.data, BIN, (local or source).dsn(), rate, *pods] if order == "make" else [])]
+        return [CLONE, order, self.home, *([source.data, programs, (local or source).dsn(), rate, *pods] if order == "make" else [])]
 
     def clone(self, order, *, check=True, environment=None, **changed):
         return run_as_account(*self.command(order, **changed), check=check, environment=environment)
@@ -78,6 +78,17 @@ class CloneTest(unittest.TestCase):
     def test_a_standby_that_is_stopped_is_no_mistake_in_the_file(self):
         self.standby.stop()
         self.refuses("make", "the standby does not answer")
+
+    def test_nor_is_a_standby_that_stops_between_two_questions(self):
+        """A script in front of the real psql stops the server after the first answer."""
+        programs = os.path.join(self.standby.directory, "bin")
+        run_as_account("mkdir", programs)
+        with open(os.path.join(programs, "psql"), "w", encoding="utf-8") as script:
+            script.write(f'#!/bin/sh\n{BIN}/psql "$@" && {BIN}/pg_ctl stop -s -m immediate -D {self.standby.data}\n')
+        os.chmod(script.name, 0o755)
+        self.standby.running = False  # the script stops it
+        self.refuses("make", "the standby does not answer at conninfo", programs=programs)
+        self.assertEqual(os.listdir(os.path.dirname(self.home)), [])
 
     def assert_nothing_left(self):
         self.assertEqual(os.listdir(os.path.dirname(self.home)), [])
