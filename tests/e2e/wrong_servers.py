@@ -351,33 +351,59 @@ def an_old_primary_under_the_name_of_another_service_stays_closed(stage: Stage) 
     stage.counts(lost=None)
 
 
-@scenario(restarts=True, rejoins=True)
-def a_stopped_primary_of_another_service_is_not_rewound(stage: Stage) -> None:
-    """The host comes back with a wrong data_dir and starts no server, so no guard and no probe can show the mistake."""
-    lab, node, c = stage.lab, stage.lab.node("site-a"), stage.lab.node("site-c")
-    old, right = lab.server("site-a"), node.config_text()
+def restart_with(stage: Stage, config: str) -> None:
+    node = stage.lab.node("site-a")
+    node.kill()
+    node.config_file.write_text(config, encoding="utf-8")
+    node.start()
+
+
+def lose_site_a_beside_shop(stage: Stage) -> Path:
+    """Both services lead at site-a. The first one fails over; the second, in shadow, does not. Returns the second one's data directory at site-a."""
+    lab, c, old = stage.lab, stage.lab.node("site-c"), stage.lab.server("site-a")
     copy = copy_of(old, "shop")
     start_shop(stage, copy, copy_of(old, "shop-standby"))
     add_shop(stage)
-
-    def restart_with(text: str) -> None:
-        node.kill()
-        node.config_file.write_text(text, encoding="utf-8")
-        node.start()
-
-    restart_with(right.replace("local:\n", "local:\n" + shop_entry(old, copy, "shop")))
+    restart_with(stage, lab.node("site-a").config_text().replace("local:\n", "local:\n" + shop_entry(old, copy, "shop")))
     lab.until(lambda: c.service("shop")["lease"]["state"] == "live" and c.service()["health"] == "ok", 60, "both services have their leases")
     lab.with_nothing_under_way(lab.a.kill)
     stage.moved()
-    restart_with(right.replace(f"data_dir: {old.data_dir}\n", f"data_dir: {copy}\n"))
+    return copy
+
+
+def await_doubt(stage: Stage) -> None:
+    node, c = stage.lab.node("site-a"), stage.lab.node("site-c")
 
     def rewound() -> bool:
         return "event=rejoin_begins" in node.log.read_text(encoding="utf-8")
 
-    lab.until(lambda: rewound() or "may be another service's" in c.service()["summary"], 30, "status doubts the server")
-    stage.expect("start PostgreSQL" in c.service()["summary"] and not rewound(), "the other service's primary is left alone, and status says what ends the doubt")
+    stage.lab.until(lambda: rewound() or "may be another service's" in c.service()["summary"], 30, "status doubts the server")
+    stage.expect("start PostgreSQL" in c.service()["summary"] and not rewound(), "the stopped server is left alone, and status says what ends the doubt")
     node.await_log("event=rejoin_failed service=app")
+
+
+@scenario(restarts=True, rejoins=True)
+def a_stopped_primary_of_another_service_is_not_rewound(stage: Stage) -> None:
+    """The host comes back with a wrong data_dir and starts no server, so no guard and no probe can show the mistake."""
+    right = stage.lab.node("site-a").config_text()
+    copy = lose_site_a_beside_shop(stage)
+    restart_with(stage, right.replace(f"data_dir: {stage.lab.server('site-a').data_dir}\n", f"data_dir: {copy}\n"))
+    await_doubt(stage)
     stage.expect("may be another service's" in stage.ctl_refused("site-c", "rejoin", "site-a", "-s", "app"), "an order does not change that")
-    restart_with(right)
+    restart_with(stage, right)
     await_whole(stage)  # the directory that held the lease needs no start by hand
+    stage.counts(lost=0)
+
+
+@scenario(suite="on-call", restarts=True, rejoins=True)
+def an_old_primary_on_a_new_disk_rejoins_once_it_is_started_as_status_advises(stage: Stage) -> None:
+    """Its files were copied to the same path, so this is no longer the directory that held the lease."""
+    old, right = stage.lab.server("site-a"), stage.lab.node("site-a").config_text()
+    lose_site_a_beside_shop(stage)
+    old_disk = old.data_dir.rename(old.directory / "old-disk")
+    old.processes.run(["cp", "-a", str(old_disk), str(old.data_dir)], user=USER)
+    restart_with(stage, right)
+    await_doubt(stage)
+    old.start_without_waiting()
+    await_whole(stage)
     stage.counts(lost=0)
