@@ -186,7 +186,7 @@ struct command_operation_start {
 };
 struct command_operation_id { /* approve, abort, operator certificate */
     operation_id operation;
-    char reason[DETAIL_MAX_BYTES];
+    char reason[PHRASE_MAX_BYTES]; /* an abort's may quote a step's whole error */
 };
 struct command_step_assign {
     operation_id operation;

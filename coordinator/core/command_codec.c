@@ -17,7 +17,7 @@ ENUM_WORDS(command_word, enum command_kind, COMMAND_LIST, "unknown");
 static void visit_text(struct codec *c, char *field, size_t capacity_bytes, bool may_be_phrase)
 {
     static const char marks[] = { PHRASE_OPENS, PHRASE_CLOSES, '\t', '\0' };
-    char line[DETAIL_MAX_BYTES];
+    char line[PHRASE_MAX_BYTES];
     const char *kept;
 
     ASSERT(capacity_bytes <= sizeof line);
@@ -216,7 +216,7 @@ static void visit_operation_start(struct codec *c, struct command *m)
 static void visit_operation_id(struct codec *c, struct command *m)
 {
     codec_u64(c, &m->operation_approve.operation);
-    visit_text(c, m->operation_approve.reason, DETAIL_MAX_BYTES, m->kind == COMMAND_OPERATION_ABORT);
+    visit_text(c, m->operation_approve.reason, PHRASE_MAX_BYTES, m->kind == COMMAND_OPERATION_ABORT);
 }
 
 static void visit_step_assign(struct codec *c, struct command *m)

@@ -236,7 +236,7 @@ static bool undo(const struct operation *op, struct command *out, struct phrase 
 {
     command_clear(out, COMMAND_OPERATION_ABORT);
     out->operation_abort.operation = op->id;
-    phrase_put(out->operation_abort.reason, DETAIL_MAX_BYTES, why);
+    phrase_put(out->operation_abort.reason, PHRASE_MAX_BYTES, why);
     return true;
 }
 

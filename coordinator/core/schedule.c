@@ -99,7 +99,7 @@ bool schedule_ends(const struct state *s, service_id service, struct command *ou
         return false;
     command_clear(out, COMMAND_OPERATION_ABORT);
     out->operation_abort.operation = op->id;
-    phrase_put(out->operation_abort.reason, DETAIL_MAX_BYTES, phrase_of(PHRASE_CHECKER_SILENT, ""));
+    phrase_put(out->operation_abort.reason, PHRASE_MAX_BYTES, phrase_of(PHRASE_CHECKER_SILENT, ""));
     return true;
 }
 

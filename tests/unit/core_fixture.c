@@ -457,12 +457,17 @@ bool core_done_at(struct core *k, enum step step, site_id site, uint64_t lsn)
     return core_apply(k);
 }
 
-bool core_failed(struct core *k, enum step step, site_id site)
+bool core_failed_with(struct core *k, enum step step, site_id site, const char *error)
 {
     struct command_step_result *r = result(k, step, site);
 
-    text_set(r->result.detail, sizeof r->result.detail, "it did not work");
+    text_set(r->result.detail, sizeof r->result.detail, "%s", error);
     return core_apply(k);
+}
+
+bool core_failed(struct core *k, enum step step, site_id site)
+{
+    return core_failed_with(k, step, site, "it did not work");
 }
 
 void core_lose_a(struct core *k)

@@ -103,6 +103,7 @@ bool core_done_at(struct core *k, enum step step, site_id site, uint64_t lsn); /
 /* core_assign, then core_done: true when both were accepted. */
 bool core_step(struct core *k, enum step step, site_id site);
 bool core_failed(struct core *k, enum step step, site_id site);
+bool core_failed_with(struct core *k, enum step step, site_id site, const char *error);
 #define CORE_TORN_BYTES 8 /* a severed standby has received so much of a record that never arrives whole */
 bool core_severed(struct core *k, site_id site, uint32_t timeline, uint64_t lsn);
 

@@ -122,6 +122,20 @@ TEST_ON(what_is_in_the_way_at_the_old_primary_ends_it_and_nobody_notices, struct
     assert_accepted(core_renew(k, true), k);
 }
 
+/* The end of an error often names the repair. */
+TEST_ON(the_reason_for_giving_up_holds_the_longest_error_of_a_step, struct core *k)
+{
+    char error[DETAIL_MAX_BYTES], reason[SENTENCE_TEXT_MAX_BYTES];
+
+    text_set(error, sizeof error, "%0*d", DETAIL_MAX_BYTES - 1, 7);
+    text_set(reason, sizeof reason, "site-a is not ready for it: %s", error);
+    begin(k);
+    assert_accepted(core_assign(k, STEP_PREPARE, A), k);
+    assert_accepted(core_failed_with(k, STEP_PREPARE, A, error), k);
+    leader_carry_on(k);
+    assert_true(core_event_says(k, EVENT_OPERATION, reason));
+}
+
 static void assert_given_up_unnoticed(struct core *k, const char *why)
 {
     assert_int_equal(core_operation(k)->state, OPERATION_ABORTED);
