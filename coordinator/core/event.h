@@ -9,7 +9,7 @@
 #include <stdint.h>
 
 #define EVENTS_MAX 1024
-#define EVENT_FACTS_MAX_BYTES 240
+#define EVENT_FACTS_MAX_BYTES 384 /* holds three names, who gave an order, and the whole reason */
 
 #define EVENT_KIND_LIST(X)                                                                                             \
     X(EVENT_CLUSTER, "cluster")                                                                                        \

@@ -19,7 +19,7 @@ enum status fsm_apply_entry(struct state *s, uint64_t index, const void *bytes, 
 bool fsm_config_allowed(const struct state *s, const char *name, const struct service_config *next, struct outcome *o);
 
 /* State <-> bytes, versioned, with length and CRC. A snapshot is at most SNAPSHOT_MAX_BYTES. */
-#define SNAPSHOT_MAX_BYTES (17u * 1024 * 1024)
+#define SNAPSHOT_MAX_BYTES (18u * 1024 * 1024)
 enum status snapshot_encode(const struct state *s, void *out, size_t capacity_bytes, size_t *length_bytes);
 /* `s` must be all zero, as from calloc. CORRUPT leaves it undefined: decode into a second state and swap. */
 enum status snapshot_decode(struct state *s, const void *bytes, size_t length_bytes, struct error *err);

@@ -59,7 +59,7 @@ static void say_service_set(struct state *s, const struct command *c, const stru
     if (in->change == SERVICE_PAUSE_OVER)
         event_add(s, FACT_PAUSE_OVER, in->service, SITE_NONE, 0, "%s", svc->paused_why.facts);
     else if (in->change == SERVICE_PAUSE) /* %.0 prints nothing for 0, which is a pause without end */
-        event_add(s, FACT_PAUSED, in->service, SITE_NONE, 0, "%.0" PRIu32 "\t%s", in->for_ms, svc->paused_why.facts);
+        event_add(s, FACT_PAUSED, in->service, SITE_NONE, 0, "%.0" PRIu32 "\t%s\t%s", in->for_ms, c->who, in->reason);
     else
         event_add(s, FACT_SERVICE_SET, in->service, SITE_NONE, 0, "%s\t%s", words[in->change], c->who);
 }

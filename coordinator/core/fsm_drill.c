@@ -52,7 +52,7 @@ void fsm_drill_start(struct state *s, const struct command *c, struct outcome *o
     (void)text_copy(svc->drill.who, sizeof svc->drill.who, c->who);
     (void)text_copy(svc->drill.reason, sizeof svc->drill.reason, in->reason);
     o->value = svc->drill.id;
-    event_add(s, FACT_DRILL_STARTED, in->service, in->to, o->value, "%s\t%s\t%.70s", drill_mode_word(in->mode), c->who,
+    event_add(s, FACT_DRILL_STARTED, in->service, in->to, o->value, "%s\t%s\t%s", drill_mode_word(in->mode), c->who,
               in->reason);
 }
 

@@ -243,7 +243,7 @@ void fsm_certify(struct state *s, struct service *svc, enum certificate_kind kin
     if (first && svc->operation.state == OPERATION_RUNNING)
         svc->operation.certified_ms = s->now_ms;
     event_add(s, certificate_rows[kind].fact, service, svc->lease.site,
-              operation_active(&svc->operation) ? svc->operation.id : 0, "%s\t%" PRIu64 "\t%.90s",
+              operation_active(&svc->operation) ? svc->operation.id : 0, "%s\t%" PRIu64 "\t%s",
               certificate_kind_word(kind), svc->lease.epoch, how);
 }
 
@@ -337,7 +337,7 @@ void fsm_operator_certificate(struct state *s, const struct command *c, struct o
         return;
     }
     fsm_certify(s, svc, CERT_OPERATOR, c->who);
-    event_add(s, FACT_VOUCHED, svc->operation.service, svc->lease.site, svc->operation.id, "%s\t%.80s", c->who,
+    event_add(s, FACT_VOUCHED, svc->operation.service, svc->lease.site, svc->operation.id, "%s\t%s", c->who,
               c->operator_certificate.reason);
 }
 

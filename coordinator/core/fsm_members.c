@@ -137,8 +137,8 @@ static void note_overrides(struct state *s, const struct command *c, const struc
                            const char *name)
 {
     if (in->overrides != 0)
-        event_add(s, FACT_MEMBER_FORCED, SERVICE_NONE, SITE_NONE, 0, "%s\t%s\t%s\t%.80s",
-                  gates_words(in->overrides).text, name, c->who, in->reason);
+        event_add(s, FACT_MEMBER_FORCED, SERVICE_NONE, SITE_NONE, 0, "%s\t%s\t%s\t%s", gates_words(in->overrides).text,
+                  name, c->who, in->reason);
 }
 
 void fsm_member_remove(struct state *s, const struct command *c, struct outcome *o)
@@ -228,7 +228,7 @@ void fsm_recover(struct state *s, const struct command *c, struct outcome *o)
         fsm_refuse(o, "generation %" PRIu64 " has begun, or node %" PRIu64 " is no member", s->generation, in->node);
         return;
     }
-    event_add(s, FACT_RECOVERED, SERVICE_NONE, SITE_NONE, 0, "%" PRIu64 "\t%s\t%s\t%.80s", in->generation,
+    event_add(s, FACT_RECOVERED, SERVICE_NONE, SITE_NONE, 0, "%" PRIu64 "\t%s\t%s\t%s", in->generation,
               s->members[kept].name, c->who, in->reason);
     for (unsigned i = 0; i < NODES_MAX; i++) {
         if (s->members[i].id == 0 || (int)i == kept)

@@ -170,7 +170,7 @@ static void start_takeover(struct state *s, struct service *svc, const struct co
     svc->takeover_owed = false;
     plan_takeover(s, &svc->operation);
     o->value = s->applied_index;
-    event_add(s, FACT_TAKEOVER, in->service, in->to, o->value, "%s\t%.70s", c->who, in->reason);
+    event_add(s, FACT_TAKEOVER, in->service, in->to, o->value, "%s\t%s", c->who, in->reason);
     fsm_ask_people(s, svc);
 }
 
@@ -206,7 +206,7 @@ static void start_runbook(struct state *s, struct service *svc, const struct com
         stand_down_owe_undo(svc, in->to, false);
     (void)text_copy(svc->operation.argument, sizeof svc->operation.argument, in->argument);
     o->value = s->applied_index;
-    event_add(s, FACT_RUNBOOK, in->service, in->to, o->value, "%s\t%s\t%.70s", in->runbook, c->who, in->reason);
+    event_add(s, FACT_RUNBOOK, in->service, in->to, o->value, "%s\t%s\t%s", in->runbook, c->who, in->reason);
     fsm_ask_people(s, svc);
 }
 
@@ -262,8 +262,8 @@ void fsm_operation_start(struct state *s, const struct command *c, struct outcom
         event_add(s, FACT_PROPOSED, in->service, in->to, o->value, "%s", state_site_name(s, in->from));
         return;
     }
-    event_add(s, FACT_OPERATION_STARTED, in->service, in->to, o->value, "%s\t%s\t%s\t%.70s",
-              operation_kind_word(in->kind), state_site_name(s, in->from), c->who, svc->operation.reason);
+    event_add(s, FACT_OPERATION_STARTED, in->service, in->to, o->value, "%s\t%s\t%s\t%s", operation_kind_word(in->kind),
+              state_site_name(s, in->from), c->who, svc->operation.reason);
     if (in->kind == OPERATION_SWITCHOVER) {
         (void)operation_move(&svc->operation, OPERATION_EV_PREPARE);
         plan_early(s, &svc->operation);
@@ -295,7 +295,7 @@ void fsm_operation_approve(struct state *s, const struct command *c, struct outc
     }
     (void)operation_move(&svc->operation, OPERATION_EV_START);
     svc->operation.started_ms = s->now_ms;
-    event_add(s, FACT_APPROVED, svc->operation.service, svc->operation.to, svc->operation.id, "%s\t%.70s", c->who,
+    event_add(s, FACT_APPROVED, svc->operation.service, svc->operation.to, svc->operation.id, "%s\t%s", c->who,
               c->operation_approve.reason);
     fsm_begin_fencing(s, svc);
 }

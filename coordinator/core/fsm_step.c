@@ -196,8 +196,8 @@ void fsm_step_result(struct state *s, const struct command *c, struct outcome *o
     }
     run->detail = phrase_quote(in->result.detail);
     run->position = in->result.position;
-    event_add(s, FACT_STEP_DONE, svc->operation.service, run->site, svc->operation.id, "%s\t%" PRId64 "\t%.120s",
-              run->name, run->ended_ms - run->assigned_ms, in->result.detail);
+    event_add(s, FACT_STEP_DONE, svc->operation.service, run->site, svc->operation.id, "%s\t%" PRId64 "\t%s", run->name,
+              run->ended_ms - run->assigned_ms, in->result.detail);
     for (int k = 0; k < CERTIFICATE_KIND_COUNT; k++)
         if ((proven >> k & 1u) != 0)
             fsm_certify(s, svc, (enum certificate_kind)k, in->result.detail);
@@ -227,8 +227,8 @@ void fsm_step_skip(struct state *s, const struct command *c, struct outcome *o)
         (void)run_move(run, RUN_EV_SKIP);
         run->ended_ms = s->now_ms;
         run->detail = phrase_of(PHRASE_SKIPPED, "%s\t%s", c->who, in->reason);
-        event_add(s, FACT_STEP_SKIPPED, svc->operation.service, run->site, svc->operation.id, "%s\t%s\t%.90s",
-                  run->name, c->who, in->reason);
+        event_add(s, FACT_STEP_SKIPPED, svc->operation.service, run->site, svc->operation.id, "%s\t%s\t%s", run->name,
+                  c->who, in->reason);
         fsm_ask_after(s, svc, run);
         found = true;
     }
@@ -250,7 +250,7 @@ void fsm_step_begin(struct state *s, const struct command *c, struct outcome *o)
         if (run->state != RUN_PENDING || !text_equal(run->name, in->step))
             continue;
         run->retry_after_ms = 0;
-        event_add(s, FACT_STEP_BEGUN, svc->operation.service, run->site, svc->operation.id, "%s\t%s\t%.70s", run->name,
+        event_add(s, FACT_STEP_BEGUN, svc->operation.service, run->site, svc->operation.id, "%s\t%s\t%s", run->name,
                   c->who, in->reason);
         found = true;
     }

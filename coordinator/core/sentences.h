@@ -16,7 +16,7 @@
     X(FACT_LOCKOUT_ENDED, "lockout_ended", EVENT_SERVICE, "{service} may fail over again: its lockout was ended by {who}") \
     X(FACT_PAUSE_OVER, "pause_over", EVENT_SERVICE, "{service} resumed: the time of its pause is up ({reason})") \
     X(FACT_REJOIN, "rejoin", EVENT_SERVICE, "{service}: {who} has ordered that the server at {site} be made a standby now") \
-    X(FACT_PAUSED, "paused", EVENT_SERVICE, "{service} paused [for {span_ms} ]{reason}") \
+    X(FACT_PAUSED, "paused", EVENT_SERVICE, "{service} paused [for {span_ms} ]by {who}[: {reason}]") \
     X(FACT_SERVICE_SET, "service_set", EVENT_SERVICE, "{service} {change} by {who}") \
     X(FACT_NODE_STARTED, "node_started", EVENT_NODE, "node {node} has started") \
     X(FACT_VERSION, "version", EVENT_NODE, "every node runs a coordd of cluster version {version}: older ones can no longer be started") \

@@ -5,7 +5,7 @@
 struct command *core_command(struct core *k, enum command_kind kind)
 {
     command_clear(&k->command, kind);
-    text_set(k->command.who, sizeof k->command.who, "test");
+    text_set(k->command.who, sizeof k->command.who, "%s", k->who);
     return &k->command;
 }
 
@@ -124,6 +124,8 @@ struct core *core_create(void)
     assert_non_null(k);
     state_init_zeroed(&k->state);
     k->now_ms = 1000000;
+    k->who = "test";
+    k->reason = "";
     k->holding = (struct holding){ .system = 7, .timeline = 1, .lsn = 0x1000 };
     initialise(k);
     core_config(&config);
@@ -200,6 +202,7 @@ bool core_set(struct core *k, enum service_change change)
 
     c->service_set.service = APP;
     c->service_set.change = change;
+    text_set(c->service_set.reason, DETAIL_MAX_BYTES, "%s", k->reason);
     return core_apply(k);
 }
 
@@ -323,6 +326,7 @@ bool core_start(struct core *k, enum operation_kind kind, site_id to, uint32_t o
     c->operation_start = (struct command_operation_start){
         .service = APP, .kind = kind, .from = svc->primary, .to = to, .epoch = svc->lease.epoch, .overrides = overrides
     };
+    text_set(c->operation_start.reason, DETAIL_MAX_BYTES, "%s", k->reason);
     return core_apply(k);
 }
 
@@ -331,6 +335,7 @@ static bool on_operation(struct core *k, enum command_kind kind)
     struct command *c = core_command(k, kind);
 
     c->operation_abort.operation = core_operation(k)->id; /* the three kinds share their fields */
+    text_set(c->operation_abort.reason, DETAIL_MAX_BYTES, "%s", k->reason);
     return core_apply(k);
 }
 
@@ -355,6 +360,7 @@ bool core_skip(struct core *k, const char *step)
 
     c->step_skip.operation = core_operation(k)->id;
     text_set(c->step_skip.step, sizeof c->step_skip.step, "%s", step);
+    text_set(c->step_skip.reason, DETAIL_MAX_BYTES, "%s", k->reason);
     return core_apply(k);
 }
 

@@ -25,6 +25,7 @@ struct core {
     struct holding holding;        /* of the server that asks for the lease */
     struct partner_report partner; /* likewise */
     machine_id machine;            /* likewise; and the one that a step reads as off */
+    const char *who, *reason;      /* of a person's command */
     uint8_t bytes[2][1024 * 1024];
     uint8_t entries[1024 * 1024]; /* all that were applied */
     size_t entries_bytes;

@@ -232,8 +232,8 @@ TEST_ON(an_event_becomes_a_sentence_where_it_is_read, struct core *k)
     assert_string_equal(facts, "node=a1;opinion=failed;before=up;looks=read, write;");
     event_add(&k->state, FACT_OPINION, APP, B, 0, "a1\tup\tfailed\t");
     assert_string_equal(said(k, NULL, NULL), "node a1 says app of site-b is up (was failed)");
-    event_add(&k->state, FACT_PAUSED, APP, SITE_NONE, 0, "%s\t%s", "", "by alice:\tkernel"); /* the last takes all */
-    assert_string_equal(said(k, NULL, NULL), "app paused by alice:\tkernel");
+    event_add(&k->state, FACT_PAUSED, APP, SITE_NONE, 0, "\talice\t%s", "new\tkernel"); /* the last takes all */
+    assert_string_equal(said(k, NULL, NULL), "app paused by alice: new\tkernel");
     event_add(&k->state, FACT_WITHDRAWN, APP, A, 12, "");
     assert_string_equal(said(k, NULL, NULL), "operation 12 withdrawn: site-a is back");
 }
@@ -273,6 +273,37 @@ TEST_ON(every_sentence_closes_what_it_opens, struct core *k)
     }
     for (int kind = 0; kind < PHRASE_COUNT; kind++)
         assert_null(strpbrk(phrase_say(phrase_of((enum phrase_kind)kind, "1\t2\t3\t4")).text, "{}[]\002"));
+}
+
+static void assert_kept_whole(struct core *k, enum event_kind kind, const char *before_reason)
+{
+    struct sentence whole;
+
+    text_set(whole.text, sizeof whole.text, "%s%s", before_reason, k->reason);
+    assert_true(core_event_says(k, kind, whole.text));
+}
+
+/* For most orders the event is the only record of the reason, and a report shows it to an auditor. */
+TEST_ON(the_longest_reason_of_the_longest_name_is_kept_whole, struct core *k)
+{
+    char who[WHO_MAX_BYTES], reason[DETAIL_MAX_BYTES];
+
+    text_set(who, sizeof who, "%0*d", WHO_MAX_BYTES - 1, 3);
+    text_set(reason, sizeof reason, "%0*d", DETAIL_MAX_BYTES - 1, 7);
+    k->who = who;
+    k->reason = reason;
+    assert_accepted(core_renew(k, false), k);
+    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_kept_whole(k, EVENT_OPERATION, "3: ");
+    assert_accepted(core_promises_ended(k, NODE_B), k);
+    assert_accepted(core_vouch(k), k);
+    assert_kept_whole(k, EVENT_ALARM, "is fenced: ");
+    assert_accepted(core_step(k, STEP_SEVER, B), k);
+    assert_accepted(core_promote(k, B), k);
+    assert_accepted(core_skip(k, "dns"), k);
+    assert_kept_whole(k, EVENT_ALARM, "3: ");
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    assert_kept_whole(k, EVENT_SERVICE, "3: ");
 }
 
 TEST_ON(an_event_is_cut_rather_than_overrun, struct core *k)
