@@ -5,7 +5,7 @@
 
 #include "core/state.h"
 
-#define PROBE_DETAIL_MAX 120
+#define PROBE_DETAIL_MAX 240 /* an HTTP error names its cause only after the URL and the address */
 
 enum probe_outcome {
     PROBE_OK,     /* the target gave a healthy answer */

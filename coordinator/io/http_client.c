@@ -287,6 +287,17 @@ static int64_t date_of(CURL *easy)
     return at > 0 && at < YEAR_3000_S ? (int64_t)at : 0;
 }
 
+/* libcurl's text for a failed connect repeats the address and leaves out the cause. */
+static const char *cause_of(const struct http *h, CURLcode code)
+{
+    long os_errno = 0;
+
+    (void)curl_easy_getinfo(h->easy, CURLINFO_OS_ERRNO, &os_errno);
+    if (code == CURLE_COULDNT_CONNECT && os_errno != 0)
+        return strerror((int)os_errno);
+    return h->curl_error[0] != '\0' ? h->curl_error : curl_easy_strerror(code);
+}
+
 static void on_transfer_over(struct http *h, CURLcode code)
 {
     char address[ADDRESS_TEXT_MAX];
@@ -301,8 +312,7 @@ static void on_transfer_over(struct http *h, CURLcode code)
         return;
     }
     (void)address_text(&h->addresses.addresses[h->next - 1], true, address, sizeof address);
-    error_set(&h->err, status_of(code), "%s at %s: %s", h->label, address,
-              h->curl_error[0] != '\0' ? h->curl_error : curl_easy_strerror(code));
+    error_set(&h->err, status_of(code), "%s at %s: %s", h->label, address, cause_of(h, code));
     if (status_of(code) == STATUS_UNREACHABLE && h->next < h->addresses.address_count)
         try_next(h); /* nothing was sent yet */
     else

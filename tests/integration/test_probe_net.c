@@ -72,6 +72,23 @@ TEST(http_probe_wants_2xx)
     }
 }
 
+TEST(the_cause_of_a_failure_has_room_behind_a_long_url)
+{
+    char url[128];
+    struct probe *p;
+
+    script_server_start(&server, &loop, NULL);
+    (void)snprintf(url, sizeof url, "http://127.0.0.1:%u/%079d", server.port, 0);
+    script_server_stop(&server);
+    p = probe_http_create(client, url);
+    reset();
+    p->begin(p, WAIT_MS, 0, on_probed, NULL);
+    run(1);
+    assert_int_equal(o.probed.outcome, PROBE_FAILED);
+    assert_says(o.probed.detail, ": Connection refused");
+    close_probe(p);
+}
+
 TEST(a_hanging_look_delays_no_other_and_a_close_cancels_it)
 {
     char url[64];

@@ -175,7 +175,7 @@ TEST(a_counter_that_cannot_be_read_is_told_before_it_is_needed)
     text_set(site->requests_url, URL_MAX_BYTES, "http://127.0.0.1:1/the/counters/of/the/load/balancer/in/front");
     turn_until_said("site-a not known: GET");
     say(said);
-    assert_non_null(strstr(said, "port 1 after")); /* the cause comes last, and is not cut off */
+    assert_non_null(strstr(said, ":1: Connection refused")); /* the cause comes last, and is not cut off */
     app()->present = false;
     say(said);
     assert_string_equal(said, "");
