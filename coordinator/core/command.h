@@ -299,14 +299,16 @@ enum status command_encode(const struct command *c, uint8_t version, void *out, 
 /* OK, or CORRUPT: the version is above program_version, the kind is unknown, a value is out of bounds, or bytes are left over. `c` is undefined then. */
 enum status command_decode(struct command *c, const void *bytes, size_t length_bytes, struct error *err);
 
+#define REFUSAL_MAX_BYTES 360 /* holds the gates, the service's name, and a gate's longest sentence */
+
 /* What the state machine answered. Bounded and encoded, so that a follower's submission gets it too. */
 struct outcome {
     enum status status;
-    char reason[DETAIL_MAX_BYTES]; /* of a refusal */
-    uint64_t value;                /* operation id, epoch or configuration version, by command */
-    uint64_t index;                /* of the command's entry; not encoded: node_submit sets it for the submitter */
+    char reason[REFUSAL_MAX_BYTES]; /* of a refusal */
+    uint64_t value;                 /* operation id, epoch or configuration version, by command */
+    uint64_t index;                 /* of the command's entry; not encoded: node_submit sets it for the submitter */
 };
-#define COMMAND_OUTCOME_MAX_BYTES 256
+#define COMMAND_OUTCOME_MAX_BYTES (REFUSAL_MAX_BYTES + 16)
 
 /* The end of a submission. STATUS_OK: the command was applied, and `outcome` (borrowed) has the answer, which may be a refusal. UNKNOWN: the command may be in the
  * log, now or later. Any other status: it surely is not. `outcome` is NULL unless the status is OK. */

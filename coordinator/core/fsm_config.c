@@ -112,7 +112,7 @@ static bool config_sound(const struct state *s, const struct service_config *con
         return false;
     }
     if (timing_check(&config->timing, &raft, &err) != STATUS_OK) {
-        fsm_refuse(o, "service %s: %.110s", config->name, err.text);
+        fsm_refuse(o, "service %s: %s", config->name, err.text);
         return false;
     }
     if (!sites_sound(s, config, o))
@@ -154,9 +154,9 @@ static bool is_as_seen(const struct state *s, const char *name, uint64_t replace
     const struct service *svc = service != SERVICE_NONE ? &s->services[service] : NULL;
 
     if (svc == NULL && replaces != 0)
-        fsm_refuse(o, "service %s was removed meanwhile, by %.60s", name, event_last_configurer(s, name).text);
+        fsm_refuse(o, "service %s was removed meanwhile, by %s", name, event_last_configurer(s, name).text);
     else if (svc != NULL && svc->config_version != replaces)
-        fsm_refuse(o, "service %s was changed meanwhile, by %.60s in version %" PRIu64, name, svc->configured_by,
+        fsm_refuse(o, "service %s was changed meanwhile, by %s in version %" PRIu64, name, svc->configured_by,
                    svc->config_version);
     return o->status == STATUS_OK;
 }

@@ -138,6 +138,19 @@ TEST_ON(a_server_that_could_not_take_over_is_no_target, struct core *k)
     assert_true(core_event_says(k, EVENT_ALARM, "make a new copy of the primary at site-b"));
 }
 
+TEST_ON(a_refusal_says_the_whole_obstacle_also_with_the_longest_names, struct core *k)
+{
+    char *site = k->state.sites[B].name;
+
+    text_set(core_app(k)->config.name, NAME_MAX_BYTES, "a%0*d", NAME_MAX_BYTES - 2, 0);
+    text_set(site, NAME_MAX_BYTES, "b%0*d", NAME_MAX_BYTES - 2, 0);
+    for (int o = OBSTACLE_NONE + 1; o < OBSTACLE_COUNT; o++) {
+        opine_obstacle(k, (enum obstacle)o);
+        assert_refused(core_start(k, OPERATION_PROMOTE, B, 0), k);
+        core_expect_reason(k, phrase_say(phrase_of_obstacle((enum obstacle)o, site)).text);
+    }
+}
+
 TEST_ON(the_target_was_ready, struct core *k)
 {
     assert_accepted(core_ready(k, B, false), k);
