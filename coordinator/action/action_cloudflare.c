@@ -299,7 +299,7 @@ static void on_refused(struct cloudflare_step *c, int status_code, const struct 
     if (step_sentinel_only(c->a) && !c->marked && code == NO_SUCH_RECORD) /* Cloudflare checks the token first */
         end_ok(c, "");
     else
-        step_end_failed(c->a, "Cloudflare answers %d: %" PRId64 " %.100s", status_code, code,
+        step_end_failed(c->a, "Cloudflare answers %d: %" PRId64 " %s", status_code, code,
                         message != NULL ? message : "without a reason");
 }
 

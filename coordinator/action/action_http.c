@@ -117,7 +117,7 @@ static void on_answer(struct attempt *a, const struct http_response *response, c
     if (keys->method <= METHOD_HEAD && !service_config_step(&a->config, a->takeover)->once)
         step_sleep(a, PAUSE_MS, ask);
     else /* the request may change something, so each attempt sends it once */
-        step_end_failed(a, "it waited for %.150s", a->waits_for);
+        step_end_failed(a, "it waited for %s", a->waits_for);
 }
 
 static void ask(struct attempt *a)

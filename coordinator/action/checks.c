@@ -22,7 +22,7 @@ struct checked {
     epoch_t epoch;
     int64_t ended_us;
     bool beyond_drill;                                /* a drill would not find `why` by itself */
-    char why[NAME_MAX_BYTES + DETAIL_MAX_BYTES + 24]; /* "": nothing is known to be wrong */
+    char why[NAME_MAX_BYTES + PHRASE_MAX_BYTES + 24]; /* "": nothing is known to be wrong */
 };
 
 struct checks {

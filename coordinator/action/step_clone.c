@@ -33,7 +33,7 @@ void step_clone_program(const struct attempt *a, char *out, size_t capacity_byte
 static void on_ended(void *ctx, const struct child_result *result, const struct error *err)
 {
     struct attempt *a = ctx;
-    char said[DETAIL_MAX_BYTES];
+    char said[PHRASE_MAX_BYTES];
 
     child_last_words(result, said, sizeof said);
     if (err == NULL && result->exit_code == 0)

@@ -186,7 +186,7 @@ struct command_operation_start {
 };
 struct command_operation_id { /* approve, abort, operator certificate */
     operation_id operation;
-    char reason[PHRASE_MAX_BYTES]; /* an abort's may quote a step's whole error */
+    char reason[PHRASE_MAX_BYTES]; /* an abort's is a phrase, which may quote a step's error */
 };
 struct command_step_assign {
     operation_id operation;

@@ -88,7 +88,7 @@ struct position {
 /* What a step brings back. */
 struct step_result {
     bool ok;
-    char detail[DETAIL_MAX_BYTES]; /* one line for a person */
+    char detail[PHRASE_MAX_BYTES]; /* one line for a person; may quote a provider's error */
     struct position position;      /* sever */
     machine_id machine;            /* switch_off: the one that was read back as off */
     uint8_t instance_count;        /* fence: the servers that are proven stopped or closed for the epoch */

@@ -55,7 +55,7 @@ struct allowed {
 
 /* For a person: what the node's file lacks, and the line to add. */
 struct allowed_lack {
-    char what[220];
+    char what[320];
     char fix[400];
 };
 

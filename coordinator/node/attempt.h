@@ -45,7 +45,7 @@ struct attempt {
     uint32_t deadline_ms;
 
     /* Filled by the step. */
-    char waits_for[DETAIL_MAX_BYTES]; /* now; goes into the detail at the deadline */
+    char waits_for[PHRASE_MAX_BYTES]; /* now; goes into the detail at the deadline */
     char output[OUTPUT_MAX_BYTES];    /* the last line of its program, where that may be shown */
     struct step_result result;
     void *self;             /* the step's own memory; the step frees it before attempt_end() */

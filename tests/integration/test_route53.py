@@ -337,7 +337,7 @@ class Route53(Amazon):
         self.assertTrue(done, said)
         self.assertEqual(self.check(), FINE)
         self.setUp()  # another zone
-        self.assertRegex(self.point_at("site-b", 3)[1], "Route 53 answers 403, AccessDenied")
+        self.assertRegex(self.point_at("site-b", 3)[1], r"Route 53 answers 403, AccessDenied.* allows the route53:\w+ action")  # to its end
 
     def type_at_the_desk(self, *headings: str) -> None:
         page = sections(SOURCE / "docs/route53.md")

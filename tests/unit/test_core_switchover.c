@@ -123,7 +123,7 @@ TEST_ON(what_is_in_the_way_at_the_old_primary_ends_it_and_nobody_notices, struct
 }
 
 /* The end of an error often names the repair. */
-TEST_ON(the_reason_for_giving_up_holds_the_longest_error_of_a_step, struct core *k)
+TEST_ON(the_reason_for_giving_up_holds_a_long_error_of_a_step, struct core *k)
 {
     char error[DETAIL_MAX_BYTES], reason[SENTENCE_TEXT_MAX_BYTES];
 
