@@ -74,9 +74,8 @@ def lead_from_site_a(lab: Lab, election_s: float = 0.7) -> None:
         c.start()
         if elected and leads(c, "a1", 2) and a.leader() == "a1":
             return
-        lab.await_leader()
         lab.await_ready()
-        time.sleep(1)
+        lab.await_leader_at(lambda leader: leader == "c1")  # if b1 led, it would still lead after its stop, in every further attempt
     raise LabError("a1 was not elected in twenty attempts")
 
 
