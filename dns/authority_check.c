@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/text.h"
 #include "dns/dns_exchange.h"
 #include "dns/sentinel.h"
 #include "io/clock.h"
@@ -74,7 +75,7 @@ static void take_error(struct authority_answer *answer, const struct error *err)
 {
     const char *why = strstr(err->text, ": ");
 
-    (void)text_copy(answer->detail, sizeof answer->detail, why != NULL ? why + 2 : err->text);
+    text_set(answer->detail, sizeof answer->detail, "%s", why != NULL ? why + 2 : err->text);
 }
 
 static void judge(struct authority_answer *answer, const struct authority_check *c, const struct dns_reply *reply)

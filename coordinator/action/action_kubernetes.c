@@ -380,7 +380,7 @@ static void next(struct attempt *a)
     if (command_at(keys, k->cluster, a, k->place++, &program)) {
         text_set(program.environment[0], ALLOWED_WORD_MAX_BYTES, "KUBECONFIG=%s", k->cluster->config);
         say(&program, said, sizeof said);
-        step_waits(a, "%.140s", said);
+        step_waits(a, "%s", said);
         a->output[0] = '\0';
         step_program(a, &program, false, on_ended);
     } else if (step_removes(a)) {

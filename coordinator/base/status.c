@@ -1,37 +1,38 @@
 #include "base/status.h"
 
+#include "base/text.h"
+
 #include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
 
 ENUM_WORDS(status_word, enum status, STATUS_LIST, "no_status");
 
 enum status error_set(struct error *err, enum status status, const char *format, ...)
 {
+    char text[ERROR_TEXT_MAX];
     va_list args;
 
     if (err == NULL)
         return status;
     err->status = status;
     va_start(args, format);
-    (void)vsnprintf(err->text, sizeof err->text, format, args); /* a cut text is still the beginning of the message */
+    text_set_list(text, sizeof text, format, args); /* err->text may be among the arguments */
     va_end(args);
+    memcpy(err->text, text, sizeof text);
     return status;
 }
 
 enum status error_wrap(struct error *err, const char *format, ...)
 {
     char context[ERROR_TEXT_MAX];
-    char inner[ERROR_TEXT_MAX];
+    size_t cause_bytes;
     va_list args;
 
     if (err == NULL)
         return STATUS_FAILED;
+    cause_bytes = strnlen(err->text, ERROR_TEXT_MAX / 2) + strlen(": ");
     va_start(args, format);
-    (void)vsnprintf(context, sizeof context, format, args);
+    text_set_list(context, sizeof context - cause_bytes, format, args);
     va_end(args);
-    memcpy(inner, err->text, sizeof inner);
-    inner[sizeof inner - 1] = '\0';
-    (void)snprintf(err->text, sizeof err->text, "%.190s: %.200s", context, inner);
-    return err->status;
+    return error_set(err, err->status, "%s: %s", context, err->text);
 }

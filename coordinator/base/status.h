@@ -41,7 +41,7 @@ struct error {
 enum status error_set(struct error *err, enum status status, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* Puts "context: " before the text and returns err's own status. */
+/* Puts "context: " before the text and returns err's own status. When both do not fit, the text keeps at least half of the room. */
 enum status error_wrap(struct error *err, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* NULL for success: what callbacks are given. */

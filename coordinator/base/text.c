@@ -15,10 +15,24 @@ void text_set(char *out, size_t capacity_bytes, const char *format, ...)
     va_end(args);
 }
 
+/* The dots replace whole characters and fill the buffer, so that nothing can be added behind them. */
+static void mark_cut(char *out, size_t capacity_bytes)
+{
+    size_t at;
+
+    if (capacity_bytes < sizeof TEXT_CUT)
+        return;
+    at = capacity_bytes - sizeof TEXT_CUT;
+    for (int back = 0; back < 3 && at > 0 && ((unsigned char)out[at] & 0xc0) == 0x80; back++)
+        at--;
+    memset(out + at, '.', capacity_bytes - 1 - at);
+}
+
 void text_set_list(char *out, size_t capacity_bytes, const char *format, va_list args)
 {
-    memset(out, 0, capacity_bytes);                     /* equal texts are equal bytes */
-    (void)vsnprintf(out, capacity_bytes, format, args); /* a cut text is still the beginning of the message */
+    memset(out, 0, capacity_bytes); /* equal texts are equal bytes */
+    if (vsnprintf(out, capacity_bytes, format, args) >= (int)capacity_bytes)
+        mark_cut(out, capacity_bytes);
 }
 
 void text_add(char *out, size_t capacity_bytes, const char *format, ...)
@@ -29,7 +43,8 @@ void text_add(char *out, size_t capacity_bytes, const char *format, ...)
     if (used >= capacity_bytes)
         return;
     va_start(args, format);
-    (void)vsnprintf(out + used, capacity_bytes - used, format, args);
+    if (vsnprintf(out + used, capacity_bytes - used, format, args) >= (int)(capacity_bytes - used))
+        mark_cut(out, capacity_bytes);
     va_end(args);
 }
 

@@ -9,6 +9,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+/* A text that does not fit fills its buffer and ends in this. A character of several bytes is never split: it takes up to three more dots. */
+#define TEXT_CUT "..."
+
 /* Replaces what is in `out`. */
 void text_set(char *out, size_t capacity_bytes, const char *format, ...) __attribute__((format(printf, 3, 4)));
 void text_set_list(char *out, size_t capacity_bytes, const char *format, va_list args)

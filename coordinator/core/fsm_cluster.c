@@ -11,6 +11,7 @@
 #define REJOIN_ORDER_MS 60000 /* an order to rejoin lapses after this; a node that can act has done so by then */
 /* Who paused and why, together. The gate's event must have room behind them for the command that ends the pause. */
 #define PAUSE_WHY_BYTES 140
+_Static_assert(PAUSE_WHY_BYTES > WHO_MAX_BYTES + sizeof TEXT_CUT, "the longest name leaves room for a reason");
 
 void fsm_cluster_init(struct state *s, const struct command *c, struct outcome *o)
 {
@@ -93,8 +94,11 @@ void fsm_service_set(struct state *s, const struct command *c, struct outcome *o
     svc->armed = svc->armed || in->change == SERVICE_ARM;
     svc->paused = in->change == SERVICE_PAUSE || (svc->paused && in->change == SERVICE_ARM);
     if (in->change == SERVICE_PAUSE) {
+        char why[PAUSE_WHY_BYTES];
+
+        text_set(why, sizeof why - strlen(c->who), "%s", in->reason);
+        svc->paused_why = phrase_of(PHRASE_BY, "%s\t%s", c->who, why);
         svc->paused_until_ms = in->for_ms != 0 ? s->now_ms + in->for_ms : 0;
-        svc->paused_why = phrase_of(PHRASE_BY, "%s\t%.*s", c->who, PAUSE_WHY_BYTES - (int)strlen(c->who), in->reason);
     }
     if (enforced != service_enforced(svc))
         fsm_enforcement_switched(s, svc);

@@ -2,7 +2,6 @@
 
 #include <string.h>
 
-#include "base/bytes.h"
 #include "base/check.h"
 #include "base/text.h"
 
@@ -58,7 +57,7 @@ struct phrase phrase_quote(const char *text)
 {
     struct phrase p;
 
-    (void)text_copy(p.facts, sizeof p.facts, text);
+    text_set(p.facts, sizeof p.facts, "%s", text);
     return p;
 }
 

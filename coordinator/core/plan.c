@@ -228,7 +228,9 @@ static void add_removals(const struct service_config *config, struct operation *
         struct step_run *run = operation_add_run(op, STEP_REMOVE, op->to);
 
         run->takeover = (uint8_t)(first_place(config, test) + i);
-        text_set(run->name, sizeof run->name, "remove_%s", test->steps[i].name);
+        /* A long name is cut without a mark: `coordctl skip` takes only names. */
+        text_set(run->name, sizeof run->name, "remove_%.*s", (int)(sizeof run->name - sizeof "remove_"),
+                 test->steps[i].name);
     }
     (void)operation_add_run(op, STEP_DROP_CLONE, op->to);
 }

@@ -59,8 +59,7 @@ static void print_keys(const struct ctl *ctl, const struct json_t *step)
     char keys[KEYS_MAX_BYTES];
 
     text_set(keys, sizeof keys, "%s", whole != NULL ? whole : "");
-    ctl_print(ctl, "%s%s%s%s\n", ctl_word(step, "action"), whole != NULL ? " " : "", keys,
-              whole != NULL && strlen(whole) >= sizeof keys ? "..." : "");
+    ctl_print(ctl, "%s%s%s\n", ctl_word(step, "action"), whole != NULL ? " " : "", keys);
     free(whole);
 }
 

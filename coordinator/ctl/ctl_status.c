@@ -110,13 +110,14 @@ static void print_sites(const struct ctl *ctl, const struct json_t *service)
     for (size_t i = 0; i < json_item_count(sites); i++) {
         const struct json_t *site = json_item(sites, i);
         int64_t lag_ms = json_look_int(site, "lag_ms", -1);
-        struct ctl_text because = ctl_format("no, %.115s", ctl_word(site, "obstacle"));
+        char because[120];
         const char *ready = !ctl_is(site, "role", "standby")           ? "-"
                             : json_look_bool(site, "ready")            ? "yes"
-                            : json_look_text(site, "obstacle") != NULL ? because.text
+                            : json_look_text(site, "obstacle") != NULL ? because
                             : json_look_bool(site, "streaming")        ? "no, lags"
                                                                        : "no, not streaming";
 
+        text_set(because, sizeof because, "no, %s", ctl_word(site, "obstacle"));
         ctl_table_row(
             table, (const char *const[]){ ctl_word(site, "site"), ctl_word(site, "role"), ctl_word(site, "verdict"),
                                           ready, lag_ms >= 0 ? ctl_span(lag_ms).text : NULL, ctl_word(site, "executor"),

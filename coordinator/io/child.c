@@ -13,6 +13,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/text.h"
 #include "io/clock.h"
 
 extern char **environ;
@@ -92,7 +93,7 @@ static void note_last_line(struct child *c, const struct tail *t)
     for (start = end; start > 0 && t->text[start - 1] != '\n' && t->text[start - 1] != '\r';)
         start--;
     if (end > start)
-        (void)snprintf(c->last_line, c->last_line_bytes, "%.*s", (int)(end - start), t->text + start);
+        text_set(c->last_line, c->last_line_bytes, "%.*s", (int)(end - start), t->text + start);
 }
 
 static void pipe_data(struct child *c, int which, const char *data, size_t length_bytes)
@@ -428,8 +429,12 @@ void child_last_words(const struct child_result *result, char *out, size_t capac
     const char *text = result->errors[0] != '\0' ? result->errors : result->output;
     size_t length = strlen(text), used = 0;
 
-    if (length >= capacity_bytes)
-        text += length - capacity_bytes + 1;
+    ASSERT(capacity_bytes >= sizeof TEXT_CUT);
+    if (length >= capacity_bytes) {
+        text_set(out, capacity_bytes, TEXT_CUT);
+        used = strlen(TEXT_CUT);
+        text += length - (capacity_bytes - 1 - used);
+    }
     for (; *text != '\0' && used + 1 < capacity_bytes; text++) {
         char c = *text >= ' ' ? *text : ' ';
         if (c != ' ' || (used > 0 && out[used - 1] != ' '))

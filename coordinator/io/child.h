@@ -59,7 +59,8 @@ typedef void (*child_cb)(void *ctx, const struct child_result *result, const str
 struct child *child_begin(uv_loop_t *loop, const struct child_config *config, const struct child_request *request,
                           child_cb done, void *ctx);
 
-/* The end of the program's stderr (or else stdout) on one line. The reason for a failure is usually there. */
+/* The end of the program's stderr (or else stdout) on one line. The reason for a failure is usually there. It begins with TEXT_CUT when
+ * there was more; `capacity_bytes` must hold that. */
 void child_last_words(const struct child_result *result, char *out, size_t capacity_bytes);
 
 /* Ends the group; `done` still fires, with STATUS_CANCELED unless the program's own end came first. A second call does nothing. */

@@ -66,7 +66,7 @@ void json_put_format(struct json_t *object, const char *key, const char *format,
     va_list args;
 
     va_start(args, format);
-    (void)vsnprintf(text, sizeof text, format, args);
+    text_set_list(text, sizeof text, format, args);
     va_end(args);
     json_put(object, key, text_value(text));
 }

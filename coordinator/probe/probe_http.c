@@ -5,6 +5,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/text.h"
 #include "io/clock.h"
 
 #define URL_MAX 512
@@ -77,7 +78,7 @@ static void on_answer(void *ctx, const struct http_response *response, const str
         return;
     }
     if (err != NULL) {
-        (void)text_copy(result.detail, sizeof result.detail, err->text);
+        text_set(result.detail, sizeof result.detail, "%s", err->text);
     } else if (response->status_code >= 200 && response->status_code <= 299) {
         result.outcome = PROBE_OK;
         result.rtt_us = response->rtt_us;

@@ -15,6 +15,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/text.h"
 #include "io/clock.h"
 #include "io/pg.h"
 #include "probe/postgres_answer.h"
@@ -223,7 +224,7 @@ static void line_failed(struct line *line, const char *sqlstate, const struct er
 
     r.view.reached = pg_was_reached(line->pg);
     line->late_us = clock_now_us();
-    (void)text_copy(r.detail, sizeof r.detail, err->text);
+    text_set(r.detail, sizeof r.detail, "%s", err->text);
     if (err->status == STATUS_TIMED_OUT) {
         looks_end(line, EXPIRED, &r);
     } else if (line->reused && lost) {

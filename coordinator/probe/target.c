@@ -168,7 +168,7 @@ static void trouble(struct target *t, const struct error *err)
 {
     if (text_equal(t->trouble, err->text))
         return;
-    (void)text_copy(t->trouble, sizeof t->trouble, err->text);
+    text_set(t->trouble, sizeof t->trouble, "%s", err->text);
     log_event(LOG_LEVEL_ERROR, "site_not_looked_at", "service=%s site=%s host=%s error=%s%s", t->service_name,
               site_name(t), t->place.host, err->text,
               t->conninfo[0] != '\0' ? "; the probes go on with the last known address and login" : "");

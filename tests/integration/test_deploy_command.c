@@ -90,6 +90,7 @@ TEST(a_failure_carries_the_exit_code_and_the_last_words)
     finish();
     assert_non_null(strstr(last.text, "line 299"));
     assert_null(strstr(last.text, "line 100 "));
+    assert_non_null(strstr(last.text, "exit code 1: ..."));
     begin("exit 1", "", WAIT_MS);
     finish();
     assert_string_equal(last.text, "/bin/sh: exit code 1 without a word");

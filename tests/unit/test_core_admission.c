@@ -102,7 +102,7 @@ TEST_ON(an_order_names_the_person_and_the_node_that_passed_it_on, struct core *k
     memset(k->command.who, 'x', WHO_MAX_BYTES - 1); /* and no name is long enough to hide it */
     k->command.who[WHO_MAX_BYTES - 1] = '\0';
     assert_int_equal(judge(k, NODE_B), STATUS_OK);
-    assert_non_null(strstr(read_back.who, "x via b1"));
+    assert_non_null(strstr(read_back.who, "x... via b1"));
 }
 
 TEST_ON(no_name_hides_the_node_that_passed_a_pause_on, struct core *k)
