@@ -35,6 +35,32 @@ bool core_event_says(const struct core *k, enum event_kind kind, const char *par
     return false;
 }
 
+void core_speak_at_length(struct core *k)
+{
+    static char who[WHO_MAX_BYTES], reason[DETAIL_MAX_BYTES];
+
+    text_set(who, sizeof who, "%0*d", WHO_MAX_BYTES - 1, 3);
+    text_set(reason, sizeof reason, "%0*d", DETAIL_MAX_BYTES - 1, 7);
+    k->who = who;
+    k->reason = reason;
+}
+
+void core_expect_whole_reason(const struct core *k, enum event_kind kind, const char *part)
+{
+    const struct event *e;
+
+    for (uint64_t n = k->state.events.last_number; (e = event_get(&k->state, n)) != NULL; n--) {
+        struct sentence said = event_say(&k->state, e, NULL, NULL);
+
+        if (event_kind(e) == kind && strstr(said.text, part) != NULL) {
+            assert_non_null(strstr(said.text, k->who));
+            assert_non_null(strstr(said.text, k->reason));
+            return;
+        }
+    }
+    fail_msg("no event says '%s'", part);
+}
+
 void core_pass(struct core *k, int64_t span_ms)
 {
     k->now_ms += span_ms;
@@ -370,6 +396,7 @@ bool core_begin(struct core *k, const char *step)
 
     c->step_begin.operation = core_operation(k)->id;
     text_set(c->step_begin.step, sizeof c->step_begin.step, "%s", step);
+    text_set(c->step_begin.reason, DETAIL_MAX_BYTES, "%s", k->reason);
     return core_apply(k);
 }
 

@@ -65,6 +65,10 @@ static inline bool core_proven(struct core *k)
 }
 /* The last event's text, and whether one of the last few of this kind holds `part`. */
 bool core_event_says(const struct core *k, enum event_kind kind, const char *part);
+/* From now on, a person has the longest name and gives the longest reason. */
+void core_speak_at_length(struct core *k);
+/* The last event of this kind that holds `part` also holds that name and that reason, uncut. */
+void core_expect_whole_reason(const struct core *k, enum event_kind kind, const char *part);
 
 /* One entry each. */
 void core_config(struct service_config *config); /* of the service "app", as core_create applies it */

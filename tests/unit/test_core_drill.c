@@ -29,6 +29,13 @@ TEST_ON(it_goes_away_stays_for_a_while_and_comes_home, struct core *k)
     assert_false(leader_does(k, COMMAND_OPERATION_START));
 }
 
+TEST_ON(its_event_keeps_the_whole_reason, struct core *k)
+{
+    core_speak_at_length(k);
+    assert_accepted(start(k), k);
+    core_expect_whole_reason(k, EVENT_OPERATION, "(switchover)");
+}
+
 TEST_ON(home_it_goes_when_that_is_ready, struct core *k)
 {
     char what[GATE_TEXT_MAX_BYTES];

@@ -22,6 +22,7 @@ static bool leave(struct core *k, node_id node, uint32_t overrides)
 
     c->member_remove.node = node;
     c->member_remove.overrides = overrides;
+    text_set(c->member_remove.reason, DETAIL_MAX_BYTES, "%s", k->reason);
     return core_apply(k);
 }
 
@@ -46,6 +47,7 @@ static bool recover(struct core *k, uint64_t generation, node_id node)
 
     c->recover.generation = generation;
     c->recover.node = node;
+    text_set(c->recover.reason, DETAIL_MAX_BYTES, "%s", k->reason);
     return core_apply(k);
 }
 
@@ -397,6 +399,15 @@ TEST_ON(nobody_joins_or_leaves_before_the_cluster_is_initialised, struct core *k
 }
 
 /* --- recovery --- */
+
+TEST_ON(what_a_person_forces_is_kept_with_the_whole_reason, struct core *k)
+{
+    core_speak_at_length(k);
+    assert_accepted(leave(k, NODE_A, 1u << GATE_LEASE), k);
+    core_expect_whole_reason(k, EVENT_ALARM, "overridden");
+    assert_accepted(recover(k, 2, NODE_B), k);
+    core_expect_whole_reason(k, EVENT_ALARM, "forced recovery");
+}
 
 TEST_ON(a_recovery_leaves_one_member_and_no_right_of_before, struct core *k)
 {

@@ -34,6 +34,7 @@ static bool run_at(struct core *k, const char *name, site_id site)
         (struct command_operation_start){ .service = APP, .kind = OPERATION_RUNBOOK, .from = A, .to = site };
     text_set(c->operation_start.runbook, NAME_MAX_BYTES, "%s", name);
     text_set(c->operation_start.argument, ARGUMENT_MAX_BYTES, "%s", when);
+    text_set(c->operation_start.reason, DETAIL_MAX_BYTES, "%s", k->reason);
     return core_apply(k);
 }
 
@@ -50,6 +51,15 @@ static int begin(void **state)
 }
 
 AROUND_EACH_TEST(begin, core_teardown);
+
+TEST_ON(its_events_keep_the_whole_reason, struct core *k)
+{
+    core_speak_at_length(k);
+    assert_accepted(run(k, "restore"), k);
+    core_expect_whole_reason(k, EVENT_OPERATION, "runbook restore");
+    assert_accepted(core_begin(k, "back"), k);
+    core_expect_whole_reason(k, EVENT_STEP, "step back");
+}
 
 TEST_ON(its_steps_are_done_and_nothing_moves, struct core *k)
 {

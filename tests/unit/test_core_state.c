@@ -275,35 +275,41 @@ TEST_ON(every_sentence_closes_what_it_opens, struct core *k)
         assert_null(strpbrk(phrase_say(phrase_of((enum phrase_kind)kind, "1\t2\t3\t4")).text, "{}[]\002"));
 }
 
-static void assert_kept_whole(struct core *k, enum event_kind kind, const char *before_reason)
-{
-    struct sentence whole;
-
-    text_set(whole.text, sizeof whole.text, "%s%s", before_reason, k->reason);
-    assert_true(core_event_says(k, kind, whole.text));
-}
-
 /* For most orders the event is the only record of the reason, and a report shows it to an auditor. */
 TEST_ON(the_longest_reason_of_the_longest_name_is_kept_whole, struct core *k)
 {
-    char who[WHO_MAX_BYTES], reason[DETAIL_MAX_BYTES];
-
-    text_set(who, sizeof who, "%0*d", WHO_MAX_BYTES - 1, 3);
-    text_set(reason, sizeof reason, "%0*d", DETAIL_MAX_BYTES - 1, 7);
-    k->who = who;
-    k->reason = reason;
+    core_speak_at_length(k);
     assert_accepted(core_renew(k, false), k);
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
-    assert_kept_whole(k, EVENT_OPERATION, "3: ");
+    core_expect_whole_reason(k, EVENT_OPERATION, "starts");
     assert_accepted(core_promises_ended(k, NODE_B), k);
     assert_accepted(core_vouch(k), k);
-    assert_kept_whole(k, EVENT_ALARM, "is fenced: ");
+    core_expect_whole_reason(k, EVENT_ALARM, "vouches");
     assert_accepted(core_step(k, STEP_SEVER, B), k);
     assert_accepted(core_promote(k, B), k);
     assert_accepted(core_skip(k, "dns"), k);
-    assert_kept_whole(k, EVENT_ALARM, "3: ");
+    core_expect_whole_reason(k, EVENT_ALARM, "skipped");
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
-    assert_kept_whole(k, EVENT_SERVICE, "3: ");
+    core_expect_whole_reason(k, EVENT_SERVICE, "paused");
+    assert_non_null(strstr(phrase_say(core_app(k)->paused_why).text, "000...")); /* `status` has less room */
+}
+
+TEST_ON(so_is_that_of_an_approval_and_an_abort, struct core *k)
+{
+    core_speak_at_length(k);
+    core_app(k)->config.mode = MODE_PROPOSE;
+    core_begin_failover(k);
+    assert_accepted(core_approve(k), k);
+    core_expect_whole_reason(k, EVENT_OPERATION, "approved");
+    assert_accepted(core_abort(k), k);
+    core_expect_whole_reason(k, EVENT_OPERATION, "aborted by");
+}
+
+TEST_ON(so_is_that_of_a_takeover, struct core *k)
+{
+    core_speak_at_length(k);
+    assert_accepted(core_start(k, OPERATION_TAKEOVER, A, 0), k);
+    core_expect_whole_reason(k, EVENT_OPERATION, "run again");
 }
 
 TEST_ON(an_event_is_cut_rather_than_overrun, struct core *k)
