@@ -24,6 +24,13 @@ def five_minutes_of_stalls_move_nothing(stage: Stage) -> None:
 
 
 def stall(stage: Stage, seconds: float) -> None:
+    stall_in_turn(stage, seconds)
+    goes_on(stage)
+    stage.lab.until(lambda: not stage.operations(), 30, "0 operations")
+    stage.nothing_moved()
+
+
+def stall_in_turn(stage: Stage, seconds: float) -> None:
     """One coordd after the other stands still for two seconds, the primary's own included."""
     deadline, turn = time.monotonic() + seconds, 0
     while time.monotonic() < deadline:
@@ -34,6 +41,3 @@ def stall(stage: Stage, seconds: float) -> None:
         send(signal.SIGCONT, [child.pid])
         time.sleep(BETWEEN_STALLS_S)
         turn += 1
-    goes_on(stage)
-    stage.lab.until(lambda: not stage.operations(), 30, "0 operations")
-    stage.nothing_moved()
