@@ -61,6 +61,20 @@ TEST_ON(a_failed_test_is_torn_down_and_what_is_left_is_told, struct core *k)
     assert_true(core_event_says(k, EVENT_ALARM, "may have left something at site-b"));
 }
 
+TEST_ON(the_removal_of_a_step_with_the_longest_name_still_has_a_name, struct core *k)
+{
+    struct service_config config = core_app(k)->config;
+
+    config.runbooks[0] = (struct runbook){ .name = "drill-isolated", .step_count = 1, .steps = { config.takeover[0] } };
+    config.runbook_count = 1;
+    text_set(config.runbooks[0].steps[0].name, NAME_MAX_BYTES, "point-the-name-at-the-test-copy");
+    assert_accepted(core_configure(k, &config), k);
+    isolate(k);
+    fail_for_good(k, STEP_MAKE_CLONE);
+    teardown_begins(k);
+    assert_accepted(core_skip(k, "remove_point-the-name-at-the-te"), k);
+}
+
 TEST_ON(a_teardown_removes_nothing_of_a_test_that_never_ran, struct core *k)
 {
     struct service_config config = core_app(k)->config;
