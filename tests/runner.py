@@ -111,7 +111,7 @@ def run_tidy() -> Result:
 
 
 def run_bench() -> Result:
-    built = build(SOURCE, "release", PROGRAMS)
+    built = build(SOURCE, "release", (*PROGRAMS, "lab_relay"))
     result = Result()
     for name, *words in (("failover",), ("switchover",), ("disasters", "postmaster killed"), ("false_alarms",), ("services",), ("probes",)):
         ended = subprocess.run([str(SOURCE / "tests/bench" / name), "--build", str(built), *words], cwd=SOURCE, check=False).returncode
