@@ -107,7 +107,7 @@ static bool resume_is_enough(const struct state *s, service_id service, int64_t 
            gate_abort_pause_left_ms(svc, now_ms) <= 0 && !(svc->paused && svc->config.replication == REPLICATION_SYNC);
 }
 
-/* The primary is down, failed or gray: when the service moves, or why it does not. */
+/* The primary is down, failed, gray or closed for good: when the service moves, or why it does not. */
 static void judge_lost(const struct state *s, service_id service, site_id target, int64_t now_ms, const char *why,
                        struct api_judgement *out)
 {
@@ -173,7 +173,7 @@ static void judge_primary(const struct state *s, const struct links *links, serv
             "SELECT pg_promote() at %s (its guard stays closed until its lease is granted), or coordctl promote SITE "
             "-s %s",
             primary, svc->config.name);
-    } else if (verdict_accuses_primary(svc)) {
+    } else if (verdict_counts_down(&svc->views[svc->primary])) {
         judge_lost(s, service, target, now_ms, why, out);
     } else if (!lease_live(&svc->lease)) {
         api_judge_ended_lease(s, svc, out);
@@ -350,7 +350,8 @@ static bool judge_unattended(const struct state *s, const struct service *svc, c
                              struct api_judgement *out)
 {
     if (service_enforced(svc) || lease_live(&svc->lease) || svc->lease.enforcement.known_index < svc->enforced_index ||
-        state_heard(s, svc->lease.holder) || promises->refused_ms != 0 || verdict_accuses_primary(svc))
+        state_heard(s, svc->lease.holder) || promises->refused_ms != 0 ||
+        verdict_counts_down(&svc->views[svc->primary]))
         return false;
     api_say(out, API_WARNING,
             "primary %s takes writes without a lease, which is not enforced now; its coordinator is not in contact",

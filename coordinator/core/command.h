@@ -48,7 +48,8 @@
     X(COMMAND_STEP_OUTPUT, "step_output", BY_NODE, fsm_step_output)       /* the latest line of a long step */ \
     X(COMMAND_NOTIFIED, "notified", BY_LEADER, fsm_notified)              /* a receiver has taken a message, or has not */ \
     X(COMMAND_DRILL_START, "drill_start", BY_PERSON, fsm_drill_start) \
-    X(COMMAND_DRILL_STOP, "drill_stop", BY_PERSON, fsm_drill_stop)        /* by the leader, too, when the drill cannot go on */
+    X(COMMAND_DRILL_STOP, "drill_stop", BY_PERSON, fsm_drill_stop)        /* by the leader, too, when the drill cannot go on */ \
+    X(COMMAND_TIME, "time", BY_LEADER, fsm_time)                          /* only its time, when a verdict waits for that */
 /* clang-format on */
 enum command_kind { COMMAND_LIST(ENUM_NAME) COMMAND_KIND_COUNT };
 

@@ -297,6 +297,12 @@ static void visit_recover(struct codec *c, struct command *m)
     visit_line(c, m->recover.reason, sizeof(m->recover.reason));
 }
 
+static void visit_nothing(struct codec *c, struct command *m)
+{
+    (void)c;
+    (void)m;
+}
+
 static void (*const visitors[COMMAND_KIND_COUNT])(struct codec *c, struct command *m) = {
     [COMMAND_CLUSTER_INIT] = visit_cluster_init,
     [COMMAND_SERVICE_PUT] = visit_service_put,
@@ -334,6 +340,7 @@ static void (*const visitors[COMMAND_KIND_COUNT])(struct codec *c, struct comman
     [COMMAND_REJOIN] = visit_rejoin,
     [COMMAND_DRILL_START] = visit_drill_start,
     [COMMAND_DRILL_STOP] = visit_drill_stop,
+    [COMMAND_TIME] = visit_nothing,
 };
 
 void command_clear(struct command *c, enum command_kind kind)

@@ -39,19 +39,30 @@ static void update_verdicts(struct state *s, service_id service)
         struct site_view *view = &svc->views[site];
         uint8_t evidence = 0;
         enum verdict now = verdict_of(s, service, site, &evidence);
+        bool closed = verdict_closed_for_good(s, svc, site);
+        /* A change to down, failed or gray keeps a time that runs already. Otherwise a dying site that is gray and failed in turns would never pass hold_down. */
+        bool still_lost = verdict_accuses(now) && verdict_counts_down(view);
         char kinds[80];
 
+        if (!still_lost && (now != view->verdict || closed != view->closed_for_good))
+            view->verdict_ms = s->now_ms;
         view->evidence = evidence;
+        view->closed_for_good = closed;
         if (now == view->verdict)
             continue;
         evidence_text(evidence, kinds, sizeof kinds);
         event_add(s, FACT_VERDICT, service, site, 0, "%s\t%s\t%s", verdict_word(now), verdict_word(view->verdict),
                   kinds);
-        /* A change among down, failed and gray keeps the time. Otherwise a dying site that is gray and failed in turns would never pass hold_down. */
-        if (!verdict_accuses(now) || !verdict_accuses(view->verdict))
-            view->verdict_ms = s->now_ms;
         view->verdict = now;
     }
+}
+
+/* What fsm_apply does for every entry is all that this one is sent for. */
+void fsm_time(struct state *s, const struct command *c, struct outcome *o)
+{
+    (void)s;
+    (void)c;
+    (void)o;
 }
 
 #define HANDLER(kind, word, sender, handler) [kind] = (handler),

@@ -133,7 +133,7 @@ static void begin_operation(struct state *s, struct service *svc, const struct c
 {
     const struct command_operation_start *in = &c->operation_start;
     bool automatic = in->kind == OPERATION_FAILOVER;
-    bool lost = automatic || (in->kind == OPERATION_PROMOTE && verdict_accuses(svc->views[in->from].verdict));
+    bool lost = automatic || (in->kind == OPERATION_PROMOTE && verdict_counts_down(&svc->views[in->from]));
 
     svc->operation = (struct operation){ .id = s->applied_index,
                                          .kind = in->kind,

@@ -394,12 +394,21 @@ static bool next_pause_over(const struct service *svc, service_id service, int64
     return true;
 }
 
+/* Verdicts change only with an entry, and a closed primary sends no renewals. */
+static bool next_time(const struct service *svc, int64_t now_ms, struct command *out)
+{
+    if (!verdict_waits_for_entry(svc, now_ms))
+        return false;
+    command_clear(out, COMMAND_TIME);
+    return true;
+}
+
 static bool next_for_service(const struct leader *l, const struct state *s, service_id service, int64_t now_ms,
                              struct command *out)
 {
     const struct service *svc = &s->services[service];
 
-    if (next_expiry(l, s, service, out) || next_executor(s, service, out) ||
+    if (next_expiry(l, s, service, out) || next_executor(s, service, out) || next_time(svc, now_ms, out) ||
         next_pause_over(svc, service, now_ms, out) || drill_ends(s, service, now_ms, out) ||
         schedule_ends(s, service, out))
         return true;

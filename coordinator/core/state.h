@@ -52,8 +52,9 @@ struct site_view {
     uint8_t evidence;        /* the verdict's evidence, a bit per evidence_kind */
     bool behind;             /* the primary was seen to write for longer than the policy's lag since unreceived_ms */
     bool left_behind;        /* a third server that has not found the new primary, and will not by itself */
+    bool closed_for_good;    /* verdict_closed_for_good, as of the last entry */
     directory_id led_in;     /* where the server ran that last held the lease here; 0: none has */
-    int64_t verdict_ms;      /* since when; a change among down, failed and gray does not reset it */
+    int64_t verdict_ms;      /* since when; it stays the same while verdict_counts_down */
     int64_t unreceived_ms;   /* since when the site's node has not reported receiving WAL; 0: it does */
     int64_t aborted_ms;      /* when the last automatic failover away from this site was aborted; 0: none was */
     int64_t switched_ms;     /* the point of no return of the last switchover away from this site; 0: none was */

@@ -3,6 +3,9 @@
 #include "base/check.h"
 #include "core/membership.h"
 
+/* Silence accuses a primary only this long after its last renewal: a stall or a restart of coordd is over sooner, and must wake nobody. It is the ttl of `region`. */
+#define SILENCE_MS 7000
+
 /* What is counted, once, for every rule below. Opinions of nodes that are silent are not counted: absence of data is not "down". */
 struct tally {
     unsigned outside, outside_failing; /* voters in other sites; those of them that are heard and say failed or gray */
@@ -67,10 +70,27 @@ bool verdict_accuses_primary(const struct service *svc)
     return svc->primary != SITE_NONE && verdict_accuses(svc->views[svc->primary].verdict);
 }
 
+bool verdict_counts_down(const struct site_view *view)
+{
+    return view->closed_for_good || verdict_accuses(view->verdict);
+}
+
 bool verdict_is_silence(const struct site_view *view)
 {
-    return view->verdict == VERDICT_GRAY &&
-           evidence_has(view->evidence, KIND_NODE); /* an ordinary `gray` needs a node of the site that is heard */
+    if (view->verdict == VERDICT_GRAY) /* an ordinary `gray` needs a node of the site that is heard */
+        return evidence_has(view->evidence, KIND_NODE);
+    return view->closed_for_good && !verdict_accuses(view->verdict);
+}
+
+static bool silence_has_lasted(const struct service *svc, int64_t now_ms)
+{
+    return svc->renewed_ms <= now_ms - SILENCE_MS;
+}
+
+bool verdict_waits_for_entry(const struct service *svc, int64_t now_ms)
+{
+    return svc->primary != SITE_NONE && svc->views[svc->primary].closed_for_good && !verdict_accuses_primary(svc) &&
+           silence_has_lasted(svc, now_ms);
 }
 
 bool verdict_undisputed(const struct state *s, const struct service *svc)
@@ -96,11 +116,10 @@ static bool guard_is_silent(const struct state *s, const struct service *svc)
     return o->word == OPINION_UP && o->obstacle == OBSTACLE_SILENT;
 }
 
-/* The primary provably takes no writes, and nobody can open it again. How well the database answers probes does not matter then. */
-static bool closed_for_good(const struct state *s, const struct service *svc)
+bool verdict_closed_for_good(const struct state *s, const struct service *svc, site_id site)
 {
-    return certificate_expiry_is_proof(&svc->lease) && svc->proof.veto.epoch != svc->lease.epoch &&
-           (!state_heard(s, svc->lease.holder) || guard_is_silent(s, svc));
+    return svc->primary == site && certificate_expiry_is_proof(&svc->lease) &&
+           svc->proof.veto.epoch != svc->lease.epoch && (!state_heard(s, svc->lease.holder) || guard_is_silent(s, svc));
 }
 
 enum verdict verdict_of(const struct state *s, service_id service, site_id site, uint8_t *evidence)
@@ -125,9 +144,9 @@ enum verdict verdict_of(const struct state *s, service_id service, site_id site,
         return VERDICT_DOWN;
     if (svc->primary == site && svc->lease.state == LEASE_EXPIRED && drill_simulates_loss(svc))
         return VERDICT_DOWN;
-    if (svc->primary == site && closed_for_good(s, svc)) {
+    if (verdict_closed_for_good(s, svc, site)) {
         *evidence |= 1u << KIND_NODE;
-        return VERDICT_GRAY;
+        return verdict_accuses_primary(svc) || silence_has_lasted(svc, s->now_ms) ? VERDICT_GRAY : VERDICT_DEGRADED;
     }
     if (t.failing > 0 || (t.inside > 0 && t.inside_heard == 0))
         return VERDICT_DEGRADED;

@@ -14,8 +14,16 @@ bool verdict_accuses_primary(const struct service *svc); /* false without a prim
 /* The primary's own node says that it fails and no node says that it works, but too few other voters are heard for a verdict. Nothing is decided on this;
  * people are told. The service must have a primary. */
 bool verdict_undisputed(const struct state *s, const struct service *svc);
-/* The verdict is `gray` only because the site's lease is proven to have ended and the node that could open its server again, or the server's guard, is silent. */
+
+/* The site is the primary, its lease is proven to have ended, and the node that could open its server again, or the server's guard, is silent. How well the
+ * database answers probes does not matter then. */
+bool verdict_closed_for_good(const struct state *s, const struct service *svc, site_id site);
+/* Closed for good, or accused: the time to a failover runs, since verdict_ms. */
+bool verdict_counts_down(const struct site_view *view);
+/* The verdict rests on that silence alone. It is `degraded` in the first seconds after the last renewal, and then `gray`. */
 bool verdict_is_silence(const struct site_view *view);
+/* Those seconds are over: the next entry, whatever it says, makes the verdict `gray`. */
+bool verdict_waits_for_entry(const struct service *svc, int64_t now_ms);
 
 /* How many voters outside the site are needed to call it failed or down, and how many do. */
 void verdict_votes(const struct state *s, service_id service, site_id site, unsigned *needed, unsigned *failing);

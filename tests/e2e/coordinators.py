@@ -131,9 +131,12 @@ def the_service_moves_when_the_primarys_guard_stays_silent(stage: Stage) -> None
 def the_service_moves_when_the_primarys_own_coordinator_stays_dead(stage: Stage) -> None:
     """PostgreSQL runs and answers probes, but no node can open its guard again. The other site takes over, and the old primary follows when coordd is back."""
     lab = stage.lab
-    lab.node("site-a").kill()
+    stage.follow("site-c")
     died_us = now_us()
+    lab.node("site-a").kill()
     lab.until(lambda: "the coordinator of primary site-a is silent" in lab.node("site-b").service()["summary"], 10, "status names the coordinator")
+    accused_us = stage.await_event("verdict", died_us, containing="site-a is gray").at_us
+    stage.expect(accused_us - died_us > 4_000_000, f"a restart would have woken nobody: gray only after {(accused_us - died_us) / 1e6:.0f} s")
     stage.moved(40)
     first_us = min(ack.acknowledged_us for ack in stage.direct["site-b"].acks())
     stage.expect(first_us - died_us > 15_000_000, f"site-a had {(first_us - died_us) / 1e6:.0f} s to start coordd again")

@@ -26,7 +26,7 @@ ORDERS = ("service_put", "service_remove", "service_set", "operation_start", "op
           "member_remove", "member_set", "lead", "rejoin", "step_begin", "drill_start", "drill_stop")
 BODIES = {  # of core/command_codec.c: service, Place, Node, Truth, and numbers as in struct
     "node_heard": "NT", "quorum_back": "Q", "node_started": "NB", "cluster_version": "B", "executor_set": "sPN", "grant": "sPNQTQQQQITQTQTQ", "renew": "sQNITQQQQITQTQTQ",
-    "lease_expired": "sQQ", "sighting": "sPQNQ", "gates_noted": "sPI", "step_assign": "QBIN", "promote": "QQP", "promises_ended": "sQN"}
+    "lease_expired": "sQQ", "sighting": "sPQNQ", "gates_noted": "sPI", "step_assign": "QBIN", "promote": "QQP", "promises_ended": "sQN", "time": ""}
 FAR = 1 << 25  # above what a node believes of a term (raft/recv_check.h)
 HUGE = (1 << 63, (1 << 64) - 1, (1 << 64) - 2, 1 << 32)
 

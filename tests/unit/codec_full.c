@@ -142,7 +142,7 @@ static void full_service(struct service *svc)
         svc->views[i].evidence = KINDS_ALL;
         svc->views[i].unreceived_ms = INT64_MAX / 2;
         svc->views[i].aborted_ms = svc->views[i].switched_ms = INT64_MAX / 2;
-        svc->views[i].behind = true;
+        svc->views[i].behind = svc->views[i].closed_for_good = true;
         svc->views[i].rejoin_until_ms = INT64_MAX;
         svc->views[i].unseen_version = UINT64_MAX;
         svc->views[i].led_in = UINT32_MAX;

@@ -66,6 +66,13 @@ void core_pass(struct core *k, int64_t span_ms)
     k->now_ms += span_ms;
 }
 
+bool core_pass_in_log(struct core *k, int64_t span_ms)
+{
+    core_pass(k, span_ms);
+    (void)core_command(k, COMMAND_TIME);
+    return core_apply(k);
+}
+
 static void takeover(struct service_config *config)
 {
     static const char *const names[] = { "dns", "app", "verify" };

@@ -49,6 +49,7 @@ struct command *core_command(struct core *k, enum command_kind kind);
 /* True when it was accepted. */
 bool core_apply(struct core *k);
 void core_pass(struct core *k, int64_t span_ms);
+bool core_pass_in_log(struct core *k, int64_t span_ms); /* and the state learns of it */
 
 static inline struct service *core_app(struct core *k)
 {

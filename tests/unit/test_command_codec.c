@@ -134,6 +134,7 @@ static void full_command(struct command *c, enum command_kind kind)
     case COMMAND_PROMOTE:
     case COMMAND_PROMISES_ENDED:
     case COMMAND_REJOIN:
+    case COMMAND_TIME:
     case COMMAND_KIND_COUNT:
         break;
     }

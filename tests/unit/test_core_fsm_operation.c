@@ -108,6 +108,16 @@ TEST_ON(a_proof_from_before_the_start_lets_the_standby_be_severed, struct core *
     assert_int_equal(core_operation(k)->detected_ms, down_ms);
 }
 
+TEST_ON(a_promotion_in_the_first_seconds_of_a_silence_counts_from_the_end_of_the_lease, struct core *k)
+{
+    int64_t closed_ms = k->now_ms;
+
+    assert_accepted(core_heard(k, NODE_A, false) && core_expire(k), k);
+    core_pass(k, 1000);
+    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_int_equal(core_operation(k)->detected_ms, closed_ms);
+}
+
 TEST_AFTER(core_setup_bare, a_command_about_no_service_or_operation_is_refused, struct core *k)
 {
     static const enum command_kind kinds[] = {

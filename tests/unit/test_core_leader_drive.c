@@ -11,6 +11,14 @@ static void lose_a(struct core *k)
     leader_applied(&leader, &k->state);
 }
 
+static void let_it(struct core *k, enum command_kind kind)
+{
+    assert_true(leader_proposes(k, kind));
+    k->command = next;
+    assert_accepted(core_apply(k), k);
+    leader_applied(&leader, &k->state);
+}
+
 TEST_ON(a_failover_is_started_when_every_gate_says_yes, struct core *k)
 {
     assert_false(leader_proposes(k, COMMAND_OPERATION_START));
@@ -26,13 +34,16 @@ TEST_ON(a_failover_is_started_when_every_gate_says_yes, struct core *k)
 
 TEST_ON(a_coordinator_that_stays_dead_costs_a_failover, struct core *k)
 {
-    assert_accepted(core_heard(k, NODE_A, false), k);
+    assert_accepted(core_renew(k, true) && core_heard(k, NODE_A, false), k);
     assert_accepted(core_expire(k), k);
     leader_applied(&leader, &k->state);
-    assert_false(
-        leader_proposes(k, COMMAND_OPERATION_START)); /* hold_down is 0 here, and a restart of coordd takes longer */
-    core_pass(k, 14000);
-    assert_false(leader_proposes(k, COMMAND_OPERATION_START));
+    core_pass(k, 6000);
+    assert_false(leader_proposes(k, COMMAND_TIME));
+    core_pass(k, 1000);
+    let_it(k, COMMAND_TIME);
+    assert_false(leader_proposes(k, COMMAND_TIME));
+    core_pass(k, 7000);
+    assert_false(leader_proposes(k, COMMAND_OPERATION_START)); /* hold_down is 0, but coordd may be restarting */
     core_pass(k, 1000);
     assert_true(leader_proposes(k, COMMAND_OPERATION_START));
     assert_int_equal(next.operation_start.to, B);
@@ -77,14 +88,6 @@ static void hear(struct core *k, node_id node, int64_t span_us)
 }
 
 /* What the leader proposes is applied. */
-static void let_it(struct core *k, enum command_kind kind)
-{
-    assert_true(leader_proposes(k, kind));
-    k->command = next;
-    assert_accepted(core_apply(k), k);
-    leader_applied(&leader, &k->state);
-}
-
 TEST_ON(a_cold_leader_waits_for_a_site_that_it_never_heard, struct core *k)
 {
     struct sentence why;

@@ -14,6 +14,13 @@ static enum verdict verdict(struct core *k)
     return core_app(k)->views[A].verdict;
 }
 
+/* Once a silence has lasted. */
+static enum verdict verdict_later(struct core *k)
+{
+    assert_accepted(core_pass_in_log(k, 7000), k);
+    return verdict(k);
+}
+
 static void says(struct core *k, node_id node, enum opinion_word word, uint8_t kinds)
 {
     assert_accepted(core_opinion(k, node, A, word, ROLE_UNKNOWN, kinds), k);
@@ -142,12 +149,47 @@ TEST_ON(a_closed_server_whose_coordinator_is_silent_is_gray, struct core *k)
     assert_accepted(core_expire(k), k);
     assert_int_equal(verdict(k), VERDICT_UP); /* its node asks for the next lease in a moment */
     assert_accepted(core_heard(k, NODE_A, false), k);
-    assert_int_equal(verdict(k), VERDICT_GRAY);
+    assert_int_equal(verdict_later(k), VERDICT_GRAY);
     assert_true(verdict_is_silence(&core_app(k)->views[A]));
     k->state.members[2].site = A; /* another host of the site cannot open that server */
     assert_int_equal(verdict_of(&k->state, APP, A, &(uint8_t){ 0 }), VERDICT_GRAY);
     assert_accepted(core_heard(k, NODE_A, true), k);
     assert_int_equal(verdict(k), VERDICT_UP);
+}
+
+TEST_ON(a_short_silence_accuses_nobody_and_is_no_outage, struct core *k)
+{
+    assert_accepted(core_pass_in_log(k, 60000) && core_renew(k, true), k);
+    assert_accepted(core_heard(k, NODE_A, false) && core_expire(k) && core_pass_in_log(k, 6000), k);
+    assert_int_equal(verdict(k), VERDICT_DEGRADED);
+    assert_int_equal(core_app(k)->outage.id, 0);
+    assert_accepted(core_pass_in_log(k, 1000), k);
+    assert_int_equal(verdict(k), VERDICT_GRAY);
+    assert_true(core_app(k)->outage.lasts);
+}
+
+TEST_ON(a_coordinator_that_dies_at_each_start_is_an_outage, struct core *k)
+{
+    assert_accepted(core_renew(k, true) && core_expire(k), k);
+    for (unsigned life = 0; life < 4; life++) {
+        assert_false(core_app(k)->outage.lasts);
+        assert_accepted(core_heard(k, NODE_A, false) && core_pass_in_log(k, 2000) && core_heard(k, NODE_A, true), k);
+    }
+    assert_true(core_app(k)->outage.lasts);
+}
+
+TEST_ON(a_silence_lifts_no_accusation, struct core *k)
+{
+    int64_t since_ms;
+
+    for (node_id n = NODE_A; n <= NODE_C; n++)
+        says(k, n, OPINION_FAILED, DATABASE);
+    since_ms = core_app(k)->views[A].verdict_ms;
+    assert_accepted(core_pass_in_log(k, 1000) && core_expire(k), k);
+    core_app(k)->views[A].opinions[1].word = OPINION_UP; /* so it will not be `down` */
+    assert_accepted(core_heard(k, NODE_A, false), k);
+    assert_int_equal(verdict(k), VERDICT_GRAY);
+    assert_int_equal(core_app(k)->views[A].verdict_ms, since_ms);
 }
 
 TEST_ON(a_closed_server_that_runs_and_whose_guard_is_silent_is_gray, struct core *k)
@@ -159,7 +201,7 @@ TEST_ON(a_closed_server_that_runs_and_whose_guard_is_silent_is_gray, struct core
     assert_accepted(core_heard(k, NODE_A, true), k);
     assert_int_equal(verdict(k), VERDICT_UP); /* its lease is live */
     assert_accepted(core_expire(k), k);
-    assert_int_equal(verdict(k), VERDICT_GRAY);
+    assert_int_equal(verdict_later(k), VERDICT_GRAY);
     assert_true(verdict_is_silence(&core_app(k)->views[A]));
     own->word = OPINION_UNKNOWN; /* its node has just started, and the obstacle is from before */
     assert_false(verdict_accuses(verdict_of(&k->state, APP, A, &(uint8_t){ 0 })));
@@ -170,11 +212,11 @@ TEST_ON(a_closed_server_that_runs_and_whose_guard_is_silent_is_gray, struct core
 TEST_ON(silence_accuses_nobody_who_may_still_write, struct core *k)
 {
     assert_accepted(core_heard(k, NODE_A, false), k);
-    assert_int_equal(verdict(k), VERDICT_DEGRADED); /* its lease is live */
+    assert_int_equal(verdict_later(k), VERDICT_DEGRADED); /* its lease is live */
     assert_accepted(core_expire_alone(k), k);
-    assert_int_equal(verdict(k), VERDICT_DEGRADED); /* promises may extend it */
+    assert_int_equal(verdict_later(k), VERDICT_DEGRADED); /* promises may extend it */
     assert_accepted(core_promises_ended(k, NODE_B), k);
-    assert_int_equal(verdict(k), VERDICT_GRAY);
+    assert_int_equal(verdict_later(k), VERDICT_GRAY);
     assert_accepted(core_sight(k, NODE_B, k->state.applied_index), k);
     assert_int_equal(verdict(k), VERDICT_DEGRADED); /* it was seen to write */
 }
@@ -184,7 +226,7 @@ TEST_ON(silence_accuses_nobody_who_does_not_enforce, struct core *k)
     assert_accepted(core_renew(k, false), k);
     assert_accepted(core_heard(k, NODE_A, false), k);
     assert_accepted(core_expire(k), k);
-    assert_int_equal(verdict(k), VERDICT_DEGRADED);
+    assert_int_equal(verdict_later(k), VERDICT_DEGRADED);
 }
 
 TEST_ON(the_standby_site_is_never_down, struct core *k)
@@ -232,7 +274,7 @@ TEST_ON(a_verdict_that_stands_is_recorded_once, struct core *k)
 TEST_ON(what_closes_the_primary_accuses_no_standby, struct core *k)
 {
     assert_accepted(core_heard(k, NODE_A, false) && core_expire(k), k);
-    assert_int_equal(verdict(k), VERDICT_GRAY);
+    assert_int_equal(verdict_later(k), VERDICT_GRAY);
     assert_int_equal(core_app(k)->views[B].verdict, VERDICT_UP);
     core_app(k)->drill = (struct drill){ .mode = DRILL_LOSS, .phase = DRILL_LEAVES, .home = A };
     assert_int_equal(verdict_of(&k->state, APP, A, &(uint8_t){ 0 }), VERDICT_DOWN);
