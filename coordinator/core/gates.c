@@ -77,7 +77,7 @@ static int64_t probes_rise_left_ms(const struct service *svc, int64_t now_ms)
     const struct site_view *view = svc->primary < SITES_MAX ? &svc->views[svc->primary] : NULL;
     int64_t looks_ended_ms = svc->enforced_ms + t->probe_timeout_ms;
 
-    if (view == NULL || !verdict_accuses(view->verdict) || view->verdict_ms >= looks_ended_ms)
+    if (view == NULL || !verdict_counts_down(view) || view->verdict_ms >= looks_ended_ms)
         return 0;
     return looks_ended_ms + t->ttl_ms + (int64_t)t->probe_rise * t->probe_interval_ms - now_ms;
 }
@@ -284,16 +284,18 @@ static bool is_locked_out(const struct question *q)
 static bool is_held_down(const struct question *q)
 {
     const struct service *svc = q->svc;
+    bool counts_down = svc->primary < SITES_MAX && verdict_counts_down(&svc->views[svc->primary]);
     enum verdict v = svc->primary < SITES_MAX ? svc->views[svc->primary].verdict : VERDICT_UNKNOWN;
+    const char *is = counts_down && !verdict_accuses(v) ? "silent" : verdict_word(v);
     int64_t left_ms = gate_hold_down_left_ms(svc, q->now_ms);
 
     if (left_ms > 0 && left_ms == probes_rise_left_ms(svc, q->now_ms))
-        because(q, PHRASE_LOOKS_AGAIN, "%" PRId64 "\t%s\t%s", left_ms, primary_name(q), verdict_word(v));
-    else if (verdict_accuses(v))
-        because(q, PHRASE_HOLD_DOWN, "%" PRId64 "\t%s\t%s\t%s", left_ms, primary_name(q), verdict_word(v),
+        because(q, PHRASE_LOOKS_AGAIN, "%" PRId64 "\t%s\t%s", left_ms, primary_name(q), is);
+    else if (counts_down)
+        because(q, PHRASE_HOLD_DOWN, "%" PRId64 "\t%s\t%s\t%s", left_ms, primary_name(q), is,
                 gets_local_grace(svc) ? "local_grace" : "");
     else
-        because(q, PHRASE_NOT_DOWN, "%s\t%s\t%" PRId64, primary_name(q), verdict_word(v), patience_ms(svc));
+        because(q, PHRASE_NOT_DOWN, "%s\t%s\t%" PRId64, primary_name(q), is, patience_ms(svc));
     return svc->primary == SITE_NONE || left_ms > 0;
 }
 

@@ -324,6 +324,7 @@ TEST_ON(a_silent_coordinator_gets_hold_down_and_time_to_restart, struct core *k)
     core_app(k)->config.timing.local_grace_ms = 7000;
     assert_accepted(core_heard(k, NODE_A, false), k);
     assert_accepted(core_pass_in_log(k, 2000) && core_expire(k), k);
+    assert_automatic_no(k, GATE_HOLD_DOWN, "failover starts in 20 s if site-a stays silent");
     assert_accepted(core_pass_in_log(k, 5000), k); /* both count from the end of the lease, not from the verdict */
     assert_automatic_no(k, GATE_HOLD_DOWN, "failover starts in 15 s if site-a stays gray");
     core_app(k)->config.timing.hold_down_ms = 0;
