@@ -568,4 +568,5 @@ TEST_ON(a_wall_clock_without_sense_gives_a_stamp_in_bounds, struct core *k)
     assert_int_equal(leader_stamp_ms(&leader, &k->state, INT64_MIN, now_us), k->state.now_ms);
     leader_lead(k, 2);
     assert_int_equal(leader_stamp_ms(&leader, &k->state, INT64_MAX, now_us), AT_MS_MAX);
+    assert_int_equal(leader_stamp_ms(&leader, &k->state, INT64_MAX, now_us + 1000000), AT_MS_MAX);
 }
