@@ -333,6 +333,14 @@ TEST_ON(a_silent_coordinator_gets_hold_down_and_time_to_restart, struct core *k)
     assert_int_equal(automatic(k, B), 0);
 }
 
+TEST_ON(slow_probes_after_a_resume_are_counted_from_the_first_second_of_a_silence, struct core *k)
+{
+    core_app(k)->config.timing.probe_interval_ms = 10000;
+    assert_accepted(core_heard(k, NODE_A, false) && core_expire(k), k);
+    core_app(k)->enforced_ms = k->now_ms;
+    assert_automatic_no(k, GATE_HOLD_DOWN, "starts in 23 s if site-a stays silent: the service was just resumed");
+}
+
 TEST_ON(patience_does_not_overflow, struct core *k)
 {
     core_app(k)->config.timing.hold_down_ms = UINT32_MAX;
