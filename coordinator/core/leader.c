@@ -457,8 +457,8 @@ int64_t leader_stamp_ms(struct leader *l, const struct state *s, int64_t wall_ms
     }
     if (l->stamp_us / 1000 < s->now_ms)
         l->stamp_us = s->now_ms * 1000;
-    if (l->stamp_us / 1000 >
-        AT_MS_MAX) /* the state would ignore it, and never see a wait end that the leader sees end */
+    /* The state ignores a later time, so a wait would end for the leader alone. */
+    if (l->stamp_us / 1000 > AT_MS_MAX)
         l->stamp_us = AT_MS_MAX * 1000;
     l->stamped_us = now_us;
     return l->stamp_us / 1000;
