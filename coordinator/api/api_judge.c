@@ -210,25 +210,10 @@ static void judge_unheard_holder(const struct state *s, const struct service *sv
                 holder);
 }
 
-/* Every node that looks at the primary has this evidence against it. */
-static bool fails_for_all(const struct state *s, const struct service *svc, enum evidence_kind kind)
-{
-    const struct site_view *view = &svc->views[svc->primary];
-    unsigned asked = 0, failed = 0;
-
-    for (unsigned i = 0; i < NODES_MAX; i++) {
-        if (s->members[i].id == 0 || !s->members[i].heard || view->opinions[i].word == OPINION_UNKNOWN)
-            continue;
-        asked++;
-        failed += evidence_has(view->opinions[i].kinds_failed, kind) ? 1 : 0;
-    }
-    return failed > 0 && failed == asked;
-}
-
 /* A server that writes is not replaced: a flood of logins would follow the service to the other site. */
 static void judge_logins(const struct state *s, const struct service *svc, struct api_judgement *out)
 {
-    if (svc->views[svc->primary].verdict != VERDICT_UP || !fails_for_all(s, svc, KIND_DATABASE))
+    if (!verdict_no_logins(s, svc))
         return;
     api_say(out, API_CRITICAL,
             "primary %s answers no new client; open sessions still write, so the service is not moved",
@@ -240,7 +225,7 @@ static void judge_logins(const struct state *s, const struct service *svc, struc
 /* PostgreSQL works but the application does not, for example after a reboot. That starts no failover. */
 static void judge_application(const struct state *s, const struct service *svc, struct api_judgement *out)
 {
-    if (!fails_for_all(s, svc, KIND_APPLICATION))
+    if (!verdict_unanimous(s, svc, KIND_APPLICATION))
         return;
     if (out->health == API_WARNING) { /* as in the lockout, when an application is most likely to be down */
         text_add(out->summary, sizeof out->summary, "; and its application fails its health check");

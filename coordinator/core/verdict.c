@@ -100,6 +100,25 @@ bool verdict_undisputed(const struct state *s, const struct service *svc)
     return t.inside_failing > 0 && t.up == 0 && 2 * t.outside_heard <= t.outside;
 }
 
+bool verdict_unanimous(const struct state *s, const struct service *svc, enum evidence_kind kind)
+{
+    const struct site_view *view = &svc->views[svc->primary];
+    unsigned asked = 0, failed = 0;
+
+    for (unsigned i = 0; i < NODES_MAX; i++) {
+        if (s->members[i].id == 0 || !s->members[i].heard || view->opinions[i].word == OPINION_UNKNOWN)
+            continue;
+        asked++;
+        failed += evidence_has(view->opinions[i].kinds_failed, kind) ? 1 : 0;
+    }
+    return failed > 0 && failed == asked;
+}
+
+bool verdict_no_logins(const struct state *s, const struct service *svc)
+{
+    return svc->views[svc->primary].verdict == VERDICT_UP && verdict_unanimous(s, svc, KIND_DATABASE);
+}
+
 void verdict_votes(const struct state *s, service_id service, site_id site, unsigned *needed, unsigned *failing)
 {
     struct tally t = count(s, &s->services[service].views[site], site);
