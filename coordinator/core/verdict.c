@@ -116,7 +116,12 @@ bool verdict_unanimous(const struct state *s, const struct service *svc, enum ev
 
 bool verdict_no_logins(const struct state *s, const struct service *svc)
 {
-    return svc->views[svc->primary].verdict == VERDICT_UP && verdict_unanimous(s, svc, KIND_DATABASE);
+    /* A node that had no open session finds the server failed, and makes the verdict `degraded`. Then the word of the server's own node counts. */
+    bool writes =
+        svc->views[svc->primary].verdict == VERDICT_UP ||
+        (service_site_heard(s, svc, svc->primary) && service_own_opinion(s, svc, svc->primary)->word == OPINION_UP);
+
+    return writes && verdict_unanimous(s, svc, KIND_DATABASE);
 }
 
 void verdict_votes(const struct state *s, service_id service, site_id site, unsigned *needed, unsigned *failing)

@@ -16,7 +16,7 @@ bool verdict_accuses_primary(const struct service *svc); /* false without a prim
 bool verdict_undisputed(const struct state *s, const struct service *svc);
 /* Every node that looks at the primary has this evidence against it. The service must have a primary. */
 bool verdict_unanimous(const struct state *s, const struct service *svc, enum evidence_kind kind);
-/* The primary is up, since open sessions write, but no node can log in. The service must have a primary. */
+/* Open sessions write at the primary, but no node can log in. The service must have a primary. */
 bool verdict_no_logins(const struct state *s, const struct service *svc);
 
 /* The site is the primary, its lease is proven to have ended, and the node that could open its server again, or the server's guard, is silent. How well the

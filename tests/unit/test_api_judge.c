@@ -63,6 +63,18 @@ TEST_ON(a_node_that_cannot_use_the_primary_is_told, struct core *k)
     assert_int_equal(judge(k)->health, API_OK);
 }
 
+/* The other nodes have just restarted, so they have no open session. */
+TEST_ON(hanging_logins_are_not_blamed_on_the_network, struct core *k)
+{
+    assert_accepted(core_opinion(k, NODE_B, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
+    assert_accepted(core_opinion(k, NODE_C, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
+    assert_accepted(core_opinion(k, NODE_A, A, OPINION_UP, ROLE_PRIMARY, 1u << KIND_DATABASE), k);
+    assert_int_equal(judge(k)->health, API_CRITICAL);
+    assert_non_null(strstr(judge(k)->summary, "answers no new client"));
+    assert_accepted(core_heard(k, NODE_A, false), k); /* its word is old now: the site may be lost */
+    assert_null(strstr(judge(k)->summary, "answers no new client"));
+}
+
 TEST_ON(a_voter_that_has_not_joined_is_not_missed, struct core *k)
 {
     core_command(k, COMMAND_MEMBER_ADD)->member_add =
