@@ -394,10 +394,10 @@ static bool next_pause_over(const struct service *svc, service_id service, int64
     return true;
 }
 
-/* Verdicts change only with an entry, and a closed primary sends no renewals. */
+/* Verdicts and outages change only with an entry, and a closed primary sends no renewals. */
 static bool next_time(const struct service *svc, int64_t now_ms, struct command *out)
 {
-    if (!verdict_waits_for_entry(svc, now_ms))
+    if (!verdict_waits_for_entry(svc, now_ms) && !outage_waits_for_entry(&svc->outage, now_ms))
         return false;
     command_clear(out, COMMAND_TIME);
     return true;

@@ -5,6 +5,9 @@
 #include "core/plan.h"
 #include "core/verdict.h"
 
+/* A restart of coordd or PostgreSQL ends a lease, and the next one is granted sooner than this. It must wake nobody. */
+#define UNUSABLE_MS 7000
+
 const char *const outage_words[WORD_COUNT + 1] = {
     [WORD_SERVICE] = "service",   [WORD_SITE] = "site",   [WORD_SINCE] = "since", [WORD_TIME] = "time",
     [WORD_DURATION] = "duration", [WORD_CAUSE] = "cause", [WORD_ETA] = "eta",     [WORD_NEXT_UPDATE] = "next_update",
@@ -18,6 +21,20 @@ static bool primary_lost(const struct state *s, const struct service *svc)
     if (op->state == OPERATION_RUNNING)
         return op->kind != OPERATION_SWITCHOVER; /* a switchover stops the primary on purpose, for seconds at most */
     return (verdict_accuses_primary(svc) || verdict_undisputed(s, svc)) && !service_misplaced(svc);
+}
+
+/* Clients cannot use the primary, though it may answer every probe: its guard has closed and it gets no new lease, or it lets nobody in. No failover follows
+ * from either, so a person must come. A running operation ends the lease on purpose. */
+static bool primary_unusable(const struct state *s, const struct service *svc)
+{
+    bool closed = svc->lease.state == LEASE_EXPIRED && svc->lease.enforcement.enforcing;
+
+    return svc->operation.state != OPERATION_RUNNING && (closed || verdict_no_logins(s, svc));
+}
+
+bool outage_waits_for_entry(const struct outage *outage, int64_t now_ms)
+{
+    return !outage->lasts && outage->unusable_ms != 0 && outage->unusable_ms <= now_ms - UNUSABLE_MS;
 }
 
 /* The primary has moved as planned, but a step that leads the clients there keeps failing. */
@@ -59,13 +76,13 @@ static bool serves_again(const struct state *s, const struct service *svc)
         return false;
     if (needs_partner(svc) && (partner_blocks(svc) || !svc->partner.in_sync))
         return false;
-    return !primary_lost(s, svc) && lease_live(&svc->lease) && !svc->takeover_owed;
+    return !primary_lost(s, svc) && !primary_unusable(s, svc) && lease_live(&svc->lease) && !svc->takeover_owed;
 }
 
 /* The site whose loss keeps clients from writing; SITE_NONE: they can write. */
 static site_id site_lost(const struct state *s, const struct service *svc)
 {
-    if (primary_lost(s, svc))
+    if (primary_lost(s, svc) || outage_waits_for_entry(&svc->outage, s->now_ms))
         return svc->primary;
     if (switchover_stuck(svc))
         return svc->operation.from;
@@ -81,10 +98,14 @@ void outage_follow(const struct state *s, struct service *svc, uint64_t index)
 
     if (svc->primary == SITE_NONE)
         return;
+    if (!service_enforced(svc) || !primary_unusable(s, svc))
+        outage->unusable_ms = 0;
+    else if (outage->unusable_ms == 0)
+        outage->unusable_ms = s->now_ms;
     if (!outage->lasts && service_enforced(svc) && (lost = site_lost(s, svc)) != SITE_NONE) {
         outage->id = index;
         outage->site = lost;
-        outage->began_ms = s->now_ms;
+        outage->began_ms = outage->unusable_ms != 0 ? outage->unusable_ms : s->now_ms;
         outage->lasts = true;
     } else if (outage->lasts && serves_again(s, svc)) {
         outage->ended_ms = s->now_ms;

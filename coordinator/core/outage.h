@@ -24,6 +24,7 @@ struct told {
 struct outage {
     uint64_t id; /* the entry with which it began; 0: there was none yet */
     int64_t began_ms, ended_ms;
+    int64_t unusable_ms;          /* since when the primary has had no lease, or has let nobody in; 0: neither */
     struct told told[NOTIFY_MAX]; /* by the receiver's place in config.notify */
     site_id site;                 /* that was lost */
     bool lasts;
@@ -46,6 +47,8 @@ extern const char *const outage_words[WORD_COUNT + 1]; /* NULL at the end */
 
 /* After each entry: an outage begins, or ends. */
 void outage_follow(const struct state *s, struct service *svc, uint64_t index);
+/* The primary has been unusable for long enough: the next entry, whatever it says, begins an outage. */
+bool outage_waits_for_entry(const struct outage *outage, int64_t now_ms);
 /* Before `next` replaces the service's configuration: each receiver keeps what it was told, and a new one hears of no outage that is over. */
 void outage_configure(struct service *svc, const struct service_config *next);
 /* Identifies what the operation needs from a person now: an approval, a fence, or a step. 0: nothing. */

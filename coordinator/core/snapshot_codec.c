@@ -253,6 +253,7 @@ static void visit_service(struct codec *c, struct service *svc)
     visit_schedule(c, &svc->schedule);
     visit_time(c, &svc->last_failover_ms);
     codec_mask32(c, &svc->gates_noted, GATE_COUNT);
+    visit_time(c, &svc->outage.unusable_ms);
     if (codec_present(c, svc->outage.id != 0))
         visit_outage(c, &svc->outage);
 }

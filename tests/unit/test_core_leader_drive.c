@@ -52,6 +52,18 @@ TEST_ON(a_coordinator_that_stays_dead_costs_a_failover, struct core *k)
                "nothing is written at site-a: its lease has ended and its coordinator or its guard is silent"));
 }
 
+TEST_ON(an_outage_begins_though_a_primary_without_a_lease_sends_nothing, struct core *k)
+{
+    assert_accepted(core_expire(k), k);
+    leader_applied(&leader, &k->state);
+    core_pass(k, 6000);
+    assert_false(leader_proposes(k, COMMAND_TIME));
+    core_pass(k, 1000);
+    let_it(k, COMMAND_TIME);
+    assert_true(core_app(k)->outage.lasts);
+    assert_false(leader_proposes(k, COMMAND_TIME));
+}
+
 TEST_ON(a_gate_that_says_no_is_noted_once_and_nothing_starts, struct core *k)
 {
     assert_accepted(core_ready(k, B, false), k);

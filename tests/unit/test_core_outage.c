@@ -126,6 +126,7 @@ TEST_ON(a_switchover_is_no_outage, struct core *k)
     assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
     assert_accepted(core_step(k, STEP_PREPARE, A), k);
     assert_int_equal(core_operation(k)->state, OPERATION_RUNNING);
+    assert_accepted(core_expire(k) && core_pass_in_log(k, MINUTE_MS), k);
     assert_due(k, CHAT, NOTICE_NONE);
 }
 
@@ -181,4 +182,66 @@ TEST_ON(a_primary_that_fails_is_an_outage_though_too_few_are_left_for_a_verdict,
     assert_true(core_app(k)->outage.lasts);
     assert_accepted(core_opinion(k, NODE_A, A, OPINION_UP, ROLE_PRIMARY, 0), k);
     assert_false(core_app(k)->outage.lasts);
+}
+
+TEST_ON(a_primary_that_answers_but_gets_no_lease_is_an_outage, struct core *k)
+{
+    int64_t closed_ms;
+
+    configure(k);
+    assert_accepted(core_expire(k), k);
+    closed_ms = k->now_ms;
+    assert_accepted(core_pass_in_log(k, 6900), k);
+    assert_due(k, CHAT, NOTICE_NONE);
+    assert_accepted(core_pass_in_log(k, 100), k);
+    assert_int_equal(core_app(k)->views[A].verdict, VERDICT_UP);
+    assert_int_equal(core_app(k)->outage.began_ms, closed_ms);
+    tell(k, CHAT, NOTICE_BEGAN, "");
+    assert_accepted(core_grant(k, A, true), k);
+    tell(k, CHAT, NOTICE_RESOLVED, "");
+}
+
+TEST_ON(leases_that_end_and_are_soon_granted_again_are_no_outage, struct core *k)
+{
+    for (unsigned i = 0; i < 3; i++)
+        assert_accepted(core_expire(k) && core_pass_in_log(k, 6000) && core_grant(k, A, true), k);
+    assert_int_equal(core_app(k)->outage.id, 0);
+}
+
+TEST_ON(the_end_of_a_lease_that_closed_nothing_is_no_outage, struct core *k)
+{
+    assert_accepted(core_renew(k, false) && core_expire(k) && core_pass_in_log(k, MINUTE_MS), k);
+    assert_int_equal(core_app(k)->outage.id, 0);
+}
+
+static void try_logins(struct core *k, node_id node, bool hang)
+{
+    assert_accepted(core_opinion(k, node, A, OPINION_UP, ROLE_PRIMARY, hang ? 1u << KIND_DATABASE : 0), k);
+}
+
+TEST_ON(a_primary_that_lets_nobody_in_is_an_outage, struct core *k)
+{
+    configure(k);
+    try_logins(k, NODE_B, true);
+    try_logins(k, NODE_C, true);
+    assert_accepted(core_pass_in_log(k, MINUTE_MS), k);
+    assert_due(k, CHAT, NOTICE_NONE);
+    try_logins(k, NODE_A, true);
+    assert_accepted(core_pass_in_log(k, 7000), k);
+    tell(k, CHAT, NOTICE_BEGAN, "");
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    assert_due(k, CHAT, NOTICE_NONE); /* a pause mends nothing */
+    try_logins(k, NODE_A, false);
+    tell(k, CHAT, NOTICE_RESOLVED, "");
+}
+
+TEST_ON(the_time_of_a_pause_does_not_count_as_unusable, struct core *k)
+{
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    for (node_id node = NODE_A; node <= NODE_C; node++)
+        try_logins(k, node, true);
+    assert_accepted(core_pass_in_log(k, MINUTE_MS), k);
+    assert_false(outage_waits_for_entry(&core_app(k)->outage, k->now_ms));
+    assert_accepted(core_set(k, SERVICE_RESUME), k);
+    assert_int_equal(core_app(k)->outage.id, 0);
 }

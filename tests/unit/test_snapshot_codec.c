@@ -191,6 +191,7 @@ TEST(a_time_that_a_gate_computes_with_has_bounds)
                          &svc->paused_until_ms,
                          &svc->enforced_ms,
                          &svc->last_failover_ms,
+                         &svc->outage.unusable_ms,
                          &svc->views[1].verdict_ms,
                          &svc->operation.ended_ms,
                          &svc->views[1].aborted_ms };

@@ -1,0 +1,61 @@
+"""People are told when clients cannot use a primary that no node accuses. The messages of a failover are in data_center.py."""
+from __future__ import annotations
+
+import contextlib
+import shutil
+from typing import Iterator
+
+import yaml
+
+from lab.network import SITES
+from lab.postgres import USER
+from tests.e2e.databases import lock_catalog
+from tests.e2e.scenario import Stage, scenario
+from tests.e2e.wrong_servers import QUIET, copy_of, restart_with
+from tests.integration.fake_receivers import Receivers
+
+
+@contextlib.contextmanager
+def chat_of(stage: Stage) -> Iterator[list[str]]:
+    """Gives the service a chat as its receiver, and yields the messages that arrive there."""
+    lab, node = stage.lab, stage.lab.node("site-c")
+    with contextlib.closing(Receivers()) as receivers:
+        secret = lab.work / "chat"
+        secret.write_text(receivers.secret("plain") + "\n", encoding="utf-8")
+        secret.chmod(0o600)
+        shutil.chown(secret, USER)
+        for one in map(lab.node, SITES):
+            config = yaml.safe_load(one.config_file.read_text(encoding="utf-8"))
+            config.setdefault("secrets", []).append({"name": "chat", "from": f"file:{secret}"})
+            one.config_file.write_text(yaml.safe_dump(config), encoding="utf-8")
+            one.kill()
+            one.start()
+        services = yaml.safe_load(lab.services_file.read_text(encoding="utf-8"))
+        services["services"][0]["notify"] = [{"to": "chat", "every": "2s"}]
+        lab.services_file.write_text(yaml.safe_dump(services), encoding="utf-8")
+        lab.until(lambda: node.ctl_text("apply", "-f", str(lab.services_file)), 30, "the receiver applied")
+        lab.await_ready()
+        yield receivers.chat
+
+
+def await_message(stage: Stage, chat: list[str], words: str) -> None:
+    stage.lab.until(lambda: chat and words in chat[-1], 60, f"a message that says: {words}")
+    stage.say(f"  chat: {chat[-1]}")
+
+
+@scenario(timing=QUIET)
+def people_are_told_of_a_primary_that_nobody_can_use(stage: Stage) -> None:
+    lab, server = stage.lab, stage.lab.server("site-a")
+    copy = copy_of(server, "copy")
+    with chat_of(stage) as chat:
+        reader, _ = lock_catalog(server, "postgres", "pg_authid", "pg_roles")
+        await_message(stage, chat, "answers no new client")
+        reader.close()
+        await_message(stage, chat, "app is served from site-a")
+
+        right = lab.node("site-a").config_file.read_text(encoding="utf-8")
+        restart_with(stage, right.replace(f"data_dir: {server.data_dir}\n", f"data_dir: {copy}\n"))
+        await_message(stage, chat, "another server answers at guard_socket")
+        restart_with(stage, right)
+        await_message(stage, chat, "app is served from site-a")
+    stage.nothing_moved()
