@@ -56,19 +56,26 @@ static bool can_be_ok(const struct world *w)
     return w->options.witness_sites > 0;
 }
 
+/* coord does not start what a fence has stopped. */
+static void start_servers(struct world_service *ws)
+{
+    for (unsigned i = 0; i < ws->world->server_count; i++) {
+        faults_mend_settings(&ws->servers[i]);
+        site_start(ws->world, (site_id)i);
+    }
+}
+
 static void repair(struct world_service *ws)
 {
     struct world *w = ws->world;
 
-    for (unsigned i = 0; i < w->server_count; i++) {
-        faults_mend_settings(&ws->servers[i]);
-        site_start(w, (site_id)i); /* coord does not start what a fence has stopped */
-    }
+    start_servers(ws);
     for (unsigned second = 0; !w->sim->failed && can_be_ok(w) && best_status(ws).health != API_OK; second++) {
         if (second == REPAIR_S)
             sim_fail(w->sim, "all is repaired, and status of service %u says: %s", ws->number, best_status(ws).summary);
         people_help(ws, false);
         run_a_second(w);
+        start_servers(ws); /* a failover that the last fault began may have fenced one since */
     }
 }
 
