@@ -85,14 +85,15 @@ static bool no_failover(const struct state *s, const struct links *links, servic
     return true;
 }
 
-/* An aborted operation can leave a primary that was never promoted: its own node sees a standby. A person must promote it, or another site.
- * With an obstacle the guard may be missing, and the promoted server would write without a lease. */
-static bool never_promoted(const struct state *s, const struct service *svc)
+/* The primary's own node sees a standby: an operation was aborted before pg_promote, or the server was restarted as one. A person must promote it, or another site.
+ * Under a live lease only refused writes show that, since the role may date from before a promotion. With an obstacle the guard may be missing, and the promoted
+ * server would write without a lease. */
+static bool is_a_standby(const struct state *s, const struct service *svc)
 {
     const struct opinion *own = service_own_opinion(s, svc, svc->primary);
 
-    return !lease_live(&svc->lease) && !service_site_lost(s, svc, svc->primary) && own->role == ROLE_STANDBY &&
-           own->obstacle == OBSTACLE_NONE;
+    return (!lease_live(&svc->lease) || own->refuses) && !service_site_lost(s, svc, svc->primary) &&
+           own->role == ROLE_STANDBY && own->obstacle == OBSTACLE_NONE;
 }
 
 /* `coordctl resume` ends all that blocks a failover: a pause, and the lockout after the last one. It does not end the wait after an abort, and
@@ -165,14 +166,13 @@ static void judge_primary(const struct state *s, const struct links *links, serv
     char why[GATE_TEXT_MAX_BYTES];
 
     gate_in_words(s, service, target, now_ms, why, sizeof why);
-    if (never_promoted(s, svc)) {
+    if (is_a_standby(s, svc)) {
         api_say(out, API_CRITICAL, "primary %s is still a standby and its lease is %s: nothing is written anywhere",
                 primary, lease_state_word(svc->lease.state));
-        api_way_out(
-            out,
-            "SELECT pg_promote() at %s (its guard stays closed until its lease is granted), or coordctl promote SITE "
-            "-s %s",
-            primary, svc->config.name);
+        api_way_out(out,
+                    "SELECT pg_promote() at %s (its guard opens only under a lease), or coordctl promote SITE "
+                    "-s %s",
+                    primary, svc->config.name);
     } else if (verdict_counts_down(&svc->views[svc->primary])) {
         judge_lost(s, service, target, now_ms, why, out);
     } else if (!lease_live(&svc->lease)) {
@@ -310,7 +310,7 @@ static bool judge_refusal(const struct state *s, const struct service *svc, cons
     const char *primary = state_site_name(s, svc->primary);
     bool epoch = text_equal(promises->refused, "epoch") || text_equal(promises->refused, "closed");
 
-    if (!lease_live(&svc->lease) || !service_enforced(svc) ||
+    if (!lease_live(&svc->lease) || !service_enforced(svc) || is_a_standby(s, svc) ||
         (promises->refused_ms < REFUSED_MS_MIN && promises->refused[0] == '\0'))
         return false;
     if (epoch) {

@@ -21,14 +21,6 @@ static void say_what_is_missing(const struct state *s, const struct service *svc
     api_way_out(out, "check that %s streams from the slot %s (docs/replication.md)", partner, slot);
 }
 
-/* Renewals that another node hands on repeat the holder's last own report (core/admission.c), so the log does not learn that the partner has stopped. */
-static bool lost_unnoticed(const struct state *s, const struct service *svc)
-{
-    return svc->partner.in_sync && !state_heard(s, svc->lease.holder) &&
-           service_site_heard(s, svc, svc->partner.site) &&
-           service_own_opinion(s, svc, svc->partner.site)->word == OPINION_FAILED;
-}
-
 void api_judge_partner(const struct state *s, const struct service *svc, const struct api_promises *promises,
                        struct api_judgement *out)
 {
@@ -42,7 +34,7 @@ void api_judge_partner(const struct state *s, const struct service *svc, const s
         say_what_is_missing(s, svc, out);
         text_add(out->way_out, sizeof out->way_out,
                  "; to write without a standby, set replication: sync_degradable and coordctl apply");
-    } else if (lost_unnoticed(s, svc)) {
+    } else if (partner_lost_unnoticed(s, svc)) {
         api_say(
             out, API_CRITICAL,
             "primary %s acknowledges nothing: its standby %s has failed, and the leader does not reach its coordinator",

@@ -21,7 +21,7 @@ bool opinion_equal(const struct opinion *a, const struct opinion *b)
 {
     return a->word == b->word && a->role == b->role && a->kinds_failed == b->kinds_failed &&
            a->kinds_up == b->kinds_up && a->ready == b->ready && a->streaming == b->streaming &&
-           a->obstacle == b->obstacle;
+           a->refuses == b->refuses && a->obstacle == b->obstacle;
 }
 
 bool opinion_fails(const struct opinion *o)
@@ -63,6 +63,15 @@ void observer_forget(struct observer *o, enum look look)
     o->looks[look] = (struct damper){ 0 };
 }
 
+/* No rise is awaited: the end of an outage must not wait for it. */
+void observer_refusal(struct observer *o, bool refused, const struct timing *t)
+{
+    if (refused)
+        damper_feed(&o->refusal, LOOK_FAILED, t);
+    else
+        o->refusal = (struct damper){ 0 };
+}
+
 void observer_read(struct observer *o, const struct server_read *read, const struct service_config *config)
 {
     int64_t lag_ms, max_lag_ms = config->max_lag_ms;
@@ -91,6 +100,7 @@ struct opinion observer_opinion(const struct observer *o)
     enum look_outcome canary = looks[LOOK_CANARY].is;
     struct opinion opinion = { .role = o->role,
                                .streaming = o->streaming && fresh != LOOK_FAILED,
+                               .refuses = o->refusal.is == LOOK_FAILED,
                                .ready = o->readiness.is == LOOK_OK && fresh == LOOK_OK };
     bool database_failed = fresh == LOOK_FAILED || canary == LOOK_FAILED;
 

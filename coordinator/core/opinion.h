@@ -57,7 +57,8 @@ struct opinion {
     uint8_t kinds_up;
     /* Can be a target: a standby that answers and, by this observer's own canary, lags no more than the policy allows. */
     bool ready;
-    bool streaming;         /* its WAL receiver is connected, and something arrived lately */
+    bool streaming; /* its WAL receiver is connected, and something arrived lately */
+    bool refuses; /* it refuses this observer's canaries: no evidence of a failure, but people are told (core/outage) */
     enum obstacle obstacle; /* only the node beside the server knows it */
 };
 
@@ -79,6 +80,7 @@ struct damper {           /* rise/fall hysteresis over one kind of look */
 struct observer {
     struct damper looks[LOOK_COUNT];
     struct damper readiness;
+    struct damper refusal; /* LOOK_FAILED: canaries are refused */
     enum role role;
     bool streaming;
     /* Canary lag, measured by one node that both writes and reads. The values freeze when the primary dies, on purpose: what counts is whether the standby was
@@ -99,6 +101,8 @@ struct server_read {
 void observer_init(struct observer *o);
 /* Feeds in one look. Kinds of look that are not made at this site stay neutral. */
 void observer_look(struct observer *o, enum look look, enum look_outcome outcome, const struct timing *t);
+/* The server has answered a canary: with a refusal to write, or in any other way. */
+void observer_refusal(struct observer *o, bool refused, const struct timing *t);
 void observer_read(struct observer *o, const struct server_read *read, const struct service_config *config);
 /* The looks of this kind are no longer made here (the primary moved), or are out of date: forget them. */
 void observer_forget(struct observer *o, enum look look);

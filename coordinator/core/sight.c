@@ -28,6 +28,7 @@ void sight_primary_changed(struct sight *s)
 {
     observer_forget(&s->observer, LOOK_CANARY);
     observer_forget(&s->observer, LOOK_HTTP);
+    s->observer.refusal = (struct damper){ 0 };
     s->observer.canary_written_ms = -1;
 }
 
@@ -135,6 +136,8 @@ bool sight_take(struct sight *s, const struct service *svc, const struct look_be
         observer_look(&s->observer, LOOK_TCP, view->reached ? LOOK_OK : outcome_of(result), timing);
     if (look == LOOK_READ_PERSISTENT && ok)
         take_view(s, svc, view, wall_ms);
+    if (look == LOOK_CANARY && result->outcome != PROBE_FAILED)
+        observer_refusal(&s->observer, !ok && postgres_view_refuses_writes(view), timing);
     if (look == LOOK_CANARY && ok)
         take_canary(s->shared, begun);
     return true;

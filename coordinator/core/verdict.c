@@ -12,6 +12,7 @@ struct tally {
     unsigned outside_heard;
     unsigned inside, inside_heard, inside_failing;
     unsigned up, failing, gray; /* of all that are heard */
+    unsigned refused;           /* those of `up` whose canaries are refused */
     uint8_t kinds;              /* evidence of those that say failed or gray */
 };
 
@@ -33,6 +34,7 @@ static struct tally count(const struct state *s, const struct site_view *view, s
         t.inside_heard += inside;
         t.outside_heard += !inside;
         t.up += o->word == OPINION_UP;
+        t.refused += o->word == OPINION_UP && o->refuses;
         t.gray += o->word == OPINION_GRAY;
         if (!opinion_fails(o))
             continue;
@@ -122,6 +124,13 @@ bool verdict_no_logins(const struct state *s, const struct service *svc)
         (service_site_heard(s, svc, svc->primary) && service_own_opinion(s, svc, svc->primary)->word == OPINION_UP);
 
     return writes && verdict_unanimous(s, svc, KIND_DATABASE);
+}
+
+bool verdict_no_writes(const struct state *s, const struct service *svc)
+{
+    struct tally t = count(s, &svc->views[svc->primary], svc->primary);
+
+    return t.refused > 0 && t.refused == t.up;
 }
 
 void verdict_votes(const struct state *s, service_id service, site_id site, unsigned *needed, unsigned *failing)

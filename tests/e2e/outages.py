@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import contextlib
 import shutil
+import time
 from typing import Iterator
 
 import yaml
@@ -34,6 +35,9 @@ def chat_of(stage: Stage) -> Iterator[list[str]]:
         services["services"][0]["notify"] = [{"to": "chat", "every": "2s"}]
         lab.services_file.write_text(yaml.safe_dump(services), encoding="utf-8")
         lab.until(lambda: node.ctl_text("apply", "-f", str(lab.services_file)), 30, "the receiver applied")
+        # Else hanging logins would find no node with an open session, and the server would count as failed.
+        written = f"SELECT count(*) FROM coord.canary WHERE written_at > to_timestamp({time.time()})"
+        lab.until(lambda: lab.server("site-a").execute(written, "coord") == [(len(SITES),)], 30, "each node has written again")
         lab.await_ready()
         yield receivers.chat
 
@@ -57,5 +61,18 @@ def people_are_told_of_a_primary_that_nobody_can_use(stage: Stage) -> None:
         restart_with(stage, right.replace(f"data_dir: {server.data_dir}\n", f"data_dir: {copy}\n"))
         await_message(stage, chat, "another server answers at guard_socket")
         restart_with(stage, right)
+        await_message(stage, chat, "app is served from site-a")
+    stage.nothing_moved()
+
+
+@scenario(timing={**QUIET, "ttl": "30s"})
+def people_are_told_of_a_primary_that_is_a_standby_under_a_live_lease(stage: Stage) -> None:
+    lab, server = stage.lab, stage.lab.server("site-a")
+    with chat_of(stage) as chat:
+        server.stop()
+        (server.data_dir / "standby.signal").touch()
+        server.start()
+        await_message(stage, chat, "still a standby and its lease is live: nothing is written anywhere. Way out: SELECT pg_promote() at site-a")
+        server.execute("SELECT pg_promote()")
         await_message(stage, chat, "app is served from site-a")
     stage.nothing_moved()

@@ -260,6 +260,15 @@ bool core_opinion(struct core *k, node_id node, site_id site, enum opinion_word 
     return core_apply(k);
 }
 
+bool core_refused(struct core *k, node_id node, enum role role)
+{
+    const struct opinion opinion = { .word = OPINION_UP, .role = role, .refuses = true, .obstacle = OBSTACLE_NONE };
+
+    core_command(k, COMMAND_OPINION)->opinion =
+        (struct command_opinion){ node, k->state.config_version, APP, A, opinion };
+    return core_apply(k);
+}
+
 bool core_ready(struct core *k, site_id site, bool ready)
 {
     struct command *c = core_command(k, COMMAND_OPINION);

@@ -393,6 +393,18 @@ TEST_ON(a_server_that_refuses_its_lease_is_critical, struct core *k)
     assert_int_equal(judge_with(k, &seen)->health, API_WARNING);
 }
 
+/* Another restart would not help. */
+TEST_ON(a_primary_that_came_back_as_a_standby_within_its_lease_is_to_be_promoted, struct core *k)
+{
+    const struct api_promises seen = { .serving = SERVING_BY_LOG, .refused_ms = 12000 };
+
+    assert_accepted(core_opinion(k, NODE_A, A, OPINION_UP, ROLE_STANDBY, 0), k);
+    assert_int_equal(judge(k)->health, API_OK); /* as just after a promotion, before the next read */
+    assert_accepted(core_refused(k, NODE_A, ROLE_STANDBY), k);
+    assert_int_equal(judge_with(k, &seen)->health, API_CRITICAL);
+    assert_says(judge_with(k, &seen)->way_out, "SELECT pg_promote() at site-a");
+}
+
 TEST_ON(a_node_that_cannot_log_in_does_not_say_ok, struct core *k)
 {
     struct api_promises seen = { .serving = SERVING_BY_LOG,

@@ -214,6 +214,30 @@ TEST_ON(the_end_of_a_lease_that_closed_nothing_is_no_outage, struct core *k)
     assert_int_equal(core_app(k)->outage.id, 0);
 }
 
+TEST_ON(a_primary_that_refuses_writes_under_a_live_lease_is_an_outage, struct core *k)
+{
+    assert_accepted(core_refused(k, NODE_B, ROLE_STANDBY) && core_pass_in_log(k, MINUTE_MS), k);
+    assert_false(core_app(k)->outage.lasts); /* that node alone may reach another server at the address */
+    assert_accepted(core_opinion(k, NODE_C, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
+    assert_accepted(core_refused(k, NODE_A, ROLE_STANDBY) && core_pass_in_log(k, 7000), k);
+    assert_true(core_app(k)->outage.lasts);
+    assert_accepted(core_opinion(k, NODE_A, A, OPINION_UP, ROLE_PRIMARY, 0), k);
+    assert_false(core_app(k)->outage.lasts);
+}
+
+TEST_ON(a_partner_that_fails_while_renewals_are_handed_on_is_an_outage, struct core *k)
+{
+    core_app(k)->config.replication = REPLICATION_DEGRADABLE;
+    core_app(k)->partner = (struct partner){ .site = B, .in_sync = true };
+    assert_accepted(core_opinion(k, NODE_B, B, OPINION_FAILED, ROLE_STANDBY, 0), k);
+    assert_false(core_app(k)->outage.lasts);
+    assert_accepted(core_heard(k, NODE_A, false) && core_pass_in_log(k, 1), k);
+    assert_true(core_app(k)->outage.lasts);
+    assert_int_equal(core_app(k)->outage.site, B);
+    assert_accepted(core_ready(k, B, true), k);
+    assert_false(core_app(k)->outage.lasts);
+}
+
 static void try_logins(struct core *k, node_id node, bool hang)
 {
     assert_accepted(core_opinion(k, node, A, OPINION_UP, ROLE_PRIMARY, hang ? 1u << KIND_DATABASE : 0), k);

@@ -258,7 +258,34 @@ TEST(a_primary_that_lets_nobody_write_is_noticed)
     assert_true(prober_refused_ms(w->prober, 0) > 0);
 }
 
-/* Without the row, neither a primary that cannot commit nor a standby that falls behind is noticed. */
+static bool refuses_after(unsigned count, enum probe_outcome outcome, const struct postgres_view *view)
+{
+    for (unsigned i = 0; i < count; i++) {
+        run_until(a_canary_hangs, "a canary");
+        answer(probe_of(0, LOOK_CANARY), outcome, view);
+    }
+    return opinion_of(0).refuses;
+}
+
+TEST(refused_canaries_enter_the_opinion_until_one_is_answered_otherwise)
+{
+    static const struct postgres_view closed = { .guard_closed = true }, no_right = { .sqlstate = "42501" };
+    const unsigned fall = 2;
+
+    begin();
+    w->state.services[0].config.timing.probe_fall = fall;
+    assert_false(refuses_after(fall - 1, PROBE_NEUTRAL, &closed));
+    assert_true(refuses_after(1, PROBE_NEUTRAL, &closed));
+    assert_true(refuses_after(1, PROBE_FAILED, NULL)); /* a lost packet */
+    assert_false(refuses_after(1, PROBE_OK, NULL));
+    assert_true(refuses_after(fall, PROBE_NEUTRAL, &closed));
+    assert_false(refuses_after(1, PROBE_NEUTRAL, &no_right));
+    assert_true(refuses_after(fall, PROBE_NEUTRAL, &closed));
+    w->state.services[0].primary = 1;
+    prober_on_state(w->prober);
+    assert_false(opinion_of(0).refuses);
+}
+
 TEST(a_refusal_under_an_earlier_lease_does_not_count_against_the_new_one)
 {
     static const struct postgres_view closed = { .guard_closed = true };
@@ -273,6 +300,7 @@ TEST(a_refusal_under_an_earlier_lease_does_not_count_against_the_new_one)
     assert_true(prober_refused_ms(w->prober, 0) > 0);
 }
 
+/* Without the row, neither a primary that cannot commit nor a standby that falls behind is noticed. */
 TEST(a_canary_that_coord_may_not_write_is_told)
 {
     static const struct postgres_view closed = { .guard_closed = true }, no_right = { .sqlstate = "42501" };
