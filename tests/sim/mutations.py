@@ -39,6 +39,11 @@ BY_SEEDS = {
         (
             ('coordinator/api/api_judge.c', '& ~GATES_OF_THE_MOMENT', '& ~GATES_OF_THE_MOMENT & ~(1u << GATE_READY)'),
         )),
+    'refused_writes_are_no_outage': Mutant(
+        'nobody is told of a primary that answers and refuses writes',
+        (
+            ('coordinator/core/verdict.c', 'return t.refused > 0 && t.refused == t.up;', 'return t.refused > t.up;'),
+        )),
     'any_connection_confirms': Mutant(
         "the guard believes whoever uses the partner's slot, also after the lease's last renewal",
         (

@@ -141,6 +141,7 @@ void world_run(struct world *w, int64_t span_us)
     while (!w->sim->failed && sim_next_us(w->sim) <= end_us) {
         (void)sim_step(w->sim);
         world_check_instant(w);
+        world_check_outages(w);
     }
     if (!w->sim->failed)
         sim_run(w->sim, end_us - w->sim->now_us);

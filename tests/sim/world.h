@@ -86,6 +86,7 @@ struct world_service {
     bool proven; /* a certificate that is no person's word counts: nobody may acknowledge before the next grant */
     /* Since the last check, a server's ability to acknowledge has changed, or the log's word on which one may. */
     bool changed;
+    unsigned outage_wrong_s; /* for how long the log's outage has disagreed with what clients see */
 };
 
 struct world {
@@ -103,6 +104,8 @@ struct world {
     int64_t thawed_us;       /* when the last frozen host went on, or will */
     bool faults_last;        /* no fault ends by itself any more, and no rejoin fails by chance */
     bool changed;            /* some service has `changed` set */
+    int64_t outages_checked_us;
+    uint64_t outages_term; /* of the leader at that time; 0: there was none */
 
     uint64_t applied_index;
     uint64_t *digests;    /* of state and outcome, by index; 0: nobody applied it yet */
@@ -160,5 +163,8 @@ void world_on_restored(struct world *w, const struct simnode *n);
 /* A step touches the world: never for a service that is not enforced. */
 void world_on_effect(struct world_service *ws, const struct simnode *n, const char *what);
 void world_check_instant(struct world *w);
+
+/* outage_check.c; looks once in a simulated second */
+void world_check_outages(struct world *w);
 
 #endif
