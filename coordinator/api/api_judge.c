@@ -108,6 +108,20 @@ static bool resume_is_enough(const struct state *s, service_id service, int64_t 
            gate_abort_pause_left_ms(svc, now_ms) <= 0 && !(svc->paused && svc->config.replication == REPLICATION_SYNC);
 }
 
+static void say_when(const struct state *s, service_id service, site_id target, int64_t now_ms,
+                     struct api_judgement *out)
+{
+    int64_t left_ms = gate_hold_down_left_ms(&s->services[service], now_ms);
+    bool queued = (gates_check(s, service, target, OPERATION_FAILOVER, 0, now_ms) & (1u << GATE_PARALLEL)) != 0;
+    char span[TEXT_SPAN_MAX_BYTES];
+
+    if (left_ms > 0)
+        text_add(out->summary, sizeof out->summary, "in %s", text_span(span, left_ms));
+    else
+        text_add(out->summary, sizeof out->summary, "%s",
+                 queued ? "in its turn: another service is being moved" : "now");
+}
+
 /* The primary is down, failed, gray or closed for good: when the service moves, or why it does not. */
 static void judge_lost(const struct state *s, service_id service, site_id target, int64_t now_ms, const char *why,
                        struct api_judgement *out)
@@ -119,13 +133,11 @@ static void judge_lost(const struct state *s, service_id service, site_id target
         guard ? "correct guard_socket, or restart PostgreSQL with lease_guard, at " : "start coordd at ";
     uint32_t no = target != SITE_NONE ? standing_gates(s, service, target, now_ms) : 1u << GATE_TARGET;
     bool no_standby = (no & ((1u << GATE_STANDBY) | (1u << GATE_TARGET) | (1u << GATE_ABLE))) != 0;
-    int64_t left_ms = gate_hold_down_left_ms(svc, now_ms);
     /* The lease may be unenforced, for example after a pause: nobody knows whether the lost site has opened its server. */
     const char *then = svc->lease.enforcement.enforcing ? "" : ", and may need your word that the old server is off";
     /* A pause ends the proof that the standby has every write, and only the primary could renew it. */
     bool needs_sync = svc->config.replication == REPLICATION_SYNC ||
                       !(svc->config.accept_vm_pause || service_switches_off(svc, svc->primary));
-    char span[TEXT_SPAN_MAX_BYTES];
 
     if (silence)
         api_say(out, API_CRITICAL, "nothing is written: the %s of primary %s is silent",
@@ -134,9 +146,9 @@ static void judge_lost(const struct state *s, service_id service, site_id target
         api_say(out, API_CRITICAL, "primary %s is %s", primary, verdict_word(svc->views[svc->primary].verdict));
     api_way_out(out, "%s%s%s", silence ? repair : "", silence ? primary : "", silence ? "; or " : "");
     if (no == 0) {
-        text_add(out->summary, sizeof out->summary, "; unless it recovers, a failover to %s %s %s%s", to,
-                 svc->config.mode == MODE_PROPOSE ? "is proposed" : "starts", left_ms > 0 ? "in " : "now",
-                 left_ms > 0 ? text_span(span, left_ms) : "");
+        text_add(out->summary, sizeof out->summary, "; unless it recovers, a failover to %s %s ", to,
+                 svc->config.mode == MODE_PROPOSE ? "is proposed" : "starts");
+        say_when(s, service, target, now_ms, out);
         text_add(out->summary, sizeof out->summary, "%s", then);
         text_add(out->way_out, sizeof out->way_out,
                  "wait; to fail over now: coordctl promote %s -s %s; to prevent the failover: coordctl pause %s%s", to,

@@ -15,21 +15,24 @@ ENUM_WORDS(gate_word, enum gate, GATE_LIST, "no_gate");
 
 /* At most this many services are moved at the same time. */
 #define PARALLEL_MAX 1
-/* A move that takes longer, waiting for a person or a broken part, no longer holds up other services. */
+/* A move that takes longer, such as one that waits for a broken part, no longer holds up other services. */
 #define PARALLEL_PATIENCE_MS 60000
 /* After an abort the next failover waits this long, so that the operator has time to pause the service or to repair it. */
 #define ABORT_PAUSE_MS 60000
 /* The least hold_down when only the primary's coordinator is silent: a restart or upgrade of coordd takes less. */
 #define COORDD_STARTS_MS 15000
 
-/* The operation has not reached its first write yet. The later steps (DNS, application) take minutes and do not hold up the next service. */
-static bool moves(const struct operation *op, int64_t now_ms)
+/* The operation has not reached its first write yet. The later steps (DNS, application) take minutes and do not hold up the next service. Nor does an operation
+ * that waits for a person: a site may have many, and each would use up its patience in turn. */
+static bool moves(const struct service *svc, int64_t now_ms)
 {
+    const struct operation *op = &svc->operation;
     const struct step_run *canary = operation_run(op, STEP_CANARY, SITE_NONE);
 
     if ((op->state != OPERATION_RUNNING && op->state != OPERATION_PROMOTED) || op->kind == OPERATION_TAKEOVER)
         return false;
-    return now_ms - op->started_ms < PARALLEL_PATIENCE_MS && (canary == NULL || !run_ended(canary));
+    return outage_question(svc) == 0 && now_ms - op->started_ms < PARALLEL_PATIENCE_MS &&
+           (canary == NULL || !run_ended(canary));
 }
 
 static unsigned moving(const struct state *s, service_id but, int64_t now_ms)
@@ -37,7 +40,7 @@ static unsigned moving(const struct state *s, service_id but, int64_t now_ms)
     unsigned count = 0;
 
     for (unsigned i = 0; i < s->service_end; i++)
-        count += i != but && s->services[i].present && moves(&s->services[i].operation, now_ms);
+        count += i != but && s->services[i].present && moves(&s->services[i], now_ms);
     return count;
 }
 

@@ -377,6 +377,12 @@ TEST_ON(a_failover_that_is_due_is_counted_down, struct core *k)
     core_pass(k, 6000 - (k->now_ms - core_app(k)->views[A].verdict_ms));
     assert_string_equal(judge(k)->summary,
                         "primary site-a is down; unless it recovers, a failover to site-b starts in 14 s");
+    core_pass(k, 14000);
+    assert_says(judge(k)->summary, "starts now");
+    k->state.service_end = 2;
+    k->state.services[1].present = k->state.services[1].lease.enforcement.enforcing = true;
+    k->state.services[1].operation = (struct operation){ .id = 1, .state = OPERATION_RUNNING, .started_ms = k->now_ms };
+    assert_says(judge(k)->summary, "starts in its turn: another service is being moved");
 }
 
 TEST_ON(a_server_that_refuses_its_lease_is_critical, struct core *k)

@@ -437,6 +437,7 @@ static struct operation *other(struct core *k, enum operation_state s)
 
     k->state.service_end = 2;
     svc->present = true;
+    svc->lease.enforcement.enforcing = true;
     svc->operation = (struct operation){ .id = 1, .state = s, .service = 1, .started_ms = k->now_ms };
     return &svc->operation;
 }
@@ -468,6 +469,14 @@ TEST_ON(a_service_that_writes_again_holds_up_no_other, struct core *k)
 }
 
 TEST_ON(a_service_that_waits_for_a_person_holds_up_no_other, struct core *k)
+{
+    core_lose_a(k);
+    (void)other(k, OPERATION_RUNNING);
+    k->state.services[1].lease.enforcement.enforcing = false; /* only a fence or a person can give the proof */
+    assert_int_equal(automatic(k, B), 0);
+}
+
+TEST_ON(a_slow_move_holds_up_the_others_for_a_minute, struct core *k)
 {
     core_lose_a(k);
     (void)other(k, OPERATION_RUNNING);
