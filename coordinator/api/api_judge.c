@@ -92,7 +92,7 @@ static bool is_a_standby(const struct state *s, const struct service *svc)
 {
     const struct opinion *own = service_own_opinion(s, svc, svc->primary);
 
-    return (!lease_live(&svc->lease) || own->refuses) && !service_site_lost(s, svc, svc->primary) &&
+    return (!lease_live(&svc->lease) || own->canary == CANARY_REFUSED) && !service_site_lost(s, svc, svc->primary) &&
            own->role == ROLE_STANDBY && own->obstacle == OBSTACLE_NONE;
 }
 

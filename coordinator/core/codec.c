@@ -263,7 +263,7 @@ void codec_opinion(struct codec *c, struct opinion *o)
     codec_mask8(c, &o->kinds_up, EVIDENCE_KIND_COUNT);
     codec_bool(c, &o->ready);
     codec_bool(c, &o->streaming);
-    codec_bool(c, &o->refuses);
+    CODEC_ENUM(c, &o->canary, CANARY_COUNT);
     CODEC_ENUM(c, &o->obstacle, OBSTACLE_COUNT);
 }
 

@@ -21,7 +21,7 @@ bool opinion_equal(const struct opinion *a, const struct opinion *b)
 {
     return a->word == b->word && a->role == b->role && a->kinds_failed == b->kinds_failed &&
            a->kinds_up == b->kinds_up && a->ready == b->ready && a->streaming == b->streaming &&
-           a->refuses == b->refuses && a->obstacle == b->obstacle;
+           a->canary == b->canary && a->obstacle == b->obstacle;
 }
 
 bool opinion_fails(const struct opinion *o)
@@ -100,10 +100,13 @@ struct opinion observer_opinion(const struct observer *o)
     enum look_outcome canary = looks[LOOK_CANARY].is;
     struct opinion opinion = { .role = o->role,
                                .streaming = o->streaming && fresh != LOOK_FAILED,
-                               .refuses = o->refusal.is == LOOK_FAILED,
                                .ready = o->readiness.is == LOOK_OK && fresh == LOOK_OK };
     bool database_failed = fresh == LOOK_FAILED || canary == LOOK_FAILED;
 
+    if (o->refusal.is == LOOK_FAILED)
+        opinion.canary = CANARY_REFUSED;
+    else if (canary == LOOK_OK)
+        opinion.canary = CANARY_WRITTEN;
     if (database_failed)
         opinion.kinds_failed |= 1u << KIND_DATABASE;
     else if (fresh == LOOK_OK)

@@ -37,6 +37,12 @@ enum evidence_kind { EVIDENCE_KIND_LIST(ENUM_NAME) EVIDENCE_KIND_COUNT };
 enum opinion_word { OPINION_LIST(ENUM_NAME) OPINION_WORD_COUNT };
 enum look { LOOK_LIST(ENUM_NAME) LOOK_COUNT };
 enum role { ROLE_LIST(ENUM_NAME) ROLE_COUNT };
+enum canary {
+    CANARY_UNKNOWN,
+    CANARY_WRITTEN,
+    CANARY_REFUSED,
+    CANARY_COUNT
+}; /* what becomes of the observer's writes */
 
 static inline bool evidence_has(uint8_t kinds, unsigned kind)
 {
@@ -57,8 +63,8 @@ struct opinion {
     uint8_t kinds_up;
     /* Can be a target: a standby that answers and, by this observer's own canary, lags no more than the policy allows. */
     bool ready;
-    bool streaming; /* its WAL receiver is connected, and something arrived lately */
-    bool refuses; /* it refuses this observer's canaries: no evidence of a failure, but people are told (core/outage) */
+    bool streaming;         /* its WAL receiver is connected, and something arrived lately */
+    enum canary canary;     /* a refusal is no evidence of a failure, but people are told of it (core/outage) */
     enum obstacle obstacle; /* only the node beside the server knows it */
 };
 

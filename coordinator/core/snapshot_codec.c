@@ -60,7 +60,7 @@ static void visit_proof(struct codec *c, struct proof *p)
 static bool opinion_is_set(const struct opinion *o)
 {
     return o->word != OPINION_UNKNOWN || o->role != ROLE_UNKNOWN || o->kinds_failed != 0 || o->kinds_up != 0 ||
-           o->ready || o->streaming || o->refuses || o->obstacle != OBSTACLE_UNKNOWN;
+           o->ready || o->streaming || o->canary != CANARY_UNKNOWN || o->obstacle != OBSTACLE_UNKNOWN;
 }
 
 static uint64_t view_opinions(const struct site_view *v)

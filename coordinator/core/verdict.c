@@ -12,7 +12,7 @@ struct tally {
     unsigned outside_heard;
     unsigned inside, inside_heard, inside_failing;
     unsigned up, failing, gray; /* of all that are heard */
-    unsigned refused;           /* those of `up` whose canaries are refused */
+    unsigned written, refused;  /* likewise: what becomes of their canaries */
     uint8_t kinds;              /* evidence of those that say failed or gray */
 };
 
@@ -34,7 +34,8 @@ static struct tally count(const struct state *s, const struct site_view *view, s
         t.inside_heard += inside;
         t.outside_heard += !inside;
         t.up += o->word == OPINION_UP;
-        t.refused += o->word == OPINION_UP && o->refuses;
+        t.written += o->canary == CANARY_WRITTEN;
+        t.refused += o->canary == CANARY_REFUSED;
         t.gray += o->word == OPINION_GRAY;
         if (!opinion_fails(o))
             continue;
@@ -130,7 +131,7 @@ bool verdict_no_writes(const struct state *s, const struct service *svc)
 {
     struct tally t = count(s, &svc->views[svc->primary], svc->primary);
 
-    return t.refused > 0 && t.refused == t.up;
+    return t.refused > 0 && t.written == 0;
 }
 
 void verdict_votes(const struct state *s, service_id service, site_id site, unsigned *needed, unsigned *failing)

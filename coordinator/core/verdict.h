@@ -18,7 +18,7 @@ bool verdict_undisputed(const struct state *s, const struct service *svc);
 bool verdict_unanimous(const struct state *s, const struct service *svc, enum evidence_kind kind);
 /* Open sessions write at the primary, but no node can log in. The service must have a primary. */
 bool verdict_no_logins(const struct state *s, const struct service *svc);
-/* The primary answers, but refuses the writes of every node that finds it up. The service must have a primary. */
+/* The primary refuses some node's writes, and acknowledges those of none. The service must have a primary. */
 bool verdict_no_writes(const struct state *s, const struct service *svc);
 
 /* The site is the primary, its lease is proven to have ended, and the node that could open its server again, or the server's guard, is silent. How well the

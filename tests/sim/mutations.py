@@ -42,7 +42,7 @@ BY_SEEDS = {
     'refused_writes_are_no_outage': Mutant(
         'nobody is told of a primary that answers and refuses writes',
         (
-            ('coordinator/core/verdict.c', 'return t.refused > 0 && t.refused == t.up;', 'return t.refused > t.up;'),
+            ('coordinator/core/verdict.c', 'return t.refused > 0 && t.written == 0;', 'return t.refused > NODES_MAX;'),
         )),
     'any_connection_confirms': Mutant(
         "the guard believes whoever uses the partner's slot, also after the lease's last renewal",

@@ -90,6 +90,7 @@ void full_opinion(struct opinion *o)
     o->word = OPINION_FAILED;
     o->role = ROLE_STANDBY;
     o->kinds_failed = KINDS_ALL;
+    o->canary = CANARY_REFUSED;
     o->obstacle = OBSTACLE_COUNT - 1;
 }
 

@@ -260,9 +260,9 @@ bool core_opinion(struct core *k, node_id node, site_id site, enum opinion_word 
     return core_apply(k);
 }
 
-bool core_refused(struct core *k, node_id node, enum role role)
+bool core_canary(struct core *k, node_id node, enum role role, enum canary canary)
 {
-    const struct opinion opinion = { .word = OPINION_UP, .role = role, .refuses = true, .obstacle = OBSTACLE_NONE };
+    const struct opinion opinion = { .word = OPINION_UP, .role = role, .canary = canary, .obstacle = OBSTACLE_NONE };
 
     core_command(k, COMMAND_OPINION)->opinion =
         (struct command_opinion){ node, k->state.config_version, APP, A, opinion };

@@ -78,7 +78,7 @@ bool core_remove(struct core *k); /* the service "app" */
 bool core_set(struct core *k, enum service_change change);
 bool core_heard(struct core *k, node_id node, bool heard);
 bool core_opinion(struct core *k, node_id node, site_id site, enum opinion_word word, enum role role, uint8_t kinds);
-bool core_refused(struct core *k, node_id node, enum role role); /* site A is up, and refuses that node's canaries */
+bool core_canary(struct core *k, node_id node, enum role role, enum canary canary); /* at site A, which is up */
 bool core_ready(struct core *k, site_id site, bool ready); /* by the site's own node, which sees a standby that is up */
 bool core_grant(struct core *k, site_id site, bool enforcing);
 bool core_renew(struct core *k, bool enforcing);

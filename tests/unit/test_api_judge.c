@@ -406,7 +406,7 @@ TEST_ON(a_primary_that_came_back_as_a_standby_within_its_lease_is_to_be_promoted
 
     assert_accepted(core_opinion(k, NODE_A, A, OPINION_UP, ROLE_STANDBY, 0), k);
     assert_int_equal(judge(k)->health, API_OK); /* as just after a promotion, before the next read */
-    assert_accepted(core_refused(k, NODE_A, ROLE_STANDBY), k);
+    assert_accepted(core_canary(k, NODE_A, ROLE_STANDBY, CANARY_REFUSED), k);
     assert_int_equal(judge_with(k, &seen)->health, API_CRITICAL);
     assert_says(judge_with(k, &seen)->way_out, "SELECT pg_promote() at site-a");
 }

@@ -216,12 +216,14 @@ TEST_ON(the_end_of_a_lease_that_closed_nothing_is_no_outage, struct core *k)
 
 TEST_ON(a_primary_that_refuses_writes_under_a_live_lease_is_an_outage, struct core *k)
 {
-    assert_accepted(core_refused(k, NODE_B, ROLE_STANDBY) && core_pass_in_log(k, MINUTE_MS), k);
+    assert_accepted(core_canary(k, NODE_A, ROLE_PRIMARY, CANARY_WRITTEN), k);
+    assert_accepted(core_canary(k, NODE_B, ROLE_STANDBY, CANARY_REFUSED) && core_pass_in_log(k, MINUTE_MS), k);
     assert_false(core_app(k)->outage.lasts); /* that node alone may reach another server at the address */
-    assert_accepted(core_opinion(k, NODE_C, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
-    assert_accepted(core_refused(k, NODE_A, ROLE_STANDBY) && core_pass_in_log(k, 7000), k);
+    assert_accepted(core_canary(k, NODE_A, ROLE_STANDBY, CANARY_REFUSED) && core_pass_in_log(k, 7000), k);
     assert_true(core_app(k)->outage.lasts);
-    assert_accepted(core_opinion(k, NODE_A, A, OPINION_UP, ROLE_PRIMARY, 0), k);
+    assert_accepted(core_canary(k, NODE_A, ROLE_STANDBY, CANARY_UNKNOWN), k); /* its coordd has restarted */
+    assert_true(core_app(k)->outage.lasts);
+    assert_accepted(core_canary(k, NODE_A, ROLE_PRIMARY, CANARY_WRITTEN), k);
     assert_false(core_app(k)->outage.lasts);
 }
 

@@ -264,7 +264,7 @@ static bool refuses_after(unsigned count, enum probe_outcome outcome, const stru
         run_until(a_canary_hangs, "a canary");
         answer(probe_of(0, LOOK_CANARY), outcome, view);
     }
-    return opinion_of(0).refuses;
+    return opinion_of(0).canary == CANARY_REFUSED;
 }
 
 TEST(refused_canaries_enter_the_opinion_until_one_is_answered_otherwise)
@@ -278,12 +278,14 @@ TEST(refused_canaries_enter_the_opinion_until_one_is_answered_otherwise)
     assert_true(refuses_after(1, PROBE_NEUTRAL, &closed));
     assert_true(refuses_after(1, PROBE_FAILED, NULL)); /* a lost packet */
     assert_false(refuses_after(1, PROBE_OK, NULL));
+    assert_false(refuses_after(w->state.services[0].config.timing.probe_rise, PROBE_OK, NULL));
+    assert_int_equal(opinion_of(0).canary, CANARY_WRITTEN);
     assert_true(refuses_after(fall, PROBE_NEUTRAL, &closed));
     assert_false(refuses_after(1, PROBE_NEUTRAL, &no_right));
     assert_true(refuses_after(fall, PROBE_NEUTRAL, &closed));
     w->state.services[0].primary = 1;
     prober_on_state(w->prober);
-    assert_false(opinion_of(0).refuses);
+    assert_int_equal(opinion_of(0).canary, CANARY_UNKNOWN);
 }
 
 TEST(a_refusal_under_an_earlier_lease_does_not_count_against_the_new_one)
