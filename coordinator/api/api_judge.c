@@ -234,10 +234,24 @@ static void judge_logins(const struct state *s, const struct service *svc, struc
                      "stopped or overloaded; after a kill -9, coord restarts PostgreSQL or fails over");
 }
 
+static bool application_fails_for_all(const struct state *s, const struct service *svc)
+{
+    const struct site_view *view = &svc->views[svc->primary];
+    unsigned asked = 0, failed = 0;
+
+    for (unsigned i = 0; i < NODES_MAX; i++) {
+        if (s->members[i].id == 0 || !s->members[i].heard || view->opinions[i].word == OPINION_UNKNOWN)
+            continue;
+        asked++;
+        failed += evidence_has(view->opinions[i].kinds_failed, KIND_APPLICATION) ? 1 : 0;
+    }
+    return failed > 0 && failed == asked;
+}
+
 /* PostgreSQL works but the application does not, for example after a reboot. That starts no failover. */
 static void judge_application(const struct state *s, const struct service *svc, struct api_judgement *out)
 {
-    if (!verdict_unanimous(s, svc, KIND_APPLICATION))
+    if (!application_fails_for_all(s, svc))
         return;
     if (out->health == API_WARNING) { /* as in the lockout, when an application is most likely to be down */
         text_add(out->summary, sizeof out->summary, "; and its application fails its health check");

@@ -166,12 +166,17 @@ void fsm_cluster_version(struct state *s, const struct command *c, struct outcom
     event_add(s, FACT_VERSION, SERVICE_NONE, SITE_NONE, 0, "%u", version);
 }
 
-/* Nobody knows whether a silent node's server streams. The node reports it again when it is heard. */
-static void forget_streaming(struct state *s, unsigned slot)
+/* Nobody knows whether a silent node's server streams. And when the node is back, its old good news must not end an outage. It reports both again then. */
+static void forget_good_news(struct state *s, unsigned slot)
 {
     for (unsigned i = 0; i < s->service_end; i++)
-        for (unsigned site = 0; site < SITES_MAX; site++)
-            s->services[i].views[site].opinions[slot].streaming = false;
+        for (unsigned site = 0; site < SITES_MAX; site++) {
+            struct opinion *o = &s->services[i].views[site].opinions[slot];
+
+            o->streaming = false;
+            o->kinds_up = 0;
+            o->canary = CANARY_UNKNOWN;
+        }
 }
 
 /* This is in the log so that later leaders know it, too: a handover must not end the grace period of a site that is slow to come back. */
@@ -202,7 +207,7 @@ void fsm_node_heard(struct state *s, const struct command *c, struct outcome *o)
     m->heard = c->node_heard.heard;
     m->joining = false;
     if (!m->heard)
-        forget_streaming(s, (unsigned)slot);
+        forget_good_news(s, (unsigned)slot);
     if (m->heard || m->heard_index > s->quorum_index) /* "silent" must not count as contact since QUORUM_BACK */
         m->heard_index = s->applied_index;
     event_add(s, FACT_CONTACT, SERVICE_NONE, m->site, 0, "%s\t%s", m->name, m->heard ? "heard" : "silent");

@@ -64,12 +64,14 @@ void observer_forget(struct observer *o, enum look look)
 }
 
 /* No rise is awaited: the end of an outage must not wait for it. */
-void observer_refusal(struct observer *o, bool refused, const struct timing *t)
+void observer_canary(struct observer *o, enum canary answer, const struct timing *t)
 {
-    if (refused)
+    if (answer == CANARY_REFUSED) {
         damper_feed(&o->refusal, LOOK_FAILED, t);
-    else
-        o->refusal = (struct damper){ 0 };
+        return;
+    }
+    o->refusal = (struct damper){ 0 };
+    o->acknowledged = answer == CANARY_WRITTEN;
 }
 
 void observer_read(struct observer *o, const struct server_read *read, const struct service_config *config)
@@ -105,7 +107,7 @@ struct opinion observer_opinion(const struct observer *o)
 
     if (o->refusal.is == LOOK_FAILED)
         opinion.canary = CANARY_REFUSED;
-    else if (canary == LOOK_OK)
+    else if (canary == LOOK_OK && o->acknowledged)
         opinion.canary = CANARY_WRITTEN;
     if (database_failed)
         opinion.kinds_failed |= 1u << KIND_DATABASE;

@@ -87,6 +87,7 @@ struct observer {
     struct damper looks[LOOK_COUNT];
     struct damper readiness;
     struct damper refusal; /* LOOK_FAILED: canaries are refused */
+    bool acknowledged;     /* the last canary that was answered, and not refused */
     enum role role;
     bool streaming;
     /* Canary lag, measured by one node that both writes and reads. The values freeze when the primary dies, on purpose: what counts is whether the standby was
@@ -107,8 +108,8 @@ struct server_read {
 void observer_init(struct observer *o);
 /* Feeds in one look. Kinds of look that are not made at this site stay neutral. */
 void observer_look(struct observer *o, enum look look, enum look_outcome outcome, const struct timing *t);
-/* The server has answered a canary: with a refusal to write, or in any other way. */
-void observer_refusal(struct observer *o, bool refused, const struct timing *t);
+/* The server has answered a canary. CANARY_UNKNOWN: with an error that is no refusal to write, such as a wrong password. */
+void observer_canary(struct observer *o, enum canary answer, const struct timing *t);
 void observer_read(struct observer *o, const struct server_read *read, const struct service_config *config);
 /* The looks of this kind are no longer made here (the primary moved), or are out of date: forget them. */
 void observer_forget(struct observer *o, enum look look);

@@ -23,14 +23,14 @@ static bool primary_lost(const struct state *s, const struct service *svc)
     return (verdict_accuses_primary(svc) || verdict_undisputed(s, svc)) && !service_misplaced(svc);
 }
 
-/* Clients cannot use the primary, though it may answer every probe: it gets no new lease, refuses writes, or lets nobody in. No failover follows from that, so a
- * person must come. The lease counts by itself, since no canary is written to another database. A running operation closes the primary on purpose. */
+/* Clients cannot use the primary, though it may answer every probe. No failover follows from that, so a person must come. The end of the lease counts by itself,
+ * since no canary is written to another database. */
 static bool primary_unusable(const struct state *s, const struct service *svc)
 {
-    bool closed = svc->lease.state == LEASE_EXPIRED && svc->lease.enforcement.enforcing;
-
-    return svc->operation.state != OPERATION_RUNNING &&
-           (closed || verdict_no_writes(s, svc) || verdict_no_logins(s, svc));
+    if (svc->operation.state == OPERATION_RUNNING) /* it closes the primary on purpose */
+        return false;
+    return certificate_expiry_is_proof(&svc->lease) || verdict_no_writes(s, svc) || verdict_no_logins(s, svc) ||
+           partner_lost_unnoticed(s, svc);
 }
 
 bool outage_waits_for_entry(const struct outage *outage, int64_t now_ms)
@@ -75,7 +75,7 @@ static bool serves_again(const struct state *s, const struct service *svc)
 
     if (op->state == OPERATION_PROMOTED && !operation_only_checkpoints(op))
         return false;
-    if ((needs_partner(svc) && (partner_blocks(svc) || !svc->partner.in_sync)) || partner_lost_unnoticed(s, svc))
+    if (needs_partner(svc) && (partner_blocks(svc) || !svc->partner.in_sync))
         return false;
     return !primary_lost(s, svc) && !primary_unusable(s, svc) && lease_live(&svc->lease) && !svc->takeover_owed;
 }
@@ -83,11 +83,13 @@ static bool serves_again(const struct state *s, const struct service *svc)
 /* The site whose loss keeps clients from writing; SITE_NONE: they can write. */
 static site_id site_lost(const struct state *s, const struct service *svc)
 {
-    if (primary_lost(s, svc) || outage_waits_for_entry(&svc->outage, s->now_ms))
+    if (primary_lost(s, svc))
         return svc->primary;
+    if (outage_waits_for_entry(&svc->outage, s->now_ms))
+        return partner_lost_unnoticed(s, svc) ? svc->partner.site : svc->primary;
     if (switchover_stuck(svc))
         return svc->operation.from;
-    if ((needs_partner(svc) && svc->partner.waited_count >= PARTNER_PATIENCE) || partner_lost_unnoticed(s, svc))
+    if (needs_partner(svc) && svc->partner.waited_count >= PARTNER_PATIENCE)
         return missing_standby(svc);
     return SITE_NONE;
 }

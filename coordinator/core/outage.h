@@ -24,7 +24,7 @@ struct told {
 struct outage {
     uint64_t id; /* the entry with which it began; 0: there was none yet */
     int64_t began_ms, ended_ms;
-    int64_t unusable_ms; /* since when the primary has had no lease, or has refused writes or logins; 0: it is usable */
+    int64_t unusable_ms;          /* since when clients cannot use the primary, accused or not; 0: they can */
     struct told told[NOTIFY_MAX]; /* by the receiver's place in config.notify */
     site_id site;                 /* that was lost */
     bool lasts;

@@ -274,7 +274,7 @@ static const struct field service_fields[] = {
               "The runbook for a site that the service has left: stop the application, let Redis follow. It runs there "
               "a minute after the move, or when the site is back. It must have run before a planned move back."),
     FIELD_LIST(service_config, notify, notify_count, "notify", RECORDS, .record = &notify_record, .min = -1,
-               .help = "Who is told when the primary is lost: at the start, while the outage lasts, and when it is "
+               .help = "Who is told of an outage: at its start, while it lasts, and when it is "
                        "over. No failover waits for a message."),
 };
 const struct record service_record = RECORD("services", service_fields);

@@ -44,6 +44,13 @@ static enum look_outcome outcome_of(const struct probe_result *result)
     return result->outcome == PROBE_FAILED ? LOOK_FAILED : LOOK_NEUTRAL;
 }
 
+static enum canary canary_of(const struct probe_result *result)
+{
+    if (result->outcome == PROBE_OK)
+        return CANARY_WRITTEN;
+    return postgres_view_refuses_writes(&result->view) ? CANARY_REFUSED : CANARY_UNKNOWN;
+}
+
 /* A canary that timed out may still have committed, so a newer row counts as written. A row that is dated in the future, or has not changed since the last
  * read, is ignored: it may date from before the wall clock was set back. */
 static void take_late_canary(struct sight *s, int64_t seen_ms, int64_t wall_ms)
@@ -137,7 +144,7 @@ bool sight_take(struct sight *s, const struct service *svc, const struct look_be
     if (look == LOOK_READ_PERSISTENT && ok)
         take_view(s, svc, view, wall_ms);
     if (look == LOOK_CANARY && result->outcome != PROBE_FAILED)
-        observer_refusal(&s->observer, !ok && postgres_view_refuses_writes(view), timing);
+        observer_canary(&s->observer, canary_of(result), timing);
     if (look == LOOK_CANARY && ok)
         take_canary(s->shared, begun);
     return true;

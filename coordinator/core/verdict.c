@@ -11,9 +11,10 @@ struct tally {
     unsigned outside, outside_failing; /* voters in other sites; those of them that are heard and say failed or gray */
     unsigned outside_heard;
     unsigned inside, inside_heard, inside_failing;
-    unsigned up, failing, gray; /* of all that are heard */
-    unsigned written, refused;  /* likewise: what becomes of their canaries */
-    uint8_t kinds;              /* evidence of those that say failed or gray */
+    unsigned up, failing, gray;   /* of all that are heard */
+    unsigned logged_in, shut_out; /* likewise; those shut out still write on an open session */
+    unsigned written, refused;    /* likewise: what becomes of their canaries */
+    uint8_t kinds;                /* evidence of those that say failed or gray */
 };
 
 static struct tally count(const struct state *s, const struct site_view *view, site_id site)
@@ -34,6 +35,8 @@ static struct tally count(const struct state *s, const struct site_view *view, s
         t.inside_heard += inside;
         t.outside_heard += !inside;
         t.up += o->word == OPINION_UP;
+        t.logged_in += evidence_has(o->kinds_up, KIND_DATABASE);
+        t.shut_out += o->word == OPINION_UP && evidence_has(o->kinds_failed, KIND_DATABASE);
         t.written += o->canary == CANARY_WRITTEN;
         t.refused += o->canary == CANARY_REFUSED;
         t.gray += o->word == OPINION_GRAY;
@@ -103,28 +106,12 @@ bool verdict_undisputed(const struct state *s, const struct service *svc)
     return t.inside_failing > 0 && t.up == 0 && 2 * t.outside_heard <= t.outside;
 }
 
-bool verdict_unanimous(const struct state *s, const struct service *svc, enum evidence_kind kind)
-{
-    const struct site_view *view = &svc->views[svc->primary];
-    unsigned asked = 0, failed = 0;
-
-    for (unsigned i = 0; i < NODES_MAX; i++) {
-        if (s->members[i].id == 0 || !s->members[i].heard || view->opinions[i].word == OPINION_UNKNOWN)
-            continue;
-        asked++;
-        failed += evidence_has(view->opinions[i].kinds_failed, kind) ? 1 : 0;
-    }
-    return failed > 0 && failed == asked;
-}
-
+/* Whatever the verdict is: a node that has no open session finds such a server failed. */
 bool verdict_no_logins(const struct state *s, const struct service *svc)
 {
-    /* A node that had no open session finds the server failed, and makes the verdict `degraded`. Then the word of the server's own node counts. */
-    bool writes =
-        svc->views[svc->primary].verdict == VERDICT_UP ||
-        (service_site_heard(s, svc, svc->primary) && service_own_opinion(s, svc, svc->primary)->word == OPINION_UP);
+    struct tally t = count(s, &svc->views[svc->primary], svc->primary);
 
-    return writes && verdict_unanimous(s, svc, KIND_DATABASE);
+    return t.shut_out > 0 && t.logged_in == 0;
 }
 
 bool verdict_no_writes(const struct state *s, const struct service *svc)

@@ -14,8 +14,6 @@ bool verdict_accuses_primary(const struct service *svc); /* false without a prim
 /* The primary's own node says that it fails and no node says that it works, but too few other voters are heard for a verdict. Nothing is decided on this;
  * people are told. The service must have a primary. */
 bool verdict_undisputed(const struct state *s, const struct service *svc);
-/* Every node that looks at the primary has this evidence against it. The service must have a primary. */
-bool verdict_unanimous(const struct state *s, const struct service *svc, enum evidence_kind kind);
 /* Open sessions write at the primary, but no node can log in. The service must have a primary. */
 bool verdict_no_logins(const struct state *s, const struct service *svc);
 /* The primary refuses some node's writes, and acknowledges those of none. The service must have a primary. */

@@ -232,8 +232,9 @@ TEST_ON(a_partner_that_fails_while_renewals_are_handed_on_is_an_outage, struct c
     core_app(k)->config.replication = REPLICATION_DEGRADABLE;
     core_app(k)->partner = (struct partner){ .site = B, .in_sync = true };
     assert_accepted(core_opinion(k, NODE_B, B, OPINION_FAILED, ROLE_STANDBY, 0), k);
-    assert_false(core_app(k)->outage.lasts);
-    assert_accepted(core_heard(k, NODE_A, false) && core_pass_in_log(k, 1), k);
+    assert_accepted(core_pass_in_log(k, MINUTE_MS) && core_heard(k, NODE_A, false) && core_pass_in_log(k, 6000), k);
+    assert_false(core_app(k)->outage.lasts); /* coordd may only be restarting */
+    assert_accepted(core_pass_in_log(k, 1000), k);
     assert_true(core_app(k)->outage.lasts);
     assert_int_equal(core_app(k)->outage.site, B);
     assert_accepted(core_ready(k, B, true), k);
@@ -242,12 +243,19 @@ TEST_ON(a_partner_that_fails_while_renewals_are_handed_on_is_an_outage, struct c
 
 static void try_logins(struct core *k, node_id node, bool hang)
 {
-    assert_accepted(core_opinion(k, node, A, OPINION_UP, ROLE_PRIMARY, hang ? 1u << KIND_DATABASE : 0), k);
+    struct opinion says = {
+        .word = OPINION_UP, .role = ROLE_PRIMARY, .canary = CANARY_WRITTEN, .obstacle = OBSTACLE_NONE
+    };
+
+    *(hang ? &says.kinds_failed : &says.kinds_up) = 1u << KIND_DATABASE;
+    core_command(k, COMMAND_OPINION)->opinion = (struct command_opinion){ node, k->state.config_version, APP, A, says };
+    assert_accepted(core_apply(k), k);
 }
 
 TEST_ON(a_primary_that_lets_nobody_in_is_an_outage, struct core *k)
 {
     configure(k);
+    try_logins(k, NODE_A, false);
     try_logins(k, NODE_B, true);
     try_logins(k, NODE_C, true);
     assert_accepted(core_pass_in_log(k, MINUTE_MS), k);
@@ -255,10 +263,31 @@ TEST_ON(a_primary_that_lets_nobody_in_is_an_outage, struct core *k)
     try_logins(k, NODE_A, true);
     assert_accepted(core_pass_in_log(k, 7000), k);
     tell(k, CHAT, NOTICE_BEGAN, "");
+    assert_accepted(core_opinion(k, NODE_A, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
+    assert_due(k, CHAT, NOTICE_NONE); /* its coordd has restarted, and has no open session now */
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
     assert_due(k, CHAT, NOTICE_NONE); /* a pause mends nothing */
     try_logins(k, NODE_A, false);
     tell(k, CHAT, NOTICE_RESOLVED, "");
+}
+
+TEST_ON(the_old_opinion_of_a_node_that_is_back_ends_no_outage, struct core *k)
+{
+    try_logins(k, NODE_C, false);
+    assert_accepted(core_heard(k, NODE_C, false), k);
+    try_logins(k, NODE_A, true);
+    assert_accepted(core_pass_in_log(k, 7000) && core_heard(k, NODE_C, true), k);
+    assert_true(core_app(k)->outage.lasts);
+    try_logins(k, NODE_C, false);
+    assert_accepted(core_heard(k, NODE_C, false) && core_canary(k, NODE_A, ROLE_STANDBY, CANARY_REFUSED), k);
+    assert_accepted(core_pass_in_log(k, 7000) && core_heard(k, NODE_C, true), k);
+    assert_true(core_app(k)->outage.lasts);
+}
+
+TEST_ON(a_primary_that_may_write_on_promises_is_no_outage, struct core *k)
+{
+    assert_accepted(core_expire_alone(k) && core_pass_in_log(k, MINUTE_MS), k);
+    assert_int_equal(core_app(k)->outage.id, 0);
 }
 
 TEST_ON(the_time_of_a_pause_does_not_count_as_unusable, struct core *k)

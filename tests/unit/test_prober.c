@@ -282,6 +282,7 @@ TEST(refused_canaries_enter_the_opinion_until_one_is_answered_otherwise)
     assert_int_equal(opinion_of(0).canary, CANARY_WRITTEN);
     assert_true(refuses_after(fall, PROBE_NEUTRAL, &closed));
     assert_false(refuses_after(1, PROBE_NEUTRAL, &no_right));
+    assert_int_equal(opinion_of(0).canary, CANARY_UNKNOWN); /* else it would speak against the other nodes for good */
     assert_true(refuses_after(fall, PROBE_NEUTRAL, &closed));
     w->state.services[0].primary = 1;
     prober_on_state(w->prober);
