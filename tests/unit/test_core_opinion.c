@@ -269,6 +269,8 @@ TEST(opinions_differ_in_every_field)
     assert_false(opinion_equal(&a, &b));
     b = a, b.obstacle = OBSTACLE_DATABASE;
     assert_false(opinion_equal(&a, &b));
+    b = a, b.canary = CANARY_REFUSED;
+    assert_false(opinion_equal(&a, &b));
     b = a, b.streaming = true;
     assert_false(opinion_equal(&a, &b));
 }
