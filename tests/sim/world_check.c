@@ -265,6 +265,18 @@ static void check_wait(struct world_service *ws, const struct state *s, const st
              ws->number, operation_state_word(svc->operation.state));
 }
 
+/* The log has just called the partner in sync. A pause or broken glass may have let the primary write alone since its report. */
+static void check_in_sync(struct world_service *ws, const struct service *svc)
+{
+    const struct server *from = &ws->servers[svc->primary], *to = &ws->servers[svc->partner.site];
+
+    if (!from->guard.bypass && !glass_may_explain(ws) && to->wal.timeline == from->wal.timeline &&
+        to->wal.lsn < from->acknowledged_lsn)
+        sim_fail(ws->world->sim,
+                 "site %u is called in sync at lsn %" PRIu64 ", and site %u has acknowledged %" PRIu64 " (service %u)",
+                 to->site, to->wal.lsn, from->site, from->acknowledged_lsn, ws->number);
+}
+
 static void follow_service(struct world_service *ws, const struct state *s, uint64_t index, const struct command *c)
 {
     const struct service *svc = &s->services[ws->number];
@@ -281,6 +293,8 @@ static void follow_service(struct world_service *ws, const struct state *s, uint
         proven = proven || (certificate_rows[k].giver != GIVER_PERSON &&
                             certificate_counts(&svc->proof, (enum certificate_kind)k, &svc->lease));
     ws->enforced = svc->lease.enforcement.enforcing;
+    if (svc->partner.in_sync && !ws->in_sync)
+        check_in_sync(ws, svc);
     ws->in_sync = svc->partner.in_sync;
     ws->lossless = svc->partner.in_sync || (service_enforced(svc) && svc->config.replication == REPLICATION_SYNC);
     if (proven && !ws->proven)
