@@ -437,15 +437,14 @@ static void deploy_by_hand(struct world_service *ws)
 {
     const struct service *svc = world_service(ws);
     const struct step_run *run = NULL;
-    struct server *s = world_server(ws, svc->primary);
+    bool moves = svc->operation.state == OPERATION_PREPARING || svc->operation.state == OPERATION_PROMOTED;
 
     for (unsigned i = 0; i < svc->operation.run_count; i++)
         if (svc->operation.runs[i].step == STEP_TAKEOVER && svc->operation.runs[i].takeover == TAKEOVER_APP)
             run = &svc->operation.runs[i];
-    if (svc->operation.state != OPERATION_PROMOTED || run == NULL || run->state != RUN_ASSIGNED || s == NULL ||
-        ws->world->sim->now_us - ws->operation_us < PATIENCE_US)
+    if (!moves || run == NULL || run->state != RUN_ASSIGNED || ws->world->sim->now_us - ws->operation_us < PATIENCE_US)
         return;
-    s->application = true;
+    ws->servers[run->site].application = true;
     operator_skip(ws, "app");
 }
 
