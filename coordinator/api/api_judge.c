@@ -86,13 +86,14 @@ static bool no_failover(const struct state *s, const struct links *links, servic
 }
 
 /* The primary's own node sees a standby: an operation was aborted before pg_promote, or the server was restarted as one. A person must promote it, or another site.
- * Under a live lease only refused writes show that, since the role may date from before a promotion. With an obstacle the guard may be missing, and the promoted
- * server would write without a lease. */
+ * With an obstacle the guard may be missing, and the promoted server would write without a lease. */
 static bool is_a_standby(const struct state *s, const struct service *svc)
 {
     const struct opinion *own = service_own_opinion(s, svc, svc->primary);
+    /* The role and the last renewal may date from before a promotion; and with a wrong address the probes see another server than the guard. */
+    bool confirmed = own->canary == CANARY_REFUSED && svc->lease.enforcement.holding.in_recovery;
 
-    return (!lease_live(&svc->lease) || own->canary == CANARY_REFUSED) && !service_site_lost(s, svc, svc->primary) &&
+    return (!lease_live(&svc->lease) || confirmed) && !service_site_lost(s, svc, svc->primary) &&
            own->role == ROLE_STANDBY && own->obstacle == OBSTACLE_NONE;
 }
 
@@ -182,8 +183,7 @@ static void judge_primary(const struct state *s, const struct links *links, serv
         api_say(out, API_CRITICAL, "primary %s is still a standby and its lease is %s: nothing is written anywhere",
                 primary, lease_state_word(svc->lease.state));
         api_way_out(out,
-                    "SELECT pg_promote() at %s (its guard opens only under a lease), or coordctl promote SITE "
-                    "-s %s",
+                    "SELECT pg_promote() at %s (its guard opens only under a lease), or coordctl promote SITE -s %s",
                     primary, svc->config.name);
     } else if (verdict_counts_down(&svc->views[svc->primary])) {
         judge_lost(s, service, target, now_ms, why, out);

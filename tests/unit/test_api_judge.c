@@ -404,7 +404,10 @@ TEST_ON(a_primary_that_came_back_as_a_standby_within_its_lease_is_to_be_promoted
 {
     const struct api_promises seen = { .serving = SERVING_BY_LOG, .refused_ms = 12000 };
 
-    assert_accepted(core_opinion(k, NODE_A, A, OPINION_UP, ROLE_STANDBY, 0), k);
+    assert_accepted(core_canary(k, NODE_A, ROLE_STANDBY, CANARY_REFUSED), k);
+    assert_null(strstr(judge_with(k, &seen)->way_out, "pg_promote")); /* the address may lead to another server */
+    k->holding.in_recovery = true;
+    assert_accepted(core_renew(k, true) && core_canary(k, NODE_A, ROLE_STANDBY, CANARY_UNKNOWN), k);
     assert_int_equal(judge(k)->health, API_OK); /* as just after a promotion, before the next read */
     assert_accepted(core_canary(k, NODE_A, ROLE_STANDBY, CANARY_REFUSED), k);
     assert_int_equal(judge_with(k, &seen)->health, API_CRITICAL);
