@@ -121,7 +121,7 @@ def the_service_moves_when_the_primarys_guard_stays_silent(stage: Stage) -> None
     lab = stage.lab
     freeze_the_primarys_guard(stage)
     stage.await_health("critical", "the lease_guard of primary site-a is silent; unless it recovers, a failover")
-    stage.expect("restart PostgreSQL with lease_guard, at site-a" in lab.node("site-b").service()["way_out"], "status names the repair")
+    stage.expect("restart PostgreSQL with lease_guard, at site-a" in lab.node("site-c").service()["way_out"], "status names the repair")
     stage.moved(60)
     stage.old_server_refuses()
     stage.counts(lost=0)
