@@ -65,6 +65,15 @@ static void start_servers(struct world_service *ws)
     }
 }
 
+/* In the last second. */
+static bool some_operation_has_moved(const struct world *w)
+{
+    for (unsigned i = 0; i < w->service_count; i++)
+        if (w->sim->now_us - w->services[i].operation_us <= SIM_US_PER_S)
+            return true;
+    return false;
+}
+
 static void repair(struct world_service *ws)
 {
     struct world *w = ws->world;
@@ -75,7 +84,8 @@ static void repair(struct world_service *ws)
             sim_fail(w->sim, "all is repaired, and status of service %u says: %s", ws->number, best_status(ws).summary);
         people_help(ws, false);
         run_a_second(w);
-        start_servers(ws); /* a failover that the last fault began may have fenced one since */
+        if (some_operation_has_moved(w)) /* a failover that the last fault began may have fenced a server since */
+            start_servers(ws);
     }
 }
 
