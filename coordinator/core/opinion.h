@@ -37,12 +37,8 @@ enum evidence_kind { EVIDENCE_KIND_LIST(ENUM_NAME) EVIDENCE_KIND_COUNT };
 enum opinion_word { OPINION_LIST(ENUM_NAME) OPINION_WORD_COUNT };
 enum look { LOOK_LIST(ENUM_NAME) LOOK_COUNT };
 enum role { ROLE_LIST(ENUM_NAME) ROLE_COUNT };
-enum canary {
-    CANARY_UNKNOWN,
-    CANARY_WRITTEN,
-    CANARY_REFUSED,
-    CANARY_COUNT
-}; /* what becomes of the observer's writes */
+/* What becomes of the observer's writes. */
+enum canary { CANARY_UNKNOWN, CANARY_WRITTEN, CANARY_REFUSED, CANARY_COUNT };
 
 static inline bool evidence_has(uint8_t kinds, unsigned kind)
 {
