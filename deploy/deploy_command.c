@@ -41,9 +41,9 @@ static void on_child(void *ctx, const struct child_result *result, const struct 
     char said[DETAIL_MAX_BYTES];
 
     if (err != NULL)
-        error_set(&failed, err->status, "%.100s", err->text);
+        error_set(&failed, err->status, "%s", TEXT_SHORT(err->text, 100));
     else if (result->exit_code != 0)
-        error_set(&failed, STATUS_FAILED, "%.80s: exit code %d", d->path, result->exit_code);
+        error_set(&failed, STATUS_FAILED, "%s: exit code %d", TEXT_SHORT(d->path, 80), result->exit_code);
     if (failed.status != STATUS_OK) {
         child_last_words(result, said, sizeof said - strlen(failed.text) - strlen(between));
         if (d->hides_output && said[0] != '\0')

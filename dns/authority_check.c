@@ -106,8 +106,8 @@ static void judge(struct authority_answer *answer, const struct authority_check 
         (void)snprintf(answer->detail, sizeof answer->detail, "%s%s", dns_rcode_word(reply->rcode),
                        reply->rcode == DNS_NOERROR ? ", no address" : "");
     else
-        (void)snprintf(answer->detail, sizeof answer->detail, "%.60s ttl %" PRIu32 "%s%s", first->value, answer->ttl_s,
-                       found > 1 ? " and others" : "", may_say ? "" : ", not authoritative");
+        text_set(answer->detail, sizeof answer->detail, "%s ttl %" PRIu32 "%s%s", TEXT_SHORT(first->value, 60),
+                 answer->ttl_s, found > 1 ? " and others" : "", may_say ? "" : ", not authoritative");
 }
 
 static void cancel_questions(struct authority *a)
@@ -176,7 +176,7 @@ static enum status request_take(struct authority_check *c, const struct authorit
         c->type = address.ss_family == AF_INET6 ? DNS_TYPE_AAAA : DNS_TYPE_A;
         (void)address_text(&address, false, c->expected, sizeof c->expected);
     } else {
-        return error_set(&c->err, STATUS_INVALID, "'%.100s' is no numeric address", request->address);
+        return error_set(&c->err, STATUS_INVALID, "'%s' is no numeric address", TEXT_SHORT(request->address, 100));
     }
     (void)snprintf(name, sizeof name, "%s%s", request->site != NULL ? SENTINEL_LABEL : "", request->name);
     if (dns_wire_query(&c->question, name, c->type, NULL, &c->err) != STATUS_OK)

@@ -108,8 +108,8 @@ static void server_failed(struct rfc2136 *r)
         step(r, PHASE_RESOLVE);
         return;
     }
-    error_set(&r->err, r->unknown ? STATUS_UNKNOWN : r->server_err.status, "%.80s could not be %s: %s", r->name,
-              r->read_only ? "read" : "published", r->failures);
+    error_set(&r->err, r->unknown ? STATUS_UNKNOWN : r->server_err.status, "%s could not be %s: %s",
+              TEXT_SHORT(r->name, 80), r->read_only ? "read" : "published", r->failures);
     finish(r);
 }
 
@@ -136,15 +136,13 @@ static bool signature_ok(struct rfc2136 *r, const struct dns_reply *reply)
         return true;
     case TSIG_BADKEY:
         error_set(err, STATUS_FAILED,
-                  "DNS server %s does not accept key '%.60s' (BADKEY): define it there with hmac-sha256, and let it "
-                  "change %.60s "
-                  "and " SENTINEL_LABEL "%.60s",
-                  server, r->key.name, r->name, r->name);
+                  "DNS server %s does not accept key '%s' (BADKEY): define it there with hmac-sha256, and let it "
+                  "change %s and " SENTINEL_LABEL "%s",
+                  server, TEXT_SHORT(r->key.name, 60), TEXT_SHORT(r->name, 60), r->name);
         break;
     case TSIG_BADSIG:
-        error_set(err, STATUS_FAILED,
-                  "DNS server %s has another secret for key '%.60s' (BADSIG): compare the key files", server,
-                  r->key.name);
+        error_set(err, STATUS_FAILED, "DNS server %s has another secret for key '%s' (BADSIG): compare the key files",
+                  server, TEXT_SHORT(r->key.name, 60));
         break;
     case TSIG_BADTIME:
         error_set(err, STATUS_FAILED,
@@ -152,17 +150,17 @@ static bool signature_ok(struct rfc2136 *r, const struct dns_reply *reply)
                   server, TSIG_FUDGE_S);
         break;
     case TSIG_NONE:
-        error_set(
-            err, STATUS_FAILED,
-            "DNS server %s answers %s without a signature: does it serve zone %.60s, know key '%.60s', and let it "
-            "change %.60s and " SENTINEL_LABEL "%.60s?",
-            server, rcode, r->zone, r->key.name, r->name, r->name);
+        error_set(err, STATUS_FAILED,
+                  "DNS server %s answers %s without a signature: does it serve zone %s, know key '%s', and let it "
+                  "change %s and " SENTINEL_LABEL "%s?",
+                  server, rcode, TEXT_SHORT(r->zone, 60), TEXT_SHORT(r->key.name, 60), TEXT_SHORT(r->name, 60),
+                  TEXT_SHORT(r->name, 60));
         break;
     case TSIG_UNVERIFIABLE:
         error_set(err, STATUS_FAILED,
-                  "DNS server %s answers %s with a signature that cannot be verified: may key '%.60s' change %.60s "
-                  "and " SENTINEL_LABEL "%.60s?",
-                  server, rcode, r->key.name, r->name, r->name);
+                  "DNS server %s answers %s with a signature that cannot be verified: may key '%s' change %s "
+                  "and " SENTINEL_LABEL "%s?",
+                  server, rcode, TEXT_SHORT(r->key.name, 60), TEXT_SHORT(r->name, 60), TEXT_SHORT(r->name, 60));
         break;
     }
     return false;
@@ -174,9 +172,9 @@ static bool read_ok(struct rfc2136 *r, const struct dns_reply *reply)
         return false;
     if ((reply->rcode == DNS_NOERROR || reply->rcode == DNS_NXDOMAIN) && reply->authoritative)
         return true;
-    error_set(&r->server_err, STATUS_FAILED, "DNS server %s answers %s%s for %.80s: is it an authority of zone %.80s?",
+    error_set(&r->server_err, STATUS_FAILED, "DNS server %s answers %s%s for %s: is it an authority of zone %s?",
               server_now(r)->text, dns_rcode_word(reply->rcode), reply->authoritative ? "" : " without authority",
-              r->name, r->zone);
+              TEXT_SHORT(r->name, 80), TEXT_SHORT(r->zone, 80));
     return false;
 }
 
@@ -256,13 +254,14 @@ static void on_update(struct rfc2136 *r, const struct dns_reply *reply)
         return;
     case DNS_REFUSED:
         error_set(&r->server_err, STATUS_FAILED,
-                  "DNS server %s refuses: allow key '%.60s' to change %s at %.60s and TXT at " SENTINEL_LABEL "%.60s",
-                  server_now(r)->text, r->key.name, dns_type_word(r->type), r->name, r->name);
+                  "DNS server %s refuses: allow key '%s' to change %s at %s and TXT at " SENTINEL_LABEL "%s",
+                  server_now(r)->text, TEXT_SHORT(r->key.name, 60), dns_type_word(r->type), TEXT_SHORT(r->name, 60),
+                  r->name);
         break;
     case DNS_NOTAUTH:
     case DNS_NOTZONE:
-        error_set(&r->server_err, STATUS_FAILED, "DNS server %s answers %s: is it the primary of zone %.100s?",
-                  server_now(r)->text, dns_rcode_word(reply->rcode), r->zone);
+        error_set(&r->server_err, STATUS_FAILED, "DNS server %s answers %s: is it the primary of zone %s?",
+                  server_now(r)->text, dns_rcode_word(reply->rcode), TEXT_SHORT(r->zone, 100));
         break;
     case DNS_FORMERR:
     case DNS_SERVFAIL:
@@ -385,7 +384,7 @@ static void on_resolved(void *ctx, const struct resolve_result *result, const st
     if (r->phase == PHASE_OVER) {
         finish(r);
     } else if (err != NULL) {
-        error_set(&r->server_err, STATUS_UNREACHABLE, "DNS server %s: %.300s", server_now(r)->text, err->text);
+        error_set(&r->server_err, STATUS_UNREACHABLE, "DNS server %s: %s", server_now(r)->text, err->text);
         server_failed(r);
     } else {
         r->address_count = result->address_count;
@@ -402,7 +401,7 @@ static void on_deadline(uv_timer_t *timer)
     struct rfc2136 *r = timer->data;
 
     error_set(&r->err, r->unknown || r->phase == PHASE_UPDATE ? STATUS_UNKNOWN : STATUS_TIMED_OUT,
-              "%.80s was not confirmed within %" PRIu32 " ms; last: %.250s", r->name, r->deadline_ms,
+              "%s was not confirmed within %" PRIu32 " ms; last: %s", TEXT_SHORT(r->name, 80), r->deadline_ms,
               r->server_err.text[0] != '\0' ? r->server_err.text : server_now(r)->text);
     finish(r);
 }
@@ -435,7 +434,7 @@ enum status rfc2136_check_zone(const char *name, const char *zone, struct error 
 
     if (n >= z && strncasecmp(name + (n - z), zone, z) == 0 && (n == z || name[n - z - 1] == '.'))
         return STATUS_OK;
-    return error_set(err, STATUS_INVALID, "name %.100s is not in zone %.100s", name, zone);
+    return error_set(err, STATUS_INVALID, "name %s is not in zone %s", TEXT_SHORT(name, 100), zone);
 }
 
 static enum status name_set(char *out, const char *name, struct error *err)
@@ -443,7 +442,7 @@ static enum status name_set(char *out, const char *name, struct error *err)
     size_t length = dns_name_length(name);
 
     if (length == 0 || length + sizeof SENTINEL_LABEL >= DNS_NAME_MAX)
-        return error_set(err, STATUS_INVALID, "'%.100s' cannot be published: empty or too long", name);
+        return error_set(err, STATUS_INVALID, "'%s' cannot be published: empty or too long", TEXT_SHORT(name, 100));
     (void)snprintf(out, DNS_NAME_MAX, "%.*s", (int)length, name);
     return STATUS_OK;
 }
@@ -458,7 +457,7 @@ static enum status request_take(struct rfc2136 *r, const struct rfc2136_request 
     for (size_t i = 0; i < request->server_count; i++) {
         struct server *server = &r->servers[i];
 
-        (void)snprintf(server->text, sizeof server->text, "%.79s", request->servers[i]);
+        text_set(server->text, sizeof server->text, "%s", request->servers[i]);
         if (address_split(request->servers[i], 53, server->host, &server->port, &r->err) != STATUS_OK)
             return STATUS_INVALID;
     }
@@ -466,10 +465,10 @@ static enum status request_take(struct rfc2136 *r, const struct rfc2136_request 
         name_set(r->name, request->name, &r->err) != STATUS_OK ||
         rfc2136_check_zone(request->name, request->zone, &r->err) != STATUS_OK)
         return STATUS_INVALID;
-    (void)snprintf(r->sentinel_name, sizeof r->sentinel_name, SENTINEL_LABEL "%.240s", r->name);
+    text_set(r->sentinel_name, sizeof r->sentinel_name, SENTINEL_LABEL "%s", r->name);
     if (!address_parse(request->address, 0, &address))
-        return error_set(&r->err, STATUS_INVALID, "'%.100s' is no numeric address to publish for %.100s",
-                         request->address, r->name);
+        return error_set(&r->err, STATUS_INVALID, "'%s' is no numeric address to publish for %s",
+                         TEXT_SHORT(request->address, 100), r->name);
     r->type = address.ss_family == AF_INET6 ? DNS_TYPE_AAAA : DNS_TYPE_A;
     (void)address_text(&address, false, r->address, sizeof r->address);
     return sentinel_set(&r->wanted, request->epoch, request->service, request->site, &r->err);
@@ -508,6 +507,6 @@ void rfc2136_cancel(struct rfc2136 *r)
 {
     if (r->phase == PHASE_OVER)
         return;
-    error_set(&r->err, STATUS_CANCELED, "%.100s: canceled", r->name);
+    error_set(&r->err, STATUS_CANCELED, "%s: canceled", TEXT_SHORT(r->name, 100));
     finish(r);
 }

@@ -131,12 +131,11 @@ static void turn_set(struct list_reading *r, const struct xml_element *e)
     r->look->types |= address_type(set->type);
     r->look->own_types |= own ? address_type(set->type) : 0;
     if (set->role == NULL) {
-        (void)error_set(&r->err, STATUS_REFUSED,
-                        "%.80s has a record of type %s that is neither weighted nor for failover", r->look->name,
-                        set->type);
+        (void)error_set(&r->err, STATUS_REFUSED, "%s has a record of type %s that is neither weighted nor for failover",
+                        TEXT_SHORT(r->look->name, 80), set->type);
     } else if (!set->weighted && !set->alias && !set->checked) { /* Route 53 would refuse it as PRIMARY */
-        (void)error_set(&r->err, STATUS_REFUSED, "%.80s: the failover record of %.40s needs a health check",
-                        r->look->name, set->identifier);
+        (void)error_set(&r->err, STATUS_REFUSED, "%s: the failover record of %s needs a health check",
+                        TEXT_SHORT(r->look->name, 80), TEXT_SHORT(set->identifier, 40));
     } else if (own != set->answered) {
         delete_set(r, e);
         add(r->batch, r->batch->creates, "<Change><Action>CREATE</Action>%.*s%s%.*s</Change>",
@@ -158,8 +157,8 @@ static void set_ends(struct list_reading *r, const struct xml_element *e)
     if (look->kind == ROUTE53_SETS) {
         turn_set(r, e);
     } else if (r->set.identifier[0] != '\0') {
-        (void)error_set(&r->err, STATUS_REFUSED, "%.80s has a record with SetIdentifier: use action route53_sets",
-                        look->name);
+        (void)error_set(&r->err, STATUS_REFUSED, "%s has a record with SetIdentifier: use action route53_sets",
+                        TEXT_SHORT(look->name, 80));
     } else {
         memcpy(look->value, r->set.value, sizeof look->value);
         delete_set(r, e);
@@ -231,18 +230,19 @@ enum status route53_read_list(const char *xml, size_t length_bytes, struct route
     if (!r.whole)
         return error_set(err, STATUS_INVALID, "the answer is no list of records");
     if (batch->full)
-        return error_set(err, STATUS_FULL, "%.100s has too many records for one change", look->name);
+        return error_set(err, STATUS_FULL, "%s has too many records for one change", TEXT_SHORT(look->name, 100));
     if (look->more && look->next_type[0] == '\0')
         return error_set(err, STATUS_INVALID, "the list does not say where its next page begins");
     if (look->more)
         return STATUS_OK;
     if (look->kind == ROUTE53_SETS && look->types == 0)
-        return error_set(err, STATUS_REFUSED, "%.80s has no records: make a weighted one for each site", look->name);
+        return error_set(err, STATUS_REFUSED, "%s has no records: make a weighted one for each site",
+                         TEXT_SHORT(look->name, 80));
     /* Without a record of the site, every record of that type would get weight 0. */
     for (unsigned i = 0; look->kind == ROUTE53_SETS && i < ADDRESS_TYPES; i++)
         if (((look->types & ~look->own_types) >> i & 1) != 0)
-            return error_set(err, STATUS_REFUSED, "%.80s has no record of type %s with SetIdentifier %s", look->name,
-                             address_types[i], look->site);
+            return error_set(err, STATUS_REFUSED, "%s has no record of type %s with SetIdentifier %s",
+                             TEXT_SHORT(look->name, 80), address_types[i], look->site);
     return STATUS_OK;
 }
 

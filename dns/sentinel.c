@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/bytes.h"
+#include "base/text.h"
 
 static enum status name_set(char *out, const char *name, size_t length_bytes)
 {
@@ -24,9 +25,9 @@ enum status sentinel_set(struct sentinel *out, epoch_t epoch, const char *servic
 {
     out->epoch = epoch;
     if (name_set(out->service, service, strlen(service)) != STATUS_OK)
-        return error_set(err, STATUS_INVALID, "'%.60s' cannot be a service's name in DNS", service);
+        return error_set(err, STATUS_INVALID, "'%s' cannot be a service's name in DNS", TEXT_SHORT(service, 60));
     if (name_set(out->site, site, strlen(site)) != STATUS_OK)
-        return error_set(err, STATUS_INVALID, "'%.60s' cannot be a site's name in DNS", site);
+        return error_set(err, STATUS_INVALID, "'%s' cannot be a site's name in DNS", TEXT_SHORT(site, 60));
     return STATUS_OK;
 }
 
@@ -73,7 +74,8 @@ enum status sentinel_judge(const char *seen, const struct sentinel *wanted, bool
     *ours = false;
     if (sentinel_parse(&found, seen) != STATUS_OK)
         return error_set(why, STATUS_REFUSED,
-                         "holds '%.80s', which is not ours; remove it by hand if coord is to manage the name", seen);
+                         "holds '%s', which is not ours; remove it by hand if coord is to manage the name",
+                         TEXT_SHORT(seen, 80));
     if (strcmp(found.service, wanted->service) != 0)
         return error_set(why, STATUS_REFUSED, "the name belongs to service %s (epoch %" PRIu64 ")", found.service,
                          found.epoch);

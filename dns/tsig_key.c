@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "base/bytes.h"
+#include "base/text.h"
 #include "io/secret.h"
 
 /* The one line that is neither empty nor a comment; NULL for none or more than one. Cuts `text` up. */
@@ -60,8 +61,8 @@ enum status tsig_key_read(const char *reference, struct tsig_key *out, struct er
         status = dns_wire_query(&probe, "key.test", DNS_TYPE_A, out, NULL);
     if (status != STATUS_OK) {
         tsig_key_wipe(out);
-        return error_set(err, STATUS_INVALID, "TSIG key %.250s: expected one line hmac-sha256:NAME:BASE64SECRET",
-                         reference);
+        return error_set(err, STATUS_INVALID, "TSIG key %s: expected one line hmac-sha256:NAME:BASE64SECRET",
+                         TEXT_SHORT(reference, 250));
     }
     return STATUS_OK;
 }

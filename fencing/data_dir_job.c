@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/text.h"
 
 #define STACK_BYTES (512 * 1024)
 
@@ -96,8 +97,8 @@ struct data_dir_job *data_dir_job_begin(uv_loop_t *loop, const struct data_dir_o
         return job;
     }
     /* PostgreSQL runs under the same account, and often in the same unit, so its clients can use up the limit. */
-    error_set(&job->err, STATUS_FAILED, "no thread to look at %.200s: %s; raise TasksMax= or LimitNPROC= of coordd",
-              path, uv_strerror(failed));
+    error_set(&job->err, STATUS_FAILED, "no thread to look at %s: %s; raise TasksMax= or LimitNPROC= of coordd",
+              TEXT_SHORT(path, 200), uv_strerror(failed));
     finish(job);
     return job;
 }

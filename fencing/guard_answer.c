@@ -162,7 +162,7 @@ enum status guard_answer_parse(enum guard_request_kind kind, const char *line, s
     if (strncmp(line, "refused ", 8) == 0)
         return parse_refusal(line, answer, err);
     if (strncmp(line, "invalid ", 8) == 0)
-        return error_set(err, STATUS_INVALID, "lease_guard did not understand the request: %.80s", line + 8);
+        return error_set(err, STATUS_INVALID, "lease_guard did not understand the request: %s", line + 8);
     (void)after(&c, "ok");
     if (kind == GUARD_REQUEST_OPEN)
         answer->status.deadline_us = read_i64(after(&c, " deadline_us="));

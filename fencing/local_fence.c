@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/text.h"
 #include "fencing/data_dir_job.h"
 #include "fencing/guard_client.h"
 #include "fencing/preload.h"
@@ -275,7 +276,7 @@ static void step_running(struct local_fence *f)
         job_begin(f, STOP, DATA_DIR_SEAL, 0);
     } else {
         (void)error_set(&f->obstacle, STATUS_FAILED,
-                        "server %d runs and is not proven closed (to end it: pg_ctl stop -m immediate -D %s): %.200s",
+                        "server %d runs and is not proven closed (to end it: pg_ctl stop -m immediate -D %s): %s",
                         (int)f->state.postmaster, f->request.data_dir,
                         f->guard_err.status != STATUS_OK ? f->guard_err.text : "no guard is configured");
         pause_begin(f);

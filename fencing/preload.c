@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/text.h"
 #include "io/clock.h"
 
 struct preload {
@@ -51,7 +52,7 @@ static void on_child(void *ctx, const struct child_result *result, const struct 
     if (err != NULL)
         failure = *err;
     else if (result->exit_code != 0)
-        (void)error_set(&failure, STATUS_FAILED, "postgres -C shared_preload_libraries failed: %.200s", result->errors);
+        (void)error_set(&failure, STATUS_FAILED, "postgres -C shared_preload_libraries failed: %s", result->errors);
     else
         preloaded = preload_list_has_guard(result->output);
     for (char *c = failure.text; *c != '\0'; c++)

@@ -49,7 +49,7 @@ static enum status files_sync(const char *dir_path, struct error *err)
             continue;
         int fd = openat(dirfd(dir), e->d_name, O_RDONLY | O_CLOEXEC);
         if (fd < 0 || fsync(fd) != 0)
-            status = error_set(err, STATUS_FAILED, "sync of %s/%.100s: %m", dir_path, e->d_name);
+            status = error_set(err, STATUS_FAILED, "sync of %s/%s: %m", dir_path, e->d_name);
         if (fd >= 0)
             close(fd);
     }

@@ -373,8 +373,8 @@ static enum status files_list(struct check *c)
                 c->files[c->count++] = f;
         } else if (!other_name(e->d_name)) {
             status = error_set(c->err, STATUS_INVALID,
-                               "%s holds '%.100s', which the Raft log did not put there: move it out of the directory",
-                               c->dir, e->d_name);
+                               "%s holds '%s', which the Raft log did not put there: move it out of the directory",
+                               c->dir, TEXT_SHORT(e->d_name, 100));
         }
     }
     closedir(dir);

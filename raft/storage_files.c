@@ -3,6 +3,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/crc32c.h"
+#include "base/text.h"
 #include "io/disk_file.h"
 
 #include <errno.h>
@@ -23,7 +24,7 @@ enum status storage_path(char *out, size_t capacity, const char *dir, const char
 {
     int n = snprintf(out, capacity, "%s/%s", dir, name);
     if (n < 0 || (size_t)n >= capacity || n >= RAFT_DIR_MAX)
-        return error_set(err, STATUS_INVALID, "data directory name is too long: %.100s...", dir);
+        return error_set(err, STATUS_INVALID, "data directory name is too long: %s", TEXT_SHORT(dir, 100));
     return STATUS_OK;
 }
 

@@ -177,6 +177,14 @@ def check_words(source: Path) -> list[str]:
     return wrong
 
 
+def check_cuts(source: Path) -> list[str]:
+    """A name that a format cuts looks like another name. Precisions up to 20 remain for parts of dates and codes."""
+    return [f"{path}:{number}: {found[0]} cuts a text without a mark: use TEXT_SHORT"
+            for path in sources(source, ".c") if room_of(path)
+            for number, line in enumerate((source / path).read_text(encoding="utf-8").splitlines(), 1)
+            for found in re.finditer(r"%\.(\d+)s", line) if int(found[1]) > 20]
+
+
 def check_action_names(source: Path) -> list[str]:
     """Only the file that defines an action has its name as a string."""
     texts = {path.as_posix(): (source / path).read_text(encoding="utf-8") for path in sources(source, ".c", ".h") if room_of(path)}
@@ -257,6 +265,7 @@ def run(source: Path, build: Path) -> Result:
         f"a file has at most {FILE_LINES_MAX} lines": lambda: check_file_lengths(source),
         f"a function has at most {FUNCTION_LINES_MAX} lines": lambda: check_function_lengths(source),
         "no forgotten words, no path of one machine": lambda: check_words(source),
+        "no text is cut without a mark": lambda: check_cuts(source),
         "only its own file names an action": lambda: check_action_names(source),
         "formatted by clang-format": lambda: check_format(source),
         "core calls nothing impure": lambda: check_core_purity(source, build),

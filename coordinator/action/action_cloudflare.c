@@ -285,8 +285,8 @@ static void end_ok(struct cloudflare_step *c, const char *how)
     else if (step_sentinel_only(c->a))
         step_end_ok(c->a, STEP_SENTINEL_WRITTEN, c->name);
     else
-        step_end_ok(c->a, "%.60s is %.40s at Cloudflare, epoch %" PRIu64 "%s", c->name, c->address, c->wanted.epoch,
-                    how);
+        step_end_ok(c->a, "%s is %s at Cloudflare, epoch %" PRIu64 "%s", TEXT_SHORT(c->name, 60),
+                    TEXT_SHORT(c->address, 40), c->wanted.epoch, how);
 }
 
 /* "81044 Record does not exist." */
@@ -308,7 +308,7 @@ static void on_list(struct cloudflare_step *c, const struct json_t *answer)
     struct error why = ERROR_NONE;
 
     if (take_list(c, answer, &why) != STATUS_OK)
-        step_end_failed(c->a, "%.80s: %s", c->phase == READ_MARK ? c->mark_name : c->name, why.text);
+        step_end_failed(c->a, "%s: %s", TEXT_SHORT(c->phase == READ_MARK ? c->mark_name : c->name, 80), why.text);
     else if (c->phase == READ_ADDRESS && c->a->checks)
         step_end_ok(c->a, "nothing is in the way");
     else if (c->phase == READ_MARK && step_removes(c->a) && !c->marked)
@@ -354,7 +354,7 @@ static void begin(struct attempt *a)
     c->proxied = c->keys->proxied;
     c->type = strchr(c->address, ':') != NULL ? "AAAA" : "A";
     (void)snprintf(c->name, sizeof c->name, "%.*s", (int)dns_name_length(c->keys->name), c->keys->name);
-    (void)snprintf(c->mark_name, sizeof c->mark_name, SENTINEL_LABEL "%.240s", c->name);
+    text_set(c->mark_name, sizeof c->mark_name, SENTINEL_LABEL "%s", c->name);
     if (sentinel_set(&c->wanted, a->epoch, a->config.name, step_sentinel_site(a), &err) != STATUS_OK ||
         take_token(c, &err) != STATUS_OK)
         step_end_failed(a, "%s", err.text);

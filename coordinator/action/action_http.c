@@ -105,13 +105,14 @@ static void on_answer(struct attempt *a, const struct http_response *response, c
     const struct http_keys *keys = a->with;
 
     if (err != NULL) {
-        step_waits(a, "%s from %.70s: %.60s", keys->status, url_of(a), err->text);
+        step_waits(a, "%s from %s: %s", keys->status, TEXT_SHORT(url_of(a), 70), err->text);
     } else if (!status_fits(keys->status, response->status_code)) {
-        step_waits(a, "%s from %.80s, which answers %d", keys->status, url_of(a), response->status_code);
+        step_waits(a, "%s from %s, which answers %d", keys->status, TEXT_SHORT(url_of(a), 80), response->status_code);
     } else if (strstr(response->body, keys->contains) == NULL) {
-        step_waits(a, "'%.60s' in what %.80s answers", keys->contains, url_of(a));
+        step_waits(a, "'%s' in what %s answers", TEXT_SHORT(keys->contains, 60), TEXT_SHORT(url_of(a), 80));
     } else {
-        step_end_ok(a, "%d from %.70s in %d ms", response->status_code, url_of(a), (int)(response->rtt_us / 1000));
+        step_end_ok(a, "%d from %s in %d ms", response->status_code, TEXT_SHORT(url_of(a), 70),
+                    (int)(response->rtt_us / 1000));
         return;
     }
     if (keys->method <= METHOD_HEAD && !service_config_step(&a->config, a->takeover)->once)

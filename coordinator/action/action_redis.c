@@ -160,7 +160,7 @@ static void begin(struct attempt *a)
     if (login_read(a, keys->login, &login, &err) != STATUS_OK || program_of(a, &login, &program, &err) != STATUS_OK) {
         step_end_failed(a, "%s", err.text);
     } else {
-        step_waits(a, "%s at %.80s", redis_commands[keys->command].typed, login.host);
+        step_waits(a, "%s at %s", redis_commands[keys->command].typed, login.host);
         step_program(a, &program, false, on_ended);
     }
     explicit_bzero(&program, sizeof program);

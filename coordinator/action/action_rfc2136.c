@@ -60,14 +60,15 @@ static void on_published(void *ctx, const char *server, const struct error *err)
     if (err != NULL)
         step_end_failed(a, "%s", err->text);
     else if (a->checks)
-        step_end_ok(a, "%.60s takes the key, and nothing is in the way", server);
+        step_end_ok(a, "%s takes the key, and nothing is in the way", TEXT_SHORT(server, 60));
     else if (step_removes(a))
         step_end_ok(a, STEP_NAME_REMOVED, keys->name);
     else if (step_sentinel_only(a))
         step_end_ok(a, STEP_SENTINEL_WRITTEN, keys->name);
     else
-        step_end_ok(a, "%.60s is %.40s at %.60s, epoch %" PRIu64 ", ttl %" PRIu32, keys->name,
-                    service_config_site(&a->config, a->site)->publish_address, server, a->epoch, keys->ttl_s);
+        step_end_ok(a, "%s is %s at %s, epoch %" PRIu64 ", ttl %" PRIu32, TEXT_SHORT(keys->name, 60),
+                    TEXT_SHORT(service_config_site(&a->config, a->site)->publish_address, 40), TEXT_SHORT(server, 60),
+                    a->epoch, keys->ttl_s);
 }
 
 static void publish(struct attempt *a, const char *address, const struct tsig_key *key)
@@ -90,9 +91,9 @@ static void publish(struct attempt *a, const char *address, const struct tsig_ke
     for (unsigned i = 0; i < keys->server_count; i++)
         request.servers[i] = keys->servers[i];
     if (a->checks)
-        step_waits(a, "an authority of %.64s to answer", keys->name);
+        step_waits(a, "an authority of %s to answer", TEXT_SHORT(keys->name, 64));
     else
-        step_waits(a, "an authority of %.64s to take the update to %s", keys->name, address);
+        step_waits(a, "an authority of %s to take the update to %s", TEXT_SHORT(keys->name, 64), address);
     a->self = rfc2136_begin(a->env->loop, a->env->resolver, &request, on_published, a);
 }
 

@@ -66,7 +66,8 @@ static enum status sound(const void *at, struct error *err)
     for (unsigned i = 1; (name = name_at(keys, i)) != NULL; i++)
         for (unsigned k = 0; k < i; k++)
             if (route53_same_name(name, name_at(keys, k)))
-                return error_set(err, STATUS_INVALID, "key 'also': %.80s stands there twice, or is `name`", name);
+                return error_set(err, STATUS_INVALID, "key 'also': %s stands there twice, or is `name`",
+                                 TEXT_SHORT(name, 80));
     return STATUS_OK;
 }
 

@@ -95,7 +95,7 @@ static void begin(struct attempt *a)
     }
     if (a->part == PART_ISOLATED && !shut_in(a, program, &inside))
         return;
-    step_waits(a, "%.100s to end", program->run[0]);
+    step_waits(a, "%s to end", TEXT_SHORT(program->run[0], 100));
     step_program(a, a->part == PART_ISOLATED ? &inside : program, !program->show_output, on_ended);
 }
 

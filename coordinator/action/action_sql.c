@@ -52,7 +52,7 @@ static void on_answer(struct attempt *a, const struct pg_result *result, const s
     if (err != NULL)
         step_end_failed(a, "%s", err->text);
     else if (keys->expect[0] != '\0' && !text_equal(found, keys->expect))
-        step_end_failed(a, "expected %s, found %.60s", keys->expect, found);
+        step_end_failed(a, "expected %s, found %s", keys->expect, found);
     else
         step_end_ok(a, "%s%sdone after %" PRId64 " ms", keys->expect, keys->expect[0] != '\0' ? " as expected, " : "",
                     (clock_now_us() - a->t0_us) / 1000);

@@ -168,29 +168,29 @@ static bool judge(struct names_look *l, const struct authority_check_result *res
     }
     if (elsewhere != NULL && l->by_mark) {
         l->elsewhere = true;
-        text_add(l->view.text, sizeof l->view.text, "%.80s is not set for %s at %.60s: %.80s", l->name, l->site,
-                 elsewhere->server, elsewhere->detail);
+        text_add(l->view.text, sizeof l->view.text, "%s is not set for %s at %s: %s", TEXT_SHORT(l->name, 80), l->site,
+                 TEXT_SHORT(elsewhere->server, 60), elsewhere->detail);
         fix(l, "coordctl takeover %s", l->service);
         return true;
     }
     if (elsewhere != NULL) {
         l->elsewhere = true;
-        text_add(l->view.text, sizeof l->view.text, "%.80s is %.60s at %.60s, not %s (%s)", l->name, elsewhere->detail,
-                 elsewhere->server, l->address, l->site);
+        text_add(l->view.text, sizeof l->view.text, "%s is %s at %s, not %s (%s)", TEXT_SHORT(l->name, 80),
+                 TEXT_SHORT(elsewhere->detail, 60), TEXT_SHORT(elsewhere->server, 60), l->address, l->site);
         fix(l, "coordctl takeover %s; or correct `address` of %s in the services file", l->service, l->site);
         return true;
     }
     if (right == 0)
         return false;
-    text_add(l->view.text, sizeof l->view.text, "%.80s is %s%s at %zu of %zu %s", l->name, l->by_mark ? "set for " : "",
-             l->by_mark ? l->site : l->address, right, result->answer_count,
+    text_add(l->view.text, sizeof l->view.text, "%s is %s%s at %zu of %zu %s", TEXT_SHORT(l->name, 80),
+             l->by_mark ? "set for " : "", l->by_mark ? l->site : l->address, right, result->answer_count,
              l->phase == OWN ? "resolvers" : "authorities");
     if (!l->by_mark)
         judge_ttl(l, result->ttl_max_s);
     if (silent != NULL && l->phase == AUTHORITIES) {
         l->silent = true;
-        text_add(l->view.text, sizeof l->view.text, "; %.60s: %.80s", silent->server, silent->detail);
-        fix(l, "start %.60s, or take it off the name servers of the zone", silent->server);
+        text_add(l->view.text, sizeof l->view.text, "; %s: %s", TEXT_SHORT(silent->server, 60), silent->detail);
+        fix(l, "start %s, or take it off the name servers of the zone", TEXT_SHORT(silent->server, 60));
     }
     return true;
 }
@@ -199,7 +199,7 @@ static bool judge(struct names_look *l, const struct authority_check_result *res
 static void say_unheard(struct names_look *l, const char *why)
 {
     l->silent = l->unseen = true;
-    text_add(l->view.text, sizeof l->view.text, "nobody answers this node for %.80s: %.120s", l->name, why);
+    text_add(l->view.text, sizeof l->view.text, "nobody answers this node for %s: %s", TEXT_SHORT(l->name, 80), why);
     fix(l, "start the name servers of the zone, or let this node ask them: port 53, UDP and TCP");
 }
 
@@ -212,7 +212,7 @@ static void add_others(struct names_look *l, const struct authority_check_result
         if (answer->matches)
             continue;
         l->lagging = l->lagging || answer->heard;
-        text_add(l->view.text, sizeof l->view.text, "; resolver %s: %.60s", answer->server, answer->detail);
+        text_add(l->view.text, sizeof l->view.text, "; resolver %s: %s", answer->server, answer->detail);
     }
 }
 

@@ -116,7 +116,7 @@ static void on_answer(void *ctx, const struct http_response *response, const str
     else if (response->body_cut)
         text_set(c->why, sizeof c->why, "the page is longer than %d KiB", HTTP_BODY_MAX / 1024);
     else if (!read_count(response->body, name, &count))
-        text_set(c->why, sizeof c->why, "the page has no number%s%.60s", name[0] != '\0' ? " of " : "", name);
+        text_set(c->why, sizeof c->why, "the page has no number%s%s", name[0] != '\0' ? " of " : "", name);
     else if (s->services[c->service].config_version == r->services[c->service].config_version)
         take_count(c, count);
     end_one(r);

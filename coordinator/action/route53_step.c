@@ -93,7 +93,7 @@ static void end_ok(struct route53_step *r, const char *how)
     else if (step_sentinel_only(r->a))
         step_end_ok(r->a, STEP_SENTINEL_WRITTEN, r->keys->name);
     else
-        step_end_ok(r->a, "%.60s%s %s %s at Route 53, epoch %" PRIu64 ", %s", r->keys->name, more,
+        step_end_ok(r->a, "%s%s %s %s at Route 53, epoch %" PRIu64 ", %s", TEXT_SHORT(r->keys->name, 60), more,
                     r->keys->also_count > 0 ? "are" : "is", r->aim, r->wanted.epoch, how);
 }
 
@@ -150,7 +150,7 @@ static void next_name(struct route53_step *r)
     const char *name = name_at(r->keys, r->name);
 
     shape_domain_escaped(name, r->escaped, sizeof r->escaped);
-    text_set(r->mark_name, sizeof r->mark_name, SENTINEL_LABEL "%.240s", r->escaped);
+    text_set(r->mark_name, sizeof r->mark_name, SENTINEL_LABEL "%s", r->escaped);
     r->look = (struct route53_look){ .name = r->mark_name, .kind = ROUTE53_MARK };
     if (r->a->checks && !route53_zone_holds(&r->zone, r->escaped))
         step_end_failed(r->a, "zone %s is %s, and %s is not in it", r->keys->zone, r->zone.name, r->escaped);
@@ -189,9 +189,9 @@ static void on_name(struct route53_step *r)
         r->right = r->right && seen->count == 1 && text_equal(seen->value, r->address) && seen->ttl_s == r->keys->ttl_s;
         route53_create_address(&r->batch, seen->name, r->address, r->keys->ttl_s);
     } else if (r->a->checks && seen->ttl_s > r->keys->ttl_s) {
-        step_end_failed(
-            r->a, "%.60s has ttl %" PRIu32 ", not %" PRIu32 ": after a move clients go to the old site for so long",
-            seen->name, seen->ttl_s, r->keys->ttl_s);
+        step_end_failed(r->a,
+                        "%s has ttl %" PRIu32 ", not %" PRIu32 ": after a move clients go to the old site for so long",
+                        TEXT_SHORT(seen->name, 60), seen->ttl_s, r->keys->ttl_s);
         return;
     } else {
         r->right = r->right && seen->count == 0;
@@ -213,7 +213,7 @@ static void on_mark(struct route53_step *r)
         seen[length - 2] = '\0';
     }
     if (r->look.count > 0 && sentinel_judge(seen, &r->wanted, &ours, &why) != STATUS_OK) {
-        step_end_failed(r->a, "%.80s: %s", r->mark_name, why.text);
+        step_end_failed(r->a, "%s: %s", TEXT_SHORT(r->mark_name, 80), why.text);
         return;
     }
     r->right = r->right && ours;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "action/steps.h"
+#include "base/text.h"
 #include "io/clock.h"
 #include "probe/probe_postgres.h"
 
@@ -60,7 +61,7 @@ static void on_write(void *ctx, const struct probe_result *result)
         step_waits(a, "lease_guard of %s to be opened for epoch %" PRIu64 " by the holder's first renewal",
                    a->site_name, a->epoch);
     else
-        step_waits(a, "an acknowledged write at %s: %.90s", a->site_name, result->detail);
+        step_waits(a, "an acknowledged write at %s: %s", a->site_name, result->detail);
     step_pause_begin(&c->pause, PAUSE_MS, write_again);
 }
 

@@ -6,6 +6,7 @@
 
 #include "action/step_session.h"
 #include "action/steps.h"
+#include "base/text.h"
 #include "fencing/local_fence.h"
 #include "postgres/checkpoint.h"
 
@@ -77,8 +78,8 @@ static bool can_follow(struct attempt *a)
     else if (pg_conninfo_follow(a->local->rejoin, target->host, target->port, NULL, stream, sizeof stream, &err) ==
              STATUS_REFUSED)
         step_end_failed(
-            a, "the new primary would take no writes without a standby: add %.60s to the hosts of rejoin: at node %s",
-            target->host, a->node_name);
+            a, "the new primary would take no writes without a standby: add %s to the hosts of rejoin: at node %s",
+            TEXT_SHORT(target->host, 60), a->node_name);
     else
         return true;
     return false;

@@ -127,8 +127,8 @@ void api_get_dns(const struct api_call *c)
     char text[60];
 
     if (site == SITE_NONE || service_config_site(&svc->config, site) == NULL) {
-        api_refuse(c->x, STATUS_NOT_FOUND, "coordctl config show", "%s has no site '%.40s'", svc->config.name,
-                   c->part[3]);
+        api_refuse(c->x, STATUS_NOT_FOUND, "coordctl config show", "%s has no site '%s'", svc->config.name,
+                   TEXT_SHORT(c->part[3], 40));
     } else if (svc->primary == SITE_NONE) {
         answer_text(c->x, 503, "not known: no site has had the lease yet\n");
     } else if (!c->api->hooks.place_known(c->api->hooks.ctx, c->service)) {
@@ -334,8 +334,8 @@ static bool number_named(const struct api_call *c, uint64_t *id)
     bool found = number_of(c->part[2], id);
 
     if (!found)
-        api_refuse(c->x, STATUS_INVALID, "coordctl incidents", "'%.40s' is no operation: expected its number",
-                   c->part[2]);
+        api_refuse(c->x, STATUS_INVALID, "coordctl incidents", "'%s' is no operation: expected its number",
+                   TEXT_SHORT(c->part[2], 40));
     return found;
 }
 

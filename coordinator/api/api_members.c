@@ -250,10 +250,10 @@ void api_member_change(const struct api_call *c)
     const struct member *m = member_named(api_state(c->api), name);
 
     if (m == NULL)
-        api_refuse(c->x, STATUS_NOT_FOUND, "coordctl members list", "there is no member '%.40s'", name);
+        api_refuse(c->x, STATUS_NOT_FOUND, "coordctl members list", "there is no member '%s'", TEXT_SHORT(name, 40));
     else if (strcmp(action, "remove") == 0 || strcmp(action, "promote") == 0 || strcmp(action, "demote") == 0)
         change(c, m, action);
     else
         api_refuse(c->x, STATUS_NOT_FOUND, NULL,
-                   "a member has no action '%.40s'; expected one of: remove, promote, demote", action);
+                   "a member has no action '%s'; expected one of: remove, promote, demote", TEXT_SHORT(action, 40));
 }

@@ -137,7 +137,7 @@ const struct runbook *api_runbook_named(const struct api_call *c)
                  config->name);
     if (runbook == NULL)
         api_refuse(c->x, STATUS_NOT_FOUND, known[0] != '\0' ? known : "add it to the services file, under `runbooks`",
-                   "%s has no runbook '%.40s'", config->name, c->part[4]);
+                   "%s has no runbook '%s'", config->name, TEXT_SHORT(c->part[4], 40));
     return runbook;
 }
 

@@ -310,6 +310,7 @@ void api_operation_act(const struct api_call *c)
             submit_step(c, op->id, strcmp(action, "skip") == 0 ? COMMAND_STEP_SKIP : COMMAND_STEP_BEGIN, &in);
     } else {
         api_refuse(c->x, STATUS_NOT_FOUND, NULL,
-                   "an operation has no action '%.40s'; expected one of: abort, approve, retry, skip", action);
+                   "an operation has no action '%s'; expected one of: abort, approve, retry, skip",
+                   TEXT_SHORT(action, 40));
     }
 }

@@ -171,7 +171,7 @@ void api_route(void *ctx, struct http_exchange *x, const struct http_request *re
         return;
     }
     if (route == NULL) {
-        api_refuse(x, STATUS_NOT_FOUND, NULL, "there is no such path: %.200s", request->path);
+        api_refuse(x, STATUS_NOT_FOUND, NULL, "there is no such path: %s", request->path);
         return;
     }
     if (!api_allowed(&c, route->role))
@@ -181,7 +181,7 @@ void api_route(void *ctx, struct http_exchange *x, const struct http_request *re
     if (c.part_count >= 3 && (strcmp(c.part[1], "services") == 0 || strcmp(c.part[1], "dns") == 0)) {
         c.service = state_service(api_state(c.api), c.part[2]);
         if (c.service == SERVICE_NONE) {
-            api_refuse(x, STATUS_NOT_FOUND, "coordctl status", "there is no service '%.40s'", c.part[2]);
+            api_refuse(x, STATUS_NOT_FOUND, "coordctl status", "there is no service '%s'", TEXT_SHORT(c.part[2], 40));
             return;
         }
     }

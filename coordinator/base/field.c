@@ -202,8 +202,9 @@ enum status field_put_number(const struct field *field, int64_t value, const cha
     if (value < min || value > max) {
         field_print(field, min, low);
         field_print(field, max, high);
-        return error_set(err, STATUS_INVALID, "key '%s': %.40s is out of range; expected %s to %s%s%s", field->key,
-                         written, low, high, field->unit != NULL ? " " : "", field->unit != NULL ? field->unit : "");
+        return error_set(err, STATUS_INVALID, "key '%s': %s is out of range; expected %s to %s%s%s", field->key,
+                         TEXT_SHORT(written, 40), low, high, field->unit != NULL ? " " : "",
+                         field->unit != NULL ? field->unit : "");
     }
     field_store(field, at, value);
     return STATUS_OK;

@@ -48,6 +48,12 @@ void text_add(char *out, size_t capacity_bytes, const char *format, ...)
     va_end(args);
 }
 
+const char *text_short(char *out, size_t capacity_bytes, const char *text)
+{
+    text_set(out, capacity_bytes, "%.*s", (int)capacity_bytes, text);
+    return out;
+}
+
 const char *text_span(char out[TEXT_SPAN_MAX_BYTES], int64_t ms)
 {
     int64_t seconds = ms <= 0 ? 0 : ms / 1000 + (ms % 1000 != 0);

@@ -18,6 +18,10 @@ void text_set_list(char *out, size_t capacity_bytes, const char *format, va_list
     __attribute__((format(printf, 3, 0)));
 /* Appends to what is in `out`. */
 void text_add(char *out, size_t capacity_bytes, const char *format, ...) __attribute__((format(printf, 3, 4)));
+/* For one part of a message that must leave room for the rest: `text`, or its beginning and TEXT_CUT, in at most `max_bytes` (a constant). Unlike a precision in
+ * the format, this shows that a name is incomplete. The result lasts until the end of the caller's block. */
+#define TEXT_SHORT(text, max_bytes) text_short((char[(max_bytes) + 1]){ 0 }, (max_bytes) + 1, text)
+const char *text_short(char *out, size_t capacity_bytes, const char *text);
 /* "14 s", "27 min", "2 h 5 min", for people: rounded up, and never negative. Returns `out`. */
 #define TEXT_SPAN_MAX_BYTES 40
 const char *text_span(char out[TEXT_SPAN_MAX_BYTES], int64_t ms);

@@ -4,6 +4,7 @@
 #include "action/action.h"
 #include "base/check.h"
 #include "base/shape.h"
+#include "base/text.h"
 #include "io/pg.h"
 
 #include <inttypes.h>
@@ -391,7 +392,8 @@ static void check_allowed(const struct node_config *c, struct yaml *y)
         const struct allowed_program *program = &a->programs[i];
 
         if (program->run[0][0] != '/')
-            yaml_error(y, program->run[0], "key 'run': the program is an absolute path, got '%.60s'", program->run[0]);
+            yaml_error(y, program->run[0], "key 'run': the program is an absolute path, got '%s'",
+                       TEXT_SHORT(program->run[0], 60));
         if (program->option_count > 0 && program->word_count > 1)
             yaml_error(y, program->run[1],
                        "key 'run': a fence agent that has arguments ignores `options`; move them there");

@@ -346,7 +346,7 @@ static bool address_may_be_wrong(const struct question *q)
 
     if (at == NULL) /* the service has no primary yet */
         return false;
-    because(q, PHRASE_NEW_ADDRESS, "%s\t%.60s\t%u\t%" PRIu64, primary_name(q), at->host, at->port,
+    because(q, PHRASE_NEW_ADDRESS, "%s\t%s\t%u\t%" PRIu64, primary_name(q), TEXT_SHORT(at->host, 60), at->port,
             svc->views[svc->primary].unseen_version);
     return service_misplaced(svc);
 }

@@ -61,7 +61,8 @@ static bool is_holder_name(const char *text)
 static enum status path_of(char out[PATH_MAX_BYTES], const char *directory, const char *file, struct error *err)
 {
     if (strlen(directory) + strlen(file) + 2 > PATH_MAX_BYTES)
-        return error_set(err, STATUS_INVALID, "the path is longer than %d bytes: %.100s...", PATH_MAX_BYTES, directory);
+        return error_set(err, STATUS_INVALID, "the path is longer than %d bytes: %s", PATH_MAX_BYTES,
+                         TEXT_SHORT(directory, 100));
     text_set(out, PATH_MAX_BYTES, "%s/%s", directory, file);
     return STATUS_OK;
 }

@@ -33,7 +33,7 @@ static enum status path_of(const struct kept_reports *k, operation_id id, char o
                          : snprintf(out, PATH_MAX, "%s/node/reports", k->data_dir);
 
     return length < PATH_MAX ? STATUS_OK
-                             : error_set(err, STATUS_INVALID, "the path %.100s... is too long", k->data_dir);
+                             : error_set(err, STATUS_INVALID, "the path %s is too long", TEXT_SHORT(k->data_dir, 100));
 }
 
 static void say_failure(struct kept_reports *k, const struct error *err)

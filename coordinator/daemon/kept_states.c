@@ -11,6 +11,7 @@
 #include <time.h>
 
 #include "base/check.h"
+#include "base/text.h"
 #include "core/fsm.h"
 #include "io/clock.h"
 #include "io/disk_file.h"
@@ -39,7 +40,7 @@ static enum status path_of(const char *data_dir, const char *name, char out[PATH
 {
     if (snprintf(out, PATH_MAX, "%s/node/states/%s", data_dir, name) < PATH_MAX)
         return STATUS_OK;
-    return error_set(err, STATUS_INVALID, "the path %.100s... is too long", data_dir);
+    return error_set(err, STATUS_INVALID, "the path %s is too long", TEXT_SHORT(data_dir, 100));
 }
 
 static void name_of(int64_t at_s, char out[KEPT_NAME_BYTES])
@@ -106,7 +107,7 @@ enum status kept_state_read(const char *data_dir, const char *name, struct state
     enum status status;
 
     if (time_of(name) < 0)
-        return error_set(err, STATUS_NOT_FOUND, "'%.40s' is no state of this node", name);
+        return error_set(err, STATUS_NOT_FOUND, "'%s' is no state of this node", TEXT_SHORT(name, 40));
     if (path_of(data_dir, name, path, err) != STATUS_OK)
         return err->status;
     bytes = malloc(SNAPSHOT_MAX_BYTES + 1);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/text.h"
 
 bool address_parse(const char *text, uint16_t port, struct sockaddr_storage *out)
 {
@@ -92,7 +93,7 @@ enum status address_split(const char *text, uint16_t default_port, char *host, u
         begin = text + 1;
         end = strchr(text, ']');
         if (end == NULL || (end[1] != '\0' && end[1] != ':'))
-            return error_set(err, STATUS_INVALID, "'%.100s': expected [address]:port", text);
+            return error_set(err, STATUS_INVALID, "'%s': expected [address]:port", TEXT_SHORT(text, 100));
         if (end[1] == ':')
             port_text = end + 2;
     } else if (first_colon != NULL && strchr(first_colon + 1, ':') == NULL) { /* two colons: a bare v6 address */
@@ -100,10 +101,11 @@ enum status address_split(const char *text, uint16_t default_port, char *host, u
         port_text = first_colon + 1;
     }
     if (end == begin || (size_t)(end - begin) >= HOST_TEXT_MAX)
-        return error_set(err, STATUS_INVALID, "'%.100s': expected host or host:port", text);
+        return error_set(err, STATUS_INVALID, "'%s': expected host or host:port", TEXT_SHORT(text, 100));
     *port = default_port;
     if (port_text != NULL && port_parse(port_text, port) != STATUS_OK)
-        return error_set(err, STATUS_INVALID, "'%.100s': '%.20s' is no port (1 to 65535)", text, port_text);
+        return error_set(err, STATUS_INVALID, "'%s': '%s' is no port (1 to 65535)", TEXT_SHORT(text, 100),
+                         TEXT_SHORT(port_text, 20));
     memcpy(host, begin, (size_t)(end - begin));
     host[end - begin] = '\0';
     return STATUS_OK;

@@ -265,7 +265,7 @@ static void ask_instance(struct identity *i, enum phase phase)
     const char *at = aws_variable("AWS_EC2_METADATA_SERVICE_ENDPOINT");
     char url[400], header[400];
 
-    text_set(url, sizeof url, "%.200s/latest/%s%s", at[0] != '\0' ? at : "http://169.254.169.254",
+    text_set(url, sizeof url, "%s/latest/%s%s", at[0] != '\0' ? at : "http://169.254.169.254",
              phase == ASKS_TOKEN ? "api/token" : "meta-data/iam/security-credentials/",
              phase == ASKS_KEYS ? i->name : "");
     if (phase == ASKS_TOKEN)

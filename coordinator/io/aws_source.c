@@ -146,10 +146,10 @@ static enum status keys_of_profile(const struct profiles *p, const char *profile
     (void)setting(p, profile, "aws_session_token", out->token, sizeof out->token);
     if (!id && !secret)
         return STATUS_NOT_FOUND;
-    return id && secret
-               ? STATUS_OK
-               : error_set(err, STATUS_INVALID,
-                           "profile %.60s has only one of aws_access_key_id and aws_secret_access_key", profile);
+    return id && secret ? STATUS_OK
+                        : error_set(err, STATUS_INVALID,
+                                    "profile %s has only one of aws_access_key_id and aws_secret_access_key",
+                                    TEXT_SHORT(profile, 60));
 }
 
 static enum status role_of_profile(const struct profiles *p, const char *profile, struct aws_source *out,
@@ -158,7 +158,8 @@ static enum status role_of_profile(const struct profiles *p, const char *profile
     struct aws_role *role = &out->roles[out->role_count];
 
     if (out->role_count == AWS_ROLES_MAX)
-        return error_set(err, STATUS_INVALID, "profile %.60s: a chain of more than %d roles", profile, AWS_ROLES_MAX);
+        return error_set(err, STATUS_INVALID, "profile %s: a chain of more than %d roles", TEXT_SHORT(profile, 60),
+                         AWS_ROLES_MAX);
     out->role_count++;
     (void)setting(p, profile, "role_arn", role->arn, sizeof role->arn);
     (void)setting(p, profile, "external_id", role->external_id, sizeof role->external_id);
@@ -175,12 +176,11 @@ static enum status from_source_name(const char *profile, const char *name, struc
         out->kind = AWS_CONTAINER;
     else if (!text_equal(name, "Environment"))
         return error_set(err, STATUS_INVALID,
-                         "profile %.60s: credential_source is Environment, Ec2InstanceMetadata or EcsContainer, got "
-                         "'%.60s'",
-                         profile, name);
+                         "profile %s: credential_source is Environment, Ec2InstanceMetadata or EcsContainer, got '%s'",
+                         TEXT_SHORT(profile, 60), TEXT_SHORT(name, 60));
     else if (keys_from_environment(&out->keys, err) == STATUS_NOT_FOUND)
-        return error_set(err, STATUS_NOT_FOUND,
-                         "profile %.60s wants the keys of coordd's environment, and there are none", profile);
+        return error_set(err, STATUS_NOT_FOUND, "profile %s wants the keys of coordd's environment, and there are none",
+                         TEXT_SHORT(profile, 60));
     return err->status;
 }
 
@@ -193,8 +193,8 @@ static enum status refuse_people(const struct profiles *p, const char *profile, 
     for (unsigned i = 0; i < sizeof keys / sizeof keys[0]; i++)
         if (setting(p, profile, keys[i], value, sizeof value))
             return error_set(err, STATUS_INVALID,
-                             "profile %.60s has %s, which needs a person: take a role, credential_process or a key",
-                             profile, keys[i]);
+                             "profile %s has %s, which needs a person: take a role, credential_process or a key",
+                             TEXT_SHORT(profile, 60), keys[i]);
     return STATUS_OK;
 }
 
@@ -219,8 +219,8 @@ static enum status from_profile(const struct profiles *p, const char *first, str
         if (setting(p, profile, "credential_source", value, sizeof value))
             return from_source_name(profile, value, out, err);
         if (!setting(p, profile, "source_profile", value, sizeof value) || !setting(p, value, NULL, NULL, 0))
-            return error_set(err, STATUS_INVALID, "profile %.60s has a role_arn and no source_profile that exists",
-                             profile);
+            return error_set(err, STATUS_INVALID, "profile %s has a role_arn and no source_profile that exists",
+                             TEXT_SHORT(profile, 60));
         if (text_equal(value, profile)) /* its own keys take on the role */
             break;
         text_set(profile, sizeof profile, "%s", value);
@@ -231,7 +231,7 @@ static enum status from_profile(const struct profiles *p, const char *first, str
         return STATUS_OK;
     }
     if (status == STATUS_NOT_FOUND && out->role_count > 0)
-        return error_set(err, STATUS_INVALID, "profile %.60s has no keys", profile);
+        return error_set(err, STATUS_INVALID, "profile %s has no keys", TEXT_SHORT(profile, 60));
     return status;
 }
 
@@ -247,14 +247,14 @@ static enum status from_files(const char *profile, struct aws_source *out, struc
         read_profiles("AWS_CONFIG_FILE", "config", p->config, err) != STATUS_OK) {
         status = err->status;
     } else if (setting(p, name, NULL, NULL, 0)) {
-        text_set(out->where, sizeof out->where, "profile %.60s", name);
+        text_set(out->where, sizeof out->where, "profile %s", name);
         status = from_profile(p, name, out, err);
         if (out->region[0] == '\0')
             (void)setting(p, name, "region", out->region, sizeof out->region);
     }
     if (status == STATUS_NOT_FOUND && err->status == STATUS_OK && named[0] != '\0')
-        (void)error_set(err, status,
-                        "no keys for profile %.60s in ~/.aws/credentials or ~/.aws/config of coordd's user", named);
+        (void)error_set(err, status, "no keys for profile %s in ~/.aws/credentials or ~/.aws/config of coordd's user",
+                        TEXT_SHORT(named, 60));
     explicit_bzero(p, sizeof *p);
     free(p);
     return status;

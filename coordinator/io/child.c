@@ -169,24 +169,26 @@ static void conclude(struct child *c, int supervisor_signal)
 
     c->result.started = control_said(c, "started") > 0 && control_said(c, "failed") < 0;
     if ((number = control_said(c, "failed")) >= 0) {
-        error_set(&c->err, number == ENOENT ? STATUS_NOT_FOUND : STATUS_FAILED, "%.200s cannot be run: %s (errno %d)",
-                  c->program, strerror(number), number);
+        error_set(&c->err, number == ENOENT ? STATUS_NOT_FOUND : STATUS_FAILED, "%s cannot be run: %s (errno %d)",
+                  TEXT_SHORT(c->program, 200), strerror(number), number);
     } else if ((number = control_said(c, "exited")) >= 0) {
         c->result.exit_code = number;
     } else if ((number = control_said(c, "signaled")) >= 0) {
-        error_set(&c->err, STATUS_FAILED, "%.200s was ended by signal %d (%s)", c->program, number, strsignal(number));
+        error_set(&c->err, STATUS_FAILED, "%s was ended by signal %d (%s)", TEXT_SHORT(c->program, 200), number,
+                  strsignal(number));
     } else if (control_said(c, "stuck") >= 0) {
         error_set(&c->err, STATUS_UNKNOWN,
-                  "%.200s does not die of SIGKILL (behind sudo, or hung in the kernel?); process group %d", c->program,
-                  control_said(c, "started"));
+                  "%s does not die of SIGKILL (behind sudo, or hung in the kernel?); process group %d",
+                  TEXT_SHORT(c->program, 200), control_said(c, "started"));
     } else if (control_said(c, "gone") >= 0 && control_said(c, "canceled") >= 0) {
-        error_set(&c->err, STATUS_CANCELED, "%.200s was canceled; its process group is dead", c->program);
+        error_set(&c->err, STATUS_CANCELED, "%s was canceled; its process group is dead", TEXT_SHORT(c->program, 200));
     } else if (control_said(c, "gone") >= 0) {
-        error_set(&c->err, STATUS_TIMED_OUT, "%.200s did not end within %" PRIu32 " ms; its process group is dead",
-                  c->program, c->deadline_ms);
+        error_set(&c->err, STATUS_TIMED_OUT, "%s did not end within %" PRIu32 " ms; its process group is dead",
+                  TEXT_SHORT(c->program, 200), c->deadline_ms);
     } else {
-        error_set(&c->err, STATUS_UNKNOWN, "the supervisor of %.200s %s (signal %d); descendants of it may be alive",
-                  c->program, c->supervisor_late ? "hung and was killed" : "was killed", supervisor_signal);
+        error_set(&c->err, STATUS_UNKNOWN, "the supervisor of %s %s (signal %d); descendants of it may be alive",
+                  TEXT_SHORT(c->program, 200), c->supervisor_late ? "hung and was killed" : "was killed",
+                  supervisor_signal);
     }
 }
 
@@ -381,10 +383,11 @@ static enum status request_check(struct child *c, const struct child_request *re
     if (count == 0 || c->program[0] == '\0')
         return error_set(&c->err, STATUS_INVALID, "no program to run");
     if (count > CHILD_ARGS_MAX)
-        return error_set(&c->err, STATUS_INVALID, "%.200s: more than %d arguments", c->program, CHILD_ARGS_MAX);
+        return error_set(&c->err, STATUS_INVALID, "%s: more than %d arguments", TEXT_SHORT(c->program, 200),
+                         CHILD_ARGS_MAX);
     if (clock_left_ms(request->t0_us, request->deadline_ms) == 0)
-        return error_set(&c->err, STATUS_TIMED_OUT, "%.200s was not started: its deadline of %" PRIu32 " ms has passed",
-                         c->program, request->deadline_ms);
+        return error_set(&c->err, STATUS_TIMED_OUT, "%s was not started: its deadline of %" PRIu32 " ms has passed",
+                         TEXT_SHORT(c->program, 200), request->deadline_ms);
     return STATUS_OK;
 }
 
@@ -403,7 +406,7 @@ struct child *child_begin(uv_loop_t *loop, const struct child_config *config, co
     failed = spawn(c, config, request);
     if (failed != 0) {
         error_set(&c->err, failed == UV_ENOENT ? STATUS_NOT_FOUND : STATUS_FAILED,
-                  "the supervisor %.200s cannot be run: %s", config->supervise_path, uv_strerror(failed));
+                  "the supervisor %s cannot be run: %s", TEXT_SHORT(config->supervise_path, 200), uv_strerror(failed));
         close_all(c);
         return c;
     }

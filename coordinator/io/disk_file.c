@@ -1,5 +1,7 @@
 #include "io/disk_file.h"
 
+#include "base/text.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
@@ -66,7 +68,7 @@ enum status disk_file_write(const char *path, const void *bytes, size_t length, 
     int fd, why;
 
     if (snprintf(fresh, sizeof fresh, "%s.new", path) >= (int)sizeof fresh)
-        return error_set(err, STATUS_INVALID, "the path %.100s... is too long", path);
+        return error_set(err, STATUS_INVALID, "the path %s is too long", TEXT_SHORT(path, 100));
     (void)unlink(fresh); /* of an attempt that did not finish */
     fd = open(fresh, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0)

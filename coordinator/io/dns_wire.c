@@ -10,6 +10,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/text.h"
 #include "io/clock.h"
 
 enum tsig_rdf {
@@ -54,7 +55,7 @@ static enum status name_read(ldns_rdf **out, const char *name, struct error *err
 {
     *out = ldns_dname_new_frm_str(name);
     if (*out == NULL)
-        return error_set(err, STATUS_INVALID, "'%.200s' is no DNS name", name);
+        return error_set(err, STATUS_INVALID, "'%s' is no DNS name", TEXT_SHORT(name, 200));
     return STATUS_OK;
 }
 
@@ -92,7 +93,7 @@ static enum status rr_add(ldns_rr_list *list, const struct dns_record *record, l
         return STATUS_INVALID;
     if (with_value && (value = value_rdf(record->type, record->value)) == NULL) {
         ldns_rdf_deep_free(owner);
-        return error_set(err, STATUS_INVALID, "'%.100s' is no value of type %s", record->value,
+        return error_set(err, STATUS_INVALID, "'%s' is no value of type %s", TEXT_SHORT(record->value, 100),
                          dns_type_word(record->type));
     }
     rr = ldns_rr_new();
@@ -138,8 +139,8 @@ static enum status message_sign(struct dns_message *out, ldns_pkt *packet, const
                           : ldns_pkt_tsig_sign(packet, key->name, key->secret, TSIG_FUDGE_S, algorithm, NULL);
     if (failed != LDNS_STATUS_OK)
         return error_set(err, STATUS_INVALID,
-                         "the TSIG key '%.200s' cannot sign: is its secret base64 and its algorithm hmac-sha256?",
-                         key->name);
+                         "the TSIG key '%s' cannot sign: is its secret base64 and its algorithm hmac-sha256?",
+                         TEXT_SHORT(key->name, 200));
     mac = ldns_rr_rdf(ldns_pkt_tsig(packet),
                       TSIG_RDF_MAC); /* with its own length in front, as the answer's digest wants it */
     ASSERT(mac != NULL && ldns_rdf_size(mac) <= sizeof out->mac);

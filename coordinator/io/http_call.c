@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "base/text.h"
 #include "io/address.h"
 #include "io/clock.h"
 
@@ -130,8 +131,8 @@ static enum status aim(const struct call *call, struct error *err)
     if (request->server != NULL && address_split(request->server, 0, host, &port, err) != STATUS_OK)
         return err->status;
     if (request->server != NULL && port == 0)
-        return error_set(err, STATUS_INVALID, "'%.100s': expected HOST:PORT, with the port of the node's key `api`",
-                         request->server);
+        return error_set(err, STATUS_INVALID, "'%s': expected HOST:PORT, with the port of the node's key `api`",
+                         TEXT_SHORT(request->server, 100));
     length = snprintf(url, sizeof url, "%s%s%s", request->server != NULL ? "https://" : "http://",
                       request->server != NULL ? request->server : "localhost", request->target);
     if (length < 0 || (size_t)length >= sizeof url)

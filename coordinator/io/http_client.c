@@ -16,6 +16,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/text.h"
 #include "io/clock.h"
 #include "io/http_mailing.h"
 
@@ -423,8 +424,8 @@ static enum status url_read(struct http *h, const struct http_request *request)
         curl_url_get(h->url, CURLUPART_PATH, &path, 0) != CURLUE_OK) {
         status = error_set(&h->err, STATUS_INVALID, "the URL has no scheme, host or port");
     } else {
-        (void)snprintf(h->label, sizeof h->label, "%.10s %.8s://%.80s:%.5s%.80s", request->method, scheme, host, port,
-                       request->secret_path ? "" : path);
+        text_set(h->label, sizeof h->label, "%s %s://%s:%s%s", request->method, scheme, TEXT_SHORT(host, 80), port,
+                 request->secret_path ? "" : TEXT_SHORT(path, 80));
         h->port = (uint16_t)strtoul(port, NULL, 10);
         if (strncmp(scheme, protocol, 4) != 0 || (scheme[4] != '\0' && strcmp(scheme + 4, "s") != 0))
             status = error_set(&h->err, STATUS_INVALID, "%s: expected %s or %ss", h->label, protocol, protocol);

@@ -2,6 +2,7 @@
 #include "io/http_server_connection.h"
 
 #include "base/check.h"
+#include "base/text.h"
 #include "io/address.h"
 #include "io/log.h"
 
@@ -100,8 +101,8 @@ enum status http_server_listen(struct http_server *server, const char *socket_pa
     int result;
 
     if (strlen(socket_path) >= sizeof((struct sockaddr_un *)0)->sun_path)
-        return error_set(err, STATUS_INVALID, "%.100s...: the path of a socket has at most %zu bytes", socket_path,
-                         sizeof((struct sockaddr_un *)0)->sun_path - 1);
+        return error_set(err, STATUS_INVALID, "%s: the path of a socket has at most %zu bytes",
+                         TEXT_SHORT(socket_path, 100), sizeof((struct sockaddr_un *)0)->sun_path - 1);
     if (clear_stale(socket_path, err) != STATUS_OK)
         return err != NULL ? err->status : STATUS_REFUSED;
     old = umask(0117); /* 0660 from the first moment */

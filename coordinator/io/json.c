@@ -219,7 +219,7 @@ enum status json_to_record(const struct json_t *object, const struct record *rec
         const struct field *field = record_field(record, key);
 
         if (field == NULL)
-            return error_set(err, STATUS_INVALID, "unknown key '%.60s'", key);
+            return error_set(err, STATUS_INVALID, "unknown key '%s'", TEXT_SHORT(key, 60));
         if (store(field, value, out, err) != STATUS_OK)
             return STATUS_INVALID;
     }

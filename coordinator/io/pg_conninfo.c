@@ -249,8 +249,8 @@ static enum status follow(const PQconninfoOption *parsed, const char *conninfo, 
     if (host == NULL)
         return STATUS_OK;
     if (!list_has(may, host))
-        return error_set(err, STATUS_REFUSED, "this host's file lets the server follow %.100s, and not %.100s", may,
-                         host);
+        return error_set(err, STATUS_REFUSED, "this host's file lets the server follow %s, and not %s",
+                         TEXT_SHORT(may, 100), host);
     out[0] = '\0';
     text_set(number, sizeof number, "%u", (unsigned)port);
     if ((is_local(host) || part_add(out, capacity_bytes, "sslmode", "verify-full")) &&

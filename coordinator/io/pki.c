@@ -111,7 +111,8 @@ static enum status add_alternative_names(X509 *certificate, const struct pki_req
         else if (is_host_name(host))
             added = add_name(names, GEN_DNS, host, strlen(host));
         else
-            status = error_set(err, STATUS_INVALID, "'%.100s' is neither a host name nor an IP address", host);
+            status =
+                error_set(err, STATUS_INVALID, "'%s' is neither a host name nor an IP address", TEXT_SHORT(host, 100));
     }
     if (status == STATUS_OK && (!added || X509_add1_ext_i2d(certificate, NID_subject_alt_name, names, 0, 0) != 1))
         status = openssl_failed(err, "the certificate's names");

@@ -15,6 +15,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/text.h"
 #include "io/address_book.h"
 
 #define ARES_TRY_MS 1000 /* only how soon c-ares asks again; the deadline is ours */
@@ -156,7 +157,7 @@ struct resolver *resolver_create(uv_loop_t *loop, const char *servers, struct er
         return NULL;
     }
     if (servers != NULL && (failed = ares_set_servers_ports_csv(r->channel, servers)) != ARES_SUCCESS) {
-        error_set(err, STATUS_INVALID, "DNS servers '%.200s': %s", servers, ares_strerror(failed));
+        error_set(err, STATUS_INVALID, "DNS servers '%s': %s", TEXT_SHORT(servers, 200), ares_strerror(failed));
         ares_destroy(r->channel);
         free(r);
         return NULL;
@@ -256,7 +257,7 @@ static void on_answer(void *ctx, int status, int timeouts, struct ares_addrinfo 
         address_book_put(q->book, q->name, &q->result);
     if (!q->closing) {
         if (status != ARES_SUCCESS)
-            error_set(&q->err, status_of(status), "name '%.200s': %s", q->name, ares_strerror(status));
+            error_set(&q->err, status_of(status), "name '%s': %s", TEXT_SHORT(q->name, 200), ares_strerror(status));
         question_conclude(q);
     }
     if (info != NULL)
@@ -268,7 +269,8 @@ static void on_question_deadline(uv_timer_t *timer)
 {
     struct resolve *q = timer->data;
 
-    error_set(&q->err, STATUS_TIMED_OUT, "name '%.200s': no DNS answer within %" PRIu32 " ms", q->name, q->timeout_ms);
+    error_set(&q->err, STATUS_TIMED_OUT, "name '%s': no DNS answer within %" PRIu32 " ms", TEXT_SHORT(q->name, 200),
+              q->timeout_ms);
     question_conclude(q);
 }
 
@@ -287,7 +289,8 @@ static struct resolve *question_create(struct resolver *r, const char *name, uin
     q->ctx = ctx;
     r->open_questions++;
     if (name[0] == '\0' || !text_copy(q->name, sizeof q->name, name)) {
-        error_set(&q->err, STATUS_INVALID, "name '%.200s' is empty or longer than a DNS name can be", name);
+        error_set(&q->err, STATUS_INVALID, "name '%s' is empty or longer than a DNS name can be",
+                  TEXT_SHORT(name, 200));
         question_conclude(q);
     } else {
         ASSERT(uv_timer_start(&q->timer, on_question_deadline, timeout_ms, 0) == 0);
@@ -374,7 +377,8 @@ static void on_servers(void *ctx, int status, int timeouts, unsigned char *answe
             return;
         }
         if (status != ARES_SUCCESS)
-            error_set(&q->err, status_of(status), "name servers of '%.180s': %s", q->name, ares_strerror(status));
+            error_set(&q->err, status_of(status), "name servers of '%s': %s", TEXT_SHORT(q->name, 180),
+                      ares_strerror(status));
         question_conclude(q);
     }
     question_free_if_idle(q);
@@ -401,6 +405,6 @@ struct resolve *resolve_servers_begin(struct resolver *r, const char *name, uint
 
 void resolve_cancel(struct resolve *q)
 {
-    error_set(&q->err, STATUS_CANCELED, "name '%.200s': canceled", q->name);
+    error_set(&q->err, STATUS_CANCELED, "name '%s': canceled", TEXT_SHORT(q->name, 200));
     question_conclude(q);
 }

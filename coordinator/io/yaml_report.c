@@ -1,5 +1,6 @@
 /* Mistakes as text for a terminal: the message as compilers write it, the line of the file, and a caret under the place. */
 #include "base/check.h"
+#include "base/text.h"
 #include "io/yaml_tree.h"
 
 #include <stdio.h>
@@ -97,5 +98,6 @@ enum status yaml_result(const struct yaml *y, struct error *err)
         (void)snprintf(place, sizeof place, ":%d:%d", first->line, first->column);
     if (count > 1)
         (void)snprintf(more, sizeof more, " (and %zu more)", count - 1);
-    return error_set(err, STATUS_INVALID, "%.100s%s: %.250s%s", yaml_name(y), place, first->text, more);
+    return error_set(err, STATUS_INVALID, "%s%s: %s%s", TEXT_SHORT(yaml_name(y), 100), place,
+                     TEXT_SHORT(first->text, 250), more);
 }

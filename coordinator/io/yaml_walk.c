@@ -114,7 +114,7 @@ static void store_enum(struct yaml *y, const struct field *field, const char *te
         return;
     field_expected(field, expected, sizeof expected);
     nearest = text_nearest(text, field->words);
-    yaml_mistake(y, place, "key '%s': unknown word '%.40s'; expected %s%s%s%s", field->key, text, expected,
+    yaml_mistake(y, place, "key '%s': unknown word '%s'; expected %s%s%s%s", field->key, TEXT_SHORT(text, 40), expected,
                  nearest != NULL ? "; did you mean '" : "", nearest != NULL ? nearest : "",
                  nearest != NULL ? "'?" : "");
 }
@@ -133,9 +133,8 @@ static void store_scalar(struct yaml *y, const struct field *field, struct fy_no
     else if (field->type == FIELD_BOOL && quoted)
         wrong_type(y, field, node, place);
     else if (field->type == FIELD_INT && quoted)
-        yaml_mistake(y, place,
-                     "key '%s': expected a whole number, got the quoted text '%.40s'; write it without quotes",
-                     field->key, text);
+        yaml_mistake(y, place, "key '%s': expected a whole number, got the quoted text '%s'; write it without quotes",
+                     field->key, TEXT_SHORT(text, 40));
     else if (field_put_written(field, text, at, &err) != STATUS_OK)
         yaml_mistake(y, place, "%s", err.text);
 }
@@ -191,9 +190,9 @@ static const struct record *chosen(struct yaml *y, const struct field *field, st
     }
     nearest = text_nearest(name, names);
     if (name[0] != '\0' && nearest != NULL)
-        yaml_mistake(y, place, "'%.40s' is none of %s; did you mean '%s'?", name, list, nearest);
+        yaml_mistake(y, place, "'%s' is none of %s; did you mean '%s'?", TEXT_SHORT(name, 40), list, nearest);
     else if (name[0] != '\0')
-        yaml_mistake(y, place, "'%.40s' is none of %s", name, list);
+        yaml_mistake(y, place, "'%s' is none of %s", TEXT_SHORT(name, 40), list);
     return NULL;
 }
 
@@ -261,9 +260,9 @@ static void unknown_key(struct yaml *y, const struct record *record, const char 
     }
     nearest = text_nearest(key, keys);
     if (nearest != NULL)
-        yaml_mistake(y, place, "unknown key '%.40s'; did you mean '%s'?", key, nearest);
+        yaml_mistake(y, place, "unknown key '%s'; did you mean '%s'?", TEXT_SHORT(key, 40), nearest);
     else
-        yaml_mistake(y, place, "unknown key '%.40s'; expected one of %s", key, list);
+        yaml_mistake(y, place, "unknown key '%s'; expected one of %s", TEXT_SHORT(key, 40), list);
 }
 
 /* NULL for an alias and for a text with a NUL, too: libfyaml would not see that such a key stands twice. */

@@ -232,7 +232,7 @@ static void line_failed(struct line *line, const char *sqlstate, const struct er
     } else {
         r.outcome = postgres_answer_error(err, sqlstate, &r.view);
         if (r.view.no_canary)
-            (void)snprintf(r.detail, sizeof r.detail, "%.70s: dbname must be setup.sql's database", err->text);
+            text_set(r.detail, sizeof r.detail, "%s: dbname must be setup.sql's database", TEXT_SHORT(err->text, 70));
         looks_end(line, pg_is_open(line->pg) ? ASKED : ANY, &r);
     }
     line_step(line);

@@ -14,6 +14,14 @@ TEST(only_a_text_that_was_cut_ends_in_dots)
     assert_string_equal(out, "12");
 }
 
+TEST(a_part_that_was_shortened_ends_in_dots_and_leaves_room_for_the_rest)
+{
+    char out[40];
+
+    text_set(out, sizeof out, "%s is %s", TEXT_SHORT("db.example.org", 10), TEXT_SHORT("192.0.2.10", 10));
+    assert_string_equal(out, "db.exam... is 192.0.2.10");
+}
+
 TEST(an_addition_that_was_cut_is_marked_and_stays_so)
 {
     char out[8] = "1234";
