@@ -9,6 +9,12 @@
 #include "base/bytes.h"
 #include "base/text.h"
 
+static bool is_name(const char *text)
+{
+    return strlen(text) <= SENTINEL_NAME_MAX_BYTES && shape_is_domain(text);
+}
+const struct shape sentinel_shape_name = { is_name, SENTINEL_NAME_WORDS };
+
 static enum status name_set(char *out, const char *name, size_t length_bytes)
 {
     if (length_bytes == 0 || length_bytes >= NAME_MAX_BYTES)

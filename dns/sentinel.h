@@ -9,11 +9,17 @@
 
 #include "base/ids.h"
 #include "base/limits.h"
+#include "base/shape.h"
 #include "base/status.h"
 
 #define DNS_NAME_MAX 256 /* a full name in text with its NUL */
 #define SENTINEL_LABEL "_coord."
 #define SENTINEL_TEXT_MAX 128
+
+/* A name that follows a service. It leaves room for its sentinel's label, and for a wildcard's escape, within the 253 bytes of a DNS name. */
+#define SENTINEL_NAME_MAX_BYTES 237
+#define SENTINEL_NAME_WORDS "a DNS name of at most 237 bytes"
+extern const struct shape sentinel_shape_name;
 
 /* The length of a DNS name without its final dot. */
 static inline size_t dns_name_length(const char *name)

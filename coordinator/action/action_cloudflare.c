@@ -60,8 +60,8 @@ static const struct shape shape_endpoint = { is_endpoint, "an https URL without 
 static const struct field fields[] = {
     FIELD(cloudflare_keys, zone, "zone", TEXT, .required = true, .shape = &shape_zone,
           .example = "023e105f4ecef8ad9ca31a8372d0c353", .help = "The zone's id, from its overview page."),
-    FIELD(cloudflare_keys, name, "name", TEXT, .required = true, .shape = &shape_domain, .example = "app.example.org",
-          .help = "The name whose address follows the service."),
+    FIELD(cloudflare_keys, name, "name", TEXT, .required = true, .shape = &sentinel_shape_name,
+          .example = "app.example.org", .help = "The name whose address follows the service."),
     FIELD(cloudflare_keys, ttl_s, "ttl", INT, .unit = "seconds", .min = 30, .max = 86400, .fallback = "60",
           .help = "The record's TTL: how long a resolver may still send clients to the old site. Cloudflare accepts "
                   "less than 60 only for Enterprise zones, and sets the TTL of a proxied record itself."),

@@ -19,7 +19,7 @@ struct dns_keys {
 static const struct field fields[] = {
     FIELD(dns_keys, zone, "zone", TEXT, .required = true, .shape = &shape_domain, .example = "example.org",
           .help = "The zone that is updated."),
-    FIELD(dns_keys, name, "name", TEXT, .required = true, .shape = &shape_domain, .example = "app.example.org",
+    FIELD(dns_keys, name, "name", TEXT, .required = true, .shape = &sentinel_shape_name, .example = "app.example.org",
           .help = "The name whose address records follow the service. It must be in the zone."),
     FIELD(dns_keys, ttl_s, "ttl", INT, .unit = "seconds", .max = 86400, .fallback = "5",
           .help = "The records' TTL: how long a resolver may still send clients to the old site."),

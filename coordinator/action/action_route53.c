@@ -21,12 +21,12 @@ static const struct shape shape_endpoint = { is_endpoint, "a URL without a user 
 
 static const struct shape shape_zone = { is_zone, "the id of a hosted zone (Z2FDTNDATAQYW2)" };
 
-/* Short enough for its sentinel's name. */
 static bool is_record_name(const char *text)
 {
-    return strlen(text) <= 237 && shape_is_domain(text + (strncmp(text, "*.", 2) == 0 ? 2 : 0));
+    return strlen(text) <= SENTINEL_NAME_MAX_BYTES && shape_is_domain(text + (strncmp(text, "*.", 2) == 0 ? 2 : 0));
 }
-static const struct shape shape_record_name = { is_record_name, "a DNS name (app.example.org, *.example.org)" };
+static const struct shape shape_record_name = { is_record_name,
+                                                SENTINEL_NAME_WORDS " (app.example.org, *.example.org)" };
 
 static const struct field fields[] = {
     FIELD(route53_keys, zone, "zone", TEXT, .required = true, .shape = &shape_zone, .example = "Z2FDTNDATAQYW2",

@@ -420,10 +420,38 @@ TEST(the_services_file_names_programs_and_secrets_and_never_holds_one)
         "runs stands in the file of each node of the site, under programs: - { name: start-app, run: [ "
         "\"/path/to/program\", \"argument\" ] }; here write program: start-app\n"
         "18:15: missing required key 'zone': a DNS name\n"
-        "18:15: missing required key 'name': a DNS name\n"
+        "18:15: missing required key 'name': a DNS name of at most 237 bytes\n"
         "18:15: missing required key 'servers': a list, each a numeric address and port (127.0.0.1:7400)\n"
         "18:22: key 'key': expected the name of a secret that the hosts' own files list, got 'env:KEY'; where it is "
         "stands in each node's file, under secrets: - { name: tsig, from: \"file:/PATH\" }; here write key: tsig\n");
+}
+
+static const char *mistakes_of_a_name(const char *with, int name_bytes)
+{
+    char text[1000], label[61];
+
+    text_set(label, sizeof label, "%060d", 0);
+    text_set(text, sizeof text, "services:\n%s%s%s", SERVICE("app", ""), SITE("site-a", "10.0.0.1", ""),
+             SITE("site-b", "10.0.0.2", ""));
+    text_add(text, sizeof text, "    takeover: [ { step: dns, %s, name: %.*s.%s.%s.%s.test } } ]\n", with,
+             name_bytes - 188, label, label, label, label);
+    memset(&offline, 0, sizeof offline);
+    return read_services(services, text, NULL);
+}
+
+TEST(every_dns_action_refuses_a_name_that_leaves_no_room_for_its_sentinel)
+{
+    static const char *const steps[] = {
+        "action: rfc2136, with: { zone: test, servers: [ \"127.0.0.1:53\" ], key: tsig",
+        "action: route53, with: { zone: Z2FDTNDATAQYW2",
+        "action: cloudflare, with: { zone: 023e105f4ecef8ad9ca31a8372d0c353, token: cloudflare",
+    };
+
+    for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
+        assert_string_equal(mistakes_of_a_name(steps[i], 237), "");
+        assert_non_null(
+            strstr(mistakes_of_a_name(steps[i], 238), "key 'name': expected a DNS name of at most 237 bytes"));
+    }
 }
 
 TEST(no_services_is_a_configuration_too)
