@@ -77,6 +77,8 @@ static bool serves_again(const struct state *s, const struct service *svc)
         return false;
     if (needs_partner(svc) && (partner_blocks(svc) || !svc->partner.in_sync))
         return false;
+    if (svc->outage.site == svc->partner.site && partner_failed(s, svc))
+        return false; /* the holder may be heard again, but six renewals pass before the partner is given up */
     return !primary_lost(s, svc) && !primary_unusable(s, svc) && lease_live(&svc->lease) && !svc->takeover_owed;
 }
 

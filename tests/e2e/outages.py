@@ -20,7 +20,7 @@ from tests.integration.fake_receivers import Receivers
 def chat_of(stage: Stage) -> Iterator[list[str]]:
     """Gives the service a chat as its receiver, and yields the messages that arrive there."""
     lab, node = stage.lab, stage.lab.node("site-c")
-    with contextlib.closing(Receivers()) as receivers:
+    with contextlib.closing(Receivers(lab.network.name_server)) as receivers:
         secret = lab.work / "chat"
         secret.write_text(receivers.secret("plain") + "\n", encoding="utf-8")
         secret.chmod(0o600)
@@ -75,4 +75,24 @@ def people_are_told_of_a_primary_that_is_a_standby_under_a_live_lease(stage: Sta
         await_message(stage, chat, "still a standby and its lease is live: nothing is written anywhere. Way out: SELECT pg_promote() at site-a")
         server.execute("SELECT pg_promote()")
         await_message(stage, chat, "app is served from site-a")
+    stage.nothing_moved()
+
+
+@scenario(isolated=True, timing=QUIET)
+def people_are_told_of_a_lost_standby_that_the_leader_cannot_give_up(stage: Stage) -> None:
+    """site-b hands the renewals on, so the lease lives. But the order to go on alone could not reach site-a."""
+    lab = stage.lab
+    lab.replicate("sync_degradable")
+    with chat_of(stage) as chat:
+        lab.await_leader_at(lambda leader: leader == "c1")
+        lab.await_in_sync("site-b")
+        lab.network.cut_between("site-a", "site-c")
+        lab.until(lambda: any(not member["heard"] for member in lab.node("site-c").ctl("members", "list")["members"]), 30, "the leader missing a1")
+        lab.b.kill_postgres()
+        await_message(stage, chat, "its standby site-b has failed, and the leader does not reach its coordinator")
+        lab.node("site-c").ctl_text("members", "transfer", "b1")
+        await_message(stage, chat, "app is served from site-a")
+        stage.expect(not lab.node("site-c").service()["replication"]["in_sync"], "the outage was over only when writes no longer waited")
+        stage.client.await_acks(30, lab.a.address)
+    lab.server("site-b").start()
     stage.nothing_moved()

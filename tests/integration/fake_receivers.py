@@ -14,8 +14,8 @@ INCIDENTS = PATHS["statuspage"] + "/incidents"
 class Receivers(ThreadingHTTPServer):
     daemon_threads = True
 
-    def __init__(self) -> None:
-        super().__init__(("127.0.0.1", 0), Handler)
+    def __init__(self, address: str = "127.0.0.1") -> None:
+        super().__init__((address, 0), Handler)
         self.requests: list[tuple[str, str | None]] = []  # each with its Idempotency-Key
         self.chat: list[str] = []
         self.signed: list[dict] = []
@@ -29,7 +29,7 @@ class Receivers(ThreadingHTTPServer):
         self.server_close()
 
     def secret(self, kind: str) -> str:
-        return f"http://127.0.0.1:{self.server_port}{PATHS[kind]}" + ("" if kind == "plain" else f" {KEY}")
+        return f"http://{self.server_address[0]}:{self.server_port}{PATHS[kind]}" + ("" if kind == "plain" else f" {KEY}")
 
 
 class Handler(BaseHTTPRequestHandler):

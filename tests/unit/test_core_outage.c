@@ -237,6 +237,8 @@ TEST_ON(a_partner_that_fails_while_renewals_are_handed_on_is_an_outage, struct c
     assert_accepted(core_pass_in_log(k, 1000), k);
     assert_true(core_app(k)->outage.lasts);
     assert_int_equal(core_app(k)->outage.site, B);
+    assert_accepted(core_heard(k, NODE_A, true), k);
+    assert_true(core_app(k)->outage.lasts); /* the primary still waits for site-b */
     assert_accepted(core_ready(k, B, true), k);
     assert_false(core_app(k)->outage.lasts);
 }
