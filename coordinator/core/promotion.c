@@ -151,12 +151,18 @@ static bool holds_all(const struct operation *op, const struct step_run *standby
            standby->position.timeline == fence->position.timeline && standby->position.lsn >= fence->position.lsn;
 }
 
+/* A sighting or a forced recovery has voided the fence's certificate. The WAL may then go on behind the end that the fence read, whoever vouches for the server. */
+static bool fence_is_void(const struct service *svc)
+{
+    return !certificate_counts(&svc->proof, CERT_AGENT, &svc->lease);
+}
+
 static bool lacks_too_much(const struct state *s, const struct operation *op, const struct step_run *standby)
 {
     bool known;
 
     if (op->kind == OPERATION_SWITCHOVER)
-        return !holds_all(op, standby);
+        return !holds_all(op, standby) || fence_is_void(&s->services[op->service]);
     if (partner_fences(&s->services[op->service]))
         return false; /* no client got an answer for the WAL that this standby lacks */
     return promotion_lacks(op, standby, &known) > s->services[op->service].config.max_lag_bytes &&
@@ -176,6 +182,8 @@ static struct phrase lack_reason(const struct state *s, const struct operation *
     bool known;
     uint64_t bytes = promotion_lacks(op, standby, &known);
 
+    if (op->kind == OPERATION_SWITCHOVER && fence_is_void(&s->services[op->service]))
+        return phrase_of(PHRASE_FENCE_VOID, "%s\t%s", state_site_name(s, op->from), site);
     if (op->kind == OPERATION_SWITCHOVER)
         return phrase_of(PHRASE_NOT_ALL_RECEIVED, "%s\t%s\t%" PRIu64, site, state_site_name(s, op->from), bytes);
     return phrase_of(PHRASE_LACKS, "%s\t%" PRIu64 "\t%" PRIu64, site, bytes,

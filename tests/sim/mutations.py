@@ -181,7 +181,7 @@ BY_SEEDS = {
     'switchover_loses': Mutant(
         'a switchover promotes a target that has not received all that the old primary wrote',
         (
-            ('coordinator/core/promotion.c', 'return !holds_all(op, standby);', 'return false;'),
+            ('coordinator/core/promotion.c', 'return !holds_all(op, standby) || fence', 'return fence'),
         )),
     'older_copy_leads': Mutant(
         'whoever answers at the primary\'s site gets the lease, whatever it lacks',

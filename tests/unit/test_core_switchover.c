@@ -420,6 +420,26 @@ TEST_ON(the_old_primarys_node_is_not_needed_after_the_fence, struct core *k)
     assert_false(switchover_fails(&k->state, core_operation(k), 60 * SECOND_US, &why)); /* however late */
 }
 
+TEST_ON(a_write_after_the_fence_ends_it_whoever_vouches, struct core *k)
+{
+    receive_all(k);
+    assert_accepted(core_expire(k), k);
+    assert_false(undone(k, ""));
+    assert_accepted(core_sight(k, NODE_C, k->state.applied_index), k);
+    assert_accepted(core_vouch(k), k);
+    assert_false(core_promote(k, B));
+    assert_true(undone(k, "site-a may have acknowledged writes after it was fenced"));
+}
+
+TEST_ON(a_write_before_the_fence_does_not_end_it, struct core *k)
+{
+    prepare(k);
+    assert_accepted(core_expire(k) && core_sight(k, NODE_C, k->state.applied_index), k);
+    assert_accepted(core_assign(k, STEP_FENCE, A) && core_done_at(k, STEP_FENCE, A, END), k);
+    assert_accepted(core_assign(k, STEP_RECEIVE, B) && core_done_at(k, STEP_RECEIVE, B, END), k);
+    assert_accepted(core_promote(k, B), k);
+}
+
 /* A person may have stopped that server on purpose. */
 TEST_ON(the_server_that_a_failover_has_left_is_neither_started_nor_rewritten, struct core *k)
 {
