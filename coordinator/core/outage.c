@@ -77,8 +77,11 @@ static bool serves_again(const struct state *s, const struct service *svc)
         return false;
     if (needs_partner(svc) && (partner_blocks(svc) || !svc->partner.in_sync))
         return false;
-    if (svc->outage.site == svc->partner.site && partner_failed(s, svc))
+    if (svc->partner.in_sync && svc->outage.site == svc->partner.site &&
+        !verdict_takes_logins(s, svc, svc->partner.site))
         return false; /* the holder may be heard again, but six renewals pass before the partner is given up */
+    if (!verdict_writes(s, svc))
+        return false; /* an accusation also lapses when its witnesses fall silent or restart */
     return !primary_lost(s, svc) && !primary_unusable(s, svc) && lease_live(&svc->lease) && !svc->takeover_owed;
 }
 

@@ -27,16 +27,12 @@ bool partner_ignored(const struct service *svc, const struct enforcement *report
            !(svc->partner.in_sync ? obeys(svc, report) : report->partner.required);
 }
 
-bool partner_failed(const struct state *s, const struct service *svc)
-{
-    return svc->partner.in_sync && service_site_heard(s, svc, svc->partner.site) &&
-           service_own_opinion(s, svc, svc->partner.site)->word == OPINION_FAILED;
-}
-
 /* Renewals that another node hands on repeat the holder's last own report (core/admission.c), so the log does not learn that the partner has stopped. */
 bool partner_lost_unnoticed(const struct state *s, const struct service *svc)
 {
-    return partner_failed(s, svc) && !state_heard(s, svc->lease.holder);
+    return svc->partner.in_sync && !state_heard(s, svc->lease.holder) &&
+           service_site_heard(s, svc, svc->partner.site) &&
+           service_own_opinion(s, svc, svc->partner.site)->word == OPINION_FAILED;
 }
 
 void partner_slot(const struct state *s, site_id site, char slot[NAME_MAX_BYTES])

@@ -41,8 +41,6 @@ static inline bool partner_is_severed_by(const struct service *svc, const struct
 
 /* A guard with this report must not be opened: it could acknowledge a write without the partner. */
 bool partner_ignored(const struct service *svc, const struct enforcement *report);
-/* The primary still waits for a partner whose own node finds it failed. */
-bool partner_failed(const struct state *s, const struct service *svc);
 /* The partner has failed and writes wait for it, but no renewal can say so. */
 bool partner_lost_unnoticed(const struct state *s, const struct service *svc);
 /* The replication slot that a site streams from: site-a has site_a. "" for SITE_NONE. */

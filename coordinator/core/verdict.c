@@ -121,6 +121,16 @@ bool verdict_no_writes(const struct state *s, const struct service *svc)
     return t.refused > 0 && t.written == 0;
 }
 
+bool verdict_writes(const struct state *s, const struct service *svc)
+{
+    return count(s, &svc->views[svc->primary], svc->primary).written > 0;
+}
+
+bool verdict_takes_logins(const struct state *s, const struct service *svc, site_id site)
+{
+    return count(s, &svc->views[site], site).logged_in > 0;
+}
+
 void verdict_votes(const struct state *s, service_id service, site_id site, unsigned *needed, unsigned *failing)
 {
     struct tally t = count(s, &s->services[service].views[site], site);

@@ -18,6 +18,10 @@ bool verdict_undisputed(const struct state *s, const struct service *svc);
 bool verdict_no_logins(const struct state *s, const struct service *svc);
 /* The primary refuses some node's writes, and acknowledges those of none. The service must have a primary. */
 bool verdict_no_writes(const struct state *s, const struct service *svc);
+/* The primary acknowledges the writes of some node that is heard. The service must have a primary. */
+bool verdict_writes(const struct state *s, const struct service *svc);
+/* Some node that is heard can log in at the site's server. */
+bool verdict_takes_logins(const struct state *s, const struct service *svc, site_id site);
 
 /* The site is the primary, its lease is proven to have ended, and the node that could open its server again, or the server's guard, is silent. How well the
  * database answers probes does not matter then. */

@@ -37,8 +37,22 @@ static void tell(struct core *k, unsigned receiver, enum notice notice, const ch
     assert_due(k, receiver, taken ? NOTICE_NONE : notice);
 }
 
+/* The primary's own node writes there. */
+static void see_writes(struct core *k)
+{
+    const site_id site = core_app(k)->primary;
+    const struct opinion says = {
+        .word = OPINION_UP, .role = ROLE_PRIMARY, .canary = CANARY_WRITTEN, .obstacle = OBSTACLE_NONE
+    };
+
+    core_command(k, COMMAND_OPINION)->opinion =
+        (struct command_opinion){ NODE_A + site, k->state.config_version, APP, site, says };
+    assert_accepted(core_apply(k), k);
+}
+
 static void finish(struct core *k)
 {
+    see_writes(k);
     assert_accepted(core_skip(k, "dns"), k);
     assert_accepted(core_skip(k, "app"), k);
     assert_true(core_app(k)->outage.lasts);
@@ -180,7 +194,9 @@ TEST_ON(a_primary_that_fails_is_an_outage_though_too_few_are_left_for_a_verdict,
     assert_int_equal(core_app(k)->views[A].verdict, VERDICT_DEGRADED);
     assert_accepted(core_renew(k, true), k);
     assert_true(core_app(k)->outage.lasts);
-    assert_accepted(core_opinion(k, NODE_A, A, OPINION_UP, ROLE_PRIMARY, 0), k);
+    assert_accepted(core_opinion(k, NODE_A, A, OPINION_UNKNOWN, ROLE_UNKNOWN, 0), k);
+    assert_true(core_app(k)->outage.lasts); /* its coordd has restarted */
+    see_writes(k);
     assert_false(core_app(k)->outage.lasts);
 }
 
@@ -198,6 +214,7 @@ TEST_ON(a_primary_that_answers_but_gets_no_lease_is_an_outage, struct core *k)
     assert_int_equal(core_app(k)->outage.began_ms, closed_ms);
     tell(k, CHAT, NOTICE_BEGAN, "");
     assert_accepted(core_grant(k, A, true), k);
+    see_writes(k);
     tell(k, CHAT, NOTICE_RESOLVED, "");
 }
 
@@ -229,6 +246,10 @@ TEST_ON(a_primary_that_refuses_writes_under_a_live_lease_is_an_outage, struct co
 
 TEST_ON(a_partner_that_fails_while_renewals_are_handed_on_is_an_outage, struct core *k)
 {
+    const struct opinion back = {
+        .word = OPINION_UP, .role = ROLE_STANDBY, .kinds_up = 1u << KIND_DATABASE, .obstacle = OBSTACLE_NONE
+    };
+
     core_app(k)->config.replication = REPLICATION_DEGRADABLE;
     core_app(k)->partner = (struct partner){ .site = B, .in_sync = true };
     assert_accepted(core_opinion(k, NODE_B, B, OPINION_FAILED, ROLE_STANDBY, 0), k);
@@ -237,9 +258,12 @@ TEST_ON(a_partner_that_fails_while_renewals_are_handed_on_is_an_outage, struct c
     assert_accepted(core_pass_in_log(k, 1000), k);
     assert_true(core_app(k)->outage.lasts);
     assert_int_equal(core_app(k)->outage.site, B);
-    assert_accepted(core_heard(k, NODE_A, true), k);
-    assert_true(core_app(k)->outage.lasts); /* the primary still waits for site-b */
-    assert_accepted(core_ready(k, B, true), k);
+    assert_accepted(core_heard(k, NODE_A, true) && core_heard(k, NODE_B, false), k);
+    see_writes(k); /* the canary waits for no partner */
+    assert_true(core_app(k)->outage.lasts);
+    core_command(k, COMMAND_OPINION)->opinion =
+        (struct command_opinion){ NODE_A, k->state.config_version, APP, B, back };
+    assert_accepted(core_apply(k), k);
     assert_false(core_app(k)->outage.lasts);
 }
 

@@ -344,6 +344,8 @@ TEST_ON(a_partner_whose_site_is_removed_is_replaced, struct core *k)
 TEST_ON(a_sync_service_without_a_standby_has_an_outage, struct core *k)
 {
     in_sync(k, REPLICATION_SYNC);
+    assert_accepted(core_canary(k, NODE_A, ROLE_PRIMARY, CANARY_WRITTEN), k);
+    core_app(k)->views[B].opinions[0].kinds_up = 1u << KIND_DATABASE;
     renew(k, false, PARTNER_PATIENCE - 1);
     assert_false(core_app(k)->outage.lasts);
     renew(k, false, 1);
