@@ -312,6 +312,8 @@ void fsm_sighting(struct state *s, const struct command *c, struct outcome *o)
     }
     svc->proof.veto = (struct veto){ .epoch = in->epoch, .index = s->applied_index };
     event_add(s, FACT_SIGHTING, in->service, in->site, 0, "%s", state_node_name(s, in->node));
+    if (svc->partner.in_sync) /* a guard that lets a write pass without a lease may not wait for the partner either */
+        partner_choose(s, svc, FACT_UNSYNCED_GUARD);
 }
 
 void fsm_operator_certificate(struct state *s, const struct command *c, struct outcome *o)

@@ -196,7 +196,7 @@ NOT_MODELLED: dict[str, str] = {
     "fsm_step_output": "for people",
     "fsm_notified": "for people",
     "fsm_rejoin": "it only hastens what a standby's node does by itself",
-    "fsm_sighting": "the veto only refuses a promotion",
+    "fsm_sighting": "the veto only refuses a promotion, and the partner's model gives a new order at any time",
     "fsm_member_remove": "a holder that is removed only stops renewing",
     "fsm_member_set": "who votes moves no right",
     "fsm_lead": "who leads moves no right",

@@ -64,6 +64,33 @@ TEST_ON(the_severed_partner_is_proof_while_the_lease_still_runs, struct core *k)
     assert_int_equal(rejoin_scope(&k->state, APP, C, 0), REJOIN_OLD_PRIMARY); /* now the primary may be what is lost */
 }
 
+/* With its coordd dead and the glass broken, no renewal says that the guard has stopped enforcing. */
+static void see_a_write_without_a_lease(struct core *k)
+{
+    assert_accepted(core_heard(k, NODE_A, false) && core_expire(k), k);
+    assert_true(core_app(k)->partner.in_sync);
+    assert_accepted(core_sight(k, NODE_C, k->state.applied_index), k);
+    assert_false(core_app(k)->partner.in_sync);
+    assert_true(core_event_says(k, EVENT_ALARM, "lease_guard does not enforce"));
+}
+
+TEST_ON(after_a_write_without_a_lease_a_promotion_does_not_count_as_lossless, struct core *k)
+{
+    in_sync(k, REPLICATION_DEGRADABLE);
+    see_a_write_without_a_lease(k);
+    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0) && core_vouch(k) && core_assign(k, STEP_SEVER, B), k);
+    assert_accepted(core_severed(k, B, 1, k->holding.lsn) && core_promote(k, B), k);
+    assert_false(core_operation(k)->synchronous);
+}
+
+TEST_ON(after_a_write_without_a_lease_a_strict_service_moves_only_if_a_loss_is_accepted, struct core *k)
+{
+    in_sync(k, REPLICATION_SYNC);
+    see_a_write_without_a_lease(k);
+    assert_refused(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 1u << GATE_GAP), k);
+}
+
 TEST_ON(an_older_copy_in_the_partners_place_proves_nothing, struct core *k)
 {
     const struct partner *partner = in_sync(k, REPLICATION_SYNC);
