@@ -189,7 +189,7 @@ struct links {
 
 static void add_link(struct links *links, struct link link, const char *previous, const char *text)
 {
-    text_set(link.previous, sizeof link.previous, "%s", previous);
+    text_set(link.previous, sizeof link.previous, "%.*s", SHA256_TEXT_BYTES - 1, previous); /* more lines may follow */
     sha256_text(text, link.digest);
     links->all = realloc(links->all, (links->count + 1) * sizeof link);
     ASSERT(links->all != NULL);
