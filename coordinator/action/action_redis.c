@@ -8,8 +8,16 @@
 #include "io/clock.h"
 #include "io/url.h"
 
-enum redis_command { REDIS_PROMOTE, REDIS_PING, REDIS_FLUSH, REDIS_FOLLOW, REDIS_CAUGHT_UP, REDIS_COMMAND_COUNT };
-/* REDIS_CAUGHT_UP is the second half of `follow`, and has no word. */
+enum redis_command {
+    REDIS_PROMOTE,
+    REDIS_PING,
+    REDIS_FLUSH,
+    REDIS_FOLLOW,
+    REDIS_CAUGHT_UP,
+    REDIS_SELECT,
+    REDIS_COMMAND_COUNT
+};
+/* The last two have no word: they are the second half of `follow`, and the check of `flush`. */
 static const char *const commands[] = { "promote", "ping", "flush", "follow", NULL };
 /* A script stops if the database cannot be selected; plain redis-cli would go on and empty database 0. */
 #define FLUSH "redis.call('SELECT', ARGV[1]) return redis.call('FLUSHDB', 'ASYNC')"
@@ -25,6 +33,7 @@ static const struct {
     [REDIS_FLUSH] = { "FLUSHDB", { "EVAL", FLUSH, "0" } },
     [REDIS_FOLLOW] = { "REPLICAOF HOST PORT", { "REPLICAOF" } },
     [REDIS_CAUGHT_UP] = { "master_link_status:up", { "EVAL", CAUGHT_UP, "0" } },
+    [REDIS_SELECT] = { "SELECT", { "EVAL", "return redis.call('SELECT', ARGV[1])", "0" } },
 };
 
 struct redis_keys {
@@ -60,9 +69,11 @@ static bool ready(const void *with, const struct site_config *here, const struct
 
 static void by_hand(const void *with, const char *address, char *out, size_t capacity_bytes)
 {
+    const struct redis_keys *keys = with;
+
     (void)address;
     text_set(out, capacity_bytes, "redis-cli -u URL %s",
-             redis_commands[((const struct redis_keys *)with)->command].typed);
+             keys->command == REDIS_FLUSH ? "EVAL \"" FLUSH "\" 0 DATABASE" : redis_commands[keys->command].typed);
 }
 
 static enum status login_read(const struct attempt *a, const char *secret, struct url_login *out, struct error *err)
@@ -74,7 +85,8 @@ static enum status login_read(const struct attempt *a, const char *secret, struc
     if (url_login_read(text, out, err) != STATUS_OK ||
         (!text_equal(out->scheme, "redis") && !text_equal(out->scheme, "rediss")) ||
         out->path[1 + strspn(out->path + 1, "0123456789")] != '\0')
-        (void)error_set(err, STATUS_INVALID, "secret %s: expected a URL like redis://USER:PASSWORD@10.2.0.9:6379/0",
+        (void)error_set(err, STATUS_INVALID,
+                        "secret %s: expected a URL like redis://USER:PASSWORD@10.2.0.9:6379/0, without a query",
                         secret);
     explicit_bzero(text, sizeof text);
     return err->status;
@@ -126,7 +138,7 @@ static enum status program_of(const struct attempt *a, const struct url_login *l
         option(program, "--user", login->user);
     for (const char *const *one = redis_commands[keys->command].words; *one != NULL; one++)
         deploy_word(program, "%s", *one);
-    if (keys->command == REDIS_FLUSH)
+    if (keys->command == REDIS_FLUSH || keys->command == REDIS_SELECT)
         deploy_word(program, "%s", login->path[1] != '\0' ? login->path + 1 : "0");
     program->variable_count = login->password[0] != '\0' ? 1 : 0;
     text_set(program->environment[0], ALLOWED_WORD_MAX_BYTES, "REDISCLI_AUTH=%s", login->password);
@@ -169,7 +181,9 @@ static void begin(struct attempt *a)
 
 static void check(struct attempt *a)
 {
-    ((struct redis_keys *)a->with)->command = REDIS_PING; /* the attempt's own copy */
+    struct redis_keys *keys = a->with; /* the attempt's own copy */
+
+    keys->command = keys->command == REDIS_FLUSH ? REDIS_SELECT : REDIS_PING;
     begin(a);
 }
 

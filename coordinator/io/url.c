@@ -15,8 +15,15 @@ static bool part_read(CURLU *url, CURLUPart which, unsigned flags, char *out, si
     if (part != NULL)
         explicit_bzero(part, strlen(part));
     curl_free(part);
-    return fits &&
-           (code == CURLUE_OK || code == CURLUE_NO_USER || code == CURLUE_NO_PASSWORD || code == CURLUE_NO_PORT);
+    return fits && (code == CURLUE_OK || code == CURLUE_NO_USER || code == CURLUE_NO_PASSWORD ||
+                    code == CURLUE_NO_PORT || code == CURLUE_NO_QUERY || code == CURLUE_NO_FRAGMENT);
+}
+
+static bool part_absent(CURLU *url, CURLUPart which)
+{
+    char none[1] = "";
+
+    return part_read(url, which, 0, none, sizeof none);
 }
 
 enum status url_login_read(const char *text, struct url_login *out, struct error *err)
@@ -32,7 +39,8 @@ enum status url_login_read(const char *text, struct url_login *out, struct error
            part_read(url, CURLUPART_PASSWORD, CURLU_URLDECODE, out->password, sizeof out->password) &&
            part_read(url, CURLUPART_HOST, 0, out->host, sizeof out->host) &&
            part_read(url, CURLUPART_PORT, 0, out->port, sizeof out->port) &&
-           part_read(url, CURLUPART_PATH, CURLU_URLDECODE, out->path, sizeof out->path);
+           part_read(url, CURLUPART_PATH, CURLU_URLDECODE, out->path, sizeof out->path) &&
+           part_absent(url, CURLUPART_QUERY) && part_absent(url, CURLUPART_FRAGMENT);
     curl_url_cleanup(url);
     length = strlen(out->host);
     if (read && out->host[0] == '[') {

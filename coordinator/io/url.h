@@ -17,7 +17,7 @@ struct url_login {
     char path[URL_PART_MAX_BYTES]; /* with its first slash */
 };
 
-/* On STATUS_INVALID, `err` repeats nothing of `text`, which holds a password. The caller wipes `out`. */
+/* A URL with a query or a fragment is INVALID: `?db=2` must not be ignored. On STATUS_INVALID, `err` repeats nothing of `text`, which holds a password. The caller wipes `out`. */
 enum status url_login_read(const char *text, struct url_login *out, struct error *err);
 
 #endif

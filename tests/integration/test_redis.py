@@ -97,10 +97,12 @@ user default off\nuser {USER} on ~* &* +@all >{PASSWORD}\nmasteruser {USER}\nmas
         self.assertEqual((self.ask(self.primary, "GET", "who"), self.ask(self.primary, "-n", "3", "GET", "cached")), ("a", ""))
 
     @mock.patch.dict(os.environ, RUN_ACTION_CHECK="127.0.0.1:53")
-    def test_a_check_only_pings(self) -> None:
+    def test_a_check_changes_nothing_and_tries_the_database(self) -> None:
         self.assertTrue(self.do("flush", self.url(self.primary))[0])
         self.assertEqual(self.ask(self.primary, "GET", "who"), "a")
         self.assertFalse(self.do("flush", self.url(free_port()))[0])
+        self.assertTrue(self.do("flush", self.url(self.replica, "/3"))[0])
+        self.assertIn("out of range", self.do("flush", self.url(self.replica, "/99"))[1])
 
     def test_ping_fails_while_nobody_answers_and_says_why(self) -> None:
         self.assertTrue(self.do("ping", self.url(self.primary))[0])
@@ -124,9 +126,9 @@ user default off\nuser {USER} on ~* &* +@all >{PASSWORD}\nmasteruser {USER}\nmas
                 self.assertEqual(self.do("ping", f"redis://{colon}{ENCODED}@127.0.0.1")[1], "redis-cli: exit code 1: -e -h 127.0.0.1 PING")
 
     def test_what_is_no_url_of_a_redis_is_not_repeated(self) -> None:
-        for text in ("hmac-sha256:coord:c2VjcmV0", "postgres://u:c2VjcmV0@127.0.0.1", f"redis://127.0.0.1:{self.primary}/1/c2VjcmV0"):
+        for text in ("hmac-sha256:coord:c2VjcmV0", "postgres://u:c2VjcmV0@127.0.0.1", f"redis://127.0.0.1:{self.primary}/1/c2VjcmV0", self.url(self.primary, "?db=2")):
             done, said = self.do("ping", text)
-            self.assertEqual((done, said), (False, "secret redis: expected a URL like redis://USER:PASSWORD@10.2.0.9:6379/0"))
+            self.assertEqual((done, said), (False, "secret redis: expected a URL like redis://USER:PASSWORD@10.2.0.9:6379/0, without a query"))
 
 
 if __name__ == "__main__":
