@@ -236,16 +236,27 @@ static bool list_has(const char *list, const char *word)
     return false;
 }
 
-static enum status follow(const PQconninfoOption *parsed, const char *conninfo, const char *host, uint16_t port,
-                          const char *authority, char *out, size_t capacity_bytes, struct error *err)
+/* Appends all settings but the place. They are written anew, since nothing can be added to a URI, or behind an empty value. */
+static bool login_add(char *out, size_t capacity_bytes, const PQconninfoOption *parsed)
+{
+    for (const PQconninfoOption *o = parsed; o->keyword != NULL; o++)
+        if (!text_has_word("host port", o->keyword) && !part_add(out, capacity_bytes, o->keyword, o->val))
+            return false;
+    return true;
+}
+
+static enum status follow(const PQconninfoOption *parsed, const char *host, uint16_t port, const char *authority,
+                          char *out, size_t capacity_bytes, struct error *err)
 {
     const char *may = value_of(parsed, "host");
-    char number[8], place[300] = "";
+    char number[8];
 
     if (may == NULL || value_of(parsed, "user") == NULL || value_of(parsed, "password") != NULL)
         return error_set(err, STATUS_INVALID,
                          "the connection string needs `host` (the servers that this one may follow) and `user`. "
                          "It must not hold a password, which others could read: use passfile=FILE");
+    if (value_of(parsed, "hostaddr") != NULL && strchr(may, ',') != NULL)
+        return error_set(err, STATUS_INVALID, "`hostaddr` cannot go with several hosts: leave it out");
     if (host == NULL)
         return STATUS_OK;
     if (!list_has(may, host))
@@ -255,11 +266,9 @@ static enum status follow(const PQconninfoOption *parsed, const char *conninfo, 
     text_set(number, sizeof number, "%u", (unsigned)port);
     if ((is_local(host) || part_add(out, capacity_bytes, "sslmode", "verify-full")) &&
         (is_local(host) || part_add(out, capacity_bytes, "sslrootcert", authority)) &&
-        part_add(place, sizeof place, "host", host) && part_add(place, sizeof place, "port", number) &&
-        strlen(out) + strlen(conninfo) + strlen(place) + 3 <= capacity_bytes) {
-        text_add(out, capacity_bytes, " %s %s", conninfo, place); /* the last one of a keyword counts */
+        login_add(out, capacity_bytes, parsed) && /* the last one of a keyword counts */
+        part_add(out, capacity_bytes, "host", host) && part_add(out, capacity_bytes, "port", number))
         return STATUS_OK;
-    }
     return error_set(err, STATUS_FULL, "conninfo is longer than %zu bytes", capacity_bytes - 1);
 }
 
@@ -268,8 +277,8 @@ enum status pg_conninfo_follow(const char *conninfo, const char *host, uint16_t 
 {
     char *message = NULL;
     PQconninfoOption *parsed = PQconninfoParse(conninfo, &message);
-    enum status status = parsed == NULL ? parse_failed(message, err)
-                                        : follow(parsed, conninfo, host, port, authority, out, capacity_bytes, err);
+    enum status status =
+        parsed == NULL ? parse_failed(message, err) : follow(parsed, host, port, authority, out, capacity_bytes, err);
 
     PQfreemem(message);
     PQconninfoFree(parsed);
