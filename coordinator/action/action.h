@@ -57,6 +57,7 @@ const struct action *action_named(const char *name); /* NULL: there is none */
 /* Reads the step's keys into a new struct of the action; the caller frees it. NULL: the keys are invalid. */
 void *action_keys(const struct action *action, const struct takeover_step *step, struct error *err);
 
+#define ACTION_BY_HAND_MAX_BYTES 4096 /* a command that is cut is of no use */
 /* What a person does in place of the step at `site`; "": not known. */
 void action_by_hand(const struct service_config *service, const struct takeover_step *step, site_id site,
                     const char *site_name, char *out, size_t capacity_bytes);

@@ -10,8 +10,6 @@
 
 #include <string.h>
 
-#define BY_HAND_MAX_BYTES 1000
-
 struct view {
     const struct state *s;
     const struct service_config *config;
@@ -66,7 +64,7 @@ static struct json_t *view_step(const struct view *v, const struct step_run *run
     const struct takeover_step *own = run->step == STEP_TAKEOVER ? service_config_step(v->config, run->takeover) : NULL;
     node_id node = plan_run_node(v->s, &v->op, run);
     struct json_t *o = json_make_object();
-    char by_hand[BY_HAND_MAX_BYTES];
+    char by_hand[ACTION_BY_HAND_MAX_BYTES];
     struct allowed_lack lack;
 
     if (run->step == STEP_SWITCH_OFF) /* no node is assigned to it until a standby could be promoted */

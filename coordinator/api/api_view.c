@@ -130,7 +130,7 @@ static struct json_t *view_run(const struct state *s, const struct operation *op
                                int64_t now_ms)
 {
     struct json_t *o = json_make_object();
-    char by_hand[1000];
+    char by_hand[ACTION_BY_HAND_MAX_BYTES];
 
     json_put_text(o, "step", run->name);
     put_site(o, "site", s, run->site);

@@ -60,7 +60,7 @@ static void start(struct exec *exec, struct runner *runner, char **argv, const s
     }
     free(with);
     if (getenv("RUN_ACTION_BY_HAND") != NULL) {
-        char command[1000];
+        char command[ACTION_BY_HAND_MAX_BYTES];
 
         action_by_hand(&a->config, &a->config.takeover[0], 0, a->site_name, command, sizeof command);
         _Exit(puts(command) < 0 || fflush(stdout) != 0);
