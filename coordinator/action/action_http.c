@@ -40,7 +40,8 @@ static const struct field fields[] = {
           .help = "The HTTP method. A method other than GET and HEAD is sent once per attempt, always with the same "
                   "Idempotency-Key header."),
     FIELD(http_keys, body, "body", TEXT,
-          .help = "The request's body. It is stored in the log, so it must hold no secret."),
+          .help = "The request's body; it is sent as JSON if it begins with `{` or `[`, else as a form. It is stored "
+                  "in the log, so it must hold no secret."),
     FIELD(http_keys, status, "status", TEXT, .shape = &shape_status, .fallback = "2xx",
           .help = "The status that is expected."),
     FIELD(http_keys, contains, "contains", TEXT, .help = "A text that the first 64 KiB of the answer must hold."),
@@ -60,6 +61,8 @@ static enum status sound(const void *at, struct error *err)
 
     if (keys->method > METHOD_HEAD && keys->url[0] == '\0')
         return error_set(err, STATUS_INVALID, "method %s needs the key 'url'", methods[keys->method]);
+    if (keys->method == METHOD_HEAD && keys->contains[0] != '\0')
+        return error_set(err, STATUS_INVALID, "the answer to HEAD has no text for 'contains': write method: GET");
     return STATUS_OK;
 }
 
@@ -83,7 +86,7 @@ static bool status_fits(const char *expected, int status)
 }
 
 /* Ends a check. A page that the step waits for is usually down before the move, so that passes. An unknown name or a bad certificate fails: a move mends neither.
- * For the site's health page only the name counts, since a load balancer or an ingress may stand in for the application until it runs. */
+ * For the site's health page only the URL's form and its name count, since a load balancer or an ingress may stand in for the application until it runs. */
 static void on_greeted(struct attempt *a, const struct http_response *response, const struct error *err)
 {
     const struct http_keys *keys = a->with;
@@ -93,7 +96,7 @@ static void on_greeted(struct attempt *a, const struct http_response *response, 
     if (err == NULL)
         step_end_ok(a, "the server answers; the page was not asked");
     else if (keys->url[0] == '\0'
-                 ? err->status != STATUS_NOT_FOUND
+                 ? err->status != STATUS_NOT_FOUND && err->status != STATUS_INVALID
                  : starts_later && (err->status == STATUS_UNREACHABLE || err->status == STATUS_TIMED_OUT))
         step_end_ok(a, "the server does not answer yet; the step would wait for it");
     else
@@ -125,8 +128,9 @@ static void ask(struct attempt *a)
 {
     const struct http_keys *keys = a->with;
     const char *address = service_config_site(&a->config, a->site)->publish_address;
+    const char first = keys->body[strspn(keys->body, " \t\r\n")];
     char key[160];
-    const char *const headers[] = { key, keys->body[0] == '{' ? "Content-Type: application/json" : NULL, NULL };
+    const char *const headers[] = { key, first == '{' || first == '[' ? "Content-Type: application/json" : NULL, NULL };
     struct http_request request = { .method = methods[a->checks ? METHOD_HEAD : keys->method],
                                     .only_greets = a->checks,
                                     .url = url_of(a),

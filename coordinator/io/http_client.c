@@ -464,7 +464,7 @@ static void method_set(struct http *h, const struct http_request *request)
         (void)curl_easy_setopt(h->easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)request->body_bytes);
         (void)curl_easy_setopt(h->easy, CURLOPT_POSTFIELDS, h->request_body);
         header_add(h, "Expect:"); /* no second round trip, and no wait for servers that do not know 100 */
-    } else if (strcmp(request->method, "POST") == 0) {
+    } else if (text_has_word("POST PUT PATCH", request->method)) { /* some servers insist on Content-Length */
         (void)curl_easy_setopt(h->easy, CURLOPT_POSTFIELDS, "");
     }
     (void)curl_easy_setopt(h->easy, CURLOPT_CUSTOMREQUEST, request->method);

@@ -61,18 +61,21 @@ void the_check_of_http_finds_a_health_page_without_an_address(void **state)
 {
     static struct script_server stand_in;
     char *url = state_now.services[0].config.sites[SITE_B].health_url;
-    bool nameless, stood_in;
+    bool nameless, malformed, stood_in;
 
     (void)state;
     takeover("http", "{}");
     text(url, URL_MAX_BYTES, "http://nowhere.onion/health"); /* no resolver is asked for it (RFC 7686) */
     nameless = run_alone(exec_check)->result.ok;
+    text(url, URL_MAX_BYTES, "http://127.0.0.1:80800/health");
+    malformed = run_alone(exec_check)->result.ok;
     script_server_start(&stand_in, &loop, "HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\n");
     text_set(url, URL_MAX_BYTES, "https://127.0.0.1:%u/health", (unsigned)stand_in.port);
     stood_in = run_alone(exec_check)->result.ok;
     url[0] = '\0';
     script_server_stop(&stand_in);
     assert_false(nameless);
+    assert_false(malformed);
     assert_true(stood_in);
 }
 

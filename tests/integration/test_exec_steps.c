@@ -5,6 +5,7 @@
 #include <uv.h>
 
 #include "action/action.h"
+#include "base/text.h"
 #include "io/json.h"
 #include "tests/integration/exec_rig.h"
 #include "tests/integration/script_server.h"
@@ -237,7 +238,7 @@ static void an_action_that_this_coordd_does_not_know_is_a_step_that_fails(void *
     must_fail(node_b, STEP_TAKEOVER, SITE_B, "key 'method': expected one of GET");
 }
 
-/* Types what status says, with the key's file in its place. */
+/* Types what status says, with a key file that has a comment and lacks the last line end. */
 static void do_by_hand(void)
 {
     const struct service_config *config = &state_now.services[0].config;
@@ -247,8 +248,8 @@ static void do_by_hand(void)
     action_by_hand(config, &config->takeover[0], SITE_B, "site-b", said, sizeof said);
     file = strstr(said, "KEYFILE");
     assert_non_null(file);
-    (void)snprintf(typed, sizeof typed, "%.*s%s%s", (int)(file - said), said, key_reference + strlen("file:"),
-                   file + strlen("KEYFILE"));
+    text_set(typed, sizeof typed, "printf '# rotated: May\\n%%s' \"$(cat %s)\" | %.*s-%s",
+             key_reference + strlen("file:"), (int)(file - said), said, file + strlen("KEYFILE"));
     assert_int_equal(system(typed), 0); /* NOLINT(cert-env33-c): a person has a shell */
 }
 
@@ -428,16 +429,20 @@ static void http_sends_what_is_said_and_waits_for_the_text(void **state)
     (void)state;
     health_answers("HTTP/1.1 200 OK\r\nContent-Length: 5\r\nConnection: close\r\n\r\nready");
     (void)snprintf(with, sizeof with,
-                   "{\"url\": \"http://127.0.0.1:%u/moved\", \"method\": \"PUT\", \"body\": \"{\\\"site\\\": 2}\", "
+                   "{\"url\": \"http://127.0.0.1:%u/moved\", \"method\": \"PUT\", \"body\": \" [2]\", "
                    "\"contains\": \"starting\"}",
                    (unsigned)health.port);
     takeover("http", with);
     must_fail(node_b_hasty, STEP_TAKEOVER, SITE_B, "it waited for 'starting' in what http://127.0.0.1:");
     assert_non_null(strstr(health.received, "PUT /moved HTTP/1.1\r\n"));
     assert_non_null(strstr(health.received, "Content-Type: application/json\r\n"));
-    assert_non_null(strstr(health.received, "\r\n\r\n{\"site\": 2}"));
+    assert_non_null(strstr(health.received, "\r\n\r\n [2]"));
     memcpy(strstr(state_now.services[0].config.takeover[0].with, "starting"), "ready\"}", sizeof "ready\"}");
     assert_detail(must_succeed(node_b, STEP_TAKEOVER, SITE_B), "200 from http://127.0.0.1:");
+    text_set(with, sizeof with, "{\"url\": \"http://127.0.0.1:%u/\", \"method\": \"PATCH\"}", (unsigned)health.port);
+    takeover("http", with);
+    (void)must_succeed(node_b, STEP_TAKEOVER, SITE_B);
+    assert_non_null(strstr(health.received, "Content-Length: 0\r\n"));
     script_server_stop(&health);
 }
 

@@ -272,6 +272,8 @@ TEST(each_action_has_keys_of_its_own)
                     "22:42: key 'from': expected a mail address (ops@example.org), got 'a@b.org\nBcc: c@d.org'\n");
     expect_services("services:\n" PAIR "      - { step: d, action: http, with: { method: POST } }\n",
                     "14:40: method POST needs the key 'url'\n");
+    expect_services("services:\n" PAIR "      - { step: d, action: http, with: { method: HEAD, contains: ok } }\n",
+                    "14:40: the answer to HEAD has no text for 'contains': write method: GET\n");
     expect_services("services:\n" PAIR "      - { step: p, action: person, with: { does: \"Call them\" } }\n",
                     "14:28: step 'p' asks a person: it needs `approve: true`\n");
     expect_services("services:\n" PAIR "      - step: e\n        action: route53_sets\n"
