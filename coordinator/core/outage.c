@@ -68,6 +68,15 @@ static site_id missing_standby(const struct service *svc)
     return sites[sites[0].site == svc->primary && svc->config.site_count > 1 ? 1 : 0].site;
 }
 
+/* The outage began with the loss of the partner, which still counts as in sync: once the holder is heard again, six renewals pass before it is given up. */
+static bool partner_is_still_missed(const struct state *s, const struct service *svc)
+{
+    const struct partner *p = &svc->partner;
+
+    return p->in_sync && p->site == svc->outage.site && p->confirmed_lsn <= svc->outage.began_lsn &&
+           !verdict_takes_logins(s, svc, p->site);
+}
+
 /* No client waits for a runbook. With `sync` coord's own first write needs no partner, but the clients' writes do. */
 static bool serves_again(const struct state *s, const struct service *svc)
 {
@@ -77,9 +86,8 @@ static bool serves_again(const struct state *s, const struct service *svc)
         return false;
     if (needs_partner(svc) && (partner_blocks(svc) || !svc->partner.in_sync))
         return false;
-    if (svc->partner.in_sync && svc->outage.site == svc->partner.site &&
-        !verdict_takes_logins(s, svc, svc->partner.site))
-        return false; /* the holder may be heard again, but six renewals pass before the partner is given up */
+    if (partner_is_still_missed(s, svc))
+        return false;
     if (!verdict_writes(s, svc))
         return false; /* an accusation also lapses when its witnesses fall silent or restart */
     return !primary_lost(s, svc) && !primary_unusable(s, svc) && lease_live(&svc->lease) && !svc->takeover_owed;
@@ -94,7 +102,7 @@ static site_id site_lost(const struct state *s, const struct service *svc)
         return partner_lost_unnoticed(s, svc) ? svc->partner.site : svc->primary;
     if (switchover_stuck(svc))
         return svc->operation.from;
-    if (needs_partner(svc) && svc->partner.waited_count >= PARTNER_PATIENCE)
+    if (needs_partner(svc) && partner_is_overdue(svc))
         return missing_standby(svc);
     return SITE_NONE;
 }
@@ -113,6 +121,7 @@ void outage_follow(const struct state *s, struct service *svc, uint64_t index)
     if (!outage->lasts && service_enforced(svc) && (lost = site_lost(s, svc)) != SITE_NONE) {
         outage->id = index;
         outage->site = lost;
+        outage->began_lsn = svc->mark.lsn;
         outage->began_ms = outage->unusable_ms != 0 ? outage->unusable_ms : s->now_ms;
         outage->lasts = true;
     } else if (outage->lasts && serves_again(s, svc)) {

@@ -82,6 +82,7 @@ static void on_confirmed(struct state *s, struct service *svc)
     if (!p->in_sync || p->waited_count >= PARTNER_PATIENCE)
         event_add(s, FACT_IN_SYNC, (service_id)(svc - s->services), p->site, 0, "");
     p->in_sync = true;
+    p->starved = false;
     p->confirmed_lsn = svc->lease.enforcement.partner.confirmed_lsn >= svc->mark.lsn ? svc->mark.lsn : p->awaited_lsn;
     p->awaited_lsn = svc->mark.lsn;
     p->waited_count = 0;
@@ -93,7 +94,7 @@ static void on_unconfirmed(struct state *s, struct service *svc)
     struct partner *p = &svc->partner;
     site_id next = next_standby(s, svc, p->site);
     bool other = next != SITE_NONE && next != p->site;
-    bool was_blocked = partner_blocks(svc);
+    bool was_blocked = partner_blocks(svc), starved;
 
     if (verdict_accuses_primary(svc) && !service_misplaced(svc))
         return; /* the primary is what fails, and its failover needs the partner */
@@ -101,12 +102,16 @@ static void on_unconfirmed(struct state *s, struct service *svc)
         p->waited_count++;
     if (p->waited_count < PARTNER_PATIENCE && p->site != SITE_NONE)
         return;
-    if (other || (!partner_strict(svc) && obeys(svc, &svc->lease.enforcement)))
-        partner_choose(s, svc, FACT_UNSYNCED_SILENT);
-    else if (!partner_strict(svc))
-        p->waited_count = 0; /* no write waits for the partner yet: it is still catching up */
-    else if (!was_blocked)
+    /* When a partner that was in sync is replaced, the next one gets its six renewals before anybody is alarmed. */
+    starved = partner_strict(svc) && partner_is_overdue(svc) && !(other && p->in_sync);
+    if (starved && !was_blocked)
         event_add(s, FACT_WRITES_WAIT, (service_id)(svc - s->services), p->site, 0, "");
+    if (other || (!partner_strict(svc) && obeys(svc, &svc->lease.enforcement))) {
+        partner_choose(s, svc, FACT_UNSYNCED_SILENT);
+        p->starved = starved;
+    } else if (!partner_strict(svc)) {
+        p->waited_count = 0; /* no write waits for the partner yet: it is still catching up */
+    }
 }
 
 void partner_renewed(struct state *s, struct service *svc)

@@ -22,10 +22,15 @@ static inline bool partner_required(const struct service *svc)
 {
     return partner_strict(svc) || svc->partner.in_sync;
 }
+/* No partner has confirmed a write for six renewals or more. */
+static inline bool partner_is_overdue(const struct service *svc)
+{
+    return svc->partner.starved || svc->partner.waited_count >= PARTNER_PATIENCE;
+}
 /* The primary acknowledges nothing for lack of a partner that confirms. */
 static inline bool partner_blocks(const struct service *svc)
 {
-    return partner_strict(svc) && (svc->partner.site == SITE_NONE || svc->partner.waited_count >= PARTNER_PATIENCE);
+    return partner_strict(svc) && (svc->partner.site == SITE_NONE || partner_is_overdue(svc));
 }
 /* The service is meant to lose no write, and a promotion of `site` might. */
 static inline bool partner_forbids(const struct service *svc, site_id site)

@@ -42,6 +42,7 @@ static void visit_partner(struct codec *c, struct partner *p)
     codec_u64(c, &p->order);
     codec_site_or_none(c, &p->site);
     codec_bool(c, &p->in_sync);
+    codec_bool(c, &p->starved);
     codec_count(c, &p->waited_count, PARTNER_PATIENCE);
     codec_u64(c, &p->awaited_lsn);
     codec_u64(c, &p->confirmed_lsn);
@@ -254,6 +255,7 @@ static void visit_service(struct codec *c, struct service *svc)
     visit_time(c, &svc->last_failover_ms);
     codec_mask32(c, &svc->gates_noted, GATE_COUNT);
     visit_time(c, &svc->outage.unusable_ms);
+    codec_u64(c, &svc->outage.began_lsn);
     if (codec_present(c, svc->outage.id != 0))
         visit_outage(c, &svc->outage);
 }

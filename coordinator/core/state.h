@@ -68,6 +68,7 @@ struct partner {
     uint64_t order;         /* rises whenever the partner is chosen anew: a guard obeys the newest */
     site_id site;           /* SITE_NONE: none */
     bool in_sync;           /* it holds every acknowledged write, and will until the next order */
+    bool starved;           /* the partner before it confirmed nothing either, so writes have long been waiting */
     uint8_t waited_count;   /* renewals since awaited_lsn was set */
     uint64_t awaited_lsn;   /* the mark that the partner must confirm next */
     uint64_t confirmed_lsn; /* the newest mark that it has confirmed */

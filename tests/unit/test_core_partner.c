@@ -372,7 +372,6 @@ TEST_ON(a_sync_service_without_a_standby_has_an_outage, struct core *k)
 {
     in_sync(k, REPLICATION_SYNC);
     assert_accepted(core_canary(k, NODE_A, ROLE_PRIMARY, CANARY_WRITTEN), k);
-    core_app(k)->views[B].opinions[0].kinds_up = 1u << KIND_DATABASE;
     renew(k, false, PARTNER_PATIENCE - 1);
     assert_false(core_app(k)->outage.lasts);
     renew(k, false, 1);
@@ -392,5 +391,31 @@ TEST_ON(a_sync_service_with_broken_glass_has_no_outage, struct core *k)
     in_sync(k, REPLICATION_SYNC);
     for (unsigned i = 0; i < 2 * PARTNER_PATIENCE; i++)
         assert_accepted(core_renew(k, false), k);
+    assert_false(core_app(k)->outage.lasts);
+}
+
+TEST_ON(two_standbys_that_take_turns_and_confirm_nothing_are_an_outage, struct core *k)
+{
+    core_add_c(k);
+    in_sync(k, REPLICATION_SYNC);
+    assert_accepted(core_canary(k, NODE_A, ROLE_PRIMARY, CANARY_WRITTEN), k);
+    renew(k, false, 2 * PARTNER_PATIENCE - 1);
+    assert_int_equal(core_app(k)->partner.site, C);
+    assert_false(core_app(k)->outage.lasts);
+    for (unsigned i = 0; i < 3 * PARTNER_PATIENCE; i++) {
+        renew(k, false, 1);
+        assert_true(partner_blocks(core_app(k)) && core_app(k)->outage.lasts);
+    }
+    renew(k, true, 2);
+    assert_false(partner_blocks(core_app(k)) || core_app(k)->outage.lasts);
+}
+
+TEST_ON(a_partner_that_confirms_again_ends_its_outage_though_no_node_can_log_in_there, struct core *k)
+{
+    in_sync(k, REPLICATION_SYNC);
+    assert_accepted(core_canary(k, NODE_A, ROLE_PRIMARY, CANARY_WRITTEN), k);
+    renew(k, false, PARTNER_PATIENCE);
+    assert_true(core_app(k)->outage.lasts);
+    renew(k, true, 1);
     assert_false(core_app(k)->outage.lasts);
 }
