@@ -18,6 +18,8 @@ void api_way_to_lease(const struct state *s, site_id site, struct api_judgement 
 /* A guard that a pause has opened stays open until its node closes it. An operator who reads "nothing is written" may vouch for the fence. */
 static const char *writes_without_lease(const struct service *svc)
 {
+    if (service_vetoed(svc))
+        return "a write without a lease was seen";
     return svc->lease.enforcement.enforcing ? "nothing is written" : "writes have stopped, or go on without a lease";
 }
 

@@ -31,6 +31,8 @@ struct service *fsm_operation(struct state *s, operation_id id, struct outcome *
 void fsm_certify(struct state *s, struct service *svc, enum certificate_kind kind, const char *how);
 /* Gives EXPIRED when the lease's end is proof and it was not given yet. */
 void fsm_certify_expiry(struct state *s, struct service *svc);
+/* Call after each entry. An operation whose proof has become void waits for one again, and severs nothing more meanwhile. */
+void fsm_proof_follow(struct service *svc);
 
 /* The node has started again, and would repeat its open attempts. Those of steps with `once` fail instead. */
 void fsm_steps_interrupted(struct state *s, node_id node);

@@ -249,8 +249,15 @@ void fsm_certify(struct state *s, struct service *svc, enum certificate_kind kin
 
 void fsm_certify_expiry(struct state *s, struct service *svc)
 {
-    if (certificate_expiry_is_proof(&svc->lease) && svc->proof.kinds[CERT_EXPIRED].epoch != svc->lease.epoch)
+    if (certificate_expiry_is_proof(&svc->lease) && svc->proof.kinds[CERT_EXPIRED].epoch != svc->lease.epoch &&
+        !service_vetoed(svc))
         fsm_certify(s, svc, CERT_EXPIRED, "");
+}
+
+void fsm_proof_follow(struct service *svc)
+{
+    if (svc->operation.state == OPERATION_RUNNING && !certificate_any(&svc->proof, &svc->lease, NULL))
+        svc->operation.certified_ms = 0;
 }
 
 void fsm_lease_expired(struct state *s, const struct command *c, struct outcome *o)
@@ -361,6 +368,7 @@ void fsm_promote(struct state *s, const struct command *c, struct outcome *o)
     enum certificate_kind kind;
     char why[DETAIL_MAX_BYTES];
     const char *refused;
+    bool wrote_on;
 
     if (svc == NULL)
         return;
@@ -369,6 +377,7 @@ void fsm_promote(struct state *s, const struct command *c, struct outcome *o)
         fsm_refuse(o, "%s", why);
         return;
     }
+    wrote_on = service_vetoed(svc) && !certificate_counts(&svc->proof, CERT_AGENT, &svc->lease);
     refused = lease_grant(&svc->lease, in->site, svc->views[in->site].executor, s->epoch_counter + 1, s->applied_index,
                           svc->config.timing.ttl_ms, enforced_before_renewal(svc));
     if (refused != NULL) {
@@ -378,6 +387,7 @@ void fsm_promote(struct state *s, const struct command *c, struct outcome *o)
     s->epoch_counter++;
     svc->primary = in->site;
     svc->proof = (struct proof){ 0 };
+    op->wrote_on = wrote_on;
     op->synchronous = partner_fences(svc);
     svc->partner = (struct partner){ .site = SITE_NONE };
     partner_choose(s, svc, FACT_UNSYNCED_CONFIG); /* no event: no partner is in sync here */

@@ -153,7 +153,8 @@ uint64_t outage_question(const struct service *svc)
         if (op->runs[i].step == STEP_SWITCH_OFF && !run_ended(&op->runs[i]) &&
             run_tries(&op->runs[i]) > TAKEOVER_ATTEMPTS)
             return first + 2 + i;
-    if (op->state == OPERATION_RUNNING && op->certified_ms == 0 && !svc->lease.enforcement.enforcing)
+    if (op->state == OPERATION_RUNNING && op->certified_ms == 0 &&
+        (!svc->lease.enforcement.enforcing || service_vetoed(svc)))
         return first + 1;
     return op->state == OPERATION_PROPOSED ? first : 0;
 }

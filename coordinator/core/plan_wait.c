@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "base/text.h"
+#include "core/gates.h"
 #include "core/partner.h"
 #include "core/promotion.h"
 
@@ -106,6 +107,13 @@ static bool proof_by_itself(const struct state *s, const struct service *svc, st
     return false;
 }
 
+/* No partner gets in sync without a lease, so neither a proof nor waiting would help. */
+static bool has_lost_its_partner(const struct service *svc, const struct operation *op)
+{
+    return op->kind != OPERATION_SWITCHOVER && partner_strict(svc) && !svc->partner.in_sync &&
+           ((op->overrides >> GATE_GAP) & 1u) == 0;
+}
+
 void plan_wait(const struct state *s, const struct operation *op, struct plan_wait *out)
 {
     const struct service *svc = &s->services[op->service];
@@ -119,6 +127,14 @@ void plan_wait(const struct state *s, const struct operation *op, struct plan_wa
         out->what = phrase_of(PHRASE_WAIT_APPROVAL, "");
         text_set(out->way_out, sizeof out->way_out, "coordctl approve %" PRIu64 ", or coordctl abort %" PRIu64, op->id,
                  op->id);
+        return;
+    }
+    if (op->state == OPERATION_RUNNING && has_lost_its_partner(svc, op)) {
+        out->what = phrase_of(PHRASE_WAIT_STANDBY, "%s", phrase_of(PHRASE_NO_PARTNER, "").facts);
+        text_set(out->way_out, sizeof out->way_out,
+                 "coordctl abort %" PRIu64
+                 "; then, to accept a loss: coordctl promote %s -s %s --force=gap --reason \"WHY\" --confirm %s",
+                 op->id, state_site_name(s, op->to), svc->config.name, svc->config.name);
         return;
     }
     if (op->state == OPERATION_RUNNING && !certificate_any(&svc->proof, &svc->lease, NULL)) {

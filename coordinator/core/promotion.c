@@ -138,7 +138,7 @@ uint64_t promotion_lacks(const struct operation *op, const struct step_run *stan
 
     if (fenced && fence->position.lsn > p->lsn && fence->position.lsn - p->lsn > bytes)
         bytes = fence->position.lsn - p->lsn;
-    *known = p->known && (p->gap_known || fenced);
+    *known = p->known && (p->gap_known || fenced) && (bytes > 0 || !op->wrote_on);
     return bytes;
 }
 

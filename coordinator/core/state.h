@@ -185,6 +185,12 @@ static inline bool service_enforced(const struct service *svc)
     return svc->armed && !svc->paused && svc->config.mode != MODE_SHADOW;
 }
 
+/* A node has seen the primary acknowledge a write after its lease had ended. */
+static inline bool service_vetoed(const struct service *svc)
+{
+    return svc->proof.veto.epoch != 0 && svc->proof.veto.epoch == svc->lease.epoch;
+}
+
 /* After a move, clients can write only when the old primary has become the new one's standby. No step of the move waits for that. */
 static inline bool service_config_needs_rejoin(const struct service_config *config)
 {

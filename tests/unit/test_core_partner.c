@@ -1,5 +1,7 @@
 /* Synchronous replication: when the partner counts, who may be promoted, and what a lost partner costs. */
 #include "core/partner.h"
+#include "core/plan.h"
+#include "core/promotion.h"
 #include "core/rejoin.h"
 #include "core_fixture.h"
 
@@ -418,4 +420,40 @@ TEST_ON(a_partner_that_confirms_again_ends_its_outage_though_no_node_can_log_in_
     assert_true(core_app(k)->outage.lasts);
     renew(k, true, 1);
     assert_false(core_app(k)->outage.lasts);
+}
+
+TEST_ON(a_write_after_the_sever_leaves_the_loss_unmeasured_and_asks_a_person, struct core *k)
+{
+    bool known;
+
+    in_sync(k, REPLICATION_DEGRADABLE);
+    core_begin_failover(k);
+    assert_accepted(core_assign(k, STEP_SEVER, B) && core_severed(k, B, 1, k->holding.lsn), k);
+    assert_int_equal(outage_question(core_app(k)), 0);
+    assert_accepted(core_sight(k, NODE_C, k->state.applied_index), k);
+    assert_int_not_equal(outage_question(core_app(k)), 0);
+    assert_accepted(core_vouch(k) && core_promote(k, B), k);
+    assert_int_equal(promotion_lacks(core_operation(k), operation_candidate(core_operation(k), B), &known), 0);
+    assert_false(known);
+}
+
+TEST_ON(a_second_operation_does_not_get_the_proof_that_a_write_has_refuted, struct core *k)
+{
+    in_sync(k, REPLICATION_DEGRADABLE);
+    see_a_write_without_a_lease(k);
+    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0) && core_abort(k) && core_start(k, OPERATION_PROMOTE, B, 0),
+                    k);
+    assert_int_equal(core_app(k)->proof.kinds[CERT_EXPIRED].epoch, 0);
+    assert_refused(core_assign(k, STEP_SEVER, B), k);
+}
+
+TEST_ON(a_strict_failover_that_cannot_go_on_does_not_ask_for_a_fence_first, struct core *k)
+{
+    struct plan_wait wait;
+
+    in_sync(k, REPLICATION_SYNC);
+    core_begin_failover(k);
+    assert_accepted(core_sight(k, NODE_C, k->state.applied_index), k);
+    plan_wait(&k->state, core_operation(k), &wait);
+    assert_says(wait.way_out, "to accept a loss: coordctl promote site-b -s app --force=gap");
 }
