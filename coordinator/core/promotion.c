@@ -109,6 +109,10 @@ static enum chance chance_of(const struct state *s, const struct operation *op, 
         *why = phrase_of(PHRASE_BRANCHED, "%s\t%" PRIu32, state_site_name(s, run->site), run->position.timeline);
         return operation_by_hand(op) && run->site == op->to ? CHANCE_OPEN : CHANCE_GONE;
     }
+    if (run->state == RUN_DONE && s->services[op->service].views[run->site].executor == 0) {
+        *why = phrase_of(PHRASE_EXECUTOR_REMOVED, "%s", state_site_name(s, run->site));
+        return operation_by_hand(op) && run->site == op->to ? CHANCE_OPEN : CHANCE_GONE;
+    }
     if (fit && run->state == RUN_DONE && run->position.known)
         return CHANCE_TAKEN;
     if (!heard)

@@ -176,6 +176,7 @@
     X(PHRASE_NO_CANDIDATE, "no_candidate", "the service has no standby") \
     X(PHRASE_OTHER_NOT_READY, "other_not_ready", "{target} is lost, and {site} was not ready") \
     X(PHRASE_AHEAD, "ahead", "{site} is ahead of {target} (0x{lsn} on timeline {timeline}): abort, and promote that site") \
+    X(PHRASE_EXECUTOR_REMOVED, "executor_removed", "the node that measured the standby at {site} is no member any more, so this operation cannot promote it") \
     X(PHRASE_FENCE_VOID, "fence_void", "{from} may have acknowledged writes after it was fenced, which {to} would lack: coordctl events says why") \
     X(PHRASE_NOT_ALL_RECEIVED, "not_all_received", "{to} has not received all that {from} wrote: {bytes} bytes are missing") \
     X(PHRASE_LACKS, "lacks", "{site} lacks {bytes} bytes of WAL, max_lag is {allowed_bytes}; to lose them: coordctl promote with --force=ready,gap") \

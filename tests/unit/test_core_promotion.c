@@ -164,3 +164,15 @@ TEST_ON(a_failover_whose_target_lacks_too_much_waits_for_the_other_standby, stru
     sever_at(k, C, 1, 0x9000);
     assert_accepted(core_promote(k, C), k);
 }
+
+TEST_ON(a_standby_whose_node_was_removed_is_no_candidate_and_the_wait_says_so, struct core *k)
+{
+    struct plan_wait wait;
+
+    core_begin_failover(k);
+    assert_accepted(core_step(k, STEP_SEVER, B), k);
+    core_app(k)->views[B].executor = 0; /* as its removal leaves it, with another node at the site */
+    plan_wait(&k->state, core_operation(k), &wait);
+    assert_says(phrase_say(wait.what).text, "is no member any more");
+    assert_says(wait.way_out, "coordctl abort");
+}
