@@ -296,6 +296,7 @@ void fsm_service_put(struct state *s, const struct command *c, struct outcome *o
     tell_of_forgotten_clone(s, service, next);
     outage_configure(svc, next);
     svc->config = *next;
+    svc->takeover_owed = svc->takeover_owed && next->takeover_count > 0;
     svc->config_version = s->config_version;
     (void)text_copy(svc->configured_by, sizeof svc->configured_by, c->who);
     if (!fresh && enforced != service_enforced(svc))

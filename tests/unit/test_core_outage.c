@@ -326,3 +326,15 @@ TEST_ON(the_time_of_a_pause_does_not_count_as_unusable, struct core *k)
     assert_accepted(core_set(k, SERVICE_RESUME), k);
     assert_int_equal(core_app(k)->outage.id, 0);
 }
+
+TEST_ON(takeover_steps_that_were_removed_are_not_owed, struct core *k)
+{
+    struct service_config config = core_app(k)->config;
+
+    core_app(k)->takeover_owed = true;
+    assert_accepted(core_configure(k, &config), k);
+    assert_true(core_app(k)->takeover_owed);
+    config.takeover_count = 0;
+    assert_accepted(core_configure(k, &config), k);
+    assert_false(core_app(k)->takeover_owed);
+}
