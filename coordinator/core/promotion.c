@@ -44,9 +44,7 @@ bool promotion_allowed(const struct state *s, const struct operation *op, epoch_
         text_set(why, capacity_bytes, "%s is not the candidate", state_site_name(s, site));
         return false;
     }
-    if (svc->views[site].executor == 0)
-        text_set(why, capacity_bytes, "the site has no executor");
-    return svc->views[site].executor != 0;
+    return true;
 }
 
 /* --- at the site, just before pg_promote --- */

@@ -62,7 +62,7 @@ TEST_ON(a_site_without_an_executor_gets_no_lease, struct core *k)
     core_app(k)->views[B].executor = 0;
     core_app(k)->views[B].executor_index = 0;
     assert_refused(core_promote(k, B), k);
-    core_expect_reason(k, "the site has no executor");
+    core_expect_reason(k, "is not the candidate");
 }
 
 TEST_ON(the_target_does_not_win_against_a_standby_that_holds_more, struct core *k)
