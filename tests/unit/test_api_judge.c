@@ -554,3 +554,11 @@ TEST_ON(of_two_blocked_sites_status_names_the_one_that_the_leader_would_take, st
     assert_says(judge(k)->summary, "site-c");
     assert_says(judge(k)->way_out, "coordctl promote site-c");
 }
+
+TEST_ON(status_does_not_deny_a_write_that_a_node_has_seen, struct core *k)
+{
+    assert_accepted(core_heard(k, NODE_A, false) && core_expire(k), k);
+    assert_says(judge(k)->summary, "nothing is written");
+    assert_accepted(core_sight(k, NODE_C, k->state.applied_index), k);
+    assert_says(judge(k)->summary, "a write without a lease was seen");
+}
