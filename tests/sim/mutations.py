@@ -91,7 +91,7 @@ BY_SEEDS = {
         (
             ('coordinator/core/certificate.c', 'if (c->epoch == 0 || c->epoch != lease->epoch)', 'if (c->epoch == 0)'),
             ('coordinator/core/fsm_lease.c', 'svc->proof = (struct proof){ 0 };\n    o->value = s->epoch_counter;', 'o->value = s->epoch_counter;'),
-            ('coordinator/core/fsm_lease.c', 'svc->proof = (struct proof){ 0 };\n    op->synchronous', 'op->synchronous'),
+            ('coordinator/core/fsm_lease.c', 'svc->proof = (struct proof){ 0 };\n    op->wrote_on', 'op->wrote_on'),
         )),
     'agent_vouches_for_instances_it_did_not_see': Mutant(
         "a fence counts that says nothing of the lease's servers",

@@ -14,7 +14,7 @@
 #define PADDING_POSITION 10
 #define PADDING_LEASE (3 + 4 + PADDING_ENFORCEMENT + 6)
 #define PADDING_RUN (2 + 4 + PADDING_POSITION)
-#define PADDING_OPERATION (5 + 3 + 3 + RUNS_MAX * PADDING_RUN)
+#define PADDING_OPERATION (5 + 2 + 3 + RUNS_MAX * PADDING_RUN)
 #define PADDING_SITE_CONFIG (1 + 3)
 #define PADDING_TAKEOVER 3
 #define PADDING_RUNBOOK 3
@@ -25,7 +25,7 @@
      RUNBOOKS_MAX * PADDING_RUNBOOK + SITES_MAX * PADDING_SITE_CONFIG)
 #define PADDING_DRILL (2 * (2 + 5) + 7) /* both, and the schedule */
 #define PADDING_SERVICE                                                                                                \
-    (7 + 2 + 5 + 7 + 4 + PADDING_DRILL + PADDING_OUTAGE + PADDING_CONFIG + PADDING_LEASE + PADDING_OPERATION)
+    (7 + 2 + 4 + 7 + 4 + PADDING_DRILL + PADDING_OUTAGE + PADDING_CONFIG + PADDING_LEASE + PADDING_OPERATION)
 #define PADDING_EVENT 2
 #define PADDING_STATE                                                                                                  \
     (7 + NODES_MAX * PADDING_MEMBER + SERVICES_MAX * PADDING_SERVICE + INCIDENTS_MAX * PADDING_OPERATION +             \
