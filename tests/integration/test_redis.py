@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import json
 import os
+import shlex
 import subprocess
 import tempfile
 import time
@@ -95,6 +96,15 @@ user default off\nuser {USER} on ~* &* +@all >{PASSWORD}\nmasteruser {USER}\nmas
         self.assertEqual(self.ask(self.primary, "GET", "who"), "a")
         self.assertTrue(self.do("flush", self.url(self.primary, "/3"))[0])
         self.assertEqual((self.ask(self.primary, "GET", "who"), self.ask(self.primary, "-n", "3", "GET", "cached")), ("a", ""))
+
+    @mock.patch.dict(os.environ, RUN_ACTION_BY_HAND="1")
+    def test_flush_by_hand_empties_no_other_database_either(self) -> None:
+        self.assertEqual(self.ask(self.primary, "-n", "3", "SET", "cached", "x"), "OK")
+        said = self.do("flush", self.url(self.primary))[1]
+        for database, left in (("99", "x"), ("3", "")):
+            typed = said.replace("URL", self.url(self.primary, f"/{database}")).replace("DATABASE", database)
+            subprocess.run(shlex.split(typed), capture_output=True, timeout=60, check=False)
+            self.assertEqual((self.ask(self.primary, "GET", "who"), self.ask(self.primary, "-n", "3", "GET", "cached")), ("a", left))
 
     @mock.patch.dict(os.environ, RUN_ACTION_CHECK="127.0.0.1:53")
     def test_a_check_changes_nothing_and_tries_the_database(self) -> None:

@@ -146,6 +146,10 @@ TEST_ON(a_standby_lacks_the_greater_of_what_it_saw_and_what_the_fence_found, str
         core_operation(k)->runs[core_run(k, STEP_FENCE, A)].position = rows[i].fence;
         assert_int_equal(promotion_lacks(core_operation(k), &standby, &known), rows[i].bytes);
         assert_int_equal(known, rows[i].known);
+        core_operation(k)->wrote_on = true; /* a measured loss stands, but "none" does not */
+        assert_int_equal(promotion_lacks(core_operation(k), &standby, &known), rows[i].bytes);
+        assert_int_equal(known, rows[i].bytes > 0);
+        core_operation(k)->wrote_on = false;
     }
 }
 

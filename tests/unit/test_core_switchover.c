@@ -438,6 +438,7 @@ TEST_ON(a_write_before_the_fence_does_not_end_it, struct core *k)
     assert_accepted(core_assign(k, STEP_FENCE, A) && core_done_at(k, STEP_FENCE, A, END), k);
     assert_accepted(core_assign(k, STEP_RECEIVE, B) && core_done_at(k, STEP_RECEIVE, B, END), k);
     assert_accepted(core_promote(k, B), k);
+    assert_false(core_operation(k)->wrote_on); /* the fence has read all that was written */
 }
 
 /* A person may have stopped that server on purpose. */
