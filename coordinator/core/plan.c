@@ -385,8 +385,7 @@ bool plan_run_due(const struct service *svc, const struct operation *op, const s
  * glass is broken, or the server enforces nothing. */
 static bool may_serve(const struct service *svc)
 {
-    bool needs_no_lease =
-        !service_enforced(svc) || !svc->lease.enforcement.enforcing || svc->proof.veto.epoch == svc->lease.epoch;
+    bool needs_no_lease = !service_enforced(svc) || !svc->lease.enforcement.enforcing || service_vetoed(svc);
 
     return lease_live(&svc->lease) || (needs_no_lease && !verdict_accuses(svc->views[svc->lease.site].verdict));
 }

@@ -26,7 +26,7 @@ void standby_follow(struct state *s, service_id service)
     bool writes = primary_writes(s, svc);
     /* Opinions outlast a primary by `fall` probes, and by a reboot of its node. Behind a guard that enforces, the renewals tell how long it wrote,
      * unless a node has seen it write without them. */
-    bool guarded = svc->lease.enforcement.enforcing && svc->proof.veto.epoch != svc->lease.epoch;
+    bool guarded = svc->lease.enforcement.enforcing && !service_vetoed(svc);
     int64_t written_ms = guarded ? svc->renewed_ms : s->now_ms;
 
     for (unsigned i = 0; i < svc->config.site_count; i++) {

@@ -146,7 +146,7 @@ bool service_lease_predates_recovery(const struct state *s, const struct service
 bool service_server_unproven(const struct state *s, const struct service *svc)
 {
     return lease_ended(&svc->lease) && service_enforced(svc) && !service_lease_predates_recovery(s, svc) &&
-           (!svc->lease.enforcement.enforcing || svc->proof.veto.epoch == svc->lease.epoch) &&
+           (!svc->lease.enforcement.enforcing || service_vetoed(svc)) &&
            !certificate_any(&svc->proof, &svc->lease, NULL);
 }
 

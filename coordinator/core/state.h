@@ -208,8 +208,7 @@ static inline bool service_switches_off(const struct service *svc, site_id site)
 /* To switch the primary's machine off would prove its end, without waiting for the lease. */
 static inline bool service_off_proves(const struct service *svc)
 {
-    return service_switches_off(svc, svc->primary) && certificate_machine(&svc->lease) != 0 &&
-           svc->proof.veto.epoch != svc->lease.epoch;
+    return service_switches_off(svc, svc->primary) && certificate_machine(&svc->lease) != 0 && !service_vetoed(svc);
 }
 
 /* The primary's configured address is wrong: no node has ever had an answer there, while the node beside the server finds it alive and renews its lease. If the

@@ -149,8 +149,8 @@ static bool guard_is_silent(const struct state *s, const struct service *svc)
 
 bool verdict_closed_for_good(const struct state *s, const struct service *svc, site_id site)
 {
-    return svc->primary == site && certificate_expiry_is_proof(&svc->lease) &&
-           svc->proof.veto.epoch != svc->lease.epoch && (!state_heard(s, svc->lease.holder) || guard_is_silent(s, svc));
+    return svc->primary == site && certificate_expiry_is_proof(&svc->lease) && !service_vetoed(svc) &&
+           (!state_heard(s, svc->lease.holder) || guard_is_silent(s, svc));
 }
 
 enum verdict verdict_of(const struct state *s, service_id service, site_id site, uint8_t *evidence)
