@@ -24,6 +24,7 @@ struct socket_watch {
     uv_poll_t poll;
     struct http_client *client;
     curl_socket_t fd;
+    int events; /* that libcurl waits for */
 };
 
 struct http_client {
@@ -108,9 +109,14 @@ static void multi_act(struct http_client *c, curl_socket_t fd, int events)
 
 static void on_socket_event(uv_poll_t *poll, int status, int events)
 {
-    const struct socket_watch *w = poll->data;
-    int flags = status < 0 ? CURL_CSELECT_ERR : 0;
+    struct socket_watch *w = poll->data;
+    int flags = 0;
 
+    /* Told of an error, libcurl would not read the answer that came before a reset, nor try a kept connection anew. So it finds the error by itself. */
+    if (status < 0) {
+        events = w->events;
+        ASSERT(uv_poll_start(poll, events, on_socket_event) == 0); /* libuv has stopped it */
+    }
     if ((events & UV_READABLE) != 0)
         flags |= CURL_CSELECT_IN;
     if ((events & UV_WRITABLE) != 0)
@@ -139,10 +145,8 @@ static int on_socket(CURL *easy, curl_socket_t fd, int what, void *ctx, void *wa
         ASSERT(uv_poll_init_socket(c->loop, &w->poll, fd) == 0);
         ASSERT(curl_multi_assign(c->multi, fd, w) == CURLM_OK);
     }
-    ASSERT(
-        uv_poll_start(&w->poll,
-                      ((what & CURL_POLL_IN) != 0 ? UV_READABLE : 0) | ((what & CURL_POLL_OUT) != 0 ? UV_WRITABLE : 0),
-                      on_socket_event) == 0);
+    w->events = ((what & CURL_POLL_IN) != 0 ? UV_READABLE : 0) | ((what & CURL_POLL_OUT) != 0 ? UV_WRITABLE : 0);
+    ASSERT(uv_poll_start(&w->poll, w->events, on_socket_event) == 0);
     return 0;
 }
 

@@ -17,7 +17,11 @@ static void on_connection_closed(uv_handle_t *handle)
 
 static void connection_close(struct script_connection *c)
 {
-    if (!uv_is_closing((uv_handle_t *)&c->tcp))
+    if (uv_is_closing((uv_handle_t *)&c->tcp))
+        return;
+    if (c->server->resets)
+        MUST(uv_tcp_close_reset(&c->tcp, on_connection_closed) == 0);
+    else
         uv_close((uv_handle_t *)&c->tcp, on_connection_closed);
 }
 
@@ -42,7 +46,7 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
     struct script_connection *c = stream->data;
     struct script_server *s = c->server;
 
-    if (n < 0) {
+    if (n < 0 || (s->resets && c->answered)) {
         connection_close(c);
         return;
     }

@@ -16,6 +16,7 @@ struct script_server {
     const char *answer; /* NULL: never answers */
     size_t answer_bytes;
     bool keep_open; /* after the answer */
+    bool resets;    /* ends with a reset: right after the answer or, with keep_open, in place of the second one */
     int connection_count;
     char received[4096]; /* of all connections */
     size_t received_bytes;

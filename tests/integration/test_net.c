@@ -237,6 +237,29 @@ TEST(get_returns_status_and_body)
     script_server_stop(&server);
 }
 
+/* As a health script behind xinetd does, which never reads the request. */
+TEST(an_answer_counts_though_a_reset_follows_it)
+{
+    script_server_start(&server, &loop, OK_ANSWER);
+    server.resets = true;
+    http("GET", server.port, "/", WAIT_MS, 100, NULL);
+    assert_int_equal(o.err.status, STATUS_OK);
+    assert_string_equal(o.body, "hello");
+    script_server_stop(&server);
+}
+
+TEST(a_kept_connection_that_the_peer_has_forgotten_is_made_anew)
+{
+    script_server_start(&server, &loop, OK_ANSWER);
+    server.keep_open = server.resets = true;
+    for (int i = 0; i < 2; i++) {
+        http("GET", server.port, "/", WAIT_MS, 100, NULL);
+        assert_int_equal(o.err.status, STATUS_OK);
+    }
+    assert_int_equal(server.connection_count, 2);
+    script_server_stop(&server);
+}
+
 /* Requests to Amazon are signed with the peer's time, in a year of four digits. */
 TEST(a_date_beyond_all_reason_is_none)
 {
