@@ -298,15 +298,48 @@ static void env_build(const char *const *variables, char *env[CHILD_ENV_MAX + IN
                 env[used++] = *own;
 }
 
+/* A real pipe. UV_CREATE_PIPE makes a socket, and a script could not open that as /dev/stderr. The caller closes `theirs`. */
+static int pipe_open(struct child *c, int which, uv_stdio_container_t *theirs)
+{
+    uv_file ends[2];
+    int ours = which == PIPE_IN ? 1 : 0;
+    int failed = uv_pipe(ends, ours == 0 ? UV_NONBLOCK_PIPE : 0, ours == 1 ? UV_NONBLOCK_PIPE : 0);
+
+    if (failed != 0)
+        return failed;
+    ASSERT(uv_pipe_open(&c->pipes[which], ends[ours]) == 0);
+    *theirs = (uv_stdio_container_t){ .flags = UV_INHERIT_FD, .data.fd = ends[1 - ours] };
+    return 0;
+}
+
+static int spawn_with_pipes(struct child *c, uv_process_options_t options)
+{
+    uv_stdio_container_t stdio[PIPE_COUNT] = { [PIPE_IN].flags = UV_IGNORE };
+    int failed = 0;
+
+    for (int i = c->stdin_text != NULL ? PIPE_IN : PIPE_OUT; i < PIPE_CONTROL && failed == 0; i++)
+        failed = pipe_open(c, i, &stdio[i]);
+    stdio[PIPE_CONTROL].flags = (uv_stdio_flags)(UV_CREATE_PIPE | UV_READABLE_PIPE | UV_WRITABLE_PIPE);
+    stdio[PIPE_CONTROL].data.stream = (uv_stream_t *)&c->pipes[PIPE_CONTROL];
+    options.stdio = stdio;
+    options.stdio_count = PIPE_COUNT;
+    if (failed == 0) {
+        c->process.data = c;
+        c->open_count++;
+        failed = uv_spawn(c->timer.loop, &c->process, &options);
+    }
+    for (int i = 0; i < PIPE_CONTROL; i++)
+        if (stdio[i].flags == UV_INHERIT_FD)
+            (void)close(stdio[i].data.fd);
+    return failed;
+}
+
 static int spawn(struct child *c, const struct child_config *config, const struct child_request *request)
 {
     char deadline[32], grace[16], spare[] = "--spare-daemons";
     char *args[CHILD_ARGS_MAX + 5] = { (char *)(uintptr_t)config->supervise_path }, **next = args + 1;
     char *env[CHILD_ENV_MAX + INHERITED_MAX + 1] = { NULL };
-    uv_stdio_container_t stdio[4] = { 0 };
-    uv_process_options_t options = {
-        .exit_cb = on_supervisor_exit, .file = config->supervise_path, .args = args, .stdio = stdio, .stdio_count = 4
-    };
+    uv_process_options_t options = { .exit_cb = on_supervisor_exit, .file = config->supervise_path, .args = args };
 
     (void)snprintf(deadline, sizeof deadline, "%" PRId64, request->t0_us + (int64_t)request->deadline_ms * 1000);
     (void)snprintf(grace, sizeof grace, "%" PRIu32, config->grace_ms);
@@ -317,21 +350,9 @@ static int spawn(struct child *c, const struct child_config *config, const struc
     for (size_t i = 0; request->argv[i] != NULL; i++)
         *next++ = (char *)(uintptr_t)request->argv[i]; /* uv_spawn only reads them */
     options.flags = UV_PROCESS_DETACHED;               /* a Ctrl-C at coordd's terminal is coordd's to handle */
-    stdio[0].flags = UV_IGNORE;
-    if (c->stdin_text != NULL)
-        stdio[0].flags = (uv_stdio_flags)(UV_CREATE_PIPE | UV_READABLE_PIPE);
-    stdio[0].data.stream = (uv_stream_t *)&c->pipes[PIPE_IN];
-    for (int i = 1; i < 3; i++) {
-        stdio[i].flags = (uv_stdio_flags)(UV_CREATE_PIPE | UV_WRITABLE_PIPE);
-        stdio[i].data.stream = (uv_stream_t *)&c->pipes[i];
-    }
-    stdio[3].flags = (uv_stdio_flags)(UV_CREATE_PIPE | UV_READABLE_PIPE | UV_WRITABLE_PIPE);
-    stdio[3].data.stream = (uv_stream_t *)&c->pipes[PIPE_CONTROL];
     env_build(request->env, env);
     options.env = env;
-    c->process.data = c;
-    c->open_count++;
-    return uv_spawn(c->timer.loop, &c->process, &options);
+    return spawn_with_pipes(c, options);
 }
 
 static void pipes_start(struct child *c)

@@ -126,6 +126,17 @@ TEST(stdin_and_environment_are_passed)
     assert_string_equal(o.output, "action=off\nplug=1\none two new path\n");
 }
 
+TEST(a_script_may_open_its_streams_by_their_names)
+{
+    const char *argv[] = { "sh", "-ec", "cat /dev/stdin >/dev/stdout; echo warned >/dev/stderr", NULL };
+    struct outcome o;
+
+    begin(&o, argv, NULL, "action=off\n", WAIT_MS);
+    finish(&o);
+    assert_string_equal(o.errors, "warned\n");
+    assert_string_equal(o.output, "action=off\n");
+}
+
 /* Secrets are given to coordd in variables, and some library opens a socket that an exec does not close. */
 TEST(nothing_of_coordds_own_is_passed_on)
 {
