@@ -62,7 +62,7 @@ static const struct field local_fields[] = {
           .help =
               "How this node reaches its own server, to promote it: `host` is the directory of its socket or a numeric "
               "address. It must lead to the server in `data_dir`, and not through a pooler. The role needs the rights "
-              "that `coord_local` has (examples/setup.sql), and no more."),
+              "that `coord_local` has (examples/setup.sql), and no more. A password goes into a `passfile`."),
     FIELD(local_server, guard_socket, "guard_socket", TEXT, .shape = &shape_path,
           .example = "/run/postgresql/lease_guard.sock",
           .help = "The socket on which lease_guard listens inside this server. Without this key there is no automatic "
@@ -332,12 +332,22 @@ static void check_drill_dir(const struct node_config *c, uint32_t i, struct yaml
                        c->local[j].service);
 }
 
+/* Both connection strings become arguments of coord-rejoin or coord-clone, and of PostgreSQL's programs. */
+static void check_no_secret(const char *text, struct yaml *y)
+{
+    if (pg_conninfo_has_secret(text))
+        yaml_error(y, text,
+                   "a password here would show in the list of processes: use passfile=FILE, and a key without "
+                   "sslpassword");
+}
+
 static void check_rejoin(const struct local_server *local, struct yaml *y)
 {
     struct error err;
 
     if (local->rejoin[0] == '\0')
         return;
+    check_no_secret(local->rejoin, y);
     if (pg_conninfo_follow(local->rejoin, NULL, 0, NULL, NULL, 0, &err) != STATUS_OK)
         yaml_error(y, local->rejoin, "%s", err.text);
     if (local->start[0] == '\0')
@@ -351,6 +361,7 @@ static void check_local(const struct node_config *c, struct yaml *y)
     for (uint32_t i = 0; i < c->local_count; i++) {
         if (pg_conninfo_check(c->local[i].conninfo, &err) != STATUS_OK)
             yaml_error(y, c->local[i].conninfo, "%s", err.text);
+        check_no_secret(c->local[i].conninfo, y);
         for (uint32_t j = 0; j < i; j++) {
             if (strcmp(c->local[i].service, c->local[j].service) == 0)
                 yaml_error(y, c->local[i].service, "service '%s' stands twice under local", c->local[i].service);

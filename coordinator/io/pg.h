@@ -100,6 +100,9 @@ bool pg_quote(char *out, size_t capacity_bytes, const char *value);
 /* Checks `conninfo` as pg_connect_begin would. INVALID says what is wrong. */
 enum status pg_conninfo_check(const char *conninfo, struct error *err);
 
+/* Whether it holds `password` or `sslpassword`, and so must never become a program's argument. */
+bool pg_conninfo_has_secret(const char *conninfo);
+
 /* Builds the connection string with which a standby reaches its new primary at `host`, for PostgreSQL's own programs.
  * `conninfo` comes from this host's own file, and its `host` lists the servers that the standby may follow. Any other `host` is REFUSED, so that an
  * entry in the Raft log cannot point the standby at a foreign server. Over the network the primary must show a certificate signed by `authority` (a

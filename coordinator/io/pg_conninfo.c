@@ -171,6 +171,15 @@ enum status pg_conninfo_check(const char *conninfo, struct error *err)
     return status;
 }
 
+bool pg_conninfo_has_secret(const char *conninfo)
+{
+    PQconninfoOption *parsed = PQconninfoParse(conninfo, NULL);
+    bool has = parsed != NULL && (value_of(parsed, "password") != NULL || value_of(parsed, "sslpassword") != NULL);
+
+    PQconninfoFree(parsed);
+    return has;
+}
+
 bool pg_quote(char *out, size_t capacity_bytes, const char *value)
 {
     size_t used;
@@ -251,10 +260,9 @@ static enum status follow(const PQconninfoOption *parsed, const char *host, uint
     const char *may = value_of(parsed, "host");
     char number[8];
 
-    if (may == NULL || value_of(parsed, "user") == NULL || value_of(parsed, "password") != NULL)
+    if (may == NULL || value_of(parsed, "user") == NULL)
         return error_set(err, STATUS_INVALID,
-                         "the connection string needs `host` (the servers that this one may follow) and `user`. "
-                         "It must not hold a password, which others could read: use passfile=FILE");
+                         "the connection string needs `host` (the servers that this one may follow) and `user`");
     if (value_of(parsed, "hostaddr") != NULL && strchr(may, ',') != NULL)
         return error_set(err, STATUS_INVALID, "`hostaddr` cannot go with several hosts: leave it out");
     if (host == NULL)

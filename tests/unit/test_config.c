@@ -211,8 +211,22 @@ TEST(a_standby_follows_only_whom_its_host_names)
                      STATUS_INVALID);
     assert_int_equal(pg_conninfo_follow(own, "10.3.0.5", 5432, "/etc/ca", out, 100, &err), STATUS_FULL);
     assert_int_equal(pg_conninfo_follow("user=r", NULL, 0, NULL, NULL, 0, &err), STATUS_INVALID);
-    assert_int_equal(pg_conninfo_follow("host=a user=r password=p", NULL, 0, NULL, NULL, 0, &err), STATUS_INVALID);
     assert_int_equal(pg_conninfo_follow("host=a user=r pass", NULL, 0, NULL, NULL, 0, &err), STATUS_INVALID);
+}
+
+TEST(no_password_can_become_an_argument)
+{
+#define WITH_LOGINS(own, rejoin)                                                                                       \
+    NODE_HEAD NODE_LOOPBACK NODE_CLUSTER                                                                               \
+        "programs: [ { name: up, run: [ /bin/true ] } ]\nlocal:\n"                                                     \
+        "  - conninfo: host=/run user=coord " own "\n    rejoin: host=10.0.0.1 user=r " rejoin "\n"                    \
+        "    service: app\n    data_dir: /pg/1\n    bin_dir: /pg/bin\n    guard_socket: /run/g\n    start: up\n"
+#define SHOWS                                                                                                          \
+    ": a password here would show in the list of processes: use passfile=FILE, and a key without sslpassword\n"
+    expect_node(WITH_LOGINS("passfile=/p", "passfile=/p"), "");
+    expect_node(WITH_LOGINS("password=p", ""), "12:15" SHOWS);
+    expect_node(WITH_LOGINS("", "password=p"), "13:13" SHOWS);
+    expect_node(WITH_LOGINS("", "sslpassword=p"), "13:13" SHOWS);
 }
 
 static void expect_conninfo(const char *text, const char *wrong)
