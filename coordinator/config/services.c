@@ -32,6 +32,11 @@ static void check_sites(const struct reading *r, const struct service_config *c)
 
         if (service_config_site(c, c->sites[i].site) != &c->sites[i])
             yaml_error(r->y, &c->sites[i].site, "site '%s' stands twice in service '%s'", name, c->name);
+        if (!text_equal(c->sites[i].dbname, c->sites[0].dbname))
+            yaml_error(r->y, &c->sites[i].site,
+                       "dbname is '%s' here and '%s' at the first site: a standby's lag is read from what was written "
+                       "at the primary, so write the same",
+                       c->sites[i].dbname, c->sites[0].dbname);
     }
     if (service_config_site(c, c->primary) == NULL)
         yaml_error(r->y, &c->primary, "primary '%s' is none of the service's sites",

@@ -18,7 +18,7 @@ static const char full[] =
     "      - site: site-a\n        postgres: { host: 127.10.1.1, port: 5433, user: \"a\\\"b\", dbname: d, password: pw "
     "}\n"
     "        health: \"http://127.10.1.1:8080/health\"\n        address: 127.10.1.1\n"
-    "      - site: site-b\n        postgres: { host: db.example.org }\n        address: 127.10.2.1\n"
+    "      - site: site-b\n        postgres: { host: db.example.org, dbname: d }\n        address: 127.10.2.1\n"
     "    takeover:\n"
     "      - step: dns\n        action: rfc2136\n        with: { zone: example.test., name: App.Example.Test, ttl: 1, "
     "servers: [ "
@@ -204,6 +204,10 @@ TEST(sites_must_exist_differ_and_hold_the_primary)
     expect_services("services:\n" SERVICE("app", "") SITE("site-b", "10.0.0.1", "") SITE("site-b", "10.0.0.2", ""),
                     "5:14: primary 'site-a' is none of the service's sites\n"
                     "10:15: site 'site-b' stands twice in service 'app'\n");
+    expect_services("services:\n" SERVICE("app", "") SITE(
+                        "site-a", "10.0.0.1", "") "      - { site: site-b, postgres: { host: 10.0.0.2, dbname: d } }\n",
+                    "10:17: dbname is 'd' here and 'coord' at the first site: a standby's lag is read from what was "
+                    "written at the primary, so write the same\n");
     expect_services("services:\n" SERVICE("app", "") SITE("site-a", "10.0.0.1", ""),
                     "6:5: key 'sites': 1 items; expected 2 to 6\n");
 }
