@@ -180,6 +180,12 @@ static void on_applied(struct api_submission *submission)
 
 static void submit_next(struct applying *a);
 
+static bool is_loss_of_contact(enum status status)
+{
+    return status == STATUS_NO_LEADER || status == STATUS_UNREACHABLE || status == STATUS_UNKNOWN ||
+           status == STATUS_TIMED_OUT || status == STATUS_CANCELED;
+}
+
 static void on_submitted(void *ctx, enum status status, const struct outcome *outcome)
 {
     struct applying *a = ctx;
@@ -191,9 +197,9 @@ static void on_submitted(void *ctx, enum status status, const struct outcome *ou
         submit_next(a);
         return;
     }
-    if (status == STATUS_UNKNOWN && a->done > 0) {
-        api_refuse(a->x, status, AGAIN, "contact with the leader was lost at service %s; %s", a->changes[a->done].name,
-                   before);
+    if (is_loss_of_contact(status) && a->done > 0) { /* NO_LEADER would tell the client that nothing was done */
+        api_refuse(a->x, STATUS_UNKNOWN, AGAIN, "contact with the leader was lost at service %s; %s",
+                   a->changes[a->done].name, before);
     } else if (status != STATUS_OK) {
         api_refuse_submission(a->x, status, before);
     } else if (outcome->status != STATUS_OK) {
@@ -269,7 +275,10 @@ static void apply(struct applying *a, const struct services_context *context, bo
     struct outcome refused;
 
     compare(a, context);
-    if (!allowed(a, &refused) && !dry_run) {
+    if (api_self(a->api).behind && !dry_run) { /* a service that matches its old copy would be left out */
+        api_refuse(a->x, STATUS_NO_LEADER, "apply the file at another node",
+                   "this node is behind the leader, so its copy of the configuration may be old; nothing was applied");
+    } else if (!allowed(a, &refused) && !dry_run) {
         api_refuse(a->x, STATUS_REFUSED, NULL, "nothing was applied: %s", refused.reason);
     } else if (a->count == 0 && !dry_run && api_self(a->api).leader == 0) { /* it may have missed another apply */
         api_refuse_submission(a->x, STATUS_NO_LEADER,

@@ -298,7 +298,7 @@ static bool serve(struct waiting *w)
         return true;
     }
     if (child.mode == FIXTURE_HALFWAY && ++child.served == 2) {
-        w->done(w->ctx, STATUS_UNKNOWN, NULL);
+        w->done(w->ctx, STATUS_NO_LEADER, NULL);
         return true;
     }
     if (child.mode == FIXTURE_OVERTAKEN && child.served++ == 0) {

@@ -21,7 +21,7 @@ enum fixture_mode {
     FIXTURE_ENDS,      /* READY, but the node ends when it has got the first command */
     FIXTURE_REPLACED, /* READY; the leader is lost after the first command was done, and for the second there is none yet */
     FIXTURE_OVERTAKEN, /* READY, but contact to the leader is lost, and the first command enters the log just before the second */
-    FIXTURE_HALFWAY,   /* READY, but contact to the leader is lost after the second command was sent */
+    FIXTURE_HALFWAY,   /* READY, but the second command finds no leader */
     FIXTURE_CONTENDED, /* READY, but bob adds each new service a moment before whoever wants to */
     FIXTURE_LAGGING,   /* READY, at a follower that applies what was answered 200 ms later */
     FIXTURE_BUSY,      /* READY; after a pause so much happens that all earlier events and incidents are forgotten */

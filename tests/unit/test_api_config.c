@@ -90,6 +90,14 @@ TEST(a_node_without_a_leader_cannot_say_that_nothing_differs)
     json_free(body);
 }
 
+TEST(a_node_that_is_behind_applies_no_file)
+{
+    api_fixture_begin(FIXTURE_BEHIND);
+    assert_int_equal(send("/v1/config/apply?dry_run=1", SERVICE("app", "2MiB", "1", "5432"), ""), 200);
+    assert_int_equal(send("/v1/config/apply", SERVICE("app", "2MiB", "1", "5432"), ""), 503);
+    assert_says(answer_text("message"), "this node is behind the leader");
+}
+
 TEST(a_lost_leader_does_not_hide_how_far_it_went)
 {
     api_fixture_begin(FIXTURE_HALFWAY);
