@@ -167,14 +167,14 @@ static bool wanted(const struct event *event, service_id service)
     return event != NULL && (service == SERVICE_NONE || event->service == service);
 }
 
-/* The number after which the last `last` events of the service come (0: all), none older than span_ms. */
+/* The number after which the last `last` events of the service come, none older than span_ms. UINT64_MAX: no limit. */
 static uint64_t since_of(const struct state *s, service_id service, uint64_t last, uint64_t span_ms)
 {
-    int64_t from_ms = span_ms > 0 && span_ms < INT64_MAX ? clock_wall_ms() - (int64_t)span_ms : 0;
+    int64_t from_ms = span_ms < INT64_MAX ? clock_wall_ms() - (int64_t)span_ms : 0;
     uint64_t n = s->events.last_number, count = 0;
 
     for (; n > 0 && event_get(s, n) != NULL && event_get(s, n)->at_ms >= from_ms; n--) {
-        if (last > 0 && count == last)
+        if (count == last)
             break;
         count += wanted(event_get(s, n), service) ? 1 : 0;
     }
@@ -256,12 +256,11 @@ static void follow_events(struct api *api, struct http_exchange *x, const struct
     follower_feed(f);
 }
 
-/* 0 without the parameter. False: it is no number, and the request was answered. */
+/* Leaves *out as it is without the parameter. False: it is no number, and the request was answered. */
 static bool read_number(const struct api_call *c, const char *name, uint64_t *out)
 {
     const char *text = http_parameter(c->request, name);
 
-    *out = 0;
     if (text == NULL || number_of(text, out))
         return true;
     api_refuse(c->x, STATUS_INVALID, NULL, "%s: expected a whole number", name);
@@ -284,7 +283,7 @@ void api_get_events(const struct api_call *c)
 {
     const struct state *s = api_state(c->api);
     service_id service;
-    uint64_t since, last, span_ms, follow, from;
+    uint64_t since = 0, last = UINT64_MAX, span_ms = UINT64_MAX, follow = 0, from;
     struct json_t *body, *list;
 
     if (!read_number(c, "since", &since) || !read_number(c, "last", &last) || !read_number(c, "span_ms", &span_ms) ||

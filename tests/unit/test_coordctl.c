@@ -144,6 +144,8 @@ TEST(the_last_events_are_shown_and_those_of_a_while)
         lines++;
     assert_int_equal(lines, 2);
     assert_says(out, ": kernel update\n");
+    assert_int_equal(run("events", "-n", "0"), 0); /* with -f, a script waits so for the next one */
+    assert_string_equal(out, "");
     assert_int_equal(run("events", "--since", "10m"), 0);
     assert_says(out, ": kernel update\n");
     assert_int_equal(run("events", "--since", "1000000"), 0); /* a number that no event has yet */
