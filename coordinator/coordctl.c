@@ -75,6 +75,8 @@ static int take_option(struct ctl *ctl, const struct option_entry *entry, const 
 
     switch (entry->kind) {
     case TAKES_TEXT:
+        if (strncmp(argument, "--", 2) == 0) /* `--reason $EMPTY --dry-run` must not do the deed */
+            return ctl_usage(ctl, "--%s: its value is missing before %s", entry->name, argument);
         *(const char **)(void *)place = argument;
         return CTL_OK;
     case SWITCHES_ON:

@@ -72,6 +72,8 @@ struct ctl {
 /* Sends one request and prints nothing. *code gets the HTTP code (0: no answer), `err` the error. */
 struct json_t *ctl_try(const struct ctl *ctl, const char *target, const char *body, int *code, struct error *err);
 struct json_t *ctl_try_get(const struct ctl *ctl, const char *target); /* NULL: no answer came */
+/* Whether the node says that it has no leader or is behind. Its answers then stand still, so the next request goes to the next server, if there is one. */
+bool ctl_node_is_stale(const struct ctl *ctl);
 /* Gives the answer of a 2xx. NULL: the failure was printed (on err, or as JSON on out), and *exit_code is set. */
 struct json_t *ctl_call(const struct ctl *ctl, const char *target, struct json_t *body, int *exit_code);
 /* Prints the answer, as one JSON line or through `print`, and returns the exit code. */
@@ -106,6 +108,7 @@ void ctl_remote_destroy(struct ctl_remote *remote);
 /* http_call over the socket or to the first server that can be reached. timeout_ms 0: the command line's. Free the answer in any case. */
 enum status ctl_request(const struct ctl *ctl, struct http_call_request *request, struct http_call_answer *answer,
                         struct error *err);
+void ctl_next_server(const struct ctl *ctl); /* the next request begins there; only after a request that was answered */
 /* What a person can do when there was no answer; NULL: nothing is known. */
 const char *ctl_contact_fix(const struct ctl *ctl, enum status status);
 const char *ctl_contact(const struct ctl *ctl); /* the socket or server that was asked last */

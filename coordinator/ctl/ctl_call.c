@@ -162,6 +162,19 @@ struct json_t *ctl_try_get(const struct ctl *ctl, const char *target)
     return ctl_try(ctl, target, NULL, &code, &err);
 }
 
+bool ctl_node_is_stale(const struct ctl *ctl)
+{
+    struct http_call_request request = { .method = "GET", .target = "/healthz" };
+    struct http_call_answer answer = { .code = 0 };
+    struct error err = ERROR_NONE;
+    bool stale = ctl_request(ctl, &request, &answer, &err) == STATUS_OK && answer.code == 503;
+
+    http_call_answer_free(&answer);
+    if (stale)
+        ctl_next_server(ctl);
+    return stale;
+}
+
 static struct json_t *judge(const struct ctl *ctl, struct json_t *answer, int code, const struct error *err,
                             int *exit_code)
 {
@@ -204,6 +217,15 @@ struct json_t *ctl_call(const struct ctl *ctl, const char *target, struct json_t
     return judge(ctl, answer, code, &err, exit_code);
 }
 
+/* A second try that did nothing does not undo the first one, so the first answer stays the outcome. */
+static void note_second_try(struct json_t *first, const char *second)
+{
+    struct ctl_text both =
+        ctl_format("%s. A second try failed: %s", ctl_word_or(first, "message", "no answer came"), second);
+
+    json_put_text(first, "message", both.text);
+}
+
 static struct json_t *call_until_known(const struct ctl *ctl, const char *target, struct json_t *body, int *exit_code)
 {
     int64_t until_us = clock_now_us() + PATIENCE_US;
@@ -239,6 +261,12 @@ static struct json_t *call_until_known(const struct ctl *ctl, const char *target
         if (clock_now_us() >= until_us)
             break;
         (void)usleep(TRY_AGAIN_US);
+    }
+    if (open != NULL && answer != open && (answer == NULL || code / 100 != 2)) {
+        note_second_try(open, answer != NULL ? ctl_word(answer, "message") : err.text);
+        json_free(answer);
+        answer = open;
+        code = 0;
     }
     if (answer != open)
         json_free(open);

@@ -58,22 +58,24 @@ static struct json_t *ask_patiently(const struct ctl *ctl, int *exit_code)
     for (bool said = ctl->json;; said = true) {
         struct error err = ERROR_NONE;
         int code;
+        const char *silence;
         struct json_t *answer = ctl_try(ctl, ctl_service_path(ctl, "").text, NULL, &code, &err);
 
         *exit_code = CTL_OK;
-        if (answer != NULL && code == 200)
+        if (answer != NULL && code == 200 && !ctl_node_is_stale(ctl))
             return answer;
+        silence = code == 200 ? "gets no news from a leader" : "does not answer";
         if (code / 100 == 4) /* the service may have been removed */
             *exit_code =
                 ctl_fail(ctl, STATUS_REFUSED, json_look_text(answer, "fix"), "%s", ctl_word(answer, "message"));
         else if (clock_now_us() >= until_us)
             *exit_code = ctl_fail(ctl, STATUS_TIMED_OUT, "coordctl drill status at another node",
-                                  "this node does not answer, and the drill goes on without it");
+                                  "this node %s, and the drill goes on without it", silence);
         json_free(answer);
         if (*exit_code != CTL_OK)
             return NULL;
         if (!said)
-            (void)fprintf(ctl->err, "coordctl: this node does not answer; the drill goes on without it\n");
+            (void)fprintf(ctl->err, "coordctl: this node %s; the drill goes on without it\n", silence);
         (void)usleep(LOOK_MS * 1000);
     }
 }
@@ -102,7 +104,7 @@ static int follow(const struct ctl *ctl, int64_t id)
         int64_t operation = ctl_number(drill, "operation", 0);
         bool mine = ctl_number(drill, "id", 0) == id, ended = mine && !json_look_bool(drill, "active");
 
-        if (answer != NULL && !mine)
+        if (ctl_number(drill, "id", 0) > id) /* a smaller one: this node has not yet applied the start */
             exit_code = ctl_fail(ctl, STATUS_REFUSED, "coordctl incidents", "another drill has begun since");
         /* The end of a wait is no news. */
         if (mine && !ctl->json && strncmp(said.text, gist_of(drill).text, strlen(gist_of(drill).text)) != 0) {
@@ -116,7 +118,7 @@ static int follow(const struct ctl *ctl, int64_t id)
         json_free(answer);
         if (ended || exit_code != CTL_OK)
             return exit_code;
-        if (operation != 0 && operation != followed && !ctl->json) {
+        if (mine && operation != 0 && operation != followed && !ctl->json) {
             (void)ctl_follow(ctl, operation); /* the drill's state tells the result */
             followed = operation;
         }
@@ -234,6 +236,8 @@ int ctl_drill_start(const struct ctl *ctl)
 
     if (ctl->mode == NULL)
         return ctl_usage(ctl, "drill start: give --mode check, isolated, switchover or simulated-loss");
+    if (strcmp(ctl->mode, "check") == 0 && (ctl->stay || ctl->for_ms > 0))
+        return ctl_usage(ctl, "drill start: a check moves nothing, so it takes neither --for nor --stay");
     if (strcmp(ctl->mode, "check") == 0)
         return check(ctl);
     if (ctl->stay && ctl->for_ms > 0)

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #define FOLLOW_MS 200
+#define STALE_MS 3000  /* how often the node is asked whether it still gets news */
 #define MISSES_MAX 100 /* a node that lags or has just started knows an operation long before */
 #define FOLLOW_TIMEOUT_MS_DEFAULT 600000
 #define QUIET_MS 1500          /* a wait is printed only when it has lasted this long */
@@ -27,7 +28,8 @@ struct following {
     char output[STEPS_MAX][STEP_TEXT_MAX_BYTES];
     char waits_for[400];
     int64_t waits_since_us;
-    bool waits_said, lost_said;
+    int64_t checked_us; /* when `stale` was asked for */
+    bool waits_said, lost_said, stale;
     unsigned misses; /* looks in a row at which the node did not know the operation */
 };
 
@@ -166,9 +168,25 @@ static int look(struct following *f, const struct json_t *operation, int64_t id)
     return done && given_up == NULL ? CTL_OK + 1 : CTL_FAILED + 1;
 }
 
+/* A node that is cut off goes on answering with the last state that it got. */
+static void check_for_news(struct following *f, const struct ctl *quick)
+{
+    bool was_stale = f->stale;
+
+    if (clock_now_us() - f->checked_us < STALE_MS * 1000)
+        return;
+    f->checked_us = clock_now_us();
+    f->stale = ctl_node_is_stale(quick);
+    if (f->stale && !was_stale && !f->ctl->json) {
+        say_time(f);
+        ctl_print(f->ctl, "this node gets no news from a leader; another node may know more: coordctl status\n");
+        (void)fflush(f->ctl->out);
+    }
+}
+
 int ctl_follow(const struct ctl *ctl, int64_t id)
 {
-    struct following f = { .ctl = ctl, .started_us = clock_now_us() };
+    struct following f = { .ctl = ctl, .started_us = clock_now_us(), .checked_us = clock_now_us() };
     struct ctl quick = *ctl;
     int64_t patience_us = (ctl->timeout_ms > 0 ? ctl->timeout_ms : FOLLOW_TIMEOUT_MS_DEFAULT) * 1000;
     struct ctl_text target = ctl_format("/v1/operations/%" PRId64, id);
@@ -194,8 +212,13 @@ int ctl_follow(const struct ctl *ctl, int64_t id)
         json_free(operation);
         if (ended > 0)
             return ended - 1;
+        if (code == 200)
+            check_for_news(&f, &quick);
         (void)usleep(FOLLOW_MS * 1000);
     }
+    if (f.stale)
+        return ctl_fail(ctl, STATUS_TIMED_OUT, ctl_format("coordctl report %" PRId64 " at another node", id).text,
+                        "this node gets no news from a leader, so it cannot tell how operation %" PRId64 " went", id);
     return ctl_fail(ctl, STATUS_TIMED_OUT,
                     ctl_format("coordctl report %" PRId64 ", or coordctl status --watch", id).text,
                     "operation %" PRId64 " has not ended yet, and continues in the cluster", id);
@@ -290,8 +313,9 @@ int ctl_rejoin(const struct ctl *ctl)
 
 /* ---- switchover and failback ---- */
 
-/* Waits until the site could take over, and prints each new obstacle. Returns an exit code; -1: the patience has ended, and nothing was said of that. */
-static int await_ready(const struct ctl *ctl, const char *site, int64_t patience_ms)
+/* Waits until the site could take over, and prints each new obstacle. `or_leads`: it may also become the primary, by somebody else's command.
+ * Returns an exit code; -1: the patience has ended, and nothing was said of that. */
+static int await_ready(const struct ctl *ctl, const char *site, bool or_leads, int64_t patience_ms)
 {
     int64_t began_us = clock_now_us();
     char said[200] = "";
@@ -308,7 +332,7 @@ static int await_ready(const struct ctl *ctl, const char *site, int64_t patience
 
         if (answer == NULL)
             return exit_code; /* it was said why */
-        ready = json_look_bool(found, "ready");
+        ready = json_look_bool(found, "ready") || (or_leads && ctl_is(answer, "primary", site));
         if (!ready && !ctl->json && strcmp(said, obstacle) != 0) {
             ctl_print(ctl, "waits until %s is ready: %s\n", site, obstacle);
             (void)fflush(ctl->out);
@@ -327,7 +351,7 @@ static int move(const struct ctl *ctl, const char *from, const char *to)
 
     if (exit_code != CTL_OK || ctl->dry_run || ctl->no_wait || ctl->json || strcmp(from, to) == 0)
         return exit_code;
-    if (await_ready(ctl, from, WHOLE_MS) == CTL_OK)
+    if (await_ready(ctl, from, false, WHOLE_MS) == CTL_OK)
         ctl_print(ctl, "%s is a standby, and could take over\n", from);
     else
         ctl_print(ctl, "the service has moved, and %s is not a standby yet: see docs/rejoin.md\n", from);
@@ -349,7 +373,7 @@ int ctl_switchover(const struct ctl *ctl)
     json_free(answer);
     if (!home || ctl->dry_run || strcmp(from, to) == 0)
         return move(ctl, from, to);
-    exit_code = await_ready(ctl, to, ctl->timeout_ms > 0 ? ctl->timeout_ms : HOME_MS_DEFAULT);
+    exit_code = await_ready(ctl, to, true, ctl->timeout_ms > 0 ? ctl->timeout_ms : HOME_MS_DEFAULT);
     if (exit_code < 0)
         return ctl_fail(ctl, STATUS_TIMED_OUT, "docs/rejoin.md", "%s is not ready, so nothing was moved", to);
     return exit_code == CTL_OK ? move(ctl, from, to) : exit_code;

@@ -159,6 +159,12 @@ enum status ctl_request(const struct ctl *ctl, struct http_call_request *request
     return call_servers(ctl, request, answer, err);
 }
 
+void ctl_next_server(const struct ctl *ctl)
+{
+    if (ctl->remote != NULL)
+        ctl->remote->current = (ctl->remote->current + 1) % ctl->remote->server_count;
+}
+
 const char *ctl_contact_fix(const struct ctl *ctl, enum status status)
 {
     if (status == STATUS_TIMED_OUT || status == STATUS_UNKNOWN)

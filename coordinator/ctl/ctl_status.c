@@ -331,7 +331,8 @@ int ctl_status(const struct ctl *ctl)
             draw(ctl, &size);
         else
             (void)look(ctl); /* a node that is restarted answers again: keep watching */
-        (void)fflush(ctl->out);
+        if (fflush(ctl->out) != 0 || ferror(ctl->out) != 0)
+            return CTL_OK; /* the reader has gone, as `head` does */
         (void)usleep(WATCH_MS * 1000);
     }
     return look(ctl);

@@ -7,7 +7,10 @@
 
 static int64_t now_us, leader_us; /* the latter: from when on there is a leader again */
 static unsigned asked;
-static const char *operation; /* the answer to the next GET; after it the node is gone, unless it is a not_found */
+static const char *operation;  /* the answer to the next GET; after it the node is gone, unless it is a not_found */
+static const char *afterwards; /* or it gives this answer, once, before it is gone */
+static bool frozen;            /* the node is cut off: it gives that answer again and again */
+static const char *second;     /* the answer to each POST after the first; NULL: see leader_us */
 
 int64_t __wrap_clock_now_us(void);
 int __wrap_usleep(unsigned span_us);
@@ -29,17 +32,23 @@ int __wrap_usleep(unsigned span_us)
 enum status __wrap_ctl_request(const struct ctl *ctl, struct http_call_request *request,
                                struct http_call_answer *answer, struct error *err)
 {
-    const char *body = asked == 0           ? "{\"status\": \"unknown\"}"
+    const char *body = asked == 0           ? "{\"status\": \"unknown\", \"message\": \"1 of 2 were applied\"}"
+                       : second != NULL     ? second
                        : now_us < leader_us ? "{\"status\": \"no_leader\"}"
                                             : "{\"id\": 7}";
 
     (void)ctl;
+    if (frozen && strcmp(request->target, "/healthz") == 0) {
+        *answer = (struct http_call_answer){ 503, strdup(""), 0 };
+        return STATUS_OK;
+    }
     if (request->body == NULL && operation == NULL)
         return error_set(err, STATUS_UNREACHABLE, "it takes no connection");
     if (request->body == NULL) {
         *answer = (struct http_call_answer){ strstr(operation, "not_found") != NULL ? 404 : 200, strdup(operation),
                                              strlen(operation) };
-        operation = answer->code == 404 ? operation : NULL;
+        operation = answer->code == 404 || frozen ? operation : afterwards;
+        afterwards = NULL;
         return STATUS_OK;
     }
     if (asked++ == 0)
@@ -91,6 +100,76 @@ TEST(a_drill_is_not_followed_for_ever_once_its_service_is_removed)
     asked = 1; /* the drill begins at once */
     operation = "{\"status\": \"not_found\", \"message\": \"no service app\"}";
     assert_int_equal(ctl_drill_start(&ctl), CTL_FAILED);
+}
+
+static char *said;
+static size_t said_bytes;
+
+/* Runs a command, and leaves its output in `said`. */
+static int run(struct ctl ctl, int (*command)(const struct ctl *ctl))
+{
+    int exit_code;
+
+    free(said);
+    ctl.out = ctl.err = open_memstream(&said, &said_bytes);
+    ctl.socket_path = "";
+    ctl.service = "app";
+    exit_code = command(&ctl);
+    assert_int_equal(fclose(ctl.out), 0);
+    frozen = false;
+    second = NULL;
+    return exit_code;
+}
+
+static int follow(const struct ctl *ctl)
+{
+    return ctl_follow(ctl, 7);
+}
+
+TEST(a_node_that_is_cut_off_is_not_taken_at_its_word)
+{
+    frozen = true;
+    operation = "{\"state\": \"running\"}";
+    assert_int_equal(run((struct ctl){ .timeout_ms = 10000 }, follow), CTL_TIMED_OUT);
+    assert_says(said, "another node may know more");
+    assert_says(said, "it cannot tell how operation 7 went");
+    frozen = true;
+    asked = 1;
+    operation = "{\"drill\": {\"id\": 7, \"active\": true}}";
+    assert_int_equal(run((struct ctl){ .mode = "isolated" }, ctl_drill_start), CTL_TIMED_OUT);
+    assert_says(said, "this node gets no news from a leader, and the drill goes on without it");
+}
+
+TEST(a_failback_stops_waiting_when_somebody_else_has_moved_the_service_home)
+{
+    asked = 1;
+    operation = "{\"primary\": \"site-b\", \"home\": \"site-a\"}";
+    afterwards = "{\"primary\": \"site-a\"}";
+    second = "{\"status\": \"refused\", \"message\": \"it is the primary\"}";
+    assert_int_equal(run((struct ctl){ .command = "failback" }, ctl_switchover), CTL_FAILED);
+    assert_says(said, "it is the primary");
+}
+
+static int apply(const struct ctl *ctl)
+{
+    return ctl_show_until_known(ctl, "/v1/config", json_make_object(), NULL);
+}
+
+TEST(a_second_try_that_is_refused_does_not_hide_the_first)
+{
+    asked = 0;
+    second = "{\"status\": \"refused\", \"message\": \"nothing was applied\"}";
+    assert_int_equal(run((struct ctl){ 0 }, apply), CTL_TIMED_OUT);
+    assert_says(said, "1 of 2 were applied. A second try failed: nothing was applied");
+}
+
+TEST(a_watch_ends_when_its_reader_has_gone)
+{
+    FILE *gone = fopen("/dev/full", "we");
+    const struct ctl ctl = { .watch = true, .json = true, .socket_path = "", .out = gone, .err = gone };
+
+    assert_int_equal(ctl_status(&ctl), CTL_OK);
+    (void)fclose(gone);
 }
 
 TEST(the_patience_begins_when_the_leader_is_lost)
