@@ -39,11 +39,12 @@ struct line {
     struct probe_postgres *probe;
     struct pg *pg;
     struct queued_look *queue;
-    uv_timer_t timer; /* runs while a connect or query may outlast the first look, and before on_put_off */
-    bool reused;      /* the query under way uses a connection that has answered before */
-    bool plain;       /* and reads no canary */
-    bool gone;        /* it is being destroyed */
-    bool ending;      /* callbacks are running: looks that they begin wait for the next step */
+    uv_timer_t timer;    /* runs while a connect or query may outlast the first look, and before on_put_off */
+    bool reused;         /* the query under way uses a connection that has answered before */
+    bool plain;          /* and reads no canary */
+    bool gone;           /* it is being destroyed */
+    bool ending;         /* callbacks are running: looks that they begin wait for the next step */
+    uint32_t timeout_ms; /* the statement_timeout of its connection */
     int64_t sent_us;
     int64_t late_us; /* since when its connection is late */
     epoch_t epoch;
@@ -334,6 +335,7 @@ static void connect_begin(struct line *line)
         line->options, sizeof line->options, PG_OWN_OPTIONS " -c statement_timeout=%" PRIu32 "%s", timeout_ms,
         p->kind == POSTGRES_CANARY && !p->as_client ? " -c synchronous_commit=local -c coord.canary=on" : "");
     line->reused = false;
+    line->timeout_ms = timeout_ms;
     pg_connect_begin(line->pg, conninfo, line->options, allow_ms(line), on_connected, line);
     explicit_bzero(conninfo, sizeof conninfo);
 }
@@ -376,8 +378,12 @@ static void line_step(struct line *line)
         line_step(line);
     } else if (is_late(line)) {
         await(line);
-    } else if (pg_is_open(line->pg)) {
+    } else if (pg_is_open(line->pg) && line->queue->timeout_ms <= line->timeout_ms) {
         ask(line);
+    } else if (pg_is_open(
+                   line->pg)) { /* apply has raised probe_timeout, and the server would still cancel by the old one */
+        pg_close(line->pg);
+        line_step(line);
     } else if (clock_now_us() < line->probe->put_off_us) {
         ASSERT(uv_timer_start(&line->timer, on_put_off, 0, 0) == 0);
     } else {

@@ -244,6 +244,19 @@ TEST(only_a_clients_canary_waits_for_a_lost_standby)
     close_probe(client);
 }
 
+TEST(a_raised_timeout_counts_on_a_kept_connection)
+{
+    struct probe *probe = probe_of(POSTGRES_CANARY, server.tcp_conninfo);
+
+    for (int tries = 1; look(probe, SHORT_MS).outcome != PROBE_OK; tries++) /* a busy machine may need longer */
+        assert_true(tries < 50);
+    (void)pg_server_sql(&server, "CREATE FUNCTION coord.slow() RETURNS bool RETURN pg_sleep(0.6) IS NOT NULL");
+    (void)pg_server_sql(&server, "ALTER TABLE coord.canary ADD CHECK (coord.slow()) NOT VALID");
+    expect(look(probe, PATIENCE_MS), PROBE_OK);
+    (void)pg_server_sql(&server, "DROP FUNCTION coord.slow CASCADE");
+    close_probe(probe);
+}
+
 TEST(a_broken_kept_connection_is_renewed_within_the_look)
 {
     struct probe *probe = probe_of(POSTGRES_READ, server.tcp_conninfo);
