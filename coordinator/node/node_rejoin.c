@@ -30,6 +30,13 @@ static bool receives(const struct node *n, service_id service)
     return n->state->services[service].views[own_site(n)].unreceived_ms == 0;
 }
 
+/* The objection may pass, as an election does, so a person's order stays open for as long as the log has it. */
+static void put_off(struct node_service *own)
+{
+    own->rejoin = REJOIN_NONE;
+    own->rejoin_order_ms = 0;
+}
+
 void node_rejoin_tick(struct node *n, service_id service)
 {
     struct node_service *own = &n->services[service];
@@ -53,7 +60,7 @@ void node_rejoin_tick(struct node *n, service_id service)
         n->ports.is_old(n->ports.ctx, service, scope);
     } else if (own->rejoin == REJOIN_ANNOUNCED) {
         if (objection(n, service) != NULL) {
-            own->rejoin = REJOIN_NONE;
+            put_off(own);
         } else if (rejoin_announced(n->state, service, own_site(n), n->config.self)) {
             own->rejoin = REJOIN_RUNS;
             n->ports.rejoin(n->ports.ctx, service, service_config_site(&svc->config, svc->primary));
@@ -76,7 +83,12 @@ void node_server_is_old(struct node *n, service_id service, bool old, directory_
     if (old && holder_doubts(&n->holder, service))
         log_event(LOG_LEVEL_ERROR, "rejoin_failed", "service=%s reason=%s", n->state->services[service].config.name,
                   phrase_say(phrase_of_obstacle(holder_obstacle(&n->holder, service), n->config.site)).text);
-    own->rejoin = old && objection(n, service) == NULL ? REJOIN_ANNOUNCED : REJOIN_NONE;
+    if (!old || holder_doubts(&n->holder, service))
+        own->rejoin = REJOIN_NONE;
+    else if (objection(n, service) != NULL)
+        put_off(own);
+    else
+        own->rejoin = REJOIN_ANNOUNCED;
     own->rejoin_us = node_now_us(n) + LOOK_US;
 }
 

@@ -321,7 +321,8 @@ BY_OTHER_SERVICE = {
     'doubted_server_is_rewound': Mutant(
         "a primary that may be another service's is made a standby",
         (
-            ('coordinator/node/node_rejoin.c', '|| holder_doubts(&n->holder, service)', ''),
+            ('coordinator/node/node_rejoin.c', 'OBSTACLE_UNKNOWN || holder_doubts(&n->holder, service)', 'OBSTACLE_UNKNOWN'),
+            ('coordinator/node/node_rejoin.c', '!old || holder_doubts(&n->holder, service)', '!old'),
         )),
     'doubted_lease_is_a_proof': Mutant(
         "the end of a lease counts as proof although the server may be another service's",
