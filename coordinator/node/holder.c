@@ -66,7 +66,7 @@ static struct holder_sample *sample_by_token(struct holder_service *hs, uint64_t
     for (unsigned i = 0; token != 0 && i < HOLDER_SAMPLES_MAX; i++)
         if (hs->samples[i].token == token)
             return &hs->samples[i];
-    return NULL;
+    return token != 0 && hs->kept.token == token ? &hs->kept : NULL;
 }
 
 static uint64_t next_token(struct holder *h)
@@ -76,13 +76,28 @@ static uint64_t next_token(struct holder *h)
     return h->last_token;
 }
 
-static void sample_begin(struct holder *h, const struct state *s, service_id service)
+static bool could_open(const struct holder_sample *sample, int64_t now_us)
+{
+    return sample->token != 0 && now_us - sample->asked_us < (int64_t)sample->hold_ms * 1000;
+}
+
+static void sample_begin(struct holder *h, const struct state *s, service_id service, int64_t now_us)
 {
     struct holder_service *hs = &h->services[service];
     struct holder_sample *sample = &hs->samples[hs->next_sample++ % HOLDER_SAMPLES_MAX];
 
-    *sample = (struct holder_sample){ .token = next_token(h), .known_index = s->applied_index };
+    if (could_open(sample, now_us) && !could_open(&hs->kept, now_us))
+        hs->kept = *sample;
+    *sample = (struct holder_sample){ .token = next_token(h), .asked_us = now_us, .known_index = s->applied_index };
     h->ops.guard.status(h->ops.guard.ctx, service, sample->token);
+}
+
+/* A longer interval counts only once the guard was opened for the longer ttl: else one lost renewal would close it. */
+static int64_t renew_us(const struct holder_service *hs, const struct service *svc)
+{
+    uint32_t ms = svc->config.timing.renew_ms;
+
+    return (int64_t)(hs->renew_ms != 0 && hs->renew_ms < ms ? hs->renew_ms : ms) * 1000;
 }
 
 void holder_tick(struct holder *h, const struct state *s, int64_t now_us)
@@ -97,15 +112,16 @@ void holder_tick(struct holder *h, const struct state *s, int64_t now_us)
         if (hs->seen_epoch != svc->lease.epoch) {
             hs->unanswered = 0;
             hs->on_promises = false;
+            hs->hold_ms = hs->renew_ms = 0;
             /* The first renewal of an epoch is sent at once: until then the guard is closed. */
             hs->seen_epoch = svc->lease.epoch;
             hs->due_us = now_us;
         }
+        if (holds(h, svc, site) && hs->due_us > now_us + renew_us(hs, svc)) /* apply has shortened the interval */
+            hs->due_us = now_us;
         if (now_us >= hs->due_us) {
-            hs->due_us =
-                now_us +
-                (holds(h, svc, site) || may_ask(svc, site) ? (int64_t)svc->config.timing.renew_ms * 1000 : IDLE_US);
-            sample_begin(h, s, (service_id)i);
+            hs->due_us = now_us + (holds(h, svc, site) || may_ask(svc, site) ? renew_us(hs, svc) : IDLE_US);
+            sample_begin(h, s, (service_id)i, now_us);
         }
     }
 }
@@ -345,6 +361,7 @@ void holder_on_guard(struct holder *h, const struct state *s, service_id service
     if (holds(h, svc, site) && !partner_ignored(svc, &report)) {
         sample->epoch = svc->lease.epoch;
         sample->hold_ms = svc->config.timing.ttl_ms - svc->config.timing.margin_ms;
+        sample->renew_ms = svc->config.timing.renew_ms;
         renew = (struct command_renew){ service, svc->lease.epoch, h->self, svc->config.timing.ttl_ms, report };
         command_clear(c, COMMAND_RENEW);
         c->renew = renew;
@@ -364,7 +381,14 @@ void holder_on_guard(struct holder *h, const struct state *s, service_id service
 
 static void open_guard(struct holder *h, service_id service, const struct holder_sample *sample, bool on_promises)
 {
-    h->services[service].on_promises = on_promises;
+    struct holder_service *hs = &h->services[service];
+
+    hs->on_promises = on_promises;
+    if (sample->asked_us >= hs->opened_us) { /* the guard, too, goes by the newest */
+        hs->opened_us = sample->asked_us;
+        hs->hold_ms = sample->hold_ms;
+        hs->renew_ms = sample->renew_ms;
+    }
     h->ops.guard.open(h->ops.guard.ctx, service, sample->instance, sample->epoch, sample->t0_us, sample->hold_ms);
     h->ops.opened(h->ops.ctx, service);
 }

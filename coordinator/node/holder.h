@@ -15,7 +15,7 @@
 #include "node/identity.h"
 #include "node/promise.h"
 
-/* Transmissions of one service that may wait for an answer; an older one is forgotten, and its answer with it. */
+/* Transmissions of one service that may wait for an answer; an older one is forgotten, and its answer with it, unless it is the one `kept`. */
 #define HOLDER_SAMPLES_MAX 8
 
 /* What the guard beside this node says; fencing/guard_client's answer in core's words. */
@@ -69,20 +69,23 @@ struct holder_sample { /* one transmission: in memory only */
     uint64_t token;    /* 0: free */
     bool submitted;
     instance_id instance;
-    int64_t t0_us; /* server's clock, before anything was sent */
+    int64_t asked_us; /* this node's clock, before the guard was asked */
+    int64_t t0_us;    /* server's clock, before anything was sent */
     epoch_t epoch;
-    uint32_t hold_ms;
-    uint64_t known_index; /* what was applied here before the guard was asked */
-    unsigned asked_count; /* nodes that were asked for a promise */
+    uint32_t hold_ms, renew_ms; /* as configured when it was sent */
+    uint64_t known_index;       /* what was applied here before the guard was asked */
+    unsigned asked_count;       /* nodes that were asked for a promise */
     node_id asked[SITES_MAX];
     uint32_t missing; /* bit per asked one that has not promised yet */
 };
 
 struct holder_service {
-    int64_t due_us;     /* the next sample */
-    epoch_t seen_epoch; /* a new one is renewed at once */
-    uint32_t timeline;  /* of the server, as its guard said last; 0: not known */
-    bool local;         /* this host has a server of the service */
+    int64_t due_us;             /* the next sample */
+    epoch_t seen_epoch;         /* a new one is renewed at once */
+    uint32_t hold_ms, renew_ms; /* of the newest sample that opened the guard in this epoch; 0: none did */
+    int64_t opened_us;          /* its asked_us: the guard counts from then, however late the answer came */
+    uint32_t timeline;          /* of the server, as its guard said last; 0: not known */
+    bool local;                 /* this host has a server of the service */
     unsigned next_sample;
     unsigned unanswered;  /* renewals since the log has last answered one */
     bool on_promises;     /* the guard was last opened by promises, not by the log */
@@ -93,6 +96,8 @@ struct holder_service {
     struct identity identity;
     struct holding holding; /* of the server, as the log is told */
     struct holder_sample samples[HOLDER_SAMPLES_MAX];
+    struct holder_sample
+        kept; /* left the ring while it could still open the guard: else a slow log would never open it */
 };
 
 struct holder {

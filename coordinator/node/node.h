@@ -222,6 +222,9 @@ void node_server_rejoined(struct node *n, service_id service, bool done);
 void node_submit(struct node *n, const struct command *c, unsigned deadline_ms, submitted_cb done, void *ctx);
 /* For a command that is repeated until the applied state shows it, so that its outcome does not matter. `*pending` (may be NULL) is true until the submission has ended. */
 void node_submit_unheeded(struct node *n, const struct command *c, unsigned deadline_ms, bool *pending);
+/* For a renewal: retries for up to `wait_ms` while too many commands are under way. */
+void node_submit_when_room(struct node *n, const struct command *c, unsigned deadline_ms, unsigned wait_ms,
+                           submitted_cb done, void *ctx);
 /* For an operator's command: retries for a moment while no leader is known, the leader is handing over, or too many commands are under way. */
 void node_submit_patiently(struct node *n, const struct command *c, unsigned deadline_ms, submitted_cb done, void *ctx);
 

@@ -22,8 +22,6 @@ static void on_renewed(void *ctx, enum status status, const struct outcome *outc
                                 : outcome->status == STATUS_OK ? HOLDER_ACCEPTED
                                                                : HOLDER_REFUSED;
 
-    if (answer == HOLDER_ACCEPTED)
-        t->node->services[t->service].renewed_us = node_now_us(t->node);
     if (!t->node->closing)
         holder_on_outcome(&t->node->holder, t->service, t->token, answer,
                           answer == HOLDER_ACCEPTED ? outcome->value : 0);
@@ -33,11 +31,12 @@ static void on_renewed(void *ctx, enum status status, const struct outcome *outc
 static void submit(void *ctx, service_id service, uint64_t token, const struct command *command)
 {
     struct node *n = ctx;
+    const struct timing *timing = &n->state->services[service].config.timing;
     struct transmission *t = malloc(sizeof *t);
 
     ASSERT(t != NULL);
     *t = (struct transmission){ n, service, token };
-    node_submit(n, command, n->state->services[service].config.timing.ttl_ms, on_renewed, t);
+    node_submit_when_room(n, command, timing->ttl_ms, timing->renew_ms, on_renewed, t);
 }
 
 static void deposed(void *ctx, service_id service)
@@ -108,7 +107,8 @@ struct serving_seen node_serving_seen(const struct node *n, service_id service)
     return (struct serving_seen){ .current_us = node_knows_leader(n) ? rnode_current_us(n->rnode) : n->current_us,
                                   .held = seen->held_epoch != 0,
                                   .on_promises = seen->on_promises,
-                                  .opened_us = seen->renewed_us };
+                                  .opened_us = seen->renewed_us,
+                                  .hold_ms = n->holder.services[service].hold_ms };
 }
 
 /* Cut off from the cluster, this node still reads "live" in its state, while its guard has closed by itself. */

@@ -84,12 +84,12 @@ void node_promise_note(void *node, service_id service)
     bool on_promises = n->holder.services[service].on_promises;
     char nodes[NODES_MAX * NAME_MAX_BYTES];
 
-    seen->renewed_us = node_now_us(n);
+    seen->renewed_us = n->holder.services[service].opened_us;
     seen->asking = seen->asking && on_promises;
     if (seen->on_promises == on_promises)
         return;
     seen->on_promises = on_promises;
-    seen->on_promises_us = seen->renewed_us;
+    seen->on_promises_us = node_now_us(n);
     node_promise_names(n, service, on_promises, nodes, sizeof nodes);
     if (on_promises)
         log_event(LOG_LEVEL_WARNING, "serving_on_promises", "service=%s epoch=%" PRIu64 " promises_of=%s fix=%s",

@@ -1,5 +1,5 @@
 /* Commands on their way into the log. A command that cannot be sent fails in the next turn, never from inside the call that submitted it. An operator's command
- * waits a moment for a leader, or for room, instead: an election is short, and the command has had no effect yet. */
+ * waits a moment for a leader, or for room, instead: an election is short, and the command has had no effect yet. A renewal waits only for room. */
 #include "node/node_parts.h"
 
 #include <stdlib.h>
@@ -9,10 +9,15 @@
 
 #define PATIENCE_US (3 * INT64_C(1000000))
 
+struct patience {
+    int64_t until_us; /* tried again until then; 0: tried once */
+    bool for_leader;  /* and not only for room */
+};
+
 struct submission {
     struct submission *next; /* in node.waiting */
     struct node *node;
-    int64_t until_us; /* tried again until then; 0: tried once */
+    struct patience patience;
     unsigned deadline_ms;
     enum status status; /* of the last try */
     submitted_cb done;
@@ -24,9 +29,10 @@ struct submission {
 static bool is_patient(const struct submission *sub)
 {
     /* These are surely not in the log. FULL is common during a large apply, when every new service brings its opinions. */
-    bool untouched = sub->status == STATUS_NO_LEADER || sub->status == STATUS_UNREACHABLE || sub->status == STATUS_FULL;
+    bool unled = sub->status == STATUS_NO_LEADER || sub->status == STATUS_UNREACHABLE;
+    bool untouched = sub->status == STATUS_FULL || (unled && sub->patience.for_leader);
 
-    return untouched && !sub->node->closing && node_now_us(sub->node) < sub->until_us;
+    return untouched && !sub->node->closing && node_now_us(sub->node) < sub->patience.until_us;
 }
 
 static void wait(struct submission *sub, enum status status)
@@ -68,8 +74,8 @@ static void send(struct submission *sub)
         wait(sub, status);
 }
 
-static void submit(struct node *n, const struct command *c, unsigned deadline_ms, int64_t until_us, submitted_cb done,
-                   void *ctx)
+static void submit(struct node *n, const struct command *c, unsigned deadline_ms, struct patience patience,
+                   submitted_cb done, void *ctx)
 {
     size_t length = 0;
     enum status status = command_encode(c, n->state->cluster_version, n->entry, RNODE_PAYLOAD_MAX_BYTES, &length);
@@ -77,7 +83,7 @@ static void submit(struct node *n, const struct command *c, unsigned deadline_ms
 
     ASSERT(sub != NULL);
     *sub = (struct submission){
-        .node = n, .until_us = until_us, .deadline_ms = deadline_ms, .done = done, .ctx = ctx, .length = length
+        .node = n, .patience = patience, .deadline_ms = deadline_ms, .done = done, .ctx = ctx, .length = length
     };
     memcpy(sub->bytes, n->entry, length);
     if (status == STATUS_OK)
@@ -88,7 +94,7 @@ static void submit(struct node *n, const struct command *c, unsigned deadline_ms
 
 void node_submit(struct node *n, const struct command *c, unsigned deadline_ms, submitted_cb done, void *ctx)
 {
-    submit(n, c, deadline_ms, 0, done, ctx);
+    submit(n, c, deadline_ms, (struct patience){ 0 }, done, ctx);
 }
 
 static void on_unheeded(void *ctx, enum status status, const struct outcome *outcome)
@@ -110,7 +116,13 @@ void node_submit_unheeded(struct node *n, const struct command *c, unsigned dead
 
 void node_submit_patiently(struct node *n, const struct command *c, unsigned deadline_ms, submitted_cb done, void *ctx)
 {
-    submit(n, c, deadline_ms, node_now_us(n) + PATIENCE_US, done, ctx);
+    submit(n, c, deadline_ms, (struct patience){ node_now_us(n) + PATIENCE_US, true }, done, ctx);
+}
+
+void node_submit_when_room(struct node *n, const struct command *c, unsigned deadline_ms, unsigned wait_ms,
+                           submitted_cb done, void *ctx)
+{
+    submit(n, c, deadline_ms, (struct patience){ node_now_us(n) + (int64_t)wait_ms * 1000, false }, done, ctx);
 }
 
 void node_submit_waiting(struct node *n)

@@ -3,8 +3,8 @@
 bool serving_overdue(const struct service *svc, const struct serving_seen *seen, int64_t now_us)
 {
     const struct timing *t = &svc->config.timing;
-    /* The lease keeps the longest ttl that it ever had, and the guard is opened for the configured one. */
-    int64_t hold_ms = (int64_t)(t->ttl_ms < svc->lease.ttl_ms ? t->ttl_ms : svc->lease.ttl_ms) - t->margin_ms;
+    /* Not the lease's ttl, which is the longest that it ever had; and apply may have changed the timing since the guard was opened. */
+    int64_t hold_ms = seen->hold_ms != 0 ? seen->hold_ms : (int64_t)t->ttl_ms - t->margin_ms;
 
     return seen->held && now_us - seen->opened_us >= hold_ms * 1000;
 }

@@ -17,7 +17,8 @@ struct serving_seen {   /* by this node */
     int64_t current_us; /* when its state was last known to be the leader's; -1: never in this life of the process */
     bool held;          /* the lease is held by this node, which opens the server's guard */
     bool on_promises;   /* the guard was last opened by promises */
-    int64_t opened_us;  /* when the guard was last opened */
+    int64_t opened_us;  /* from when the guard counts its last opening */
+    uint32_t hold_ms;   /* and for how long; 0: not yet in this epoch */
 };
 
 /* The service is still where this node's state says: had another site been promoted, this node would know. */

@@ -9,12 +9,12 @@ static void on_answer(void *ctx, enum status status, const struct outcome *outco
 }
 
 /* As during an apply of many services, each of which brings its opinions. */
-TEST(an_operators_command_waits_for_room_and_a_nodes_own_does_not)
+TEST(an_operators_command_and_a_renewal_wait_for_room_and_an_opinion_does_not)
 {
     struct world_options options = world_options_default();
     struct world *w = boot(create_with(1, &options));
     struct simnode *n = w->nodes[1];
-    enum status own = STATUS_COUNT, operators = STATUS_COUNT;
+    enum status own = STATUS_COUNT, operators = STATUS_COUNT, renewal = STATUS_COUNT;
 
     command_clear(w->scratch, COMMAND_SERVICE_SET);
     w->scratch->service_set.change = SERVICE_ARM;
@@ -23,8 +23,10 @@ TEST(an_operators_command_waits_for_room_and_a_nodes_own_does_not)
         node_submit_unheeded(&n->node, w->scratch, 1000, NULL);
     node_submit(&n->node, w->scratch, 1000, on_answer, &own);
     node_submit_patiently(&n->node, w->scratch, 1000, on_answer, &operators);
+    node_submit_when_room(&n->node, w->scratch, 1000, 1000, on_answer, &renewal);
     world_run(w, 3 * SIM_US_PER_S);
     assert_int_equal(own, STATUS_FULL);
     assert_int_equal(operators, STATUS_OK);
+    assert_int_equal(renewal, STATUS_OK);
     end(w);
 }

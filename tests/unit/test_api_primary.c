@@ -121,6 +121,12 @@ TEST_ON(at_the_holder_both_end_with_the_guard, struct core *k)
     expect_until(k, seen.opened_us + hold_us);
 }
 
+TEST_ON(at_the_holder_the_guard_stays_open_for_as_long_as_it_was_told, struct core *k)
+{
+    seen = (struct serving_seen){ .current_us = 100000000, .held = true, .opened_us = 100000000, .hold_ms = 29000 };
+    expect_until(k, seen.opened_us + 29000000); /* although apply has lowered the ttl since */
+}
+
 /* The log keeps the longer ttl until the next promotion, but the guard is opened for the shorter one. */
 TEST_ON(at_the_holder_a_lowered_ttl_counts_at_once, struct core *k)
 {

@@ -122,6 +122,30 @@ TEST_ON(an_older_transmission_than_the_ring_holds_is_forgotten, struct core *k)
     assert_int_equal(holder_count(OPENED), 0);
 }
 
+TEST_ON(an_answer_that_takes_longer_than_the_ring_opens_the_guard_under_a_long_ttl, struct core *k)
+{
+    uint64_t first;
+    int64_t first_us;
+
+    core_app(k)->config.timing.ttl_ms = 300000;
+    first = holder_transmit(k);
+    first_us = now_us;
+    for (unsigned i = 0; i < 2 * HOLDER_SAMPLES_MAX; i++)
+        (void)holder_transmit(k);
+    holder_on_outcome(&holder, APP, first, HOLDER_ACCEPTED, holder_epoch(k));
+    assert_int_equal(holder_count(OPENED), 1);
+    assert_int_equal(holder.services[APP].opened_us, first_us);
+}
+
+TEST_ON(an_overtaken_answer_does_not_move_the_deadline_back, struct core *k)
+{
+    uint64_t first = holder_transmit(k), second = holder_transmit(k);
+
+    holder_on_outcome(&holder, APP, second, HOLDER_ACCEPTED, holder_epoch(k));
+    holder_on_outcome(&holder, APP, first, HOLDER_ACCEPTED, holder_epoch(k));
+    assert_int_equal(holder.services[APP].opened_us, now_us);
+}
+
 TEST_ON(the_token_of_a_free_slot_is_never_given, struct core *k)
 {
     holder.last_token = UINT64_MAX;
@@ -139,6 +163,35 @@ TEST_ON(renewals_are_sent_each_interval_and_no_more_often, struct core *k)
     assert_int_equal(holder_count(ASKED), 1);
     holder_tick(&holder, &k->state, now_us + 300000);
     assert_int_equal(holder_count(ASKED), 2);
+}
+
+TEST_ON(a_shorter_interval_counts_at_once, struct core *k)
+{
+    core_app(k)->config.timing.renew_ms = 3000;
+    holder_tick(&holder, &k->state, now_us);
+    core_app(k)->config.timing.renew_ms = 300;
+    holder_tick(&holder, &k->state, now_us + 1);
+    assert_int_equal(holder_count(ASKED), 2);
+}
+
+TEST_ON(a_longer_interval_counts_once_the_guard_was_opened_for_the_longer_ttl, struct core *k)
+{
+    struct timing *timing = &core_app(k)->config.timing;
+    const struct holder_service *hs = &holder.services[APP];
+
+    holder_on_outcome(&holder, APP, holder_transmit(k), HOLDER_ACCEPTED, holder_epoch(k));
+    timing->ttl_ms = 30000;
+    timing->renew_ms = 3000;
+    now_us = hs->due_us;
+    holder_tick(&holder, &k->state, now_us);
+    assert_int_equal(hs->due_us, now_us + 300000);
+    assert_int_equal(hs->hold_ms, 1800);
+    holder_on_guard(&holder, &k->state, APP, holder_last(ASKED)->token, &guard);
+    holder_on_outcome(&holder, APP, holder_last(ASKED)->token, HOLDER_ACCEPTED, holder_epoch(k));
+    now_us = hs->due_us;
+    holder_tick(&holder, &k->state, now_us);
+    assert_int_equal(hs->due_us, now_us + 3000000);
+    assert_int_equal(hs->hold_ms, 29800);
 }
 
 TEST_ON(a_new_epoch_is_renewed_at_once, struct core *k)

@@ -141,6 +141,16 @@ static int64_t one_us(void *ctx)
     return 1;
 }
 
+TEST_ON(a_late_answer_does_not_make_the_node_say_serving_for_longer, struct core *k)
+{
+    static struct node n = { .ports.now_us = one_us, .holder.services[APP] = { .opened_us = -5, .hold_ms = 7 } };
+
+    n.state = &k->state;
+    node_promise_note(&n, APP);
+    assert_int_equal(node_serving_seen(&n, APP).opened_us, -5);
+    assert_int_equal(node_serving_seen(&n, APP).hold_ms, 7);
+}
+
 static void count_starts(void *count, service_id service, bool primary)
 {
     (void)service;
@@ -199,6 +209,24 @@ TEST_ON(a_failed_rejoin_is_forgotten_when_the_site_is_the_primary_again, struct 
     core_ready_to_follow(k);
     node_rejoin_tick(&n, APP);
     assert_int_equal(node_rejoin_obstacle(&n, APP, OBSTACLE_SILENT), OBSTACLE_SILENT);
+}
+
+TEST_ON(a_persons_rejoin_that_meets_an_election_is_not_used_up, struct core *k)
+{
+    static struct node n = { .config = { .self = NODE_B, .site = "site-b" },
+                             .ports.now_us = zero }; /* it knows no leader */
+    struct node_service *own = &n.services[APP];
+
+    n.state = &k->state;
+    *own = (struct node_service){ .rejoin = REJOIN_ANNOUNCED, .rejoin_order_ms = 77 };
+    node_rejoin_tick(&n, APP);
+    assert_true(own->rejoin == REJOIN_NONE && own->rejoin_order_ms == 0);
+    *own = (struct node_service){ .rejoin = REJOIN_LOOKS, .rejoin_order_ms = 77 };
+    node_server_is_old(&n, APP, true, 0);
+    assert_true(own->rejoin == REJOIN_NONE && own->rejoin_order_ms == 0);
+    *own = (struct node_service){ .rejoin = REJOIN_LOOKS, .rejoin_order_ms = 77 };
+    node_server_is_old(&n, APP, false, 0);
+    assert_true(own->rejoin == REJOIN_NONE && own->rejoin_order_ms == 77); /* answered: there was nothing to do */
 }
 
 TEST_ON(a_server_that_the_fence_stops_is_started_again_only_after_an_abort, struct core *k)
