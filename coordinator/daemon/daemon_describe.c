@@ -77,11 +77,22 @@ static bool lag(void *ctx, service_id service, site_id site, struct api_lag *out
 
 /* --- the lease --- */
 
+/* NULL also once this site has left the service: the guard is then asked no more, and what it said last would stand for ever. */
+static const struct daemon_guard *asked_guard(struct daemon *d, service_id service)
+{
+    const struct state *s = d->node.state;
+    const struct daemon_guard *guard = daemon_guard_of(d, service);
+
+    if (guard == NULL || service_config_site(&s->services[service].config, state_site(s, d->config->site)) == NULL)
+        return NULL;
+    return guard;
+}
+
 /* The first of: a site that this node cannot probe, and what is wrong with the server beside it. */
 static void describe_trouble(struct daemon *d, service_id service, char *out, size_t capacity_bytes)
 {
     const char *name = d->node.state->services[service].config.name;
-    const struct daemon_guard *guard = daemon_guard_of(d, service);
+    const struct daemon_guard *guard = asked_guard(d, service);
 
     for (unsigned site = 0; site < SITES_MAX; site++) {
         const char *why = prober_blind(d->prober, service, (site_id)site);
@@ -104,7 +115,7 @@ static void describe_trouble(struct daemon *d, service_id service, char *out, si
 static void describe_lease(void *ctx, service_id service, struct api_promises *out)
 {
     struct daemon *d = ctx;
-    const struct daemon_guard *guard = daemon_guard_of(d, service);
+    const struct daemon_guard *guard = asked_guard(d, service);
 
     api_describe_lease(&d->node, service, out);
     out->glass_broken = guard != NULL && guard->glass_broken;

@@ -14,10 +14,12 @@ const struct state *daemon_state(void *daemon)
     abort();
 }
 
+static struct daemon_guard *own_guard;
+
 struct daemon_guard *daemon_guard_of(struct daemon *d, service_id service)
 {
     (void)d, (void)service;
-    return NULL;
+    return own_guard;
 }
 
 void daemon_try_place(void *ctx, node_id by, const struct site_config *place, bool leads, api_tried done,
@@ -85,6 +87,26 @@ TEST(a_node_tells_when_it_knows_no_leader)
     raft.published.leader = 3;
     daemon_describe(&d).promises(&d, 0, &seen);
     assert_false(seen.leaderless);
+}
+
+TEST(what_a_guard_said_last_is_forgotten_when_its_site_leaves_the_service)
+{
+    static struct node_config config = { .site = "site-b" };
+    static struct state s = { .sites[0].name = "site-b" };
+    static struct rnode raft = { .guard.config = { .raft = &raft.raft, .now_us = now_us } };
+    static struct daemon d = { .config = &config,
+                               .closing = true,
+                               .node = { .state = &s, .rnode = &raft, .ports.now_us = now_us } };
+    static struct daemon_guard guard = { .glass_broken = true };
+    struct api_promises before = { .glass_broken = false }, after = before;
+
+    own_guard = &guard;
+    s.services[0].config.site_count = 1;
+    daemon_describe(&d).promises(&d, 0, &before);
+    s.services[0].config.site_count = 0;
+    daemon_describe(&d).promises(&d, 0, &after);
+    own_guard = NULL;
+    assert_true(before.glass_broken && !after.glass_broken);
 }
 
 TEST(the_primary_is_not_blamed_for_a_leader_that_is_lost)
