@@ -1,5 +1,6 @@
 #include "fencing/data_dir_job.h"
 
+#include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -45,7 +46,10 @@ static void finish(struct data_dir_job *job)
 static void run(void *arg)
 {
     struct data_dir_job *job = arg;
+    sigset_t all;
 
+    /* A signal for the loop would end a wait here, and that would read as a timeout. */
+    ASSERT(sigfillset(&all) == 0 && pthread_sigmask(SIG_BLOCK, &all, NULL) == 0);
     (void)data_dir_do(job->path, &job->order, &job->state, &job->err);
     finish(job);
 }
