@@ -40,6 +40,7 @@ room() { # KILOBYTES [PURPOSE]
     has=$(df -Pk "$(dirname "$data")" | awk 'NR == 2 { print $4 }')
     [ "$has" -gt "$1" ] || fail "there is no room beside $data${2:+ $2}: it needs $1 kB, and has $has kB"
 }
+sync_tree() { find "$1" \( -type f -o -type d \) -exec sync {} +; }
 number() { echo $((16#${1%/*} * 4294967296 + 16#${1#*/})); } # of a WAL position
 
 # --- the new primary ---
@@ -62,7 +63,10 @@ ask_primary() {
 # Until the new primary has a checkpoint on its own timeline, pg_rewind of PostgreSQL 15 finds nothing to do, and the old server keeps rows that no other has.
 # coord orders a checkpoint after each promotion.
 may_rewrite() {
-    ! mountpoint -q --nofollow "$data" || fail "$data is a mount point and cannot be moved aside: this server is made a standby by hand"
+    local path
+    for path in "$data" "$data"/*; do # a volume for pg_wal would go along to the directory that is deleted
+        ! mountpoint -q --nofollow "$path" || fail "$path is a mount point and cannot be moved aside: this server is made a standby by hand"
+    done
     [[ ! -L $data || $(readlink "$data") = /* ]] || fail "$data is a relative link and cannot be moved aside: make the link absolute"
     [ "$(at_primary 'SELECT timeline_id FROM pg_control_checkpoint()')" = "$timeline" ] || fail "the new primary has not finished its first checkpoint"
 }
@@ -70,16 +74,17 @@ may_rewrite() {
 # --- the old server, and what only it has ---
 
 # A start that was killed at a bad moment leaves postmaster.pid empty, and then no server starts there again.
-# A server that is starting right now is recognised by its working directory, which is DATA_DIR.
-forget_empty_lock() {
-    local lock=$data/postmaster.pid
-    [ -e "$lock" ] && [ ! -s "$lock" ] || return 0
+# After a power cut the number in it may be another process's, which pg_ctl would take for the server and end.
+# A server, also one that is starting right now, is recognised by its working directory, which is DATA_DIR.
+forget_stale_lock() {
+    local lock=$data/postmaster.pid there
+    there=/proc/$(head -1 "$lock" 2>/dev/null)/cwd || return 0
+    [[ ! -s $lock || (-d $there && ! $there -ef $data) ]] || return 0
     ! { stat -Lc %d:%i /proc/[0-9]*/cwd 2>/dev/null || true; } | grep -qx "$(stat -Lc %d:%i "$data")" || fail "somebody is starting the old server"
     rm "$lock"
 }
 
 stop_server() {
-    forget_empty_lock
     if "$bin/pg_ctl" status -D "$data" >/dev/null; then
         kill -CONT "$(head -1 "$data/postmaster.pid")" # a postmaster that stands still would not hear the order to stop
         "$bin/pg_ctl" stop -w -t 60 -m immediate -D "$data" >/dev/null
@@ -364,12 +369,14 @@ keep_own_files() {
     for name in "$data"/*; do
         name=${name##*/}
         case $name in
-        *.conf) ;;
-        base | global | pg_* | PG_VERSION | postmaster.* | *.signal | backup_* | tablespace_map | current_logfiles) continue ;;
+        *.conf | *.conf.* | pg_log) ;;
+        base | global | pg_* | PG_VERSION | postmaster.* | *.signal | backup_label* | backup_manifest | tablespace_map | current_logfiles) continue ;;
         esac
         cp -a "$data/$name" "$own_files.new/"
     done
+    sync_tree "$own_files.new" # a rewind overwrites the originals
     mv "$own_files.new" "$own_files"
+    sync "$begun"
 }
 
 # A primary ignores the target of a restore of long ago. A standby would stop there, promote itself, and put a false timeline into the archive.
@@ -389,6 +396,7 @@ follow_primary() { # in DIRECTORY
         for name in "$own_files"/*; do
             rm -rf "${1:?}/${name##*/}" # a directory of settings must not keep the other site's files
             cp -a "$name" "$1/"
+            sync_tree "$1/${name##*/}"
         done
     fi
     sed -i '/^primary_conninfo\|^primary_slot_name/d' "$1/postgresql.auto.conf"
@@ -533,6 +541,7 @@ ask_primary
 mkdir -p "$begun"
 exec 9>"$begun/lock"
 flock -n 9 || fail "another coord-rejoin is at work in $data"
+forget_stale_lock
 # The slot keeps the WAL from now on. A slot without a position keeps none, and may never do so again.
 at_primary "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = '$slot' AND NOT active AND restart_lsn IS NULL" >/dev/null
 at_primary "SELECT pg_create_physical_replication_slot('$slot', true) WHERE NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = '$slot')" >/dev/null

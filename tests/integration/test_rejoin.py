@@ -244,6 +244,36 @@ class RejoinTest(Pair):
         self.assertEqual(done.returncode, 0, done.stdout)
         self.assert_whole()
 
+    def test_the_process_that_has_got_the_old_servers_number_is_left_alone(self):
+        self.part()
+        account = {"user": "postgres", "group": "postgres"} if os.geteuid() == 0 else {}
+        with subprocess.Popen(["sleep", "600"], cwd="/", **account) as stranger:
+            try:
+                run_as_account("bash", "-c", f'printf "%s\\n" {stranger.pid} "$0" >"$0/postmaster.pid"', self.old.data)
+                done = self.rejoin()
+                self.assertIsNone(stranger.poll())
+            finally:
+                stranger.kill()
+        self.assertEqual(done.returncode, 0, done.stdout)
+        self.assert_whole()
+
+    def test_its_own_files_are_on_the_disk_before_the_rewind_and_before_the_start(self):
+        """No kill shows what a power cut loses, so this notes what is synced."""
+        shims, notes = f"{self.old.directory}/shims", f"{self.old.directory}/notes"
+        run_as_account("mkdir", shims, f"{self.old.data}/pg_log")
+        run_as_account("touch", f"{self.old.data}/pg_log/incident.log")
+        run_as_account("bash", "-c", 'printf "%s\\n" "#!/bin/bash" "$1" >"$0" && chmod +x "$0"', f"{shims}/sync", f'printf "%s\\n" "$@" >>{notes}')
+        self.part()
+        done = self.rejoin(environment={"PATH": f"{shims}:{os.environ['PATH']}"},
+                           pg_rewind=f'[[ " $* " = *--dry-run* ]] || echo REWIND >>{notes}; exec {BIN}/pg_rewind "$@"')
+        self.assertEqual(done.returncode, 0, done.stdout)
+        with open(notes, encoding="utf-8") as file:
+            before, after = file.read().split("REWIND")
+        for name in ("postgresql.auto.conf", "pg_hba.conf", "pg_log/incident.log"):
+            self.assertIn(f"/settings.new/{name}\n", before)
+            self.assertRegex(after, f"rejoining/(data|copy)/{name}\n")
+        self.assertTrue(os.path.exists(f"{self.old.data}/pg_log/incident.log"))
+
     def test_the_newer_server_is_left_alone(self):
         """A recovered cluster has forgotten the failover, and has opened the first primary again."""
         self.part()
@@ -390,8 +420,9 @@ class RejoinTest(Pair):
     def test_a_mount_point_is_left_alone(self):
         self.part()
         self.old.start()
-        done = run_as_account("unshare", "-rm", "bash", "-c", 'mount --bind "$0" "$0" && exec "$@"', self.old.data, *self.command(), check=False)
-        self.assertIn("is a mount point", done.stdout)
+        for path in (self.old.data, f"{self.old.data}/pg_wal"):
+            done = run_as_account("unshare", "-rm", "bash", "-c", 'mount --bind "$0" "$0" && exec "$@"', path, *self.command(), check=False)
+            self.assertIn(f"{path} is a mount point", done.stdout)
         self.assertEqual(self.old.sql("SELECT 1"), [(1,)])
 
     def test_tablespaces_and_a_linked_pg_wal(self):
