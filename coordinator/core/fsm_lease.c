@@ -317,8 +317,10 @@ void fsm_sighting(struct state *s, const struct command *c, struct outcome *o)
         fsm_refuse(o, "the service is not enforced: its writes go on by design");
         return;
     }
+    /* Each canary of each node is a sighting. An event for each would push all others out within minutes. */
+    if (!service_vetoed(svc) || certificate_any(&svc->proof, &svc->lease, NULL))
+        event_add(s, FACT_SIGHTING, in->service, in->site, 0, "%s", state_node_name(s, in->node));
     svc->proof.veto = (struct veto){ .epoch = in->epoch, .index = s->applied_index };
-    event_add(s, FACT_SIGHTING, in->service, in->site, 0, "%s", state_node_name(s, in->node));
     if (svc->partner.in_sync) /* a guard that lets a write pass without a lease may not wait for the partner either */
         partner_choose(s, svc, FACT_UNSYNCED_GUARD);
 }

@@ -4,6 +4,7 @@ from __future__ import annotations
 import os
 import shutil
 import time
+from pathlib import Path
 
 from lab import postgres
 from tests.e2e.scenario import Stage, scenario
@@ -57,17 +58,22 @@ def a_primary_goes_on_without_a_quorum_while_the_other_site_promises(stage: Stag
     stage.nothing_moved()
 
 
-@scenario()
-def a_server_that_is_opened_by_hand_is_called_so(stage: Stage) -> None:
-    lab, a1, server = stage.lab, stage.lab.node("a1"), stage.lab.server("site-a")
+def break_glass(server: postgres.PostgresSite) -> Path:
     glass = server.data_dir / "lease_guard.break_glass"
-    for name in ("b1", "c1"):
-        lab.node(name).kill()
-    lab.until(lambda: "Breaking the glass" in a1.service()["way_out"], 10, "the primary closed, and the emergency exit named")
     server.stop()
     glass.write_text(f"{server.data_dir}\n{os.uname().nodename}\n", encoding="utf-8")
     shutil.chown(glass, postgres.USER, postgres.USER)
     server.start()
+    return glass
+
+
+@scenario()
+def a_server_that_is_opened_by_hand_is_called_so(stage: Stage) -> None:
+    lab, a1, server = stage.lab, stage.lab.node("a1"), stage.lab.server("site-a")
+    for name in ("b1", "c1"):
+        lab.node(name).kill()
+    lab.until(lambda: "Breaking the glass" in a1.service()["way_out"], 10, "the primary closed, and the emergency exit named")
+    glass = break_glass(server)
     lab.until(lambda: lab.try_write("site-a"), 10, "a write without any coordinator")
     lab.until(lambda: "the glass is broken" in a1.service()["summary"], 10, "status says that nothing prevents a second primary")
     for name in ("b1", "c1"):
@@ -83,6 +89,29 @@ def a_server_that_is_opened_by_hand_is_called_so(stage: Stage) -> None:
     a1.ctl_text("resume", "app")
     lab.until(lambda: a1.service()["lease"]["enforcement"] != "none", 20, "a lease that is enforced again")
     stage.nothing_moved()
+
+
+@scenario(mode="propose")
+def a_write_that_is_seen_after_the_lease_voids_the_proof_and_the_promise_of_no_loss(stage: Stage) -> None:
+    """The primary's node is dead, so no renewal tells of the broken glass. Only the others' canaries do."""
+    lab, node = stage.lab, stage.lab.node("site-c")
+    lab.replicate("sync_degradable")
+    stage.follow("site-c")
+    lab.node("a1").kill()
+    lab.until(stage.operations, 20, "a failover proposed")
+    break_glass(lab.server("site-a"))
+    stage.await_event("alarm", 0, containing="after its lease had ended")
+    stage.expect(not node.service()["replication"]["in_sync"], "site-b no longer counts as in sync")
+    lab.until(lambda: all(one["state"] == "aborted" for one in stage.operations()), 20, "the proposal withdrawn")
+    move = str(node.ctl("promote", "site-b", "--no-wait")["operation"])
+    time.sleep(2 * TTL_US / 1e6)
+    stage.expect(lab.server("site-b").in_recovery(), "the end of the lease promotes nobody")
+    stage.expect(node.ctl_text("events").count("after its lease had ended") == 1, "the alarm stands once among the events")
+    lab.a.kill()
+    lab.until(lambda: node.ctl_text("approve", move, "--fenced", "--reason", "its power is off", "--confirm", "app"), 20, "the person's word taken")
+    stage.moved()
+    report = node.ctl("report", move)
+    stage.expect(report["operation"]["certificate"] == "OPERATOR" and report["lost_bytes"] != 0, "the report does not claim that nothing was lost")
 
 
 def expect_no_gap(stage: Stage, since_us: int) -> None:

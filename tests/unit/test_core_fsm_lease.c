@@ -188,6 +188,20 @@ TEST_ON(a_server_that_enforces_nothing_is_granted_nothing, struct core *k)
     assert_false(core_app(k)->lease.enforcement.enforcing);
 }
 
+TEST_ON(a_further_sighting_is_an_event_only_if_it_voids_a_proof, struct core *k)
+{
+    uint64_t told;
+
+    assert_accepted(core_expire(k), k);
+    assert_accepted(core_sight(k, NODE_C, k->state.applied_index), k);
+    told = k->state.events.last_number;
+    assert_accepted(core_sight(k, NODE_B, k->state.applied_index), k);
+    assert_int_equal(k->state.events.last_number, told);
+    certificate_give(&core_app(k)->proof, CERT_OPERATOR, core_app(k)->lease.epoch, ++k->state.applied_index);
+    assert_accepted(core_sight(k, NODE_B, k->state.applied_index), k);
+    assert_int_equal(k->state.events.last_number, told + 1);
+}
+
 TEST_ON(a_grant_voids_every_certificate_and_the_sighting, struct core *k)
 {
     assert_accepted(core_expire(k), k);
