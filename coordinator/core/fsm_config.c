@@ -8,6 +8,7 @@
 #include "base/bytes.h"
 #include "base/text.h"
 #include "core/partner.h"
+#include "core/standby.h"
 
 /* --- is the change allowed? --- */
 
@@ -272,7 +273,7 @@ void fsm_service_put(struct state *s, const struct command *c, struct outcome *o
     const struct service_config *next = &c->service_put.config;
     struct service *svc;
     service_id service;
-    bool enforced, fresh, synchronous;
+    bool enforced, fresh, synchronous, laxer;
 
     if (!is_as_seen(s, next->name, c->service_put.replaces, o) || !fsm_config_allowed(s, next->name, next, o))
         return;
@@ -290,12 +291,15 @@ void fsm_service_put(struct state *s, const struct command *c, struct outcome *o
     o->value = ++s->config_version;
     enforced = service_enforced(svc);
     synchronous = partner_wanted(svc);
+    laxer = next->max_lag_ms > svc->config.max_lag_ms;
     if (operation_active(&svc->operation))
         begin_mended_steps(s, svc, next);
     note_new_places(s, svc, next);
     tell_of_forgotten_clone(s, service, next);
     outage_configure(svc, next);
     svc->config = *next;
+    if (laxer)
+        standby_lag_raised(s, svc);
     svc->takeover_owed = svc->takeover_owed && next->takeover_count > 0;
     svc->config_version = s->config_version;
     (void)text_copy(svc->configured_by, sizeof svc->configured_by, c->who);

@@ -20,14 +20,27 @@ static bool primary_writes(const struct state *s, const struct service *svc)
     return false;
 }
 
-void standby_follow(struct state *s, service_id service)
+/* Has the primary written for longer than the policy's lag since the site last received? */
+static bool missed_too_much(const struct state *s, const struct service *svc, const struct site_view *view)
 {
-    struct service *svc = &s->services[service];
-    bool writes = primary_writes(s, svc);
     /* Opinions outlast a primary by `fall` probes, and by a reboot of its node. Behind a guard that enforces, the renewals tell how long it wrote,
      * unless a node has seen it write without them. */
     bool guarded = svc->lease.enforcement.enforcing && !service_vetoed(svc);
     int64_t written_ms = guarded ? svc->renewed_ms : s->now_ms;
+
+    return written_ms - view->unreceived_ms > (int64_t)svc->config.max_lag_ms;
+}
+
+void standby_lag_raised(const struct state *s, struct service *svc)
+{
+    for (unsigned i = 0; i < SITES_MAX; i++)
+        svc->views[i].behind = svc->views[i].behind && missed_too_much(s, svc, &svc->views[i]);
+}
+
+void standby_follow(struct state *s, service_id service)
+{
+    struct service *svc = &s->services[service];
+    bool writes = primary_writes(s, svc);
 
     for (unsigned i = 0; i < svc->config.site_count; i++) {
         site_id site = svc->config.sites[i].site;
@@ -40,7 +53,7 @@ void standby_follow(struct state *s, service_id service)
             view->behind = false;
         } else if (view->unreceived_ms == 0) {
             view->unreceived_ms = s->now_ms;
-        } else if (writes && !view->behind && written_ms - view->unreceived_ms > (int64_t)svc->config.max_lag_ms) {
+        } else if (writes && !view->behind && missed_too_much(s, svc, view)) {
             view->behind = true;
             event_add(s, FACT_BEHIND, service, site, 0, "%" PRId64 "\t%s", s->now_ms - view->unreceived_ms,
                       state_site_name(s, svc->primary));

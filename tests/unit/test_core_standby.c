@@ -44,6 +44,23 @@ TEST_ON(what_it_misses_while_the_primary_writes_makes_it_no_target, struct core 
     assert_false(no(k));
 }
 
+TEST_ON(a_raised_limit_counts_for_what_it_has_missed_already, struct core *k)
+{
+    struct service_config config = core_app(k)->config;
+
+    assert_accepted(b_says(k, true), k);
+    assert_accepted(b_says(k, false), k);
+    core_pass(k, 3 * config.max_lag_ms);
+    assert_accepted(core_renew(k, true), k);
+    assert_accepted(core_expire(k), k);
+    config.max_lag_ms *= 2;
+    assert_accepted(core_configure(k, &config), k);
+    assert_true(no(k));
+    config.max_lag_ms *= 2;
+    assert_accepted(core_configure(k, &config), k);
+    assert_false(no(k));
+}
+
 TEST_ON(what_it_misses_of_a_dead_primary_is_nothing, struct core *k)
 {
     assert_accepted(b_says(k, true), k);
