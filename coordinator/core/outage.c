@@ -138,6 +138,9 @@ void outage_configure(struct service *svc, const struct service_config *next)
         int was = service_config_receiver(&svc->config, next->notify[i].receiver.to);
 
         svc->outage.told[i] = was >= 0 ? before.told[was] : (struct told){ .outage = before.lasts ? 0 : before.id };
+        /* A lowered `after` does not make news of an outage that is over. */
+        if (was >= 0 && !before.lasts && before.ended_ms - before.began_ms < svc->config.notify[was].after_ms)
+            svc->outage.told[i].outage = before.id;
     }
 }
 

@@ -185,6 +185,22 @@ TEST_ON(a_receiver_keeps_what_it_was_told_when_the_list_changes, struct core *k)
     assert_due(k, 1, NOTICE_RESOLVED);
 }
 
+TEST_ON(a_lowered_after_does_not_tell_of_an_outage_that_is_over, struct core *k)
+{
+    struct service_config config;
+
+    configure(k);
+    core_app(k)->config.notify[CHAT].after_ms = 3600000;
+    config = core_app(k)->config;
+    core_ready_to_follow(k);
+    finish(k);
+    assert_accepted(core_skip(k, "checkpoint"), k);
+    assert_due(k, CHAT, NOTICE_NONE);
+    config.notify[CHAT].after_ms = 0;
+    assert_accepted(core_configure(k, &config), k);
+    assert_due(k, CHAT, NOTICE_NONE);
+}
+
 TEST_ON(a_primary_that_fails_is_an_outage_though_too_few_are_left_for_a_verdict, struct core *k)
 {
     assert_accepted(core_heard(k, NODE_C, false), k);
