@@ -21,6 +21,7 @@ struct checked {
     uint64_t config_version;
     epoch_t epoch;
     int64_t ended_us;
+    bool of_receiver;                                 /* `why` is about a receiver, not a step */
     bool beyond_drill;                                /* a drill would not find `why` by itself */
     char why[NAME_MAX_BYTES + PHRASE_MAX_BYTES + 24]; /* "": nothing is known to be wrong */
 };
@@ -56,12 +57,24 @@ static void conclude(struct checks *c, const char *why)
     if (why != NULL && last->why[0] == '\0')
         log_event(LOG_LEVEL_WARNING, "check_failed", "service=%s step=%s reason=%s", a->config.name, a->name, why);
     last->why[0] = '\0';
+    last->of_receiver = why != NULL && a->takeover >= a->config.takeover_count;
     if (why != NULL)
-        text_set(last->why, sizeof last->why, "check of %s %s: %s",
-                 a->takeover < a->config.takeover_count ? "step" : "receiver", a->name, why);
-    last->beyond_drill = why != NULL && a->takeover < a->config.takeover_count &&
-                         action_named(a->config.takeover[a->takeover].action)->checks_beyond_drill;
+        text_set(last->why, sizeof last->why, "check of %s %s: %s", last->of_receiver ? "receiver" : "step", a->name,
+                 why);
+    last->beyond_drill =
+        why != NULL && !last->of_receiver && action_named(a->config.takeover[a->takeover].action)->checks_beyond_drill;
     last->ended_us = clock_now_us();
+}
+
+/* The messages of an outage need the receivers' patience. What was last found wrong with one of them stands meanwhile. */
+static void put_off_receivers(struct checks *c)
+{
+    struct checked *last = &c->services[c->attempt.service];
+
+    if (last->of_receiver)
+        last->ended_us = clock_now_us();
+    else
+        conclude(c, NULL);
 }
 
 static void on_greeted(void *ctx, const char *left_out, const struct error *err)
@@ -76,15 +89,23 @@ static void on_greeted(void *ctx, const char *left_out, const struct error *err)
         step_end_ok(&c->attempt, "it answers");
 }
 
-/* Statuspage allows one request a second. So only the first service that names a receiver checks it, and not while that service has an outage. */
-static bool greets(const struct checks *c, const char *to)
+static bool names_alike(const struct service *svc, const struct receiver *r)
+{
+    int place = svc->present ? service_config_receiver(&svc->config, r->to) : -1;
+    const struct receiver *its = place >= 0 ? &svc->config.notify[place].receiver : NULL;
+
+    return its != NULL && its->kind == r->kind && (its->recipient_count > 0) == (r->recipient_count > 0);
+}
+
+/* Statuspage allows one request a second. So of the services that use a receiver in the same way only the first checks it. */
+static bool greets(const struct checks *c, const struct receiver *r)
 {
     const struct state *s = c->config.state(c->config.ctx);
 
     for (unsigned i = 0; i < c->attempt.service; i++)
-        if (s->services[i].present && service_config_receiver(&s->services[i].config, to) >= 0)
+        if (names_alike(&s->services[i], r))
             return false;
-    return !s->services[c->attempt.service].outage.lasts;
+    return true;
 }
 
 static void open_attempt(struct checks *c, unsigned place, const char *name)
@@ -116,11 +137,15 @@ static void begin_step(struct checks *c, unsigned place)
         exec_check(c->config.exec, a);
         return; /* on_ended continues */
     }
+    if (c->config.state(c->config.ctx)->services[a->service].outage.lasts && a->config.notify_count > 0) {
+        put_off_receivers(c);
+        return;
+    }
     for (unsigned i = 0; i < a->config.notify_count; i++) { /* their places follow those of the steps */
         const struct message message = { .receiver = a->config.notify[i].receiver, .only_checks = true };
         struct error err = ERROR_NONE;
 
-        if (a->config.takeover_count + i < place || !greets(c, message.receiver.to))
+        if (a->config.takeover_count + i < place || !greets(c, &message.receiver))
             continue;
         open_attempt(c, a->config.takeover_count + i, message.receiver.to);
         c->greeting = message_begin(c->config.http, c->config.allowed, &message, CHECK_MS, on_greeted, c, &err);

@@ -1,0 +1,110 @@
+/* action/checks with a chat that answers: which services' receivers are checked, and what stays of a failed check. */
+#include "action/checks.h"
+#include "base/text.h"
+#include "core/state.h"
+#include "http_rig.h"
+
+#include <stdlib.h>
+
+static struct state applied;
+static struct script_server chat;
+static struct checks *checks;
+static char lacks[1000];
+
+bool __wrap_exec_change_spreads(const struct exec *exec, service_id service);
+
+/* These services have no steps. */
+bool __wrap_exec_change_spreads(const struct exec *exec, service_id service)
+{
+    (void)exec, (void)service;
+    return false;
+}
+
+static const struct state *state_now(void *ctx)
+{
+    (void)ctx;
+    return &applied;
+}
+
+static site_id own(void *ctx)
+{
+    (void)ctx;
+    return 0;
+}
+
+static void on_lack(void *ctx, const struct service_config *service, const struct allowed_lack *lack)
+{
+    (void)ctx;
+    text_add(lacks, sizeof lacks, "%s: %s\n", service->name, lack->what);
+}
+
+static struct service *add_service(const char *name, enum receiver_kind kind)
+{
+    struct service *svc = &applied.services[applied.service_end++];
+
+    *svc = (struct service){ .present = true, .config_version = 1, .config.notify_count = 1 };
+    text_set(svc->config.name, NAME_MAX_BYTES, "%s", name);
+    svc->config.notify[0].receiver = (struct receiver){ .to = "chat", .kind = kind };
+    return svc;
+}
+
+static void await_lack(const char *text)
+{
+    do {
+        lacks[0] = '\0';
+        (void)uv_run(&loop, UV_RUN_ONCE);
+        checks_lack(checks, false, on_lack, NULL);
+    } while (strstr(lacks, text) == NULL);
+}
+
+static int set_up(void **state)
+{
+    static struct allowed allowed = { .secret_count = 1, .secrets = { { .name = "chat", .from = "env:CHAT" } } };
+    const struct checks_config config = { &loop, NULL, client, &allowed, own, state_now, NULL };
+    char url[40];
+
+    (void)state;
+    applied.service_end = 0;
+    script_server_start(&chat, &loop, "HTTP/1.1 204 No Content\r\n\r\n");
+    text_set(url, sizeof url, "http://127.0.0.1:%u/", (unsigned)chat.port);
+    checks = checks_create(&config);
+    return setenv("CHAT", url, 1);
+}
+
+static int tear_down(void **state)
+{
+    bool closed = false;
+
+    (void)state;
+    checks_close(checks, set_flag, &closed);
+    while (!closed)
+        (void)uv_run(&loop, UV_RUN_ONCE);
+    script_server_stop(&chat);
+    return 0;
+}
+
+AROUND_EACH_TEST(set_up, tear_down);
+
+TEST(a_receiver_that_a_second_service_uses_in_another_way_is_checked_for_it_too)
+{
+    (void)add_service("first", RECEIVER_PLAIN);
+    (void)add_service("alike", RECEIVER_PLAIN);
+    (void)add_service("mistaken", RECEIVER_PAGERDUTY);
+    await_lack("mistaken: check of receiver chat: the file of chat must hold a URL, a blank and the key");
+    assert_true(chat.connection_count <= 1);
+}
+
+TEST(an_outage_does_not_clear_what_is_wrong_with_a_receiver)
+{
+    struct service *svc = add_service("mistaken", RECEIVER_PAGERDUTY);
+
+    await_lack("mistaken: ");
+    svc->outage.lasts = true;
+    svc->lease.epoch++; /* makes a check due */
+    (void)add_service("marker", RECEIVER_STATUSPAGE);
+    await_lack("marker: ");
+    applied.services[applied.service_end - 1].present = false;
+    (void)add_service("next round", RECEIVER_STATUSPAGE);
+    await_lack("next round: ");
+    assert_says(lacks, "mistaken: check of receiver chat");
+}
