@@ -145,7 +145,8 @@ static void look_at(struct notifier *n, const struct service *svc, service_id se
     struct error err = ERROR_NONE;
     struct message message;
 
-    if (line->failures > 0 && line->news.told.outage != next.outage) { /* a new outage waits for no old pause */
+    /* A new outage waits for no old pause, and nor does a receiver that apply has put in this place. */
+    if (line->failures > 0 && (line->news.told.outage != next.outage || !text_equal(line->news.to, to))) {
         line->failures = 0;
         line->next_us = 0;
     }

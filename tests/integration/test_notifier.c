@@ -120,6 +120,17 @@ TEST(a_message_that_was_taken_is_recorded_so)
     assert_string_equal(recorded.failure, "");
 }
 
+TEST(a_receiver_does_not_inherit_the_failures_of_the_one_that_had_its_place)
+{
+    add_lost_service("pager");
+    for (char letter = 'a'; letter <= 'c'; letter++) { /* a third failure in a row would not be recorded */
+        applied.services[0].config.notify[0].receiver.to[0] = letter;
+        recorded.told.outage = 0;
+        await_record(1);
+        assert_int_equal(written_count, letter - 'a' + 1);
+    }
+}
+
 TEST(the_first_failure_of_each_outage_raises_an_alarm)
 {
     add_lost_service("pager");
