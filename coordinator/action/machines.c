@@ -20,8 +20,8 @@ struct machines {
     uv_timer_t timer;
     struct child *child;                           /* NULL: no agent is running */
     unsigned place;                                /* of the next agent in config.allowed->programs */
-    uint64_t config_version;                       /* at the start of the last round */
-    int64_t due_us;                                /* of the next round, if the configuration stays */
+    uint64_t subject;                              /* subject_of() at the start of the last round */
+    int64_t due_us;                                /* of the next round, if the subject stays */
     bool found, failing;                           /* in this round */
     char why[ALLOWED_PROGRAMS_MAX][WHY_MAX_BYTES]; /* the agent fails; "": it works, as far as is known */
     machine_id named[ALLOWED_PROGRAMS_MAX];        /* in the agent's last answer */
@@ -90,16 +90,26 @@ static void on_status(void *ctx, const struct child_result *result, const struct
     go_on(m);
 }
 
+/* A number that changes with the configuration and with each primary's machine: a pod that was replaced has another id. */
+static uint64_t subject_of(const struct state *s)
+{
+    uint64_t sum = s->config_version;
+
+    for (unsigned i = 0; i < s->service_end; i++)
+        sum = sum * 31 + s->services[i].lease.enforcement.machine;
+    return sum;
+}
+
 static void on_timer(uv_timer_t *timer)
 {
     struct machines *m = timer->data;
-    uint64_t version = m->config.state(m->config.ctx)->config_version;
+    uint64_t subject = subject_of(m->config.state(m->config.ctx));
 
-    if (version == m->config_version && clock_now_us() < m->due_us) {
+    if (subject == m->subject && clock_now_us() < m->due_us) {
         ASSERT(uv_timer_start(timer, on_timer, TURN_MS, 0) == 0);
         return;
     }
-    m->config_version = version;
+    m->subject = subject;
     m->place = 0;
     m->found = m->failing = false;
     go_on(m);

@@ -120,7 +120,8 @@ TEST(an_agent_that_prints_the_line_without_an_id_gets_no_order)
         agent, fence_program_machine(agent, &(struct child_result){ .output = "Status: ON\n" }), 7));
 }
 
-TEST(an_agent_is_asked_soon_after_an_apply_has_named_it)
+/* Changes `number` in a rest, and expects a round. */
+static void expect_a_round_after_a_change_of(uint64_t *number)
 {
     const struct machines_config config = { .loop = &loop,
                                             .child = { .supervise_path = SUPERVISE_PATH },
@@ -140,7 +141,7 @@ TEST(an_agent_is_asked_soon_after_an_apply_has_named_it)
     m = machines_create(&config);
     (void)uv_run(&loop, UV_RUN_ONCE); /* a round without an agent */
     text_set(service->sites[A].switch_off_program, NAME_MAX_BYTES, "pdu");
-    applied->config_version++;
+    ++*number;
     assert_in_range(uv_backend_timeout(&loop), 0, 2000);
     lacks[0] = '\0';
     for (unsigned turns = 0; turns < 12 && lacks[0] == '\0'; turns++) { /* fewer than it rests for otherwise */
@@ -152,6 +153,16 @@ TEST(an_agent_is_asked_soon_after_an_apply_has_named_it)
     while (!closed)
         (void)uv_run(&loop, UV_RUN_ONCE);
     assert_int_equal(uv_loop_close(&loop), 0);
+}
+
+TEST(an_agent_is_asked_soon_after_an_apply_has_named_it)
+{
+    expect_a_round_after_a_change_of(&applied->config_version);
+}
+
+TEST(an_agent_is_asked_soon_after_a_primary_has_got_another_machine)
+{
+    expect_a_round_after_a_change_of(&applied->services[0].lease.enforcement.machine);
 }
 
 int main(void)
