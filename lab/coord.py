@@ -234,5 +234,6 @@ class CoordNode:
                 lines += ["    start: start-postgres"]
             if self.rejoins:
                 others = ",".join(member.address for member in self.cluster if member.site != self.site)
-                lines += [f'    rejoin: "host={others} user=replicator"']
+                as_uri = self.site == "site-b"  # so that both of libpq's forms are in use
+                lines += [f'    rejoin: "postgresql://replicator@{others}"' if as_uri else f'    rejoin: "host={others} user=replicator"']
         return "\n".join(lines) + "\n" + self.allowed

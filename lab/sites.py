@@ -224,11 +224,15 @@ class Lab:
         self.until(look, timeout_s, "the service at site-a with a live lease" + (" and health ok" if serving else ""))
         self.until(lambda: self.try_write("site-a"), timeout_s, "an open guard at site-a")
 
+    def stream_from_slot(self, site: str) -> None:
+        slot = site.replace("-", "_")
+        self.server("site-a").execute(f"SELECT pg_create_physical_replication_slot('{slot}', true) WHERE '{slot}' NOT IN (SELECT slot_name FROM pg_replication_slots)")
+        self.server(site).execute(f"ALTER SYSTEM SET primary_slot_name = '{slot}'")
+        self.server(site).execute("SELECT pg_reload_conf()")
+
     def replicate(self, mode: str) -> None:
         """Sets `replication` as docs/replication.md says, and waits until it holds."""
-        self.server("site-a").execute("SELECT pg_create_physical_replication_slot('site_b', true) WHERE NOT EXISTS (SELECT FROM pg_replication_slots)")
-        self.server("site-b").execute("ALTER SYSTEM SET primary_slot_name = 'site_b'")
-        self.server("site-b").execute("SELECT pg_reload_conf()")
+        self.stream_from_slot("site-b")
         self.services_file.write_text(self._services() + f"    replication: {mode}\n", encoding="utf-8")
         self.node("site-c").ctl_text("apply", "-f", str(self.services_file))
         if mode != "async":

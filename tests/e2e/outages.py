@@ -8,7 +8,6 @@ from typing import Iterator
 
 import yaml
 
-from lab.network import SITES
 from lab.postgres import USER
 from tests.e2e.databases import lock_catalog
 from tests.e2e.scenario import Stage, scenario
@@ -25,7 +24,7 @@ def chat_of(stage: Stage) -> Iterator[list[str]]:
         secret.write_text(receivers.secret("plain") + "\n", encoding="utf-8")
         secret.chmod(0o600)
         shutil.chown(secret, USER)
-        for one in map(lab.node, SITES):
+        for one in lab.nodes:
             config = yaml.safe_load(one.config_file.read_text(encoding="utf-8"))
             config.setdefault("secrets", []).append({"name": "chat", "from": f"file:{secret}"})
             one.config_file.write_text(yaml.safe_dump(config), encoding="utf-8")
@@ -37,7 +36,7 @@ def chat_of(stage: Stage) -> Iterator[list[str]]:
         lab.until(lambda: node.ctl_text("apply", "-f", str(lab.services_file)), 30, "the receiver applied")
         # Else hanging logins would find no node with an open session, and the server would count as failed.
         written = f"SELECT count(*) FROM coord.canary WHERE written_at > to_timestamp({time.time()})"
-        lab.until(lambda: lab.server("site-a").execute(written, "coord") == [(len(SITES),)], 30, "each node has written again")
+        lab.until(lambda: lab.server("site-a").execute(written, "coord") == [(len(lab.nodes),)], 30, "each node has written again")
         lab.await_ready()
         yield receivers.chat
 

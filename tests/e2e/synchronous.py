@@ -1,6 +1,10 @@
 """A synchronous service: no failover loses an acknowledged write, and a lost standby stops the writes only where that is wanted."""
 from __future__ import annotations
 
+import os
+import signal
+
+from tests.e2e.outages import await_message, chat_of
 from tests.e2e.scenario import Stage, scenario
 
 
@@ -69,3 +73,25 @@ def the_third_server_follows_the_new_primary_and_becomes_its_partner(stage: Stag
     stage.moved(45)
     lab.await_in_sync("site-d")
     nothing_is_lost(stage)
+
+
+@scenario(nodes=("a1", "b1", "c1", "c2", "d1"), databases=("site-a", "site-b", "site-d"))
+def two_standbys_that_stream_and_confirm_nothing_are_an_outage(stage: Stage) -> None:
+    """Their receivers hang, as on a disk that takes no write. Both servers still answer, and say that they stream."""
+    lab = stage.lab
+    lab.replicate("sync")
+    lab.stream_from_slot("site-d")
+    with chat_of(stage) as chat:
+        lab.until(lambda: lab.server("site-a").execute("SELECT count(*) FROM pg_replication_slots WHERE active") == [(2,)], 30, "both on their slots")
+        lab.until(lambda: lab.node("site-c").service()["replication"]["in_sync"], 30, "a partner in sync")
+        receivers = [lab.server(site).execute("SELECT pid FROM pg_stat_wal_receiver")[0][0] for site in ("site-b", "site-d")]
+        for pid in receivers:
+            os.kill(pid, signal.SIGSTOP)
+        await_message(stage, chat, "acknowledges nothing")
+        stage.await_health("critical", "primary site-a acknowledges nothing")
+        os.kill(receivers[1], signal.SIGCONT)
+        await_message(stage, chat, "app is served from site-a")
+        lab.await_in_sync("site-d")
+        stage.client.await_acks(30, lab.a.address)
+    os.kill(receivers[0], signal.SIGCONT)
+    stage.nothing_moved()

@@ -102,6 +102,25 @@ TEST_ON(each_step_names_those_that_it_waits_for, struct core *k)
     json_free(plan);
 }
 
+TEST_ON(a_long_command_for_a_person_is_whole, struct core *k)
+{
+    struct takeover_step *step = &core_app(k)->config.takeover[1];
+    struct json_t *plan;
+    const char *command;
+
+    text_set(step->action, NAME_MAX_BYTES, "kubernetes");
+    text_set(step->with, WITH_MAX_BYTES,
+             "{\"cluster\": \"production\", \"namespace\": \"tenants-of-the-european-region\", \"replicas\": 3, "
+             "\"apply\": \"overlays/production\", \"restart\": true, "
+             "\"workloads\": [\"deployment/customer-api\", \"deployment/billing-worker\", \"deployment/mail-worker\", "
+             "\"deployment/search-indexer\", \"deployment/report-builder\", \"deployment/the-last-one\"]}");
+    plan = plan_at(k, NODE_C);
+    command = json_look_text(step_named(plan, "app"), "by_hand");
+    assert_true(strlen(command) > 1000);
+    assert_says(strrchr(command, '&'), "rollout status deployment/the-last-one");
+    json_free(plan);
+}
+
 TEST_ON(a_person_learns_how_to_do_it_by_hand, struct core *k)
 {
     struct service_config *config = &core_app(k)->config;
