@@ -52,7 +52,7 @@ TEST_ON(a_raised_limit_counts_for_what_it_has_missed_already, struct core *k)
     assert_accepted(b_says(k, false), k);
     core_pass(k, 3 * config.max_lag_ms);
     assert_accepted(core_renew(k, true), k);
-    assert_accepted(core_expire(k), k);
+    core_lose_a(k);
     config.max_lag_ms *= 2;
     assert_accepted(core_configure(k, &config), k);
     assert_true(no(k));
