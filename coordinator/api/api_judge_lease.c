@@ -113,7 +113,7 @@ void api_judge_unguarded(const struct state *s, const struct service *svc, struc
             "not guarded yet: %s gets its first lease when its coordinator runs and its PostgreSQL has loaded "
             "lease_guard",
             site);
-    api_way_out(out, "set shared_preload_libraries = 'lease_guard' there and restart PostgreSQL; journalctl -u "
+    api_way_out(out, "add lease_guard to shared_preload_libraries there and restart PostgreSQL; journalctl -u "
                      "coordd says what else is missing");
     if (obstacle_is_doubt(obstacle))
         api_way_out(out, "%s", phrase_say(phrase_of_obstacle(obstacle, site)).text);

@@ -269,12 +269,12 @@ static int node(const struct ctl *ctl)
 /* For PostgreSQL: the certificate proves the address to the nodes, and gives no identity in the cluster. */
 static int server(const struct ctl *ctl)
 {
-    static const char next[] =
-        "next: copy server.crt and server.key to the database's host, owned by postgres, and put into "
-        "postgresql.conf:\n"
-        "  ssl = on\n"
-        "  ssl_cert_file = '/etc/postgresql/15/main/server.crt'\n"
-        "  ssl_key_file = '/etc/postgresql/15/main/server.key'\n";
+    static const char next[] = "next: copy server.crt and server.key to the database's host, named as below and owned "
+                               "by postgres, and put into "
+                               "postgresql.conf:\n"
+                               "  ssl = on\n"
+                               "  ssl_cert_file = '/etc/postgresql/15/main/coord.crt'\n"
+                               "  ssl_key_file = '/etc/postgresql/15/main/coord.key'\n";
     struct issue in = { .serves = true };
 
     if (ctl->address == NULL || ctl->address[0] == '\0')

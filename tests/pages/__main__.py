@@ -19,7 +19,7 @@ from typing import Callable
 from lab.processes import CLONE_NEWNET, LabError, Processes, leave_on_signals
 from tests.pages.hosts import Host, Hosts
 from tests.pages.page import Block, sections
-from tests.pages.pair import NAME_SERVER, PASSWORD, PRIMARY, STANDBY, VERSION
+from tests.pages.pair import LIBRARY, NAME_SERVER, PASSWORD, PRIMARY, STANDBY, VERSION
 
 SOURCE = Path(__file__).resolve().parent.parent.parent
 PATIENCE_S = 120  # an upper limit, not the expected time
@@ -65,7 +65,8 @@ class Reader:
 
 def fill(text: str) -> str:
     """What the page tells its reader to change first."""
-    return text.replace("change me", PASSWORD).replace("postgresql/15", f"postgresql/{VERSION}").replace("postgresql@15", f"postgresql@{VERSION}")
+    text = text.replace("change me", PASSWORD).replace("ITS PASSWORD", PASSWORD).replace("= 'lease_guard'", f"= '{LIBRARY}, lease_guard'")
+    return text.replace("postgresql/15", f"postgresql/{VERSION}").replace("postgresql@15", f"postgresql@{VERSION}")
 
 
 def until(look: Callable[[], object], what: str) -> None:
@@ -147,6 +148,8 @@ class Story:
                     f"/var/lib/postgresql/{VERSION}/main/postgresql.auto.conf")
         self.reader.read(ADOPT, "Remove coord")
         standby.run("systemctl restart postgresql")
+        if standby.run("cd /; runuser -u postgres -- psql -XAtqc 'SHOW shared_preload_libraries'").strip() != LIBRARY:
+            raise LabError(f"the standby does not load {LIBRARY} alone, as it did before coord came")
         self.write()
         until(lambda: int(standby.run("cd /; runuser -u postgres -- psql -XAtqc 'SELECT count(*) FROM ledger'")) == self.written, "the last write at the standby")
 
