@@ -40,7 +40,7 @@ room() { # KILOBYTES [PURPOSE]
     has=$(df -Pk "$(dirname "$data")" | awk 'NR == 2 { print $4 }')
     [ "$has" -gt "$1" ] || fail "there is no room beside $data${2:+ $2}: it needs $1 kB, and has $has kB"
 }
-sync_tree() { find "$1" \( -type f -o -type d \) -exec sync {} +; }
+sync_tree() { (cd "$(dirname "$1")" && find "$PWD/${1##*/}" \( -type f -o -type d \) -exec sync {} +); } # find fails in a directory that it may not read
 number() { echo $((16#${1%/*} * 4294967296 + 16#${1#*/})); } # of a WAL position
 
 # --- the new primary ---
@@ -64,8 +64,8 @@ ask_primary() {
 # coord orders a checkpoint after each promotion.
 may_rewrite() {
     local path
-    for path in "$data" "$data"/*; do # a volume for pg_wal would go along to the directory that is deleted
-        ! mountpoint -q --nofollow "$path" || fail "$path is a mount point and cannot be moved aside: this server is made a standby by hand"
+    for path in "$data" "$data"/*; do # a volume for pg_wal goes along and comes back, unless a new copy is needed
+        [ "$path" = "$data/pg_wal" ] || ! mountpoint -q --nofollow "$path" || fail "$path is a mount point and cannot be moved aside: this server is made a standby by hand"
     done
     [[ ! -L $data || $(readlink "$data") = /* ]] || fail "$data is a relative link and cannot be moved aside: make the link absolute"
     [ "$(at_primary 'SELECT timeline_id FROM pg_control_checkpoint()')" = "$timeline" ] || fail "the new primary has not finished its first checkpoint"
@@ -454,6 +454,7 @@ copy_anew() { # from DIRECTORY, which stays until the copy streams
     local elsewhere
     elsewhere=$(find "$1" "$1/pg_wal" "$1/pg_tblspc/"* -maxdepth 0 -type l -printf '%p ' 2>/dev/null || true)
     [ -z "$elsewhere" ] || fail "pg_rewind cannot do it ($why), and a new copy has to be made by hand, since these are links: $elsewhere"
+    ! mountpoint -q --nofollow "$1/pg_wal" || fail "pg_rewind cannot do it ($why), and a new copy has to be made by hand, since $1/pg_wal is a mount point"
     rm -rf "$copy"
     room "$(du -sk "$1" | cut -f1)"
     "$bin/pg_basebackup" -D "$copy" -c fast -S "$slot" -d "$primary" --progress >"$begun/progress" 2>&1 ||

@@ -420,10 +420,17 @@ class RejoinTest(Pair):
     def test_a_mount_point_is_left_alone(self):
         self.part()
         self.old.start()
-        for path in (self.old.data, f"{self.old.data}/pg_wal"):
+        for path in (self.old.data, f"{self.old.data}/pg_hba.conf"):
             done = run_as_account("unshare", "-rm", "bash", "-c", 'mount --bind "$0" "$0" && exec "$@"', path, *self.command(), check=False)
             self.assertIn(f"{path} is a mount point", done.stdout)
         self.assertEqual(self.old.sql("SELECT 1"), [(1,)])
+
+    def test_no_new_copy_leaves_a_volume_for_the_wal_behind(self):
+        self.part()
+        done = run_as_account("unshare", "-rm", "bash", "-c", 'mount --bind "$0" "$0" && exec unshare --map-user="$1" "${@:2}"', f"{self.old.data}/pg_wal",
+                              str(os.stat(self.old.data).st_uid), *self.command(pg_rewind="echo it cannot; exit 1"), check=False)
+        self.assertIn("pg_wal is a mount point", done.stdout)
+        self.assertTrue(os.path.exists(f"{self.old.data}/PG_VERSION"))
 
     def test_tablespaces_and_a_linked_pg_wal(self):
         """They are rewound where they are; a new copy would leave the old ones behind."""
