@@ -75,8 +75,6 @@ static int take_option(struct ctl *ctl, const struct option_entry *entry, const 
 
     switch (entry->kind) {
     case TAKES_TEXT:
-        if (strncmp(argument, "--", 2) == 0) /* `--reason $EMPTY --dry-run` must not do the deed */
-            return ctl_usage(ctl, "--%s: its value is missing before %s", entry->name, argument);
         *(const char **)(void *)place = argument;
         return CTL_OK;
     case SWITCHES_ON:
@@ -116,6 +114,9 @@ static int take_options(struct ctl *ctl, int argc, char **argv, char given[GIVEN
 
         while (code < LONG_OPTION && i < ENTRY_COUNT && entries[i].letter != code)
             i++;
+        /* `--reason $EMPTY --dry-run` must not do the deed. Behind `=` a value may begin as it likes. */
+        if (i < ENTRY_COUNT && optarg == argv[optind - 1] && strncmp(optarg, "--", 2) == 0)
+            return ctl_usage(ctl, "--%s: its value is missing before %s", entries[i].name, optarg);
         if (i == ENTRY_COUNT || take_option(ctl, &entries[i], optarg) != CTL_OK)
             return CTL_USAGE; /* getopt has said which option there is not */
         if (code < LONG_OPTION || (entries[i].letter != 0 && entries[i].kind == TAKES_TEXT))

@@ -44,6 +44,7 @@ TEST(a_wrong_command_line_is_exit_2)
     assert_int_equal(run("--bogus"), 2);
     assert_int_equal(run("switchover", "site-b", "-s", "app", "--reason", "--dry-run"), 2);
     assert_says(err, "--reason: its value is missing before --dry-run");
+    assert_int_equal(run("members", "recover", "--force=quorum", "--reason=--why not"), 1);
     assert_int_equal(run("drill", "start", "app", "--mode", "check", "--for", "2h"), 2);
     assert_int_equal(run("drill", "start", "app", "--mode", "check", "--stay"), 2);
     assert_int_equal(run("--timeout", "5", "status"), 2);
