@@ -108,12 +108,13 @@ static void attempt_failed(struct state *s, struct service *svc, struct step_run
     const struct plan_step *step = plan_step_of(run->step);
     int64_t first_ms = plan_retry_ms(&svc->config, run), most_ms = first_ms > RETRY_MS_MAX ? first_ms : RETRY_MS_MAX;
     int64_t pause_ms = first_ms * (1 + run->attempt / RETRY_SAME_PAUSE);
-    bool news = !text_equal(run->detail.facts, why.facts);
+    /* A reason that holds a time or a request's id is never the same again. */
+    bool news = !text_equal(run->detail.facts, why.facts) && run->attempt <= RETRY_SAME_PAUSE;
 
     run->retry_after_ms = s->now_ms + (pause_ms < most_ms ? pause_ms : most_ms);
     run->detail = why;
     if (!news && (run->attempt & (run->attempt - 1)) != 0)
-        return; /* the same again: recorded at attempts 1, 2, 4, 8 ... */
+        return; /* recorded at attempts 1, 2, 4, 8 ... */
     event_add(s, step->alarms ? FACT_ACTION_FAILED : FACT_STEP_FAILED, svc->operation.service, run->site,
               svc->operation.id, "%s\t%" PRIu32 "\t%s", run->name, run->attempt, why.facts);
 }

@@ -109,6 +109,14 @@ TEST_ON(the_same_failure_is_recorded_ever_more_rarely, struct core *k)
     };
     assert_accepted(core_apply(k), k);
     assert_true(core_event_says(k, EVENT_ALARM, "(attempt 5): news"));
+    core_pass(k, 60000);
+    fail_times(k, STEP_DNS, 34);
+    assert_accepted(core_assign(k, STEP_DNS, B), k);
+    core_command(k, COMMAND_STEP_RESULT)->step_result = (struct command_step_result){
+        core_operation(k)->id, core_run(k, STEP_DNS, B), 40, core_app(k)->lease.epoch, NODE_B, { .detail = "at 12:01" }
+    };
+    assert_accepted(core_apply(k), k);
+    assert_false(core_event_says(k, EVENT_ALARM, "(attempt 40)"));
 }
 
 TEST_ON(a_restart_does_not_interrupt_a_step_that_is_done, struct core *k)
