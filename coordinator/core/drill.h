@@ -34,6 +34,7 @@ enum drill_part { DRILL_PART_LIST(ENUM_NAME) DRILL_PART_COUNT };
 #define DRILL_SOAK_MS_MAX (7 * 86400000u)
 #define DRILL_BEGIN_MS INT64_C(60000)  /* the first operation has begun by then, or the drill has failed */
 #define DRILL_AGAIN_MS INT64_C(10000)  /* the pause before a move home that was undone is tried again */
+#define DRILL_RETURNS_MAX 3            /* each one stops the writes, so then a person decides */
 #define SETTLE_MS INT64_C(60000)       /* a teardown and `on_leave` wait this long after a move, for the clients */
 #define DRILL_LOSS_MS INT64_C(120000)  /* a simulated loss ends this long after ttl and hold_down at the latest */
 #define DRILL_LATE_MS INT64_C(3600000) /* a scheduled drill goes home by itself at most this late */
@@ -48,6 +49,7 @@ struct drill {
     bool by_hand;           /* the service stays until an operator brings it home */
     bool scheduled;         /* the schedule began it, so nobody may be watching */
     bool owes_teardown;     /* a clone may exist at `away`; this outlives the end of the drill */
+    uint8_t undone_count;   /* moves home */
     operation_id operation; /* the drill's current operation; 0: none */
     int64_t started_ms, phase_ms, ended_ms;
     int64_t due_ms; /* the next operation begins no sooner */

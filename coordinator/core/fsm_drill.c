@@ -218,7 +218,7 @@ void fsm_drill_follow(struct state *s, struct service *svc)
         wait_for_person(s, svc, FACT_DRILL_LATE);
 }
 
-/* If an operator began the drill, a move home that was undone is tried again, after a pause in which the drill can be stopped. */
+/* If an operator began the drill, a move home that was undone is tried twice more, each time after a pause in which the drill can be stopped. */
 void fsm_drill_operation_ended(struct state *s, struct service *svc)
 {
     const struct operation *op = &svc->operation;
@@ -234,9 +234,11 @@ void fsm_drill_operation_ended(struct state *s, struct service *svc)
     d->operation = 0;
     if (done)
         judge_move(s, svc);
+    if (!done && d->phase == DRILL_RETURNS && d->undone_count < DRILL_RETURNS_MAX)
+        d->undone_count++;
     if (d->phase == DRILL_RETURNS && done) {
         complete(s, svc, phrase_of(PHRASE_HOME, "%s", state_site_name(s, svc->primary)));
-    } else if (d->phase == DRILL_RETURNS && d->scheduled) {
+    } else if (d->phase == DRILL_RETURNS && (d->scheduled || d->undone_count == DRILL_RETURNS_MAX)) {
         enter(s, d, DRILL_AWAY);
         wait_for_person(s, svc, FACT_DRILL_UNDONE);
     } else if (done || d->phase == DRILL_RETURNS) {

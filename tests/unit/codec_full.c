@@ -121,6 +121,7 @@ static void full_drill(struct drill *d)
 {
     d->mode = DRILL_MODE_COUNT - 1;
     d->phase = DRILL_PHASE_COUNT - 1;
+    d->undone_count = DRILL_RETURNS_MAX;
     d->home = SITES_MAX - 1;
     d->away = 0;
     d->by_hand = true;

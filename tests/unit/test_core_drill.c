@@ -102,6 +102,13 @@ TEST_ON(a_way_out_that_is_undone_fails_it_and_a_way_home_is_tried_again, struct 
     assert_false(leader_does(k, COMMAND_OPERATION_START));
     core_pass(k, SOAK_MS);
     assert_true(leader_does(k, COMMAND_OPERATION_START));
+    assert_accepted(core_abort(k), k);
+    core_pass(k, SOAK_MS);
+    assert_true(leader_does(k, COMMAND_OPERATION_START));
+    assert_accepted(core_abort(k), k);
+    assert_true(core_event_says(k, EVENT_ALARM, "because its way home was undone"));
+    core_pass(k, SOAK_MS);
+    assert_false(leader_does(k, COMMAND_OPERATION_START)); /* three times are enough */
 }
 
 TEST_ON(a_way_home_that_was_undone_has_missed_no_objective, struct core *k)
