@@ -56,10 +56,10 @@ static bool ends(struct starter *s)
     return true;
 }
 
-/* Logs each reason once, however often the start is tried. */
+/* Logs each reason once, however often the start is tried. PostgreSQL's messages hold a time and a pid. */
 static void not_started(struct starter *s, const char *why, const char *fix)
 {
-    if (text_equal(s->said, why))
+    if (text_alike(s->said, why))
         return;
     text_set(s->said, sizeof s->said, "%s", why);
     log_event(LOG_LEVEL_ERROR, "server_not_started", "service=%s data_dir=%s reason=%s fix=%s", s->config.service,

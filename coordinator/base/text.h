@@ -32,6 +32,7 @@ size_t text_quote(char *out, size_t used, size_t capacity_bytes, const char *tex
 enum status text_fill(const char *text, const char *const *names, const char *const *values, char *out,
                       size_t capacity_bytes, struct error *err);
 bool text_equal(const char *a, const char *b);
+bool text_alike(const char *a, const char *b); /* equal but for their digits */
 /* `list` holds words with ' ' or '|' between them. */
 bool text_has_word(const char *list, const char *word);
 /* The length of the well-formed UTF-8 character at `text`; 0 when there is none. */

@@ -318,7 +318,7 @@ static void guard_bypass(void *ctx, service_id service, bool on, instance_id ins
 
     if (guard == NULL)
         return;
-    if (!guard->glass_broken) /* else it is asked with each renewal */
+    if (!guard->glass_broken && guard->refused[0] == '\0') /* else it is asked again with each renewal */
         log_event(LOG_LEVEL_INFO, "guard_bypass", "service=%s bypass=%s", service_name(d, service), on ? "on" : "off");
     guard_bypass_begin(guard->client, on, instance, epoch, GUARD_TIMEOUT_MS, on_effect, asked_new(d, service, 0));
 }

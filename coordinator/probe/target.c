@@ -329,9 +329,10 @@ static bool locate(struct target *t, const struct resolve_result *result)
         return false; /* the timer's turn tries again */
     }
     if (!text_equal(conninfo, t->conninfo)) {
+        /* The addresses of a host that is down take turns for as long as it is. */
         if (t->conninfo[0] != '\0')
-            log_event(LOG_LEVEL_INFO, "site_located_anew", "service=%s site=%s address=%s was=%s", t->service_name,
-                      site_name(t), address, t->address);
+            log_event(t->in_vain && result->address_count > 1 ? LOG_LEVEL_DEBUG : LOG_LEVEL_INFO, "site_located_anew",
+                      "service=%s site=%s address=%s was=%s", t->service_name, site_name(t), address, t->address);
         (void)text_copy(t->address, sizeof t->address, address);
         (void)text_copy(t->conninfo, sizeof t->conninfo, conninfo);
         t->in_vain = false;

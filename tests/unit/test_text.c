@@ -22,6 +22,13 @@ TEST(a_part_that_was_shortened_ends_in_dots_and_leaves_room_for_the_rest)
     assert_string_equal(out, "db.exam... is 192.0.2.10");
 }
 
+TEST(messages_that_differ_in_time_and_pid_are_alike)
+{
+    assert_true(text_alike("12:00:01 [999] no room 7", "12:00:02 [1000] no room 8"));
+    assert_false(text_alike("12:00:01 [999] no room", "12:00:02 [1000] no roof"));
+    assert_false(text_alike("no room", "no room left"));
+}
+
 TEST(an_addition_that_was_cut_is_marked_and_stays_so)
 {
     char out[8] = "1234";
