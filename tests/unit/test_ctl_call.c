@@ -38,6 +38,7 @@ enum status __wrap_ctl_request(const struct ctl *ctl, struct http_call_request *
                                             : "{\"id\": 7}";
 
     (void)ctl;
+    *answer = (struct http_call_answer){ .code = 0 };
     if (frozen && strcmp(request->target, "/healthz") == 0) {
         *answer = (struct http_call_answer){ 503, strdup(""), 0 };
         return STATUS_OK;
