@@ -5,12 +5,13 @@
 #include "base/text.h"
 
 #define READ_ONLY "25006"
+#define NO_IDS_LEFT "54000"   /* the stop before a wraparound */
 #define STARTS_OR_STOPS "57P" /* how those SQLSTATEs begin */
 #define TOO_MANY_CONNECTIONS "53300"
 
 bool postgres_view_refuses_writes(const struct postgres_view *view)
 {
-    return view->guard_closed || text_equal(view->sqlstate, READ_ONLY);
+    return view->guard_closed || text_equal(view->sqlstate, READ_ONLY) || text_equal(view->sqlstate, NO_IDS_LEFT);
 }
 
 void sight_shared_init(struct sight_shared *shared, site_id primary)

@@ -66,7 +66,7 @@ struct sight {
     bool was_away[LOOK_COUNT];         /* at that failure the server was gone, starting or stopping; it did not hang */
 };
 
-/* Did a server without a lease refuse the canary, either through its guard or by saying that it is read-only? */
+/* Did the server refuse the canary: through its guard, as read-only, or for lack of transaction ids? */
 bool postgres_view_refuses_writes(const struct postgres_view *view);
 
 /* At the start, and whenever the service has another primary. */

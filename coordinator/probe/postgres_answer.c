@@ -75,6 +75,7 @@ bool postgres_answer_no_canary(const char *sqlstate)
 static const char *const signs_of_life[] = {
     GUARD_CLASS, /* a commit was refused because there is no lease */
     "25006",     /* a standby does not write */
+    "54000",     /* transaction ids are used up, at the standby too */
     "53300",     /* every connection slot is taken, which any user of the database can do */
     "28",        /* our login: role, password, pg_hba.conf */
     "3D",        /* our database is not there */

@@ -36,6 +36,18 @@ def a_standby_full_of_readers_is_promoted(stage: Stage) -> None:
     stage.counts(lost=0)
 
 
+@scenario(timing={"local_grace": "1s"})
+def a_primary_without_transaction_ids_is_not_replaced_by_a_standby_without_any(stage: Stage) -> None:
+    """A trigger gives PostgreSQL's answer: the real stop takes two billion transactions."""
+    server = stage.lab.server("site-a")
+    server.execute("CREATE FUNCTION coord.stop() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE program_limit_exceeded; END';"
+                   "CREATE TRIGGER stop BEFORE INSERT ON coord.canary EXECUTE FUNCTION coord.stop()", "coord")
+    stage.await_health("critical", "refuses all writes")
+    time.sleep(PATIENCE_S)
+    server.execute("DROP FUNCTION coord.stop CASCADE", "coord")
+    stage.nothing_moved()
+
+
 @scenario()
 def a_primary_full_of_readers_is_not_replaced(stage: Stage) -> None:
     server = stage.lab.server("site-a")
