@@ -12,6 +12,7 @@
 #include <netdb.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "base/bytes.h"
 #include "base/check.h"
@@ -20,6 +21,8 @@
 
 #define ARES_TRY_MS 1000 /* only how soon c-ares asks again; the deadline is ours */
 #define ARES_TRIES 3
+#define SYSTEM_FILE "/etc/resolv.conf"
+#define SERVERS_MAX 8 /* that are compared */
 
 struct socket_watch {
     uv_poll_t poll;
@@ -35,6 +38,8 @@ struct resolver {
     uv_timer_t timer;
     struct socket_watch *watches;
     struct address_book *book; /* NULL: none */
+    bool follows_system;       /* its servers are those of SYSTEM_FILE */
+    struct stat file;          /* as it was when they were taken over */
     int open_questions;
     void (*closed)(void *ctx);
     void *closed_ctx;
@@ -147,6 +152,7 @@ struct resolver *resolver_create(uv_loop_t *loop, const char *servers, struct er
 
     ASSERT(r != NULL);
     r->loop = loop;
+    r->follows_system = servers == NULL;
     options.sock_state_cb_data = r;
     failed = ares_library_init(ARES_LIB_INIT_ALL);
     if (failed == ARES_SUCCESS)
@@ -167,12 +173,12 @@ struct resolver *resolver_create(uv_loop_t *loop, const char *servers, struct er
     return r;
 }
 
-size_t resolver_servers(const struct resolver *r, char (*out)[ADDRESS_TEXT_MAX], size_t capacity)
+static size_t servers_of(ares_channel channel, char (*out)[ADDRESS_TEXT_MAX], size_t capacity)
 {
     struct ares_addr_port_node *first = NULL;
     size_t count = 0;
 
-    ASSERT(ares_get_servers_ports(r->channel, &first) == ARES_SUCCESS);
+    ASSERT(ares_get_servers_ports(channel, &first) == ARES_SUCCESS);
     for (const struct ares_addr_port_node *node = first; node != NULL && count < capacity; node = node->next) {
         struct sockaddr_storage address;
         char host[INET6_ADDRSTRLEN];
@@ -183,6 +189,45 @@ size_t resolver_servers(const struct resolver *r, char (*out)[ADDRESS_TEXT_MAX],
     }
     ares_free_data(first);
     return count;
+}
+
+size_t resolver_servers(const struct resolver *r, char (*out)[ADDRESS_TEXT_MAX], size_t capacity)
+{
+    return servers_of(r->channel, out, capacity);
+}
+
+/* c-ares takes no new servers while a query is open, so those fail. */
+static bool take_servers_of(struct resolver *r, ares_channel fresh)
+{
+    char was[SERVERS_MAX][ADDRESS_TEXT_MAX] = { "" }, is[SERVERS_MAX][ADDRESS_TEXT_MAX] = { "" };
+    struct ares_addr_port_node *servers = NULL;
+    bool taken;
+
+    (void)servers_of(r->channel, was, SERVERS_MAX);
+    (void)servers_of(fresh, is, SERVERS_MAX);
+    if (memcmp(was, is, sizeof was) == 0)
+        return true;
+    ares_cancel(r->channel);
+    taken = ares_get_servers_ports(fresh, &servers) == ARES_SUCCESS &&
+            ares_set_servers_ports(r->channel, servers) == ARES_SUCCESS;
+    ares_free_data(servers);
+    return taken;
+}
+
+/* c-ares reads the file once, and a node runs for longer than name servers last. Never call this from a callback of c-ares. */
+static void follow_system(struct resolver *r)
+{
+    struct stat now;
+    ares_channel fresh;
+
+    if (!r->follows_system || stat(SYSTEM_FILE, &now) != 0 ||
+        (now.st_ino == r->file.st_ino && now.st_size == r->file.st_size && now.st_ctime == r->file.st_ctime &&
+         now.st_ctim.tv_nsec == r->file.st_ctim.tv_nsec) ||
+        ares_init_options(&fresh, &(struct ares_options){ 0 }, 0) != ARES_SUCCESS)
+        return;
+    if (take_servers_of(r, fresh))
+        r->file = now;
+    ares_destroy(fresh);
 }
 
 void resolver_close(struct resolver *r, void (*closed)(void *ctx), void *ctx)
@@ -281,6 +326,7 @@ static struct resolve *question_create(struct resolver *r, const char *name, uin
     struct resolve *q = calloc(1, sizeof *q);
 
     ASSERT(q != NULL);
+    follow_system(r);
     ASSERT(uv_timer_init(r->loop, &q->timer) == 0);
     q->timer.data = q;
     q->resolver = r;

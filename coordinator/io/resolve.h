@@ -23,7 +23,7 @@ struct resolve_result {
 struct resolver; /* opaque: a c-ares channel with its polls and timer */
 struct resolve;  /* opaque: one question; frees itself after `done` */
 
-/* `servers` is NULL (what the system is configured with) or "127.0.0.1:53,[::1]:5353". NULL with `err` when c-ares cannot start. */
+/* `servers` is NULL (those of /etc/resolv.conf, also after it has changed; its `search` is read once) or "127.0.0.1:53,[::1]:5353". NULL with `err` when c-ares cannot start. */
 struct resolver *resolver_create(uv_loop_t *loop, const char *servers, struct error *err);
 
 /* No question may be open (their owners cancel them first). `closed` fires once, later; the resolver is freed then. */

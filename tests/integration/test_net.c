@@ -1,4 +1,6 @@
 /* resolve and http_client on a real loop. Faults come from script_server. */
+#include <sched.h>
+#include <sys/mount.h>
 #include <unistd.h>
 
 #include "http_rig.h"
@@ -212,6 +214,36 @@ TEST(a_dead_dns_server_is_an_error)
     run(1);
     assert_true(o.err.status == STATUS_UNREACHABLE || o.err.status == STATUS_TIMED_OUT);
     close_resolver(r);
+}
+
+static void write_server(const char *path, const char *address)
+{
+    FILE *file = fopen(path, "we");
+
+    assert_true(fprintf(file, "nameserver %s\n", address) > 0 && fclose(file) == 0);
+}
+
+TEST(the_systems_new_name_servers_are_taken_over_while_the_old_one_is_silent)
+{
+    char path[] = "/tmp/coord-resolv-XXXXXX", now[1][ADDRESS_TEXT_MAX];
+    struct resolver *r;
+
+    if (unshare(CLONE_NEWNS) != 0)
+        skip();
+    assert_int_equal(close(mkstemp(path)), 0);
+    assert_true(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0 &&
+                mount(path, "/etc/resolv.conf", NULL, MS_BIND, NULL) == 0);
+    write_server(path, "127.9.9.1");
+    r = resolver_create(&loop, NULL, NULL);
+    reset();
+    resolve_begin(r, "app.example.test", WAIT_MS, on_resolved, NULL);
+    write_server(path, "127.9.9.22");
+    resolve_begin(r, "127.0.0.1", WAIT_MS, on_resolved, NULL);
+    assert_int_equal(resolver_servers(r, now, 1), 1);
+    run(2);
+    close_resolver(r);
+    assert_true(umount("/etc/resolv.conf") == 0 && unlink(path) == 0);
+    assert_says(now[0], "127.9.9.22");
 }
 
 TEST(wrong_dns_servers_are_refused)
