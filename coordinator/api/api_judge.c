@@ -165,6 +165,9 @@ static void judge_lost(const struct state *s, service_id service, site_id target
     else if (resume_is_enough(s, service, now_ms))
         text_add(out->way_out, sizeof out->way_out, "coordctl resume %s: then the failover may start%s",
                  svc->config.name, then);
+    else if ((no & 1u << GATE_READY) != 0 && !silence)
+        api_way_out(out, "start PostgreSQL and coordd at %s; or, to accept a loss: coordctl promote %s -s %s", primary,
+                    to, svc->config.name);
     else
         text_add(out->way_out, sizeof out->way_out, "coordctl promote %s -s %s%s", to, svc->config.name,
                  svc->paused ? " (during a pause it asks for more options); afterwards coordctl resume" : "");
@@ -230,8 +233,11 @@ static void judge_logins(const struct state *s, const struct service *svc, struc
     api_say(out, API_CRITICAL,
             "primary %s answers no new client; open sessions still write, so the service is not moved",
             state_site_name(s, svc->primary));
-    api_way_out(out, "check whether logins wait for a lock (ps shows `waiting`), or the primary's postmaster is "
-                     "stopped or overloaded; after a kill -9, coord restarts PostgreSQL or fails over");
+    api_way_out(out,
+                "check whether logins wait for a lock (ps shows `waiting`), or the primary's postmaster is "
+                "stopped or overloaded; after a kill -9, %s",
+                service_enforced(svc) ? "coord restarts PostgreSQL or fails over"
+                                      : "start it yourself: coord does not, while the lease is not enforced");
 }
 
 static bool application_fails_for_all(const struct state *s, const struct service *svc)
@@ -286,15 +292,7 @@ static bool judge_promises(const struct state *s, service_id service, const stru
     char span[TEXT_SPAN_MAX_BYTES];
 
     if (promises->glass_broken) {
-        api_say(
-            out, API_CRITICAL,
-            "the glass is broken: this node's PostgreSQL takes writes without a lease, and nothing prevents a second "
-            "primary");
-        api_way_out(
-            out,
-            "when more than half of the coordinators run: coordctl pause %s, remove lease_guard.break_glass from "
-            "PostgreSQL's data directory, restart PostgreSQL, coordctl resume %s",
-            s->services[service].config.name, s->services[service].config.name);
+        api_judge_glass(s, &s->services[service], promises, out);
         return true;
     }
     if (promises->serving == SERVING_BY_PROMISES) {
@@ -350,7 +348,7 @@ static bool judge_refusal(const struct state *s, const struct service *svc, cons
                 "PostgreSQL of %s refuses all writes, for %" PRId64 " s, though its lease is live%s%s", primary,
                 promises->refused_ms / 1000, promises->refused[0] != '\0' ? ": lease_guard says " : "",
                 promises->refused);
-        api_way_out(out, "coordctl status at node %s shows the reason; or restart PostgreSQL",
+        api_way_out(out, "coordctl status at node %s, or PostgreSQL's log, shows the reason; or restart PostgreSQL",
                     state_node_name(s, svc->lease.holder));
     }
     return true;
@@ -404,6 +402,15 @@ static void judge_election(const char *primary, const struct api_promises *promi
     }
 }
 
+/* Once its lease is enforced again, a sync service acknowledges nothing without a standby. */
+static bool would_stop_writes(const struct state *s, const struct service *svc)
+{
+    for (unsigned i = 0; i < svc->config.site_count; i++)
+        if (svc->config.sites[i].site != svc->primary && standby_receives(s, svc, svc->config.sites[i].site))
+            return false;
+    return svc->config.replication == REPLICATION_SYNC && svc->config.mode != MODE_SHADOW;
+}
+
 static void judge_service(const struct state *s, service_id service, const struct api_promises *promises,
                           int64_t now_ms, struct api_judgement *out)
 {
@@ -448,10 +455,11 @@ static void judge_service(const struct state *s, service_id service, const struc
         api_way_out(out, "%s", promises->names->fix);
         return;
     }
-    if (out->health == API_WARNING && !svc->armed)
-        api_way_out(out, "coordctl arm %s", svc->config.name);
-    else if (out->health == API_WARNING && (svc->paused || resume_is_enough(s, service, now_ms)))
-        api_way_out(out, "coordctl resume %s", svc->config.name);
+    if (out->health == API_WARNING && (!svc->armed || svc->paused || resume_is_enough(s, service, now_ms)))
+        api_way_out(out, "%scoordctl %s %s",
+                    would_stop_writes(s, svc) ? "first make a standby stream, or sync would stop all writes; then "
+                                              : "",
+                    svc->armed ? "resume" : "arm", svc->config.name);
 }
 
 /* A runbook moves nothing, so every other problem is shown before it. */

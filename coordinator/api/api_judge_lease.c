@@ -118,3 +118,24 @@ void api_judge_unguarded(const struct state *s, const struct service *svc, struc
     if (obstacle_is_doubt(obstacle))
         api_way_out(out, "%s", phrase_say(phrase_of_obstacle(obstacle, site)).text);
 }
+
+void api_judge_glass(const struct state *s, const struct service *svc, const struct api_promises *promises,
+                     struct api_judgement *out)
+{
+    const char *name = svc->config.name, *primary = state_site_name(s, svc->primary);
+
+    api_say(out, API_CRITICAL,
+            "the glass is broken: this node's PostgreSQL takes writes without a lease, and nothing prevents a second "
+            "primary");
+    if (promises->glass_elsewhere)
+        api_way_out(out,
+                    "the cluster's primary is %s, so this server would be closed and rewound. If it has taken writes, "
+                    "keep %s off, and read \"Breaking the glass\" in docs/lease_guard.md",
+                    primary, primary);
+    else
+        api_way_out(
+            out,
+            "when more than half of the coordinators run: coordctl pause %s, remove lease_guard.break_glass from "
+            "PostgreSQL's data directory, restart PostgreSQL, coordctl resume %s",
+            name, name);
+}

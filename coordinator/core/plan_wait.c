@@ -75,7 +75,7 @@ static void wait_for_run(const struct state *s, const struct operation *op, cons
         last_try = fence != NULL ? fence->detail : last_try;
         hindrance = phrase_of(PHRASE_MACHINE_NEEDED, "");
         text_set(out->way_out, sizeof out->way_out,
-                 "see that coordd runs at %s, and wait; if it hangs, move the other services, or ",
+                 "see that coordd runs at %s, and wait; if it hangs, move the other services first, then ",
                  state_site_name(s, run->site));
     } else if (silent) {
         hindrance = phrase_of(PHRASE_NODE_SILENT, "%s", state_node_name(s, node));

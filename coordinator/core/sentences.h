@@ -259,7 +259,7 @@
     X(OBSTACLE_DATABASE, "other_database", "make a new copy of the primary", "its server holds another database than the service's") \
     X(OBSTACLE_LACKS, "lacks_writes", "put the newest copy back", "it lacks writes that were acknowledged") \
     X(OBSTACLE_TARGET, "recovery_target", "remove recovery_target* and restart PostgreSQL", "with that setting the server stops when it is promoted") \
-    X(OBSTACLE_PAUSED, "replay_paused", "SELECT pg_wal_replay_resume()", "replay is paused, by hand or because a setting is lower than the primary's") \
+    X(OBSTACLE_PAUSED, "replay_paused", "raise the setting that its log names and restart; if it names none, SELECT pg_wal_replay_resume()", "replay is paused, by hand or because a setting is lower than the primary's") \
     X(OBSTACLE_HOT_STANDBY, "hot_standby", "set hot_standby = on and restart PostgreSQL", "nobody can connect to promote it") \
     X(OBSTACLE_LOGIN, "no_login", "correct pg_hba.conf, pg_ident.conf or conninfo under local:", "PostgreSQL does not let coordd in") \
     X(OBSTACLE_READ_ONLY, "read_only", "make the data directory writable", "it cannot be promoted read-only") \

@@ -119,6 +119,8 @@ static void describe_lease(void *ctx, service_id service, struct api_promises *o
 
     api_describe_lease(&d->node, service, out);
     out->glass_broken = guard != NULL && guard->glass_broken;
+    out->glass_elsewhere =
+        out->glass_broken && state_site(d->node.state, d->config->site) != d->node.state->services[service].primary;
     out->troubles = d->troubles;
     if (!d->closing && d->names != NULL) {
         out->names = names_view(d->names, service);

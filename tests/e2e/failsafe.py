@@ -91,6 +91,28 @@ def a_server_that_is_opened_by_hand_is_called_so(stage: Stage) -> None:
     stage.nothing_moved()
 
 
+@scenario()
+def a_standby_that_was_promoted_under_broken_glass_keeps_its_writes(stage: Stage) -> None:
+    """As docs/lease_guard.md says."""
+    lab, b1, server = stage.lab, stage.lab.node("b1"), stage.lab.server("site-b")
+    lab.node("c1").kill()
+    lab.with_nothing_under_way(lab.a.kill)
+    glass = break_glass(server)
+    server.execute("SELECT pg_promote()")
+    server.execute("CREATE TABLE under_glass AS SELECT 7 AS word")
+    lab.node("c1").start()
+    lab.await_leader()
+    lab.until(lambda: "the cluster's primary is site-a" in b1.service()["way_out"], 20, "status says that this server is not the primary")
+    glass.unlink()
+    server.stop()
+    server.start()
+    lab.until(lambda: "--force=standby,ready" in stage.ctl_refused("site-b", "promote", "site-b"), 30, "the override named")
+    b1.ctl_text("promote", "site-b", "--force=standby,ready", "--reason", "it wrote under broken glass", "--confirm", "app", timeout_s=60)
+    stage.moved()
+    stage.expect(server.execute("SELECT word FROM under_glass") == [(7,)], "what was written under the glass is there")
+    stage.counts(lost=0)
+
+
 @scenario(mode="propose")
 def a_write_that_is_seen_after_the_lease_voids_the_proof_and_the_promise_of_no_loss(stage: Stage) -> None:
     """The primary's node is dead, so no renewal tells of the broken glass. Only the others' canaries do."""

@@ -38,6 +38,23 @@ TEST_ON(a_synchronous_service_without_its_partner_is_not_ok, struct core *k)
     assert_non_null(strstr(judge(k)->way_out, "replication: sync_degradable"));
 }
 
+TEST_ON(resume_is_not_advised_plainly_when_it_would_stop_the_writes, struct core *k)
+{
+    core_app(k)->config.replication = REPLICATION_SYNC;
+    core_app(k)->paused = true;
+    assert_string_equal(judge(k)->way_out, "coordctl resume app");
+    assert_accepted(core_opinion(k, NODE_B, B, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
+    assert_says(judge(k)->way_out, "first make a standby stream");
+}
+
+TEST_ON(the_lost_primary_is_named_first_when_the_standby_is_behind, struct core *k)
+{
+    core_app(k)->views[B].behind = true;
+    core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)].streaming = false;
+    core_lose_a(k);
+    assert_says(judge(k)->way_out, "start PostgreSQL and coordd at site-a; or, to accept a loss: coordctl promote");
+}
+
 /* With it gone the loss of the primary's site would be noticed by one node of three, which decides nothing. */
 TEST_ON(a_witness_that_is_silent_is_told, struct core *k)
 {
@@ -71,6 +88,10 @@ TEST_ON(hanging_logins_are_not_blamed_on_the_network, struct core *k)
     assert_accepted(core_opinion(k, NODE_A, A, OPINION_UP, ROLE_PRIMARY, 1u << KIND_DATABASE), k);
     assert_int_equal(judge(k)->health, API_CRITICAL);
     assert_non_null(strstr(judge(k)->summary, "answers no new client"));
+    assert_says(judge(k)->way_out, "coord restarts PostgreSQL");
+    core_app(k)->paused = true;
+    assert_says(judge(k)->way_out, "start it yourself");
+    core_app(k)->paused = false;
     assert_accepted(core_heard(k, NODE_A, false), k); /* its word is old now: the site may be lost */
     assert_null(strstr(judge(k)->summary, "answers no new client"));
 }
