@@ -98,7 +98,8 @@ static void end_old_failure(struct sight *s, enum look look, const struct probe_
                             const struct lease *lease)
 {
     const struct postgres_view *view = &result->view;
-    bool keeps_us_out = result->outcome == PROBE_NEUTRAL && view->reached && !postgres_view_refuses_writes(view) &&
+    bool move_could_help = postgres_view_refuses_writes(view) && !text_equal(view->sqlstate, NO_IDS_LEFT);
+    bool keeps_us_out = result->outcome == PROBE_NEUTRAL && view->reached && !move_could_help &&
                         !text_equal(view->sqlstate, TOO_MANY_CONNECTIONS);
     bool is_back = lease_live(lease) && lease->site == s->site && lease->renewed_index > s->failed_index[look];
 

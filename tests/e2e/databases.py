@@ -43,6 +43,13 @@ def a_primary_without_transaction_ids_is_not_replaced_by_a_standby_without_any(s
     server.execute("CREATE FUNCTION coord.stop() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE program_limit_exceeded; END';"
                    "CREATE TRIGGER stop BEFORE INSERT ON coord.canary EXECUTE FUNCTION coord.stop()", "coord")
     stage.await_health("critical", "refuses all writes")
+    stage.lab.node("site-c").ctl_text("pause", "app")
+    server.stop()  # as for the VACUUM that PostgreSQL asks for
+    stage.await_health("critical", "primary site-a is")
+    server.start()
+    stage.lab.until(lambda: stage.lab.try_write("site-a"), 20, "the server open again")
+    time.sleep(2)
+    stage.lab.node("site-c").ctl_text("resume", "app")
     time.sleep(PATIENCE_S)
     server.execute("DROP FUNCTION coord.stop CASCADE", "coord")
     stage.nothing_moved()
