@@ -154,9 +154,11 @@ struct resolver *resolver_create(uv_loop_t *loop, const char *servers, struct er
     r->loop = loop;
     r->follows_system = servers == NULL;
     options.sock_state_cb_data = r;
+    /* NOROTATE: c-ares 1.18 would keep its place in a list of servers that follow_system() has made shorter. */
     failed = ares_library_init(ARES_LIB_INIT_ALL);
     if (failed == ARES_SUCCESS)
-        failed = ares_init_options(&r->channel, &options, ARES_OPT_TIMEOUTMS | ARES_OPT_TRIES | ARES_OPT_SOCK_STATE_CB);
+        failed = ares_init_options(&r->channel, &options,
+                                   ARES_OPT_TIMEOUTMS | ARES_OPT_TRIES | ARES_OPT_SOCK_STATE_CB | ARES_OPT_NOROTATE);
     if (failed != ARES_SUCCESS) {
         error_set(err, STATUS_FAILED, "the resolver cannot start: %s", ares_strerror(failed));
         free(r);
