@@ -454,7 +454,7 @@ copy_anew() { # from DIRECTORY, which stays until the copy streams
     local elsewhere
     elsewhere=$(find "$1" "$1/pg_wal" "$1/pg_tblspc/"* -maxdepth 0 -type l -printf '%p ' 2>/dev/null || true)
     [ -z "$elsewhere" ] || fail "pg_rewind cannot do it ($why), and a new copy has to be made by hand, since these are links: $elsewhere"
-    ! mountpoint -q --nofollow "$1/pg_wal" || fail "pg_rewind cannot do it ($why), and a new copy has to be made by hand, since $1/pg_wal is a mount point"
+    ! mountpoint -q --nofollow "$1/pg_wal" || fail "pg_rewind cannot do it ($why), and a new copy has to be made by hand, since $1/pg_wal is a mount point: unmount it there first"
     rm -rf "$copy"
     room "$(du -sk "$1" | cut -f1)"
     "$bin/pg_basebackup" -D "$copy" -c fast -S "$slot" -d "$primary" --progress >"$begun/progress" 2>&1 ||
@@ -602,6 +602,7 @@ save=$(readlink "$begun/saved" || true) # an earlier run may have saved it
 [ -f "$save/ledger" ] || save=           # unless that run failed, and a person has done the rest
 said=$([ -z "$save" ] || head -1 "$save/ledger")
 [ -z "$save" ] || [ -s "$save/transactions" ] || rm -rf "$save"
+! mountpoint -q --nofollow "$written/pg_wal" || fail "it streams, but a volume is still mounted at $written/pg_wal: unmount it there"
 rm -rf "$begun" "$lost/log"
 rmdir "$lost" 2>/dev/null || true
 [ ! -d "$lost/unarchived" ] || said+="${said:+; }WAL that it had not archived is in $lost/unarchived: archive it, or take a new base backup"

@@ -432,6 +432,15 @@ class RejoinTest(Pair):
         self.assertIn("pg_wal is a mount point", done.stdout)
         self.assertTrue(os.path.exists(f"{self.old.data}/PG_VERSION"))
 
+    def test_a_volume_that_was_left_in_the_old_directory_is_not_emptied(self):
+        self.part()
+        self.assertEqual(self.rejoin().returncode, 0)
+        shims, left = f"{self.old.directory}/shims", f"{self.old.data}.rejoining/data/pg_wal"
+        run_as_account("mkdir", "-p", shims, left)
+        run_as_account("ln", "-s", "/bin/true", f"{shims}/mountpoint")  # in a namespace of its own it could not see the running server
+        self.assertIn("unmount it there", self.rejoin(environment={"PATH": f"{shims}:{os.environ['PATH']}"}).stdout)
+        self.assertTrue(os.path.exists(left))
+
     def test_tablespaces_and_a_linked_pg_wal(self):
         """They are rewound where they are; a new copy would leave the old ones behind."""
         place, wal = os.path.join(self.old.directory, "space"), os.path.join(self.old.directory, "wal")
