@@ -130,7 +130,7 @@ void api_judge_glass(const struct state *s, const struct service *svc, const str
     if (promises->glass_elsewhere)
         api_way_out(out,
                     "the cluster's primary is %s, so this server would be closed and rewound. If it has taken writes, "
-                    "keep %s off, and read \"Breaking the glass\" in docs/lease_guard.md",
+                    "keep PostgreSQL and coordd at %s off, and read \"Breaking the glass\" in docs/lease_guard.md",
                     primary, primary);
     else
         api_way_out(
