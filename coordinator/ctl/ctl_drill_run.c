@@ -11,6 +11,7 @@
 
 #define LOOK_MS 500
 #define AWAY_MS_DEFAULT 600000 /* how long a node that does not answer is asked again */
+#define MISSES_MAX 20          /* looks; a node that has news from a leader knows a drill long before */
 #define SOAK_MS_DEFAULT 600000
 
 static struct json_t *ask(const struct ctl *ctl, int *exit_code)
@@ -96,6 +97,7 @@ static int follow(const struct ctl *ctl, int64_t id)
 {
     struct ctl_text said = { "" };
     int64_t followed = 0;
+    unsigned misses = 0;
 
     for (;;) {
         int exit_code;
@@ -106,6 +108,10 @@ static int follow(const struct ctl *ctl, int64_t id)
 
         if (ctl_number(drill, "id", 0) > id) /* a smaller one: this node has not yet applied the start */
             exit_code = ctl_fail(ctl, STATUS_REFUSED, "coordctl incidents", "another drill has begun since");
+        else if (answer != NULL && !mine && ++misses > MISSES_MAX)
+            exit_code =
+                ctl_fail(ctl, STATUS_NOT_FOUND, "coordctl incidents",
+                         "drill %" PRId64 " is not known here: its service may have been removed and added again", id);
         /* The end of a wait is no news. */
         if (mine && !ctl->json && strncmp(said.text, gist_of(drill).text, strlen(gist_of(drill).text)) != 0) {
             said = gist_of(drill);

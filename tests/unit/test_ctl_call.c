@@ -10,6 +10,7 @@ static unsigned asked;
 static const char *operation;  /* the answer to the next GET; after it the node is gone, unless it is a not_found */
 static const char *afterwards; /* or it gives this answer, once, before it is gone */
 static bool frozen;            /* the node is cut off: it gives that answer again and again */
+static bool repeats;           /* it has a leader, and gives that answer again and again */
 static const char *second;     /* the answer to each POST after the first; NULL: see leader_us */
 
 int64_t __wrap_clock_now_us(void);
@@ -48,7 +49,7 @@ enum status __wrap_ctl_request(const struct ctl *ctl, struct http_call_request *
     if (request->body == NULL) {
         *answer = (struct http_call_answer){ strstr(operation, "not_found") != NULL ? 404 : 200, strdup(operation),
                                              strlen(operation) };
-        operation = answer->code == 404 || frozen ? operation : afterwards;
+        operation = answer->code == 404 || frozen || repeats ? operation : afterwards;
         afterwards = NULL;
         return STATUS_OK;
     }
@@ -117,7 +118,7 @@ static int run(struct ctl ctl, int (*command)(const struct ctl *ctl))
     ctl.service = "app";
     exit_code = command(&ctl);
     assert_int_equal(fclose(ctl.out), 0);
-    frozen = false;
+    frozen = repeats = false;
     second = NULL;
     return exit_code;
 }
@@ -139,6 +140,27 @@ TEST(a_node_that_is_cut_off_is_not_taken_at_its_word)
     operation = "{\"drill\": {\"id\": 7, \"active\": true}}";
     assert_int_equal(run((struct ctl){ .mode = "isolated" }, ctl_drill_start), CTL_TIMED_OUT);
     assert_says(said, "this node gets no news from a leader, and the drill goes on without it");
+}
+
+TEST(a_node_that_is_cut_off_gives_way_to_the_next_server)
+{
+    struct ctl ctl = { .server = "a:1,b:1" };
+
+    ctl.remote = ctl_remote_create(&ctl);
+    frozen = true;
+    assert_true(ctl_node_is_stale(&ctl));
+    frozen = false;
+    assert_string_equal(ctl_contact(&ctl), "b:1");
+    ctl_remote_destroy(ctl.remote);
+}
+
+TEST(a_drill_that_the_node_has_forgotten_is_not_followed_for_ever)
+{
+    repeats = true;
+    asked = 1;
+    operation = "{\"drill\": null}";
+    assert_int_equal(run((struct ctl){ .mode = "isolated" }, ctl_drill_start), CTL_FAILED);
+    assert_says(said, "drill 7 is not known here");
 }
 
 TEST(a_failback_stops_waiting_when_somebody_else_has_moved_the_service_home)
