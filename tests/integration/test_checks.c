@@ -91,7 +91,7 @@ TEST(a_receiver_that_a_second_service_uses_in_another_way_is_checked_for_it_too)
     (void)add_service("alike", RECEIVER_PLAIN);
     (void)add_service("mistaken", RECEIVER_PAGERDUTY);
     await_lack("mistaken: check of receiver chat: the file of chat must hold a URL, a blank and the key");
-    assert_true(chat.connection_count <= 1);
+    assert_int_equal(chat.connection_count, 0); /* the round began with "alike", and "first" comes last */
 }
 
 TEST(an_outage_does_not_clear_what_is_wrong_with_a_receiver)

@@ -1,4 +1,5 @@
 /* A node that has more to submit than the leader takes at once. */
+#include "node/node_parts.h"
 #include "raft/forward.h"
 #include "tests/sim/scenario.h"
 
@@ -21,6 +22,11 @@ TEST(an_operators_command_and_a_renewal_wait_for_room_and_an_opinion_does_not)
     arena_enter(&n->arena);
     for (unsigned i = 0; i < FORWARD_OUTSTANDING_MAX; i++)
         node_submit_unheeded(&n->node, w->scratch, 1000, NULL);
+    node_submit_waiting(&n->node);
+    assert_null(n->node.waiting);
+    n->node.holder.ops.submit(&n->node, 0, 0, w->scratch); /* as the holder sends its renewals */
+    node_submit_waiting(&n->node);
+    assert_non_null(n->node.waiting);
     node_submit(&n->node, w->scratch, 1000, on_answer, &own);
     node_submit_patiently(&n->node, w->scratch, 1000, on_answer, &operators);
     node_submit_when_room(&n->node, w->scratch, 1000, 1000, on_answer, &renewal);
