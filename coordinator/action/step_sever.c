@@ -59,8 +59,8 @@ static void on_severed(void *ctx, const struct session_result *result, const str
     p->gap_known = primary != 0;
     p->gap_bytes = primary > p->lsn ? primary - p->lsn : 0;
     if (p->gap_known)
-        step_end_ok(a, "severed at " LSN_FORMAT " timeline %" PRIu32 ", gap %" PRIu64 " bytes", LSN_ARGS(p->lsn),
-                    p->timeline, p->gap_bytes);
+        step_end_ok(a, "severed at " LSN_FORMAT " timeline %" PRIu32 ", gap %" PRIu64 " bytes by this node's last look",
+                    LSN_ARGS(p->lsn), p->timeline, p->gap_bytes);
     else
         step_end_ok(a,
                     "severed at " LSN_FORMAT " timeline %" PRIu32

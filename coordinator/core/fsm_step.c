@@ -168,6 +168,16 @@ static struct phrase failure_of(const struct state *s, const struct service *svc
     return phrase_of(PHRASE_NO_RESULT, "%s\t%" PRIu32, node, plan_deadline_ms(&svc->config, run));
 }
 
+/* The standby's node may have lost sight of the primary long before the log did: every renewal has told how far the primary had written. */
+static void widen_gap(struct position *p, const struct mark *mark)
+{
+    if (p->timeline != mark->timeline || mark->lsn <= p->lsn)
+        return;
+    if (!p->gap_known || p->gap_bytes < mark->lsn - p->lsn)
+        p->gap_bytes = mark->lsn - p->lsn;
+    p->gap_known = true;
+}
+
 void fsm_step_result(struct state *s, const struct command *c, struct outcome *o)
 {
     const struct command_step_result *in = &c->step_result;
@@ -197,6 +207,8 @@ void fsm_step_result(struct state *s, const struct command *c, struct outcome *o
     }
     run->detail = phrase_quote(in->result.detail);
     run->position = in->result.position;
+    if (run->step == STEP_SEVER)
+        widen_gap(&run->position, &svc->mark);
     event_add(s, FACT_STEP_DONE, svc->operation.service, run->site, svc->operation.id, "%s\t%" PRId64 "\t%s", run->name,
               run->ended_ms - run->assigned_ms, in->result.detail);
     for (int k = 0; k < CERTIFICATE_KIND_COUNT; k++)

@@ -18,7 +18,7 @@ static struct script_server health;
 static void sever_reports_the_frozen_position_and_its_gap(void **state)
 {
     const struct step_result *r;
-    char expected[80];
+    char expected[120];
 
     (void)state;
     assert_true(write_is_acknowledged(&primary, "CREATE TABLE t AS SELECT generate_series(1, 100) AS i"));
@@ -34,7 +34,8 @@ static void sever_reports_the_frozen_position_and_its_gap(void **state)
     r = must_succeed(node_b, STEP_SEVER, SITE_B); /* once more: nothing changes */
     assert_true(r->position.gap_known);
     assert_int_equal(r->position.gap_bytes, 4096);
-    (void)snprintf(expected, sizeof expected, "severed at %" PRIX32 "/%" PRIX32 " timeline 1, gap 4096 bytes",
+    (void)snprintf(expected, sizeof expected,
+                   "severed at %" PRIX32 "/%" PRIX32 " timeline 1, gap 4096 bytes by this node's last look",
                    (uint32_t)(r->position.lsn >> 32), (uint32_t)r->position.lsn);
     assert_string_equal(r->detail, expected);
     primary_lsn = 1; /* ahead of what was last seen: lacks nothing */

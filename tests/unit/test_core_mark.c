@@ -71,6 +71,7 @@ TEST_ON(a_server_that_left_recovery_by_itself_does_not_lead, struct core *k)
 
 TEST_ON(a_promoted_server_begins_a_new_timeline, struct core *k)
 {
+    core_app(k)->config.max_lag_bytes = 0x1000;
     k->holding.lsn = 0x2000;
     assert_accepted(core_renew(k, true), k);
     core_ready_to_promote(k);

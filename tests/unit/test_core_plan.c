@@ -30,6 +30,7 @@ static void begin_three(struct core *k)
 
 static void sever_at(struct core *k, site_id site, uint32_t timeline, uint64_t lsn)
 {
+    core_app(k)->mark.lsn = 1; /* only what the standbys report is compared here */
     assert_accepted(core_assign(k, STEP_SEVER, site), k);
     assert_accepted(core_severed(k, site, timeline, lsn), k);
 }

@@ -12,6 +12,7 @@ static site_id candidate(struct core *k)
 
 static void sever_at(struct core *k, site_id site, uint32_t timeline, uint64_t lsn)
 {
+    core_app(k)->mark.lsn = 1; /* only what the standbys report is compared here */
     assert_accepted(core_assign(k, STEP_SEVER, site) && core_severed(k, site, timeline, lsn), k);
 }
 
@@ -179,4 +180,20 @@ TEST_ON(a_standby_whose_node_was_removed_is_no_candidate_and_the_wait_says_so, s
     plan_wait(&k->state, core_operation(k), &wait);
     assert_says(phrase_say(wait.what).text, "is no member any more");
     assert_says(wait.way_out, "coordctl abort");
+}
+
+/* The standby's node was cut off from the primary, and has seen nothing of the last writes. */
+TEST_ON(what_the_renewals_have_told_counts_as_seen, struct core *k)
+{
+    const uint64_t written_lsn = k->holding.lsn + 1 + core_app(k)->config.max_lag_bytes;
+    bool known;
+
+    k->holding.lsn = written_lsn;
+    assert_accepted(core_renew(k, true), k);
+    core_begin_failover(k);
+    assert_accepted(core_step(k, STEP_SEVER, B), k);
+    assert_int_equal(promotion_lacks(core_operation(k), operation_candidate(core_operation(k), B), &known),
+                     core_app(k)->config.max_lag_bytes + 1);
+    assert_true(known);
+    assert_int_equal(candidate(k), SITE_NONE);
 }
