@@ -259,6 +259,7 @@ static int guard_load(struct raft_io *outer, raft_term *term, raft_id *voted_for
     if (rv == 0) {
         g->stored_term = *term;
         g->next_index = *start_index + *n_entries;
+        former_find(&g->former, *snapshot, *start_index, *entries, *n_entries);
     }
     if (rv != 0 || !lone_voter(g->config.raft->id, *snapshot, *entries, *n_entries))
         return rv;

@@ -32,6 +32,7 @@
 
 #include "base/ids.h"
 #include "base/limits.h"
+#include "raft/former.h"
 
 #include <stdarg.h>
 
@@ -113,6 +114,7 @@ struct io_guard {
     bool closing;
     raft_io_close_cb close_cb;
     struct io_guard_peer peers[NODES_MAX + 1];
+    struct former former;
     uint64_t install_snapshots_dropped;
     uint64_t messages_refused;
 };

@@ -73,17 +73,11 @@ static const char *member_address(void *ctx, node_id id)
     return n->rnode != NULL ? rnode_address(n->rnode, id) : NULL;
 }
 
-/* This node's member list may be old, if the node was away or has just joined. Ids rise, so an id above all listed ones may be a new member. */
 static bool perhaps_newer(void *ctx, node_id id)
 {
     struct node_uv *n = ctx;
-    struct rnode_member members[2 * NODES_MAX];
     enum node_standing standing = n->config.standing(n->config.ctx, id);
-    size_t count = n->rnode != NULL ? rnode_members(n->rnode, members, sizeof members / sizeof members[0]) : 0;
-    for (size_t i = 0; i < count && standing == NODE_NOT_KNOWN; i++)
-        if (members[i].id >= id)
-            return false;
-    return n->rnode != NULL && standing != NODE_REMOVED;
+    return n->rnode != NULL && standing != NODE_REMOVED && rnode_may_not_know(n->rnode, id, standing == NODE_MEMBER);
 }
 
 /* The members but for this node. */

@@ -319,6 +319,19 @@ const char *rnode_address(const struct rnode *node, node_id id)
     return NULL;
 }
 
+bool rnode_may_not_know(const struct rnode *node, node_id id, bool in_state)
+{
+    const struct raft_configuration *list = &node->raft.configuration;
+    if (former_has(&node->guard.former, id))
+        return false;
+    if (list->n == 1 && list->servers[0].id == node->config.id)
+        return false; /* as after a recovery: nobody else can have changed the list */
+    for (unsigned i = 0; i < list->n && !in_state; i++)
+        if (list->servers[i].id >= id)
+            return false; /* ids rise */
+    return true;
+}
+
 int64_t rnode_last_heard_us(const struct rnode *node, node_id id)
 {
     return io_guard_last_heard_us(&node->guard, id);

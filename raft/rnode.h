@@ -147,6 +147,9 @@ enum status rnode_transfer(struct rnode *node, node_id target, struct error *err
 size_t rnode_members(const struct rnode *node, struct rnode_member *out, size_t capacity);
 /* How many entries of this leader's log that member has not acknowledged. False: this node does not lead, or cannot know. */
 bool rnode_lag(struct rnode *node, node_id id, uint64_t *entries);
+/* Could `id`, which is not in this node's list, be a member all the same? The list may be old, if the node was away or has just joined. `in_state`: the replicated
+ * state has that member. */
+bool rnode_may_not_know(const struct rnode *node, node_id id, bool in_state);
 /* The address of a member, borrowed until the next return to the loop; NULL when it is no member. */
 const char *rnode_address(const struct rnode *node, node_id id);
 /* When a Raft message of that node last arrived, on now_us's clock; INT64_MIN never. Followers hear the leader and candidates only;

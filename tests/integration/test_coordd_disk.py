@@ -8,11 +8,15 @@ import os
 import re
 import shutil
 import signal
+import socket
+import struct
 import subprocess
 import tempfile
 import time
 import unittest
 from pathlib import Path
+
+import as_node
 
 BUILD = Path(os.environ["COORD_BUILD"])
 COORDD = BUILD / "coordinator/coordd"
@@ -275,7 +279,7 @@ cluster:
         done = self.ctl(node, "members", "list", "--json")
         return done.returncode == 0 and [member["heard"] for member in json.loads(done.stdout)["members"]] == [True] * 3
 
-    def test_a_node_that_is_asked_to_remove_itself_answers_and_ends_with_4(self):
+    def start_cluster(self):
         children = {}
         for node, self.file in self.cluster().items():
             self.bootstrap()
@@ -284,6 +288,37 @@ cluster:
         while sorted(map(str, map(self.role, children))) != ["follower", "follower", "leader"] or not all(map(self.all_heard, children)):
             self.assertLess(time.monotonic(), deadline, "no leader in 20 s that hears them all")
             time.sleep(0.1)
+        return children
+
+    def accepts(self, cluster, number, generation=1):
+        """Does a1 take a Raft connection from the node with this id?"""
+        me = f"127.93.4.{number}"
+        hello = struct.pack("<IHHQQQQ64s64s", as_node.HELLO_MAGIC, as_node.PROTOCOL, as_node.RAFT, cluster, generation, number, 1, f"{me}:7400".encode(),
+                            b"127.93.4.1:7400")
+        with socket.create_connection(("127.93.4.1", 7400), 10, (me, 0)) as link:
+            link.sendall(hello + struct.pack("<I", as_node.crc32c(hello)))
+            return struct.unpack("<IHH", link.recv(8, socket.MSG_WAITALL))[2] == 0
+
+    def test_a_removed_node_is_refused_before_a_leader_has_confirmed_the_log(self):
+        children = self.start_cluster()
+        cluster = int(json.loads(self.ctl("a1", "members", "list", "--json").stdout)["cluster"], 16)
+        self.assertEqual(self.ctl("a1", "members", "remove", "c1").returncode, 0)
+        self.assertEqual(children["c1"][0].wait(20), 4)
+        for child, _ in children.values():
+            child.terminate()
+            child.wait(10)
+        self.file = self.work / "a1.yaml"
+        child, log = self.start("alone")
+        self.await_log(log, "event=started")
+        self.assertEqual([self.accepts(cluster, number) for number in (2, 3, 4)], [True, False, True])
+        child.terminate()
+        child.wait(10)
+        self.assertEqual(self.recover().returncode, 0)
+        self.await_log(self.start("recovered")[1], "event=started")
+        self.assertFalse(self.accepts(cluster, 200, generation=2))  # nobody can have been added behind the only member's back
+
+    def test_a_node_that_is_asked_to_remove_itself_answers_and_ends_with_4(self):
+        children = self.start_cluster()
         node = next(node for node in children if self.role(node) == "follower")
         done = self.ctl(node, "members", "remove", node)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
