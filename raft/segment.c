@@ -11,7 +11,6 @@
 #include <string.h>
 
 #define SEGMENT_FORMAT 1
-#define BATCH_FIXED_BYTES 16 /* the two checksums and n */
 #define ENTRY_META_BYTES 16
 
 const char *segment_end_text(enum segment_end end)
@@ -70,14 +69,14 @@ static enum segment_end batch_read(const uint8_t *bytes, size_t length, struct b
         return SEGMENT_SHORT;
     if (out->entries == 0)
         return SEGMENT_TORN;
-    if (out->entries > (length - BATCH_FIXED_BYTES) / ENTRY_META_BYTES)
+    if (out->entries > (length - SEGMENT_BATCH_FIXED_BYTES) / ENTRY_META_BYTES)
         return out->entries > length ? SEGMENT_TORN : SEGMENT_SHORT;
     size_t meta_bytes = (size_t)out->entries * ENTRY_META_BYTES;
     out->header = bytes + 8;
-    out->data = bytes + BATCH_FIXED_BYTES + meta_bytes;
+    out->data = bytes + SEGMENT_BATCH_FIXED_BYTES + meta_bytes;
     if (segment_crc(0, out->header, 8 + meta_bytes) != header_crc)
         return SEGMENT_TORN;
-    size_t room = length - BATCH_FIXED_BYTES - meta_bytes, data_bytes = 0;
+    size_t room = length - SEGMENT_BATCH_FIXED_BYTES - meta_bytes, data_bytes = 0;
     for (uint64_t i = 0; i < out->entries; i++) {
         (void)reader_u64(&r); /* term */
         (void)reader_u32(&r); /* type */
@@ -88,7 +87,7 @@ static enum segment_end batch_read(const uint8_t *bytes, size_t length, struct b
     }
     if (segment_crc(0, out->data, data_bytes) != data_crc)
         return SEGMENT_TORN;
-    out->bytes = BATCH_FIXED_BYTES + meta_bytes + data_bytes;
+    out->bytes = SEGMENT_BATCH_FIXED_BYTES + meta_bytes + data_bytes;
     return SEGMENT_WHOLE;
 }
 
@@ -112,7 +111,15 @@ static bool batch_belongs(const struct batch *batch, uint64_t first_index)
     return true;
 }
 
-void segment_scan(const uint8_t *bytes, size_t length, uint64_t first_index, struct segment_scan *out)
+static uint64_t batch_term(const struct batch *batch, uint64_t place)
+{
+    struct reader r;
+    reader_init(&r, batch->header + 8 + place * ENTRY_META_BYTES, ENTRY_META_BYTES);
+    return reader_u64(&r);
+}
+
+void segment_scan(const uint8_t *bytes, size_t length, uint64_t first_index, uint64_t asked_index,
+                  struct segment_scan *out)
 {
     struct reader r;
     *out = (struct segment_scan){ .end = SEGMENT_ZEROS };
@@ -135,6 +142,9 @@ void segment_scan(const uint8_t *bytes, size_t length, uint64_t first_index, str
             out->end = SEGMENT_FOREIGN;
         if (out->end != SEGMENT_WHOLE)
             return;
+        uint64_t place = asked_index - (first_index + out->entries); /* an earlier index gives a huge one */
+        if (place < batch.entries)
+            out->asked_term = batch_term(&batch, place);
         out->good_bytes += batch.bytes;
         out->entries += batch.entries;
     }

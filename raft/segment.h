@@ -10,6 +10,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#define SEGMENT_BATCH_FIXED_BYTES 16 /* the two checksums and n */
+
 enum segment_end {
     SEGMENT_WHOLE,   /* the last batch ends where the file ends */
     SEGMENT_ZEROS,   /* only zeros behind the last batch: room for more */
@@ -22,9 +24,11 @@ struct segment_scan {
     uint64_t entries; /* up to the end, or to the first batch that is not good */
     size_t good_bytes;
     enum segment_end end;
+    uint64_t asked_term; /* of the entry `asked_index`; 0: it is not among the good ones */
 };
 
-void segment_scan(const uint8_t *bytes, size_t length, uint64_t first_index, struct segment_scan *out);
+void segment_scan(const uint8_t *bytes, size_t length, uint64_t first_index, uint64_t asked_index,
+                  struct segment_scan *out);
 const char *segment_end_text(enum segment_end end);
 /* libraft's checksum, of segments and of the files beside snapshots. */
 uint32_t segment_crc(uint32_t previous, const uint8_t *bytes, size_t length);

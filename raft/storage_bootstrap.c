@@ -135,7 +135,7 @@ static enum status node_write(const char *new_dir, const struct storage_identity
         return status;
     storage_identity_encode(identity, bytes);
     status = disk_file_write(path, bytes, sizeof bytes, err);
-    if (status == STATUS_OK && generation > 1)
+    if (status == STATUS_OK)
         status = storage_generation_write(
             new_dir, &(struct storage_generation){ .number = generation, .who = "-", .reason = "-" }, err);
     if (status == STATUS_OK)

@@ -39,6 +39,7 @@ struct check {
     size_t count;
     struct file snapshot; /* the newest that is complete; its name is "" when there is none */
     uint64_t last;        /* where the log ends so far; 0: nothing of it was seen yet */
+    bool contradicts;     /* the log has another term than the snapshot at the snapshot's index */
     struct error *err;
 };
 
@@ -96,6 +97,22 @@ static enum status metadata_read(struct check *c, const char *name, struct recei
     return good ? STATUS_OK : error_set(c->err, STATUS_CORRUPT, "%s/%s (term and vote) is damaged", c->dir, name);
 }
 
+/* What libraft wrote last may be only in the page cache, and the receipt is about to vouch for it. After a failed sync only a new write reaches the disk. */
+static enum status metadata_write_again(struct check *c, const char *name)
+{
+    uint8_t bytes[METADATA_BYTES];
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/%s", c->dir, name);
+    int fd = open(path, O_RDWR | O_CLOEXEC);
+    bool synced = fd >= 0 && pread(fd, bytes, sizeof bytes, 0) == sizeof bytes &&
+                  pwrite(fd, bytes, sizeof bytes, 0) == sizeof bytes && fsync(fd) == 0;
+    enum status status =
+        synced ? disk_sync_directory(c->dir, c->err) : error_set(c->err, STATUS_FAILED, "cannot sync %s: %m", path);
+    if (fd >= 0)
+        close(fd);
+    return status;
+}
+
 static enum status metadata_check(struct check *c, struct receipt_content *found)
 {
     struct receipt_content one, two;
@@ -125,7 +142,7 @@ static enum status metadata_check(struct check *c, struct receipt_content *found
     /* One version newer: libraft wrote it, and the node crashed before it told any peer. */
     if (found->metadata_version == told->metadata_version + 1 && found->term >= told->term &&
         found->term - told->term <= STORAGE_TERM_JUMP_MAX)
-        return STATUS_OK;
+        return metadata_write_again(c, one_newer ? "metadata1" : "metadata2");
     return error_set(c->err, STATUS_CORRUPT,
                      "%s/metadata%d (term and vote) is damaged: it says term %" PRIu64
                      ", this node was in term %" PRIu64,
@@ -183,12 +200,34 @@ static enum status file_drop(struct check *c, const struct file *file, const cha
     char path[PATH_MAX];
     snprintf(path, sizeof path, "%s/%s", c->dir, file->name);
     log_event(LOG_LEVEL_WARNING, "log_file_dropped", "file=%s reason=%s", path, reason);
-    return unlink(path) == 0 ? STATUS_OK : error_set(c->err, STATUS_FAILED, "cannot remove %s: %m", path);
+    return disk_file_remove(path, c->err);
+}
+
+static enum status file_cut(struct check *c, const struct file *file, size_t length)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/%s", c->dir, file->name);
+    return truncate(path, (off_t)length) == 0 ? STATUS_OK
+                                              : error_set(c->err, STATUS_FAILED, "cannot shorten %s: %m", path);
 }
 
 static uint64_t snapshot_index(const struct check *c)
 {
     return c->snapshot.name[0] != '\0' ? c->snapshot.last : 0;
+}
+
+static enum status file_scan(struct check *c, const struct file *f, uint64_t first_index, struct segment_scan *scan,
+                             size_t *length)
+{
+    struct bytes bytes;
+    enum status status = file_read(c, f->name, &bytes);
+    if (status != STATUS_OK)
+        return status;
+    segment_scan(bytes.base, bytes.length, first_index, snapshot_index(c), scan);
+    free(bytes.base);
+    *length = bytes.length;
+    c->contradicts = c->contradicts || (scan->asked_term != 0 && scan->asked_term != c->snapshot.first);
+    return STATUS_OK;
 }
 
 /* May segment i join the log? *drop: the segment is left over from a truncation, or follows a gap and holds no acknowledged entry. */
@@ -216,17 +255,15 @@ static enum status segment_connect(struct check *c, size_t i, bool *drop)
 static enum status closed_check(struct check *c, size_t i)
 {
     struct file *f = &c->files[i];
-    struct bytes bytes;
     struct segment_scan scan;
+    size_t length;
     bool drop;
     enum status status = segment_connect(c, i, &drop);
     if (status != STATUS_OK || drop)
         return status == STATUS_OK ? file_drop(c, f, "a truncation of the log did not finish") : status;
-    status = file_read(c, f->name, &bytes);
+    status = file_scan(c, f, f->first, &scan, &length);
     if (status != STATUS_OK)
         return status;
-    segment_scan(bytes.base, bytes.length, f->first, &scan);
-    free(bytes.base);
     c->last = f->last;
     if (scan.end == SEGMENT_WHOLE && scan.entries == f->last - f->first + 1)
         return STATUS_OK;
@@ -238,14 +275,12 @@ static enum status closed_check(struct check *c, size_t i)
 static enum status open_check(struct check *c, size_t i, bool *ended)
 {
     struct file *f = &c->files[i];
-    struct bytes bytes;
     struct segment_scan scan;
+    size_t length;
     uint64_t before = c->last;
-    enum status status = file_read(c, f->name, &bytes);
+    enum status status = file_scan(c, f, c->last + 1, &scan, &length);
     if (status != STATUS_OK)
         return status;
-    segment_scan(bytes.base, bytes.length, c->last + 1, &scan);
-    free(bytes.base);
     c->last += scan.entries;
     bool torn = scan.end == SEGMENT_TORN && (c->told == NULL || c->last >= c->told->last_index);
     if (*ended && scan.entries > 0)
@@ -260,6 +295,8 @@ static enum status open_check(struct check *c, size_t i, bool *ended)
         if (scan.entries == 0) /* libraft refuses to load a segment whose first block is missing */
             return file_drop(c, f, "its first write did not finish");
     }
+    if (scan.end == SEGMENT_ZEROS && scan.entries > 0 && length - scan.good_bytes < SEGMENT_BATCH_FIXED_BYTES)
+        return file_cut(c, f, scan.good_bytes); /* libraft takes so few zeros for a read error */
     if (torn || scan.end == SEGMENT_ZEROS || scan.end == SEGMENT_WHOLE)
         return STATUS_OK;
     return error_set(c->err, STATUS_CORRUPT,
@@ -279,11 +316,15 @@ static enum status segments_check(struct check *c)
         c->last = snapshot_index(c); /* open segments go on from there */
     for (; status == STATUS_OK && i < c->count; i++)
         status = open_check(c, i, &ended);
-    if (status != STATUS_OK || c->last >= snapshot_index(c))
+    if (status != STATUS_OK || (c->last >= snapshot_index(c) && !c->contradicts))
         return status;
-    /* The node crashed after storing a leader's snapshot and before removing the segments that the snapshot replaces. libraft cannot start with both. */
-    for (i = 0; status == STATUS_OK && i < c->count; i++)
-        status = file_drop(c, &c->files[i], "the snapshot replaces it");
+    if (c->contradicts && c->told != NULL && c->told->last_index > snapshot_index(c))
+        return error_set(c->err, STATUS_CORRUPT, "%s/%s and the log disagree about the term of entry %" PRIu64, c->dir,
+                         c->snapshot.name, snapshot_index(c));
+    /* The node crashed after storing a leader's snapshot and before removing the segments that the snapshot replaces. libraft cannot start with both. The newest
+     * goes first, so that what another crash leaves is again a log that the snapshot replaces. */
+    for (i = c->count; status == STATUS_OK && i > 0; i--)
+        status = file_drop(c, &c->files[i - 1], "the snapshot replaces it");
     c->last = snapshot_index(c);
     return status;
 }
@@ -328,7 +369,7 @@ static bool snapshot_name(const char *name, const char *suffix, struct file *f)
 static bool other_name(const char *name)
 {
     struct file f;
-    return text_has_word(". .. metadata1 metadata2", name) || strncmp(name, "tmp-", 4) == 0 ||
+    return text_has_word(". .. .probe metadata1 metadata2", name) || strncmp(name, "tmp-", 4) == 0 ||
            snapshot_name(name, ".meta", &f);
 }
 
@@ -340,12 +381,27 @@ static bool snapshot_newer(const struct file *a, const struct file *b)
 }
 
 /* libraft takes a snapshot for complete when both of its files are there and this one is not empty. */
-static bool snapshot_complete(DIR *dir, const char *name)
+static enum status snapshot_note(struct check *c, DIR *dir, const struct file *f)
 {
     char meta[NAME_MAX + 8];
     struct stat st;
-    snprintf(meta, sizeof meta, "%s.meta", name);
-    return fstatat(dirfd(dir), name, &st, 0) == 0 && st.st_size > 0 && faccessat(dirfd(dir), meta, F_OK, 0) == 0;
+    snprintf(meta, sizeof meta, "%s.meta", f->name);
+    if (fstatat(dirfd(dir), f->name, &st, 0) != 0 || faccessat(dirfd(dir), meta, F_OK, 0) != 0)
+        return errno == ENOENT ? STATUS_OK
+                               : error_set(c->err, STATUS_FAILED, "%s/%s cannot be read: %m", c->dir, f->name);
+    if (st.st_size > 0 && snapshot_newer(f, &c->snapshot))
+        c->snapshot = *f;
+    return STATUS_OK;
+}
+
+/* NULL at the end, or with `status` set: half a list would look like a damaged log. */
+static const struct dirent *entry_next(struct check *c, DIR *dir, enum status *status)
+{
+    errno = 0;
+    const struct dirent *e = readdir(dir);
+    if (e == NULL && errno != 0)
+        *status = error_set(c->err, STATUS_FAILED, "%s cannot be read: %m", c->dir);
+    return e;
 }
 
 static enum status files_list(struct check *c)
@@ -355,11 +411,10 @@ static enum status files_list(struct check *c)
         return error_set(c->err, errno == ENOENT ? STATUS_CORRUPT : STATUS_FAILED, "%s: %m", c->dir);
     enum status status = STATUS_OK;
     size_t capacity = 0;
-    for (struct dirent *e; status == STATUS_OK && (e = readdir(dir)) != NULL;) {
+    for (const struct dirent *e; status == STATUS_OK && (e = entry_next(c, dir, &status)) != NULL;) {
         struct file f;
         if (snapshot_name(e->d_name, "", &f)) {
-            if (snapshot_complete(dir, e->d_name) && snapshot_newer(&f, &c->snapshot))
-                c->snapshot = f;
+            status = snapshot_note(c, dir, &f);
         } else if (segment_name(e->d_name, &f)) {
             if (c->count == capacity) {
                 capacity = capacity * 2 + 64;

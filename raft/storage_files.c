@@ -128,12 +128,14 @@ enum status storage_generation_read(const char *node_dir, struct storage_generat
 {
     char path[PATH_MAX], text[GENERATION_MAX_BYTES];
     size_t length;
-    *out = (struct storage_generation){ .number = 1 };
     if (storage_path(path, sizeof path, node_dir, "generation", err) != STATUS_OK)
         return err->status;
     enum status status = disk_file_read(path, text, sizeof text - 1, &length, err);
+    if (status ==
+        STATUS_NOT_FOUND) /* taken for the first one, the next recovery would repeat a generation and void no lease */
+        return error_set(err, STATUS_CORRUPT, "%s is missing" STORAGE_WAY_OUT, path);
     if (status != STATUS_OK)
-        return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+        return status;
     text[length] = '\0';
     if (generation_parse(text, length, out) != STATUS_OK)
         return error_set(err, STATUS_CORRUPT, "%s is damaged" STORAGE_WAY_OUT, path);
@@ -208,7 +210,12 @@ enum status storage_io_init(struct raft_io *io, struct raft_uv_transport *transp
     return STATUS_OK;
 }
 
-/* The texts are those of libraft's uv_truncate.c. The first comes from the pool, the second from the loop when the pool is done. */
+static bool begins(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+/* The texts are those of libraft's uv_truncate.c and uv_finalize.c. Of each pair the first comes from the pool, the second from the loop when the pool is done. */
 static void on_trace(struct raft_tracer *tracer, int type, const void *data)
 {
     struct cut_watch *w = tracer->impl;
@@ -221,6 +228,10 @@ static void on_trace(struct raft_tracer *tracer, int type, const void *data)
         if (!w->cut)
             w->failed(w->ctx, "cutting the Raft log failed: the disk fails or is full");
         w->cut = false;
+    } else if (begins(info->diagnostic.message, "truncate segment ")) {
+        w->left_open = true;
+    } else if (begins(info->diagnostic.message, "uv finalize after work segment") && w->left_open) {
+        w->failed(w->ctx, "closing a file of the Raft log failed: the disk fails or is full");
     }
 }
 

@@ -25,7 +25,7 @@ enum status storage_identity_decode(const uint8_t *in, size_t length, struct sto
 /* As storage_uv_open says. */
 enum status storage_identity_read(const char *path, struct storage_identity *out, struct error *err);
 
-/* node_dir/generation; the first one when there is no such file. CORRUPT, FAILED. */
+/* node_dir/generation. CORRUPT, also when it is missing; FAILED. */
 enum status storage_generation_read(const char *node_dir, struct storage_generation *out, struct error *err);
 /* Replaces it, synced. */
 enum status storage_generation_write(const char *node_dir, const struct storage_generation *generation,
@@ -39,10 +39,12 @@ enum status storage_lock(const char *data_dir, int *fd, struct error *err);
 enum status storage_io_init(struct raft_io *io, struct raft_uv_transport *transport, uv_loop_t *loop,
                             const char *raft_dir, struct error *err);
 
-/* libraft cuts the log in the thread pool. If that fails, it tells nobody but its tracer, and stores the next entries behind the old ones. */
+/* libraft cuts the log in the thread pool. If that fails, it tells nobody but its tracer, and stores the next entries behind the old ones.
+ * The same holds for closing a file of the log: one that stays open is not cut, and is out of its place at the next start. */
 struct cut_watch {
     struct raft_tracer tracer;
-    bool cut; /* the cut that is under way has succeeded */
+    bool cut;       /* the cut that is under way has succeeded */
+    bool left_open; /* closing a file has failed */
     void (*failed)(void *ctx, const char *reason);
     void *ctx;
 };

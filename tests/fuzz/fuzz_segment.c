@@ -7,7 +7,7 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct segment_scan scan;
-    segment_scan(data, size, 1, &scan);
+    segment_scan(data, size, 1, 2, &scan);
     ASSERT(scan.good_bytes <= size);
     ASSERT(segment_end_text(scan.end)[0] != '?');
     if (size < 24)
@@ -17,7 +17,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         return 0;
     memcpy(copy, data, size);
     segment_mend(copy, size);
-    segment_scan(copy, size, 1, &scan);
+    segment_scan(copy, size, 1, 2, &scan);
     ASSERT(scan.good_bytes <= size);
     ASSERT(scan.end != SEGMENT_WHOLE || scan.entries > 0);
     free(copy);

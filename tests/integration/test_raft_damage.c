@@ -167,6 +167,24 @@ static void log_behind_the_snapshot(void)
     receipt_lowered(index);
 }
 
+/* The same, but the old log is the longer one: its end was never committed, and has another term. */
+static void snapshot_of_a_later_term(void)
+{
+    shell("cd %s/node/raft && for f in snapshot-*; do mv $f snapshot-99-${f#snapshot-*-}; done", row_dir);
+}
+static void stale_log_beside_the_snapshot(void)
+{
+    unsigned long long index = 0;
+    snapshot_of_a_later_term();
+    assert_int_equal(sscanf(strrchr(path_of(SNAPSHOT), '/'), "/snapshot-%*u-%llu-", &index), 1);
+    receipt_lowered(index);
+}
+static void open_nearly_full(void)
+{
+    const char *path = path_of(FIRST_OPEN);
+    assert_int_equal(truncate(path, end_of(path) + 8), 0);
+}
+
 enum template { LOG, SNAPSHOTS, TEMPLATE_COUNT };
 
 #define LOST "quarantine -c FILE"
@@ -182,6 +200,10 @@ static const struct row {
     { "nothing, with snapshots", SNAPSHOTS, { .how = NOTHING }, STATUS_OK, "" },
     { "identity flipped", LOG, FLIP(IDENTITY, 20), STATUS_CORRUPT, "node/identity is damaged|" LOST },
     { "identity of a newer format", LOG, CALL(identity_newer), STATUS_INVALID, "format 2|newer coordd" },
+    { "generation deleted", LOG, RUN("rm generation"), STATUS_CORRUPT, "node/generation is missing|" LOST },
+    { "killed while libraft probed the disk", LOG, RUN("touch raft/.probe"), STATUS_OK, "" },
+    { "a snapshot contradicts what was acknowledged", SNAPSHOTS, CALL(snapshot_of_a_later_term), STATUS_CORRUPT,
+      "disagree about the term|" LOST },
     { "receipt deleted", LOG, DELETE(RECEIPT), STATUS_CORRUPT, "node/receipt|" LOST },
     { "receipt emptied", LOG, CUT(RECEIPT, 0), STATUS_CORRUPT, "node/receipt is damaged|" LOST },
     { "both slots of the receipt flipped", LOG, CALL(receipt_slots_flipped), STATUS_CORRUPT,
@@ -315,6 +337,19 @@ TEST(each_damage_has_its_outcome)
     assert_int_equal(wrong, 0);
 }
 
+TEST(a_snapshot_replaces_a_longer_log_that_contradicts_it)
+{
+    struct storage_uv storage;
+    struct error err = ERROR_NONE;
+
+    snprintf(row_dir, sizeof row_dir, "%s/stale", cluster.dir);
+    shell("cp -a --sparse=always %s %s", cluster.nodes[1].dir, row_dir);
+    stale_log_beside_the_snapshot();
+    assert_int_equal(storage_uv_open(&storage, row_dir, &err), STATUS_OK);
+    storage_uv_close(&storage);
+    shell("! ls %s/node/raft | grep -q '^0\\|^open'", row_dir);
+}
+
 TEST(a_quarantined_directory_is_kept_and_out_of_the_way)
 {
     struct storage_identity identity;
@@ -337,8 +372,12 @@ TEST(a_quarantined_directory_is_kept_and_out_of_the_way)
 /* Rows that continue, on real nodes: what was acknowledged is all there, and libraft takes the directory as it was left. */
 TEST(what_continues_loses_nothing)
 {
-    static void (*const happened[])(void) = { open_torn, next_open_first_block_missing, metadata_one_ahead,
-                                              receipt_newer_slot_torn, truncation_not_finished };
+    static void (*const happened[])(void) = { open_torn,
+                                              next_open_first_block_missing,
+                                              metadata_one_ahead,
+                                              receipt_newer_slot_torn,
+                                              truncation_not_finished,
+                                              open_nearly_full };
 
     cluster.threshold = cluster.trailing = NULL;
     for (size_t i = 0; i < sizeof happened / sizeof happened[0]; i++) {

@@ -321,6 +321,27 @@ TEST(a_log_that_cannot_be_cut_ends_the_node_before_it_goes_on)
     cluster_expect_all(1);
 }
 
+TEST(a_file_of_the_log_that_cannot_be_closed_ends_the_node)
+{
+    const char *dir = small_disk();
+
+    cluster.threshold = "20";
+    cluster.trailing = "5";
+    cluster_start(2);
+    cluster_start(3);
+    cluster_leader();
+    cluster_start(1);
+    cluster_put(2, 0);
+    cluster_expect_all(1);
+    shell("cd %s/node/raft && mount --bind open-1 open-1", dir); /* now it cannot be renamed */
+    for (unsigned n = 1; n < 30; n++)
+        cluster_put(2, n);
+    assert_int_equal(cluster_ended(1), 42);
+    shell("grep -q 'closing a file of the Raft log failed' %s/stderr1 && umount %s/node/raft/open-1", cluster.dir, dir);
+    cluster_start(1);
+    cluster_expect_all(30);
+}
+
 /* ---- strangers ---- */
 
 /* What is said inside of TLS, said without it. */

@@ -50,7 +50,7 @@ AROUND_EACH_TEST(setup, NULL);
 static void expect(size_t length, uint64_t first, enum segment_end end, uint64_t entries)
 {
     struct segment_scan scan;
-    segment_scan(file, length, first, &scan);
+    segment_scan(file, length, first, 0, &scan);
     assert_int_equal(scan.end, end);
     assert_int_equal(scan.entries, entries);
 }
@@ -77,7 +77,7 @@ TEST(every_cut_is_seen)
 {
     for (size_t length = 1; length < used; length++) {
         struct segment_scan scan;
-        segment_scan(file, length, 10, &scan);
+        segment_scan(file, length, 10, 0, &scan);
         if (scan.end == SEGMENT_WHOLE || (scan.end == SEGMENT_ZEROS && scan.entries > 0))
             assert_true(scan.entries == 2 || length == 8 || scan.end == SEGMENT_ZEROS);
         else
@@ -98,7 +98,7 @@ TEST(every_flipped_bit_is_seen)
     for (size_t bit = 0; bit < used * 8; bit++) {
         struct segment_scan scan;
         file[bit / 8] ^= (uint8_t)(1u << bit % 8);
-        segment_scan(file, sizeof file, 10, &scan);
+        segment_scan(file, sizeof file, 10, 0, &scan);
         assert_true(scan.end == SEGMENT_TORN || scan.end == SEGMENT_SHORT);
         assert_int_equal(scan.entries, bit / 8 < boundary ? 0 : 2);
         file[bit / 8] ^= (uint8_t)(1u << bit % 8);
