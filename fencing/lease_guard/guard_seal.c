@@ -104,6 +104,12 @@ static bool directory_is_writable(void)
     return false;
 }
 
+/* The seal may be there although its rename was never synced. */
+static bool is_on_disk(void)
+{
+    return guard->rules.sealed || fsync_fname_ext(".", true, false, LOG) == 0;
+}
+
 /* A standby's own standby.signal is removed when its recovery ends, so it does not count as a seal. In any other recovery our seal stays. The seal must
  * not appear before the server has read whether it starts as a standby; once it replays WAL, it has. */
 bool guard_seal_keep(void)
@@ -111,7 +117,7 @@ bool guard_seal_keep(void)
     bool may_serve = guard->rules.closed_epoch == 0 || guard->rules.epoch > guard->rules.closed_epoch;
 
     if (is_ours())
-        return RecoveryInProgress() || directory_is_writable();
+        return RecoveryInProgress() || (directory_is_writable() && is_on_disk());
     if (!RecoveryInProgress())
         return guard_seal_present() || seal_write(may_serve);
     return !guard_seal_present() && !XLogRecPtrIsInvalid(GetXLogReplayRecPtr(NULL)) && seal_write(may_serve);
