@@ -175,7 +175,8 @@ static bool read_document(struct identity *i, const char *body, size_t length_by
 }
 
 struct sts_answer {
-    char id[AWS_KEY_MAX_BYTES], secret[AWS_KEY_MAX_BYTES], token[SIGV4_TOKEN_MAX_BYTES], until[40];
+    char id[AWS_KEY_MAX_BYTES], secret[AWS_KEY_MAX_BYTES], until[40];
+    char token[SIGV4_TOKEN_MAX_BYTES + 1]; /* so put_keys() refuses one that was cut */
     char arn[AWS_ARN_MAX_BYTES], code[60], message[200];
 };
 
@@ -262,11 +263,10 @@ static void ask(struct identity *i, enum phase phase, const char *method, const 
 /* Uses only version 2 of the instance metadata service: version 1 answers anybody who can make this host send a request. */
 static void ask_instance(struct identity *i, enum phase phase)
 {
-    const char *at = aws_variable("AWS_EC2_METADATA_SERVICE_ENDPOINT");
     char url[400], header[400];
 
-    text_set(url, sizeof url, "%s/latest/%s%s", at[0] != '\0' ? at : "http://169.254.169.254",
-             phase == ASKS_TOKEN ? "api/token" : "meta-data/iam/security-credentials/",
+    aws_endpoint("AWS_EC2_METADATA_SERVICE_ENDPOINT", "http://169.254.169.254", url, sizeof url);
+    text_add(url, sizeof url, "/latest/%s%s", phase == ASKS_TOKEN ? "api/token" : "meta-data/iam/security-credentials/",
              phase == ASKS_KEYS ? i->name : "");
     if (phase == ASKS_TOKEN)
         text_set(header, sizeof header, "X-aws-ec2-metadata-token-ttl-seconds: 60");
@@ -332,13 +332,16 @@ static void on_child(void *ctx, const struct child_result *result, const struct 
 
 static void run(struct identity *i)
 {
-    const char *argv[CHILD_ARGS_MAX];
-    const struct child_request request = { .argv = argv, .t0_us = clock_now_us(), .deadline_ms = PROCESS_MS };
+    const char *argv[CHILD_ARGS_MAX], *env[CHILD_ENV_MAX];
+    const struct child_request request = {
+        .argv = argv, .env = env, .t0_us = clock_now_us(), .deadline_ms = PROCESS_MS
+    };
 
     if (aws_split(i->source.process, argv, CHILD_ARGS_MAX) != STATUS_OK) {
         fail_with(i, STATUS_INVALID, "credential_process is no command line: a quote is open, or it is empty");
         return;
     }
+    aws_variables(env, CHILD_ENV_MAX); /* the program may be one of Amazon's tools */
     i->phase = RUNS;
     i->child = child_begin(i->aws->timer.loop, &i->aws->child, &request, on_child, i);
 }
@@ -346,10 +349,11 @@ static void run(struct identity *i)
 /* Asks the STS of this host's region for the role. The global STS endpoint lives in one region, and fails with it. */
 static void ask_sts(struct identity *i, const struct aws_role *role)
 {
-    const char *at = aws_variable("AWS_ENDPOINT_URL_STS"), *region = i->source.region;
+    const char *region = i->source.region;
     const char *headers[] = { "Content-Type: application/x-www-form-urlencoded", NULL };
     const struct sigv4 signature = { i->fresh.id, i->fresh.secret, i->fresh.token, region, "sts", aws_now_s(i->aws) };
-    char url[300], arn[3 * AWS_ARN_MAX_BYTES], external[3 * AWS_ARN_MAX_BYTES], token[SIGV4_TOKEN_MAX_BYTES] = "";
+    char url[300], own[80], arn[3 * sizeof role->arn], external[3 * sizeof role->external_id];
+    char token[SIGV4_TOKEN_MAX_BYTES] = "";
     char session[3 * sizeof role->session], body[sizeof arn + sizeof external + sizeof session + sizeof token + 200];
     bool web = i->source.kind == AWS_WEB_IDENTITY && i->fresh.id[0] == '\0';
     struct http_request request = { .method = "POST",
@@ -365,9 +369,9 @@ static void ask_sts(struct identity *i, const struct aws_role *role)
         fail_with(i, err.status, err.text);
         return;
     }
-    text_set(url, sizeof url, "https://sts.%s.amazonaws.com%s/", region, strncmp(region, "cn-", 3) == 0 ? ".cn" : "");
-    if (at[0] != '\0')
-        text_set(url, sizeof url, "%s/", at);
+    text_set(own, sizeof own, "https://sts.%s.amazonaws.com%s", region, strncmp(region, "cn-", 3) == 0 ? ".cn" : "");
+    aws_endpoint("AWS_ENDPOINT_URL_STS", own, url, sizeof url);
+    text_add(url, sizeof url, "/");
     if (!http_encode(role->arn, arn, sizeof arn) || !http_encode(role->external_id, external, sizeof external) ||
         !http_encode(role->session, session, sizeof session)) {
         fail_with(i, STATUS_INVALID, "the role's ARN is too long");

@@ -10,8 +10,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
+#include <unistd.h>
 
 #define FILE_MAX_BYTES 65536
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
 struct profiles {
     char credentials[FILE_MAX_BYTES], config[FILE_MAX_BYTES]; /* the two files; "": there is none */
@@ -27,6 +30,26 @@ const char *aws_variable(const char *name)
     const char *value = getenv(name);
 
     return value != NULL ? value : "";
+}
+
+void aws_endpoint(const char *name, const char *usual, char *out, size_t capacity_bytes)
+{
+    const char *url = aws_variable(name)[0] != '\0' ? aws_variable(name) : usual;
+    size_t length = strlen(url);
+
+    while (length > 0 && url[length - 1] == '/')
+        length--;
+    text_set(out, capacity_bytes, "%.*s", (int)length, url);
+}
+
+void aws_variables(const char **out, size_t capacity)
+{
+    size_t count = 0;
+
+    for (char **variable = environ; variable != NULL && *variable != NULL && count + 1 < capacity; variable++)
+        if (strncmp(*variable, "AWS_", 4) == 0)
+            out[count++] = *variable;
+    out[count] = NULL;
 }
 
 /* STATUS_NOT_FOUND: there is no such file. A device reads as empty: /dev/null is the usual way to say "no profiles". */
@@ -60,8 +83,11 @@ static enum status read_profiles(const char *named_by, const char *usual, char o
     char path[512];
 
     text_set(path, sizeof path, "%s", aws_variable(named_by));
-    if (path[0] == '\0')
+    if (path[0] == '\0') {
         text_set(path, sizeof path, "%s/.aws/%s", aws_variable("HOME"), usual);
+        if (access(aws_variable("HOME"), X_OK) != 0) /* the home of the user who started coordd, as after su */
+            return STATUS_OK;
+    }
     if (read_file(path, out, FILE_MAX_BYTES, err) == STATUS_NOT_FOUND)
         *err = ERROR_NONE;
     return err->status;
@@ -84,41 +110,52 @@ static bool is_section(const char *line, const char *lead, const char *profile)
     return text_equal(name + skip, profile);
 }
 
-/* Copies the value of `key` in the profile's section to `out`. With `key` NULL, only tells whether the section exists. Indented lines belong to
- * nested settings and are ignored. */
+/* Copies the value to `out` if the line sets `key`. Like Amazon's tools it takes a key in any case, and a colon for the equals sign. */
+static bool line_sets(const char *line, const char *key, char *out, size_t capacity_bytes)
+{
+    size_t length = strcspn(line, "\r\n"), name = strcspn(line, " \t=:\r\n"), from = name + strspn(line + name, " \t");
+
+    if (name != strlen(key) || strncasecmp(line, key, name) != 0 || (line[from] != '=' && line[from] != ':'))
+        return false;
+    from += 1 + strspn(line + from + 1, " \t");
+    while (length > from && (line[length - 1] == ' ' || line[length - 1] == '\t'))
+        length--;
+    text_set(out, capacity_bytes, "%.*s", length > from ? (int)(length - from) : 0, line + from);
+    return true;
+}
+
+/* Copies the value of `key` in the profile's section to `out`. With `key` NULL, only tells whether the section exists. A line that is indented more deeply than
+ * the key before it is a nested setting, and is ignored. */
 static bool look_up(const char *file, const char *lead, const char *profile, const char *key, char *out,
                     size_t capacity_bytes)
 {
+    size_t key_indent = SIZE_MAX;
     bool inside = false;
 
+    file += strncmp(file, BYTE_ORDER_MARK, 3) == 0 ? 3 : 0;
     for (const char *line = file; *line != '\0'; line += strcspn(line, "\n"), line += *line != '\0' ? 1 : 0) {
-        size_t length = strcspn(line, "\r\n"), name = strcspn(line, " \t=\r\n"), from;
+        size_t indent = strspn(line, " \t");
 
+        line += indent;
+        if (strchr("#;\r\n", line[0]) != NULL || indent > key_indent)
+            continue;
+        key_indent = line[0] == '[' ? SIZE_MAX : indent;
         if (line[0] == '[')
             inside = is_section(line, lead, profile);
-        if (inside && key == NULL)
+        if (inside && (key == NULL || line_sets(line, key, out, capacity_bytes)))
             return true;
-        if (!inside || key == NULL || name != strlen(key) || strncmp(line, key, name) != 0)
-            continue;
-        from = name + strspn(line + name, " \t");
-        if (line[from] != '=')
-            continue;
-        from += 1 + strspn(line + from + 1, " \t");
-        while (length > from && (line[length - 1] == ' ' || line[length - 1] == '\t'))
-            length--;
-        text_set(out, capacity_bytes, "%.*s", length > from ? (int)(length - from) : 0, line + from);
-        return true;
     }
     return false;
 }
 
-/* In the file of credentials a profile is [dr], in the other one [profile dr]; [default] is the same in both. */
+/* In the file of credentials a profile is [dr], in the other one [profile dr]; [default] will do in both. */
 static bool setting(const struct profiles *p, const char *profile, const char *key, char *out, size_t capacity_bytes)
 {
     if (capacity_bytes > 0)
         out[0] = '\0';
     return look_up(p->credentials, "", profile, key, out, capacity_bytes) ||
-           look_up(p->config, text_equal(profile, "default") ? "" : "profile", profile, key, out, capacity_bytes);
+           look_up(p->config, "profile", profile, key, out, capacity_bytes) ||
+           (text_equal(profile, "default") && look_up(p->config, "", profile, key, out, capacity_bytes));
 }
 
 static enum status keys_from_environment(struct aws_keys *out, struct error *err)
@@ -146,6 +183,8 @@ static enum status keys_of_profile(const struct profiles *p, const char *profile
     (void)setting(p, profile, "aws_session_token", out->token, sizeof out->token);
     if (!id && !secret)
         return STATUS_NOT_FOUND;
+    if (strlen(out->token) + 1 == sizeof out->token)
+        return error_set(err, STATUS_INVALID, "profile %s: aws_session_token is too long", TEXT_SHORT(profile, 60));
     return id && secret ? STATUS_OK
                         : error_set(err, STATUS_INVALID,
                                     "profile %s has only one of aws_access_key_id and aws_secret_access_key",
@@ -252,7 +291,9 @@ static enum status from_files(const char *profile, struct aws_source *out, struc
         if (out->region[0] == '\0')
             (void)setting(p, name, "region", out->region, sizeof out->region);
     }
-    if (status == STATUS_NOT_FOUND && err->status == STATUS_OK && named[0] != '\0')
+    /* The profile of AWS_PROFILE may set only a region, and leave the keys to the platform. */
+    if (status == STATUS_NOT_FOUND && err->status == STATUS_OK && named[0] != '\0' &&
+        (profile[0] != '\0' || !setting(p, name, NULL, NULL, 0)))
         (void)error_set(err, status, "no keys for profile %s in ~/.aws/credentials or ~/.aws/config of coordd's user",
                         TEXT_SHORT(named, 60));
     explicit_bzero(p, sizeof *p);
@@ -302,6 +343,12 @@ enum status aws_source_find(struct aws_source *out, const char *profile, struct 
         status = from_files(profile, out, err);
     if (status == STATUS_NOT_FOUND && err->status == STATUS_OK)
         status = from_platform(out, err);
+    if (status == STATUS_OK && out->role_count > 0 && out->region[0] == '\0' &&
+        aws_variable("AWS_ENDPOINT_URL_STS")[0] == '\0')
+        return error_set(err, STATUS_INVALID,
+                         "%s: a role is requested in this host's region, so that it outlives the loss of another: set "
+                         "AWS_REGION, or region in the profile",
+                         TEXT_SHORT(out->where, 60));
     if (out->region[0] == '\0')
         text_set(out->region, sizeof out->region, "us-east-1");
     return status;

@@ -10,6 +10,7 @@
 
 #define AWS_KEY_MAX_BYTES 130
 #define AWS_ARN_MAX_BYTES 256
+#define AWS_EXTERNAL_ID_MAX_BYTES 1225 /* STS takes 1224 characters */
 #define AWS_ROLES_MAX 4
 #define AWS_PROCESS_MAX_BYTES 1024
 
@@ -22,11 +23,15 @@ struct aws_keys {
 void aws_wipe(struct aws_keys *keys);
 /* A variable of the environment; "" when it is not set. */
 const char *aws_variable(const char *name);
+/* The URL in that variable, or else `usual`, without a slash at its end. */
+void aws_endpoint(const char *name, const char *usual, char *out, size_t capacity_bytes);
+/* The variables whose names begin with AWS_, as "NAME=value" up to a NULL; borrowed. */
+void aws_variables(const char **out, size_t capacity);
 
 enum aws_kind { AWS_STATIC, AWS_PROCESS, AWS_WEB_IDENTITY, AWS_CONTAINER, AWS_INSTANCE };
 
 struct aws_role {
-    char arn[AWS_ARN_MAX_BYTES], external_id[AWS_ARN_MAX_BYTES], session[65];
+    char arn[AWS_ARN_MAX_BYTES], external_id[AWS_EXTERNAL_ID_MAX_BYTES], session[65];
 };
 
 struct aws_source {

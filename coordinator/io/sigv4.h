@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 #define SIGV4_URL_MAX_BYTES 2048 /* path and query together */
-#define SIGV4_TOKEN_MAX_BYTES 4096
+#define SIGV4_TOKEN_MAX_BYTES 8192
 #define SIGV4_DATE_MAX_BYTES 40
 #define SIGV4_LINE_MAX_BYTES 512
 

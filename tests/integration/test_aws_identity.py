@@ -66,6 +66,35 @@ class Identity(Amazon):
             self.assertRegex(said[0][0], "^ASIA")
         self.assertIn("no keys for profile nobody", self.keys("aws:nobody")[0][4])
 
+    def test_a_profile_is_read_as_the_official_sdk_reads_it(self) -> None:
+        from botocore.configloader import load_config
+
+        for text in ("[default]\n  aws_access_key_id = AKIAFILE\n  aws_secret_access_key = s\n",
+                     "[default]\nAWS_ACCESS_KEY_ID=AKIAFILE\nAWS_SECRET_ACCESS_KEY: s\n",
+                     "[profile default]\ns3 =\n  aws_access_key_id = no\n# mine\n\naws_access_key_id = AKIAFILE\naws_secret_access_key = s"):
+            wanted = load_config(str(self.write(".aws/config", text)))["profiles"]["default"]["aws_access_key_id"]
+            self.assertEqual(self.keys()[0][0], wanted, text)
+
+    def test_a_profile_without_keys_leaves_them_to_the_platform(self) -> None:
+        self.write(".aws/config", "[profile p]\nregion = eu-west-1\n")
+        self.assertEqual(self.keys(AWS_PROFILE="p", AWS_EC2_METADATA_SERVICE_ENDPOINT=self.endpoint + "/")[0][2:], ["this instance's role", "ends", ""])
+        self.assertIn("no keys for profile p", self.keys("aws:p")[0][4])
+        self.assertIn("no keys for profile q", self.keys(AWS_PROFILE="q")[0][4])
+
+    def test_a_role_is_not_requested_in_a_region_that_nobody_chose(self) -> None:
+        self.write(".aws/config", f"[default]\nrole_arn = arn:aws:iam::{ACCOUNT}:role/dns\ncredential_source = Ec2InstanceMetadata\n")
+        self.assertIn("set AWS_REGION", self.keys(AWS_ENDPOINT_URL_STS="")[0][4])
+
+    def test_a_token_is_not_cut(self) -> None:
+        self.write(".aws/credentials", f"[default]\naws_access_key_id = AKIAFILE\naws_secret_access_key = s\naws_session_token = {'T' * 9000}\n")
+        self.assertIn("aws_session_token is too long", self.keys()[0][4])
+
+    def test_a_program_gets_the_variables_of_amazons_tools(self) -> None:
+        program = self.write("give", """#!/bin/sh\necho '{"Version": 1, "AccessKeyId": "'$AWS_REGION'", "SecretAccessKey": "s"}'\n""")
+        program.chmod(0o700)
+        self.write(".aws/config", f"[default]\ncredential_process = {program}\n")
+        self.assertEqual(self.keys(AWS_REGION="eu-west-1")[0][0], "eu-west-1")
+
     def test_what_needs_a_person_is_refused(self) -> None:
         self.write(".aws/config", "[default]\nsso_session = corp\nsso_account_id = 1\n")
         self.assertEqual(self.keys()[0][4], "profile default has sso_session, which needs a person: take a role, credential_process or a key")
