@@ -15,9 +15,10 @@ static bool is_zone(const char *text)
 /* With an '@' the real host would differ from the one that route53_step_credentials() checks. */
 static bool is_endpoint(const char *text)
 {
-    return shape_is_url(text) && strchr(text, '@') == NULL;
+    return shape_is_url(text) && strchr(text, '@') == NULL && text[strlen(text) - 1] != '/';
 }
-static const struct shape shape_endpoint = { is_endpoint, "a URL without a user (https://route53.amazonaws.com)" };
+static const struct shape shape_endpoint = { is_endpoint,
+                                             "a URL without a user or a final slash (https://route53.amazonaws.com)" };
 
 static const struct shape shape_zone = { is_zone, "the id of a hosted zone (Z2FDTNDATAQYW2)" };
 
@@ -61,8 +62,11 @@ static const struct field fields[] = {
 static enum status sound(const void *at, struct error *err)
 {
     const struct route53_keys *keys = at;
-    const char *name;
+    const char *name, *region = route53_step_own_region(keys->endpoint);
 
+    if (region != NULL && !text_equal(keys->region, region))
+        return error_set(err, STATUS_INVALID, "%s takes only region: %s, wherever the service runs",
+                         TEXT_SHORT(keys->endpoint, 60), region);
     for (unsigned i = 1; (name = name_at(keys, i)) != NULL; i++)
         for (unsigned k = 0; k < i; k++)
             if (route53_same_name(name, name_at(keys, k)))

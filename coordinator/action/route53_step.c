@@ -13,7 +13,7 @@
 #include "io/log.h"
 
 #define REQUEST_MS 4000u
-#define ANSWER_MAX_BYTES 65536
+#define ANSWER_MAX_BYTES HTTP_BODY_MAX
 #define SETS_MAX 20 /* in one page */
 #define PAUSE_MS 50u
 /* Amazon takes 5 to 10 requests a second of a whole account, and more for a moment. */
@@ -35,11 +35,12 @@ struct route53_step {
     enum question question;
     struct step_change change; /* whose status a check asks for */
     struct route53_zone zone;
-    bool admitted;  /* this attempt counts in step_line.steps */
-    bool changing;  /* this attempt has set step_line.changing */
-    unsigned name;  /* index of the name being read; past the last one: the change is sent */
-    bool right;     /* all that was read is as it should be */
-    bool must_fail; /* the batch only tests the right to write */
+    bool admitted;      /* this attempt counts in step_line.steps */
+    bool changing;      /* this attempt has set step_line.changing */
+    unsigned name;      /* index of the name being read; past the last one: the change is sent */
+    unsigned page_sets; /* fewer than SETS_MAX after a page was too long: it has the sets of the following names, too */
+    bool right;         /* all that was read is as it should be */
+    bool must_fail;     /* the batch only tests the right to write */
     char escaped[DNS_NAME_MAX], mark_name[DNS_NAME_MAX]; /* of the name that is read */
     struct route53_look look;                            /* at the sentinel, then at the name */
     struct sentinel wanted;
@@ -48,17 +49,29 @@ struct route53_step {
     struct aws_keys aws;
 };
 
+const char *route53_step_own_region(const char *endpoint)
+{
+    static const struct {
+        const char *endpoint, *region;
+    } own[] = { { "https://route53.amazonaws.com", "us-east-1" },
+                { "https://route53-fips.amazonaws.com", "us-east-1" },
+                { "https://route53.us-gov.amazonaws.com", "us-gov-west-1" },
+                { "https://route53.amazonaws.com.cn", "cn-northwest-1" } };
+
+    for (unsigned i = 0; i < sizeof own / sizeof own[0]; i++)
+        if (text_equal(endpoint, own[i].endpoint))
+            return own[i].region;
+    return NULL;
+}
+
 /* The endpoint's host, which the node's file must allow because the session token is sent there. NULL: it is one of Route 53's own endpoints.
  * Other hosts under amazonaws.com are not trusted: any customer can get one, with a certificate. */
 static const char *foreign_host(const struct route53_keys *keys, char host[URL_MAX_BYTES])
 {
-    static const char *const own[] = { "https://route53.amazonaws.com", "https://route53-fips.amazonaws.com",
-                                       "https://route53.us-gov.amazonaws.com", "https://route53.amazonaws.com.cn" };
     const char *from = strstr(keys->endpoint, "://") + 3;
 
-    for (unsigned i = 0; i < sizeof own / sizeof own[0]; i++)
-        if (text_equal(keys->endpoint, own[i]))
-            return NULL;
+    if (route53_step_own_region(keys->endpoint) != NULL)
+        return NULL;
     (void)snprintf(host, URL_MAX_BYTES, "%.*s", (int)strcspn(from, ":/?#@"), from);
     return host;
 }
@@ -296,6 +309,12 @@ static void on_zone(struct route53_step *r, const struct http_response *response
         step_end_failed(r->a, "Route 53: the answer describes no zone");
 }
 
+static void ask_for_less(struct route53_step *r)
+{
+    r->page_sets = (r->page_sets + 3) / 4;
+    ask(r->a);
+}
+
 static void on_answer(struct attempt *a, const struct http_response *response, const struct error *err)
 {
     struct route53_step *r = a->self;
@@ -312,6 +331,8 @@ static void on_answer(struct attempt *a, const struct http_response *response, c
         on_zone(r, response);
     else if (is_change(r))
         on_changed(r, response);
+    else if (response->body_cut && r->page_sets > 1)
+        ask_for_less(r);
     else if (route53_read_list(response->body, response->body_bytes, &r->look, &r->batch, &why) != STATUS_OK)
         step_end_failed(r->a, "Route 53: %s", why.text);
     else if (r->look.more)
@@ -339,7 +360,7 @@ static bool may_ask(struct route53_step *r)
 }
 
 /* The signature requires the parameters to be sorted and encoded. */
-static void add_query(const struct route53_look *look, char *url, size_t capacity_bytes)
+static void add_query(const struct route53_look *look, unsigned page_sets, char *url, size_t capacity_bytes)
 {
     char identifier[3 * sizeof look->next_identifier], name[3 * DNS_NAME_MAX], type[3 * sizeof look->next_type];
 
@@ -349,7 +370,7 @@ static void add_query(const struct route53_look *look, char *url, size_t capacit
     text_add(url, capacity_bytes, "?");
     if (identifier[0] != '\0')
         text_add(url, capacity_bytes, "identifier=%s&", identifier);
-    text_add(url, capacity_bytes, "maxitems=%d&name=%s%s%s", SETS_MAX, name, look->more ? "&type=" : "", type);
+    text_add(url, capacity_bytes, "maxitems=%u&name=%s%s%s", page_sets, name, look->more ? "&type=" : "", type);
 }
 
 static void ask(struct attempt *a)
@@ -386,7 +407,7 @@ static void ask(struct attempt *a)
         request.body_bytes = strlen(body);
         request.fresh_connection = true; /* or libcurl might send it twice */
     } else if (r->question == ASK_RECORDS) {
-        add_query(&r->look, url, sizeof url);
+        add_query(&r->look, r->page_sets, url, sizeof url);
     }
     step_waits(a, "Route 53 to %s", is_change(r) ? "take the change" : "list the records");
     step_http(a, &request, on_answer);
@@ -439,7 +460,9 @@ void route53_step_begin(struct attempt *a)
     if (by_site ? step_site(a) == NULL : address == NULL)
         return;
     r = step_self(a, sizeof *r, release);
-    *r = (struct route53_step){ .a = a, .keys = a->with, .address = address, .right = !step_sentinel_only(a) };
+    *r = (struct route53_step){
+        .a = a, .keys = a->with, .address = address, .page_sets = SETS_MAX, .right = !step_sentinel_only(a)
+    };
     if (last != NULL)
         r->change = *last;
     r->question = !a->checks ? ASK_RECORDS : r->change.id[0] != '\0' ? ASK_CHANGE : ASK_ZONE;

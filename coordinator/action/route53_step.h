@@ -50,6 +50,8 @@ static inline const char *name_at(const struct route53_keys *keys, unsigned i)
 /* The source of the AWS keys that may sign for this endpoint. NULL: there is none, and `lack` says why. */
 const char *route53_step_credentials(const struct route53_keys *keys, const struct allowed *allowed,
                                      struct allowed_lack *lack);
+/* The only region for which this endpoint takes signatures (AWS General Reference, "Route 53 endpoints"); NULL: it is none of Route 53's own. */
+const char *route53_step_own_region(const char *endpoint);
 void route53_step_begin(struct attempt *a);
 void route53_step_cancel(struct attempt *a);
 

@@ -206,6 +206,13 @@ class Route53(Amazon):
         self.assertTrue(done, said)
         self.assertEqual(self.roles("Weight"), {"site-b A": 1, **{f"{site} A": 0 for site in others}})
 
+    def test_large_records_of_the_following_names_do_not_hide_ours(self) -> None:
+        for number in range(19):
+            self.make(Name=f"z{number}.{ZONE}", TTL=60, ResourceRecords=[{"Value": f"198.51.{value // 200}.{value % 200}"} for value in range(400)])
+        done, said = self.point_at("site-b", 2)
+        self.assertTrue(done, said)
+        self.assertEqual(self.there()[0], ["192.0.2.2"])
+
     def test_a_wildcard_is_found_under_its_escaped_name(self) -> None:
         self.make(Name="\\052.example.org", TTL=60, ResourceRecords=[{"Value": "198.51.100.7"}])
         done, said = self.point_at("site-b", 2, names=("*.Example.org.",))
@@ -319,7 +326,7 @@ class Route53(Amazon):
     takeover:
       - {{ step: dns, action: route53, with: {{ zone: /hostedzone/{self.zone}, name: App.example.org., also: [ api.example.org ] }} }}
       - {{ step: again, action: route53_sets, with: {{ zone: {self.zone}, name: app.example.org }} }}
-      - {{ step: www, action: route53, with: {{ zone: ZCHINA, name: "*.example.cn", region: cn-northwest-1 }} }}
+      - {{ step: www, action: route53, with: {{ zone: ZCHINA, name: "*.example.cn", region: cn-northwest-1, endpoint: "https://route53.amazonaws.com.cn" }} }}
 """, encoding="utf-8")
         policy = json.loads(subprocess.run([BUILD / "coordinator/coordctl", "iam-policy", services], capture_output=True, text=True, check=True).stdout)
         reads, changes, others, zones, status = policy["Statement"]

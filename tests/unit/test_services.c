@@ -283,6 +283,9 @@ TEST(each_action_has_keys_of_its_own)
     expect_services("services:\n" PAIR "      - step: e\n        action: route53_sets\n"
                     "        with: { zone: Z1, name: a.org, also: [ b.a.org, A.org. ] }\n",
                     "16:15: key 'also': A.org. stands there twice, or is `name`\n");
+    expect_services("services:\n" PAIR "      - step: e\n        action: route53_sets\n"
+                    "        with: { zone: Z1, name: a.org, region: eu-west-1 }\n",
+                    "16:15: https://route53.amazonaws.com takes only region: us-east-1, wherever the service runs\n");
     expect_services("services:\n" SERVICE("app", "") SITE(
                         "site-a", "10.0.0.1",
                         "") "      - { site: site-b, postgres: { host: 10.0.0.2 } }\n    takeover:\n"
