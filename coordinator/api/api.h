@@ -107,6 +107,7 @@ struct api_seat { /* in Raft's own member list, as this node has it */
 struct api_lag { /* of a standby, as this node sees it */
     uint64_t bytes;
     int64_t ms;
+    bool current; /* false: from before this node lost sight of one of the two servers */
 };
 
 struct api_hooks {

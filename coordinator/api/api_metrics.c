@@ -144,7 +144,7 @@ static void print_lag_bytes(FILE *out, const struct api *api, service_id service
 {
     struct api_lag lag;
 
-    if (api->hooks.lag(api->hooks.ctx, service, site, &lag))
+    if (api->hooks.lag(api->hooks.ctx, service, site, &lag) && lag.current)
         (void)fprintf(out, "%s %" PRIu64 "\n", line, lag.bytes);
 }
 
@@ -152,7 +152,7 @@ static void print_lag_seconds(FILE *out, const struct api *api, service_id servi
 {
     struct api_lag lag;
 
-    if (api->hooks.lag(api->hooks.ctx, service, site, &lag))
+    if (api->hooks.lag(api->hooks.ctx, service, site, &lag) && lag.current)
         (void)fprintf(out, "%s %" PRId64 ".%03d\n", line, lag.ms / 1000, (int)(lag.ms % 1000));
 }
 

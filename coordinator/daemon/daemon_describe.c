@@ -71,7 +71,7 @@ static bool lag(void *ctx, service_id service, site_id site, struct api_lag *out
 
     if (d->closing || !prober_lag(d->prober, service, site, &seen)) /* the prober is freed before the API closes */
         return false;
-    *out = (struct api_lag){ .bytes = seen.bytes, .ms = seen.ms };
+    *out = (struct api_lag){ .bytes = seen.bytes, .ms = seen.ms, .current = seen.current };
     return true;
 }
 

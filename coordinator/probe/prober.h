@@ -51,6 +51,7 @@ uint64_t prober_config_version(const struct prober *p);
 struct prober_lag {
     uint64_t bytes; /* of WAL that it has not received */
     int64_t ms;     /* between this node's last row acknowledged by the primary and the last one seen at the standby */
+    bool current;   /* false: one of the two servers does not answer this node, and the figures are from before */
 };
 bool prober_lag(const struct prober *p, service_id service, site_id site, struct prober_lag *out);
 /* The last WAL position seen at the service's primary; 0: not seen since it became primary. */

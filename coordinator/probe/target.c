@@ -518,6 +518,11 @@ bool target_lag(const struct target *t, struct prober_lag *out)
     return true;
 }
 
+bool target_is_read(const struct target *t)
+{
+    return t->sight.observer.looks[LOOK_READ_PERSISTENT].is != LOOK_FAILED;
+}
+
 bool target_measured(const struct target *t)
 {
     return observer_measured(&t->sight.observer);

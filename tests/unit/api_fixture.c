@@ -198,7 +198,7 @@ static const struct state *hook_state(void *ctx)
 static bool hook_lag(void *ctx, service_id service, site_id site, struct api_lag *out)
 {
     (void)ctx;
-    *out = (struct api_lag){ .bytes = 4096, .ms = 1250 };
+    *out = (struct api_lag){ .bytes = 4096, .ms = 1250, .current = true };
     return service == 0 && site == 1;
 }
 

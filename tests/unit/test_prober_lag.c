@@ -34,6 +34,25 @@ TEST(a_standby_that_has_our_canary_is_ready)
     assert_false(prober_lag(w->prober, 0, 0, &lag)); /* a primary has none */
 }
 
+static bool lag_is_old(void)
+{
+    struct prober_lag lag;
+
+    answer(probe_of(0, LOOK_READ_PERSISTENT), PROBE_FAILED, NULL);
+    return prober_lag(w->prober, 0, 1, &lag) && !lag.current;
+}
+
+TEST(a_lag_is_not_current_while_the_primary_cannot_be_read)
+{
+    struct prober_lag lag;
+
+    begin();
+    run_until(primary_is_up, "a primary");
+    run_until(standby_is_ready, "a ready standby");
+    assert_true(prober_lag(w->prober, 0, 1, &lag) && lag.current);
+    run_until(lag_is_old, "a lag that is marked as old");
+}
+
 static bool standby_is_not_ready(void)
 {
     return !standby_is_ready();
