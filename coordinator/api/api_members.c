@@ -100,8 +100,10 @@ static struct json_t *next_steps(const struct api_node *node, const struct membe
     char text[400];
 
     if (node->tls) {
+        const int bracket = m->address[0] == '['; /* of an IPv6 address */
+
         text_set(text, sizeof text, "coordctl pki node DIR %s --id %" PRIu64 " --address %.*s", m->name, m->id,
-                 (int)(strrchr(m->address, ':') - m->address), m->address);
+                 (int)(strrchr(m->address, ':') - m->address) - 2 * bracket, m->address + bracket);
         json_append_text(steps, text);
     }
     text_set(text, sizeof text,

@@ -110,18 +110,32 @@ static bool timing_differs(const struct state *s, const struct api_node *node, s
     return true;
 }
 
+/* The log gives this node the work of one site, and the node looks after the server of another. */
+static bool site_differs(const struct state *s, const struct api_node *node, struct allowed_lack *lack)
+{
+    int slot = state_member_slot(s, node->id);
+
+    if (slot < 0 || text_equal(node->site, state_site_name(s, s->members[slot].site)))
+        return false;
+    text_set(lack->what, sizeof lack->what, "this node is a member at %s, and its file says site: %s",
+             state_site_name(s, s->members[slot].site), node->site);
+    text_set(lack->fix, sizeof lack->fix, "correct %s and restart coordd, or add the node anew at the right site",
+             node->allowed->file);
+    return true;
+}
+
 /* Adds everything that would keep a step from working at this host. */
 static void find_lacks(const struct api_node *node, struct lacks *found)
 {
     const struct state *s = found->s;
-    struct allowed_lack timing;
-    bool differs = timing_differs(s, node, &timing);
+    struct allowed_lack difference;
+    bool differs = site_differs(s, node, &difference) || timing_differs(s, node, &difference);
 
     for (unsigned i = 0; i < s->service_end; i++) {
         if (!s->services[i].present)
             continue;
         if (differs && found->count == 0) /* it is said once, and concerns every service */
-            on_lack(found, &s->services[i].config, &timing);
+            on_lack(found, &s->services[i].config, &difference);
         found->services[i] = differs;
         actions_lack(&s->services[i].config, state_site(s, node->site), node->allowed, on_lack, found);
     }

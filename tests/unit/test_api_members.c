@@ -59,6 +59,14 @@ TEST(an_added_node_gets_an_id_and_the_commands_to_type)
     assert_null(member("d1"));
 }
 
+TEST(the_certificate_of_an_ipv6_node_is_made_for_its_bare_address)
+{
+    assert_int_equal(
+        call("POST", "/v1/members", "{\"name\":\"d6\",\"site\":\"site-d\",\"address\":\"[fd00::1]:7400\"}"), 200);
+    assert_string_equal(strstr(json_item_text(json_look(answer, "next"), 0), "--address"), "--address fd00::1");
+    assert_int_equal(call("POST", "/v1/members/d6/remove", NULL), 200);
+}
+
 TEST(what_is_no_node_is_not_added)
 {
     assert_int_equal(call("POST", "/v1/members", "{\"name\":\"d1\",\"site\":\"site-d\"}"), 400);
