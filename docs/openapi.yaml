@@ -958,8 +958,9 @@ components:
           description: spans in milliseconds; null where the phase did not happen
           properties:
             detection_ms: { type: [ integer, "null" ], description: "last renewal of the lease to verdict; of a failover whose site was lost" }
-            decision_ms: { type: [ integer, "null" ], description: "verdict to start" }
-            fence_ms: { type: [ integer, "null" ], description: "start to proof" }
+            decision_ms: { type: [ integer, "null" ], description: "verdict to start; of a move by hand during an outage, its beginning to start" }
+            preparation_ms: { type: [ integer, "null" ], description: "of a switchover: start to the end of `prepare`; clients still write" }
+            fence_ms: { type: [ integer, "null" ], description: "start, or the end of `prepare`, to proof" }
             choice_ms: { type: [ integer, "null" ], description: "proof to PROMOTE" }
             promotion_ms: { type: [ integer, "null" ], description: "PROMOTE to the first acknowledged write" }
             takeover_ms: { type: [ integer, "null" ], description: "from the first write to the end of the last step that follows it" }

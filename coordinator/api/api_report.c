@@ -86,12 +86,13 @@ static void put_span(struct json_t *o, const char *key, int64_t ms)
 /* Each span of the operation, for people and their objectives. */
 static struct json_t *view_phases(const struct operation *op)
 {
-    const int64_t written_ms = step_end(op, STEP_CANARY);
+    const int64_t prepared_ms = step_end(op, STEP_PREPARE), written_ms = step_end(op, STEP_CANARY);
     struct json_t *o = json_make_object();
 
     put_span(o, "detection_ms", op->kind == OPERATION_FAILOVER ? span(op->renewed_ms, op->detected_ms) : -1);
     put_span(o, "decision_ms", span(op->detected_ms, op->started_ms));
-    put_span(o, "fence_ms", span(op->started_ms, op->certified_ms));
+    put_span(o, "preparation_ms", span(op->started_ms, prepared_ms));
+    put_span(o, "fence_ms", span(prepared_ms != 0 ? prepared_ms : op->started_ms, op->certified_ms));
     put_span(o, "choice_ms", span(op->certified_ms, op->promoted_ms));
     put_span(o, "promotion_ms", span(op->promoted_ms, written_ms));
     put_span(o, "takeover_ms", span(written_ms, takeover_end(op)));
@@ -212,22 +213,27 @@ static bool belongs_to_drill(const struct event *event, const void *of)
             (event->service == which->service || event->service == SERVICE_NONE));
 }
 
+static void add_move(struct json_t *moves, const struct state *s, const struct drill *d, const struct operation *op)
+{
+    struct json_t *move;
+
+    if (op == NULL || op->drill != d->id)
+        return;
+    move = json_make_object();
+    put_move(move, s, op);
+    json_append(moves, move);
+}
+
 static struct json_t *drill_record(const struct api *api, service_id service, const struct drill *d,
                                    const char *previous)
 {
     const struct state *s = api_state(api);
     struct json_t *o = begin_record(api, service, previous), *moves = json_make_array();
 
-    for (uint32_t back = INCIDENTS_MAX; back > 0; back--) {
-        const struct operation *op = api_incident(s, back);
-        struct json_t *move;
-
-        if (op == NULL || op->drill != d->id)
-            continue;
-        move = json_make_object();
-        put_move(move, s, op);
-        json_append(moves, move);
-    }
+    for (uint32_t back = INCIDENTS_MAX; back > 0; back--)
+        add_move(moves, s, d, api_incident(s, back));
+    if (operation_active(&s->services[service].operation)) /* past its point of no return it outlasts a stopped drill */
+        add_move(moves, s, d, &s->services[service].operation);
     json_put(o, "drill", api_view_drill(s, service, d, api_now_ms(api)));
     json_put(o, "moves", moves);
     json_put_bool(o, "moves_forgotten",

@@ -13,9 +13,10 @@ static const struct json_t *drill_of(const struct json_t *record)
     return json_look(record, "drill");
 }
 
-static bool is_done(const struct json_t *move)
+/* The primary is another site now, though steps that follow may still be open. */
+static bool has_moved(const struct json_t *move)
 {
-    return ctl_is(json_look(move, "operation"), "state", "done");
+    return ctl_number(json_look(move, "operation"), "new_epoch", 0) != 0;
 }
 
 /* "-": nothing moved. */
@@ -23,14 +24,14 @@ static struct ctl_text recovery_text(const struct json_t *move)
 {
     int64_t recovery_ms = ctl_number(move, "recovery_ms", -1);
 
-    return is_done(move) && recovery_ms >= 0 ? ctl_span(recovery_ms) : ctl_format("-");
+    return has_moved(move) && recovery_ms >= 0 ? ctl_span(recovery_ms) : ctl_format("-");
 }
 
 static struct ctl_text lost_text(const struct json_t *move)
 {
     int64_t bytes = ctl_number(move, "lost_bytes", -1);
 
-    if (!is_done(move))
+    if (!has_moved(move))
         return ctl_format("-");
     if (ctl_is(json_look(move, "operation"), "kind", "switchover"))
         return ctl_format("none");
@@ -50,9 +51,10 @@ static void say_result(struct ctl_page *page, const struct json_t *record)
         const struct json_t *move = json_item(moves, i);
         int64_t closed_ms = ctl_number(move, "closed_ms", -1);
 
-        if (is_done(move) && closed_ms >= 0)
+        if (has_moved(move))
             text_add(text, sizeof text, "%s for %s on the way to %s", count++ > 0 ? ", and" : "",
-                     ctl_span(closed_ms).text, ctl_word(json_look(move, "operation"), "to"));
+                     closed_ms >= 0 ? ctl_span(closed_ms).text : "a time that is not measured",
+                     ctl_word(json_look(move, "operation"), "to"));
     }
     if (forgotten)
         ctl_page_text(page, "The cluster no longer has all operations of that time, so some of this drill's may be "

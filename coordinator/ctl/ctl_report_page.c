@@ -54,21 +54,26 @@ struct ctl_text ctl_report_size(int64_t bytes)
 
 /* ---- what everybody asks first ---- */
 
+static bool gave_way(const struct json_t *record)
+{
+    return json_look_bool(operation_of(record), "gave_way");
+}
+
 static struct ctl_text title_of(const struct json_t *record)
 {
     const struct json_t *o = operation_of(record);
+    const char *state = gave_way(record) ? "given up for another move" : ctl_word(o, "state");
 
     if (is_kind(record, "takeover"))
-        return ctl_format("Takeover steps repeated at %s for %s: %s", ctl_word(o, "to"), ctl_word(o, "service"),
-                          ctl_word(o, "state"));
+        return ctl_format("Takeover steps repeated at %s for %s: %s", ctl_word(o, "to"), ctl_word(o, "service"), state);
     if (is_kind(record, "runbook"))
         return ctl_format("Runbook %s of %s at %s: %s", ctl_word(o, "runbook"), ctl_word(o, "service"),
-                          ctl_word(o, "to"), ctl_word(o, "state"));
+                          ctl_word(o, "to"), state);
     return ctl_format("%s of %s from %s to %s: %s",
                       is_kind(record, "failover")     ? "Failover"
                       : is_kind(record, "switchover") ? "Switchover"
                                                       : "Promotion by hand",
-                      ctl_word(o, "service"), ctl_word(o, "from"), ctl_word(o, "to"), ctl_word(o, "state"));
+                      ctl_word(o, "service"), ctl_word(o, "from"), ctl_word(o, "to"), state);
 }
 
 static void say_closed(struct ctl_page *page, const struct json_t *record)
@@ -246,14 +251,18 @@ void ctl_report_phases(struct ctl_page *page, const char *heading, const struct 
 {
     static const char *const headings[] = { "PHASE", "FROM", "TO", "TOOK", "SHORTER WITH" };
     char takeover[SENTENCE_MAX_BYTES], path[SENTENCE_MAX_BYTES];
-    const char *called = is_kind(record, "failover") ? "verdict" : "order";
+    const char *called = is_kind(record, "failover")           ? "verdict"
+                         : phase_ms(record, "decision_ms") > 0 ? "outage"
+                                                               : "order";
     int64_t longest_ms = 0;
     const struct {
         const char *key, *name, *from, *to, *advice;
     } phases[] = {
         { "detection_ms", "detection", "last renewal", called, "timing: ttl, probe_interval, fall" },
-        { "decision_ms", "decision", called, "start", "timing: hold_down, local_grace; mode: auto" },
-        { "fence_ms", "fence", "start", "proof", fence_advice(record) },
+        { "decision_ms", "decision", called, "start",
+          is_kind(record, "failover") ? "timing: hold_down, local_grace; mode: auto" : "an earlier order" },
+        { "preparation_ms", "preparation", "start", "prepared", "" }, /* clients still write */
+        { "fence_ms", "fence", is_kind(record, "switchover") ? "prepared" : "start", "proof", fence_advice(record) },
         { "choice_ms", "choice", "proof", "PROMOTE", "a standby that answers at once" },
         { "promotion_ms", "promotion", "PROMOTE", "first write", "less WAL to replay: max_lag" },
         { "takeover_ms", "takeover", "first write", "last step", takeover },
@@ -364,9 +373,11 @@ static void say_deviations(struct ctl_page *page, const struct json_t *record)
         count += is_deviation(json_item(lines, i)) ? 1 : 0;
     if (json_item_count(gates) > 0)
         ctl_page_text(page, "%s", text);
+    if (gave_way(record))
+        ctl_page_text(page, "Another move began before this one had ended, so its open steps were never done.");
     if (count > 0)
         say_events(page, record, false);
-    else if (json_item_count(gates) == 0 && !forgotten)
+    else if (json_item_count(gates) == 0 && !forgotten && !gave_way(record))
         ctl_page_text(page, "None: every step went as planned, and no person had to decide anything on the way.");
 }
 

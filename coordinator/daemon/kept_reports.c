@@ -259,12 +259,14 @@ static operation_id next_due(const struct kept_reports *k, const struct state *s
     }
     for (unsigned i = 0; due == 0 && i < s->service_end; i++) {
         const struct drill *d = &s->services[i].drill, *earlier = &s->services[i].earlier_drill;
+        const struct operation *op = &s->services[i].operation;
+        bool goes_on = d->owes_teardown || (op->drill == d->id && operation_active(op));
 
         if (!s->services[i].present)
             continue;
         if (earlier->id != 0 && !is_too_old(k, s, earlier->id, earlier->ended_ms) && !is_there(k, earlier->id))
             due = earlier->id; /* at once: the next drill would take its place */
-        else if (!d->owes_teardown && !is_too_old(k, s, d->id, d->ended_ms) && is_due(k, d->id, d->ended_ms, now_ms))
+        else if (!goes_on && !is_too_old(k, s, d->id, d->ended_ms) && is_due(k, d->id, d->ended_ms, now_ms))
             due = d->id;
     }
     return due;

@@ -107,6 +107,21 @@ TEST(the_report_of_a_drill_names_a_move_that_was_undone)
     assert_says(out, "A move to site-b was undone. It may have stopped writes");
 }
 
+TEST(the_report_of_a_stopped_drill_has_the_move_that_goes_on)
+{
+    char drill[24];
+
+    api_fixture_begin(FIXTURE_NO_DNS);
+    assert_int_equal(run("drill", "start", "--mode", "switchover", "--confirm", "app", "--no-wait", "--json"), 0);
+    (void)snprintf(drill, sizeof drill, "%d", (int)json_look_int(parsed(), "id", 0));
+    await("status", "dns by the fixture");
+    assert_int_equal(run("drill", "stop"), 0);
+    assert_int_equal(run("report", drill), 0);
+    assert_null(strstr(out, "has not moved"));
+    assert_says(out, "on the way to site-b");
+    assert_says(out, "preparation");
+}
+
 TEST(what_blocks_comes_first_and_leaves_nothing)
 {
     api_fixture_begin(FIXTURE_READY);

@@ -248,6 +248,16 @@ TEST(what_was_seen_lost_need_not_be_all)
     assert_says(out, "Data lost: 1KiB of WAL that a was seen to have written and b had not received, and anything ");
 }
 
+TEST(a_move_that_was_given_up_is_not_called_done)
+{
+    sign("node", "{\"operation\":{\"kind\":\"failover\",\"state\":\"done\",\"gave_way\":true}}");
+    assert_int_equal(run_with(replaced(out, "", ""), "report", "verify", "-", "--authority",
+                              tls_fixture_path("ca", "crt"), "--format", "html"),
+                     0);
+    assert_says(out, ": given up for another move");
+    assert_null(strstr(out, "went as planned"));
+}
+
 TEST(a_kept_file_that_was_taken_out_is_missed)
 {
     char digest[SHA256_TEXT_BYTES] = "", record[200];

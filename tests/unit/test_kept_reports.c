@@ -169,6 +169,19 @@ TEST_ON(a_drill_is_kept_and_the_chain_goes_on_from_it_after_a_restart, struct pl
     assert_string_equal(kept(p, 9), expected);
 }
 
+TEST_ON(a_stopped_drill_is_kept_when_its_move_has_ended, struct place *p)
+{
+    struct service *svc = core_app(p->at.core);
+
+    svc->drill = (struct drill){ .id = 5, .phase = DRILL_STOPPED, .ended_ms = p->at.core->state.now_ms };
+    svc->operation = (struct operation){ .id = 6, .drill = 5, .state = OPERATION_PROMOTED };
+    live(p, KEPT_REPORT_AFTER_MS);
+    assert_string_equal(kept(p, 5), "");
+    svc->operation = (struct operation){ 0 };
+    live(p, KEPT_REPORT_AFTER_MS);
+    assert_string_not_equal(kept(p, 5), "");
+}
+
 static void end_operations(struct place *p, operation_id first, operation_id last)
 {
     for (operation_id id = first; id <= last; id++) {
