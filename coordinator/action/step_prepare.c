@@ -99,6 +99,12 @@ static void begin(struct attempt *a)
     }
     if (service_config_needs_rejoin(&a->config) && !can_follow(a))
         return;
+    if (a->unattended && a->local->rejoin[0] == '\0') {
+        step_end_failed(
+            a, "nobody would make this server a standby after a scheduled move: add rejoin: to the file of node %s",
+            a->node_name);
+        return;
+    }
     request.data_dir = a->local->data_dir;
     request.bin_dir = a->local->bin_dir;
     request.guard_socket = a->local->guard_socket;

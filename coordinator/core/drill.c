@@ -33,10 +33,21 @@ bool drill_simulates_loss(const struct service *svc)
 }
 
 /* Counted from the drill's start, since the way out may have hung, too. */
+static bool time_is_up(const struct drill *d, int64_t now_ms)
+{
+    return d->scheduled && !d->by_hand && d->mode != DRILL_ISOLATED &&
+           now_ms - d->started_ms > d->soak_ms + DRILL_LATE_MS;
+}
+
 bool drill_is_late(const struct drill *d, int64_t now_ms)
 {
-    return d->scheduled && !d->by_hand && d->mode != DRILL_ISOLATED && d->phase == DRILL_AWAY &&
-           now_ms - d->started_ms > d->soak_ms + DRILL_LATE_MS;
+    return d->phase == DRILL_AWAY && time_is_up(d, now_ms);
+}
+
+bool drill_moves_late(const struct service *svc, int64_t now_ms)
+{
+    return svc->operation.state == OPERATION_PREPARING && svc->operation.id == svc->drill.operation &&
+           time_is_up(&svc->drill, now_ms);
 }
 
 bool drill_expects(const struct drill *d, enum operation_kind kind, site_id from, site_id to)
@@ -241,6 +252,8 @@ static bool next_isolated(const struct state *s, service_id service, int64_t now
     if (!teardown_owed(svc) || (drill_active(d) && now_ms < d->due_ms) || primary_fails(svc) ||
         !service_site_heard(s, svc, d->away))
         return false;
+    if (service_own_opinion(s, svc, d->away)->obstacle == OBSTACLE_NO_SOCKET)
+        return false; /* only another node of that site is heard, and the clone is not on its host */
     if (svc->operation.kind != OPERATION_RUNBOOK && now_ms - svc->operation.ended_ms < SETTLE_MS)
         return false;
     return begin_part(s, service, PART_TEARDOWN, out);

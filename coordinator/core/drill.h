@@ -84,6 +84,8 @@ bool drill_simulates_loss(const struct service *svc);
 
 /* A scheduled drill has missed the time for its way home. */
 bool drill_is_late(const struct drill *d, int64_t now_ms);
+/* By that time, a switchover of the drill is still preparing: an early step keeps failing. It must not stop the writes whenever that step succeeds. */
+bool drill_moves_late(const struct service *svc, int64_t now_ms);
 
 /* The drill's next operation is of this kind, from `from` to `to`. */
 bool drill_expects(const struct drill *d, enum operation_kind kind, site_id from, site_id to);

@@ -297,6 +297,7 @@ void fsm_service_put(struct state *s, const struct command *c, struct outcome *o
     note_new_places(s, svc, next);
     tell_of_forgotten_clone(s, service, next);
     outage_configure(svc, next);
+    schedule_configure(svc, &next->drills);
     svc->config = *next;
     if (laxer)
         standby_lag_raised(s, svc);

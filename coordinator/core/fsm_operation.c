@@ -129,11 +129,20 @@ static void supersede(struct state *s, struct service *svc)
     fsm_settle(s, svc);
 }
 
+/* Since when the trouble is known that this operation ends; now if there is none. A primary that answers and cannot be used has no verdict against it. */
+static int64_t detected_ms(const struct state *s, const struct service *svc, const struct command_operation_start *in)
+{
+    bool by_hand = in->kind == OPERATION_PROMOTE || (in->kind == OPERATION_SWITCHOVER && !in->of_drill);
+
+    if (in->kind == OPERATION_FAILOVER || (in->kind == OPERATION_PROMOTE && verdict_counts_down(&svc->views[in->from])))
+        return svc->views[in->from].verdict_ms;
+    return by_hand && svc->outage.lasts && svc->outage.unusable_ms != 0 ? svc->outage.unusable_ms : s->now_ms;
+}
+
 static void begin_operation(struct state *s, struct service *svc, const struct command *c)
 {
     const struct command_operation_start *in = &c->operation_start;
     bool automatic = in->kind == OPERATION_FAILOVER;
-    bool lost = automatic || (in->kind == OPERATION_PROMOTE && verdict_counts_down(&svc->views[in->from]));
 
     svc->operation = (struct operation){ .id = s->applied_index,
                                          .kind = in->kind,
@@ -141,7 +150,7 @@ static void begin_operation(struct state *s, struct service *svc, const struct c
                                          .from = in->from,
                                          .to = in->to,
                                          .old_epoch = in->epoch,
-                                         .detected_ms = lost ? svc->views[in->from].verdict_ms : s->now_ms,
+                                         .detected_ms = detected_ms(s, svc, in),
                                          .started_ms = s->now_ms,
                                          .overrides = automatic ? 0 : in->overrides };
     (void)text_copy(svc->operation.who, sizeof svc->operation.who, c->who);

@@ -16,6 +16,7 @@
 
 #define STALL_TICKS 5 /* a tick that comes this many intervals late is a stall */
 #define STALL_WINDOW_US (60 * INT64_C(1000000))
+#define ASTRAY_US (300 * INT64_C(1000000))
 
 void leader_init(struct leader *l, node_id self, uint32_t beat_ms, uint32_t tick_ms)
 {
@@ -186,9 +187,11 @@ static bool next_expiry(const struct leader *l, const struct state *s, service_i
     return true;
 }
 
-/* The site's first node that is heard and runs beside the service's server. Any other node of the site can still give promises, so it is the second choice. */
+/* The executor while it can work, else the site's first node that is heard and may run beside the service's server. Any other node of the site can still give promises, so it is the second choice. */
 static node_id node_beside_server(const struct state *s, const struct service *svc, site_id site)
 {
+    if (service_site_heard(s, svc, site) && service_own_opinion(s, svc, site)->obstacle == OBSTACLE_NONE)
+        return svc->views[site].executor;
     for (unsigned i = 0; i < NODES_MAX; i++)
         if (s->members[i].heard && s->members[i].site == site &&
             svc->views[site].opinions[i].obstacle != OBSTACLE_NO_SOCKET)
@@ -240,9 +243,12 @@ static bool undo(const struct operation *op, struct command *out, struct phrase 
     return true;
 }
 
+/* A real failover goes on, since its old primary is worse off than any standby. In a drill that primary is healthy. */
 static bool target_lost(const struct state *s, const struct operation *op)
 {
-    return op->kind == OPERATION_PROMOTE && service_site_lost(s, &s->services[op->service], op->to);
+    const struct service *svc = &s->services[op->service];
+
+    return (op->kind == OPERATION_PROMOTE || drill_simulates_loss(svc)) && service_site_lost(s, svc, op->to);
 }
 
 static bool next_switchover_undone(const struct leader *l, const struct state *s, service_id service,
@@ -414,6 +420,8 @@ static bool next_for_service(const struct leader *l, const struct state *s, serv
         return true;
     switch (svc->operation.state) {
     case OPERATION_PREPARING:
+        if (drill_moves_late(svc, now_ms))
+            return undo(&svc->operation, out, phrase_of(PHRASE_HOUR_OVER, ""));
         return next_switchover_undone(l, s, service, out) || leader_steps_next(l, s, service, now_ms, out);
     case OPERATION_RUNNING:
         return next_promote(s, service, out) || next_give_up(l, s, service, out) ||
@@ -438,7 +446,7 @@ static bool next_for_service(const struct leader *l, const struct state *s, serv
     }
     return next_decision(l, s, service, now_ms, out) || next_takeover(s, service, out) ||
            stand_down_next(s, service, now_ms, out) || drill_next(s, service, now_ms, out) ||
-           schedule_next(s, service, now_ms, out);
+           schedule_next(s, service, now_ms, !l->stamps_astray, out);
 }
 
 int64_t leader_stamp_ms(struct leader *l, const struct state *s, int64_t wall_ms, int64_t now_us)
@@ -461,6 +469,7 @@ int64_t leader_stamp_ms(struct leader *l, const struct state *s, int64_t wall_ms
     if (l->stamp_us / 1000 > AT_MS_MAX)
         l->stamp_us = AT_MS_MAX * 1000;
     l->stamped_us = now_us;
+    l->stamps_astray = l->stamp_us - wall_us > ASTRAY_US || wall_us - l->stamp_us > ASTRAY_US;
     return l->stamp_us / 1000;
 }
 

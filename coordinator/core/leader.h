@@ -53,6 +53,7 @@ struct leader {
     int64_t candidate_us[SERVICES_MAX]; /* counted time, when the running operation last had a candidate, or began */
     int64_t stamp_us;                   /* the last display time, in microseconds */
     int64_t stamped_us;                 /* caller's time then; LEADER_NOT_YET */
+    bool stamps_astray;                 /* they are still minutes away from wall clocks that were corrected */
     bool busy[LEADER_SLOTS];
 };
 

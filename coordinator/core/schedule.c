@@ -23,17 +23,24 @@ static enum period period_of(const struct drills_config *config, unsigned row)
     return periods[row];
 }
 
+static bool asks_approval(const struct takeover_step *steps, unsigned count)
+{
+    for (unsigned i = 0; i < count; i++)
+        if (steps[i].approve)
+            return true;
+    return false;
+}
+
 /* The cluster can start this drill by itself: it has a fixed hour, and nobody needs to approve a step, to switch a machine on again, or perhaps to bring back
  * the only standby of a `sync` service. */
 static bool moves_unattended(const struct service *svc, unsigned row)
 {
     const struct service_config *c = &svc->config;
+    const struct runbook *on_leave = service_config_runbook(c, c->on_leave); /* the way home waits for it */
 
-    if (c->drills.move_day == DAY_NEVER || c->mode != MODE_AUTO)
+    if (c->drills.move_day == DAY_NEVER || c->mode != MODE_AUTO || asks_approval(c->takeover, c->takeover_count) ||
+        (on_leave != NULL && asks_approval(on_leave->steps, on_leave->step_count)))
         return false;
-    for (unsigned i = 0; i < c->takeover_count; i++)
-        if (c->takeover[i].approve)
-            return false;
     return row == DRILL_SWITCHOVER || (row == DRILL_LOSS && !service_config_needs_rejoin(c) &&
                                        (c->accept_vm_pause || !service_switches_off(svc, svc->primary)));
 }
@@ -62,8 +69,12 @@ struct schedule_row schedule_row(const struct service *svc, unsigned row, int64_
     r.due_ms = r.last_ms != 0 ? r.last_ms : svc->schedule.since_ms[row];
     if (!check || r.last_ms != 0) /* the first check is due at once */
         r.due_ms += days[r.period] * SCHEDULE_DAY_MS;
-    if (moves_unattended(svc, row)) /* up to half a day early, or the length of a weekly drill would cost it a week */
-        r.due_ms = next_hour(&svc->config.drills, r.due_ms - SCHEDULE_DAY_MS / 2);
+    if (moves_unattended(svc, row)) {
+        /* Up to half a day early, or the length of a weekly drill would cost it a week. An hour that began before it was configured was not missed. */
+        int64_t from_ms = r.due_ms - SCHEDULE_DAY_MS / 2, planned_ms = svc->schedule.planned_ms[row];
+
+        r.due_ms = next_hour(&svc->config.drills, from_ms > planned_ms ? from_ms : planned_ms);
+    }
     r.overdue = now_ms > r.due_ms + (r.automatic ? SCHEDULE_DAY_MS : 0);
     return r;
 }
@@ -119,14 +130,30 @@ static bool move_is_due(const struct service *svc, enum drill_mode mode, int64_t
            svc->schedule.low_since_ms == 0 && (svc->drill.ended_ms < due_ms || svc->drill.phase == DRILL_PASSED);
 }
 
-bool schedule_next(const struct state *s, service_id service, int64_t now_ms, struct command *out)
+/* An isolated drill may take hours, and no move can begin meanwhile. */
+static bool move_is_near(const struct service *svc, enum drill_mode mode, int64_t now_ms)
+{
+    struct schedule_row r = schedule_row(svc, mode, now_ms);
+
+    return r.automatic && r.period != PERIOD_NEVER && now_ms > r.due_ms - SCHEDULE_DAY_MS / 2 &&
+           now_ms < r.due_ms + HOUR_MS;
+}
+
+static bool isolated_is_due(const struct service *svc, int64_t now_ms)
+{
+    return is_due(svc, DRILL_ISOLATED, now_ms) && now_ms - svc->drill.ended_ms >= SCHEDULE_DAY_MS &&
+           !move_is_near(svc, DRILL_SWITCHOVER, now_ms) && !move_is_near(svc, DRILL_LOSS, now_ms);
+}
+
+bool schedule_next(const struct state *s, service_id service, int64_t now_ms, bool time_is_utc, struct command *out)
 {
     const struct service *svc = &s->services[service];
     bool check = is_due(svc, SCHEDULE_CHECK, now_ms) || svc->schedule.low_since_ms != 0;
-    bool isolated = is_due(svc, DRILL_ISOLATED, now_ms) && now_ms - svc->drill.ended_ms >= SCHEDULE_DAY_MS;
-    enum drill_mode mode = move_is_due(svc, DRILL_SWITCHOVER, now_ms) ? DRILL_SWITCHOVER
-                           : move_is_due(svc, DRILL_LOSS, now_ms)     ? DRILL_LOSS
-                                                                      : DRILL_ISOLATED;
+    bool isolated = isolated_is_due(svc, now_ms);
+    enum drill_mode mode = !time_is_utc                                 ? DRILL_ISOLATED
+                           : move_is_due(svc, DRILL_SWITCHOVER, now_ms) ? DRILL_SWITCHOVER
+                           : move_is_due(svc, DRILL_LOSS, now_ms)       ? DRILL_LOSS
+                                                                        : DRILL_ISOLATED;
     bool moves = mode != DRILL_ISOLATED;
     struct phrase why;
 
@@ -179,6 +206,16 @@ void schedule_check_ended(struct state *s, struct service *svc)
               own->findings[0].facts);
 }
 
+void schedule_configure(struct service *svc, const struct drills_config *next)
+{
+    const struct drills_config *was = &svc->config.drills;
+
+    for (unsigned row = 0; row < SCHEDULE_ROWS; row++)
+        if (period_of(was, row) != period_of(next, row) || was->move_day != next->move_day ||
+            was->move_hour != next->move_hour)
+            svc->schedule.planned_ms[row] = 0; /* schedule_follow() sets it anew */
+}
+
 void schedule_follow(struct state *s, service_id service)
 {
     struct service *svc = &s->services[service];
@@ -200,6 +237,10 @@ void schedule_follow(struct state *s, service_id service)
         }
         if (own->since_ms[row] == 0)
             own->since_ms[row] = s->now_ms;
+        if (!moves_unattended(svc, row))
+            own->planned_ms[row] = 0;
+        else if (own->planned_ms[row] == 0)
+            own->planned_ms[row] = s->now_ms;
         r = schedule_row(svc, row, s->now_ms);
         if (r.overdue && reminds) {
             own->alarmed_ms = s->now_ms;

@@ -14,10 +14,12 @@
 
 struct schedule {
     int64_t since_ms[SCHEDULE_ROWS]; /* since when the row has a period; 0: it has none */
-    int64_t alarmed_ms;              /* of the last alarm about what is overdue */
-    int64_t failover_ms;             /* of the last promotion after a real failure; `resume` leaves it. 0: none */
-    int64_t checked_ms;              /* when the last check came to its end; 0: none has */
-    int64_t low_since_ms;            /* since when the score is below the threshold; 0: it is not */
+    int64_t planned_ms
+        [SCHEDULE_ROWS]; /* since when the cluster would begin the row's move, at the present period and hour; 0: it would not */
+    int64_t alarmed_ms;   /* of the last alarm about what is overdue */
+    int64_t failover_ms;  /* of the last promotion after a real failure; `resume` leaves it. 0: none */
+    int64_t checked_ms;   /* when the last check came to its end; 0: none has */
+    int64_t low_since_ms; /* since when the score is below the threshold; 0: it is not */
     uint8_t finding_count;
     struct phrase findings[FINDINGS_KEPT]; /* the first ones */
 };
@@ -36,11 +38,12 @@ unsigned schedule_score(size_t finding_count);
 /* The last check keeps a failover from starting by itself. */
 bool schedule_disarms(const struct service *svc);
 
-/* For the leader, like drill_ends and drill_next. */
+/* For the leader, like drill_ends and drill_next. `time_is_utc`: `now_ms` agrees with the wall clocks. Otherwise a move would miss the hour that people expect. */
 bool schedule_ends(const struct state *s, service_id service, struct command *out);
-bool schedule_next(const struct state *s, service_id service, int64_t now_ms, struct command *out);
+bool schedule_next(const struct state *s, service_id service, int64_t now_ms, bool time_is_utc, struct command *out);
 
-/* For the state machine: after each entry, and when the operation of a check has ended. */
+/* For the state machine: before `next` replaces the service's configuration, after each entry, and when the operation of a check has ended. */
+void schedule_configure(struct service *svc, const struct drills_config *next);
 void schedule_follow(struct state *s, service_id service);
 void schedule_check_ended(struct state *s, struct service *svc);
 

@@ -184,8 +184,10 @@ static void visit_drill(struct codec *c, struct drill *d)
 
 static void visit_schedule(struct codec *c, struct schedule *schedule)
 {
-    for (unsigned i = 0; i < SCHEDULE_ROWS; i++)
+    for (unsigned i = 0; i < SCHEDULE_ROWS; i++) {
         visit_time(c, &schedule->since_ms[i]);
+        visit_time(c, &schedule->planned_ms[i]);
+    }
     visit_time(c, &schedule->alarmed_ms);
     visit_time(c, &schedule->failover_ms);
     visit_time(c, &schedule->checked_ms);

@@ -3,6 +3,7 @@
 #include "core_drill_fixture.h"
 
 #include "core/stand_down.h"
+#include "core/verdict.h"
 
 AROUND_EACH_TEST(leader_setup, core_teardown);
 
@@ -270,6 +271,17 @@ TEST_ON(a_late_promotion_by_hand_counts_from_the_loss, struct core *k)
     assert_true(k->state.now_ms - operation_closed_since(core_operation(k)) >= 3600000);
 }
 
+TEST_ON(a_move_away_from_a_primary_that_answers_and_is_closed_counts_from_the_outage, struct core *k)
+{
+    assert_accepted(core_expire(k), k);
+    core_pass(k, 3600000);
+    assert_accepted(core_heard(k, NODE_C, true), k);
+    assert_false(verdict_counts_down(&core_app(k)->views[A]));
+    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
+    assert_accepted(core_assign(k, STEP_FENCE, A) && core_done(k, STEP_FENCE, A), k);
+    assert_true(k->state.now_ms - operation_closed_since(core_operation(k)) >= 3600000);
+}
+
 TEST_ON(a_promotion_does_not_wait_for_a_site_to_stand_down, struct core *k)
 {
     leave_and_begin_to_stand_down(k);
@@ -328,6 +340,15 @@ TEST_ON(the_failover_goes_on_when_the_loss_becomes_real, struct core *k)
     assert_true(leader_does(k, COMMAND_DRILL_STOP));
     assert_int_equal(core_operation(k)->state, OPERATION_RUNNING);
     assert_int_equal(core_operation(k)->drill, 0);
+}
+
+TEST_ON(a_simulated_loss_ends_at_once_when_its_target_really_dies, struct core *k)
+{
+    simulate_loss(k);
+    assert_false(leader_does(k, COMMAND_OPERATION_ABORT));
+    assert_accepted(core_heard(k, NODE_B, false), k);
+    assert_true(leader_does(k, COMMAND_OPERATION_ABORT));
+    assert_int_equal(drill(k)->phase, DRILL_FAILED);
 }
 
 TEST_ON(a_stopped_simulation_delays_no_real_failover, struct core *k)

@@ -37,6 +37,19 @@ TEST_ON(an_isolated_drill_passes_when_its_clone_is_gone, struct core *k)
     assert_refused(core_apply(k), k); /* no clone outside a drill */
 }
 
+TEST_ON(the_teardown_waits_for_the_node_beside_the_clone, struct core *k)
+{
+    struct opinion *own = &core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)];
+
+    isolate(k);
+    finish(k);
+    core_pass(k, SOAK_MS);
+    own->obstacle = OBSTACLE_NO_SOCKET;
+    assert_false(leader_does(k, COMMAND_OPERATION_START));
+    own->obstacle = OBSTACLE_NONE;
+    teardown_begins(k);
+}
+
 TEST_ON(a_failed_test_is_torn_down_and_what_is_left_is_told, struct core *k)
 {
     struct service_config config = core_app(k)->config;

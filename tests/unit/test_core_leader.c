@@ -310,6 +310,13 @@ TEST_ON(a_standbys_executor_is_replaced_unless_it_has_severed, struct core *k)
     assert_false(leader_proposes(k, COMMAND_EXECUTOR_SET));
 }
 
+TEST_ON(a_new_node_does_not_displace_an_executor_that_can_work, struct core *k)
+{
+    k->state.members[0] = (struct member){ .id = 15, .site = B, .heard = true }; /* in a slot before that of NODE_B */
+    core_app(k)->views[B].opinions[0] = (struct opinion){ 0 };
+    assert_false(leader_proposes(k, COMMAND_EXECUTOR_SET));
+}
+
 /* --- transfer --- */
 
 TEST_ON(a_leader_at_a_primarys_site_hands_over_to_the_witness, struct core *k)

@@ -107,8 +107,8 @@ TEST_ON(a_move_begins_by_itself_in_its_hour_and_once, struct core *k)
     due_ms = schedule_row(svc, DRILL_LOSS, k->now_ms).due_ms;
     assert_int_equal((due_ms - INT64_C(1767495600000)) % (7 * SCHEDULE_DAY_MS), 0); /* Sunday, 2026-01-04 03:00 */
     serve(k, due_ms - k->now_ms);
-    assert_false(schedule_next(&k->state, APP, due_ms - 1, &next));
-    assert_false(schedule_next(&k->state, APP, due_ms + 3600000, &next));
+    assert_false(schedule_next(&k->state, APP, due_ms - 1, true, &next));
+    assert_false(schedule_next(&k->state, APP, due_ms + 3600000, true, &next));
     svc->config.mode = MODE_PROPOSE;
     assert_false(schedule_row(svc, DRILL_LOSS, due_ms).automatic);
     svc->config.mode = MODE_AUTO;
@@ -173,6 +173,76 @@ TEST_ON(a_way_home_that_is_late_waits_for_a_person, struct core *k)
     only_a_person_brings_it_home(k, "an hour late: coordctl failback app");
 }
 
+TEST_ON(a_move_that_still_prepares_after_its_time_is_undone, struct core *k)
+{
+    serve(k, plan_move(k) - k->now_ms);
+    assert_true(leader_does(k, COMMAND_DRILL_START) && leader_does(k, COMMAND_OPERATION_START));
+    serve(k, drill(k)->soak_ms + DRILL_LATE_MS - 60000);
+    assert_false(leader_does(k, COMMAND_OPERATION_ABORT));
+    serve(k, 60001);
+    assert_true(leader_does(k, COMMAND_OPERATION_ABORT));
+    assert_int_equal(drill(k)->phase, DRILL_FAILED);
+}
+
+static int64_t switchover_due_ms(struct core *k)
+{
+    return schedule_row(core_app(k), DRILL_SWITCHOVER, k->now_ms).due_ms;
+}
+
+TEST_ON(an_hour_that_was_over_before_it_was_configured_is_not_missed, struct core *k)
+{
+    struct drills_config drills = { .switchover = PERIOD_MONTHLY };
+    int64_t missed_ms;
+
+    plan_drills(k, drills);
+    serve(k, 100 * SCHEDULE_DAY_MS);
+    drills.move_day = DAY_SUNDAY;
+    plan_drills(k, drills);
+    missed_ms = switchover_due_ms(k);
+    assert_in_range(missed_ms, k->now_ms, k->now_ms + 7 * SCHEDULE_DAY_MS);
+    serve(k, 20 * SCHEDULE_DAY_MS);
+    drills.check = PERIOD_DAILY; /* has nothing to do with the move */
+    plan_drills(k, drills);
+    assert_int_equal(switchover_due_ms(k), missed_ms);
+    drills.switchover = PERIOD_WEEKLY;
+    plan_drills(k, drills);
+    assert_in_range(switchover_due_ms(k), k->now_ms, k->now_ms + 7 * SCHEDULE_DAY_MS);
+}
+
+TEST_ON(no_move_begins_while_the_time_of_the_log_is_not_that_of_the_clocks, struct core *k)
+{
+    serve(k, plan_move(k) - k->now_ms);
+    (void)leader_stamp_ms(&leader, &k->state, k->now_ms - SCHEDULE_DAY_MS / 3, now_us);
+    assert_false(leader_does(k, COMMAND_DRILL_START));
+    (void)leader_stamp_ms(&leader, &k->state, k->now_ms, now_us);
+    assert_true(leader_does(k, COMMAND_DRILL_START));
+}
+
+TEST_ON(an_isolated_drill_leaves_the_hour_of_a_move_free, struct core *k)
+{
+    int64_t due_ms;
+
+    plan_drills(
+        k, (struct drills_config){ .isolated = PERIOD_DAILY, .switchover = PERIOD_MONTHLY, .move_day = DAY_SUNDAY });
+    due_ms = switchover_due_ms(k);
+    assert_true(schedule_next(&k->state, APP, due_ms - SCHEDULE_DAY_MS, true, &next));
+    assert_false(schedule_next(&k->state, APP, due_ms - 3600000, true, &next));
+    assert_true(schedule_next(&k->state, APP, due_ms + 3600000, true, &next));
+    assert_int_equal(next.drill_start.mode, DRILL_ISOLATED);
+}
+
+TEST_ON(no_move_begins_whose_way_home_needs_an_approval, struct core *k)
+{
+    struct service_config *config = &core_app(k)->config;
+
+    (void)plan_move(k);
+    config->runbooks[0] = (struct runbook){ .name = "leave", .step_count = 1, .steps = { { .approve = true } } };
+    config->runbook_count = 1;
+    assert_true(schedule_row(core_app(k), DRILL_SWITCHOVER, k->now_ms).automatic);
+    text_set(config->on_leave, sizeof config->on_leave, "leave");
+    assert_false(schedule_row(core_app(k), DRILL_SWITCHOVER, k->now_ms).automatic);
+}
+
 TEST_ON(one_service_moves_at_a_time, struct core *k)
 {
     static struct service_config config;
@@ -187,9 +257,9 @@ TEST_ON(one_service_moves_at_a_time, struct core *k)
     assert_refused(start_as(k, DRILL_LOSS, B, false), k);
     core_expect_reason(k, "a drill is moving other");
     other->drill.phase = DRILL_RETURNS;
-    assert_false(schedule_next(&k->state, APP, k->now_ms, &next));
+    assert_false(schedule_next(&k->state, APP, k->now_ms, true, &next));
     other->drill.phase = DRILL_AWAY;
-    assert_true(schedule_next(&k->state, APP, k->now_ms, &next));
+    assert_true(schedule_next(&k->state, APP, k->now_ms, true, &next));
     other->drill = (struct drill){ 0 };
     leave_on_schedule(k);
     assert_true(drill_next(&k->state, APP, k->now_ms, &next));
@@ -228,14 +298,14 @@ TEST_ON(nothing_begins_while_the_service_is_paused_or_not_well, struct core *k)
 {
     plan_drills(k, (struct drills_config){ .check = PERIOD_DAILY });
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
-    assert_false(schedule_next(&k->state, APP, k->now_ms, &next));
+    assert_false(schedule_next(&k->state, APP, k->now_ms, true, &next));
     assert_accepted(core_set(k, SERVICE_RESUME) && core_heard(k, NODE_B, false), k);
-    assert_false(schedule_next(&k->state, APP, k->now_ms, &next));
+    assert_false(schedule_next(&k->state, APP, k->now_ms, true, &next));
     assert_accepted(core_heard(k, NODE_B, true), k);
     fail_beside_a_live_lease(k, A);
-    assert_false(schedule_next(&k->state, APP, k->now_ms, &next));
+    assert_false(schedule_next(&k->state, APP, k->now_ms, true, &next));
     follow(k, A, B);
-    assert_true(schedule_next(&k->state, APP, k->now_ms, &next));
+    assert_true(schedule_next(&k->state, APP, k->now_ms, true, &next));
 }
 
 TEST_ON(a_silent_node_aborts_a_check_and_no_other_runbook, struct core *k)
@@ -270,11 +340,11 @@ TEST_ON(no_move_begins_that_needs_a_person_or_follows_a_low_score, struct core *
     plan_drills(k, (struct drills_config){ .loss = PERIOD_MONTHLY, .move_day = DAY_SUNDAY });
     text_set(svc->config.sites[A].switch_off_program, NAME_MAX_BYTES, "off-a1");
     due_ms = schedule_row(svc, DRILL_LOSS, k->now_ms).due_ms;
-    assert_true(schedule_next(&k->state, APP, due_ms, &next));
+    assert_true(schedule_next(&k->state, APP, due_ms, true, &next));
     svc->schedule.low_since_ms = due_ms;
-    assert_true(schedule_next(&k->state, APP, due_ms, &next));
+    assert_true(schedule_next(&k->state, APP, due_ms, true, &next));
     assert_string_equal(next.operation_start.runbook, "drill-check");
     svc->schedule.low_since_ms = 0;
     svc->config.accept_vm_pause = false; /* the machine would be switched off */
-    assert_false(schedule_next(&k->state, APP, schedule_row(svc, DRILL_LOSS, k->now_ms).due_ms, &next));
+    assert_false(schedule_next(&k->state, APP, schedule_row(svc, DRILL_LOSS, k->now_ms).due_ms, true, &next));
 }
