@@ -32,13 +32,7 @@ static void begin(struct attempt *a)
     a->env->host_finding(a->env->ctx, a->config.name, finding, sizeof finding);
     if (finding[0] != '\0')
         step_end_failed(a, "%s", finding);
-    else if (!step_has_local(a))
-        return;
-    else if (a->config.drills.move_day != DAY_NEVER && a->local->rejoin[0] == '\0')
-        step_end_failed(
-            a, "nobody would make this server a standby after a scheduled move: add rejoin: to the file of node %s",
-            a->node_name);
-    else
+    else if (step_has_local(a))
         step_query(a, a->local->conninfo, NULL, step_left_ms(a), question, on_answer);
 }
 

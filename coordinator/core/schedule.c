@@ -141,8 +141,10 @@ static bool move_is_near(const struct service *svc, enum drill_mode mode, int64_
 
 static bool isolated_is_due(const struct service *svc, int64_t now_ms)
 {
-    return is_due(svc, DRILL_ISOLATED, now_ms) && now_ms - svc->drill.ended_ms >= SCHEDULE_DAY_MS &&
-           !move_is_near(svc, DRILL_SWITCHOVER, now_ms) && !move_is_near(svc, DRILL_LOSS, now_ms);
+    bool rests = svc->drill.phase != DRILL_PASSED && now_ms - svc->drill.ended_ms < SCHEDULE_DAY_MS;
+
+    return is_due(svc, DRILL_ISOLATED, now_ms) && !rests && !move_is_near(svc, DRILL_SWITCHOVER, now_ms) &&
+           !move_is_near(svc, DRILL_LOSS, now_ms);
 }
 
 bool schedule_next(const struct state *s, service_id service, int64_t now_ms, bool time_is_utc, struct command *out)
@@ -237,9 +239,7 @@ void schedule_follow(struct state *s, service_id service)
         }
         if (own->since_ms[row] == 0)
             own->since_ms[row] = s->now_ms;
-        if (!moves_unattended(svc, row))
-            own->planned_ms[row] = 0;
-        else if (own->planned_ms[row] == 0)
+        if (own->planned_ms[row] == 0 && moves_unattended(svc, row))
             own->planned_ms[row] = s->now_ms;
         r = schedule_row(svc, row, s->now_ms);
         if (r.overdue && reminds) {

@@ -14,8 +14,8 @@
 
 struct schedule {
     int64_t since_ms[SCHEDULE_ROWS]; /* since when the row has a period; 0: it has none */
-    int64_t planned_ms
-        [SCHEDULE_ROWS]; /* since when the cluster would begin the row's move, at the present period and hour; 0: it would not */
+    /* When the cluster could first have begun the move at its present period and hour; 0: not yet. */
+    int64_t planned_ms[SCHEDULE_ROWS];
     int64_t alarmed_ms;   /* of the last alarm about what is overdue */
     int64_t failover_ms;  /* of the last promotion after a real failure; `resume` leaves it. 0: none */
     int64_t checked_ms;   /* when the last check came to its end; 0: none has */

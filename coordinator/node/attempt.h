@@ -36,7 +36,7 @@ struct attempt {
     instance_id instances[INSTANCES_MAX];
     enum drill_part part;      /* of the runbook that it belongs to */
     bool stops;                /* fence: the server is stopped, by SIGKILL if it hangs */
-    bool unattended;           /* a move of a scheduled drill, which nobody watches */
+    bool unattended;           /* the way out of a scheduled drill, which nobody watches */
     bool in_order;             /* fence: a switchover, whose old primary follows without a rewind */
     char slot[NAME_MAX_BYTES]; /* sever: the server must be the partner, which streams from this slot; "": any */
     uint32_t timeline;         /* promote: the number that the new one gets */

@@ -188,7 +188,8 @@ static void fill(struct attempt *a, const struct state *s, const struct service 
     a->enforced = service_enforced(svc);
     a->stops = run->step == STEP_FENCE && run->attempt > 1 && plan_fence_stops(s, &svc->operation);
     a->in_order = run->step == STEP_FENCE && svc->operation.kind == OPERATION_SWITCHOVER;
-    a->unattended = svc->drill.scheduled && !svc->drill.by_hand && svc->drill.operation == svc->operation.id;
+    a->unattended =
+        svc->drill.scheduled && svc->drill.phase == DRILL_LEAVES && svc->drill.operation == svc->operation.id;
     a->timeline = svc->mark.newest_timeline;
     a->target_lsn = svc->mark.target_lsn;
     if (partner_is_severed_by(svc, run))

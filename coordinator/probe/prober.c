@@ -150,13 +150,8 @@ uint64_t prober_config_version(const struct prober *p)
 bool prober_lag(const struct prober *p, service_id service, site_id site, struct prober_lag *out)
 {
     const struct target *t = p->targets[service][site];
-    site_id primary = p->shared[service].primary;
 
-    if (t == NULL || !target_lag(t, out))
-        return false;
-    out->current = target_is_read(t) && primary < SITES_MAX && p->targets[service][primary] != NULL &&
-                   target_is_read(p->targets[service][primary]);
-    return true;
+    return t != NULL && target_lag(t, out);
 }
 
 uint64_t prober_primary_lsn(const struct prober *p, service_id service)

@@ -35,7 +35,6 @@ const char *target_blind(const struct target *t);
 /* For how long the server has answered but refused every canary; 0: it accepts them, or none was tried. */
 int64_t target_refused_ms(const struct target *t);
 bool target_lag(const struct target *t, struct prober_lag *out); /* prober_lag() */
-bool target_is_read(const struct target *t);                     /* the reads that give its position do not fail */
 bool target_measured(const struct target *t);                    /* observer_measured() */
 
 #endif

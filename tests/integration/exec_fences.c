@@ -171,7 +171,8 @@ void the_target_receives_what_the_old_primary_wrote(void **state)
     must_fail(node_a, STEP_PREPARE, SITE_A, "would take no writes");
     prepare_needs_the_target_in_rejoin();
     state_now.services[0].config.replication = REPLICATION_ASYNC;
-    state_now.services[0].drill = (struct drill){ .scheduled = true, .operation = operation()->id };
+    state_now.services[0].drill =
+        (struct drill){ .scheduled = true, .phase = DRILL_LEAVES, .operation = operation()->id };
     must_fail(node_a, STEP_PREPARE, SITE_A, "after a scheduled move: add rejoin:");
     state_now.services[0].drill = (struct drill){ 0 };
     assert_detail(must_succeed(node_a, STEP_PREPARE, SITE_A), "the last checkpoint took");

@@ -45,8 +45,9 @@ TEST_ON(the_teardown_waits_for_the_node_beside_the_clone, struct core *k)
     finish(k);
     core_pass(k, SOAK_MS);
     own->obstacle = OBSTACLE_NO_SOCKET;
-    assert_false(leader_does(k, COMMAND_OPERATION_START));
-    own->obstacle = OBSTACLE_NONE;
+    k->state.members[4] = (struct member){ .id = 15, .site = B }; /* silent */
+    assert_false(drill_next(&k->state, APP, k->now_ms, &next));
+    k->state.members[4] = (struct member){ 0 }; /* the only node of a site needs no guard for a clone */
     teardown_begins(k);
 }
 
