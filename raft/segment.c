@@ -142,8 +142,8 @@ void segment_scan(const uint8_t *bytes, size_t length, uint64_t first_index, uin
             out->end = SEGMENT_FOREIGN;
         if (out->end != SEGMENT_WHOLE)
             return;
-        uint64_t place = asked_index - (first_index + out->entries); /* an earlier index gives a huge one */
-        if (place < batch.entries)
+        uint64_t index = first_index + out->entries, place = asked_index > index ? asked_index - index : 0;
+        if (out->asked_term == 0 && place < batch.entries)
             out->asked_term = batch_term(&batch, place);
         out->good_bytes += batch.bytes;
         out->entries += batch.entries;

@@ -24,7 +24,7 @@ struct segment_scan {
     uint64_t entries; /* up to the end, or to the first batch that is not good */
     size_t good_bytes;
     enum segment_end end;
-    uint64_t asked_term; /* of the entry `asked_index`; 0: it is not among the good ones */
+    uint64_t asked_term; /* of the first good entry at or after `asked_index`; 0: there is none */
 };
 
 void segment_scan(const uint8_t *bytes, size_t length, uint64_t first_index, uint64_t asked_index,

@@ -39,7 +39,7 @@ struct check {
     size_t count;
     struct file snapshot; /* the newest that is complete; its name is "" when there is none */
     uint64_t last;        /* where the log ends so far; 0: nothing of it was seen yet */
-    bool contradicts;     /* the log has another term than the snapshot at the snapshot's index */
+    bool contradicts;     /* the log has another term at the snapshot's index, or an older one after it */
     struct error *err;
 };
 
@@ -226,7 +226,10 @@ static enum status file_scan(struct check *c, const struct file *f, uint64_t fir
     segment_scan(bytes.base, bytes.length, first_index, snapshot_index(c), scan);
     free(bytes.base);
     *length = bytes.length;
-    c->contradicts = c->contradicts || (scan->asked_term != 0 && scan->asked_term != c->snapshot.first);
+    bool follows = first_index > snapshot_index(c);
+    if (scan->asked_term != 0 &&
+        (follows ? scan->asked_term < c->snapshot.first : scan->asked_term != c->snapshot.first))
+        c->contradicts = true;
     return STATUS_OK;
 }
 
