@@ -89,6 +89,16 @@ static void note_answer(struct io_guard *g, struct io_guard_peer *peer, const st
     peer->has_index = answer->last_log_index;
 }
 
+/* What the leader of this term must not take back. A restart forgets what was acknowledged, but a log that ends in this term is all that leader's. */
+static raft_index acknowledged(const struct io_guard *g)
+{
+    const struct raft *raft = g->config.raft;
+    raft_index last = recv_last_index(raft);
+    if (recv_term_at(raft, last) == raft->current_term)
+        return last;
+    return g->told_term == raft->current_term ? g->told_index : 0;
+}
+
 /* The first node that is seen to lead a term is the only leader accepted for that term. */
 static bool acceptable(struct io_guard *g, const struct raft_message *m)
 {
@@ -97,7 +107,7 @@ static bool acceptable(struct io_guard *g, const struct raft_message *m)
     struct recv_facts facts = { .leader = leads                 ? g->config.raft->id
                                           : g->led_term == ours ? g->led_by
                                                                 : 0,
-                                .acknowledged = g->told_term == ours ? g->told_index : 0 };
+                                .acknowledged = acknowledged(g) };
     const char *wrong = recv_check(g->config.raft, &facts, m);
     /* libraft ignores a snapshot that ends where this node has committed: a leader may send it twice. */
     if (wrong == NULL && m->type == RAFT_INSTALL_SNAPSHOT && m->install_snapshot.term >= ours &&

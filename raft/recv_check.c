@@ -20,6 +20,12 @@ raft_term recv_term_at(const struct raft *raft, raft_index index)
     return 0;
 }
 
+raft_index recv_last_index(const struct raft *raft)
+{
+    const struct raft_trail *t = &raft->trail;
+    return t->front != t->back ? t->records[(t->back + t->size - 1) % t->size].index : t->snapshot.index;
+}
+
 static bool contradicts(const struct raft *raft, raft_index settled, raft_index index, raft_term term)
 {
     raft_term ours = index <= settled ? recv_term_at(raft, index) : 0;

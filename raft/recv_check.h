@@ -41,6 +41,7 @@ struct recv_facts {
 
 /* 0: the entry is not in this log, nor the last one of its snapshot. */
 raft_term recv_term_at(const struct raft *raft, raft_index index);
+raft_index recv_last_index(const struct raft *raft);
 
 /* One of the entries would replace an entry of another term in this log. */
 bool recv_cuts_log(const struct raft *raft, const struct raft_append_entries *args);

@@ -1,3 +1,4 @@
+#include "raft/recv_check.h"
 #include "raft/rnode_internal.h"
 
 #include "base/check.h"
@@ -268,7 +269,10 @@ uint64_t rnode_last_index(const struct rnode *node)
 
 uint64_t rnode_acknowledged(const struct rnode *node)
 {
-    return node->guard.told_term == node->raft.current_term ? node->guard.told_index : 0;
+    raft_term term = node->raft.current_term;
+    return node->guard.told_term == term && recv_term_at(&node->raft, node->guard.told_index) == term
+               ? node->guard.told_index
+               : 0;
 }
 
 struct rnode_counters rnode_counters(const struct rnode *node)

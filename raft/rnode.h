@@ -135,7 +135,8 @@ struct rnode_leadership rnode_leadership(const struct rnode *node);
 /* True if this node is still the published leader of `term`. Each completion checks this before it acts. */
 bool rnode_leads(const struct rnode *node, uint64_t term);
 uint64_t rnode_last_index(const struct rnode *node); /* where the log ends, committed or not */
-/* How far this node has acknowledged the log to the leader of its current term; 0: not at all. */
+/* How far this node has acknowledged the log to the leader of its current term; 0: not up to an entry of that term. Only then does the log itself show, after a
+ * restart, what that leader must not take back. */
 uint64_t rnode_acknowledged(const struct rnode *node);
 struct rnode_counters rnode_counters(const struct rnode *node);
 

@@ -155,6 +155,19 @@ TEST_ON(entries_that_cannot_be_never_get_to_the_log, struct rig *r)
     raft_free(r->raft.trail.records);
 }
 
+/* Else that leader could shorten the log of a node that has restarted, and then prove to it that it has forgotten entries. */
+TEST_ON(a_leader_takes_back_no_entry_of_its_own_term_after_a_restart, struct rig *r)
+{
+    struct raft_message m;
+    log_make(r);
+    r->raft.current_term = 4;
+    m = entry_message(25, 4, 3);
+    m.append_entries.term = 4;
+    m.append_entries.prev_log_term = 3;
+    expect_refused(r, &m, "contradicts what is committed or acknowledged");
+    raft_free(r->raft.trail.records);
+}
+
 TEST_ON(the_log_is_not_cut_while_a_snapshot_is_being_written, struct rig *r)
 {
     struct raft_io_snapshot_put put = { .data = r };
