@@ -115,12 +115,12 @@ static void on_removed(void *ctx, node_id told_by)
     bool news = n->removed_by[slot] == 0;
     n->removed_by[slot] = told_by;
     unsigned said = removers(n, others, count);
-    if (2 * said > count || n->config.standing(n->config.ctx, n->storage.identity.id) == NODE_REMOVED)
+    if ((said > 1 && 2 * said > count) || n->config.standing(n->config.ctx, n->storage.identity.id) == NODE_REMOVED)
         n->config.on_removed(n->config.ctx, told_by);
     else if (news)
         log_event(LOG_LEVEL_WARNING, "removal_not_proven",
                   "told_by=%" PRIu64 " said=%u others=%zu waits_for=%s way_out=%s", told_by, said, count,
-                  "more than half of the other members to say that this node was removed",
+                  "more than half of the other members, and at least two, to say that this node was removed",
                   "run coordctl members list at another node; if this node is not listed, stop its coordd");
 }
 

@@ -37,7 +37,7 @@ struct node_uv_config {
     void (*fatal)(void *ctx, const char *reason); /* log it and _exit(42): the supervisor starts the node again */
     /* What the applied state knows about a node that is not in Raft's member list. */
     enum node_standing (*standing)(void *ctx, node_id id);
-    /* This node was removed and must end: more than half of the other members say so, or one member does and `standing` agrees. */
+    /* This node was removed and must end: more than half of the other members, and at least two, say so, or one member does and `standing` agrees. */
     void (*on_removed)(void *ctx, node_id told_by);
     enum status (*admit)(void *ctx, node_id from, uint8_t *bytes, size_t *length,
                          size_t capacity); /* see forward.h; may be NULL */

@@ -182,9 +182,9 @@ static enum status log_replace(const struct storage_uv *storage, const struct st
 {
     size_t bytes = entry_frame_bytes(recovery->state_bytes);
     struct raft_buffer frame = { .base = raft_malloc(bytes), .len = bytes };
-    struct raft_snapshot snapshot = { .index = end->last_index + 1,
+    struct raft_snapshot snapshot = { .index = recovery->state_index,
                                       .term = end->last_term,
-                                      .configuration_index = end->last_index + 1,
+                                      .configuration_index = recovery->state_index,
                                       .bufs = &frame,
                                       .n_bufs = 1 };
     struct closed_io c;

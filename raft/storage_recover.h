@@ -23,9 +23,10 @@ struct storage_recovery {
     uint64_t before;   /* drop this entry and all later ones, because no node can apply it; 0: none */
     const void *state; /* for rnode_fsm.restore; replaces all that the log holds. NULL: the log stays */
     size_t state_bytes;
+    uint64_t state_index; /* where the state stands: after storage_end.last_index */
 };
-/* From now on the node is the only member, in the next generation, whose first entry says who did this and why. The state stands at the place of
- * storage_end.last_index + 1. Safe to be done again when it was interrupted, with the end as it is then. As storage_uv_open. */
+/* From now on the node is the only member, in the next generation, whose first entry says who did this and why.
+ * Safe to be done again when it was interrupted, with the end as it is then. As storage_uv_open. */
 enum status storage_uv_recover(const char *data_dir, const struct storage_recovery *recovery, struct error *err);
 
 #endif

@@ -52,6 +52,23 @@ void api_who(const struct http_request *request, char out[WHO_MAX_BYTES])
     text_set(out, WHO_MAX_BYTES, request->way == HTTP_LOCAL ? "%s@" : "%s", name);
 }
 
+/* After a restart the state is as old as the last snapshot, and Raft's list as new as the log. */
+static bool is_member(const struct api *api, node_id id)
+{
+    struct api_seat seats[2 * NODES_MAX];
+    size_t count;
+
+    if (state_member_slot(api_state(api), id) < 0)
+        return false;
+    if (api->hooks.seats == NULL)
+        return true;
+    count = api->hooks.seats(api->hooks.ctx, seats, sizeof seats / sizeof seats[0]);
+    for (size_t i = 0; i < count; i++)
+        if (seats[i].id == id)
+            return true;
+    return false;
+}
+
 static enum api_role role_of(const struct api *api, const struct http_request *request)
 {
     if (request->way == HTTP_LOCAL) /* checked again here, in case somebody has widened the socket's file mode */
@@ -65,7 +82,7 @@ static enum api_role role_of(const struct api *api, const struct http_request *r
     case TLS_VIEWER:
         return API_VIEWER;
     case TLS_NODE: /* a node's key may be stolen with its host: it may only read, and only while the node is a member */
-        return state_member_slot(api_state(api), request->identity.id) >= 0 ? API_VIEWER : API_NOBODY;
+        return is_member(api, request->identity.id) ? API_VIEWER : API_NOBODY;
     case TLS_NOBODY:
     case TLS_KIND_COUNT:
         break;

@@ -56,6 +56,23 @@ struct json_t *api_view_warnings(const struct state *s)
     return list;
 }
 
+/* Raft's list follows the state, usually within a moment. */
+static struct json_t *add_leaving(struct json_t *warnings, const struct state *s, const struct api_seat *seats,
+                                  size_t count)
+{
+    char text[WARNING_MAX_BYTES];
+
+    for (size_t i = 0; i < count; i++) {
+        text_set(text, sizeof text,
+                 "node %" PRIu64
+                 " is removed, but Raft still lists it and accepts its key. If this stays, cut its host off",
+                 seats[i].id);
+        if (member_removed(s, seats[i].id))
+            json_append_text(warnings, text);
+    }
+    return warnings;
+}
+
 void api_members_get(const struct api_call *c)
 {
     struct api *api = c->api;
@@ -73,7 +90,7 @@ void api_members_get(const struct api_call *c)
         if (s->members[i].id != 0)
             json_append(list, view_member(s, &s->members[i], &node, seat_of(seats, count, s->members[i].id)));
     json_put(body, "members", list);
-    json_put(body, "warnings", api_view_warnings(s));
+    json_put(body, "warnings", add_leaving(api_view_warnings(s), s, seats, count));
     api_answer(c->x, 200, body);
 }
 

@@ -186,10 +186,11 @@ static enum status admit(void *ctx, node_id from, uint8_t *bytes, size_t *length
 
 static enum node_standing standing(void *ctx, node_id id)
 {
+    const struct daemon *d = ctx;
     const struct state *s = daemon_state(ctx);
 
-    if (state_member_slot(s, id) >= 0)
-        return NODE_MEMBER;
+    if (state_member_slot(s, id) >= 0) /* a state from before the recovery lists those who were left behind, too */
+        return node_recovery_due(&d->node) ? NODE_NOT_KNOWN : NODE_MEMBER;
     return member_removed(s, id) ? NODE_REMOVED : NODE_NOT_KNOWN;
 }
 

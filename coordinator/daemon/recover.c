@@ -147,11 +147,6 @@ static enum status state_take(const struct state *s, struct storage_end *end, st
     if (state_member_slot(s, end->identity.id) < 0 || s->generation > end->generation)
         return error_set(err, STATUS_REFUSED,
                          "that state does not list this node as a member, or is of a later generation than this log");
-    /* A --before may have cut the log since. The indexes in the state would then lie in the future. */
-    if (s->applied_index > end->last_index + 1)
-        return error_set(err, STATUS_REFUSED,
-                         "that state is newer than the last entry of this log: choose an older one (coordd recover "
-                         "without --state lists them)");
     end->member_count = 0;
     for (unsigned i = 0; i < NODES_MAX; i++) {
         struct rnode_member *m = &end->members[end->member_count];
@@ -201,7 +196,9 @@ static int recover(const struct node_config *config, const struct recover_line *
 
     text_set(who, sizeof who, "%s@%s", user != NULL ? user->pw_name : "unknown", config->node);
     if (state != NULL) {
-        state_go_on(state, end->generation + 1, end->last_index + 1);
+        /* A --before or a false leader may have cut the log since. No index in the state may lie in the future. */
+        recovery.state_index = (state->applied_index > end->last_index ? state->applied_index : end->last_index) + 1;
+        state_go_on(state, end->generation + 1, recovery.state_index);
         recovery.state = bytes = malloc(SNAPSHOT_MAX_BYTES);
         ASSERT(bytes != NULL);
         status = snapshot_encode(state, bytes, SNAPSHOT_MAX_BYTES, &recovery.state_bytes);

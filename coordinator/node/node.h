@@ -230,6 +230,8 @@ void node_submit_patiently(struct node *n, const struct command *c, unsigned dea
 
 /* The applied state is at least as new as this life of the process: steps and leases may be acted on. */
 bool node_acts(const struct node *n);
+/* A forced recovery has happened, and RECOVER is not in the log yet. No other command may enter before it. */
+bool node_recovery_due(const struct node *n);
 bool node_knows_leader(const struct node *n);
 #define NODE_BEHIND_MS_MIN 1500
 /* For how long this node has lacked entries of the leader that it hears; 0: it hears none, or has lacked none for longer than NODE_BEHIND_MS_MIN. */

@@ -23,8 +23,6 @@ static inline const char *node_service_name(const struct node *n, service_id ser
 void node_submit_waiting(struct node *n);
 
 /* node_lead.c */
-/* A forced recovery has happened, and RECOVER is not in the log yet. No other command may enter before it. */
-bool node_recovery_due(const struct node *n);
 void node_drive(struct node *n); /* proposes what core/leader wants now */
 void node_lead_tick(struct node *n);
 

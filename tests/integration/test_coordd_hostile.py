@@ -88,6 +88,22 @@ class Hostile(support.LabTest):
         self.lab.await_leader()  # one of the two remaining nodes
         self.expect_all_alive(self.stolen, self.other)
 
+    def test_the_only_other_member_that_says_removed_ends_nobody(self):
+        self.lab.until(lambda: self.leader.ctl("members", "remove", self.other.name), 20, "its removal, which needs a quorum that is heard")
+        self.assertEqual(self.other.exit_code(20), 4)
+        self.stolen.kill()
+        context, listener = as_node.server(self.stolen.certificates, self.stolen.raft_address)
+        with listener:
+            listener.settimeout(20)
+            while True:
+                try:
+                    if as_node.answer_hello(context, listener.accept()[0], as_node.UNKNOWN_NODE) == (self.leader.me.id, as_node.RAFT):
+                        break
+                except ConnectionError:
+                    pass
+            self.leader.await_log("event=removal_not_proven ")
+        self.expect_all_alive(self.leader)
+
     def test_a_node_that_both_others_call_removed_ends(self):
         self.other.kill()  # so that its own state does not record the removal
         self.lab.until(lambda: self.leader.ctl("members", "remove", self.other.name), 20, "its removal, which needs a quorum that is heard")

@@ -80,22 +80,21 @@ class FalseLeader(support.LabTest):
         self.cluster = int(self.a.ctl("members", "list")["cluster"], 16)
         epoch, honest = self.a.service()["epoch"], self.kept(self.a)[-1]
         self.thief.kill()
-        self.a_state_beyond_the_log_is_refused(self.thief, honest)
         self.lab.until(lambda: self.a.leader() in ("a1", "b1"), 20, "a leader among the others")
         self.steal(honest.read_bytes())
         self.assertEqual(self.b.ctl("status")["services"], [])
         self.lab.until(self.nobody_writes, 20, "no write taken without a lease")
+        self.put_beyond_the_log(honest)
         self.come_back(honest.name)
         self.assertGreater(self.a.service()["epoch"], epoch)
         self.bring_b_back()
 
-    def a_state_beyond_the_log_is_refused(self, node, kept):
-        """As after a `recover --before`, which leaves the later states on disk."""
-        state = kept.read_bytes()
-        (node.directory / "coord/node/states").mkdir(exist_ok=True)
-        later = forged(state, number(state, APPLIED) + 100000, number(state, EPOCHS), number(state, CONFIGURATION))
-        (node.directory / "coord/node/states" / kept.name).write_bytes(later)
-        self.assertIn("choose an older one", node.recover_text("--state", kept.name, code=1))
+    def put_beyond_the_log(self, kept):
+        """As after a false leader has cut the log of a node that had just restarted."""
+        state = bytearray(kept.read_bytes())
+        struct.pack_into("<Q", state, HEAD + APPLIED, number(state, APPLIED) + 100000)
+        struct.pack_into("<I", state, HEAD - 4, as_node.crc32c(bytes(state[HEAD:])))
+        kept.write_bytes(state)
 
     def nobody_writes(self):
         self.assertFalse(self.lab.try_write("site-b"), "a second primary")
@@ -138,9 +137,22 @@ class FalseLeader(support.LabTest):
         self.b.join(*next(step for step in answer["next"] if step.startswith("coordd join")).split()[4:])
         self.b.start()
         self.lab.until(lambda: self.b.service()["primary"] == "site-a", 20, "b1 a member again")
+        self.thief_is_refused()
+        self.assertTrue(self.lab.server("site-b").in_recovery())
+        self.lab.until(lambda: all(member["role"] != "joining" for member in self.a.ctl("members", "list")["members"]), 20, "b1 a voter")
+        self.b.kill()
+        self.a.kill()
+        since = self.a.log.stat().st_size
+        self.a.start()  # without a leader its state is the recovered one, which lists the thief
+        self.a.await_log("event=started", since)
+        self.thief_is_refused()
+        with as_node.connect(self.thief.certificates, self.thief.raft_address, self.a.api) as link:
+            link.sendall(b"GET /metrics HTTP/1.1\r\nHost: a\r\n\r\n")
+            self.assertEqual(link.recv(12), b"HTTP/1.1 403")
+
+    def thief_is_refused(self):
         with self.assertRaises(as_node.Refused):  # also of whoever knows which generation it is now
             as_node.AsNode(self.thief.certificates, self.cluster, self.me, (self.a.me.id, self.a.raft_address), as_node.RAFT, generation=2)
-        self.assertTrue(self.lab.server("site-b").in_recovery())
 
 
 if __name__ == "__main__":
