@@ -100,7 +100,8 @@ static const struct field fields[] = {
                   "production, config: /PATH/TO/KUBECONFIG, manifests: /FOLDER }; here write cluster: production",
           .help = "The name under which the nodes of each site list that site's cluster, under `kubernetes`."),
     FIELD(kubernetes_keys, name_space, "namespace", TEXT, .shape = &shape_label,
-          .help = "The namespace of the step's objects. Left out: as the kubeconfig or the manifests say."),
+          .help = "The namespace of the step's objects. Left out: the kubeconfig's. Manifests may then name another "
+                  "one, but `workloads` and `wait` are not looked for there."),
     FIELD(kubernetes_keys, apply, "apply", TEXT, .shape = &shape_inside, .example = "overlays/production",
           .help = "A folder with a kustomization, or a file (.yaml, .yml, .json), inside `manifests` on the site's "
                   "hosts. It is applied server-side, and overrides others' changes to the same fields."),
@@ -113,8 +114,8 @@ static const struct field fields[] = {
           .help = "How many replicas of each workload to run, for an application that stands by with none. Left out: "
                   "as many as the cluster is already set to."),
     FIELD(kubernetes_keys, stop, "stop", BOOL,
-          .help = "true: the workloads are scaled to no replicas. Their pods may still be in their grace period when "
-                  "the step ends."),
+          .help = "true: the workloads are scaled to no replicas. The step waits until the pods of a StatefulSet are "
+                  "gone. Those of a Deployment may still be in their grace period."),
     FIELD(kubernetes_keys, restart, "restart", BOOL,
           .help = "true: the workloads get new pods, to read a new secret for example. This happens once in an "
                   "operation, however often the step is tried."),
@@ -219,6 +220,20 @@ static void words_for_restart(const struct attempt *a, struct allowed_program *o
                 a->operation, a->name);
 }
 
+/* `rollout status` is content with a StatefulSet that should have no pods and has them all. With a timeout, `scale` waits until they are gone. */
+static void words_for_rollout(const struct kubernetes_keys *keys, const char *workload, struct allowed_program *out)
+{
+    if (keys->stop && strncmp(workload, "statefulset/", 12) == 0) {
+        deploy_word(out, "scale");
+        deploy_word(out, "--replicas=0");
+        deploy_word(out, "--timeout=24h"); /* the step's deadline comes first */
+    } else {
+        deploy_word(out, "rollout");
+        deploy_word(out, "status");
+    }
+    deploy_word(out, "%s", workload);
+}
+
 extern const struct action action_kubernetes;
 
 /* True if this step or one above it in the list may create the step's objects. Of the other actions, only those that point DNS surely do not. */
@@ -296,9 +311,7 @@ static bool command_at(const struct kubernetes_keys *keys, const struct cluster 
         words_for_restart(a, out);
         words_for_workloads(keys, out);
     } else if (place < keys->workload_count) {
-        deploy_word(out, "rollout");
-        deploy_word(out, "status");
-        deploy_word(out, "%s", keys->workloads[place]);
+        words_for_rollout(keys, keys->workloads[place], out);
     } else if (keys->wait[0] != '\0' && place == keys->workload_count) {
         deploy_word(out, "wait");
         deploy_word(out, "--timeout=24h"); /* the step's deadline comes first */

@@ -15,12 +15,18 @@ enum redis_command {
     REDIS_FOLLOW,
     REDIS_CAUGHT_UP,
     REDIS_SELECT,
+    REDIS_HAS_COPY,
     REDIS_COMMAND_COUNT
 };
-/* The last two have no word: they are the second half of `follow`, and the check of `flush`. */
+/* The last three have no word: they are the second half of `follow`, the check of `flush`, and that of `promote` and `follow`. */
 static const char *const commands[] = { "promote", "ping", "flush", "follow", NULL };
 /* A script stops if the database cannot be selected; plain redis-cli would go on and empty database 0. */
 #define FLUSH "redis.call('SELECT', ARGV[1]) return redis.call('FLUSHDB', 'ASYNC')"
+/* In a cluster FLUSHDB empties one shard, and REPLICAOF is refused. */
+#define NO_CLUSTER "if redis.call('INFO', 'cluster'):find('enabled:1') then return {err='this is a Redis Cluster'} end "
+#define HAS_COPY                                                                                                       \
+    "if redis.call('INFO', 'replication'):find('seconds:-1', 1, true) then return {err='this replica has never "       \
+    "reached its primary'} end"
 #define CAUGHT_UP                                                                                                      \
     "return redis.call('INFO', 'replication'):find('master_link_status:up') or "                                       \
     "redis.error_reply('Redis has not copied its primary yet: see its log')"
@@ -30,10 +36,11 @@ static const struct {
 } redis_commands[REDIS_COMMAND_COUNT] = {
     [REDIS_PROMOTE] = { "REPLICAOF NO ONE", { "REPLICAOF", "NO", "ONE" } },
     [REDIS_PING] = { "PING", { "PING" } },
-    [REDIS_FLUSH] = { "FLUSHDB", { "EVAL", FLUSH, "0" } },
+    [REDIS_FLUSH] = { "FLUSHDB", { "EVAL", NO_CLUSTER FLUSH, "0" } },
     [REDIS_FOLLOW] = { "REPLICAOF HOST PORT", { "REPLICAOF" } },
     [REDIS_CAUGHT_UP] = { "master_link_status:up", { "EVAL", CAUGHT_UP, "0" } },
-    [REDIS_SELECT] = { "SELECT", { "EVAL", "return redis.call('SELECT', ARGV[1])", "0" } },
+    [REDIS_SELECT] = { "SELECT", { "EVAL", NO_CLUSTER "return redis.call('SELECT', ARGV[1])", "0" } },
+    [REDIS_HAS_COPY] = { "INFO", { "EVAL", NO_CLUSTER HAS_COPY, "0" } },
 };
 
 struct redis_keys {
@@ -56,7 +63,8 @@ static const struct field fields[] = {
               "one line, the URL of that site's Redis: `redis://USER:PASSWORD@10.2.0.9:6379/0`, or `rediss://` for "
               "TLS, with a certificate that the host's own store (/etc/ssl/certs) trusts; `redis-cli` does not check "
               "which host that certificate names. The nodes need "
-              "`redis-cli`, 7.0 or newer."),
+              "`redis-cli`, 7.0 or newer, and the user needs PING, INFO, EVAL and REPLICAOF, for `flush` also SELECT "
+              "and FLUSHDB. Redis Cluster is not supported."),
 };
 static const struct record record = RECORD("redis", fields);
 
@@ -183,7 +191,8 @@ static void check(struct attempt *a)
 {
     struct redis_keys *keys = a->with; /* the attempt's own copy */
 
-    keys->command = keys->command == REDIS_FLUSH ? REDIS_SELECT : REDIS_PING;
+    if (keys->command != REDIS_PING)
+        keys->command = keys->command == REDIS_FLUSH ? REDIS_SELECT : REDIS_HAS_COPY;
     begin(a);
 }
 

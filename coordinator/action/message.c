@@ -10,6 +10,7 @@
 #include "io/json.h"
 
 #define SECRET_MAX_BYTES 600
+#define INCIDENTS_PER_PAGE 25 /* each carries all its updates, and the answer must fit */
 #define PAGERDUTY_SUMMARY_MAX_BYTES 1000
 
 struct message_sending {
@@ -20,6 +21,7 @@ struct message_sending {
     const char *key; /* behind the end of `url` */
     int64_t t0_us;
     uint32_t timeout_ms;
+    unsigned page; /* of Statuspage's open incidents, from 1 */
     bool cancelled;
     message_cb done;
     void *ctx;
@@ -157,6 +159,14 @@ static void write_incident(struct message_sending *m, const char *id)
     ask(m, id != NULL ? "PATCH" : "POST", path, o, on_answer);
 }
 
+static void ask_next_page(struct message_sending *m, http_cb then)
+{
+    char path[80];
+
+    text_set(path, sizeof path, "/incidents/unresolved?page=%u&per_page=%d", ++m->page, INCIDENTS_PER_PAGE);
+    ask(m, "GET", path, NULL, then);
+}
+
 /* Statuspage has no deduplication key, so the open incident is found by its title. */
 static void on_unresolved(void *ctx, const struct http_response *response, const struct error *err)
 {
@@ -178,7 +188,9 @@ static void on_unresolved(void *ctx, const struct http_response *response, const
     }
     if (list == NULL || m->cancelled)
         error_set(&failed, STATUS_FAILED, "%s", m->cancelled ? "canceled" : "its list of incidents is no JSON");
-    if (failed.status != STATUS_OK || (id == NULL && m->message.resolves))
+    if (failed.status == STATUS_OK && id == NULL && json_item_count(list) == INCIDENTS_PER_PAGE)
+        ask_next_page(m, on_unresolved);
+    else if (failed.status != STATUS_OK || (id == NULL && m->message.resolves))
         on_answer(m, response, error_or_null(&failed));
     else
         write_incident(m, id);
@@ -248,7 +260,7 @@ struct message_sending *message_begin(struct http_client *http, const struct all
         return NULL;
     }
     if (message->receiver.kind == RECEIVER_STATUSPAGE)
-        ask(m, "GET", "/incidents/unresolved", NULL, message->only_checks ? on_answer : on_unresolved);
+        ask_next_page(m, message->only_checks ? on_answer : on_unresolved);
     else if (message->only_checks && message->receiver.recipient_count == 0)
         ask(m, "HEAD", "", NULL, on_answer);
     else if (message->receiver.kind == RECEIVER_PAGERDUTY)

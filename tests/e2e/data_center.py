@@ -252,7 +252,7 @@ def by_route53(*place: object) -> Route53:
 def a_customers_plan_for_a_lost_data_center_is_carried_out(stage: Stage) -> None:
     plan = begin(stage, False)
     try:
-        stage.lab.until(lambda: plan.receivers.requests.count(("GET /v1/pages/p1/incidents/unresolved", None)) >= 3, 90, "each node has checked the receivers")
+        stage.lab.until(lambda: plan.receivers.requests.count(("GET /v1/pages/p1/incidents/unresolved?page=1&per_page=25", None)) >= 3, 90, "each node has checked the receivers")
         stage.expect(not (plan.receivers.chat or plan.box.mails or (plan.place / "webhooks").exists()), "the checks have sent and run nothing")
         if isinstance(plan.kubernetes, Real):
             plan.queue_task()

@@ -67,8 +67,11 @@ class Handler(BaseHTTPRequestHandler):
 
     def status_page(self, body: dict) -> tuple[int, object]:
         incidents = self.server.incidents
-        if (self.command, self.path) == ("GET", f"{INCIDENTS}/unresolved"):
-            return 200, [one for one in incidents if one["status"] != "resolved"]
+        path, _, query = self.path.partition("?")
+        if (self.command, path) == ("GET", f"{INCIDENTS}/unresolved"):
+            asked = {"page": "1", "per_page": "100", **dict(pair.split("=") for pair in query.split("&") if pair)}
+            size = int(asked["per_page"])
+            return 200, [one for one in incidents if one["status"] != "resolved"][(int(asked["page"]) - 1) * size:][:size]
         if (self.command, self.path) == ("POST", INCIDENTS):
             incidents.append({"id": str(len(incidents)), **body["incident"]})
             return 201, incidents[-1]

@@ -6,6 +6,7 @@ import json
 import os
 import re
 import shutil
+import signal
 import ssl
 import subprocess
 import time
@@ -96,7 +97,7 @@ class Real:
                 raise RuntimeError("Kubernetes does not start:\n" + "".join(log.read_text(encoding="utf-8")[-1500:] for log in self.place.glob("*.log")))
             time.sleep(0.2)
         options = ("--kubeconfig=config", "--secure-port=0", "--leader-elect=false")
-        self.run("kube-controller-manager", *options, "--controllers=deployment,replicaset,job,garbagecollector")
+        self.run("kube-controller-manager", *options, "--controllers=deployment,replicaset,statefulset,job,garbagecollector")
         self.run("kube-scheduler", *options)
         self.run("kwok", "--kubeconfig=config", f"--config={folder()}/kwok.yaml", "--manage-all-nodes")
 
@@ -130,6 +131,12 @@ class Real:
 
     def get(self, namespace: str, kind: str, name: str) -> dict | None:
         return json.loads(self.ask("GET", f"/{GROUPS.get(kind, 'api')}/v1/namespaces/{namespace}/{kind}/{name}"))
+
+    def hold_node(self, held: bool) -> None:
+        """While the node is held, no pod on it starts or ends."""
+        for child in self.children:
+            if child.args[0].endswith("kwok"):
+                child.send_signal(signal.SIGSTOP if held else signal.SIGCONT)
 
     def take_pods(self, wanted: bool) -> None:
         self.ask("PATCH", "/api/v1/nodes/dr-1", {"spec": {"unschedulable": not wanted}})

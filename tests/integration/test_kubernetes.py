@@ -14,7 +14,7 @@ from unittest import mock
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 from tests.integration.fake_kubernetes import TOKEN  # noqa: E402
-from tests.integration.real_kubernetes import cluster  # noqa: E402
+from tests.integration.real_kubernetes import PROGRAMS, cluster  # noqa: E402
 
 BUILD = Path(os.environ["COORD_BUILD"])
 MANIFEST = """\
@@ -97,6 +97,18 @@ class Kubernetes(unittest.TestCase):
         for _ in range(2):
             self.assertRegex(self.do(delete="worker.yaml")[1], "^worker.yaml deleted after ")
             self.assertIsNone(self.cluster.get(*WORKER))
+
+    @unittest.skipUnless(PROGRAMS in os.environ, "only the real cluster has that controller: tests/run kube")
+    def test_a_stateful_set_is_stopped_when_its_pods_are_gone(self) -> None:
+        text = MANIFEST.replace("Deployment", "StatefulSet").replace("replicas: 2", "replicas: 1\n  serviceName: api")
+        (self.host / "manifests/set.yaml").write_text(text, encoding="utf-8")
+        self.assertRegex(self.do(apply="set.yaml", workloads=["statefulset/api"])[1], "1 workload ready")
+        self.cluster.hold_node(True)
+        process = self.begin(workloads=["statefulset/api"], stop=True)
+        with self.assertRaises(subprocess.TimeoutExpired):
+            process.wait(3)
+        self.cluster.hold_node(False)
+        self.assertRegex(process.communicate(timeout=60)[0], "^1 workload stopped")
 
     def test_a_condition_is_waited_for(self) -> None:
         self.cluster.start = False

@@ -139,14 +139,14 @@ class Notify(unittest.TestCase):
 
     def test_one_incident_is_opened_and_resolved_however_often_it_is_tried(self) -> None:
         there = self.receivers()
-        there.incidents.append({"id": "0", "name": "Somebody else's", "status": "investigating"})
+        there.incidents += [{"id": str(number), "name": "Somebody else's", "status": "investigating"} for number in range(100)]  # more than one page
         for resolves, alert, status, component in ((False, "trigger", "identified", "major_outage"), (True, "resolve", "resolved", "operational")):
             for _ in range(2):
                 self.assertTrue(self.do(there.secret("pagerduty"), kind="pagerduty", subject="Breach", resolves=resolves)[0])
                 self.assertTrue(self.do(there.secret("statuspage"), kind="statuspage", subject="Breach", component="8kbf", resolves=resolves)[0])
             self.assertEqual(there.alerts, {"Breach": alert})
-            self.assertEqual([one["status"] for one in there.incidents], ["investigating", status])
-            self.assertEqual(there.incidents[1]["components"], {"8kbf": component})
+            self.assertEqual([one["status"] for one in there.incidents], ["investigating"] * 100 + [status])
+            self.assertEqual(there.incidents[100]["components"], {"8kbf": component})
 
     def test_a_mail_comes_whole_and_twice_as_the_same(self) -> None:
         box, port = self.mail_server(auth_required=True, auth_require_tls=False,
@@ -175,7 +175,7 @@ class Notify(unittest.TestCase):
         for kind in ("plain", "webhook", "pagerduty", "statuspage"):
             self.assertEqual(self.do(there.secret(kind), kind=kind), (True, "there answers; no message was sent"))
         self.assertTrue(self.do(there.secret("plain") + "?now", "http", method="POST", body='{"text": "x"}')[0])
-        self.assertEqual({line for line, _ in there.requests}, {"HEAD /", "GET /v1/pages/p1/incidents/unresolved"})
+        self.assertEqual({line for line, _ in there.requests}, {"HEAD /", "GET /v1/pages/p1/incidents/unresolved?page=1&per_page=25"})
         self.assertEqual([self.do(f"smtp://coord:{word}@127.0.0.1:{port}", **MAIL)[0] for word in ("right", "wrong")], [True, False])
         self.assertEqual(box.got, [])
         self.assertFalse(self.do(there.secret("statuspage") + "x", kind="statuspage")[0])
