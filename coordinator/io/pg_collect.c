@@ -49,6 +49,8 @@ void pg_connect_judge(const char *message, char sqlstate[6], struct error *err)
         (void)error_set(err, STATUS_INVALID, "certificate refused (coordctl pki server makes one): %s", line);
     else if (strstr(line, "authentication method requirement") != NULL) /* `require_auth` of pg_conninfo.c */
         (void)error_set(err, STATUS_INVALID, "it asks for the password in the clear: scram-sha-256 in pg_hba.conf");
+    else if (strstr(line, "no password supplied") != NULL)
+        (void)error_set(err, STATUS_INVALID, "it asks for a password, and none is configured");
     else
         (void)error_set(err, STATUS_UNREACHABLE, "%s", line);
 }

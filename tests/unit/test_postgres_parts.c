@@ -3,8 +3,10 @@
 #include <unistd.h>
 
 #include "io/disk_file.h"
+#include "io/pg_internal.h"
 #include "postgres/position.h"
 #include "postgres/saved_settings.h"
+#include "probe/postgres_answer.h"
 #include "tests/test.h"
 
 TEST(a_position_is_read_whole_or_not_at_all)
@@ -23,6 +25,28 @@ TEST(a_position_is_read_whole_or_not_at_all)
     for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
         row.cells[0][1] = wrong[i];
         assert_int_equal(position_read(&s), STATUS_CORRUPT);
+    }
+}
+
+TEST(a_refusal_by_a_living_server_is_no_failure)
+{
+    static const struct {
+        const char *message;
+        enum probe_outcome outcome;
+    } rows[] = {
+        { "connection to server at \"a\", port 5432 failed: fe_sendauth: no password supplied\n", PROBE_NEUTRAL },
+        { "connection to server at \"a\", port 6432 failed: FATAL:  08P01: unsupported startup parameter: options\n",
+          PROBE_NEUTRAL },
+        { "connection to server at \"a\", port 6432 failed: FATAL:  08P01: server login has been failing\n",
+          PROBE_FAILED },
+    };
+
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct error err = ERROR_NONE;
+        char sqlstate[6] = "";
+
+        pg_connect_judge(rows[i].message, sqlstate, &err);
+        assert_int_equal(postgres_answer_error(&err, sqlstate, &(struct postgres_view){ 0 }), rows[i].outcome);
     }
 }
 
