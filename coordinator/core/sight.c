@@ -8,6 +8,7 @@
 #define NO_IDS_LEFT "54000"   /* the stop before a wraparound */
 #define STARTS_OR_STOPS "57P" /* how those SQLSTATEs begin */
 #define TOO_MANY_CONNECTIONS "53300"
+#define NO_WAL_US (10 * INT64_C(1000000)) /* as long as a receiver may be silent (probe/postgres_answer.c) */
 
 bool postgres_view_refuses_writes(const struct postgres_view *view)
 {
@@ -62,12 +63,21 @@ static void take_late_canary(struct sight *s, int64_t seen_ms, int64_t wall_ms)
         *written_ms = seen_ms;
 }
 
+/* A standby of a standby gets keepalives also when no WAL reaches either. While this node cannot measure the lag by its canaries, only new WAL counts. */
+static bool still_receives(struct sight *s, const struct postgres_view *view, int64_t begun_us)
+{
+    if (view->received_lsn != s->received_lsn || view->received_lsn == 0)
+        s->received_us = begun_us;
+    return view->receiver_streaming && (!s->shared->primary_unread || begun_us - s->received_us < NO_WAL_US);
+}
+
 /* What a successful read tells beside "it answers". */
-static void take_view(struct sight *s, const struct service *svc, const struct postgres_view *view, int64_t wall_ms)
+static void take_view(struct sight *s, const struct service *svc, const struct postgres_view *view, int64_t begun_us,
+                      int64_t wall_ms)
 {
     bool standby = view->in_recovery;
     struct server_read read = { .role = standby ? ROLE_STANDBY : ROLE_PRIMARY,
-                                .streaming = view->receiver_streaming,
+                                .streaming = still_receives(s, view, begun_us),
                                 .canary_seen_ms = view->canary_own_written_ms > 0 ? view->canary_own_written_ms : -1 };
 
     if (standby || s->site == s->shared->primary) /* the primary's row too, or a standby is measured against itself */
@@ -143,8 +153,10 @@ bool sight_take(struct sight *s, const struct service *svc, const struct look_be
     /* The fresh read also serves as the TCP look: a separate connection would cost the server a process and tell nothing more. */
     if (look == LOOK_READ_FRESH)
         observer_look(&s->observer, LOOK_TCP, view->reached ? LOOK_OK : outcome_of(result), timing);
+    if (look == LOOK_READ_PERSISTENT && s->site == s->shared->primary)
+        s->shared->primary_unread = s->observer.looks[look].is == LOOK_FAILED;
     if (look == LOOK_READ_PERSISTENT && ok)
-        take_view(s, svc, view, wall_ms);
+        take_view(s, svc, view, begun->begun_us, wall_ms);
     if (look == LOOK_CANARY && result->outcome != PROBE_FAILED)
         observer_canary(&s->observer, canary_of(result), timing);
     if (look == LOOK_CANARY && ok)

@@ -1,6 +1,7 @@
 /* A standby that receives nothing while the primary writes is no target, however ready it was. */
 #include "core_fixture.h"
 
+#include "core/sight.h"
 #include "core/standby.h"
 
 AROUND_EACH_TEST(core_setup, core_teardown);
@@ -150,4 +151,32 @@ TEST_ON(a_late_word_of_a_silent_node_does_not_show_that_it_receives, struct core
 {
     assert_accepted(core_heard(k, NODE_B, false) && b_says(k, true), k);
     assert_false(standby_receives(&k->state, core_app(k), B));
+}
+
+static bool streams_at(struct sight *standby, const struct service *svc, int64_t at_s, uint64_t lsn)
+{
+    const struct look_begun begun = { .look = LOOK_READ_PERSISTENT, .begun_us = at_s * 1000000 };
+    const struct probe_result read = {
+        .outcome = PROBE_OK, .view = { .in_recovery = true, .received_lsn = lsn, .receiver_streaming = true }
+    };
+
+    assert_true(sight_take(standby, svc, &begun, &read, 0));
+    return observer_opinion(&standby->observer).streaming;
+}
+
+TEST_ON(keepalives_alone_are_no_wal_while_the_lag_cannot_be_measured, struct core *k)
+{
+    const struct service *svc = core_app(k);
+    struct sight_shared shared;
+    struct sight primary, standby;
+
+    sight_shared_init(&shared, A);
+    sight_init(&primary, &shared, A);
+    sight_init(&standby, &shared, B);
+    assert_true(streams_at(&standby, svc, 1, 100) && streams_at(&standby, svc, 60, 100));
+    for (unsigned i = 0; i < svc->config.timing.probe_fall; i++)
+        assert_true(sight_take(&primary, svc, &(struct look_begun){ .look = LOOK_READ_PERSISTENT },
+                               &(struct probe_result){ .outcome = PROBE_FAILED }, 0));
+    assert_false(streams_at(&standby, svc, 61, 100));
+    assert_true(streams_at(&standby, svc, 62, 200) && streams_at(&standby, svc, 71, 200));
 }
