@@ -252,6 +252,28 @@ static const char *flaw_of(const struct pg_server *s)
     return pg_server_sql(s, sql);
 }
 
+static void expect_restore_flaw(const char *command, const char *flaw)
+{
+    char sql[200];
+
+    (void)snprintf(sql, sizeof sql, "ALTER SYSTEM SET restore_command = '%s'", command);
+    (void)pg_server_sql(&standby, sql);
+    (void)pg_server_sql(&standby, "SELECT pg_reload_conf()");
+    pg_server_await(&standby, "SHOW restore_command", command);
+    if (flaw[0] != '\0')
+        assert_says(flaw_of(&standby), flaw);
+    else
+        assert_string_equal(flaw_of(&standby), "");
+}
+
+TEST(a_restore_command_that_would_spoil_a_promotion_is_found)
+{
+    expect_restore_flaw("false barman-wal-restore --partial %f %p", "loses writes");
+    expect_restore_flaw("false scp a:wal/%f %p", "|| exit 1");
+    expect_restore_flaw("false scp a:wal/%f %p || exit 1", "");
+    expect_restore_flaw("", "");
+}
+
 TEST(what_would_hang_a_failover_is_found_at_the_standby)
 {
     char path[200];
