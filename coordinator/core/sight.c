@@ -66,9 +66,11 @@ static void take_late_canary(struct sight *s, int64_t seen_ms, int64_t wall_ms)
 /* A standby of a standby gets keepalives also when no WAL reaches either. While this node cannot measure the lag by its canaries, only new WAL counts. */
 static bool still_receives(struct sight *s, const struct postgres_view *view, int64_t begun_us)
 {
-    if (view->received_lsn != s->received_lsn || view->received_lsn == 0)
+    if (s->received_lsn != 0 && view->received_lsn != s->received_lsn)
         s->received_us = begun_us;
-    return view->receiver_streaming && (!s->shared->primary_unread || begun_us - s->received_us < NO_WAL_US);
+    if (s->shared->primary_read || view->received_lsn == 0)
+        return view->receiver_streaming;
+    return view->receiver_streaming && s->received_us != 0 && begun_us - s->received_us < NO_WAL_US;
 }
 
 /* What a successful read tells beside "it answers". */
@@ -144,6 +146,8 @@ bool sight_take(struct sight *s, const struct service *svc, const struct look_be
     /* The port may be wrong, or somebody has replaced our server. The health of such a server says nothing about the service. */
     if (look == LOOK_READ_FRESH)
         s->another = sight_is_another(svc, result);
+    if (look == LOOK_READ_PERSISTENT && s->site == s->shared->primary)
+        s->shared->primary_read = ok && !s->another;
     if (s->another)
         return false;
     if ((look == LOOK_CANARY || look == LOOK_HTTP) && s->site != s->shared->primary)
@@ -153,8 +157,6 @@ bool sight_take(struct sight *s, const struct service *svc, const struct look_be
     /* The fresh read also serves as the TCP look: a separate connection would cost the server a process and tell nothing more. */
     if (look == LOOK_READ_FRESH)
         observer_look(&s->observer, LOOK_TCP, view->reached ? LOOK_OK : outcome_of(result), timing);
-    if (look == LOOK_READ_PERSISTENT && s->site == s->shared->primary)
-        s->shared->primary_unread = s->observer.looks[look].is == LOOK_FAILED;
     if (look == LOOK_READ_PERSISTENT && ok)
         take_view(s, svc, view, begun->begun_us, wall_ms);
     if (look == LOOK_CANARY && result->outcome != PROBE_FAILED)

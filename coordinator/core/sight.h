@@ -54,7 +54,7 @@ struct sight_shared {
     uint64_t primary_lsn;      /* last seen there; 0: not yet */
     int64_t canary_written_ms; /* our wall clock at the last canary that the primary acknowledged; -1: none */
     int64_t canary_begun_us;   /* when that canary was sent */
-    bool primary_unread;       /* this node's reads of the primary fail */
+    bool primary_read;         /* this node's last read of the primary has succeeded */
 };
 
 struct sight {
@@ -63,7 +63,7 @@ struct sight {
     struct observer observer;
     bool another;                      /* the server holds another database than the service's */
     uint64_t received_lsn;             /* a standby's, as last seen; 0: none */
-    int64_t received_us;               /* when the look began that first saw it */
+    int64_t received_us;               /* when the look began that last saw it rise; 0: none has */
     uint64_t failed_index[LOOK_COUNT]; /* the lease's renewed_index when the look last failed */
     bool was_away[LOOK_COUNT];         /* at that failure the server was gone, starting or stopping; it did not hang */
 };

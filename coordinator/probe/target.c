@@ -515,7 +515,7 @@ bool target_lag(const struct target *t, struct prober_lag *out)
         return false;
     out->bytes = sight_lacks_bytes(&t->sight);
     out->ms = written_ms > seen_ms ? written_ms - seen_ms : 0;
-    out->current = !t->sight.shared->primary_unread && t->sight.observer.looks[LOOK_READ_PERSISTENT].is != LOOK_FAILED;
+    out->current = t->sight.shared->primary_read && t->sight.observer.looks[LOOK_READ_PERSISTENT].is != LOOK_FAILED;
     return true;
 }
 

@@ -167,16 +167,17 @@ static bool streams_at(struct sight *standby, const struct service *svc, int64_t
 TEST_ON(keepalives_alone_are_no_wal_while_the_lag_cannot_be_measured, struct core *k)
 {
     const struct service *svc = core_app(k);
+    const struct look_begun read = { .look = LOOK_READ_PERSISTENT };
     struct sight_shared shared;
     struct sight primary, standby;
 
     sight_shared_init(&shared, A);
     sight_init(&primary, &shared, A);
     sight_init(&standby, &shared, B);
-    assert_true(streams_at(&standby, svc, 1, 100) && streams_at(&standby, svc, 60, 100));
-    for (unsigned i = 0; i < svc->config.timing.probe_fall; i++)
-        assert_true(sight_take(&primary, svc, &(struct look_begun){ .look = LOOK_READ_PERSISTENT },
-                               &(struct probe_result){ .outcome = PROBE_FAILED }, 0));
+    assert_false(streams_at(&standby, svc, 1, 100)); /* as after a restart of the node */
+    assert_true(sight_take(&primary, svc, &read, &(struct probe_result){ .outcome = PROBE_OK }, 0));
+    assert_true(streams_at(&standby, svc, 60, 100));
+    assert_true(sight_take(&primary, svc, &read, &(struct probe_result){ .outcome = PROBE_NEUTRAL }, 0));
     assert_false(streams_at(&standby, svc, 61, 100));
     assert_true(streams_at(&standby, svc, 62, 200) && streams_at(&standby, svc, 71, 200));
 }
