@@ -22,11 +22,13 @@ enum redis_command {
 static const char *const commands[] = { "promote", "ping", "flush", "follow", NULL };
 /* A script stops if the database cannot be selected; plain redis-cli would go on and empty database 0. */
 #define FLUSH "redis.call('SELECT', ARGV[1]) return redis.call('FLUSHDB', 'ASYNC')"
-/* In a cluster FLUSHDB empties one shard, and REPLICAOF is refused. */
-#define NO_CLUSTER "if redis.call('INFO', 'cluster'):find('enabled:1') then return {err='this is a Redis Cluster'} end "
+/* In a cluster FLUSHDB empties one shard, and REPLICAOF is refused. A user who may not ask for INFO can still flush. */
+#define NO_CLUSTER                                                                                                     \
+    "if tostring(redis.pcall('INFO')):find('r_enabled:1') then return {err='this is a Redis Cluster'} end "
 #define HAS_COPY                                                                                                       \
-    "if redis.call('INFO', 'replication'):find('seconds:-1', 1, true) then return {err='this replica has never "       \
-    "reached its primary'} end"
+    "if tostring(redis.pcall('INFO')):find('since_seconds:%-1') then return {err='no link to its primary since its "   \
+    "start'} end"
+_Static_assert(sizeof NO_CLUSTER HAS_COPY <= ALLOWED_WORD_MAX_BYTES, "the longest script is not cut");
 #define CAUGHT_UP                                                                                                      \
     "return redis.call('INFO', 'replication'):find('master_link_status:up') or "                                       \
     "redis.error_reply('Redis has not copied its primary yet: see its log')"

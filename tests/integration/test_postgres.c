@@ -271,6 +271,8 @@ TEST(a_restore_command_that_would_spoil_a_promotion_is_found)
     expect_restore_flaw("false barman-wal-restore --partial %f %p", "loses writes");
     expect_restore_flaw("false scp a:wal/%f %p", "|| exit 1");
     expect_restore_flaw("false scp a:wal/%f %p || exit 1", "");
+    expect_restore_flaw("false rsync --partial /mnt/.ssh/%f %p", "");
+    expect_restore_flaw("false cp /mnt/%f %p || false ssh a cat %f", "|| exit 1");
     expect_restore_flaw("", "");
 }
 

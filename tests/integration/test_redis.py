@@ -117,7 +117,7 @@ user default off\nuser {USER} on ~* &* +@all >{PASSWORD}\nmasteruser {USER}\nmas
     @mock.patch.dict(os.environ, RUN_ACTION_CHECK="127.0.0.1:53")
     def test_a_check_finds_a_replica_that_has_no_copy(self) -> None:
         self.assertEqual([self.do("promote", self.url(port))[0] for port in (self.primary, self.replica)], [True, True])
-        self.assertIn("never reached its primary", self.do("promote", self.url(self.start(f"replicaof 127.0.0.1 {free_port()}")))[1])
+        self.assertIn("no link to its primary since its start", self.do("promote", self.url(self.start(f"replicaof 127.0.0.1 {free_port()}")))[1])
 
     def test_one_shard_of_a_cluster_is_not_taken_for_all(self) -> None:
         shard = self.start(f"cluster-enabled yes\ncluster-port {free_port()}")
