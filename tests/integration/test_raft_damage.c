@@ -167,17 +167,12 @@ static void log_behind_the_snapshot(void)
     receipt_lowered(index);
 }
 
-/* The same, but the old log is the longer one: its end was never committed, and has another term. */
+/* A snapshot of term 99 that ends at entry 20, in the middle of the log. */
 static void snapshot_of_a_later_term(void)
 {
-    shell("cd %s/node/raft && for f in snapshot-*; do mv $f snapshot-99-${f#snapshot-*-}; done", row_dir);
-}
-static void stale_log_beside_the_snapshot(void)
-{
-    unsigned long long index = 0;
-    snapshot_of_a_later_term();
-    assert_int_equal(sscanf(strrchr(path_of(SNAPSHOT), '/'), "/snapshot-%*u-%llu-", &index), 1);
-    receipt_lowered(index);
+    shell("m=$(ls %s/node/raft/snapshot-*.meta | tail -n 1) && cd %s/node/raft && cp $m snapshot-99-20-1.meta && cp "
+          "${m%%.meta} snapshot-99-20-1",
+          cluster.nodes[1].dir, row_dir);
 }
 static void open_nearly_full(void)
 {
@@ -202,7 +197,7 @@ static const struct row {
     { "identity of a newer format", LOG, CALL(identity_newer), STATUS_INVALID, "format 2|newer coordd" },
     { "generation deleted", LOG, RUN("rm generation"), STATUS_CORRUPT, "node/generation is missing|" LOST },
     { "killed while libraft probed the disk", LOG, RUN("touch raft/.probe"), STATUS_OK, "" },
-    { "a snapshot contradicts what was acknowledged", SNAPSHOTS, CALL(snapshot_of_a_later_term), STATUS_CORRUPT,
+    { "a snapshot contradicts what was acknowledged", LOG, CALL(snapshot_of_a_later_term), STATUS_CORRUPT,
       "disagree about the term|" LOST },
     { "receipt deleted", LOG, DELETE(RECEIPT), STATUS_CORRUPT, "node/receipt|" LOST },
     { "receipt emptied", LOG, CUT(RECEIPT, 0), STATUS_CORRUPT, "node/receipt is damaged|" LOST },
@@ -343,8 +338,9 @@ TEST(a_snapshot_replaces_a_longer_log_that_contradicts_it)
     struct error err = ERROR_NONE;
 
     snprintf(row_dir, sizeof row_dir, "%s/stale", cluster.dir);
-    shell("cp -a --sparse=always %s %s", cluster.nodes[1].dir, row_dir);
-    stale_log_beside_the_snapshot();
+    shell("cp -a --sparse=always %s %s", cluster.nodes[2].dir, row_dir);
+    snapshot_of_a_later_term();
+    receipt_lowered(20); /* as before a leader's snapshot is stored */
     assert_int_equal(storage_uv_open(&storage, row_dir, &err), STATUS_OK);
     storage_uv_close(&storage);
     shell("! ls %s/node/raft | grep -q '^0\\|^open'", row_dir);
