@@ -124,6 +124,15 @@ static void end_old_failure(struct sight *s, enum look look, const struct probe_
     }
 }
 
+/* After pg_upgrade the service's own server is another database. No look could end the failure from the time in between, and a standby with the old data would
+ * be promoted beside it. */
+static void forget_failures(struct sight *s)
+{
+    for (enum look look = 0; look < LOOK_COUNT; look++)
+        if (s->observer.looks[look].is == LOOK_FAILED)
+            observer_forget(&s->observer, look);
+}
+
 bool sight_is_another(const struct service *svc, const struct probe_result *read)
 {
     uint64_t system = read->view.system_identifier;
@@ -148,8 +157,10 @@ bool sight_take(struct sight *s, const struct service *svc, const struct look_be
         s->another = sight_is_another(svc, result);
     if (look == LOOK_READ_PERSISTENT && s->site == s->shared->primary)
         s->shared->primary_read = ok && !s->another;
-    if (s->another)
+    if (s->another) {
+        forget_failures(s);
         return false;
+    }
     if ((look == LOOK_CANARY || look == LOOK_HTTP) && s->site != s->shared->primary)
         return false; /* no later look would correct this one */
     observer_look(&s->observer, look, outcome_of(result), timing);

@@ -239,6 +239,7 @@ static void on_look(void *ctx, const struct probe_result *result)
     if (t->sight.another) {
         if (begun.look == LOOK_READ_FRESH)
             note_another_database(t, svc, result->view.system_identifier, was_another);
+        report(t);
         return;
     }
     if (begun.look == LOOK_READ_FRESH) {

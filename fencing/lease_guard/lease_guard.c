@@ -99,6 +99,8 @@ static void define_settings(void)
 
 void _PG_init(void)
 {
+    if (IsBinaryUpgrade) /* pg_upgrade loads every library that a function names, and its servers let no client in */
+        return;
     if (!process_shared_preload_libraries_in_progress)
         ereport(
             ERROR,

@@ -407,3 +407,46 @@ def an_old_primary_on_a_new_disk_rejoins_once_it_is_started_as_status_advises(st
     old.start_without_waiting()
     await_whole(stage)
     stage.counts(lost=0)
+
+
+def upgrade(server: PostgresSite) -> None:
+    """Stops the server, and replaces its directory by one that pg_upgrade has made, without the guard."""
+    new, work = server.directory / "upgraded", server.run_dir
+    segment_mb = server.execute("SELECT setting::int >> 20 FROM pg_settings WHERE name = 'wal_segment_size'")[0][0]
+    server.stop()
+    server._write_config()  # pylint: disable=protected-access
+    server.processes.run([str(BIN / "initdb"), "-D", str(new), "-A", "trust", "-E", "UTF8", "--locale=C.UTF-8", "-k", "-N",
+                          f"--wal-segsize={segment_mb}"], user=USER)
+    server.processes.run(["env", "-C", str(work), str(BIN / "pg_upgrade"), "--no-sync", "-b", str(BIN), "-B", str(BIN), "-d", str(server.data_dir), "-D", str(new)],
+                         user=USER, timeout_s=120)
+    shutil.rmtree(server.data_dir)
+    new.rename(server.data_dir)
+    server._write_config()  # pylint: disable=protected-access
+    server._write_access()  # pylint: disable=protected-access
+
+
+@scenario(suite="on-call")
+def pg_upgrade_under_a_pause(stage: Stage) -> None:
+    """As docs/upgrade.md says, after the worst mistake: the pause ends while the new server runs without its guard, and the old standby is still there."""
+    primary, standby, witness = stage.lab.server("site-a"), stage.lab.server("site-b"), stage.lab.node("site-c")
+    primary.execute(f"CREATE FUNCTION of_the_extension() RETURNS void LANGUAGE c AS '{primary.library}', 'lease_guard_status'")
+    witness.ctl("pause", "app")
+    stage.lab.until(lambda: not (primary.data_dir / "standby.signal").exists(), 10, "the seal is gone")
+    upgrade(primary)
+    primary.start()
+    stage.lab.until(lambda: "failed" not in witness.ctl_text("status"), 30, "no node holds the stop against the new server")
+    witness.ctl("resume", "app")
+    time.sleep(20)
+    stage.expect(not stage.operations() and standby.in_recovery(), "the standby with the old data is not promoted")
+    witness.ctl("pause", "app")
+    primary.stop()
+    standby.stop()
+    primary.enable_guard()
+    primary.start()
+    stage.lab.until(lambda: witness.service()["lease"]["state"] == "live" and stage.lab.try_write("site-a"), 30, "the new server takes writes")
+    stage.expect(standby.rejoin(primary) == "copied", "the standby is copied anew")
+    witness.ctl("resume", "app")
+    stage.lab.await_ready()
+    witness.ctl_text("switchover", "site-b", "-s", "app", timeout_s=60)
+    stage.moved()
+    stage.counts(lost=0)

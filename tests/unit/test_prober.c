@@ -163,6 +163,26 @@ TEST(another_database_says_nothing_about_the_service)
     assert_null(prober_blind(w->prober, 0, 0));
 }
 
+static bool site_0_has_failed(void)
+{
+    answer(probe_of(0, LOOK_READ_FRESH), PROBE_FAILED, NULL);
+    return opinion_of(0).word == OPINION_FAILED;
+}
+
+static bool site_0_is_unknown(void)
+{
+    answer(probe_of(0, LOOK_READ_FRESH), PROBE_OK, &(struct postgres_view){ .system_identifier = 8 });
+    return opinion_of(0).word == OPINION_UNKNOWN;
+}
+
+TEST(a_server_that_was_stopped_for_pg_upgrade_does_not_stay_failed)
+{
+    begin();
+    w->state.services[0].mark.system = 7;
+    run_until(site_0_has_failed, "the failure");
+    run_until(site_0_is_unknown, "its end");
+}
+
 TEST(a_look_that_tells_nothing_is_logged_once)
 {
     struct fake *f;
