@@ -571,7 +571,11 @@ elif [ -d "$data" ]; then
     save_tail
     save_unarchived
     keep_own_files
-    if plan=$(rewind "$data" --dry-run 2>&1); then
+    # pg_rewind copies the primary's control file, and every page without a checksum would then count as damaged.
+    if [ "$(control "$data" 'Data page checksum version')" = 0 ] && [ "$(at_primary 'SHOW data_checksums')" = on ]; then
+        why='only the new primary has data checksums'
+        copy_anew "$data"
+    elif plan=$(rewind "$data" --dry-run 2>&1); then
         how=rewound
         if ! grep -q 'no rewind required' <<<"$plan"; then
             move_aside

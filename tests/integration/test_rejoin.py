@@ -199,6 +199,16 @@ class RejoinTest(Pair):
         self.assert_whole()
         self.assert_saved()
 
+    def test_it_is_copied_when_only_the_new_primary_has_checksums(self):
+        if self.new.sql("SHOW data_checksums") == [("on",)]:
+            self.skipTest("initdb of this version enables them")
+        self.new.stop()
+        run("pg_checksums", "--enable", "--no-sync", "-D", self.new.data)
+        self.new.start()
+        self.part()
+        self.assertRegex(self.rejoin().stdout, "(?m)^copied; it streams on timeline 2")
+        self.assert_whole()
+
     def test_nothing_changes_where_the_new_primary_is_none(self):
         self.part()
         other = self.server(start=False)
