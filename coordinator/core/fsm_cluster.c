@@ -276,6 +276,9 @@ void fsm_executor_set(struct state *s, const struct command *c, struct outcome *
         fsm_refuse(o, "a step is open at the site, or was done on its executor's host");
         return;
     }
+    /* A node that returns after the primary's death cannot measure, and its own last word may be hours old. */
+    if (service_site_heard(s, svc, in->site) && !service_own_opinion(s, svc, in->site)->ready)
+        svc->views[in->site].opinions[slot].ready = false;
     fsm_name_executor(s, &svc->views[in->site], in->node);
     event_add(s, FACT_EXECUTOR, in->service, in->site, 0, "%s", state_node_name(s, in->node));
 }

@@ -57,7 +57,8 @@ struct opinion {
     enum role role;
     uint8_t kinds_failed; /* bit per evidence_kind */
     uint8_t kinds_up;
-    /* Can be a target: a standby that answers and, by this observer's own canary, lags no more than the policy allows. */
+    /* A standby that, by this observer's own canary, lagged no more than the policy allows when it was last measured. This outlasts a failure of the server,
+     * since nothing can be measured once the primary is dead. standby_ready() has the whole answer. */
     bool ready;
     bool streaming;         /* its WAL receiver is connected, and something arrived lately */
     enum canary canary;     /* a refusal is no evidence of a failure, but people are told of it (core/outage) */

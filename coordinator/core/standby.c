@@ -63,5 +63,7 @@ void standby_follow(struct state *s, service_id service)
 
 bool standby_ready(const struct service *svc, site_id site, int slot)
 {
-    return slot >= 0 && svc->views[site].opinions[slot].ready && !svc->views[site].behind;
+    const struct site_view *view = &svc->views[site];
+
+    return slot >= 0 && view->opinions[slot].ready && view->opinions[slot].word != OPINION_FAILED && !view->behind;
 }

@@ -34,10 +34,18 @@ void node_look_changed(struct node *n, service_id service, site_id site)
     if (slot < 0 || n->closing || n->services[service].reporting[site] ||
         !n->ports.look(n->ports.ctx, service, site, &now))
         return;
-    if (!now.measured && now.opinion.word != OPINION_FAILED)
+    if (!now.measured && !node_acts(n))
+        return; /* it would repeat what an old snapshot says */
+    if (!now.measured)
         now.opinion.ready = view->opinions[slot].ready; /* the primary may be dead: what was true before stands */
+    if (view->behind) /* so that the first WAL after the gap does not revive a measurement from before it */
+        now.opinion.ready = false;
     if (site == state_site(n->state, n->config.site)) {
         now.opinion.obstacle = node_rejoin_obstacle(n, service, holder_obstacle(&n->holder, service));
+        /* The lag is measured and the clients are sent to another server than the one that this node would promote. */
+        if (now.opinion.obstacle == OBSTACLE_NONE && site != n->state->services[service].primary &&
+            n->holder.services[service].identity.match == IDENTITY_OTHER)
+            now.opinion.obstacle = OBSTACLE_OTHER_SERVICE;
         /* The WAL receiver of a branched standby starts and fails again and again, and may be seen streaming in between. */
         if (mark_branched(&n->state->services[service].mark, n->holder.services[service].timeline))
             now.opinion.ready = now.opinion.streaming = false;

@@ -244,12 +244,14 @@ TEST(a_standby_that_falls_behind_is_ready_no_more_by_fall)
     assert_false(observer_opinion(&observer).ready);
 }
 
-TEST(a_standby_that_does_not_answer_is_not_ready)
+/* standby_ready() refuses it meanwhile. If the primary is dead when it is back, nothing could be measured anew. */
+TEST(a_standby_that_does_not_answer_keeps_its_measurement)
 {
     for (unsigned i = 0; i < 3; i++)
         read_standby(5000, 5200);
     looks(LOOK_READ_FRESH, LOOK_FAILED, 3);
-    assert_false(observer_opinion(&observer).ready);
+    assert_int_equal(observer_opinion(&observer).word, OPINION_FAILED);
+    assert_true(observer_opinion(&observer).ready);
 }
 
 TEST(opinions_differ_in_every_field)

@@ -181,3 +181,14 @@ TEST_ON(keepalives_alone_are_no_wal_while_the_lag_cannot_be_measured, struct cor
     assert_false(streams_at(&standby, svc, 61, 100));
     assert_true(streams_at(&standby, svc, 62, 200) && streams_at(&standby, svc, 71, 200));
 }
+
+TEST_ON(an_executor_that_returns_does_not_bring_back_its_old_word, struct core *k)
+{
+    k->state.members[4] = (struct member){ .id = 15, .site = B, .heard = true };
+    core_app(k)->views[B].opinions[4] = *service_own_opinion(&k->state, core_app(k), B);
+    assert_accepted(core_ready(k, B, false), k);
+    assert_true(standby_ready(core_app(k), B, 4));
+    core_command(k, COMMAND_EXECUTOR_SET)->executor_set = (struct command_executor_set){ APP, B, 15 };
+    fsm_apply(&k->state, k->state.applied_index + 1, &k->command, &k->outcome);
+    assert_false(standby_ready(core_app(k), B, 4));
+}

@@ -1,16 +1,20 @@
 /* What a node makes of its probes' opinion before it reports that opinion, and of a recovery before it proposes it. */
 #include "core_fixture.h"
 
+#include "core/standby.h"
 #include "io/log.h"
 #include "node/node_parts.h"
 
 AROUND_EACH_TEST(core_setup, core_teardown);
 
+static bool unmeasured, catching_up;
+static enum identity_match match;
+
 static bool look(void *ctx, service_id service, site_id site, struct node_look *out)
 {
     (void)service;
     (void)site;
-    *out = (struct node_look){ .opinion = *(const struct opinion *)ctx, .measured = true };
+    *out = (struct node_look){ .opinion = *(const struct opinion *)ctx, .measured = !unmeasured };
     return true;
 }
 
@@ -29,7 +33,10 @@ static bool reports(struct core *k, struct opinion seen, uint32_t timeline)
     n->config = (struct node_setup){ .self = NODE_B, .site = "site-b" };
     n->ports = (struct node_ports){ .ctx = &seen, .look = look, .wake = wake };
     n->state = &k->state;
+    n->acts_from = catching_up ? 0 : 1;
     n->holder.services[APP] = (struct holder_service){ .local = true, .timeline = timeline };
+    n->holder.services[APP].identity.match = match;
+    n->holder.services[APP].obstacle = match != IDENTITY_UNKNOWN ? OBSTACLE_NONE : OBSTACLE_UNKNOWN;
     node_look_changed(n, APP, B);
     reported = n->services[APP].reporting[B];
     node_submit_waiting(n);
@@ -61,6 +68,36 @@ TEST_ON(a_node_that_has_got_a_guard_socket_says_so_before_it_has_asked_the_guard
     assert_false(reports(k, *logged, 0));
     logged->obstacle = OBSTACLE_NO_SOCKET;
     assert_true(reports(k, *logged, 0));
+}
+
+/* Power has failed everywhere, the primary stays dead, and coordd is up before PostgreSQL. */
+TEST_ON(a_standby_that_was_ready_is_so_again_when_it_has_started, struct core *k)
+{
+    int slot = state_member_slot(&k->state, NODE_B);
+    struct opinion *logged = &core_app(k)->views[B].opinions[slot], seen;
+
+    logged->word = OPINION_FAILED;
+    assert_false(standby_ready(core_app(k), B, slot));
+    seen = *logged;
+    seen.ready = false;
+    unmeasured = true;
+    assert_false(reports(k, seen, 0)); /* the log keeps its `ready` */
+    core_app(k)->views[B].behind = true;
+    assert_true(reports(k, seen, 0));
+    catching_up = true;
+    assert_false(reports(k, seen, 0));
+    unmeasured = catching_up = false;
+}
+
+TEST_ON(a_standby_is_no_target_while_the_sites_address_leads_to_another, struct core *k)
+{
+    const struct opinion *logged = &core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)];
+
+    match = IDENTITY_SAME;
+    assert_false(reports(k, *logged, 0));
+    match = IDENTITY_OTHER;
+    assert_true(reports(k, *logged, 0));
+    match = IDENTITY_UNKNOWN;
 }
 
 static int64_t zero(void *ctx)
