@@ -572,7 +572,8 @@ elif [ -d "$data" ]; then
     save_unarchived
     keep_own_files
     # pg_rewind copies the primary's control file, and every page without a checksum would then count as damaged.
-    if [ "$(control "$data" 'Data page checksum version')" = 0 ] && [ "$(at_primary 'SHOW data_checksums')" = on ]; then
+    checksums=$(at_primary 'SHOW data_checksums') || fail "the new primary does not answer in its database postgres"
+    if [ "$checksums" = on ] && [ "$(control "$data" 'Data page checksum version')" = 0 ]; then
         why='only the new primary has data checksums'
         copy_anew "$data"
     elif plan=$(rewind "$data" --dry-run 2>&1); then

@@ -68,7 +68,7 @@ static bool still_receives(struct sight *s, const struct postgres_view *view, in
 {
     if (s->received_lsn != 0 && view->received_lsn != s->received_lsn)
         s->received_us = begun_us;
-    if (s->shared->primary_read || view->received_lsn == 0)
+    if (s->shared->primary_read || s->shared->primary == SITE_NONE || view->received_lsn == 0)
         return view->receiver_streaming;
     return view->receiver_streaming && s->received_us != 0 && begun_us - s->received_us < NO_WAL_US;
 }
@@ -91,6 +91,8 @@ static void take_view(struct sight *s, const struct service *svc, const struct p
     if (!svc->partner.in_sync || svc->partner.site != s->site) /* what a partner lacks was acknowledged to nobody */
         read.lacks_bytes = sight_lacks_bytes(s);
     observer_read(&s->observer, &read, &svc->config);
+    if (svc->views[s->site].behind) /* the lag may have stood still during the gap, and must be earned anew after it */
+        s->observer.readiness = (struct damper){ .is = LOOK_FAILED };
 }
 
 /* The latest canary counts, not the one with the highest time: the wall clock may be set back, and the row follows it. */
@@ -124,11 +126,13 @@ static void end_old_failure(struct sight *s, enum look look, const struct probe_
     }
 }
 
-/* After pg_upgrade the service's own server is another database. No look could end the failure from the time in between, and a standby with the old data would
- * be promoted beside it. */
-static void forget_failures(struct sight *s)
+/* Whatever stood there before is no standby any more. And during a pause the other database may be the service's own, after pg_upgrade: no look could end the
+ * failure from the time in between, so a standby with the old data would be promoted when the pause ends. */
+static void meet_another(struct sight *s, const struct service *svc)
 {
-    for (enum look look = 0; look < LOOK_COUNT; look++)
+    s->observer.streaming = false;
+    s->observer.readiness = (struct damper){ .is = LOOK_FAILED };
+    for (enum look look = 0; look < LOOK_COUNT && !service_enforced(svc); look++)
         if (s->observer.looks[look].is == LOOK_FAILED)
             observer_forget(&s->observer, look);
 }
@@ -158,7 +162,7 @@ bool sight_take(struct sight *s, const struct service *svc, const struct look_be
     if (look == LOOK_READ_PERSISTENT && s->site == s->shared->primary)
         s->shared->primary_read = ok && !s->another;
     if (s->another) {
-        forget_failures(s);
+        meet_another(s, svc);
         return false;
     }
     if ((look == LOOK_CANARY || look == LOOK_HTTP) && s->site != s->shared->primary)

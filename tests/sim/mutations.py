@@ -214,8 +214,7 @@ BY_SEEDS = {
     'missed_time_not_checked': Mutant(
         'a standby that received nothing while the primary wrote is a target',
         (
-            ('coordinator/core/standby.c', '&& !view->behind', ''),
-            ('coordinator/node/node_watch.c', 'if (view->behind)', 'if (0)'),
+            ('coordinator/core/standby.c', 'view->behind = true;', 'view->behind = false;'),
         )),
     'sever_not_waited': Mutant(
         'a candidate is taken before it is severed and its position read',

@@ -192,3 +192,32 @@ TEST_ON(an_executor_that_returns_does_not_bring_back_its_old_word, struct core *
     fsm_apply(&k->state, k->state.applied_index + 1, &k->command, &k->outcome);
     assert_false(standby_ready(core_app(k), B, 4));
 }
+
+TEST_ON(an_empty_database_in_the_place_of_a_dead_primary_ends_no_failure, struct core *k)
+{
+    const struct look_begun fresh = { .look = LOOK_READ_FRESH };
+    const struct probe_result another = { .outcome = PROBE_OK, .view.system_identifier = 8 };
+    struct sight_shared shared;
+    struct sight primary;
+
+    sight_shared_init(&shared, A);
+    sight_init(&primary, &shared, A);
+    primary.observer.looks[LOOK_READ_FRESH].is = LOOK_FAILED;
+    assert_false(sight_take(&primary, core_app(k), &fresh, &another, 0));
+    assert_int_equal(observer_opinion(&primary.observer).word, OPINION_FAILED);
+}
+
+TEST_ON(a_measurement_from_before_a_gap_does_not_outlast_it, struct core *k)
+{
+    struct sight_shared shared;
+    struct sight standby;
+
+    sight_shared_init(&shared, A);
+    sight_init(&standby, &shared, B);
+    standby.observer.readiness.is = LOOK_OK;
+    (void)streams_at(&standby, core_app(k), 1, 100);
+    assert_true(observer_opinion(&standby.observer).ready);
+    core_app(k)->views[B].behind = true;
+    (void)streams_at(&standby, core_app(k), 2, 100);
+    assert_false(observer_opinion(&standby.observer).ready);
+}

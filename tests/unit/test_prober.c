@@ -179,6 +179,7 @@ TEST(a_server_that_was_stopped_for_pg_upgrade_does_not_stay_failed)
 {
     begin();
     w->state.services[0].mark.system = 7;
+    w->state.services[0].paused = true;
     run_until(site_0_has_failed, "the failure");
     run_until(site_0_is_unknown, "its end");
 }
