@@ -3,7 +3,7 @@
 
 #define THIRD 2
 
-static struct world *two_services_at_three_sites(void)
+static struct world *two_services_at_three_sites(uint64_t seed)
 {
     struct world_options options = world_options_default();
 
@@ -11,7 +11,7 @@ static struct world *two_services_at_three_sites(void)
     options.witness_sites = 0;
     options.service_count = 2;
     options.one_system = true;
-    return boot(create_with(1, &options));
+    return boot(create_with(seed, &options));
 }
 
 /* Seen from the site's node, each service's address leads to the server that its file lists for the other one. A second call undoes that. */
@@ -39,19 +39,21 @@ static bool has_moved(struct world *w)
 /* That standby may be the one that confirms the second service's writes. */
 TEST(a_failover_severs_no_standby_of_another_service)
 {
-    struct world *w = two_services_at_three_sites();
+    for (uint64_t seed = 1; seed <= 8; seed++) { /* PROMOTE does not wait for that step, and may come before it */
+        struct world *w = two_services_at_three_sites(seed);
 
-    exchange_names(w, THIRD);
-    assert_int_equal(obstacle_at(w, THIRD), OBSTACLE_OTHER_SERVICE);
-    site_kill(w, 0);
-    assert_true(world_run_until(w, has_moved, 120 * SIM_US_PER_S));
-    assert_int_equal(service(w)->primary, 1);
-    end(w);
+        exchange_names(w, THIRD);
+        assert_int_equal(obstacle_at(w, THIRD), OBSTACLE_OTHER_SERVICE);
+        site_kill(w, 0);
+        assert_true(world_run_until(w, has_moved, 120 * SIM_US_PER_S));
+        assert_int_equal(service(w)->primary, 1);
+        end(w);
+    }
 }
 
 TEST(the_stopped_server_of_another_service_is_not_started)
 {
-    struct world *w = two_services_at_three_sites();
+    struct world *w = two_services_at_three_sites(1);
 
     exchange_names(w, THIRD);
     assert_int_equal(obstacle_at(w, THIRD), OBSTACLE_OTHER_SERVICE);
@@ -68,7 +70,7 @@ static bool is_served_elsewhere(struct world *w)
 
 TEST(the_primary_of_another_service_is_not_rewound)
 {
-    struct world *w = two_services_at_three_sites();
+    struct world *w = two_services_at_three_sites(1);
 
     site_kill(w, 0);
     assert_true(world_run_until(w, is_served_elsewhere, 120 * SIM_US_PER_S));
@@ -86,7 +88,7 @@ TEST(the_primary_of_another_service_is_not_rewound)
 /* The mistake may be in the services file. */
 TEST(a_primary_keeps_its_lease_but_that_proves_nothing)
 {
-    struct world *w = two_services_at_three_sites();
+    struct world *w = two_services_at_three_sites(1);
     const struct lease *lease;
 
     exchange_names(w, 0);
