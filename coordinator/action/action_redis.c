@@ -24,7 +24,7 @@ static const char *const commands[] = { "promote", "ping", "flush", "follow", NU
 #define FLUSH "redis.call('SELECT', ARGV[1]) return redis.call('FLUSHDB', 'ASYNC')"
 /* In a cluster FLUSHDB empties one shard, and REPLICAOF is refused. A user who may not ask for INFO can still flush. */
 #define NO_CLUSTER                                                                                                     \
-    "if tostring(redis.pcall('INFO')):find('r_enabled:1') then return {err='this is a Redis Cluster'} end "
+    "if tostring(redis.pcall('INFO')):find('cluster_enabled:1') then return {err='this is a Redis Cluster'} end "
 #define HAS_COPY                                                                                                       \
     "if tostring(redis.pcall('INFO')):find('since_seconds:%-1') then return {err='no link to its primary since its "   \
     "start'} end"
