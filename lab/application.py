@@ -22,6 +22,8 @@ import psycopg2
 class Pool:
     """Open connections to the one database; one that has ended is dropped. A refused statement keeps its connection, as in any pool."""
 
+    IDLE_MAX = 10  # requests pile up while commits wait, and their connections would use up the role's limit for good
+
     def __init__(self, conninfo: str) -> None:
         self.conninfo = conninfo
         self.idle: list = []
@@ -38,9 +40,11 @@ class Pool:
                 cursor.execute(sql, values)
                 return cursor.fetchall() if cursor.description else []
         finally:
-            if not connection.closed:
-                with self.lock:
+            with self.lock:
+                if not connection.closed and len(self.idle) < self.IDLE_MAX:
                     self.idle.append(connection)
+                else:
+                    connection.close()
 
 
 class Handler(socketserver.StreamRequestHandler):
