@@ -21,6 +21,7 @@
 #include "miscadmin.h"
 #include "postmaster/bgworker.h"
 #include "replication/logicalworker.h"
+#include "replication/origin.h"
 #include "replication/worker_internal.h"
 #include "tcop/utility.h"
 #include "utils/fmgroids.h"
@@ -89,6 +90,13 @@ static const char *way_out(const struct guard_status *s)
            "lease_guard.break_glass opens this server.";
 }
 
+static void prepare_refusal(void)
+{
+    pg_atomic_fetch_add_u64(&guard->refused_before, 1);
+    /* Since PostgreSQL 16 an abort advances the replication origin, too. A replicated transaction would count as applied, and never be sent again. */
+    replorigin_session_origin_lsn = InvalidXLogRecPtr;
+}
+
 static void refuse_while_closed(void)
 {
     struct guard_status s;
@@ -104,7 +112,7 @@ static void refuse_while_closed(void)
             return;
         s = guard_status_read(); /* the lease may have ended meanwhile */
     }
-    pg_atomic_fetch_add_u64(&guard->refused_before, 1);
+    prepare_refusal();
     /* Do not use LG001 here: probes read that code as a healthy server without a lease, so no failover would start. */
     if (unsealed)
         ereport(ERROR, (errcode(ERRCODE_IO_ERROR), errmsg("lease_guard: the data directory cannot be sealed"),
@@ -136,7 +144,7 @@ static void check_before(void)
     is_canary = guard_partner_required() && session_is_canary();
     if (likely(!guard_partner_required()) || is_canary || !guard_partner_missing())
         return;
-    pg_atomic_fetch_add_u64(&guard->refused_before, 1);
+    prepare_refusal();
     ereport(ERROR, (errcode(ERRCODE_LEASE_GUARD_NO_PARTNER),
                     errmsg("lease_guard: this service commits synchronously, and no standby follows this server"),
                     errhint("Writes need a standby. \"coordctl status\" tells how to go on without one.")));

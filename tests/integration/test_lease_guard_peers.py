@@ -114,6 +114,22 @@ class SubscriptionTest(PeersTest):
         subscriber.must_open(epoch=2)
         wait_until(lambda: self.rows(subscriber) == 2, "the apply worker catches up")
 
+    def test_a_refused_commit_is_not_recorded_as_applied(self):
+        """As another replication tool applies a transaction, and PostgreSQL's own workers in early releases of 16."""
+        server = self.server()
+        server.must_open()
+        server.sql("CREATE TABLE t (i int); SELECT pg_replication_origin_create('tool')")
+        connection = server.connect()
+        self.addCleanup(connection.close)
+        apply = "BEGIN; SELECT pg_replication_origin_xact_setup('{}', now()); INSERT INTO t VALUES (1); COMMIT"
+        execute(connection, "SELECT pg_replication_origin_session_setup('tool')")
+        execute(connection, apply.format("0/A"))
+        server.let_lease_end()
+        with self.assertRaises(psycopg2.Error) as caught:
+            execute(connection, apply.format("0/B"))
+        self.assertEqual(caught.exception.pgcode, CLOSED)
+        self.assertEqual(server.sql("SELECT pg_replication_origin_progress('tool', false)"), [("0/A",)])
+
     def test_a_prepared_transaction_is_not_confirmed_to_the_publisher_while_closed(self):
         publisher, subscriber = self.subscribe("synchronous_commit = on, two_phase = on")
         publisher.sql("BEGIN; INSERT INTO t VALUES (2); PREPARE TRANSACTION 'x'")
