@@ -15,6 +15,7 @@
 #include "libpq/auth.h"
 #include "miscadmin.h"
 #include "replication/walsender.h"
+#include "storage/ipc.h"
 #include "storage/proc.h"
 #include "storage/shmem.h"
 #include "utils/guc_tables.h"
@@ -24,8 +25,7 @@
 
 char *guard_admin_roles = NULL;
 
-/* The process ids of the sessions that must end when the server is deposed, indexed like ProcGlobal->allProcs. An entry may be left from a process that
- * has ended; it then differs from the id of the process now at that index. */
+/* The process ids of the sessions that must end when the server is deposed, indexed like ProcGlobal->allProcs. */
 static pg_atomic_uint32 *client_pids = NULL;
 
 static ClientAuthentication_hook_type next_authentication = NULL;
@@ -127,6 +127,14 @@ bool guard_clients_is_admin(const char *role)
     return found;
 }
 
+/* The id may soon be another process's. PGPROC does not tell: in PostgreSQL 15 it keeps the id of a process that has ended. */
+static void on_session_end(int code, Datum arg)
+{
+    (void)code;
+    (void)arg;
+    pg_atomic_write_u32(&client_pids[MyProc - ProcGlobal->allProcs], 0);
+}
+
 static void on_authenticated(Port *port, int status)
 {
     bool leaves;
@@ -135,6 +143,7 @@ static void on_authenticated(Port *port, int status)
         next_authentication(port, status);
     if (status != STATUS_OK)
         return;
+    before_shmem_exit(on_session_end, 0);
     leaves = !am_walsender && !guard_clients_is_admin(port->user_name);
     pg_atomic_write_u32(&client_pids[MyProc - ProcGlobal->allProcs], leaves ? (uint32)MyProcPid : 0);
     pg_memory_barrier(); /* a close either finds this session, or is seen here */
@@ -153,7 +162,7 @@ void guard_clients_end(void)
         int pid = (int)pg_atomic_read_u32(&client_pids[i]);
 
         /* Spares the session that asked for the close: that session is waiting for the answer. */
-        if (pid != 0 && pid != MyProcPid && pid == ProcGlobal->allProcs[i].pid)
+        if (pid != 0 && pid != MyProcPid)
             (void)kill(pid, SIGTERM); /* as pg_terminate_backend() */
     }
 }

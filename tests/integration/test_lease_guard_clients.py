@@ -1,5 +1,8 @@
 """What clients are told: a closed server reports itself read-only, and one whose epoch was closed sends them away."""
+import signal
+import subprocess
 import unittest
+from pathlib import Path
 
 import psycopg2
 
@@ -94,6 +97,29 @@ class ClientsTest(unittest.TestCase):
         self.assertTrue(self.is_alive(self.session(server, user="app")))
         server.let_lease_end()
         self.assertTrue(self.is_alive(self.session(server, user="app")))
+
+    def test_a_process_that_has_the_pid_of_an_ended_session_is_spared(self):
+        server = self.primary()
+        administrator, client = self.session(server), self.session(server, user="app")
+        pid = client.info.backend_pid
+        client.close()
+        wait_until(lambda: not Path(f"/proc/{pid}").exists(), "the session ends")
+        owner = Path(f"/proc/{administrator.info.backend_pid}").stat().st_uid
+        for _ in range(20):  # somebody else may fork in between
+            try:
+                Path("/proc/sys/kernel/ns_last_pid").write_text(str(pid - 1), encoding="ascii")
+            except OSError as error:
+                self.skipTest(f"it cannot choose a pid: {error}")
+            other = subprocess.Popen(["sleep", "60"], user=owner)
+            if other.pid == pid:
+                break
+            other.kill()
+            other.wait()
+        self.assertEqual(other.pid, pid)
+        self.assertEqual(server.ask("close epoch=1"), "ok")
+        self.assert_turned_away(server)
+        other.kill()
+        self.assertEqual(other.wait(), -signal.SIGKILL)
 
     def test_who_may_stay_is_a_setting(self):
         server = self.primary(settings={"lease_guard.admin_roles": "'postgres, \"app\"'"})
