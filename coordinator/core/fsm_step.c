@@ -11,6 +11,7 @@
 
 #define RETRY_SAME_PAUSE 10u /* attempts with the plan's own pause; then it grows */
 #define RETRY_MS_MAX 15000
+#define RECONNECT_ATTEMPTS 5u /* beside a rejoin: one that only starts the server has ended by then */
 
 /* The run that a step command speaks of, or NULL with the refusal filled in. */
 static struct step_run *run_of(struct service *svc, uint8_t index, struct outcome *o)
@@ -72,7 +73,7 @@ static struct phrase success_refused(const struct step_success *in, uint32_t *pr
     return certificate_judge(in, proven);
 }
 
-/* After a failed attempt: stops the retries if the step's configuration says so. */
+/* After a failed attempt: stops the retries if the step's configuration says so, or a rejoin does the step's work. */
 static void give_up(struct state *s, struct service *svc, struct step_run *run)
 {
     enum on_failure then = service_config_step(&svc->config, run->takeover)->on_failure;
@@ -80,6 +81,13 @@ static void give_up(struct state *s, struct service *svc, struct step_run *run)
 
     if (drill_part_of(svc->operation.runbook) != PART_NONE && used_up) {
         fsm_drill_step_failed(svc, run);
+        fsm_settle(s, svc);
+        return;
+    }
+    if (run->step == STEP_RECONNECT && run->attempt >= RECONNECT_ATTEMPTS &&
+        plan_leaves_to_rejoin(s, &svc->operation, run->site)) {
+        (void)run_move(run, RUN_EV_SKIP);
+        run->detail = phrase_of(PHRASE_FOR_REJOIN, "");
         fsm_settle(s, svc);
         return;
     }

@@ -276,12 +276,11 @@ void plan_promoted(const struct state *s, struct operation *op)
     add_takeover(config, op, false);
 }
 
-/* A rejoin tells the server whom to follow, and may take hours. An undo that waited for it would hold up every failover meanwhile. */
-static bool is_left_to_rejoin(const struct state *s, const struct operation *op, const struct step_run *sever)
+bool plan_leaves_to_rejoin(const struct state *s, const struct operation *op, site_id site)
 {
-    enum obstacle obstacle = service_own_opinion(s, &s->services[op->service], sever->site)->obstacle;
+    enum obstacle obstacle = service_own_opinion(s, &s->services[op->service], site)->obstacle;
 
-    return sever->state != RUN_DONE && (obstacle == OBSTACLE_REJOINS || obstacle == OBSTACLE_STRANDED);
+    return obstacle == OBSTACLE_REJOINS || obstacle == OBSTACLE_STRANDED;
 }
 
 void plan_undo(const struct state *s, struct operation *op)
@@ -291,7 +290,8 @@ void plan_undo(const struct state *s, struct operation *op)
     for (unsigned i = 0; i < count; i++) {
         struct step_run *run = &op->runs[i];
         /* A sever that was assigned may have happened, whatever its result was. */
-        bool touched = run->step == STEP_SEVER && run->attempt > 0 && !is_left_to_rejoin(s, op, run);
+        bool touched = run->step == STEP_SEVER && run->attempt > 0 &&
+                       (run->state == RUN_DONE || !plan_leaves_to_rejoin(s, op, run->site));
         site_id site = run->site;
 
         if (!run_ended(run))

@@ -50,6 +50,9 @@ void plan_prepare(struct operation *op);
 void plan_begin(const struct state *s, struct operation *op);
 /* Skips the runs that have not ended, and adds a reconnect for each standby that may have been severed. */
 void plan_undo(const struct state *s, struct operation *op);
+/* The site's node is making its server a standby, or will try again. That tells the server whom to follow, and may take hours. An undo that waited for it would
+ * hold up every failover meanwhile. */
+bool plan_leaves_to_rejoin(const struct state *s, const struct operation *op, site_id site);
 /* Adds what follows the point of no return. */
 void plan_promoted(const struct state *s, struct operation *op);
 /* Adds what the configuration wants to follow the first write. */

@@ -233,6 +233,7 @@
     X(PHRASE_INTERRUPTED, "interrupted", "coordd was restarted during the step: look whether the step had its effect") \
     X(PHRASE_SKIPPED, "skipped", "skipped by {who}: {reason}") \
     X(PHRASE_NOT_NEEDED, "not_needed", "not needed: another proof or candidate was first") \
+    X(PHRASE_FOR_REJOIN, "for_rejoin", "not needed: the rejoin of that server sets whom it follows") \
     X(PHRASE_FOR_FAILOVER, "for_failover", "given up: a failover takes priority") \
     X(PHRASE_FOR_PROMOTION, "for_promotion", "given up: another promotion follows") \
     X(PHRASE_FOR_ABORT, "for_abort", "given up: it was aborted") \

@@ -262,6 +262,22 @@ TEST_ON(an_undo_does_not_wait_for_a_server_whose_rejoin_waits_for_it, struct cor
     assert_int_equal(core_operation(k)->state, OPERATION_ABORTED);
 }
 
+TEST_ON(an_undo_stops_waiting_for_a_server_whose_rejoin_has_begun_since, struct core *k)
+{
+    struct opinion *own = &core_app(k)->views[C].opinions[state_member_slot(&k->state, NODE_C)];
+
+    begin_three(k);
+    assert_accepted(core_assign(k, STEP_SEVER, C) && core_failed(k, STEP_SEVER, C), k);
+    assert_accepted(core_abort(k), k);
+    for (int i = 0; i < 7; i++) {
+        assert_int_equal(core_operation(k)->state, OPERATION_UNDOING);
+        own->obstacle = i == 0 || i == 6 ? OBSTACLE_REJOINS : OBSTACLE_SILENT;
+        core_pass(k, 1000);
+        assert_accepted(core_assign(k, STEP_RECONNECT, C) && core_failed(k, STEP_RECONNECT, C), k);
+    }
+    assert_int_equal(core_operation(k)->state, OPERATION_ABORTED);
+}
+
 /* --- who runs it --- */
 
 TEST_ON(the_executor_of_the_site_runs_a_step, struct core *k)
