@@ -11,7 +11,7 @@ from tests import side_by_side
 from tests.result import Result
 
 ONCE_ONLY = ("lease_guard", "test_raft", "cloudflare")  # never retried: a failure may be a real race, such as a wrongly acknowledged write or a name with two sites
-CRASHED = re.compile(r"coordd has crashed|event=assertion_failed|ERROR: \w+Sanitizer|: runtime error: ")  # never retried either
+CRASHED = re.compile(r"coordd has crashed|event=assertion_failed|ERROR: \w+Sanitizer|: runtime error: |Test failed with exception|Assertion .* failed")  # never retried either
 ON_DISK = ("test_raft", "test_kept", "coordd_disk")  # these test what a file system keeps
 OUTSIDE = ("test_fence_container",)  # compares the view from outside all namespaces with the view from inside one
 LONGEST = ("dns_plan", "rejoin", "rejoin_saved", "rejoin_histories", "coordd_flood", "coordd_sigterm", "test_raft_cluster", "test_coordctl",
@@ -52,7 +52,7 @@ class Program(side_by_side.Job):
         if RAN.search(output):
             skipped += sum(map(int, RAN_SKIPPED.findall(output)))
             passed += sum(map(int, RAN.findall(output))) - skipped - len(failed)
-        if code == 0:
+        if code == 0 and not failed:  # cmocka returns 0 after a failed group teardown
             return Result(passed=passed or (0 if skipped else 1), skipped=skipped)
         names = [f"{self.name}: {test}" for test in failed] or [self.name]
         return Result(passed, skipped, names, {} if self.name.startswith(ONCE_ONLY) or CRASHED.search(output) else dict.fromkeys(names, self.command))
