@@ -12,6 +12,7 @@
 #define HOUR_MS INT64_C(3600000)
 #define WEEK_MS (7 * SCHEDULE_DAY_MS)
 #define SOAK_MS 600000u
+#define TURN_MS 3000 /* Route 53 answers the check of a step with five names in that time */
 
 static enum period period_of(const struct drills_config *config, unsigned row)
 {
@@ -147,11 +148,28 @@ static bool isolated_is_due(const struct service *svc, int64_t now_ms)
            !move_is_near(svc, DRILL_LOSS, now_ms);
 }
 
+/* One `apply` makes the checks of all services due at once. Begun together they would fail at the rate limit of the DNS provider, and switch failovers off. */
+static bool has_turn(const struct state *s, service_id service, int64_t now_ms)
+{
+    return now_ms / TURN_MS % s->service_end == service;
+}
+
+/* A clone takes as much disk as its standby, and each measures the free room only for itself. */
+static bool host_has_clone(const struct state *s, node_id node)
+{
+    for (const struct service *svc = s->services; svc < s->services + s->service_end; svc++)
+        if (svc->present && drill_active(&svc->drill) && svc->drill.mode == DRILL_ISOLATED &&
+            svc->views[svc->drill.away].executor == node)
+            return true;
+    return false;
+}
+
 bool schedule_next(const struct state *s, service_id service, int64_t now_ms, bool time_is_utc, struct command *out)
 {
     const struct service *svc = &s->services[service];
-    bool check = is_due(svc, SCHEDULE_CHECK, now_ms) || svc->schedule.low_since_ms != 0;
-    bool isolated = isolated_is_due(svc, now_ms);
+    bool turn = has_turn(s, service, now_ms);
+    bool check = turn && (is_due(svc, SCHEDULE_CHECK, now_ms) || svc->schedule.low_since_ms != 0);
+    bool isolated = turn && isolated_is_due(svc, now_ms);
     enum drill_mode mode = !time_is_utc                                 ? DRILL_ISOLATED
                            : move_is_due(svc, DRILL_SWITCHOVER, now_ms) ? DRILL_SWITCHOVER
                            : move_is_due(svc, DRILL_LOSS, now_ms)       ? DRILL_LOSS
@@ -166,7 +184,8 @@ bool schedule_next(const struct state *s, service_id service, int64_t now_ms, bo
     for (unsigned i = 0; i < svc->config.site_count; i++) {
         site_id to = svc->config.sites[i].site;
 
-        if ((isolated || moves) && !drill_refused(s, service, mode, to, &why)) {
+        if ((moves || (isolated && !host_has_clone(s, svc->views[to].executor))) &&
+            !drill_refused(s, service, mode, to, &why)) {
             command_clear(out, COMMAND_DRILL_START);
             out->drill_start = (struct command_drill_start){
                 .service = service, .mode = mode, .to = to, .soak_ms = moves ? SOAK_MS : 0, .scheduled = true

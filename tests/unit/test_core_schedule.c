@@ -231,6 +231,28 @@ TEST_ON(an_isolated_drill_leaves_the_hour_of_a_move_free, struct core *k)
     assert_int_equal(next.drill_start.mode, DRILL_ISOLATED);
 }
 
+TEST_ON(services_take_turns_with_their_checks_and_clones, struct core *k)
+{
+    static struct service_config config;
+    struct service *other = &k->state.services[1];
+    int64_t turn_ms;
+
+    core_config(&config);
+    text_set(config.name, sizeof config.name, "other");
+    assert_accepted(core_configure(k, &config), k);
+    plan_drills(k, (struct drills_config){ .check = PERIOD_DAILY, .isolated = PERIOD_DAILY });
+    serve(k, SCHEDULE_DAY_MS);
+    turn_ms = (k->now_ms / 6000 + 1) * 6000;
+    assert_false(schedule_next(&k->state, APP, turn_ms - 1, true, &next));
+    assert_true(schedule_next(&k->state, APP, turn_ms, true, &next));
+    assert_int_equal(next.kind, COMMAND_DRILL_START);
+    other->drill = (struct drill){ .id = 1, .mode = DRILL_ISOLATED, .phase = DRILL_AWAY, .away = B };
+    other->views[B].executor = NODE_B;
+    assert_true(schedule_next(&k->state, APP, turn_ms, true, &next));
+    assert_int_equal(next.kind, COMMAND_OPERATION_START); /* the check */
+    other->drill = (struct drill){ 0 };
+}
+
 TEST_ON(no_move_begins_whose_way_home_needs_an_approval, struct core *k)
 {
     struct service_config *config = &core_app(k)->config;
