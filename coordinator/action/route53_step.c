@@ -19,6 +19,7 @@
 /* Amazon takes 5 to 10 requests a second of a whole account, and more for a moment. */
 #define REQUESTS_PAUSE_US 250000
 #define REQUESTS_AT_ONCE 10
+#define THROTTLED_MS 500u
 /* An attempt that runs out of time has read in vain. At the rate above, three steps of five names each need 8 s together. */
 #define STEPS_AT_ONCE 3
 #define TURN_MS 15000u
@@ -248,6 +249,19 @@ static void on_mark(struct route53_step *r)
     ask(r->a);
 }
 
+/* Other tools of the account have used up the rate. Nothing was changed, so the same request is made again, and all steps lose their burst allowance. */
+static void slow_down(struct route53_step *r, const char *said)
+{
+    struct step_line *line = r->a->env->line;
+    int64_t used_up_us = clock_now_us() + REQUESTS_AT_ONCE * REQUESTS_PAUSE_US;
+
+    line->next_us = line->next_us > used_up_us ? line->next_us : used_up_us;
+    if (r->changing)
+        line->changing = r->changing = false;
+    step_waits(r->a, "Route 53, which answers %s", said);
+    step_sleep(r->a, THROTTLED_MS, ask);
+}
+
 /* Fetches new keys if ours were refused, or corrects our clock if the time was. The next attempt then signs correctly. */
 static void on_refused(struct route53_step *r, const struct http_response *response)
 {
@@ -256,6 +270,11 @@ static void on_refused(struct route53_step *r, const struct http_response *respo
     route53_read_error(response->body, response->body_bytes, said, sizeof said);
     if (r->must_fail && strncmp(said, "InvalidChangeBatch", 18) == 0) { /* Amazon checks the policy first */
         end_ok(r, "");
+        return;
+    }
+    if ((strncmp(said, "Throttling", 10) == 0 || strncmp(said, "PriorRequestNotComplete", 23) == 0) &&
+        step_left_ms(r->a) > THROTTLED_MS + REQUEST_MS) {
+        slow_down(r, said);
         return;
     }
     if (!aws_clock(r->a->env->aws, response->date_s) && response->status_code == 403)

@@ -408,12 +408,10 @@ class Route53(Amazon):
         endpoint = f"http://127.0.0.1:{self.between.server_address[1]}"
         fine = ["", ""]  # both are read
         for epoch, (trouble, says) in enumerate((
-                (["throttled"], "Route 53 answers 400, Throttling: Rate exceeded"),
                 (["cut"], "Route 53: no XML that can be read"),
                 (["another page"], "Route 53: the answer is no list of records"),
                 (["", "broken"], "Route 53 answers 500, "),
                 (["expired"], "Route 53 answers 403, ExpiredToken"),
-                ([*fine, "busy"], "Route 53 answers 400, PriorRequestNotComplete: Wait"),
                 ([*fine, "reset"], "no answer to the change, so it is read again"),
                 ([*fine, "slow"], "no answer to the change, so it is read again"),
                 ([*fine, "cut"], "answer to the change cannot be read, so the name is read again"),
@@ -427,6 +425,12 @@ class Route53(Amazon):
                 committed = trouble[-1] in ("reset", "slow", "cut") and len(trouble) == 3
                 self.assertEqual(committed, "it was so already" in second, said)
                 self.assertEqual(self.there(), (["192.0.2.2"], [f'"epoch={epoch} service=app site=site-b"']))
+
+    def test_a_throttled_request_costs_no_attempt(self) -> None:
+        Between.trouble = ["throttled", "", "", "busy"]  # the first read, and the change
+        done, said = self.point_at("site-b", 2, endpoint=f"http://127.0.0.1:{self.between.server_address[1]}")
+        self.assertTrue(done, said)
+        self.assertEqual((Between.trouble, self.there()[0]), ([], ["192.0.2.2"]))
 
     def test_a_wrong_clock_is_corrected_for_signatures(self) -> None:
         done, said = self.point_at("site-b", 2, endpoint=f"http://127.0.0.1:{self.between.server_address[1]}", attempts=2, ahead=True)
