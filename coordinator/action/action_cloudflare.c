@@ -23,6 +23,7 @@
 
 #define REQUEST_MS 4000u
 #define CHECK_PAUSE_US 3000000
+#define LOOK_MS 100u
 #define ANSWER_MAX_BYTES 65536
 #define AUTOMATIC 1    /* the only ttl that a proxied record may have */
 #define RECORDS_MAX 50 /* at one name: Cloudflare would send more in pages */
@@ -280,6 +281,7 @@ static void next(struct cloudflare_step *c, enum phase phase)
 
 static void end_ok(struct cloudflare_step *c, const char *how)
 {
+    c->a->env->line->refusal[0] = '\0';
     if (step_removes(c->a))
         step_end_ok(c->a, STEP_NAME_REMOVED, c->name);
     else if (step_sentinel_only(c->a))
@@ -295,12 +297,16 @@ static void on_refused(struct cloudflare_step *c, int status_code, const struct 
     const struct json_t *first = json_item(json_look(answer, "errors"), 0);
     const char *message = json_look_text(first, "message");
     int64_t code = json_look_int(first, "code", 0);
+    char said[DETAIL_MAX_BYTES];
 
-    if (step_sentinel_only(c->a) && !c->marked && code == NO_SUCH_RECORD) /* Cloudflare checks the token first */
+    if (step_sentinel_only(c->a) && !c->marked && code == NO_SUCH_RECORD) { /* Cloudflare checks the token first */
         end_ok(c, "");
-    else
-        step_end_failed(c->a, "Cloudflare answers %d: %" PRId64 " %s", status_code, code,
-                        message != NULL ? message : "without a reason");
+        return;
+    }
+    text_set(said, sizeof said, "%d: %" PRId64 " %s", status_code, code,
+             message != NULL ? message : "without a reason");
+    text_set(c->a->env->line->refusal, sizeof c->a->env->line->refusal, "%s", said);
+    step_end_failed(c->a, "Cloudflare answers %s", said);
 }
 
 static void on_list(struct cloudflare_step *c, const struct json_t *answer)
@@ -341,7 +347,7 @@ static void release(struct attempt *a)
     json_free(((struct cloudflare_step *)a->self)->deletes);
 }
 
-static void begin(struct attempt *a)
+static void begin_now(struct attempt *a)
 {
     const char *address = step_address(a);
     struct error err = ERROR_NONE;
@@ -369,7 +375,25 @@ static void check(struct attempt *a)
     int64_t now_us = clock_now_us(), at_us = line->check_us > now_us ? line->check_us : now_us;
 
     line->check_us = at_us + CHECK_PAUSE_US;
-    step_sleep(a, (uint32_t)((at_us - now_us) / 1000), begin);
+    step_sleep(a, (uint32_t)((at_us - now_us) / 1000), begin_now);
+}
+
+/* Seven steps that are refused again and again would use up that limit, and lock the user out of the dashboard as well. So they take turns. */
+static void begin(struct attempt *a)
+{
+    struct step_line *line = a->env->line;
+
+    if (a->number <= TAKEOVER_ATTEMPTS || line->refusal[0] == '\0') {
+        begin_now(a);
+    } else if (clock_now_us() >= line->repeat_us) {
+        line->repeat_us = clock_now_us() + CHECK_PAUSE_US;
+        begin_now(a);
+    } else if (step_left_ms(a) > REQUEST_MS) {
+        step_waits(a, "its turn: Cloudflare has refused this node's last request with %s", line->refusal);
+        step_sleep(a, LOOK_MS, begin);
+    } else {
+        step_end_failed(a, "%s", a->waits_for);
+    }
 }
 
 static void by_hand(const void *with, const char *address, char *out, size_t capacity_bytes)

@@ -33,10 +33,12 @@ struct step_change {
 
 /* Shared by this node's steps at one DNS provider, so that together they keep to its limits. */
 struct step_line {
-    int64_t next_us;  /* when the next request is due at the provider's sustained rate */
-    int64_t check_us; /* the earliest start of the next check, where checks have a rate of their own */
-    unsigned steps;   /* that are past their wait in line */
-    bool changing;    /* a step has a change under way */
+    int64_t next_us;   /* when the next request is due at the provider's sustained rate */
+    int64_t check_us;  /* the earliest start of the next check, where checks have a rate of their own */
+    char refusal[100]; /* Cloudflare's last one, unless a step has succeeded since */
+    int64_t repeat_us; /* while there is one: the earliest start of the next attempt of a step that keeps failing */
+    unsigned steps;    /* that are past their wait in line */
+    bool changing;     /* a step has a change under way */
     struct step_change changes[STEP_CHANGES_MAX];
 };
 

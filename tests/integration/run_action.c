@@ -37,6 +37,7 @@ static void start(struct exec *exec, struct runner *runner, char **argv, const s
 
     memset(a, 0, sizeof *a);
     a->step = STEP_TAKEOVER;
+    a->number = getenv("ATTEMPT") != NULL ? (uint32_t)strtoul(getenv("ATTEMPT"), NULL, 10) : 0;
     a->runner = runner;
     a->t0_us = clock_now_us();
     a->deadline_ms = 55000; /* kubectl starts slowly, and steps at Route 53 wait in line */

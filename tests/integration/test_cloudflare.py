@@ -38,13 +38,13 @@ class Cloudflare(unittest.TestCase):
     def setUp(self) -> None:
         self.zone = self.fake.zone()
 
-    def begin(self, site: str, epoch: int, token: str = TOKEN, steps: int = 1, **more: object) -> subprocess.Popen[str]:
+    def begin(self, site: str, epoch: int, token: str = TOKEN, steps: int = 1, attempts: int = 1, **more: object) -> subprocess.Popen[str]:
         secret = Path(self.directory.name) / f"token-{site}-{epoch}"
         secret.write_text(token + "\n", encoding="utf-8")
         secret.chmod(0o600)
         keys = {"zone": self.zone.id, "name": NAME, "token": "cloudflare", "endpoint": self.fake.url, **more}
         return subprocess.Popen([str(BUILD / "tests/run_action"), "cloudflare", json.dumps([keys] * steps), site, ADDRESSES[site], str(epoch), "cloudflare",
-                                 f"file:{secret}"], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True)
+                                 f"file:{secret}", str(attempts)], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True)
 
     def point_at(self, site: str, epoch: int, **more: object) -> tuple[bool, str]:
         process = self.begin(site, epoch, **more)
@@ -89,6 +89,12 @@ class Cloudflare(unittest.TestCase):
         before = time.monotonic()
         with mock.patch.dict(os.environ, RUN_ACTION_CHECK="127.0.0.1:53"):
             self.assertEqual(self.point_at("site-b", 5, steps=2), (True, "nothing is in the way\nnothing is in the way"))
+        self.assertGreater(time.monotonic() - before, 2.9)
+
+    def test_steps_that_keep_being_refused_take_turns(self) -> None:
+        before = time.monotonic()
+        with mock.patch.dict(os.environ, ATTEMPT="4"):
+            self.assertEqual(self.point_at("site-b", 5, steps=2, attempts=2, ttl=30)[1].count("9021 Invalid TTL"), 4)
         self.assertGreater(time.monotonic() - before, 2.9)
 
     def test_a_check_creates_no_sentinel(self) -> None:
