@@ -61,16 +61,23 @@ static bool ready(const void *with, const struct site_config *here, const struct
     return allowed_secret(allowed, ((const struct notify_keys *)with)->receiver.to, NULL, lack) != NULL;
 }
 
-static void on_sent(void *ctx, const char *left_out, const struct error *err)
+static void begin(struct attempt *a);
+
+static void on_sent(void *ctx, struct message_result result, const struct error *err)
 {
     struct attempt *a = ctx;
     const struct notify_keys *keys = a->with;
 
     a->self = NULL;
+    if (err != NULL && err->status == STATUS_FULL && step_left_ms(a) > 2 * result.rest_ms) {
+        step_waits(a, "the rate limit of %s", keys->receiver.to);
+        step_sleep(a, result.rest_ms, begin);
+        return;
+    }
     if (err != NULL)
         step_end_failed(a, "%s does not take the message: %s", keys->receiver.to, err->text);
-    else if (left_out[0] != '\0')
-        step_end_ok(a, "%s has taken the message, but not for %s", keys->receiver.to, left_out);
+    else if (result.left_out[0] != '\0')
+        step_end_ok(a, "%s has taken the message, but not for %s", keys->receiver.to, result.left_out);
     else
         step_end_ok(a, "%s %s", keys->receiver.to,
                     a->checks ? "answers; no message was sent" : "has taken the message");
@@ -100,7 +107,10 @@ static void begin(struct attempt *a)
 
 static void cancel(struct attempt *a)
 {
-    message_cancel(a->self);
+    if (a->self != NULL)
+        message_cancel(a->self);
+    else
+        step_cancel(a);
 }
 
 static void by_hand(const void *with, const char *site, char *out, size_t capacity_bytes)

@@ -77,11 +77,11 @@ static void put_off_receivers(struct checks *c)
         conclude(c, NULL);
 }
 
-static void on_greeted(void *ctx, const char *left_out, const struct error *err)
+static void on_greeted(void *ctx, struct message_result result, const struct error *err)
 {
     struct checks *c = ctx;
 
-    (void)left_out; /* a check names no recipient */
+    (void)result; /* a check names no recipient */
     c->greeting = NULL;
     if (err != NULL)
         step_end_failed(&c->attempt, "%s", err->text);
@@ -150,7 +150,7 @@ static void begin_step(struct checks *c, unsigned place)
         open_attempt(c, a->config.takeover_count + i, message.receiver.to);
         c->greeting = message_begin(c->config.http, c->config.allowed, &message, CHECK_MS, on_greeted, c, &err);
         if (c->greeting == NULL)
-            on_greeted(c, "", &err);
+            on_greeted(c, (struct message_result){ "", 0 }, &err);
         return; /* on_ended continues */
     }
     conclude(c, NULL);

@@ -11,6 +11,9 @@
 
 #define SECRET_MAX_BYTES 600
 #define INCIDENTS_PER_PAGE 25 /* each carries all its updates, and the answer must fit */
+#define STATUSPAGE_REQUEST_MS                                                                                          \
+    1000u /* it takes 60 requests of a key in any minute (its API reference, "Rate Limiting") */
+#define THROTTLED_MS 5000u
 #define PAGERDUTY_SUMMARY_MAX_BYTES 1000
 
 struct message_sending {
@@ -22,6 +25,8 @@ struct message_sending {
     int64_t t0_us;
     uint32_t timeout_ms;
     unsigned page; /* of Statuspage's open incidents, from 1 */
+    unsigned requests;
+    bool reads_again;
     bool cancelled;
     message_cb done;
     void *ctx;
@@ -65,11 +70,16 @@ static void on_answer(void *ctx, const struct http_response *response, const str
     struct error refused = ERROR_NONE;
     message_cb done = m->done;
     void *done_ctx = m->ctx;
+    bool throttled =
+        err == NULL && (response->status_code == 429 || response->status_code == 420); /* the second is Statuspage's */
+    struct message_result result = { response != NULL ? response->left_out : "", throttled ? THROTTLED_MS : 0 };
 
+    if (m->message.receiver.kind == RECEIVER_STATUSPAGE)
+        result.rest_ms += m->requests * STATUSPAGE_REQUEST_MS;
     if (err == NULL && is_refusal(&m->message, response->status_code))
-        error_set(&refused, STATUS_REFUSED, "status %d", response->status_code);
+        error_set(&refused, throttled ? STATUS_FULL : STATUS_REFUSED, "status %d", response->status_code);
     destroy(m);
-    done(done_ctx, response != NULL ? response->left_out : "", err != NULL ? err : error_or_null(&refused));
+    done(done_ctx, result, err != NULL ? err : error_or_null(&refused));
 }
 
 /* Takes `object`, which may be NULL. */
@@ -96,6 +106,7 @@ static void ask(struct message_sending *m, const char *method, const char *path,
         text_set(proof, sizeof proof, "X-Coord-Signature-256: sha256=%s", hmac);
     }
     headers[1] = proof[0] != '\0' ? proof : NULL;
+    m->requests++;
     m->http = http_begin(m->client, &request, then, m);
     explicit_bzero(url, sizeof url);
     explicit_bzero(proof, sizeof proof);
@@ -167,6 +178,16 @@ static void ask_next_page(struct message_sending *m, http_cb then)
     ask(m, "GET", path, NULL, then);
 }
 
+static void on_unresolved(void *ctx, const struct http_response *response, const struct error *err);
+
+/* If somebody has resolved another incident between two pages, ours has moved to a page that was read already. */
+static void read_again(struct message_sending *m)
+{
+    m->reads_again = true;
+    m->page = 0;
+    ask_next_page(m, on_unresolved);
+}
+
 /* Statuspage has no deduplication key, so the open incident is found by its title. */
 static void on_unresolved(void *ctx, const struct http_response *response, const struct error *err)
 {
@@ -190,6 +211,8 @@ static void on_unresolved(void *ctx, const struct http_response *response, const
         error_set(&failed, STATUS_FAILED, "%s", m->cancelled ? "canceled" : "its list of incidents is no JSON");
     if (failed.status == STATUS_OK && id == NULL && json_item_count(list) == INCIDENTS_PER_PAGE)
         ask_next_page(m, on_unresolved);
+    else if (failed.status == STATUS_OK && id == NULL && m->message.resolves && m->page > 1 && !m->reads_again)
+        read_again(m);
     else if (failed.status != STATUS_OK || (id == NULL && m->message.resolves))
         on_answer(m, response, error_or_null(&failed));
     else

@@ -21,8 +21,13 @@ struct message {
 };
 
 struct message_sending; /* opaque; frees itself before `done` */
-/* `left_out`: the recipients that a mail server has refused while it took the mail for others; else "". */
-typedef void (*message_cb)(void *ctx, const char *left_out, const struct error *err);
+
+struct message_result {
+    const char *left_out; /* the recipients that a mail server has refused while it took the mail for others; else "" */
+    uint32_t rest_ms;     /* the receiver's rate limit asks for no further message for so long */
+};
+/* STATUS_FULL: the receiver's rate limit has refused the message. */
+typedef void (*message_cb)(void *ctx, struct message_result result, const struct error *err);
 
 /* Copies `message`. `done` fires once, later. NULL and `err`: this host's secret is missing or malformed, and `done` does not fire. */
 struct message_sending *message_begin(struct http_client *http, const struct allowed *allowed,

@@ -27,12 +27,14 @@ struct line { /* to one receiver of one service */
     struct command_notified news; /* of the last message; the state may not show it yet */
     unsigned place, failures;
     int64_t next_us;
+    int64_t rests_us; /* the receiver gets no message of any service until then */
 };
 
 struct notifier {
     struct notifier_config config;
     uv_timer_t timer;
     unsigned sending_count;
+    unsigned turn;             /* counts the looks */
     void (*closed)(void *ctx); /* NULL: not closing */
     void *closed_ctx;
     struct line lines[SERVICES_MAX][NOTIFY_MAX];
@@ -104,11 +106,12 @@ static void close_when_idle(struct notifier *n)
         uv_close((uv_handle_t *)&n->timer, on_closed);
 }
 
-static void on_sent(void *ctx, const char *left_out, const struct error *err)
+static void on_sent(void *ctx, struct message_result result, const struct error *err)
 {
     struct line *line = ctx;
 
     line->sending = NULL;
+    line->rests_us = clock_now_us() + result.rest_ms * INT64_C(1000);
     line->notifier->sending_count--;
     if (line->notifier->closed != NULL) {
         close_when_idle(line->notifier);
@@ -119,7 +122,7 @@ static void on_sent(void *ctx, const char *left_out, const struct error *err)
     line->news.taken = err == NULL;
     line->failures = err == NULL ? 0 : line->failures + 1;
     line->next_us = clock_now_us() + (PAUSE_US << (line->failures < DOUBLINGS_MAX ? line->failures : DOUBLINGS_MAX));
-    text_set(line->news.failure, sizeof line->news.failure, "%s", err != NULL ? err->text : left_out);
+    text_set(line->news.failure, sizeof line->news.failure, "%s", err != NULL ? err->text : result.left_out);
     if ((line->failures & (line->failures - 1)) == 0) /* a success, and failures 1, 2, 4, 8 ... */
         record(line);
 }
@@ -128,10 +131,12 @@ static void on_sent(void *ctx, const char *left_out, const struct error *err)
 static bool is_busy(const struct notifier *n, const struct receiver *receiver)
 {
     unsigned count = 0, most = receiver->kind == RECEIVER_STATUSPAGE ? 1 : SENDING_MAX;
+    int64_t now_us = clock_now_us();
 
     for (unsigned i = 0; i < SERVICES_MAX && count < most; i++)
-        for (unsigned k = 0; k < NOTIFY_MAX; k++)
-            count += n->lines[i][k].sending != NULL && text_equal(n->lines[i][k].news.to, receiver->to);
+        for (const struct line *line = n->lines[i]; line < n->lines[i] + NOTIFY_MAX; line++)
+            if ((line->sending != NULL || now_us < line->rests_us) && text_equal(line->news.to, receiver->to))
+                count += line->sending != NULL ? 1 : most;
     return count >= most;
 }
 
@@ -169,7 +174,7 @@ static void look_at(struct notifier *n, const struct service *svc, service_id se
     n->sending_count++;
     line->sending = message_begin(n->config.http, n->config.allowed, &message, SEND_MS, on_sent, line, &err);
     if (line->sending == NULL)
-        on_sent(line, "", &err);
+        on_sent(line, (struct message_result){ "", 0 }, &err);
 }
 
 static void cancel_all(struct notifier *n)
@@ -190,9 +195,15 @@ static void on_timer(uv_timer_t *timer)
         cancel_all(n); /* a late message could follow the next leader's "resolved", and open the incident again */
         return;
     }
-    for (unsigned i = 0; i < s->service_end; i++)
-        for (unsigned k = 0; s->services[i].outage.id != 0 && k < s->services[i].config.notify_count; k++)
-            look_at(n, &s->services[i], (service_id)i, k, now_ms);
+    /* Each service is first in turn. At a slow receiver the updates of the first few would leave no time for the others. */
+    for (unsigned i = 0; i < s->service_end; i++) {
+        service_id service = (service_id)((n->turn + i) % s->service_end);
+        const struct service *svc = &s->services[service];
+
+        for (unsigned k = 0; svc->outage.id != 0 && k < svc->config.notify_count; k++)
+            look_at(n, svc, service, k, now_ms);
+    }
+    n->turn++;
 }
 
 struct notifier *notifier_create(const struct notifier_config *config)

@@ -22,6 +22,8 @@ class Receivers(ThreadingHTTPServer):
         self.alerts: dict[str, str] = {}  # the last action for each key
         self.incidents: list[dict] = []
         self.pagerduty_is_down = False
+        self.throttles = 0  # so many requests
+        self.after_a_page = lambda: None
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def close(self) -> None:
@@ -49,6 +51,9 @@ class Handler(BaseHTTPRequestHandler):
     do_HEAD = do_POST = do_PATCH = do_GET
 
     def take(self, raw: bytes, body: dict) -> tuple[int, object]:
+        if self.server.throttles > 0:
+            self.server.throttles -= 1
+            return 429, {}
         if self.path == PATHS["plain"]:
             self.server.chat.append(body["text"])
             return 200, {}
@@ -71,7 +76,9 @@ class Handler(BaseHTTPRequestHandler):
         if (self.command, path) == ("GET", f"{INCIDENTS}/unresolved"):
             asked = {"page": "1", "per_page": "100", **dict(pair.split("=") for pair in query.split("&") if pair)}
             size = int(asked["per_page"])
-            return 200, [one for one in incidents if one["status"] != "resolved"][(int(asked["page"]) - 1) * size:][:size]
+            page = [one for one in incidents if one["status"] != "resolved"][(int(asked["page"]) - 1) * size:][:size]
+            self.server.after_a_page()
+            return 200, page
         if (self.command, self.path) == ("POST", INCIDENTS):
             incidents.append({"id": str(len(incidents)), **body["incident"]})
             return 201, incidents[-1]

@@ -120,6 +120,18 @@ TEST(a_message_that_was_taken_is_recorded_so)
     assert_string_equal(recorded.failure, "");
 }
 
+TEST(a_receiver_that_throttles_one_service_gets_a_rest_from_all)
+{
+    chat.answer = "HTTP/1.1 429 Too Many Requests\r\nContent-Length: 0\r\n\r\n";
+    chat.answer_bytes = strlen(chat.answer);
+    add_lost_service("chat");
+    await_record(1);
+    add_lost_service("chat");
+    for (unsigned asked = asked_count; asked_count == asked;)
+        (void)uv_run(&loop, UV_RUN_ONCE);
+    assert_int_equal(written_count, 1);
+}
+
 TEST(a_receiver_does_not_inherit_the_failures_of_the_one_that_had_its_place)
 {
     add_lost_service("pager");

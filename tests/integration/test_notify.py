@@ -148,6 +148,19 @@ class Notify(unittest.TestCase):
             self.assertEqual([one["status"] for one in there.incidents], ["investigating"] * 100 + [status])
             self.assertEqual(there.incidents[100]["components"], {"8kbf": component})
 
+    def test_an_incident_that_moves_to_a_page_that_was_read_is_resolved(self) -> None:
+        there = self.receivers()
+        there.incidents += [{"id": str(number), "name": f"Breach {number}", "status": "identified"} for number in range(26)]
+        there.after_a_page = lambda: there.incidents[0].update(status="resolved")
+        self.assertTrue(self.do(there.secret("statuspage"), kind="statuspage", subject="Breach 25", resolves=True)[0])
+        self.assertEqual(there.incidents[25]["status"], "resolved")
+
+    def test_a_throttled_message_costs_no_attempt(self) -> None:
+        there = self.receivers()
+        there.throttles = 1
+        self.assertEqual(self.do(there.secret("plain")), (True, "there has taken the message"))
+        self.assertEqual(len(there.chat), 1)
+
     def test_a_mail_comes_whole_and_twice_as_the_same(self) -> None:
         box, port = self.mail_server(auth_required=True, auth_require_tls=False,
                                      authenticator=lambda _s, _n, _e, _m, data: AuthResult(success=(data.login, data.password) == (b"coord", b"top secret"), handled=False))
