@@ -616,7 +616,7 @@ await_streaming
 save=$(readlink "$begun/saved" || true) # an earlier run may have saved it
 [ -f "$save/ledger" ] || save=           # unless that run failed, and a person has done the rest
 said=$([ -z "$save" ] || head -1 "$save/ledger")
-[ -z "$save" ] || [ -s "$save/transactions" ] || rm -rf "$save"
+[ -z "$save" ] || [ -s "$save/transactions" ] || { rm -rf "$save"; said=${said%%: see *}; }
 ! mountpoint -q --nofollow "$written/pg_wal" || fail "it streams, but a volume is still mounted at $written/pg_wal: unmount it there"
 rm -rf "$begun" "$lost/log"
 rmdir "$lost" 2>/dev/null || true
