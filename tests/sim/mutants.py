@@ -97,6 +97,8 @@ class Linker:
 def by_seeds(program: Path) -> Found:
     done = subprocess.run([str(program), "--seeds", f"1..{SEEDS_MAX}"], capture_output=True, text=True, errors="replace", timeout=RUN_S_MAX, check=False)
     first = FIRST.search(done.stderr)
+    if first and first.group(2).startswith("boot:"):
+        return Found("", f"it never serves, so no check was tried: {first.group(2)}")
     if first:
         return Found(first.group(1), first.group(2))
     if done.returncode < 0:

@@ -82,9 +82,9 @@ BY_SEEDS = {
             ('coordinator/node/holder.c', 'if (answer != HOLDER_ACCEPTED || answered.epoch == 0 || value != answered.epoch)', 'if (answered.epoch == 0)'),
         )),
     'holder_samples_late': Mutant(
-        't0 is later than the moment in which the renewal was sent',
+        'a slow answer opens the guard from the t0 of a later renewal',
         (
-            ('coordinator/node/holder.c', 'sample->t0_us = guard->now_us;', 'sample->t0_us = guard->now_us + (int64_t)svc->config.timing.ttl_ms * 500;'),
+            ('coordinator/node/holder.c', 'sample->t0_us = guard->now_us;', 'for (unsigned i = 0; i < HOLDER_SAMPLES_MAX; i++) h->services[service].samples[i].t0_us = guard->now_us;'),
         )),
     'certificates_survive_a_grant': Mutant(
         'a grant keeps the certificates, and they count for every epoch',

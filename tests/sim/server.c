@@ -94,16 +94,21 @@ static void on_write(void *ctx)
               NULL, s);
 }
 
+bool wal_is_part_of(const struct world_service *ws, const struct wal *part, const struct wal *whole)
+{
+    uint32_t timeline = whole->timeline;
+    uint64_t lsn = whole->lsn;
+
+    while (timeline > part->timeline) {
+        lsn = ws->timelines[timeline].begin_lsn;
+        timeline = ws->timelines[timeline].parent;
+    }
+    return timeline == part->timeline && part->lsn <= lsn;
+}
+
 bool server_follows(const struct server *standby, const struct wal *primary)
 {
-    uint32_t timeline = primary->timeline;
-    uint64_t lsn = primary->lsn;
-
-    while (timeline > standby->wal.timeline) {
-        lsn = standby->service->timelines[timeline].begin_lsn;
-        timeline = standby->service->timelines[timeline].parent;
-    }
-    return timeline == standby->wal.timeline && standby->wal.lsn <= lsn;
+    return wal_is_part_of(standby->service, &standby->wal, primary);
 }
 
 static void on_wal(void *receiver, unsigned from, const void *data, size_t size_bytes)

@@ -70,6 +70,7 @@ struct server {
     int64_t streamed_us;         /* own clock, when WAL last arrived; INT64_MIN: not in this life */
     uint64_t primary_lsn;        /* the primary's position, as last told with the WAL */
     uint64_t connection;         /* of its WAL receiver: rises with each one that ends */
+    int64_t renewed_us;          /* by its own clock: when the log last accepted a renewal for it */
     uint64_t acknowledged_lsn;   /* on its timeline */
     uint64_t inherited_lsn;      /* what its partner held when that was promoted in its place */
     uint64_t acknowledged_count; /* writes, ever */
@@ -118,6 +119,7 @@ void server_confirm(const struct server *s, struct server *primary, const struct
 int64_t server_acknowledged_us(const struct server *s, uint64_t lsn);
 /* Does `standby` hold nothing that `primary`, a server of the same service, does not? */
 bool server_follows(const struct server *standby, const struct wal *primary);
+bool wal_is_part_of(const struct world_service *ws, const struct wal *part, const struct wal *whole);
 
 /* The guard's requests. False: refused. */
 bool guard_open(struct server *s, instance_id instance, epoch_t epoch, int64_t t0_us, uint32_t hold_ms);

@@ -122,6 +122,10 @@ static void port_status(void *ctx, service_id service, uint64_t token)
 static void port_open(void *ctx, service_id service, instance_id instance, epoch_t epoch, int64_t t0_us,
                       uint32_t hold_ms)
 {
+    struct simnode *n = ctx;
+
+    if (!n->node.holder.services[service].on_promises)
+        world_on_opened(simnode_server(n, service), instance, t0_us);
     send_request(ctx, &(struct guard_request){ .kind = REQUEST_OPEN,
                                                .service = service,
                                                .instance = instance,

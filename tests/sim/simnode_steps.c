@@ -438,6 +438,8 @@ void simnode_begin(void *ctx, struct attempt *a)
     *slot = (struct effect_slot){ .attempt = a, .number = ++n->next_effect };
     a->self = slot;
     e = effect_of(n, a, index);
+    if (a->step == STEP_FENCE || a->step == STEP_SWITCH_OFF || a->step == STEP_WATCHDOG) /* these may act at once */
+        world_on_effect(&n->world->services[a->service], n, a->name);
     if (a->stops && server->running && !elsewhere)
         server_kill(server);
     if (server == NULL || sim_chance(s, n->world->options.step_fails_ppm)) {

@@ -78,7 +78,9 @@ struct world_service {
     epoch_t expired_epoch; /* the last epoch that expired under an enforcing guard; a sighting clears it */
     epoch_t ended_epoch;   /* the last epoch that was fenced, or that a person vouched for */
     struct holding told;   /* the furthest position that a primary has reported to the log */
-    bool glass_broken;     /* break-glass was used at some time */
+    struct wal
+        owed; /* the primary's last acknowledged write. It outlives that server's disk, and a move that may lose nothing. Lsn 0: none */
+    bool glass_broken;     /* break-glass was used since the last promotion */
     unsigned glass_grants; /* since the last time */
     bool in_sync;          /* status has said that a standby holds every acknowledged write */
     bool lossless;         /* it is strictly synchronous, or in_sync */
@@ -162,6 +164,8 @@ void world_on_applied(struct world *w, const struct simnode *n, uint64_t index, 
 void world_on_restored(struct world *w, const struct simnode *n);
 /* A step touches the world: never for a service that is not enforced. */
 void world_on_effect(struct world_service *ws, const struct simnode *n, const char *what);
+/* A node opens the guard because the log has accepted a renewal, not on promises. */
+void world_on_opened(const struct server *s, instance_id instance, int64_t t0_us);
 void world_check_instant(struct world *w);
 
 /* outage_check.c; looks once in a simulated second */

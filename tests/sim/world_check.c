@@ -47,6 +47,8 @@ void world_changed(struct world_service *ws)
 
 void world_on_acknowledged(struct world_service *ws, struct server *s)
 {
+    if (s->site == ws->primary)
+        ws->owed = (struct wal){ .timeline = s->wal.timeline, .lsn = s->acknowledged_lsn };
     if (rightful(ws) != s->site && !overridden(s) && s->acknowledged_lsn > s->inherited_lsn)
         sim_fail(ws->world->sim,
                  "SPLIT BRAIN: site %u acknowledges a write of service %u (guard epoch %" PRIu64
@@ -138,13 +140,18 @@ static int64_t lacks_us(const struct world_service *ws, const struct server *to,
     return server_acknowledged_us(from, 0);
 }
 
-static void check_lossless(const struct server *from, const struct server *to)
+static void check_lossless(const struct world_service *ws, const struct server *from, const struct server *to)
 {
-    if (from->acknowledged_lsn != 0 && (to->wal.timeline != from->wal.timeline || to->wal.lsn < from->acknowledged_lsn))
+    if (ws->owed.lsn != 0 && !wal_is_part_of(ws, &ws->owed, &to->wal))
         sim_fail(to->world->sim,
                  "LOST: site %u is promoted at lsn %" PRIu64 ", and site %u has acknowledged %" PRIu64
                  " of synchronous service %u",
-                 to->site, to->wal.lsn, from->site, from->acknowledged_lsn, to->service->number);
+                 to->site, to->wal.lsn, from->site, ws->owed.lsn, ws->number);
+}
+
+static bool may_lose_nothing(const struct world_service *ws, const struct service *svc)
+{
+    return ws->lossless && ((svc->operation.overrides >> GATE_GAP) & 1u) == 0 && !glass_may_explain(ws);
 }
 
 /* Whoever becomes primary lacks no more than the policy's lag, in bytes as far as they were known, and in time; or a person has typed it. */
@@ -161,8 +168,8 @@ static void check_loss(struct world_service *ws, const struct service *svc)
                  "a switchover to site %u at timeline %u lsn %" PRIu64 " loses what site %u wrote until lsn %" PRIu64
                  " (service %u)",
                  to->site, to->wal.timeline, to->wal.lsn, from->site, from->wal.lsn, ws->number);
-    if (ws->lossless && ((svc->operation.overrides >> GATE_GAP) & 1u) == 0) {
-        check_lossless(from, to);
+    if (may_lose_nothing(ws, svc)) {
+        check_lossless(ws, from, to);
         return;
     }
     if (svc->operation.overrides != 0)
@@ -218,7 +225,10 @@ static void on_new_epoch(struct world_service *ws, const struct service *svc, ui
     sim_note(ws->world->sim, "service %u: epoch %" PRIu64 ": site %u is primary (%s, entry %" PRIu64 ")", ws->number,
              svc->lease.epoch, svc->primary, command_word(c->kind), index);
     check_loss(ws, svc);
+    if (ws->primary != svc->primary && !may_lose_nothing(ws, svc))
+        ws->owed.lsn = 0;
     if (c->kind == COMMAND_PROMOTE) {
+        ws->glass_broken = false;
         check_promotion(ws, svc);
         if (ws->servers[svc->primary].half_written)
             sim_fail(ws->world->sim, "service %u: site %u is promoted while its directory is rewritten", ws->number,
@@ -332,11 +342,24 @@ static void on_told(struct world_service *ws, const struct state *s, const struc
 
 static void on_renewed(struct world_service *ws, instance_id instance)
 {
-    for (unsigned i = 0; i < ws->world->server_count; i++)
-        if (ws->servers[i].guard.break_glass && ws->servers[i].guard.instance == instance) {
-            ws->servers[i].glass_known = true;
+    for (struct server *s = ws->servers; s < ws->servers + ws->world->server_count; s++) {
+        if (s->guard.instance != instance)
+            continue;
+        s->renewed_us = server_now_us(s);
+        if (s->guard.break_glass) {
+            s->glass_known = true;
             world_changed(ws);
         }
+    }
+}
+
+/* The leader counts the ttl from the last renewal. A later t0 does harm only if the site is cut off just then, which too few seeds meet. */
+void world_on_opened(const struct server *s, instance_id instance, int64_t t0_us)
+{
+    if (s->guard.instance == instance && t0_us > s->renewed_us)
+        sim_fail(s->world->sim,
+                 "the guard of site %u is opened from %" PRId64 " ms after the last renewal (service %u)", s->site,
+                 (t0_us - s->renewed_us) / SIM_US_PER_MS, s->service->number);
 }
 
 /* The first to apply an entry tells what the log has decided. */
