@@ -99,6 +99,7 @@ class PostgresSite:
     client_addresses: str
     certificates: Path | None = None  # made by `coordctl pki server`; with them coord probes over TLS
     namespace: int | None = None
+    log_file: Path | None = None  # for one of many servers at a site
     child: Child | None = None
 
     @property
@@ -115,7 +116,7 @@ class PostgresSite:
 
     @property
     def log(self) -> Path:
-        return self.directory.parent / "log" / f"{self.site}.postgres.log"
+        return self.log_file or self.directory.parent / "log" / f"{self.site}.postgres.log"
 
     def conninfo(self, user: str, dbname: str, local: bool = False) -> str:
         host = str(self.run_dir) if local else self.address

@@ -113,7 +113,7 @@ def run_tidy() -> Result:
 def run_bench() -> Result:
     built = build(SOURCE, "release", (*PROGRAMS, "lab_relay"))
     result = Result()
-    for name, *words in (("failover",), ("switchover",), ("disasters", "postmaster killed"), ("false_alarms",), ("services",), ("probes",)):
+    for name, *words in (("failover",), ("switchover",), ("disasters", "postmaster killed"), ("false_alarms",), ("services",), ("many_failovers",), ("probes",)):
         ended = subprocess.run([str(SOURCE / "tests/bench" / name), "--build", str(built), *words], cwd=SOURCE, check=False).returncode
         result.add(Result(passed=1) if ended == 0 else Result(failed=[f"bench: {name}"]))
     return result
