@@ -233,6 +233,44 @@ static enum status lock_file_read(const struct directory *d, struct lock_file *l
     return STATUS_OK;
 }
 
+/* 0: the process is gone. */
+static ino_t pid_namespace_of(const char *process)
+{
+    char path[64];
+    struct stat name;
+
+    (void)snprintf(path, sizeof path, "/proc/%s/ns/pid", process);
+    return stat(path, &name) == 0 ? name.st_ino : 0;
+}
+
+/* Like IPC_STAT, also for another account's memory: the ids begin at 0 after each boot, so the one in an old lock file is soon somebody else's. */
+static bool memory_stat(int id, struct shmid_ds *out)
+{
+    struct shm_info all;
+
+    if (shmctl(id, IPC_STAT, out) == 0)
+        return true;
+    if (errno != EACCES)
+        return false;
+    for (int index = shmctl(0, SHM_INFO, (struct shmid_ds *)&all); index >= 0; index--)
+        if (shmctl(index, SHM_STAT_ANY, out) == id)
+            return true;
+    errno = EACCES;
+    return false;
+}
+
+/* A server's key is its directory's inode number, and directories on two volumes often have the same. */
+static bool is_another_server(const struct directory *d, pid_t creator)
+{
+    struct error err = ERROR_NONE;
+    char name[16];
+
+    (void)snprintf(name, sizeof name, "%d", (int)creator);
+    /* In another namespace it could be this directory's postmaster, under another number. */
+    return pid_namespace_of(name) != 0 && pid_namespace_of(name) == pid_namespace_of("self") &&
+           is_postgres(process_sign(creator).name) && process_check(d, creator, &err) == STATUS_NOT_FOUND;
+}
+
 /* `seen`: the shared memory exists here, and its creator has this postmaster's process id in our namespace. */
 static enum status memory_attached(const struct directory *d, const struct lock_file *lock, uint64_t *attached,
                                    bool *seen, struct error *err)
@@ -243,13 +281,14 @@ static enum status memory_attached(const struct directory *d, const struct lock_
     *seen = false;
     if (!lock->has_memory)
         return STATUS_OK; /* the server died before it had any, or none was started since a clean stop */
-    if (shmctl(lock->memory_id, IPC_STAT, &memory) != 0) {
+    if (!memory_stat(lock->memory_id, &memory)) {
         if (errno == EINVAL || errno == EIDRM)
             return STATUS_OK; /* gone */
         return error_set(err, STATUS_FAILED, "shared memory %d of %s cannot be looked at: %s", lock->memory_id, d->path,
                          strerror(errno));
     }
-    if (memory.shm_perm.__key != lock->memory_key)
+    if (memory.shm_perm.__key != lock->memory_key ||
+        (memory.shm_cpid != lock->postmaster && is_another_server(d, memory.shm_cpid)))
         return STATUS_OK; /* the id was reused for other memory: ours is gone */
     *attached = (uint64_t)memory.shm_nattch;
     *seen = memory.shm_cpid == lock->postmaster;
@@ -263,16 +302,6 @@ static enum status not_here(const struct directory *d, struct error *err)
         "the server of %s runs, or ran last, where it cannot be looked at: coordd must run in PostgreSQL's PID "
         "and IPC namespaces (if no server is left there, start it)",
         d->path);
-}
-
-/* 0: the process is gone. */
-static ino_t pid_namespace_of(const char *process)
-{
-    char path[64];
-    struct stat name;
-
-    (void)snprintf(path, sizeof path, "/proc/%s/ns/pid", process);
-    return stat(path, &name) == 0 ? name.st_ino : 0;
 }
 
 /* In another PID namespace a process has another number than the one in postmaster.pid, so a living postmaster would look absent. */

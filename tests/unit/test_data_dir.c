@@ -3,6 +3,7 @@
 #include <signal.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
+#include <sys/shm.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -211,4 +212,57 @@ TEST(a_hidden_process_of_the_owner_is_in_the_way_only_if_it_may_be_a_server)
     assert_false(is_empty_beside("postgres", true));
     assert_false(is_empty_beside("postmaster", true));
     assert_false(is_empty_beside("postgres", false));
+}
+
+/* Does the owner, after a power cut, find nobody attached to the memory that its old lock file names? */
+static bool finds_no_attachment(key_t key, int id)
+{
+    int status;
+    pid_t looker;
+
+    write_text(path, "2147483647\n%s\n1\n5432\n/tmp\n*\n%9d %9d\n", folder, (int)key, id);
+    assert_true(chmod(path, 0644) == 0 && (geteuid() != 0 || chown(folder, OWNER_UID, (gid_t)-1) == 0));
+    if ((looker = fork()) == 0) {
+        struct data_dir_state found;
+        struct error err = ERROR_NONE;
+
+        become_owner();
+        (void)data_dir_do(folder, &inspect, &found, &err);
+        _exit(found.attached_count != 0 || strstr(err.text, "shared memory") != NULL);
+    }
+    assert_int_equal(waitpid(looker, &status, 0), looker);
+    return status == 0;
+}
+
+TEST(the_id_of_the_old_shared_memory_may_be_another_accounts)
+{
+    int id = shmget(IPC_PRIVATE, 64, 0600);
+    void *memory = shmat(id, NULL, 0);
+
+    assert_int_equal(shmctl(id, IPC_RMID, NULL), 0);
+    assert_true(finds_no_attachment(4711, id));
+    assert_false(finds_no_attachment(IPC_PRIVATE, id));
+    assert_int_equal(shmdt(memory), 0);
+}
+
+TEST(key_and_id_of_the_old_shared_memory_may_be_another_servers)
+{
+    int made[2], id = -1;
+    pid_t other;
+    bool alone;
+
+    assert_int_equal(pipe(made), 0);
+    if ((other = fork()) == 0) {
+        become_owner();
+        id = shmget(IPC_PRIVATE, 64, 0600);
+        (void)shmat(id, NULL, 0);
+        if (prctl(PR_SET_NAME, "postgres") == 0 && prctl(PR_SET_DUMPABLE, 1) == 0 && shmctl(id, IPC_RMID, NULL) == 0 &&
+            write(made[1], &id, sizeof id) > 0)
+            (void)sleep(60);
+        _exit(2);
+    }
+    assert_true(close(made[1]) == 0 && read(made[0], &id, sizeof id) > 0 && close(made[0]) == 0);
+    alone = finds_no_attachment(IPC_PRIVATE, id);
+    assert_true(kill(other, SIGKILL) == 0 && waitpid(other, NULL, 0) == other);
+    assert_true(alone);
 }
