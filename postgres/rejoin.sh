@@ -77,9 +77,10 @@ may_rewrite() {
 # After a power cut the number in it may be another process's, which pg_ctl would take for the server and end.
 # A server, also one that is starting right now, is recognised by its working directory, which is DATA_DIR.
 forget_stale_lock() {
-    local lock=$data/postmaster.pid there
-    there=/proc/$(head -1 "$lock" 2>/dev/null)/cwd || return 0
-    [[ ! -s $lock || (-d $there && ! $there -ef $data) ]] || return 0
+    local lock=$data/postmaster.pid pid
+    pid=$(head -1 "$lock" 2>/dev/null) || return 0
+    pid=${pid#-} # a single-user server writes it negative
+    [[ ! -s $lock || (-d /proc/$pid && ! /proc/$pid/cwd -ef $data) ]] || return 0
     ! { stat -Lc %d:%i /proc/[0-9]*/cwd 2>/dev/null || true; } | grep -qx "$(stat -Lc %d:%i "$data")" || fail "somebody is starting the old server"
     rm "$lock"
 }

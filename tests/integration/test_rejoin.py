@@ -258,12 +258,15 @@ class RejoinTest(Pair):
         self.assertEqual(done.returncode, 0, done.stdout)
         self.assert_whole()
 
-    def test_the_process_that_has_got_the_old_servers_number_is_left_alone(self):
+    def test_the_number_of_a_single_user_server_may_be_another_process(self):
+        self.test_the_process_that_has_got_the_old_servers_number_is_left_alone(sign="-")
+
+    def test_the_process_that_has_got_the_old_servers_number_is_left_alone(self, sign=""):
         self.part()
         account = {"user": "postgres", "group": "postgres"} if os.geteuid() == 0 else {}
         with subprocess.Popen(["sleep", "600"], cwd="/", **account) as stranger:
             try:
-                run_as_account("bash", "-c", f'printf "%s\\n" {stranger.pid} "$0" >"$0/postmaster.pid"', self.old.data)
+                run_as_account("bash", "-c", f'printf "%s\\n" {sign}{stranger.pid} "$0" >"$0/postmaster.pid"', self.old.data)
                 done = self.rejoin()
                 self.assertIsNone(stranger.poll())
             finally:
