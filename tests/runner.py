@@ -101,6 +101,7 @@ def run_kube() -> Result:
     folder = real_kubernetes.folder()
     if real_kubernetes.missing():
         raise LabError(f"{folder} lacks {', '.join(real_kubernetes.missing())}. Install micromamba and Go, which fetch them; or set {real_kubernetes.PROGRAMS} to their folder")
+    emulators.environment()  # a test's own network cannot fetch packages
     built = build(SOURCE, "release", (*PROGRAMS, "run_action"))
     with mock.patch.dict(os.environ, {real_kubernetes.PROGRAMS: str(folder)}):
         return programs.run(built, "kube", "-R", "^(kubernetes|fence_scripts)$").plus(side_by_side.run(scenarios.jobs("kube", built, []) + scenarios.jobs("e2e", built, ["a_customers_"])))
