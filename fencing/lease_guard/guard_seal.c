@@ -37,7 +37,9 @@ static bool has_followed(void)
 {
     bool sound = false;
     ControlFileData *control = get_controlfile(DataDir, &sound);
-    bool followed = control->state == DB_IN_ARCHIVE_RECOVERY || control->state == DB_SHUTDOWNED_IN_RECOVERY;
+    /* A shutdown during a primary's crash recovery leaves the second state too, but no such point. */
+    bool followed = control->state == DB_IN_ARCHIVE_RECOVERY ||
+                    (control->state == DB_SHUTDOWNED_IN_RECOVERY && !XLogRecPtrIsInvalid(control->minRecoveryPoint));
 
     pfree(control);
     return followed;

@@ -55,6 +55,23 @@ class SealTest(unittest.TestCase):
             server.sql("INSERT INTO words VALUES ('second')")
             self.assertEqual((server.status()["timeline"], server.status()["sealed"]), ("1", "1"))
 
+    def test_a_primary_that_is_stopped_during_crash_recovery_is_still_the_primary(self):
+        server = self.primary()
+        for _ in range(5):  # the recovery may be quicker than the stop
+            server.must_open()
+            server.sql("INSERT INTO words SELECT 'more' FROM generate_series(1, 500000)")
+            server.stop("immediate")
+            known = len(server.log())
+            run("pg_ctl", "-D", server.data, "-l", server.log_path, "-W", "start")
+            wait_until(lambda: "redo starts" in server.log()[known:], "crash recovery")
+            server.running = True
+            server.stop()
+            in_time = "shut down in recovery" in run("pg_controldata", server.data, environment={"LC_ALL": "C"}).stdout
+            server.start()
+            if in_time:
+                break
+        self.assertEqual((in_time, server.sql("SELECT pg_is_in_recovery()")), (True, [(False,)]))
+
     def test_the_seal_comes_back_although_nobody_asks_the_guard(self):
         """coordd is not running: after a single-user server, a start that failed, a short life, and while the server runs."""
         server = self.primary()
