@@ -1,7 +1,7 @@
 /* Reads the role and the position of one server; core/ decides which candidate is taken.
  * PostgreSQL's numbers lag after a restart and after a promotion. So the LSN is the greater of received and replayed, and the timeline is the greatest
- * of several sources, none of which can be ahead. After a standby's restart a record that did not arrive whole no longer counts: the position may then
- * be lower by less than one record. */
+ * of several sources, none of which can be ahead. After a standby's restart only what it has replayed counts, until it has reached the end of its own
+ * WAL; and a record that did not arrive whole is gone. */
 #ifndef COORD_POSTGRES_POSITION_H
 #define COORD_POSTGRES_POSITION_H
 

@@ -48,7 +48,13 @@ static const char look_sql[] =
     " pg_has_role(current_user, 'pg_read_all_stats', 'USAGE'), current_setting('primary_slot_name')";
 enum look_column { IN_RECOVERY, CONNINFO, INTERVAL, SEES_RECEIVER, SLOT };
 
-static const char gone_sql[] = "SELECT NOT EXISTS (SELECT 1 FROM pg_stat_activity WHERE backend_type = 'walreceiver')";
+/* A standby that has just started asks for no receiver, and does not know what it holds, until it has replayed its own WAL. So that is waited for too,
+ * unless a person or a restore_command holds the replay up. */
+static const char gone_sql[] =
+    "SELECT NOT EXISTS (SELECT 1 FROM pg_stat_activity WHERE backend_type = 'walreceiver' OR"
+    " (backend_type = 'startup' AND pg_last_wal_receive_lsn() IS NULL AND coalesce(wait_event, '') NOT IN"
+    " ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream', 'RecoveryPause', 'RecoveryApplyDelay', "
+    "'RestoreCommand')))";
 
 static void file_save(uv_work_t *work)
 {

@@ -191,6 +191,26 @@ TEST(a_standby_that_connects_again_after_its_sever_keeps_what_it_confirmed)
     assert_int_equal(unlink(saved_path), 0);
 }
 
+TEST(a_restarted_standby_is_severed_where_its_own_wal_ends)
+{
+    static struct pg_server late;
+    uint64_t held_lsn;
+    char sql[200];
+
+    pg_server_create_standby(&late, "late", &primary);
+    pause_replay(&late);
+    (void)pg_server_sql(&primary, "CREATE TABLE backlog AS SELECT generate_series(1, 600000)");
+    (void)snprintf(sql, sizeof sql, "SELECT pg_last_wal_receive_lsn() >= '%s'",
+                   pg_server_sql(&primary, "SELECT pg_current_wal_flush_lsn()"));
+    held_lsn = position_of(&primary).position.lsn;
+    pg_server_await(&late, sql, "t");
+    pg_server_signal_wait(&late, SIGQUIT);
+    pg_server_start(&late, true);
+    assert_true(sever(&late, "", STATUS_OK).position.lsn + 8192 >= held_lsn); /* the primary may have added a record */
+    pg_server_signal_wait(&late, SIGQUIT);
+    assert_int_equal(unlink(saved_path), 0);
+}
+
 TEST(a_position_is_awaited_for_the_given_time_and_at_a_standby_only)
 {
     int64_t begun_us = clock_now_us();
