@@ -77,14 +77,16 @@ static void ask(struct preload *p)
 static void on_options(void *ctx, const struct child_result *result, const struct error *err)
 {
     struct preload *p = ctx;
-    const char *found = strstr(result->output, "\"config_file=");
+    const char *found = strstr(result->output, "config_file=");
 
     if (err != NULL) {
         on_child(ctx, result, err);
         return;
     }
+    if (found == NULL)
+        found = strstr(result->output, "config-file=");
     if (found != NULL)
-        (void)snprintf(p->config_file, sizeof p->config_file, "%.*s", (int)strcspn(found + 1, "\""), found + 1);
+        (void)snprintf(p->config_file, sizeof p->config_file, "%.*s", (int)strcspn(found, "\""), found);
     ask(p);
 }
 

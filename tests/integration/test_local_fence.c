@@ -174,14 +174,14 @@ static void on_preload(void *ctx, bool preloaded, const struct error *err)
     o->preloaded = preloaded;
 }
 
-/* As Debian starts them. */
+/* As Debian starts them, in the other spelling. */
 TEST(the_guard_is_found_in_settings_that_stand_elsewhere)
 {
     const struct child_config child = { .supervise_path = SUPERVISE };
     struct outcome o = { .ended = false };
 
     shell("cd %s && mv postgresql.conf ../elsewhere.conf && mv postmaster.opts ../kept.opts &&"
-          " echo 'postgres \"-D\" \"%s\" \"-c\" \"config_file=%s/elsewhere.conf\"' > postmaster.opts",
+          " echo 'postgres \"-D\" \"%s\" \"--config-file=%s/elsewhere.conf\"' > postmaster.opts",
           guarded.data_dir, guarded.data_dir, pg_fixture_dir());
     (void)preload_begin(&loop, &child, PG_BIN_DIR, guarded.data_dir, PATIENCE_MS, on_preload, &o);
     loop_until(&loop, &o.ended);
