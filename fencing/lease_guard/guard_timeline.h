@@ -8,5 +8,8 @@
 
 /* Removes the reserved files that no real timeline has followed. Called before recovery begins. */
 extern void guard_timeline_release(void);
+/* Before recovery begins, and before the seal is lifted. A power cut during a promotion may leave a server that would start as a primary on the old
+ * timeline, which the old primary has continued too. It gets its standby.signal back. */
+void guard_timeline_undo_promotion(void);
 
 #endif

@@ -61,6 +61,7 @@ static void on_shmem_startup(void)
                                                        .clone = is_clone,
                                                        .drill = clone_for_drill,
                                                        .found_lsn = guard_holding_found() });
+        guard_timeline_undo_promotion();
         guard_seal_lift();
         guard_timeline_release();
     }

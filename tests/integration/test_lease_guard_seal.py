@@ -102,6 +102,22 @@ class SealTest(unittest.TestCase):
         ends.start()
         self.assert_standby(ends)
 
+    def test_a_promotion_that_a_power_cut_ends_leaves_no_primary_on_the_old_timeline(self):
+        standby = self.server(copy_of=self.primary(), settings={"restore_command": "'[ -e standby.signal ] || { touch caught; sleep 2; }; false'"})
+        worker = standby.worker_pid()
+        os.kill(worker, signal.SIGSTOP)  # it would write a seal
+        standby.sql("SELECT pg_promote(false)")
+        wait_until(lambda: os.path.exists(os.path.join(standby.data, "caught")), "the moment after standby.signal is removed")
+        os.kill(standby.postmaster_pid(), signal.SIGQUIT)
+        kill(worker)
+        wait_until(lambda: not os.path.exists(os.path.join(standby.data, "postmaster.pid")), "its end")
+        os.unlink(os.path.join(standby.data, SEAL))  # after a power cut nobody has put it back
+        standby.configure({"restore_command": "''"})
+        standby.start()
+        self.assert_standby(standby)
+        standby.sql("SELECT pg_promote()")
+        self.assertEqual(standby.status()["timeline"], "2")
+
     def test_no_commit_passes_before_it_is_sealed(self):
         standby = self.server(copy_of=self.primary())
         standby.must_open(epoch=2)
