@@ -92,6 +92,8 @@ stop_server() {
     fi
     # wal_keep_size keeps our own checkpoints from removing WAL that pg_rewind has to read.
     settings+=(-c statement_timeout=0 -c wal_keep_size=1TB -c lc_messages=C -c log_min_messages=error -c 'search_path=pg_catalog,pg_temp' -c default_transaction_read_only=off)
+    settings+=(-c standard_conforming_strings=on)
+    [ "$(<"$data/PG_VERSION")" -lt 17 ] || settings+=(-c transaction_timeout=0)
     # pg_rewind must learn whether hint bits were logged, not whether the files say so now.
     settings+=(-c "wal_log_hints=$(control "$data" 'wal_log_hints setting')")
     rm -f "$data/recovery.signal" # with it the server would promote itself
@@ -276,7 +278,8 @@ save_unarchived() {
 save_rows() {
     local database name
     settings+=(-c coord.save="$save" -c coord.unsaved="$unsaved" -c constraint_exclusion=off -c lock_timeout=5s) # a prepared transaction may hold a lock, and nobody can connect to end it
-    alone template1 <<<"DO 'BEGIN EXECUTE format(''COPY (SELECT oid, datname FROM pg_database) TO %L'', current_setting(''coord.save'') || ''/databases''); END'"
+    # A connection limit of -2 marks a database whose DROP was interrupted.
+    alone template1 <<<"DO 'BEGIN EXECUTE format(''COPY (SELECT oid, datname FROM pg_database WHERE datconnlimit <> -2) TO %L'', current_setting(''coord.save'') || ''/databases''); END'"
     while IFS=$'\t' read -r database name; do
         printf -v name %b "$name"
         ! grep -q "^$database " "$save/changes" || alone "$name" <<'SQL'
@@ -295,7 +298,7 @@ BEGIN
         FROM string_to_table(pg_read_file(saved || '/changes'), E'\n') line CROSS JOIN regexp_match(line, '^(\d+) (\d+) (\d+) (\S+) (.*)') word
             JOIN pg_database d ON d.datname = current_database() AND word[1]::oid = d.oid
             LEFT JOIN pg_class c ON c.oid = pg_filenode_relation(word[2]::oid, word[3]::oid)
-        WHERE c.oid IS NULL OR (c.relkind = 'r' AND c.relnamespace <> 'pg_catalog'::regnamespace)
+        WHERE c.oid IS NULL OR (c.relkind = 'r' AND c.relnamespace <> 'pg_catalog'::regnamespace) OR c.oid = 'pg_largeobject'::regclass
     LOOP
         IF changed.name IS NULL THEN
             tables := tables || format('%s: %s, file %s: %s', current_setting('coord.unsaved'), current_database(), changed.file, changed.rows);
@@ -313,16 +316,18 @@ BEGIN
             format('BEGIN RETURN QUERY EXECUTE %L USING $1; END', format('SELECT * FROM ONLY %s WHERE %s xmin::text = ANY ($1)', changed.name, place)),
             saved || '/transactions', format('%s/%s.%s.csv', saved, left(translate(current_database() || '.' || changed.name, '/', '_'), 50), changed.file));
     END LOOP;
+    tables := tables || ARRAY(SELECT format('not saved, since the transaction was only prepared: %s, %L', database, gid) FROM pg_prepared_xacts
+        WHERE database = current_database() AND transaction::text = ANY (string_to_array(pg_read_file(saved || '/transactions'), E'\n')));
     FOREACH script IN ARRAY scripts LOOP
         EXECUTE script;
         ROLLBACK; -- also undoes whatever the owner's functions have prepared for the superuser to run into
     END LOOP;
-    EXECUTE format('COPY (SELECT unnest(%L::text[])) TO %L', tables, saved || '/tables.' || (SELECT oid FROM pg_database WHERE datname = current_database()));
+    EXECUTE format('COPY (SELECT unnest(%L::text[])) TO %L', tables, saved || '/' || (SELECT oid FROM pg_database WHERE datname = current_database()) || '.list');
 END $do$
 SQL
     done <"$save/databases"
     awk -v unsaved="$unsaved" 'NR == FNR { known[$1]; next } # database 0 is the shared catalogs
-        $1 != 0 && !($1 in known) { rows = $0; sub(/^[^}]*} /, "", rows); print unsaved ": dropped database " $1 ", file " $3 ": " rows }' "$save"/{databases,changes} >"$save/tables"
+        $1 != 0 && !($1 in known) { rows = $0; sub(/^[^}]*} /, "", rows); print unsaved ": dropped database " $1 ", file " $3 ": " rows }' "$save"/{databases,changes} >"$save/0.list"
 }
 
 save_tail() {
@@ -351,9 +356,9 @@ save_tail() {
     { earlier_records "$line" "$begin" || : >"$save/doubt"; own_records -r Heap -r Heap2; } | changes "$save/transactions" >"$save/changes"
     [ ! -e "$save/doubt" ] || doubt=" (rows that they wrote before $begin may be missing: that WAL is gone)"
     save_rows
-    ! grep -q "^$unsaved" "$save"/tables* || doubt+=" (some rows are only in the saved WAL)"
-    { echo "$(wc -l <"$save/transactions") transactions that only $data had, from ${parts[*]/%-/$last}$doubt: see $save"; cat "$save"/tables*; } >"$save/ledger.new"
-    rm -rf "$save"/{changes,databases,doubt,end,last,wal} "$save"/tables*
+    ! grep -q '^not saved, ' "$save"/*.list || doubt+=" (some rows are only in the saved WAL)"
+    { echo "$(wc -l <"$save/transactions") transactions that only $data had, from ${parts[*]/%-/$last}$doubt: see $save"; cat "$save"/*.list; } >"$save/ledger.new"
+    rm -rf "$save"/{changes,databases,doubt,end,last,wal} "$save"/*.list
     sync "$save"/*
     mv "$save/ledger.new" "$save/ledger"
     sync "$save" "$lost"

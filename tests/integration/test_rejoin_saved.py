@@ -1,4 +1,5 @@
 """What coord-rejoin saves of an old primary before it rewinds it, also when the database's users are hostile."""
+import contextlib
 import glob
 import os
 import unittest
@@ -116,6 +117,29 @@ class SavedTest(Pair):
         self.assertIn("some rows are only in the saved WAL", self.rejoin().stdout)
         self.assertRegex(self.saved("ledger"), r"(?m)^not saved, .*: postgres, file \d+: 2 INSERT, 1 UPDATE$")
         self.assertRegex(self.saved("ledger"), r"(?m)^not saved, .*: dropped database \d+, file \d+: 1 INSERT$")
+
+    def test_large_objects_and_prepared_transactions_are_not_passed_over(self):
+        self.old.sql("CREATE TABLE t (id int)")
+        self.part(also=lambda: (self.old.sql("SELECT lo_from_bytea(77, 'AB')"), self.old.sql("BEGIN; INSERT INTO t VALUES (1); PREPARE TRANSACTION 'x'")))
+        self.assertIn("some rows are only in the saved WAL", self.rejoin().stdout)
+        self.assertIn("only prepared: postgres, 'x'", self.saved("ledger"))
+        self.assertIn("77,0,\\x4142", self.saved("postgres.pg_largeobject.*.csv"))
+
+    def test_odd_settings_and_databases(self):
+        self.old.configure({"standard_conforming_strings": "off"})
+        for name in ("tables", "invalid"):
+            self.old.sql(f"CREATE DATABASE {name}")
+
+        def write():
+            for name in ("tables", "invalid"):
+                with contextlib.closing(self.old.connect(dbname=name)) as connection:
+                    connection.cursor().execute("CREATE TABLE t AS SELECT 77 id")
+            self.old.sql("UPDATE pg_database SET datconnlimit = -2 WHERE datname = 'invalid'")  # as an interrupted DROP leaves it
+        self.part(also=write)
+        done = self.rejoin()
+        self.assertEqual(done.returncode, 0, done.stdout)
+        self.assertEqual(self.saved("tables.public.t.*.csv"), "id\n77\n")
+        self.assertIn("dropped database", self.saved("ledger"))
 
     def test_transaction_ids_above_two_billion(self):
         """Half of a busy database's life has them, and awk rounds such a number."""
