@@ -127,7 +127,8 @@ END
 # Settings that are needed to replay this WAL, or that clients notice, come from the standby. The rest suit a small, disposable server.
 configure() {
     at_standby "SELECT format('%s = %L', name, setting) FROM pg_settings WHERE name IN ('max_connections', 'max_worker_processes', 'max_wal_senders',
-        'max_prepared_transactions', 'max_locks_per_transaction', 'TimeZone', 'DateStyle', 'IntervalStyle', 'default_text_search_config')" >"$copy/postgresql.conf"
+        'max_prepared_transactions', 'max_locks_per_transaction', 'max_replication_slots', 'max_active_replication_origins',
+        'TimeZone', 'DateStyle', 'IntervalStyle', 'default_text_search_config')" >"$copy/postgresql.conf"
     cat >>"$copy/postgresql.conf" <<END
 cluster_name = 'drill'
 listen_addresses = '127.0.0.1'

@@ -70,6 +70,17 @@ class CloneTest(unittest.TestCase):
         self.clone("make", rate="10240")
         self.assertNotIn("idle-session timeout", self.standby.log())
 
+    def test_a_database_with_more_replication_origins_than_postgresql_allows_by_default(self):
+        for server in (self.standby, self.primary):
+            server.configure({name: "20" for name, in server.sql("SELECT name FROM pg_settings WHERE name IN ('max_replication_slots', 'max_active_replication_origins')")})
+            server.restart()
+        self.primary.must_open()
+        self.primary.sql("SELECT pg_replication_origin_create(i::text) FROM generate_series(1, 11) i")
+        self.primary.sql("SELECT pg_replication_origin_advance(roname, '0/1') FROM pg_replication_origin")
+        self.primary.sql("DELETE FROM orders WHERE id = 1")
+        self.follow()
+        self.clone("make")
+
     def test_another_standby_than_the_one_in_the_directory_is_not_copied(self):
         """The drill would pass with another service's data, and hand it to this service's pods."""
         self.refuses("make", "conninfo leads to another server", local=self.server(copy_of=self.primary))
