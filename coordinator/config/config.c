@@ -62,7 +62,8 @@ static const struct field local_fields[] = {
           .help =
               "How this node reaches its own server, to promote it: `host` is the directory of its socket or a numeric "
               "address. It must lead to the server in `data_dir`, and not through a pooler. The role needs the rights "
-              "that `coord_local` has (examples/setup.sql), and no more. A password goes into a `passfile`."),
+              "that `coord_local` has (examples/setup.sql), and no more. A password goes into a `passfile` that is "
+              "named here: `~/.pgpass` is not read."),
     FIELD(local_server, guard_socket, "guard_socket", TEXT, .shape = &shape_path,
           .example = "/run/postgresql/lease_guard.sock",
           .help = "The socket on which lease_guard listens inside this server. Without this key there is no automatic "
@@ -121,7 +122,8 @@ static const struct field secret_fields[] = {
           .example = "\"file:/etc/coord/postgres.password\"",
           .help = "Where the secret is: the first line of a file that only coordd's user can read, or a variable of "
                   "coordd's environment. `aws:` is this host's identity for Amazon's services, found the way Amazon's "
-                  "tools find it (docs/route53.md); `aws:NAME` is the identity of a profile."),
+                  "tools find it (docs/route53.md); `aws:NAME` is the identity of a profile. Keep files on a local "
+                  "disk: coordd stops while one cannot be read."),
     FIELD_LIST(allowed_secret, hosts, host_count, "for", TEXTS, .shape = &shape_host,
                .example = "[ \"10.1.0.5\", \"10.2.0.5\" ]",
                .help = "The servers that a password may be sent to, written as in `postgres.host` of the services "

@@ -223,6 +223,8 @@ static bool connect_step(struct pg *pg)
         (void)error_set(&pg->err, STATUS_FULL, "too many logins at once");
         return true;
     }
+    if (pg_scram_check(pg->conn, &pg->err) != STATUS_OK)
+        return true;
     next = PQconnectPoll(pg->conn);
     pg->login_us += clock_now_us() - begun_us;
     if (next == PGRES_POLLING_OK || (next != PGRES_POLLING_FAILED && has_peer(pg)))

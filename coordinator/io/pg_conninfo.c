@@ -109,6 +109,17 @@ static void tls_add(struct pg_keywords *k)
         k->overheard = true;
 }
 
+/* By default libpq looks for these files in the account's home. They may be meant for something else, and the home is often on the database's volume,
+ * which may hang. */
+static void files_add(struct pg_keywords *k)
+{
+    static const char *const files[] = { "passfile", "sslcert", "sslcrl" };
+
+    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++)
+        if (value_of(k->parsed, files[i]) == NULL)
+            keyword_add(k, files[i], "/dev/null/none");
+}
+
 /* libpq's message may quote part of the string, and with it a password. So only an unknown keyword is repeated. */
 static enum status parse_failed(const char *message, struct error *err)
 {
@@ -139,7 +150,7 @@ enum status pg_keywords_parse(struct pg_keywords *k, const char *conninfo, const
         pg_keywords_free(k);
         return err->status;
     }
-    for (const PQconninfoOption *o = k->parsed; o->keyword != NULL && k->count < PG_KEYWORDS_MAX - 8; o++)
+    for (const PQconninfoOption *o = k->parsed; o->keyword != NULL && k->count < PG_KEYWORDS_MAX - 11; o++)
         if (o->val != NULL && o->val[0] != '\0' && strcmp(o->keyword, "options") != 0)
             keyword_add(k, o->keyword, o->val);
     host = value_of(k->parsed, "host");
@@ -148,6 +159,7 @@ enum status pg_keywords_parse(struct pg_keywords *k, const char *conninfo, const
     if (value_of(k->parsed, "gssencmode") == NULL)
         keyword_add(k, "gssencmode", "disable"); /* "prefer" would ask Kerberos, which blocks */
     tls_add(k);
+    files_add(k);
     if (value_of(k->parsed, "application_name") == NULL)
         keyword_add(k, "application_name", "coordd");
     keyword_add(k, "client_encoding", "UTF8");
@@ -209,9 +221,6 @@ static bool part_add(char *out, size_t capacity_bytes, const char *keyword, cons
     return pg_quote(out, capacity_bytes, value);
 }
 
-/* By default libpq looks for a password and a certificate in the account's home. Those may be meant for something else, or be unreadable. */
-#define NO_FILE "/dev/null/none"
-
 enum status pg_conninfo_format(char *out, size_t capacity_bytes, const struct pg_login *login, struct error *err)
 {
     char number[8] = "";
@@ -225,7 +234,6 @@ enum status pg_conninfo_format(char *out, size_t capacity_bytes, const struct pg
         !part_add(out, capacity_bytes, "user", login->user) ||
         !part_add(out, capacity_bytes, "dbname", login->dbname) ||
         !part_add(out, capacity_bytes, "password", login->password) ||
-        !part_add(out, capacity_bytes, "passfile", NO_FILE) || !part_add(out, capacity_bytes, "sslcert", NO_FILE) ||
         !part_add(out, capacity_bytes, "sslrootcert", login->authority) ||
         !part_add(out, capacity_bytes, "sslmode", login->in_clear ? "disable" : NULL)) {
         out[0] = '\0';

@@ -6,7 +6,7 @@
 
 #include "io/pg.h"
 
-#define PG_KEYWORDS_MAX 48 /* libpq 15 knows 41 */
+#define PG_KEYWORDS_MAX 52 /* libpq 15 knows 41 */
 
 /* Keywords and values for PQconnectStartParams; borrows from `parsed` until pg_keywords_free. */
 struct pg_keywords {
@@ -35,5 +35,8 @@ void pg_collect_add(struct pg_collect *c, const PGresult *part);
 
 /* Turns libpq's message about a failed connect into a status and one line. Leaves out the address, which the caller knows. */
 void pg_connect_judge(const char *message, char sqlstate[6], struct error *err);
+
+/* Before each PQconnectPoll. STATUS_INVALID: the server asks for a login that would block the loop. */
+enum status pg_scram_check(PGconn *conn, struct error *err);
 
 #endif

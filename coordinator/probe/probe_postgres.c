@@ -202,7 +202,7 @@ static void on_overdue(uv_timer_t *timer)
         ASSERT(uv_timer_start(timer, on_deadline, left_ms(line->queue), 0) == 0);
 }
 
-/* The loop reads its sockets once more: it may be this node that was late, and not the server. */
+/* The loop reads its sockets once more, unless other timers take a millisecond: it may be this node that was late, and not the server. */
 static void on_deadline(uv_timer_t *timer)
 {
     ASSERT(uv_timer_start(timer, on_overdue, 1, 0) == 0);

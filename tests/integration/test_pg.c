@@ -344,7 +344,7 @@ TEST(conninfo_parts_are_quoted)
 
     assert_int_equal(pg_conninfo_format(out, sizeof out, &login, &err), STATUS_OK);
     assert_string_equal(out, "host='db-a' hostaddr='10.0.0.1' port='5432' user='o\\'neil' password='a\\\\b c'"
-                             " passfile='/dev/null/none' sslcert='/dev/null/none' sslmode='disable'");
+                             " sslmode='disable'");
     assert_int_equal(pg_conninfo_format(out, 20, &login, &err), STATUS_FULL);
     assert_string_equal(out, "");
 }

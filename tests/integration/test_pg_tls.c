@@ -18,6 +18,7 @@
 
 #define ADDRESS "192.0.2.1"
 #define PASSWORD "S3CRET-pg-pw"
+#define KEY "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA="
 #define PATIENCE_MS 20000
 #define DAY_S 86400
 
@@ -127,6 +128,27 @@ TEST(a_certificate_of_the_account_is_not_looked_at)
     assert_int_equal(setenv("PGSSLCERT", at("hba"), 1), 0);
     assert_string_equal(encrypted(&with).err.text, "");
     assert_int_equal(unsetenv("PGSSLCERT"), 0);
+}
+
+TEST(a_list_of_revoked_certificates_of_the_account_is_not_looked_at)
+{
+    struct pg_login with = login(ADDRESS);
+
+    assert_int_equal(setenv("PGSSLCRL", at("ca.crt"), 1), 0); /* with it, libpq asks for a list that is not there */
+    assert_string_equal(encrypted(&with).err.text, "");
+    assert_int_equal(unsetenv("PGSSLCRL"), 0);
+}
+
+TEST(a_password_that_takes_long_to_prove_is_refused)
+{
+    struct pg_login with = login(ADDRESS);
+
+    with.user = "slow";
+    with.password = PASSWORD;
+    (void)pg_server_sql(&server, "CREATE ROLE slow LOGIN PASSWORD 'SCRAM-SHA-256$65537:c2FsdA==$" KEY ":" KEY "'");
+    must_fail(&with, "SCRAM rounds");
+    (void)pg_server_sql(&server, "ALTER ROLE slow PASSWORD '" PASSWORD "'");
+    assert_string_equal(encrypted(&with).first, "t");
 }
 
 TEST(tls_can_be_left_out_on_purpose)
@@ -239,7 +261,7 @@ static int create(void **state)
     (void)snprintf(settings, sizeof settings,
                    "listen_addresses = '*'\nhba_file = '%s'\nssl = on\nssl_cert_file = '%s'\nssl_key_file = '%s'",
                    at("hba"), at("db.crt"), at("db.key"));
-    write_text(at("hba"), "local all all trust\nhost all all all trust\n");
+    write_text(at("hba"), "local all all trust\nhost all slow all scram-sha-256\nhost all all all trust\n");
     pg_server_create(&server, "server", settings);
     return uv_loop_init(&loop);
 }
