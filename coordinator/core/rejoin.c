@@ -19,14 +19,6 @@ static bool seen_to_write(const struct state *s, const struct service *svc, node
                                            sees_it_up(s, svc, svc->lease.holder) && sees_it_up(s, svc, node));
 }
 
-/* coord-rejoin would fail before it, and be tried again only after a pause. A checkpoint step that fails is not waited for, since PostgreSQL makes one itself. */
-static bool awaits_checkpoint(const struct operation *op)
-{
-    const struct step_run *run = operation_run(op, STEP_CHECKPOINT, SITE_NONE);
-
-    return op->kind != OPERATION_SWITCHOVER && run != NULL && run->state == RUN_ASSIGNED && run->attempt == 1;
-}
-
 const char *rejoin_objection(const struct state *s, service_id service, site_id site, node_id node)
 {
     const struct service *svc = &s->services[service];
@@ -47,8 +39,6 @@ const char *rejoin_objection(const struct state *s, service_id service, site_id 
         return "the new primary has no live lease yet, and this server may be needed";
     if (!seen_to_write(s, svc, node))
         return "the new primary is not seen to write, and this server may be needed";
-    if (awaits_checkpoint(op))
-        return "the new primary has not finished its first checkpoint";
     return NULL;
 }
 

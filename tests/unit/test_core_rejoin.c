@@ -175,15 +175,3 @@ TEST_ON(it_does_not_wait_for_the_steps_that_follow_the_first_write, struct core 
     assert_true(operation_active(core_operation(k)));
     assert_null(rejoin_objection(&k->state, APP, A, NODE_A));
 }
-
-TEST_ON(it_waits_for_the_first_attempt_at_a_checkpoint, struct core *k)
-{
-    core_ready_to_follow(k);
-    k->holding.timeline = 2;
-    assert_accepted(core_renew(k, true), k);
-    assert_accepted(core_heard(k, NODE_A, true), k);
-    assert_accepted(core_assign(k, STEP_CHECKPOINT, B), k);
-    assert_non_null(strstr(rejoin_objection(&k->state, APP, A, NODE_A), "first checkpoint"));
-    assert_accepted(core_failed(k, STEP_CHECKPOINT, B), k);
-    assert_null(rejoin_objection(&k->state, APP, A, NODE_A));
-}
