@@ -23,6 +23,7 @@
 #include "replication/logicalworker.h"
 #include "replication/origin.h"
 #include "replication/worker_internal.h"
+#include "storage/ipc.h"
 #include "tcop/utility.h"
 #include "utils/fmgroids.h"
 
@@ -39,8 +40,8 @@ static object_access_hook_type next_object_access = NULL;
 /* This transaction changed something that other sessions see, or will get a transaction id only after the check before commit: nextval()
  * within values already logged, NOTIFY, a WAL message. Kept until the transaction ends, also when a subtransaction rolls back. */
 static bool wrote_without_xid = false;
-/* This commit is coordd's canary, as the check before it found. */
-static bool is_canary = false;
+/* This commit is coordd's canary, or is made by a session that is ending, as the check before it found. */
+static bool needs_no_partner = false;
 
 /* A worker of another extension may answer a client: some run a client's SQL and hand the result back. */
 static bool is_extension_worker(void)
@@ -141,8 +142,11 @@ static bool session_is_canary(void)
 static void check_before(void)
 {
     refuse_while_closed();
-    is_canary = guard_partner_required() && session_is_canary();
-    if (likely(!guard_partner_required()) || is_canary || !guard_partner_missing())
+    /* A session that ends drops its temporary tables. Nobody is answered, and no signal would end its wait, not even a fast shutdown's. */
+    if (proc_exit_inprogress)
+        synchronous_commit = SYNCHRONOUS_COMMIT_OFF;
+    needs_no_partner = guard_partner_required() && (proc_exit_inprogress || session_is_canary());
+    if (likely(!guard_partner_required()) || needs_no_partner || !guard_partner_missing())
         return;
     prepare_refusal();
     ereport(ERROR, (errcode(ERRCODE_LEASE_GUARD_NO_PARTNER),
@@ -179,7 +183,8 @@ static void end_without_answer(const char *what)
 /* `lsn`: where the commit record ends. 0: the commit rests on what others have written, or its end is not known. */
 static void check_after(XLogRecPtr lsn)
 {
-    if (guard_partner_required() && !is_canary && !guard_partner_await(lsn != 0 ? lsn : guard_holding_inserted()))
+    if (guard_partner_required() && !needs_no_partner &&
+        !guard_partner_await(lsn != 0 ? lsn : guard_holding_inserted()))
         end_without_answer("the standby did not confirm");
     else if (unlikely(!guard_passes()))
         end_without_answer("the lease ended");
@@ -226,6 +231,13 @@ static bool is_commit_prepared(const Node *statement)
     return IsA(statement, TransactionStmt) && ((const TransactionStmt *)statement)->kind == TRANS_STMT_COMMIT_PREPARED;
 }
 
+/* CREATE ... IF NOT EXISTS may be a second try: see on_finish(). ALTER SYSTEM is how coord ends a wait for the partner. */
+static bool counts_as_write(Node *statement)
+{
+    return IsA(statement, NotifyStmt) ||
+           (!IsA(statement, AlterSystemStmt) && GetCommandLogLevel(statement) == LOGSTMT_DDL);
+}
+
 static void on_utility(PlannedStmt *planned, const char *query, bool read_only_tree, ProcessUtilityContext context,
                        ParamListInfo params, QueryEnvironment *environment, DestReceiver *dest,
                        QueryCompletion *completion)
@@ -235,7 +247,7 @@ static void on_utility(PlannedStmt *planned, const char *query, bool read_only_t
 
     if (commits_prepared || (acts_before_commit(statement) && is_answered()))
         check_before();
-    if (IsA(statement, NotifyStmt))
+    if (counts_as_write(planned->utilityStmt))
         wrote_without_xid = true;
     (next_utility ? next_utility : standard_ProcessUtility)(planned, query, read_only_tree, context, params,
                                                             environment, dest, completion);

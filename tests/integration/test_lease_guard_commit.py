@@ -97,7 +97,8 @@ class CommitTest(unittest.TestCase):
 
     def test_a_write_that_changes_nothing_is_refused(self):
         """It may be the second try of a commit that got no answer, which the service's primary lacks."""
-        for statement in ("INSERT INTO t SELECT 1 WHERE false", "DELETE FROM t WHERE i = -1", "WITH d AS (DELETE FROM t WHERE i = -1) SELECT 1"):
+        for statement in ("INSERT INTO t SELECT 1 WHERE false", "DELETE FROM t WHERE i = -1", "WITH d AS (DELETE FROM t WHERE i = -1) SELECT 1",
+                          "CREATE TABLE IF NOT EXISTS t ()", "DROP TABLE IF EXISTS gone"):
             with self.subTest(statement):
                 self.refused(statement)
 

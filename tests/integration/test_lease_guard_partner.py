@@ -1,4 +1,5 @@
 """A synchronous service: whatever ends PostgreSQL's own wait, no client is answered before the partner has its commit."""
+import os
 import select
 import unittest
 
@@ -90,6 +91,16 @@ class PartnerTest(unittest.TestCase):
         once = "INSERT INTO t SELECT 2 WHERE NOT EXISTS (SELECT FROM t WHERE i = 2)"
         self.unanswered(self.committed(once))
         self.unanswered(self.client(once))
+
+    def test_a_session_with_a_temporary_table_ends_without_the_partner(self):
+        connection = self.primary.connect()
+        pid = execute(connection, "CREATE TEMP TABLE own (); SELECT pg_backend_pid()")[0][0]
+        self.standby.stop()
+        self.set_names("nobody")
+        wait_until(lambda: execute(connection, "SHOW synchronous_standby_names") == [("nobody",)], "the reload")
+        self.primary.sql("CHECKPOINT")  # commits wait only once the checkpointer has read the setting, too
+        connection.close()
+        wait_until(lambda: not os.path.exists(f"/proc/{pid}"), "its end")
 
     def test_both_phases_of_a_commit_wait(self):
         self.standby.stop()
