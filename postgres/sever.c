@@ -35,6 +35,7 @@ struct sever {
     enum sever_phase phase; /* the next one */
     enum unsever_phase back_phase;
     uint32_t gone_count;
+    bool awaits_replay;
     char saved_path[PATH_MAX];
     char slot[NAME_MAX_BYTES];
     struct saved_settings saved;
@@ -48,9 +49,10 @@ static const char look_sql[] =
     " pg_has_role(current_user, 'pg_read_all_stats', 'USAGE'), current_setting('primary_slot_name')";
 enum look_column { IN_RECOVERY, CONNINFO, INTERVAL, SEES_RECEIVER, SLOT };
 
-/* A standby that has just started asks for no receiver, and does not know what it holds, until it has replayed its own WAL. So that is waited for too,
+static const char gone_sql[] = "SELECT NOT EXISTS (SELECT 1 FROM pg_stat_activity WHERE backend_type = 'walreceiver')";
+/* A standby that has just started asks for no receiver, and does not know what it holds, until it has replayed its own WAL. This waits for that too,
  * unless a person or a restore_command holds the replay up. */
-static const char gone_sql[] =
+static const char gone_and_replayed_sql[] =
     "SELECT NOT EXISTS (SELECT 1 FROM pg_stat_activity WHERE backend_type = 'walreceiver' OR"
     " (backend_type = 'startup' AND pg_last_wal_receive_lsn() IS NULL AND coalesce(wait_event, '') NOT IN"
     " ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream', 'RecoveryPause', 'RecoveryApplyDelay', "
@@ -138,7 +140,7 @@ static void sever_step(struct session *s)
         session_reload(s);
         return;
     case GONE:
-        session_query(s, gone_sql);
+        session_query(s, v->awaits_replay ? gone_and_replayed_sql : gone_sql);
         return;
     case GONE_WAIT:
         v->gone_count = session_flag(s, 0) ? v->gone_count + 1 : 0;
@@ -195,12 +197,14 @@ static void unsever_step(struct session *s)
     }
 }
 
-struct session *sever_begin(struct session_request request, const char *saved_path, const char *slot)
+struct session *sever_begin(struct session_request request, const char *saved_path, const char *slot,
+                            bool awaits_replay)
 {
     struct sever *v = session_begin(request, sizeof *v, sever_step);
 
     text_set(v->saved_path, sizeof v->saved_path, "%s", saved_path);
     text_set(v->slot, sizeof v->slot, "%s", slot);
+    v->awaits_replay = awaits_replay;
     return &v->session;
 }
 

@@ -17,8 +17,10 @@
  * holds a secret, so it is made 0600. */
 
 /* The position is frozen. `slot` "": any standby; else only a standby with that primary_slot_name is severed, and any other server is
- * STATUS_FAILED. After a failure either nothing has changed or the receiver is off; unsever handles both. */
-struct session *sever_begin(struct session_request request, const char *saved_path, const char *slot);
+ * STATUS_FAILED. After a failure either nothing has changed or the receiver is off; unsever handles both. `awaits_replay` false: the position of a
+ * standby that has just started may be too low (postgres/position.h). */
+struct session *sever_begin(struct session_request request, const char *saved_path, const char *slot,
+                            bool awaits_replay);
 
 /* Puts the saved settings back, also on a server that was promoted meanwhile, and succeeds when nothing is saved. The result is read right
  * after the reload, so the receiver may not run yet. */

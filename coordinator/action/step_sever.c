@@ -4,6 +4,7 @@
 #include "action/step_session.h"
 #include "action/steps.h"
 #include "base/text.h"
+#include "core/promotion.h"
 #include "postgres/position.h"
 #include "postgres/sever.h"
 
@@ -73,7 +74,8 @@ static void sever_now(struct attempt *a)
     char path[SAVED_PATH_MAX_BYTES];
 
     step_waits(a, "the WAL receiver of %s to end and its position to be read", a->site_name);
-    a->self = sever_begin(step_session(a, on_severed), saved_path(a, path), a->slot);
+    /* A position that is too low is better than none: after that many failures the standby is no candidate. */
+    a->self = sever_begin(step_session(a, on_severed), saved_path(a, path), a->slot, a->number < SEVER_TRIES);
 }
 
 /* The outcome does not matter: if something is wrong with the server, sever reports it. */

@@ -65,7 +65,7 @@ static struct session_result position_of(const struct pg_server *s)
 
 static struct session_result sever(const struct pg_server *s, const char *slot, enum status expected)
 {
-    return ends(sever_begin(at(s), saved_path, slot), expected);
+    return ends(sever_begin(at(s), saved_path, slot, true), expected);
 }
 
 static void unsever(const struct pg_server *s)
@@ -102,7 +102,7 @@ TEST(a_server_that_cannot_be_identified_in_time_is_left_alone)
     struct session_request request = at(&standby);
 
     request.check = &check;
-    (void)ends(sever_begin(request, saved_path, ""), STATUS_TIMED_OUT);
+    (void)ends(sever_begin(request, saved_path, "", true), STATUS_TIMED_OUT);
     assert_says(outcome.err.text, "could not be identified");
     assert_true(check_abandoned);
     assert_true(position_of(&standby).receiver_streaming);
@@ -139,7 +139,7 @@ TEST(a_severed_standby_stays_where_it_is_until_it_is_reversed)
 /* The sever is canceled when it has written the empty primary_conninfo, and has not reloaded yet. */
 TEST(a_sever_that_broke_off_before_its_reload_is_reversed)
 {
-    struct session *s = sever_begin(at(&standby), saved_path, "");
+    struct session *s = sever_begin(at(&standby), saved_path, "", true);
     static const char written[] = "SELECT setting = '' FROM pg_file_settings WHERE name = 'primary_conninfo'";
 
     while (strcmp(pg_server_sql(&standby, written), "t") != 0)
@@ -260,7 +260,7 @@ TEST(a_role_that_cannot_see_the_receiver_severs_nothing)
         &primary, "CREATE ROLE blind LOGIN IN ROLE pg_read_all_settings; GRANT CONNECT ON DATABASE coord TO blind");
     pg_server_await(&standby, "SELECT count(*) FROM pg_roles WHERE rolname = 'blind'", "1");
     (void)snprintf(conninfo, sizeof conninfo, "%s user=blind", standby.socket_conninfo);
-    (void)ends(sever_begin(with(conninfo), saved_path, ""), STATUS_REFUSED);
+    (void)ends(sever_begin(with(conninfo), saved_path, "", true), STATUS_REFUSED);
     assert_non_null(strstr(outcome.err.text, "needs pg_monitor"));
 }
 
