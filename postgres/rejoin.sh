@@ -63,12 +63,17 @@ ask_primary() {
 # Until the new primary has a checkpoint on its own timeline, pg_rewind of PostgreSQL 15 finds nothing to do, and the old server keeps rows that no other has.
 # coord orders a checkpoint after each promotion.
 may_rewrite() {
-    local path
+    local path checkpointed
     for path in "$data" "$data"/*; do # a volume for pg_wal goes along and comes back, unless a new copy is needed
         [ "$path" = "$data/pg_wal" ] || ! mountpoint -q --nofollow "$path" || fail "$path is a mount point and cannot be moved aside: this server is made a standby by hand"
     done
     [[ ! -L $data || $(readlink "$data") = /* ]] || fail "$data is a relative link and cannot be moved aside: make the link absolute"
-    [ "$(at_primary 'SELECT timeline_id FROM pg_control_checkpoint()')" = "$timeline" ] || fail "the new primary has not finished its first checkpoint"
+    SECONDS=0
+    while checkpointed=$(at_primary 'SELECT timeline_id FROM pg_control_checkpoint()') && [[ $checkpointed != "$timeline" && $SECONDS -lt 600 ]]; do
+        echo "waits up to ten minutes for the new primary's first checkpoint: CHECKPOINT there ends that" >"$begun/progress"
+        sleep 1
+    done
+    [ "$checkpointed" = "$timeline" ] || fail "the new primary has not finished its first checkpoint, or does not answer"
 }
 
 # --- the old server, and what only it has ---
@@ -81,6 +86,9 @@ forget_stale_lock() {
     pid=$(head -1 "$lock" 2>/dev/null) || return 0
     pid=${pid#-} # a single-user server writes it negative
     [[ ! -s $lock || (-d /proc/$pid && ! /proc/$pid/cwd -ef $data) ]] || return 0
+    # A server under another group hides its working directory.
+    [[ ! -s $lock || -d /proc/$pid/cwd || ! -O /proc/$pid ]] || ! grep -qx 'postgres\|postmaster' "/proc/$pid/comm" ||
+        fail "process $pid may be the old server, and cannot be looked at: run this under its group"
     ! { stat -Lc %d:%i /proc/[0-9]*/cwd 2>/dev/null || true; } | grep -qx "$(stat -Lc %d:%i "$data")" || fail "somebody is starting the old server"
     rm "$lock"
 }

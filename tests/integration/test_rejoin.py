@@ -9,6 +9,7 @@ import subprocess
 import time
 import unittest
 import unittest.mock
+from concurrent.futures import ThreadPoolExecutor
 
 from test_lease_guard_support import BIN, SEGMENT_BYTES, Server, run, run_as_account, wait_until
 
@@ -245,6 +246,21 @@ class RejoinTest(Pair):
         self.assertEqual(done.returncode, 0, done.stdout)
         self.assert_whole()
         self.assert_saved()
+
+    def test_it_waits_for_the_new_primarys_first_checkpoint(self):
+        self.await_replay()
+        checkpointer = self.new.sql("SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'")[0][0]
+        os.kill(checkpointer, signal.SIGSTOP)
+        self.new.sql("SELECT pg_promote()")
+        self.new.must_open(epoch=2)
+        with ThreadPoolExecutor(1) as pool:
+            try:
+                rejoin = pool.submit(self.rejoin)
+                wait_until(lambda: rejoin.done() or os.path.exists(f"{self.old.data}.rejoining/progress"), "its wait")
+            finally:
+                os.kill(checkpointer, signal.SIGCONT)
+            self.new.sql("CHECKPOINT")
+            self.assertIn("it streams on timeline 2", rejoin.result().stdout)
 
     def test_an_empty_lock_file_is_nobodys(self):
         self.part()
