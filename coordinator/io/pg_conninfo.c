@@ -113,11 +113,15 @@ static void tls_add(struct pg_keywords *k)
  * which may hang. */
 static void files_add(struct pg_keywords *k)
 {
-    static const char *const files[] = { "passfile", "sslcert", "sslcrl" };
+    static const char none[] = "/dev/null/none";
 
-    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++)
-        if (value_of(k->parsed, files[i]) == NULL)
-            keyword_add(k, files[i], "/dev/null/none");
+    if (value_of(k->parsed, "passfile") == NULL)
+        keyword_add(k, "passfile", none);
+    if (value_of(k->parsed, "sslcert") == NULL)
+        keyword_add(k, "sslcert", none);
+    if (value_of(k->parsed, "sslcrl") == NULL &&
+        value_of(k->parsed, "sslcrldir") == NULL) /* a missing file would switch that folder off */
+        keyword_add(k, "sslcrl", none);
 }
 
 /* libpq's message may quote part of the string, and with it a password. So only an unknown keyword is repeated. */
