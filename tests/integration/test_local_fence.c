@@ -174,19 +174,22 @@ static void on_preload(void *ctx, bool preloaded, const struct error *err)
     o->preloaded = preloaded;
 }
 
-/* As Debian starts them, in the other spelling. */
 TEST(the_guard_is_found_in_settings_that_stand_elsewhere)
 {
+    static const char *const options[] = { "-c\" \"config_file", "--config-file" }; /* the first is Debian's */
     const struct child_config child = { .supervise_path = SUPERVISE };
-    struct outcome o = { .ended = false };
 
-    shell("cd %s && mv postgresql.conf ../elsewhere.conf && mv postmaster.opts ../kept.opts &&"
-          " echo 'postgres \"-D\" \"%s\" \"--config-file=%s/elsewhere.conf\"' > postmaster.opts",
-          guarded.data_dir, guarded.data_dir, pg_fixture_dir());
-    (void)preload_begin(&loop, &child, PG_BIN_DIR, guarded.data_dir, PATIENCE_MS, on_preload, &o);
-    loop_until(&loop, &o.ended);
-    expect(&o, STATUS_OK);
-    assert_true(o.preloaded);
+    shell("cd %s && mv postgresql.conf ../elsewhere.conf && mv postmaster.opts ../kept.opts", guarded.data_dir);
+    for (int i = 0; i < 2; i++) {
+        struct outcome o = { .ended = false };
+
+        shell("cd %s && echo 'postgres \"%s=%s/elsewhere.conf\"' > postmaster.opts", guarded.data_dir, options[i],
+              pg_fixture_dir());
+        (void)preload_begin(&loop, &child, PG_BIN_DIR, guarded.data_dir, PATIENCE_MS, on_preload, &o);
+        loop_until(&loop, &o.ended);
+        expect(&o, STATUS_OK);
+        assert_true(o.preloaded);
+    }
     shell("cd %s && mv ../elsewhere.conf postgresql.conf && mv ../kept.opts postmaster.opts", guarded.data_dir);
 }
 
