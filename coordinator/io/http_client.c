@@ -60,7 +60,7 @@ struct http {
     char label[200]; /* for errors: method and URL without credentials and query */
     char curl_error[CURL_ERROR_SIZE];
     char *body;
-    size_t body_bytes_max;
+    size_t body_bytes_max, header_bytes;
     uint32_t timeout_ms;
     int64_t begun_us;
     struct http_response response;
@@ -162,8 +162,8 @@ static int on_timer_wanted(CURLM *multi, long timeout_ms, void *ctx)
     (void)multi;
     if (timeout_ms < 0)
         (void)uv_timer_stop(&c->timer);
-    else
-        (void)uv_timer_start(&c->timer, on_client_timer, (uint64_t)timeout_ms, 0);
+    else /* libuv 1.44 runs a timer of 0 in the same pass, so a peer that keeps sending would hold the loop */
+        (void)uv_timer_start(&c->timer, on_client_timer, timeout_ms > 0 ? (uint64_t)timeout_ms : 1, 0);
     return 0;
 }
 
@@ -267,6 +267,13 @@ static size_t on_body(char *data, size_t size, size_t count, void *ctx)
         memcpy(h->body + h->response.body_bytes, data, taken);
     h->response.body_bytes += taken;
     return taken; /* less than offered ends the transfer: enough has been seen */
+}
+
+/* libcurl keeps the headers that follow a chunked body, and has no limit for them. */
+static size_t on_header(const char *data, size_t size, size_t count, void *total_bytes)
+{
+    (void)data;
+    return (*(size_t *)total_bytes += size * count) <= HTTP_BODY_MAX ? size * count : 0;
 }
 
 static enum status status_of(CURLcode code)
@@ -538,6 +545,8 @@ static void easy_set(struct http *h, const struct http_request *request)
     (void)curl_easy_setopt(h->easy, CURLOPT_HTTPHEADER, h->headers);
     (void)curl_easy_setopt(h->easy, CURLOPT_WRITEFUNCTION, on_body);
     (void)curl_easy_setopt(h->easy, CURLOPT_WRITEDATA, h);
+    (void)curl_easy_setopt(h->easy, CURLOPT_HEADERFUNCTION, on_header);
+    (void)curl_easy_setopt(h->easy, CURLOPT_HEADERDATA, &h->header_bytes);
     (void)curl_easy_setopt(h->easy, CURLOPT_NOSIGNAL, 1L);
     (void)curl_easy_setopt(h->easy, CURLOPT_FOLLOWLOCATION, 0L);
     (void)curl_easy_setopt(h->easy, CURLOPT_PROXY, ""); /* what a proxy says is not evidence about the site */

@@ -393,6 +393,20 @@ TEST(what_is_not_http_fails)
     }
 }
 
+TEST(headers_after_the_body_have_a_limit)
+{
+    static char answer[2 * HTTP_BODY_MAX] = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n";
+    char *end = answer + strlen(answer);
+
+    while (end < answer + sizeof answer - 100)
+        end += sprintf(end, "a: %050d\r\n", 0);
+    memcpy(end, "\r\n", 2);
+    script_server_start(&server, &loop, answer);
+    http("GET", server.port, "/", WAIT_MS, 100, NULL);
+    script_server_stop(&server);
+    assert_int_equal(o.err.status, STATUS_FAILED);
+}
+
 TEST(closed_ports_and_wrong_urls_are_told_apart)
 {
     const char *wrong[] = { "", "ftp://127.0.0.1/", "http://", "http://[::1", "nonsense url" };
