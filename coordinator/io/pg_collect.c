@@ -117,8 +117,10 @@ static void add_rows(struct pg_collect *c, const PGresult *part)
 void pg_collect_add(struct pg_collect *c, const PGresult *part)
 {
     ExecStatusType kind = PQresultStatus(part);
+    bool copies = kind == PGRES_COPY_IN || kind == PGRES_COPY_OUT || kind == PGRES_COPY_BOTH;
 
-    if (c->err.status != STATUS_OK || kind == PGRES_COMMAND_OK)
+    /* libpq repeats a COPY result for ever, so it must end the answer, also after an error. */
+    if ((c->err.status != STATUS_OK && !copies) || kind == PGRES_COMMAND_OK)
         return;
     if (kind == PGRES_TUPLES_OK || kind == PGRES_SINGLE_TUPLE)
         add_rows(c, part);

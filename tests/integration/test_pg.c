@@ -5,7 +5,7 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "io/pg.h"
+#include "io/pg_internal.h"
 #include "tests/integration/pg_fixture.h"
 #include "tests/test.h"
 
@@ -158,6 +158,17 @@ TEST(answers_beyond_the_limits_are_refused)
         (void)connect_to(pg, server.socket_conninfo, PATIENCE_MS, STATUS_OK); /* the same object goes on */
         destroy_pg(pg);
     }
+}
+
+TEST(a_copy_after_an_error_ends_the_answer)
+{
+    static struct pg_collect collect;
+    PGresult *copy = PQmakeEmptyPGresult(NULL, PGRES_COPY_OUT);
+
+    (void)error_set(&collect.err, STATUS_FAILED, "an SQL error");
+    pg_collect_add(&collect, copy);
+    PQclear(copy);
+    assert_int_equal(collect.err.status, STATUS_INVALID);
 }
 
 TEST(what_could_block_or_leak_is_refused)
