@@ -20,8 +20,8 @@
     "  FROM pg_stat_wal_receiver WHERE last_msg_send_time IS DISTINCT FROM last_msg_receipt_time),"                    \
     " (SELECT system_identifier FROM pg_control_system()), current_setting('lease_guard.instance', true),"
 
-const char *const postgres_read_sql = READ_COLUMNS
-    " (SELECT (extract(epoch FROM max(written_at)) * 1000)::bigint FROM coord.canary WHERE node = $1::bigint)";
+const char *const postgres_read_sql = READ_COLUMNS " (SELECT (extract(epoch FROM max(written_at)) * 1000)::bigint FROM "
+                                                   "coord.canary WHERE node = $1::bigint AND isfinite(written_at))";
 const char *const postgres_read_plain_sql = READ_COLUMNS " NULL WHERE $1::bigint IS NOT NULL";
 
 const char *const postgres_canary_sql =

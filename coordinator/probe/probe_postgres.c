@@ -24,6 +24,8 @@
  * a lock keeps its place at the server after it was given up. So the time doubles each time connections are given up, until the server answers. */
 #define LATE_MS 10000u
 #define LATE_DOUBLINGS_MAX 5u
+/* A role may change its own defaults, and the change outlives a stolen password. */
+#define PROBE_OPTIONS PG_OWN_OPTIONS " -c local_preload_libraries= -c role=none"
 #define PLAIN_READS 8 /* reads without the canary table before it is looked for again */
 
 struct queued_look {
@@ -51,7 +53,7 @@ struct line {
     uint32_t late_ms; /* for how long it may be */
     epoch_t epoch;
     struct line *next;
-    char options[sizeof PG_OWN_OPTIONS + 96];
+    char options[sizeof PROBE_OPTIONS + 96];
 };
 
 struct probe_postgres {
@@ -336,9 +338,9 @@ static void connect_begin(struct line *line)
     (void)snprintf(conninfo, sizeof conninfo,
                    "%s keepalives_idle=1 keepalives_interval=1 keepalives_count=3 tcp_user_timeout=%" PRIu32,
                    p->conninfo, timeout_ms);
-    (void)snprintf(
-        line->options, sizeof line->options, PG_OWN_OPTIONS " -c statement_timeout=%" PRIu32 "%s", timeout_ms,
-        p->kind == POSTGRES_CANARY && !p->as_client ? " -c synchronous_commit=local -c coord.canary=on" : "");
+    (void)snprintf(line->options, sizeof line->options, PROBE_OPTIONS " -c statement_timeout=%" PRIu32 "%s", timeout_ms,
+                   p->kind == POSTGRES_CANARY && !p->as_client ? " -c synchronous_commit=local -c coord.canary=on"
+                                                               : "");
     line->reused = false;
     line->timeout_ms = timeout_ms;
     pg_connect_begin(line->pg, conninfo, line->options, allow_ms(line), on_connected, line);
