@@ -3,6 +3,7 @@
 #include "raft/transport.h"
 
 #include "base/check.h"
+#include "io/accept_pace.h"
 #include "io/address.h"
 #include "io/clock.h"
 #include "io/door.h"
@@ -32,6 +33,7 @@ struct transport {
     char address[ADDRESS_MAX_BYTES];
     struct sockaddr_storage listen;
     uv_tcp_t listener;
+    struct accept_pace pace;
     struct door door;
     struct refusals refusals;
     unsigned open; /* the listener, incoming connections and closing channels: what must end before `closed` */
@@ -247,7 +249,7 @@ static void on_connection(uv_stream_t *listener, int uv_status)
     uint64_t count = 0;
     if (uv_status != 0 && refusals_note(&t->refusals, clock_now_us(), "", uv_strerror(uv_status), &count))
         log_event(LOG_LEVEL_ERROR, "accept_failed", "reason=%s count=%" PRIu64, uv_strerror(uv_status), count);
-    if (uv_status != 0 || t->closing)
+    if (uv_status != 0 || t->closing || accept_put_off(&t->pace, listener, on_connection))
         return;
     struct channel *channel = channel_create(t->config.loop, AF_UNSPEC, &err);
     if (channel == NULL)
@@ -299,6 +301,7 @@ void transport_close(struct transport *t, void (*closed)(void *ctx), void *ctx)
     t->closing = true;
     t->closed = closed;
     t->closed_ctx = ctx;
+    accept_pace_stop(&t->pace);
     uv_close((uv_handle_t *)&t->listener, on_listener_closed);
     while (t->door.guest_count > 0)
         incoming_drop(t->door.guests[0]->owner);

@@ -36,10 +36,12 @@ void http_server_refused(struct http_server *s, const char *address, const char 
 
 static void on_connection(uv_stream_t *listener, int uv_status)
 {
+    struct http_listener *l = listener->data;
+
     if (uv_status != 0)
         log_event(LOG_LEVEL_WARNING, "api_accept_failed", "reason=%s", uv_strerror(uv_status));
-    else
-        http_connection_accept(listener->data);
+    else if (!accept_put_off(&l->pace, listener, on_connection))
+        http_connection_accept(l);
 }
 
 struct http_server *http_server_create(uv_loop_t *loop, const struct http_server_options *options, http_handler handler,
@@ -159,6 +161,8 @@ void http_server_destroy(struct http_server *server, void (*closed)(void *ctx), 
     server->closing = true;
     server->closed = closed;
     server->closed_ctx = ctx;
+    accept_pace_stop(&server->local.pace);
+    accept_pace_stop(&server->port.pace);
     uv_close(&server->local.socket.handle, on_listener_closed); /* libuv removes the socket file */
     if (server->port.open)
         uv_close(&server->port.socket.handle, on_listener_closed);

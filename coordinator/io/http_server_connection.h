@@ -2,6 +2,7 @@
 #ifndef COORD_IO_HTTP_SERVER_CONNECTION_H
 #define COORD_IO_HTTP_SERVER_CONNECTION_H
 
+#include "io/accept_pace.h"
 #include "io/channel.h"
 #include "io/door.h"
 #include "io/http_server.h"
@@ -56,6 +57,7 @@ struct connection {
 };
 
 struct http_listener {
+    struct accept_pace pace;
     struct http_server *server;
     union {
         uv_handle_t handle;

@@ -1,5 +1,6 @@
 /* What is well-formed reaches the handler, whole and in order; what is not never does. */
 #include "http_fixture.h"
+#include "io/http_server_connection.h"
 #include "tests/test.h"
 
 #include <sys/socket.h>
@@ -22,6 +23,23 @@ TEST(a_request_reaches_the_handler_with_its_parts_and_its_peer)
     assert_non_null(strstr(answer, "\r\n\r\n{\"saw\":"));
     assert_true(peer_seen);
     assert_int_equal(peer_uid, getuid());
+}
+
+TEST(the_loop_gets_a_turn_between_many_connections)
+{
+    static const char request[] = "GET /a HTTP/1.1\r\nHost: h\r\n\r\n";
+    int fds[ACCEPTS_IN_A_ROW + 8];
+
+    begin((struct http_server_options){ 0 });
+    for (size_t i = 0; i < sizeof fds / sizeof *fds; i++) {
+        fds[i] = dial();
+        assert_int_equal(write(fds[i], request, sizeof request - 1), sizeof request - 1);
+    }
+    (void)uv_run(&loop, UV_RUN_NOWAIT);
+    assert_in_range(server->connection_count, 1, ACCEPTS_IN_A_ROW);
+    pump_until(NULL, &handled, sizeof fds / sizeof *fds);
+    for (size_t i = 0; i < sizeof fds / sizeof *fds; i++)
+        (void)close(fds[i]);
 }
 
 /* A proxy that filters by path sees one part there, and so does the server. */
