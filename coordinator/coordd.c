@@ -20,6 +20,7 @@
 #include "daemon/daemon.h"
 #include "daemon/recover.h"
 #include "io/log.h"
+#include "io/tls_flood.h"
 
 #define EXIT_USAGE 2 /* docs/man/coordd.8 lists all of them; 42 is daemon.h's */
 #define DEFAULT_CONFIG "/etc/coord/node.yaml"
@@ -197,6 +198,7 @@ static int run(const struct node_config *config)
     (void)unsetenv("PGPASSWORD");
     (void)signal(SIGPIPE, SIG_IGN);
     allow_open_files();
+    tls_flood_limit();
     log_set_level(config->log_level);
     return daemon_run(config, supervise);
 }

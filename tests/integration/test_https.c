@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "http_rig.h"
+#include "io/tls_flood.h"
 
 #define BUNDLE "/etc/ssl/certs/ca-certificates.crt"
 #define PATIENCE_MS 20000
@@ -45,6 +46,7 @@ static struct answer get(const char *url)
 
 TEST(the_hosts_authorities_are_believed_and_not_read_for_each_request)
 {
+    tls_flood_limit(); /* for all tests here */
     if (unshare(CLONE_NEWNS | CLONE_NEWNET) != 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0)
         skip(); /* it needs root */
     assert_int_equal(mount("certs", "/etc/ssl/certs", "tmpfs", 0, NULL), 0);
@@ -55,4 +57,26 @@ TEST(the_hosts_authorities_are_believed_and_not_read_for_each_request)
     assert_non_null(strstr(get("https://127.0.0.1:18444/").err.text, "self-signed"));
     assert_int_equal(unlink(BUNDLE), 0);
     assert_int_equal(get("https://127.0.0.1:18443/").code, 200);
+}
+
+/* The server's last word is an alert, so a client that has read everything fails for another reason. */
+TEST(a_server_that_keeps_asking_for_a_handshake_is_left)
+{
+    static char flood[4 * (5 + 16384) + 7];
+    struct script_server server;
+    char url[40];
+    struct answer answer;
+
+    for (size_t i = 0; i < 4; i++)
+        memcpy(flood + i * (5 + 16384), (char[]){ 22, 3, 3, 64, 0 }, 5);
+    memcpy(flood + sizeof flood - 7, (char[]){ 21, 3, 3, 0, 2, 2, 40 }, 7);
+    script_server_start(&server, &loop, NULL);
+    server.answer = flood;
+    server.answer_bytes = sizeof flood;
+    server.keep_open = true;
+    text_set(url, sizeof url, "https://127.0.0.1:%u/", (unsigned)server.port);
+    answer = get(url);
+    script_server_stop(&server);
+    assert_int_equal(answer.err.status, STATUS_FAILED);
+    assert_null(strstr(answer.err.text, "alert"));
 }

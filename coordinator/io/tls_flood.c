@@ -1,0 +1,45 @@
+#include "io/tls_flood.h"
+
+#include <stdint.h>
+
+#include <openssl/ssl.h>
+
+#include "base/check.h"
+
+#define MESSAGES_MAX 1000u /* a handshake has about ten; tickets and key updates count too */
+
+/* NOLINTNEXTLINE(readability-non-const-parameter): OpenSSL fixes the signature */
+static long refuse_reads(BIO *bio, int operation, const char *bytes, size_t length, int argi, long argl, int result,
+                         size_t *processed)
+{
+    (void)bytes, (void)length, (void)argi, (void)argl, (void)processed;
+    if (operation != BIO_CB_READ)
+        return result;
+    BIO_clear_retry_flags(bio);
+    return -1;
+}
+
+/* The callback's argument is the count. */
+static void on_message(int sent, int version, int type, const void *bytes, size_t length, SSL *ssl, void *argument)
+{
+    uintptr_t count = (uintptr_t)argument + 1;
+
+    (void)version, (void)bytes, (void)length;
+    if (sent != 0 || type != SSL3_RT_HANDSHAKE)
+        return;
+    (void)SSL_set_msg_callback_arg(ssl, (void *)count); /* NOLINT(performance-no-int-to-ptr) */
+    if (count >= MESSAGES_MAX)
+        BIO_set_callback_ex(SSL_get_rbio(ssl), refuse_reads);
+}
+
+static void on_new(void *ssl, void *item, CRYPTO_EX_DATA *data, int index, long argl, void *argp)
+{
+    (void)item, (void)data, (void)index, (void)argl, (void)argp;
+    SSL_set_msg_callback(ssl, on_message);
+}
+
+/* An index for application data is OpenSSL's only way to be told of connections that a library makes. */
+void tls_flood_limit(void)
+{
+    ASSERT(SSL_get_ex_new_index(0, NULL, on_new, NULL, NULL) >= 0);
+}

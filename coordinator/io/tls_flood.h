@@ -1,0 +1,9 @@
+/* OpenSSL's client skips any number of HelloRequests without returning, before it has seen a certificate. libpq and libcurl let it read the socket itself, so
+ * whoever answers at a probed address could hold the loop for ever. */
+#ifndef COORD_IO_TLS_FLOOD_H
+#define COORD_IO_TLS_FLOOD_H
+
+/* From now on each new TLS connection of this process fails when it has received a thousand handshake messages. Call once, before any thread starts. */
+void tls_flood_limit(void);
+
+#endif
