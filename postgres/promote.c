@@ -51,6 +51,9 @@ const char *const promote_flaw_sql =
     " WHEN has_database_privilege('public', current_database(), 'CONNECT')"
     "  THEN format('any client could lock the catalogs of database %s; keep clients out of it, as setup.sql does',"
     "  current_database()) END,"
+    " (SELECT 'the old primary could not follow it afterwards; give both servers the same ' || name"
+    "  FROM current_setting('lease_guard.higher_limit', true) name, pg_stat_wal_receiver"
+    "  WHERE name <> '' AND status = 'streaming' AND last_msg_send_time <> last_msg_receipt_time),"
     " (SELECT 'a promotion could wait for a reader for ever; set ' || name || ' to a time, such as 30s'"
     "  FROM pg_settings WHERE name LIKE 'max\\_standby\\_%\\_delay' AND setting = '-1' LIMIT 1))"
     " WHERE pg_is_in_recovery()";

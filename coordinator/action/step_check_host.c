@@ -9,7 +9,7 @@ static const char question[] =
     "THEN 'the server could not be rewound after a failover: set wal_log_hints = on, and restart it' "
     "WHEN current_setting('full_page_writes') = 'off' "
     "THEN 'no server could be rewound from this one: set full_page_writes = on' "
-    "WHEN (SELECT NOT pg_is_in_recovery() AND current_setting('archive_mode') <> 'off' AND "
+    "WHEN (SELECT current_setting('archive_mode') IN ('always', CASE WHEN NOT pg_is_in_recovery() THEN 'on' END) AND "
     "last_failed_time > coalesce(last_archived_time, '-infinity') FROM pg_catalog.pg_stat_archiver) "
     "THEN 'WAL does not reach the backups: mend archive_command, whose error is in the log of the server' END";
 

@@ -9,9 +9,13 @@
 
 #include <inttypes.h>
 
+#include "access/twophase.h"
+#include "common/controldata_utils.h"
 #include "fmgr.h"
 #include "miscadmin.h"
+#include "replication/walsender.h"
 #include "storage/ipc.h"
+#include "storage/lock.h"
 #include "storage/shmem.h"
 #include "utils/guc.h"
 
@@ -78,12 +82,30 @@ static const char *show_instance(void)
     return digits;
 }
 
+/* A standby's control file has its primary's limits, and SQL cannot read them. A server does not follow one with higher limits than its own. */
+static const char *show_higher_limit(void)
+{
+    bool sound = false;
+    const ControlFileData *primary = get_controlfile(DataDir, &sound);
+
+    return !sound                                                 ? ""
+           : MaxConnections > primary->MaxConnections             ? "max_connections"
+           : max_worker_processes > primary->max_worker_processes ? "max_worker_processes"
+           : max_wal_senders > primary->max_wal_senders           ? "max_wal_senders"
+           : max_prepared_xacts > primary->max_prepared_xacts     ? "max_prepared_transactions"
+           : max_locks_per_xact > primary->max_locks_per_xact     ? "max_locks_per_transaction"
+                                                                  : "";
+}
+
 static void define_settings(void)
 {
-    static char *unused; /* show_instance() gives the value */
+    static char *unused[2]; /* the show hooks give the values */
 
     DefineCustomStringVariable("lease_guard.instance", "Shows the random number of this life of the server.", NULL,
-                               &unused, "", PGC_INTERNAL, GUC_DISALLOW_IN_FILE, NULL, NULL, show_instance);
+                               &unused[0], "", PGC_INTERNAL, GUC_DISALLOW_IN_FILE, NULL, NULL, show_instance);
+    DefineCustomStringVariable("lease_guard.higher_limit",
+                               "Names a limit that is higher at this standby than at its primary.", NULL, &unused[1],
+                               "", PGC_INTERNAL, GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL, NULL, NULL, show_higher_limit);
     DefineCustomStringVariable("lease_guard.socket", "Local socket on which leases are taken.",
                                "Relative paths start at the data directory.", &guard_socket_path,
                                "pg_stat_tmp/lease_guard.sock", PGC_POSTMASTER, GUC_SUPERUSER_ONLY, NULL, NULL, NULL);

@@ -93,6 +93,19 @@ def a_login_that_keeps_failing_at_the_standby_is_told(stage: Stage) -> None:
     stage.lab.await_ready()
 
 
+@scenario(suite="on-call")
+def a_standby_that_the_old_primary_could_not_follow_is_told(stage: Stage) -> None:
+    standby = stage.lab.server("site-b")
+    standby.execute("ALTER SYSTEM SET max_worker_processes = 16")
+    standby.stop()
+    standby.start()
+    stage.lab.until(lambda: "give both servers the same max_worker_processes" in stage.lab.node("site-c").ctl_text("status"), 60, "a warning")
+    standby.execute("ALTER SYSTEM RESET max_worker_processes")
+    standby.stop()
+    standby.start()
+    stage.lab.await_ready(timeout_s=60)
+
+
 @scenario()
 def a_standby_that_its_coordinator_may_not_promote_is_not_ready(stage: Stage) -> None:
     """A planned move would stop the primary and then fail for good, since nobody can grant a right at a standby."""
