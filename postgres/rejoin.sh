@@ -86,9 +86,8 @@ forget_stale_lock() {
     pid=$(head -1 "$lock" 2>/dev/null) || return 0
     pid=${pid#-} # a single-user server writes it negative
     [[ ! -s $lock || (-d /proc/$pid && ! /proc/$pid/cwd -ef $data) ]] || return 0
-    # A server under another group hides its working directory.
-    [[ ! -s $lock || -d /proc/$pid/cwd || ! -O /proc/$pid ]] || ! grep -qx 'postgres\|postmaster' "/proc/$pid/comm" ||
-        fail "process $pid may be the old server, and cannot be looked at: run this under its group"
+    # From another group or namespace the server's working directory cannot be seen.
+    [[ ! -s $lock || -d /proc/$pid/cwd ]] || ! grep -qx 'postgres\|postmaster' "/proc/$pid/comm" || return 0
     ! { stat -Lc %d:%i /proc/[0-9]*/cwd 2>/dev/null || true; } | grep -qx "$(stat -Lc %d:%i "$data")" || fail "somebody is starting the old server"
     rm "$lock"
 }
