@@ -392,7 +392,7 @@ TEST(a_dead_server_is_unreachable)
 static int create(void **state)
 {
     (void)state;
-    pg_server_create(&primary, "primary", "");
+    pg_server_create(&primary, "primary", "wal_keep_size = 256MB"); /* each new standby makes a checkpoint */
     pg_server_create_standby(&standby, "standby", &primary);
     pg_server_create_standby(&unsevered, "unsevered", &primary);
     (void)snprintf(saved_path, sizeof saved_path, "%s/saved", pg_fixture_dir());
