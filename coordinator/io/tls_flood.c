@@ -32,14 +32,15 @@ static void on_message(int sent, int version, int type, const void *bytes, size_
         BIO_set_callback_ex(SSL_get_rbio(ssl), refuse_reads);
 }
 
-static void on_new(void *ssl, void *item, CRYPTO_EX_DATA *data, int index, long argl, void *argp)
+static void on_new(void *context, void *item, CRYPTO_EX_DATA *data, int index, long argl, void *argp)
 {
     (void)item, (void)data, (void)index, (void)argl, (void)argp;
-    SSL_set_msg_callback(ssl, on_message);
+    SSL_CTX_set_msg_callback(context, on_message);
 }
 
-/* An index for application data is OpenSSL's only way to be told of connections that a library makes. */
+/* An index for application data is OpenSSL's only way to be told of contexts that a library makes. With a connection's own index, OpenSSL 3.6 calls back before the
+ * connection can take a callback. */
 void tls_flood_limit(void)
 {
-    ASSERT(SSL_get_ex_new_index(0, NULL, on_new, NULL, NULL) >= 0);
+    ASSERT(SSL_CTX_get_ex_new_index(0, NULL, on_new, NULL, NULL) >= 0);
 }

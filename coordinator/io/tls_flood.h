@@ -3,7 +3,8 @@
 #ifndef COORD_IO_TLS_FLOOD_H
 #define COORD_IO_TLS_FLOOD_H
 
-/* From now on each new TLS connection of this process fails when it has received a thousand handshake messages. Call once, before any thread starts. */
+/* A TLS connection of any SSL_CTX that this process makes from now on fails when it has received a thousand handshake messages. Call once, before any
+ * thread starts. */
 void tls_flood_limit(void);
 
 #endif
