@@ -74,8 +74,9 @@ static void sever_now(struct attempt *a)
     char path[SAVED_PATH_MAX_BYTES];
 
     step_waits(a, "the WAL receiver of %s to end and its position to be read", a->site_name);
-    /* A position that is too low is better than none: after that many failures the standby is no candidate. */
-    a->self = sever_begin(step_session(a, on_severed), saved_path(a, path), a->slot, a->number < SEVER_TRIES);
+    /* A position that is too low is better than none: after that many failures another standby would be taken without a comparison. */
+    a->self = sever_begin(step_session(a, on_severed), saved_path(a, path), a->slot,
+                          a->config.site_count == 2 || a->number < SEVER_TRIES);
 }
 
 /* The outcome does not matter: if something is wrong with the server, sever reports it. */
