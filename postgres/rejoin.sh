@@ -87,7 +87,7 @@ forget_stale_lock() {
     pid=${pid#-} # a single-user server writes it negative
     [[ ! -s $lock || (-d /proc/$pid && ! /proc/$pid/cwd -ef $data) ]] || return 0
     # From another group or namespace the server's working directory cannot be seen.
-    [[ ! -s $lock || -d /proc/$pid/cwd ]] || ! grep -qx 'postgres\|postmaster' "/proc/$pid/comm" || return 0
+    [[ ! -s $lock || -d /proc/$pid/cwd ]] || ! grep -q '(\(postgres\|postmaster\)) [^Z]' "/proc/$pid/stat" || return 0
     ! { stat -Lc %d:%i /proc/[0-9]*/cwd 2>/dev/null || true; } | grep -qx "$(stat -Lc %d:%i "$data")" || fail "somebody is starting the old server"
     rm "$lock"
 }
