@@ -63,7 +63,8 @@ static const struct field local_fields[] = {
               "How this node reaches its own server, to promote it: `host` is the directory of its socket or a numeric "
               "address. It must lead to the server in `data_dir`, and not through a pooler. The role needs the rights "
               "that `coord_local` has (examples/setup.sql), and no more. A password goes into a `passfile`, and may "
-              "take at most 65,536 SCRAM rounds. Name that file and any certificate here: coordd reads none from its "
+              "take at most 65,536 SCRAM rounds. Name that file and any client certificate here: coordd reads none "
+              "from its "
               "home or by a variable."),
     FIELD(local_server, guard_socket, "guard_socket", TEXT, .shape = &shape_path,
           .example = "/run/postgresql/lease_guard.sock",
