@@ -171,6 +171,8 @@ class Story:
             self.hosts[name].run("sed -i '/^ *rejoin:/d' /etc/coord/node.yaml; systemctl disable --now coordd; systemctl enable --now coordd")
         for name in ("a1", "b1"):  # a node answers once the log has recorded its start
             until(lambda name=name: self.hosts[name].run("coordctl status"), f"{name} again")
+        log = self.hosts[self.reader.standby].path("/var/log/coordd.log")  # for a moment the status still has the opinion of the node's last life
+        until(lambda: "ready=yes" in log.read_text(encoding="utf-8").rpartition("event=started")[2], "the standby's node calls it ready anew")
         until(lambda: self.ready(self.reader.standby), "a ready standby after that")
         self.moved(read(REJOIN, "Going home"), "a1", "b1")
         self.rejoin("2. Rewind the old one")
