@@ -138,7 +138,7 @@ static void on_listed(uv_work_t *work, int status)
     k->known = l->listed && (l->err.status == STATUS_OK || k->failing);
     if (k->known && l->err.status != STATUS_OK)
         log_event(LOG_LEVEL_WARNING, "report_chain_begins_anew", "error=%s", l->err.text);
-    say_failure(k, k->known ? &(struct error)ERROR_NONE : &l->err);
+    say_failure(k, k->known ? &ERROR_NONE : &l->err);
     free(l);
 }
 
