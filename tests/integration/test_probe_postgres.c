@@ -105,7 +105,7 @@ TEST(a_read_tells_the_role_also_without_a_canary_table)
 
 TEST(a_standby_that_restarts_without_its_primary_has_what_it_replayed)
 {
-    struct pg_server standby;
+    static struct pg_server standby;
     struct probe *fresh;
     uint64_t replayed;
 
@@ -125,7 +125,7 @@ TEST(a_standby_that_restarts_without_its_primary_has_what_it_replayed)
 /* The primary's sender waits for ever at a FIFO that stands where the standby's next segment was. */
 TEST(a_standby_streams_only_once_it_has_received_something)
 {
-    struct pg_server standby;
+    static struct pg_server standby;
     struct probe *fresh;
     char segment[PATH_MAX];
 
