@@ -389,10 +389,10 @@ static void begin(struct attempt *a)
         line->repeat_us = clock_now_us() + CHECK_PAUSE_US;
         begin_now(a);
     } else if (step_left_ms(a) > REQUEST_MS) {
-        step_waits(a, "its turn: Cloudflare has refused this node's last request with %s", line->refusal);
+        step_waits(a, "its turn, since Cloudflare refuses this node's requests");
         step_sleep(a, LOOK_MS, begin);
     } else {
-        step_end_failed(a, "%s", a->waits_for);
+        step_end_failed(a, "not tried, since Cloudflare has answered this node's last request with %s", line->refusal);
     }
 }
 

@@ -11,8 +11,8 @@
 
 #define SECRET_MAX_BYTES 600
 #define INCIDENTS_PER_PAGE 25 /* each carries all its updates, and the answer must fit */
-#define STATUSPAGE_REQUEST_MS                                                                                          \
-    1000u /* it takes 60 requests of a key in any minute (its API reference, "Rate Limiting") */
+/* Statuspage takes 60 requests of a key in any minute (its API reference, "Rate Limiting"). */
+#define STATUSPAGE_REQUEST_MS 1000u
 #define THROTTLED_MS 5000u
 #define PAGERDUTY_SUMMARY_MAX_BYTES 1000
 
