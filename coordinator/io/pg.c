@@ -217,15 +217,17 @@ static bool connect_step(struct pg *pg)
 {
     const int64_t begun_us = clock_now_us();
     PostgresPollingStatusType next;
+    enum status request;
 
     watch_stop(pg);
     if (login_put_off(pg)) {
         (void)error_set(&pg->err, STATUS_FULL, "too many logins at once");
         return true;
     }
-    if (pg_scram_check(pg->conn, &pg->err) != STATUS_OK)
+    request = pg_scram_check(pg->conn, &pg->err);
+    if (request == STATUS_INVALID)
         return true;
-    next = PQconnectPoll(pg->conn);
+    next = request == STATUS_OK ? PQconnectPoll(pg->conn) : PGRES_POLLING_READING;
     pg->login_us += clock_now_us() - begun_us;
     if (next == PGRES_POLLING_OK || (next != PGRES_POLLING_FAILED && has_peer(pg)))
         pg->reached = true;

@@ -13,7 +13,9 @@
 #define ROUNDS_MAX 65536ul /* about 80 ms; PostgreSQL's default is 4096 */
 #define HEAD_BYTES 9       /* 'R', the length, and 11 for AuthenticationSASLContinue */
 
-/* Leaves the bytes for libpq. Without any it does not read, since that would take an error off the socket. */
+#define NOT_WHOLE (-2)
+
+/* Leaves the bytes for libpq. Without any it does not read, since that would take an error off the socket. NOT_WHOLE: part of a TLS record. */
 static int peek(PGconn *conn, char *out, int capacity_bytes)
 {
     SSL *ssl = PQsslStruct(conn, "OpenSSL");
@@ -23,7 +25,10 @@ static int peek(PGconn *conn, char *out, int capacity_bytes)
         return 0;
     if (ssl == NULL)
         return (int)recv(PQsocket(conn), out, (size_t)capacity_bytes, MSG_PEEK | MSG_DONTWAIT);
+    ERR_clear_error();
     got = SSL_peek(ssl, out, capacity_bytes);
+    if (got <= 0 && SSL_get_error(ssl, got) == SSL_ERROR_WANT_READ)
+        got = NOT_WHOLE;
     ERR_clear_error();
     return got;
 }
@@ -34,6 +39,8 @@ enum status pg_scram_check(PGconn *conn, struct error *err)
     int got = PQstatus(conn) == CONNECTION_AWAITING_RESPONSE ? peek(conn, message, sizeof message - 1) : 0;
     const char *rounds = strstr(message + HEAD_BYTES, ",i=");
 
+    if (got == NOT_WHOLE)
+        return STATUS_UNKNOWN;
     if (got <= HEAD_BYTES || message[0] != 'R' || memcmp(message + 5, "\0\0\0\13", 4) != 0 || rounds == NULL ||
         strtoul(rounds + 3, NULL, 10) <= ROUNDS_MAX)
         return STATUS_OK;

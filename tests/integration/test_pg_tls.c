@@ -1,6 +1,10 @@
 /* io/pg over an address that is no loopback one, where others may listen and answer: in a network namespace of its own, with root's rights. */
 #include <arpa/inet.h>
+#include <dlfcn.h>
+#include <libpq-fe.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
 #include <pwd.h>
 #include <sched.h>
 #include <signal.h>
@@ -139,16 +143,68 @@ TEST(a_list_of_revoked_certificates_of_the_account_is_not_looked_at)
     assert_int_equal(unsetenv("PGSSLCRL"), 0);
 }
 
+/* Listens at the server's address, on a port that it writes into `with`. */
+static int listen_for(struct pg_login *with)
+{
+    struct sockaddr_in address = { .sin_family = AF_INET };
+    socklen_t length = sizeof address;
+    int listener = socket(AF_INET, SOCK_STREAM, 0);
+
+    assert_int_equal(inet_pton(AF_INET, ADDRESS, &address.sin_addr), 1);
+    assert_int_equal(bind(listener, (struct sockaddr *)&address, sizeof address), 0);
+    assert_int_equal(getsockname(listener, (struct sockaddr *)&address, &length), 0);
+    assert_int_equal(listen(listener, 4), 0);
+    with->port = ntohs(address.sin_port);
+    return listener;
+}
+
+/* Stands before libpq's own, so that more of a message has time to arrive between io/pg's look at it and libpq's read. */
+PostgresPollingStatusType PQconnectPoll(PGconn *conn)
+{
+    PostgresPollingStatusType (*real)(PGconn *);
+
+    *(void **)&real = dlsym(RTLD_NEXT, "PQconnectPoll");
+    (void)usleep(50000);
+    return real(conn);
+}
+
+/* Relays one connection to the server, a byte at a time. */
+static void trickle(int client)
+{
+    struct sockaddr_in to = { AF_INET, htons(server.port), { inet_addr(ADDRESS) }, { 0 } };
+    struct pollfd ends[2] = { { client, POLLIN, 0 }, { socket(AF_INET, SOCK_STREAM, 0), POLLIN, 0 } };
+    bool open = connect(ends[1].fd, (struct sockaddr *)&to, sizeof to) == 0;
+    char byte;
+
+    (void)setsockopt(client, IPPROTO_TCP, TCP_NODELAY, &(int){ 1 }, sizeof(int));
+    while (open && poll(ends, 2, -1) > 0) {
+        unsigned from = ends[0].revents != 0 ? 0 : 1;
+
+        open = recv(ends[from].fd, &byte, 1, 0) == 1 && send(ends[!from].fd, &byte, 1, MSG_NOSIGNAL) == 1;
+        (void)usleep(20);
+    }
+    (void)close(client);
+    (void)close(ends[1].fd);
+}
+
 TEST(a_password_that_takes_long_to_prove_is_refused)
 {
     struct pg_login with = login(ADDRESS);
+    int listener = listen_for(&with);
+    pid_t pid = fork();
 
+    if (pid == 0 && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0)
+        for (;;)
+            trickle(accept(listener, NULL, NULL));
     with.user = "slow";
     with.password = PASSWORD;
     (void)pg_server_sql(&server, "CREATE ROLE slow LOGIN PASSWORD 'SCRAM-SHA-256$65537:c2FsdA==$" KEY ":" KEY "'");
     must_fail(&with, "SCRAM rounds");
     (void)pg_server_sql(&server, "ALTER ROLE slow PASSWORD '" PASSWORD "'");
     assert_string_equal(encrypted(&with).first, "t");
+    assert_int_equal(kill(pid, SIGKILL), 0);
+    assert_int_equal(waitpid(pid, NULL, 0), pid);
+    (void)close(listener);
 }
 
 TEST(tls_can_be_left_out_on_purpose)
@@ -181,24 +237,17 @@ static void answer(int client, int told)
 /* Gives what it was told by `with`, as text. */
 static void overhear(struct pg_login with, char *out, size_t capacity)
 {
-    struct sockaddr_in address = { .sin_family = AF_INET };
-    socklen_t length = sizeof address;
-    int listener = socket(AF_INET, SOCK_STREAM, 0);
+    int listener = listen_for(&with);
     int told[2];
     ssize_t heard;
     enum status status;
     pid_t pid;
 
-    assert_int_equal(inet_pton(AF_INET, ADDRESS, &address.sin_addr), 1);
-    assert_int_equal(bind(listener, (struct sockaddr *)&address, sizeof address), 0);
-    assert_int_equal(getsockname(listener, (struct sockaddr *)&address, &length), 0);
-    assert_int_equal(listen(listener, 4), 0);
     assert_int_equal(pipe(told), 0);
     pid = fork();
     if (pid == 0 && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0)
         for (;;)
             answer(accept(listener, NULL, NULL), told[1]);
-    with.port = ntohs(address.sin_port);
     status = encrypted(&with).err.status;
     assert_int_equal(kill(pid, SIGKILL), 0);
     assert_int_equal(waitpid(pid, NULL, 0), pid);
