@@ -228,6 +228,8 @@ static bool target_is_no_standby(const struct question *q)
 
     if (is_old_primary(q->s, q->svc, q->target))
         because(q, in_contact(q->s, q->target) ? PHRASE_OLD_PRIMARY : PHRASE_WAS_OLD_PRIMARY, "%s", target_name(q));
+    else if (o->word == OPINION_UNKNOWN)
+        because(q, PHRASE_NO_OPINION, "%s", target_name(q));
     else
         because(q, PHRASE_NO_STANDBY, "%s\t%s\t%s", target_name(q), role_word(o->role), opinion_word(o->word));
     return o->role != ROLE_STANDBY || o->word != OPINION_UP;

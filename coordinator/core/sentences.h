@@ -118,6 +118,7 @@
     X(PHRASE_OLD_PRIMARY, "old_primary", "{site} still runs as an old primary; to make it a standby again: docs/rejoin.md") \
     X(PHRASE_WAS_OLD_PRIMARY, "was_old_primary", "{site} was last seen as an old primary; to make it a standby again: docs/rejoin.md") \
     X(PHRASE_NO_STANDBY, "no_standby", "no standby answers at {site} ({role}, {opinion}): start PostgreSQL there as a standby") \
+    X(PHRASE_NO_OPINION, "no_opinion", "nothing is known yet of the server at {site}: try again in a few seconds. If it stays so, coordd there logs why (event=look_tells_nothing)") \
     X(PHRASE_NOT_ARMED, "not_armed", "it was never armed: coordctl arm {service}") \
     X(PHRASE_PAUSED, "paused", "it is paused [{left_ms} longer, ]{why} (coordctl resume {service})") \
     X(PHRASE_MODE, "mode", "mode is {mode}: coord moves nothing until the services file says mode: auto or propose") \

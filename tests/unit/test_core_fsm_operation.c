@@ -52,7 +52,7 @@ TEST_ON(a_gate_that_cannot_be_forced_says_so, struct core *k)
     assert_accepted(core_opinion(k, NODE_B, B, OPINION_UNKNOWN, ROLE_UNKNOWN, 0),
                     k); /* a gate before it says no, too */
     assert_refused(core_start(k, OPERATION_PROMOTE, B, 0), k);
-    core_expect_reason(k, "no standby answers at site-b");
+    core_expect_reason(k, "nothing is known yet of the server at site-b");
 }
 
 TEST_ON(a_start_that_the_log_has_overtaken_is_refused, struct core *k)
