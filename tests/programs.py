@@ -15,7 +15,7 @@ CRASHED = re.compile(r"coordd has crashed|event=assertion_failed|ERROR: \w+Sanit
 ON_DISK = ("test_raft", "test_kept", "coordd_disk")  # these test what a file system keeps
 OUTSIDE = ("test_fence_container",)  # compares the view from outside all namespaces with the view from inside one
 LONGEST = ("dns_plan", "rejoin", "rejoin_saved", "rejoin_histories", "coordd_flood", "coordd_sigterm", "test_raft_cluster", "test_coordctl",
-           "clone", "test_raft_disk", "test_raft_storage", "route53", "test_probe_postgres", "lease_guard_timelines", "lease_guard_seal")  # started first
+           "clone", "test_raft_disk", "test_raft_storage", "route53", "test_probe_lines", "lease_guard_timelines", "lease_guard_seal")  # started first
 TIMEOUT_S = 1800
 # The sanitizer would map new pages to clear its notes on each large block, and a state has 26 MB. This changes nothing that it checks.
 SANITIZER = "ASAN_OPTIONS=clear_shadow_mmap_threshold=100000000"

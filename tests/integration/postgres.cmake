@@ -10,10 +10,14 @@ coord_test(test_postgres integration SOURCES ${CMAKE_SOURCE_DIR}/tests/integrati
 coord_test(test_probe_postgres integration SOURCES ${CMAKE_SOURCE_DIR}/tests/integration/test_probe_postgres.c
            LINKS coord_probe coord_pg_fixture)
 
+coord_test(test_probe_lines integration SOURCES ${CMAKE_SOURCE_DIR}/tests/integration/test_probe_lines.c
+           LINKS coord_probe coord_pg_fixture)
+
 coord_test(test_pg_tls integration SOURCES ${CMAKE_SOURCE_DIR}/tests/integration/test_pg_tls.c
            LINKS coord_io_pg coord_io_pki coord_pg_fixture)
 
 coord_test(test_pg integration SOURCES ${CMAKE_SOURCE_DIR}/tests/integration/test_pg.c LINKS coord_io_pg coord_pg_fixture)
-if(TARGET test_probe_postgres)
-  target_link_options(test_probe_postgres PRIVATE -Wl,--wrap=PQconnectPoll)
+if(TARGET test_probe_lines)
+  target_link_options(test_probe_lines PRIVATE -Wl,--wrap=PQconnectPoll)
+  target_link_options(test_pg_tls PRIVATE -Wl,--wrap=PQconnectPoll)
 endif()

@@ -1,6 +1,5 @@
 /* io/pg over an address that is no loopback one, where others may listen and answer: in a network namespace of its own, with root's rights. */
 #include <arpa/inet.h>
-#include <dlfcn.h>
 #include <libpq-fe.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -158,14 +157,14 @@ static int listen_for(struct pg_login *with)
     return listener;
 }
 
-/* Stands before libpq's own, so that more of a message has time to arrive between io/pg's look at it and libpq's read. */
-PostgresPollingStatusType PQconnectPoll(PGconn *conn)
-{
-    PostgresPollingStatusType (*real)(PGconn *);
+PostgresPollingStatusType __real_PQconnectPoll(PGconn *conn);
+PostgresPollingStatusType __wrap_PQconnectPoll(PGconn *conn);
 
-    *(void **)&real = dlsym(RTLD_NEXT, "PQconnectPoll");
+/* So that more of a message has time to arrive between io/pg's look at it and libpq's read. */
+PostgresPollingStatusType __wrap_PQconnectPoll(PGconn *conn)
+{
     (void)usleep(50000);
-    return real(conn);
+    return __real_PQconnectPoll(conn);
 }
 
 /* Relays one connection to the server, a byte at a time. */
