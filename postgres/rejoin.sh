@@ -34,6 +34,7 @@ options='-c search_path=pg_catalog,pg_temp -c default_transaction_isolation=read
 ask() { PGOPTIONS=$options "$bin/psql" -XAtq "$@"; }
 at_primary() { ask -d "$primary dbname=postgres" -c "$1"; }
 by_replication() { ask -F ' ' -d "$primary replication=true" -c "$1"; }
+cause() { sed 's/^psql: error: connection to .* failed: *//; q' <<<"$1"; }
 control() { "$bin/pg_controldata" -D "$1" | sed -n "s/^$2: *//p"; }
 room() { # KILOBYTES [PURPOSE]
     local has
@@ -46,14 +47,15 @@ number() { echo $((16#${1%/*} * 4294967296 + 16#${1#*/})); } # of a WAL position
 # --- the new primary ---
 
 ask_primary() {
-    local directory=$data recovers
+    local directory=$data answer
     [ -d "$data" ] || directory=$written
     [ -d "$directory" ] || fail "there is no directory $data"
-    read -r system timeline _ <<<"$(by_replication IDENTIFY_SYSTEM)" || true
-    [ -n "${timeline:-}" ] || fail "the new primary does not answer a replication connection"
+    # An error begins with its reason; an answer comes last, after any warnings.
+    answer=$(by_replication IDENTIFY_SYSTEM 2>&1) || fail "the new primary does not answer a replication connection: $(cause "$answer")"
+    read -r system timeline _ <<<"${answer##*$'\n'}"
     [ "$system" = "$(control "$directory" 'Database system identifier')" ] || fail "the new primary holds another database than $directory"
-    recovers=$(at_primary 'SELECT pg_is_in_recovery()') || fail "the new primary does not answer in its database postgres"
-    [ "$recovers" = f ] || fail "the server that should be the new primary is a standby"
+    answer=$(at_primary 'SELECT pg_is_in_recovery()' 2>&1) || fail "the new primary does not answer in its database postgres: $(cause "$answer")"
+    [ "${answer##*$'\n'}" = f ] || fail "the server that should be the new primary is a standby"
     # A recovery of the cluster, or a promotion by hand, may have left the log without the last failover.
     own_timeline=$(control "$directory" "\(Latest checkpoint's TimeLineID\|Min recovery ending loc's timeline\)" | sort -n | tail -1)
     [ "$own_timeline" -le "$timeline" ] ||
@@ -67,7 +69,12 @@ may_rewrite() {
     for path in "$data" "$data"/*; do # a volume for pg_wal goes along and comes back, unless a new copy is needed
         [ "$path" = "$data/pg_wal" ] || ! mountpoint -q --nofollow "$path" || fail "$path is a mount point and cannot be moved aside: this server is made a standby by hand"
     done
-    [[ ! -L $data || $(readlink "$data") = /* ]] || fail "$data is a relative link and cannot be moved aside: make the link absolute"
+    for path in "$data" "$data/pg_wal" "$data"/pg_tblspc/*; do
+        [ -L "$path" ] || continue
+        [[ $(readlink "$path") = /* ]] || fail "$path is a relative link and cannot be moved aside: make the link absolute"
+        # It would be taken for this server's own files, and be put back as it was before the rewind.
+        [[ $(realpath "$path") != "$(realpath "$data")"/* ]] || fail "$path leads into the data directory: move what it points to out of there, and correct the link"
+    done
     SECONDS=0
     while checkpointed=$(at_primary 'SELECT timeline_id FROM pg_control_checkpoint()') && [[ $checkpointed != "$timeline" && $SECONDS -lt 600 ]]; do
         echo "waits up to ten minutes for the new primary's first checkpoint: CHECKPOINT there ends that" >"$begun/progress"
@@ -99,7 +106,8 @@ stop_server() {
     fi
     # wal_keep_size keeps our own checkpoints from removing WAL that pg_rewind has to read.
     settings+=(-c statement_timeout=0 -c wal_keep_size=1TB -c lc_messages=C -c log_min_messages=error -c 'search_path=pg_catalog,pg_temp' -c default_transaction_read_only=off)
-    settings+=(-c standard_conforming_strings=on)
+    # The saved rows must read back as they were. SQL_ASCII leaves them in their database's encoding.
+    settings+=(-c standard_conforming_strings=on -c client_encoding=SQL_ASCII -c DateStyle=ISO -c IntervalStyle=postgres -c extra_float_digits=3)
     [ "$(<"$data/PG_VERSION")" -lt 17 ] || settings+=(-c transaction_timeout=0)
     # pg_rewind must learn whether hint bits were logged, not whether the files say so now.
     settings+=(-c "wal_log_hints=$(control "$data" 'wal_log_hints setting')")
@@ -301,7 +309,7 @@ DECLARE
     place text;
 BEGIN
     FOR changed IN
-        SELECT c.oid::regclass AS name, c.relnamespace::regnamespace AS schema, word[3] AS file, word[4] AS blocks, word[5] AS rows
+        SELECT c.oid::regclass AS name, c.relnamespace::regnamespace AS schema, d.oid || '-' || word[3] AS key, word[3] AS file, word[4] AS blocks, word[5] AS rows
         FROM string_to_table(pg_read_file(saved || '/changes'), E'\n') line CROSS JOIN regexp_match(line, '^(\d+) (\d+) (\d+) (\S+) (.*)') word
             JOIN pg_database d ON d.datname = current_database() AND word[1]::oid = d.oid
             LEFT JOIN pg_class c ON c.oid = pg_filenode_relation(word[2]::oid, word[3]::oid)
@@ -321,7 +329,7 @@ BEGIN
             COPY (SELECT * FROM pg_temp.saved(string_to_array(pg_read_file(%5$L), E'\n'))) TO %6$L CSV HEADER$script$,
             reader, changed.schema, changed.name,
             format('BEGIN RETURN QUERY EXECUTE %L USING $1; END', format('SELECT * FROM ONLY %s WHERE %s xmin::text = ANY ($1)', changed.name, place)),
-            saved || '/transactions', format('%s/%s.%s.csv', saved, left(translate(current_database() || '.' || changed.name, '/', '_'), 50), changed.file));
+            saved || '/transactions', format('%s/%s.%s.csv', saved, left(translate(current_database() || '.' || changed.name, '/', '_'), 50), changed.key));
     END LOOP;
     tables := tables || ARRAY(SELECT format('not saved, since the transaction was only prepared: %s, %L', database, gid) FROM pg_prepared_xacts
         WHERE database = current_database() AND transaction::text = ANY (string_to_array(pg_read_file(saved || '/transactions'), E'\n')));
@@ -335,6 +343,16 @@ SQL
     done <"$save/databases"
     awk -v unsaved="$unsaved" 'NR == FNR { known[$1]; next } # database 0 is the shared catalogs
         $1 != 0 && !($1 in known) { rows = $0; sub(/^[^}]*} /, "", rows); print unsaved ": dropped database " $1 ", file " $3 ": " rows }' "$save"/{databases,changes} >"$save/0.list"
+}
+
+# A transaction whose PREPARE has reached the new primary still waits there. One that was prepared later does not, and its id may be another's there.
+still_prepared() {
+    local ids
+    ids=$(own_records -r Transaction | awk '
+        /desc: PREPARE/ { match($0, /tx: +[0-9]+/); split(substr($0, RSTART, RLENGTH), word, " "); own[word[2] ""]; next }
+        match($0, /desc: COMMIT_PREPARED [0-9]+/) && !((id = substr($0, RSTART + 22, RLENGTH - 22)) in own) { print id }' | paste -sd,)
+    [ -z "$ids" ] || at_primary "SELECT format('still prepared at the new primary. Do not enter its rows again; run there in database %I: COMMIT PREPARED %L', database, gid)
+        FROM pg_prepared_xacts WHERE transaction::text = ANY ('{$ids}')"
 }
 
 save_tail() {
@@ -363,6 +381,8 @@ save_tail() {
     { earlier_records "$line" "$begin" || : >"$save/doubt"; own_records -r Heap -r Heap2; } | changes "$save/transactions" >"$save/changes"
     [ ! -e "$save/doubt" ] || doubt=" (rows that they wrote before $begin may be missing: that WAL is gone)"
     save_rows
+    still_prepared >"$save/prepared.list"
+    [ ! -s "$save/prepared.list" ] || doubt+=" (some are still prepared at the new primary)"
     ! grep -q '^not saved, ' "$save"/*.list || doubt+=" (some rows are only in the saved WAL)"
     { echo "$(wc -l <"$save/transactions") transactions that only $data had, from ${parts[*]/%-/$last}$doubt: see $save"; cat "$save"/*.list; } >"$save/ledger.new"
     rm -rf "$save"/{changes,databases,doubt,end,last,wal} "$save"/*.list
@@ -376,17 +396,22 @@ save_tail() {
 
 # Keeps this server's settings, and any other files that somebody has put beside PostgreSQL's own.
 keep_own_files() {
-    local name
+    local name file
     rm -rf "$own_files.new" "$own_files"
     mkdir "$own_files.new"
     for name in "$data"/{*,.[!.]*}; do
         [[ ${name##*/} != .* || -r $name ]] || continue # also an editor's swap file that belongs to root
         name=${name##*/}
         case $name in
-        *.conf | *.conf.* | pg_log | pg_*.*) ;; # such as pg_server.key: PostgreSQL's own folders have no dot
-        base | global | pg_* | PG_VERSION | postmaster.* | .s.PGSQL.* | *.signal | backup_label* | backup_manifest | tablespace_map | current_logfiles) continue ;;
+        pg_commit_ts | pg_dynshmem | pg_logical | pg_multixact | pg_notify | pg_replslot | pg_serial | pg_snapshots | pg_stat | pg_stat_tmp) continue ;;
+        pg_subtrans | pg_tblspc | pg_twophase | pg_wal | pg_xact) continue ;;
+        base | global | PG_VERSION | postmaster.* | .s.PGSQL.* | *.signal | backup_label* | backup_manifest | tablespace_map | current_logfiles) continue ;;
         esac
+        file=$(find "$data/$name" -type d ! -writable -print -quit)
+        [ -z "$file" ] || fail "pg_rewind may have to write into $file: let $(id -un) do so, or move it out of the data directory"
         cp -a "$data/$name" "$own_files.new/"
+        # The copy of root's key belongs to us, and PostgreSQL takes a key of its own only if the group cannot read it.
+        find "$data/$name" -type f ! -uid "$UID" ! -perm -o=r -print0 | while IFS= read -rd '' file; do chmod g= "$own_files.new/${file#"$data"/}"; done
     done
     sync_tree "$own_files.new" # a rewind overwrites the originals
     mv "$own_files.new" "$own_files"
@@ -448,6 +473,9 @@ rewind_keeping_wal() {
         [[ ! ${file: -16} < $fork ]] || ln "$file" "$begun/wal/" 2>/dev/null || break
     done
     cp -r "$written/pg_wal/archive_status" "$begun/wal/.status"
+    for file in "$own_files"/{*,.[!.]*}; do # pg_rewind would break off at a read-only file, and follow_primary puts these back
+        [ ! -e "$written/${file##*/}" ] || find "$written/${file##*/}" -type f ! -writable -delete
+    done
     rewind "$written" >/dev/null
     for file in "$begun/wal/"*; do # pg_rewind empties a file before it fetches it, and the new primary may have removed it by then
         [[ ! -e $file || -e $written/pg_wal/${file##*/} || $(stat -c %s "$file") != "$size" ]] || mv "$file" "$written/pg_wal/"
@@ -617,8 +645,8 @@ elif [ -d "$data" ]; then
         fi
     else
         why=$(tail -1 <<<"$plan")
-        # A new copy would not cure a missing privilege or a network failure.
-        ! grep -q 'permission denied\|could not fetch\|connection to server\|on source server' <<<"$plan" || fail "pg_rewind: $why"
+        # A new copy would not cure a missing privilege or a network failure. The server's own words may be in any language.
+        ! grep -qi 'permission denied\|could not fetch\|while fetching\|connection to server\|on source server' <<<"$plan" || fail "pg_rewind: $why"
         copy_anew "$data"
     fi
 else

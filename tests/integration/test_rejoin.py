@@ -224,7 +224,7 @@ class RejoinTest(Pair):
         shutil.move(os.path.join(other.directory, "postgresql.conf"), settings)
         other.start()
         other.must_open()
-        for primary, why in ((f"host={self.new.directory}x port=5432 user=postgres", "does not answer"),
+        for primary, why in ((f"host={self.new.directory}x port=5432 user=postgres", "does not answer a replication connection: No such file"),
                              (f"host={other.directory} port=5432 user=postgres", "another database")):
             before = subprocess.run(["find", self.old.data, "-newer", __file__, "-printf", "%p %s %T@\n"], capture_output=True, text=True, check=True).stdout
             done = self.rejoin(primary=primary)
@@ -401,6 +401,24 @@ class RejoinTest(Pair):
         self.part()
         run_as_account("ln", "-s", "data", f"{self.old.directory}/link")
         self.assertIn("is a relative link", self.rejoin(data=f"{self.old.directory}/link").stdout)
+        for target, why in (("../../space", "is a relative link"), (f"{self.old.data}/space", "leads into the data directory")):
+            run_as_account("ln", "-sfn", target, f"{self.old.data}/pg_tblspc/16500")
+            self.assertIn(why, self.rejoin().stdout)
+
+    def test_files_of_its_own_that_are_read_only_or_named_like_postgresqls(self):
+        for server, name in (self.old, "a"), (self.new, "b"):
+            run_as_account("bash", "-c", 'cd "$0" && mkdir keys && echo "$1" | tee keys/root.key >server.key && chmod 400 server.key', server.data, name)
+        run_as_account("bash", "-c", 'mkdir "$0" && touch "$0/old" && chmod u-w "$0"', f"{self.old.data}/pg_archive")
+        os.chmod(f"{self.old.data}/keys/root.key", 0o640 if os.geteuid() == 0 else 0o600)
+        os.chown(f"{self.old.data}/keys/root.key", os.geteuid(), -1)
+        self.part()
+        self.assertIn("pg_rewind may have to write into", self.rejoin().stdout)
+        os.chmod(f"{self.old.data}/pg_archive", 0o700)
+        done = self.rejoin(pg_rewind=f'find {self.old.data}.rejoining/settings/* -prune -type d -printf "%f\\n" >{self.old.directory}/kept; exec {BIN}/pg_rewind "$@"')
+        self.assertRegex(done.stdout, "(?m)^rewound; it streams on timeline 2")
+        self.assertEqual(run_as_account("cat", f"{self.old.directory}/kept").stdout.split(), ["keys", "pg_archive"])  # and no folder of PostgreSQL's
+        self.assertEqual(run_as_account("cat", *(f"{self.old.data}/{name}" for name in ("server.key", "keys/root.key", "pg_archive/old"))).stdout.split(), ["a", "a"])
+        self.assertEqual(os.stat(f"{self.old.data}/keys/root.key").st_mode & 0o77, 0)
 
     def test_the_new_primary_keeps_what_it_writes_meanwhile(self):
         self.part()

@@ -2,6 +2,7 @@
 import contextlib
 import glob
 import os
+import re
 import unittest
 
 from test_lease_guard_support import SEGMENT_BYTES, run, run_as_account
@@ -124,6 +125,34 @@ class SavedTest(Pair):
         self.assertIn("some rows are only in the saved WAL", self.rejoin().stdout)
         self.assertIn("only prepared: postgres, 'x'", self.saved("ledger"))
         self.assertIn("77,0,\\x4142", self.saved("postgres.pg_largeobject.*.csv"))
+
+    def test_a_transaction_that_the_new_primary_can_still_commit(self):
+        """The one that was prepared later is not confused with the new primary's that has got its id."""
+        self.old.sql("BEGIN; INSERT INTO orders VALUES (7001); PREPARE TRANSACTION 'on both'")
+        self.old.sql("CHECKPOINT")
+        self.part(also=lambda: [self.old.sql(sql) for sql in ("BEGIN; INSERT INTO orders VALUES (7002); PREPARE TRANSACTION 'later'", "COMMIT PREPARED 'later'", "COMMIT PREPARED 'on both'")])
+        for gid in range(3):
+            self.new.sql(f"BEGIN; PREPARE TRANSACTION 'new {gid}'")
+        self.assertIn("some are still prepared at the new primary", self.rejoin().stdout)
+        self.assertEqual(re.findall("COMMIT PREPARED .*", self.saved("ledger")), ["COMMIT PREPARED 'on both'"])
+
+    def test_rows_read_back_whatever_the_server_shows_its_clients(self):
+        """Two databases from one template have the same file numbers, and these two also the same name in a file."""
+        names = [f"{'tenant_' * 8}{i}" for i in (1, 2)]
+
+        def write(name, sql):
+            with contextlib.closing(self.old.connect(dbname=name, client_encoding="UTF8")) as connection:
+                connection.cursor().execute(sql)
+        self.old.sql("CREATE DATABASE shop TEMPLATE template0 ENCODING UTF8")
+        write("shop", "CREATE TABLE t (word text, at timestamptz, part float8)")
+        for name in names:
+            self.old.sql(f"CREATE DATABASE {name} TEMPLATE shop")
+        self.part(also=lambda: [write(name, "INSERT INTO t VALUES ('€', '2026-03-04 12:00Z', 0.1::float8 + 0.2::float8)") for name in names])
+        self.old.configure({"client_encoding": "LATIN1", "DateStyle": "'SQL, DMY'", "TimeZone": "'Asia/Kolkata'", "extra_float_digits": "0"})
+        self.assertEqual(self.rejoin().returncode, 0)
+        for name in names:
+            oid = self.new.sql("SELECT oid FROM pg_database WHERE datname = %s", name)[0][0]
+            self.assertIn("€,2026-03-04 17:30:00+05:30,0.30000000000000004", self.saved(f"tenant_*.{oid}-*.csv"))
 
     def test_odd_settings_and_databases(self):
         self.old.configure({"standard_conforming_strings": "off"})
