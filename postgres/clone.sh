@@ -128,7 +128,7 @@ END
 configure() {
     at_standby "SELECT format('%s = %L', name, setting) FROM pg_settings WHERE name IN ('max_connections', 'max_worker_processes', 'max_wal_senders',
         'max_prepared_transactions', 'max_locks_per_transaction', 'max_replication_slots', 'max_active_replication_origins',
-        'TimeZone', 'DateStyle', 'IntervalStyle', 'default_text_search_config')" >"$copy/postgresql.conf"
+        'TimeZone', 'DateStyle', 'IntervalStyle', 'default_text_search_config', 'lc_monetary', 'lc_numeric', 'lc_time', 'standard_conforming_strings', 'bytea_output')" >"$copy/postgresql.conf"
     cat >>"$copy/postgresql.conf" <<END
 cluster_name = 'drill'
 listen_addresses = '127.0.0.1'

@@ -65,10 +65,11 @@ class CloneTest(unittest.TestCase):
         """The session that keeps the WAL is idle during the copy, which takes seconds at this rate."""
         self.primary.sql("ALTER DATABASE postgres SET default_transaction_isolation = serializable")
         self.primary.sql("ALTER DATABASE postgres SET statement_timeout = 1")
-        self.standby.configure({"idle_session_timeout": "500"})
+        self.standby.configure({"idle_session_timeout": "500", "lc_monetary": "'POSIX'"})
         self.standby.restart()
         self.clone("make", rate="10240")
         self.assertNotIn("idle-session timeout", self.standby.log())
+        self.assertEqual(self.ask("SHOW lc_monetary"), [("POSIX",)])  # it decides what a stored amount is worth
 
     def test_a_database_with_more_replication_origins_than_postgresql_allows_by_default(self):
         for server in (self.standby, self.primary):
