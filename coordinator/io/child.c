@@ -74,11 +74,11 @@ static void tail_add(struct tail *t, const char *data, size_t length_bytes)
 
 static const char *tail_finish(struct tail *t)
 {
-    for (size_t i = 0; i < t->used; i++) {
-        unsigned char c = (unsigned char)t->text[i];
-        if ((c < ' ' && c != '\n' && c != '\t' && c != '\r') || c >= 0x7f)
-            t->text[i] = '?';
-    }
+    for (size_t begin = 0, end = 0; end <= t->used; end++)
+        if (end == t->used || t->text[end] == '\r') { /* a carriage return stays */
+            text_clean(t->text + begin, end - begin, true);
+            begin = end + 1;
+        }
     t->text[t->used] = '\0';
     return t->text;
 }

@@ -42,7 +42,7 @@ struct child_request {
 struct child_result {
     bool started;  /* the program itself ran; false when it could not be executed */
     int exit_code; /* 0-255 after an exit, -1 when it did not exit by itself */
-    /* The last CHILD_OUTPUT_MAX bytes of each, NUL-terminated; bytes that are neither printable nor white space are '?'. */
+    /* The last CHILD_OUTPUT_MAX bytes of each, NUL-terminated; cleaned by text_clean(), but for carriage returns. */
     const char *output; /* stdout */
     const char *errors; /* stderr */
     int64_t duration_us;

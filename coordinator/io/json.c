@@ -41,9 +41,7 @@ static json_t *text_value(const char *text)
         return value;
     mended = strdup(text);
     ASSERT(mended != NULL);
-    for (char *p = mended; *p != '\0'; p++)
-        if ((unsigned char)*p >= 0x80)
-            *p = '?';
+    text_clean(mended, strlen(mended), true);
     value = json_string(mended);
     free(mended);
     ASSERT(value != NULL);

@@ -105,11 +105,11 @@ TEST(exit_code_and_output_are_reported)
 {
     struct outcome o;
 
-    run_shell(&o, "echo out; echo err >&2; printf '\\033x\\n'; exit 7", WAIT_MS);
+    run_shell(&o, "echo out; echo err >&2; printf '\\033x\\r\\303\\274\\374\\0\\n'; exit 7", WAIT_MS);
     assert_int_equal(o.err.status, STATUS_OK);
     assert_true(o.result.started);
     assert_int_equal(o.result.exit_code, 7);
-    assert_string_equal(o.output, "out\n?x\n");
+    assert_string_equal(o.output, "out\n x\r\xc3\xbc? \n");
     assert_string_equal(o.errors, "err\n");
 }
 

@@ -68,8 +68,8 @@ TEST(text_in_another_encoding_is_mended_not_lost)
 {
     struct json_t *object = json_make_object();
 
-    json_put_text(object, "m", "caf\xe9 geschlo\xdf");
-    assert_string_equal(json_look_text(object, "m"), "caf? geschlo?");
+    json_put_text(object, "m", "caf\xe9 \xc3\xbc geschlo\xdf");
+    assert_string_equal(json_look_text(object, "m"), "caf? \xc3\xbc geschlo?");
     json_free(object);
 }
 
