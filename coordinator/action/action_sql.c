@@ -82,7 +82,7 @@ static enum status login_read(const struct attempt *a, char *out, size_t capacit
 static void begin(struct attempt *a)
 {
     struct sql_keys *keys = a->with; /* the attempt's own copy */
-    char login[PG_CONNINFO_MAX], options[256];
+    char login[PG_CONNINFO_MAX], options[320];
     struct error err = ERROR_NONE;
     uint32_t left_ms = step_left_ms(a);
 
@@ -96,7 +96,7 @@ static void begin(struct attempt *a)
     if (a->checks) /* only test the login, which works at a standby too */
         *keys = (struct sql_keys){ .statement = "SELECT 1" };
     text_set(options, sizeof options,
-             ENDS_WITH_US " -c coord.operation=%" PRIu64 " -c coord.epoch=%" PRIu64
+             ENDS_WITH_US " " PG_IN_UTF8 " -c coord.operation=%" PRIu64 " -c coord.epoch=%" PRIu64
                           " -c coord.service=%s -c coord.site=%s",
              a->operation, a->epoch, a->config.name, a->site_name);
     step_query(a, login, a->checks ? NULL : options, left_ms < CONNECT_TIMEOUT_MS ? left_ms : CONNECT_TIMEOUT_MS,

@@ -48,7 +48,10 @@ struct pg *pg_create(uv_loop_t *loop);
  * it would keep that session for two hours, and a link that comes and goes would use up max_connections within minutes. */
 #define PG_OWN_OPTIONS                                                                                                 \
     "-c default_transaction_isolation=read\\ committed -c statement_timeout=0 -c idle_session_timeout=0"               \
-    " -c tcp_keepalives_idle=5 -c tcp_keepalives_interval=2 -c tcp_keepalives_count=5"
+    " -c tcp_keepalives_idle=5 -c tcp_keepalives_interval=2 -c tcp_keepalives_count=5"                                 \
+    " -c standard_conforming_strings=on"
+/* An option for statements that people wrote. Without it, texts in both directions are in the database's encoding. */
+#define PG_IN_UTF8 "-c client_encoding=UTF8"
 
 /* `conninfo` is a libpq keyword string, and is copied. It needs `user`, and a `host` that is a socket directory or a numeric address: names are
  * never looked up here. An open connection is closed first.

@@ -166,7 +166,8 @@ enum status pg_keywords_parse(struct pg_keywords *k, const char *conninfo, const
     files_add(k);
     if (value_of(k->parsed, "application_name") == NULL)
         keyword_add(k, "application_name", "coordd");
-    keyword_add(k, "client_encoding", "UTF8");
+    /* SQL_ASCII converts nothing. A conversion that fails would replace a setting's value, or the code of an error, with an error of its own. */
+    keyword_add(k, "client_encoding", options == NULL || strstr(options, PG_IN_UTF8) == NULL ? "SQL_ASCII" : "UTF8");
     return STATUS_OK;
 }
 

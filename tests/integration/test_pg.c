@@ -103,6 +103,20 @@ TEST(parameters_rows_and_nulls_come_back_as_text)
     destroy_pg(pg);
 }
 
+/* A setting or a translated error may hold any bytes. Asked for UTF-8, the server would send an error about them instead. */
+TEST(the_servers_texts_come_as_they_are)
+{
+    struct pg *pg = pg_create(&loop);
+    char conninfo[sizeof server.tcp_conninfo + 20];
+
+    (void)snprintf(conninfo, sizeof conninfo, "%s dbname=bytes", server.tcp_conninfo);
+    (void)pg_server_sql(&server, "CREATE DATABASE bytes TEMPLATE template0 ENCODING SQL_ASCII LOCALE 'C'");
+    (void)pg_server_sql(&server, "ALTER DATABASE bytes SET standard_conforming_strings = off");
+    (void)connect_to(pg, conninfo, PATIENCE_MS, STATUS_OK);
+    assert_string_equal(query(pg, "SELECT E'gr\\374n' || '\\w'", NULL, 0, STATUS_OK).first, "gr\374n\\w");
+    destroy_pg(pg);
+}
+
 /* The server reads nothing at first, so most of the statement stays in libpq when the call returns. */
 TEST(a_statement_that_does_not_fit_into_the_socket_is_sent_in_parts)
 {
