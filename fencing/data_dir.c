@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <libgen.h>
 #include <limits.h>
 #include <poll.h>
 #include <signal.h>
@@ -551,6 +552,7 @@ enum status data_dir_do(const char *path, const struct data_dir_order *order, st
 
     (void)snprintf(rejoining, sizeof rejoining, "%s.rejoining", path);
     *state = (struct data_dir_state){ .rejoining = order->action == DATA_DIR_INSPECT && access(rejoining, F_OK) == 0 };
+    state->boxed_in = access(dirname(rejoining), W_OK) != 0;
     if (directory_open(&d, path, err) != STATUS_OK)
         return err->status;
     state->directory = directory_identify(&d);

@@ -47,6 +47,7 @@ struct data_dir_state {
     bool glass_broken; /* lease_guard.break_glass: no lease binds a server that starts here */
     /* PATH.rejoining exists: a rejoin is under way or was interrupted. Also set with an error, since a rejoin moves the directory away. */
     bool rejoining;
+    bool boxed_in;           /* no rejoin could make that directory; after every order */
     struct data_dir_end end; /* of DATA_DIR_END */
 };
 

@@ -32,6 +32,7 @@ struct local_fence_request { /* the texts are borrowed until `done` */
 
     /* Instead of a fence: could a fence prove anything, and would the server serve again after its next start? Changes nothing. */
     bool check_only;
+    bool must_rejoin;    /* and could a rejoin make its directories? */
     const char *bin_dir; /* where this server's `postgres` is */
     struct child_config child;
 };

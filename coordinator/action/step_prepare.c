@@ -105,6 +105,7 @@ static void begin(struct attempt *a)
             a->node_name);
         return;
     }
+    request.must_rejoin = service_config_needs_rejoin(&a->config) || a->unattended;
     request.data_dir = a->local->data_dir;
     request.bin_dir = a->local->bin_dir;
     request.guard_socket = a->local->guard_socket;

@@ -110,6 +110,11 @@ static void describe_trouble(struct daemon *d, service_id service, char *out, si
                  "the server of %s at %s cannot be started again, switched over or made a standby: there is no "
                  "postgres in its bin_dir. Correct that in %s, and restart coordd",
                  name, d->config->site, d->config->allowed.file);
+    else if (guard != NULL && guard->rejoiner != NULL && guard->boxed_in)
+        text_set(out, capacity_bytes,
+                 "the server of %s at %s cannot be made a standby after a move: let coordd write in the folder above "
+                 "its data_dir",
+                 name, d->config->site);
 }
 
 static void describe_lease(void *ctx, service_id service, struct api_promises *out)

@@ -119,9 +119,9 @@ static void on_backend(void *ctx, const struct data_dir_state *state, const stru
 {
     struct daemon_guard *guard = ctx;
 
-    (void)state;
     guard->login_look = NULL;
     if (err == NULL) {
+        guard->boxed_in = state->boxed_in;
         guard->login_own = true;
         pg_query_begin(guard->login, rights_sql, NULL, 0, LOGIN_TIMEOUT_MS, on_rights, guard);
         return;
