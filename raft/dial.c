@@ -15,6 +15,7 @@ struct dial {
     struct dial_request request;
     struct sockaddr_storage source;
     struct sockaddr_storage peer;
+    char host[HOST_TEXT_MAX];
     uint16_t port;
     enum dial_phase phase;
     struct resolve *resolve;
@@ -136,10 +137,10 @@ static void on_connected(uv_connect_t *connect, int uv_status)
         dial_step(d);
 }
 
-/* Each attempt picks one address at random. Attempts are repeated, so the other addresses get their turn. */
+/* The first address is the one that last worked. After a failure the next gets its turn. */
 static void choose_peer(struct dial *d, const struct resolve_result *result)
 {
-    d->peer = result->addresses[uv_hrtime() % result->address_count];
+    d->peer = result->addresses[d->request.failures % result->address_count];
     address_set_port(&d->peer, d->port);
 }
 
@@ -157,7 +158,7 @@ static void on_resolved(void *ctx, const struct resolve_result *result, const st
 
 static enum status resolve_peer(struct dial *d, struct error *err)
 {
-    char host[HOST_TEXT_MAX];
+    char *host = d->host;
     struct resolve_result last;
     enum status status = address_split(d->request.hello.to_address, 0, host, &d->port, err);
     if (status != STATUS_OK)
@@ -171,11 +172,11 @@ static enum status resolve_peer(struct dial *d, struct error *err)
     if (d->request.resolver == NULL)
         return error_set(err, STATUS_INVALID, "address %s is not numeric", d->request.hello.to_address);
     /* If the resolver is too slow, the last known address is used. That is safe: a stranger at that address lacks the node's certificate. */
-    bool known = resolver_recall(d->request.resolver, host, &last);
+    bool known = resolver_recall(d->request.resolver, host, d->port, &last);
     if (known)
         choose_peer(d, &last);
-    d->resolve = resolve_remembered_begin(d->request.resolver, host, known ? KNOWN_NAME_WAIT_MS : HELLO_TIMEOUT_MS,
-                                          on_resolved, d);
+    d->resolve = resolve_remembered_begin(d->request.resolver, host, d->port,
+                                          known ? KNOWN_NAME_WAIT_MS : HELLO_TIMEOUT_MS, on_resolved, d);
     return STATUS_OK;
 }
 
@@ -219,6 +220,8 @@ static void read_verdict(struct dial *d)
                   d->request.hello.to_address, hello_verdict_text(verdict));
         finish(d, &err);
     } else {
+        if (d->request.resolver != NULL)
+            resolver_worked(d->request.resolver, d->host, d->port, &d->peer);
         finish(d, NULL);
     }
 }

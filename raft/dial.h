@@ -20,6 +20,7 @@ struct dial_request {
     /* AF_UNSPEC: the system's choice, also for a peer of another family. Its port is ignored. */
     struct sockaddr_storage source;
     struct hello hello; /* to_address is dialed */
+    unsigned failures;  /* of the dials to this peer since the last that worked */
     /* Tells the peer's resolved address, before the connect. */
     void (*found)(void *ctx, node_id to, const struct sockaddr_storage *address);
     void *found_ctx;

@@ -32,7 +32,8 @@ struct peer {
     char address[ADDRESS_MAX_BYTES];
     bool wanted; /* it is to be dialed */
     struct dial *dial;
-    enum status dialed; /* the result of the last dial: only changes are logged */
+    enum status dialed;    /* the result of the last dial: only changes are logged */
+    unsigned failed_dials; /* in a row */
     bool member;
     bool recovered; /* the peer has refused our dial because our generation is older, and has accepted no dial since */
     struct channel *out, *in;
@@ -191,6 +192,7 @@ static void on_dialed(void *ctx, struct channel *channel, const struct error *er
     p->recovered = channel == NULL && (p->recovered || dial_verdict(p->dial) == HELLO_OLD_GENERATION);
     p->dial = NULL;
     p->out = channel;
+    p->failed_dials = channel == NULL ? p->failed_dials + 1 : 0;
     log_dial(p, err);
     if (channel != NULL) {
         struct channel_events events = { .ctx = p, .bytes = on_out_bytes, .drained = out_write, .ended = on_out_ended };
@@ -210,7 +212,7 @@ static void peer_dial(struct peer *p)
     struct messages *m = p->messages;
     if (!p->wanted || p->out != NULL || p->dial != NULL)
         return;
-    p->dial = transport_dial(m->config.transport, m->config.kind, p->id, p->address, on_dialed, p);
+    p->dial = transport_dial(m->config.transport, m->config.kind, p->id, p->address, p->failed_dials, on_dialed, p);
     if (p->dial != NULL)
         m->open++;
 }

@@ -269,13 +269,14 @@ static void on_found(void *ctx, node_id to, const struct sockaddr_storage *addre
     door_know(&t->door, to, DOOR_DIALED, address_text(address, false, host, sizeof host));
 }
 
-struct dial *transport_dial(struct transport *t, enum hello_kind kind, node_id to, const char *address, dial_cb done,
-                            void *ctx)
+struct dial *transport_dial(struct transport *t, enum hello_kind kind, node_id to, const char *address,
+                            unsigned failures, dial_cb done, void *ctx)
 {
     struct dial_request request = { .loop = t->config.loop,
                                     .resolver = t->config.resolver,
                                     .tls = t->config.tls,
                                     .source = t->listen,
+                                    .failures = failures,
                                     .found = on_found,
                                     .found_ctx = t };
     request.hello = (struct hello){

@@ -33,8 +33,8 @@ struct transport; /* opaque */
 struct transport *transport_create(const struct transport_config *config, struct error *err);
 enum status transport_listen(struct transport *t, struct error *err);
 /* As dial_begin, in this node's name. */
-struct dial *transport_dial(struct transport *t, enum hello_kind kind, node_id to, const char *address, dial_cb done,
-                            void *ctx);
+struct dial *transport_dial(struct transport *t, enum hello_kind kind, node_id to, const char *address,
+                            unsigned failures, dial_cb done, void *ctx);
 /* `closed` fires later. The dials are their owners' to end, before transport_destroy. */
 void transport_close(struct transport *t, void (*closed)(void *ctx), void *ctx);
 void transport_destroy(struct transport *t);

@@ -144,7 +144,9 @@ static void on_child(void *ctx, const struct child_result *result, const struct 
 void rejoiner_begin(struct rejoiner *r, const struct site_config *primary, const char *slots)
 {
     const struct allowed_program *start = r->config.start;
-    char stream[2000];
+    char stream[2000], address[ADDRESS_TEXT_MAX];
+    struct resolve_result last;
+    bool known = resolver_recall(r->config.resolver, primary->host, primary->port, &last);
     struct error err;
     const char *argv[WORDS_OF_OURS + ALLOWED_WORDS_MAX + 1] = { r->program, r->config.data_dir, r->config.bin_dir,
                                                                 stream,     r->config.local,    slots };
@@ -152,8 +154,9 @@ void rejoiner_begin(struct rejoiner *r, const struct site_config *primary, const
     struct child_request request = { .argv = argv, .env = env, .t0_us = clock_now_us(), .deadline_ms = REJOIN_MS };
 
     ASSERT(r->look == NULL && r->child == NULL);
-    if (pg_conninfo_follow(r->config.stream, primary->host, primary->port, r->config.authority, stream, sizeof stream,
-                           &err) != STATUS_OK) {
+    if (pg_conninfo_follow(r->config.stream, primary->host,
+                           known ? address_text(last.addresses, false, address, sizeof address) : NULL, primary->port,
+                           r->config.authority, stream, sizeof stream, &err) != STATUS_OK) {
         log_failure(r, err.text);
         r->config.rejoined(r->config.ctx, false);
         return;

@@ -7,12 +7,14 @@
 #include "core/rejoin.h"
 #include "io/allowed.h"
 #include "io/child.h"
+#include "io/resolve.h"
 
 #include <stdbool.h>
 #include <uv.h>
 
 struct rejoiner_config { /* all borrowed until closed */
     uv_loop_t *loop;
+    const struct resolver *resolver;
     struct child_config child;
     const char *service, *site, *data_dir, *bin_dir;
     const char *local;     /* how this node reaches the server */

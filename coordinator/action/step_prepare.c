@@ -75,8 +75,8 @@ static bool can_follow(struct attempt *a)
                         "the new primary would take no writes without a standby: add rejoin: to the file of node %s, "
                         "or set replication: sync_degradable",
                         a->node_name);
-    else if (pg_conninfo_follow(a->local->rejoin, target->host, target->port, NULL, stream, sizeof stream, &err) ==
-             STATUS_REFUSED)
+    else if (pg_conninfo_follow(a->local->rejoin, target->host, NULL, target->port, NULL, stream, sizeof stream,
+                                &err) == STATUS_REFUSED)
         step_end_failed(
             a, "the new primary would take no writes without a standby: add %s to the hosts of rejoin: at node %s",
             TEXT_SHORT(target->host, 60), a->node_name);

@@ -151,7 +151,7 @@ const struct shape shape_address = { shape_is_address, "a numeric address and po
 const struct shape shape_node_address = {
     shape_is_node_address, "an address or a DNS name, and a port (127.0.0.1:7400, a1.example.org:7400)"
 };
-const struct shape shape_ip = { shape_is_ip, "a numeric IP address" };
+const struct shape shape_ip = { shape_is_ip, "a numeric IP address (IPv6: short and in small letters)" };
 const struct shape shape_host = { shape_is_host, "an IP address or a DNS name" };
 const struct shape shape_domain = { shape_is_domain, "a DNS name" };
 const struct shape shape_url = { shape_is_url, "a URL (http://host:port/path) without a password" };

@@ -361,7 +361,7 @@ static void check_rejoin(const struct local_server *local, struct yaml *y)
     if (local->rejoin[0] == '\0')
         return;
     check_no_secret(local->rejoin, y);
-    if (pg_conninfo_follow(local->rejoin, NULL, 0, NULL, NULL, 0, &err) != STATUS_OK)
+    if (pg_conninfo_follow(local->rejoin, NULL, NULL, 0, NULL, NULL, 0, &err) != STATUS_OK)
         yaml_error(y, local->rejoin, "%s", err.text);
     if (local->start[0] == '\0')
         yaml_error(y, local->rejoin, "the server has to be started, too: name the program that does so under `start`");

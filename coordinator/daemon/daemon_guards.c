@@ -481,6 +481,7 @@ static struct rejoiner *rejoiner_of(struct daemon *d, const struct local_server 
     const struct config_tls *tls = &d->config->tls;
     struct allowed_lack lack;
     struct rejoiner_config config = { .loop = &d->loop,
+                                      .resolver = d->resolver,
                                       .child = *child,
                                       .service = local->service,
                                       .site = d->config->site,

@@ -8,7 +8,7 @@
 #include "io/disk_file.h"
 #include "io/log.h"
 
-#define LINE_BYTES (HOST_TEXT_MAX + RESOLVE_ADDRESSES_MAX * ADDRESS_TEXT_MAX + 1)
+#define LINE_BYTES (ADDRESS_BOOK_NAME_MAX + RESOLVE_ADDRESSES_MAX * ADDRESS_TEXT_MAX + 1)
 
 struct copy { /* being written */
     uv_work_t work;
@@ -121,8 +121,11 @@ static int by_text(const void *a, const void *b)
     return strcmp(a, b);
 }
 
-void address_book_put(struct address_book *book, const char *name, const struct resolve_result *result)
+/* `first` may be none of the result's addresses. */
+static void put(struct address_book *book, const char *name, const struct resolve_result *result,
+                const struct sockaddr_storage *first)
 {
+    char leader[ADDRESS_TEXT_MAX], rest[LINE_BYTES] = "";
     char addresses[RESOLVE_ADDRESSES_MAX][ADDRESS_TEXT_MAX], line[LINE_BYTES];
     char *old = book->text + line_of(book, name);
 
@@ -131,10 +134,11 @@ void address_book_put(struct address_book *book, const char *name, const struct 
     for (size_t i = 0; i < result->address_count; i++)
         (void)address_text(&result->addresses[i], false, addresses[i], ADDRESS_TEXT_MAX);
     qsort(addresses, result->address_count, ADDRESS_TEXT_MAX, by_text);
+    (void)address_text(first, false, leader, sizeof leader);
     text_set(line, sizeof line, "%s", name);
     for (size_t i = 0; i < result->address_count; i++)
-        text_add(line, sizeof line, " %s", addresses[i]);
-    text_add(line, sizeof line, "\n");
+        text_add(text_equal(addresses[i], leader) ? line : rest, LINE_BYTES, " %s", addresses[i]);
+    text_add(line, sizeof line, "%s\n", rest);
     if (strncmp(old, line, strlen(line)) != 0) {
         remove_line(old);
         while (strlen(book->text) + strlen(line) >= sizeof book->text)
@@ -143,4 +147,19 @@ void address_book_put(struct address_book *book, const char *name, const struct 
         book->unsaved = true;
     }
     save(book);
+}
+
+void address_book_put(struct address_book *book, const char *name, const struct resolve_result *result)
+{
+    struct resolve_result known;
+
+    put(book, name, result, address_book_get(book, name, &known) ? known.addresses : result->addresses);
+}
+
+void address_book_prefer(struct address_book *book, const char *name, const struct sockaddr_storage *address)
+{
+    struct resolve_result known;
+
+    if (address_book_get(book, name, &known))
+        put(book, name, &known, address);
 }

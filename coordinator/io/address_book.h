@@ -9,6 +9,8 @@
 
 #define ADDRESS_BOOK_BYTES (256 * 1024) /* about 4,000 names; when full, the name that changed longest ago is dropped */
 
+#define ADDRESS_BOOK_NAME_MAX (HOST_TEXT_MAX + 6) /* "db.example.org:5432": each port may answer at another address */
+
 struct address_book {
     uv_loop_t *loop; /* borrowed */
     char path[PATH_MAX];
@@ -20,8 +22,10 @@ struct address_book {
 
 /* `book` is all zero before. A file that cannot be read is logged, and counts as empty. Blocks: call it only at the start. */
 void address_book_open(struct address_book *book, uv_loop_t *loop, const char *path);
-/* Writes the file, later, if the name has other addresses than before. Their order does not count. */
+/* Writes the file, later, if the name has other addresses than before. Their order does not count: the first address stays the first. */
 void address_book_put(struct address_book *book, const char *name, const struct resolve_result *result);
+/* This address of the name has worked, and comes first from now on. */
+void address_book_prefer(struct address_book *book, const char *name, const struct sockaddr_storage *address);
 /* False: the name is not known. */
 bool address_book_get(const struct address_book *book, const char *name, struct resolve_result *out);
 

@@ -111,9 +111,9 @@ bool pg_conninfo_has_secret(const char *conninfo);
 /* Builds the connection string with which a standby reaches its new primary at `host`, for PostgreSQL's own programs.
  * `conninfo` comes from this host's own file, and its `host` lists the servers that the standby may follow. Any other `host` is REFUSED, so that an
  * entry in the Raft log cannot point the standby at a foreign server. Over the network the primary must show a certificate signed by `authority` (a
- * file), unless `conninfo` has an sslmode. `host` NULL: only checks `conninfo`. */
-enum status pg_conninfo_follow(const char *conninfo, const char *host, uint16_t port, const char *authority, char *out,
-                               size_t capacity_bytes, struct error *err);
+ * file), unless `conninfo` has an sslmode. `host` NULL: only checks `conninfo`. `address`: NULL, or where this node has last found that name. */
+enum status pg_conninfo_follow(const char *conninfo, const char *host, const char *address, uint16_t port,
+                               const char *authority, char *out, size_t capacity_bytes, struct error *err);
 
 struct pg_login {
     const char *host;    /* the name or address that the server's certificate must show */

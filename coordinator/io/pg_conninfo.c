@@ -258,6 +258,18 @@ static bool list_has(const char *list, const char *word)
     return false;
 }
 
+/* libpq tries `address` first, and then looks the name up. So it needs no resolver now, and still finds a server that has moved. */
+static bool host_add(char *out, size_t capacity_bytes, const char *host, const char *address)
+{
+    char hosts[PG_CONNINFO_MAX], addresses[PG_CONNINFO_MAX];
+
+    if (address == NULL)
+        return part_add(out, capacity_bytes, "host", host);
+    text_set(hosts, sizeof hosts, "%s,%s", host, host);
+    text_set(addresses, sizeof addresses, "%s,", address);
+    return part_add(out, capacity_bytes, "host", hosts) && part_add(out, capacity_bytes, "hostaddr", addresses);
+}
+
 /* Appends all settings but the place. They are written anew, since nothing can be added to a URI, or behind an empty value. */
 static bool login_add(char *out, size_t capacity_bytes, const PQconninfoOption *parsed)
 {
@@ -267,8 +279,8 @@ static bool login_add(char *out, size_t capacity_bytes, const PQconninfoOption *
     return true;
 }
 
-static enum status follow(const PQconninfoOption *parsed, const char *host, uint16_t port, const char *authority,
-                          char *out, size_t capacity_bytes, struct error *err)
+static enum status follow(const PQconninfoOption *parsed, const char *host, const char *address, uint16_t port,
+                          const char *authority, char *out, size_t capacity_bytes, struct error *err)
 {
     const char *may = value_of(parsed, "host");
     char number[8];
@@ -288,18 +300,19 @@ static enum status follow(const PQconninfoOption *parsed, const char *host, uint
     if ((is_local(host) || part_add(out, capacity_bytes, "sslmode", "verify-full")) &&
         (is_local(host) || part_add(out, capacity_bytes, "sslrootcert", authority)) &&
         login_add(out, capacity_bytes, parsed) && /* the last one of a keyword counts */
-        part_add(out, capacity_bytes, "host", host) && part_add(out, capacity_bytes, "port", number))
+        host_add(out, capacity_bytes, host, value_of(parsed, "hostaddr") == NULL ? address : NULL) &&
+        part_add(out, capacity_bytes, "port", number))
         return STATUS_OK;
     return error_set(err, STATUS_FULL, "conninfo is longer than %zu bytes", capacity_bytes - 1);
 }
 
-enum status pg_conninfo_follow(const char *conninfo, const char *host, uint16_t port, const char *authority, char *out,
-                               size_t capacity_bytes, struct error *err)
+enum status pg_conninfo_follow(const char *conninfo, const char *host, const char *address, uint16_t port,
+                               const char *authority, char *out, size_t capacity_bytes, struct error *err)
 {
     char *message = NULL;
     PQconninfoOption *parsed = PQconninfoParse(conninfo, &message);
-    enum status status =
-        parsed == NULL ? parse_failed(message, err) : follow(parsed, host, port, authority, out, capacity_bytes, err);
+    enum status status = parsed == NULL ? parse_failed(message, err)
+                                        : follow(parsed, host, address, port, authority, out, capacity_bytes, err);
 
     PQfreemem(message);
     PQconninfoFree(parsed);

@@ -19,8 +19,10 @@
 #include "base/text.h"
 #include "io/address_book.h"
 
-#define ARES_TRY_MS 1000 /* only how soon c-ares asks again; the deadline is ours */
-#define ARES_TRIES 3
+/* How soon c-ares asks again, doubled with each round; the deadline is ours. c-ares 1.18 begins each query, and each of its search domains, at the first
+ * server. While that one is lost, every lookup takes this much longer, which must fit into a probe's timeout. */
+#define ARES_TRY_MS 250
+#define ARES_TRIES 5
 #define SYSTEM_FILE "/etc/resolv.conf"
 #define SERVERS_MAX 8 /* that are compared */
 
@@ -48,6 +50,7 @@ struct resolver {
 struct resolve {
     struct resolver *resolver;
     struct address_book *book; /* takes the answer; NULL: none */
+    char in_book[ADDRESS_BOOK_NAME_MAX];
     uv_timer_t timer;
     bool asked;   /* c-ares will call back */
     bool closing; /* on_question_closed will */
@@ -300,8 +303,13 @@ static void on_answer(void *ctx, int status, int timeouts, struct ares_addrinfo 
         take_addresses(&q->result, info);
     if (status == ARES_SUCCESS && q->result.address_count == 0)
         status = ARES_ENODATA;
-    if (status == ARES_SUCCESS && q->book != NULL)
-        address_book_put(q->book, q->name, &q->result);
+    if (status == ARES_SUCCESS && q->book != NULL) {
+        struct resolve_result ordered;
+
+        address_book_put(q->book, q->in_book, &q->result);
+        if (address_book_get(q->book, q->in_book, &ordered))
+            q->result = ordered;
+    }
     if (!q->closing) {
         if (status != ARES_SUCCESS)
             error_set(&q->err, status_of(status), "name '%s': %s", TEXT_SHORT(q->name, 200), ares_strerror(status));
@@ -377,15 +385,34 @@ void resolver_use_book(struct resolver *r, struct address_book *book)
     r->book = book;
 }
 
-struct resolve *resolve_remembered_begin(struct resolver *r, const char *name, uint32_t timeout_ms, resolve_cb done,
-                                         void *ctx)
+static const char *book_name(const char *name, uint16_t port, char out[ADDRESS_BOOK_NAME_MAX])
 {
-    return ask_addresses(question_create(r, name, timeout_ms, done, ctx), r->book);
+    text_set(out, ADDRESS_BOOK_NAME_MAX, "%s:%u", name, (unsigned)port);
+    return out;
 }
 
-bool resolver_recall(const struct resolver *r, const char *name, struct resolve_result *out)
+struct resolve *resolve_remembered_begin(struct resolver *r, const char *name, uint16_t port, uint32_t timeout_ms,
+                                         resolve_cb done, void *ctx)
 {
-    return r->book != NULL && address_book_get(r->book, name, out);
+    struct resolve *q = question_create(r, name, timeout_ms, done, ctx);
+
+    (void)book_name(name, port, q->in_book);
+    return ask_addresses(q, r->book);
+}
+
+bool resolver_recall(const struct resolver *r, const char *name, uint16_t port, struct resolve_result *out)
+{
+    char in_book[ADDRESS_BOOK_NAME_MAX];
+
+    return r->book != NULL && address_book_get(r->book, book_name(name, port, in_book), out);
+}
+
+void resolver_worked(struct resolver *r, const char *name, uint16_t port, const struct sockaddr_storage *address)
+{
+    char in_book[ADDRESS_BOOK_NAME_MAX];
+
+    if (r->book != NULL)
+        address_book_prefer(r->book, book_name(name, port, in_book), address);
 }
 
 /* ---- name servers ---- */

@@ -43,11 +43,12 @@ void resolve_cancel(struct resolve *q);
 /* For the nodes' and the databases' names, which must be found while the resolvers are lost. Without a book, nothing is remembered. */
 struct address_book;
 void resolver_use_book(struct resolver *r, struct address_book *book); /* borrowed until closed */
-/* As resolve_begin(). The answer goes into the book, even if it comes after the deadline. */
-struct resolve *resolve_remembered_begin(struct resolver *r, const char *name, uint32_t timeout_ms, resolve_cb done,
-                                         void *ctx);
+/* As resolve_begin(), but the address at which `port` last worked comes first. The answer goes into the book, even if it comes after the deadline. */
+struct resolve *resolve_remembered_begin(struct resolver *r, const char *name, uint16_t port, uint32_t timeout_ms,
+                                         resolve_cb done, void *ctx);
 /* The last such answer, however old. False: there was none. */
-bool resolver_recall(const struct resolver *r, const char *name, struct resolve_result *out);
+bool resolver_recall(const struct resolver *r, const char *name, uint16_t port, struct resolve_result *out);
+void resolver_worked(struct resolver *r, const char *name, uint16_t port, const struct sockaddr_storage *address);
 
 /* The DNS servers that this resolver asks: "192.0.2.53", "127.0.0.1:5353". Returns their count. */
 size_t resolver_servers(const struct resolver *r, char (*out)[ADDRESS_TEXT_MAX], size_t capacity);

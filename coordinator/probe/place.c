@@ -11,6 +11,7 @@
 #include "io/secret.h"
 
 #define CONNECT_TIMEOUT_MS 3000
+#define LAST_BEGIN_MS 7000 /* no further address is tried after that; a firewall may drop what goes to the first two */
 
 struct place_trial {
     const struct prober_config *config;
@@ -20,7 +21,7 @@ struct place_trial {
     struct resolve_result found;
     size_t tried;                   /* so many of those addresses */
     char address[ADDRESS_TEXT_MAX]; /* the last of them */
-    int64_t begun_us;               /* of the first login: all share CONNECT_TIMEOUT_MS */
+    int64_t begun_us;               /* of the first login */
     struct pg *pg;                  /* NULL until the addresses are known */
     struct error err;
     place_tried done;
@@ -88,10 +89,11 @@ static void try_next_address(struct place_trial *t);
 static void on_connected(void *ctx, const char *sqlstate, const struct error *err)
 {
     struct place_trial *t = ctx;
-    bool turned_away = err != NULL && (err->status == STATUS_UNREACHABLE || err->status == STATUS_REFUSED);
+    bool turned_away = err != NULL && (err->status == STATUS_UNREACHABLE || err->status == STATUS_REFUSED ||
+                                       err->status == STATUS_TIMED_OUT);
 
     (void)sqlstate;
-    if (turned_away && t->tried < t->found.address_count && clock_left_ms(t->begun_us, CONNECT_TIMEOUT_MS) > 0)
+    if (turned_away && t->tried < t->found.address_count && clock_left_ms(t->begun_us, LAST_BEGIN_MS) > 0)
         try_next_address(t); /* the server may listen at only one of them, or pg_hba.conf know only one */
     else if (err == NULL && t->leads)
         pg_query_begin(t->pg, "SELECT 1 WHERE NOT pg_catalog.pg_is_in_recovery()", NULL, 0, CONNECT_TIMEOUT_MS, on_role,
@@ -106,8 +108,7 @@ static void try_next_address(struct place_trial *t)
 
     (void)address_text(&t->found.addresses[t->tried++], false, t->address, sizeof t->address);
     if (place_login(t->config, &t->place, t->address, conninfo, &t->err) == STATUS_OK)
-        pg_connect_begin(t->pg, conninfo, NULL, (uint32_t)clock_left_ms(t->begun_us, CONNECT_TIMEOUT_MS), on_connected,
-                         t);
+        pg_connect_begin(t->pg, conninfo, NULL, CONNECT_TIMEOUT_MS, on_connected, t);
     else
         pg_destroy(t->pg, trial_end, t);
     explicit_bzero(conninfo, sizeof conninfo);

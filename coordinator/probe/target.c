@@ -208,6 +208,15 @@ static void note_another_database(struct target *t, const struct service *svc, u
     t->read_nothing = t->in_vain = true;
 }
 
+/* The next target for this place begins here: at a dead address it would call a healthy server failed before it tried another. */
+static void remember_address(const struct target *t)
+{
+    struct sockaddr_storage address;
+
+    if (address_parse(t->address, 0, &address))
+        resolver_worked(t->owner.config->resolver, t->place.host, t->place.port, &address);
+}
+
 static void look(struct target *t, enum look look, const struct state *s);
 
 /* The service may have been removed or have moved since the look began. */
@@ -243,6 +252,8 @@ static void on_look(void *ctx, const struct probe_result *result)
         return;
     }
     if (begun.look == LOOK_READ_FRESH) {
+        if (ok && !t->read_well)
+            remember_address(t);
         t->read_well = ok;
         t->read_nothing = result->outcome == PROBE_NEUTRAL;
         t->in_vain = t->read_nothing || (!ok && !result->view.reached);
@@ -349,7 +360,7 @@ static void locate_by_book(struct target *t, const struct error *err)
 {
     struct resolve_result last;
 
-    if (!resolver_recall(t->owner.config->resolver, t->place.host, &last) || locate(t, &last))
+    if (!resolver_recall(t->owner.config->resolver, t->place.host, t->place.port, &last) || locate(t, &last))
         trouble(t, err);
 }
 
@@ -374,8 +385,8 @@ static void locate_begin(struct target *t)
         return;
     t->located_us = now_us;
     t->handles_open++;
-    t->resolving =
-        resolve_remembered_begin(t->owner.config->resolver, t->place.host, PLACE_RESOLVE_TIMEOUT_MS, on_resolved, t);
+    t->resolving = resolve_remembered_begin(t->owner.config->resolver, t->place.host, t->place.port,
+                                            PLACE_RESOLVE_TIMEOUT_MS, on_resolved, t);
 }
 
 static bool fresh_due(const struct target *t, const struct service *svc)

@@ -1,7 +1,9 @@
 """After a failover the old primary becomes a standby by itself, and the pair is whole again."""
 from __future__ import annotations
 
+import re
 import time
+from typing import Callable
 
 from lab.postgres import BIN, USER
 from tests.e2e.scenario import Stage, scenario
@@ -119,3 +121,48 @@ def a_service_that_is_added_again_during_its_rejoin_does_not_move_there(stage: S
     lab.processes.run([str(BIN / "pg_ctl"), "stop", "-D", str(lab.server("site-a").data_dir)], user=USER)
     time.sleep(8)  # a standby that receives nothing is looked at for another rejoin, every 5 s
     stage.expect(lab.node("site-a").alive(), "the node beside it goes on")
+
+
+@scenario(restarts=True, rejoins=True)
+def servers_with_names_are_found_behind_a_dead_address_and_without_a_resolver(stage: Stage) -> None:
+    lab, hosts = stage.lab, stage.lab.services_file.with_name("hosts")
+    names = {lab.a.address: "db-a.test", lab.b.address: "db-b.test"}
+    hosts.write_text("".join(f"::1 {name}\n{address} {name}\n" for address, name in names.items()), encoding="utf-8")  # nothing listens at ::1
+    lab.processes.run(["mount", "--bind", str(hosts), "/etc/hosts"])  # a scenario has a mount namespace of its own
+    node = lab.node("site-a")
+    node.kill()
+    node.config_file.write_text(re.sub("rejoin: .*", 'rejoin: "host=db-b.test user=replicator sslmode=disable"', node.config_file.read_text(encoding="utf-8")), encoding="utf-8")
+    node.start()
+
+    def apply(change: Callable[[str], str]) -> None:
+        lab.services_file.write_text(change(lab.services_file.read_text(encoding="utf-8")), encoding="utf-8")
+        lab.until(lambda: lab.node("site-c").ctl_text("apply", "-f", str(lab.services_file)), 20, "the file applied")
+    lab.await_ready()
+    lab.node("site-c").ctl_text("pause", "app")
+    apply(lambda text: re.sub(r"host: ([\d.]+),", lambda found: f"host: {names[found[1]]}, tls: off,", text))
+    books = [lab.node(site).directory / "coord/node/addresses" for site in lab.sites]
+    lab.until(lambda: all(book.exists() and len(re.findall(r"(?m)^db-\S+ 127", book.read_text())) == 2 for book in books), 60, "each node has found the addresses that work")
+    lab.node("site-c").ctl_text("resume", "app")
+    lab.await_ready()
+    apply(lambda text: text.replace('/health"', '/./health"'))  # every node makes its probes anew
+    time.sleep(4)
+    stage.expect(stage.operations() == [], "the primary was not taken for failed")
+    lab.await_ready()
+
+    hosts.write_text("", encoding="utf-8")
+    lab.with_nothing_under_way(lab.a.kill)
+    stage.moved()
+    lab.server("site-a").start()
+    node.start()
+    await_whole(stage)
+    stage.counts(lost=0)
+
+
+@scenario(restarts=True, rejoins=True)
+def a_folder_in_which_no_rejoin_could_work_is_told_and_keeps_a_strict_pair_in_place(stage: Stage) -> None:
+    lab = stage.lab
+    lab.replicate("sync")
+    lab.server("site-a").data_dir.parent.chmod(0o555)
+    lab.until(lambda: "site-a cannot be made a standby after a move" in lab.node("site-c").ctl_text("status"), 60, "a warning")
+    stage.expect("let coordd write in the folder above" in stage.ctl_refused("site-c", "switchover", "site-b"), "the switchover ends before it has closed anything")
+    stage.client.await_acks(20, lab.a.address, 30)

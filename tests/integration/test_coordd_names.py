@@ -37,7 +37,7 @@ class Names(support.LabTest):
         silent = self.enterContext(socket.socket(socket.AF_INET, socket.SOCK_DGRAM))
         silent.bind((RESOLVER, 53))
         self.own_file("resolv.conf", f"nameserver {RESOLVER}\n")
-        hosts = self.own_file("hosts", "".join(f"127.10.{number}.1 at-{number}.test\n" for number in (1, 2, 3)))
+        hosts = self.own_file("hosts", "".join(f"127.10.{number}.{last} at-{number}.test\n" for number in (1, 2, 3) for last in (0, 1)))  # nothing listens at .0
         self.make_nodes(edit=lambda text: named(text, "address"))
         nodes = [self.lab.node(site) for site in SITES]
         self.start(nodes)
@@ -45,7 +45,8 @@ class Names(support.LabTest):
         services.write_text(named(support.SERVICES, "host"), encoding="utf-8")
         nodes[0].ctl_text("apply", "-f", str(services))
         books = [node.directory / "coord/node/addresses" for node in nodes]
-        self.lab.until(lambda: all(book.exists() and "at-1.test 127.10.1.1\n" in book.read_text() for book in books), 60, "the addresses are kept")
+        self.lab.until(lambda: all(book.exists() and "at-1.test:5432 " in book.read_text() for book in books), 60, "the addresses are kept")
+        self.lab.until(lambda: re.search(r"at-3.test:\d+ 127.10.3.1 ", books[1].read_text()), 60, "the address that works comes first")
         for node in nodes:
             node.kill()
         hosts.write_text("", encoding="utf-8")

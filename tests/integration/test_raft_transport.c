@@ -24,7 +24,7 @@ static void on_dialed(void *ctx, struct channel *channel, const struct error *er
 static void dial(void)
 {
     dial_done = false;
-    assert_non_null(transport_dial(two.transport, HELLO_MESSAGES, 1, address[0], on_dialed, &two));
+    assert_non_null(transport_dial(two.transport, HELLO_MESSAGES, 1, address[0], 0, on_dialed, &two));
     await(&dial_done);
     for (unsigned turn = 0; turn < 20; turn++) /* what the other side still has to read */
         uv_run(&loop, UV_RUN_NOWAIT);

@@ -66,7 +66,7 @@ TEST(the_last_addresses_of_each_name_outlive_a_restart)
     put("db.test 192.0.2.4\nx", "192.0.2.4", NULL);
     restart();
     assert_string_equal(get("db.test"), "192.0.2.3;");
-    assert_string_equal(get("db.test.other"), "192.0.2.2;2001:db8::1;");
+    assert_string_equal(get("db.test.other"), "2001:db8::1;192.0.2.2;");
     assert_string_equal(get("db"), "");
     assert_string_equal(get("x"), "");
 }
@@ -77,6 +77,21 @@ TEST(another_order_of_the_same_addresses_writes_nothing)
     restart();
     put("db.test", "192.0.2.2", "192.0.2.1");
     assert_false(book.writing);
+}
+
+TEST(the_address_that_has_worked_stays_the_first)
+{
+    struct sockaddr_storage second;
+
+    assert_true(address_parse("192.0.2.2", 0, &second));
+    put("db.test", "192.0.2.1", "192.0.2.2");
+    address_book_prefer(&book, "db.test", &second);
+    restart();
+    put("db.test", "192.0.2.0", "192.0.2.2");
+    assert_string_equal(get("db.test"), "192.0.2.2;192.0.2.0;");
+    put("db.test", "192.0.2.1", "192.0.2.0");
+    address_book_prefer(&book, "db.test", &second); /* no longer the name's */
+    assert_string_equal(get("db.test"), "192.0.2.0;192.0.2.1;");
 }
 
 TEST(what_is_damaged_is_passed_over)

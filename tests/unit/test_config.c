@@ -191,27 +191,31 @@ TEST(a_standby_follows_only_whom_its_host_names)
     struct error err = { .text = "" };
     char out[200];
 
-    assert_int_equal(pg_conninfo_follow(own, "10.3.0.5", 5432, "/etc/ca", out, sizeof out, &err), STATUS_OK);
+    assert_int_equal(pg_conninfo_follow(own, "10.3.0.5", NULL, 5432, "/etc/ca", out, sizeof out, &err), STATUS_OK);
     assert_string_equal(out, "sslmode='verify-full' sslrootcert='/etc/ca' user='replicator' passfile='/etc/x' "
                              "host='10.3.0.5' port='5432'");
-    assert_int_equal(pg_conninfo_follow(own, "10.3.0.55", 5432, "/etc/ca", out, sizeof out, &err), STATUS_REFUSED);
+    assert_int_equal(pg_conninfo_follow("host=b user=r", "b", "10.0.0.2", 1, NULL, out, sizeof out, &err), STATUS_OK);
+    assert_says(out, "host='b,b' hostaddr='10.0.0.2,' port='1'");
+    assert_int_equal(pg_conninfo_follow(own, "10.3.0.55", NULL, 5432, "/etc/ca", out, sizeof out, &err),
+                     STATUS_REFUSED);
     assert_string_equal(err.text, "this host's file lets the server follow 10.2.0.5,10.3.0.5, and not 10.3.0.55");
-    assert_int_equal(pg_conninfo_follow(own, "10.3.0", 5432, "/etc/ca", out, sizeof out, &err), STATUS_REFUSED);
-    assert_int_equal(pg_conninfo_follow("host=127.0.0.2 user=r", "127.0.0.2", 1, "/etc/ca", out, sizeof out, &err),
-                     STATUS_OK);
+    assert_int_equal(pg_conninfo_follow(own, "10.3.0", NULL, 5432, "/etc/ca", out, sizeof out, &err), STATUS_REFUSED);
+    assert_int_equal(
+        pg_conninfo_follow("host=127.0.0.2 user=r", "127.0.0.2", NULL, 1, "/etc/ca", out, sizeof out, &err), STATUS_OK);
     assert_string_equal(out, "user='r' host='127.0.0.2' port='1'");
     assert_int_equal(
-        pg_conninfo_follow("postgresql://r@127.0.0.2,127.0.0.3/", "127.0.0.3", 1, NULL, out, sizeof out, &err),
+        pg_conninfo_follow("postgresql://r@127.0.0.2,127.0.0.3/", "127.0.0.3", NULL, 1, NULL, out, sizeof out, &err),
         STATUS_OK);
     assert_string_equal(out, "user='r' host='127.0.0.3' port='1'");
-    assert_int_equal(pg_conninfo_follow("host=127.0.0.2 user=r passfile=", "127.0.0.2", 1, NULL, out, sizeof out, &err),
-                     STATUS_OK);
+    assert_int_equal(
+        pg_conninfo_follow("host=127.0.0.2 user=r passfile=", "127.0.0.2", NULL, 1, NULL, out, sizeof out, &err),
+        STATUS_OK);
     assert_string_equal(out, "user='r' host='127.0.0.2' port='1'");
-    assert_int_equal(pg_conninfo_follow("host=a,b hostaddr=10.0.0.1 user=r", NULL, 0, NULL, NULL, 0, &err),
+    assert_int_equal(pg_conninfo_follow("host=a,b hostaddr=10.0.0.1 user=r", NULL, NULL, 0, NULL, NULL, 0, &err),
                      STATUS_INVALID);
-    assert_int_equal(pg_conninfo_follow(own, "10.3.0.5", 5432, "/etc/ca", out, 100, &err), STATUS_FULL);
-    assert_int_equal(pg_conninfo_follow("user=r", NULL, 0, NULL, NULL, 0, &err), STATUS_INVALID);
-    assert_int_equal(pg_conninfo_follow("host=a user=r pass", NULL, 0, NULL, NULL, 0, &err), STATUS_INVALID);
+    assert_int_equal(pg_conninfo_follow(own, "10.3.0.5", NULL, 5432, "/etc/ca", out, 100, &err), STATUS_FULL);
+    assert_int_equal(pg_conninfo_follow("user=r", NULL, NULL, 0, NULL, NULL, 0, &err), STATUS_INVALID);
+    assert_int_equal(pg_conninfo_follow("host=a user=r pass", NULL, NULL, 0, NULL, NULL, 0, &err), STATUS_INVALID);
 }
 
 TEST(no_password_can_become_an_argument)

@@ -478,7 +478,7 @@ static bool sees_again(void)
 
 TEST(a_name_that_does_not_resolve_is_probed_at_its_last_address_and_told_until_it_does)
 {
-    static struct address_book book = { .text = "lost.test 192.0.2.7\n" };
+    static struct address_book book = { .text = "lost.test:5432 192.0.2.7\n" };
     char hosts[] = "/tmp/test-prober-XXXXXX";
 
     if (unshare(CLONE_NEWNS) != 0 || mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) != 0)
@@ -486,6 +486,7 @@ TEST(a_name_that_does_not_resolve_is_probed_at_its_last_address_and_told_until_i
     resolver_use_book(w->resolver, &book);
     service_add();
     text_set(site(0)->host, sizeof site(0)->host, "lost.test");
+    site(0)->port = 5432;
     apply_config();
     run_until(is_blind, "a good look, and the trouble");
     assert_int_equal(close(mkstemp(hosts)), 0);
