@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/pidfd.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -186,12 +187,28 @@ static void allow_open_files(void)
     (void)setrlimit(RLIMIT_NOFILE, &files); /* up to the hard limit it cannot fail */
 }
 
+/* Every signal to PostgreSQL goes through a pidfd. Without one, that would first be noticed when a fence fails. */
+static bool can_signal(void)
+{
+    int self = pidfd_open(getpid(), 0);
+    bool can = self >= 0 && pidfd_send_signal(self, 0, NULL, 0) == 0;
+
+    if (self >= 0)
+        (void)close(self);
+    return can;
+}
+
 static int run(const struct node_config *config)
 {
     char supervise[PATH_MAX + 32];
 
     if (!supervise_beside(supervise, sizeof supervise)) {
         (void)fprintf(stderr, "coordd: coord-supervise is not beside coordd: install both into one directory\n");
+        return EXIT_FAILURE;
+    }
+    if (config->local_count > 0 && !can_signal()) {
+        (void)fprintf(stderr, "coordd: it could not stop PostgreSQL: run it on Linux 5.3 or later, and let a "
+                              "container allow pidfd_open and pidfd_send_signal\n");
         return EXIT_FAILURE;
     }
     /* libpq would send PGPASSWORD to any server that asks for a password, and the servers come from the cluster's configuration. */
