@@ -21,7 +21,10 @@ if(COORD_SANITIZE)
   add_link_options(-fsanitize=address,undefined)
 endif()
 if(COORD_HARDEN)
-  add_compile_options(-D_FORTIFY_SOURCE=2 -fstack-protector-strong -fstack-clash-protection)
+  if(NOT CMAKE_C_FLAGS MATCHES _FORTIFY_SOURCE) # a packager may ask for more
+    set(COORD_FORTIFY -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
+  endif()
+  add_compile_options(${COORD_FORTIFY} -fstack-protector-strong -fstack-clash-protection)
   add_link_options(-Wl,-z,relro,-z,now)
 endif()
 

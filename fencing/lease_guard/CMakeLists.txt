@@ -16,7 +16,7 @@ function(coord_postgres_module name)
   target_compile_options(${name} PRIVATE -Wall -Wextra -Wconversion -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wvla -Wformat=2
                          -Werror -fno-common -fno-strict-aliasing -fwrapv)
   if(COORD_HARDEN)
-    target_compile_options(${name} PRIVATE -D_FORTIFY_SOURCE=2 -fstack-protector-strong -fstack-clash-protection)
+    target_compile_options(${name} PRIVATE ${COORD_FORTIFY} -fstack-protector-strong -fstack-clash-protection)
     target_link_options(${name} PRIVATE -Wl,-z,relro,-z,now)
   endif()
 endfunction()

@@ -269,7 +269,7 @@ void sim_run(struct sim *s, int64_t span_us)
     s->now_us = end_us;
 }
 
-static void note(struct sim *s, const char *format, va_list args)
+__attribute__((format(printf, 2, 0))) static void note(struct sim *s, const char *format, va_list args)
 {
     char *line = s->notes[s->note_count++ % SIM_NOTES_MAX];
     int used = snprintf(line, SIM_NOTE_BYTES, "%10.6f ", (double)s->now_us / SIM_US_PER_S);
