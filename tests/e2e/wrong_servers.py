@@ -3,7 +3,6 @@ from __future__ import annotations
 
 import shutil
 import subprocess
-import sys
 import time
 from pathlib import Path
 
@@ -155,6 +154,7 @@ def a_new_service_is_refused_when_its_primary_is_elsewhere(stage: Stage) -> None
 # Runs its arguments under a seccomp filter in which pidfd_open, number 434 on every architecture, fails with ENOSYS.
 WITHOUT_PIDFD = """import ctypes, os, struct, sys
 steps = ctypes.create_string_buffer(struct.pack("HBBI" * 4, 0x20, 0, 0, 0, 0x15, 0, 1, 434, 6, 0, 0, 0x50026, 6, 0, 0, 0x7fff0000))
+ctypes.CDLL(None).prctl(38, 1, 0, 0, 0)  # no new privileges
 ctypes.CDLL(None).prctl(22, 2, struct.pack("HP", 4, ctypes.addressof(steps)))
 os.execv(sys.argv[1], sys.argv[1:])"""
 
@@ -163,7 +163,7 @@ os.execv(sys.argv[1], sys.argv[1:])"""
 def a_node_that_could_not_signal_its_server_does_not_start(stage: Stage) -> None:
     node = stage.lab.node("site-b")
     node.kill()
-    done = subprocess.run([sys.executable, "-c", WITHOUT_PIDFD, node.programs / node.program, "run", "-c", node.config_file], capture_output=True, text=True, timeout=20, check=False)
+    done = subprocess.run(["/usr/bin/python3", "-c", WITHOUT_PIDFD, node.programs / node.program, "run", "-c", node.config_file], user=USER, capture_output=True, text=True, timeout=20, check=False)
     stage.expect(done.returncode == 1 and "Linux 5.3" in done.stderr, f"it says why: {done.stderr}")
 
 
