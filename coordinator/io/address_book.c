@@ -121,7 +121,7 @@ static int by_text(const void *a, const void *b)
     return strcmp(a, b);
 }
 
-/* `first` may be none of the result's addresses. */
+/* If `first` is none of the result's addresses, the result's own first one is taken: c-ares puts those without a route last. */
 static void put(struct address_book *book, const char *name, const struct resolve_result *result,
                 const struct sockaddr_storage *first)
 {
@@ -135,6 +135,8 @@ static void put(struct address_book *book, const char *name, const struct resolv
         (void)address_text(&result->addresses[i], false, addresses[i], ADDRESS_TEXT_MAX);
     qsort(addresses, result->address_count, ADDRESS_TEXT_MAX, by_text);
     (void)address_text(first, false, leader, sizeof leader);
+    if (bsearch(leader, addresses, result->address_count, ADDRESS_TEXT_MAX, by_text) == NULL)
+        (void)address_text(result->addresses, false, leader, sizeof leader);
     text_set(line, sizeof line, "%s", name);
     for (size_t i = 0; i < result->address_count; i++)
         text_add(text_equal(addresses[i], leader) ? line : rest, LINE_BYTES, " %s", addresses[i]);

@@ -20,9 +20,10 @@
 #include "io/address_book.h"
 
 /* How soon c-ares asks again, doubled with each round; the deadline is ours. c-ares 1.18 begins each query, and each of its search domains, at the first
- * server. While that one is lost, every lookup takes this much longer, which must fit into a probe's timeout. */
-#define ARES_TRY_MS 250
-#define ARES_TRIES 5
+ * server. While that one is lost, every lookup takes this much longer, which must fit into a probe's timeout. Any sooner, and a second server
+ * that knows no internal names would overrule a first one that is only far away. */
+#define ARES_TRY_MS 500
+#define ARES_TRIES 4
 #define SYSTEM_FILE "/etc/resolv.conf"
 #define SERVERS_MAX 8 /* that are compared */
 

@@ -91,7 +91,7 @@ TEST(the_address_that_has_worked_stays_the_first)
     assert_string_equal(get("db.test"), "192.0.2.2;192.0.2.0;");
     put("db.test", "192.0.2.1", "192.0.2.0");
     address_book_prefer(&book, "db.test", &second); /* no longer the name's */
-    assert_string_equal(get("db.test"), "192.0.2.0;192.0.2.1;");
+    assert_string_equal(get("db.test"), "192.0.2.1;192.0.2.0;");
 }
 
 TEST(what_is_damaged_is_passed_over)
