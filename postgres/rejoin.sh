@@ -34,7 +34,7 @@ options='-c search_path=pg_catalog,pg_temp -c default_transaction_isolation=read
 ask() { PGOPTIONS=$options "$bin/psql" -XAtq "$@"; }
 at_primary() { ask -d "$primary dbname=postgres" -c "$1"; }
 by_replication() { ask -F ' ' -d "$primary replication=true" -c "$1"; }
-cause() { sed 's/^psql: error: connection to .* failed: *//; q' <<<"$1"; }
+cause() { sed -n '1h; /connection to .* failed: /h; $ { g; s/.*connection to server.*\(port [0-9]*\|"\) failed: *//; p }' <<<"$1"; } # of the last address that was tried
 control() { "$bin/pg_controldata" -D "$1" | sed -n "s/^$2: *//p"; }
 room() { # KILOBYTES [PURPOSE]
     local has
@@ -45,6 +45,14 @@ sync_tree() { (cd "$(dirname "$1")" && find "$PWD/${1##*/}" \( -type f -o -type 
 number() { echo $((16#${1%/*} * 4294967296 + 16#${1#*/})); } # of a WAL position
 
 # --- the new primary ---
+
+# coordd puts the address that works before the primary's name (docs/decisions/0063). In primary_conninfo that would go stale, so it stays only if the name
+# does not lead to the server at once.
+forget_needless_address() {
+    local both="^(.*host='[^,']*),[^']*' hostaddr='[^']*,('.*)\$"
+    [[ $primary =~ $both ]] || return 0
+    ! timeout 1 "$bin/pg_isready" -q -d "${BASH_REMATCH[1]}${BASH_REMATCH[2]}" || primary=${BASH_REMATCH[1]}${BASH_REMATCH[2]}
+}
 
 ask_primary() {
     local directory=$data answer
@@ -404,11 +412,12 @@ keep_own_files() {
         name=${name##*/}
         case $name in
         pg_commit_ts | pg_dynshmem | pg_logical | pg_multixact | pg_notify | pg_replslot | pg_serial | pg_snapshots | pg_stat | pg_stat_tmp) continue ;;
-        pg_subtrans | pg_tblspc | pg_twophase | pg_wal | pg_xact) continue ;;
+        pg_subtrans | pg_tblspc | pg_twophase | pg_wal | pg_xact | pg_tde) continue ;; # the last is an extension's, and follows the WAL
         base | global | PG_VERSION | postmaster.* | .s.PGSQL.* | *.signal | backup_label* | backup_manifest | tablespace_map | current_logfiles) continue ;;
         esac
-        file=$(find "$data/$name" -type d ! -writable -print -quit)
+        file=$(find "$data/$name" -type d ! -writable ! -empty -print -quit)
         [ -z "$file" ] || fail "pg_rewind may have to write into $file: let $(id -un) do so, or move it out of the data directory"
+        [ ! -d "$data/$name" ] || room $((2 * $(du -sk "$data/$name" | cut -f1))) "for two copies of its folder $name"
         cp -a "$data/$name" "$own_files.new/"
         # The copy of root's key belongs to us, and PostgreSQL takes a key of its own only if the group cannot read it.
         find "$data/$name" -type f ! -uid "$UID" ! -perm -o=r -print0 | while IFS= read -rd '' file; do chmod g= "$own_files.new/${file#"$data"/}"; done
@@ -589,6 +598,7 @@ start_on_own_timeline() {
 # A primary has a standby.signal too, its seal; the file's modification time tells the two apart.
 is_standby() { [ -e "$data/standby.signal" ] && [ "$(stat -c %Y "$data/standby.signal")" != "$seal_time" ]; }
 
+forget_needless_address
 ask_primary
 mkdir -p "$begun"
 exec 9>"$begun/lock"
@@ -608,6 +618,7 @@ if is_standby; then # an earlier run got this far, perhaps following another pri
     fi
 fi
 ! file=$(grep -o 'config[-_]file=[^"]*' "$data/postmaster.opts" 2>/dev/null) || settings=(-c "$file")
+[[ ${#settings[@]} -gt 0 || -e $data/postgresql.conf ]] || ! file=$(grep -o '"-D" "/[^"]*' "$data/postmaster.opts" 2>/dev/null) || settings=(-c "config_file=${file#*\" \"}/postgresql.conf")
 is_standby || [ ! -d "$data" ] || forget_recovery_target
 if is_standby; then
     :

@@ -397,6 +397,14 @@ class RejoinTest(Pair):
         self.assertRegex(self.rejoin().stdout, "rewound; it streams on timeline 2")
         self.assert_saved()
 
+    def test_an_address_stays_in_its_settings_only_while_the_name_fails(self):
+        self.part(lost=False)
+        place = self.new.directory
+        primary = f"user=postgres host='{place},{place}' hostaddr='127.0.0.1,' port='5432'"
+        self.assertEqual(self.rejoin(primary=primary).returncode, 0)
+        self.assertRegex(self.old.sql("SHOW primary_conninfo")[0][0], f" host='{place}' port='5432'$")
+        self.assertIn('role "nobody" does not exist', self.rejoin(primary=primary.replace("=postgres", "=nobody"), pg_isready="exit 2").stdout.splitlines()[-1])
+
     def test_a_relative_link_is_left_alone(self):
         self.part()
         run_as_account("ln", "-s", "data", f"{self.old.directory}/link")
