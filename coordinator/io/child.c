@@ -458,9 +458,11 @@ void child_last_words(const struct child_result *result, char *out, size_t capac
         text_set(out, capacity_bytes, TEXT_CUT);
         used = strlen(TEXT_CUT);
         text += length - (capacity_bytes - 1 - used);
+        while ((*text & 0xc0) == 0x80) /* the rest of a character that was cut */
+            text++;
     }
     for (; *text != '\0' && used + 1 < capacity_bytes; text++) {
-        char c = *text >= ' ' ? *text : ' ';
+        char c = (unsigned char)*text >= ' ' ? *text : ' ';
         if (c != ' ' || (used > 0 && out[used - 1] != ' '))
             out[used++] = c;
     }
