@@ -91,13 +91,13 @@ static directory_id directory_identify(const struct directory *d)
     return crc32c(crc32c(0, path, strlen(path)), signs, sizeof signs) | 1u;
 }
 
-/* A shell that somebody left in the directory is no server. */
+/* A shell that somebody left in the directory is no server, and nor is postgres_exporter. "postgres (deleted)" is one, after an upgrade. */
 static bool is_postgres(const char *exe)
 {
     const char *name = strrchr(exe, '/');
 
-    name = name != NULL ? name + 1 : exe;
-    return strstr(name, "postgres") != NULL; /* also "postgres (deleted)", after an upgrade */
+    name = strstr(name != NULL ? name + 1 : exe, "postgres");
+    return name != NULL && strspn(name + strlen("postgres"), "abcdefghijklmnopqrstuvwxyz_-") == 0;
 }
 
 /* What any account can read about a process. All zero: the process is gone, or could not be read. */
@@ -143,24 +143,20 @@ static bool may_be_postgres(pid_t pid)
 static enum status process_check(const struct directory *d, pid_t pid, struct error *err)
 {
     char path[64];
-    char exe[PATH_MAX];
+    char exe[PATH_MAX] = "";
     struct stat process;
     struct stat cwd;
-    ssize_t length = -1;
 
     (void)snprintf(path, sizeof path, "/proc/%d", (int)pid);
     if (stat(path, &process) != 0)
         return STATUS_NOT_FOUND;
-    (void)snprintf(path, sizeof path, "/proc/%d/cwd", (int)pid);
-    if (stat(path, &cwd) == 0) {
-        if (cwd.st_dev != d->stat.st_dev || cwd.st_ino != d->stat.st_ino)
+    (void)snprintf(path, sizeof path, "/proc/%d/exe", (int)pid);
+    if (readlink(path, exe, sizeof exe - 1) > 0) {
+        if (!is_postgres(exe)) /* first: another program may stand on a mount that hangs */
             return STATUS_NOT_FOUND;
-        (void)snprintf(path, sizeof path, "/proc/%d/exe", (int)pid);
-        length = readlink(path, exe, sizeof exe - 1);
-    }
-    if (length > 0) {
-        exe[length] = '\0';
-        return is_postgres(exe) ? STATUS_OK : STATUS_NOT_FOUND;
+        (void)snprintf(path, sizeof path, "/proc/%d/cwd", (int)pid);
+        if (stat(path, &cwd) == 0)
+            return cwd.st_dev == d->stat.st_dev && cwd.st_ino == d->stat.st_ino ? STATUS_OK : STATUS_NOT_FOUND;
     }
     if ((errno == EACCES || errno == EPERM) && process.st_uid == d->stat.st_uid && may_be_postgres(pid))
         return error_set(err, STATUS_FAILED,
@@ -288,8 +284,10 @@ static enum status memory_attached(const struct directory *d, const struct lock_
         return error_set(err, STATUS_FAILED, "shared memory %d of %s cannot be looked at: %s", lock->memory_id, d->path,
                          strerror(errno));
     }
-    if (memory.shm_perm.__key != lock->memory_key ||
-        (memory.shm_cpid != lock->postmaster && is_another_server(d, memory.shm_cpid)))
+    /* Memory that ipcrm or RemoveIPC has removed under a running server has lost its key. */
+    if (memory.shm_cpid == lock->postmaster
+            ? memory.shm_perm.__key != lock->memory_key && (memory.shm_perm.mode & SHM_DEST) == 0
+            : memory.shm_perm.__key != lock->memory_key || is_another_server(d, memory.shm_cpid))
         return STATUS_OK; /* the id was reused for other memory: ours is gone */
     *attached = (uint64_t)memory.shm_nattch;
     *seen = memory.shm_cpid == lock->postmaster;
@@ -354,14 +352,16 @@ static bool control_read(const struct directory *d, struct control *control)
 }
 
 /* A missing postmaster.pid does not prove a normal stop. A server whose recovery fails removes the file, and so does Debian's unit for systemd after a kill.
- * A directory with backup_label comes from pg_basebackup or pg_rewind: no server has run in it yet, and a person may still be at work there. */
+ * A directory with backup_label comes from pg_basebackup or pg_rewind: no server has run in it yet, and a person may still be at work there.
+ * A copy by tar or rsync gets that file last. Started without it, the server would lack rows and not know. But those tools set the time of the control file. */
 static bool lacks_shutdown(const struct directory *d)
 {
     struct control control;
     struct stat file;
 
     return control_read(d, &control) && control.state != CONTROL_SHUT_DOWN &&
-           control.state != CONTROL_STANDBY_SHUT_DOWN && !has_file(d, "backup_label", &file);
+           control.state != CONTROL_STANDBY_SHUT_DOWN && !has_file(d, "backup_label", &file) &&
+           has_file(d, "global/pg_control", &file) && memcmp(&file.st_mtim, &file.st_ctim, sizeof file.st_mtim) == 0;
 }
 
 /* How did the last server end, and how would the next one start? Each orderly shutdown writes the control file; the wall clock is good enough to tell
@@ -369,6 +369,7 @@ static bool lacks_shutdown(const struct directory *d)
 static void look_for_signs(const struct directory *d, bool has_lock, struct data_dir_state *state)
 {
     struct timespec wall, up;
+    struct control control;
     struct stat file;
 
     (void)clock_gettime(CLOCK_REALTIME, &wall);
@@ -376,6 +377,8 @@ static void look_for_signs(const struct directory *d, bool has_lock, struct data
     state->broke_off = has_lock || lacks_shutdown(d) ||
                        (has_file(d, "global/pg_control", &file) && file.st_mtime < wall.tv_sec - up.tv_sec);
     state->standby = has_file(d, SEAL_FILE, &file) && file.st_mtime != SEAL_TIME;
+    if (state->standby && control_read(d, &control) && control.state == CONTROL_IN_PRODUCTION)
+        state->broke_off = false; /* no standby has written that: a primary is being copied here */
     state->glass_broken = has_file(d, "lease_guard.break_glass", &file);
 }
 

@@ -6,6 +6,7 @@
 #include <sys/shm.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "fencing/data_dir.h"
@@ -127,16 +128,24 @@ TEST(what_lies_there_tells_how_the_last_server_ended)
     write_state(control, 2); /* a standby that was shut down */
     look(&found);
     assert_false(found.broke_off);
-    for (uint32_t running = 5; running <= 6; running++) { /* killed, and pg_ctlcluster has removed postmaster.pid */
-        write_state(control, running);
-        look(&found);
-        assert_true(found.broke_off);
-    }
+    write_state(control, 5); /* killed, and pg_ctlcluster has removed postmaster.pid */
+    look(&found);
+    assert_true(found.broke_off);
+    write_state(control, 6); /* a primary's: somebody is copying it here */
+    look(&found);
+    assert_false(found.broke_off);
+    untouch("standby.signal");
+    look(&found);
+    assert_true(found.broke_off);
+    assert_int_equal(utimensat(AT_FDCWD, control, (struct timespec[2]){ [1] = { time(NULL) - 1, 1 } }, 0),
+                     0); /* as tar does */
+    look(&found);
+    assert_false(found.broke_off);
+    write_state(control, 6);
     touch("backup_label"); /* a copy that somebody has just made */
     look(&found);
     assert_false(found.broke_off);
     untouch("backup_label");
-    untouch("standby.signal");
     untouch("lease_guard.break_glass");
     untouch("global/pg_control");
     untouch("global");
@@ -209,6 +218,7 @@ TEST(a_hidden_process_of_the_owner_is_in_the_way_only_if_it_may_be_a_server)
     assert_true(geteuid() != 0 || chown(folder, OWNER_UID, (gid_t)-1) == 0);
     assert_true(is_empty_beside("sshd", true));
     assert_true(is_empty_beside("(sd-pam)", true));
+    assert_true(is_empty_beside("postgres_exporter", true));
     assert_false(is_empty_beside("postgres", true));
     assert_false(is_empty_beside("postmaster", true));
     assert_false(is_empty_beside("postgres", false));
@@ -243,6 +253,20 @@ TEST(the_id_of_the_old_shared_memory_may_be_another_accounts)
     assert_true(finds_no_attachment(4711, id));
     assert_false(finds_no_attachment(IPC_PRIVATE, id));
     assert_int_equal(shmdt(memory), 0);
+}
+
+/* systemd's RemoveIPC does that when the account's last login ends. */
+TEST(memory_that_was_removed_under_its_server_still_counts)
+{
+    int id = shmget(IPC_PRIVATE, 64, 0600);
+    void *memory = shmat(id, NULL, 0);
+    struct data_dir_state found;
+
+    assert_int_equal(shmctl(id, IPC_RMID, NULL), 0);
+    write_text(path, "%d\n%s\n1\n5432\n/tmp\n*\n4711 %d\n", (int)getpid(), folder, id);
+    look(&found);
+    assert_int_equal(shmdt(memory), 0);
+    assert_int_equal(found.attached_count, 1);
 }
 
 TEST(key_and_id_of_the_old_shared_memory_may_be_another_servers)
