@@ -15,6 +15,7 @@ struct preload {
     char program[PATH_MAX];
     char data_dir[PATH_MAX];
     char config_file[PATH_MAX]; /* "config_file=..."; "": in data_dir */
+    char beside[PATH_MAX];      /* "config_file=..." in the last start's -D, for a second try; "": none is left */
     int64_t t0_us;
     uint32_t timeout_ms;
     preload_cb done;
@@ -42,12 +43,21 @@ bool preload_list_has_guard(const char *list)
     return false;
 }
 
+static void ask(struct preload *p);
+
 static void on_child(void *ctx, const struct child_result *result, const struct error *err)
 {
     struct preload *p = ctx;
     struct error failure = ERROR_NONE;
     bool preloaded = false;
 
+    if (err == NULL && p->beside[0] != '\0' && strstr(result->errors, "/postgresql.conf") != NULL &&
+        result->exit_code == 2) {
+        memcpy(p->config_file, p->beside, sizeof p->config_file);
+        p->beside[0] = '\0';
+        ask(p);
+        return;
+    }
     if (err != NULL)
         failure = *err;
     else if (result->exit_code != 0)
@@ -87,6 +97,10 @@ static void on_options(void *ctx, const struct child_result *result, const struc
         found = strstr(result->output, "config-file=");
     if (found != NULL)
         (void)snprintf(p->config_file, sizeof p->config_file, "%.*s", (int)strcspn(found, "\""), found);
+    else if ((found = strstr(result->output, "\"-D\" \"/")) !=
+             NULL) /* settings there may name another data_directory */
+        (void)snprintf(p->beside, sizeof p->beside, "config_file=%.*s/postgresql.conf", (int)strcspn(found + 6, "\""),
+                       found + 6);
     ask(p);
 }
 

@@ -176,21 +176,23 @@ static void on_preload(void *ctx, bool preloaded, const struct error *err)
 
 TEST(the_guard_is_found_in_settings_that_stand_elsewhere)
 {
-    static const char *const options[] = { "-c\" \"config_file", "--config-file" }; /* the first is Debian's */
+    static const char *const options[] = { "-c\" \"config_file=", "--config-file=",
+                                           "-D\" \"" }; /* the first is Debian's */
     const struct child_config child = { .supervise_path = SUPERVISE };
 
-    shell("cd %s && mv postgresql.conf ../zürich.conf && mv postmaster.opts ../kept.opts", guarded.data_dir);
-    for (int i = 0; i < 2; i++) {
+    shell("cd %s && mkdir ../zürich && mv postgresql.conf ../zürich && mv postmaster.opts ../kept.opts",
+          guarded.data_dir);
+    for (int i = 0; i < 3; i++) {
         struct outcome o = { .ended = false };
 
-        shell("cd %s && echo 'postgres \"%s=%s/zürich.conf\"' > postmaster.opts", guarded.data_dir, options[i],
-              pg_fixture_dir());
+        shell("cd %s && echo 'postgres \"%s%s/zürich%s\"' > postmaster.opts", guarded.data_dir, options[i],
+              pg_fixture_dir(), i < 2 ? "/postgresql.conf" : "");
         (void)preload_begin(&loop, &child, PG_BIN_DIR, guarded.data_dir, PATIENCE_MS, on_preload, &o);
         loop_until(&loop, &o.ended);
         expect(&o, STATUS_OK);
         assert_true(o.preloaded);
     }
-    shell("cd %s && mv ../zürich.conf postgresql.conf && mv ../kept.opts postmaster.opts", guarded.data_dir);
+    shell("cd %s && mv ../zürich/postgresql.conf . && mv ../kept.opts postmaster.opts", guarded.data_dir);
 }
 
 TEST(a_running_guarded_server_is_proven_closed)
