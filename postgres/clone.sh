@@ -92,7 +92,7 @@ prepare() {
     hidden=$(sockets_to_hide)
     own_network true 2>/dev/null || fail "the clone needs a user namespace in which it may mount: see sysctl user.max_user_namespaces and kernel.unprivileged_userns_clone"
     [ -z "$listen" ] || prepare_for_pods
-    needs=$(du -sk --exclude=pg_wal "$data" | cut -f1) has=$(room "$home")
+    needs=$(du -sk --exclude=pg_wal "$data/" | cut -f1) has=$(room "$home")
     [ "$has" -gt "$needs" ] || fail "there is no room in $home: the copy needs $needs kB, and $has kB may be used"
 }
 
