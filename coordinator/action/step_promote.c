@@ -50,8 +50,9 @@ static void on_promoted(void *ctx, const struct session_result *result, const st
         step_ok(a, "already primary on timeline %" PRIu32 " at " LSN_FORMAT, result->position.timeline,
                 LSN_ARGS(result->position.lsn));
     else
-        step_ok(a, "promoted in %" PRId64 " ms: timeline %" PRIu32 " at " LSN_FORMAT, result->duration_us / 1000,
-                result->position.timeline, LSN_ARGS(result->position.lsn));
+        step_ok(a, "promoted in %" PRId64 " ms: timeline %" PRIu32 " at " LSN_FORMAT "%s", result->duration_us / 1000,
+                result->position.timeline, LSN_ARGS(result->position.lsn),
+                p->reserve.next > p->reserve.timeline + 1 ? "; a number was skipped, so take a new base backup" : "");
     end(p);
 }
 

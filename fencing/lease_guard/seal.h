@@ -2,7 +2,7 @@
  * begins in recovery, takes no writes, and is a standby from then on. With lease_guard it starts as the primary that it was, because lease_guard removes
  * the seal before recovery begins.
  *
- * The file's modification time tells the seal from an ordinary standby.signal. `touch` and pg_basebackup give the file another time, so such servers are
+ * The file's modification time tells the seal from an ordinary standby.signal. `touch` and a plain pg_basebackup give the file another time, so such servers are
  * standbys; a directory that was moved with its times is still a primary. */
 #ifndef LEASE_GUARD_SEAL_H
 #define LEASE_GUARD_SEAL_H
