@@ -85,6 +85,12 @@ static bool status_fits(const char *expected, int status)
     return expected[0] - '0' == status / 100 && (expected[1] == 'x' || atoi(expected) == status);
 }
 
+/* A balancer that has no server behind it hangs up. */
+static bool is_down(const struct error *err)
+{
+    return err->status == STATUS_UNREACHABLE || err->status == STATUS_TIMED_OUT || err->status == STATUS_UNKNOWN;
+}
+
 /* Ends a check. A page that the step waits for is usually down before the move, so that passes. An unknown name or a bad certificate fails: a move mends neither.
  * For the site's health page only the URL's form and its name count, since a load balancer or an ingress may stand in for the application until it runs. */
 static void on_greeted(struct attempt *a, const struct http_response *response, const struct error *err)
@@ -95,9 +101,8 @@ static void on_greeted(struct attempt *a, const struct http_response *response, 
     (void)response;
     if (err == NULL)
         step_end_ok(a, "the server answers; the page was not asked");
-    else if (keys->url[0] == '\0'
-                 ? err->status != STATUS_NOT_FOUND && err->status != STATUS_INVALID
-                 : starts_later && (err->status == STATUS_UNREACHABLE || err->status == STATUS_TIMED_OUT))
+    else if (keys->url[0] == '\0' ? err->status != STATUS_NOT_FOUND && err->status != STATUS_INVALID
+                                  : starts_later && is_down(err))
         step_end_ok(a, "the server does not answer yet; the step would wait for it");
     else
         step_end_failed(a, "%s", err->text);

@@ -16,9 +16,11 @@ enum redis_command {
     REDIS_CAUGHT_UP,
     REDIS_SELECT,
     REDIS_HAS_COPY,
+    REDIS_MAY_FLUSH,
+    REDIS_MAY_REPLICATE,
     REDIS_COMMAND_COUNT
 };
-/* The last three have no word: they are the second half of `follow`, the check of `flush`, and that of `promote` and `follow`. */
+/* The others have no word: they are the second half of `follow`, and the checks of `flush`, `promote` and `follow`. */
 static const char *const commands[] = { "promote", "ping", "flush", "follow", NULL };
 /* A script stops if the database cannot be selected; plain redis-cli would go on and empty database 0. */
 #define FLUSH "redis.call('SELECT', ARGV[1]) return redis.call('FLUSHDB', 'ASYNC')"
@@ -32,17 +34,24 @@ _Static_assert(sizeof NO_CLUSTER HAS_COPY <= ALLOWED_WORD_MAX_BYTES, "the longes
 #define CAUGHT_UP                                                                                                      \
     "return redis.call('INFO', 'replication'):find('master_link_status:up') or "                                       \
     "redis.error_reply('Redis has not copied its primary yet: see its log')"
+/* Also fails for a command that was renamed. A server before 7.0 cannot tell. */
+#define MAY(words)                                                                                                     \
+    "if redis.acl_check_cmd and not redis.acl_check_cmd(" words ") then return {err=\"this user may not: " words       \
+    "\"} end"
 static const struct {
-    const char *typed;    /* by a person */
-    const char *words[4]; /* NULL at the end */
+    const char *typed;       /* by a person */
+    const char *words[4];    /* NULL at the end */
+    enum redis_command then; /* REDIS_PROMOTE: none follows */
 } redis_commands[REDIS_COMMAND_COUNT] = {
     [REDIS_PROMOTE] = { "REPLICAOF NO ONE", { "REPLICAOF", "NO", "ONE" } },
     [REDIS_PING] = { "PING", { "PING" } },
     [REDIS_FLUSH] = { "FLUSHDB", { "EVAL", NO_CLUSTER FLUSH, "0" } },
-    [REDIS_FOLLOW] = { "REPLICAOF HOST PORT", { "REPLICAOF" } },
+    [REDIS_FOLLOW] = { "REPLICAOF HOST PORT", { "REPLICAOF" }, REDIS_CAUGHT_UP },
     [REDIS_CAUGHT_UP] = { "master_link_status:up", { "EVAL", CAUGHT_UP, "0" } },
-    [REDIS_SELECT] = { "SELECT", { "EVAL", NO_CLUSTER "return redis.call('SELECT', ARGV[1])", "0" } },
-    [REDIS_HAS_COPY] = { "INFO", { "EVAL", NO_CLUSTER HAS_COPY, "0" } },
+    [REDIS_SELECT] = { "SELECT", { "EVAL", NO_CLUSTER "return redis.call('SELECT', ARGV[1])", "0" }, REDIS_MAY_FLUSH },
+    [REDIS_HAS_COPY] = { "INFO", { "EVAL", NO_CLUSTER HAS_COPY, "0" }, REDIS_MAY_REPLICATE },
+    [REDIS_MAY_FLUSH] = { "SELECT, and the right to FLUSHDB", { "EVAL", MAY("'FLUSHDB'"), "0" } },
+    [REDIS_MAY_REPLICATE] = { "INFO, and the right to REPLICAOF", { "EVAL", MAY("'REPLICAOF','NO','ONE'"), "0" } },
 };
 
 struct redis_keys {
@@ -163,11 +172,11 @@ static void on_ended(struct attempt *a, const struct error *err)
 
     if (err != NULL) {
         step_end_failed(a, "%s", err->text);
-    } else if (keys->command != REDIS_FOLLOW) {
+    } else if (redis_commands[keys->command].then == REDIS_PROMOTE) {
         step_end_ok(a, "%s after %" PRId64 " ms", redis_commands[keys->command].typed,
                     (clock_now_us() - a->t0_us) / 1000);
     } else {
-        keys->command = REDIS_CAUGHT_UP;
+        keys->command = redis_commands[keys->command].then;
         begin(a);
     }
 }

@@ -19,6 +19,7 @@
 #include "base/text.h"
 #include "io/clock.h"
 #include "io/http_mailing.h"
+#include "io/http_outcome.h"
 
 struct socket_watch {
     uv_poll_t poll;
@@ -276,40 +277,6 @@ static size_t on_header(const char *data, size_t size, size_t count, void *total
     return (*(size_t *)total_bytes += size * count) <= HTTP_BODY_MAX ? size * count : 0;
 }
 
-static enum status status_of(CURLcode code)
-{
-    switch ((int)code) {
-    case CURLE_COULDNT_CONNECT:
-    case CURLE_OPERATION_TIMEDOUT: /* only the connect has a limit in libcurl */
-        return STATUS_UNREACHABLE;
-    case CURLE_URL_MALFORMAT:
-        return STATUS_INVALID;
-    default:
-        return STATUS_FAILED;
-    }
-}
-
-#define YEAR_3000_S INT64_C(32503680000) /* libcurl reads years of any length; a signature has four digits */
-
-static int64_t date_of(CURL *easy)
-{
-    struct curl_header *date;
-    time_t at =
-        curl_easy_header(easy, "Date", 0, CURLH_HEADER, -1, &date) == CURLHE_OK ? curl_getdate(date->value, NULL) : -1;
-    return at > 0 && at < YEAR_3000_S ? (int64_t)at : 0;
-}
-
-/* libcurl's text for a failed connect repeats the address and leaves out the cause. */
-static const char *cause_of(const struct http *h, CURLcode code)
-{
-    long os_errno = 0;
-
-    (void)curl_easy_getinfo(h->easy, CURLINFO_OS_ERRNO, &os_errno);
-    if (code == CURLE_COULDNT_CONNECT && os_errno != 0)
-        return strerror((int)os_errno);
-    return h->curl_error[0] != '\0' ? h->curl_error : curl_easy_strerror(code);
-}
-
 static void on_transfer_over(struct http *h, CURLcode code)
 {
     char address[ADDRESS_TEXT_MAX];
@@ -318,14 +285,15 @@ static void on_transfer_over(struct http *h, CURLcode code)
     if (code == CURLE_OK || (code == CURLE_WRITE_ERROR && h->response.body_cut)) {
         (void)curl_easy_getinfo(h->easy, CURLINFO_RESPONSE_CODE, &status_code);
         h->response.status_code = (int)status_code;
-        h->response.date_s = date_of(h->easy);
+        h->response.date_s = http_outcome_date_s(h->easy);
         h->err = ERROR_NONE;
         conclude(h);
         return;
     }
     (void)address_text(&h->addresses.addresses[h->next - 1], true, address, sizeof address);
-    error_set(&h->err, status_of(code), "%s at %s: %s", h->label, address, cause_of(h, code));
-    if (status_of(code) == STATUS_UNREACHABLE && h->next < h->addresses.address_count)
+    error_set(&h->err, http_outcome_status(code, h->curl_error), "%s at %s: %s", h->label, address,
+              http_outcome_cause(h->easy, code, h->curl_error));
+    if (h->err.status == STATUS_UNREACHABLE && h->next < h->addresses.address_count)
         try_next(h); /* nothing was sent yet */
     else
         conclude(h);
@@ -377,7 +345,7 @@ static void try_next(struct http *h)
 {
     const struct sockaddr_storage *address = &h->addresses.addresses[h->next++];
     uint64_t left_ms = clock_left_ms(h->begun_us, h->timeout_ms);
-    uint64_t share_ms = left_ms / (h->addresses.address_count - h->next + 1) + 1;
+    uint64_t share_ms = (h->next < h->addresses.address_count ? left_ms / 2 : left_ms) + 1; /* TLS must fit in, too */
     char text[ADDRESS_TEXT_MAX], entry[ADDRESS_TEXT_MAX + 8];
 
     /* "::ADDRESS:PORT": for any host and port of the URL. libcurl sees no name to resolve. */
@@ -424,7 +392,8 @@ static enum status url_read(struct http *h, const struct http_request *request)
     ASSERT(h->url != NULL);
     failed = curl_url_set(h->url, CURLUPART_URL, request->url, 0);
     if (failed != CURLUE_OK)
-        return error_set(&h->err, STATUS_INVALID, "the URL is not usable: %s", curl_url_strerror(failed));
+        return error_set(&h->err, STATUS_INVALID, "the URL is not usable (in a login write @ as %%40, / as %%2F): %s",
+                         curl_url_strerror(failed));
     if (request->only_greets && request->mail == NULL) {
         ASSERT(curl_url_set(h->url, CURLUPART_PATH, "/", 0) == CURLUE_OK);
         ASSERT(curl_url_set(h->url, CURLUPART_QUERY, NULL, 0) == CURLUE_OK);

@@ -29,7 +29,7 @@ struct http_request {
     const char *method;         /* "GET", "POST", "HEAD", "PUT", "DELETE" */
     const char *url;            /* http or https; with `mail` smtp or smtps, with user and password if there are any */
     bool secret_path;           /* error texts leave out the path */
-    bool only_greets;           /* no effect: `HEAD /` at the URL's server, or with `mail` the login and NOOP */
+    bool only_greets;           /* no effect: `HEAD /` at the URL's server, or with `mail` the login and the sender */
     const char *const *headers; /* NULL, or NULL-terminated "Name: value" */
     const char *body;           /* NULL: none */
     size_t body_bytes;
@@ -61,7 +61,7 @@ uv_loop_t *http_client_loop(const struct http_client *client);
 void http_client_close(struct http_client *client, void (*closed)(void *ctx), void *ctx);
 
 /* `response` is NULL unless `err` is. Any complete HTTP answer is a success here. STATUS_UNREACHABLE, STATUS_TIMED_OUT, STATUS_NOT_FOUND
- * (the name), STATUS_INVALID (the URL), STATUS_FAILED (not HTTP, TLS refused, cut off), STATUS_CANCELED. */
+ * (the name), STATUS_INVALID (the URL), STATUS_UNKNOWN (it hung up without an answer), STATUS_FAILED (not HTTP, TLS refused, cut off), STATUS_CANCELED. */
 typedef void (*http_cb)(void *ctx, const struct http_response *response, const struct error *err);
 
 /* Copies `request` with all its texts. */

@@ -68,7 +68,10 @@ struct http_mailing *http_mailing_create(CURL *easy, const struct http_request *
     (void)curl_easy_setopt(easy, CURLOPT_NOPROGRESS, 0L);
     (void)curl_easy_setopt(easy, CURLOPT_USE_SSL, (long)(local ? CURLUSESSL_NONE : CURLUSESSL_ALL));
     if (request->only_greets) {
-        (void)curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, "NOOP");
+        char sender[HOST_TEXT_MAX + 80]; /* libcurl skips a login that is not offered; here the server insists on it */
+
+        text_set(sender, sizeof sender, "MAIL FROM:<%s>", request->mail->from);
+        (void)curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, sender);
         (void)curl_easy_setopt(easy, CURLOPT_NOBODY, 1L);
         return m;
     }

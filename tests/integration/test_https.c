@@ -77,6 +77,6 @@ TEST(a_server_that_keeps_asking_for_a_handshake_is_left)
     text_set(url, sizeof url, "https://127.0.0.1:%u/", (unsigned)server.port);
     answer = get(url);
     script_server_stop(&server);
-    assert_int_equal(answer.err.status, STATUS_FAILED);
+    assert_int_equal(answer.err.status, STATUS_UNREACHABLE);
     assert_null(strstr(answer.err.text, "alert"));
 }

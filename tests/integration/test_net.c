@@ -388,7 +388,7 @@ TEST(what_is_not_http_fails)
     for (size_t i = 0; i < sizeof answers / sizeof *answers; i++) {
         script_server_start(&server, &loop, answers[i]);
         http("GET", server.port, "/", WAIT_MS, 100, NULL);
-        assert_int_equal(o.err.status, STATUS_FAILED);
+        assert_int_equal(o.err.status, answers[i][0] != '\0' ? STATUS_FAILED : STATUS_UNKNOWN);
         script_server_stop(&server);
     }
 }

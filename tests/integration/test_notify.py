@@ -5,6 +5,7 @@ import asyncio
 import email
 import json
 import os
+import socket
 import subprocess
 import tempfile
 import threading
@@ -191,6 +192,11 @@ class Notify(unittest.TestCase):
         self.assertEqual({line for line, _ in there.requests}, {"HEAD /", "GET /v1/pages/p1/incidents/unresolved?page=1&per_page=25"})
         self.assertEqual([self.do(f"smtp://coord:{word}@127.0.0.1:{port}", **MAIL)[0] for word in ("right", "wrong")], [True, False])
         self.assertEqual(box.got, [])
+        _, strict = self.mail_server(auth_required=True, auth_require_tls=True)  # it offers no login, so libcurl tries none
+        self.assertIn("530", self.do(f"smtp://coord:right@127.0.0.1:{strict}", **MAIL)[1])
+        balancer = self.enterContext(socket.create_server(("127.0.0.1", 0)))  # with no server behind it
+        threading.Thread(target=lambda: [balancer.accept()[0].close() for _ in range(2)], daemon=True).start()
+        self.assertEqual([self.do(f"{scheme}://127.0.0.1:{balancer.getsockname()[1]}/", "http")[0] for scheme in ("http", "https")], [True, True])
         self.assertFalse(self.do(there.secret("statuspage") + "x", kind="statuspage")[0])
         self.assertFalse(self.do(nobody)[0])
         self.assertEqual([self.do(nobody, "http", **keys)[0] for keys in ({}, {"method": "POST"}, {"method": "POST", "unchecked": True})], [True, False, True])

@@ -119,6 +119,13 @@ user default off\nuser {USER} on ~* &* +@all >{PASSWORD}\nmasteruser {USER}\nmas
         self.assertEqual([self.do("promote", self.url(port))[0] for port in (self.primary, self.replica)], [True, True])
         self.assertIn("no link to its primary since its start", self.do("promote", self.url(self.start(f"replicaof 127.0.0.1 {free_port()}")))[1])
 
+    @mock.patch.dict(os.environ, RUN_ACTION_CHECK="127.0.0.1:53")
+    def test_a_check_finds_a_command_that_is_renamed_or_forbidden(self) -> None:
+        renamed = self.start('rename-command FLUSHDB ""')
+        self.assertEqual([self.do(command, self.url(renamed))[0] for command in ("flush", "promote")], [False, True])
+        self.assertEqual(self.ask(renamed, "ACL", "SETUSER", USER, "-@admin"), "OK")
+        self.assertIn("this user may not: 'REPLICAOF'", self.do("promote", self.url(renamed))[1])
+
     def test_one_shard_of_a_cluster_is_not_taken_for_all(self) -> None:
         shard = self.start(f"cluster-enabled yes\ncluster-port {free_port()}")
         self.assertIn("Redis Cluster", self.do("flush", self.url(shard))[1])

@@ -1,0 +1,51 @@
+#include "io/http_outcome.h"
+
+#include <stdbool.h>
+#include <string.h>
+
+#define YEAR_3000_S INT64_C(32503680000) /* libcurl reads years of any length; a signature has four digits */
+
+/* Only the words tell that from a server that speaks no TLS, or none that fits. */
+static bool hung_up_in_handshake(const char *said)
+{
+    return strstr(said, "SSL_ERROR_SYSCALL") != NULL || strstr(said, "reset by peer") != NULL ||
+           strstr(said, "unexpected eof") != NULL;
+}
+
+enum status http_outcome_status(CURLcode code, const char *said)
+{
+    switch ((int)code) {
+    case CURLE_COULDNT_CONNECT:
+    case CURLE_OPERATION_TIMEDOUT: /* only the connect has a limit in libcurl */
+        return STATUS_UNREACHABLE;
+    case CURLE_SSL_CONNECT_ERROR:
+        return hung_up_in_handshake(said) ? STATUS_UNREACHABLE : STATUS_FAILED;
+    case CURLE_GOT_NOTHING:
+        return STATUS_UNKNOWN;
+    case CURLE_RECV_ERROR:
+        return strstr(said, "reset by peer") != NULL ? STATUS_UNKNOWN : STATUS_FAILED;
+    case CURLE_URL_MALFORMAT:
+        return STATUS_INVALID;
+    default:
+        return STATUS_FAILED;
+    }
+}
+
+/* libcurl's text for a failed connect repeats the address and leaves out the cause. */
+const char *http_outcome_cause(CURL *easy, CURLcode code, const char *said)
+{
+    long os_errno = 0;
+
+    (void)curl_easy_getinfo(easy, CURLINFO_OS_ERRNO, &os_errno);
+    if (code == CURLE_COULDNT_CONNECT && os_errno != 0)
+        return strerror((int)os_errno);
+    return said[0] != '\0' ? said : curl_easy_strerror(code);
+}
+
+int64_t http_outcome_date_s(CURL *easy)
+{
+    struct curl_header *date;
+    time_t at =
+        curl_easy_header(easy, "Date", 0, CURLH_HEADER, -1, &date) == CURLHE_OK ? curl_getdate(date->value, NULL) : -1;
+    return at > 0 && at < YEAR_3000_S ? (int64_t)at : 0;
+}
