@@ -26,7 +26,7 @@ static const struct field fields[] = {
                   "user=NAME password=...`. Whoever may apply this file can run any statement as that role: give it "
                   "only the rights that the step needs."),
     FIELD(sql_keys, statement, "statement", TEXT, .required = true, .example = "SELECT count(*) FROM public.users",
-          .help = "One statement, whose answer has at most 32 rows. Write tables with their schema. The statement must "
+          .help = "One statement, whose answer has at most 32 rows. It runs with the search path of its role. It must "
                   "tolerate being run twice: `current_setting('coord.operation')` gives the number of the operation, "
                   "and `coord.epoch`, `coord.service` and `coord.site` are set too. The statement is stored in the "
                   "log, so it must hold no secret."),
@@ -94,9 +94,11 @@ static void begin(struct attempt *a)
         return;
     }
     if (a->checks) /* only test the login, which works at a standby too */
-        *keys = (struct sql_keys){ .statement = "SELECT 1" };
+        *keys = (struct sql_keys){ .statement = "SELECT CASE WHEN " PG_IS_DIRECT_SQL
+                                                " THEN 'PostgreSQL itself' ELSE 'a pooler' END",
+                                   .expect = "PostgreSQL itself" };
     text_set(options, sizeof options,
-             ENDS_WITH_US " " PG_IN_UTF8 " -c coord.operation=%" PRIu64 " -c coord.epoch=%" PRIu64
+             ENDS_WITH_US " -c client_encoding=UTF8 -c coord.operation=%" PRIu64 " -c coord.epoch=%" PRIu64
                           " -c coord.service=%s -c coord.site=%s",
              a->operation, a->epoch, a->config.name, a->site_name);
     step_query(a, login, a->checks ? NULL : options, left_ms < CONNECT_TIMEOUT_MS ? left_ms : CONNECT_TIMEOUT_MS,

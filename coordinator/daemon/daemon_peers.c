@@ -10,7 +10,7 @@
 #include "io/clock.h"
 
 #define MESSAGE_BYTES 1200
-#define TRIAL_US INT64_C(7000000) /* a name and a login take 5 s at most, and the wait for its turn 1.3 s */
+#define TRIAL_US INT64_C(9000000) /* a name and a login take 7 s at most, and the wait for its turn 1.3 s */
 #define TRIALS_MAX 64             /* that this node makes at once for others */
 #define TELL_US INT64_C(2000000)
 #define TROUBLE_US (3 * TELL_US) /* a warning that is not repeated ends */

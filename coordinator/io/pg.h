@@ -45,19 +45,21 @@ struct pg *pg_create(uv_loop_t *loop);
 
 /* For coord's own statements, against a server's defaults for its clients: a standby refuses every serializable query, and a timeout would cancel a
  * checkpoint. coord keeps its own deadlines. The server does not learn of a connection that coord gives up while the link is down. Without keepalives of its own
- * it would keep that session for two hours, and a link that comes and goes would use up max_connections within minutes. */
+ * it would keep that session for two hours, and a link that comes and goes would use up max_connections within minutes.
+ * With that search path no user's function, operator or table can replace one that our statements use; pg_temp is named, or it would come first.
+ * SQL_ASCII converts nothing: a conversion that fails would replace a setting's value, or the code of an error, with an error of its own. */
 #define PG_OWN_OPTIONS                                                                                                 \
     "-c default_transaction_isolation=read\\ committed -c statement_timeout=0 -c idle_session_timeout=0"               \
     " -c tcp_keepalives_idle=5 -c tcp_keepalives_interval=2 -c tcp_keepalives_count=5"                                 \
-    " -c standard_conforming_strings=on"
-/* An option for statements that people wrote. Without it, texts in both directions are in the database's encoding. */
-#define PG_IN_UTF8 "-c client_encoding=UTF8"
+    " -c search_path=pg_catalog,pg_temp -c client_encoding=SQL_ASCII -c standard_conforming_strings=on"
+/* An SQL condition: those options have reached the server. A pooler may drop them. */
+#define PG_IS_DIRECT_SQL "(SELECT source = 'client' FROM pg_catalog.pg_settings WHERE name = 'search_path')"
 
 /* `conninfo` is a libpq keyword string, and is copied. It needs `user`, and a `host` that is a socket directory or a numeric address: names are
  * never looked up here. An open connection is closed first.
  * A session to another machine uses TLS with sslmode verify-full, unless the conninfo has another sslmode. Without TLS, no password is sent to
  * another machine in the clear.
- * `options` (NULL: PG_OWN_OPTIONS) goes to the server's command line: "-c synchronous_commit=local". The search path is always pg_catalog, so a statement must
+ * `options` (NULL: PG_OWN_OPTIONS) goes to the server's command line: "-c synchronous_commit=local". With PG_OWN_OPTIONS a statement must
  * name the schema of every object that is not PostgreSQL's own. */
 void pg_connect_begin(struct pg *pg, const char *conninfo, const char *options, uint32_t timeout_ms, pg_connect_cb done,
                       void *ctx);

@@ -7,10 +7,6 @@
 #include "base/text.h"
 #include "io/pg_internal.h"
 
-/* The startup packet overrides ALTER ROLE and ALTER DATABASE. With pg_catalog first and no user schema, no user's function, operator or table can
- * replace one that our statements use. pg_temp is named last because it would otherwise be searched first. */
-#define SEARCH_PATH "-c search_path=pg_catalog,pg_temp"
-
 #define REQUIRE_AUTH_VERSION 160000 /* from here on libpq can refuse to be asked for a password in the clear */
 
 static bool is_address(const char *text)
@@ -82,7 +78,7 @@ static enum status hosts_check(const PQconninfoOption *options, struct error *er
 static enum status options_join(struct pg_keywords *k, const char *own, struct error *err)
 {
     const char *given = value_of(k->parsed, "options");
-    int length = snprintf(k->options, sizeof k->options, "%s %s " SEARCH_PATH, given != NULL ? given : "",
+    int length = snprintf(k->options, sizeof k->options, "%s %s", given != NULL ? given : "",
                           own != NULL ? own : PG_OWN_OPTIONS);
 
     if (length < 0 || (size_t)length >= sizeof k->options)
@@ -166,8 +162,6 @@ enum status pg_keywords_parse(struct pg_keywords *k, const char *conninfo, const
     files_add(k);
     if (value_of(k->parsed, "application_name") == NULL)
         keyword_add(k, "application_name", "coordd");
-    /* SQL_ASCII converts nothing. A conversion that fails would replace a setting's value, or the code of an error, with an error of its own. */
-    keyword_add(k, "client_encoding", options == NULL || strstr(options, PG_IN_UTF8) == NULL ? "SQL_ASCII" : "UTF8");
     return STATUS_OK;
 }
 

@@ -1,4 +1,4 @@
-/* A trial, happy path: resolve the host -> build the login -> connect -> ask for the role, if it must lead -> close -> done. After a failure `err` is set, and only closing follows. */
+/* A trial, happy path: resolve the host -> build the login -> connect -> ask for the role -> close -> done. After a failure `err` is set, and only closing follows. */
 #include "probe/place.h"
 
 #include <stdlib.h>
@@ -11,7 +11,7 @@
 #include "io/secret.h"
 
 #define CONNECT_TIMEOUT_MS 3000
-#define LAST_BEGIN_MS 7000 /* no further address is tried after that; a firewall may drop what goes to the first two */
+#define ALL_ADDRESSES_MS 5000 /* a firewall may drop what goes to the first */
 
 struct place_trial {
     const struct prober_config *config;
@@ -76,7 +76,9 @@ static void on_role(void *ctx, const struct pg_result *result, const struct erro
 
     if (err != NULL)
         t->err = *err;
-    else if (t->leads && result->row_count == 0)
+    else if (result->row_count != 1 || result->cells[0][0] == NULL)
+        (void)error_set(&t->err, STATUS_REFUSED, "a pooler answers there: name the port of PostgreSQL itself");
+    else if (t->leads && result->cells[0][0][0] == 't')
         (void)error_set(&t->err, STATUS_REFUSED, "the server is in hot standby mode");
     if (t->err.status != STATUS_OK && t->found.address_count > 1)
         (void)error_wrap(&t->err, "%s, address %zu of %zu", t->address, t->tried, t->found.address_count);
@@ -93,22 +95,24 @@ static void on_connected(void *ctx, const char *sqlstate, const struct error *er
                                        err->status == STATUS_TIMED_OUT);
 
     (void)sqlstate;
-    if (turned_away && t->tried < t->found.address_count && clock_left_ms(t->begun_us, LAST_BEGIN_MS) > 0)
+    if (turned_away && t->tried < t->found.address_count && clock_left_ms(t->begun_us, ALL_ADDRESSES_MS) > 0)
         try_next_address(t); /* the server may listen at only one of them, or pg_hba.conf know only one */
-    else if (err == NULL && t->leads)
-        pg_query_begin(t->pg, "SELECT 1 WHERE NOT pg_catalog.pg_is_in_recovery()", NULL, 0, CONNECT_TIMEOUT_MS, on_role,
-                       t);
+    else if (err == NULL)
+        pg_query_begin(t->pg, "SELECT pg_catalog.pg_is_in_recovery() WHERE " PG_IS_DIRECT_SQL, NULL, 0,
+                       CONNECT_TIMEOUT_MS, on_role, t);
     else
         on_role(t, NULL, err);
 }
 
 static void try_next_address(struct place_trial *t)
 {
+    uint32_t left_ms = (uint32_t)clock_left_ms(t->begun_us, ALL_ADDRESSES_MS);
     char conninfo[PG_CONNINFO_MAX];
 
     (void)address_text(&t->found.addresses[t->tried++], false, t->address, sizeof t->address);
     if (place_login(t->config, &t->place, t->address, conninfo, &t->err) == STATUS_OK)
-        pg_connect_begin(t->pg, conninfo, NULL, CONNECT_TIMEOUT_MS, on_connected, t);
+        pg_connect_begin(t->pg, conninfo, NULL, left_ms < CONNECT_TIMEOUT_MS ? left_ms : CONNECT_TIMEOUT_MS,
+                         on_connected, t);
     else
         pg_destroy(t->pg, trial_end, t);
     explicit_bzero(conninfo, sizeof conninfo);

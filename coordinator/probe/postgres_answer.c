@@ -101,7 +101,8 @@ enum probe_outcome postgres_answer_error(const struct error *err, const char *sq
     view->no_canary = postgres_answer_no_canary(sqlstate);
     if (is_alive(sqlstate))
         return PROBE_NEUTRAL;
-    if (strstr(err->text, "unsupported startup parameter") != NULL)
+    if (strstr(err->text, "unsupported startup parameter") != NULL ||
+        strstr(err->text, "authentication failed") != NULL)
         return PROBE_NEUTRAL; /* PgBouncer is in the way; its SQLSTATE is the same as for a server that is dead */
     if (sqlstate[0] == '\0' &&
         (err->status == STATUS_INVALID || err->status == STATUS_FAILED || err->status == STATUS_FULL))

@@ -150,3 +150,14 @@ def clients_of_each_kind_follow_a_failover_and_stay_when_the_old_server_is_back(
     clients.start_writers()
     clients.expect_at_new_site(started_us, "the start of new clients")
     stage.counts(lost=0)
+
+
+@scenario()
+def a_pooler_is_refused_as_the_address_of_a_server(stage: Stage) -> None:
+    """It would drop the probes' settings, and its own faults would look like the server's."""
+    lab = stage.lab
+    start_program(lab, "pgbouncer", ["pgbouncer"], "[databases]\ncoord = host={a} port={port} user=coord\n[pgbouncer]\nlisten_addr = {a}\nlisten_port = {pooler}\n"
+                                                   "unix_socket_dir =\nauth_type = any\nignore_startup_parameters = options\n")
+    lab.until(lambda: "process up" in (lab.work / "log/pgbouncer.log").read_text(encoding="utf-8"), 20, "PgBouncer listens")
+    lab.services_file.write_text(lab.services_file.read_text(encoding="utf-8").replace(f"port: {POSTGRES_PORT}", f"port: {POOLER_PORT}", 1), encoding="utf-8")
+    stage.expect("a pooler answers there" in stage.ctl_refused("site-c", "apply", "-f", str(lab.services_file)), "apply says what is wrong")

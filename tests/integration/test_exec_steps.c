@@ -331,11 +331,12 @@ static void sql_runs_a_statement_at_the_new_primary_and_compares_its_answer(void
                  true, "done after ");
     assert_string_equal(pg_server_sql(&standby, "SELECT operation || ' ' || said FROM moved"), "70 5 app site-b");
     sql_step(login, EXPECT("1", "SELECT count(*) FROM public.moved"), true, "1 as expected, done after ");
-    sql_step(login, EXPECT("UTF8", "SHOW client_encoding"), true, "as expected"); /* as the services file is */
+    sql_step(login, EXPECT("UTF8", "SHOW client_encoding"), true, "as expected");    /* as the services file is */
+    sql_step(login, EXPECT("1", "SELECT count(*) FROM moved"), true, "as expected"); /* triggers need the usual path */
     sql_step(login, EXPECT("2", "SELECT count(*) FROM public.moved"), false, "expected 2, found 1");
     sql_step(login, EXPECT("2", "SELECT said FROM public.moved WHERE false"), false, "expected 2, found no row");
     sql_step(login, EXPECT("2", "SELECT null"), false, "expected 2, found null");
-    sql_step(login, SQL("SELECT * FROM moved"), false, "relation \"moved\" does not exist");
+    sql_step(login, SQL("SELECT * FROM gone"), false, "relation \"gone\" does not exist");
     /* The statement is the user's, and keeps the limits that the user has set. */
     assert_true(write_is_acknowledged(&standby, "ALTER ROLE ALL SET statement_timeout = '1h'"));
     sql_step(login, EXPECT("1h", "SHOW statement_timeout"), true, "1h as expected");
