@@ -352,16 +352,27 @@ static bool control_read(const struct directory *d, struct control *control)
 }
 
 /* A missing postmaster.pid does not prove a normal stop. A server whose recovery fails removes the file, and so does Debian's unit for systemd after a kill.
- * A directory with backup_label comes from pg_basebackup or pg_rewind: no server has run in it yet, and a person may still be at work there.
- * A copy by tar or rsync gets that file last. Started without it, the server would lack rows and not know. But those tools set the time of the control file. */
+ * A directory with backup_label comes from pg_basebackup or pg_rewind: no server has run in it yet, and a person may still be at work there. */
 static bool lacks_shutdown(const struct directory *d)
 {
     struct control control;
     struct stat file;
 
     return control_read(d, &control) && control.state != CONTROL_SHUT_DOWN &&
-           control.state != CONTROL_STANDBY_SHUT_DOWN && !has_file(d, "backup_label", &file) &&
-           has_file(d, "global/pg_control", &file) && memcmp(&file.st_mtim, &file.st_ctim, sizeof file.st_mtim) == 0;
+           control.state != CONTROL_STANDBY_SHUT_DOWN && !has_file(d, "backup_label", &file);
+}
+
+/* A copy by tar or rsync gets its backup_label last. Started without it, the server would lack rows and not know. Those tools give the control file a time from before
+ * its birth, which lasts until a server writes it. */
+static bool is_copy(const struct directory *d)
+{
+    char path[PATH_MAX];
+    struct statx file;
+
+    (void)snprintf(path, sizeof path, "%s/global/pg_control", d->path);
+    return statx(AT_FDCWD, path, 0, STATX_BTIME | STATX_MTIME, &file) == 0 && (file.stx_mask & STATX_BTIME) != 0 &&
+           (file.stx_mtime.tv_sec != file.stx_btime.tv_sec ? file.stx_mtime.tv_sec < file.stx_btime.tv_sec
+                                                           : file.stx_mtime.tv_nsec < file.stx_btime.tv_nsec);
 }
 
 /* How did the last server end, and how would the next one start? Each orderly shutdown writes the control file; the wall clock is good enough to tell
@@ -371,11 +382,12 @@ static void look_for_signs(const struct directory *d, bool has_lock, struct data
     struct timespec wall, up;
     struct control control;
     struct stat file;
+    bool booted;
 
     (void)clock_gettime(CLOCK_REALTIME, &wall);
     (void)clock_gettime(CLOCK_BOOTTIME, &up);
-    state->broke_off = has_lock || lacks_shutdown(d) ||
-                       (has_file(d, "global/pg_control", &file) && file.st_mtime < wall.tv_sec - up.tv_sec);
+    booted = has_file(d, "global/pg_control", &file) && file.st_mtime < wall.tv_sec - up.tv_sec;
+    state->broke_off = has_lock || (!is_copy(d) && (booted || lacks_shutdown(d)));
     state->standby = has_file(d, SEAL_FILE, &file) && file.st_mtime != SEAL_TIME;
     if (state->standby && control_read(d, &control) && control.state == CONTROL_IN_PRODUCTION)
         state->broke_off = false; /* no standby has written that: a primary is being copied here */

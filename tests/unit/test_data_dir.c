@@ -94,10 +94,24 @@ static void look(struct data_dir_state *found)
     (void)data_dir_do(folder, &inspect, found, &err); /* which processes may be looked at depends on the machine */
 }
 
+static time_t clock_ahead_s;
+
+int __real_clock_gettime(clockid_t clock, struct timespec *now);
+int __wrap_clock_gettime(clockid_t clock, struct timespec *now);
+
+int __wrap_clock_gettime(clockid_t clock, struct timespec *now)
+{
+    int failed = __real_clock_gettime(clock, now);
+
+    now->tv_sec += clock == CLOCK_REALTIME ? clock_ahead_s : 0;
+    return failed;
+}
+
 TEST(what_lies_there_tells_how_the_last_server_ended)
 {
     const struct timespec old[2] = { { .tv_sec = 1 }, { .tv_sec = 1 } };
     struct data_dir_state found;
+    struct statx born;
     char control[120];
 
     (void)snprintf(control, sizeof control, "%s/global", folder);
@@ -110,10 +124,11 @@ TEST(what_lies_there_tells_how_the_last_server_ended)
     look(&found);
     assert_true(found.standby && found.glass_broken && !found.broke_off);
     (void)snprintf(control, sizeof control, "%s/global/pg_control", folder);
-    assert_int_equal(utimensat(AT_FDCWD, control, old, 0), 0);
+    clock_ahead_s = 1000000000; /* the machine has started since */
     look(&found);
-    assert_true(found.broke_off); /* before the machine started */
-    write_state(control, 1);      /* shut down */
+    clock_ahead_s = 0;
+    assert_true(found.broke_off);
+    write_state(control, 1); /* shut down */
     look(&found);
     assert_false(found.broke_off);
     assert_int_equal(data_dir_do(folder, &end, &found, NULL), STATUS_OK); /* nobody runs here */
@@ -137,10 +152,13 @@ TEST(what_lies_there_tells_how_the_last_server_ended)
     untouch("standby.signal");
     look(&found);
     assert_true(found.broke_off);
-    assert_int_equal(utimensat(AT_FDCWD, control, (struct timespec[2]){ [1] = { time(NULL) - 1, 1 } }, 0),
-                     0); /* as tar does */
+    assert_int_equal(chmod(control, 0640), 0);
     look(&found);
-    assert_false(found.broke_off);
+    assert_true(found.broke_off);
+    assert_int_equal(utimensat(AT_FDCWD, control, old, 0), 0); /* as tar does */
+    assert_int_equal(statx(AT_FDCWD, control, 0, STATX_BTIME, &born), 0);
+    look(&found);
+    assert_int_equal(found.broke_off, (born.stx_mask & STATX_BTIME) == 0);
     write_state(control, 6);
     touch("backup_label"); /* a copy that somebody has just made */
     look(&found);
