@@ -49,9 +49,10 @@ number() { echo $((16#${1%/*} * 4294967296 + 16#${1#*/})); } # of a WAL position
 # coordd puts the address that works before the primary's name (docs/decisions/0063). In primary_conninfo that would go stale, so it stays only if the name
 # does not lead to the server at once.
 forget_needless_address() {
-    local both="^(.*host='[^,']*),[^']*' hostaddr='[^']*,('.*)\$"
+    local by_name both="^(.*host='[^,']*),[^']*' hostaddr='[^']*,('.*)\$"
     [[ $primary =~ $both ]] || return 0
-    ! timeout 1 "$bin/pg_isready" -q -d "${BASH_REMATCH[1]}${BASH_REMATCH[2]}" || primary=${BASH_REMATCH[1]}${BASH_REMATCH[2]}
+    by_name=${BASH_REMATCH[1]}${BASH_REMATCH[2]}
+    ! timeout 1 "$bin/psql" -Xw -d "$by_name replication=true" -c IDENTIFY_SYSTEM &>/dev/null || primary=$by_name # pg_hba.conf may know only one address
 }
 
 ask_primary() {
@@ -415,7 +416,7 @@ keep_own_files() {
         pg_subtrans | pg_tblspc | pg_twophase | pg_wal | pg_xact | pg_tde) continue ;; # the last is an extension's, and follows the WAL
         base | global | PG_VERSION | postmaster.* | .s.PGSQL.* | *.signal | backup_label* | backup_manifest | tablespace_map | current_logfiles) continue ;;
         esac
-        file=$(find "$data/$name" -type d ! -writable ! -empty -print -quit)
+        file=$(find "$data/$name" -type d ! -writable ! -empty -print -quit) || file=$data/$name
         [ -z "$file" ] || fail "pg_rewind may have to write into $file: let $(id -un) do so, or move it out of the data directory"
         [ ! -d "$data/$name" ] || room $((2 * $(du -sk "$data/$name" | cut -f1))) "for two copies of its folder $name"
         cp -a "$data/$name" "$own_files.new/"
@@ -483,7 +484,7 @@ rewind_keeping_wal() {
     done
     cp -r "$written/pg_wal/archive_status" "$begun/wal/.status"
     for file in "$own_files"/{*,.[!.]*}; do # pg_rewind would break off at a read-only file, and follow_primary puts these back
-        [ ! -e "$written/${file##*/}" ] || find "$written/${file##*/}" -type f ! -writable -delete
+        [ ! -e "$written/${file##*/}" ] || find "$written/${file##*/}" ! -writable \( -type f -o -type d -empty \) -delete
     done
     rewind "$written" >/dev/null
     for file in "$begun/wal/"*; do # pg_rewind empties a file before it fetches it, and the new primary may have removed it by then

@@ -400,10 +400,11 @@ class RejoinTest(Pair):
     def test_an_address_stays_in_its_settings_only_while_the_name_fails(self):
         self.part(lost=False)
         place = self.new.directory
-        primary = f"user=postgres host='{place},{place}' hostaddr='127.0.0.1,' port='5432'"
+        primary = f"user=postgres host='{place},{place}' hostaddr='127.0.0.77,' port='5432'"
+        self.assertIn('role "nobody" does not exist', self.rejoin(primary=primary.replace("=postgres", "=nobody")).stdout.splitlines()[-1])
         self.assertEqual(self.rejoin(primary=primary).returncode, 0)
-        self.assertRegex(self.old.sql("SHOW primary_conninfo")[0][0], f" host='{place}' port='5432'$")
-        self.assertIn('role "nobody" does not exist', self.rejoin(primary=primary.replace("=postgres", "=nobody"), pg_isready="exit 2").stdout.splitlines()[-1])
+        wait_until(lambda: self.old.sql("SHOW primary_conninfo")[0][0].endswith(f" host='{place}' port='5432'") or self.rejoin(primary=primary) is None,
+                   "a try in which the name answers within its second")
 
     def test_a_relative_link_is_left_alone(self):
         self.part()
@@ -417,6 +418,7 @@ class RejoinTest(Pair):
         for server, name in (self.old, "a"), (self.new, "b"):
             run_as_account("bash", "-c", 'cd "$0" && mkdir keys && echo "$1" | tee keys/root.key >server.key && chmod 400 server.key', server.data, name)
         run_as_account("bash", "-c", 'mkdir "$0" && touch "$0/old" && chmod u-w "$0"', f"{self.old.data}/pg_archive")
+        run_as_account("bash", "-c", 'mkdir -m 555 "$0/more" && mkdir "$1/more" && touch "$1/more/theirs"', self.old.data, self.new.data)
         os.chmod(f"{self.old.data}/keys/root.key", 0o640 if os.geteuid() == 0 else 0o600)
         os.chown(f"{self.old.data}/keys/root.key", os.geteuid(), -1)
         self.part()
@@ -424,7 +426,7 @@ class RejoinTest(Pair):
         os.chmod(f"{self.old.data}/pg_archive", 0o700)
         done = self.rejoin(pg_rewind=f'find {self.old.data}.rejoining/settings/* -prune -type d -printf "%f\\n" >{self.old.directory}/kept; exec {BIN}/pg_rewind "$@"')
         self.assertRegex(done.stdout, "(?m)^rewound; it streams on timeline 2")
-        self.assertEqual(run_as_account("cat", f"{self.old.directory}/kept").stdout.split(), ["keys", "pg_archive"])  # and no folder of PostgreSQL's
+        self.assertEqual(run_as_account("cat", f"{self.old.directory}/kept").stdout.split(), ["keys", "more", "pg_archive"])  # and no folder of PostgreSQL's
         self.assertEqual(run_as_account("cat", *(f"{self.old.data}/{name}" for name in ("server.key", "keys/root.key", "pg_archive/old"))).stdout.split(), ["a", "a"])
         self.assertEqual(os.stat(f"{self.old.data}/keys/root.key").st_mode & 0o77, 0)
 
