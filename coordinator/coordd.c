@@ -213,6 +213,7 @@ static int run(const struct node_config *config)
     }
     /* libpq would send PGPASSWORD to any server that asks for a password, and the servers come from the cluster's configuration. */
     (void)unsetenv("PGPASSWORD");
+    (void)unsetenv("PGCLIENTENCODING"); /* it would win over PG_OWN_OPTIONS */
     (void)signal(SIGPIPE, SIG_IGN);
     allow_open_files();
     tls_flood_limit();

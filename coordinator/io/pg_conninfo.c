@@ -151,7 +151,7 @@ enum status pg_keywords_parse(struct pg_keywords *k, const char *conninfo, const
         return err->status;
     }
     for (const PQconninfoOption *o = k->parsed; o->keyword != NULL && k->count < PG_KEYWORDS_MAX - 11; o++)
-        if (o->val != NULL && o->val[0] != '\0' && strcmp(o->keyword, "options") != 0)
+        if (o->val != NULL && o->val[0] != '\0' && !text_has_word("options client_encoding", o->keyword))
             keyword_add(k, o->keyword, o->val);
     host = value_of(k->parsed, "host");
     if (host != NULL && host[0] != '/' && value_of(k->parsed, "hostaddr") == NULL)

@@ -107,9 +107,9 @@ TEST(parameters_rows_and_nulls_come_back_as_text)
 TEST(the_servers_texts_come_as_they_are)
 {
     struct pg *pg = pg_create(&loop);
-    char conninfo[sizeof server.tcp_conninfo + 20];
+    char conninfo[sizeof server.tcp_conninfo + 40];
 
-    (void)snprintf(conninfo, sizeof conninfo, "%s dbname=bytes", server.tcp_conninfo);
+    (void)snprintf(conninfo, sizeof conninfo, "%s dbname=bytes client_encoding=UTF8", server.tcp_conninfo);
     (void)pg_server_sql(&server, "CREATE DATABASE bytes TEMPLATE template0 ENCODING SQL_ASCII LOCALE 'C'");
     (void)pg_server_sql(&server, "ALTER DATABASE bytes SET standard_conforming_strings = off");
     (void)connect_to(pg, conninfo, PATIENCE_MS, STATUS_OK);
