@@ -68,9 +68,12 @@ struct http_mailing *http_mailing_create(CURL *easy, const struct http_request *
     (void)curl_easy_setopt(easy, CURLOPT_NOPROGRESS, 0L);
     (void)curl_easy_setopt(easy, CURLOPT_USE_SSL, (long)(local ? CURLUSESSL_NONE : CURLUSESSL_ALL));
     if (request->only_greets) {
-        char sender[HOST_TEXT_MAX + 80]; /* libcurl skips a login that is not offered; here the server insists on it */
+        char sender[4 * HOST_TEXT_MAX]; /* libcurl skips a login that is not offered; here the server insists on it */
+        char *escaped = curl_easy_escape(easy, request->mail->from, 0); /* libcurl decodes the command */
 
-        text_set(sender, sizeof sender, "MAIL FROM:<%s>", request->mail->from);
+        ASSERT(escaped != NULL);
+        text_set(sender, sizeof sender, "MAIL FROM:<%s>", escaped);
+        curl_free(escaped);
         (void)curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, sender);
         (void)curl_easy_setopt(easy, CURLOPT_NOBODY, 1L);
         return m;

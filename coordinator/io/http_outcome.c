@@ -22,8 +22,9 @@ enum status http_outcome_status(CURLcode code, const char *said)
         return hung_up_in_handshake(said) ? STATUS_UNREACHABLE : STATUS_FAILED;
     case CURLE_GOT_NOTHING:
         return STATUS_UNKNOWN;
+    case CURLE_SEND_ERROR:
     case CURLE_RECV_ERROR:
-        return strstr(said, "reset by peer") != NULL ? STATUS_UNKNOWN : STATUS_FAILED;
+        return strstr(said, "reset by peer") != NULL || code == CURLE_SEND_ERROR ? STATUS_UNKNOWN : STATUS_FAILED;
     case CURLE_URL_MALFORMAT:
         return STATUS_INVALID;
     default:
