@@ -20,7 +20,7 @@
 #define SILENCES_MAX 2 /* at a server with one address; each further address adds one */
 #define ROUND_PAUSE_MS 50
 
-enum phase { PHASE_RESOLVE, PHASE_SENTINEL, PHASE_ADDRESS, PHASE_UPDATE, PHASE_PAUSE, PHASE_OVER };
+enum phase { PHASE_RESOLVE, PHASE_ZONE, PHASE_SENTINEL, PHASE_ADDRESS, PHASE_UPDATE, PHASE_PAUSE, PHASE_OVER };
 
 struct server {
     char text[80];
@@ -51,7 +51,7 @@ struct rfc2136 {
     size_t address_count;
     int rounds, silences;
     bool unknown; /* an update was sent and its outcome is not known */
-    bool sentinel_seen, sentinel_ours, sentinel_only, read_only, remove;
+    bool zone_seen, sentinel_seen, sentinel_ours, sentinel_only, read_only, remove;
     char seen[DNS_WIRE_VALUE_MAX];
     bool foreign;            /* the last read found something that is no sentinel */
     bool taken;              /* an update has shown that real records stand at the sentinel's name */
@@ -111,6 +111,12 @@ static void server_failed(struct rfc2136 *r)
     error_set(&r->err, r->unknown ? STATUS_UNKNOWN : r->server_err.status, "%s could not be %s: %s",
               TEXT_SHORT(r->name, 80), r->read_only ? "read" : "published", r->failures);
     finish(r);
+}
+
+/* A check never sends the real update, so it first asks what the name is. */
+static enum phase first_question(const struct rfc2136 *r)
+{
+    return (r->read_only || r->sentinel_only) && !r->zone_seen ? PHASE_ZONE : PHASE_SENTINEL;
 }
 
 static void round_again(struct rfc2136 *r, const char *reason)
@@ -176,6 +182,21 @@ static bool read_ok(struct rfc2136 *r, const struct dns_reply *reply)
               server_now(r)->text, dns_rcode_word(reply->rcode), reply->authoritative ? "" : " without authority",
               TEXT_SHORT(r->name, 80), TEXT_SHORT(r->zone, 80));
     return false;
+}
+
+/* A server takes an update that an alias or a zone below hides, and never shows it. */
+static void on_zone(struct rfc2136 *r, const struct dns_reply *reply)
+{
+    if (reply->aliased)
+        error_set(&r->err, STATUS_FAILED, "%s is an alias (CNAME or DNAME): give it an address record instead",
+                  TEXT_SHORT(r->name, 100));
+    else if (reply->zone[0] != '\0' && dns_name_length(reply->zone) != strlen(r->zone)) /* both end the name */
+        error_set(&r->err, STATUS_FAILED, "%s is in zone %s: correct `zone`", TEXT_SHORT(r->name, 60), reply->zone);
+    r->zone_seen = true;
+    if (r->err.status != STATUS_OK)
+        finish(r);
+    else
+        step(r, PHASE_SENTINEL);
 }
 
 /* An answer that is no sentinel may come from a wildcard, which a query cannot tell from a real record. The prerequisite of an update can (RFC 2136,
@@ -250,7 +271,7 @@ static void on_update(struct rfc2136 *r, const struct dns_reply *reply)
     case DNS_YXRRSET:
     case DNS_NXRRSET:
     case DNS_NXDOMAIN:
-        round_again(r, "others keep changing the name at the same time");
+        round_again(r, "others keep changing the name at the same time, or it is a secondary that lags");
         return;
     case DNS_REFUSED:
         error_set(&r->server_err, STATUS_FAILED,
@@ -299,7 +320,7 @@ static void on_silence(struct rfc2136 *r, const struct error *err)
     if (r->address_count == 0 || r->silences >= SILENCES_MAX + (int)r->address_count - 1)
         server_failed(r);
     else
-        step(r, PHASE_SENTINEL); /* what happened is unknown: read before anything is sent again */
+        step(r, first_question(r)); /* what happened is unknown: read before anything is sent again */
 }
 
 static void on_reply(void *ctx, const struct dns_reply *reply, const struct error *err)
@@ -321,6 +342,8 @@ static void on_reply(void *ctx, const struct dns_reply *reply, const struct erro
         }
     } else if (!read_ok(r, reply)) {
         server_failed(r);
+    } else if (r->phase == PHASE_ZONE) {
+        on_zone(r, reply);
     } else if (r->phase == PHASE_SENTINEL) {
         on_sentinel(r, reply);
     } else {
@@ -349,6 +372,10 @@ static enum status update_build(const struct rfc2136 *r, struct dns_message *out
     sentinel_format(&r->wanted, records[1].value, sizeof records[1].value);
     if (r->sentinel_only && r->sentinel_seen)
         (void)text_copy(records[1].value, sizeof records[1].value, r->seen);
+    if (r->sentinel_only) { /* deleting an address that no name has proves the right to change the real one */
+        (void)text_copy(records[0].value, sizeof records[0].value, r->type == DNS_TYPE_A ? "0.0.0.0" : "::");
+        update.also_delete = &records[0];
+    }
     (void)text_copy(expected.name, sizeof expected.name, r->sentinel_name);
     if (r->sentinel_seen)
         (void)text_copy(expected.value, sizeof expected.value, r->seen);
@@ -364,7 +391,9 @@ static void ask(struct rfc2136 *r)
         finish(r);
         return;
     }
-    if (r->phase == PHASE_SENTINEL)
+    if (r->phase == PHASE_ZONE)
+        status = dns_wire_query(&message, r->name, DNS_TYPE_SOA, &r->key, &r->err);
+    else if (r->phase == PHASE_SENTINEL)
         status = dns_wire_query(&message, r->sentinel_name, DNS_TYPE_TXT, &r->key, &r->err);
     else if (r->phase == PHASE_ADDRESS)
         status = dns_wire_query(&message, r->name, r->type, &r->key, &r->err);
@@ -392,7 +421,7 @@ static void on_resolved(void *ctx, const struct resolve_result *result, const st
             r->addresses[i] = result->addresses[i];
             address_set_port(&r->addresses[i], server_now(r)->port);
         }
-        step(r, PHASE_SENTINEL);
+        step(r, first_question(r));
     }
 }
 
@@ -454,6 +483,8 @@ static enum status request_take(struct rfc2136 *r, const struct rfc2136_request 
     if (request->server_count == 0 || request->server_count > RFC2136_SERVERS_MAX)
         return error_set(&r->err, STATUS_INVALID, "rfc2136: %zu servers; 1 to %d are possible", request->server_count,
                          RFC2136_SERVERS_MAX);
+    if (r->read_only)
+        r->server_count = 1; /* a secondary would answer, and take no update */
     for (size_t i = 0; i < request->server_count; i++) {
         struct server *server = &r->servers[i];
 

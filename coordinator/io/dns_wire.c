@@ -209,6 +209,8 @@ static enum status update_lists(ldns_rr_list *conditions, ldns_rr_list *changes,
         if (status == STATUS_OK && !update->delete_only)
             status = rr_add(changes, record, LDNS_RR_CLASS_IN, true, record->ttl_s, err);
     }
+    if (update->also_delete != NULL && status == STATUS_OK)
+        status = rr_add(changes, update->also_delete, LDNS_RR_CLASS_NONE, true, 0, err);
     return status;
 }
 
@@ -259,6 +261,7 @@ static enum tsig_state tsig_judge(ldns_pkt *packet, const void *bytes, size_t le
 {
     const ldns_rr *tsig = ldns_pkt_tsig(packet);
     ldns_rdf *mac;
+    uint8_t *original;
     bool verified;
 
     if (tsig == NULL)
@@ -282,7 +285,13 @@ static enum tsig_state tsig_judge(ldns_pkt *packet, const void *bytes, size_t le
         return TSIG_UNVERIFIABLE;
     mac = ldns_rdf_new_frm_data(LDNS_RDF_TYPE_INT16_DATA, request->mac_bytes, request->mac);
     ASSERT(mac != NULL);
-    verified = ldns_pkt_tsig_verify(packet, bytes, length, key->name, key->secret, mac);
+    /* A secondary that forwards an update gives it another id, and the primary signs the answer with the first one (RFC 8945, 4.3.2). ldns takes the bytes as they are. */
+    original = malloc(length);
+    ASSERT(original != NULL);
+    memcpy(original, bytes, length);
+    ldns_write_uint16(original, ldns_rdf2native_int16(ldns_rr_rdf(tsig, TSIG_RDF_ID)));
+    verified = ldns_pkt_tsig_verify(packet, original, length, key->name, key->secret, mac);
+    free(original);
     ldns_rdf_deep_free(mac);
     if (!verified)
         return TSIG_UNVERIFIABLE;
@@ -335,6 +344,7 @@ static void records_read(struct dns_reply *out, const ldns_pkt *packet)
     const ldns_rr_list *answer = ldns_pkt_answer(packet);
 
     for (size_t i = 0; i < ldns_rr_list_rr_count(answer); i++) {
+        out->aliased = out->aliased || ldns_rr_get_type(ldns_rr_list_rr(answer, i)) == LDNS_RR_TYPE_CNAME;
         if (out->record_count == DNS_WIRE_RECORDS_MAX) {
             out->records_cut = true;
             return;
@@ -344,6 +354,15 @@ static void records_read(struct dns_reply *out, const ldns_pkt *packet)
         else
             out->records_cut = true;
     }
+}
+
+static void zone_read(struct dns_reply *out, const ldns_rr_list *section)
+{
+    struct dns_record record;
+
+    for (size_t i = 0; i < ldns_rr_list_rr_count(section); i++)
+        if (record_read(&record, ldns_rr_list_rr(section, i)) && record.type == DNS_TYPE_SOA)
+            (void)text_copy(out->zone, sizeof out->zone, record.name);
 }
 
 /* A message may have one TSIG and one OPT record; given two, ldns leaks the first. They are counted with ldns's own reader, because ldns may
@@ -387,6 +406,8 @@ enum status dns_wire_parse(struct dns_reply *out, const void *bytes, size_t leng
     out->truncated = ldns_pkt_tc(packet);
     out->tsig = tsig_judge(packet, bytes, length, request, key);
     records_read(out, packet);
+    zone_read(out, ldns_pkt_authority(packet));
+    zone_read(out, ldns_pkt_answer(packet));
     ldns_pkt_free(packet);
     return STATUS_OK;
 }

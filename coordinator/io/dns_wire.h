@@ -41,6 +41,7 @@ struct dns_update {
     const struct dns_record *records;  /* one per RRset: delete what is there, add this */
     size_t record_count;
     bool delete_only;
+    const struct dns_record *also_delete; /* this one value; NULL: none */
 };
 
 struct dns_message {
@@ -81,7 +82,9 @@ struct dns_reply {
     enum tsig_state tsig;
     struct dns_record records[DNS_WIRE_RECORDS_MAX]; /* of the answer section, those of the types above */
     size_t record_count;
-    bool records_cut; /* there were more, or of other types */
+    bool records_cut;             /* there were more, or of other types */
+    bool aliased;                 /* one of those is a CNAME, as a DNAME also makes */
+    char zone[DNS_WIRE_NAME_MAX]; /* the owner of an SOA in the answer or beside it; "": there is none */
 };
 
 /* Without recursion. `key` NULL: unsigned. STATUS_INVALID: a name or the key's secret is malformed. */

@@ -51,7 +51,8 @@ static const char knot_text[] =
     "    action: update\n"
     "    update-owner: name\n"
     "    update-owner-match: equal\n"
-    "    update-owner-name: [app, _coord.app, alias, _coord.alias, txt, _coord.txt, cname, _coord.cname]\n"
+    "    update-owner-name: [app, _coord.app, alias, _coord.alias, txt, _coord.txt, cname, _coord.cname,"
+    " _coord.many]\n"
     "    update-type: [A, AAAA, TXT]\n"
     "zone:\n"
     "  - domain: top\n"
@@ -76,6 +77,7 @@ static const char bind_text[] =
     "  grant " DNS_KEY_NAME " name app.example.test. A AAAA;   grant " DNS_KEY_NAME
     " name _coord.app.example.test. TXT;\n"
     "  grant " DNS_KEY_NAME " subdomain txt.example.test. A TXT;\n"
+    "  grant " DNS_KEY_NAME " name _coord.many.example.test. TXT;\n"
     "  grant " DNS_KEY_NAME " subdomain cname.example.test. A TXT;\n"
     "  grant " DNS_KEY_NAME " name alias.example.test. A AAAA; grant " DNS_KEY_NAME
     " name _coord.alias.example.test. TXT; }; };\n";

@@ -251,6 +251,28 @@ TEST_ON_BOTH(a_cname_at_the_name_is_no_success, const struct dns_server *s)
     assert_true(nsupdate(s, "update delete _coord.alias.example.test TXT"));
 }
 
+TEST_ON_BOTH(a_check_finds_a_name_whose_update_would_stay_hidden, const struct dns_server *s)
+{
+    struct rfc2136_request request = request_for(s, "site-a", "198.51.100.7", 7);
+
+    clear(s);
+    request.read_only = true;
+    publish_request(&request);
+    assert_string_equal(o.err.text, "");
+    request.zone = "test";
+    publish_request(&request);
+    assert_text("app.example.test is in zone example.test.");
+    request.zone = "example.test";
+    request.name = "alias.example.test";
+    publish_request(&request);
+    assert_text("is an alias");
+    request.name = NAME;
+    request.servers[request.server_count++] = s->text;
+    request.servers[0] = "127.0.0.1:1"; /* the primary */
+    publish_request(&request);
+    assert_text("could not be read");
+}
+
 /* ---- keys and rights ---- */
 
 /* BIND and older Knots say BADKEY; Knot 3.4 answers an unknown key as it answers one without right: NOTAUTH, and no signature. */
@@ -297,6 +319,9 @@ TEST_ON_BOTH(a_check_proves_the_right_to_write_and_creates_no_sentinel, const st
     request.name = "forbidden.example.test";
     publish_request(&request);
     assert_text("_coord.forbidden.example.test");
+    request.name = "many.example.test"; /* only its sentinel may be changed */
+    publish_request(&request);
+    assert_text("many.example.test");
 }
 
 TEST_ON_BOTH(a_name_that_the_key_may_not_change_fails, const struct dns_server *s)

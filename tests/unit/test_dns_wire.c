@@ -63,6 +63,10 @@ TEST(a_signed_answer_is_read_and_verified)
     assert_string_equal(reply.records[0].value, "198.51.100.7");
     assert_int_equal(reply.records[0].ttl_s, 5);
     assert_false(reply.records_cut);
+    bytes[1] ^= 1; /* signed under another id than it arrives with */
+    request.id ^= 1;
+    assert_int_equal(dns_wire_parse(&reply, bytes, length, &request, &key, NULL), STATUS_OK);
+    assert_int_equal(reply.tsig, TSIG_VERIFIED);
 }
 
 TEST(answers_without_the_right_signature_do_not_count)
