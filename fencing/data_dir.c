@@ -18,25 +18,13 @@
 #include <unistd.h>
 
 #include "base/crc32c.h"
+#include "fencing/data_dir_signs.h"
 #include "fencing/lease_guard/seal.h"
 
 #define PROCESSES_MAX 16384 /* of one server; the list lies on the stack of data_dir_job's thread */
 #define RESERVED_MAX 1000   /* timelines at once; a greater jump cannot be genuine */
 #define NO_WAIT (-1)
 #define FIRST_PID_NAMESPACE 4026531836U /* its number in every Linux since 3.8: PROC_PID_INIT_INO */
-
-/* PostgreSQL's ControlFileData, in the server's own byte order; the same in each version. */
-struct control {
-    uint64_t system;
-    uint32_t versions[2];
-    uint32_t state;
-    int64_t written;
-    uint64_t checkpoint; /* where the last checkpoint record begins */
-    uint64_t redo;
-    uint32_t timeline;
-};
-/* DB_SHUTDOWNED, DB_SHUTDOWNED_IN_RECOVERY, DB_IN_PRODUCTION */
-enum { CONTROL_SHUT_DOWN = 1, CONTROL_STANDBY_SHUT_DOWN = 2, CONTROL_IN_PRODUCTION = 6 };
 
 struct directory {
     const char *path;
@@ -328,72 +316,6 @@ static bool processes_hold(const struct processes *found, pid_t pid)
     return false;
 }
 
-static bool has_file(const struct directory *d, const char *name, struct stat *found)
-{
-    char path[PATH_MAX];
-
-    (void)snprintf(path, sizeof path, "%s/%s", d->path, name);
-    return stat(path, found) == 0;
-}
-
-static bool control_read(const struct directory *d, struct control *control)
-{
-    char path[PATH_MAX];
-    ssize_t got;
-    int fd;
-
-    (void)snprintf(path, sizeof path, "%s/global/pg_control", d->path);
-    fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return false;
-    got = read(fd, control, sizeof *control);
-    (void)close(fd);
-    return got == (ssize_t)sizeof *control;
-}
-
-/* A missing postmaster.pid does not prove a normal stop. A server whose recovery fails removes the file, and so does Debian's unit for systemd after a kill.
- * A directory with backup_label comes from pg_basebackup or pg_rewind: no server has run in it yet, and a person may still be at work there. */
-static bool lacks_shutdown(const struct directory *d)
-{
-    struct control control;
-    struct stat file;
-
-    return control_read(d, &control) && control.state != CONTROL_SHUT_DOWN &&
-           control.state != CONTROL_STANDBY_SHUT_DOWN && !has_file(d, "backup_label", &file);
-}
-
-/* A copy by tar or rsync gets its backup_label last. Started without it, the server would lack rows and not know. Those tools give the control file a time from before
- * its birth, which lasts until a server writes it. */
-static bool is_copy(const struct directory *d)
-{
-    char path[PATH_MAX];
-    struct statx file;
-
-    (void)snprintf(path, sizeof path, "%s/global/pg_control", d->path);
-    return statx(AT_FDCWD, path, 0, STATX_BTIME | STATX_MTIME, &file) == 0 && (file.stx_mask & STATX_BTIME) != 0 &&
-           (file.stx_mtime.tv_sec != file.stx_btime.tv_sec ? file.stx_mtime.tv_sec < file.stx_btime.tv_sec
-                                                           : file.stx_mtime.tv_nsec < file.stx_btime.tv_nsec);
-}
-
-/* How did the last server end, and how would the next one start? Each orderly shutdown writes the control file; the wall clock is good enough to tell
- * whether the machine has booted since. */
-static void look_for_signs(const struct directory *d, bool has_lock, struct data_dir_state *state)
-{
-    struct timespec wall, up;
-    struct control control;
-    struct stat file;
-    bool booted;
-
-    (void)clock_gettime(CLOCK_REALTIME, &wall);
-    (void)clock_gettime(CLOCK_BOOTTIME, &up);
-    booted = has_file(d, "global/pg_control", &file) && file.st_mtime < wall.tv_sec - up.tv_sec;
-    state->broke_off = has_lock || (!is_copy(d) && (booted || lacks_shutdown(d)));
-    state->standby = has_file(d, SEAL_FILE, &file) && file.st_mtime != SEAL_TIME;
-    if (state->standby && control_read(d, &control) && control.state == CONTROL_IN_PRODUCTION)
-        state->broke_off = false; /* no standby has written that: a primary is being copied here */
-    state->glass_broken = has_file(d, "lease_guard.break_glass", &file);
-}
-
 static enum status inspect(const struct directory *d, struct processes *found, struct data_dir_state *state,
                            struct error *err)
 {
@@ -403,7 +325,7 @@ static enum status inspect(const struct directory *d, struct processes *found, s
 
     if (lock_file_read(d, &lock, err) != STATUS_OK)
         return err->status;
-    look_for_signs(d, lock.postmaster != 0, state);
+    data_dir_signs(d->path, lock.postmaster != 0, state);
     if (processes_find(d, found, err) != STATUS_OK || processes_are_here(d, found, err) != STATUS_OK ||
         memory_attached(d, &lock, &state->attached_count, &memory_seen, err) != STATUS_OK)
         return err->status;
@@ -413,7 +335,7 @@ static enum status inspect(const struct directory *d, struct processes *found, s
         state->life = DATA_DIR_RUNNING;
         state->postmaster = lock.postmaster;
         state->stands_still = process_sign(lock.postmaster).state == 'T';
-        if (lock.stopping && control_read(d, &control)) {
+        if (lock.stopping && data_dir_control(d->path, &control)) {
             state->written_out = control.state == CONTROL_SHUT_DOWN;
             state->awaits_clients = control.state == CONTROL_IN_PRODUCTION;
         }
@@ -466,7 +388,7 @@ static enum status end_in_order(const struct directory *d, uint32_t timeout_ms, 
         return err->status;
     if (lock.postmaster != 0 && process_signal(d, lock.postmaster, SIGINT, (int)timeout_ms, err) != STATUS_OK)
         return err->status;
-    if (control_read(d, &control) && control.state == CONTROL_SHUT_DOWN)
+    if (data_dir_control(d->path, &control) && control.state == CONTROL_SHUT_DOWN)
         *end = (struct data_dir_end){ .known = true, .timeline = control.timeline, .last_record = control.checkpoint };
     return STATUS_OK;
 }

@@ -1,0 +1,76 @@
+#include "fencing/data_dir_signs.h"
+
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "fencing/lease_guard/seal.h"
+
+static bool has_file(const char *directory, const char *name, struct stat *found)
+{
+    char path[PATH_MAX];
+
+    (void)snprintf(path, sizeof path, "%s/%s", directory, name);
+    return stat(path, found) == 0;
+}
+
+bool data_dir_control(const char *directory, struct control *control)
+{
+    char path[PATH_MAX];
+    ssize_t got;
+    int fd;
+
+    (void)snprintf(path, sizeof path, "%s/global/pg_control", directory);
+    fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return false;
+    got = read(fd, control, sizeof *control);
+    (void)close(fd);
+    return got == (ssize_t)sizeof *control;
+}
+
+/* A missing postmaster.pid does not prove a normal stop. A server whose recovery fails removes the file, and so does Debian's unit for systemd after a kill.
+ * A directory with backup_label comes from pg_basebackup or pg_rewind: no server has run in it yet, and a person may still be at work there. */
+static bool lacks_shutdown(const char *directory)
+{
+    struct control control;
+    struct stat file;
+
+    return data_dir_control(directory, &control) && control.state != CONTROL_SHUT_DOWN &&
+           control.state != CONTROL_STANDBY_SHUT_DOWN && !has_file(directory, "backup_label", &file);
+}
+
+/* A copy by tar or rsync gets its backup_label last. Started without it, the server would lack rows and not know. Those tools give the control file a time from before
+ * its birth, which lasts until a server writes it. */
+static bool is_copy(const char *directory)
+{
+    char path[PATH_MAX];
+    struct statx file;
+
+    (void)snprintf(path, sizeof path, "%s/global/pg_control", directory);
+    return statx(AT_FDCWD, path, 0, STATX_BTIME | STATX_MTIME, &file) == 0 && (file.stx_mask & STATX_BTIME) != 0 &&
+           (file.stx_mtime.tv_sec != file.stx_btime.tv_sec ? file.stx_mtime.tv_sec < file.stx_btime.tv_sec
+                                                           : file.stx_mtime.tv_nsec < file.stx_btime.tv_nsec);
+}
+
+/* Each orderly shutdown writes the control file; the wall clock is good enough to tell
+ * whether the machine has booted since. */
+void data_dir_signs(const char *directory, bool has_lock, struct data_dir_state *state)
+{
+    struct timespec wall, up;
+    struct control control;
+    struct stat file;
+    bool booted;
+
+    (void)clock_gettime(CLOCK_REALTIME, &wall);
+    (void)clock_gettime(CLOCK_BOOTTIME, &up);
+    booted = has_file(directory, "global/pg_control", &file) && file.st_mtime < wall.tv_sec - up.tv_sec;
+    state->broke_off = has_lock || (!is_copy(directory) && (booted || lacks_shutdown(directory)));
+    state->standby = has_file(directory, SEAL_FILE, &file) && file.st_mtime != SEAL_TIME;
+    if (state->standby && data_dir_control(directory, &control) && control.state == CONTROL_IN_PRODUCTION)
+        state->broke_off = false; /* no standby has written that: a primary is being copied here */
+    state->glass_broken = has_file(directory, "lease_guard.break_glass", &file);
+}
