@@ -72,5 +72,6 @@ void data_dir_signs(const char *directory, bool has_lock, struct data_dir_state 
     state->standby = has_file(directory, SEAL_FILE, &file) && file.st_mtime != SEAL_TIME;
     if (state->standby && data_dir_control(directory, &control) && control.state == CONTROL_IN_PRODUCTION)
         state->broke_off = false; /* no standby has written that: a primary is being copied here */
+    state->restores = has_file(directory, "recovery.signal", &file);
     state->glass_broken = has_file(directory, "lease_guard.break_glass", &file);
 }

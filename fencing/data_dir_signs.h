@@ -18,7 +18,7 @@ struct control {
 enum { CONTROL_SHUT_DOWN = 1, CONTROL_STANDBY_SHUT_DOWN = 2, CONTROL_IN_PRODUCTION = 6 };
 
 bool data_dir_control(const char *directory, struct control *control); /* false: it cannot be read */
-/* Sets `standby`, `broke_off` and `glass_broken`. `has_lock`: postmaster.pid is there. */
+/* Sets `standby`, `restores`, `broke_off` and `glass_broken`. `has_lock`: postmaster.pid is there. */
 void data_dir_signs(const char *directory, bool has_lock, struct data_dir_state *state);
 
 #endif

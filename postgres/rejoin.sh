@@ -69,6 +69,8 @@ ask_primary() {
     own_timeline=$(control "$directory" "\(Latest checkpoint's TimeLineID\|Min recovery ending loc's timeline\)" | sort -n | tail -1)
     [ "$own_timeline" -le "$timeline" ] ||
         fail "this server is on timeline $own_timeline and the primary on $timeline, so this one may be the newer one: compare their data before you copy it anew by hand"
+    [[ $own_timeline -lt $timeline || $directory = "$written" ]] || is_standby ||
+        fail "this server is on the primary's timeline, so it is no old primary: if it is a copy that should follow, create its standby.signal"
 }
 
 # Until the new primary has a checkpoint on its own timeline, pg_rewind of PostgreSQL 15 finds nothing to do, and the old server keeps rows that no other has.
@@ -449,6 +451,7 @@ follow_primary() { # in DIRECTORY
             sync_tree "$1/${name##*/}"
         done
     fi
+    touch "$1/postgresql.auto.conf"
     sed -i '/^primary_conninfo\|^primary_slot_name/d' "$1/postgresql.auto.conf"
     printf "primary_conninfo = '%s'\nprimary_slot_name = '%s'\n" "${conninfo//\'/\'\'}" "$slot" >>"$1/postgresql.auto.conf"
     touch "$1/standby.signal"

@@ -166,3 +166,13 @@ def a_folder_in_which_no_rejoin_could_work_is_told_and_keeps_a_strict_pair_in_pl
     lab.until(lambda: "site-a cannot be made a standby after a move" in lab.node("site-c").ctl_text("status"), 60, "a warning")
     stage.expect("let coordd write in the folder above" in stage.ctl_refused("site-c", "switchover", "site-b"), "the switchover ends before it has closed anything")
     stage.client.await_acks(20, lab.a.address, 30)
+
+
+@scenario(restarts=True, rejoins=True)
+def a_backup_that_is_being_restored_at_the_standbys_site_is_left_alone(stage: Stage) -> None:
+    lab, server = stage.lab, stage.lab.server("site-b")
+    server.stop()
+    (server.data_dir / "standby.signal").rename(server.data_dir / "recovery.signal")
+    server.start_without_waiting("-c", "restore_command=sleep 600")
+    time.sleep(12)  # two looks
+    stage.expect("event=rejoin_" not in lab.node("site-b").log.read_text(encoding="utf-8"), "no rejoin has begun")

@@ -406,6 +406,18 @@ class RejoinTest(Pair):
         wait_until(lambda: self.old.sql("SHOW primary_conninfo")[0][0].endswith(f" host='{place}' port='5432'") or self.rejoin(primary=primary) is None,
                    "a try in which the name answers within its second")
 
+    def test_a_restored_backup_of_the_new_primary_is_left_alone(self):
+        self.part()
+        self.old = self.server(copy_of=self.new, start=False)
+        os.remove(f"{self.old.data}/standby.signal")
+        self.assertIn("it is no old primary", self.rejoin().stdout)
+        self.assertTrue(os.path.exists(f"{self.old.data}/backup_label") and not os.path.exists(f"{self.old.data}.rejoining"))
+
+    def test_it_has_no_postgresql_auto_conf(self):
+        self.part(lost=False)
+        os.remove(f"{self.old.data}/postgresql.auto.conf")
+        self.assertEqual(self.rejoin().returncode, 0)
+
     def test_a_relative_link_is_left_alone(self):
         self.part()
         run_as_account("ln", "-s", "data", f"{self.old.directory}/link")
