@@ -1,6 +1,7 @@
 #!/bin/bash
 # Makes an old primary a standby of the new one: `coord-rejoin DATA_DIR BIN_DIR PRIMARY LOCAL SLOTS START...`. PRIMARY and LOCAL are libpq connection strings, START is the
 # program that starts the server. coordd runs it beside the server, as PostgreSQL's account, and only when the log says that another site leads. A person may run it too.
+# Without SLOTS and START it only tries its logins at PRIMARY, which may still be a standby, and changes nothing. Exit code 75: that server does not answer.
 # SLOTS is a list with commas: this site's replication slot, then the slots of the other sites.
 #
 #   stop the server without a checkpoint (which would remove WAL) -> save and list its own writes beside DATA_DIR -> pg_rewind, or a new copy -> start and stream
@@ -17,10 +18,9 @@ export LC_ALL=C PGCONNECT_TIMEOUT=10
 umask 077
 # A new primary that is lost while this runs is noticed after half a minute.
 data=${1%/} bin=$2 primary="keepalives_idle=10 keepalives_interval=10 tcp_user_timeout=30000 $3" local=$4
-IFS=, read -ra slots <<<"$5"
-slot=${slots[0]}
-shift 5
-start=("$@")
+IFS=, read -ra slots <<<"${5:-}"
+slot=${slots[0]:-}
+start=("${@:6}")
 begun=$data.rejoining lost=$data.lost
 written=$begun/data copy=$begun/copy own_files=$begun/settings
 settings=() # for `postgres`
@@ -53,6 +53,15 @@ forget_needless_address() {
     [[ $primary =~ $both ]] || return 0
     by_name=${BASH_REMATCH[1]}${BASH_REMATCH[2]}
     ! timeout 1 "$bin/psql" -Xw -d "$by_name replication=true" -c IDENTIFY_SYSTEM &>/dev/null || primary=$by_name # pg_hba.conf may know only one address
+}
+
+try_logins() {
+    local answer
+    "$bin/pg_isready" -q -t 10 -d "$primary" || exit 75
+    answer=$(by_replication IDENTIFY_SYSTEM 2>&1) || fail "no replication connection: $(cause "$answer")"
+    answer=$(at_primary "SELECT bool_and(has_function_privilege(f, 'EXECUTE')) FROM unnest(ARRAY['pg_ls_dir(text, boolean, boolean)', 'pg_stat_file(text, boolean)',
+        'pg_read_binary_file(text)', 'pg_read_binary_file(text, bigint, bigint, boolean)']) f" 2>&1) || fail "no login to its database postgres: $(cause "$answer")"
+    [ "${answer##*$'\n'}" = t ] || fail "the role may not read files for pg_rewind: repeat that GRANT of setup.sql at the primary"
 }
 
 ask_primary() {
@@ -602,6 +611,7 @@ start_on_own_timeline() {
 # A primary has a standby.signal too, its seal; the file's modification time tells the two apart.
 is_standby() { [ -e "$data/standby.signal" ] && [ "$(stat -c %Y "$data/standby.signal")" != "$seal_time" ]; }
 
+[ -n "$slot" ] || { try_logins; exit; }
 forget_needless_address
 ask_primary
 mkdir -p "$begun"

@@ -18,6 +18,11 @@
 #define PROGRAM "coord-rejoin" /* beside coord-supervise */
 #define REJOIN_MS (7 * 86400000u)
 #define WORDS_OF_OURS 6
+#define STREAM_MAX_BYTES 2000
+#define TRIAL_MS 60000u
+#define TRIAL_PERIOD_US (600 * INT64_C(1000000))
+#define TRIAL_AGAIN_US (60 * INT64_C(1000000)) /* after one that did not pass, and after a move */
+#define EXIT_NO_ANSWER 75
 
 _Static_assert(CHILD_ARGS_MAX > WORDS_OF_OURS + ALLOWED_WORDS_MAX, "the program that starts the server fits");
 
@@ -27,6 +32,12 @@ struct rejoiner {
     enum rejoin_scope scope;   /* of the look */
     struct data_dir_job *look; /* at most one of these two is under way */
     struct child *child;
+    struct child *trial;   /* of the logins; it may run beside those */
+    unsigned trial_site;   /* an index into the service's sites */
+    site_id trial_primary; /* while it began; SITE_NONE: there was no trial yet */
+    int64_t trial_due_us;
+    char trial_host[HOST_MAX_BYTES];
+    char flaw[ERROR_TEXT_MAX];
     void (*closed)(void *ctx); /* NULL: not closing */
     void *closed_ctx;
 };
@@ -38,10 +49,12 @@ struct rejoiner *rejoiner_create(const struct rejoiner_config *config)
 
     ASSERT(r != NULL);
     r->config = *config;
+    r->trial_primary = SITE_NONE;
     text_set(r->program, sizeof r->program, "%.*s%s", end != NULL ? (int)(end + 1 - beside) : 0, beside, PROGRAM);
     return r;
 }
 
+/* True: it is closing, and `r` may be gone. */
 static bool ends(struct rejoiner *r)
 {
     void (*closed)(void *ctx) = r->closed;
@@ -49,6 +62,8 @@ static bool ends(struct rejoiner *r)
 
     if (closed == NULL)
         return false;
+    if (r->child != NULL || r->trial != NULL)
+        return true; /* the other one's end continues */
     free(r);
     closed(ctx);
     return true;
@@ -143,12 +158,22 @@ static void on_child(void *ctx, const struct child_result *result, const struct 
     r->config.rejoined(r->config.ctx, done);
 }
 
+static enum status login_at(const struct rejoiner *r, const struct site_config *site, char out[STREAM_MAX_BYTES],
+                            struct error *err)
+{
+    char address[ADDRESS_TEXT_MAX];
+    struct resolve_result last;
+    bool known = resolver_recall(r->config.resolver, site->host, site->port, &last);
+
+    return pg_conninfo_follow(r->config.stream, site->host,
+                              known ? address_text(last.addresses, false, address, sizeof address) : NULL, site->port,
+                              r->config.authority, out, STREAM_MAX_BYTES, err);
+}
+
 void rejoiner_begin(struct rejoiner *r, const struct site_config *primary, const char *slots)
 {
     const struct allowed_program *start = r->config.start;
-    char stream[2000], address[ADDRESS_TEXT_MAX];
-    struct resolve_result last;
-    bool known = resolver_recall(r->config.resolver, primary->host, primary->port, &last);
+    char stream[STREAM_MAX_BYTES];
     struct error err;
     const char *argv[WORDS_OF_OURS + ALLOWED_WORDS_MAX + 1] = { r->program, r->config.data_dir, r->config.bin_dir,
                                                                 stream,     r->config.local,    slots };
@@ -156,9 +181,7 @@ void rejoiner_begin(struct rejoiner *r, const struct site_config *primary, const
     struct child_request request = { .argv = argv, .env = env, .t0_us = clock_now_us(), .deadline_ms = REJOIN_MS };
 
     ASSERT(r->look == NULL && r->child == NULL);
-    if (pg_conninfo_follow(r->config.stream, primary->host,
-                           known ? address_text(last.addresses, false, address, sizeof address) : NULL, primary->port,
-                           r->config.authority, stream, sizeof stream, &err) != STATUS_OK) {
+    if (login_at(r, primary, stream, &err) != STATUS_OK) {
         log_failure(r, err.text);
         r->config.rejoined(r->config.ctx, false);
         return;
@@ -178,6 +201,63 @@ void rejoiner_cancel(struct rejoiner *r)
         child_cancel(r->child);
 }
 
+/* --- would the logins work? A password that was changed must be found before a move, after which a sync service takes no writes without them. --- */
+
+static void on_tried(void *ctx, const struct child_result *result, const struct error *err)
+{
+    struct rejoiner *r = ctx;
+    char reason[ERROR_TEXT_MAX];
+
+    r->trial = NULL;
+    if (ends(r))
+        return;
+    r->flaw[0] = '\0';
+    last_line(result->errors, reason, sizeof reason);
+    if (err == NULL && result->exit_code != 0 && result->exit_code != EXIT_NO_ANSWER)
+        text_set(r->flaw, sizeof r->flaw, "%s: %s", TEXT_SHORT(r->trial_host, 60), reason);
+    else
+        r->trial_site++;
+    r->trial_due_us = clock_now_us() + (err == NULL && result->exit_code == 0 ? TRIAL_PERIOD_US : TRIAL_AGAIN_US);
+}
+
+/* A site that the node's file does not let it follow is passed over. */
+void rejoiner_try(struct rejoiner *r, const struct service_config *service, site_id own, site_id primary)
+{
+    char stream[STREAM_MAX_BYTES];
+    const char *argv[] = { r->program, r->config.data_dir, r->config.bin_dir, stream, r->config.local, NULL };
+    const char *env[ALLOWED_WORDS_MAX + 1] = { NULL };
+    struct child_request request = { .argv = argv, .env = env, .t0_us = clock_now_us(), .deadline_ms = TRIAL_MS };
+    struct error err;
+
+    if (r->trial != NULL || r->child != NULL)
+        return;
+    if (r->trial_primary != primary && r->trial_primary != SITE_NONE) {
+        r->flaw[0] = '\0';
+        r->trial_due_us = request.t0_us + TRIAL_AGAIN_US;
+    }
+    r->trial_primary = primary;
+    if (request.t0_us < r->trial_due_us)
+        return;
+    r->trial_due_us = request.t0_us + TRIAL_AGAIN_US;
+    for (uint32_t i = 0; i < r->config.start->variable_count; i++)
+        env[i] = r->config.start->environment[i];
+    for (unsigned i = 0; i < service->site_count; i++, r->trial_site++) {
+        const struct site_config *site = &service->sites[r->trial_site % service->site_count];
+
+        if (site->site != own && site->site != primary && login_at(r, site, stream, &err) == STATUS_OK) {
+            text_set(r->trial_host, sizeof r->trial_host, "%s", site->host);
+            r->trial = child_begin(r->config.loop, &r->config.child, &request, on_tried, r);
+            return;
+        }
+    }
+    r->flaw[0] = '\0';
+}
+
+const char *rejoiner_flaw(const struct rejoiner *r)
+{
+    return r->flaw;
+}
+
 void rejoiner_close(struct rejoiner *r, void (*closed)(void *ctx), void *ctx)
 {
     r->closed = closed;
@@ -186,6 +266,7 @@ void rejoiner_close(struct rejoiner *r, void (*closed)(void *ctx), void *ctx)
         data_dir_job_abandon(r->look);
     if (r->child != NULL)
         child_cancel(r->child);
-    else
-        (void)ends(r);
+    if (r->trial != NULL)
+        child_cancel(r->trial);
+    (void)ends(r);
 }

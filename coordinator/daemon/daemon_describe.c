@@ -115,6 +115,9 @@ static void describe_trouble(struct daemon *d, service_id service, char *out, si
                  "the server of %s at %s cannot be made a standby after a move: let coordd write in the folder above "
                  "its data_dir",
                  name, d->config->site);
+    else if (guard != NULL && guard->rejoiner != NULL && rejoiner_flaw(guard->rejoiner)[0] != '\0')
+        text_set(out, capacity_bytes, "the server of %s at %s could not follow %s", name, d->config->site,
+                 rejoiner_flaw(guard->rejoiner));
 }
 
 static void describe_lease(void *ctx, service_id service, struct api_promises *out)

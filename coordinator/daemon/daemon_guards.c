@@ -214,6 +214,11 @@ static void follow_partner(const struct asked *a, struct daemon_guard *guard)
 /* Handles an answer from the guard that is verified to run in our data_dir. */
 static void own_guard_answered(struct asked *a, struct daemon_guard *guard)
 {
+    const struct state *s = a->daemon->node.state;
+    const struct service *svc = &s->services[a->service];
+
+    if (guard->rejoiner != NULL)
+        rejoiner_try(guard->rejoiner, &svc->config, state_site(s, a->daemon->config->site), svc->primary);
     look_at_login(guard);
     follow_partner(a, guard);
     a->guard.directory = guard->own_directory;

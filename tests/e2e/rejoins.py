@@ -176,3 +176,15 @@ def a_backup_that_is_being_restored_at_the_standbys_site_is_left_alone(stage: St
     server.start_without_waiting("-c", "restore_command=sleep 600")
     time.sleep(12)  # two looks
     stage.expect("event=rejoin_" not in lab.node("site-b").log.read_text(encoding="utf-8"), "no rejoin has begun")
+
+
+@scenario(restarts=True, rejoins=True)
+def a_login_that_would_fail_after_a_move_is_told_before_it(stage: Stage) -> None:
+    lab = stage.lab
+    for change, words in (("ALTER ROLE replicator NOLOGIN", "is not permitted to log in"),
+                          ("ALTER ROLE replicator LOGIN; REVOKE EXECUTE ON FUNCTION pg_read_binary_file(text) FROM replicator", "may not read files")):
+        lab.server("site-a").execute(change, dbname="postgres")
+        lab.node("site-a").kill()  # it tries at its start, and then every ten minutes
+        lab.node("site-a").start()
+        lab.until(lambda: re.search(f"at site-a could not follow {lab.b.address}: .*{words}", lab.node("site-c").ctl_text("status")), 90, "a warning")
+    stage.await_health("warning", "node a1")
