@@ -188,7 +188,8 @@ static bool read_ok(struct rfc2136 *r, const struct dns_reply *reply)
 static void on_zone(struct rfc2136 *r, const struct dns_reply *reply)
 {
     if (reply->aliased)
-        error_set(&r->err, STATUS_FAILED, "%s is an alias (CNAME or DNAME): give it an address record instead",
+        error_set(&r->err, STATUS_FAILED,
+                  "%s is an alias (CNAME, DNAME or a wildcard's CNAME): give it an address record instead",
                   TEXT_SHORT(r->name, 100));
     else if (reply->zone[0] != '\0' && dns_name_length(reply->zone) != strlen(r->zone)) /* both end the name */
         error_set(&r->err, STATUS_FAILED, "%s is in zone %s: correct `zone`", TEXT_SHORT(r->name, 60), reply->zone);

@@ -42,7 +42,7 @@ struct data_dir_state {
     pid_t some_process; /* one of them, for the message; 0: none */
     uint64_t attached_count;
     bool standby;  /* a server would start as a standby: standby.signal is there, and is not the seal */
-    bool restores; /* recovery.signal: a person is restoring a backup here */
+    bool restores; /* a person is restoring a backup here */
     /* The last server was not shut down in order: it left postmaster.pid, its control file shows no shutdown, or the machine has booted since. */
     bool broke_off;
     bool glass_broken; /* lease_guard.break_glass: no lease binds a server that starts here */

@@ -56,6 +56,18 @@ static bool is_copy(const char *directory)
                                                            : file.stx_mtime.tv_nsec < file.stx_btime.tv_nsec);
 }
 
+/* recovery.signal alone does not tell: a standby that had both files keeps that one when it is promoted. */
+static bool restores(const char *directory)
+{
+    struct control control;
+    struct stat file;
+
+    return has_file(directory, "recovery.signal", &file) &&
+           (has_file(directory, "backup_label", &file) ||
+            (data_dir_control(directory, &control) &&
+             (control.state == CONTROL_IN_ARCHIVE_RECOVERY || control.state == CONTROL_STANDBY_SHUT_DOWN)));
+}
+
 /* Each orderly shutdown writes the control file; the wall clock is good enough to tell
  * whether the machine has booted since. */
 void data_dir_signs(const char *directory, bool has_lock, struct data_dir_state *state)
@@ -72,6 +84,6 @@ void data_dir_signs(const char *directory, bool has_lock, struct data_dir_state 
     state->standby = has_file(directory, SEAL_FILE, &file) && file.st_mtime != SEAL_TIME;
     if (state->standby && data_dir_control(directory, &control) && control.state == CONTROL_IN_PRODUCTION)
         state->broke_off = false; /* no standby has written that: a primary is being copied here */
-    state->restores = has_file(directory, "recovery.signal", &file);
+    state->restores = !state->standby && restores(directory);
     state->glass_broken = has_file(directory, "lease_guard.break_glass", &file);
 }

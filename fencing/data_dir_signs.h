@@ -14,8 +14,13 @@ struct control {
     uint64_t redo;
     uint32_t timeline;
 };
-/* DB_SHUTDOWNED, DB_SHUTDOWNED_IN_RECOVERY, DB_IN_PRODUCTION */
-enum { CONTROL_SHUT_DOWN = 1, CONTROL_STANDBY_SHUT_DOWN = 2, CONTROL_IN_PRODUCTION = 6 };
+/* DB_SHUTDOWNED, DB_SHUTDOWNED_IN_RECOVERY, DB_IN_ARCHIVE_RECOVERY, DB_IN_PRODUCTION */
+enum {
+    CONTROL_SHUT_DOWN = 1,
+    CONTROL_STANDBY_SHUT_DOWN = 2,
+    CONTROL_IN_ARCHIVE_RECOVERY = 5,
+    CONTROL_IN_PRODUCTION = 6
+};
 
 bool data_dir_control(const char *directory, struct control *control); /* false: it cannot be read */
 /* Sets `standby`, `restores`, `broke_off` and `glass_broken`. `has_lock`: postmaster.pid is there. */

@@ -57,7 +57,7 @@ forget_needless_address() {
 
 try_logins() {
     local answer
-    "$bin/pg_isready" -q -t 10 -d "$primary" || exit 75
+    "$bin/pg_isready" -q -t 10 -d "$primary dbname=postgres" || exit 75
     answer=$(by_replication IDENTIFY_SYSTEM 2>&1) || fail "no replication connection: $(cause "$answer")"
     answer=$(at_primary "SELECT bool_and(has_function_privilege(f, 'EXECUTE')) FROM unnest(ARRAY['pg_ls_dir(text, boolean, boolean)', 'pg_stat_file(text, boolean)',
         'pg_read_binary_file(text)', 'pg_read_binary_file(text, bigint, bigint, boolean)']) f" 2>&1) || fail "no login to its database postgres: $(cause "$answer")"
@@ -78,8 +78,8 @@ ask_primary() {
     own_timeline=$(control "$directory" "\(Latest checkpoint's TimeLineID\|Min recovery ending loc's timeline\)" | sort -n | tail -1)
     [ "$own_timeline" -le "$timeline" ] ||
         fail "this server is on timeline $own_timeline and the primary on $timeline, so this one may be the newer one: compare their data before you copy it anew by hand"
-    [[ $own_timeline -lt $timeline || $directory = "$written" ]] || is_standby ||
-        fail "this server is on the primary's timeline, so it is no old primary: if it is a copy that should follow, create its standby.signal"
+    [[ $own_timeline -lt $timeline || ! -e $data/backup_label ]] || is_standby ||
+        fail "this is a backup of the primary's timeline, so it is no old primary: if it should follow, create its standby.signal"
 }
 
 # Until the new primary has a checkpoint on its own timeline, pg_rewind of PostgreSQL 15 finds nothing to do, and the old server keeps rows that no other has.

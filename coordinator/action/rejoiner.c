@@ -21,7 +21,8 @@
 #define STREAM_MAX_BYTES 2000
 #define TRIAL_MS 60000u
 #define TRIAL_PERIOD_US (600 * INT64_C(1000000))
-#define TRIAL_AGAIN_US (60 * INT64_C(1000000)) /* after one that did not pass, and after a move */
+#define TRIAL_AGAIN_US (60 * INT64_C(1000000))  /* after one that did not pass, and after a move */
+#define TRIAL_SECOND_US (10 * INT64_C(1000000)) /* one refusal may be a busy moment, so only the second is told */
 #define EXIT_NO_ANSWER 75
 
 _Static_assert(CHILD_ARGS_MAX > WORDS_OF_OURS + ALLOWED_WORDS_MAX, "the program that starts the server fits");
@@ -36,6 +37,7 @@ struct rejoiner {
     unsigned trial_site;   /* an index into the service's sites */
     site_id trial_primary; /* while it began; SITE_NONE: there was no trial yet */
     int64_t trial_due_us;
+    bool refused; /* the last trial */
     char trial_host[HOST_MAX_BYTES];
     char flaw[ERROR_TEXT_MAX];
     void (*closed)(void *ctx); /* NULL: not closing */
@@ -206,18 +208,25 @@ void rejoiner_cancel(struct rejoiner *r)
 static void on_tried(void *ctx, const struct child_result *result, const struct error *err)
 {
     struct rejoiner *r = ctx;
+    bool refused = err == NULL && result->exit_code != 0 && result->exit_code != EXIT_NO_ANSWER;
     char reason[ERROR_TEXT_MAX];
 
     r->trial = NULL;
     if (ends(r))
         return;
     r->flaw[0] = '\0';
+    r->trial_due_us = clock_now_us();
     last_line(result->errors, reason, sizeof reason);
-    if (err == NULL && result->exit_code != 0 && result->exit_code != EXIT_NO_ANSWER)
+    if (refused && r->refused) {
         text_set(r->flaw, sizeof r->flaw, "%s: %s", TEXT_SHORT(r->trial_host, 60), reason);
-    else
+        r->trial_due_us += TRIAL_AGAIN_US;
+    } else if (refused) {
+        r->trial_due_us += TRIAL_SECOND_US;
+    } else {
         r->trial_site++;
-    r->trial_due_us = clock_now_us() + (err == NULL && result->exit_code == 0 ? TRIAL_PERIOD_US : TRIAL_AGAIN_US);
+        r->trial_due_us += err == NULL && result->exit_code == 0 ? TRIAL_PERIOD_US : TRIAL_AGAIN_US;
+    }
+    r->refused = refused;
 }
 
 /* A site that the node's file does not let it follow is passed over. */

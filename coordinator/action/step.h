@@ -60,6 +60,7 @@ struct step_env {
     uint64_t (*last_primary_lsn)(void *ctx, service_id service);
     /* Writes what is wrong with this node and how to fix it; "": nothing is. */
     void (*host_finding)(void *ctx, const char *service, char *out, size_t capacity_bytes);
+    const char *(*rejoin_flaw)(void *ctx, service_id service); /* rejoiner_flaw() of its local server */
     /* plan_switch_off_objection() as of now. */
     const char *(*switch_off_objection)(void *ctx, const struct attempt *a);
     /* runner_promotion_objection() as of now. */

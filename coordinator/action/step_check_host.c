@@ -32,6 +32,8 @@ static void begin(struct attempt *a)
     a->env->host_finding(a->env->ctx, a->config.name, finding, sizeof finding);
     if (finding[0] != '\0')
         step_end_failed(a, "%s", finding);
+    else if (a->env->rejoin_flaw(a->env->ctx, a->service)[0] != '\0')
+        step_end_failed(a, "its server could not follow %s", a->env->rejoin_flaw(a->env->ctx, a->service));
     else if (step_has_local(a))
         step_query(a, a->local->conninfo, NULL, step_left_ms(a), question, on_answer);
 }

@@ -106,6 +106,10 @@ static void begin(struct attempt *a)
         return;
     }
     request.must_rejoin = service_config_needs_rejoin(&a->config) || a->unattended;
+    if (request.must_rejoin && a->env->rejoin_flaw(a->env->ctx, a->service)[0] != '\0') {
+        step_end_failed(a, "this server could not follow %s", a->env->rejoin_flaw(a->env->ctx, a->service));
+        return;
+    }
     request.data_dir = a->local->data_dir;
     request.bin_dir = a->local->bin_dir;
     request.guard_socket = a->local->guard_socket;

@@ -376,6 +376,7 @@ static enum status create_rooms(struct daemon *d, const char *supervise_path, st
                              .switch_off_objection = objects_to_switch_off,
                              .promotion_objection = objects_to_promotion,
                              .host_finding = daemon_host_finding,
+                             .rejoin_flaw = daemon_rejoin_flaw,
                              .last_primary_lsn = last_primary_lsn };
     struct prober_config prober = { .loop = &d->loop,
                                     .resolver = d->resolver,

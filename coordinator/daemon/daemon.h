@@ -129,6 +129,7 @@ void daemon_guards_open(struct daemon *d, const struct child_config *child);
 void daemon_guards_close(struct daemon *d, void (*closed)(void *ctx));
 struct daemon_guard *daemon_guard_of(struct daemon *d, service_id service); /* NULL when this host has none */
 void daemon_host_finding(void *daemon, const char *service, char *out, size_t capacity_bytes);
+const char *daemon_rejoin_flaw(void *daemon, service_id service);
 void daemon_guard_ports(struct node_ports *ports); /* with the daemon as ctx */
 
 /* daemon_describe.c: for the API, with the daemon as ctx. */

@@ -181,10 +181,12 @@ def a_backup_that_is_being_restored_at_the_standbys_site_is_left_alone(stage: St
 @scenario(restarts=True, rejoins=True)
 def a_login_that_would_fail_after_a_move_is_told_before_it(stage: Stage) -> None:
     lab = stage.lab
+    lab.replicate("sync")
     for change, words in (("ALTER ROLE replicator NOLOGIN", "is not permitted to log in"),
                           ("ALTER ROLE replicator LOGIN; REVOKE EXECUTE ON FUNCTION pg_read_binary_file(text) FROM replicator", "may not read files")):
         lab.server("site-a").execute(change, dbname="postgres")
         lab.node("site-a").kill()  # it tries at its start, and then every ten minutes
         lab.node("site-a").start()
         lab.until(lambda: re.search(f"at site-a could not follow {lab.b.address}: .*{words}", lab.node("site-c").ctl_text("status")), 90, "a warning")
-    stage.await_health("warning", "node a1")
+    stage.expect("this server could not follow" in stage.ctl_refused("site-c", "switchover", "site-b"), "the switchover is refused")
+    stage.expect("its server could not follow" in lab.node("site-c").ctl_text("drill", "start", "app", "--mode", "check", timeout_s=60), "a check drill finds it")

@@ -44,6 +44,13 @@ static void submit(void *ctx, const struct command *command, submitted_cb done, 
     done(done_ctx, STATUS_OK, &accepted);
 }
 
+static const char *rejoin_flaw(void *ctx, service_id service)
+{
+    (void)ctx;
+    (void)service;
+    return "";
+}
+
 static void host_finding(void *ctx, const char *service, char *out, size_t capacity_bytes)
 {
     (void)ctx;
@@ -306,6 +313,7 @@ struct rig_node *make_node(node_id self, const struct local_server *local, uint3
                                      .switch_off_objection = objects_to_switch_off,
                                      .promotion_objection = objects_to_promotion,
                                      .host_finding = host_finding,
+                                     .rejoin_flaw = rejoin_flaw,
                                      .last_primary_lsn = last_primary_lsn };
 
     assert_non_null(n);

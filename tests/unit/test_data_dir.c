@@ -160,9 +160,13 @@ TEST(what_lies_there_tells_how_the_last_server_ended)
     look(&found);
     assert_int_equal(found.broke_off, (born.stx_mask & STATX_BTIME) == 0);
     write_state(control, 6);
+    touch("recovery.signal"); /* left from long ago */
+    look(&found);
+    assert_false(found.restores);
     touch("backup_label"); /* a copy that somebody has just made */
     look(&found);
-    assert_false(found.broke_off);
+    assert_true(!found.broke_off && found.restores);
+    untouch("recovery.signal");
     untouch("backup_label");
     untouch("lease_guard.break_glass");
     untouch("global/pg_control");
