@@ -189,4 +189,4 @@ def a_login_that_would_fail_after_a_move_is_told_before_it(stage: Stage) -> None
         lab.node("site-a").start()
         lab.until(lambda: re.search(f"at site-a could not follow {lab.b.address}: .*{words}", lab.node("site-c").ctl_text("status")), 90, "a warning")
     stage.expect("this server could not follow" in stage.ctl_refused("site-c", "switchover", "site-b"), "the switchover is refused")
-    stage.expect("its server could not follow" in lab.node("site-c").ctl_text("drill", "start", "app", "--mode", "check", timeout_s=60), "a check drill finds it")
+    stage.expect("its server could not follow" in stage.ctl_refused("site-c", "drill", "start", "app", "--mode", "check"), "a check drill finds it")
