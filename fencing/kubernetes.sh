@@ -8,6 +8,7 @@ action='' kubeconfig='' namespace='' pod='' power_timeout=40
 
 fail() { echo "$*" >&2; exit 1; }
 kube() { kubectl --kubeconfig="$kubeconfig" --namespace="$namespace" --request-timeout=10s "$@"; }
+hold() { kube patch "pod/$pod" -p "{\"metadata\": {\"finalizers\": [\"$finalizer\"]}}" "$@"; }
 
 look() {
     local seen
@@ -39,11 +40,12 @@ status)
     for verb in patch delete; do
         kube auth can-i --quiet $verb "pod/$pod" || fail "this account may not $verb pod $pod"
     done
+    hold --dry-run=server >/dev/null # an admission webhook may refuse it
     echo "Status: ON"
     ;;
 off)
     # A pod that is being deleted takes no new finalizer: its end may then be missed, and proves nothing.
-    kube patch "pod/$pod" -p "{\"metadata\": {\"finalizers\": [\"$finalizer\"]}}"
+    hold
     kube delete "pod/$pod" --grace-period=1 --wait=false
     look
     until is_off; do

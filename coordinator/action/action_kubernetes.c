@@ -296,6 +296,8 @@ static bool command_at(const struct kubernetes_keys *keys, const struct cluster 
         return !step_removes(a) || place == 0;
     }
     deploy_word(out, "%s", cluster->kubectl);
+    if (a != NULL && a->checks) /* kubectl ignores a missing file in KUBECONFIG, and asks localhost */
+        deploy_word(out, "--kubeconfig=%s", cluster->config);
     if (keys->name_space[0] != '\0')
         deploy_word(out, "--namespace=%s", keys->name_space);
     if (a != NULL && a->checks)

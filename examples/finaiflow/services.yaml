@@ -39,7 +39,7 @@ services:
         with: { login: app-database, statement: "SELECT count(*) FROM public.users WHERE tenant_id IS NULL", expect: "0" }
       - step: application
         action: kubernetes
-        with: { cluster: production, apply: overlays/production, workloads: [ deployment/api, deployment/celery-worker ] }
+        with: { cluster: production, apply: overlays/production, workloads: [ deployment/api, deployment/celery-worker ], replicas: 2 }   # replicas: a `stop` has left none
         after: [ sessions, files ]
         within: 15m
       - step: webhooks
@@ -92,7 +92,7 @@ services:
             after: [ load ]
           - step: start
             action: kubernetes
-            with: { cluster: production, apply: overlays/production, workloads: [ deployment/api, deployment/celery-worker ] }
+            with: { cluster: production, apply: overlays/production, workloads: [ deployment/api, deployment/celery-worker ], replicas: 2 }   # replicas: a `stop` has left none
             after: [ tenants ]
       - runbook: breach
         steps:

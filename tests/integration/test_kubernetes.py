@@ -127,6 +127,8 @@ class Kubernetes(unittest.TestCase):
         config = self.host / "config"
         config.write_text(config.read_text(encoding="utf-8").replace(TOKEN, "another"), encoding="utf-8")
         self.assertFalse(self.do(workloads=["deployment/api"])[0])
+        config.unlink()
+        self.assertIn("config: no such file", self.do(workloads=["deployment/api"])[1])
 
     def test_a_check_finds_a_workload_that_is_missing_and_that_no_step_creates(self) -> None:
         self.assertTrue(self.do(apply="worker.yaml")[0])
