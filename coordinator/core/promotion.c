@@ -201,10 +201,19 @@ static bool competes(const struct service *svc, const struct step_run *run)
     return run->step == STEP_RECEIVE || (run->step == STEP_SEVER && (may_lose || !partner_forbids(svc, run->site)));
 }
 
+static const struct step_run *better(const struct operation *op, const struct step_run *best,
+                                     const struct step_run *run)
+{
+    return best == NULL || ahead(&run->position, &best->position) ||
+                   (run->site == op->to && !ahead(&best->position, &run->position))
+               ? run
+               : best;
+}
+
 site_id promotion_candidate(const struct state *s, const struct operation *op, struct phrase *why)
 {
     const struct service *svc = &s->services[op->service];
-    const struct step_run *best = NULL;
+    const struct step_run *best = NULL, *best_ready = NULL;
     const struct step_run *target = operation_candidate(op, op->to);
     bool lost;
 
@@ -220,10 +229,14 @@ site_id promotion_candidate(const struct state *s, const struct operation *op, s
             return SITE_NONE;
         if (chance == CHANCE_GONE)
             continue;
-        if (best == NULL || ahead(&run->position, &best->position) ||
-            (run->site == op->to && !ahead(&best->position, &run->position)))
-            best = run;
+        best = better(op, best, run);
+        if (run->site == op->to || was_ready(s, svc, run->site))
+            best_ready = better(op, best_ready, run);
     }
+    /* A standby that was not ready may be ahead on a history that the primary never had, as after a restore. Or a reader may hold its replay up. */
+    if (op->kind == OPERATION_FAILOVER && best_ready != NULL &&
+        best_ready->position.timeline == best->position.timeline)
+        best = best_ready;
     if (best == NULL) {
         if (!phrase_given(why) && partner_required(svc))
             *why = gates_reason(s, op->service, op->to, 1u << GATE_GAP, s->now_ms);

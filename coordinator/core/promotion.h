@@ -26,7 +26,8 @@ const char *promotion_guard_objection(bool enforced, bool bypassed, bool enforci
  * must lack nothing. A standby is no candidate if its node is silent, calls it dead, or calls it a primary (unless an operator forced it), or if SEVER_TRIES
  * attempts to sever it have failed. Such a standby may hold more than the winner; the policy's lag limits that loss.
  *
- * A promotion by hand keeps its target and waits for it, even if another standby is ahead. A failover whose target is lost may take another that was ready. */
+ * A promotion by hand keeps its target and waits for it, even if another standby is ahead. A failover takes another standby than its target
+ * only if that one was ready, or is on a later timeline (docs/decisions/0071). */
 #define SEVER_TRIES 3
 site_id promotion_candidate(const struct state *s, const struct operation *op, struct phrase *why);
 

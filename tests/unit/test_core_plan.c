@@ -436,13 +436,14 @@ TEST_ON(a_target_that_is_lost_does_not_give_way_to_one_that_was_not_ready, struc
     assert_why("site-b is lost, and site-c was not ready");
 }
 
-TEST_ON(one_that_was_not_ready_may_still_be_ahead_of_the_target, struct core *k)
+TEST_ON(one_that_is_ahead_of_the_target_wins_only_if_it_was_ready, struct core *k)
 {
     begin_three(k);
-    assert_accepted(core_ready(k, C, false), k);
     sever_at(k, B, 1, 100);
     sever_at(k, C, 1, 200);
     assert_int_equal(candidate(k), C);
+    assert_accepted(core_ready(k, C, false), k);
+    assert_int_equal(candidate(k), B);
 }
 
 TEST_ON(a_target_that_is_lost_after_it_was_severed_leaves_its_position_as_a_measure, struct core *k)
