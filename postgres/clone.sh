@@ -35,6 +35,7 @@ drop() {
     while pids=$(processes) && [ -n "$pids$(files)" ]; do
         [ $SECONDS -lt 60 ] || fail "it cannot be removed: $pids $(files | head -1)"
         [ -z "$pids" ] || kill -KILL $pids 2>/dev/null || true # the copy's unwritten data does not matter
+        find "$copy" -type d ! -perm -u=rwx -exec chmod u+rwx {} \; 2>/dev/null || true
         find "$copy" -mindepth 1 ! -path "$mark" -delete 2>/dev/null || sleep 0.1
     done
     rm -rf "$copy" "$run" "$log"
@@ -79,13 +80,16 @@ run_inside() { # PROGRAM...
 room() { df -Pk "$1" | awk 'NR == 2 { printf "%.0f\n", $4 - $2 / 10 }'; } # mawk's %d ends at 2 TiB
 
 prepare() {
-    local needs has pid
+    local needs has pid link
+    [ ${#home} -le 75 ] || fail "$home is too long for the path of a socket: give drill_dir at most 75 characters"
     pid=$(at_standby "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'") ||
         fail "the standby does not answer at conninfo: start it, or see its log"
     [ "/proc/$pid/cwd" -ef "$data" ] ||
         fail "conninfo leads to another server than the one in data_dir: correct it under local:, and restart coordd"
     [ "$(at_standby 'SELECT pg_is_in_recovery()')" = t ] || fail "the server here is no standby: a drill does not copy a primary"
     [ "$(at_standby "SELECT count(*) FROM pg_tablespace")" = 2 ] || fail "the database has tablespaces, which cannot be copied beside their originals"
+    link=$(find "$data/base" "$data/global" -type l -print -quit 2>/dev/null) || true # files come and go
+    [ -z "$link" ] || fail "$link is a link, which pg_basebackup would leave out"
     library=$(at_standby "SELECT trim(both ' \"' from name) FROM unnest(string_to_array(current_setting('shared_preload_libraries'), ',')) name WHERE name ~ 'lease_guard' LIMIT 1")
     [ -n "$library" ] || fail "the standby does not load lease_guard, without which a copy could be taken for it"
     command -v ip >/dev/null || fail "the program ip is missing: install iproute2"
@@ -119,8 +123,9 @@ END
         [ "$(room "$data/pg_wal/")" -gt 0 ] && [ "$(room "$home")" -gt 0 ] || fail "the copy was given up: the disk gets full"
         sleep 0.2
     done
-    wait $copier || fail "the standby cannot be copied: $(tail -1 "$log")"
+    wait $copier || fail "the standby cannot be copied: $(grep -m1 '^pg_basebackup: error' "$log" || tail -1 "$log")"
     copier=
+    [ -z "$(ls -A "$copy/pg_tblspc")" ] || fail "the database has got a tablespace, which cannot be copied beside its original"
     kill "$keeper" 2>/dev/null || true
 }
 
@@ -249,6 +254,7 @@ ends() { # CODE
 # Nobody can connect before the promotion: a hot standby may wait for the end of a transaction that the copy will never see.
 promote() {
     local said
+    hidden+=$'\n'$copy/pg_tblspc # a CREATE TABLESPACE in the copy's WAL would link it to the standby's own files
     own_network "$bin/pg_ctl" start -w -t 86400 -D "$copy" -l "$log" -o '-c lease_guard.drill=on' >/dev/null 9<&- ||
         fail "the copy does not start: $(grep -m1 'FATAL\|PANIC' "$log" || tail -1 "$log")"
     said=$("$bin/pg_ctl" promote -W -D "$copy" 2>&1) || ! "$bin/pg_ctl" status -D "$copy" >/dev/null || fail "the copy cannot be promoted: $said"
@@ -285,6 +291,7 @@ fi
 [[ $home = /* ]] && [ -d "${home%/*}" ] || fail "there is no directory ${home%/*}"
 [ "$order" != run ] || run_inside "${@:3}"
 [ "$order" = make ] || [ -d "$home" ] || { echo "nothing is left of it"; exit; }
+[ "$order" != make ] || { [ ! -L "$home" ] && ! mountpoint -q "$home"; } || fail "$home is a link or a mount point, and a drill removes it: name a directory below it"
 mkdir -p "$home"
 home=$(realpath "$home") copy=$home/data run=$home/run log=$home/log mark=$home/data/coord.clone
 foreign=$(find "$home" -mindepth 1 -maxdepth 1 ! -name data ! -name run ! -name log)

@@ -251,6 +251,27 @@ class CloneTest(unittest.TestCase):
         self.refuses("make", "the disk gets full", environment=fills, rate="1024")
         self.assert_nothing_left()
 
+    def test_it_can_have_no_tablespace(self):
+        """Nor then can its replay make one, which would lie in the standby's own directory."""
+        place = f"{self.standby.directory}/space"
+        run_as_account("mkdir", "-m", "700", place)
+        self.clone("make")
+        with self.assertRaisesRegex(psycopg2.Error, "Read-only file system"):
+            self.ask(f"CREATE TABLESPACE space LOCATION '{place}'")
+
+    def test_odd_things_in_its_directories(self):
+        run_as_account("bash", "-c", 'mkdir "$0" && touch "$0/server.key" && chmod 500 "$0"', f"{self.standby.data}/certs")
+        self.clone("make")
+        self.clone("drop")
+        os.chmod(f"{self.standby.data}/certs", 0o700)
+        run_as_account("ln", "-s", self.standby.directory, f"{self.standby.data}/base/99")
+        self.refuses("make", "base/99 is a link")
+        run_as_account("ln", "-s", os.path.dirname(self.home), self.home)
+        self.refuses("make", "is a link or a mount point")
+        os.remove(self.home)
+        self.home += "x" * 75
+        self.refuses("make", "too long")
+
     def test_what_is_no_copy_is_left_alone(self):
         self.refuses("make", "is no standby", source=self.primary)
         run_as_account("mkdir", "-p", os.path.join(self.home, "data"))
