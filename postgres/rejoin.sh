@@ -1,7 +1,7 @@
 #!/bin/bash
 # Makes an old primary a standby of the new one: `coord-rejoin DATA_DIR BIN_DIR PRIMARY LOCAL SLOTS START...`. PRIMARY and LOCAL are libpq connection strings, START is the
 # program that starts the server. coordd runs it beside the server, as PostgreSQL's account, and only when the log says that another site leads. A person may run it too.
-# Without SLOTS and START it only tries its logins at PRIMARY, which may still be a standby, and changes nothing. Exit code 75: that server does not answer.
+# Without START it only tries its logins at PRIMARY, which may still be a standby, and changes nothing. Exit code 75: that server does not answer.
 # SLOTS is a list with commas: this site's replication slot, then the slots of the other sites.
 #
 #   stop the server without a checkpoint (which would remove WAL) -> save and list its own writes beside DATA_DIR -> pg_rewind, or a new copy -> start and stream
@@ -62,6 +62,8 @@ try_logins() {
     answer=$(at_primary "SELECT bool_and(has_function_privilege(f, 'EXECUTE')) FROM unnest(ARRAY['pg_ls_dir(text, boolean, boolean)', 'pg_stat_file(text, boolean)',
         'pg_read_binary_file(text)', 'pg_read_binary_file(text, bigint, bigint, boolean)']) f" 2>&1) || fail "no login to its database postgres: $(cause "$answer")"
     [ "${answer##*$'\n'}" = t ] || fail "the role may not read files for pg_rewind: repeat that GRANT of setup.sql at the primary"
+    answer=$(at_primary "SELECT count(*) FILTER (WHERE slot_name <> '$slot') < current_setting('max_replication_slots')::int FROM pg_replication_slots" 2>/dev/null) || exit 75
+    [ "$answer" = t ] || fail "it has no replication slot left for this site: raise max_replication_slots there"
 }
 
 ask_primary() {
@@ -611,7 +613,7 @@ start_on_own_timeline() {
 # A primary has a standby.signal too, its seal; the file's modification time tells the two apart.
 is_standby() { [ -e "$data/standby.signal" ] && [ "$(stat -c %Y "$data/standby.signal")" != "$seal_time" ]; }
 
-[ -n "$slot" ] || { try_logins; exit; }
+[ ${#start[@]} -gt 0 ] || { try_logins; exit; }
 forget_needless_address
 ask_primary
 mkdir -p "$begun"

@@ -230,10 +230,11 @@ static void on_tried(void *ctx, const struct child_result *result, const struct 
 }
 
 /* A site that the node's file does not let it follow is passed over. */
-void rejoiner_try(struct rejoiner *r, const struct service_config *service, site_id own, site_id primary)
+void rejoiner_try(struct rejoiner *r, const struct service_config *service, site_id own, const char *slot,
+                  site_id primary)
 {
     char stream[STREAM_MAX_BYTES];
-    const char *argv[] = { r->program, r->config.data_dir, r->config.bin_dir, stream, r->config.local, NULL };
+    const char *argv[] = { r->program, r->config.data_dir, r->config.bin_dir, stream, r->config.local, slot, NULL };
     const char *env[ALLOWED_WORDS_MAX + 1] = { NULL };
     struct child_request request = { .argv = argv, .env = env, .t0_us = clock_now_us(), .deadline_ms = TRIAL_MS };
     struct error err;

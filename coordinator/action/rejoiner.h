@@ -38,7 +38,8 @@ void rejoiner_look(struct rejoiner *r, enum rejoin_scope scope);
 /* `slots`: this site's replication slot, then those of the other sites, with commas. */
 void rejoiner_begin(struct rejoiner *r, const struct site_config *primary, const char *slots);
 /* Call often while the server runs. Now and then it tries the logins of a rejoin at a site that may be the next primary. */
-void rejoiner_try(struct rejoiner *r, const struct service_config *service, site_id own, site_id primary);
+void rejoiner_try(struct rejoiner *r, const struct service_config *service, site_id own, const char *slot,
+                  site_id primary);
 /* Why the last such try failed, at which host; "": it did not. */
 const char *rejoiner_flaw(const struct rejoiner *r);
 /* Ends a running coord-rejoin; `rejoined` still fires. */

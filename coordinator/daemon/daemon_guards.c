@@ -216,9 +216,12 @@ static void own_guard_answered(struct asked *a, struct daemon_guard *guard)
 {
     const struct state *s = a->daemon->node.state;
     const struct service *svc = &s->services[a->service];
+    site_id own = state_site(s, a->daemon->config->site);
+    char slot[NAME_MAX_BYTES];
 
+    partner_slot(s, own, slot);
     if (guard->rejoiner != NULL)
-        rejoiner_try(guard->rejoiner, &svc->config, state_site(s, a->daemon->config->site), svc->primary);
+        rejoiner_try(guard->rejoiner, &svc->config, own, slot, svc->primary);
     look_at_login(guard);
     follow_partner(a, guard);
     a->guard.directory = guard->own_directory;

@@ -413,6 +413,14 @@ class RejoinTest(Pair):
         self.assertIn("it is no old primary", self.rejoin().stdout)
         self.assertTrue(os.path.exists(f"{self.old.data}/backup_label") and not os.path.exists(f"{self.old.data}.rejoining"))
 
+    def test_a_trial_finds_that_no_slot_would_be_left(self):
+        self.await_replay()
+        self.new.sql("SELECT pg_create_physical_replication_slot('other' || i) FROM generate_series(2, current_setting('max_replication_slots')::int) i")
+        trial = self.command()[:6]
+        self.assertEqual(run_as_account(*trial).stdout, "")
+        self.new.sql("SELECT pg_create_physical_replication_slot('last')")
+        self.assertIn("no replication slot left", run_as_account(*trial, check=False).stdout)
+
     def test_it_has_no_postgresql_auto_conf(self):
         self.part(lost=False)
         os.remove(f"{self.old.data}/postgresql.auto.conf")
