@@ -130,6 +130,18 @@ static bool ahead(const struct position *a, const struct position *b)
     return a->timeline != b->timeline ? a->timeline > b->timeline : a->lsn > b->lsn;
 }
 
+/* How much more than `p` the furthest standby on its timeline had when it was severed. */
+static uint64_t others_lead(const struct operation *op, const struct position *p)
+{
+    uint64_t furthest = p->lsn;
+
+    for (const struct step_run *run = op->runs; run < op->runs + op->run_count; run++)
+        if (run->step == STEP_SEVER && run->state == RUN_DONE && run->position.known &&
+            run->position.timeline == p->timeline && run->position.lsn > furthest)
+            furthest = run->position.lsn;
+    return furthest - p->lsn;
+}
+
 uint64_t promotion_lacks(const struct operation *op, const struct step_run *standby, bool *known)
 {
     const struct step_run *fence = operation_run(op, STEP_FENCE, SITE_NONE);
@@ -140,6 +152,8 @@ uint64_t promotion_lacks(const struct operation *op, const struct step_run *stan
 
     if (fenced && fence->position.lsn > p->lsn && fence->position.lsn - p->lsn > bytes)
         bytes = fence->position.lsn - p->lsn;
+    if (op->kind == OPERATION_FAILOVER && others_lead(op, p) > bytes)
+        bytes = others_lead(op, p);
     *known = p->known && (p->gap_known || fenced) && (bytes > 0 || !op->wrote_on);
     return bytes;
 }
@@ -235,8 +249,14 @@ site_id promotion_candidate(const struct state *s, const struct operation *op, s
     }
     /* A standby that was not ready may be ahead on a history that the primary never had, as after a restore. Or a reader may hold its replay up. */
     if (op->kind == OPERATION_FAILOVER && best_ready != NULL &&
-        best_ready->position.timeline == best->position.timeline)
+        best_ready->position.timeline == best->position.timeline) {
+        if (best->position.lsn - best_ready->position.lsn > svc->config.max_lag_bytes) {
+            *why = phrase_of(PHRASE_UNREADY_AHEAD, "%s\t%" PRIu64 "\t%s", state_site_name(s, best->site),
+                             best->position.lsn - best_ready->position.lsn, state_site_name(s, best_ready->site));
+            return SITE_NONE;
+        }
         best = best_ready;
+    }
     if (best == NULL) {
         if (!phrase_given(why) && partner_required(svc))
             *why = gates_reason(s, op->service, op->to, 1u << GATE_GAP, s->now_ms);
@@ -245,7 +265,7 @@ site_id promotion_candidate(const struct state *s, const struct operation *op, s
         return SITE_NONE;
     }
     lost = best->site != op->to &&
-           (target == NULL || !target->position.known || ahead(&target->position, &best->position));
+           (target == NULL || !target->position.known || target->position.timeline >= best->position.timeline);
     if (lost && op->kind == OPERATION_FAILOVER && !was_ready(s, svc, best->site)) {
         *why = phrase_of(PHRASE_OTHER_NOT_READY, "%s\t%s", state_site_name(s, op->to), state_site_name(s, best->site));
         return SITE_NONE;

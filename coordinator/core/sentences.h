@@ -177,6 +177,7 @@
     X(PHRASE_STANDBY_WAITS, "standby_waits", "{site} waits for {what}[; last: {detail}]") \
     X(PHRASE_NO_CANDIDATE, "no_candidate", "the service has no standby") \
     X(PHRASE_OTHER_NOT_READY, "other_not_ready", "{target} is lost, and {site} was not ready") \
+    X(PHRASE_UNREADY_AHEAD, "unready_ahead", "{site} was not ready, but has {bytes} bytes more than {target}: promote it with --force=ready; or, if it kept the history from before a restore, stop its PostgreSQL and promote the other") \
     X(PHRASE_AHEAD, "ahead", "{site} is ahead of {target} (0x{lsn} on timeline {timeline}): abort, and promote that site") \
     X(PHRASE_EXECUTOR_REMOVED, "executor_removed", "the node that measured the standby at {site} is no member any more, so this operation cannot promote it") \
     X(PHRASE_FENCE_VOID, "fence_void", "{from} may have acknowledged writes after it was fenced, which {to} would lack: coordctl events says why") \

@@ -444,6 +444,19 @@ TEST_ON(one_that_is_ahead_of_the_target_wins_only_if_it_was_ready, struct core *
     assert_int_equal(candidate(k), C);
     assert_accepted(core_ready(k, C, false), k);
     assert_int_equal(candidate(k), B);
+    assert_int_equal(promotion_lacks(core_operation(k), operation_candidate(core_operation(k), B), &(bool){ 0 }), 100);
+    assert_accepted(core_heard(k, NODE_B, false), k);
+    assert_int_equal(candidate(k), SITE_NONE);
+}
+
+TEST_ON(a_person_decides_when_one_that_was_not_ready_is_far_ahead, struct core *k)
+{
+    begin_three(k);
+    assert_accepted(core_ready(k, C, false), k);
+    sever_at(k, B, 1, 100);
+    sever_at(k, C, 1, 1101);
+    assert_int_equal(candidate(k), SITE_NONE);
+    assert_why("site-c was not ready, but has 1001 bytes more than site-b");
 }
 
 TEST_ON(a_target_that_is_lost_after_it_was_severed_leaves_its_position_as_a_measure, struct core *k)
