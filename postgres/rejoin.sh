@@ -80,8 +80,10 @@ ask_primary() {
     own_timeline=$(control "$directory" "\(Latest checkpoint's TimeLineID\|Min recovery ending loc's timeline\)" | sort -n | tail -1)
     [ "$own_timeline" -le "$timeline" ] ||
         fail "this server is on timeline $own_timeline and the primary on $timeline, so this one may be the newer one: compare their data before you copy it anew by hand"
-    [[ $own_timeline -lt $timeline || ! -e $data/backup_label ]] || is_standby ||
-        fail "this is a backup of the primary's timeline, so it is no old primary: if it should follow, create its standby.signal"
+    if [[ $own_timeline -eq $timeline && $directory = "$data" ]] && ! is_standby; then
+        [ ! -e "$data/backup_label" ] || fail "this is a backup of the primary's timeline, so it is no old primary: if it should follow, create its standby.signal"
+        fail "it is on the primary's timeline: either a copy, or two promotions use one number for two timelines. Keep the directory, and make a new copy"
+    fi
 }
 
 # Until the new primary has a checkpoint on its own timeline, pg_rewind of PostgreSQL 15 finds nothing to do, and the old server keeps rows that no other has.

@@ -106,7 +106,8 @@ static void begin(struct attempt *a)
         return;
     }
     request.must_rejoin = service_config_needs_rejoin(&a->config) || a->unattended;
-    if (request.must_rejoin && a->env->rejoin_flaw(a->env->ctx, a->service)[0] != '\0') {
+    /* With more sites, the flaw may concern another than the target. */
+    if (request.must_rejoin && a->config.site_count == 2 && a->env->rejoin_flaw(a->env->ctx, a->service)[0] != '\0') {
         step_end_failed(a, "this server could not follow %s", a->env->rejoin_flaw(a->env->ctx, a->service));
         return;
     }

@@ -412,6 +412,8 @@ class RejoinTest(Pair):
         os.remove(f"{self.old.data}/standby.signal")
         self.assertIn("it is no old primary", self.rejoin().stdout)
         self.assertTrue(os.path.exists(f"{self.old.data}/backup_label") and not os.path.exists(f"{self.old.data}.rejoining"))
+        os.remove(f"{self.old.data}/backup_label")  # as from a snapshot
+        self.assertIn("either a copy", self.rejoin().stdout)
 
     def test_a_trial_finds_that_no_slot_would_be_left(self):
         self.await_replay()
