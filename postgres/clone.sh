@@ -81,7 +81,7 @@ room() { df -Pk "$1" | awk 'NR == 2 { printf "%.0f\n", $4 - $2 / 10 }'; } # mawk
 
 prepare() {
     local needs has pid link
-    [ ${#home} -le 75 ] || fail "$home is too long for the path of a socket: give drill_dir at most 75 characters"
+    [ ${#home} -le 89 ] || fail "$home is too long for the path of a socket: give drill_dir at most 89 characters"
     pid=$(at_standby "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'") ||
         fail "the standby does not answer at conninfo: start it, or see its log"
     [ "/proc/$pid/cwd" -ef "$data" ] ||

@@ -269,7 +269,7 @@ class CloneTest(unittest.TestCase):
         run_as_account("ln", "-s", os.path.dirname(self.home), self.home)
         self.refuses("make", "is a link or a mount point")
         os.remove(self.home)
-        self.home += "x" * 75
+        self.home += "x" * 89
         self.refuses("make", "too long")
 
     def test_what_is_no_copy_is_left_alone(self):
