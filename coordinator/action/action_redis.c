@@ -43,15 +43,16 @@ static const struct {
     const char *words[4];    /* NULL at the end */
     enum redis_command then; /* REDIS_PROMOTE: none follows */
 } redis_commands[REDIS_COMMAND_COUNT] = {
-    [REDIS_PROMOTE] = { "REPLICAOF NO ONE", { "REPLICAOF", "NO", "ONE" } },
-    [REDIS_PING] = { "PING", { "PING" } },
-    [REDIS_FLUSH] = { "FLUSHDB", { "EVAL", NO_CLUSTER FLUSH, "0" } },
+    [REDIS_PROMOTE] = { "REPLICAOF NO ONE", .words = { "REPLICAOF", "NO", "ONE" } },
+    [REDIS_PING] = { "PING", .words = { "PING" } },
+    [REDIS_FLUSH] = { "FLUSHDB", .words = { "EVAL", NO_CLUSTER FLUSH, "0" } },
     [REDIS_FOLLOW] = { "REPLICAOF HOST PORT", { "REPLICAOF" }, REDIS_CAUGHT_UP },
-    [REDIS_CAUGHT_UP] = { "master_link_status:up", { "EVAL", CAUGHT_UP, "0" } },
+    [REDIS_CAUGHT_UP] = { "master_link_status:up", .words = { "EVAL", CAUGHT_UP, "0" } },
     [REDIS_SELECT] = { "SELECT", { "EVAL", NO_CLUSTER "return redis.call('SELECT', ARGV[1])", "0" }, REDIS_MAY_FLUSH },
     [REDIS_HAS_COPY] = { "INFO", { "EVAL", NO_CLUSTER HAS_COPY, "0" }, REDIS_MAY_REPLICATE },
-    [REDIS_MAY_FLUSH] = { "SELECT, and the right to FLUSHDB", { "EVAL", MAY("'FLUSHDB'"), "0" } },
-    [REDIS_MAY_REPLICATE] = { "INFO, and the right to REPLICAOF", { "EVAL", MAY("'REPLICAOF','NO','ONE'"), "0" } },
+    [REDIS_MAY_FLUSH] = { "SELECT, and the right to FLUSHDB", .words = { "EVAL", MAY("'FLUSHDB'"), "0" } },
+    [REDIS_MAY_REPLICATE] = { "INFO, and the right to REPLICAOF",
+                              .words = { "EVAL", MAY("'REPLICAOF','NO','ONE'"), "0" } },
 };
 
 struct redis_keys {
