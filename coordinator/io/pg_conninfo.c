@@ -252,7 +252,7 @@ static bool list_has(const char *list, const char *word)
     return false;
 }
 
-/* libpq tries `address` first, and then looks the name up. So it needs no resolver now, and still finds a server that has moved. */
+/* libpq tries `address` first, and then looks the name up. So it needs no resolver now. It stops at a stranger that has got the address: docs/decisions/0063. */
 static bool host_add(char *out, size_t capacity_bytes, const char *host, const char *address)
 {
     char hosts[PG_CONNINFO_MAX], addresses[PG_CONNINFO_MAX];
