@@ -20,6 +20,7 @@
 #include "io/clock.h"
 #include "io/http_client.h"
 #include "io/json.h"
+#include "io/url.h"
 
 #define REQUEST_MS 4000u
 #define CHECK_PAUSE_US 3000000
@@ -50,7 +51,7 @@ static bool is_zone(const char *text)
 static const struct shape shape_zone = { is_zone,
                                          "the id of a zone, 32 characters (023e105f4ecef8ad9ca31a8372d0c353)" };
 
-/* The token is sent to the endpoint, so it must use TLS. With an '@' the real host would differ from the one that host_of() finds. */
+/* The token is sent to the endpoint, so it must use TLS. With an '@' the real host would not be the one at the URL's start. */
 static bool is_endpoint(const char *text)
 {
     return shape_is_url(text) && strchr(text, '@') == NULL &&
@@ -100,29 +101,22 @@ struct cloudflare_step {
     bool ours;   /* the sentinel is this epoch's */
 };
 
-/* The token is sent to this host. Returns `host`. */
-static const char *host_of(const struct cloudflare_keys *keys, char host[URL_MAX_BYTES])
-{
-    const char *from = strstr(keys->endpoint, "://") + 3;
-
-    text_set(host, URL_MAX_BYTES, "%.*s", (int)strcspn(from, ":/?#"), from);
-    return host;
-}
-
 static bool ready(const void *with, const struct site_config *here, const struct allowed *allowed,
                   struct allowed_lack *lack)
 {
     const struct cloudflare_keys *keys = with;
     char host[URL_MAX_BYTES];
 
-    return step_address_ready(here, lack) && allowed_secret(allowed, keys->token, host_of(keys, host), lack) != NULL;
+    return step_address_ready(here, lack) &&
+           allowed_secret(allowed, keys->token, url_host(keys->endpoint, host, sizeof host), lack) != NULL;
 }
 
 static enum status take_token(struct cloudflare_step *c, struct error *err)
 {
     char token[TOKEN_MAX_BYTES], host[URL_MAX_BYTES];
 
-    if (step_secret(c->a->env->allowed, c->keys->token, host_of(c->keys, host), token, sizeof token, err) != STATUS_OK)
+    if (step_secret(c->a->env->allowed, c->keys->token, url_host(c->keys->endpoint, host, sizeof host), token,
+                    sizeof token, err) != STATUS_OK)
         return err->status;
     text_set(c->authorization, sizeof c->authorization, "Authorization: Bearer %s", token);
     explicit_bzero(token, sizeof token);

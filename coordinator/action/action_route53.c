@@ -12,7 +12,7 @@ static bool is_zone(const char *text)
     text += strncmp(text, ZONE_PREFIX, sizeof ZONE_PREFIX - 1) == 0 ? sizeof ZONE_PREFIX - 1 : 0;
     return text[0] == 'Z' && text[strspn(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789")] == '\0';
 }
-/* With an '@' the real host would differ from the one that route53_step_credentials() checks. */
+/* A user in the URL could make a reader take it for another host. */
 static bool is_endpoint(const char *text)
 {
     return shape_is_url(text) && strchr(text, '@') == NULL && text[strlen(text) - 1] != '/';

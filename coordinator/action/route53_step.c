@@ -11,6 +11,7 @@
 #include "io/http_call.h"
 #include "io/http_client.h"
 #include "io/log.h"
+#include "io/url.h"
 
 #define REQUEST_MS 4000u
 #define ANSWER_MAX_BYTES HTTP_BODY_MAX
@@ -69,12 +70,7 @@ const char *route53_step_own_region(const char *endpoint)
  * Other hosts under amazonaws.com are not trusted: any customer can get one, with a certificate. */
 static const char *foreign_host(const struct route53_keys *keys, char host[URL_MAX_BYTES])
 {
-    const char *from = strstr(keys->endpoint, "://") + 3;
-
-    if (route53_step_own_region(keys->endpoint) != NULL)
-        return NULL;
-    (void)snprintf(host, URL_MAX_BYTES, "%.*s", (int)strcspn(from, ":/?#@"), from);
-    return host;
+    return route53_step_own_region(keys->endpoint) != NULL ? NULL : url_host(keys->endpoint, host, URL_MAX_BYTES);
 }
 
 const char *route53_step_credentials(const struct route53_keys *keys, const struct allowed *allowed,

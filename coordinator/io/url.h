@@ -1,4 +1,4 @@
-/* A URL that is a whole login, as many programs are given one: redis://user:password@10.2.0.9:6379/1. */
+/* The parts of a URL, as libcurl reads them. Pure. */
 #ifndef COORD_IO_URL_H
 #define COORD_IO_URL_H
 
@@ -8,7 +8,10 @@
 
 #define URL_PART_MAX_BYTES 200
 
-/* Decoded; "" where a part is missing. */
+/* The host that io/http_client would connect to, IPv6 without brackets; "": `text` is no URL, or the host does not fit. Returns `out`. */
+const char *url_host(const char *text, char *out, size_t capacity_bytes);
+
+/* A URL that is a whole login, as many programs are given one: redis://user:password@10.2.0.9:6379/1. Decoded; "" where a part is missing. */
 struct url_login {
     char scheme[16];
     char user[URL_PART_MAX_BYTES], password[URL_PART_MAX_BYTES];
