@@ -247,7 +247,8 @@ static void on_deadline(uv_timer_t *timer)
 
     if (h->closing)
         return;
-    error_set(&h->err, STATUS_TIMED_OUT, "%s: no complete answer within %" PRIu32 " ms", h->label, h->timeout_ms);
+    error_set(&h->err, h->resolving != NULL ? STATUS_NOT_FOUND : STATUS_TIMED_OUT, "%s: no %s within %" PRIu32 " ms",
+              h->label, h->resolving != NULL ? "answer from this host's resolvers" : "complete answer", h->timeout_ms);
     if (h->resolving != NULL)
         resolve_cancel(h->resolving);
     conclude(h);
@@ -370,7 +371,7 @@ static void on_resolved(void *ctx, const struct resolve_result *result, const st
     h->resolving = NULL;
     if (h->closing || err != NULL) {
         if (!h->closing)
-            (void)error_set(&h->err, err->status, "%s: %s", h->label, err->text);
+            (void)error_set(&h->err, STATUS_NOT_FOUND, "%s: %s", h->label, err->text);
         conclude(h);
         return;
     }

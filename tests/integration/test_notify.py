@@ -201,6 +201,13 @@ class Notify(unittest.TestCase):
         self.assertFalse(self.do(nobody)[0])
         self.assertEqual([self.do(nobody, "http", **keys)[0] for keys in ({}, {"method": "POST"}, {"method": "POST", "unchecked": True})], [True, False, True])
 
+    def test_a_check_fails_while_no_resolver_answers(self) -> None:
+        silent = self.enterContext(socket.socket(type=socket.SOCK_DGRAM))
+        silent.bind(("127.0.0.1", 0))
+        for port, said in ((silent.getsockname()[1], "no answer from this host's resolvers"), (1, "name 'app.example.org'")):
+            with mock.patch.dict(os.environ, RUN_ACTION_CHECK=f"127.0.0.1:{port}"):
+                self.assertIn(said, self.do("http://app.example.org/", "http", faster_than="300ms")[1])
+
     def test_a_request_that_is_repeated_has_the_same_key(self) -> None:
         there = self.receivers()
         for _ in range(2):
