@@ -52,7 +52,7 @@ struct kubernetes_keys {
     uint8_t workload_count;
     char workloads[WORKLOADS_MAX][WORKLOAD_MAX_BYTES];
     uint32_t replicas; /* 0: as many as there are */
-    bool stop, restart;
+    bool stop, restart, unchecked;
     char delete[APPLY_MAX_BYTES];
     char wait[WORKLOAD_MAX_BYTES];
     char condition[LABEL_MAX_BYTES];
@@ -128,6 +128,9 @@ static const struct field fields[] = {
                   "earlier move has left is complete at once: remove it with a `delete` step before this one."),
     FIELD(kubernetes_keys, condition, "condition", TEXT, .shape = &shape_condition,
           .help = "For `wait`: `Complete` for a job, `Ready` for a pod or a certificate."),
+    FIELD(kubernetes_keys, unchecked, "unchecked", BOOL,
+          .help = "true: the cluster accepts the manifests only during a move, for example because they create their "
+                  "own namespace. So no check tries them in a dry run (docs/steps.md)."),
 };
 
 /* What is applied or deleted; "": nothing. */
@@ -173,7 +176,8 @@ static const struct record record = {
 
 struct kubernetes_step {
     const struct cluster *cluster;
-    unsigned place; /* of the next command */
+    unsigned place;                      /* of the next command */
+    char right[WORKLOAD_MAX_BYTES + 10]; /* that the running command asks for: "scale deployment/api"; "": none */
 };
 
 static void word_for_manifests(const struct kubernetes_keys *keys, const struct cluster *cluster,
@@ -253,10 +257,8 @@ static bool may_be_created(const struct attempt *a)
     return may;
 }
 
-/* Only reads: the manifests are sound, the cluster answers and takes the login, and the workloads exist unless a step may create them. False: there are no
- * more commands. */
-static bool words_for_check(const struct attempt *a, const struct cluster *cluster, unsigned place,
-                            struct allowed_program *out)
+/* The manifests are sound, the cluster answers and takes the login, and the workloads exist unless a step may create them. */
+static void words_for_read(const struct attempt *a, const struct cluster *cluster, struct allowed_program *out)
 {
     const struct kubernetes_keys *keys = a->with;
 
@@ -270,7 +272,51 @@ static bool words_for_check(const struct attempt *a, const struct cluster *clust
         words_for_workloads(keys, out);
     else
         deploy_word(out, "%s", keys->wait);
-    return place == 0;
+}
+
+static bool words_for_right(const char *verb, const char *workload, struct kubernetes_step *k,
+                            struct allowed_program *out)
+{
+    bool scales = text_equal(verb, "scale");
+
+    text_set(k->right, sizeof k->right, "%s %s", verb, workload);
+    deploy_word(out, "auth");
+    deploy_word(out, "can-i");
+    deploy_word(out, "%s", scales ? "patch" : verb);
+    deploy_word(out, "%s", workload);
+    if (scales)
+        deploy_word(out, "--subresource=scale");
+    return true;
+}
+
+/* Changes nothing. Rights are asked for, since a dry run needs a workload that exists. One workload stands for those of its kind that follow it: a kubectl
+ * that fetches a cloud's token takes a second each time. False: there are no more commands. */
+static bool words_for_check(const struct attempt *a, unsigned place, struct allowed_program *out)
+{
+    const struct kubernetes_keys *keys = a->with;
+    struct kubernetes_step *k = a->self;
+
+    if (place-- == 0) {
+        words_for_read(a, k->cluster, out);
+        return true;
+    }
+    if (keys->apply[0] != '\0' && !keys->unchecked && place-- == 0) {
+        words_for_change(keys, out);
+        deploy_word(out, "--dry-run=server");
+        word_for_manifests(keys, k->cluster, out);
+        return true;
+    }
+    for (unsigned i = 0; i < keys->workload_count; i++) {
+        if (i > 0 && keys->workloads[i][0] == keys->workloads[i - 1][0])
+            continue;
+        if (place-- == 0)
+            return words_for_right("watch", keys->workloads[i], k, out);
+        if ((keys->replicas > 0 || keys->stop) && place-- == 0)
+            return words_for_right("scale", keys->workloads[i], k, out);
+        if (keys->restart && place-- == 0)
+            return words_for_right("patch", keys->workloads[i], k, out);
+    }
+    return false;
 }
 
 /* coord-clone isolates the namespace of an isolated drill before anything is applied there, and clears it afterwards. */
@@ -301,7 +347,7 @@ static bool command_at(const struct kubernetes_keys *keys, const struct cluster 
     if (keys->name_space[0] != '\0')
         deploy_word(out, "--namespace=%s", keys->name_space);
     if (a != NULL && a->checks)
-        return words_for_check(a, cluster, place, out);
+        return words_for_check(a, place, out);
     if (manifests_of(keys)[0] != '\0' && place-- == 0) {
         words_for_change(keys, out);
         word_for_manifests(keys, cluster, out);
@@ -402,7 +448,7 @@ static void next(struct attempt *a)
     } else if (step_removes(a)) {
         step_end_ok(a, "its objects are deleted, and %s has no pods", keys->name_space);
     } else if (a->checks) {
-        step_end_ok(a, "the cluster answers");
+        step_end_ok(a, "the cluster answers, and would allow the step");
     } else {
         end_done(a);
     }
@@ -410,7 +456,11 @@ static void next(struct attempt *a)
 
 static void on_ended(struct attempt *a, const struct error *err)
 {
-    if (err != NULL)
+    const struct kubernetes_step *k = a->self;
+
+    if (err != NULL && k->right[0] != '\0' && strncmp(a->output, "no", 2) == 0)
+        step_end_failed(a, "the kubeconfig's account may not %s: give it the rules in docs/configuration.md", k->right);
+    else if (err != NULL)
         step_end_failed(a, "%s", err->text);
     else
         next(a);

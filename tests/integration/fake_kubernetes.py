@@ -18,8 +18,25 @@ import yaml
 TOKEN = "the-token"
 PLACE = re.compile(r"/(?:api|apis/[^/]+)/v1/namespaces/([^/]+)/([^/]+)(?:/([^/]+))?(/scale)?$")
 SCALE = {"group": "autoscaling", "version": "v1"}
-# An OpenAPI document without a schema, as protobuf: enough for a client that wants one before it sends anything.
-OPENAPI = b'\x0a\x032.0\x12\x06\x0a\x01x\x12\x011\x42\x00'
+
+
+def field(path: str, value: bytes) -> bytes:
+    """Protobuf: `value` inside the fields with these numbers, the outermost first."""
+    for number in reversed(path.split(".")):
+        length = len(value)
+        value = bytes([int(number) << 3 | 2, *([length] if length < 128 else [length & 127 | 128, length >> 7])]) + value
+    return value
+
+
+def takes_dry_run(group: str, kind: str) -> bytes:
+    """A path of an OpenAPI document, where kubectl 1.20 looks before it sends a dry run."""
+    about = field("1", b"x-kubernetes-group-version-kind") + field("2.2", json.dumps({"group": group, "version": "v1", "kind": kind}).encode())
+    return field("2.2.8", field("8.1.2.3.4", b"dryRun") + field("13", about))
+
+
+# A document without a schema: enough for a client that wants one before it sends anything.
+KINDS = (("apps", "Deployment"), ("networking.k8s.io", "NetworkPolicy"), ("", "Secret"))
+OPENAPI = field("1", b"2.0") + field("2", field("1", b"x") + field("2", b"1")) + field("8", b"".join(takes_dry_run(*one) for one in KINDS))
 
 
 def resources(group: str, **kinds: str) -> dict:
@@ -67,6 +84,7 @@ class Fake(ThreadingHTTPServer):
         self.owners: dict[tuple[str, str, str], str] = {}
         self.version = 1
         self.start = True
+        self.denied: tuple[str, str] | None = None
         self.lock = threading.RLock()
         certificate, key = make_certificate(directory)
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -81,6 +99,10 @@ class Fake(ThreadingHTTPServer):
 
     def get(self, namespace: str, kind: str, name: str) -> dict | None:
         return self.objects.get((namespace, kind, name))
+
+    def deny(self, verb: str, resource: str) -> None:
+        """Counts only when kubectl asks for the right."""
+        self.denied = (verb, resource)
 
     def seen(self, thing: dict) -> dict:
         """The object, with the status that the cluster's controllers would have written by now."""
@@ -191,6 +213,12 @@ class Handler(BaseHTTPRequestHandler):
             if applies and thing is not None and self.server.owners[key] != query["fieldManager"] and query.get("force") != "true":
                 self.refuse(409, "Conflict", f'Apply failed with 1 conflict: conflict with "{self.server.owners[key]}": .spec.replicas')
                 return
+            if query.get("dryRun") == "All":
+                if body.get("spec", {}).get("replicas", 0) < 0:
+                    self.refuse(422, "Invalid", "spec.replicas: Invalid value: must be greater than or equal to 0")
+                else:
+                    self.answer(200, body)
+                return
             self.server.version += 1
             before = copy.deepcopy(thing)
             thing = self.server.objects.setdefault(key, {"metadata": {"generation": 0, "uid": str(len(self.server.objects)), "creationTimestamp": "2026-01-01T00:00:00Z"}})
@@ -200,6 +228,14 @@ class Handler(BaseHTTPRequestHandler):
                 thing["metadata"]["resourceVersion"] = str(self.server.version)
             self.server.owners[key] = query.get("fieldManager", "")
         self.one(key, found[4] is not None)
+
+    def do_POST(self) -> None:
+        """`kubectl auth can-i`. Newer clients send protobuf, in which the verb and the names stand as they do in JSON."""
+        assert self.path.endswith("/selfsubjectaccessreviews"), self.path
+        body = self.rfile.read(int(self.headers["Content-Length"]))
+        verb, resource = self.server.denied or ("", "")
+        allowed = not verb or not all(word.encode() in body for word in (verb, *resource.split("/")))
+        self.answer(201, {"kind": "SelfSubjectAccessReview", "apiVersion": "authorization.k8s.io/v1", "status": {"allowed": allowed}})
 
     def do_DELETE(self) -> None:
         self.rfile.read(int(self.headers.get("Content-Length", 0)))

@@ -132,6 +132,12 @@ class Real:
     def get(self, namespace: str, kind: str, name: str) -> dict | None:
         return json.loads(self.ask("GET", f"/{GROUPS.get(kind, 'api')}/v1/namespaces/{namespace}/{kind}/{name}"))
 
+    def deny(self, verb: str, resource: str) -> None:
+        """Takes one right from coord's account, and gives the others back."""
+        rules = [{**rule, "resources": [one], "verbs": [may for may in rule["verbs"] if (may, one) != (verb, resource)]}
+                 for rule in rules_in("configuration.md") for one in rule["resources"]]
+        self.ask("PATCH", f"{RBAC}/clusterroles/coord", {"rules": rules})
+
     def hold_node(self, held: bool) -> None:
         """While the node is held, no pod on it starts or ends."""
         for child in self.children:

@@ -121,7 +121,7 @@ class Kubernetes(unittest.TestCase):
 
     @mock.patch.dict(os.environ, RUN_ACTION_CHECK="127.0.0.1:53")
     def test_a_check_changes_nothing_and_finds_missing_manifests_and_a_wrong_login(self) -> None:
-        self.assertEqual(self.do(apply="overlays/production", workloads=["deployment/api"]), (True, "the cluster answers"))
+        self.assertEqual(self.do(apply="overlays/production", workloads=["deployment/api"]), (True, "the cluster answers, and would allow the step"))
         self.assertIsNone(self.cluster.get(*API))
         self.assertFalse(self.do(apply="overlays/nowhere")[0])
         config = self.host / "config"
@@ -135,6 +135,23 @@ class Kubernetes(unittest.TestCase):
         with mock.patch.dict(os.environ, RUN_ACTION_CHECK="127.0.0.1:53"):
             self.assertTrue(self.do(workloads=["deployment/worker"], replicas=3)[0])
             self.assertRegex(self.do(workloads=["deployment/worker", "deployment/api"], replicas=3)[1], 'deployments.apps "api" not found')
+
+    @mock.patch.dict(os.environ, RUN_ACTION_CHECK="127.0.0.1:53")
+    def test_a_check_finds_manifests_that_the_cluster_refuses(self) -> None:
+        (self.host / "manifests/bad.yaml").write_text(MANIFEST.replace("replicas: 2", "replicas: -2"), encoding="utf-8")
+        self.assertRegex(self.do(apply="bad.yaml")[1], "(?i)invalid|greater than or equal to 0")
+        self.assertTrue(self.do(apply="bad.yaml", unchecked=True)[0])
+
+    @mock.patch.dict(os.environ, RUN_ACTION_CHECK="127.0.0.1:53")
+    def test_a_check_finds_a_right_that_the_step_needs_and_no_other(self) -> None:
+        step = {"apply": "worker.yaml", "workloads": ["deployment/worker", "statefulset/queue"]}
+        self.cluster.deny("patch", "statefulsets/scale")
+        self.assertTrue(self.do(**step)[0])
+        self.assertIn("account may not scale statefulset/queue: ", self.do(**step, replicas=2)[1])
+        self.cluster.deny("patch", "statefulsets")
+        self.assertIn("account may not patch statefulset/queue: ", self.do(**step, restart=True)[1])
+        self.cluster.deny("watch", "deployments")
+        self.assertIn("account may not watch deployment/worker: ", self.do(**step)[1])
 
     def in_drill(self, manifest: str, **variables: str) -> tuple[bool, str]:
         (self.host / "run").mkdir(exist_ok=True)
