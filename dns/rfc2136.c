@@ -116,7 +116,7 @@ static void server_failed(struct rfc2136 *r)
 /* A check never sends the real update, so it first asks what the name is. */
 static enum phase first_question(const struct rfc2136 *r)
 {
-    return (r->read_only || r->sentinel_only) && !r->zone_seen ? PHASE_ZONE : PHASE_SENTINEL;
+    return r->sentinel_only && !r->zone_seen ? PHASE_ZONE : PHASE_SENTINEL;
 }
 
 static void round_again(struct rfc2136 *r, const char *reason)
@@ -373,7 +373,8 @@ static enum status update_build(const struct rfc2136 *r, struct dns_message *out
     sentinel_format(&r->wanted, records[1].value, sizeof records[1].value);
     if (r->sentinel_only && r->sentinel_seen)
         (void)text_copy(records[1].value, sizeof records[1].value, r->seen);
-    if (r->sentinel_only) { /* deleting an address that no name has proves the right to change the real one */
+    if (r->sentinel_only &&
+        !r->read_only) { /* deleting an address that no name has proves the right to change the real one */
         (void)text_copy(records[0].value, sizeof records[0].value, r->type == DNS_TYPE_A ? "0.0.0.0" : "::");
         update.also_delete = &records[0];
     }
@@ -388,7 +389,8 @@ static void ask(struct rfc2136 *r)
     struct dns_message message;
     enum status status;
 
-    if (r->phase == PHASE_UPDATE && r->read_only) {
+    /* After a foreign answer the update deletes the sentinel if nothing stands at its name, so it changes nothing either way. */
+    if (r->phase == PHASE_UPDATE && r->read_only && !r->foreign) {
         finish(r);
         return;
     }
@@ -519,7 +521,7 @@ struct rfc2136 *rfc2136_begin(uv_loop_t *loop, struct resolver *resolver, const 
                            .ttl_s = request->ttl_s,
                            .deadline_ms = request->deadline_ms,
                            .t0_us = clock_now_us(),
-                           .sentinel_only = request->sentinel_only,
+                           .sentinel_only = request->sentinel_only || request->read_only,
                            .read_only = request->read_only,
                            .remove = request->remove,
                            .done = done,

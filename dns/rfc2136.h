@@ -29,9 +29,8 @@ struct rfc2136_request {
     const char *address; /* numeric: a v4 address becomes an A record, a v6 address AAAA */
     uint32_t ttl_s;
     bool sentinel_only; /* only prove the right to write: rewrite the sentinel, or delete the missing one */
-    bool
-        read_only; /* send no update: only prove that the first server takes the key, and that no newer epoch stands there */
-    bool remove; /* address and sentinel are deleted; without a sentinel nothing is */
+    bool read_only;     /* change nothing: prove that the first server takes the key, and that nothing is in the way */
+    bool remove;        /* address and sentinel are deleted; without a sentinel nothing is */
     epoch_t epoch;
     const char *service;
     const char *site;

@@ -213,6 +213,9 @@ TEST_ON_BOTH(a_wildcard_is_no_foreign_sentinel, const struct dns_server *s)
         assert_true(nsupdate(s, by_hand));
         publish_request(&check);
         assert_string_equal(o.err.text, "");
+        check.read_only = true;
+        publish_request(&check);
+        assert_string_equal(o.err.text, "");
         publish_request(&removal);
         assert_string_equal(o.err.text, "");
         assert_dig(s, names[i], "A", "192.0.2.9"); /* without a sentinel it is not ours to remove */
@@ -259,6 +262,10 @@ TEST_ON_BOTH(a_check_finds_a_name_whose_update_would_stay_hidden, const struct d
     request.read_only = true;
     publish_request(&request);
     assert_string_equal(o.err.text, "");
+    assert_true(nsupdate(s, "update add " SENTINEL " 1 TXT theirs"));
+    publish_request(&request);
+    assert_int_equal(o.err.status, STATUS_REFUSED);
+    assert_dig(s, SENTINEL, "TXT", "\"theirs\"");
     request.zone = "test";
     publish_request(&request);
     assert_text("app.example.test is in zone example.test.");
