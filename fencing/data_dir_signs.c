@@ -80,7 +80,7 @@ void data_dir_signs(const char *directory, bool has_lock, struct data_dir_state 
     (void)clock_gettime(CLOCK_REALTIME, &wall);
     (void)clock_gettime(CLOCK_BOOTTIME, &up);
     booted = has_file(directory, "global/pg_control", &file) && file.st_mtime < wall.tv_sec - up.tv_sec;
-    state->broke_off = has_lock || (!is_copy(directory) && (booted || lacks_shutdown(directory)));
+    state->broke_off = !is_copy(directory) && (has_lock || booted || lacks_shutdown(directory));
     state->standby = has_file(directory, SEAL_FILE, &file) && file.st_mtime != SEAL_TIME;
     if (state->standby && data_dir_control(directory, &control) && control.state == CONTROL_IN_PRODUCTION)
         state->broke_off = false; /* no standby has written that: a primary is being copied here */

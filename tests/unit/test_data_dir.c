@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "fencing/data_dir.h"
+#include "fencing/data_dir_signs.h"
 #include "tests/test.h"
 
 static const struct data_dir_order inspect = { .action = DATA_DIR_INSPECT }, end = { .action = DATA_DIR_END };
@@ -158,6 +159,8 @@ TEST(what_lies_there_tells_how_the_last_server_ended)
     assert_int_equal(utimensat(AT_FDCWD, control, old, 0), 0); /* as tar does */
     assert_int_equal(statx(AT_FDCWD, control, 0, STATX_BTIME, &born), 0);
     look(&found);
+    assert_int_equal(found.broke_off, (born.stx_mask & STATX_BTIME) == 0);
+    data_dir_signs(folder, true, &found); /* postmaster.pid was copied too */
     assert_int_equal(found.broke_off, (born.stx_mask & STATX_BTIME) == 0);
     write_state(control, 6);
     touch("recovery.signal"); /* left from long ago */
