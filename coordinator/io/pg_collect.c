@@ -31,6 +31,14 @@ static void find_sqlstate(char out[6], const char *message)
     }
 }
 
+/* The server has spoken, and the two sides have no cipher, version or kind of login in common. The end of the connection is left out: that may be a crash. */
+static bool disagrees(const char *line)
+{
+    return (strstr(line, "SSL error") != NULL && strstr(line, "eof") == NULL) ||
+           strstr(line, "could not find digest") != NULL || strstr(line, "authentication method") != NULL ||
+           strstr(line, "SASL authentication") != NULL || strstr(line, "GSSAPI continuation") != NULL;
+}
+
 /* libpq has no codes of its own. Its words are English, since this program sets no locale. */
 void pg_connect_judge(const char *message, char sqlstate[6], struct error *err)
 {
@@ -51,6 +59,8 @@ void pg_connect_judge(const char *message, char sqlstate[6], struct error *err)
         (void)error_set(err, STATUS_INVALID, "it asks for the password in the clear: scram-sha-256 in pg_hba.conf");
     else if (strstr(line, "no password supplied") != NULL)
         (void)error_set(err, STATUS_INVALID, "it asks for a password, and none is configured");
+    else if (disagrees(line))
+        (void)error_set(err, STATUS_INVALID, "see its TLS settings and pg_hba.conf: %s", line);
     else
         (void)error_set(err, STATUS_UNREACHABLE, "%s", line);
 }

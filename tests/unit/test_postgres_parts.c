@@ -39,6 +39,14 @@ TEST(a_refusal_by_a_living_server_is_no_failure)
           PROBE_NEUTRAL },
         { "connection to server at \"a\", port 6432 failed: FATAL:  08P01: server login has been failing\n",
           PROBE_FAILED },
+        { "FATAL:  08P01: password authentication failed\n", PROBE_NEUTRAL }, /* PgBouncer's */
+        { "SSL error: sslv3 alert handshake failure\n", PROBE_NEUTRAL },
+        { "SSL error: unexpected eof while reading\n", PROBE_FAILED },
+        { "SSL SYSCALL error: Connection reset by peer\n", PROBE_FAILED },
+        { "could not find digest for NID UNDEF\n", PROBE_NEUTRAL }, /* a certificate that is signed with Ed25519 */
+        { "authentication method 6 not supported\n", PROBE_NEUTRAL },
+        { "none of the server's SASL authentication mechanisms are supported\n", PROBE_NEUTRAL },
+        { "GSSAPI continuation error: No credentials were supplied\n", PROBE_NEUTRAL },
     };
 
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
