@@ -56,9 +56,12 @@ forget_needless_address() {
 }
 
 try_logins() {
-    local answer
-    "$bin/pg_isready" -q -t 10 -d "$primary dbname=postgres" || exit 75
-    answer=$(by_replication IDENTIFY_SYSTEM 2>&1) || fail "no replication connection: $(cause "$answer")"
+    local answer refused_tls='certificate|private key|SSL error.*alert|support SSL'
+    if ! answer=$(by_replication IDENTIFY_SYSTEM 2>&1); then
+        # To pg_isready, a handshake that fails is a server that is away.
+        [[ $answer =~ $refused_tls ]] || "$bin/pg_isready" -q -t 10 -d "$primary dbname=postgres" || exit 75
+        fail "no replication connection: $(cause "$answer")"
+    fi
     answer=$(at_primary "SELECT bool_and(has_function_privilege(f, 'EXECUTE')) FROM unnest(ARRAY['pg_ls_dir(text, boolean, boolean)', 'pg_stat_file(text, boolean)',
         'pg_read_binary_file(text)', 'pg_read_binary_file(text, bigint, bigint, boolean)']) f" 2>&1) || fail "no login to its database postgres: $(cause "$answer")"
     [ "${answer##*$'\n'}" = t ] || fail "the role may not read files for pg_rewind: repeat that GRANT of setup.sql at the primary"

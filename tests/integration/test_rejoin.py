@@ -5,6 +5,7 @@ import random
 import re
 import shutil
 import signal
+import socket
 import subprocess
 import time
 import unittest
@@ -422,6 +423,16 @@ class RejoinTest(Pair):
         self.assertEqual(run_as_account(*trial).stdout, "")
         self.new.sql("SELECT pg_create_physical_replication_slot('last')")
         self.assertIn("no replication slot left", run_as_account(*trial, check=False).stdout)
+
+    def test_a_trial_tells_a_failed_handshake_from_a_server_that_is_away(self):
+        with socket.create_server(("127.0.0.1", 0)) as free:
+            port = free.getsockname()[1]
+        trial = self.command(primary=f"host=127.0.0.1 port={port} user=postgres sslmode=require")[:6]
+        self.assertEqual(run_as_account(*trial, check=False).returncode, 75)
+        self.old.configure({"listen_addresses": "'127.0.0.1'", "port": str(port)})
+        self.old.port = port
+        self.old.restart()
+        self.assertIn("does not support SSL", run_as_account(*trial, check=False).stdout)
 
     def test_it_has_no_postgresql_auto_conf(self):
         self.part(lost=False)
