@@ -115,7 +115,7 @@ END
     read -r said <&"${KEEPER[0]}"
     [[ $said = $slot* ]] || fail "the standby keeps no WAL for the copy: $said"
     set -m # a process group of its own
-    { "$bin/pg_basebackup" -d "$standby" -D - -F tar -X fetch -r "$rate" --no-manifest |
+    { "$bin/pg_basebackup" -d "$standby" -D - -F tar -X fetch -c fast -r "$rate" --no-manifest |
         (cd "$copy" && exec tar -x --exclude='*.conf' --exclude='*.signal' --exclude=lease_guard.break_glass --exclude=coord.clone); } 2>"$log" 9<&- &
     copier=$!
     set +m
@@ -132,7 +132,7 @@ END
 # Settings that are needed to replay this WAL, or that clients notice, come from the standby. The rest suit a small, disposable server.
 configure() {
     at_standby "SELECT format('%s = %L', name, setting) FROM pg_settings WHERE name IN ('max_connections', 'max_worker_processes', 'max_wal_senders',
-        'max_prepared_transactions', 'max_locks_per_transaction', 'max_replication_slots', 'max_active_replication_origins',
+        'max_prepared_transactions', 'max_locks_per_transaction', 'max_replication_slots', 'max_active_replication_origins', 'min_wal_size', 'max_wal_size', 'track_commit_timestamp',
         'TimeZone', 'DateStyle', 'IntervalStyle', 'default_text_search_config', 'lc_monetary', 'lc_numeric', 'lc_time', 'standard_conforming_strings', 'bytea_output')" >"$copy/postgresql.conf"
     cat >>"$copy/postgresql.conf" <<END
 cluster_name = 'drill'

@@ -22,7 +22,7 @@ class CloneTest(unittest.TestCase):
         return server
 
     def setUp(self):
-        self.primary = self.server(settings={"timezone": "'Asia/Tokyo'"})
+        self.primary = self.server(settings={"timezone": "'Asia/Tokyo'", "min_wal_size": "128MB", "track_commit_timestamp": "on"})
         self.primary.must_open()
         self.primary.sql("CREATE TABLE orders AS SELECT i AS id FROM generate_series(1, 100000) i")
         self.standby = self.server(copy_of=self.primary)
@@ -120,6 +120,7 @@ class CloneTest(unittest.TestCase):
         said = self.clone("make").stdout
         self.assertRegex(said, r"as of \d{4}-\d\d-\d\d [\d:]{8} UTC, promoted, takes writes")
         self.assertEqual(self.ask("SELECT count(*), current_setting('timezone') FROM orders"), [(100000, "Asia/Tokyo")])
+        self.assertEqual(self.ask("SELECT current_setting('min_wal_size'), count(pg_xact_commit_timestamp(xmin)) FROM orders"), [("128MB", 100000)])
         self.ask("DELETE FROM orders")
         self.primary.sql("INSERT INTO orders VALUES (0)")
         self.follow()
