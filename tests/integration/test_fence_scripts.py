@@ -122,6 +122,13 @@ class Pod(Agent):
         self.assertIn("may not patch pod db-0", self.agent("status")[1])
         cluster.ask("PATCH", f"{RBAC}/clusterroles/coord", {"rules": rules})
         self.assertEqual(self.agent("status"), (0, machine + "Status: ON\n"))
+        hooks = "/apis/admissionregistration.k8s.io/v1/validatingwebhookconfigurations"
+        cluster.ask("POST", hooks, {"metadata": {"name": "down"}, "webhooks": [{
+            "name": "down.example.org", "clientConfig": {"url": "https://127.0.0.1:1"}, "sideEffects": "None", "admissionReviewVersions": ["v1"],
+            "rules": [{"apiGroups": [""], "apiVersions": ["v1"], "operations": ["UPDATE"], "resources": ["pods"]}]}]})
+        self.assertTrue(any("failed calling webhook" in self.agent("status")[1] for _ in range(20)))  # the server learns of it a moment later
+        cluster.ask("DELETE", f"{hooks}/down")
+        self.assertTrue(any(self.agent("status")[0] == 0 for _ in range(20)))
         self.assertIn("the kubelet of db has not reported the end", self.agent("off")[1])
         self.assertIn("deletionTimestamp", cluster.get("other", "pods", "db-0")["metadata"])
         cluster.ask("DELETE", f"{PODS}/db-0", {"gracePeriodSeconds": 0})
