@@ -74,7 +74,7 @@ static const struct field fields[] = {
               "The name of the secret that the nodes of the service's sites list under `secrets`. Its file holds "
               "one line, the URL of that site's Redis: `redis://USER:PASSWORD@10.2.0.9:6379/0`, or `rediss://` for "
               "TLS, with a certificate that the host's own store (/etc/ssl/certs) trusts; `redis-cli` does not check "
-              "which host that certificate names. The nodes need "
+              "which host that certificate names, and shows none of its own: set `tls-auth-clients no`. The nodes need "
               "`redis-cli`, 7.0 or newer, and the user needs PING, INFO, EVAL and REPLICAOF, for `flush` also SELECT "
               "and FLUSHDB. Redis Cluster is not supported."),
 };
