@@ -595,7 +595,9 @@ stands_still() {
 has_parted() {
     local plan
     "$bin/pg_ctl" stop -w -t 60 -m fast -D "$data" >/dev/null || fail "the standby does not stop"
-    plan=$(rewind "$data" --dry-run 2>&1) && ! grep -q 'no rewind required' <<<"$plan"
+    ! plan=$(rewind "$data" --dry-run 2>&1) || { ! grep -q 'no rewind required' <<<"$plan"; return; }
+    ! grep -q 'could not find previous WAL record' <<<"$plan" || fail "its WAL is not the primary's, as after a restore there: make a new copy"
+    return 1
 }
 
 # lease_guard keeps a seal only at a server that is out of recovery, so stop_server writes it. If the run fails before that, the server is a standby again.
