@@ -535,6 +535,8 @@ void api_judge(const struct state *s, service_id service, const struct api_promi
     if (out->health == API_OK)
         api_judge_links(s, &promises->links, s->services[service].primary, out);
     judge_left_sites(s, service, out);
+    if (out->health == API_OK)
+        api_judge_other_standbys(s, &s->services[service], now_ms, out);
     api_judge_drill(s, service, out);
     judge_behind(s, promises, out);
 }

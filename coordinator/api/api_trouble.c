@@ -246,6 +246,25 @@ void api_judge_probes(const struct state *s, service_id service, int64_t now_ms,
     }
 }
 
+void api_judge_other_standbys(const struct state *s, const struct service *svc, int64_t now_ms,
+                              struct api_judgement *out)
+{
+    char span[TEXT_SPAN_MAX_BYTES];
+
+    for (unsigned i = 0; i < svc->config.site_count; i++) {
+        const struct site_view *view = &svc->views[svc->config.sites[i].site];
+        const char *site = state_site_name(s, svc->config.sites[i].site);
+
+        if (!view->behind)
+            continue;
+        text_add(out->summary, sizeof out->summary, "; but %s has received nothing for %s, and may hold a failover up",
+                 site, text_span(span, now_ms - view->unreceived_ms));
+        out->health = API_WARNING;
+        api_way_out(out, "make %s a standby again (docs/rejoin.md), or take it out of the service's sites", site);
+        return;
+    }
+}
+
 void api_judge_troubles(const struct state *s, service_id service, const struct api_trouble *troubles,
                         struct api_judgement *out)
 {

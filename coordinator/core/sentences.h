@@ -177,8 +177,8 @@
     X(PHRASE_STANDBY_WAITS, "standby_waits", "{site} waits for {what}[; last: {detail}]") \
     X(PHRASE_NO_CANDIDATE, "no_candidate", "the service has no standby") \
     X(PHRASE_OTHER_NOT_READY, "other_not_ready", "{target} is lost, and {site} was not ready") \
-    X(PHRASE_UNREADY_AHEAD, "unready_ahead", "{site} was not ready, but has {bytes} bytes more than {target}: promote it with --force=ready; or, if it kept the history from before a restore, stop its PostgreSQL and promote the other") \
-    X(PHRASE_AHEAD, "ahead", "{site} is ahead of {target} (0x{lsn} on timeline {timeline}): abort, and promote that site") \
+    X(PHRASE_UNREADY_AHEAD, "unready_ahead", "{site} was not ready, but has {bytes} bytes more than {target}: abort first. If it kept the history from before a restore, then stop its PostgreSQL and promote the other; if not, promote it with --force=ready") \
+    X(PHRASE_AHEAD, "ahead", "{site} is ahead of {target} (0x{lsn} on timeline {timeline}): abort, and promote that site; but if it kept the history from before a restore, stop its PostgreSQL after the abort and try again") \
     X(PHRASE_EXECUTOR_REMOVED, "executor_removed", "the node that measured the standby at {site} is no member any more, so this operation cannot promote it") \
     X(PHRASE_FENCE_VOID, "fence_void", "{from} may have acknowledged writes after it was fenced, which {to} would lack: coordctl events says why") \
     X(PHRASE_NOT_ALL_RECEIVED, "not_all_received", "{to} has not received all that {from} wrote: {bytes} bytes are missing") \

@@ -1,0 +1,80 @@
+"""An older copy is restored at the primary, and one of two standbys keeps the history from before (docs/decisions/0071)."""
+from __future__ import annotations
+
+import shutil
+
+from lab.postgres import BIN, USER
+from tests.e2e.rejoins import await_whole
+from tests.e2e.scenario import Stage, scenario
+
+THREE = dict(restarts=True, rejoins=True, nodes=("a1", "b1", "c1", "c2", "d1"), databases=("site-a", "site-b", "site-d"))
+
+
+def copy_anew(stage: Stage, site: str, primary: str) -> None:
+    server = stage.lab.server(site)
+    server.stop()
+    shutil.rmtree(server.data_dir)
+    shutil.rmtree(server.run_dir)
+    server.create_standby_of(stage.lab.server(primary))
+    server.enable_guard()
+    server.start()
+
+
+def restore_without_site_d(stage: Stage, lead_mb: int) -> set[int]:
+    """Restores as rule 4 of docs/safety.md says, but only site-b gets a new copy. Returns the ids of writes since the restore."""
+    lab, node, primary = stage.lab, stage.lab.node("site-c"), stage.lab.server("site-a")
+    backup = primary.directory / "backup"
+    lab.processes.run([str(BIN / "pg_basebackup"), "-d", primary.conninfo(USER, "postgres", local=True), "-D", str(backup), "-c", "fast", "-N"], user=USER)
+    primary.execute(f"SELECT pg_logical_emit_message(true, 'abandoned', repeat('x', 1 << 20)) FROM generate_series(1, {lead_mb})")
+    primary.await_replayed(lab.server("site-d"))
+    node.ctl_text("pause", "app")
+    primary.stop()
+    shutil.rmtree(primary.data_dir)
+    backup.rename(primary.data_dir)
+    (primary.data_dir / "standby.signal").unlink(missing_ok=True)
+    primary.start()
+    lab.await_ready(serving=False)
+    copy_anew(stage, "site-b", "site-a")
+    node.ctl_text("resume", "app")
+    lab.until(lambda: [site["site"] for site in node.service()["sites"] if site.get("ready")] == ["site-b"], 60, "site-b ready, and site-d not")
+    writer = lab.sql_writer("site-a")
+    writer.await_acks(20)
+    return {ack.id for ack in writer.acks()}
+
+
+def holds(stage: Stage, site: str, written: set[int]) -> None:
+    missing = written - {row[0] for row in stage.lab.server(site).execute("SELECT id FROM ledger")}
+    stage.expect_writes(not missing, f"{site} lacks {len(missing)} of {len(written)} writes since the restore")
+
+
+@scenario(**THREE)
+def a_ready_standby_comes_before_one_that_is_ahead_on_an_abandoned_history(stage: Stage) -> None:
+    lab, node = stage.lab, stage.lab.node("site-c")
+    written = restore_without_site_d(stage, lead_mb=8)
+    lab.with_nothing_under_way(lab.a.kill)
+    stage.moved()
+    holds(stage, "site-b", written)
+    stage.expect(node.ctl("report", str(stage.operations()[0]["id"]))["lost_bytes"] > 0, "the report counts the lead of site-d as loss")
+    lab.until(lambda: "could not be made a standby again" in node.ctl_text("status"), 90, "status saying that site-d needs a person")
+    lab.node("site-d").await_log("its WAL is not the primary's")
+    node.ctl_text("pause", "app")
+    copy_anew(stage, "site-d", "site-b")
+    node.ctl_text("resume", "app")
+    await_whole(stage, "site-d")
+    holds(stage, "site-d", written)
+
+
+@scenario(**THREE)
+def a_person_decides_when_a_standby_that_was_not_ready_is_far_ahead(stage: Stage) -> None:
+    lab, node = stage.lab, stage.lab.node("site-c")
+    written = restore_without_site_d(stage, lead_mb=80)  # max_lag is 64 MiB
+    stage.await_health("warning", "site-d has received nothing")
+    lab.with_nothing_under_way(lab.a.kill)
+    stage.await_health("critical", "site-d was not ready, but has")
+    stage.expect(lab.server("site-b").in_recovery() and lab.server("site-d").in_recovery(), "neither standby is promoted")
+    node.ctl_text("abort", str(stage.operations()[0]["id"]))
+    lab.until(lambda: stage.operations()[0]["state"] == "aborted", 30, "the failover undone")  # that needs the server at site-d
+    lab.server("site-d").stop()
+    node.ctl_text("promote", "site-b", timeout_s=60)
+    stage.moved()
+    holds(stage, "site-b", written)
