@@ -429,6 +429,23 @@ static void take_servers(struct resolve *q, const struct hostent *host)
             result->server_count++;
 }
 
+/* A resolver follows a CNAME, and gives the name servers of its target if that is a zone, as a name of CloudFront is. */
+static bool begins_with_alias(const unsigned char *answer, int length)
+{
+    long at = NS_HFIXEDSZ;
+
+    for (int i = 0; i < 2; i++) { /* the question's name, then the first record's */
+        char *name;
+        long bytes;
+
+        if (at >= length || ares_expand_name(answer + at, answer, length, &name, &bytes) != ARES_SUCCESS)
+            return false;
+        ares_free_string(name);
+        at += bytes + (i == 0 ? NS_QFIXEDSZ : 0);
+    }
+    return at + 2 <= length && answer[at] == 0 && answer[at + 1] == ns_t_cname;
+}
+
 /* A name inside a zone has no NS records; then its parent is asked for. */
 static void on_servers(void *ctx, int status, int timeouts, unsigned char *answer, int length)
 {
@@ -441,7 +458,7 @@ static void on_servers(void *ctx, int status, int timeouts, unsigned char *answe
         const char *above = strchr(q->zone, '.');
 
         if (status == ARES_SUCCESS)
-            status = ares_parse_ns_reply(answer, length, &host);
+            status = begins_with_alias(answer, length) ? ARES_ENODATA : ares_parse_ns_reply(answer, length, &host);
         if (status == ARES_SUCCESS)
             take_servers(q, host);
         if (status == ARES_SUCCESS && q->result.server_count == 0)

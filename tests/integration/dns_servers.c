@@ -22,6 +22,7 @@ static const char zone_text[] = "$TTL 5\n"
                                 "@ NS ns1\n"
                                 "ns1 A 127.0.0.1\n"
                                 "alias CNAME app\n"
+                                "apex CNAME @\n"
                                 "*.txt TXT \"v=spf1 -all\"\n"
                                 "*.cname CNAME ns1\n"
                                 "several A 127.0.0.7\n" /* a name of these servers; only the last address answers */

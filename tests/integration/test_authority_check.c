@@ -231,6 +231,10 @@ TEST_ON_BOTH(the_servers_of_a_zone_are_found_for_a_name_inside_it, const struct 
     run();
     assert_int_equal(o.err.status, STATUS_NOT_FOUND); /* those of the whole top-level domain are not meant */
     memset(&o, 0, sizeof o);
+    resolve_servers_begin(r, "apex.top", WAIT_MS, on_resolved, NULL);
+    run();
+    assert_int_equal(o.err.status, STATUS_NOT_FOUND); /* nor are those of the zone that a CNAME leads to */
+    memset(&o, 0, sizeof o);
     struct resolve *q = resolve_servers_begin(r, NAME, WAIT_MS, on_resolved, NULL);
     resolve_cancel(q);
     run();
