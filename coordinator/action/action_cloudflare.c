@@ -69,7 +69,8 @@ static const struct field fields[] = {
                   "less than 60 only for Enterprise zones, and sets the TTL of a proxied record itself."),
     FIELD(cloudflare_keys, proxied, "proxied", BOOL, .fallback = "false",
           .help = "true: Cloudflare's proxy is in front of the service, so DNS answers with Cloudflare's own address "
-                  "and coord does not compare the answer. An existing record always keeps its proxy setting."),
+                  "and coord does not compare the answer. A name that is proxied stays so, and an address record that "
+                  "is not stays unproxied."),
     FIELD(cloudflare_keys, token, "token", TEXT, .required = true, .shape = &shape_key, .example = "cloudflare",
           .hint = "where it is stands in each node's file, under secrets: - { name: cloudflare, from: \"file:/PATH\", "
                   "for: [ \"api.cloudflare.com\" ] }; here write token: cloudflare",
@@ -95,10 +96,11 @@ struct cloudflare_step {
     /* What was read. */
     struct json_t *deletes;  /* the records to delete */
     char kept[ID_MAX_BYTES]; /* id of the record that gets the address; "": there is none */
-    bool proxied;
-    bool wrong;  /* another address stands there, or more than one */
-    bool marked; /* a sentinel of the service stands there */
-    bool ours;   /* the sentinel is this epoch's */
+    bool proxied;            /* some address or CNAME of the name is */
+    bool locked;             /* Cloudflare lets nobody edit one of them */
+    bool wrong;              /* another address stands there, or more than one */
+    bool marked;             /* a sentinel of the service stands there */
+    bool ours;               /* the sentinel is this epoch's */
 };
 
 static bool ready(const void *with, const struct site_config *here, const struct allowed *allowed,
@@ -142,12 +144,15 @@ static void see_address(struct cloudflare_step *c, const struct json_t *found)
 {
     const char *type = json_look_text(found, "type");
 
+    if (!text_is(type, "A") && !text_is(type, "AAAA") && !text_is(type, "CNAME"))
+        return;
+    c->proxied = c->proxied || json_look_bool(found, "proxied");
+    c->locked = c->locked || json_look_bool(json_look(found, "meta"), "read_only");
     if (text_is(type, c->type) && c->kept[0] == '\0' && !step_removes(c->a)) {
         text_set(c->kept, sizeof c->kept, "%s", json_look_text(found, "id"));
-        c->proxied = json_look_bool(found, "proxied");
         c->wrong = c->wrong || !text_is(json_look_text(found, "content"), c->address) ||
                    (!c->proxied && json_look_int(found, "ttl", 0) != c->keys->ttl_s);
-    } else if (text_is(type, "A") || text_is(type, "AAAA") || text_is(type, "CNAME")) {
+    } else {
         delete_it(c, json_look_text(found, "id"));
         c->wrong = true;
     }
@@ -179,7 +184,7 @@ static enum status take_list(struct cloudflare_step *c, const struct json_t *ans
     size_t count = json_item_count(records);
 
     if (count >= RECORDS_MAX)
-        return error_set(why, STATUS_FULL, "too many records");
+        return error_set(why, STATUS_FULL, "coord reads fewer than %d records at one name: delete some", RECORDS_MAX);
     for (size_t i = 0; i < count; i++) {
         const struct json_t *found = json_item(records, i);
 
@@ -207,14 +212,15 @@ static struct json_t *new_record(const char *name, const char *type, uint32_t tt
 
 static void put_records(const struct cloudflare_step *c, struct json_t *batch)
 {
+    bool proxied = c->proxied || (c->kept[0] == '\0' && c->keys->proxied);
     struct json_t *posts = json_make_array(), *patches = json_make_array();
-    struct json_t *address = new_record(c->name, c->type, c->proxied ? AUTOMATIC : c->keys->ttl_s);
+    struct json_t *address = new_record(c->name, c->type, proxied ? AUTOMATIC : c->keys->ttl_s);
     struct json_t *mark = new_record(c->mark_name, "TXT", c->keys->ttl_s);
     struct json_t *always = new_record(c->mark_name, "TXT", c->keys->ttl_s);
     char text[SENTINEL_TEXT_MAX];
 
     json_put_text(address, "content", c->address);
-    json_put_bool(address, "proxied", c->proxied);
+    json_put_bool(address, "proxied", proxied);
     if (c->kept[0] != '\0')
         json_put_text(address, "id", c->kept);
     if (step_sentinel_only(c->a))
@@ -309,6 +315,9 @@ static void on_list(struct cloudflare_step *c, const struct json_t *answer)
 
     if (take_list(c, answer, &why) != STATUS_OK)
         step_end_failed(c->a, "%s: %s", TEXT_SHORT(c->phase == READ_MARK ? c->mark_name : c->name, 80), why.text);
+    else if (c->locked)
+        step_end_failed(c->a, "%s has a read-only record: detach the Worker or bucket that owns the name",
+                        TEXT_SHORT(c->name, 80));
     else if (c->phase == READ_ADDRESS && c->a->checks)
         step_end_ok(c->a, "nothing is in the way");
     else if (c->phase == READ_MARK && step_removes(c->a) && !c->marked)
@@ -317,6 +326,18 @@ static void on_list(struct cloudflare_step *c, const struct json_t *answer)
         end_ok(c, " (it was so already)");
     else
         next(c, c->phase == READ_MARK && !step_sentinel_only(c->a) ? READ_ADDRESS : CHANGE);
+}
+
+/* Cloudflare appends the zone's name to a name that is not in the zone. */
+static void on_changed(struct cloudflare_step *c, const struct json_t *answer)
+{
+    const char *made = json_look_text(json_item(json_look(json_look(answer, "result"), "posts"), 0), "name");
+
+    if (made != NULL && !text_is(made, c->name) && !text_is(made, c->mark_name))
+        step_end_failed(c->a, "`zone` is another domain's: correct it, and delete %s and its like there",
+                        TEXT_SHORT(made, 80));
+    else
+        end_ok(c, "");
 }
 
 static void on_answer(struct attempt *a, const struct http_response *response, const struct error *err)
@@ -330,7 +351,7 @@ static void on_answer(struct attempt *a, const struct http_response *response, c
     else if (response->status_code != 200 || !json_look_bool(answer, "success"))
         on_refused(c, response->status_code, answer);
     else if (c->phase == CHANGE)
-        end_ok(c, "");
+        on_changed(c, answer);
     else
         on_list(c, answer);
     json_free(answer);
@@ -351,7 +372,6 @@ static void begin_now(struct attempt *a)
         return;
     c = step_self(a, sizeof *c, release);
     *c = (struct cloudflare_step){ .a = a, .keys = a->with, .address = address, .deletes = json_make_array() };
-    c->proxied = c->keys->proxied;
     c->type = strchr(c->address, ':') != NULL ? "AAAA" : "A";
     (void)snprintf(c->name, sizeof c->name, "%.*s", (int)dns_name_length(c->keys->name), c->keys->name);
     text_set(c->mark_name, sizeof c->mark_name, SENTINEL_LABEL "%s", c->name);

@@ -132,9 +132,20 @@ class Cloudflare(unittest.TestCase):
         self.assertEqual((record["proxied"], record["ttl"], record["comment"]), (True, 1, "of another tool"))
         self.assertTrue({mail, other} <= self.zone.records.keys())
         self.setUp()
-        self.make(type="CNAME", content="old.example.org")
+        self.make(type="CNAME", content="old.example.org", proxied=True, ttl=1)
         self.assertTrue(self.point_at("site-b", 2)[0])
         self.assert_published("site-b", 2)
+        self.assertEqual([one["proxied"] for one in self.zone.records.values() if one["name"] == NAME], [True])
+
+    def test_the_check_finds_a_record_that_cloudflare_manages(self) -> None:
+        self.zone.records[self.make(type="AAAA", content="100::")]["meta"] = {"read_only": True}
+        with mock.patch.dict(os.environ, RUN_ACTION_CHECK="127.0.0.1:53"):
+            self.assertIn("has a read-only record", self.point_at("site-b", 2)[1])
+
+    def test_a_change_in_the_zone_of_another_domain_is_no_success(self) -> None:
+        post = self.zone.post
+        self.zone.post = lambda one: post({**one, "name": f"{one['name']}.example.com"})
+        self.assertIn(f"another domain's: correct it, and delete {NAME}.example.com", self.point_at("site-b", 2)[1])
 
     def test_a_ttl_that_somebody_changed_is_set_again(self) -> None:
         self.assertTrue(self.point_at("site-b", 2)[0])
