@@ -97,7 +97,6 @@ static void aws_site_check(FILE *out, const struct node_check *nodes, size_t cou
     (void)fprintf(out, "]}')\n");
 }
 
-/* A plain record of the clients' name goes in the same change that brings the pair: the name never has no answer. */
 static void aws_home(FILE *out, const struct pair *last)
 {
     (void)fprintf(out,
@@ -108,15 +107,16 @@ static void aws_home(FILE *out, const struct pair *last)
                   last->zone, last->next, last->type, last->ttl_s, last->now, last->next);
 }
 
+/* The plain records of the clients' name go in the change that brings the pair: the name always has an answer, and none that stays at the old site. */
 static void aws_pair(FILE *out, const struct pair *p)
 {
     (void)fprintf(out,
                   "old=$(aws route53 list-resource-record-sets --hosted-zone-id %s --output json --query \\\n"
-                  "    \"ResourceRecordSets[?Name=='%s.' && Type=='%s' && "
+                  "    \"ResourceRecordSets[?Name=='%s.' && contains(['A','AAAA','CNAME'],Type) && "
                   "!SetIdentifier].{Action:'DELETE',ResourceRecordSet:@}\" | sed '1s/^\\[//; $s/\\]$//')\n"
                   "aws route53 change-resource-record-sets --hosted-zone-id %s --change-batch "
                   "'{\"Changes\":['\"${old:+$old,}\"'\n",
-                  p->zone, p->name, p->type, p->zone);
+                  p->zone, p->name, p->zone);
     (void)fprintf(
         out,
         "  {\"Action\":\"UPSERT\",\"ResourceRecordSet\":{\"Name\":\"%s\",\"Type\":\"%s\",\"SetIdentifier\":\"%s\","
@@ -235,11 +235,12 @@ static void terraform_pair(FILE *out, const struct pair *p)
 
 static void terraform_set(FILE *out, const struct set *s)
 {
-    (void)fprintf(out,
-                  "\n# Give %s, set_identifier \"%s\", this health check:\n"
-                  "#   health_check_id = aws_route53_health_check.coord_%s_%s.id\n"
-                  "#   lifecycle { ignore_changes = [weighted_routing_policy] } # coord changes them\n",
-                  s->name, s->site, s->service, s->site);
+    (void)fprintf(
+        out,
+        "\n# Give %s, set_identifier \"%s\", this health check:\n"
+        "#   health_check_id = aws_route53_health_check.coord_%s_%s.id\n"
+        "#   lifecycle { ignore_changes = [weighted_routing_policy, failover_routing_policy] } # coord changes them\n",
+        s->name, s->site, s->service, s->site);
 }
 
 static const struct format formats[] = {

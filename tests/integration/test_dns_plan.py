@@ -75,8 +75,12 @@ class DnsPlan(support.LabTest):
     def test_what_is_planned_follows_whoever_speaks(self):
         self.apply(self.lab.dns.step.replace(HOME, f"{HOME}, also: [ home.api.{ZONE} ]"))
         checks, records = self.plan()
+        six = {"Name": SERVICE_NAME, "Type": "AAAA", "TTL": 1, "ResourceRecords": [{"Value": "2001:db8::1"}]}
+        changes = json.dumps({"Changes": [{"Action": "CREATE", "ResourceRecordSet": six}]})
+        self.lab.dns.run(f"aws route53 change-resource-record-sets --hosted-zone-id {self.lab.dns.zone} --change-batch '{changes}'")
         self.lab.dns.run(checks + records)
         made = self.lab.dns.look()
+        self.assertEqual(made.named(SERVICE_NAME, "AAAA"), [])  # it would never follow
         for copy in (made, self.terraform()):
             for node in ("a1", "b1", "c1"):
                 self.assertEqual(self.answers(copy, ("site-a", node)), ["127.10.1.1"])
