@@ -51,7 +51,7 @@ static const struct field fields[] = {
           .help = "The region that requests are signed for, wherever the service runs."),
     FIELD(route53_keys, ttl_s, "ttl", INT, .unit = "seconds", .max = 86400, .fallback = "60",
           .help = "The record's TTL: how long a resolver may still send clients to the old site. route53_sets changes "
-                  "no TTL, and warns of a longer one."),
+                  "no TTL, and warns of a longer one, but not at the target of an alias."),
     FIELD_LIST(
         route53_keys, servers, server_count, "servers", TEXTS, .shape = &shape_address,
         .help = "The name servers whose answers coord checks. Set them if the nodes find a different delegation than "

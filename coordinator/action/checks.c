@@ -170,6 +170,7 @@ static void begin_service(struct checks *c, const struct state *s, service_id se
     a->service = service;
     a->config = svc->config;
     a->epoch = svc->lease.epoch + 1;
+    text_set(a->primary_name, sizeof a->primary_name, "%s", state_site_name(s, svc->primary));
     a->site = c->config.own(c->config.ctx);
     text_set(a->site_name, sizeof a->site_name, "%s", state_site_name(s, a->site));
     begin_step(c, 0);

@@ -42,6 +42,7 @@ struct route53_step {
     unsigned name;      /* index of the name being read; past the last one: the change is sent */
     unsigned page_sets; /* fewer than SETS_MAX after a page was too long: it has the sets of the following names, too */
     bool right;         /* all that was read is as it should be */
+    bool serves;        /* the site is the primary's, and the name's sentinel says so too */
     bool must_fail;     /* the batch only tests the right to write */
     char escaped[DNS_NAME_MAX], mark_name[DNS_NAME_MAX]; /* of the name that is read */
     struct route53_look look;                            /* at the sentinel, then at the name */
@@ -203,6 +204,10 @@ static void on_name(struct route53_step *r)
                         "%s has ttl %" PRIu32 ", not %" PRIu32 ": after a move clients go to the old site for so long",
                         TEXT_SHORT(seen->name, 60), seen->ttl_s, r->keys->ttl_s);
         return;
+    } else if (r->a->checks && r->serves && seen->count > 0) {
+        step_end_failed(r->a, "somebody has turned the records of %s away from %s: coordctl takeover %s",
+                        TEXT_SHORT(seen->name, 50), r->a->site_name, r->a->config.name);
+        return;
     } else {
         r->right = r->right && seen->count == 0;
     }
@@ -216,7 +221,7 @@ static void on_mark(struct route53_step *r)
     char *seen = r->look.value;
     size_t length = strlen(seen);
     bool ours = false;
-    struct sentinel written = r->wanted;
+    struct sentinel written = r->wanted, found;
 
     if (length >= 2 && seen[0] == '"' && seen[length - 1] == '"') { /* as TXT is written there */
         memmove(seen, seen + 1, length - 2);
@@ -227,8 +232,11 @@ static void on_mark(struct route53_step *r)
         return;
     }
     r->right = r->right && ours;
-    if (step_sentinel_only(r->a) && r->look.count > 0)
-        (void)sentinel_parse(&written, seen); /* it was judged above */
+    r->serves = false;
+    if (r->look.count > 0 && sentinel_parse(&found, seen) == STATUS_OK) {
+        r->serves = text_equal(found.site, r->a->site_name) && text_equal(found.site, r->a->primary_name);
+        written = step_sentinel_only(r->a) ? found : written;
+    }
     if (step_sentinel_only(r->a) && r->look.count == 0) {
         route53_delete_nothing(&r->batch, r->mark_name);
         r->must_fail = true;

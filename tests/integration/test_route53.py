@@ -299,6 +299,10 @@ class Route53(Amazon):
         self.assertCountEqual(*rest)
         self.assertIn("it was so already", self.point_at("site-b", 2, action="route53_sets")[1])
         self.assertIn("epoch 2 of site-b is published", self.point_at("site-a", 1, action="route53_sets")[1])
+        self.assertEqual(self.check(action="route53_sets"), FINE)
+        changes = [{"Action": "UPSERT", "ResourceRecordSet": one} for one in before if "SetIdentifier" in one]  # as Terraform would
+        self.sdk.change_resource_record_sets(HostedZoneId=self.zone, ChangeBatch={"Changes": changes})
+        self.assertIn(f"turned the records of {NAME} away from site-b", self.check(action="route53_sets"))
 
     def test_an_older_writer_between_its_two_reads_does_not_win(self) -> None:
         for site, weight in ("site-a", 0), ("site-b", 1):
