@@ -568,7 +568,7 @@ await_streaming() {
         query=$(streamed_timeline)
         seen=$(at_standby "$query")
         [ "$seen" != "$timeline" ] || return 0
-        [ $SECONDS -lt 900 ] || fail "it runs as a standby, and receives nothing: its own log has the reason"
+        [ $SECONDS -lt 900 ] || fail "it runs as a standby, and receives nothing: see its own log; if WAL 'has already been removed', make a new copy"
         sleep 0.5
     done
     fail "the server has ended again: its own log has the reason"
@@ -589,6 +589,14 @@ stands_still() {
         sleep 0.5
     done
     [ -n "$before" ]
+}
+
+# A person holds the replay up to rescue rows. A restart would end a pause, and a rewind would pass over a delay.
+spare_held_replay() {
+    case $(at_standby "SELECT wait_event FROM pg_stat_activity WHERE backend_type = 'startup'") in
+    RecoveryPause) fail "its replay is paused, and a restart would resume it: SELECT pg_wal_replay_resume() there" ;;
+    RecoveryApplyDelay) fail "it follows only after its recovery_min_apply_delay: wait for that, or reset it" ;;
+    esac
 }
 
 # A standby that has received more than the new primary can never follow it. A dry run of pg_rewind tells that case from other reasons for standing still.
@@ -636,6 +644,7 @@ if is_standby; then # an earlier run got this far, perhaps following another pri
     follow_primary "$data"
     "$bin/pg_ctl" reload -D "$data" >/dev/null 2>&1 || start_on_own_timeline
     if stands_still; then
+        spare_held_replay
         may_rewrite
         ! has_parted || treat_as_old_primary
     fi

@@ -580,6 +580,14 @@ class RejoinTest(Pair):
         self.assert_whole()
         self.assert_saved()
 
+    def test_a_standby_whose_replay_a_person_has_paused_is_not_restarted(self):
+        third = self.server(copy_of=self.old)
+        third.sql("SELECT pg_wal_replay_pause()")
+        self.part()
+        self.old = third
+        self.assertIn("its replay is paused", self.rejoin().stdout)
+        self.assertEqual(third.sql("SELECT pg_is_wal_replay_paused()"), [(True,)])
+
 
 if __name__ == "__main__":
     unittest.main()
