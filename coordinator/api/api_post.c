@@ -25,9 +25,11 @@ static struct json_t *started_body(const struct state *s, const struct command_o
 }
 
 /* The exact command that would override what says no now, or why no override exists. */
-static void override_command(const struct state *s, service_id service, site_id site, uint32_t no, uint32_t overrides,
-                             char *out, size_t capacity)
+static void override_command(const struct state *s, const struct command_operation_start *start, uint32_t no, char *out,
+                             size_t capacity)
 {
+    service_id service = start->service;
+    site_id site = start->to;
     const char *name = s->services[service].config.name;
     uint32_t firm = no & gates_check(s, service, site, OPERATION_PROMOTE, UINT32_MAX, s->now_ms);
     bool old_primary = ((no >> GATE_STANDBY) & 1u) != 0; /* else that gate is firm */
@@ -49,10 +51,12 @@ static void override_command(const struct state *s, service_id service, site_id 
     else if (firm != 0)
         text_set(out, capacity, "%s (nobody can override this)", gates_say(s, service, site, firm, s->now_ms).text);
     else
-        text_set(out, capacity, "%s%s%scoordctl promote %s -s %s --force=%s --reason \"WHY\" --confirm %s",
+        text_set(out, capacity, "%s%s%s%scoordctl promote %s -s %s --force=%s --reason \"WHY\" --confirm %s",
+                 start->kind == OPERATION_SWITCHOVER && !old_primary ? "mend that; or, to accept a loss of writes: "
+                                                                     : "",
                  old_primary ? "only if no newer server is left (all that was written since " : "",
                  old_primary ? state_site_name(s, site) : "", old_primary ? " was the primary is lost): " : "",
-                 state_site_name(s, site), name, gates_words(no | overrides).text, name);
+                 state_site_name(s, site), name, gates_words(no | start->overrides).text, name);
 }
 
 static void answer_gates(const struct state *s, struct http_exchange *x, const struct command_operation_start *start,
@@ -62,7 +66,7 @@ static void answer_gates(const struct state *s, struct http_exchange *x, const s
     char fix[400];
     struct json_t *body;
 
-    override_command(s, start->service, start->to, no, start->overrides, fix, sizeof fix);
+    override_command(s, start, no, fix, sizeof fix);
     body = api_error(STATUS_REFUSED, fix[0] != '\0' ? fix : NULL, message);
     json_put(body, "gates", api_view_gates(s, start->service, start->to, start->kind, start->overrides, s->now_ms));
     api_answer(x, 409, body);

@@ -124,7 +124,7 @@
     X(PHRASE_MODE, "mode", "mode is {mode}: coord moves nothing until the services file says mode: auto or propose") \
     X(PHRASE_VM_PAUSE, "vm_pause", "a virtual machine that was paused could wake and still write: set accept_vm_pause: true, or give {site} a switch_off_program") \
     X(PHRASE_UNRECEIVED, "unreceived", "make {site} stream from the primary: it has received nothing for {silent_ms} while the primary wrote; {allowed_ms} are allowed") \
-    X(PHRASE_LAGS, "lags", "{site} streams but lags: wait until it is within {allowed_ms} and {allowed_bytes} bytes of the primary") \
+    X(PHRASE_LAGS, "lags", "{site} streams but lags: wait until it is within {allowed_ms} and {allowed_bytes} bytes of the primary; if it has a recovery_min_apply_delay, reset that") \
     X(PHRASE_LAGGED, "lagged", "make {site} stream from the primary: when last measured it lagged by more than {allowed_ms} or {allowed_bytes} bytes, or it has branched off") \
     X(PHRASE_ONLY_PARTNER, "only_partner", "only {site} is known to hold every acknowledged write: promote that site") \
     X(PHRASE_NO_PARTNER, "no_partner", "replication is sync, and no standby is known to hold every acknowledged write") \
