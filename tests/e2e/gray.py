@@ -29,7 +29,7 @@ def a_standby_that_streams_and_gets_nowhere_is_not_promoted(stage: Stage) -> Non
     stage.await_health("warning", "site-b streams but lags")
     stage.expect("to accept a loss of writes: coordctl promote" in stage.ctl_refused("site-c", "switchover", "site-b"), "a switchover is refused, and the price of force named")
     lab.a.kill()
-    stage.await_health("critical", "the service is not moved")
+    stage.await_health("critical", ", and the service is not moved: ")
     stage.expect(lab.server("site-b").in_recovery() and not stage.operations(), "site-b is still a standby")
 
 
