@@ -234,7 +234,8 @@ static void judge_logins(const struct state *s, const struct service *svc, struc
             "primary %s answers no new client; open sessions still write, so the service is not moved",
             state_site_name(s, svc->primary));
     api_way_out(out,
-                "check whether logins wait for a lock (ps shows `waiting`), or the primary's postmaster is "
+                "event=opinion in coordd's log has the error; logins may wait for a lock (ps shows `waiting`), or the "
+                "postmaster be "
                 "stopped or overloaded; after a kill -9, %s",
                 service_enforced(svc) ? "coord restarts PostgreSQL or fails over"
                                       : "start it yourself: coord does not, while the lease is not enforced");

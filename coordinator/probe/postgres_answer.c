@@ -5,7 +5,6 @@
 
 #include "base/bytes.h"
 
-#define GUARD_CLASS "LG"
 #define GUARD_CLOSED "LG001" /* lease_guard's refusal of a commit */
 
 /* All of this is in shared memory or in the page cache: a read must not wait for a disk, which only the canary tests.
@@ -69,29 +68,26 @@ bool postgres_answer_no_canary(const char *sqlstate)
     return false;
 }
 
-/* A server that gives one of these SQLSTATEs (a class of two letters, or a whole code) is alive, and a failover would not help. Any other counts as
- * failed: the server starts, recovers or stops (57P03, 57P01), hangs for longer than our statement may take (57014, 55P03), has no memory or disk left
- * (53200, 53100), or has an internal error (58, XX). */
-static const char *const signs_of_life[] = {
-    GUARD_CLASS, /* a commit was refused because there is no lease */
-    "25006",     /* a standby does not write */
-    "54000",     /* transaction ids are used up, at the standby too */
-    "53300",     /* every connection slot is taken, which any user of the database can do */
-    "28",        /* our login: role, password, pg_hba.conf */
-    "3D",        /* our database is not there */
-    "55000",     /* or a person has closed it to connections */
-    "55006",     /* or is dropping it */
-    "3F",        /* our schema, */
-    "42",        /* our table, or our rights */
-    "22",        /* a setting that we asked for */
+/* The SQLSTATEs (a class of two letters, or a whole code) of a server that another could replace. Any other error shows that the server is alive: its
+ * cause is our login, a setting, or something in the database, which the standby has too. */
+static const char *const signs_of_failure[] = {
+    "08",    /* a connection has broken, behind a pooler too */
+    "25P04", /* transaction_timeout has ended a statement that hung */
+    "53000", /* no resources, */
+    "53100", /* no disk, */
+    "53200", /* no memory; but any user can take every connection slot (53300) */
+    "55P03", /* the statement waited for a lock, which a commit that hangs may hold */
+    "57",    /* the server starts, recovers or stops, or the statement took too long */
+    "58",    /* the system refuses a read or a write */
+    "XX",    /* an internal error, or damaged data */
 };
 
 static bool is_alive(const char *sqlstate)
 {
-    for (size_t i = 0; i < sizeof signs_of_life / sizeof signs_of_life[0]; i++)
-        if (strncmp(sqlstate, signs_of_life[i], strlen(signs_of_life[i])) == 0)
-            return true;
-    return false;
+    for (size_t i = 0; i < sizeof signs_of_failure / sizeof signs_of_failure[0]; i++)
+        if (strncmp(sqlstate, signs_of_failure[i], strlen(signs_of_failure[i])) == 0)
+            return false;
+    return sqlstate[0] != '\0';
 }
 
 enum probe_outcome postgres_answer_error(const struct error *err, const char *sqlstate, struct postgres_view *view)
