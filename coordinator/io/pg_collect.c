@@ -49,10 +49,6 @@ void pg_connect_judge(const char *message, char sqlstate[6], struct error *err)
     if (reason != NULL && strncmp(message, "connection to server", 20) == 0)
         message = reason + 9;
     first_line(line, sizeof line, message);
-    /* The postmaster gives no code when it cannot fork. Newer versions of libpq do not repeat what it says before TLS. */
-    if (strstr(line, "could not fork new process") != NULL ||
-        strstr(line, "error response during SSL exchange") != NULL)
-        memcpy(sqlstate, "53300", 6);
     if (sqlstate[0] != '\0')
         (void)error_set(err, STATUS_REFUSED, "%s", line);
     else if (strstr(line, "does not support SSL") != NULL)

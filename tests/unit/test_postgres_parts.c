@@ -40,8 +40,6 @@ TEST(a_refusal_by_a_living_server_is_no_failure)
         { "connection to server at \"a\", port 6432 failed: FATAL:  08P01: server login has been failing\n",
           PROBE_FAILED },
         { "FATAL:  08P01: password authentication failed\n", PROBE_NEUTRAL }, /* PgBouncer's */
-        { "could not fork new process for connection: Resource temporarily unavailable\n", PROBE_NEUTRAL },
-        { "server sent an error response during SSL exchange\n", PROBE_NEUTRAL },
         { "FATAL:  P0001: a login trigger says no\n", PROBE_NEUTRAL },
         { "ERROR:  23502: null value in column of an audit table\n", PROBE_NEUTRAL },
         { "FATAL:  57P03: the database system is in recovery mode\n", PROBE_FAILED },
