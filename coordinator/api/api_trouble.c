@@ -255,7 +255,8 @@ void api_judge_other_standbys(const struct state *s, const struct service *svc, 
         const struct site_view *view = &svc->views[svc->config.sites[i].site];
         const char *site = state_site_name(s, svc->config.sites[i].site);
 
-        if (!view->behind)
+        /* While its node is silent, the standby may well stream. */
+        if (!view->behind || !service_site_heard(s, svc, svc->config.sites[i].site))
             continue;
         text_add(out->summary, sizeof out->summary, "; but %s has received nothing for %s, and may hold a failover up",
                  site, text_span(span, now_ms - view->unreceived_ms));
