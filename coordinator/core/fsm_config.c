@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "core/partner.h"
 #include "core/standby.h"
+#include "core/verdict.h"
 
 /* --- is the change allowed? --- */
 
@@ -69,6 +70,11 @@ static const char *change_refused(const struct service *svc, const struct servic
         return "drill-isolated cannot change before its drill is torn down (coordctl drill status)";
     if (svc->primary != SITE_NONE && service_config_site(next, svc->primary) == NULL)
         return "its primary's site is missing under sites";
+    /* Without its partner the service is asynchronous, and another standby would be promoted without a question. */
+    if (svc->partner.in_sync && service_config_site(next, svc->partner.site) == NULL &&
+        (!lease_live(&svc->lease) || verdict_accuses_primary(svc)))
+        return "its primary is lost, and a site that is missing under sites holds its last writes: start one of the "
+               "two, or first promote another with --force=gap";
     if (drill_active(&svc->drill) && service_config_site(next, svc->drill.home) == NULL)
         return "its drill must return to a site that is missing under sites: coordctl drill stop ends the drill";
     for (unsigned i = 0; i < svc->config.site_count && service_promises_may_run(svc); i++)

@@ -370,6 +370,20 @@ TEST_ON(a_partner_whose_site_is_removed_is_replaced, struct core *k)
     assert_int_equal(core_app(k)->partner.site, C);
 }
 
+TEST_ON(the_partner_of_a_lost_primary_cannot_be_removed, struct core *k)
+{
+    struct service_config config;
+
+    core_add_c(k);
+    assert_int_equal(in_sync(k, REPLICATION_DEGRADABLE)->site, B);
+    assert_accepted(core_heard(k, NODE_A, false) && core_expire(k), k);
+    config = core_app(k)->config;
+    assert_accepted(core_configure(k, &config), k);
+    config.sites[1] = config.sites[--config.site_count];
+    assert_refused(core_configure(k, &config), k);
+    assert_true(partner_forbids(core_app(k), C));
+}
+
 TEST_ON(a_sync_service_without_a_standby_has_an_outage, struct core *k)
 {
     in_sync(k, REPLICATION_SYNC);
