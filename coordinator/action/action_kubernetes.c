@@ -177,6 +177,7 @@ static const struct record record = {
 struct kubernetes_step {
     const struct cluster *cluster;
     unsigned place;                      /* of the next command */
+    bool dry_run;                        /* the running command is one */
     char right[WORKLOAD_MAX_BYTES + 10]; /* that the running command asks for: "scale deployment/api"; "": none */
 };
 
@@ -296,6 +297,7 @@ static bool words_for_check(const struct attempt *a, unsigned place, struct allo
     const struct kubernetes_keys *keys = a->with;
     struct kubernetes_step *k = a->self;
 
+    k->dry_run = false;
     if (place-- == 0) {
         words_for_read(a, k->cluster, out);
         return true;
@@ -303,6 +305,7 @@ static bool words_for_check(const struct attempt *a, unsigned place, struct allo
     if (keys->apply[0] != '\0' && !keys->unchecked && place-- == 0) {
         words_for_change(keys, out);
         deploy_word(out, "--dry-run=server");
+        k->dry_run = true;
         word_for_manifests(keys, k->cluster, out);
         return true;
     }
@@ -448,7 +451,7 @@ static void next(struct attempt *a)
     } else if (step_removes(a)) {
         step_end_ok(a, "its objects are deleted, and %s has no pods", keys->name_space);
     } else if (a->checks) {
-        step_end_ok(a, "the cluster answers, and would allow the step");
+        step_end_ok(a, "the cluster answers, and the check found nothing in the way");
     } else {
         end_done(a);
     }
@@ -460,6 +463,8 @@ static void on_ended(struct attempt *a, const struct error *err)
 
     if (err != NULL && k->right[0] != '\0' && strncmp(a->output, "no", 2) == 0)
         step_end_failed(a, "the kubeconfig's account may not %s: give it the rules in docs/configuration.md", k->right);
+    else if (err != NULL && k->dry_run)
+        step_end_failed(a, "dry run (`unchecked: true` if only a move can pass it): %s", TEXT_SHORT(err->text, 100));
     else if (err != NULL)
         step_end_failed(a, "%s", err->text);
     else

@@ -121,7 +121,7 @@ class Kubernetes(unittest.TestCase):
 
     @mock.patch.dict(os.environ, RUN_ACTION_CHECK="127.0.0.1:53")
     def test_a_check_changes_nothing_and_finds_missing_manifests_and_a_wrong_login(self) -> None:
-        self.assertEqual(self.do(apply="overlays/production", workloads=["deployment/api"]), (True, "the cluster answers, and would allow the step"))
+        self.assertEqual(self.do(apply="overlays/production", workloads=["deployment/api"]), (True, "the cluster answers, and the check found nothing in the way"))
         self.assertIsNone(self.cluster.get(*API))
         self.assertFalse(self.do(apply="overlays/nowhere")[0])
         config = self.host / "config"
@@ -139,7 +139,7 @@ class Kubernetes(unittest.TestCase):
     @mock.patch.dict(os.environ, RUN_ACTION_CHECK="127.0.0.1:53")
     def test_a_check_finds_manifests_that_the_cluster_refuses(self) -> None:
         (self.host / "manifests/bad.yaml").write_text(MANIFEST.replace("replicas: 2", "replicas: -2"), encoding="utf-8")
-        self.assertRegex(self.do(apply="bad.yaml")[1], "(?i)invalid|greater than or equal to 0")
+        self.assertRegex(self.do(apply="bad.yaml")[1], "(?i)^dry run .*unchecked: true.*(invalid|greater than or equal to 0)")
         self.assertTrue(self.do(apply="bad.yaml", unchecked=True)[0])
 
     @mock.patch.dict(os.environ, RUN_ACTION_CHECK="127.0.0.1:53")
