@@ -373,8 +373,8 @@ static enum status update_build(const struct rfc2136 *r, struct dns_message *out
     sentinel_format(&r->wanted, records[1].value, sizeof records[1].value);
     if (r->sentinel_only && r->sentinel_seen)
         (void)text_copy(records[1].value, sizeof records[1].value, r->seen);
-    if (r->sentinel_only &&
-        !r->read_only) { /* deleting an address that no name has proves the right to change the real one */
+    /* Deleting an address that no name has proves the right to change the real one. */
+    if (r->sentinel_only && !r->read_only) {
         (void)text_copy(records[0].value, sizeof records[0].value, r->type == DNS_TYPE_A ? "0.0.0.0" : "::");
         update.also_delete = &records[0];
     }

@@ -69,8 +69,8 @@ static const struct field fields[] = {
                   "less than 60 only for Enterprise zones, and sets the TTL of a proxied record itself."),
     FIELD(cloudflare_keys, proxied, "proxied", BOOL, .fallback = "false",
           .help = "true: Cloudflare's proxy is in front of the service, so DNS answers with Cloudflare's own address "
-                  "and coord does not compare the answer. A name that is proxied stays so, and an address record that "
-                  "is not stays unproxied."),
+                  "and coord does not compare the answer. A name that has a proxied record stays proxied. Otherwise an "
+                  "existing address record stays unproxied."),
     FIELD(cloudflare_keys, token, "token", TEXT, .required = true, .shape = &shape_key, .example = "cloudflare",
           .hint = "where it is stands in each node's file, under secrets: - { name: cloudflare, from: \"file:/PATH\", "
                   "for: [ \"api.cloudflare.com\" ] }; here write token: cloudflare",
