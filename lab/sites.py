@@ -161,7 +161,7 @@ class Lab:
         else:
             # Small WAL segments make the archive a third smaller, and promotions and rewinds cheaper. The quickstart and tests/bench/failover keep the default.
             self._create_databases(primary, standbys, wal_segment_mb=16 if template is None else 1)
-            if template is not None:
+            if template is not None and len(standbys) == 1:  # packing removes WAL that an earlier standby still needs
                 primary.pack(template)
         for server in (primary, *standbys):
             server.enable_guard()
