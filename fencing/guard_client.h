@@ -32,6 +32,8 @@ struct guard_status {
     uint64_t system;   /* the system identifier of its database */
     uint32_t timeline; /* with `lsn`: how far the server is (docs/lease_guard.md) */
     uint64_t lsn;
+    uint32_t replayed_timeline; /* with `replayed_lsn`: how far its recovery has come, also once that has ended */
+    uint64_t replayed_lsn;
     char obstacle[16];      /* to a promotion; "none" */
     uint64_t order;         /* the order that named the partner; 0: none */
     bool required;          /* commits wait for the partner */

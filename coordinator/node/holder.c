@@ -267,14 +267,22 @@ bool holder_leaves_alone(const struct holder *h, const struct state *s, service_
 
 /* A person may promote a primary that has come up as a standby. Its position on the new timeline says nothing, but this life of the server still holds all that it
  * had replayed. So that earlier position is reported until the log knows the life. */
-static void note_server(struct holder_service *hs, const struct mark *mark, const struct holder_guard *guard)
+static struct holding holding_to_report(const struct mark *mark, const struct holder_guard *guard)
 {
-    bool was_whole = hs->identity.instance == guard->instance && hs->holding.in_recovery &&
-                     mark_objection(mark, &hs->holding, guard->instance) == OBSTACLE_NONE;
+    struct holding earlier = guard->replayed;
 
-    if (!was_whole || guard->in_recovery || mark_objection(mark, &guard->holding, guard->instance) == OBSTACLE_NONE)
-        hs->holding = guard->holding;
-    identity_on_guard(&hs->identity, guard->holding.system, guard->instance, guard->directory);
+    if (mark_objection(mark, &guard->holding, guard->instance) == OBSTACLE_NONE ||
+        mark_objection(mark, &earlier, guard->instance) != OBSTACLE_NONE)
+        return guard->holding;
+    earlier.in_recovery = true; /* the mark learns the life, and keeps its position */
+    return earlier;
+}
+
+static enum obstacle objection(const struct mark *mark, const struct holder_guard *guard)
+{
+    struct holding has = holding_to_report(mark, guard);
+
+    return mark_objection(mark, &has, guard->instance);
 }
 
 /* Finds the obstacle that this node reports for its server. `guard` is NULL if the guard did not answer. */
@@ -290,7 +298,7 @@ static void look_for_obstacle(struct holder *h, const struct state *s, service_i
         return;
     hs->timeline = guard != NULL ? guard->holding.timeline : 0;
     if (guard != NULL && guard->instance != 0)
-        note_server(hs, &svc->mark, guard);
+        identity_on_guard(&hs->identity, guard->holding.system, guard->instance, guard->directory);
     doubted = doubt(h, s, service, site);
     if (doubted != OBSTACLE_NONE) /* also while the server is stopped */
         hs->obstacle = doubted;
@@ -301,7 +309,7 @@ static void look_for_obstacle(struct holder *h, const struct state *s, service_i
     else if (guard->bypass && svc->primary != site && svc->primary != SITE_NONE)
         hs->obstacle = OBSTACLE_OPEN;
     else
-        hs->obstacle = mark_objection(&svc->mark, &hs->holding, guard->instance);
+        hs->obstacle = objection(&svc->mark, guard);
     /* Lacking writes is no obstacle for an old primary, which an operator may choose anyway, nor for a server that is still replaying after a crash. */
     if (hs->obstacle == OBSTACLE_LACKS && (svc->primary != site || !service_enforced(svc) || guard->in_recovery))
         hs->obstacle = OBSTACLE_NONE;
@@ -347,7 +355,7 @@ void holder_on_guard(struct holder *h, const struct state *s, service_id service
                                    .known_index = sample->known_index,
                                    .machine = h->machine,
                                    .directory = guard->directory,
-                                   .holding = h->services[service].holding,
+                                   .holding = holding_to_report(&svc->mark, guard),
                                    .partner = guard->partner };
     sample->instance = guard->instance;
     sample->t0_us = guard->now_us;

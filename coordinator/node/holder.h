@@ -28,6 +28,7 @@ struct holder_guard {
     bool in_recovery;
     epoch_t closed_epoch; /* no epoch up to it opens it again */
     struct holding holding;
+    struct holding replayed; /* how far the recovery of this life has come; never `in_recovery` */
     struct partner_report partner;
     enum obstacle login; /* what a login at the server has found; OBSTACLE_UNKNOWN: none has ended yet */
     /* As the guard reports it. OBSTACLE_ELSEWHERE: another server's guard answered, and the rest is not filled. */
@@ -95,7 +96,6 @@ struct holder_service {
     unsigned silences;    /* questions in a row that the guard did not answer */
     enum obstacle obstacle;
     struct identity identity;
-    struct holding holding; /* of the server, as the log is told */
     struct holder_sample samples[HOLDER_SAMPLES_MAX];
     struct holder_sample
         kept; /* left the ring while it could still open the guard: else a slow log would never open it */

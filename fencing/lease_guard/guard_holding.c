@@ -83,7 +83,9 @@ struct guard_holding guard_holding_read(const struct guard_status *status)
 {
     struct guard_holding h = { .system = GetSystemIdentifier(), .obstacle = status->clone ? "clone" : "none" };
 
-    h.lsn = GetXLogReplayRecPtr(&h.timeline); /* stays where it is when recovery ends; 0: there was none */
+    h.replayed_lsn = GetXLogReplayRecPtr(&h.replayed_timeline);
+    h.timeline = h.replayed_timeline;
+    h.lsn = h.replayed_lsn;
     if (status->in_recovery) {
         if (!status->clone)
             h.obstacle = obstacle();

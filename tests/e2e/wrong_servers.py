@@ -246,6 +246,21 @@ def a_primary_that_was_started_without_its_guard_leads_again_as_status_advises(s
 
 
 @scenario(timing=QUIET)
+def a_primary_that_was_promoted_by_hand_while_its_node_was_away_leads_again(stage: Stage) -> None:
+    lab, server = stage.lab, stage.lab.server("site-a")
+    lab.node("site-a").kill()
+    server.stop()
+    server.start_without_waiting("-c", "shared_preload_libraries=")
+    server.await_running()
+    server.stop()
+    server.start()
+    server.execute("SELECT pg_promote()")
+    lab.node("site-a").start()
+    lab.await_ready()
+    stage.nothing_moved()
+
+
+@scenario(timing=QUIET)
 def last_nights_copy_at_a_target_is_promoted_only_on_purpose(stage: Stage) -> None:
     """pg_promote fails after the point of no return, and somebody repairs the target from a backup."""
     lab, c = stage.lab, stage.lab.node("site-c")

@@ -45,7 +45,8 @@ class LeaseTest(unittest.TestCase):
         self.open(7)
         status = fields(self.guard.ask("status"))
         self.assertEqual(list(status), ["instance", "state", "epoch", "deadline_us", "now_us", "closed_epoch", "refused",
-                                        "in_recovery", "enforcing", "sealed", "system", "timeline", "lsn", "obstacle"])
+                                        "in_recovery", "enforcing", "sealed", "system", "timeline", "lsn", "replayed_timeline",
+                                        "replayed_lsn", "obstacle"])
         self.assertRegex(status["instance"], "^[0-9a-f]{16}$")
         self.assertEqual((status["state"], status["epoch"], status["closed_epoch"], status["in_recovery"], status["enforcing"]),
                          ("open", "7", "0", "0", "1"))

@@ -180,6 +180,7 @@ static void start(struct server *s, bool break_glass)
     if (s->in_recovery || s->acknowledged_lsn > s->wal.lsn) /* an older copy */
         s->acknowledged_lsn = 0;
     s->replaying = !s->in_recovery;
+    s->promoted_at = (struct wal){ 0 };
     if (s->replaying)
         sim_after(s->world->sim, sim_between(s->world->sim, 0, REPLAY_MAX_US), &s->process, on_replayed, NULL, s);
     s->streamed_us = INT64_MIN;
@@ -266,6 +267,7 @@ void server_promote(struct server *s, uint32_t reserved)
         sim_fail(s->world->sim, "timeline %u of service %u begins twice: nobody can tell the two apart", number,
                  ws->number);
     ws->timelines[number] = (struct timeline){ wal->timeline, wal->lsn };
+    s->promoted_at = *wal;
     wal->timeline = number;
     s->history_count = 0;
     s->inherited_lsn = 0;

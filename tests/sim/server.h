@@ -50,9 +50,10 @@ struct server {
     struct sim_clock clock;
     bool running;
     bool in_recovery;
-    bool replaying; /* a primary that has just started: it is in recovery, too, and ends that by itself */
-    bool lagging;   /* hears how far the primary is, and receives nothing of it */
-    bool severed;   /* by level: survives a restart */
+    bool replaying;         /* a primary that has just started: it is in recovery, too, and ends that by itself */
+    struct wal promoted_at; /* where this life has left recovery by a promotion; zeros: it has not */
+    bool lagging;           /* hears how far the primary is, and receives nothing of it */
+    bool severed;           /* by level: survives a restart */
     /* By a person who vouched for it. It does not start as a primary while a promotion may depend on that. */
     bool switched_off;
     bool host_dead;   /* the whole site: nobody answers, not even with a refusal */

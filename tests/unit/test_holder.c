@@ -442,21 +442,17 @@ TEST_ON(a_pause_allows_an_open_guard_and_an_older_copy_at_the_primary, struct co
 
 TEST_ON(a_primary_that_was_promoted_by_hand_holds_what_it_had_replayed, struct core *k)
 {
-    const struct holding promoted = { .system = 7, .timeline = 2, .lsn = 900 };
-
+    guard.holding = (struct holding){ .system = 7, .timeline = 2, .lsn = 900 };
+    guard.instance++;
     assert_accepted(core_expire(k), k);
     core_app(k)->mark = (struct mark){ .system = 7, .timeline = 1, .lsn = 500, .instance = INSTANCE };
     for (uint64_t replayed = 499; replayed <= 500; replayed++) {
-        guard.instance++;
-        guard.in_recovery = true;
-        guard.holding = (struct holding){ .system = 7, .timeline = 1, .in_recovery = true, .lsn = replayed };
-        assert_int_equal(holder_answered(k, &guard), OBSTACLE_NONE);
-        guard.in_recovery = false;
-        guard.holding = promoted;
+        guard.replayed = (struct holding){ .system = 7, .timeline = 1, .lsn = replayed };
         assert_int_equal(holder_answered(k, &guard), replayed == 500 ? OBSTACLE_NONE : OBSTACLE_LACKS);
     }
     assert_int_equal(holder_last(SUBMITTED)->grant.enforcement.holding.lsn, 500);
-    guard.instance++; /* another life may be of another copy */
+    assert_true(holder_last(SUBMITTED)->grant.enforcement.holding.in_recovery);
+    guard.replayed = guard.holding; /* it was restarted after the promotion, and may be any copy */
     assert_int_equal(holder_answered(k, &guard), OBSTACLE_LACKS);
 }
 
