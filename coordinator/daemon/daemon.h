@@ -3,6 +3,7 @@
  *
  *   daemon.c           life: create in order, close in reverse order
  *   daemon_guards.c    the lease_guards beside this node
+ *   daemon_login.c     whether their servers would let this node promote
  *   daemon_describe.c  what people are told of it
  *   daemon_peers.c     what it tells the other nodes for people: logins that it tried, its warnings
  *   daemon_watch.c     what it watches besides the databases: DNS, requests, machines, checks
@@ -131,6 +132,9 @@ struct daemon_guard *daemon_guard_of(struct daemon *d, service_id service); /* N
 void daemon_host_finding(void *daemon, const char *service, char *out, size_t capacity_bytes);
 const char *daemon_rejoin_flaw(void *daemon, service_id service);
 void daemon_guard_ports(struct node_ports *ports); /* with the daemon as ctx */
+
+/* daemon_login.c: begins a test of the login if one is due. What it finds goes into `guard`. */
+void daemon_try_login(struct daemon_guard *guard);
 
 /* daemon_describe.c: for the API, with the daemon as ctx. */
 struct api_hooks daemon_describe(struct daemon *d);

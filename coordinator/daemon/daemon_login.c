@@ -1,0 +1,130 @@
+/* Tries whether a server on this host lets this node in, and would let it promote. The guard needs no login, a promotion does. */
+#include "daemon/daemon.h"
+
+#include <string.h>
+
+#include "base/text.h"
+#include "io/clock.h"
+#include "io/log.h"
+#include "io/pg.h"
+#include "postgres/promote.h"
+
+#define LOGIN_TIMEOUT_MS 2000u
+#define LOGIN_HANGS_MS 300000u
+#define LOGIN_PERIOD_US 10000000
+#define LOGIN_FAILURES 2 /* in a row, before status warns: one may be a busy moment */
+#define NO_PRIVILEGE "42501"
+#define STARTS_OR_STOPS "57P03"
+
+/* The word of an obstacle. Rights cannot be granted at a standby, so a missing one must be found while there is a primary. allow_alter_system came with
+ * PostgreSQL 17. */
+static const char rights_sql[] =
+    "SELECT CASE WHEN NOT " PROMOTE_RIGHTS_SQL " THEN 'no_rights'"
+    " WHEN current_setting('allow_alter_system', true) = 'off' THEN 'no_alter_system' ELSE 'none' END";
+
+/* A flaw is only a warning. An obstacle cannot be overridden, and such a server is still worth promoting when the primary is gone. */
+static void on_flaw(void *ctx, const struct pg_result *result, const struct error *err)
+{
+    struct daemon_guard *guard = ctx;
+
+    if (err == NULL)
+        text_set(guard->flaw, sizeof guard->flaw, "%s",
+                 result->row_count == 1 && result->cells[0][0] != NULL ? result->cells[0][0] : "");
+    else if (text_equal(result->sqlstate, NO_PRIVILEGE))
+        text_set(guard->flaw, sizeof guard->flaw, "%s; repeat the GRANTs of setup.sql at the primary", err->text);
+    pg_close(guard->login);
+}
+
+/* If the query fails, the previous finding is kept, as after a busy server has refused the login. */
+static void on_rights(void *ctx, const struct pg_result *result, const struct error *err)
+{
+    struct daemon_guard *guard = ctx;
+
+    if (err == NULL && result->row_count == 1 && result->column_count == 1 && result->cells[0][0] != NULL)
+        guard->login_found = obstacle_from_word(result->cells[0][0]);
+    if (err == NULL)
+        pg_query_begin(guard->login, promote_flaw_sql, NULL, 0, LOGIN_TIMEOUT_MS, on_flaw, guard);
+    else
+        pg_close(guard->login);
+}
+
+/* If the directory cannot be looked at, the previous finding is kept. */
+static void on_backend(void *ctx, const struct data_dir_state *state, const struct error *err)
+{
+    struct daemon_guard *guard = ctx;
+
+    guard->login_look = NULL;
+    if (err == NULL) {
+        guard->boxed_in = state->boxed_in;
+        guard->login_own = true;
+        pg_query_begin(guard->login, rights_sql, NULL, 0, LOGIN_TIMEOUT_MS, on_rights, guard);
+        return;
+    }
+    if (err->status == STATUS_NOT_FOUND) {
+        guard->login_own = false;
+        guard->login_found = OBSTACLE_CONNINFO;
+        text_set(guard->flaw, sizeof guard->flaw, "%s", obstacle_why(OBSTACLE_CONNINFO)); /* told at a primary, too */
+    }
+    pg_close(guard->login);
+}
+
+/* The login failed for a lasting reason. A server that is full, starting or slow may well let this node in when it is promoted. */
+static bool keeps_out(const char *sqlstate, const struct error *err)
+{
+    static const char authorization[] = "28", no_such_database[] = "3D";
+
+    if (err->status != STATUS_REFUSED)
+        return err->status == STATUS_INVALID || err->status == STATUS_UNREACHABLE;
+    return strncmp(sqlstate, authorization, 2) == 0 || strncmp(sqlstate, no_such_database, 2) == 0 ||
+           text_equal(sqlstate, NO_PRIVILEGE);
+}
+
+static void on_login(void *ctx, const char *sqlstate, const struct error *err)
+{
+    struct daemon_guard *guard = ctx;
+    const struct local_server *local = &guard->daemon->config->local[guard - guard->daemon->guards];
+    const char *service = local->service;
+
+    guard->login_failures = err == NULL || text_equal(sqlstate, STARTS_OR_STOPS) ? 0 : guard->login_failures + 1;
+    if (err == NULL)
+        guard->login_look = data_dir_job_begin(
+            &guard->daemon->loop, &(struct data_dir_order){ DATA_DIR_HOLDS, .pid = pg_backend(guard->login) },
+            local->data_dir, on_backend, guard);
+    else if (keeps_out(sqlstate, err))
+        guard->login_found = OBSTACLE_LOGIN;
+    else if (guard->login_failures >= LOGIN_FAILURES)
+        text_set(guard->flaw, sizeof guard->flaw, "coordd cannot log in by conninfo under local: (%s)", err->text);
+    else
+        return;
+    if (err != NULL && !text_equal(guard->no_login, err->text))
+        log_event(LOG_LEVEL_WARNING, "login_refused", "service=%s error=%s fix=%s", service, err->text,
+                  "conninfo under local: in this node's file, pg_hba.conf and pg_ident.conf of the server");
+    else if (err == NULL && guard->no_login[0] != '\0')
+        log_event(LOG_LEVEL_INFO, "login_works", "service=%s", service);
+    text_set(guard->no_login, sizeof guard->no_login, "%s", err != NULL ? err->text : "");
+}
+
+static void on_login_late(void *ctx, const char *sqlstate, const struct error *err)
+{
+    struct daemon_guard *guard = ctx;
+
+    (void)sqlstate;
+    (void)err;
+    pg_close(guard->login);
+}
+
+void daemon_try_login(struct daemon_guard *guard)
+{
+    int64_t now_us = clock_now_us();
+
+    if (now_us < guard->login_due_us || pg_is_busy(guard->login) || guard->login_look != NULL)
+        return;
+    /* A login that hangs keeps its place at the server even after it was given up. */
+    if (guard->login_failures >= LOGIN_FAILURES && pg_is_late(guard->login)) {
+        pg_await_begin(guard->login, LOGIN_HANGS_MS, on_login_late, guard);
+        return;
+    }
+    guard->login_due_us = now_us + LOGIN_PERIOD_US;
+    pg_connect_begin(guard->login, guard->daemon->config->local[guard - guard->daemon->guards].conninfo, NULL,
+                     LOGIN_TIMEOUT_MS, on_login, guard);
+}
