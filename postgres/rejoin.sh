@@ -574,18 +574,23 @@ await_streaming() {
     fail "the server has ended again: its own log has the reason"
 }
 
-start_server() { "$bin/pg_ctl" status -D "$data" >/dev/null || "${start[@]}" 8<&- 9>&- >&2; }
+# The start program may give up waiting while the server still replays.
+start_server() {
+    "$bin/pg_ctl" status -D "$data" >/dev/null || "${start[@]}" 8<&- 9>&- >&2 || "$bin/pg_ctl" status -D "$data" >/dev/null || exit 1
+}
 
-# True when the server runs and for 20 s neither streams nor replays.
+# True when the server runs and for 20 s neither streams nor replays. 2 s are enough once it has replayed past the end of its timeline: writes may be waiting for it.
 stands_still() {
-    local seen query position before=
+    local seen query position before='' patience=20 fork
+    fork=$(by_replication "TIMELINE_HISTORY $timeline" 2>/dev/null | sed '1s/^[^ ]* //' | awk -v own="$own_timeline" '$1 == own { print $2 }') || true
     SECONDS=0
-    while [ $SECONDS -lt 20 ]; do
+    while [ $SECONDS -lt $patience ]; do
         query=$(streamed_timeline) || exit
         seen=$(at_standby "SELECT coalesce(($query), 0), pg_last_wal_replay_lsn()") || exit
         read -r seen position <<<"$seen"
         [ "${seen:-0}" != "$timeline" ] || return 1
         [ "${position:-}" = "$before" ] || SECONDS=0 before=${position:-}
+        [[ -z $fork || -z $before || $(number "$before") -le $(number "$fork") ]] || patience=2
         sleep 0.5
     done
     [ -n "$before" ]
@@ -636,8 +641,8 @@ exec 9>"$begun/lock"
 flock -n 9 || fail "another coord-rejoin is at work in $data"
 forget_stale_lock
 # The slot keeps the WAL from now on. A slot without a position, or one that was invalidated, keeps none, and may never do so again.
-at_primary "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = '$slot' AND NOT active AND (restart_lsn IS NULL OR wal_status = 'lost')" >/dev/null
-at_primary "SELECT pg_create_physical_replication_slot('$slot', true) WHERE NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = '$slot')" >/dev/null
+at_primary "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = '$slot' AND NOT active AND (restart_lsn IS NULL OR wal_status = 'lost');
+    SELECT pg_create_physical_replication_slot('$slot', true) WHERE NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = '$slot')" >/dev/null
 why='an earlier try broke off' how=copied
 if is_standby; then # an earlier run got this far, perhaps following another primary
     how='it is a standby'
