@@ -54,6 +54,9 @@ const char *const promote_flaw_sql =
     " (SELECT 'the old primary could not follow it afterwards; give both servers the same ' || name"
     "  FROM current_setting('lease_guard.higher_limit', true) name, pg_stat_wal_receiver"
     "  WHERE name <> '' AND status = 'streaming' AND last_msg_send_time <> last_msg_receipt_time),"
+    " (SELECT format('it cannot confirm writes without its slot; set primary_slot_name = %s (docs/replication.md)', "
+    "slot)"
+    "  FROM CAST($1 AS text) slot WHERE slot NOT IN ('', current_setting('primary_slot_name'))),"
     " (SELECT 'a promotion could wait for a reader for ever; set ' || name || ' to a time, such as 30s'"
     "  FROM pg_settings WHERE name LIKE 'max\\_standby\\_%\\_delay' AND setting = '-1' LIMIT 1))"
     " WHERE pg_is_in_recovery()";

@@ -20,7 +20,8 @@
  * STATUS_UNKNOWN: pg_promote was sent, and the promotion may still complete. */
 struct session *promote_begin(struct session_request request);
 
-/* One cell, at a standby: why a failover would hang in its sever or at its first write, and the fix. No row or null: nothing was found. */
+/* One cell, at a standby: why a failover would hang in its sever or at its first write, and the fix. No row or null: nothing was found.
+ * $1: the replication slot that the standby must use; "" for an asynchronous service. */
 extern const char *const promote_flaw_sql;
 
 #endif

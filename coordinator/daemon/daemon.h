@@ -52,6 +52,7 @@ struct daemon_guard { /* one local server's lease_guard, and what was logged abo
     struct starter *starter;         /* NULL: the node's file does not say how to start it */
     struct pg *login;                /* to test whether the server lets this node in */
     struct data_dir_job *login_look; /* checks that the login has reached our server; NULL: no check runs */
+    char login_slot[NAME_MAX_BYTES]; /* for the test that is under way */
     bool login_own;                  /* the last such check has found it there */
     int64_t login_due_us;            /* when the next test is due */
     unsigned login_failures;         /* tests in a row that did not get in */
@@ -133,8 +134,8 @@ void daemon_host_finding(void *daemon, const char *service, char *out, size_t ca
 const char *daemon_rejoin_flaw(void *daemon, service_id service);
 void daemon_guard_ports(struct node_ports *ports); /* with the daemon as ctx */
 
-/* daemon_login.c: begins a test of the login if one is due. What it finds goes into `guard`. */
-void daemon_try_login(struct daemon_guard *guard);
+/* daemon_login.c: begins a test of the login if one is due. What it finds goes into `guard`. `slot`: as in promote_flaw_sql. */
+void daemon_try_login(struct daemon_guard *guard, const char *slot);
 
 /* daemon_describe.c: for the API, with the daemon as ctx. */
 struct api_hooks daemon_describe(struct daemon *d);

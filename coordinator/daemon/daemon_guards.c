@@ -100,7 +100,7 @@ static void own_guard_answered(struct asked *a, struct daemon_guard *guard)
     partner_slot(s, own, slot);
     if (guard->rejoiner != NULL)
         rejoiner_try(guard->rejoiner, &svc->config, own, slot, svc->primary);
-    daemon_try_login(guard);
+    daemon_try_login(guard, svc->config.replication != REPLICATION_ASYNC ? slot : "");
     follow_partner(a, guard);
     a->guard.directory = guard->own_directory;
     a->guard.login = guard->login_found;

@@ -39,11 +39,12 @@ static void on_flaw(void *ctx, const struct pg_result *result, const struct erro
 static void on_rights(void *ctx, const struct pg_result *result, const struct error *err)
 {
     struct daemon_guard *guard = ctx;
+    const char *slot = guard->login_slot;
 
     if (err == NULL && result->row_count == 1 && result->column_count == 1 && result->cells[0][0] != NULL)
         guard->login_found = obstacle_from_word(result->cells[0][0]);
     if (err == NULL)
-        pg_query_begin(guard->login, promote_flaw_sql, NULL, 0, LOGIN_TIMEOUT_MS, on_flaw, guard);
+        pg_query_begin(guard->login, promote_flaw_sql, &slot, 1, LOGIN_TIMEOUT_MS, on_flaw, guard);
     else
         pg_close(guard->login);
 }
@@ -113,7 +114,7 @@ static void on_login_late(void *ctx, const char *sqlstate, const struct error *e
     pg_close(guard->login);
 }
 
-void daemon_try_login(struct daemon_guard *guard)
+void daemon_try_login(struct daemon_guard *guard, const char *slot)
 {
     int64_t now_us = clock_now_us();
 
@@ -124,6 +125,7 @@ void daemon_try_login(struct daemon_guard *guard)
         pg_await_begin(guard->login, LOGIN_HANGS_MS, on_login_late, guard);
         return;
     }
+    text_set(guard->login_slot, sizeof guard->login_slot, "%s", slot);
     guard->login_due_us = now_us + LOGIN_PERIOD_US;
     pg_connect_begin(guard->login, guard->daemon->config->local[guard - guard->daemon->guards].conninfo, NULL,
                      LOGIN_TIMEOUT_MS, on_login, guard);

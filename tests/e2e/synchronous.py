@@ -86,7 +86,9 @@ def two_standbys_that_stream_and_confirm_nothing_are_an_outage(stage: Stage) -> 
     """Their receivers hang, as on a disk that takes no write. Both servers still answer, and say that they stream."""
     lab = stage.lab
     lab.replicate("sync")
+    lab.until(lambda: "set primary_slot_name = site_d" in lab.node("site-c").ctl_text("status"), 40, "a warning about the standby without a slot")
     lab.stream_from_slot("site-d")
+    lab.await_ready(40)
     with chat_of(stage) as chat:
         lab.until(lambda: lab.server("site-a").execute("SELECT count(*) FROM pg_replication_slots WHERE active") == [(2,)], 30, "both on their slots")
         lab.until(lambda: lab.node("site-c").service()["replication"]["in_sync"], 30, "a partner in sync")

@@ -264,12 +264,24 @@ TEST(a_role_that_cannot_see_the_receiver_severs_nothing)
     assert_non_null(strstr(outcome.err.text, "needs pg_monitor"));
 }
 
+static const char *flaw_with_slot(const struct pg_server *s, const char *slot)
+{
+    char sql[4000];
+
+    (void)snprintf(sql, sizeof sql, "DEALLOCATE ALL; SET ROLE coord_local; PREPARE flaw AS %s; EXECUTE flaw('%s')",
+                   promote_flaw_sql, slot);
+    return pg_server_sql(s, sql);
+}
+
 static const char *flaw_of(const struct pg_server *s)
 {
-    char sql[3000];
+    return flaw_with_slot(s, "");
+}
 
-    (void)snprintf(sql, sizeof sql, "SET ROLE coord_local; %s", promote_flaw_sql);
-    return pg_server_sql(s, sql);
+TEST(a_standby_that_could_not_become_the_partner_is_found)
+{
+    assert_says(flaw_with_slot(&standby, "site_d"), "set primary_slot_name = site_d");
+    assert_string_equal(flaw_with_slot(&primary, "site_d"), "");
 }
 
 static void expect_restore_flaw(const char *command, const char *flaw)
