@@ -87,7 +87,7 @@ void observer_read(struct observer *o, const struct server_read *read, const str
         o->canary_written_ms = read->primary_written_ms;
     if (o->role == ROLE_STANDBY && (o->canary_seen_ms < 0 || o->canary_written_ms < 0))
         return; /* not measured yet: the primary may be dead already, and readiness before the event is what counts */
-    lag_ms = o->canary_written_ms - o->canary_seen_ms;
+    lag_ms = read->holds_all ? 0 : o->canary_written_ms - o->canary_seen_ms;
     /* A row far in the future is one from before this node's wall clock was set back: it says nothing of the lag. */
     ready = o->role == ROLE_STANDBY && lag_ms <= max_lag_ms && lag_ms >= -max_lag_ms &&
             read->lacks_bytes <= config->max_lag_bytes;

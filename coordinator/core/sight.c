@@ -93,7 +93,10 @@ static void take_view(struct sight *s, const struct service *svc, const struct p
     if (!standby && s->site == svc->primary)
         s->shared->primary_lsn = view->current_lsn;
     s->received_lsn = standby ? view->received_lsn : 0;
-    if (!svc->partner.in_sync || svc->partner.site != s->site) /* what a partner lacks was acknowledged to nobody */
+    /* What a partner has not received was acknowledged to nobody. After a large write that may be much, and the canary comes behind it. */
+    if (svc->partner.in_sync && svc->partner.site == s->site)
+        read.holds_all = view->replay_keeps_up && view->received_lsn >= svc->partner.confirmed_lsn;
+    else
         read.lacks_bytes = sight_lacks_bytes(s);
     observer_read(&s->observer, &read, &svc->config);
     /* The lag may have stood still during the gap, and must be earned anew after it. A node that cannot measure could never earn it. */

@@ -20,6 +20,7 @@ struct postgres_view {
     uint64_t current_lsn;  /* a primary's; else 0 */
     uint64_t received_lsn; /* a standby's; 0: none */
     bool receiver_streaming;
+    bool replay_keeps_up;          /* a standby has replayed nearly all that it has received */
     int64_t canary_own_written_ms; /* when this node wrote its row, by its own wall clock: gives the lag. 0: no row */
     uint64_t system_identifier;
     instance_id instance; /* as the server's lease_guard shows it; 0: it has none */

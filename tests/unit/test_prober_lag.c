@@ -158,3 +158,42 @@ TEST(a_standby_that_lacks_more_than_max_lag_is_not_ready_unless_it_is_the_partne
     svc->partner.site = 2;
     run_until(standby_is_not_ready, "a standby that is not the partner");
 }
+
+static bool keeps_up;
+
+static bool ready_with_an_old_canary(void)
+{
+    struct postgres_view standby = { .in_recovery = true,
+                                     .received_lsn = 4000,
+                                     .receiver_streaming = true,
+                                     .replay_keeps_up = keeps_up,
+                                     .canary_own_written_ms = 1 };
+
+    answer(probe_of(0, LOOK_CANARY), PROBE_OK, NULL);
+    answer(probe_of(1, LOOK_READ_FRESH), PROBE_OK, &standby);
+    answer(probe_of(1, LOOK_READ_PERSISTENT), PROBE_OK, &standby);
+    return opinion_of(1).ready;
+}
+
+static bool not_ready_with_an_old_canary(void)
+{
+    return !ready_with_an_old_canary();
+}
+
+/* The canary waits in the network behind a large write, which no client has had an answer to. */
+TEST(a_partner_that_has_replayed_what_it_confirmed_is_ready_whatever_its_canary_says)
+{
+    struct partner *partner = &w->state.services[0].partner;
+
+    begin();
+    run_until(primary_is_up, "a primary");
+    *partner = (struct partner){ .site = 1, .in_sync = true, .confirmed_lsn = 4000 };
+    keeps_up = true;
+    run_until(ready_with_an_old_canary, "a ready partner");
+    keeps_up = false;
+    run_until(not_ready_with_an_old_canary, "a partner whose replay lags");
+    keeps_up = true;
+    run_until(ready_with_an_old_canary, "a ready partner");
+    partner->confirmed_lsn = 4001;
+    run_until(not_ready_with_an_old_canary, "an older copy in the partner's place");
+}
