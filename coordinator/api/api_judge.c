@@ -134,6 +134,7 @@ static void judge_lost(const struct state *s, service_id service, site_id target
         guard ? "correct guard_socket, or restart PostgreSQL with lease_guard, at " : "start coordd at ";
     uint32_t no = target != SITE_NONE ? standing_gates(s, service, target, now_ms) : 1u << GATE_TARGET;
     bool no_standby = (no & ((1u << GATE_STANDBY) | (1u << GATE_TARGET) | (1u << GATE_ABLE))) != 0;
+    bool may_lose_writes = (no & ((1u << GATE_READY) | (1u << GATE_GAP))) != 0;
     /* The lease may be unenforced, for example after a pause: nobody knows whether the lost site has opened its server. */
     const char *then = svc->lease.enforcement.enforcing ? "" : ", and may need your word that the old server is off";
     /* A pause ends the proof that the standby has every write, and only the primary could renew it. */
@@ -165,8 +166,10 @@ static void judge_lost(const struct state *s, service_id service, site_id target
     else if (resume_is_enough(s, service, now_ms))
         text_add(out->way_out, sizeof out->way_out, "coordctl resume %s: then the failover may start%s",
                  svc->config.name, then);
-    else if ((no & 1u << GATE_READY) != 0 && !silence)
-        api_way_out(out, "start PostgreSQL and coordd at %s; or, to accept a loss: coordctl promote %s -s %s", primary,
+    else if (may_lose_writes && !silence)
+        api_way_out(out, "start PostgreSQL and coordd at %s; or, %s: coordctl promote %s -s %s", primary,
+                    svc->partner.in_sync && svc->partner.site == target ? "with no acknowledged write lost"
+                                                                        : "to accept a loss",
                     to, svc->config.name);
     else
         text_add(out->way_out, sizeof out->way_out, "coordctl promote %s -s %s%s", to, svc->config.name,

@@ -3,13 +3,32 @@
 
 #include "base/text.h"
 #include "core/partner.h"
+#include "core/standby.h"
 #include "core/verdict.h"
+
+/* SITE_NONE: no server of the service is being made a standby. */
+static site_id rejoining_site(const struct state *s, const struct service *svc)
+{
+    for (unsigned i = 0; i < svc->config.site_count; i++) {
+        site_id site = svc->config.sites[i].site;
+
+        if (service_site_heard(s, svc, site) && service_own_opinion(s, svc, site)->obstacle == OBSTACLE_REJOINS)
+            return site;
+    }
+    return SITE_NONE;
+}
 
 static void say_what_is_missing(const struct state *s, const struct service *svc, struct api_judgement *out)
 {
     const char *partner = state_site_name(s, svc->partner.site);
+    site_id rejoins = rejoining_site(s, svc);
     char slot[NAME_MAX_BYTES];
 
+    if (svc->partner.site == SITE_NONE && rejoins != SITE_NONE) {
+        text_add(out->summary, sizeof out->summary, "%s is still being made its standby", state_site_name(s, rejoins));
+        api_way_out(out, "wait until it streams (docs/rejoin.md)");
+        return;
+    }
     if (svc->partner.site == SITE_NONE) {
         text_add(out->summary, sizeof out->summary, "no standby follows it");
         api_way_out(out, "start a standby and its coordd");
@@ -17,7 +36,13 @@ static void say_what_is_missing(const struct state *s, const struct service *svc
     }
     partner_slot(s, svc->partner.site, slot);
     text_add(out->summary, sizeof out->summary, "%s does not confirm its writes", partner);
-    api_way_out(out, "check that %s streams from the slot %s (docs/replication.md)", partner, slot);
+    if (svc->partner.in_sync && standby_receives(s, svc, svc->partner.site))
+        api_way_out(
+            out,
+            "it streams, but is behind: wait if much was written at once; else check the network and the disk at %s",
+            partner);
+    else
+        api_way_out(out, "check that %s streams from the slot %s (docs/replication.md)", partner, slot);
 }
 
 void api_judge_partner(const struct state *s, const struct service *svc, const struct api_promises *promises,

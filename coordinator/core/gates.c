@@ -481,7 +481,8 @@ site_id gates_best_target(const struct state *s, service_id service, int64_t now
             continue;
         for (uint32_t no = gates_check(s, service, site, OPERATION_FAILOVER, 0, now_ms); no != 0; no >>= 1)
             count += no & 1u;
-        if (count < fewest) {
+        /* Of two sites that are blocked, the partner is the one that is likely to hold more. */
+        if (count < fewest || (count == fewest && site == svc->partner.site && partner_required(svc))) {
             fewest = count;
             best = site;
         }

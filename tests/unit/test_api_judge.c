@@ -2,7 +2,6 @@
 #include "core_fixture.h"
 
 #include "api/api_internal.h"
-#include "core/partner.h"
 
 AROUND_EACH_TEST(core_setup, core_teardown);
 
@@ -22,29 +21,6 @@ TEST_ON(a_ready_pair_is_ok_and_needs_no_way_out, struct core *k)
     core_app(k)->drill = (struct drill){ .phase = DRILL_AWAY, .scheduled = true, .by_hand = true };
     assert_int_equal(judge(k)->health, API_WARNING);
     assert_string_equal(judge(k)->way_out, "coordctl failback app");
-}
-
-TEST_ON(a_synchronous_service_without_its_partner_is_not_ok, struct core *k)
-{
-    core_app(k)->config.replication = REPLICATION_DEGRADABLE;
-    assert_accepted(core_renew(k, true), k);
-    assert_int_equal(judge(k)->health, API_WARNING);
-    assert_non_null(strstr(judge(k)->way_out, "site-b streams from the slot site_b"));
-    core_app(k)->partner.in_sync = true;
-    assert_int_equal(judge(k)->health, API_OK);
-    core_app(k)->config.replication = REPLICATION_SYNC;
-    core_app(k)->partner.waited_count = PARTNER_PATIENCE;
-    assert_int_equal(judge(k)->health, API_CRITICAL);
-    assert_non_null(strstr(judge(k)->way_out, "replication: sync_degradable"));
-}
-
-TEST_ON(resume_is_not_advised_plainly_when_it_would_stop_the_writes, struct core *k)
-{
-    core_app(k)->config.replication = REPLICATION_SYNC;
-    core_app(k)->paused = true;
-    assert_string_equal(judge(k)->way_out, "coordctl resume app");
-    assert_accepted(core_opinion(k, NODE_B, B, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
-    assert_says(judge(k)->way_out, "first make a standby stream");
 }
 
 TEST_ON(the_lost_primary_is_named_first_when_the_standby_is_behind, struct core *k)
@@ -165,42 +141,6 @@ TEST_ON(a_lost_primary_is_told_with_what_happens_next, struct core *k)
     assert_string_equal(judge(k)->way_out, "start PostgreSQL and coordd at site-a");
     assert_accepted(core_opinion(k, NODE_B, B, OPINION_FAILED, ROLE_UNKNOWN, 1), k);
     assert_string_equal(judge(k)->way_out, "start PostgreSQL and coordd at site-a"); /* nobody else could take over */
-}
-
-/* A pause makes the service asynchronous, and only its lost primary could show that it is in sync again. */
-TEST_ON(a_synchronous_service_is_not_told_that_resume_starts_its_failover, struct core *k)
-{
-    core_lose_a(k);
-    core_app(k)->config.replication = REPLICATION_SYNC;
-    core_app(k)->partner = (struct partner){ .site = B, .in_sync = true };
-    assert_says(judge(k)->way_out, "coordctl pause app (after that, only a promotion by hand moves it)");
-    assert_accepted(core_set(k, SERVICE_PAUSE), k);
-    assert_says(judge(k)->way_out, "coordctl promote site-b -s app (during a pause it asks for more options)");
-}
-
-/* Without its partner, a virtual machine that was only paused could acknowledge writes after the move. */
-TEST_ON(nor_is_a_degradable_one_that_fears_a_paused_machine, struct core *k)
-{
-    core_lose_a(k);
-    core_app(k)->config.replication = REPLICATION_DEGRADABLE;
-    core_app(k)->config.accept_vm_pause = false;
-    core_app(k)->partner = (struct partner){ .site = B, .in_sync = true };
-    assert_says(judge(k)->way_out, "coordctl pause app (after that, only a promotion by hand moves it)");
-    assert_accepted(core_set(k, SERVICE_PAUSE), k);
-    assert_says(judge(k)->way_out, "coordctl promote site-b -s app");
-    core_app(k)->config.accept_vm_pause = true;
-    assert_says(judge(k)->way_out, "coordctl resume app: then the failover may start");
-}
-
-TEST_ON(writes_hang_when_the_partner_fails_while_renewals_are_handed_on, struct core *k)
-{
-    core_app(k)->config.replication = REPLICATION_DEGRADABLE;
-    core_app(k)->partner = (struct partner){ .site = B, .in_sync = true };
-    assert_accepted(core_opinion(k, NODE_B, B, OPINION_FAILED, ROLE_STANDBY, 0), k);
-    assert_int_equal(judge(k)->health, API_WARNING); /* the next renewals end the wait */
-    assert_accepted(core_heard(k, NODE_A, false), k);
-    assert_int_equal(judge(k)->health, API_CRITICAL);
-    assert_says(judge(k)->summary, "acknowledges nothing: its standby site-b has failed");
 }
 
 TEST_ON(a_failover_that_would_wait_for_an_unheard_holder_is_told, struct core *k)

@@ -35,11 +35,16 @@ static const struct partner *in_sync(struct core *k, enum replication replicatio
     return &core_app(k)->partner;
 }
 
-static void fail_over(struct core *k)
+static void accuse_a(struct core *k)
 {
     assert_accepted(core_opinion(k, NODE_B, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
     assert_accepted(core_opinion(k, NODE_C, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
     assert_accepted(core_heard(k, NODE_A, false), k);
+}
+
+static void fail_over(struct core *k)
+{
+    accuse_a(k);
     assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
     assert_accepted(core_assign(k, STEP_SEVER, B), k);
 }
@@ -382,6 +387,20 @@ TEST_ON(the_partner_of_a_lost_primary_cannot_be_removed, struct core *k)
     config.sites[1] = config.sites[--config.site_count];
     assert_refused(core_configure(k, &config), k);
     assert_true(partner_forbids(core_app(k), C));
+}
+
+TEST_ON(nor_can_the_partner_of_an_accused_primary_whose_lease_still_runs, struct core *k)
+{
+    struct service_config config;
+
+    core_add_c(k);
+    assert_int_equal(in_sync(k, REPLICATION_DEGRADABLE)->site, B);
+    accuse_a(k);
+    assert_true(lease_live(&core_app(k)->lease));
+    config = core_app(k)->config;
+    config.sites[1] = config.sites[--config.site_count];
+    assert_refused(core_configure(k, &config), k);
+    assert_says(k->outcome.reason, "holds its last writes");
 }
 
 TEST_ON(a_sync_service_without_a_standby_has_an_outage, struct core *k)

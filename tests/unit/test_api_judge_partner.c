@@ -1,0 +1,119 @@
+/* What the line about a service says of its standbys and of synchronous replication. */
+#include "core_fixture.h"
+
+#include "api/api_internal.h"
+#include "core/partner.h"
+
+AROUND_EACH_TEST(core_setup, core_teardown);
+
+static const struct api_judgement *judge(struct core *k)
+{
+    static struct api_judgement out;
+    static const struct api_promises nothing = { .serving = SERVING_BY_LOG };
+
+    api_judge(&k->state, APP, &nothing, k->now_ms, &out);
+    return &out;
+}
+
+TEST_ON(a_synchronous_service_without_its_partner_is_not_ok, struct core *k)
+{
+    core_app(k)->config.replication = REPLICATION_DEGRADABLE;
+    assert_accepted(core_renew(k, true), k);
+    assert_int_equal(judge(k)->health, API_WARNING);
+    assert_non_null(strstr(judge(k)->way_out, "site-b streams from the slot site_b"));
+    core_app(k)->partner.in_sync = true;
+    assert_int_equal(judge(k)->health, API_OK);
+    core_app(k)->config.replication = REPLICATION_SYNC;
+    core_app(k)->partner.waited_count = PARTNER_PATIENCE;
+    assert_int_equal(judge(k)->health, API_CRITICAL);
+    assert_non_null(strstr(judge(k)->way_out, "replication: sync_degradable"));
+    assert_says(judge(k)->way_out, "it streams, but is behind");
+}
+
+TEST_ON(resume_is_not_advised_plainly_when_it_would_stop_the_writes, struct core *k)
+{
+    core_app(k)->config.replication = REPLICATION_SYNC;
+    core_app(k)->paused = true;
+    assert_string_equal(judge(k)->way_out, "coordctl resume app");
+    assert_accepted(core_opinion(k, NODE_B, B, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
+    assert_says(judge(k)->way_out, "first make a standby stream");
+}
+
+/* A pause makes the service asynchronous, and only its lost primary could show that it is in sync again. */
+TEST_ON(a_synchronous_service_is_not_told_that_resume_starts_its_failover, struct core *k)
+{
+    core_lose_a(k);
+    core_app(k)->config.replication = REPLICATION_SYNC;
+    core_app(k)->partner = (struct partner){ .site = B, .in_sync = true };
+    assert_says(judge(k)->way_out, "coordctl pause app (after that, only a promotion by hand moves it)");
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    assert_says(judge(k)->way_out, "coordctl promote site-b -s app (during a pause it asks for more options)");
+}
+
+/* Without its partner, a virtual machine that was only paused could acknowledge writes after the move. */
+TEST_ON(nor_is_a_degradable_one_that_fears_a_paused_machine, struct core *k)
+{
+    core_lose_a(k);
+    core_app(k)->config.replication = REPLICATION_DEGRADABLE;
+    core_app(k)->config.accept_vm_pause = false;
+    core_app(k)->partner = (struct partner){ .site = B, .in_sync = true };
+    assert_says(judge(k)->way_out, "coordctl pause app (after that, only a promotion by hand moves it)");
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    assert_says(judge(k)->way_out, "coordctl promote site-b -s app");
+    core_app(k)->config.accept_vm_pause = true;
+    assert_says(judge(k)->way_out, "coordctl resume app: then the failover may start");
+}
+
+TEST_ON(writes_hang_when_the_partner_fails_while_renewals_are_handed_on, struct core *k)
+{
+    core_app(k)->config.replication = REPLICATION_DEGRADABLE;
+    core_app(k)->partner = (struct partner){ .site = B, .in_sync = true };
+    assert_accepted(core_opinion(k, NODE_B, B, OPINION_FAILED, ROLE_STANDBY, 0), k);
+    assert_int_equal(judge(k)->health, API_WARNING); /* the next renewals end the wait */
+    assert_accepted(core_heard(k, NODE_A, false), k);
+    assert_int_equal(judge(k)->health, API_CRITICAL);
+    assert_says(judge(k)->summary, "acknowledges nothing: its standby site-b has failed");
+}
+
+TEST_ON(a_standby_that_is_being_rewound_need_not_be_started, struct core *k)
+{
+    core_app(k)->config.replication = REPLICATION_SYNC;
+    core_app(k)->partner.site = SITE_NONE;
+    assert_says(judge(k)->way_out, "start a standby");
+    core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)].obstacle = OBSTACLE_REJOINS;
+    assert_says(judge(k)->summary, "site-b is still being made its standby");
+    assert_says(judge(k)->way_out, "wait until it streams");
+    assert_accepted(core_heard(k, NODE_B, false), k);
+    assert_says(judge(k)->way_out, "start a standby");
+}
+
+TEST_ON(a_primary_that_is_lost_during_a_change_of_partner_has_two_ways_out, struct core *k)
+{
+    core_add_c(k);
+    core_lose_a(k);
+    core_app(k)->config.replication = REPLICATION_SYNC;
+    core_app(k)->partner = (struct partner){ .site = C };
+    assert_says(judge(k)->way_out,
+                "start PostgreSQL and coordd at site-a; or, to accept a loss: coordctl promote site-c");
+    core_app(k)->config.replication = REPLICATION_DEGRADABLE; /* nothing blocks, so the order of the sites counts */
+    assert_says(judge(k)->summary, "a failover to site-b starts");
+}
+
+TEST_ON(a_partner_that_is_not_ready_is_preferred_and_loses_nothing, struct core *k)
+{
+    core_add_c(k);
+    assert_accepted(core_ready(k, C, false), k);
+    core_lose_a(k);
+    core_app(k)->config.replication = REPLICATION_SYNC;
+    core_app(k)->partner = (struct partner){ .site = C, .in_sync = true };
+    assert_says(judge(k)->way_out, "with no acknowledged write lost: coordctl promote site-c");
+}
+
+TEST_ON(a_third_standby_is_blamed_only_while_its_node_is_heard, struct core *k)
+{
+    core_add_c(k);
+    core_app(k)->views[C].behind = true;
+    assert_says(judge(k)->summary, "site-c has received nothing");
+    assert_accepted(core_heard(k, NODE_C, false), k);
+    assert_null(strstr(judge(k)->summary, "has received nothing"));
+}
