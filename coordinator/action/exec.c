@@ -18,6 +18,7 @@ static const struct step_method *const steps[STEP_COUNT] = {
     [STEP_PREPARE] = &step_prepare,       [STEP_RECEIVE] = &step_receive,
     [STEP_CHECK_HOST] = &step_check_host, [STEP_MAKE_CLONE] = &step_clone,
     [STEP_DROP_CLONE] = &step_clone,      [STEP_CHECK_BACKUP] = &step_check_backup,
+    [STEP_CATCH_UP] = &step_catch_up,
 };
 
 struct exec {

@@ -336,6 +336,10 @@ void step_query(struct attempt *a, const char *conninfo, const char *options, ui
         return;
     work_of(a)->on_query = then;
     a->work->statement = statement;
+    if (a->work->pg != NULL) {
+        pg_query_begin(a->work->pg, statement, NULL, 0, step_left_ms(a), on_query, a);
+        return;
+    }
     a->work->pg = pg_create(a->env->loop);
     ASSERT(a->work->pg != NULL);
     step_waits(a, "PostgreSQL to take the login");
@@ -352,8 +356,8 @@ void step_cancel(struct attempt *a)
         http_cancel(w->http);
     else if (w->program != NULL)
         child_cancel(w->program);
-    else if (w->pg != NULL)
-        pg_cancel(w->pg);
     else if (step_pause_stop(&w->pause))
         step_end_failed(a, "canceled");
+    else if (w->pg != NULL)
+        pg_cancel(w->pg);
 }

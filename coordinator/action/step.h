@@ -85,6 +85,11 @@ void step_end_failed(struct attempt *a, const char *format, ...) __attribute__((
 void step_waits(struct attempt *a, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* The timeout to give an adapter, at least 1. It ends a little before the attempt's deadline, so that the adapter's more exact error is the one reported. */
 uint32_t step_left_ms(const struct attempt *a);
+/* Where this node's probes saw the primary's WAL end last; 0: not known. */
+static inline uint64_t step_primary_lsn(const struct attempt *a)
+{
+    return a->env->last_primary_lsn != NULL ? a->env->last_primary_lsn(a->env->ctx, a->service) : 0;
+}
 /* True if this host has a server of the service. False: the attempt has failed and ended. */
 bool step_has_local(struct attempt *a);
 /* The step belongs to an isolated drill: its database is the clone. */
@@ -137,7 +142,7 @@ void step_http(struct attempt *a, const struct http_request *request, step_http_
  * error does not quote the output. `then` is called after a cancel, too, since the program may have succeeded. */
 typedef void (*step_program_cb)(struct attempt *a, const struct error *err);
 void step_program(struct attempt *a, const struct allowed_program *program, bool hides_output, step_program_cb then);
-/* Connects as pg_connect_begin() does and runs `statement`, which is borrowed. Once for each attempt. `result` is valid only when `err` is NULL. */
+/* Connects as pg_connect_begin() does and runs `statement`, which is borrowed. A later call uses the same connection, if none has failed. `result` is valid only when `err` is NULL. */
 typedef void (*step_query_cb)(struct attempt *a, const struct pg_result *result, const struct error *err);
 void step_query(struct attempt *a, const char *conninfo, const char *options, uint32_t connect_ms,
                 const char *statement, step_query_cb then);

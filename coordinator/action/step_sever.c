@@ -20,7 +20,7 @@ static const char *saved_path(const struct attempt *a, char out[SAVED_PATH_MAX_B
 /* The most that is known of the old primary's WAL: what this node saw of it last, or where it was proven closed. */
 static uint64_t primary_lsn(const struct attempt *a)
 {
-    uint64_t seen = a->env->last_primary_lsn != NULL ? a->env->last_primary_lsn(a->env->ctx, a->service) : 0;
+    uint64_t seen = step_primary_lsn(a);
 
     return seen > a->fenced_lsn ? seen : a->fenced_lsn;
 }

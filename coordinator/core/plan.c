@@ -69,8 +69,14 @@ static const struct plan_step steps[STEP_COUNT] = {
                          .what = PHRASE_WAIT_RECONNECT,
                          .way = PLAN_WAY_SKIP,
                          .by_hand = "start PostgreSQL there; or restore primary_conninfo by hand" },
+    [STEP_CATCH_UP] = { .at_server = true,
+                        .needs = BIT(STEP_TAKEOVER), /* the early ones: no others are there yet */
+                        .deadline_ms = 600000,       /* writes go on meanwhile */
+                        .retry_ms = 1000,
+                        .what = PHRASE_WAIT_CATCH_UP,
+                        .way = PLAN_WAY_ABORT },
     [STEP_PREPARE] = { .at_server = true,
-                       .needs = BIT(STEP_TAKEOVER), /* the early ones: no others are there yet */
+                       .needs = BIT(STEP_CATCH_UP),
                        .safety = true,
                        .deadline_ms = 600000, /* writes go on meanwhile */
                        .retry_ms = 1000,
@@ -141,6 +147,7 @@ uint32_t plan_retry_ms(const struct service_config *config, const struct step_ru
 
 void plan_prepare(struct operation *op)
 {
+    (void)operation_add_run(op, STEP_CATCH_UP, op->to);
     (void)operation_add_run(op, STEP_PREPARE, op->from);
 }
 

@@ -21,7 +21,8 @@
     X(STEP_CHECK_BACKUP, "check_backup") /* the newest backup is young enough */                                       \
     X(STEP_CHECK_HOST, "check_host")     /* a host has what a failover and a rejoin need */                            \
     X(STEP_CHECK_STEP, "check_step")     /* a step of the takeover could be done; it is not done */                    \
-    X(STEP_RECEIVE, "receive")           /* the target holds all that the old primary wrote until it ended */
+    X(STEP_RECEIVE, "receive")           /* the target holds all that the old primary wrote until it ended */          \
+    X(STEP_CATCH_UP, "catch_up")         /* the target has no backlog, so the old primary may prepare */
 enum step { STEP_LIST(ENUM_NAME) STEP_COUNT };
 
 #endif

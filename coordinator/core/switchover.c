@@ -84,10 +84,19 @@ bool switchover_returns_server(const struct state *s, service_id service, site_i
     return svc->primary != site && ended && (verdict_accuses_primary(svc) || (promote != NULL && promote->attempt > 1));
 }
 
+/* These two steps are not tried again: nobody has noticed the move yet, so it is cheap to give up. */
+static const struct step_run *failed_preparation(const struct operation *op)
+{
+    for (const struct step_run *run = op->runs; run < op->runs + op->run_count; run++)
+        if ((run->step == STEP_CATCH_UP || run->step == STEP_PREPARE) && run->state == RUN_PENDING && run->attempt > 0)
+            return run;
+    return NULL;
+}
+
 bool switchover_fails(const struct state *s, const struct operation *op, int64_t waited_us, struct phrase *why)
 {
     const struct service *svc = &s->services[op->service];
-    const struct step_run *prepare = operation_run(op, STEP_PREPARE, op->from);
+    const struct step_run *failed = failed_preparation(op);
     const struct step_run *fence = operation_run(op, STEP_FENCE, op->from);
     struct plan_wait wait;
 
@@ -99,8 +108,8 @@ bool switchover_fails(const struct state *s, const struct operation *op, int64_t
         return true; /* `why` is from promotion_candidate() */
     if (service_site_lost(s, &s->services[op->service], op->to))
         *why = phrase_of(PHRASE_TARGET_LOST, "%s", state_site_name(s, op->to));
-    else if (prepare->state == RUN_PENDING && prepare->attempt > 0)
-        *why = phrase_of(PHRASE_NOT_PREPARED, "%s\t%s", state_site_name(s, op->from), prepare->detail.facts);
+    else if (failed != NULL)
+        *why = phrase_of(PHRASE_NOT_PREPARED, "%s\t%s", state_site_name(s, failed->site), failed->detail.facts);
     else if (fence != NULL && !run_ended(fence) && !state_heard(s, svc->lease.holder))
         *why = phrase_of(PHRASE_FENCER_SILENT, "%s", state_site_name(s, op->from));
     else if (waited_us > REFUSES_S_MAX * INT64_C(1000000)) {

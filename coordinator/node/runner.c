@@ -112,7 +112,7 @@ static void show_output(struct attempt *a, const struct step_run *run, int64_t n
     char line[OUTPUT_MAX_BYTES];
     struct command c;
 
-    if (a->step != STEP_TAKEOVER || a->cancelled || now_us - a->shown_us < SHOW_US)
+    if ((a->step != STEP_TAKEOVER && a->step != STEP_CATCH_UP) || a->cancelled || now_us - a->shown_us < SHOW_US)
         return;
     if (a->output[0] == '\0' && a->waits_for[0] != '\0')
         text_set(line, sizeof line, "waits for %s", a->waits_for);

@@ -1,9 +1,11 @@
 """A planned move: nothing is lost, and the old primary follows without a rewind. If anything fails before the point of no return, the old primary goes on serving."""
 from __future__ import annotations
 
+import contextlib
 import signal
 import time
 
+from lab.coord import CtlError
 from lab.postgres import BIN, USER
 from lab.processes import send
 from tests.e2e.rejoins import await_whole
@@ -31,11 +33,15 @@ def await_up_for_all(stage: Stage) -> None:
 
 
 def switch_over_without_replication(stage: Stage) -> None:
-    """Begins a switchover to a standby that answers, but receives nothing any more."""
+    """Begins a switchover to a standby that answers, but receives nothing any more. Returns when writes have stopped."""
     lab = stage.lab
     send(signal.SIGSTOP, [lab.server("site-b").execute("SELECT pid FROM pg_stat_wal_receiver")[0][0]])
     lab.server("site-a").execute("SELECT pg_terminate_backend(pid) FROM pg_stat_replication WHERE usename = 'replicator'")
-    lab.node("site-a").ctl_text("switchover", "site-b", "--no-wait")
+    node = lab.node("site-a")
+    node.ctl_text("switchover", "site-b", "--no-wait")
+    with contextlib.suppress(CtlError):  # the step may have passed before the standby fell behind
+        node.ctl_text("skip", str(node.service()["operation"]["id"]), "catch_up", "--reason", "a test")
+    lab.until(lambda: node.service()["lease"]["state"] != "live", PATIENCE_S, "the end of the old primary's lease")
 
 
 def old_primary_goes_on(stage: Stage) -> None:
@@ -70,6 +76,21 @@ def a_switchover_loses_nothing_and_the_old_primary_follows_without_a_rewind(stag
     followed_as_it_was(stage, "site-b")
     stage.client.hold()
     stage.expect_writes(lab.count(old="site-b", new="site-a").lost == 0, "nothing is lost on the way home either")
+
+
+@scenario(restarts=True, rejoins=True)
+def writes_go_on_while_the_target_of_a_switchover_has_a_backlog(stage: Stage) -> None:
+    lab, node = stage.lab, stage.lab.node("site-c")
+    replayer = lab.server("site-b").execute("SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup'")[0][0]
+    send(signal.SIGSTOP, [replayer])
+    stage.client.await_acks(10, lab.a.address)
+    node.ctl_text("switchover", "site-b", "--no-wait")
+    lab.until(lambda: "waits for site-b to receive and replay" in node.ctl_text("status"), PATIENCE_S, "status naming the backlog")
+    stage.client.await_acks(20, lab.a.address)
+    stage.expect(node.service()["operation"]["state"] == "preparing", "the old primary serves meanwhile")
+    send(signal.SIGCONT, [replayer])
+    stage.moved()
+    stage.counts(lost=0)
 
 
 @scenario(restarts=True, rejoins=True)
@@ -114,9 +135,8 @@ def no_failover_follows_a_switchover_that_is_undone_because_replication_stalls(s
 
 @scenario(restarts=True, rejoins=True)
 def a_switchover_to_a_site_that_dies_is_undone(stage: Stage) -> None:
-    lab = stage.lab
-    lab.node("site-a").ctl_text("switchover", "site-b", "--no-wait")
-    lab.b.kill()
+    switch_over_without_replication(stage)
+    stage.lab.b.kill()
     old_primary_goes_on(stage)
 
 
@@ -145,7 +165,7 @@ def a_primary_whose_archive_hangs_is_brought_back_when_a_switchover_is_undone(st
     server.execute("SELECT pg_switch_wal()", "postgres")
     lab.await_ready(PATIENCE_S)
     await_up_for_all(stage)
-    lab.node("site-a").ctl_text("switchover", "site-b", "--no-wait")
+    switch_over_without_replication(stage)
     lab.b.kill()
     old_primary_goes_on(stage)
 

@@ -191,6 +191,7 @@ static void do_effect(struct server *s, struct effect *e)
         s->severed = false;
         e->result.ok = true;
         return;
+    case STEP_CATCH_UP:
     case STEP_CHECKPOINT:
     case STEP_CHECK_HOST:
     case STEP_CHECK_BACKUP:

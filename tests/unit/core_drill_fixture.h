@@ -88,7 +88,7 @@ static inline void finish(struct core *k)
 /* The present switchover, to its end. */
 static inline void move(struct core *k, site_id from, site_id to)
 {
-    assert_accepted(core_step(k, STEP_PREPARE, from), k);
+    assert_accepted(core_prepare(k), k);
     assert_accepted(core_assign(k, STEP_FENCE, from), k);
     assert_accepted(core_done_at(k, STEP_FENCE, from, END), k);
     assert_accepted(core_assign(k, STEP_RECEIVE, to), k);

@@ -566,7 +566,7 @@ TEST_ON(a_switchover_whose_fence_was_repeated_counts_from_before_the_first_attem
 {
     int64_t first_ms;
 
-    assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0) && core_step(k, STEP_PREPARE, A), k);
+    assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0) && core_prepare(k), k);
     assert_accepted(core_assign(k, STEP_FENCE, A), k);
     first_ms = k->state.now_ms;
     assert_accepted(core_failed(k, STEP_FENCE, A), k);

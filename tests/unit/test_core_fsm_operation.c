@@ -346,7 +346,7 @@ TEST_ON(a_sever_brings_a_position, struct core *k)
 TEST_ON(the_target_of_a_switchover_brings_a_position, struct core *k)
 {
     assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
-    assert_accepted(core_step(k, STEP_PREPARE, A), k);
+    assert_accepted(core_prepare(k), k);
     assert_accepted(core_assign(k, STEP_FENCE, A), k);
     assert_accepted(core_done_at(k, STEP_FENCE, A, 0x1000), k);
     assert_accepted(core_step(k, STEP_RECEIVE, B), k);

@@ -138,7 +138,7 @@ TEST_ON(a_switchover_is_no_outage, struct core *k)
 {
     configure(k);
     assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
-    assert_accepted(core_step(k, STEP_PREPARE, A), k);
+    assert_accepted(core_prepare(k), k);
     assert_int_equal(core_operation(k)->state, OPERATION_RUNNING);
     assert_accepted(core_expire(k) && core_pass_in_log(k, MINUTE_MS), k);
     assert_due(k, CHAT, NOTICE_NONE);
@@ -148,7 +148,7 @@ TEST_ON(a_switchover_whose_step_keeps_failing_is_an_outage, struct core *k)
 {
     configure(k);
     assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
-    assert_accepted(core_step(k, STEP_PREPARE, A), k);
+    assert_accepted(core_prepare(k), k);
     assert_accepted(core_assign(k, STEP_FENCE, A), k);
     assert_accepted(core_done_at(k, STEP_FENCE, A, 0x1000), k);
     assert_accepted(core_assign(k, STEP_RECEIVE, B), k);

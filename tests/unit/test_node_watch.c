@@ -206,7 +206,7 @@ TEST_ON(a_server_that_has_crashed_three_times_starts_at_once_when_its_switchover
     n.state = &k->state;
     n.ports = (struct node_ports){ .ctx = &count, .now_us = one_us, .restart = count_starts };
     node_server_silent(&n, APP);
-    assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0) && core_step(k, STEP_PREPARE, A), k);
+    assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0) && core_prepare(k), k);
     node_server_silent(&n, APP);
     assert_int_equal(count, 0);
     core_operation(k)->state = OPERATION_ABORTED;
@@ -231,7 +231,7 @@ TEST_ON(a_server_that_a_switchover_has_stopped_comes_back_even_in_a_pause_and_ha
     n.ports = (struct node_ports){
         .ctx = &count, .now_us = one_us, .wall_ms = wall_now, .restart = count_starts, .wake = wake
     };
-    assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0) && core_step(k, STEP_PREPARE, A), k);
+    assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0) && core_prepare(k), k);
     assert_accepted(core_assign(k, STEP_FENCE, A) && core_abort(k), k);
     core_app(k)->paused = true;
     wall_now_ms = k->state.now_ms;

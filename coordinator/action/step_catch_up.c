@@ -1,0 +1,60 @@
+/* At the target of a switchover, while the primary still takes writes: waits until the standby keeps up. Clients would otherwise wait while it receives and
+ * replays its backlog. The standby keeps up when it needs no more than one pause to reach where the primary was before that pause. */
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "action/steps.h"
+
+#define PAUSE_MS 500
+
+/* How far the standby is, and how far its sender was. A promotion passes over recovery_min_apply_delay, so a delayed standby only has to receive. */
+static const char question[] =
+    "SELECT greatest(pg_last_wal_replay_lsn(), CASE WHEN current_setting('recovery_min_apply_delay') <> '0'"
+    " THEN pg_last_wal_receive_lsn() END) - '0/0'::pg_lsn,"
+    " (SELECT latest_end_lsn FROM pg_stat_wal_receiver) - '0/0'::pg_lsn";
+
+static uint64_t number(const struct pg_result *row, unsigned column)
+{
+    return row->cells[0][column] != NULL ? strtoull(row->cells[0][column], NULL, 10) : 0;
+}
+
+static void look(struct attempt *a);
+
+static void on_answer(struct attempt *a, const struct pg_result *row, const struct error *err)
+{
+    uint64_t *goal_lsn = a->self, reached_lsn, primary_lsn;
+
+    if (err != NULL || row->row_count != 1 || row->column_count != 2) {
+        step_end_failed(a, "%s",
+                        err != NULL ? err->text : "PostgreSQL gave an answer of another shape than was asked for");
+        return;
+    }
+    reached_lsn = number(row, 0);
+    /* The sender's word may lie behind WAL that fills the network, and this node's probes may be older than it. */
+    primary_lsn = step_primary_lsn(a) > number(row, 1) ? step_primary_lsn(a) : number(row, 1);
+    if (reached_lsn >= primary_lsn || reached_lsn >= *goal_lsn) {
+        step_end_ok(a, "the standby keeps up with the primary");
+        return;
+    }
+    *goal_lsn = primary_lsn;
+    step_waits(a, "%s to receive and replay %" PRIu64 " kB", a->site_name, (primary_lsn - reached_lsn + 1023) / 1024);
+    step_sleep(a, PAUSE_MS, look);
+}
+
+static void look(struct attempt *a)
+{
+    step_query(a, a->local->conninfo, NULL, step_left_ms(a), question, on_answer);
+}
+
+static void begin(struct attempt *a)
+{
+    uint64_t *goal_lsn;
+
+    if (!step_has_local(a))
+        return;
+    goal_lsn = step_self(a, sizeof *goal_lsn, NULL);
+    *goal_lsn = UINT64_MAX;
+    look(a);
+}
+
+const struct step_method step_catch_up = { .begin = begin, .cancel = step_cancel };
