@@ -8,6 +8,7 @@
 #define NO_IDS_LEFT "54000"   /* the stop before a wraparound */
 #define STARTS_OR_STOPS "57P" /* how those SQLSTATEs begin */
 #define TOO_MANY_CONNECTIONS "53300"
+#define SMALL_BACKLOG_BYTES (1u << 20)    /* replayed in a moment */
 #define NO_WAL_US (10 * INT64_C(1000000)) /* as long as a receiver may be silent (probe/postgres_answer.c) */
 
 bool postgres_view_refuses_writes(const struct postgres_view *view)
@@ -78,6 +79,16 @@ static bool still_receives(struct sight *s, const struct service *svc, const str
     return view->receiver_streaming && s->received_us != 0 && begun_us - s->received_us < NO_WAL_US;
 }
 
+/* While nothing moves the last finding stands: the primary may have died in the middle of a record, which is never replayed. */
+static void follow_replay(struct sight *s, const struct postgres_view *view)
+{
+    if (view->replayed_lsn != s->replayed_lsn)
+        s->replay_keeps_up = view->replayed_lsn + SMALL_BACKLOG_BYTES > view->received_lsn;
+    else if (view->received_lsn != s->received_lsn)
+        s->replay_keeps_up = false;
+    s->replayed_lsn = view->replayed_lsn;
+}
+
 /* What a successful read tells beside "it answers". */
 static void take_view(struct sight *s, const struct service *svc, const struct postgres_view *view, int64_t begun_us,
                       int64_t wall_ms)
@@ -92,10 +103,11 @@ static void take_view(struct sight *s, const struct service *svc, const struct p
     read.primary_written_ms = s->shared->canary_written_ms;
     if (!standby && s->site == svc->primary)
         s->shared->primary_lsn = view->current_lsn;
+    follow_replay(s, view);
     s->received_lsn = standby ? view->received_lsn : 0;
     /* What a partner has not received was acknowledged to nobody. After a large write that may be much, and the canary comes behind it. */
     if (svc->partner.in_sync && svc->partner.site == s->site)
-        read.holds_all = view->replay_keeps_up && view->received_lsn >= svc->partner.confirmed_lsn;
+        read.holds_all = s->replay_keeps_up && view->received_lsn >= svc->partner.confirmed_lsn;
     else
         read.lacks_bytes = sight_lacks_bytes(s);
     observer_read(&s->observer, &read, &svc->config);

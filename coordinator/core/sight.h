@@ -19,8 +19,8 @@ struct postgres_view {
     bool in_recovery;
     uint64_t current_lsn;  /* a primary's; else 0 */
     uint64_t received_lsn; /* a standby's; 0: none */
+    uint64_t replayed_lsn; /* 0: none, or the replay is delayed on purpose */
     bool receiver_streaming;
-    bool replay_keeps_up;          /* a standby has replayed nearly all that it has received */
     int64_t canary_own_written_ms; /* when this node wrote its row, by its own wall clock: gives the lag. 0: no row */
     uint64_t system_identifier;
     instance_id instance; /* as the server's lease_guard shows it; 0: it has none */
@@ -62,9 +62,11 @@ struct sight {
     struct sight_shared *shared; /* borrowed */
     site_id site;
     struct observer observer;
-    bool another;                      /* the server holds another database than the service's */
-    uint64_t received_lsn;             /* a standby's, as last seen; 0: none */
-    int64_t received_us;               /* when the look began that last saw it rise; 0: none has */
+    bool another;          /* the server holds another database than the service's */
+    uint64_t received_lsn; /* a standby's, as last seen; 0: none */
+    uint64_t replayed_lsn; /* likewise */
+    bool replay_keeps_up;  /* when the standby last received or replayed something, it replayed nearly all */
+    int64_t received_us;   /* when the look began that last saw it rise; 0: none has */
     uint64_t failed_index[LOOK_COUNT]; /* the lease's renewed_index when the look last failed */
     bool was_away[LOOK_COUNT];         /* at that failure the server was gone, starting or stopping; it did not hang */
 };

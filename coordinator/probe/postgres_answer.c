@@ -18,8 +18,7 @@
     " (SELECT CASE WHEN last_msg_receipt_time < clock_timestamp() - interval '10 s' THEN 'silent' ELSE status END"     \
     "  FROM pg_stat_wal_receiver WHERE last_msg_send_time IS DISTINCT FROM last_msg_receipt_time),"                    \
     " (SELECT system_identifier FROM pg_control_system()), current_setting('lease_guard.instance', true),"             \
-    " pg_last_wal_receive_lsn() - pg_last_wal_replay_lsn() < 1048576 AND current_setting('recovery_min_apply_delay') " \
-    "= '0',"
+    " CASE WHEN current_setting('recovery_min_apply_delay') = '0' THEN pg_last_wal_replay_lsn() END - '0/0'::pg_lsn,"
 
 const char *const postgres_read_sql = READ_COLUMNS " (SELECT (extract(epoch FROM max(written_at)) * 1000)::bigint FROM "
                                                    "coord.canary WHERE node = $1::bigint AND isfinite(written_at))";
@@ -30,7 +29,7 @@ const char *const postgres_canary_sql =
     " VALUES ($1::bigint, $2::bigint, to_timestamp($3::bigint / 1000.0))"
     " ON CONFLICT (node) DO UPDATE SET epoch = EXCLUDED.epoch, written_at = EXCLUDED.written_at";
 
-enum column { IN_RECOVERY, CURRENT, RECEIVED, STATUS, SYSTEM_IDENTIFIER, INSTANCE, KEEPS_UP, OWN_CANARY, COLUMN_COUNT };
+enum column { IN_RECOVERY, CURRENT, RECEIVED, STATUS, SYSTEM_IDENTIFIER, INSTANCE, REPLAYED, OWN_CANARY, COLUMN_COUNT };
 
 static const char *cell(const struct pg_result *row, enum column column)
 {
@@ -53,7 +52,7 @@ bool postgres_answer_read(const struct pg_result *row, struct postgres_view *vie
     view->current_lsn = number(row, CURRENT);
     view->received_lsn = number(row, RECEIVED);
     view->receiver_streaming = strcmp(cell(row, STATUS), "streaming") == 0;
-    view->replay_keeps_up = strcmp(cell(row, KEEPS_UP), "t") == 0;
+    view->replayed_lsn = number(row, REPLAYED);
     /* Sent as a signed number: its top bit is set from 2038 on. */
     view->system_identifier = (uint64_t)strtoll(cell(row, SYSTEM_IDENTIFIER), NULL, 10);
     view->instance = strtoull(cell(row, INSTANCE), NULL, 16);

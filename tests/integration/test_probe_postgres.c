@@ -39,6 +39,11 @@ TEST(a_standby_that_restarts_without_its_primary_has_what_it_replayed)
     pg_server_start(&standby, true);
     fresh = probe_of(POSTGRES_FRESH, standby.tcp_conninfo);
     assert_true(replayed > 0 && look(fresh, PATIENCE_MS).view.received_lsn >= replayed);
+    assert_true(look(fresh, PATIENCE_MS).view.replayed_lsn >= replayed);
+    (void)pg_server_sql(&standby, "ALTER SYSTEM SET recovery_min_apply_delay = '1h'");
+    (void)pg_server_sql(&standby, "SELECT pg_reload_conf()");
+    pg_server_await(&standby, "SHOW recovery_min_apply_delay", "1h");
+    assert_int_equal(look(fresh, PATIENCE_MS).view.replayed_lsn, 0);
     close_probe(fresh);
     pg_server_signal_wait(&standby, SIGINT);
     (void)pg_server_sql(&server, "ALTER ROLE coord RESET default_transaction_isolation");

@@ -159,25 +159,29 @@ TEST(a_standby_that_lacks_more_than_max_lag_is_not_ready_unless_it_is_the_partne
     run_until(standby_is_not_ready, "a standby that is not the partner");
 }
 
-static bool keeps_up;
+static struct postgres_view standby_now = { .in_recovery = true,
+                                            .receiver_streaming = true,
+                                            .canary_own_written_ms = 1 };
+static uint64_t receives, replays; /* bytes from one look to the next */
 
 static bool ready_with_an_old_canary(void)
 {
-    struct postgres_view standby = { .in_recovery = true,
-                                     .received_lsn = 4000,
-                                     .receiver_streaming = true,
-                                     .replay_keeps_up = keeps_up,
-                                     .canary_own_written_ms = 1 };
-
+    standby_now.received_lsn += receives;
+    standby_now.replayed_lsn += replays;
     answer(probe_of(0, LOOK_CANARY), PROBE_OK, NULL);
-    answer(probe_of(1, LOOK_READ_FRESH), PROBE_OK, &standby);
-    answer(probe_of(1, LOOK_READ_PERSISTENT), PROBE_OK, &standby);
+    answer(probe_of(1, LOOK_READ_FRESH), PROBE_OK, &standby_now);
+    answer(probe_of(1, LOOK_READ_PERSISTENT), PROBE_OK, &standby_now);
     return opinion_of(1).ready;
 }
 
 static bool not_ready_with_an_old_canary(void)
 {
     return !ready_with_an_old_canary();
+}
+
+static bool ready_ten_looks_later(void)
+{
+    return ready_with_an_old_canary() && probe_of(1, LOOK_READ_PERSISTENT)->begun > 10;
 }
 
 /* The canary waits in the network behind a large write, which no client has had an answer to. */
@@ -188,12 +192,21 @@ TEST(a_partner_that_has_replayed_what_it_confirmed_is_ready_whatever_its_canary_
     begin();
     run_until(primary_is_up, "a primary");
     *partner = (struct partner){ .site = 1, .in_sync = true, .confirmed_lsn = 4000 };
-    keeps_up = true;
+    standby_now.received_lsn = 4100;
+    standby_now.replayed_lsn = 4000;
+    receives = replays = 1;
     run_until(ready_with_an_old_canary, "a ready partner");
-    keeps_up = false;
-    run_until(not_ready_with_an_old_canary, "a partner whose replay lags");
-    keeps_up = true;
+    receives = replays = 0;
+    probe_of(1, LOOK_READ_PERSISTENT)->begun = 0;
+    run_until(ready_ten_looks_later, "a partner that stays ready when its primary dies in the middle of a record");
+    receives = 1;
+    run_until(not_ready_with_an_old_canary, "a partner whose replay stands still");
+    replays = 1;
     run_until(ready_with_an_old_canary, "a ready partner");
-    partner->confirmed_lsn = 4001;
+    standby_now.received_lsn += 2 << 20;
+    run_until(not_ready_with_an_old_canary, "a partner whose replay is far behind");
+    standby_now.replayed_lsn += 2 << 20;
+    run_until(ready_with_an_old_canary, "a ready partner");
+    partner->confirmed_lsn = UINT64_MAX;
     run_until(not_ready_with_an_old_canary, "an older copy in the partner's place");
 }
