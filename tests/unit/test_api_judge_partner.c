@@ -111,9 +111,14 @@ TEST_ON(a_partner_that_is_not_ready_is_preferred_and_loses_nothing, struct core 
 
 TEST_ON(a_third_standby_is_blamed_only_while_its_node_is_heard, struct core *k)
 {
+    struct api_judgement alone = { .health = API_OK };
+
     core_add_c(k);
     core_app(k)->views[C].behind = true;
     assert_says(judge(k)->summary, "site-c has received nothing");
     assert_accepted(core_heard(k, NODE_C, false), k);
-    assert_null(strstr(judge(k)->summary, "has received nothing"));
+    core_app(k)->views[C].behind = true;
+    api_judge_other_standbys(&k->state, core_app(k), k->now_ms,
+                             &alone); /* with three voters the silence is worse news */
+    assert_int_equal(alone.health, API_OK);
 }
