@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "action/steps.h"
+#include "io/clock.h"
 
 #define PAUSE_MS 500
 
@@ -12,6 +13,11 @@ static const char question[] =
     "SELECT greatest(pg_last_wal_replay_lsn(), CASE WHEN current_setting('recovery_min_apply_delay') <> '0'"
     " THEN pg_last_wal_receive_lsn() END) - '0/0'::pg_lsn,"
     " (SELECT latest_end_lsn FROM pg_stat_wal_receiver) - '0/0'::pg_lsn";
+
+struct catch_up {
+    uint64_t goal_lsn;  /* where the primary was before the pause; 0: this is the first look */
+    int64_t settled_us; /* the step does not end sooner */
+};
 
 static uint64_t number(const struct pg_result *row, unsigned column)
 {
@@ -22,7 +28,10 @@ static void look(struct attempt *a);
 
 static void on_answer(struct attempt *a, const struct pg_result *row, const struct error *err)
 {
-    uint64_t *goal_lsn = a->self, reached_lsn, primary_lsn;
+    const struct timing *t = &a->config.timing;
+    struct catch_up *c = a->self;
+    uint64_t reached_lsn, primary_lsn;
+    bool keeps_up;
 
     if (err != NULL || row->row_count != 1 || row->column_count != 2) {
         step_end_failed(a, "%s",
@@ -32,12 +41,21 @@ static void on_answer(struct attempt *a, const struct pg_result *row, const stru
     reached_lsn = number(row, 0);
     /* The sender's word may lie behind WAL that fills the network, and this node's probes may be older than it. */
     primary_lsn = step_primary_lsn(a) > number(row, 1) ? step_primary_lsn(a) : number(row, 1);
-    if (reached_lsn >= primary_lsn || reached_lsn >= *goal_lsn) {
+    keeps_up = reached_lsn >= primary_lsn || (c->goal_lsn != 0 && reached_lsn >= c->goal_lsn);
+    if (keeps_up && clock_now_us() >= c->settled_us) {
         step_end_ok(a, "the standby keeps up with the primary");
         return;
     }
-    *goal_lsn = primary_lsn;
-    step_waits(a, "%s to receive and replay %" PRIu64 " kB", a->site_name, (primary_lsn - reached_lsn + 1023) / 1024);
+    /* A backlog may have made the standby unready. The move needs it ready, which takes probe_rise probes that find a new canary. */
+    if (!keeps_up && c->goal_lsn != 0)
+        c->settled_us =
+            clock_now_us() + INT64_C(1000) * (PAUSE_MS + (t->probe_rise + 2) * (int64_t)t->probe_interval_ms);
+    c->goal_lsn = primary_lsn;
+    if (keeps_up)
+        step_waits(a, "the probes to see that %s has caught up", a->site_name);
+    else
+        step_waits(a, "%s to receive and replay %" PRIu64 " kB", a->site_name,
+                   (primary_lsn - reached_lsn + 1023) / 1024);
     step_sleep(a, PAUSE_MS, look);
 }
 
@@ -48,12 +66,9 @@ static void look(struct attempt *a)
 
 static void begin(struct attempt *a)
 {
-    uint64_t *goal_lsn;
-
     if (!step_has_local(a))
         return;
-    goal_lsn = step_self(a, sizeof *goal_lsn, NULL);
-    *goal_lsn = UINT64_MAX;
+    (void)step_self(a, sizeof(struct catch_up), NULL);
     look(a);
 }
 

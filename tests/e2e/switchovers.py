@@ -86,6 +86,7 @@ def writes_go_on_while_the_target_of_a_switchover_has_a_backlog(stage: Stage) ->
     stage.client.await_acks(10, lab.a.address)
     node.ctl_text("switchover", "site-b", "--no-wait")
     lab.until(lambda: "waits for site-b to receive and replay" in node.ctl_text("status"), PATIENCE_S, "status naming the backlog")
+    lab.until(lambda: not node.service()["sites"][1].get("ready"), PATIENCE_S, "the backlog making site-b unready")
     stage.client.await_acks(20, lab.a.address)
     stage.expect(node.service()["operation"]["state"] == "preparing", "the old primary serves meanwhile")
     send(signal.SIGCONT, [replayer])
