@@ -142,7 +142,7 @@ void step_http(struct attempt *a, const struct http_request *request, step_http_
  * error does not quote the output. `then` is called after a cancel, too, since the program may have succeeded. */
 typedef void (*step_program_cb)(struct attempt *a, const struct error *err);
 void step_program(struct attempt *a, const struct allowed_program *program, bool hides_output, step_program_cb then);
-/* Connects as pg_connect_begin() does and runs `statement`, which is borrowed. A later call uses the same connection, if none has failed. `result` is valid only when `err` is NULL. */
+/* Connects as pg_connect_begin() does and runs `statement`, which is borrowed. After a success it may be called again, and keeps the connection. `result` is valid only when `err` is NULL. */
 typedef void (*step_query_cb)(struct attempt *a, const struct pg_result *result, const struct error *err);
 void step_query(struct attempt *a, const char *conninfo, const char *options, uint32_t connect_ms,
                 const char *statement, step_query_cb then);
