@@ -443,12 +443,16 @@ def a_stopped_primary_of_another_service_is_not_rewound(stage: Stage) -> None:
 
 @scenario(suite="on-call", restarts=True, rejoins=True)
 def an_old_primary_on_a_new_disk_rejoins_once_it_is_started_as_status_advises(stage: Stage) -> None:
-    """Its files were copied to the same path, so this is no longer the directory that held the lease."""
+    """Its files were copied to the same path, so this is no longer the directory that held the lease. While the file times show a copy, coordd does not
+    take it for a crashed server at all."""
     old, right = stage.lab.server("site-a"), stage.lab.node("site-a").config_text()
     lose_site_a_beside_shop(stage)
     old_disk = old.data_dir.rename(old.directory / "old-disk")
     old.processes.run(["cp", "-a", str(old_disk), str(old.data_dir)], user=USER)
     restart_with(stage, right)
+    time.sleep(12)  # coordd looks at the directory every 5 s
+    stage.expect("event=rejoin_" not in stage.lab.node("site-a").log.read_text(encoding="utf-8"), "a copy is left alone")
+    (old.data_dir / "global" / "pg_control").touch()  # as a tool leaves it that keeps no times
     await_doubt(stage)
     old.start_without_waiting()
     await_whole(stage)
