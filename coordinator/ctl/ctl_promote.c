@@ -57,6 +57,15 @@ static const char *news_of(struct following *f, size_t i, const struct json_t *s
     return state;
 }
 
+/* The canary's write does not wait for a synchronous standby, and a client's does. */
+static void say_moved(struct following *f, const struct json_t *operation, const char *site)
+{
+    say_time(f);
+    ctl_print(f->ctl, "the database has moved: %s takes writes%s; DNS and the application follow\n", site,
+              json_look_bool(operation, "commits_wait") ? " as soon as a standby confirms them (replication: sync)"
+                                                        : "");
+}
+
 static void say_steps(struct following *f, const struct json_t *operation)
 {
     const struct json_t *steps = json_look(operation, "steps");
@@ -77,11 +86,8 @@ static void say_steps(struct following *f, const struct json_t *operation)
         else if (detail[0] != '\0')
             ctl_print(f->ctl, ": %s", detail);
         ctl_print(f->ctl, "\n");
-        if (strcmp(name, "canary") == 0 && strcmp(state, "done") == 0) {
-            say_time(f);
-            ctl_print(f->ctl, "the database has moved: %s takes writes; DNS and the application follow\n",
-                      ctl_word_or(step, "site", "it"));
-        }
+        if (strcmp(name, "canary") == 0 && strcmp(state, "done") == 0)
+            say_moved(f, operation, ctl_word_or(step, "site", "it"));
     }
 }
 
