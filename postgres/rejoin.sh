@@ -334,6 +334,7 @@ DECLARE
     scripts text[] := '{}';
     script text;
     place text;
+    columns text;
 BEGIN
     FOR changed IN
         SELECT c.oid::regclass AS name, c.relnamespace::regnamespace AS schema, d.oid || '-' || word[3] AS key, word[3] AS file, word[4] AS blocks, word[5] AS rows
@@ -349,13 +350,16 @@ BEGIN
         tables := tables || format('%s %s: %s', current_database(), changed.name, changed.rows);
         place := CASE WHEN changed.blocks <> '{}' THEN format($where$ctid = ANY (ARRAY(SELECT format('(%%s,%%s)', block, item)::tid
             FROM unnest(%L::bigint[]) block, generate_series(1, current_setting('block_size')::int / 28) item)) AND $where$, changed.blocks) END;
+        -- A virtual column is computed when it is read, and that may fail for a row that could be written.
+        SELECT string_agg(CASE attgenerated WHEN 'v' THEN 'NULL::' || format_type(atttypid, atttypmod) ELSE quote_ident(attname) END, ', ' ORDER BY attnum)
+            INTO columns FROM pg_attribute WHERE attrelid = changed.name AND attnum > 0 AND NOT attisdropped;
         scripts := scripts || format($script$
             UPDATE pg_class SET relhasindex = false WHERE oid = %3$L::regclass; DELETE FROM pg_statistic_ext WHERE stxrelid = %3$L::regclass;
             CREATE ROLE %1$I BYPASSRLS; GRANT USAGE ON SCHEMA %2$s TO %1$I; GRANT SELECT ON %3$s TO %1$I;
             CREATE FUNCTION pg_temp.saved(text[]) RETURNS SETOF %3$s LANGUAGE plpgsql SECURITY DEFINER AS %4$L; ALTER FUNCTION pg_temp.saved OWNER TO %1$I;
             COPY (SELECT * FROM pg_temp.saved(string_to_array(pg_read_file(%5$L), E'\n'))) TO %6$L CSV HEADER$script$,
             reader, changed.schema, changed.name,
-            format('BEGIN RETURN QUERY EXECUTE %L USING $1; END', format('SELECT * FROM ONLY %s WHERE %s xmin::text = ANY ($1)', changed.name, place)),
+            format('BEGIN RETURN QUERY EXECUTE %L USING $1; END', format('SELECT %s FROM ONLY %s WHERE %s xmin::text = ANY ($1)', columns, changed.name, place)),
             saved || '/transactions', format('%s/%s.%s.csv', saved, left(translate(current_database() || '.' || changed.name, '/', '_'), 50), changed.key));
     END LOOP;
     tables := tables || ARRAY(SELECT format('not saved, since the transaction was only prepared: %s, %L', database, gid) FROM pg_prepared_xacts

@@ -65,6 +65,16 @@ class SavedTest(Pair):
         self.assertEqual(self.rejoin().returncode, 0)
         self.assert_saved()
 
+    def test_a_generated_column(self):
+        """Since PostgreSQL 18 it may be virtual. Then it is left empty, since reading it may fail."""
+        virtual = int(self.old.sql("SHOW server_version_num")[0][0]) >= 180000
+        self.old.sql(f"""CREATE TABLE prices (total int, "a count" int,
+            unit numeric(4, 1) GENERATED ALWAYS AS {'(total / "a count") VIRTUAL' if virtual else '(total) STORED'}); CREATE TABLE bare ()""")
+        self.part(also=lambda: self.old.sql("INSERT INTO prices VALUES (7, 0); INSERT INTO bare DEFAULT VALUES"))
+        done = self.rejoin()
+        self.assertEqual(done.returncode, 0, done.stdout)
+        self.assertEqual(self.saved("postgres.public.prices.*.csv"), f"total,a count,unit\n7,0,{'' if virtual else '7.0'}\n")
+
     def test_a_message_in_the_wal_is_no_record(self):
         forged = "\nrmgr: Transaction tx: 5 desc: COMMIT\nrmgr: Heap tx: 5 desc: INSERT rel 1663/5/99999999999 blk 0\n"
         self.part(also=lambda: self.old.sql("SELECT pg_logical_emit_message(false, %s, ''), pg_switch_wal()", forged))
