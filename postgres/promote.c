@@ -27,12 +27,10 @@ static const char look_sql[] =
     " current_setting('wal_retrieve_retry_interval'),"
     " (SELECT setting::int > " RETRY_INTERVAL_MS " FROM pg_settings WHERE name = 'wal_retrieve_retry_interval')";
 
-/* A reload applies nothing while a file has a syntax error or an unknown setting, and never overrides the command line. Only the first flaw is
+/* A reload never overrides the command line. Only the first flaw is
  * told, so the one that people may keep on purpose comes last. */
 const char *const promote_flaw_sql =
-    "WITH files AS (SELECT * FROM pg_show_all_file_settings()) SELECT coalesce("
-    " (SELECT format('PostgreSQL would ignore a reload; correct line %s of %s: %s', sourceline, sourcefile, error)"
-    "  FROM files WHERE error IS NOT NULL AND NOT EXISTS (SELECT FROM files WHERE applied) LIMIT 1),"
+    "SELECT coalesce(" SESSION_RELOAD_FLAW_SQL ","
     " (SELECT 'coordd cannot change ' || name || '; move it from the command line of PostgreSQL to postgresql.conf'"
     "  FROM pg_settings WHERE name IN ('primary_conninfo', 'synchronous_standby_names')"
     "  AND source = 'command line' AND setting <> '' LIMIT 1),"

@@ -76,6 +76,12 @@ void session_checked(struct session *s, const struct error *err);
 /* Gives `size_bytes` of zeroed memory that begins with the session, and connects. The first step follows later. Never NULL. */
 void *session_begin(struct session_request request, size_t size_bytes, void (*step)(struct session *s));
 
+/* An expression: why a reload would apply nothing, or null. That is so while a file has a syntax error or an unknown setting. */
+#define SESSION_RELOAD_FLAW_SQL                                                                                        \
+    "(WITH files AS (SELECT * FROM pg_show_all_file_settings())"                                                       \
+    " SELECT format('PostgreSQL would ignore a reload; correct line %s of %s: %s', sourceline, sourcefile, error)"     \
+    " FROM files WHERE error IS NOT NULL AND NOT EXISTS (SELECT FROM files WHERE applied) LIMIT 1)"
+
 /* Each step ends with exactly one of the next six calls, or with work outside the session that leads to session_resume(). */
 void session_query(struct session *s, const char *sql);
 void session_alter(struct session *s, const char *name, const char *value); /* ALTER SYSTEM SET */

@@ -8,6 +8,7 @@
 #include "base/limits.h"
 #include "base/text.h"
 #include "io/pg.h"
+#include "postgres/session.h"
 
 #define TIMEOUT_MS 5000u
 #define RETRY_MS 2000u
@@ -39,6 +40,11 @@ static const char look_sql[] =
     "  (SELECT nullif(replace(application_name, '\"', '\"\"'), '') FROM pg_stat_replication"
     "   JOIN pg_replication_slots ON active_pid = pid WHERE slot_name = $1), $1)) END) AS w(wanted)"
     " WHERE present <> wanted AND (wanted <> '' OR present LIKE '%, set_by_coord)')";
+
+const char *const standby_names_flaw_sql =
+    "SELECT CASE WHEN current_setting('allow_alter_system', true) = 'off'"
+    " THEN 'set allow_alter_system = on and reload PostgreSQL' ELSE " SESSION_RELOAD_FLAW_SQL
+    " END WHERE NOT pg_is_in_recovery()";
 
 static bool ends(struct standby_names *n, const struct error *err)
 {

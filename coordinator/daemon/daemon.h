@@ -59,6 +59,7 @@ struct daemon_guard { /* one local server's lease_guard, and what was logged abo
     enum obstacle login_found;       /* by the last test that came to an end */
     char no_login[ERROR_TEXT_MAX];   /* why the login is refused; "": it works, as far as is known */
     char flaw[ERROR_TEXT_MAX];       /* why a failover to this server would hang; "": nothing was found */
+    char names_flaw[ERROR_TEXT_MAX]; /* why this primary could not leave a failed synchronous standby; the same */
     bool wrong_bin_dir;              /* it held no `postgres` when this node started */
     bool boxed_in;                   /* of its data_dir, at the last test of the login */
     struct standby_names *standby_names;

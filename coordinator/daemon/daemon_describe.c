@@ -88,6 +88,13 @@ static const struct daemon_guard *asked_guard(struct daemon *d, service_id servi
     return guard;
 }
 
+static bool leads_with_partner(const struct daemon *d, service_id service)
+{
+    const struct service *svc = &d->node.state->services[service];
+
+    return svc->config.replication != REPLICATION_ASYNC && svc->primary == state_site(d->node.state, d->config->site);
+}
+
 /* The first of: a site that this node cannot probe, and what is wrong with the server beside it. */
 static void describe_trouble(struct daemon *d, service_id service, char *out, size_t capacity_bytes)
 {
@@ -105,6 +112,9 @@ static void describe_trouble(struct daemon *d, service_id service, char *out, si
     }
     if (guard != NULL && guard->flaw[0] != '\0')
         text_set(out, capacity_bytes, "a failover of %s to %s may not work: %s", name, d->config->site, guard->flaw);
+    else if (guard != NULL && guard->names_flaw[0] != '\0' && leads_with_partner(d, service))
+        text_set(out, capacity_bytes, "the writes of %s at %s would hang if its synchronous standby failed: %s", name,
+                 d->config->site, guard->names_flaw);
     else if (guard != NULL && guard->wrong_bin_dir)
         text_set(out, capacity_bytes,
                  "the server of %s at %s cannot be started again, switched over or made a standby: there is no "

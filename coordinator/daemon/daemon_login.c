@@ -8,6 +8,7 @@
 #include "io/log.h"
 #include "io/pg.h"
 #include "postgres/promote.h"
+#include "postgres/standby_names.h"
 
 #define LOGIN_TIMEOUT_MS 2000u
 #define LOGIN_HANGS_MS 300000u
@@ -22,17 +23,33 @@ static const char rights_sql[] =
     "SELECT CASE WHEN NOT " PROMOTE_RIGHTS_SQL " THEN 'no_rights'"
     " WHEN current_setting('allow_alter_system', true) = 'off' THEN 'no_alter_system' ELSE 'none' END";
 
+static const char *flaw_in(const struct pg_result *result)
+{
+    return result->row_count == 1 && result->cells[0][0] != NULL ? result->cells[0][0] : "";
+}
+
+static void on_names_flaw(void *ctx, const struct pg_result *result, const struct error *err)
+{
+    struct daemon_guard *guard = ctx;
+
+    if (err == NULL)
+        text_set(guard->names_flaw, sizeof guard->names_flaw, "%s", flaw_in(result));
+    pg_close(guard->login);
+}
+
 /* A flaw is only a warning. An obstacle cannot be overridden, and such a server is still worth promoting when the primary is gone. */
 static void on_flaw(void *ctx, const struct pg_result *result, const struct error *err)
 {
     struct daemon_guard *guard = ctx;
 
     if (err == NULL)
-        text_set(guard->flaw, sizeof guard->flaw, "%s",
-                 result->row_count == 1 && result->cells[0][0] != NULL ? result->cells[0][0] : "");
+        text_set(guard->flaw, sizeof guard->flaw, "%s", flaw_in(result));
     else if (text_equal(result->sqlstate, NO_PRIVILEGE))
         text_set(guard->flaw, sizeof guard->flaw, "%s; repeat the GRANTs of setup.sql at the primary", err->text);
-    pg_close(guard->login);
+    if (err == NULL && guard->login_slot[0] != '\0')
+        pg_query_begin(guard->login, standby_names_flaw_sql, NULL, 0, LOGIN_TIMEOUT_MS, on_names_flaw, guard);
+    else
+        pg_close(guard->login);
 }
 
 /* If the query fails, the previous finding is kept, as after a busy server has refused the login. */

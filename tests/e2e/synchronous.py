@@ -39,6 +39,7 @@ def a_degradable_service_goes_on_without_its_standby_and_takes_it_back(stage: St
     settings = lab.server("site-a").data_dir / "lab.conf"
     before = settings.read_text(encoding="utf-8")
     settings.write_text(before + "a typo\nwork_mem = = 1\n", encoding="utf-8")
+    lab.until(lambda: "would hang if its synchronous standby failed: PostgreSQL would ignore a reload" in lab.node("site-c").ctl_text("status"), 60, "a warning in time")
     stage.await_event("alarm", lab.b.kill_postgres(), containing="writes no longer wait for site-b")
     lab.until(lambda: "PostgreSQL ignores reloads" in lab.node("site-a").service()["summary"], 20, "the reason why writes still hang")
     settings.write_text(before, encoding="utf-8")
