@@ -114,9 +114,10 @@ static void promote_step(struct session *s)
         session_query(s, "SELECT pg_promote(false)");
         return;
     case ASK:
-        session_query(s, "SELECT pg_is_in_recovery()");
+        session_query(s, "SELECT pg_is_in_recovery(), CASE WHEN pg_is_in_recovery() THEN " SESSION_BACKLOG_SQL " END");
         return;
     case ASKED:
+        session_read_backlog(s, 1);
         if (session_flag(s, 0)) {
             p->phase = ASK;
             session_wait(s, SESSION_POLL_MS);

@@ -12,6 +12,7 @@
 #include "postgres/saved_settings.h"
 
 #define TOO_MANY_CONNECTIONS "53300"
+#define BACKLOG_KNOWN_MS 2000 /* after that the server itself is late, which is the worse news */
 #define ALTER_MAX_BYTES (2 * SAVED_CONNINFO_MAX + 64) /* the longest value, with every character escaped */
 
 static uint32_t left_ms(const struct session *s)
@@ -23,6 +24,10 @@ static void drive(struct session *s)
 {
     if (s->canceled)
         (void)error_set(&s->err, STATUS_CANCELED, "canceled");
+    if (s->err.status == STATUS_TIMED_OUT && s->backlog_kb > 0 && clock_left_ms(s->backlog_us, BACKLOG_KNOWN_MS) > 0) {
+        s->err = ERROR_NONE;
+        (void)error_set(&s->err, STATUS_TIMED_OUT, "it still has %" PRIu64 " kB to replay", s->backlog_kb);
+    }
     if (s->err.status != STATUS_OK && s->on_error != NULL)
         s->on_error(s);
     if (s->err.status != STATUS_OK)
@@ -106,6 +111,7 @@ void *session_begin(struct session_request request, size_t size_bytes, void (*st
     s->check = request.check;
     s->step = step;
     s->done = request.done;
+    s->replays = request.replays;
     s->ctx = request.ctx;
     pg_connect_begin(s->pg, request.conninfo, NULL, left_ms(s), on_connected, s);
     return s;
@@ -115,6 +121,14 @@ void session_query(struct session *s, const char *sql)
 {
     s->answer = NULL;
     pg_query_begin(s->pg, sql, NULL, 0, left_ms(s), on_answer, s);
+}
+
+void session_read_backlog(struct session *s, uint32_t column)
+{
+    s->backlog_kb = strtoull(session_cell(s, column), NULL, 10);
+    s->backlog_us = clock_now_us();
+    if (s->replays != NULL)
+        s->replays(s->ctx, s->backlog_kb);
 }
 
 void session_alter(struct session *s, const char *name, const char *value)

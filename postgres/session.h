@@ -41,6 +41,7 @@ struct session_request { /* copied */
     const struct session_check *check; /* NULL: none */
     uint32_t timeout_ms;               /* of the whole operation */
     session_cb done;
+    void (*replays)(void *ctx, uint64_t left_kb); /* while the operation waits for a standby's replay; may be NULL */
     void *ctx;
 };
 
@@ -61,7 +62,10 @@ struct session {
     void (*step)(struct session *s);
     void (*on_error)(struct session *s); /* may be NULL; may reword `err`, or clear it so that the steps go on */
     struct session_result result;
+    uint64_t backlog_kb; /* what the standby had left to replay at backlog_us */
+    int64_t backlog_us;
     session_cb done;
+    void (*replays)(void *ctx, uint64_t left_kb);
     void *ctx;
 };
 
@@ -97,6 +101,11 @@ void session_resume(struct session *s, const struct error *err);
 const char *session_cell(const struct session *s, uint32_t column);
 /* Is the cell "t"? */
 bool session_flag(const struct session *s, uint32_t column);
+
+/* A column: how many kB a standby has received and not replayed. */
+#define SESSION_BACKLOG_SQL "greatest(div(pg_last_wal_receive_lsn() - pg_last_wal_replay_lsn(), 1024), 0)"
+/* Takes that column from the answer, for `replays` and for the error at the deadline. */
+void session_read_backlog(struct session *s, uint32_t column);
 
 /* ALTER SYSTEM SET name = 'value', for a value that may hold any character. False when the statement does not fit. */
 bool session_alter_text(char *out, size_t capacity_bytes, const char *name, const char *value);

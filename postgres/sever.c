@@ -49,14 +49,15 @@ static const char look_sql[] =
     " pg_has_role(current_user, 'pg_read_all_stats', 'USAGE'), current_setting('primary_slot_name')";
 enum look_column { IN_RECOVERY, CONNINFO, INTERVAL, SEES_RECEIVER, SLOT };
 
-static const char gone_sql[] = "SELECT NOT EXISTS (SELECT 1 FROM pg_stat_activity WHERE backend_type = 'walreceiver')";
+static const char gone_sql[] =
+    "SELECT NOT EXISTS (SELECT 1 FROM pg_stat_activity WHERE backend_type = 'walreceiver'), " SESSION_BACKLOG_SQL;
 /* A standby that has just started asks for no receiver, and does not know what it holds, until it has replayed its own WAL. This waits for that too,
  * unless a person or a restore_command holds the replay up. */
 static const char gone_and_replayed_sql[] =
     "SELECT NOT EXISTS (SELECT 1 FROM pg_stat_activity WHERE backend_type = 'walreceiver' OR"
     " (backend_type = 'startup' AND pg_last_wal_receive_lsn() IS NULL AND coalesce(wait_event, '') NOT IN"
     " ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream', 'RecoveryPause', 'RecoveryApplyDelay', "
-    "'RestoreCommand')))";
+    "'RestoreCommand'))), " SESSION_BACKLOG_SQL;
 
 static void file_save(uv_work_t *work)
 {
@@ -143,6 +144,7 @@ static void sever_step(struct session *s)
         session_query(s, v->awaits_replay ? gone_and_replayed_sql : gone_sql);
         return;
     case GONE_WAIT:
+        session_read_backlog(s, 1); /* the startup process ends the receiver, and may first replay what it has */
         v->gone_count = session_flag(s, 0) ? v->gone_count + 1 : 0;
         v->phase = v->gone_count < GONE_LOOKS ? GONE : POSITION;
         session_wait(s, SESSION_POLL_MS);

@@ -56,6 +56,16 @@ static void on_promoted(void *ctx, const struct session_result *result, const st
     end(p);
 }
 
+static void on_replay(void *ctx, uint64_t left_kb)
+{
+    struct attempt *a = ctx;
+
+    if (left_kb > 0)
+        step_waits(a, "%s to replay %" PRIu64 " kB", a->site_name, left_kb);
+    else
+        step_waits(a, "pg_promote at %s to end recovery", a->site_name);
+}
+
 static void on_reserved(void *ctx, const struct data_dir_state *state, const struct error *err)
 {
     struct promote_step *p = ctx;
@@ -71,8 +81,11 @@ static void on_reserved(void *ctx, const struct data_dir_state *state, const str
         step_failed(a, "not promoted at %s in epoch %" PRIu64 ": %s", a->site_name, a->epoch, right);
         end(p);
     } else {
-        step_waits(a, "pg_promote at %s to end recovery", a->site_name);
-        p->promote = promote_begin(step_session(a, on_promoted));
+        struct session_request request = step_session(a, on_promoted);
+
+        request.replays = on_replay;
+        on_replay(a, 0);
+        p->promote = promote_begin(request);
     }
 }
 

@@ -8,6 +8,9 @@
 #include "core/partner.h"
 #include "core/promotion.h"
 
+/* A sever or a promotion that has failed for a backlog ends by itself, and giving it up only makes the outage longer. */
+#define WAIT_FOR_REPLAY "wait if the standby is replaying; otherwise "
+
 struct phrase plan_step_what(enum step step)
 {
     return phrase_of(plan_step_of(step)->what, "");
@@ -85,6 +88,8 @@ static void wait_for_run(const struct state *s, const struct operation *op, cons
         text_add(out->way_out, sizeof out->way_out, "; if that fails: ");
     } else if (!phrase_given(&run->detail)) { /* its first try is under way */
         text_set(out->way_out, sizeof out->way_out, "wait; if it hangs: ");
+    } else if (run->step == STEP_PROMOTE) {
+        text_set(out->way_out, sizeof out->way_out, WAIT_FOR_REPLAY);
     }
     out->what = phrase_of(PHRASE_WAIT_STEP, "%s\t%s\t%s\t%s\t%s", plan_step_what(run->step).facts, run->name,
                           state_site_name(s, run->site), hindrance.facts, last_try.facts);
@@ -112,6 +117,14 @@ static bool has_lost_its_partner(const struct service *svc, const struct operati
 {
     return op->kind != OPERATION_SWITCHOVER && partner_strict(svc) && !svc->partner.in_sync &&
            ((op->overrides >> GATE_GAP) & 1u) == 0;
+}
+
+static bool is_severing(const struct state *s, const struct operation *op)
+{
+    for (const struct step_run *run = op->runs; run < op->runs + op->run_count; run++)
+        if (run->step == STEP_SEVER && !run_ended(run) && !service_site_lost(s, &s->services[op->service], run->site))
+            return true;
+    return false;
 }
 
 void plan_wait(const struct state *s, const struct operation *op, struct plan_wait *out)
@@ -150,6 +163,7 @@ void plan_wait(const struct state *s, const struct operation *op, struct plan_wa
     }
     if (op->state == OPERATION_RUNNING && promotion_candidate(s, op, &why) == SITE_NONE) {
         out->what = phrase_of(PHRASE_WAIT_STANDBY, "%s", why.facts);
+        text_set(out->way_out, sizeof out->way_out, "%s", is_severing(s, op) ? WAIT_FOR_REPLAY : "");
         way_out(s, op, STEP_SEVER, "", out);
         return;
     }

@@ -106,13 +106,14 @@ static void on_shown(void *ctx, enum status status, const struct outcome *outcom
     (void)outcome; /* a line that the state does not show is submitted again */
 }
 
-/* The output of a `takeover` step goes through the log, so that operators can watch it at any node. The step's result never waits for that. */
+/* The output of a long step goes through the log, so that operators can watch it at any node. The step's result never waits for that. */
 static void show_output(struct attempt *a, const struct step_run *run, int64_t now_us)
 {
     char line[OUTPUT_MAX_BYTES];
     struct command c;
+    bool may_be_long = a->step == STEP_TAKEOVER || a->step == STEP_CATCH_UP || a->step == STEP_PROMOTE;
 
-    if ((a->step != STEP_TAKEOVER && a->step != STEP_CATCH_UP) || a->cancelled || now_us - a->shown_us < SHOW_US)
+    if (!may_be_long || a->cancelled || now_us - a->shown_us < SHOW_US)
         return;
     if (a->output[0] == '\0' && a->waits_for[0] != '\0')
         text_set(line, sizeof line, "waits for %s", a->waits_for);

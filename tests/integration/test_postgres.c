@@ -211,6 +211,47 @@ TEST(a_restarted_standby_is_severed_where_its_own_wal_ends)
     assert_int_equal(unlink(saved_path), 0);
 }
 
+static uint64_t told_kb;
+
+static void on_replay(void *ctx, uint64_t left_kb)
+{
+    (void)ctx;
+    told_kb = left_kb;
+}
+
+static struct session_request briefly_at(const struct pg_server *s)
+{
+    struct session_request request = at(s);
+
+    request.timeout_ms = 3000;
+    request.replays = on_replay;
+    return request;
+}
+
+TEST(a_sever_and_a_promotion_that_wait_for_the_replay_say_so)
+{
+    static struct pg_server slow;
+    pid_t replayer;
+
+    pg_server_create_standby(&slow, "slow", &primary);
+    pg_server_await(&slow, "SELECT status FROM pg_stat_wal_receiver", "streaming");
+    replayer = (pid_t)strtol(pg_server_sql(&slow, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup'"),
+                             NULL, 10);
+    assert_int_equal(kill(replayer, SIGSTOP), 0);
+    (void)pg_server_sql(&primary, "CREATE TABLE unreplayed AS SELECT generate_series(1, 30000)");
+    pg_server_await(&slow, "SELECT pg_last_wal_receive_lsn() - pg_last_wal_replay_lsn() > 1024 * 1024", "t");
+    (void)ends(sever_begin(briefly_at(&slow), saved_path, "", true), STATUS_TIMED_OUT);
+    assert_says(outcome.err.text, " kB to replay");
+    told_kb = 0;
+    (void)ends(promote_begin(briefly_at(&slow)), STATUS_UNKNOWN);
+    assert_says(outcome.err.text, "may still happen: it still has ");
+    assert_true(told_kb >= 1024);
+    assert_int_equal(kill(replayer, SIGCONT), 0);
+    assert_false(ends(promote_begin(at(&slow)), STATUS_OK).in_recovery);
+    pg_server_signal_wait(&slow, SIGQUIT);
+    assert_int_equal(unlink(saved_path), 0);
+}
+
 TEST(a_position_is_awaited_for_the_given_time_and_at_a_standby_only)
 {
     int64_t begun_us = clock_now_us();

@@ -225,3 +225,27 @@ TEST_ON(a_standby_that_has_gone_further_on_an_earlier_timeline_is_not_known_to_l
     assert_accepted(core_step(k, STEP_SEVER, B), k);
     assert_false(operation_candidate(core_operation(k), B)->position.gap_known);
 }
+
+static bool advises_patience(struct core *k)
+{
+    struct plan_wait wait;
+
+    plan_wait(&k->state, core_operation(k), &wait);
+    return strstr(wait.way_out, "wait if the standby is replaying; otherwise ") == wait.way_out;
+}
+
+TEST_ON(nobody_is_told_to_give_up_on_a_standby_that_may_be_replaying, struct core *k)
+{
+    core_begin_failover(k);
+    assert_accepted(core_assign(k, STEP_SEVER, B) && core_failed(k, STEP_SEVER, B), k);
+    assert_true(advises_patience(k));
+    assert_accepted(core_heard(k, NODE_B, false), k);
+    assert_false(advises_patience(k));
+}
+
+TEST_ON(nor_on_its_promotion, struct core *k)
+{
+    core_ready_to_promote(k);
+    assert_accepted(core_promote(k, B) && core_assign(k, STEP_PROMOTE, B) && core_failed(k, STEP_PROMOTE, B), k);
+    assert_true(advises_patience(k));
+}
