@@ -267,12 +267,16 @@ static bool fears_vm_pause(const struct question *q)
 static bool target_is_not_ready(const struct question *q)
 {
     const struct service *svc = q->svc;
+    bool lost = verdict_accuses_primary(svc); /* then there is nothing to stream from */
 
     if (q->target < SITES_MAX && svc->views[q->target].behind)
         because(q, PHRASE_UNRECEIVED, "%s\t%" PRId64 "\t%" PRIu32, target_name(q),
                 q->s->now_ms - svc->views[q->target].unreceived_ms, svc->config.max_lag_ms);
     else
-        because(q, target_opinion(q->s, svc, q->target)->streaming ? PHRASE_LAGS : PHRASE_LAGGED,
+        because(q,
+                lost                                              ? PHRASE_LAGGED_AT_LOSS
+                : target_opinion(q->s, svc, q->target)->streaming ? PHRASE_LAGS
+                                                                  : PHRASE_LAGGED,
                 "%s\t%" PRIu32 "\t%" PRIu64, target_name(q), svc->config.max_lag_ms, svc->config.max_lag_bytes);
     return q->target >= SITES_MAX ||
            !standby_ready(svc, q->target, state_member_slot(q->s, target_node(q->s, svc, q->target)));
