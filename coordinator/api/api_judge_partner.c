@@ -21,11 +21,15 @@ static site_id rejoining_site(const struct state *s, const struct service *svc)
 static void say_what_is_missing(const struct state *s, const struct service *svc, struct api_judgement *out)
 {
     const char *partner = state_site_name(s, svc->partner.site);
+    const struct step_run *checkpoint = operation_run(&svc->operation, STEP_CHECKPOINT, svc->primary);
     site_id rejoins = rejoining_site(s, svc);
     char slot[NAME_MAX_BYTES];
 
     if (svc->partner.site == SITE_NONE && rejoins != SITE_NONE) {
         text_add(out->summary, sizeof out->summary, "%s is still being made its standby", state_site_name(s, rejoins));
+        if (checkpoint != NULL && !run_ended(checkpoint))
+            text_add(out->summary, sizeof out->summary, ", which needs the checkpoint under way at %s",
+                     state_site_name(s, svc->primary));
         api_way_out(out, "wait until it streams (docs/rejoin.md)");
         return;
     }

@@ -83,6 +83,9 @@ TEST_ON(a_standby_that_is_being_rewound_need_not_be_started, struct core *k)
     core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)].obstacle = OBSTACLE_REJOINS;
     assert_says(judge(k)->summary, "site-b is still being made its standby");
     assert_says(judge(k)->way_out, "wait until it streams");
+    assert_null(strstr(judge(k)->summary, "checkpoint"));
+    (void)operation_add_run(core_operation(k), STEP_CHECKPOINT, A);
+    assert_says(judge(k)->summary, "its standby, which needs the checkpoint under way at site-a");
     assert_accepted(core_heard(k, NODE_B, false), k);
     assert_says(judge(k)->way_out, "start a standby");
 }
