@@ -63,6 +63,8 @@ struct step_env {
     const char *(*rejoin_flaw)(void *ctx, service_id service); /* rejoiner_flaw() of its local server */
     /* plan_switch_off_objection() as of now. */
     const char *(*switch_off_objection)(void *ctx, const struct attempt *a);
+    /* switchover_target_ready() as of now. */
+    bool (*target_is_ready)(void *ctx, const struct attempt *a);
     /* runner_promotion_objection() as of now. */
     const char *(*promotion_objection)(void *ctx, const struct attempt *a);
 };

@@ -4,19 +4,18 @@
 #include <stdlib.h>
 
 #include "action/steps.h"
-#include "io/clock.h"
 
 #define PAUSE_MS 500
 
-/* How far the standby is, and how far its sender was. A promotion passes over recovery_min_apply_delay, so a delayed standby only has to receive. */
-static const char question[] =
-    "SELECT greatest(pg_last_wal_replay_lsn(), CASE WHEN current_setting('recovery_min_apply_delay') <> '0'"
-    " THEN pg_last_wal_receive_lsn() END) - '0/0'::pg_lsn,"
-    " (SELECT latest_end_lsn FROM pg_stat_wal_receiver) - '0/0'::pg_lsn";
+/* How far the standby is, and how far its sender was. A promotion passes over recovery_min_apply_delay, so a standby that waits for nothing else only has to receive. */
+static const char question[] = "SELECT greatest(pg_last_wal_replay_lsn(),"
+                               " (SELECT pg_last_wal_receive_lsn() FROM pg_stat_activity WHERE wait_event = "
+                               "'RecoveryApplyDelay')) - '0/0'::pg_lsn,"
+                               " (SELECT latest_end_lsn FROM pg_stat_wal_receiver) - '0/0'::pg_lsn";
 
 struct catch_up {
-    uint64_t goal_lsn;  /* where the primary was before the pause; 0: this is the first look */
-    int64_t settled_us; /* the step does not end sooner */
+    uint64_t goal_lsn; /* where the primary was before the pause; 0: this is the first look */
+    bool missed;       /* the last look found it behind its goal */
 };
 
 static uint64_t number(const struct pg_result *row, unsigned column)
@@ -28,7 +27,6 @@ static void look(struct attempt *a);
 
 static void on_answer(struct attempt *a, const struct pg_result *row, const struct error *err)
 {
-    const struct timing *t = &a->config.timing;
     struct catch_up *c = a->self;
     uint64_t reached_lsn, primary_lsn;
     bool keeps_up;
@@ -42,14 +40,12 @@ static void on_answer(struct attempt *a, const struct pg_result *row, const stru
     /* The sender's word may lie behind WAL that fills the network, and this node's probes may be older than it. */
     primary_lsn = step_primary_lsn(a) > number(row, 1) ? step_primary_lsn(a) : number(row, 1);
     keeps_up = reached_lsn >= primary_lsn || (c->goal_lsn != 0 && reached_lsn >= c->goal_lsn);
-    if (keeps_up && clock_now_us() >= c->settled_us) {
+    /* A backlog may have made the standby unready, and the move needs it ready. One more look gives that news the time to reach the log. */
+    if (keeps_up && !c->missed && a->env->target_is_ready(a->env->ctx, a)) {
         step_end_ok(a, "the standby keeps up with the primary");
         return;
     }
-    /* A backlog may have made the standby unready. The move needs it ready, which takes probe_rise probes that find a new canary. */
-    if (!keeps_up && c->goal_lsn != 0)
-        c->settled_us =
-            clock_now_us() + INT64_C(1000) * (PAUSE_MS + (t->probe_rise + 2) * (int64_t)t->probe_interval_ms);
+    c->missed = !keeps_up && c->goal_lsn != 0;
     c->goal_lsn = primary_lsn;
     if (keeps_up)
         step_waits(a, "the probes to see that %s has caught up", a->site_name);

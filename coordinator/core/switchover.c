@@ -1,5 +1,6 @@
 #include "core/switchover.h"
 
+#include "core/gates.h"
 #include "core/plan.h"
 #include "core/promotion.h"
 #include "core/verdict.h"
@@ -31,6 +32,13 @@ bool switchover_refused(const struct state *s, service_id service, struct phrase
     else
         return false; /* also if the node has just started and has no opinion yet: the lease is trusted */
     return true;
+}
+
+bool switchover_target_ready(const struct state *s, service_id service)
+{
+    const struct operation *op = &s->services[service].operation;
+
+    return (gates_check(s, service, op->to, op->kind, op->overrides, s->now_ms) & 1u << GATE_READY) == 0;
 }
 
 bool switchover_ends_server(const struct service *svc, site_id site)

@@ -9,6 +9,8 @@
 
 /* False: the primary holds a live lease under a guard that enforces it, and the node beside it does not call its server dead. True: `why` says what is amiss. */
 bool switchover_refused(const struct state *s, service_id service, struct phrase *why);
+/* The gate `ready` would let the service's operation go on. */
+bool switchover_target_ready(const struct state *s, service_id service);
 
 /* The service's last operation is a switchover that shuts down the server at `site`, or has done so. That server starts again if the switchover is undone, or as a
  * standby of the new primary. */

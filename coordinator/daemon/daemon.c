@@ -17,6 +17,7 @@
 #include "base/text.h"
 #include "core/membership.h"
 #include "core/plan.h"
+#include "core/switchover.h"
 #include "io/clock.h"
 #include "io/log.h"
 
@@ -155,6 +156,11 @@ static const char *objects_to_switch_off(void *ctx, const struct attempt *a)
     const struct node *n = &((struct daemon *)ctx)->node;
 
     return plan_switch_off_objection(n->state, &n->state->services[a->service].operation, node_knows_leader(n));
+}
+
+static bool target_is_ready(void *ctx, const struct attempt *a)
+{
+    return switchover_target_ready(((struct daemon *)ctx)->node.state, a->service);
 }
 
 static uint64_t last_primary_lsn(void *ctx, service_id service)
@@ -375,6 +381,7 @@ static enum status create_rooms(struct daemon *d, const char *supervise_path, st
                              .ctx = d,
                              .switch_off_objection = objects_to_switch_off,
                              .promotion_objection = objects_to_promotion,
+                             .target_is_ready = target_is_ready,
                              .host_finding = daemon_host_finding,
                              .rejoin_flaw = daemon_rejoin_flaw,
                              .last_primary_lsn = last_primary_lsn };

@@ -80,9 +80,12 @@ def a_switchover_loses_nothing_and_the_old_primary_follows_without_a_rewind(stag
 
 @scenario(restarts=True, rejoins=True)
 def writes_go_on_while_the_target_of_a_switchover_has_a_backlog(stage: Stage) -> None:
-    lab, node = stage.lab, stage.lab.node("site-c")
-    replayer = lab.server("site-b").execute("SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup'")[0][0]
+    """The target also delays its replay. That hides no backlog, and is none by itself."""
+    lab, node, target = stage.lab, stage.lab.node("site-c"), stage.lab.server("site-b")
+    replayer = target.execute("SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup'")[0][0]
     send(signal.SIGSTOP, [replayer])
+    target.execute("ALTER SYSTEM SET recovery_min_apply_delay = '2s'")
+    target.execute("SELECT pg_reload_conf()")
     stage.client.await_acks(10, lab.a.address)
     node.ctl_text("switchover", "site-b", "--no-wait")
     lab.until(lambda: "waits for site-b to receive and replay" in node.ctl_text("status"), PATIENCE_S, "status naming the backlog")

@@ -132,6 +132,16 @@ TEST_ON(writes_go_on_until_the_target_has_caught_up_or_has_failed_to, struct cor
     assert_accepted(core_renew(k, true), k);
 }
 
+TEST_ON(catching_up_waits_for_no_readiness_that_was_overridden, struct core *k)
+{
+    begin(k);
+    assert_true(switchover_target_ready(&k->state, APP));
+    assert_accepted(core_ready(k, B, false), k);
+    assert_false(switchover_target_ready(&k->state, APP));
+    assert_accepted(core_abort(k) && core_start(k, OPERATION_SWITCHOVER, B, 1u << GATE_READY), k);
+    assert_true(switchover_target_ready(&k->state, APP));
+}
+
 /* The end of an error often names the repair. */
 TEST_ON(the_reason_for_giving_up_holds_a_long_error_of_a_step, struct core *k)
 {
