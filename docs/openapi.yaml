@@ -742,6 +742,7 @@ components:
             mode: { type: string, enum: [ async, sync, sync_degradable ] }
             partner: { type: [ string, "null" ], description: "the site whose standby shall confirm each write" }
             in_sync: { type: boolean, description: "the partner holds every acknowledged write" }
+            commits_wait: { type: boolean, description: "the mode is sync, and no standby is in sync yet" }
         certificate:
           type: [ object, "null" ]
           description: the strongest proof that counts now that the old primary of that epoch cannot acknowledge
@@ -814,7 +815,6 @@ components:
         gave_way: { type: boolean, description: "it is `done` only because another move began; its open steps were skipped" }
         aborted: { type: [ string, "null" ], description: "only at /v1/operations/{id}: who aborted it and why, while that event is kept" }
         past_no_return: { type: boolean }
-        commits_wait: { type: boolean, description: "The target is promoted, replication is sync, and no standby confirms commits yet" }
         old_epoch: { type: integer }
         new_epoch: { type: integer, description: "0 before the point of no return" }
         certificate: { type: [ string, "null" ], description: "what PROMOTE rested on" }

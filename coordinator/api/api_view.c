@@ -167,9 +167,6 @@ struct json_t *api_view_operation(const struct state *s, const struct operation 
     json_put_text(o, "state", operation_state_word(op->state));
     json_put_bool(o, "gave_way", operation_gave_way(op));
     json_put_bool(o, "past_no_return", op->new_epoch != 0);
-    json_put_bool(o, "commits_wait",
-                  op->state == OPERATION_PROMOTED && partner_strict(&s->services[op->service]) &&
-                      !s->services[op->service].partner.in_sync);
     json_put_int(o, "old_epoch", (int64_t)op->old_epoch);
     json_put_int(o, "new_epoch", (int64_t)op->new_epoch);
     json_put_text(o, "certificate", op->new_epoch != 0 ? certificate_kind_word(op->certificate) : NULL);
@@ -345,6 +342,7 @@ static struct json_t *view_replication(const struct state *s, const struct servi
     json_put_text(o, "mode", replication_words[svc->config.replication]);
     put_site(o, "partner", s, svc->partner.site);
     json_put_bool(o, "in_sync", svc->partner.in_sync);
+    json_put_bool(o, "commits_wait", partner_strict(svc) && !svc->partner.in_sync);
     return o;
 }
 

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #define FOLLOW_MS 200
+#define LOOK_MS 2000   /* the timeout of one request while following */
 #define STALE_MS 3000  /* how often the node is asked whether it still gets news */
 #define MISSES_MAX 100 /* a node that lags or has just started knows an operation long before */
 #define FOLLOW_TIMEOUT_MS_DEFAULT 600000
@@ -60,10 +61,20 @@ static const char *news_of(struct following *f, size_t i, const struct json_t *s
 /* The canary's write does not wait for a synchronous standby, and a client's does. */
 static void say_moved(struct following *f, const struct json_t *operation, const char *site)
 {
+    struct ctl_text target = ctl_format("/v1/services/%s", ctl_word(operation, "service"));
+    struct ctl quick = *f->ctl;
+    struct error err = ERROR_NONE;
+    struct json_t *service;
+    bool waits;
+    int code;
+
+    quick.timeout_ms = LOOK_MS;
+    service = ctl_try(&quick, target.text, NULL, &code, &err);
+    waits = json_look_bool(json_look(service, "replication"), "commits_wait");
     say_time(f);
     ctl_print(f->ctl, "the database has moved: %s takes writes%s; DNS and the application follow\n", site,
-              json_look_bool(operation, "commits_wait") ? " as soon as a standby confirms them (replication: sync)"
-                                                        : "");
+              waits ? " as soon as a standby confirms them (replication: sync)" : "");
+    json_free(service);
 }
 
 static void say_steps(struct following *f, const struct json_t *operation)
@@ -197,7 +208,7 @@ int ctl_follow(const struct ctl *ctl, int64_t id)
     int64_t patience_us = (ctl->timeout_ms > 0 ? ctl->timeout_ms : FOLLOW_TIMEOUT_MS_DEFAULT) * 1000;
     struct ctl_text target = ctl_format("/v1/operations/%" PRId64, id);
 
-    quick.timeout_ms = 2000; /* of one look */
+    quick.timeout_ms = LOOK_MS;
     while (clock_now_us() - f.started_us < patience_us) {
         struct error err = ERROR_NONE;
         int code = 0, ended = 0;

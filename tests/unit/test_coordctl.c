@@ -331,10 +331,9 @@ TEST(a_shell_completes_the_names_that_a_node_knows)
 
 TEST(a_move_promises_no_writes_that_wait_for_a_standby)
 {
-    api_fixture_begin(FIXTURE_NO_DNS);
+    api_fixture_begin(FIXTURE_READY);
     change_services("replication: async\n", "replication: sync\n");
-    assert_int_equal(run("promote", "site-b", "--force=gap", "--reason", "x", "--confirm", "app", "--timeout", "2s"),
-                     4);
+    assert_int_equal(run("promote", "site-b", "--force=gap", "--reason", "x", "--confirm", "app"), 0);
     assert_says(out, "the database has moved: site-b takes writes as soon as a standby confirms them");
 }
 
