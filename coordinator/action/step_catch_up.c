@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "action/steps.h"
+#include "io/clock.h"
 
 #define PAUSE_MS 500
 
@@ -15,12 +16,22 @@ static const char question[] = "SELECT greatest(pg_last_wal_replay_lsn(),"
 
 struct catch_up {
     uint64_t goal_lsn; /* where the primary was before the pause; 0: this is the first look */
-    bool missed;       /* the last look found it behind its goal */
+    int64_t missed_us; /* when a look last found it behind its goal, or the step began */
 };
 
 static uint64_t number(const struct pg_result *row, unsigned column)
 {
     return row->cells[0][column] != NULL ? strtoull(row->cells[0][column], NULL, 10) : 0;
+}
+
+/* A backlog may have made the standby unready, and the move needs it ready. That takes probe_rise probes that find a new canary. If it is still not ready
+ * then, the backlog was not the cause, and the gate `ready` will give the move up with the right reason. */
+static bool has_settled(const struct attempt *a, const struct catch_up *c)
+{
+    const struct timing *t = &a->config.timing;
+
+    return a->env->target_is_ready(a->env->ctx, a) ||
+           clock_left_ms(c->missed_us, PAUSE_MS + (t->probe_rise + 2) * t->probe_interval_ms) == 0;
 }
 
 static void look(struct attempt *a);
@@ -40,12 +51,12 @@ static void on_answer(struct attempt *a, const struct pg_result *row, const stru
     /* The sender's word may lie behind WAL that fills the network, and this node's probes may be older than it. */
     primary_lsn = step_primary_lsn(a) > number(row, 1) ? step_primary_lsn(a) : number(row, 1);
     keeps_up = reached_lsn >= primary_lsn || (c->goal_lsn != 0 && reached_lsn >= c->goal_lsn);
-    /* A backlog may have made the standby unready, and the move needs it ready. One more look gives that news the time to reach the log. */
-    if (keeps_up && !c->missed && a->env->target_is_ready(a->env->ctx, a)) {
+    if (keeps_up && has_settled(a, c)) {
         step_end_ok(a, "the standby keeps up with the primary");
         return;
     }
-    c->missed = !keeps_up && c->goal_lsn != 0;
+    if (!keeps_up && c->goal_lsn != 0)
+        c->missed_us = clock_now_us();
     c->goal_lsn = primary_lsn;
     if (keeps_up)
         step_waits(a, "the probes to see that %s has caught up", a->site_name);
@@ -62,9 +73,12 @@ static void look(struct attempt *a)
 
 static void begin(struct attempt *a)
 {
+    struct catch_up *c;
+
     if (!step_has_local(a))
         return;
-    (void)step_self(a, sizeof(struct catch_up), NULL);
+    c = step_self(a, sizeof *c, NULL);
+    c->missed_us = clock_now_us();
     look(a);
 }
 

@@ -78,7 +78,7 @@ def a_switchover_loses_nothing_and_the_old_primary_follows_without_a_rewind(stag
     stage.expect_writes(lab.count(old="site-b", new="site-a").lost == 0, "nothing is lost on the way home either")
 
 
-@scenario(restarts=True, rejoins=True)
+@scenario(restarts=True, rejoins=True, timing={"rise": "8"})  # so that it is ready long after it has caught up
 def writes_go_on_while_the_target_of_a_switchover_has_a_backlog(stage: Stage) -> None:
     """The target also delays its replay. That hides no backlog, and is none by itself."""
     lab, node, target = stage.lab, stage.lab.node("site-c"), stage.lab.server("site-b")
@@ -92,6 +92,23 @@ def writes_go_on_while_the_target_of_a_switchover_has_a_backlog(stage: Stage) ->
     lab.until(lambda: not node.service()["sites"][1].get("ready"), PATIENCE_S, "the backlog making site-b unready")
     stage.client.await_acks(20, lab.a.address)
     stage.expect(node.service()["operation"]["state"] == "preparing", "the old primary serves meanwhile")
+    send(signal.SIGCONT, [replayer])
+    stage.moved()
+    stage.counts(lost=0)
+
+
+@scenario(restarts=True, rejoins=True)
+def a_promotion_that_waits_for_the_replay_shows_how_much_is_left(stage: Stage) -> None:
+    """A person skips catch_up. A switchover does not sever its target, so the backlog is met past the point of no return."""
+    lab, node = stage.lab, stage.lab.node("site-c")
+    lab.services_file.write_text(lab.services_file.read_text(encoding="utf-8").replace("max_lag_seconds: 10", "max_lag_seconds: 600"), encoding="utf-8")
+    node.ctl_text("apply", "-f", str(lab.services_file))
+    replayer = lab.server("site-b").execute("SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup'")[0][0]
+    send(signal.SIGSTOP, [replayer])
+    lab.server("site-a").execute("CREATE TABLE backlog AS SELECT generate_series(1, 10000)")
+    node.ctl_text("switchover", "site-b", "--no-wait")
+    node.ctl_text("skip", str(node.service()["operation"]["id"]), "catch_up", "--reason", "in a hurry")
+    lab.until(lambda: "waits for site-b to replay " in node.ctl_text("status"), PATIENCE_S, "status naming the backlog")
     send(signal.SIGCONT, [replayer])
     stage.moved()
     stage.counts(lost=0)
