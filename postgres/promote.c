@@ -27,8 +27,7 @@ static const char look_sql[] =
     " current_setting('wal_retrieve_retry_interval'),"
     " (SELECT setting::int > " RETRY_INTERVAL_MS " FROM pg_settings WHERE name = 'wal_retrieve_retry_interval')";
 
-/* A reload never overrides the command line. Only the first flaw is
- * told, so the one that people may keep on purpose comes last. */
+/* A reload never overrides the command line. Only the first flaw is told, so those that people may keep for long come last. */
 const char *const promote_flaw_sql =
     "SELECT coalesce(" SESSION_RELOAD_FLAW_SQL ","
     " (SELECT 'coordd cannot change ' || name || '; move it from the command line of PostgreSQL to postgresql.conf'"
@@ -41,9 +40,6 @@ const char *const promote_flaw_sql =
     "  AND has_table_privilege(c.oid, 'SELECT') AND has_table_privilege(c.oid, 'INSERT')"
     "  AND has_table_privilege(c.oid, 'UPDATE'))"
     "  THEN format('%s cannot write coord.canary in database %s; see setup.sql', current_user, current_database())"
-    " WHEN current_setting('sync_replication_slots', true) = 'on'"
-    "  AND current_setting('server_version_num')::int <@ '{[170000,170010),[180000,180004)}'::int4multirange"
-    "  THEN 'with sync_replication_slots, a promotion waits for a silent primary; update to PostgreSQL 17.10 or 18.4'"
     " WHEN current_setting('restore_command') ~ '%f\\.partial|barman-wal-restore.* (-P|--partial)'"
     "  THEN 'a partial segment can replace newer WAL, and a promotion then loses writes; correct restore_command'"
     " WHEN current_setting('restore_command') ~ '(^|[ /])(ssh |(scp|rsync) .*\\w:)'"
@@ -58,6 +54,9 @@ const char *const promote_flaw_sql =
     " (SELECT format('it cannot confirm writes without its slot; set primary_slot_name = %s (docs/replication.md)', "
     "slot)"
     "  FROM CAST($1 AS text) slot WHERE slot NOT IN ('', current_setting('primary_slot_name'))),"
+    " (SELECT 'with sync_replication_slots, a promotion waits for a silent primary; update to PostgreSQL 17.10 or 18.4'"
+    "  WHERE current_setting('sync_replication_slots', true) = 'on'"
+    "  AND current_setting('server_version_num')::int <@ '{[170000,170010),[180000,180004)}'::int4multirange),"
     " (SELECT 'a promotion could wait for a reader for ever; set ' || name || ' to a time, such as 30s'"
     "  FROM pg_settings WHERE name LIKE 'max\\_standby\\_%\\_delay' AND setting = '-1' LIMIT 1))"
     " WHERE pg_is_in_recovery()";

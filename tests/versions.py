@@ -19,11 +19,11 @@ SERVER_TESTS = ("test_postgres", "test_probe_postgres", "test_probe_lines", "tes
                 "test_local_fence", "test_fence_container", "test_exec_steps")
 SCENARIOS = ("a_killed_site_is_replaced_and_its_old_server_refuses", "a_site_that_comes_back_follows_by_itself", "a_strict_pair_writes_only_while_it_is_whole",
              "a_switchover_loses_nothing_and_the_old_primary_follows_without_a_rewind",
-             "a_standby_that_its_coordinator_may_not_promote_is_not_ready")
+             "a_standby_that_its_coordinator_may_not_promote_is_not_ready", "a_degradable_service_goes_on_without_its_standby_and_takes_it_back")
 
 
 def run_all() -> Result:
-    """lease_guard, the adapters, coord-rejoin; a failover, one with the way back, a switchover, and a standby that could not be promoted."""
+    """lease_guard, the adapters, coord-rejoin; a failover, one with the way back, a switchover, and servers whose settings coordd could not change."""
     return run((*GUARD, *SERVER_TESTS, *PROGRAMS), "|".join(("lease_guard_.*", "rejoin.*", *SERVER_TESTS)), SCENARIOS)
 
 

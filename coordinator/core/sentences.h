@@ -126,7 +126,7 @@
     X(PHRASE_UNRECEIVED, "unreceived", "make {site} stream from the primary: it has received nothing for {silent_ms} while the primary wrote; {allowed_ms} are allowed") \
     X(PHRASE_LAGS, "lags", "{site} streams but lags: wait until it is within {allowed_ms} and {allowed_bytes} bytes of the primary; if it has a recovery_min_apply_delay, reset that") \
     X(PHRASE_LAGGED, "lagged", "make {site} stream from the primary: when last measured it lagged by more than {allowed_ms} or {allowed_bytes} bytes, or it has branched off") \
-    X(PHRASE_LAGGED_AT_LOSS, "lagged_at_loss", "{site} lagged by more than {allowed_ms} or {allowed_bytes} bytes, or has branched off; if it only has WAL left to replay, it gets ready by itself") \
+    X(PHRASE_LAGGED_AT_LOSS, "lagged_at_loss", "{site} lagged by more than {allowed_ms} or {allowed_bytes} bytes, or has branched off; if it only has WAL left to replay, it may get ready by itself") \
     X(PHRASE_ONLY_PARTNER, "only_partner", "only {site} is known to hold every acknowledged write: promote that site") \
     X(PHRASE_NO_PARTNER, "no_partner", "replication is sync, and no standby is known to hold every acknowledged write") \
     X(PHRASE_JUST_ABORTED, "just_aborted", "a failover was aborted; the next may begin in {left_ms}") \

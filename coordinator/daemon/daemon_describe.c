@@ -92,7 +92,7 @@ static bool leads_with_partner(const struct daemon *d, service_id service)
 {
     const struct service *svc = &d->node.state->services[service];
 
-    return svc->config.replication != REPLICATION_ASYNC && svc->primary == state_site(d->node.state, d->config->site);
+    return partner_wanted(svc) && svc->primary == state_site(d->node.state, d->config->site);
 }
 
 /* The first of: a site that this node cannot probe, and what is wrong with the server beside it. */

@@ -38,6 +38,13 @@ def a_degradable_service_goes_on_without_its_standby_and_takes_it_back(stage: St
     stage.follow("site-c")
     settings = lab.server("site-a").data_dir / "lab.conf"
     before = settings.read_text(encoding="utf-8")
+    if lab.server("site-a").execute("SELECT 1 FROM pg_settings WHERE name = 'allow_alter_system'"):  # since PostgreSQL 17
+        settings.write_text(before + "allow_alter_system = off\n", encoding="utf-8")
+        lab.server("site-a").execute("SELECT pg_reload_conf()")
+        lab.until(lambda: "failed: set allow_alter_system = on" in lab.node("site-c").ctl_text("status"), 60, "a warning of the setting")
+        settings.write_text(before, encoding="utf-8")
+        lab.server("site-a").execute("SELECT pg_reload_conf()")
+        lab.until(lambda: lab.server("site-a").execute("SHOW allow_alter_system") == [("on",)], 10, "the reload")
     settings.write_text(before + "a typo\nwork_mem = = 1\n", encoding="utf-8")
     lab.until(lambda: "would hang if its synchronous standby failed: PostgreSQL would ignore a reload" in lab.node("site-c").ctl_text("status"), 60, "a warning in time")
     stage.await_event("alarm", lab.b.kill_postgres(), containing="writes no longer wait for site-b")

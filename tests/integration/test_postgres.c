@@ -350,15 +350,15 @@ TEST(a_restore_command_that_would_spoil_a_promotion_is_found)
 }
 
 /* The standby answers as if it were of another version, and synchronized slots. A function of the same name comes first in the search path. */
-static const char *flaw_with_slot_sync(const char *version)
+static const char *flaw_with_slot_sync(const char *version, const char *sync)
 {
     char sql[4000];
 
     (void)snprintf(
         sql, sizeof sql,
         "DEALLOCATE ALL; SET ROLE coord_local; SET search_path = other, pg_catalog; SET other.server_version_num = %s;"
-        " SET other.sync_replication_slots = 'on'; PREPARE flaw AS %s; EXECUTE flaw('')",
-        version, promote_flaw_sql);
+        " SET other.sync_replication_slots = '%s'; PREPARE flaw AS %s; EXECUTE flaw('')",
+        version, sync, promote_flaw_sql);
     return pg_server_sql(&standby, sql);
 }
 
@@ -368,10 +368,11 @@ TEST(a_version_whose_slot_sync_holds_a_promotion_up_is_found)
                                   " CREATE FUNCTION other.current_setting(text, bool DEFAULT false) RETURNS text"
                                   " RETURN coalesce(current_setting('other.' || $1, true), current_setting($1, $2))");
     pg_server_await(&standby, "SELECT count(*) FROM pg_namespace WHERE nspname = 'other'", "1");
-    assert_says(flaw_with_slot_sync("170009"), "update to PostgreSQL 17.10 or 18.4");
-    assert_says(flaw_with_slot_sync("180003"), "update to PostgreSQL 17.10 or 18.4");
-    assert_string_equal(flaw_with_slot_sync("170010"), "");
-    assert_string_equal(flaw_with_slot_sync("180004"), "");
+    assert_says(flaw_with_slot_sync("170009", "on"), "update to PostgreSQL 17.10 or 18.4");
+    assert_says(flaw_with_slot_sync("180003", "on"), "update to PostgreSQL 17.10 or 18.4");
+    assert_string_equal(flaw_with_slot_sync("180003", "off"), "");
+    assert_string_equal(flaw_with_slot_sync("170010", "on"), "");
+    assert_string_equal(flaw_with_slot_sync("180004", "on"), "");
 }
 
 TEST(what_would_hang_a_failover_is_found_at_the_standby)

@@ -86,6 +86,8 @@ TEST_ON(a_standby_that_is_being_rewound_need_not_be_started, struct core *k)
     assert_null(strstr(judge(k)->summary, "checkpoint"));
     (void)operation_add_run(core_operation(k), STEP_CHECKPOINT, A);
     assert_says(judge(k)->summary, "its standby, which needs the checkpoint under way at site-a");
+    core_operation(k)->runs[0].state = RUN_DONE;
+    assert_null(strstr(judge(k)->summary, "checkpoint"));
     assert_accepted(core_heard(k, NODE_B, false), k);
     assert_says(judge(k)->way_out, "start a standby");
 }
