@@ -276,7 +276,8 @@ make() {
     # Perhaps no commit follows the primary's last checkpoint.
     checkpoint_s=$(TZ=UTC "$bin/pg_controldata" -D "$copy" | sed -n 's/^Time of latest checkpoint: *//p' | date -uf - +%s)
     promote
-    at_copy 'CREATE SCHEMA coord_drill' || fail "the copy takes no writes"
+    # An event trigger may need a library that the copy does not load, as pgaudit's does.
+    at_copy 'SET session_replication_role = replica; CREATE SCHEMA coord_drill' || fail "the copy takes no writes"
     [ -z "$listen" ] || open_for_pods
     as_of=$(at_copy "SELECT to_char(greatest(pg_last_xact_replay_timestamp(), to_timestamp($checkpoint_s)) AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS')")
     echo "$size MB as of $as_of UTC, promoted, takes writes: host=$run"

@@ -66,6 +66,8 @@ def say_latency(stage: Stage, when: str, from_us: int, to_us: int) -> None:
 def an_isolated_drill_touches_nothing_and_leaves_nothing(stage: Stage) -> None:
     lab, senders = stage.lab, "SELECT pid, backend_start, state FROM pg_stat_replication"
     prepare_application(stage)
+    lab.server("site-a").execute("""CREATE FUNCTION audit() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'must be preloaded'; END $$;
+        CREATE EVENT TRIGGER audit ON ddl_command_end EXECUTE FUNCTION audit()""", "coord")  # as pgaudit's is in the copy
     before, began_us = lab.server("site-a").execute(senders), time.monotonic_ns() // 1000
     begin(stage, "--mode", "isolated")
     drill = await_phase(stage, "passed", "failed", "stopped")
