@@ -49,6 +49,18 @@ static bool is_extension_worker(void)
     return MyBgworkerEntry != NULL && strcmp(MyBgworkerEntry->bgw_library_name, "postgres") != 0;
 }
 
+/* It applies another server's changes, as pglogical's workers do, and tells that server how far it has come. */
+static bool is_extension_subscriber(void)
+{
+    return is_extension_worker() && replorigin_session_origin != InvalidRepOriginId;
+}
+
+/* pglogical gives its workers a port that is all zeros. */
+static bool has_client(void)
+{
+    return MyProcPort != NULL && (!is_extension_worker() || MyProcPort->sock > 0);
+}
+
 /* May a commit of this process be acknowledged to somebody? Yes for a client (also a walsender, which takes SQL too), the publisher of a logical
  * subscription, the user of an extension's worker, and the person at a single-user server. Autovacuum and PostgreSQL's own workers acknowledge to
  * nobody. The server sets all of this when the process starts; no SQL changes it. */
@@ -57,12 +69,13 @@ static bool is_answered(void)
     return MyProcPort != NULL || IsLogicalWorker() || is_extension_worker() || !IsUnderPostmaster;
 }
 
-/* A logical worker always counts as writing: it commits a publisher's prepared transactions without a transaction id of its own. In recovery
+/* A logical worker always counts as writing: it commits a publisher's prepared transactions without a transaction id of its own, and
+ * after a restart it confirms what this server has committed earlier, which the partner may lack. In recovery
  * nothing can be written: a query there has only named such a function, under EXPLAIN or in a branch that it did not take. */
 static bool writes(void)
 {
     return TransactionIdIsValid(GetTopTransactionIdIfAny()) || (wrote_without_xid && !RecoveryInProgress()) ||
-           IsLogicalWorker();
+           IsLogicalWorker() || is_extension_subscriber();
 }
 
 static void report_why_closed(const struct guard_status *s, char *detail, size_t size)
@@ -158,7 +171,13 @@ static void check_before(void)
 static void end_without_answer(const char *what)
 {
     pg_atomic_fetch_add_u64(&guard->refused_after, 1);
-    if (MyProcPort != NULL) {
+    /* pglogical's worker confirms the commit whatever it is asked, and its publisher would never send it to the new primary. Only a crash ends it in time. */
+    if (is_extension_subscriber() && guard_partner_required())
+        elog(PANIC,
+             "lease_guard: %s while \"%s\" was committing; the server restarts, so that its publisher gets no "
+             "confirmation",
+             what, MyBgworkerEntry->bgw_name);
+    if (has_client()) {
         /* ENOTCONN is fine: nobody can read an answer. No other error can happen, and a crash would send no answer either. */
         if (shutdown(MyProcPort->sock, SHUT_RDWR) != 0 && errno != ENOTCONN)
             elog(PANIC, "lease_guard: the client's socket cannot be shut down: %m");

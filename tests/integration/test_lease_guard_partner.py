@@ -165,6 +165,32 @@ class PartnerTest(unittest.TestCase):
         self.assertEqual(client.read_to_end(), b"")
         self.primary.must_open()
 
+    def worker_commits_until_the_lease_ends(self, statement):
+        """Returns what the server has logged since."""
+        self.primary.sql("SELECT pg_replication_origin_create('o') WHERE pg_replication_origin_oid('o') IS NULL")
+        self.primary.run_in_worker("SELECT")  # the first call writes, so it needs the standby
+        wait_until(lambda: not self.primary.sql("SELECT 1 FROM pg_stat_activity WHERE backend_type = 'test worker'"), "no worker")
+        self.standby.stop()
+        since, before = len(self.primary.log()), self.rows()
+        self.primary.run_in_worker(statement)
+        wait_until(lambda: self.rows() > before, "the commit is through PostgreSQL")
+        self.addCleanup(self.primary.must_open)
+        self.primary.must_open(hold_ms=500)  # its answer must leave before a crash
+        wait_until(lambda: "was committing" in self.primary.log()[since:], "the guard's word")
+        return self.primary.log()[since:]
+
+    def test_a_worker_with_a_port_and_no_client_does_not_crash_the_server(self):
+        self.assertNotIn("PANIC", self.worker_commits_until_the_lease_ends(INSERT))
+
+    def test_an_extensions_subscriber_confirms_nothing_that_the_partner_lacks(self):
+        subscribes = "SELECT pg_replication_origin_session_setup('o')"
+        logged = self.worker_commits_until_the_lease_ends(f"{subscribes}; {INSERT}")
+        self.assertIn("its publisher gets no confirmation", logged)
+        self.primary.wait_out_crash()
+        since = len(self.primary.log())
+        self.primary.run_in_worker(subscribes)  # it would now confirm where it has been
+        wait_until(lambda: "test worker LG001" in self.primary.log()[since:], "the worker is refused")
+
     def test_without_a_partner_writes_are_refused_but_for_the_canary(self):
         self.tell("", 1)
         self.canary("postgres")

@@ -287,6 +287,15 @@ class Server:
             except ProcessLookupError:
                 pass
 
+    def run_in_worker(self, statement):
+        """Returns at once. The worker logs "test worker has committed"."""
+        library = os.path.join(root(), "test_worker.so")
+        if not os.path.exists(library):
+            shutil.copy(os.environ["TEST_WORKER_SO"], library)
+        if not self.sql("SELECT 1 FROM pg_proc WHERE proname = 'run_in_worker'"):
+            self.sql(f"CREATE FUNCTION run_in_worker(text, text) RETURNS void LANGUAGE c STRICT AS '{library[:-3]}', 'run_in_worker'")
+        self.sql("SELECT run_in_worker(%s, %s)", library, statement)
+
     def log(self):
         with open(self.log_path, encoding="utf-8", errors="replace") as f:
             return f.read()
