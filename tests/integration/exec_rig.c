@@ -6,12 +6,14 @@
 #include <uv.h>
 
 #include "base/bytes.h"
+#include "core/switchover.h"
 #include "fencing/guard_client.h"
 #include "io/clock.h"
 #include "io/http_client.h"
 #include "io/log.h"
 #include "tests/test.h"
 
+#define CLOSE_MS 60000 /* an attempt in which a test has crashed never ends */
 #define HOLD_MS 60000
 
 struct pg_server primary, standby;
@@ -69,6 +71,12 @@ static const char *objects_to_promotion(void *ctx, const struct attempt *a)
 {
     (void)ctx;
     return runner_promotion_objection(&state_now, a, false);
+}
+
+static bool target_is_ready(void *ctx, const struct attempt *a)
+{
+    (void)ctx;
+    return switchover_target_ready(&state_now, a->service);
 }
 
 void follow(struct rig_node *n)
@@ -311,6 +319,7 @@ struct rig_node *make_node(node_id self, const struct local_server *local, uint3
                                      .locals = local,
                                      .local_count = 1,
                                      .switch_off_objection = objects_to_switch_off,
+                                     .target_is_ready = target_is_ready,
                                      .promotion_objection = objects_to_promotion,
                                      .host_finding = host_finding,
                                      .rejoin_flaw = rejoin_flaw,
@@ -347,10 +356,13 @@ int exec_rig_open(void **state)
 
 void close_node(struct rig_node *n)
 {
+    int64_t t0_us = clock_now_us();
+
     runner_close(&n->runner);
     do
         turn(n);
-    while (n->runner.count > 0);
+    while (n->runner.count > 0 && clock_left_ms(t0_us, CLOSE_MS) > 0);
+    assert_int_equal(n->runner.count, 0);
     exec_destroy(n->exec);
     free(n);
 }
