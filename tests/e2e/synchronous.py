@@ -35,16 +35,13 @@ def a_degradable_service_goes_on_without_its_standby_and_takes_it_back(stage: St
     names = lambda: lab.server("site-a").execute("SHOW synchronous_standby_names")[0][0]  # noqa: E731
     lab.replicate("sync_degradable")
     lab.until(lambda: names() == 'ANY 1 ("site-b", set_by_coord)', 10, "PostgreSQL itself waiting for site-b")
+    # Each session reads the files by itself, before its next query. coordd's must have done so before they are broken.
+    since = lab.server("site-a").execute("SELECT now()")[0][0]
+    looked = f"SELECT 1 FROM pg_stat_activity WHERE query LIKE 'SELECT format%set_by_coord%' AND query_start > '{since}'::timestamptz + '100 ms'"
+    lab.until(lambda: lab.server("site-a").execute(looked), 10, "coordd's next look")
     stage.follow("site-c")
     settings = lab.server("site-a").data_dir / "lab.conf"
     before = settings.read_text(encoding="utf-8")
-    if lab.server("site-a").execute("SELECT 1 FROM pg_settings WHERE name = 'allow_alter_system'"):  # since PostgreSQL 17
-        settings.write_text(before + "allow_alter_system = off\n", encoding="utf-8")
-        lab.server("site-a").execute("SELECT pg_reload_conf()")
-        lab.until(lambda: "failed: set allow_alter_system = on" in lab.node("site-c").ctl_text("status"), 60, "a warning of the setting")
-        settings.write_text(before, encoding="utf-8")
-        lab.server("site-a").execute("SELECT pg_reload_conf()")
-        lab.until(lambda: lab.server("site-a").execute("SHOW allow_alter_system") == [("on",)], 10, "the reload")
     settings.write_text(before + "a typo\nwork_mem = = 1\n", encoding="utf-8")
     lab.until(lambda: "would hang if its synchronous standby failed: PostgreSQL would ignore a reload" in lab.node("site-c").ctl_text("status"), 60, "a warning in time")
     stage.await_event("alarm", lab.b.kill_postgres(), containing="writes no longer wait for site-b")
@@ -55,6 +52,11 @@ def a_degradable_service_goes_on_without_its_standby_and_takes_it_back(stage: St
     lab.await_in_sync("site-b")
     lab.replicate("async")
     lab.until(lambda: names() == "", 10, "PostgreSQL waiting for nobody")
+    if lab.server("site-a").execute("SELECT 1 FROM pg_settings WHERE name = 'allow_alter_system'"):  # since PostgreSQL 17
+        lab.replicate("sync_degradable")
+        settings.write_text(before + "allow_alter_system = off\n", encoding="utf-8")
+        lab.server("site-a").execute("SELECT pg_reload_conf()")
+        lab.until(lambda: "failed: set allow_alter_system = on" in lab.node("site-c").ctl_text("status"), 60, "a warning of the setting")
     stage.nothing_moved()
 
 
