@@ -351,7 +351,9 @@ class LateAnswerTest(unittest.TestCase):
                 counting = pool.submit(execute, self.observer, "SELECT count(*) FROM t WHERE freeze_number = %s", number)
                 counted = wait([counting], timeout=1).done
             finally:
-                self.server.let_lease_end()
+                # Not let_lease_end(): `status` reads the WAL's position, under a spinlock that the frozen backend may hold.
+                deadline = self.server.must_open(hold_ms=1)
+                wait_until(lambda: guard_clock_us() > deadline, "the lease is over")
                 before = self.acknowledged
                 kill(pid, signal.SIGCONT)
             writing.result()
