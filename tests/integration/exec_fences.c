@@ -2,6 +2,7 @@
 #include <signal.h>
 
 #include "action/fence_program.h"
+#include "core/switchover.h"
 #include "postgres/session.h"
 #include "tests/integration/exec_rig.h"
 #include "tests/test.h"
@@ -168,6 +169,9 @@ void the_target_receives_what_the_old_primary_wrote(void **state)
     const struct step_result *r;
 
     (void)state;
+    /* No probe will ever find this target ready. Saying so is the gate's job. */
+    assert_false(switchover_target_ready(&state_now, 0));
+    assert_detail(must_succeed(patient_for_4_s, STEP_CATCH_UP, SITE_B), "keeps up");
     state_now.services[0].config.replication = REPLICATION_SYNC;
     must_fail(node_a, STEP_PREPARE, SITE_A, "would take no writes");
     prepare_needs_the_target_in_rejoin();

@@ -52,6 +52,17 @@ class AfterFlushTest(unittest.TestCase):
     def rows(self):
         return self.server.sql("SELECT count(*) FROM t")[0][0]
 
+    def test_an_extensions_subscriber_crashes_no_asynchronous_server(self):
+        self.server.sql("SELECT pg_replication_origin_create('o')")
+        self.server.run_in_worker("SELECT")  # the first call writes
+        self.server.hold_commits()
+        self.server.run_in_worker("SELECT pg_replication_origin_session_setup('o'); INSERT INTO t VALUES (1)")
+        self.wait_for_held()
+        self.server.let_lease_end()
+        self.let_commits_go()
+        wait_until(lambda: "was committing" in self.server.log(), "the second check refuses")
+        self.assertEqual(self.server.status()["instance"], self.instance)
+
     def answer_of_held_commit(self, begin, end_lease=True):
         """What the client of `begin(client)` reads, when its lease ends while the commit is held after the flush."""
         client = RawClient(self.server)

@@ -211,12 +211,35 @@ TEST(a_restarted_standby_is_severed_where_its_own_wal_ends)
     assert_int_equal(unlink(saved_path), 0);
 }
 
+static struct pg_server slow;
 static uint64_t told_kb;
 
 static void on_replay(void *ctx, uint64_t left_kb)
 {
     (void)ctx;
     told_kb = left_kb;
+}
+
+static pid_t hung;
+
+static void hang_at_replay(void *ctx, uint64_t left_kb)
+{
+    on_replay(ctx, left_kb);
+    hung =
+        (pid_t)strtol(pg_server_sql(&slow, "SELECT pid FROM pg_stat_activity WHERE pid <> pg_backend_pid()"
+                                           " AND backend_type = 'client backend' ORDER BY backend_start DESC LIMIT 1"),
+                      NULL, 10);
+    assert_true(hung > 0 && kill(hung, SIGSTOP) == 0);
+}
+
+/* The backlog is old news then. */
+static void a_server_that_hangs_is_not_said_to_replay(struct session_request request)
+{
+    request.timeout_ms = 6000;
+    request.replays = hang_at_replay;
+    (void)ends(sever_begin(request, saved_path, "", true), STATUS_TIMED_OUT);
+    assert_true(hung > 0 && kill(hung, SIGCONT) == 0);
+    assert_null(strstr(outcome.err.text, "to replay"));
 }
 
 static struct session_request briefly_at(const struct pg_server *s)
@@ -230,7 +253,6 @@ static struct session_request briefly_at(const struct pg_server *s)
 
 TEST(a_sever_and_a_promotion_that_wait_for_the_replay_say_so)
 {
-    static struct pg_server slow;
     pid_t replayer;
 
     pg_server_create_standby(&slow, "slow", &primary);
@@ -242,6 +264,7 @@ TEST(a_sever_and_a_promotion_that_wait_for_the_replay_say_so)
     pg_server_await(&slow, "SELECT pg_last_wal_receive_lsn() - pg_last_wal_replay_lsn() > 1024 * 1024", "t");
     (void)ends(sever_begin(briefly_at(&slow), saved_path, "", true), STATUS_TIMED_OUT);
     assert_says(outcome.err.text, " kB to replay");
+    a_server_that_hangs_is_not_said_to_replay(at(&slow));
     told_kb = 0;
     (void)ends(promote_begin(briefly_at(&slow)), STATUS_UNKNOWN);
     assert_says(outcome.err.text, "may still happen: it still has ");

@@ -43,6 +43,28 @@ static struct api_hooks hooks = {
     .state = hook_state, .node = hook_node, .promises = hook_promises, .place_known = hook_place_known, .lag = hook_lag
 };
 
+static bool commits_wait(struct core *k, enum replication mode, bool in_sync)
+{
+    struct api api = { .hooks = hooks };
+    struct json_t *service;
+    bool waits;
+
+    api.hooks.ctx = k;
+    core_app(k)->config.replication = mode;
+    core_app(k)->partner = (struct partner){ .site = B, .in_sync = in_sync };
+    service = api_view_service(&api, APP, k->now_ms);
+    waits = json_look_bool(json_look(service, "replication"), "commits_wait");
+    json_free(service);
+    return waits;
+}
+
+TEST_ON(commits_wait_only_under_sync_and_without_a_partner, struct core *k)
+{
+    assert_true(commits_wait(k, REPLICATION_SYNC, false));
+    assert_false(commits_wait(k, REPLICATION_SYNC, true));
+    assert_false(commits_wait(k, REPLICATION_DEGRADABLE, false));
+}
+
 /* Both answers now; fails when they differ. True: the primary may write. */
 static bool both_say(struct core *k)
 {

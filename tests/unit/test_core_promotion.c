@@ -243,7 +243,16 @@ TEST_ON(nobody_is_told_to_give_up_on_a_standby_that_may_be_replaying, struct cor
     assert_false(advises_patience(k));
 }
 
-TEST_ON(nor_on_its_promotion, struct core *k)
+TEST_ON(nobody_is_told_to_wait_for_a_standby_that_is_severed, struct core *k)
+{
+    core_begin_failover(k);
+    core_app(k)->mark.lsn = UINT32_MAX; /* far more than the standby holds */
+    assert_accepted(core_assign(k, STEP_SEVER, B) && core_severed(k, B, 1, 100), k);
+    assert_int_equal(candidate(k), SITE_NONE);
+    assert_false(advises_patience(k));
+}
+
+TEST_ON(nobody_is_told_to_give_up_on_a_promotion, struct core *k)
 {
     core_ready_to_promote(k);
     assert_accepted(core_promote(k, B) && core_assign(k, STEP_PROMOTE, B) && core_failed(k, STEP_PROMOTE, B), k);
