@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/check.h"
+#include "base/libraries.h"
 #include "io/clock.h"
 
 struct preload {
@@ -24,23 +25,7 @@ struct preload {
 
 bool preload_list_has_guard(const char *list)
 {
-    static const char separators[] = ", \t\r\n\"'";
-
-    while (*list != '\0') {
-        size_t length = strcspn(list, separators);
-        const char *name = list;
-
-        for (size_t i = 0; i < length; i++)
-            if (list[i] == '/')
-                name = list + i + 1;
-        list += length;
-        length = (size_t)(list - name);
-        if ((length == 11 && strncmp(name, "lease_guard", 11) == 0) ||
-            (length == 14 && strncmp(name, "lease_guard.so", 14) == 0))
-            return true;
-        list += strspn(list, separators);
-    }
-    return false;
+    return libraries_include(list, "lease_guard", NULL, 0);
 }
 
 static void ask(struct preload *p);

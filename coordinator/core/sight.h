@@ -13,6 +13,12 @@ enum probe_outcome {
     PROBE_NEUTRAL /* nothing was learned about the target: our own fault or a look that does not apply now */
 };
 
+/* The settings that a standby must share with its primary, and that PostgreSQL does not compare by itself. */
+struct postgres_setup {
+    char libraries[256]; /* shared_preload_libraries; "": none, or not known */
+    bool archives;       /* archive_mode is not off */
+};
+
 /* What a look at PostgreSQL saw beside its outcome. */
 struct postgres_view {
     /* Of a read that was PROBE_OK: */
@@ -24,6 +30,7 @@ struct postgres_view {
     int64_t canary_own_written_ms; /* when this node wrote its row, by its own wall clock: gives the lag. 0: no row */
     uint64_t system_identifier;
     instance_id instance; /* as the server's lease_guard shows it; 0: it has none */
+    struct postgres_setup setup;
 
     /* Of any look: */
     bool reached;      /* the host took the connection, so the path is good, whatever came of the look */

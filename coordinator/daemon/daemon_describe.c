@@ -100,6 +100,7 @@ static void describe_trouble(struct daemon *d, service_id service, char *out, si
 {
     const char *name = d->node.state->services[service].config.name;
     const struct daemon_guard *guard = asked_guard(d, service);
+    char unlike[ERROR_TEXT_MAX];
 
     for (unsigned site = 0; site < SITES_MAX; site++) {
         const char *why = prober_blind(d->prober, service, (site_id)site);
@@ -128,6 +129,9 @@ static void describe_trouble(struct daemon *d, service_id service, char *out, si
     else if (guard != NULL && guard->rejoiner != NULL && rejoiner_flaw(guard->rejoiner)[0] != '\0')
         text_set(out, capacity_bytes, "the server of %s at %s could not follow %s", name, d->config->site,
                  rejoiner_flaw(guard->rejoiner));
+    else if (prober_unlike_primary(d->prober, service, state_site(d->node.state, d->config->site), unlike,
+                                   sizeof unlike))
+        text_set(out, capacity_bytes, "after a move to %s, %s %s", d->config->site, name, unlike);
 }
 
 static void describe_lease(void *ctx, service_id service, struct api_promises *out)

@@ -18,7 +18,9 @@
     " (SELECT CASE WHEN last_msg_receipt_time < clock_timestamp() - interval '10 s' THEN 'silent' ELSE status END"     \
     "  FROM pg_stat_wal_receiver WHERE last_msg_send_time IS DISTINCT FROM last_msg_receipt_time),"                    \
     " (SELECT system_identifier FROM pg_control_system()), current_setting('lease_guard.instance', true),"             \
-    " CASE WHEN current_setting('recovery_min_apply_delay') = '0' THEN pg_last_wal_replay_lsn() END - '0/0'::pg_lsn,"
+    " CASE WHEN current_setting('recovery_min_apply_delay') = '0' THEN pg_last_wal_replay_lsn() END - '0/0'::pg_lsn,"  \
+    " CASE WHEN pg_has_role('pg_read_all_settings', 'usage') THEN current_setting('shared_preload_libraries') END,"    \
+    " current_setting('archive_mode') <> 'off',"
 
 const char *const postgres_read_sql = READ_COLUMNS " (SELECT (extract(epoch FROM max(written_at)) * 1000)::bigint FROM "
                                                    "coord.canary WHERE node = $1::bigint AND isfinite(written_at))";
@@ -29,7 +31,19 @@ const char *const postgres_canary_sql =
     " VALUES ($1::bigint, $2::bigint, to_timestamp($3::bigint / 1000.0))"
     " ON CONFLICT (node) DO UPDATE SET epoch = EXCLUDED.epoch, written_at = EXCLUDED.written_at";
 
-enum column { IN_RECOVERY, CURRENT, RECEIVED, STATUS, SYSTEM_IDENTIFIER, INSTANCE, REPLAYED, OWN_CANARY, COLUMN_COUNT };
+enum column {
+    IN_RECOVERY,
+    CURRENT,
+    RECEIVED,
+    STATUS,
+    SYSTEM_IDENTIFIER,
+    INSTANCE,
+    REPLAYED,
+    LIBRARIES,
+    ARCHIVES,
+    OWN_CANARY,
+    COLUMN_COUNT
+};
 
 static const char *cell(const struct pg_result *row, enum column column)
 {
@@ -57,6 +71,9 @@ bool postgres_answer_read(const struct pg_result *row, struct postgres_view *vie
     view->system_identifier = (uint64_t)strtoll(cell(row, SYSTEM_IDENTIFIER), NULL, 10);
     view->instance = strtoull(cell(row, INSTANCE), NULL, 16);
     view->canary_own_written_ms = (int64_t)number(row, OWN_CANARY);
+    if (!text_copy(view->setup.libraries, sizeof view->setup.libraries, cell(row, LIBRARIES)))
+        view->setup.libraries[0] = '\0'; /* a part of the list would seem to lack the rest */
+    view->setup.archives = strcmp(cell(row, ARCHIVES), "t") == 0;
     return true;
 }
 

@@ -3,6 +3,8 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "base/libraries.h"
+#include "base/text.h"
 #include "probe/place.h"
 #include "probe/target.h"
 
@@ -132,6 +134,30 @@ const char *prober_blind(const struct prober *p, service_id service, site_id sit
     const struct target *t = p->targets[service][site];
 
     return t != NULL ? target_blind(t) : NULL;
+}
+
+bool prober_unlike_primary(const struct prober *p, service_id service, site_id site, char *out, size_t capacity_bytes)
+{
+    site_id primary = p->shared[service].primary;
+    const struct postgres_setup *here, *there;
+    char library[NAME_MAX_BYTES];
+
+    if (primary >= SITES_MAX || site >= SITES_MAX || p->targets[service][primary] == NULL ||
+        p->targets[service][site] == NULL)
+        return false;
+    here = target_setup(p->targets[service][site]);
+    there = target_setup(p->targets[service][primary]);
+    if (here->libraries[0] == '\0') /* not read yet, or without lease_guard, which is told by itself */
+        return false;
+    if (!libraries_include(here->libraries, there->libraries, library, sizeof library))
+        text_set(out, capacity_bytes,
+                 "would run without %s: add it to shared_preload_libraries there, and restart that server", library);
+    else if (there->archives && !here->archives)
+        text_set(out, capacity_bytes,
+                 "would archive no WAL: set archive_mode and its command there, and restart that server");
+    else
+        return false;
+    return true;
 }
 
 int64_t prober_refused_ms(const struct prober *p, service_id service)

@@ -42,6 +42,7 @@ struct target {
     bool read_nothing;                /* the last fresh read told nothing */
     bool read_no_canary;              /* the last read on the kept connection could not use the canary table */
     bool wrote_nothing;               /* the last canary told nothing, and not for want of a lease */
+    struct postgres_setup setup;      /* as of the last good read */
     struct sight sight;
     struct opinion reported;
     char trouble[ERROR_TEXT_MAX];            /* why there are no probes, as last logged; "": none */
@@ -261,8 +262,10 @@ static void on_look(void *ctx, const struct probe_result *result)
     if (begun.look == LOOK_READ_PERSISTENT && (!ok || sight_is_another(svc, result)) && t->read_well &&
         t->open[LOOK_READ_FRESH] == 0)
         look(t, LOOK_READ_FRESH, state_of(t)); /* new connections count, and this turn has tried none */
-    if (begun.look == LOOK_READ_PERSISTENT && ok)
+    if (begun.look == LOOK_READ_PERSISTENT && ok) {
         t->read_no_canary = result->view.no_canary;
+        t->setup = result->view.setup;
+    }
     report(t);
     if (begun.look == LOOK_CANARY && ok)
         config->on_acknowledged(config->ctx, t->service, t->sight.site, begun.epoch, begun.looked_index);
@@ -510,6 +513,11 @@ const char *target_blind(const struct target *t)
         return "the table coord.canary is missing or closed to its role, so neither commits nor lag are tested: "
                "correct dbname and user in the services file, or repeat the end of setup.sql at the primary";
     return t->wrote_nothing ? t->said[LOOK_CANARY] : NULL;
+}
+
+const struct postgres_setup *target_setup(const struct target *t)
+{
+    return &t->setup;
 }
 
 int64_t target_refused_ms(const struct target *t)

@@ -32,6 +32,8 @@ void target_primary_changed(struct target *t);
 struct opinion target_opinion(const struct target *t);
 /* Why the probes cannot test the database, and the fix; NULL: they can. */
 const char *target_blind(const struct target *t);
+/* As it was last read; zeros before that. */
+const struct postgres_setup *target_setup(const struct target *t);
 /* For how long the server has answered but refused every canary; 0: it accepts them, or none was tried. */
 int64_t target_refused_ms(const struct target *t);
 bool target_lag(const struct target *t, struct prober_lag *out); /* prober_lag() */

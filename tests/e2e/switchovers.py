@@ -184,7 +184,7 @@ def a_primary_whose_archive_hangs_is_brought_back_when_a_switchover_is_undone(st
     lab.a.kill_postgres()
     lab.until(lambda: lab.try_write("site-a"), PATIENCE_S, "a write at the server that was started again")
     server.execute("SELECT pg_switch_wal()", "postgres")
-    lab.await_ready(PATIENCE_S)
+    lab.until(lambda: "after a move to site-b, app would archive no WAL" in lab.node("site-c").ctl_text("status"), PATIENCE_S, "no other warning")
     await_up_for_all(stage)
     switch_over_without_replication(stage)
     lab.b.kill()

@@ -107,6 +107,23 @@ def a_standby_that_the_old_primary_could_not_follow_is_told(stage: Stage) -> Non
     stage.lab.await_ready(timeout_s=60)
 
 
+@scenario(restarts=True, timing={"local_grace": "60s"})  # time for the server's restart
+def a_library_that_only_the_primary_preloads_is_told(stage: Stage) -> None:
+    lab = stage.lab
+    libraries = lab.server("site-a").execute("SHOW shared_preload_libraries")[0][0]
+
+    def preload(site: str, library: str) -> None:
+        with (lab.server(site).data_dir / "postgresql.auto.conf").open("a", encoding="utf-8") as settings:
+            settings.write(f"shared_preload_libraries = '{library}, {libraries}'\n")
+
+    preload("site-a", "auto_explain")
+    lab.a.kill_postgres()
+    lab.until(lambda: "after a move to site-b, app would run without auto_explain" in lab.node("site-c").ctl_text("status"), 60, "a warning")
+    preload("site-b", "$libdir/auto_explain.so")
+    lab.b.kill_postgres()
+    lab.await_ready(timeout_s=60)
+
+
 @scenario()
 def a_standby_that_its_coordinator_may_not_promote_is_not_ready(stage: Stage) -> None:
     """A planned move would stop the primary and then fail for good, since nobody can grant a right at a standby."""

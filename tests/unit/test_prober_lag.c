@@ -210,3 +210,41 @@ TEST(a_partner_that_has_replayed_what_it_confirmed_is_ready_whatever_its_canary_
     partner->confirmed_lsn = UINT64_MAX;
     run_until(not_ready_with_an_old_canary, "an older copy in the partner's place");
 }
+
+static struct postgres_setup setups[2];
+
+static bool both_are_read(void)
+{
+    bool asked = probe_of(0, LOOK_READ_PERSISTENT)->open > 0 && probe_of(1, LOOK_READ_PERSISTENT)->open > 0;
+
+    for (unsigned i = 0; asked && i < 2; i++)
+        answer(probe_of(i, LOOK_READ_PERSISTENT), PROBE_OK,
+               &(struct postgres_view){ .in_recovery = i == 1, .setup = setups[i] });
+    return asked;
+}
+
+static const char *unlike(struct postgres_setup primary, struct postgres_setup standby)
+{
+    static char said[ERROR_TEXT_MAX];
+
+    setups[0] = primary;
+    setups[1] = standby;
+    run_until(both_are_read, "a read of each server");
+    assert_false(prober_unlike_primary(w->prober, 0, 0, said, sizeof said));
+    return prober_unlike_primary(w->prober, 0, 1, said, sizeof said) ? said : "";
+}
+
+TEST(a_standby_may_be_set_up_to_do_more_than_the_primary_but_not_less)
+{
+    const struct postgres_setup plain = { "lease_guard", false }, archiving = { "lease_guard", true },
+                                with_cron = { "\"$libdir/pg_cron.so\",lease_guard", false }, unknown = { "", false };
+
+    begin();
+    assert_says(unlike(with_cron, plain), "would run without pg_cron: ");
+    assert_says(unlike(archiving, plain), "would archive no WAL");
+    assert_string_equal(unlike(with_cron, (struct postgres_setup){ "/opt/lease_guard, pg_cron", false }), "");
+    assert_string_equal(unlike(plain, with_cron), "");
+    assert_string_equal(unlike(plain, archiving), "");
+    assert_string_equal(unlike(archiving, archiving), "");
+    assert_string_equal(unlike(with_cron, unknown), "");
+}
