@@ -12,8 +12,15 @@ static struct checks *checks;
 static char lacks[1000];
 
 bool __wrap_exec_change_spreads(const struct exec *exec, service_id service);
+void __wrap_exec_check(struct exec *exec, struct attempt *a);
 
-/* These services have no steps. */
+/* Every step's check fails, and says where it believes to be. */
+void __wrap_exec_check(struct exec *exec, struct attempt *a)
+{
+    (void)exec;
+    step_end_failed(a, "at %s, away from %s", a->site_name, a->primary_name);
+}
+
 bool __wrap_exec_change_spreads(const struct exec *exec, service_id service)
 {
     (void)exec, (void)service;
@@ -92,6 +99,19 @@ TEST(a_receiver_that_a_second_service_uses_in_another_way_is_checked_for_it_too)
     (void)add_service("mistaken", RECEIVER_PAGERDUTY);
     await_lack("mistaken: check of receiver chat: the file of chat must hold a URL, a blank and the key");
     assert_int_equal(chat.connection_count, 0); /* the round began with "alike", and "first" comes last */
+}
+
+/* Route 53 judges a record by whether it names the primary's site. */
+TEST(the_check_of_a_step_knows_its_own_site_and_that_of_the_primary)
+{
+    struct service *svc = add_service("app", RECEIVER_PLAIN);
+
+    text_set(applied.sites[0].name, NAME_MAX_BYTES, "site-a");
+    text_set(applied.sites[1].name, NAME_MAX_BYTES, "site-b");
+    svc->primary = 1;
+    svc->config.site_count = svc->config.takeover_count = 1;
+    svc->config.takeover[0] = (struct takeover_step){ .name = "verify", .action = "http" };
+    await_lack("app: check of step verify: at site-a, away from site-b");
 }
 
 TEST(an_outage_does_not_clear_what_is_wrong_with_a_receiver)

@@ -141,6 +141,14 @@ class CloneTest(unittest.TestCase):
         run_as_account("timeout", "100", *self.command("make"))
         self.assertEqual(self.ask("SELECT count(*) FROM orders"), [(100000,)])
 
+    def test_the_copy_waits_for_no_spread_restartpoint(self):
+        self.standby.configure({"log_checkpoints": "on"})
+        self.standby.reload()
+        self.primary.sql("CHECKPOINT")
+        self.follow()
+        self.clone("make")
+        self.assertRegex(self.standby.log(), "restartpoint starting:.* (immediate|fast)")
+
     def test_it_follows_nobody_gets_no_lease_and_reaches_no_network(self):
         self.clone("make")
         self.assertEqual(self.ask("SELECT current_setting('primary_conninfo'), current_setting('archive_mode'), "
