@@ -171,12 +171,6 @@ static void check_before(void)
 static void end_without_answer(const char *what)
 {
     pg_atomic_fetch_add_u64(&guard->refused_after, 1);
-    /* pglogical's worker confirms the commit whatever it is asked, and its publisher would never send it to the new primary. Only a crash ends it in time. */
-    if (is_extension_subscriber() && guard_partner_required())
-        elog(PANIC,
-             "lease_guard: %s while \"%s\" was committing; the server restarts, so that its publisher gets no "
-             "confirmation",
-             what, MyBgworkerEntry->bgw_name);
     if (has_client()) {
         /* ENOTCONN is fine: nobody can read an answer. No other error can happen, and a crash would send no answer either. */
         if (shutdown(MyProcPort->sock, SHUT_RDWR) != 0 && errno != ENOTCONN)
@@ -199,14 +193,27 @@ static void end_without_answer(const char *what)
          errdetail("The transaction is committed here; whether the service's primary holds it is unknown.")));
 }
 
+/* pglogical's worker confirms a commit whatever it is asked, and its publisher would never send that commit to the new primary. Only a crash ends the worker
+ * in time. An origin without a position has no publisher: pg_squeeze uses one to recognize its own WAL. */
+static void crash_if_a_publisher_would_be_told(void)
+{
+    if (is_extension_subscriber() && replorigin_get_progress(replorigin_session_origin, false) != InvalidXLogRecPtr)
+        elog(PANIC,
+             "lease_guard: the standby did not confirm while \"%s\" was committing; the server restarts, so that its "
+             "publisher gets no confirmation",
+             MyBgworkerEntry->bgw_name);
+}
+
 /* `lsn`: where the commit record ends. 0: the commit rests on what others have written, or its end is not known. */
 static void check_after(XLogRecPtr lsn)
 {
     if (guard_partner_required() && !needs_no_partner &&
-        !guard_partner_await(lsn != 0 ? lsn : guard_holding_inserted()))
+        !guard_partner_await(lsn != 0 ? lsn : guard_holding_inserted())) {
+        crash_if_a_publisher_would_be_told();
         end_without_answer("the standby did not confirm");
-    else if (unlikely(!guard_passes()))
+    } else if (unlikely(!guard_passes())) {
         end_without_answer("the lease ended");
+    }
 }
 
 static void on_xact(XactEvent event, void *arg)

@@ -56,7 +56,7 @@ class AfterFlushTest(unittest.TestCase):
         self.server.sql("SELECT pg_replication_origin_create('o')")
         self.server.run_in_worker("SELECT")  # the first call writes
         self.server.hold_commits()
-        self.server.run_in_worker("SELECT pg_replication_origin_session_setup('o'); INSERT INTO t VALUES (1)")
+        self.server.run_in_worker("SELECT pg_replication_origin_session_setup('o'), pg_replication_origin_xact_setup('0/A', now());INSERT INTO t VALUES (1)")
         self.wait_for_held()
         self.server.let_lease_end()
         self.let_commits_go()

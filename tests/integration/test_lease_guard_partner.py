@@ -9,6 +9,7 @@ import psycopg2.extras
 from test_lease_guard_support import NO_PARTNER, RawClient, Server, execute, wait_until
 
 INSERT = "INSERT INTO t VALUES (1)"
+APPLIES = f"SELECT pg_replication_origin_session_setup('o'), pg_replication_origin_xact_setup('0/A', now());{INSERT}"
 
 
 class PartnerTest(unittest.TestCase):
@@ -165,11 +166,14 @@ class PartnerTest(unittest.TestCase):
         self.assertEqual(client.read_to_end(), b"")
         self.primary.must_open()
 
-    def worker_commits_until_the_lease_ends(self, statement):
-        """Returns what the server has logged since."""
-        self.primary.sql("SELECT pg_replication_origin_create('o') WHERE pg_replication_origin_oid('o') IS NULL")
+    def prepare_workers(self):
+        self.primary.sql("SELECT pg_replication_origin_create(name) FROM unnest('{o,unused}'::text[]) name WHERE pg_replication_origin_oid(name) IS NULL")
         self.primary.run_in_worker("SELECT")  # the first call writes, so it needs the standby
         wait_until(lambda: not self.primary.sql("SELECT 1 FROM pg_stat_activity WHERE backend_type = 'test worker'"), "no worker")
+
+    def worker_commits_until_the_lease_ends(self, statement):
+        """Returns what the server has logged since."""
+        self.prepare_workers()
         self.standby.stop()
         since, before = len(self.primary.log()), self.rows()
         self.primary.run_in_worker(statement)
@@ -182,13 +186,31 @@ class PartnerTest(unittest.TestCase):
     def test_a_worker_with_a_port_and_no_client_does_not_crash_the_server(self):
         self.assertNotIn("PANIC", self.worker_commits_until_the_lease_ends(INSERT))
 
+    def test_nor_does_one_whose_origin_has_no_publisher(self):
+        self.assertNotIn("PANIC", self.worker_commits_until_the_lease_ends(f"SELECT pg_replication_origin_session_setup('unused'); {INSERT}"))
+
+    def test_nor_does_a_subscriber_whose_commit_the_partner_has(self):
+        self.prepare_workers()
+        self.set_names("nobody")
+        wait_until(lambda: self.primary.sql("SHOW synchronous_standby_names") == [("nobody",)], "the reload")
+        self.primary.sql("CHECKPOINT")  # commits wait only once the checkpointer has read the setting, too
+        since = len(self.primary.log())
+        self.primary.run_in_worker(APPLIES)
+        wait_until(lambda: self.primary.sql("SELECT 1 FROM pg_stat_activity WHERE wait_event = 'SyncRep'"), "the commit waits")
+        end = self.primary.sql("SELECT pg_current_wal_flush_lsn()")[0][0]
+        wait_until(lambda: self.primary.sql("SELECT bool_and(flush_lsn >= %s) FROM pg_stat_replication", end)[0][0], "the partner has it")
+        self.primary.let_lease_end()
+        self.addCleanup(self.primary.must_open)
+        self.set_names("")
+        wait_until(lambda: "was committing" in self.primary.log()[since:], "the guard's word")
+        self.assertIn("the lease ended while a transaction was committing", self.primary.log()[since:])
+
     def test_an_extensions_subscriber_confirms_nothing_that_the_partner_lacks(self):
-        subscribes = "SELECT pg_replication_origin_session_setup('o')"
-        logged = self.worker_commits_until_the_lease_ends(f"{subscribes}; {INSERT}")
+        logged = self.worker_commits_until_the_lease_ends(APPLIES)
         self.assertIn("its publisher gets no confirmation", logged)
         self.primary.wait_out_crash()
         since = len(self.primary.log())
-        self.primary.run_in_worker(subscribes)  # it would now confirm where it has been
+        self.primary.run_in_worker("SELECT pg_replication_origin_session_setup('o')")  # it would now confirm where it has been
         wait_until(lambda: "test worker LG001" in self.primary.log()[since:], "the worker is refused")
 
     def test_without_a_partner_writes_are_refused_but_for_the_canary(self):
