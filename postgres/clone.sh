@@ -48,6 +48,7 @@ options='-c search_path=pg_catalog,pg_temp -c default_transaction_isolation=read
 ask() { PGOPTIONS=$options "$bin/psql" -XAtq "$@"; }
 at_standby() { ask -d "$standby" -c "$1"; }
 at_copy() { ask -d "host=$run user=$account dbname=$database" -c "$1"; }
+preloaded() { at_standby "SELECT path FROM unnest(string_to_array(current_setting('shared_preload_libraries'), ',')) item, trim(both ' \"' from item) path WHERE path ~ '(^|/)$1(\\.so)?\$' LIMIT 1"; }
 
 # A copied foreign server may name a Unix socket of this host. A directory that holds something the copy needs stays, and only the sockets in it are covered.
 sockets_to_hide() {
@@ -90,7 +91,7 @@ prepare() {
     [ "$(at_standby "SELECT count(*) FROM pg_tablespace")" = 2 ] || fail "the database has tablespaces, which cannot be copied beside their originals"
     link=$(find "$data/base" "$data/global" -type l -print -quit 2>/dev/null) || true # files come and go
     [ -z "$link" ] || fail "$link is a link, which pg_basebackup would leave out"
-    library=$(at_standby "SELECT trim(both ' \"' from name) FROM unnest(string_to_array(current_setting('shared_preload_libraries'), ',')) name WHERE name ~ 'lease_guard' LIMIT 1")
+    library=$(preloaded lease_guard)
     [ -n "$library" ] || fail "the standby does not load lease_guard, without which a copy could be taken for it"
     command -v ip >/dev/null || fail "the program ip is missing: install iproute2"
     hidden=$(sockets_to_hide)
@@ -130,7 +131,10 @@ END
 }
 
 # Settings that are needed to replay this WAL, or that clients notice, come from the standby. The rest suit a small, disposable server.
+# Other libraries stay out, since their workers would run production's jobs. But without TimescaleDB, queries silently miss the compressed rows.
 configure() {
+    local timescale
+    timescale=$(preloaded timescaledb)
     at_standby "SELECT format('%s = %L', name, setting) FROM pg_settings WHERE name IN ('max_connections', 'max_worker_processes', 'max_wal_senders',
         'max_prepared_transactions', 'max_locks_per_transaction', 'max_replication_slots', 'max_active_replication_origins', 'min_wal_size', 'max_wal_size', 'track_commit_timestamp',
         'TimeZone', 'DateStyle', 'IntervalStyle', 'default_text_search_config', 'lc_monetary', 'lc_numeric', 'lc_time', 'standard_conforming_strings', 'bytea_output')" >"$copy/postgresql.conf"
@@ -139,7 +143,8 @@ cluster_name = 'drill'
 listen_addresses = '127.0.0.1'
 unix_socket_directories = '$run'
 port = 5432
-shared_preload_libraries = '$library'
+shared_preload_libraries = '${timescale:+$timescale, }$library'
+timescaledb.max_background_workers = 0
 max_logical_replication_workers = 0
 archive_mode = off
 hot_standby = off

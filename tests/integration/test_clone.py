@@ -141,6 +141,16 @@ class CloneTest(unittest.TestCase):
         run_as_account("timeout", "100", *self.command("make"))
         self.assertEqual(self.ask("SELECT count(*) FROM orders"), [(100000,)])
 
+    def test_of_the_other_libraries_only_timescaledb_is_loaded(self):
+        """A harmless library stands in for it."""
+        timescale = os.path.join(os.path.dirname(self.standby.library), "timescaledb.so")
+        shutil.copy(self.standby.sql("SELECT setting || '/auto_explain.so' FROM pg_config WHERE name = 'PKGLIBDIR'")[0][0], timescale)
+        self.standby.configure({"shared_preload_libraries": f"'pg_prewarm, {timescale}, {self.standby.library}'"})
+        self.standby.restart()
+        self.clone("make")
+        self.assertEqual(self.ask("SELECT current_setting('shared_preload_libraries'), current_setting('timescaledb.max_background_workers')"),
+                         [(f"{timescale}, {self.standby.library}", "0")])
+
     def test_the_copy_waits_for_no_spread_restartpoint(self):
         self.standby.configure({"log_checkpoints": "on"})
         self.standby.reload()
