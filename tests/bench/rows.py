@@ -50,6 +50,8 @@ class Table:
         wanted = [name for name in self.names if options.alone in (None, name) and all(word in name for word in options.words)]
         if not wanted:
             parser.error(f"no row has {options.alone or ' '.join(options.words)!r} in its name; there are: {'; '.join(self.names)}")
+        if not (options.build / "lab/lab_relay").exists():
+            parser.error(f"{options.build} has no lab/lab_relay; run ./quickstart once, then: cmake --build {options.build} --target lab_relay")
         if options.alone:
             work = Path(tempfile.mkdtemp(prefix="coord-row-", dir="/tmp"))
             say(f"- {options.alone} (logs, if it fails: {work}/log)")
