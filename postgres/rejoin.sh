@@ -65,6 +65,10 @@ try_logins() {
     answer=$(at_primary "SELECT bool_and(has_function_privilege(f, 'EXECUTE')) FROM unnest(ARRAY['pg_ls_dir(text, boolean, boolean)', 'pg_stat_file(text, boolean)',
         'pg_read_binary_file(text)', 'pg_read_binary_file(text, bigint, bigint, boolean)']) f" 2>&1) || fail "no login to its database postgres: $(cause "$answer")"
     [ "${answer##*$'\n'}" = t ] || fail "the role may not read files for pg_rewind: repeat that GRANT of setup.sql at the primary"
+    # A new file system has a lost+found that only root may read, and pg_rewind reads every directory.
+    answer=$(at_primary "SELECT count(*) FROM (SELECT 'pg_tblspc/' || pg_ls_dir('pg_tblspc', true, false) UNION VALUES ('.'), ('pg_wal')) top(path),
+        pg_ls_dir(path || '/lost+found', true, false)" 2>&1) || [[ $answer != *'/lost+found'* ]] ||
+        fail "pg_rewind could not read $(grep -om1 '[[:alnum:]_./]*/lost+found' <<<"$answer") there: remove that directory, at both servers"
     answer=$(at_primary "SELECT count(*) FILTER (WHERE slot_name <> '$slot') < current_setting('max_replication_slots')::int FROM pg_replication_slots" 2>/dev/null) || exit 75
     [ "$answer" = t ] || fail "it has no replication slot left for this site: raise max_replication_slots there"
 }
