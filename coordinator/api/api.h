@@ -80,7 +80,8 @@ struct api_promises {
     int64_t behind_ms; /* node_behind_ms() */
     node_id leader;
     int64_t refused_ms; /* how long the primary has refused this node's writes; 0: it takes them, or does not answer */
-    char refused[16];   /* why lease_guard refuses the lease that this node holds; "": it does not */
+    const char *refused_why; /* PostgreSQL's own error then; borrowed; NULL: none, or lease_guard refuses them */
+    char refused[16];        /* why lease_guard refuses the lease that this node holds; "": it does not */
     /* A problem and its fix: this node cannot probe some site, or the server beside it has a fault. "": no problem. */
     char trouble[API_TROUBLE_MAX_BYTES];
     const struct names_view *names;     /* what DNS answers for the service; borrowed; NULL: not known */

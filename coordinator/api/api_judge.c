@@ -347,6 +347,10 @@ static bool judge_refusal(const struct state *s, const struct service *svc, cons
                 ", from another cluster",
                 primary, svc->lease.epoch);
         api_way_out(out, "restart PostgreSQL at %s", primary);
+    } else if (promises->refused_why != NULL) {
+        api_say(out, API_CRITICAL, "PostgreSQL of %s refuses all writes, for %" PRId64 " s: %s", primary,
+                promises->refused_ms / 1000, promises->refused_why);
+        api_way_out(out, "correct that at %s: docs/runbook.md, \"refuses all writes\"", primary);
     } else {
         api_say(out, API_CRITICAL,
                 "PostgreSQL of %s refuses all writes, for %" PRId64 " s, though its lease is live%s%s", primary,

@@ -150,6 +150,7 @@ static void describe_lease(void *ctx, service_id service, struct api_promises *o
     }
     if (!d->closing && d->prober != NULL) { /* the prober is closed before the API */
         out->refused_ms = prober_refused_ms(d->prober, service);
+        out->refused_why = prober_refused_why(d->prober, service);
         describe_trouble(d, service, out->trouble, sizeof out->trouble);
     }
     if (guard != NULL && d->node.services[service].held_epoch != 0) {

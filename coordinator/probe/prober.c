@@ -136,17 +136,23 @@ const char *prober_blind(const struct prober *p, service_id service, site_id sit
     return t != NULL ? target_blind(t) : NULL;
 }
 
-bool prober_unlike_primary(const struct prober *p, service_id service, site_id site, char *out, size_t capacity_bytes)
+static const struct target *primary_of(const struct prober *p, service_id service)
 {
     site_id primary = p->shared[service].primary;
+
+    return primary < SITES_MAX ? p->targets[service][primary] : NULL;
+}
+
+bool prober_unlike_primary(const struct prober *p, service_id service, site_id site, char *out, size_t capacity_bytes)
+{
+    const struct target *primary = primary_of(p, service);
     const struct postgres_setup *here, *there;
     char library[NAME_MAX_BYTES];
 
-    if (primary >= SITES_MAX || site >= SITES_MAX || p->targets[service][primary] == NULL ||
-        p->targets[service][site] == NULL)
+    if (primary == NULL || site >= SITES_MAX || p->targets[service][site] == NULL)
         return false;
     here = target_setup(p->targets[service][site]);
-    there = target_setup(p->targets[service][primary]);
+    there = target_setup(primary);
     if (here->libraries[0] == '\0') /* not read yet, or without lease_guard, which is told by itself */
         return false;
     if (!libraries_include(here->libraries, there->libraries, library, sizeof library))
@@ -162,10 +168,16 @@ bool prober_unlike_primary(const struct prober *p, service_id service, site_id s
 
 int64_t prober_refused_ms(const struct prober *p, service_id service)
 {
-    site_id primary = p->shared[service].primary;
-    const struct target *t = primary < SITES_MAX ? p->targets[service][primary] : NULL;
+    const struct target *t = primary_of(p, service);
 
     return t != NULL ? target_refused_ms(t) : 0;
+}
+
+const char *prober_refused_why(const struct prober *p, service_id service)
+{
+    const struct target *t = primary_of(p, service);
+
+    return t != NULL ? target_refused_why(t) : NULL;
 }
 
 uint64_t prober_config_version(const struct prober *p)

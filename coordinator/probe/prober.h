@@ -47,6 +47,8 @@ const char *prober_blind(const struct prober *p, service_id service, site_id sit
 bool prober_unlike_primary(const struct prober *p, service_id service, site_id site, char *out, size_t capacity_bytes);
 /* For how long the service's primary has answered but refused every canary; 0: it accepts them, or that is not known. */
 int64_t prober_refused_ms(const struct prober *p, service_id service);
+/* PostgreSQL's own error for those canaries. NULL: there is none, or lease_guard refuses them. Valid until the loop goes on. */
+const char *prober_refused_why(const struct prober *p, service_id service);
 /* The version of the configuration that the prober follows. */
 uint64_t prober_config_version(const struct prober *p);
 /* How far the standby at `site` was last seen behind the primary. False: this node does not know. */

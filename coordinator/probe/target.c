@@ -50,6 +50,7 @@ struct target {
     char said[LOOK_COUNT][PROBE_DETAIL_MAX]; /* of the last look that was not OK; "": the last one was */
     int64_t noted_us[LOOK_COUNT]; /* when a look that told nothing was last logged; 0: not since one was OK */
     int64_t refused_us;    /* since when canaries are refused by a guard that is closed; 0: the last one was not */
+    bool refused_by_guard; /* the last one */
     epoch_t refused_epoch; /* of those canaries: a new lease gets its own time to open the guard */
     uv_timer_t timer;
     struct resolve *resolving;
@@ -195,6 +196,7 @@ static void note_refusal(struct target *t, const struct probe_result *result, ep
     else if (t->refused_us == 0 || t->refused_epoch != epoch)
         t->refused_us = clock_now_us();
     t->refused_epoch = epoch;
+    t->refused_by_guard = result->view.guard_closed;
 }
 
 static void note_another_database(struct target *t, const struct service *svc, uint64_t system, bool known)
@@ -525,6 +527,11 @@ int64_t target_refused_ms(const struct target *t)
     if (t->refused_us == 0 || t->refused_epoch != state_of(t)->services[t->service].lease.epoch)
         return 0;
     return (clock_now_us() - t->refused_us) / 1000 + 1;
+}
+
+const char *target_refused_why(const struct target *t)
+{
+    return target_refused_ms(t) > 0 && !t->refused_by_guard ? t->said[LOOK_CANARY] : NULL;
 }
 
 bool target_lag(const struct target *t, struct prober_lag *out)

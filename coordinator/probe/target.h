@@ -36,6 +36,7 @@ const char *target_blind(const struct target *t);
 const struct postgres_setup *target_setup(const struct target *t);
 /* For how long the server has answered but refused every canary; 0: it accepts them, or none was tried. */
 int64_t target_refused_ms(const struct target *t);
+const char *target_refused_why(const struct target *t);          /* prober_refused_why() */
 bool target_lag(const struct target *t, struct prober_lag *out); /* prober_lag() */
 bool target_measured(const struct target *t);                    /* observer_measured() */
 

@@ -99,6 +99,9 @@ static const char *way_out(const struct guard_status *s)
     if (s->clone)
         return "Only the drill can open this copy. If it is the last copy that you have, remove the file coord.clone "
                "and restart the server.";
+    if (!IsUnderPostmaster)
+        return "A single-user server gets no lease. coord's runbook says how to repair a database that way, under "
+               "\"refuses all writes\".";
     return "The primary of this service is probably another server by now: connect anew through the service's name. "
            "\"coordctl status\" tells who holds the lease. If no coordinator can be started, the file "
            "lease_guard.break_glass opens this server.";

@@ -43,6 +43,7 @@ def a_primary_without_transaction_ids_is_not_replaced_by_a_standby_without_any(s
     server.execute("CREATE FUNCTION coord.stop() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE program_limit_exceeded; END';"
                    "CREATE TRIGGER stop BEFORE INSERT ON coord.canary EXECUTE FUNCTION coord.stop()", "coord")
     stage.await_health("critical", "refuses all writes")
+    stage.expect("program_limit_exceeded" in stage.lab.node("site-c").service()["summary"], "status gives PostgreSQL's reason")
     stage.lab.node("site-c").ctl_text("pause", "app")
     server.stop()  # as for the VACUUM that PostgreSQL asks for
     stage.await_health("critical", "primary site-a is")

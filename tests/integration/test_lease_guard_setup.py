@@ -115,6 +115,7 @@ class SetupTest(unittest.TestCase):
     def test_single_user_mode_is_refused_too(self):
         server = self.server(start=False)
         done = run("postgres", "--single", "-D", server.data, "postgres", check=False, stdin="CREATE TABLE t (i int)\n")
+        self.assertIn("A single-user server gets no lease", done.stdout)
         self.assertIn("may not commit writes now", done.stdout)
         done = run("postgres", "--single", "-D", server.data, "-c", "shared_preload_libraries=", "postgres",
                    stdin="CREATE TABLE t (i int)\n")
