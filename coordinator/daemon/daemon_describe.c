@@ -129,6 +129,12 @@ static void describe_trouble(struct daemon *d, service_id service, char *out, si
     else if (guard != NULL && guard->rejoiner != NULL && rejoiner_flaw(guard->rejoiner)[0] != '\0')
         text_set(out, capacity_bytes, "the server of %s at %s could not follow %s", name, d->config->site,
                  rejoiner_flaw(guard->rejoiner));
+    else if (guard != NULL && guard->canary_bloated)
+        text_set(
+            out, capacity_bytes,
+            "the probes of %s get ever slower, since coord.canary is not vacuumed: look for an old transaction at any "
+            "server, also in pg_prepared_xacts, and for an old xmin in pg_replication_slots",
+            name);
     else if (prober_unlike_primary(d->prober, service, state_site(d->node.state, d->config->site), unlike,
                                    sizeof unlike))
         text_set(out, capacity_bytes, "after a move to %s, %s %s", d->config->site, name, unlike);

@@ -11,6 +11,8 @@
 #include "postgres/standby_names.h"
 
 #define LOGIN_TIMEOUT_MS 2000u
+/* Each probe walks through all dead versions of its row. This many take about 20 ms, and pile up in two days at the timing `region`. */
+#define DEAD_CANARIES_MAX "500000"
 #define LOGIN_HANGS_MS 300000u
 #define LOGIN_PERIOD_US 10000000
 #define LOGIN_FAILURES 2 /* in a row, before status warns: one may be a busy moment */
@@ -21,7 +23,8 @@
  * PostgreSQL 17. */
 static const char rights_sql[] =
     "SELECT CASE WHEN NOT " PROMOTE_RIGHTS_SQL " THEN 'no_rights'"
-    " WHEN current_setting('allow_alter_system', true) = 'off' THEN 'no_alter_system' ELSE 'none' END";
+    " WHEN current_setting('allow_alter_system', true) = 'off' THEN 'no_alter_system' ELSE 'none' END,"
+    " EXISTS (SELECT FROM pg_class WHERE relname = 'canary' AND pg_stat_get_dead_tuples(oid) > " DEAD_CANARIES_MAX ")";
 
 static const char *flaw_in(const struct pg_result *result)
 {
@@ -58,15 +61,17 @@ static void on_rights(void *ctx, const struct pg_result *result, const struct er
     struct daemon_guard *guard = ctx;
     const char *slot = guard->login_slot;
 
-    if (err == NULL && result->row_count == 1 && result->column_count == 1 && result->cells[0][0] != NULL)
+    if (err == NULL && result->row_count == 1 && result->column_count == 2 && result->cells[0][0] != NULL) {
         guard->login_found = obstacle_from_word(result->cells[0][0]);
+        guard->canary_bloated = result->cells[0][1] != NULL && text_equal(result->cells[0][1], "t");
+    }
     if (err == NULL)
         pg_query_begin(guard->login, promote_flaw_sql, &slot, 1, LOGIN_TIMEOUT_MS, on_flaw, guard);
     else
         pg_close(guard->login);
 }
 
-/* If the directory cannot be looked at, the previous finding is kept. */
+/* If the directory cannot be looked at, the previous obstacle is kept. Every step looks at it too, and would fail in the same way. */
 static void on_backend(void *ctx, const struct data_dir_state *state, const struct error *err)
 {
     struct daemon_guard *guard = ctx;
@@ -82,6 +87,8 @@ static void on_backend(void *ctx, const struct data_dir_state *state, const stru
         guard->login_own = false;
         guard->login_found = OBSTACLE_CONNINFO;
         text_set(guard->flaw, sizeof guard->flaw, "%s", obstacle_why(OBSTACLE_CONNINFO)); /* told at a primary, too */
+    } else {
+        text_set(guard->flaw, sizeof guard->flaw, "%s", err->text);
     }
     pg_close(guard->login);
 }

@@ -8,7 +8,7 @@ import time
 import psycopg2
 import psycopg2.errors
 
-from lab.postgres import CONNECTIONS_BEFORE, PostgresSite
+from lab.postgres import CONNECTIONS_BEFORE, USER, PostgresSite
 from tests.e2e.scenario import Stage, scenario
 
 PATIENCE_S = 5  # a dead primary would be replaced by then
@@ -113,3 +113,25 @@ def a_primary_that_is_not_believed_is_not_replaced(stage: Stage) -> None:
               10, "the way out in coordctl status")
     time.sleep(PATIENCE_S)
     stage.nothing_moved()
+
+
+@scenario(suite="on-call")
+def a_canary_that_is_not_vacuumed_is_told_before_the_probes_are_slow(stage: Stage) -> None:
+    """Rows that were rolled back are as dead as those that an old transaction keeps."""
+    lab, server = stage.lab, stage.lab.server("site-a")
+    server.execute("ALTER TABLE coord.canary SET (autovacuum_enabled = off, fillfactor = 100)", "coord")
+    server.execute("BEGIN; INSERT INTO coord.canary SELECT -i, 0, now() FROM generate_series(1, 510000) i; ROLLBACK", "coord")
+    lab.until(lambda: "coord.canary is not vacuumed" in lab.node("site-c").ctl_text("status"), 60, "a warning")
+    server.execute("VACUUM (TRUNCATE off) coord.canary", "coord")
+    lab.await_ready(60)
+    stage.nothing_moved()
+
+
+@scenario(suite="on-call")
+def a_coordinator_that_can_start_no_thread_is_told(stage: Stage) -> None:
+    """Every step at its server would fail."""
+    lab = stage.lab
+    lab.processes.run(["prlimit", f"--pid={lab.node('site-b').child.pid}", "--nproc=1:"], user=USER)
+    lab.until(lambda: "to site-b may not work: no thread to look at" in lab.node("site-c").ctl_text("status"), 60, "a warning")
+    lab.processes.run(["prlimit", f"--pid={lab.node('site-b').child.pid}", "--nproc=10000:"], user=USER)
+    lab.await_ready(60)
