@@ -57,8 +57,6 @@ const char *const promote_flaw_sql =
     " (SELECT 'with sync_replication_slots, a promotion waits for a silent primary; update to PostgreSQL 17.10 or 18.4'"
     "  WHERE current_setting('sync_replication_slots', true) = 'on'"
     "  AND current_setting('server_version_num')::int <@ '{[170000,170010),[180000,180004)}'::int4multirange),"
-    " (SELECT 'one refused commit would end the jobs of TimescaleDB for good; set ' || name || ' = 10s on both servers'"
-    "  FROM CAST('timescaledb.bgw_scheduler_restart_time' AS text) name WHERE current_setting(name, true) = '-1'),"
     " (SELECT 'a promotion could wait for a reader for ever; set ' || name || ' to a time, such as 30s'"
     "  FROM pg_settings WHERE name LIKE 'max\\_standby\\_%\\_delay' AND setting = '-1' LIMIT 1))"
     " WHERE pg_is_in_recovery()";

@@ -547,6 +547,8 @@ void api_judge(const struct state *s, service_id service, const struct api_promi
         api_judge_other_standbys(s, &s->services[service], now_ms, out);
     api_judge_drill(s, service, out);
     judge_behind(s, promises, out);
+    if (out->health == API_OK && promises->remark[0] != '\0')
+        api_say(out, API_WARNING, "%s", promises->remark);
 }
 
 void api_say_status(const struct api *api, service_id service, char *out, size_t capacity_bytes)

@@ -200,6 +200,7 @@ void api_own_trouble(const struct api *api, struct api_trouble *out)
     struct lacks found = { .s = api_state(api) };
     struct api_node node = api_self(api);
     struct api_judgement judgement;
+    struct api_trouble remark = { .text = "" };
 
     memset(out, 0, sizeof *out);
     find_lacks(&node, &found);
@@ -212,6 +213,7 @@ void api_own_trouble(const struct api *api, struct api_trouble *out)
         now = api_promises_of(api, (service_id)i);
         out->services[i] = found.services[i] || now.trouble[0] != '\0';
         take(out, now.trouble);
+        take(&remark, now.remark);
         if (api_judge_standby_names(&now, &judgement)) {
             out->services[i] = true;
             take(out, judgement.summary);
@@ -220,6 +222,7 @@ void api_own_trouble(const struct api *api, struct api_trouble *out)
     judgement = judge_host(&node, found.first);
     if (judgement.health != API_OK)
         take(out, judgement.summary);
+    take(out, remark.text);
 }
 
 void api_judge_probes(const struct state *s, service_id service, int64_t now_ms, struct api_judgement *out)

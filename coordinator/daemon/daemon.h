@@ -52,7 +52,7 @@ struct daemon_guard { /* one local server's lease_guard, and what was logged abo
     struct starter *starter;         /* NULL: the node's file does not say how to start it */
     struct pg *login;                /* to test whether the server lets this node in */
     struct data_dir_job *login_look; /* checks that the login has reached our server; NULL: no check runs */
-    bool canary_bloated;             /* with rows that vacuum may not remove */
+    char remark[ERROR_TEXT_MAX];     /* what else is wrong with this server, and the fix; "": nothing */
     char login_slot[NAME_MAX_BYTES]; /* for the test that is under way */
     bool login_own;                  /* the last such check has found it there */
     int64_t login_due_us;            /* when the next test is due */

@@ -100,7 +100,6 @@ static void describe_trouble(struct daemon *d, service_id service, char *out, si
 {
     const char *name = d->node.state->services[service].config.name;
     const struct daemon_guard *guard = asked_guard(d, service);
-    char unlike[ERROR_TEXT_MAX];
 
     for (unsigned site = 0; site < SITES_MAX; site++) {
         const char *why = prober_blind(d->prober, service, (site_id)site);
@@ -129,14 +128,19 @@ static void describe_trouble(struct daemon *d, service_id service, char *out, si
     else if (guard != NULL && guard->rejoiner != NULL && rejoiner_flaw(guard->rejoiner)[0] != '\0')
         text_set(out, capacity_bytes, "the server of %s at %s could not follow %s", name, d->config->site,
                  rejoiner_flaw(guard->rejoiner));
-    else if (guard != NULL && guard->canary_bloated)
-        text_set(
-            out, capacity_bytes,
-            "the probes of %s get ever slower, since coord.canary is not vacuumed: look for an old transaction at any "
-            "server, also in pg_prepared_xacts, and for an old xmin in pg_replication_slots",
-            name);
-    else if (prober_unlike_primary(d->prober, service, state_site(d->node.state, d->config->site), unlike,
-                                   sizeof unlike))
+}
+
+/* What is wrong with the server beside this node, but would not hold a failover up. */
+static void describe_remark(struct daemon *d, service_id service, char *out, size_t capacity_bytes)
+{
+    const char *name = d->node.state->services[service].config.name;
+    const struct daemon_guard *guard = asked_guard(d, service);
+    site_id own = state_site(d->node.state, d->config->site);
+    char unlike[ERROR_TEXT_MAX];
+
+    if (guard != NULL && guard->remark[0] != '\0')
+        text_set(out, capacity_bytes, "%s at %s: %s", name, d->config->site, guard->remark);
+    else if (prober_unlike_primary(d->prober, service, own, unlike, sizeof unlike))
         text_set(out, capacity_bytes, "after a move to %s, %s %s", d->config->site, name, unlike);
 }
 
@@ -158,6 +162,7 @@ static void describe_lease(void *ctx, service_id service, struct api_promises *o
         out->refused_ms = prober_refused_ms(d->prober, service);
         out->refused_why = prober_refused_why(d->prober, service);
         describe_trouble(d, service, out->trouble, sizeof out->trouble);
+        describe_remark(d, service, out->remark, sizeof out->remark);
     }
     if (guard != NULL && d->node.services[service].held_epoch != 0) {
         text_set(out->refused, sizeof out->refused, "%s", guard->refused);

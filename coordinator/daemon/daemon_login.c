@@ -24,7 +24,14 @@
 static const char rights_sql[] =
     "SELECT CASE WHEN NOT " PROMOTE_RIGHTS_SQL " THEN 'no_rights'"
     " WHEN current_setting('allow_alter_system', true) = 'off' THEN 'no_alter_system' ELSE 'none' END,"
-    " EXISTS (SELECT FROM pg_class WHERE relname = 'canary' AND pg_stat_get_dead_tuples(oid) > " DEAD_CANARIES_MAX ")";
+    /* The remark. An old primary keeps its last statistics while it is a standby. */
+    " CASE WHEN NOT pg_is_in_recovery() AND EXISTS (SELECT FROM pg_class WHERE relname = 'canary'"
+    "  AND pg_stat_get_dead_tuples(oid) > " DEAD_CANARIES_MAX ")"
+    " THEN 'coord.canary is not vacuumed, so probes get ever slower. Look for an old transaction at any server,"
+    " also in pg_prepared_xacts, and for an old xmin in pg_replication_slots'"
+    " WHEN current_setting('timescaledb.bgw_scheduler_restart_time', true) = '-1'"
+    " THEN 'one refused commit would end the jobs of TimescaleDB for good."
+    " Set timescaledb.bgw_scheduler_restart_time = 10s, and restart PostgreSQL' END";
 
 static const char *flaw_in(const struct pg_result *result)
 {
@@ -63,7 +70,7 @@ static void on_rights(void *ctx, const struct pg_result *result, const struct er
 
     if (err == NULL && result->row_count == 1 && result->column_count == 2 && result->cells[0][0] != NULL) {
         guard->login_found = obstacle_from_word(result->cells[0][0]);
-        guard->canary_bloated = result->cells[0][1] != NULL && text_equal(result->cells[0][1], "t");
+        text_set(guard->remark, sizeof guard->remark, "%s", result->cells[0][1] != NULL ? result->cells[0][1] : "");
     }
     if (err == NULL)
         pg_query_begin(guard->login, promote_flaw_sql, &slot, 1, LOGIN_TIMEOUT_MS, on_flaw, guard);

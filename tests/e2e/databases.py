@@ -115,16 +115,26 @@ def a_primary_that_is_not_believed_is_not_replaced(stage: Stage) -> None:
     stage.nothing_moved()
 
 
-@scenario(suite="on-call")
+@scenario(suite="on-call", restarts=True, rejoins=True)
 def a_canary_that_is_not_vacuumed_is_told_before_the_probes_are_slow(stage: Stage) -> None:
     """Rows that were rolled back are as dead as those that an old transaction keeps."""
     lab, server = stage.lab, stage.lab.server("site-a")
     server.execute("ALTER TABLE coord.canary SET (autovacuum_enabled = off, fillfactor = 100)", "coord")
     server.execute("BEGIN; INSERT INTO coord.canary SELECT -i, 0, now() FROM generate_series(1, 510000) i; ROLLBACK", "coord")
     lab.until(lambda: "coord.canary is not vacuumed" in lab.node("site-c").ctl_text("status"), 60, "a warning")
-    server.execute("VACUUM (TRUNCATE off) coord.canary", "coord")
-    lab.await_ready(60)
-    stage.nothing_moved()
+    lab.node("site-c").ctl_text("switchover", "site-b")
+    lab.server("site-b").execute("VACUUM (TRUNCATE off) coord.canary", "coord")
+    lab.until(lambda: lab.node("site-a").service()["health"] == "ok", 60, "no warning at the old primary, whose statistics stay")
+
+
+@scenario(suite="on-call")
+def a_scheduler_of_timescaledb_that_would_stay_dead_is_told(stage: Stage) -> None:
+    """PostgreSQL keeps the setting of an extension that it has not loaded."""
+    lab = stage.lab
+    lab.server("site-a").execute("ALTER ROLE coord_local SET timescaledb.bgw_scheduler_restart_time = -1")
+    lab.until(lambda: "Set timescaledb.bgw_scheduler_restart_time = 10s, and restart PostgreSQL" in lab.node("site-c").ctl_text("status"), 60, "a warning")
+    lab.server("site-a").execute("ALTER ROLE coord_local SET timescaledb.bgw_scheduler_restart_time = '10s'")
+    lab.until(lambda: "TimescaleDB" not in lab.node("site-c").ctl_text("status"), 60, "the end of the warning")
 
 
 @scenario(suite="on-call")

@@ -121,7 +121,7 @@ def a_library_that_only_the_primary_preloads_is_told(stage: Stage) -> None:
     lab.until(lambda: "after a move to site-b, app would run without auto_explain" in lab.node("site-c").ctl_text("status"), 60, "a warning")
     preload("site-b", "$libdir/auto_explain.so")
     lab.b.kill_postgres()
-    lab.await_ready(timeout_s=60)
+    lab.until(lambda: lab.node("site-b").service()["health"] == "ok", 60, "the end of the warning")
 
 
 @scenario()

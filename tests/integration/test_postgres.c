@@ -398,19 +398,6 @@ TEST(a_version_whose_slot_sync_holds_a_promotion_up_is_found)
     assert_string_equal(flaw_with_slot_sync("180004", "on"), "");
 }
 
-TEST(a_scheduler_of_timescaledb_that_would_stay_dead_is_found)
-{
-    char sql[4000];
-
-    (void)snprintf(
-        sql, sizeof sql,
-        "DEALLOCATE ALL; SET timescaledb.bgw_scheduler_restart_time = -1; PREPARE flaw AS %s; EXECUTE flaw('')",
-        promote_flaw_sql);
-    assert_says(pg_server_sql(&standby, sql), "set timescaledb.bgw_scheduler_restart_time = 10s on both servers");
-    (void)pg_server_sql(&standby, "SET timescaledb.bgw_scheduler_restart_time = '10s'");
-    assert_string_equal(flaw_of(&standby), "");
-}
-
 TEST(what_would_hang_a_failover_is_found_at_the_standby)
 {
     char path[200];

@@ -385,6 +385,17 @@ TEST_ON(a_node_that_cannot_log_in_does_not_say_ok, struct core *k)
     assert_string_equal(judge_with(k, &seen)->summary, seen.trouble);
 }
 
+TEST_ON(a_remark_is_a_warning_that_hides_no_other, struct core *k)
+{
+    struct api_promises seen = { .serving = SERVING_BY_LOG, .remark = "it would archive no WAL" };
+
+    assert_int_equal(judge_with(k, &seen)->health, API_WARNING);
+    assert_string_equal(judge_with(k, &seen)->summary, seen.remark);
+    core_add_c(k);
+    core_app(k)->views[C].behind = true;
+    assert_says(judge_with(k, &seen)->summary, "site-c has received nothing");
+}
+
 TEST_ON(a_name_that_leads_elsewhere_is_told_before_it_is_needed, struct core *k)
 {
     struct names_view view = { .text = "app.example.org is 203.0.113.9", .fix = "set it to 192.0.2.1" };

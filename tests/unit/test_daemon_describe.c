@@ -203,9 +203,10 @@ static const struct state *state_of(void *daemon)
     return ((struct daemon *)daemon)->node.state;
 }
 
-static void no_promises(void *ctx, service_id service, struct api_promises *out)
+static void only_a_remark(void *ctx, service_id service, struct api_promises *out)
 {
-    (void)ctx, (void)service, (void)out;
+    (void)ctx, (void)service;
+    text_set(out->remark, sizeof out->remark, "a remark");
 }
 
 TEST(another_timing_in_the_nodes_file_is_a_warning_about_every_service)
@@ -223,7 +224,7 @@ TEST(another_timing_in_the_nodes_file_is_a_warning_about_every_service)
     text_set(s.services[0].config.name, NAME_MAX_BYTES, "app");
     text_set(s.services[1].config.name, NAME_MAX_BYTES, "shop");
     hooks.state = state_of;
-    hooks.promises = no_promises;
+    hooks.promises = only_a_remark;
     assert_int_equal(uv_loop_init(&d.loop), 0);
     api = api_create(&d.loop, &hooks);
     api_own_trouble(api, &same);
@@ -233,6 +234,7 @@ TEST(another_timing_in_the_nodes_file_is_a_warning_about_every_service)
     (void)uv_run(&d.loop, UV_RUN_DEFAULT);
     assert_true(closed && uv_loop_close(&d.loop) == 0);
     assert_false(same.services[0] || same.services[1]);
+    assert_string_equal(same.text, "a remark");
     assert_true(other.services[0] && other.services[1]);
     assert_says(other.text, "timing is not the cluster's");
 }
