@@ -243,6 +243,8 @@ class RejoinTest(Pair):
             time.sleep(chance.uniform(0.05, 1.5))
             subprocess.run(["pkill", "-KILL", "-s", str(child.pid)], check=False)
             child.wait()
+        # A program that was just being started escapes the signal, and rightly keeps the lock until it ends.
+        run_as_account("flock", "-w", "60", f"{self.old.data}.rejoining/lock", "true", check=False)
         done = self.rejoin()
         self.assertEqual(done.returncode, 0, done.stdout)
         self.assert_whole()
