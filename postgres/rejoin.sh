@@ -55,6 +55,17 @@ forget_needless_address() {
     ! timeout 1 "$bin/psql" -Xw -d "$by_name replication=true" -c IDENTIFY_SYSTEM &>/dev/null || primary=$by_name # pg_hba.conf may know only one address
 }
 
+# pg_rewind reads every file of both servers. The usual obstacles are a copy of a settings file that root has made, and the lost+found of a volume.
+try_files() {
+    local answer
+    answer=$(find "$data/" "$data/pg_wal/" "$data"/pg_tblspc/*/ -mindepth 1 -maxdepth 1 ! -name '.*' ! -type l ! -readable -print -quit 2>/dev/null) || true
+    [ ! -e "$answer" ] || fail "pg_rewind could not read $answer: remove it, or let $(id -un) read it"
+    answer=$(ask -v VERBOSITY=verbose -d "$primary dbname=postgres" -c "SELECT count(CASE WHEN isdir THEN (SELECT count(*) FROM pg_ls_dir(path, true, false))
+        ELSE length(pg_read_binary_file(path, 0, 1, true)) END) FROM (SELECT pg_ls_dir('.', true, false) UNION SELECT 'pg_wal/lost+found'
+        UNION SELECT 'pg_tblspc/' || pg_ls_dir('pg_tblspc', true, false) || '/lost+found') top(path), pg_stat_file(path, true)" 2>&1) || true
+    [[ ! $answer =~ \ 42501:\ ([[:print:]]*) ]] || fail "pg_rewind would fail at that server (${BASH_REMATCH[1]}): remove that file there, or let PostgreSQL read it"
+}
+
 try_logins() {
     local answer refused_tls='certificate|private key|SSL error.*alert|support SSL'
     if ! answer=$(by_replication IDENTIFY_SYSTEM 2>&1); then
@@ -65,10 +76,7 @@ try_logins() {
     answer=$(at_primary "SELECT bool_and(has_function_privilege(f, 'EXECUTE')) FROM unnest(ARRAY['pg_ls_dir(text, boolean, boolean)', 'pg_stat_file(text, boolean)',
         'pg_read_binary_file(text)', 'pg_read_binary_file(text, bigint, bigint, boolean)']) f" 2>&1) || fail "no login to its database postgres: $(cause "$answer")"
     [ "${answer##*$'\n'}" = t ] || fail "the role may not read files for pg_rewind: repeat that GRANT of setup.sql at the primary"
-    # A new file system has a lost+found that only root may read, and pg_rewind reads every directory.
-    answer=$(at_primary "SELECT count(*) FROM (SELECT 'pg_tblspc/' || pg_ls_dir('pg_tblspc', true, false) UNION VALUES ('.'), ('pg_wal')) top(path),
-        pg_ls_dir(path || '/lost+found', true, false)" 2>&1) || [[ $answer != *'/lost+found'* ]] ||
-        fail "pg_rewind could not read $(grep -om1 '[[:alnum:]_./]*/lost+found' <<<"$answer") there: remove that directory, at both servers"
+    try_files
     answer=$(at_primary "SELECT count(*) FILTER (WHERE slot_name <> '$slot') < current_setting('max_replication_slots')::int FROM pg_replication_slots" 2>/dev/null) || exit 75
     [ "$answer" = t ] || fail "it has no replication slot left for this site: raise max_replication_slots there"
 }
@@ -493,6 +501,9 @@ drop_slots() {
 # The new primary would compile the query that lists its files, which takes half a second, far longer than running it.
 rewind() { PGOPTIONS="-c jit=off" "$bin/pg_rewind" -D "$1" --source-server="$primary dbname=postgres" "${@:2}"; }
 
+# pg_rewind sees a link here, but at the new primary only what the link points to. It says so once it knows that a rewind is needed.
+other_type='file "([^"]*)" is of different type in source and target'
+
 # From now on nobody can start a server in DATA_DIR; a server that was started a moment ago goes on running.
 move_aside() {
     mv -T --backup=numbered "$data" "$written" # an earlier rejoin that a person completed has left its directory there
@@ -510,8 +521,9 @@ rewind_keeping_wal() {
         [[ ! ${file: -16} < $fork ]] || ln "$file" "$begun/wal/" 2>/dev/null || break
     done
     cp -r "$written/pg_wal/archive_status" "$begun/wal/.status"
-    for file in "$own_files"/{*,.[!.]*}; do # pg_rewind would break off at a read-only file, and follow_primary puts these back
-        [ ! -e "$written/${file##*/}" ] || find "$written/${file##*/}" ! -writable \( -type f -o -type d -empty \) -delete
+    for file in "$own_files"/{*,.[!.]*}; do # pg_rewind would break off at a link or a read-only file, and follow_primary puts these back
+        file=$written/${file##*/}
+        [[ ! -e $file && ! -L $file ]] || find "$file" \( -type l -o ! -writable \( -type f -o -type d -empty \) \) -delete
     done
     rewind "$written" >/dev/null
     for file in "$begun/wal/"*; do # pg_rewind empties a file before it fetches it, and the new primary may have removed it by then
@@ -618,7 +630,7 @@ has_parted() {
     "$bin/pg_ctl" stop -w -t 60 -m fast -D "$data" >/dev/null || fail "the standby does not stop"
     ! plan=$(rewind "$data" --dry-run 2>&1) || { ! grep -q 'no rewind required' <<<"$plan"; return; }
     ! grep -q 'could not find previous WAL record' <<<"$plan" || fail "its WAL is not the primary's, as after a restore there: make a new copy"
-    return 1
+    [[ $plan =~ $other_type ]]
 }
 
 # lease_guard keeps a seal only at a server that is out of recovery, so stop_server writes it. If the run fails before that, the server is a standby again.
@@ -683,7 +695,7 @@ elif [ -d "$data" ]; then
     if [ "$checksums" = on ] && [ "$(control "$data" 'Data page checksum version')" = 0 ]; then
         why='only the new primary has data checksums'
         copy_anew "$data"
-    elif plan=$(rewind "$data" --dry-run 2>&1); then
+    elif plan=$(rewind "$data" --dry-run 2>&1) || [[ $plan =~ $other_type && -L $own_files/${BASH_REMATCH[1]} ]]; then
         how=rewound
         if ! grep -q 'no rewind required' <<<"$plan"; then
             move_aside
@@ -718,4 +730,5 @@ said=$([ -z "$save" ] || head -1 "$save/ledger")
 rm -rf "$begun" "$lost/log"
 rmdir "$lost" 2>/dev/null || true
 [ ! -d "$lost/unarchived" ] || said+="${said:+; }WAL that it had not archived is in $lost/unarchived: archive it, or take a new base backup"
+[ "$how" != copied ] || said+="${said:+; }why it was not rewound: $why"
 echo "$how; it streams on timeline $timeline${said:+; $said}"

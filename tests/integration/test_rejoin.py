@@ -426,12 +426,6 @@ class RejoinTest(Pair):
         self.new.sql("SELECT pg_create_physical_replication_slot('last')")
         self.assertIn("no replication slot left", run_as_account(*trial, check=False).stdout)
 
-    def test_a_trial_finds_a_directory_that_pg_rewind_could_not_read(self):
-        run_as_account("mkdir", "-m", "0", os.path.join(self.new.data, "pg_wal/lost+found"))
-        self.assertIn("could not read pg_wal/lost+found there", run_as_account(*self.command()[:6], check=False).stdout)
-        os.chmod(os.path.join(self.new.data, "pg_wal/lost+found"), 0o700)
-        self.assertEqual(run_as_account(*self.command()[:6]).stdout, "")
-
     def test_a_trial_tells_a_failed_handshake_from_a_server_that_is_away(self):
         with socket.create_server(("127.0.0.1", 0)) as free:
             port = free.getsockname()[1]

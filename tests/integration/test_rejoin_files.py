@@ -1,0 +1,53 @@
+"""coord-rejoin with what people put into a data directory."""
+import os
+import unittest
+
+from test_lease_guard_support import run_as_account, wait_until
+from test_rejoin import Pair
+
+
+class FilesTest(Pair):
+    def trial(self):
+        return run_as_account(*self.command()[:6], check=False).stdout
+
+    def test_a_trial_finds_what_pg_rewind_could_not_read(self):
+        for server in (self.old, self.new):
+            for make, name in (("mkdir", "pg_wal/lost+found"), ("touch", "postgresql.conf.bak")):
+                path = os.path.join(server.data, name)
+                run_as_account(make, path)
+                os.chmod(path, 0)
+                self.assertIn(name, self.trial())
+                os.chmod(path, 0o700)
+        self.assertEqual(self.trial(), "")
+
+    def link_certificates(self, *servers):
+        for server in servers:
+            run_as_account("bash", "-c", 'cd "$0" && echo "$0" >../own.crt && ln -s ../own.crt server.crt', server.data)
+
+    def assert_rewound_with_its_link(self):
+        self.assertRegex(self.rejoin().stdout, "rewound; it streams on timeline 2")
+        self.assertEqual(os.readlink(f"{self.old.data}/server.crt"), "../own.crt")
+        self.assertEqual(run_as_account("cat", f"{self.old.data}/server.crt").stdout.strip(), self.old.data)
+        self.assert_whole()
+
+    def test_a_link_is_no_reason_for_a_new_copy(self):
+        self.link_certificates(self.old, self.new)
+        self.part()
+        self.assert_rewound_with_its_link()
+
+    def test_a_link_does_not_hide_that_a_standby_has_parted(self):
+        third = self.server(copy_of=self.old)
+        self.link_certificates(third, self.new)
+        self.part(also=lambda: wait_until(lambda: third.sql("SELECT count(*) FROM orders WHERE id > 2000")[0][0] == 2, "the third server has them"))
+        self.old = third
+        self.assert_rewound_with_its_link()
+
+    def test_a_new_copy_says_why_it_was_needed(self):
+        run_as_account("mkdir", f"{self.old.data}/notes")
+        run_as_account("touch", f"{self.new.data}/notes")
+        self.part()
+        self.assertRegex(self.rejoin().stdout, 'copied; .*why it was not rewound: .*"notes" is of different type')
+
+
+if __name__ == "__main__":
+    unittest.main()
