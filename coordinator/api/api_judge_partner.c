@@ -6,13 +6,13 @@
 #include "core/standby.h"
 #include "core/verdict.h"
 
-/* SITE_NONE: no server of the service is being made a standby. */
-static site_id rejoining_site(const struct state *s, const struct service *svc)
+/* SITE_NONE: no node that is heard reports this of its own server. */
+static site_id site_with(const struct state *s, const struct service *svc, enum obstacle obstacle)
 {
     for (unsigned i = 0; i < svc->config.site_count; i++) {
         site_id site = svc->config.sites[i].site;
 
-        if (service_site_heard(s, svc, site) && service_own_opinion(s, svc, site)->obstacle == OBSTACLE_REJOINS)
+        if (service_site_heard(s, svc, site) && service_own_opinion(s, svc, site)->obstacle == obstacle)
             return site;
     }
     return SITE_NONE;
@@ -22,7 +22,7 @@ static void say_what_is_missing(const struct state *s, const struct service *svc
 {
     const char *partner = state_site_name(s, svc->partner.site);
     const struct step_run *checkpoint = operation_run(&svc->operation, STEP_CHECKPOINT, svc->primary);
-    site_id rejoins = rejoining_site(s, svc);
+    site_id rejoins = site_with(s, svc, OBSTACLE_REJOINS), stranded = site_with(s, svc, OBSTACLE_STRANDED);
     char slot[NAME_MAX_BYTES];
 
     if (svc->partner.site == SITE_NONE && rejoins != SITE_NONE) {
@@ -31,6 +31,11 @@ static void say_what_is_missing(const struct state *s, const struct service *svc
             text_add(out->summary, sizeof out->summary, ", which needs the checkpoint under way at %s",
                      state_site_name(s, svc->primary));
         api_way_out(out, "wait until it streams (docs/rejoin.md)");
+        return;
+    }
+    if (svc->partner.site == SITE_NONE && stranded != SITE_NONE) {
+        text_add(out->summary, sizeof out->summary, "%s could not be made its standby", state_site_name(s, stranded));
+        api_way_out(out, "correct what event=rejoin_failed names in coordd's log at %s", state_site_name(s, stranded));
         return;
     }
     if (svc->partner.site == SITE_NONE) {

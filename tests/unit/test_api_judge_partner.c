@@ -88,6 +88,8 @@ TEST_ON(a_standby_that_is_being_rewound_need_not_be_started, struct core *k)
     assert_says(judge(k)->summary, "its standby, which needs the checkpoint under way at site-a");
     core_operation(k)->runs[0].state = RUN_DONE;
     assert_null(strstr(judge(k)->summary, "checkpoint"));
+    core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)].obstacle = OBSTACLE_STRANDED;
+    assert_says(judge(k)->way_out, "event=rejoin_failed names in coordd's log at site-b");
     assert_accepted(core_heard(k, NODE_B, false), k);
     assert_says(judge(k)->way_out, "start a standby");
 }
