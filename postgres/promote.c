@@ -48,6 +48,9 @@ const char *const promote_flaw_sql =
     " WHEN has_database_privilege('public', current_database(), 'CONNECT')"
     "  THEN format('any client could lock the catalogs of database %s; keep clients out of it, as setup.sql does',"
     "  current_database()) END,"
+    /* SQL has no way to ask for a locale but to use it. So this gives no row, or PROMOTE_NO_LOCALE. */
+    " (SELECT name FROM (SELECT datcollate FROM pg_database UNION SELECT datctype FROM pg_database) locales(name)"
+    "  WHERE set_config('lc_time', name, true) IS NULL),"
     " (SELECT 'the old primary could not follow it afterwards; give both servers the same ' || name"
     "  FROM current_setting('lease_guard.higher_limit', true) name, pg_stat_wal_receiver"
     "  WHERE name <> '' AND status = 'streaming' AND last_msg_send_time <> last_msg_receipt_time),"

@@ -23,5 +23,6 @@ struct session *promote_begin(struct session_request request);
 /* One cell, at a standby: why a failover would hang in its sever or at its first write, and the fix. No row or null: nothing was found.
  * $1: the replication slot that the standby must use; "" for an asynchronous service. */
 extern const char *const promote_flaw_sql;
+#define PROMOTE_NO_LOCALE "22023" /* the SQLSTATE of that query where the host lacks the locale of a database */
 
 #endif

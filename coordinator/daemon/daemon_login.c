@@ -31,7 +31,12 @@ static const char rights_sql[] =
     " also in pg_prepared_xacts, and for an old xmin in pg_replication_slots'"
     " WHEN current_setting('timescaledb.bgw_scheduler_restart_time', true) = '-1'"
     " THEN 'one refused commit would end the jobs of TimescaleDB for good."
-    " Set timescaledb.bgw_scheduler_restart_time = 10s, and restart PostgreSQL' END";
+    " Set timescaledb.bgw_scheduler_restart_time = 10s, and restart PostgreSQL'"
+    " WHEN pg_is_in_recovery() THEN (SELECT format('database %s was made with another version of glibc or ICU, so its"
+    " indexes may be wrong after a move. Give both hosts the same; see docs/safety.md', datname)"
+    "  FROM (SELECT DISTINCT ON (datcollate, datcollversion) oid, datname, datcollversion FROM pg_database"
+    "   WHERE datallowconn AND datcollversion IS NOT NULL OFFSET 0) kinds"
+    "  WHERE datcollversion IS DISTINCT FROM pg_database_collation_actual_version(oid) LIMIT 1) END";
 
 static const char *flaw_in(const struct pg_result *result)
 {
@@ -56,6 +61,10 @@ static void on_flaw(void *ctx, const struct pg_result *result, const struct erro
         text_set(guard->flaw, sizeof guard->flaw, "%s", flaw_in(result));
     else if (text_equal(result->sqlstate, NO_PRIVILEGE))
         text_set(guard->flaw, sizeof guard->flaw, "%s; repeat the GRANTs of setup.sql at the primary", err->text);
+    else if (text_equal(result->sqlstate, PROMOTE_NO_LOCALE))
+        text_set(guard->flaw, sizeof guard->flaw,
+                 "its host lacks the locale of a database (%s); install it, and restart PostgreSQL",
+                 TEXT_SHORT(err->text, 120));
     if (err == NULL && guard->login_slot[0] != '\0')
         pg_query_begin(guard->login, standby_names_flaw_sql, NULL, 0, LOGIN_TIMEOUT_MS, on_names_flaw, guard);
     else
