@@ -56,14 +56,17 @@ forget_needless_address() {
 }
 
 # pg_rewind reads every file of both servers. The usual obstacles are a copy of a settings file that root has made, and the lost+found of a volume.
+# PostgreSQL's own folders are left out, and a large archive is not read to its end.
 try_files() {
     local answer
-    answer=$(find "$data/" "$data/pg_wal/" "$data"/pg_tblspc/*/ -mindepth 1 -maxdepth 1 ! -name '.*' ! -type l ! -readable -print -quit 2>/dev/null) || true
+    answer=$(find "$data/" "$data/pg_wal/" "$data"/pg_tblspc/*/ -mindepth 1 \( -name '.*' -o -type l \) -prune -o ! -readable -print -quit \
+        -o \( -name base -o -name global -o -iname 'pg_*' \) -prune 2>/dev/null) || true
     [ ! -e "$answer" ] || fail "pg_rewind could not read $answer: remove it, or let $(id -un) read it"
-    answer=$(ask -v VERBOSITY=verbose -d "$primary dbname=postgres" -c "SELECT count(CASE WHEN isdir THEN (SELECT count(*) FROM pg_ls_dir(path, true, false))
-        ELSE length(pg_read_binary_file(path, 0, 1, true)) END) FROM (SELECT pg_ls_dir('.', true, false) UNION SELECT 'pg_wal/lost+found'
-        UNION SELECT 'pg_tblspc/' || pg_ls_dir('pg_tblspc', true, false) || '/lost+found') top(path), pg_stat_file(path, true)" 2>&1) || true
-    [[ ! $answer =~ \ 42501:\ ([[:print:]]*) ]] || fail "pg_rewind would fail at that server (${BASH_REMATCH[1]}): remove that file there, or let PostgreSQL read it"
+    answer=$(ask -v VERBOSITY=verbose -d "$primary dbname=postgres" -c "WITH RECURSIVE found(path) AS (SELECT pg_ls_dir('.', true, false) UNION SELECT 'pg_wal/lost+found'
+        UNION SELECT 'pg_tblspc/' || pg_ls_dir('pg_tblspc', true, false) || '/lost+found' UNION SELECT path || '/' || pg_ls_dir(path, true, false) FROM found
+        WHERE CASE WHEN path !~ '^(base|global|pg_[a-z_]*)\$' THEN (pg_stat_file(path, true)).isdir END)
+        SELECT count(CASE WHEN size > 0 AND NOT isdir THEN pg_read_binary_file(path, 0, 1, true) END) FROM (TABLE found LIMIT 2000) f, pg_stat_file(path, true)" 2>&1) || true
+    [[ ! $answer =~ \ 42501:\ ([^[:cntrl:]]*) ]] || fail "pg_rewind would fail at that server (${BASH_REMATCH[1]}): remove that file there, or let PostgreSQL read it"
 }
 
 try_logins() {
@@ -504,6 +507,15 @@ rewind() { PGOPTIONS="-c jit=off" "$bin/pg_rewind" -D "$1" --source-server="$pri
 # pg_rewind sees a link here, but at the new primary only what the link points to. It says so once it knows that a rewind is needed.
 other_type='file "([^"]*)" is of different type in source and target'
 
+# True if the dry run ended at a link that can be taken away. It has read no file then, so try_files makes up for that. Behind a link to a
+# directory may lie a whole archive, which pg_rewind would fetch and pg_basebackup does not.
+only_links_are_in_the_way() { # PLAN
+    [[ $1 =~ $other_type && -L $own_files/${BASH_REMATCH[1]} ]] || return 1
+    local link
+    while IFS= read -rd '' link; do [ ! -d "$data/$link" ] || return 1; done < <(find "$own_files" -type l -printf '%P\0')
+    try_files
+}
+
 # From now on nobody can start a server in DATA_DIR; a server that was started a moment ago goes on running.
 move_aside() {
     mv -T --backup=numbered "$data" "$written" # an earlier rejoin that a person completed has left its directory there
@@ -695,7 +707,7 @@ elif [ -d "$data" ]; then
     if [ "$checksums" = on ] && [ "$(control "$data" 'Data page checksum version')" = 0 ]; then
         why='only the new primary has data checksums'
         copy_anew "$data"
-    elif plan=$(rewind "$data" --dry-run 2>&1) || [[ $plan =~ $other_type && -L $own_files/${BASH_REMATCH[1]} ]]; then
+    elif plan=$(rewind "$data" --dry-run 2>&1) || only_links_are_in_the_way "$plan"; then
         how=rewound
         if ! grep -q 'no rewind required' <<<"$plan"; then
             move_aside

@@ -1,5 +1,6 @@
 """coord-rejoin with what people put into a data directory."""
 import os
+import socket
 import unittest
 
 from test_lease_guard_support import run_as_account, wait_until
@@ -12,9 +13,12 @@ class FilesTest(Pair):
 
     def test_a_trial_finds_what_pg_rewind_could_not_read(self):
         for server in (self.old, self.new):
-            for make, name in (("mkdir", "pg_wal/lost+found"), ("touch", "postgresql.conf.bak")):
+            run_as_account("mkdir", f"{server.data}/conf.d")
+            with socket.socket(socket.AF_UNIX) as other:  # reading it would end the search with another error
+                other.bind(f"{server.data}/.s.PGSQL.1")
+            for make, name in ((["mkdir"], "pg_wal/lost+found"), (["cp", "/etc/passwd"], "pg_hba.conf.bak"), (["cp", "/etc/passwd"], "conf.d/größe.conf")):
                 path = os.path.join(server.data, name)
-                run_as_account(make, path)
+                run_as_account(*make, path)
                 os.chmod(path, 0)
                 self.assertIn(name, self.trial())
                 os.chmod(path, 0o700)
@@ -34,6 +38,22 @@ class FilesTest(Pair):
         self.link_certificates(self.old, self.new)
         self.part()
         self.assert_rewound_with_its_link()
+
+    def test_a_link_does_not_let_a_rewind_begin_that_would_fail(self):
+        self.link_certificates(self.old, self.new)
+        self.part()
+        run_as_account("install", "-m", "0", "/etc/passwd", f"{self.new.data}/notes")
+        self.assertIn('"notes"', self.rejoin().stdout)
+        self.assertTrue(os.path.isdir(self.old.data))
+        os.remove(f"{self.new.data}/notes")
+        self.assert_rewound_with_its_link()
+
+    def test_a_linked_directory_is_not_fetched(self):
+        for server in (self.old, self.new):
+            run_as_account("bash", "-c", 'cd "$0" && mkdir ../kept && ln -s ../kept archive', server.data)
+        self.part()
+        self.assertIn("copied; ", self.rejoin().stdout)
+        self.assertEqual(os.readlink(f"{self.old.data}/archive"), "../kept")
 
     def test_a_link_does_not_hide_that_a_standby_has_parted(self):
         third = self.server(copy_of=self.old)
