@@ -32,8 +32,8 @@ static const char rights_sql[] =
     " WHEN current_setting('timescaledb.bgw_scheduler_restart_time', true) = '-1'"
     " THEN 'one refused commit would end the jobs of TimescaleDB for good."
     " Set timescaledb.bgw_scheduler_restart_time = 10s, and restart PostgreSQL'"
-    " WHEN pg_is_in_recovery() THEN (SELECT format('database %s was made with another version of glibc or ICU, so its"
-    " indexes may be wrong after a move. Give both hosts the same; see docs/safety.md', datname)"
+    " ELSE (SELECT format('database %s was made with another version of glibc or ICU than this host has, so its"
+    " indexes may give wrong answers here. See \"locales\" in docs/safety.md', datname)"
     "  FROM (SELECT DISTINCT ON (datcollate, datcollversion) oid, datname, datcollversion FROM pg_database"
     "   WHERE datallowconn AND datcollversion IS NOT NULL OFFSET 0) kinds"
     "  WHERE datcollversion IS DISTINCT FROM pg_database_collation_actual_version(oid) LIMIT 1) END";

@@ -152,7 +152,7 @@ def a_locale_that_differs_at_the_standby_is_told(stage: Stage) -> None:
     """The catalog is changed to say what it would if the primary's host had other locales."""
     lab, server = stage.lab, stage.lab.server("site-a")
     server.execute("CREATE DATABASE shop")
-    for change, words in (("datcollversion = '1.0'", "app at site-b: database shop was made with another version of glibc"),
+    for change, words in (("datcollversion = '1.0'", "app at site-a: database shop was made with another version of glibc"),
                           ("datcollversion = NULL, datctype = 'xx_XX'", 'may not work: its host lacks the locale of a database (invalid value for parameter "lc_time": "xx_XX"')):
         server.execute(f"UPDATE pg_database SET {change} WHERE datname = 'shop'")
         lab.until(lambda: words in lab.node("site-c").ctl_text("status"), 60, "a warning")
