@@ -115,8 +115,8 @@ def freeze(stage: Stage) -> int:
 @disaster("power cut with unsynced data", "as a host crash, and the database's disk forgets what was not synced", disk=True)
 def power_cut(stage: Stage) -> int:
     disk = stage.lab.disk
+    since = stage.lab.a.kill()  # first, or PostgreSQL would notice the dead disk and restart itself, which no power cut allows
     disk.cut_power()
-    since = stage.lab.a.kill()
     moves(stage)
     disk.unmount()
     disk.mount()
