@@ -1,6 +1,7 @@
 /* What probe_postgres makes of the answers of a real server: running, refusing, gone. test_probe_lines.c has the server that does not answer. */
 #include <fcntl.h>
 
+#include "probe/postgres_answer.h"
 #include "tests/integration/probe_rig.h"
 
 #define CONNECTIONS_MAX 40 /* more than the fixture's server has */
@@ -86,6 +87,33 @@ TEST(a_canary_without_a_table_says_nothing_about_the_server)
     assert_true(seen.view.no_canary);
     close_probe(probe);
     (void)pg_server_sql(&server, "ALTER SCHEMA elsewhere RENAME TO coord");
+}
+
+TEST(a_role_that_may_not_see_the_libraries_still_reads_the_rest)
+{
+    struct probe *fresh = probe_of(POSTGRES_FRESH, server.tcp_conninfo);
+    struct seen seen;
+
+    (void)pg_server_sql(&server, "REVOKE pg_monitor FROM coord");
+    seen = look(fresh, PATIENCE_MS);
+    (void)pg_server_sql(&server, "GRANT pg_monitor TO coord");
+    expect(seen, PROBE_OK);
+    assert_false(seen.view.no_canary);
+    close_probe(fresh);
+}
+
+TEST(a_list_of_libraries_that_does_not_fit_counts_as_unknown)
+{
+    struct pg_result row = { .row_count = 1, .column_count = 10 };
+    struct postgres_view view = { .in_recovery = false };
+    char list[sizeof view.setup.libraries + 1] = "";
+
+    row.cells[0][7] = memset(list, 'a', sizeof list - 2);
+    assert_true(postgres_answer_read(&row, &view));
+    assert_string_equal(view.setup.libraries, list);
+    list[sizeof list - 2] = 'a';
+    assert_true(postgres_answer_read(&row, &view));
+    assert_string_equal(view.setup.libraries, "");
 }
 
 TEST(a_canary_is_acknowledged_and_seen_by_reads)
