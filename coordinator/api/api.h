@@ -84,9 +84,9 @@ struct api_promises {
     char refused[16];        /* why lease_guard refuses the lease that this node holds; "": it does not */
     /* A problem and its fix: this node cannot probe some site, or the server beside it has a fault. "": no problem. */
     char trouble[API_TROUBLE_MAX_BYTES];
-    char
-        remark[API_TROUBLE_MAX_BYTES]; /* like `trouble`, but no failover depends on it, so it is told after all else */
-    const struct names_view *names;    /* what DNS answers for the service; borrowed; NULL: not known */
+    /* Like `trouble`, but no failover depends on it, so it is told after all else. */
+    char remark[API_TROUBLE_MAX_BYTES];
+    const struct names_view *names;     /* what DNS answers for the service; borrowed; NULL: not known */
     const struct api_trouble *troubles; /* as in struct api_node */
     struct links links;                 /* likewise */
     const char *standby_names; /* why this node cannot set synchronous_standby_names; borrowed; NULL or "": it can */
