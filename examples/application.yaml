@@ -2,7 +2,8 @@
 #
 #   kubernetes:
 #     - { name: production, config: /etc/coord/kubeconfig, manifests: /srv/manifests }
-#   secrets:
+#   secrets:                                                           # beside `postgres`, as in node-a1.yaml
+#     - { name: aws, from: "aws:" }                                    # for the step dns: docs/route53.md
 #     - { name: app-database, from: "file:/etc/coord/app-database" }   # one line: host=/run/postgresql dbname=app user=app_check password=...
 #     - { name: redis, from: "file:/etc/coord/redis" }                 # one line: redis://USER:PASSWORD@10.1.0.9:6379/0, that site's own
 #     - { name: chat, from: "file:/etc/coord/chat" }                   # one line: the URL of the hook
@@ -41,7 +42,7 @@ services:
       - step: health
         action: http
         after: [ dns, api ]
-      - step: restored         # nothing waits for it, and it does not keep the operation open
+      - step: restored         # no step waits for it; after three failed attempts it is skipped, and the operation can end
         action: notify
         with: { to: chat, text: "{service} is served from {site} since {time}. We are watching it closely. Status page: https://status.example.org" }
         after: [ health ]
