@@ -133,10 +133,10 @@ static void on_login(void *ctx, const char *sqlstate, const struct error *err)
             local->data_dir, on_backend, guard);
     else if (keeps_out(sqlstate, err))
         guard->login_found = OBSTACLE_LOGIN;
-    else if (guard->login_failures >= LOGIN_FAILURES)
-        text_set(guard->flaw, sizeof guard->flaw, "coordd cannot log in by conninfo under local: (%s)", err->text);
-    else
+    else if (guard->login_failures < LOGIN_FAILURES)
         return;
+    if (guard->login_failures >= LOGIN_FAILURES) /* also beside the obstacle, which says nothing of a primary */
+        text_set(guard->flaw, sizeof guard->flaw, "coordd cannot log in by conninfo under local: (%s)", err->text);
     if (err != NULL && !text_equal(guard->no_login, err->text))
         log_event(LOG_LEVEL_WARNING, "login_refused", "service=%s error=%s fix=%s", service, err->text,
                   "conninfo under local: in this node's file, pg_hba.conf and pg_ident.conf of the server");

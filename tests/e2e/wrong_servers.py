@@ -1,6 +1,7 @@
 """A server that must not lead: without its guard, of another database, an older copy, a clone. Whatever is typed, the primary serves on."""
 from __future__ import annotations
 
+import re
 import shutil
 import subprocess
 import time
@@ -81,6 +82,18 @@ def a_standby_that_does_not_let_its_coordinator_in_is_not_ready(stage: Stage) ->
     stage.lab.node("site-c").ctl_text("promote", "site-b", "-s", "app", timeout_s=60)
     stage.moved()
     stage.counts(lost=0)
+
+
+@scenario()
+def a_primary_whose_socket_was_removed_is_told(stage: Stage) -> None:
+    """A job that cleans /tmp does that. Clients and probes come by TCP and notice nothing, but a switchover would fail."""
+    socket = stage.lab.server("site-a").run_dir / f".s.PGSQL.{PORT}"
+    hidden = socket.rename(socket.with_name("hidden"))
+    stage.lab.until(lambda: re.search("site-a may not work: coordd cannot log in .*No such file", stage.lab.node("site-c").ctl_text("status")), 60, "a warning")
+    stage.await_health("warning", "node a1 has a warning")
+    hidden.rename(socket)
+    stage.await_health("ok", "site-b is ready")
+    stage.nothing_moved()
 
 
 @scenario(suite="on-call")
