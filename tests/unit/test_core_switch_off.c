@@ -342,6 +342,18 @@ TEST_ON(a_silent_third_site_is_not_being_severed, struct core *k)
     assert_non_null(plan_switch_off_objection(&k->state, core_operation(k), true));
 }
 
+TEST_ON(a_severed_standby_that_lacks_too_much_keeps_the_machine_on, struct core *k)
+{
+    struct step_run *sever;
+
+    (void)begin_with_a_machine_to_switch_off(k);
+    sever = &core_operation(k)->runs[core_run(k, STEP_SEVER, B)];
+    assert_true(run_ended(sever));
+    assert_null(plan_switch_off_objection(&k->state, core_operation(k), true));
+    sever->position = (struct position){ true, 1, 1, 1, true, UINT32_MAX };
+    assert_non_null(plan_switch_off_objection(&k->state, core_operation(k), true));
+}
+
 TEST_ON(the_next_service_begins_with_the_level_that_has_switched_the_machine_off, struct core *k)
 {
     struct step_run *off = begin_with_a_machine_to_switch_off(k);

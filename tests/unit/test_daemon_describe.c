@@ -109,6 +109,47 @@ TEST(what_a_guard_said_last_is_forgotten_when_its_site_leaves_the_service)
     assert_true(before.glass_broken && !after.glass_broken);
 }
 
+static const struct state *state_of(void *daemon)
+{
+    return ((struct daemon *)daemon)->node.state;
+}
+
+static bool warns_of_hanging_writes(struct daemon *d)
+{
+    struct api_promises seen = { .trouble = "" };
+
+    daemon_describe(d).promises(d, 0, &seen);
+    return strstr(seen.trouble, "would hang") != NULL;
+}
+
+TEST(only_a_synchronous_primary_warns_that_it_could_not_drop_its_standby)
+{
+    static struct node_config config = { .site = "site-a" };
+    static struct state s = { .sites = { { .name = "site-a" }, { .name = "site-b" } } };
+    static struct rnode raft = { .guard.config = { .raft = &raft.raft, .now_us = now_us } };
+    static struct daemon d = { .config = &config, .node = { .state = &s, .rnode = &raft, .ports.now_us = now_us } };
+    static struct daemon_guard guard = { .names_flaw = "a flaw" };
+    struct service *svc = &s.services[0];
+    bool closed = false, sync_primary, standby, async_primary;
+
+    assert_int_equal(uv_loop_init(&d.loop), 0);
+    d.prober = prober_create(&(struct prober_config){ .loop = &d.loop, .state = state_of, .ctx = &d });
+    own_guard = &guard;
+    svc->armed = true;
+    svc->config = (struct service_config){ .site_count = 1, .mode = MODE_AUTO, .replication = REPLICATION_SYNC };
+    sync_primary = warns_of_hanging_writes(&d);
+    svc->primary = 1;
+    standby = warns_of_hanging_writes(&d);
+    svc->primary = 0;
+    svc->config.replication = REPLICATION_ASYNC;
+    async_primary = warns_of_hanging_writes(&d);
+    own_guard = NULL;
+    prober_close(d.prober, set_flag, &closed);
+    (void)uv_run(&d.loop, UV_RUN_DEFAULT);
+    assert_true(closed && uv_loop_close(&d.loop) == 0);
+    assert_true(sync_primary && !standby && !async_primary);
+}
+
 TEST(the_primary_is_not_blamed_for_a_leader_that_is_lost)
 {
     static struct state s = { .services[0].lease.state = LEASE_LIVE };
@@ -196,11 +237,6 @@ TEST(what_the_host_does_not_list_is_logged_once_for_each_changed_service)
         assert_int_equal(count, i + 1);
     }
     log_set_sink(NULL, NULL);
-}
-
-static const struct state *state_of(void *daemon)
-{
-    return ((struct daemon *)daemon)->node.state;
 }
 
 static void only_a_remark(void *ctx, service_id service, struct api_promises *out)
