@@ -120,8 +120,11 @@ bool guard_seal_keep(void)
 
     if (is_ours())
         return RecoveryInProgress() || (directory_is_writable() && is_on_disk());
-    if (!RecoveryInProgress())
+    if (!RecoveryInProgress()) {
+        /* A standby that had both files keeps this one. After a crash it would choose a timeline by itself. */
+        (void)unlink(RECOVERY_SIGNAL_FILE);
         return guard_seal_present() || seal_write(may_serve);
+    }
     return !guard_seal_present() && !XLogRecPtrIsInvalid(GetXLogReplayRecPtr(NULL)) && seal_write(may_serve);
 }
 
