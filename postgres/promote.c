@@ -33,7 +33,8 @@ const char *const promote_flaw_sql =
     " (SELECT 'coordd cannot change ' || name || '; move it from the command line of PostgreSQL to postgresql.conf'"
     "  FROM pg_settings WHERE name IN ('primary_conninfo', 'synchronous_standby_names')"
     "  AND source = 'command line' AND setting <> '' LIMIT 1),"
-    " CASE WHEN current_setting('default_transaction_read_only') = 'on'"
+    /* lease_guard shows the setting as on from the moment of a promotion until it opens. */
+    " CASE WHEN (SELECT reset_val::bool FROM pg_settings WHERE name = 'default_transaction_read_only')"
     "  THEN 'the promoted server would refuse writes; set default_transaction_read_only = off there'"
     " WHEN NOT EXISTS (SELECT FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace"
     "  WHERE nspname = 'coord' AND relname = 'canary' AND has_schema_privilege(n.oid, 'USAGE')"
@@ -51,6 +52,10 @@ const char *const promote_flaw_sql =
     /* SQL has no way to ask for a locale but to use it. So this gives no row, or PROMOTE_NO_LOCALE. */
     " (SELECT name FROM (SELECT datcollate FROM pg_database UNION SELECT datctype FROM pg_database) locales(name)"
     "  WHERE set_config('lc_time', name, true) IS NULL),"
+    /* The size is NULL without a directory. It is asked only where no files have to be counted. */
+    " (SELECT format('its tablespace %s has no files; mount the volume of %s', spcname, pg_tablespace_location(oid))"
+    "  FROM pg_tablespace WHERE CASE WHEN oid >= 16384 AND NOT EXISTS (SELECT FROM pg_tablespace_databases(oid))"
+    "  THEN pg_tablespace_size(oid) IS NULL END LIMIT 1),"
     " (SELECT 'the old primary could not follow it afterwards; give both servers the same ' || name"
     "  FROM current_setting('lease_guard.higher_limit', true) name, pg_stat_wal_receiver"
     "  WHERE name <> '' AND status = 'streaming' AND last_msg_send_time <> last_msg_receipt_time),"
