@@ -64,7 +64,7 @@ class CloneTest(unittest.TestCase):
     def test_defaults_that_are_meant_for_clients(self):
         """The session that keeps the WAL is idle during the copy, which takes seconds at this rate."""
         self.primary.sql("ALTER DATABASE postgres SET default_transaction_isolation = serializable")
-        self.primary.sql("ALTER DATABASE postgres SET statement_timeout = 1")
+        self.primary.sql("ALTER DATABASE postgres SET statement_timeout = 1; ALTER ROLE postgres SET default_transaction_read_only = on")
         self.standby.configure({"idle_session_timeout": "500", "lc_monetary": "'POSIX'"})
         self.standby.restart()
         self.clone("make", rate="10240")
