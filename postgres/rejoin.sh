@@ -104,6 +104,20 @@ ask_primary() {
     fi
 }
 
+# pg_rewind deletes the files that the new primary lacks, also if a volume is only not mounted there. And it breaks off at a directory that this host lacks.
+check_tablespaces() {
+    local spaces id there place link
+    spaces=$(at_primary "SELECT oid, EXISTS (SELECT FROM pg_ls_dir('pg_tblspc/' || oid, true, false) name WHERE name ^@ 'PG_$(<"$data/PG_VERSION")_'),
+        pg_tablespace_location(oid) FROM pg_tablespace WHERE oid >= 16384") || fail "the new primary does not answer in its database postgres"
+    while IFS='|' read -r id there place && [ -n "$id" ]; do
+        link=$data/pg_tblspc/$id
+        [ ! -L "$link" ] || place=$(readlink "$link")
+        [[ $place != /* || -w $place ]] || fail "the directory $place of a tablespace is missing here: mount it, or create it for $(id -un)"
+        [[ $there = t || -z $(find "$link/" -type f ! -path '*/pgsql_tmp/*' ! -name 't[0-9]*' -print -quit 2>/dev/null) ]] ||
+            fail "the new primary lacks the files of the tablespace in $place, and a rewind would delete them here: mount its volume there"
+    done <<<"$spaces"
+}
+
 # Until the new primary has a checkpoint on its own timeline, pg_rewind of PostgreSQL 15 finds nothing to do, and the old server keeps rows that no other has.
 # coord orders a checkpoint after each promotion.
 may_rewrite() {
@@ -117,6 +131,7 @@ may_rewrite() {
         # It would be taken for this server's own files, and be put back as it was before the rewind.
         [[ $(realpath "$path") != "$(realpath "$data")"/* ]] || fail "$path leads into the data directory: move what it points to out of there, and correct the link"
     done
+    check_tablespaces
     SECONDS=0
     while checkpointed=$(at_primary 'SELECT timeline_id FROM pg_control_checkpoint()') && [[ $checkpointed != "$timeline" && $SECONDS -lt 600 ]]; do
         echo "waits up to ten minutes for the new primary's first checkpoint: CHECKPOINT there ends that" >"$begun/progress"
@@ -141,11 +156,22 @@ forget_stale_lock() {
     rm "$lock"
 }
 
+# A backend that only computes outlives a killed postmaster, and no server starts while it holds the shared memory.
+end_orphans() {
+    local process
+    for process in /proc/[0-9]*; do
+        [[ $process/cwd -ef $data ]] && grep -qsa '^postgres: ' "$process/cmdline" && kill -KILL "${process##*/}" 2>/dev/null || continue
+        SECONDS=0
+        while [[ -e $process/cwd && $SECONDS -lt 10 ]]; do sleep 0.1; done
+    done
+}
+
 stop_server() {
     if "$bin/pg_ctl" status -D "$data" >/dev/null; then
         kill -CONT "$(head -1 "$data/postmaster.pid")" # a postmaster that stands still would not hear the order to stop
         "$bin/pg_ctl" stop -w -t 60 -m immediate -D "$data" >/dev/null
     fi
+    end_orphans
     # wal_keep_size keeps our own checkpoints from removing WAL that pg_rewind has to read.
     settings+=(-c statement_timeout=0 -c wal_keep_size=1TB -c lc_messages=C -c log_min_messages=error -c 'search_path=pg_catalog,pg_temp' -c default_transaction_read_only=off)
     # The saved rows must read back as they were. SQL_ASCII leaves them in their database's encoding.
@@ -479,6 +505,7 @@ forget_recovery_target() {
 follow_primary() { # in DIRECTORY
     local name conninfo=${primary//\\/\\\\}
     if [ "$1" != "$data" ]; then
+        [ ! -d "$own_files" ] || find "$1" -maxdepth 1 -type f -name '*.conf' -delete # include_if_exists would find those that only the other site has
         for name in "$own_files"/{*,.[!.]*}; do
             [[ -e $name || -L $name ]] || continue
             rm -rf "${1:?}/${name##*/}" # a directory of settings must not keep the other site's files
@@ -502,7 +529,8 @@ drop_slots() {
 }
 
 # The new primary would compile the query that lists its files, which takes half a second, far longer than running it.
-rewind() { PGOPTIONS="-c jit=off" "$bin/pg_rewind" -D "$1" --source-server="$primary dbname=postgres" "${@:2}"; }
+# The session is idle while pg_rewind reads this server's WAL.
+rewind() { PGOPTIONS="-c jit=off -c idle_session_timeout=0" "$bin/pg_rewind" -D "$1" --source-server="$primary dbname=postgres" "${@:2}"; }
 
 # pg_rewind sees a link here, but at the new primary only what the link points to. It says so once it knows that a rewind is needed.
 other_type='file "([^"]*)" is of different type in source and target'

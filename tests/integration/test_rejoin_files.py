@@ -3,7 +3,7 @@ import os
 import socket
 import unittest
 
-from test_lease_guard_support import run_as_account, wait_until
+from test_lease_guard_support import BIN, run_as_account, wait_until
 from test_rejoin import Pair
 
 
@@ -61,6 +61,19 @@ class FilesTest(Pair):
         self.part(also=lambda: wait_until(lambda: third.sql("SELECT count(*) FROM orders WHERE id > 2000")[0][0] == 2, "the third server has them"))
         self.old = third
         self.assert_rewound_with_its_link()
+
+    def test_settings_that_only_the_other_site_has_stay_there(self):
+        self.old.configure({"include_if_exists": "'site.conf'"})
+        run_as_account("bash", "-c", 'echo "cluster_name = other" >"$0"/site.conf', self.new.data)
+        self.part()
+        self.assertRegex(self.rejoin().stdout, "rewound; it streams on timeline 2")
+        self.assertNotEqual(self.old.sql("SHOW cluster_name"), [("other",)])
+
+    def test_pg_rewind_may_be_idle_for_longer_than_a_client(self):
+        self.part()
+        self.new.sql("ALTER SYSTEM SET idle_session_timeout = '1h'")
+        self.new.reload()
+        self.assertRegex(self.rejoin(pg_rewind=f'[ "$({BIN}/psql -XAt "${{3#*=}}" -c "SHOW idle_session_timeout")" = 0 ] && exec {BIN}/pg_rewind "$@"').stdout, "rewound; it streams")
 
     def test_a_new_copy_says_why_it_was_needed(self):
         run_as_account("mkdir", f"{self.old.data}/notes")

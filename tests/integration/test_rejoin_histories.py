@@ -1,16 +1,24 @@
 """coord-rejoin at servers whose history is not what their positions and settings suggest."""
+import contextlib
 import glob
 import os
 import shutil
+import signal
 import subprocess
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from test_lease_guard_support import BIN, SEGMENT_BYTES, run_as_account, wait_until
+from test_lease_guard_support import BIN, SEGMENT_BYTES, kill, run_as_account, wait_until
 from test_rejoin import Pair
 
 SEAL_TIME = 946684800
+
+
+def end(pidfd):
+    with contextlib.suppress(ProcessLookupError):
+        signal.pidfd_send_signal(pidfd, signal.SIGKILL)
+    os.close(pidfd)
 
 
 class HistoriesTest(Pair):
@@ -112,6 +120,30 @@ class HistoriesTest(Pair):
         run_as_account("touch", f"{self.old.data}/recovery.signal")
         self.assertRegex(self.rejoin().stdout, "rewound; it streams on timeline 2")
         self.assert_saved()
+
+    def test_a_promoted_standby_does_not_keep_the_recovery_signal_of_its_restore(self):
+        """After a crash it would take a timeline by itself, perhaps the one of the next promotion."""
+        run_as_account("touch", f"{self.new.data}/recovery.signal")
+        self.part()
+        self.assertFalse(os.path.exists(f"{self.new.data}/recovery.signal"))
+
+    def test_a_backend_that_has_outlived_its_postmaster_is_ended(self):
+        self.await_replay()
+        self.new.stop("immediate")
+        client = subprocess.Popen([f"{BIN}/psql", "-Xd", self.old.dsn(), "-c", "DO $$BEGIN LOOP END LOOP; END$$"], stderr=subprocess.DEVNULL)
+        self.addCleanup(client.wait)
+        self.addCleanup(client.kill)
+        looping = "SELECT pid FROM pg_stat_activity WHERE query LIKE 'DO %%'"
+        wait_until(lambda: self.old.sql(looping), "the loop runs")
+        self.addCleanup(end, os.pidfd_open(self.old.sql(looping)[0][0]))
+        postmaster = self.old.postmaster_pid()
+        kill(postmaster)
+        wait_until(lambda: not os.path.exists(f"/proc/{postmaster}"), "the postmaster is gone")
+        self.new.start()
+        self.new.sql("SELECT pg_promote()")
+        self.new.must_open(epoch=2)
+        self.new.sql("CHECKPOINT")
+        self.assertIn("it streams on timeline 2", self.rejoin().stdout)
 
     def test_hint_bits_that_were_not_logged_cost_a_new_copy(self):
         """The setting is in its file, but the server was not restarted since."""

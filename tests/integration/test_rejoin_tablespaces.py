@@ -1,0 +1,56 @@
+"""coord-rejoin with a tablespace whose volume is missing at one of the two hosts."""
+import os
+import shutil
+import unittest
+
+from test_lease_guard_support import run, run_as_account
+from test_rejoin import Pair
+
+
+class TablespacesTest(Pair):
+    def setUp(self):
+        super().setUp()
+        self.here, self.there = f"{self.old.directory}/space", f"{self.new.directory}/space"
+        run_as_account("mkdir", self.here)
+        self.new.stop()
+        self.old.sql(f"CREATE TABLESPACE space LOCATION '{self.here}'")
+
+    def copy_to_the_standby(self):
+        shutil.rmtree(self.new.data)
+        run("pg_basebackup", "-D", self.new.data, "-d", self.old.dsn(), "-R", "-c", "fast", "--no-sync", "-T", f"{self.here}={self.there}")
+        self.new.configure({"unix_socket_directories": f"'{self.new.directory}'"})
+        self.new.start()
+
+    def unmount_at_the_new_primary(self):
+        os.rename(self.there, f"{self.there}.volume")
+        run_as_account("mkdir", self.there)
+
+    def test_files_that_the_new_primary_has_not_mounted_are_not_deleted(self):
+        self.old.sql("CREATE TABLE cold TABLESPACE space AS SELECT 7 AS id")
+        self.copy_to_the_standby()
+        self.part()
+        self.unmount_at_the_new_primary()
+        self.assertIn(f"lacks the files of the tablespace in {self.here}", self.rejoin().stdout)
+        os.rename(f"{self.there}.volume", self.there)
+        self.assertRegex(self.rejoin().stdout, "rewound; it streams on timeline 2")
+        self.assertEqual(self.old.sql("SELECT id FROM cold"), [(7,)])
+
+    def test_temporary_files_are_not_worth_a_refusal(self):
+        self.copy_to_the_standby()
+        self.part()
+        run_as_account("bash", "-c", 'cd "$0"/PG_* && mkdir pgsql_tmp 5 && touch pgsql_tmp/pgsql_tmp1.0 5/t3_20000', self.here)
+        self.unmount_at_the_new_primary()
+        self.assertRegex(self.rejoin().stdout, "rewound; it streams on timeline 2")
+
+    def test_a_directory_that_is_missing_here_is_named_before_anything_changes(self):
+        self.copy_to_the_standby()
+        self.part()
+        shutil.rmtree(self.here)
+        self.assertIn(f"the directory {self.here} of a tablespace is missing here", self.rejoin().stdout)
+        run_as_account("mkdir", self.here)
+        self.assertRegex(self.rejoin().stdout, "rewound; it streams on timeline 2")
+        self.assert_whole()
+
+
+if __name__ == "__main__":
+    unittest.main()
