@@ -94,7 +94,7 @@ class NamespaceNetwork:
                 self._ip(holder, command)
 
     def shape(self, source: str, target: str, **link: int) -> None:
-        """Shapes one direction of a link: cut=1, loss=, duplicate=, reorder= (percent), delay_ms=, jitter_ms=. A key that is left out is 0."""
+        """Shapes one direction of a link: cut=1, loss=, duplicate=, reorder= (percent), delay_ms=, jitter_ms=, mtu=, closed_port=. A key that is left out is 0."""
         words = " ".join(f"{key}={value}" for key, value in link.items())
         self._tell(f"link {_port(source)} {_port(target)} {words}", "ok")
 

@@ -6,6 +6,7 @@
  * its destination address. Then it obeys lines on standard input, each answered by one line, until that ends:
  *
  *     link FROM TO [cut=1] [loss=%] [duplicate=%] [reorder=%] [delay_ms=N] [jitter_ms=N]    what happens from FROM to TO; unnamed is 0
+ *                  [mtu=BYTES] [closed_port=N]                                             drops larger packets, and TCP to that port
  *     counts                                                                               what happened so far
  *
  * A delay alone keeps the order of a link's packets; a reordered packet is held back for REORDER_MS more, so that later ones overtake it.
@@ -16,6 +17,7 @@
 #include <fcntl.h>
 #include <linux/if.h>
 #include <linux/if_tun.h>
+#include <netinet/in.h>
 #include <poll.h>
 #include <sched.h>
 #include <stdio.h>
@@ -28,7 +30,7 @@
 enum { PORTS_MAX = 16, BATCH = 64, REORDER_MS = 30, LINE_MAX_BYTES = 256 };
 
 struct link {
-    unsigned cut, loss_percent, duplicate_percent, reorder_percent, delay_ms, jitter_ms;
+    unsigned cut, loss_percent, duplicate_percent, reorder_percent, delay_ms, jitter_ms, mtu_bytes, closed_port;
     int64_t last_due_ns;
 };
 
@@ -115,6 +117,16 @@ static void send_after(struct relay *r, size_t to, const unsigned char *bytes, s
         r->counts.overflowed++;
 }
 
+static bool is_filtered(const struct link *l, const unsigned char *bytes, size_t length)
+{
+    size_t tcp = (size_t)(bytes[0] & 15) * 4;
+
+    if (l->mtu_bytes > 0 && length > l->mtu_bytes)
+        return true;
+    return l->closed_port > 0 && bytes[9] == IPPROTO_TCP && length >= tcp + 4 &&
+           bytes[tcp + 2] * 256u + bytes[tcp + 3] == l->closed_port;
+}
+
 static void carry(struct relay *r, size_t from, const unsigned char *bytes, size_t length)
 {
     if (length < 20 || bytes[0] >> 4 != 4)
@@ -123,7 +135,7 @@ static void carry(struct relay *r, size_t from, const unsigned char *bytes, size
     if (to >= PORTS_MAX || r->fds[to] < 0)
         return;
     struct link *l = &r->links[from][to];
-    if (l->cut) {
+    if (l->cut || is_filtered(l, bytes, length)) {
         r->counts.cut++;
         return;
     }
@@ -195,7 +207,9 @@ static bool set_link(struct relay *r, char *words)
                  { "duplicate", &made.duplicate_percent },
                  { "reorder", &made.reorder_percent },
                  { "delay_ms", &made.delay_ms },
-                 { "jitter_ms", &made.jitter_ms } };
+                 { "jitter_ms", &made.jitter_ms },
+                 { "mtu", &made.mtu_bytes },
+                 { "closed_port", &made.closed_port } };
     for (char *word; (word = strtok_r(NULL, " ", &rest)) != NULL;) {
         char *value = strchr(word, '=');
         if (value == NULL)
