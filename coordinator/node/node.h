@@ -112,6 +112,7 @@ struct node_service {          /* of one service, in this life of the process */
     /* What this node last answered to a holder, as it was logged. */
     enum promise_verdict promised;
     int64_t promised_us;
+    int64_t answerable_us; /* when an answer could last be sent, or the holder began to ask */
     /* The last renewal of whoever holds it, as it came through the log. */
     uint64_t seen_index;
     int64_t seen_us;

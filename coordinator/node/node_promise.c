@@ -124,13 +124,14 @@ static void on_answer(struct node *n, node_id from, const struct promise_answer 
 
 /* --- the other side --- */
 
-static void send_answer(struct node *n, node_id to, const struct promise_answer *answer)
+/* False: this node has no connection to the holder. */
+static bool send_answer(struct node *n, node_id to, const struct promise_answer *answer)
 {
     uint8_t bytes[PROMISE_MESSAGE_MAX_BYTES];
     size_t length = 0;
 
-    if (promise_answer_encode(answer, bytes, sizeof bytes, &length) == STATUS_OK)
-        (void)n->link->send(n->link->ctx, to, MESSAGE_PROMISE_ANSWER, bytes, length);
+    return promise_answer_encode(answer, bytes, sizeof bytes, &length) == STATUS_OK &&
+           n->link->send(n->link->ctx, to, MESSAGE_PROMISE_ANSWER, bytes, length) == STATUS_OK;
 }
 
 struct handed_on {
@@ -144,7 +145,7 @@ static void on_handed_on(void *ctx, enum status status, const struct outcome *ou
     struct handed_on *r = ctx;
 
     if (status == STATUS_OK && outcome->status == STATUS_OK && !r->node->closing)
-        send_answer(r->node, r->from, &r->answer);
+        (void)send_answer(r->node, r->from, &r->answer);
     free(r);
 }
 
@@ -185,12 +186,18 @@ static void note_answer(struct node *n, node_id to, const struct promise_ask *as
 static void on_ask(struct node *n, node_id from, const struct promise_ask *ask)
 {
     struct promise_answer answer = { ask->renew.service, ask->token, ask->renew.epoch, PROMISE_LEADER_KNOWN };
+    struct node_service *seen = &n->services[ask->renew.service];
+    int64_t now_us = node_now_us(n), ttl_us = (int64_t)ask->renew.ttl_ms * 1000;
+    bool is_first = now_us - seen->promised_us > ttl_us;
 
-    answer.verdict = promises_give(&n->promises, n->state, n->config.self, node_acts(n), node_knows_leader(n), from,
-                                   ask, node_now_us(n));
+    answer.verdict =
+        promises_give(&n->promises, n->state, n->config.self, node_acts(n), node_knows_leader(n), from, ask, now_us);
     note_answer(n, from, ask, answer.verdict);
-    send_answer(n, from, &answer);
-    if (answer.verdict == PROMISE_LEADER_KNOWN)
+    if (send_answer(n, from, &answer) || is_first)
+        seen->answerable_us = now_us;
+    /* A holder that gets no answer has closed its server. Its renewals would keep the lease alive, and so prevent a failover for ever. A connection that is
+     * only being made again is not worth a lease, hence the patience. */
+    if (answer.verdict == PROMISE_LEADER_KNOWN && now_us - seen->answerable_us <= ttl_us)
         hand_on(n, from, ask);
 }
 
