@@ -14,6 +14,7 @@
 #define KEEPALIVE_IDLE_S 1
 #define KEEPALIVE_INTERVAL_S 1
 #define KEEPALIVE_PROBES 3
+#define SEGMENT_BYTES 1200 /* with its headers below 1280, which every tunnel carries */
 #define READ_BYTES (32 * 1024)
 
 struct channel {
@@ -68,6 +69,18 @@ uv_tcp_t *channel_tcp(struct channel *c)
     return &c->socket.tcp;
 }
 
+/* A kernel that lacks these options only copes worse with a bad network. */
+static void harden(int fd)
+{
+    const int on = 1, segment = SEGMENT_BYTES;
+
+    /* TCP doubles its wait after each lost packet, so four losses in a row would end the connection. With this the wait stays the same while few packets are
+     * under way, as with renewals. */
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_THIN_LINEAR_TIMEOUTS, &on, sizeof on);
+    /* A VPN may drop large packets without a word, and the TLS handshake would never end. The dialer's limit holds for both directions. */
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_MAXSEG, &segment, sizeof segment);
+}
+
 enum status channel_options(struct channel *c, struct error *err)
 {
     int fd = -1;
@@ -80,6 +93,7 @@ enum status channel_options(struct channel *c, struct error *err)
         setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval, sizeof interval) != 0 ||
         setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof probes) != 0)
         return error_set(err, STATUS_FAILED, "socket options: %m");
+    harden(fd);
     return STATUS_OK;
 }
 

@@ -9,7 +9,7 @@ import time
 from typing import Callable
 
 from lab.ledger import Writer
-from lab.network import SITES
+from lab.network import COORD_PORT, SITES
 from tests.e2e.scenario import Stage, scenario
 
 FLAP_S = 3
@@ -24,6 +24,28 @@ def a_site_that_hears_nobody_is_replaced(stage: Stage) -> None:
 @scenario(isolated=True)
 def a_site_that_nobody_hears_is_replaced(stage: Stage) -> None:
     replaced(stage, stage.lab.network.mute)
+
+
+@scenario(isolated=True)
+def a_site_whose_coordinator_cannot_be_dialed_is_replaced(stage: Stage) -> None:
+    """A firewall closes coordd's port. Renewals still get out, but no answer comes back, so the primary closes."""
+    for site in ("site-b", "site-c"):
+        stage.lab.network.shape(site, "site-a", closed_port=COORD_PORT)
+    stage.moved(60)
+    stage.old_server_refuses(2)
+    stage.counts(lost=0)
+
+
+@scenario(profile="region", isolated=True)
+def coordinators_connect_through_a_tunnel_that_drops_large_packets(stage: Stage) -> None:
+    lab = stage.lab
+    lab.network.shape_sites(mtu=1280)
+    lab.node("site-a").kill()
+    lab.node("site-a").start()
+    lab.until(lambda: lab.node("site-a").read("status")["cluster"]["leader"], 30, "a1 knows the leader again")
+    lab.network.heal()
+    goes_on(stage)
+    stage.nothing_moved()
 
 
 def replaced(stage: Stage, break_it: Callable[[str], None]) -> None:
