@@ -52,10 +52,6 @@ const char *const promote_flaw_sql =
     /* SQL has no way to ask for a locale but to use it. So this gives no row, or PROMOTE_NO_LOCALE. */
     " (SELECT name FROM (SELECT datcollate FROM pg_database UNION SELECT datctype FROM pg_database) locales(name)"
     "  WHERE set_config('lc_time', name, true) IS NULL),"
-    /* The size is NULL without a directory. It is asked only where no files have to be counted. */
-    " (SELECT format('its tablespace %s has no files; mount the volume of %s', spcname, pg_tablespace_location(oid))"
-    "  FROM pg_tablespace WHERE CASE WHEN oid >= 16384 AND NOT EXISTS (SELECT FROM pg_tablespace_databases(oid))"
-    "  THEN pg_tablespace_size(oid) IS NULL END LIMIT 1),"
     " (SELECT 'the old primary could not follow it afterwards; give both servers the same ' || name"
     "  FROM current_setting('lease_guard.higher_limit', true) name, pg_stat_wal_receiver"
     "  WHERE name <> '' AND status = 'streaming' AND last_msg_send_time <> last_msg_receipt_time),"

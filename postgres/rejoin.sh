@@ -69,6 +69,22 @@ try_files() {
     [[ ! $answer =~ \ 42501:\ ([^[:cntrl:]]*) ]] || fail "pg_rewind would fail at that server (${BASH_REMATCH[1]}): remove that file there, or let PostgreSQL read it"
 }
 
+# pg_rewind deletes the files that the other server lacks, also if a volume is only not mounted there. And it breaks off at a directory that this host lacks.
+try_tablespaces() {
+    local spaces id there place link
+    spaces=$(at_primary "SELECT oid, EXISTS (SELECT FROM pg_ls_dir('pg_tblspc/' || oid, true, false) name WHERE name ^@ format('PG_%s_', current_setting('server_version_num')::int / 10000)),
+        CASE WHEN oid::text IN (SELECT pg_ls_dir('pg_tblspc', true, false)) THEN pg_tablespace_location(oid) END FROM pg_tablespace WHERE oid >= 16384" 2>&1) ||
+        fail "the tablespaces of that server cannot be read: $(cause "$spaces")"
+    while IFS='|' read -r id there place; do
+        [[ $id =~ ^[0-9]+$ ]] || continue # a warning
+        link=$data/pg_tblspc/$id
+        [ ! -L "$link" ] || place=$(readlink "$link")
+        [[ $place != /* || -w $place ]] || fail "the directory $place of a tablespace is missing here: mount it, or create it for $(id -un)"
+        [[ $there = t || -z $(find "$link/" -type f ! -path '*/pgsql_tmp/*' ! -name 't[0-9]*' -print -quit 2>/dev/null) ]] ||
+            fail "that server lacks the files of the tablespace in $place, and a rewind would delete them here: mount its volume there"
+    done <<<"$spaces"
+}
+
 try_logins() {
     local answer refused_tls='certificate|private key|SSL error.*alert|support SSL'
     if ! answer=$(by_replication IDENTIFY_SYSTEM 2>&1); then
@@ -80,6 +96,7 @@ try_logins() {
         'pg_read_binary_file(text)', 'pg_read_binary_file(text, bigint, bigint, boolean)']) f" 2>&1) || fail "no login to its database postgres: $(cause "$answer")"
     [ "${answer##*$'\n'}" = t ] || fail "the role may not read files for pg_rewind: repeat that GRANT of setup.sql at the primary"
     try_files
+    try_tablespaces
     answer=$(at_primary "SELECT count(*) FILTER (WHERE slot_name <> '$slot') < current_setting('max_replication_slots')::int FROM pg_replication_slots" 2>/dev/null) || exit 75
     [ "$answer" = t ] || fail "it has no replication slot left for this site: raise max_replication_slots there"
 }
@@ -104,20 +121,6 @@ ask_primary() {
     fi
 }
 
-# pg_rewind deletes the files that the new primary lacks, also if a volume is only not mounted there. And it breaks off at a directory that this host lacks.
-check_tablespaces() {
-    local spaces id there place link
-    spaces=$(at_primary "SELECT oid, EXISTS (SELECT FROM pg_ls_dir('pg_tblspc/' || oid, true, false) name WHERE name ^@ 'PG_$(<"$data/PG_VERSION")_'),
-        pg_tablespace_location(oid) FROM pg_tablespace WHERE oid >= 16384") || fail "the new primary does not answer in its database postgres"
-    while IFS='|' read -r id there place && [ -n "$id" ]; do
-        link=$data/pg_tblspc/$id
-        [ ! -L "$link" ] || place=$(readlink "$link")
-        [[ $place != /* || -w $place ]] || fail "the directory $place of a tablespace is missing here: mount it, or create it for $(id -un)"
-        [[ $there = t || -z $(find "$link/" -type f ! -path '*/pgsql_tmp/*' ! -name 't[0-9]*' -print -quit 2>/dev/null) ]] ||
-            fail "the new primary lacks the files of the tablespace in $place, and a rewind would delete them here: mount its volume there"
-    done <<<"$spaces"
-}
-
 # Until the new primary has a checkpoint on its own timeline, pg_rewind of PostgreSQL 15 finds nothing to do, and the old server keeps rows that no other has.
 # coord orders a checkpoint after each promotion.
 may_rewrite() {
@@ -131,7 +134,7 @@ may_rewrite() {
         # It would be taken for this server's own files, and be put back as it was before the rewind.
         [[ $(realpath "$path") != "$(realpath "$data")"/* ]] || fail "$path leads into the data directory: move what it points to out of there, and correct the link"
     done
-    check_tablespaces
+    try_tablespaces
     SECONDS=0
     while checkpointed=$(at_primary 'SELECT timeline_id FROM pg_control_checkpoint()') && [[ $checkpointed != "$timeline" && $SECONDS -lt 600 ]]; do
         echo "waits up to ten minutes for the new primary's first checkpoint: CHECKPOINT there ends that" >"$begun/progress"
@@ -505,7 +508,7 @@ forget_recovery_target() {
 follow_primary() { # in DIRECTORY
     local name conninfo=${primary//\\/\\\\}
     if [ "$1" != "$data" ]; then
-        [ ! -d "$own_files" ] || find "$1" -maxdepth 1 -type f -name '*.conf' -delete # include_if_exists would find those that only the other site has
+        [ ! -d "$own_files" ] || find "$1/" -maxdepth 1 -type f -name '*.conf' -delete # include_if_exists would find those that only the other site has
         for name in "$own_files"/{*,.[!.]*}; do
             [[ -e $name || -L $name ]] || continue
             rm -rf "${1:?}/${name##*/}" # a directory of settings must not keep the other site's files

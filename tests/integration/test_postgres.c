@@ -348,26 +348,6 @@ TEST(a_standby_that_could_not_become_the_partner_is_found)
     assert_string_equal(flaw_with_slot(&primary, "site_d"), "");
 }
 
-TEST(a_tablespace_that_is_not_mounted_at_the_standby_is_found)
-{
-    char inside[300], aside[300];
-
-    (void)pg_server_sql(&primary, "ALTER SYSTEM SET allow_in_place_tablespaces = on");
-    (void)pg_server_sql(&primary, "SELECT pg_reload_conf()");
-    pg_server_await(&primary, "SHOW allow_in_place_tablespaces", "on");
-    (void)pg_server_sql(&primary, "CREATE TABLESPACE cold LOCATION ''");
-    pg_server_await(&standby, "SELECT count(*) FROM pg_tablespace WHERE spcname = 'cold'", "1");
-    assert_string_equal(flaw_of(&standby), ""); /* it is only empty */
-    (void)snprintf(inside, sizeof inside, "%s/pg_tblspc/%s", standby.data_dir,
-                   pg_server_sql(&standby, "SELECT oid || '/' || pg_ls_dir('pg_tblspc/' || oid)"
-                                           " FROM pg_tablespace WHERE spcname = 'cold'"));
-    (void)snprintf(aside, sizeof aside, "%s/aside", standby.data_dir);
-    assert_int_equal(rename(inside, aside), 0);
-    assert_says(flaw_of(&standby), "its tablespace cold has no files; mount the volume of pg_tblspc/");
-    assert_int_equal(rename(aside, inside), 0);
-    (void)pg_server_sql(&primary, "DROP TABLESPACE cold");
-}
-
 static void expect_restore_flaw(const char *command, const char *flaw)
 {
     char sql[200];

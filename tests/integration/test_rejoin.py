@@ -78,6 +78,9 @@ class Pair(unittest.TestCase):
         self.old.running = run("pg_ctl", "-D", self.old.data, "status", check=False).returncode == 0
         return done
 
+    def trial(self):
+        return run_as_account(*self.command()[:6], check=False).stdout
+
     def assert_whole(self, *more):
         """It streams, and holds exactly what the new primary does."""
         self.new.sql("INSERT INTO orders VALUES (5001, 'then')")

@@ -8,9 +8,6 @@ from test_rejoin import Pair
 
 
 class FilesTest(Pair):
-    def trial(self):
-        return run_as_account(*self.command()[:6], check=False).stdout
-
     def test_a_trial_finds_what_pg_rewind_could_not_read(self):
         for server in (self.old, self.new):
             run_as_account("mkdir", f"{server.data}/conf.d")

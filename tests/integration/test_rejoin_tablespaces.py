@@ -1,4 +1,5 @@
 """coord-rejoin with a tablespace whose volume is missing at one of the two hosts."""
+import glob
 import os
 import shutil
 import unittest
@@ -34,6 +35,15 @@ class TablespacesTest(Pair):
         os.rename(f"{self.there}.volume", self.there)
         self.assertRegex(self.rejoin().stdout, "rewound; it streams on timeline 2")
         self.assertEqual(self.old.sql("SELECT id FROM cold"), [(7,)])
+
+    def test_a_trial_finds_the_volume_that_a_standby_has_not_mounted(self):
+        self.old.sql("CREATE TABLE cold TABLESPACE space AS SELECT 7 AS id")
+        self.copy_to_the_standby()
+        self.assertEqual(self.trial(), "")
+        self.unmount_at_the_new_primary()
+        self.assertIn("mount its volume there", self.trial())
+        os.remove(*glob.glob(f"{self.new.data}/pg_tblspc/*"))
+        self.assertIn("mount its volume there", self.trial())
 
     def test_temporary_files_are_not_worth_a_refusal(self):
         self.copy_to_the_standby()
