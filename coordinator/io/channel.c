@@ -69,18 +69,6 @@ uv_tcp_t *channel_tcp(struct channel *c)
     return &c->socket.tcp;
 }
 
-/* A kernel that lacks these options only copes worse with a bad network. */
-static void harden(int fd)
-{
-    const int on = 1, segment = SEGMENT_BYTES;
-
-    /* TCP doubles its wait after each lost packet, so four losses in a row would end the connection. With this the wait stays the same while few packets are
-     * under way, as with renewals. */
-    (void)setsockopt(fd, IPPROTO_TCP, TCP_THIN_LINEAR_TIMEOUTS, &on, sizeof on);
-    /* A VPN may drop large packets without a word, and the TLS handshake would never end. The dialer's limit holds for both directions. */
-    (void)setsockopt(fd, IPPROTO_TCP, TCP_MAXSEG, &segment, sizeof segment);
-}
-
 enum status channel_options(struct channel *c, struct error *err)
 {
     int fd = -1;
@@ -93,7 +81,9 @@ enum status channel_options(struct channel *c, struct error *err)
         setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval, sizeof interval) != 0 ||
         setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof probes) != 0)
         return error_set(err, STATUS_FAILED, "socket options: %m");
-    harden(fd);
+    /* A VPN may drop large packets without a word, and the TLS handshake would never end. The dialer's limit holds for both directions. A kernel that
+     * refuses it is no reason to give the connection up. */
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_MAXSEG, &(int){ SEGMENT_BYTES }, sizeof(int));
     return STATUS_OK;
 }
 
