@@ -55,7 +55,9 @@ TEST(a_member_restored_from_a_backup_is_found_and_stays_out)
     shell("rm -r %s && mv %s/backup %s", cluster.nodes[id].dir, cluster.dir, cluster.nodes[id].dir);
     cluster_start(id);
     assert_int_equal(cluster_ended(id), 42);
-    assert_true(log_says(leader, "event=member_forgot"));
+    /* The leader tells the member before it writes its own line. */
+    for (int64_t end = cluster_now_ms() + WAIT_MS; !log_says(leader, "event=member_forgot");)
+        assert_true(cluster_now_ms() < end);
     assert_true(log_says(id, "its directory was wiped, or is an old copy"));
     assert_int_equal(cluster_start_refused(id, text, sizeof text), 1);
     assert_non_null(strstr(text, "condemned"));
