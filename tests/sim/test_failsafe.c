@@ -142,6 +142,46 @@ TEST(a_renewal_is_handed_on_by_the_other_site)
     }
 }
 
+/* The primary's node reaches the other site's node alone, and that one has no connection back. */
+static struct world *begin_unanswered(uint64_t seed)
+{
+    struct world *w = begin(seed);
+
+    for (unsigned i = 2; i < 5; i++) {
+        net_cut(&w->net, 0, i, true);
+        net_cut(&w->net, i, 0, true);
+    }
+    expect_serving(w, 15 * TTL_US, 100 * SIM_US_PER_MS);
+    net_cut(&w->net, 1, 0, true);
+    return w;
+}
+
+TEST(renewals_are_still_handed_on_while_the_connection_back_is_made_again)
+{
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        struct world *w = begin_unanswered(seed);
+        uint64_t epoch = world_service(service(w))->lease.epoch;
+        world_run(w, TTL_US + TTL_US / 4);
+        net_cut(&w->net, 1, 0, false);
+        for (unsigned i = 0; i < 100; i++) {
+            world_run(w, TTL_US / 50);
+            assert_true(lease_live(&world_service(service(w))->lease));
+        }
+        assert_int_equal(world_service(service(w))->lease.epoch, epoch);
+        end(w);
+    }
+}
+
+TEST(a_holder_that_can_never_be_answered_is_replaced)
+{
+    for (uint64_t seed = 1; seed <= SEEDS; seed++) {
+        struct world *w = begin_unanswered(seed);
+        world_run(w, 30 * SIM_US_PER_S);
+        assert_int_equal(service(w)->primary, 1);
+        end(w);
+    }
+}
+
 /* The two sites on one side, the witnesses on the other: they see its lease expire. Then the standby's site changes sides: it waits for its promise, and only then is the service moved there. */
 TEST(the_promising_site_joins_those_who_saw_the_expiry)
 {
