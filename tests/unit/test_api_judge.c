@@ -163,13 +163,15 @@ TEST_ON(a_coordinator_that_stays_dead_is_named_first, struct core *k)
     assert_accepted(core_expire(k), k);
     assert_string_equal(judge(k)->summary, "nothing is written: the coordinator of primary site-a is silent; unless it "
                                            "recovers, a failover to site-b starts in 15 s");
-    assert_string_equal(judge(k)->way_out, "start coordd at site-a; or wait; to fail over now: coordctl promote site-b "
-                                           "-s app; to prevent the failover: coordctl pause app");
-    core_app(k)->paused = true;
     assert_string_equal(judge(k)->way_out,
-                        "start coordd at site-a; or coordctl resume app: then the failover may start");
+                        "start coordd, or open its port, at site-a; or wait; to fail over now: coordctl promote site-b "
+                        "-s app; to prevent the failover: coordctl pause app");
+    core_app(k)->paused = true;
+    assert_string_equal(
+        judge(k)->way_out,
+        "start coordd, or open its port, at site-a; or coordctl resume app: then the failover may start");
     assert_accepted(core_opinion(k, NODE_B, B, OPINION_FAILED, ROLE_UNKNOWN, 1), k);
-    assert_string_equal(judge(k)->way_out, "start coordd at site-a");
+    assert_string_equal(judge(k)->way_out, "start coordd, or open its port, at site-a");
 }
 
 TEST_ON(a_guard_that_stays_silent_is_named_first, struct core *k)
