@@ -1,6 +1,6 @@
 """Breaks one safety check at a time in a copy of its source file, links the simulator anew, and looks for the first seed that finds it.
 A mutant that is not found is a hole in the simulator, or a check that nothing needs: both need a look. `tests/run mutants` runs all;
-python3 -m tests.sim.mutants NAME... only those. The table that it prints stands in docs/simulation.md."""
+python3 -m tests.sim.mutants NAME... only those."""
 from __future__ import annotations
 
 import argparse
