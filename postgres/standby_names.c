@@ -42,9 +42,13 @@ static const char look_sql[] =
     " WHERE present <> wanted AND (wanted <> '' OR present LIKE '%, set_by_coord)')";
 
 const char *const standby_names_flaw_sql =
-    "SELECT CASE WHEN current_setting('allow_alter_system', true) = 'off'"
-    " THEN 'set allow_alter_system = on and reload PostgreSQL' ELSE " SESSION_RELOAD_FLAW_SQL
-    " END WHERE NOT pg_is_in_recovery()";
+    "SELECT coalesce((SELECT 'set allow_alter_system = on and reload PostgreSQL'"
+    "  WHERE current_setting('allow_alter_system', true) = 'off'), " SESSION_RELOAD_FLAW_SQL ","
+    " (SELECT 'coord does not notice a replay that stands still; replace synchronous_commit = remote_apply with on'"
+    "  WHERE current_setting('synchronous_commit') = 'remote_apply'"
+    "  OR EXISTS (SELECT FROM pg_db_role_setting, unnest(setconfig) s"
+    "   WHERE lower(s) = 'synchronous_commit=remote_apply')))"
+    " WHERE NOT pg_is_in_recovery()";
 
 static bool ends(struct standby_names *n, const struct error *err)
 {

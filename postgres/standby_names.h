@@ -17,7 +17,7 @@ struct standby_names *standby_names_create(uv_loop_t *loop, const char *conninfo
 void standby_names_follow(struct standby_names *n, instance_id instance, const char *slot);
 /* Why the setting is wrong; "": it is right, as far as is known. */
 const char *standby_names_error(const struct standby_names *n);
-/* One cell, at a primary: why the setting could not be changed when the standby fails, and the fix. No row or null: nothing was found. */
+/* One cell, at a primary: why writes would hang when the standby fails, and the fix. No row or null: nothing was found. */
 extern const char *const standby_names_flaw_sql;
 /* `closed` fires once, later, and `n` is gone. */
 void standby_names_destroy(struct standby_names *n, void (*closed)(void *ctx), void *ctx);

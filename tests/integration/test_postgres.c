@@ -10,6 +10,7 @@
 #include "postgres/position.h"
 #include "postgres/promote.h"
 #include "postgres/sever.h"
+#include "postgres/standby_names.h"
 #include "tests/integration/pg_fixture.h"
 #include "tests/test.h"
 
@@ -346,6 +347,21 @@ TEST(a_standby_that_could_not_become_the_partner_is_found)
 {
     assert_says(flaw_with_slot(&standby, "site_d"), "set primary_slot_name = site_d");
     assert_string_equal(flaw_with_slot(&primary, "site_d"), "");
+}
+
+static const char *names_flaw_after(const char *statement)
+{
+    char sql[2000];
+
+    (void)snprintf(sql, sizeof sql, "%s; SET ROLE coord_local; %s", statement, standby_names_flaw_sql);
+    return pg_server_sql(&primary, sql);
+}
+
+TEST(commits_that_would_wait_for_the_replay_are_found_at_the_primary)
+{
+    assert_says(names_flaw_after("SET LOCAL synchronous_commit = remote_apply"), "remote_apply with on");
+    assert_says(names_flaw_after("ALTER ROLE replicator SET synchronous_commit = 'Remote_Apply'"), "remote_apply");
+    assert_string_equal(names_flaw_after("ALTER ROLE replicator RESET synchronous_commit"), "");
 }
 
 static void expect_restore_flaw(const char *command, const char *flaw)
