@@ -264,11 +264,13 @@ static bool host_add(char *out, size_t capacity_bytes, const char *host, const c
     return part_add(out, capacity_bytes, "host", hosts) && part_add(out, capacity_bytes, "hostaddr", addresses);
 }
 
-/* Appends all settings but the place. They are written anew, since nothing can be added to a URI, or behind an empty value. */
+/* Appends all settings but those that choose the server: a trial logs in at a standby, and a primary that waits for its partner poses as one.
+ * They are written anew, since nothing can be added to a URI, or behind an empty value. */
 static bool login_add(char *out, size_t capacity_bytes, const PQconninfoOption *parsed)
 {
     for (const PQconninfoOption *o = parsed; o->keyword != NULL; o++)
-        if (!text_has_word("host port", o->keyword) && !part_add(out, capacity_bytes, o->keyword, o->val))
+        if (!text_has_word("host port target_session_attrs", o->keyword) &&
+            !part_add(out, capacity_bytes, o->keyword, o->val))
             return false;
     return true;
 }

@@ -211,6 +211,10 @@ TEST(a_standby_follows_only_whom_its_host_names)
         pg_conninfo_follow("host=127.0.0.2 user=r passfile=", "127.0.0.2", NULL, 1, NULL, out, sizeof out, &err),
         STATUS_OK);
     assert_string_equal(out, "user='r' host='127.0.0.2' port='1'");
+    assert_int_equal(pg_conninfo_follow("host=127.0.0.2 user=r target_session_attrs=read-write", "127.0.0.2", NULL, 1,
+                                        NULL, out, sizeof out, &err),
+                     STATUS_OK);
+    assert_string_equal(out, "user='r' host='127.0.0.2' port='1'");
     assert_int_equal(pg_conninfo_follow("host=a,b hostaddr=10.0.0.1 user=r", NULL, NULL, 0, NULL, NULL, 0, &err),
                      STATUS_INVALID);
     assert_int_equal(pg_conninfo_follow(own, "10.3.0.5", NULL, 5432, "/etc/ca", out, 100, &err), STATUS_FULL);
