@@ -62,7 +62,9 @@ const char *const promote_flaw_sql =
     "  WHERE current_setting('sync_replication_slots', true) = 'on'"
     "  AND current_setting('server_version_num')::int <@ '{[170000,170010),[180000,180004)}'::int4multirange),"
     " (SELECT 'a promotion could wait for a reader for ever; set ' || name || ' to a time, such as 30s'"
-    "  FROM pg_settings WHERE name LIKE 'max\\_standby\\_%\\_delay' AND setting = '-1' LIMIT 1))"
+    "  FROM pg_settings WHERE name LIKE 'max\\_standby\\_%\\_delay' AND setting = '-1' LIMIT 1),"
+    " (SELECT 'it would load a changed ' || name || ', which may lock coordd out; reload PostgreSQL now'"
+    "  FROM current_setting('lease_guard.unloaded_file', true) name WHERE name <> ''))"
     " WHERE pg_is_in_recovery()";
 
 /* The answer to LOOK: what must be set before the promotion? */

@@ -8,6 +8,7 @@
 #include "postgres.h"
 
 #include <inttypes.h>
+#include <sys/stat.h>
 
 #include "access/twophase.h"
 #include "common/controldata_utils.h"
@@ -18,6 +19,7 @@
 #include "storage/lock.h"
 #include "storage/shmem.h"
 #include "utils/guc.h"
+#include "utils/timestamp.h"
 
 #include "break_glass.h"
 #include "clone_mark.h"
@@ -97,15 +99,36 @@ static const char *show_higher_limit(void)
                                                                   : "";
 }
 
+/* A time in the future is a clock's mistake, and no reload would end the warning. */
+static bool awaits_reload(const char *path)
+{
+    struct stat file;
+    TimestampTz changed;
+
+    if (stat(path, &file) != 0)
+        return false;
+    changed = time_t_to_timestamptz(file.st_mtim.tv_sec) + file.st_mtim.tv_nsec / 1000;
+    return changed > PgReloadTime && changed <= GetCurrentTimestamp();
+}
+
+/* A failover reloads the standby's files, and must log in afterwards. SQL can look at files outside the data directory only with the right to read all. */
+static const char *show_unloaded_file(void)
+{
+    return awaits_reload(HbaFileName) ? "pg_hba.conf" : awaits_reload(IdentFileName) ? "pg_ident.conf" : "";
+}
+
 static void define_settings(void)
 {
-    static char *unused[2]; /* the show hooks give the values */
+    static char *unused[3]; /* the show hooks give the values */
 
     DefineCustomStringVariable("lease_guard.instance", "Shows the random number of this life of the server.", NULL,
                                &unused[0], "", PGC_INTERNAL, GUC_DISALLOW_IN_FILE, NULL, NULL, show_instance);
     DefineCustomStringVariable("lease_guard.higher_limit",
                                "Names a limit that is higher at this standby than at its primary.", NULL, &unused[1],
                                "", PGC_INTERNAL, GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL, NULL, NULL, show_higher_limit);
+    DefineCustomStringVariable(
+        "lease_guard.unloaded_file", "Names a file about logins that was changed after the last reload.", NULL,
+        &unused[2], "", PGC_INTERNAL, GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL, NULL, NULL, show_unloaded_file);
     DefineCustomStringVariable("lease_guard.socket", "Local socket on which leases are taken.",
                                "Relative paths start at the data directory.", &guard_socket_path,
                                "pg_stat_tmp/lease_guard.sock", PGC_POSTMASTER, GUC_SUPERUSER_ONLY, NULL, NULL, NULL);

@@ -37,6 +37,18 @@ class SetupTest(unittest.TestCase):
         server.own(path)
         return path
 
+    def test_a_file_about_logins_is_named_until_it_is_reloaded(self):
+        server = self.server()
+        named = lambda: server.sql("SHOW lease_guard.unloaded_file")[0][0]  # noqa: E731
+        for name in ("pg_hba.conf", "pg_ident.conf"):
+            self.assertEqual(named(), "")
+            os.utime(os.path.join(server.data, name))
+            self.assertEqual(named(), name)
+            server.reload()
+            wait_until(lambda: named() == "", "the reload")
+        os.utime(os.path.join(server.data, "pg_hba.conf"), (2 ** 32, 2 ** 32))  # no reload would end that
+        self.assertEqual(named(), "")
+
     def test_without_preloading_the_error_says_what_to_do(self):
         server = self.server(preload=False)
         library = server.library.removesuffix(".so")

@@ -349,6 +349,18 @@ TEST(a_standby_that_could_not_become_the_partner_is_found)
     assert_string_equal(flaw_with_slot(&primary, "site_d"), "");
 }
 
+/* These servers have no lease_guard, so the test can set what it would show. */
+TEST(a_change_of_logins_that_a_failover_would_load_is_found)
+{
+    char sql[4000];
+
+    (void)snprintf(
+        sql, sizeof sql,
+        "DEALLOCATE ALL; SET LOCAL lease_guard.unloaded_file = 'pg_hba.conf'; PREPARE flaw AS %s; EXECUTE flaw('')",
+        promote_flaw_sql);
+    assert_says(pg_server_sql(&standby, sql), "it would load a changed pg_hba.conf");
+}
+
 static const char *names_flaw_after(const char *statement)
 {
     char sql[2000];
