@@ -18,6 +18,19 @@ static site_id site_with(const struct state *s, const struct service *svc, enum 
     return SITE_NONE;
 }
 
+/* A node beside another server of the service that cannot connect to the primary; 0: none. */
+static node_id shut_out_node(const struct state *s, const struct service *svc)
+{
+    for (unsigned i = 0; i < svc->config.site_count; i++) {
+        site_id site = svc->config.sites[i].site;
+
+        if (site != svc->primary && service_site_heard(s, svc, site) &&
+            opinion_shut_out(service_opinion(s, svc, svc->primary, svc->views[site].executor)))
+            return svc->views[site].executor;
+    }
+    return 0;
+}
+
 static void say_what_is_missing(const struct state *s, const struct service *svc, struct api_judgement *out)
 {
     const char *partner = state_site_name(s, svc->partner.site);
@@ -39,8 +52,14 @@ static void say_what_is_missing(const struct state *s, const struct service *svc
         return;
     }
     if (svc->partner.site == SITE_NONE) {
+        node_id shut_out = shut_out_node(s, svc);
+
         text_add(out->summary, sizeof out->summary, "no standby follows it");
-        api_way_out(out, "start a standby and its coordd");
+        if (shut_out != 0)
+            api_way_out(out, "check the network from %s to PostgreSQL at %s", state_node_name(s, shut_out),
+                        state_site_name(s, svc->primary));
+        else
+            api_way_out(out, "start a standby and its coordd");
         return;
     }
     partner_slot(s, svc->partner.site, slot);

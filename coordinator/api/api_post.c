@@ -4,7 +4,6 @@
 
 #include "base/text.h"
 #include "core/gates.h"
-#include "core/stand_down.h"
 #include "core/switchover.h"
 
 #include <inttypes.h>
@@ -140,8 +139,8 @@ void api_promote(const struct api_call *c)
         text_set(fix, sizeof fix, "if the primary is lost: coordctl promote %s -s %s", in.site, svc->config.name);
         api_refuse(c->x, STATUS_REFUSED, fix, "a switchover of %s is not possible: %s", svc->config.name,
                    phrase_say(why).text);
-    } else if (start->kind == OPERATION_SWITCHOVER && stand_down_pending(s, c->service, start->to, &why)) {
-        api_refuse(c->x, STATUS_REFUSED, phrase_say(why).text, "%s is not prepared to take %s back", in.site,
+    } else if (start->kind == OPERATION_SWITCHOVER && switchover_target_refused(s, c->service, start->to, &why)) {
+        api_refuse(c->x, STATUS_REFUSED, phrase_say(why).text, "%s is not prepared to take %s", in.site,
                    svc->config.name);
     } else if (in.dry_run) {
         answer_dry_run(s, c->x, start);

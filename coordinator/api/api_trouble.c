@@ -225,28 +225,46 @@ void api_own_trouble(const struct api *api, struct api_trouble *out)
     take(out, remark.text);
 }
 
+/* A node that is heard, and whose probes of the server at `site` fail. NULL: there is none, or the verdict has only just changed. */
+static const struct member *failing_prober(const struct state *s, const struct service *svc, site_id site,
+                                           int64_t now_ms)
+{
+    const struct site_view *view = &svc->views[site];
+
+    if (now_ms - view->verdict_ms < DEGRADED_MS_MIN)
+        return NULL;
+    for (unsigned i = 0; i < NODES_MAX; i++)
+        if (s->members[i].id != 0 && s->members[i].heard &&
+            (opinion_fails(&view->opinions[i]) || opinion_shut_out(&view->opinions[i])))
+            return &s->members[i];
+    return NULL;
+}
+
 void api_judge_probes(const struct state *s, service_id service, int64_t now_ms, struct api_judgement *out)
 {
     const struct service *svc = &s->services[service];
-    const struct site_view *view = &svc->views[svc->primary];
-    const char *primary = state_site_name(s, svc->primary);
+    const struct member *m = failing_prober(s, svc, svc->primary, now_ms);
+    site_id site = svc->primary;
 
-    if (view->verdict != VERDICT_DEGRADED || now_ms - view->verdict_ms < DEGRADED_MS_MIN)
+    for (unsigned i = 0; m == NULL && i < svc->config.site_count; i++) {
+        site = svc->config.sites[i].site;
+        if (service_site_heard(s, svc, site) && service_own_opinion(s, svc, site)->word == OPINION_UP)
+            m = failing_prober(s, svc, site, now_ms);
+    }
+    if (m == NULL)
         return;
-    for (unsigned i = 0; i < NODES_MAX; i++) {
-        const struct member *m = &s->members[i];
-
-        if (m->id == 0 || !m->heard || !opinion_fails(&view->opinions[i]))
-            continue;
+    if (site == svc->primary)
         api_say(out, API_WARNING,
                 "primary %s holds its lease, but fails the probes of node %s at %s: clients there may fail too, and "
-                "that node measures no lag",
-                primary, m->name, state_site_name(s, m->site));
-        api_way_out(out,
-                    "check the network from %s to PostgreSQL at %s; event=opinion in that node's log has the error",
-                    m->name, primary);
-        return;
-    }
+                "that node may measure no lag",
+                state_site_name(s, site), m->name, state_site_name(s, m->site));
+    else
+        api_say(out, API_WARNING,
+                "primary %s; node %s cannot connect to the standby at %s: after a move there, clients and standbys at "
+                "%s may not reach it",
+                state_site_name(s, svc->primary), m->name, state_site_name(s, site), state_site_name(s, m->site));
+    api_way_out(out, "check the network from %s to PostgreSQL at %s; event=opinion in that node's log has the error",
+                m->name, state_site_name(s, site));
 }
 
 void api_judge_other_standbys(const struct state *s, const struct service *svc, int64_t now_ms,

@@ -9,7 +9,6 @@
 #include "core/gates.h"
 #include "core/membership.h"
 #include "core/plan.h"
-#include "core/stand_down.h"
 #include "core/switchover.h"
 #include "core/verdict.h"
 
@@ -91,7 +90,7 @@ static bool other_drill_moves(const struct state *s, service_id service, struct 
 static bool move_refused(const struct state *s, service_id service, site_id to, int64_t now_ms, struct phrase *why)
 {
     return gate_stands(s, service, to, gates_check(s, service, to, OPERATION_SWITCHOVER, 0, now_ms), now_ms, why) ||
-           switchover_refused(s, service, why) || stand_down_pending(s, service, to, why) ||
+           switchover_refused(s, service, why) || switchover_target_refused(s, service, to, why) ||
            other_drill_moves(s, service, why);
 }
 

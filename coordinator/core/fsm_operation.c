@@ -255,8 +255,8 @@ void fsm_operation_start(struct state *s, const struct command *c, struct outcom
         fsm_refuse(o, "%s", why);
         return;
     }
-    if (in->kind == OPERATION_SWITCHOVER &&
-        (stand_down_pending(s, in->service, in->to, &objection) || switchover_refused(s, in->service, &objection))) {
+    if (in->kind == OPERATION_SWITCHOVER && (switchover_target_refused(s, in->service, in->to, &objection) ||
+                                             switchover_refused(s, in->service, &objection))) {
         fsm_refuse(o, "%s", phrase_say(objection).text);
         return;
     }

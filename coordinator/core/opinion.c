@@ -29,6 +29,11 @@ bool opinion_fails(const struct opinion *o)
     return o->word == OPINION_FAILED || o->word == OPINION_GRAY;
 }
 
+bool opinion_shut_out(const struct opinion *o)
+{
+    return o->word != OPINION_GRAY && evidence_has(o->kinds_failed, KIND_DATABASE);
+}
+
 void observer_init(struct observer *o)
 {
     *o = (struct observer){ .canary_written_ms = -1, .canary_seen_ms = -1 };

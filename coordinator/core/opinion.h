@@ -67,6 +67,8 @@ struct opinion {
 
 bool opinion_equal(const struct opinion *a, const struct opinion *b);
 bool opinion_fails(const struct opinion *o); /* failed or gray */
+/* The node gets no answer on a new connection, whatever its open sessions do. */
+bool opinion_shut_out(const struct opinion *o);
 
 enum look_outcome {
     LOOK_NEUTRAL, /* says nothing: not made, or a guard that is closed refused the canary */

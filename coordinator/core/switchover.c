@@ -3,6 +3,7 @@
 #include "core/gates.h"
 #include "core/plan.h"
 #include "core/promotion.h"
+#include "core/stand_down.h"
 #include "core/verdict.h"
 
 #define REFUSES_S_MAX 10 /* after refusing writes for this long, give up and restart the old primary */
@@ -32,6 +33,32 @@ bool switchover_refused(const struct state *s, service_id service, struct phrase
     else
         return false; /* also if the node has just started and has no opinion yet: the lease is trusted */
     return true;
+}
+
+static bool leaves_no_standby(const struct state *s, service_id service, site_id to, struct phrase *why)
+{
+    const struct service *svc = &s->services[service];
+    node_id shut_out = 0;
+
+    if (svc->config.replication != REPLICATION_SYNC)
+        return false;
+    for (unsigned i = 0; i < svc->config.site_count; i++) {
+        site_id site = svc->config.sites[i].site;
+
+        if (site == to || !service_site_heard(s, svc, site))
+            continue;
+        shut_out = svc->views[site].executor;
+        if (!opinion_shut_out(service_opinion(s, svc, to, shut_out)))
+            return false;
+    }
+    if (shut_out != 0)
+        *why = phrase_of(PHRASE_NONE_WOULD_FOLLOW, "%s\t%s", state_site_name(s, to), state_node_name(s, shut_out));
+    return shut_out != 0;
+}
+
+bool switchover_target_refused(const struct state *s, service_id service, site_id to, struct phrase *why)
+{
+    return stand_down_pending(s, service, to, why) || leaves_no_standby(s, service, to, why);
 }
 
 bool switchover_target_ready(const struct state *s, service_id service)
@@ -116,6 +143,8 @@ bool switchover_fails(const struct state *s, const struct operation *op, int64_t
         return true; /* `why` is from promotion_candidate() */
     if (service_site_lost(s, &s->services[op->service], op->to))
         *why = phrase_of(PHRASE_TARGET_LOST, "%s", state_site_name(s, op->to));
+    else if (op->state == OPERATION_PREPARING && leaves_no_standby(s, op->service, op->to, why))
+        return true;
     else if (failed != NULL)
         *why = phrase_of(PHRASE_NOT_PREPARED, "%s\t%s", state_site_name(s, failed->site), failed->detail.facts);
     else if (fence != NULL && !run_ended(fence) && !state_heard(s, svc->lease.holder))

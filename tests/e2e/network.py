@@ -10,6 +10,7 @@ from typing import Callable
 
 from lab.ledger import Writer
 from lab.network import COORD_PORT, SITES
+from lab.postgres import PORT
 from tests.e2e.scenario import Stage, scenario
 
 FLAP_S = 3
@@ -34,6 +35,19 @@ def a_site_whose_coordinator_cannot_be_dialed_is_replaced(stage: Stage) -> None:
     stage.moved(60)
     stage.old_server_refuses(2)
     stage.counts(lost=0)
+
+
+@scenario(isolated=True, restarts=True, rejoins=True)
+def a_sync_service_is_not_moved_to_a_standby_behind_a_firewall(stage: Stage) -> None:
+    """The standby streams, since it dials. But the old primary could not follow it, and then no site would take writes."""
+    lab = stage.lab
+    lab.replicate("sync")
+    lab.network.shape("site-a", "site-b", closed_port=PORT)
+    stage.await_health("warning", "node a1 cannot connect to the standby at site-b")
+    stage.expect("site-b would take no writes without a standby" in stage.ctl_refused("site-c", "switchover", "site-b"), "the refusal says why")
+    lab.network.heal()
+    lab.await_ready()
+    stage.nothing_moved()
 
 
 @scenario(profile="region", isolated=True)

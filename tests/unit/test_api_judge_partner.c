@@ -129,3 +129,50 @@ TEST_ON(a_third_standby_is_blamed_only_while_its_node_is_heard, struct core *k)
                              &alone); /* with three voters the silence is worse news */
     assert_int_equal(alone.health, API_OK);
 }
+
+static void sees_all_well(struct core *k, node_id node)
+{
+    assert_accepted(core_opinion(k, node, A, OPINION_UP, ROLE_PRIMARY, 0), k);
+    assert_accepted(core_opinion(k, node, B, OPINION_UP, ROLE_STANDBY, 0), k);
+    assert_int_equal(judge(k)->health, API_OK);
+}
+
+TEST_ON(a_standby_that_another_node_cannot_connect_to_is_not_ok, struct core *k)
+{
+    assert_accepted(core_opinion(k, NODE_A, B, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
+    assert_int_equal(judge(k)->health, API_OK); /* it may have just started */
+    k->now_ms += 10000;
+    assert_int_equal(judge(k)->health, API_WARNING);
+    assert_says(judge(k)->summary, "node a1 cannot connect to the standby at site-b");
+    assert_says(judge(k)->way_out, "from a1 to PostgreSQL at site-b");
+    sees_all_well(k, NODE_A);
+}
+
+TEST_ON(the_network_is_not_blamed_for_a_third_standby_that_is_down, struct core *k)
+{
+    struct api_judgement alone = { .health = API_OK };
+
+    core_add_c(k);
+    assert_accepted(core_opinion(k, NODE_C, C, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
+    api_judge_probes(&k->state, APP, k->now_ms + 10000, &alone);
+    assert_int_equal(alone.health, API_OK);
+}
+
+TEST_ON(a_primary_that_one_node_reaches_only_on_an_old_session_is_not_ok, struct core *k)
+{
+    sees_all_well(k, NODE_A);
+    core_app(k)->views[A].opinions[state_member_slot(&k->state, NODE_A)].kinds_up = 1u << KIND_DATABASE;
+    assert_accepted(core_opinion(k, NODE_C, A, OPINION_UP, ROLE_PRIMARY, 1u << KIND_DATABASE), k);
+    k->now_ms += 10000;
+    assert_says(judge(k)->summary, "fails the probes of node c1");
+    sees_all_well(k, NODE_C);
+}
+
+TEST_ON(a_standby_that_cannot_connect_to_the_primary_is_not_told_to_start, struct core *k)
+{
+    core_app(k)->config.replication = REPLICATION_SYNC;
+    core_app(k)->partner = (struct partner){ .site = SITE_NONE, .waited_count = PARTNER_PATIENCE };
+    assert_says(judge(k)->way_out, "start a standby");
+    assert_accepted(core_opinion(k, NODE_B, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
+    assert_says(judge(k)->way_out, "check the network from b1 to PostgreSQL at site-a");
+}

@@ -97,6 +97,23 @@ TEST_ON(only_a_primary_that_serves_is_moved, struct core *k)
     assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
 }
 
+TEST_ON(a_sync_service_is_not_moved_to_where_no_standby_could_follow, struct core *k)
+{
+    struct phrase why;
+
+    assert_accepted(core_opinion(k, NODE_A, B, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
+    assert_false(switchover_target_refused(&k->state, APP, B, &why));
+    core_app(k)->config.replication = REPLICATION_SYNC;
+    assert_refused(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
+    core_expect_reason(k, "a1 cannot connect to PostgreSQL there");
+    core_add_c(k);
+    core_app(k)->config.replication = REPLICATION_SYNC;
+    begin(k);
+    assert_false(undone(k, ""));
+    assert_accepted(core_heard(k, NODE_C, false), k);
+    assert_true(undone(k, "site-b would take no writes without a standby"));
+}
+
 /* A checkpoint may take minutes, in which its node is restarted. */
 TEST_ON(a_new_lease_meanwhile_is_the_one_that_ends, struct core *k)
 {
