@@ -95,6 +95,9 @@ try_logins() {
     answer=$(at_primary "SELECT bool_and(has_function_privilege(f, 'EXECUTE')) FROM unnest(ARRAY['pg_ls_dir(text, boolean, boolean)', 'pg_stat_file(text, boolean)',
         'pg_read_binary_file(text)', 'pg_read_binary_file(text, bigint, bigint, boolean)']) f" 2>&1) || fail "no login to its database postgres: $(cause "$answer")"
     [ "${answer##*$'\n'}" = t ] || fail "the role may not read files for pg_rewind: repeat that GRANT of setup.sql at the primary"
+    # Nothing ends a backend that waits for a volume, so each trial would leave one more.
+    answer=$(at_primary "SELECT count(*) FROM pg_stat_activity WHERE state = 'active' AND query ~ 'pg_ls_dir..pg_tblspc' AND query_start < now() - interval '5 s'" 2>/dev/null) || exit 75
+    [ "$answer" = 0 ] || fail "an earlier look at its files has not ended: one of its volumes may hang"
     try_files
     try_tablespaces
     answer=$(at_primary "SELECT count(*) FILTER (WHERE slot_name <> '$slot') < current_setting('max_replication_slots')::int FROM pg_replication_slots" 2>/dev/null) || exit 75

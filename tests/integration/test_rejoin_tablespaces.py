@@ -4,7 +4,10 @@ import os
 import shutil
 import unittest
 
-from test_lease_guard_support import run, run_as_account
+import psycopg2
+from psycopg2.extras import wait_select
+
+from test_lease_guard_support import run, run_as_account, wait_until
 from test_rejoin import Pair
 
 
@@ -44,6 +47,16 @@ class TablespacesTest(Pair):
         self.assertIn("mount its volume there", self.trial())
         os.remove(*glob.glob(f"{self.new.data}/pg_tblspc/*"))
         self.assertIn("mount its volume there", self.trial())
+
+    def test_a_trial_does_not_look_again_while_an_earlier_look_hangs(self):
+        self.copy_to_the_standby()
+        earlier = psycopg2.connect(self.new.dsn(), async_=True)
+        self.addCleanup(earlier.close)
+        wait_select(earlier)
+        earlier.cursor().execute("SELECT pg_sleep(600), pg_ls_dir('pg_tblspc', true, false)")
+        wait_until(lambda: "one of its volumes may hang" in self.trial(), "a warning")
+        self.new.sql("SELECT pg_terminate_backend(%s, 10000)", earlier.info.backend_pid)
+        self.assertEqual(self.trial(), "")
 
     def test_temporary_files_are_not_worth_a_refusal(self):
         self.copy_to_the_standby()
