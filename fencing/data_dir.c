@@ -14,6 +14,7 @@
 #include <sys/pidfd.h>
 #include <sys/shm.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -133,18 +134,21 @@ static enum status process_check(const struct directory *d, pid_t pid, struct er
     char path[64];
     char exe[PATH_MAX] = "";
     struct stat process;
-    struct stat cwd;
+    struct statx cwd;
 
     (void)snprintf(path, sizeof path, "/proc/%d", (int)pid);
     if (stat(path, &process) != 0)
         return STATUS_NOT_FOUND;
     (void)snprintf(path, sizeof path, "/proc/%d/exe", (int)pid);
     if (readlink(path, exe, sizeof exe - 1) > 0) {
-        if (!is_postgres(exe)) /* first: another program may stand on a mount that hangs */
+        if (!is_postgres(exe))
             return STATUS_NOT_FOUND;
         (void)snprintf(path, sizeof path, "/proc/%d/cwd", (int)pid);
-        if (stat(path, &cwd) == 0)
-            return cwd.st_dev == d->stat.st_dev && cwd.st_ino == d->stat.st_ino ? STATUS_OK : STATUS_NOT_FOUND;
+        /* From the cache: another service's server may stand on a mount that hangs. */
+        if (statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_INO, &cwd) == 0)
+            return makedev(cwd.stx_dev_major, cwd.stx_dev_minor) == d->stat.st_dev && cwd.stx_ino == d->stat.st_ino
+                       ? STATUS_OK
+                       : STATUS_NOT_FOUND;
     }
     if ((errno == EACCES || errno == EPERM) && process.st_uid == d->stat.st_uid && may_be_postgres(pid))
         return error_set(err, STATUS_FAILED,

@@ -148,6 +148,13 @@ may_rewrite() {
 
 # --- the old server, and what only it has ---
 
+# Prints /proc/PID for each process whose working directory is DATA_DIR. Others may stand on a mount that hangs, so only the cache is asked, if stat can do that.
+standing_in_data() {
+    local cached=--cached=always
+    stat $cached / &>/dev/null || cached=
+    { stat $cached -Lc '%d:%i %n' /proc/[0-9]*/cwd 2>/dev/null || true; } | sed -n "s|^$(stat -Lc %d:%i "$data") \(.*\)/cwd\$|\1|p"
+}
+
 # A start that was killed at a bad moment leaves postmaster.pid empty, and then no server starts there again.
 # After a power cut the number in it may be another process's, which pg_ctl would take for the server and end.
 # A server, also one that is starting right now, is recognised by its working directory, which is DATA_DIR.
@@ -158,15 +165,15 @@ forget_stale_lock() {
     [[ ! -s $lock || (-d /proc/$pid && ! /proc/$pid/cwd -ef $data) ]] || return 0
     # From another group or namespace the server's working directory cannot be seen.
     [[ ! -s $lock || -d /proc/$pid/cwd ]] || ! grep -q '(\(postgres\|postmaster\)) [^Z]' "/proc/$pid/stat" || return 0
-    ! { stat -Lc %d:%i /proc/[0-9]*/cwd 2>/dev/null || true; } | grep -qx "$(stat -Lc %d:%i "$data")" || fail "somebody is starting the old server"
+    [ -z "$(standing_in_data)" ] || fail "somebody is starting the old server"
     rm "$lock"
 }
 
 # A backend that only computes outlives a killed postmaster, and no server starts while it holds the shared memory.
 end_orphans() {
     local process
-    for process in /proc/[0-9]*; do
-        [[ $process/cwd -ef $data ]] && grep -qsa '^postgres: ' "$process/cmdline" && kill -KILL "${process##*/}" 2>/dev/null || continue
+    for process in $(standing_in_data); do
+        grep -qsa '^postgres: ' "$process/cmdline" && kill -KILL "${process##*/}" 2>/dev/null || continue
         SECONDS=0
         while [[ -e $process/cwd && $SECONDS -lt 10 ]]; do sleep 0.1; done
     done
