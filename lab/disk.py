@@ -19,20 +19,26 @@ def possible() -> bool:
     return os.geteuid() == 0 and Path("/dev/fuse").exists()
 
 
+def mount_faultfs(program: Path, directory: Path) -> subprocess.Popen:
+    """Makes `directory`, and mounts a faultfs there for PostgreSQL's account until the program's stdin is closed."""
+    user = pwd.getpwnam(USER)
+    directory.mkdir(mode=0o700)
+    mounted = subprocess.Popen([str(program), str(directory), str(user.pw_uid), str(user.pw_gid)], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                               text=True, bufsize=1)
+    if mounted.stdout.readline().strip() != "mounted":
+        raise LabError(f"{program} does not mount {directory}")
+    return mounted
+
+
 class FaultDisk:
     """A faultfs under a node's data_dir, from `put_under` until `close`. Its commands are listed at the top of tests/faultfs/faultfs.c."""
 
     def __init__(self, processes: Processes, node: CoordNode, program: Path) -> None:
         self.processes, self.node = processes, node
-        user = pwd.getpwnam(USER)
         self.directory = node.directory / "coord"
         self.before = node.directory / "coord.before"
         self.directory.rename(self.before)
-        self.directory.mkdir(mode=0o700)
-        self.program = subprocess.Popen([str(program), str(self.directory), str(user.pw_uid), str(user.pw_gid)], stdin=subprocess.PIPE,
-                                        stdout=subprocess.PIPE, text=True, bufsize=1)
-        if self._answer() != "mounted":
-            raise LabError(f"{program} does not mount {self.directory}")
+        self.program = mount_faultfs(program, self.directory)
         processes.run(["cp", "-r", f"{self.before}/.", str(self.directory)], user=USER)
         processes.run(["find", str(self.directory), "-exec", "sync", "{}", "+"], user=USER)  # a power loss leaves what was synced
 

@@ -1,13 +1,19 @@
-"""Coordinators on disks that lose power, fail, fill up and hang: the node stops and says why, its cluster goes on, and the service does not move."""
+"""Coordinators on disks that lose power, fail, fill up and hang: the node stops and says why, its cluster goes on, and the service does not move.
+And volumes that hang beside a database."""
 from __future__ import annotations
 
 import random
+import shutil
+import signal
+import subprocess
 import time
 from contextlib import contextmanager
+from pathlib import Path
 from typing import Iterator
 
 from lab import disk
 from lab.disk import FaultDisk
+from lab.postgres import USER
 from lab.processes import LabError
 from tests.e2e.scenario import Skipped, Stage, scenario
 
@@ -142,3 +148,39 @@ class Applied:
         self.lab.until(lambda: self.version() >= wanted, 10, f"configuration {wanted} at b1")
         self.stage.expect(self.acknowledged >= COMMANDS // 2, f"{self.acknowledged} commands were acknowledged, none is forgotten (configuration "
                           f"{self.version()})")
+
+
+@contextmanager
+def hanging_volume(stage: Stage) -> Iterator[Path]:
+    """A mount that answers nothing, like one whose NFS server is gone. A process that is called postgres stands on it."""
+    if not disk.possible():
+        raise Skipped("FUSE is not to be had here: /dev/fuse, and root")
+    directory = stage.lab.work / "volume"
+    program = disk.mount_faultfs(stage.lab.build / "tests/faultfs", directory)
+    neighbour = subprocess.Popen(["env", "-C", directory, shutil.copy("/bin/sleep", stage.lab.work / "postgres"), "600"], user=USER, group=USER)
+    try:
+        stage.lab.until(lambda: Path(f"/proc/{neighbour.pid}/cwd").readlink() == directory, 10, "a process on the volume")
+        program.send_signal(signal.SIGSTOP)
+        yield directory
+    finally:
+        program.send_signal(signal.SIGCONT)
+        neighbour.kill()
+        neighbour.wait()
+        program.communicate(timeout=10)
+
+
+@scenario(restarts=True, rejoins=True)
+def a_volume_that_hangs_holds_up_only_the_server_that_uses_it(stage: Stage) -> None:
+    lab = stage.lab
+    with hanging_volume(stage) as volume:
+        lab.a.kill()
+        stage.moved()
+        lab.node("site-a").start()
+        lab.node("site-a").await_log("event=rejoined ", timeout_s=60)
+        lab.node("site-c").ctl_text("resume", "app")
+        stage.await_health("ok", "site-a is ready")
+        link = lab.server("site-a").data_dir / "pg_tblspc/99999"
+        link.symlink_to(volume)
+        stage.await_health("warning", "look for a volume that hangs")
+        link.unlink()
+    stage.await_health("ok", "site-a is ready")
