@@ -97,7 +97,7 @@ try_logins() {
     [ "${answer##*$'\n'}" = t ] || fail "the role may not read files for pg_rewind: repeat that GRANT of setup.sql at the primary"
     # Nothing ends a backend that waits for a volume, so each trial would leave one more.
     answer=$(at_primary "SELECT count(*) FROM pg_stat_activity WHERE state = 'active' AND query ~ 'pg_ls_dir..pg_tblspc' AND query_start < now() - interval '5 s'" 2>/dev/null) || exit 75
-    [ "$answer" = 0 ] || fail "an earlier look at its files has not ended: one of its volumes may hang"
+    [ "$answer" = 0 ] || fail "a volume of that server may hang: an earlier look at its files has not ended"
     try_files
     try_tablespaces
     answer=$(at_primary "SELECT count(*) FILTER (WHERE slot_name <> '$slot') < current_setting('max_replication_slots')::int FROM pg_replication_slots" 2>/dev/null) || exit 75
@@ -173,7 +173,8 @@ forget_stale_lock() {
 end_orphans() {
     local process
     for process in $(standing_in_data); do
-        grep -qsa '^postgres: ' "$process/cmdline" && kill -KILL "${process##*/}" 2>/dev/null || continue
+        # It is looked for again, since its number may have passed to another server's process meanwhile.
+        [[ $(standing_in_data)$'\n' = *$process$'\n'* ]] && grep -qsa '^postgres: ' "$process/cmdline" && kill -KILL "${process##*/}" 2>/dev/null || continue
         SECONDS=0
         while [[ -e $process/cwd && $SECONDS -lt 10 ]]; do sleep 0.1; done
     done

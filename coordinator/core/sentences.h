@@ -261,7 +261,7 @@
     X(OBSTACLE_UNKNOWN, "unknown", "start coordd", "no coordinator there has asked lease_guard yet") \
     X(OBSTACLE_NONE, "none", "", "") \
     X(OBSTACLE_NO_SOCKET, "no_guard_socket", "list the service and its guard_socket under local: in the node file", "coordd knows no guard_socket for the service") \
-    X(OBSTACLE_SILENT, "guard_silent", "start PostgreSQL with lease_guard in shared_preload_libraries, or look for a volume that hangs", "lease_guard does not answer") \
+    X(OBSTACLE_SILENT, "guard_silent", "start PostgreSQL with lease_guard in shared_preload_libraries", "lease_guard does not answer") \
     X(OBSTACLE_ELSEWHERE, "guard_elsewhere", "correct data_dir under local:, or give each server a lease_guard.socket of its own", "another server answers at guard_socket, or one that coordd cannot see") \
     X(OBSTACLE_OPEN, "guard_open", "remove lease_guard.break_glass and restart PostgreSQL", "lease_guard enforces nothing") \
     X(OBSTACLE_DATABASE, "other_database", "make a new copy of the primary", "its server holds another database than the service's") \

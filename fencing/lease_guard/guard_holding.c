@@ -10,7 +10,6 @@
 #include "libpq/auth.h"
 #include "miscadmin.h"
 #include "replication/walsender.h"
-#include "storage/fd.h"
 #include "storage/latch.h"
 #include "utils/guc.h"
 #include "utils/wait_event.h"
@@ -63,22 +62,6 @@ static bool has_no_room(const char *path, uint64 bytes)
            ((fs.f_blocks > 0 && (uint64)fs.f_bavail * fs.f_frsize < bytes) || (fs.f_files > 0 && fs.f_favail == 0));
 }
 
-/* A promotion reads every tablespace, also those that the replay never touches. If one hangs, so does this, and coordd sees a silent guard. */
-static void touch_tablespaces(void)
-{
-    DIR *links = AllocateDir("pg_tblspc");
-    const struct dirent *link;
-    struct statvfs fs;
-    char path[MAXPGPATH];
-
-    while ((link = ReadDirExtended(links, "pg_tblspc", DEBUG1)) != NULL) {
-        snprintf(path, sizeof path, "pg_tblspc/%s", link->d_name);
-        if (link->d_name[0] != '.')
-            (void)statvfs(path, &fs);
-    }
-    FreeDir(links);
-}
-
 /* For a standby. Each of these makes pg_promote fail, or ends the server during it. What only delays the replay is reported as lag instead. */
 static const char *obstacle(void)
 {
@@ -93,7 +76,6 @@ static const char *obstacle(void)
     /* Replay can go on in recycled files, but a promotion copies the last segment to a new one. */
     if (has_no_room(".", SMALL_FILES_BYTES) || has_no_room(XLOGDIR, (uint64)wal_segment_size + SMALL_FILES_BYTES))
         return "disk_full";
-    touch_tablespaces();
     return "none";
 }
 

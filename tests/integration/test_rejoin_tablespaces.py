@@ -54,7 +54,7 @@ class TablespacesTest(Pair):
         self.addCleanup(earlier.close)
         wait_select(earlier)
         earlier.cursor().execute("SELECT pg_sleep(600), pg_ls_dir('pg_tblspc', true, false)")
-        wait_until(lambda: "one of its volumes may hang" in self.trial(), "a warning")
+        wait_until(lambda: "a volume of that server may hang" in self.trial(), "a warning")
         self.new.sql("SELECT pg_terminate_backend(%s, 10000)", earlier.info.backend_pid)
         self.assertEqual(self.trial(), "")
 

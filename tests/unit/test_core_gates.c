@@ -133,8 +133,7 @@ TEST_ON(a_server_that_could_not_take_over_is_no_target, struct core *k)
     }
     opine_obstacle(k, OBSTACLE_SILENT);
     assert_no(k, GATE_ABLE,
-              "start PostgreSQL with lease_guard in shared_preload_libraries, or look for a volume that hangs at "
-              "site-b: lease_guard does not answer");
+              "start PostgreSQL with lease_guard in shared_preload_libraries at site-b: lease_guard does not answer");
     opine_obstacle(k, OBSTACLE_DATABASE);
     assert_true(core_event_says(k, EVENT_ALARM, "make a new copy of the primary at site-b"));
 }
