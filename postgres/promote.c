@@ -58,13 +58,13 @@ const char *const promote_flaw_sql =
     " (SELECT format('it cannot confirm writes without its slot; set primary_slot_name = %s (docs/replication.md)', "
     "slot)"
     "  FROM CAST($1 AS text) slot WHERE slot NOT IN ('', current_setting('primary_slot_name'))),"
+    " (SELECT 'it would load a changed ' || name || ', which may lock coordd out; reload PostgreSQL now'"
+    "  FROM current_setting('lease_guard.unloaded_file', true) name WHERE name <> ''),"
     " (SELECT 'with sync_replication_slots, a promotion waits for a silent primary; update to PostgreSQL 17.10 or 18.4'"
     "  WHERE current_setting('sync_replication_slots', true) = 'on'"
     "  AND current_setting('server_version_num')::int <@ '{[170000,170010),[180000,180004)}'::int4multirange),"
     " (SELECT 'a promotion could wait for a reader for ever; set ' || name || ' to a time, such as 30s'"
-    "  FROM pg_settings WHERE name LIKE 'max\\_standby\\_%\\_delay' AND setting = '-1' LIMIT 1),"
-    " (SELECT 'it would load a changed ' || name || ', which may lock coordd out; reload PostgreSQL now'"
-    "  FROM current_setting('lease_guard.unloaded_file', true) name WHERE name <> ''))"
+    "  FROM pg_settings WHERE name LIKE 'max\\_standby\\_%\\_delay' AND setting = '-1' LIMIT 1))"
     " WHERE pg_is_in_recovery()";
 
 /* The answer to LOOK: what must be set before the promotion? */
