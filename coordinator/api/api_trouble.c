@@ -260,8 +260,8 @@ void api_judge_probes(const struct state *s, service_id service, int64_t now_ms,
                 state_site_name(s, site), m->name, state_site_name(s, m->site));
     else
         api_say(out, API_WARNING,
-                "primary %s; node %s cannot connect to the standby at %s: after a move there, clients and standbys at "
-                "%s may not reach it",
+                "primary %s; node %s cannot connect to the standby at %s: after a move there, %s may not "
+                "reach the service",
                 state_site_name(s, svc->primary), m->name, state_site_name(s, site), state_site_name(s, m->site));
     api_way_out(out, "check the network from %s to PostgreSQL at %s; event=opinion in that node's log has the error",
                 m->name, state_site_name(s, site));
