@@ -14,6 +14,7 @@
 #include <sys/pidfd.h>
 #include <sys/shm.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/sysmacros.h>
 #include <time.h>
 #include <unistd.h>
@@ -128,13 +129,26 @@ static bool may_be_postgres(pid_t pid)
            (sign.state == '\0' || is_postgres(sign.name) || strcmp(sign.name, "postmaster") == 0);
 }
 
+/* Like stat, but fills only device and inode, and from the cache: another service's server may stand on a mount that hangs. A seccomp filter may refuse
+ * statx, and that must hide no process. */
+static int stat_cached(const char *path, struct stat *out)
+{
+    struct statx cached;
+
+    if (statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_INO, &cached) != 0)
+        return stat(path, out);
+    out->st_dev = makedev(cached.stx_dev_major, cached.stx_dev_minor);
+    out->st_ino = cached.stx_ino;
+    return 0;
+}
+
 /* STATUS_OK: the process belongs to a server of this directory. STATUS_NOT_FOUND: it does not, or it is gone. */
 static enum status process_check(const struct directory *d, pid_t pid, struct error *err)
 {
     char path[64];
     char exe[PATH_MAX] = "";
     struct stat process;
-    struct statx cwd;
+    struct stat cwd;
 
     (void)snprintf(path, sizeof path, "/proc/%d", (int)pid);
     if (stat(path, &process) != 0)
@@ -144,11 +158,8 @@ static enum status process_check(const struct directory *d, pid_t pid, struct er
         if (!is_postgres(exe))
             return STATUS_NOT_FOUND;
         (void)snprintf(path, sizeof path, "/proc/%d/cwd", (int)pid);
-        /* From the cache: another service's server may stand on a mount that hangs. */
-        if (statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, STATX_INO, &cwd) == 0)
-            return makedev(cwd.stx_dev_major, cwd.stx_dev_minor) == d->stat.st_dev && cwd.stx_ino == d->stat.st_ino
-                       ? STATUS_OK
-                       : STATUS_NOT_FOUND;
+        if (stat_cached(path, &cwd) == 0)
+            return cwd.st_dev == d->stat.st_dev && cwd.st_ino == d->stat.st_ino ? STATUS_OK : STATUS_NOT_FOUND;
     }
     if ((errno == EACCES || errno == EPERM) && process.st_uid == d->stat.st_uid && may_be_postgres(pid))
         return error_set(err, STATUS_FAILED,
@@ -362,6 +373,26 @@ static enum status holds(const struct directory *d, pid_t pid, struct error *err
     return status;
 }
 
+/* statvfs, since a network file system answers a stat from its cache. */
+static enum status ask_volumes(const struct directory *d, struct error *err)
+{
+    char path[PATH_MAX];
+    const struct dirent *link;
+    struct statvfs unused;
+    DIR *links;
+
+    (void)snprintf(path, sizeof path, "%s/pg_tblspc", d->path);
+    links = opendir(path);
+    if (links == NULL)
+        return failed(err, "open", path);
+    while ((link = readdir(links)) != NULL) {
+        (void)snprintf(path, sizeof path, "%s/pg_tblspc/%s", d->path, link->d_name);
+        (void)statvfs(path, &unused);
+    }
+    (void)closedir(links);
+    return STATUS_OK;
+}
+
 /* The descriptor pins the process, so it is checked again once its number cannot pass to another one. The descriptor becomes readable when
  * the process ends, also before its parent has waited for it. */
 static enum status process_signal(const struct directory *d, pid_t pid, int signal_number, int wait_ms,
@@ -507,6 +538,8 @@ enum status data_dir_do(const char *path, const struct data_dir_order *order, st
         return inspect(&d, &found, state, err);
     case DATA_DIR_HOLDS:
         return holds(&d, order->pid, err);
+    case DATA_DIR_VOLUMES:
+        return ask_volumes(&d, err);
     case DATA_DIR_STOP:
         return signal_all(&d, order, SIGQUIT, err);
     case DATA_DIR_WAKE:

@@ -57,6 +57,8 @@ enum data_dir_action {
     DATA_DIR_INSPECT,
     /* Is `pid` a PostgreSQL process that stands in the directory? STATUS_NOT_FOUND: it is not. */
     DATA_DIR_HOLDS,
+    /* Returns when the file system of every tablespace has answered, with whatever answer. */
+    DATA_DIR_VOLUMES,
     /* SIGQUIT to the postmaster: what `pg_ctl stop -m immediate` does, without a race on the process id. */
     DATA_DIR_STOP,
     /* SIGCONT to every process of the server. */

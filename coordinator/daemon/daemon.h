@@ -63,6 +63,9 @@ struct daemon_guard { /* one local server's lease_guard, and what was logged abo
     char names_flaw[ERROR_TEXT_MAX]; /* why this primary could not leave a failed synchronous standby; the same */
     bool wrong_bin_dir;              /* it held no `postgres` when this node started */
     bool boxed_in;                   /* of its data_dir, at the last test of the login */
+    struct data_dir_job *volumes;    /* waits for the tablespaces' file systems; NULL: they have answered */
+    int64_t volumes_due_us;          /* when they are asked again */
+    unsigned volumes_missed;         /* turns for which that job has been waiting */
     struct standby_names *standby_names;
     struct rejoiner *rejoiner; /* NULL: the node's file does not say how to rejoin */
 };
@@ -138,6 +141,9 @@ void daemon_guard_ports(struct node_ports *ports); /* with the daemon as ctx */
 
 /* daemon_login.c: begins a test of the login if one is due. What it finds goes into `guard`. `slot`: as in promote_flaw_sql. */
 void daemon_try_login(struct daemon_guard *guard, const char *slot);
+/* A promotion reads every tablespace, also one that the replay never touches. Call it often: it asks their file systems every ten seconds. */
+void daemon_try_volumes(struct daemon_guard *guard);
+bool daemon_volume_hangs(const struct daemon_guard *guard);
 
 /* daemon_describe.c: for the API, with the daemon as ctx. */
 struct api_hooks daemon_describe(struct daemon *d);

@@ -110,7 +110,10 @@ static void describe_trouble(struct daemon *d, service_id service, char *out, si
             return;
         }
     }
-    if (guard != NULL && guard->flaw[0] != '\0')
+    if (guard != NULL && daemon_volume_hangs(guard))
+        text_set(out, capacity_bytes, "a tablespace of %s at %s does not answer: repair the mount that hangs", name,
+                 d->config->site);
+    else if (guard != NULL && guard->flaw[0] != '\0')
         text_set(out, capacity_bytes, "a failover of %s to %s may not work: %s", name, d->config->site, guard->flaw);
     else if (guard != NULL && guard->names_flaw[0] != '\0' && leads_with_partner(d, service))
         text_set(out, capacity_bytes, "the writes of %s at %s would hang if its synchronous standby failed: %s", name,

@@ -101,9 +101,10 @@ static void own_guard_answered(struct asked *a, struct daemon_guard *guard)
     if (guard->rejoiner != NULL)
         rejoiner_try(guard->rejoiner, &svc->config, own, slot, svc->primary);
     daemon_try_login(guard, svc->config.replication != REPLICATION_ASYNC ? slot : "");
+    daemon_try_volumes(guard);
     follow_partner(a, guard);
     a->guard.directory = guard->own_directory;
-    a->guard.login = guard->login_found;
+    a->guard.login = daemon_volume_hangs(guard) ? OBSTACLE_VOLUME : guard->login_found;
     if (guard->rejoiner != NULL && rejoiner_runs(guard->rejoiner))
         a->guard.obstacle = OBSTACLE_REJOINS; /* the node forgets that when the service is removed and added again */
     guard_answered(a, &a->guard, NULL);
@@ -443,6 +444,8 @@ void daemon_guards_close(struct daemon *d, void (*closed)(void *ctx))
             data_dir_job_abandon(d->guards[i].looking);
         if (d->guards[i].login_look != NULL)
             data_dir_job_abandon(d->guards[i].login_look);
+        if (d->guards[i].volumes != NULL)
+            data_dir_job_abandon(d->guards[i].volumes);
         free(d->guards[i].looks_for);
         d->handles_open++;
         guard_client_destroy(d->guards[i].client, closed, d);

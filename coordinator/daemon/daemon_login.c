@@ -16,6 +16,7 @@
 #define LOGIN_HANGS_MS 300000u
 #define LOGIN_PERIOD_US 10000000
 #define LOGIN_FAILURES 2 /* in a row, before status warns: one may be a busy moment */
+#define VOLUME_TURNS 2 /* without an answer, until a volume hangs: one that is only slow must not prevent a failover */
 #define NO_PRIVILEGE "42501"
 #define STARTS_OR_STOPS "57P03"
 
@@ -169,4 +170,34 @@ void daemon_try_login(struct daemon_guard *guard, const char *slot)
     guard->login_due_us = now_us + LOGIN_PERIOD_US;
     pg_connect_begin(guard->login, guard->daemon->config->local[guard - guard->daemon->guards].conninfo, NULL,
                      LOGIN_TIMEOUT_MS, on_login, guard);
+}
+
+static void on_volumes(void *ctx, const struct data_dir_state *state, const struct error *err)
+{
+    struct daemon_guard *guard = ctx;
+
+    (void)state;
+    (void)err; /* the test of the login tells of a directory that cannot be looked at */
+    guard->volumes = NULL;
+    guard->volumes_missed = 0;
+}
+
+void daemon_try_volumes(struct daemon_guard *guard)
+{
+    struct daemon *d = guard->daemon;
+    int64_t now_us = clock_now_us();
+
+    if (now_us < guard->volumes_due_us)
+        return;
+    guard->volumes_due_us = now_us + LOGIN_PERIOD_US;
+    if (guard->volumes != NULL)
+        guard->volumes_missed++;
+    else
+        guard->volumes = data_dir_job_begin(&d->loop, &(struct data_dir_order){ .action = DATA_DIR_VOLUMES },
+                                            d->config->local[guard - d->guards].data_dir, on_volumes, guard);
+}
+
+bool daemon_volume_hangs(const struct daemon_guard *guard)
+{
+    return guard->volumes_missed >= VOLUME_TURNS;
 }

@@ -169,7 +169,7 @@ def hanging_volume(stage: Stage) -> Iterator[Path]:
         program.communicate(timeout=10)
 
 
-@scenario(restarts=True, rejoins=True)
+@scenario(suite="on-call", restarts=True, rejoins=True)
 def a_volume_that_hangs_holds_up_only_the_server_that_uses_it(stage: Stage) -> None:
     lab = stage.lab
     with hanging_volume(stage) as volume:
@@ -181,6 +181,7 @@ def a_volume_that_hangs_holds_up_only_the_server_that_uses_it(stage: Stage) -> N
         stage.await_health("ok", "site-a is ready")
         link = lab.server("site-a").data_dir / "pg_tblspc/99999"
         link.symlink_to(volume)
-        stage.await_health("warning", "look for a volume that hangs")
+        stage.await_health("warning", "a promotion would wait for the volume of a tablespace")
+        stage.expect("a tablespace of app at site-a does not answer" in lab.node("site-a").ctl_text("status"), "its node names the cause")
         link.unlink()
     stage.await_health("ok", "site-a is ready")

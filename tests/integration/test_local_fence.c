@@ -4,6 +4,8 @@
 #include <signal.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/un.h>
 #include <unistd.h>
 #include <uv.h>
@@ -302,6 +304,29 @@ TEST(a_node_without_a_free_descriptor_proves_nothing_and_goes_on)
 }
 
 /* A path that cannot be used must not count as "no guard is configured". */
+static bool statx_is_filtered;
+
+int statx(int at, const char *path, int flags, unsigned mask, struct statx *out)
+{
+    if (!statx_is_filtered)
+        return (int)syscall(SYS_statx, at, path, flags, mask, out);
+    errno = ENOSYS;
+    return -1;
+}
+
+TEST(a_filter_on_statx_hides_no_process)
+{
+    struct data_dir_state seen;
+    struct error err;
+    enum status status;
+
+    statx_is_filtered = true;
+    status = data_dir_do(guarded.data_dir, &inspect, &seen, &err);
+    statx_is_filtered = false;
+    assert_int_equal(status, STATUS_OK);
+    assert_int_equal(seen.life, DATA_DIR_RUNNING);
+}
+
 TEST(a_path_too_long_for_a_socket_is_an_error)
 {
     char path[200] = "";
