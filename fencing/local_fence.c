@@ -338,11 +338,10 @@ static void check_preloaded(struct local_fence *f)
     if (f->preloaded == PRELOAD_ASKED)
         return; /* on_preload continues */
     if (f->preloaded != PRELOAD_YES)
-        (void)error_set(
-            &f->err, STATUS_FAILED,
-            "%s would take no writes after its next start: %s; add lease_guard to shared_preload_libraries there",
-            f->request.data_dir,
-            f->preloaded == PRELOAD_NO ? "it does not preload lease_guard" : "its preloaded libraries are not known");
+        (void)error_set(&f->err, STATUS_FAILED, "%s would take no writes after its next start: %s", f->request.data_dir,
+                        f->preloaded == PRELOAD_NO
+                            ? "it does not preload lease_guard; add lease_guard to shared_preload_libraries there"
+                            : "postgres -C cannot read its settings; correct them, or bin_dir in the node's file");
     else if (f->request.must_rejoin && f->state.boxed_in)
         (void)error_set(&f->err, STATUS_FAILED,
                         "this server could not become a standby afterwards: let coordd write in the folder above %s",
