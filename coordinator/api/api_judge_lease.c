@@ -39,6 +39,17 @@ static void judge_doubt(const struct state *s, const struct service *svc, enum o
                 primary);
 }
 
+/* The advice for a standby, to remove the target, would replay past it. And every other site holds what the restore is meant to undo. */
+static void judge_restore(const struct state *s, const struct service *svc, struct api_judgement *out)
+{
+    api_say(out, API_CRITICAL, "primary %s takes no writes: it is being restored to a recovery_target",
+            state_site_name(s, svc->primary));
+    api_way_out(out,
+                "%swhen its data are right, SELECT pg_wal_replay_resume() there, wait until its lease is live, then "
+                "coordctl resume %s",
+                service_enforced(svc) ? "first coordctl pause; " : "", svc->config.name);
+}
+
 bool api_judge_server(const struct state *s, const struct service *svc, struct api_judgement *out)
 {
     const struct opinion *own = service_own_opinion(s, svc, svc->primary);
@@ -49,6 +60,10 @@ bool api_judge_server(const struct state *s, const struct service *svc, struct a
         return false;
     if (obstacle_is_doubt(obstacle)) {
         judge_doubt(s, svc, obstacle, out);
+        return true;
+    }
+    if (obstacle == OBSTACLE_TARGET) {
+        judge_restore(s, svc, out);
         return true;
     }
     api_say(out, API_CRITICAL, "%s: %s", writes_without_lease(svc),
