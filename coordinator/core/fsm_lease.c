@@ -9,6 +9,7 @@
 #include "core/plan.h"
 #include "core/promotion.h"
 #include "core/stand_down.h"
+#include "core/standby.h"
 
 /* A report of "enforcing" counts only while the service is enforced, and only if it was made since that last changed. */
 static struct enforcement believed(const struct service *svc, struct enforcement reported)
@@ -46,6 +47,8 @@ static void follow_server(struct state *s, service_id service, const struct enfo
                   svc->mark.system);
     else if (accepted == OBSTACLE_LACKS && !report->holding.in_recovery)
         event_add(s, FACT_OLDER_COPY, service, svc->lease.site, 0, "");
+    if (accepted == OBSTACLE_LACKS)
+        standby_primary_restored(s, svc);
     mark_follow(&svc->mark, &report->holding, report->instance);
     svc->views[svc->lease.site].led_in = report->directory;
 }

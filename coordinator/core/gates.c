@@ -272,6 +272,8 @@ static bool target_is_not_ready(const struct question *q)
     if (q->target < SITES_MAX && svc->views[q->target].behind)
         because(q, PHRASE_UNRECEIVED, "%s\t%" PRId64 "\t%" PRIu32, target_name(q),
                 q->s->now_ms - svc->views[q->target].unreceived_ms, svc->config.max_lag_ms);
+    else if (standby_restore_is_recent(svc))
+        because(q, PHRASE_BEFORE_RESTORE, "%s", target_name(q));
     else
         because(q,
                 lost                                              ? PHRASE_LAGGED_AT_LOSS

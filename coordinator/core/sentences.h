@@ -124,6 +124,7 @@
     X(PHRASE_MODE, "mode", "mode is {mode}: coord moves nothing until the services file says mode: auto or propose") \
     X(PHRASE_VM_PAUSE, "vm_pause", "a virtual machine that was paused could wake and still write: set accept_vm_pause: true, or give {site} a switch_off_program") \
     X(PHRASE_UNRECEIVED, "unreceived", "make {site} stream from the primary: it has received nothing for {silent_ms} while the primary wrote; {allowed_ms} are allowed") \
+    X(PHRASE_BEFORE_RESTORE, "before_restore", "the primary went back to an older state, and {site} has not caught up since; if it holds the history from before, make a new copy there") \
     X(PHRASE_LAGS, "lags", "{site} streams but lags: wait until it is within {allowed_ms} and {allowed_bytes} bytes of the primary; if it has a recovery_min_apply_delay, reset that") \
     X(PHRASE_LAGGED, "lagged", "make {site} stream from the primary: when last measured it lagged by more than {allowed_ms} or {allowed_bytes} bytes, or it has branched off") \
     X(PHRASE_LAGGED_AT_LOSS, "lagged_at_loss", "{site} lagged by more than {allowed_ms} or {allowed_bytes} bytes, or has branched off; if it only has WAL left to replay, it may get ready by itself") \
@@ -266,7 +267,7 @@
     X(OBSTACLE_OPEN, "guard_open", "remove lease_guard.break_glass and restart PostgreSQL", "lease_guard enforces nothing") \
     X(OBSTACLE_DATABASE, "other_database", "make a new copy of the primary", "its server holds another database than the service's") \
     X(OBSTACLE_LACKS, "lacks_writes", "put the newest copy back", "it lacks writes that were acknowledged") \
-    X(OBSTACLE_TARGET, "recovery_target", "remove recovery_target* and restart PostgreSQL", "with that setting the server stops when it is promoted") \
+    X(OBSTACLE_TARGET, "recovery_target", "unless it is being restored, remove recovery_target* and restart PostgreSQL", "with that setting the server stops when it is promoted") \
     X(OBSTACLE_PAUSED, "replay_paused", "raise the setting that its log names and restart; if it names none, SELECT pg_wal_replay_resume()", "replay is paused, by hand or because a setting is lower than the primary's") \
     X(OBSTACLE_HOT_STANDBY, "hot_standby", "set hot_standby = on and restart PostgreSQL", "nobody can connect to promote it") \
     X(OBSTACLE_LOGIN, "no_login", "correct pg_hba.conf, pg_ident.conf or conninfo under local:", "PostgreSQL does not let coordd in") \

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "core/standby.h"
 
 #define READ_ONLY "25006"
 #define NO_IDS_LEFT "54000"   /* the stop before a wraparound */
@@ -113,6 +114,8 @@ static void take_view(struct sight *s, const struct service *svc, const struct p
     observer_read(&s->observer, &read, &svc->config);
     /* The lag may have stood still during the gap, and must be earned anew after it. A node that cannot measure could never earn it. */
     if (svc->views[s->site].behind && observer_measured(&s->observer))
+        s->observer.readiness = (struct damper){ .is = LOOK_FAILED };
+    if (standby_restore_is_recent(svc) && s->observer.canary_seen_ms < svc->restored_ms)
         s->observer.readiness = (struct damper){ .is = LOOK_FAILED };
 }
 

@@ -227,6 +227,7 @@ static void visit_service(struct codec *c, struct service *svc)
     codec_bool(c, &svc->paused);
     visit_time(c, &svc->paused_until_ms);
     visit_time(c, &svc->enforced_ms);
+    visit_time(c, &svc->restored_ms);
     codec_text(c, svc->paused_why.facts, PHRASE_MAX_BYTES);
     codec_u64(c, &svc->enforced_index);
     codec_site_or_none(c, &svc->primary);

@@ -37,6 +37,19 @@ void standby_lag_raised(const struct state *s, struct service *svc)
         svc->views[i].behind = svc->views[i].behind && missed_too_much(s, svc, &svc->views[i]);
 }
 
+void standby_primary_restored(const struct state *s, struct service *svc)
+{
+    svc->restored_ms = s->now_ms;
+    for (unsigned site = 0; site < SITES_MAX; site++)
+        for (unsigned i = 0; i < NODES_MAX; i++)
+            svc->views[site].opinions[i].ready = false;
+}
+
+bool standby_restore_is_recent(const struct service *svc)
+{
+    return svc->restored_ms != 0 && svc->renewed_ms - svc->restored_ms <= (int64_t)svc->config.max_lag_ms;
+}
+
 void standby_follow(struct state *s, service_id service)
 {
     struct service *svc = &s->services[service];

@@ -11,6 +11,11 @@
 void standby_follow(struct state *s, service_id service);
 /* Call when apply has raised max_lag_seconds: a site that has missed less than that is no longer `behind`. */
 void standby_lag_raised(const struct state *s, struct service *svc);
+/* Call when the primary has gone back to an older state. A standby with the history from before lacks no bytes, and lags only by the time since then. A
+ * failover to it would undo the restore, so no standby is ready any more. */
+void standby_primary_restored(const struct state *s, struct service *svc);
+/* The lag cannot tell such a standby from a good one yet. So a standby is ready only if it shows a canary from after restored_ms. */
+bool standby_restore_is_recent(const struct service *svc);
 
 /* The site's own node last reported a standby within the policy's lag, and the site has not fallen behind since. `slot` is that node's, or -1. */
 bool standby_ready(const struct service *svc, site_id site, int slot);

@@ -190,3 +190,35 @@ def a_login_that_would_fail_after_a_move_is_told_before_it(stage: Stage) -> None
         lab.until(lambda: re.search(f"at site-a could not follow {lab.b.address}: .*{words}", lab.node("site-c").ctl_text("status")), 90, "a warning")
     stage.expect("this server could not follow" in stage.ctl_refused("site-c", "switchover", "site-b"), "the switchover is refused")
     stage.expect("its server could not follow" in stage.ctl_refused("site-c", "drill", "start", "app", "--mode", "check"), "a check drill finds it")
+
+
+@scenario(suite="on-call", restarts=True, rejoins=True)
+def a_restore_to_an_earlier_time_is_not_undone_by_a_failover(stage: Stage) -> None:
+    """By the runbook. With so generous a limit, the standby that holds the mistake would count as ready for an hour."""
+    lab, node, primary = stage.lab, stage.lab.node("site-c"), stage.lab.server("site-a")
+    lab.services_file.write_text(lab.services_file.read_text(encoding="utf-8").replace("max_lag_seconds: 10", "max_lag_seconds: 3600"), encoding="utf-8")
+    node.ctl_text("apply", "-f", str(lab.services_file))
+    backup, old = primary.directory / "backup", primary.directory / "old"
+    lab.processes.run([str(BIN / "pg_basebackup"), "-d", primary.conninfo(USER, "postgres", local=True), "-D", str(backup), "-c", "fast", "-N"], user=USER)
+    for statement in ("CREATE TABLE users ()", "SELECT pg_create_restore_point('good')", "DROP TABLE users", "SELECT pg_switch_wal()"):
+        primary.execute(statement)
+    time.sleep(3)  # the renewals tell the log how far the primary has come
+    node.ctl_text("pause", "app")
+    primary.stop()
+    primary.data_dir.rename(old)
+    backup.rename(primary.data_dir)
+    (primary.data_dir / "standby.signal").rename(primary.data_dir / "recovery.signal")
+    with (primary.data_dir / "postgresql.auto.conf").open("a", encoding="utf-8") as settings:
+        settings.write(f"restore_command = 'cp {old}/pg_wal/%f %p'\nrecovery_target_name = good\n")
+    lab.until(lambda: node.service()["lease"]["state"] != "live", 30, "the end of the lease, as in a restore that takes its time")
+    primary.start()
+    stage.await_health("critical", "is being restored")
+    stage.expect("pg_wal_replay_resume" in node.service()["way_out"], "status says how the restore ends")
+    lab.until(lambda: primary.execute("SELECT pg_get_wal_replay_pause_state()") == [("paused",)], 30, "the target")
+    primary.execute("SELECT pg_wal_replay_resume()")
+    lab.until(lambda: node.service()["lease"]["state"] == "live", 30, "a lease")
+    node.ctl_text("resume", "app")
+    stage.await_health("warning", "the primary went back to an older state")
+    lab.a.kill()
+    stage.await_health("critical", "is not moved: the primary went back")
+    stage.expect(lab.server("site-b").in_recovery(), "site-b is not promoted")

@@ -244,3 +244,35 @@ TEST_ON(a_measurement_from_before_a_gap_does_not_outlast_it, struct core *k)
     (void)streams_at(&standby, core_app(k), 2, 100);
     assert_false(observer_opinion(&standby.observer).ready);
 }
+
+static bool ready_showing(struct sight *standby, const struct service *svc, int64_t canary_ms)
+{
+    const struct probe_result read = { .outcome = PROBE_OK,
+                                       .view = { .in_recovery = true, .canary_own_written_ms = canary_ms } };
+
+    for (unsigned i = 0; i < svc->config.timing.probe_rise; i++)
+        assert_true(sight_take(standby, svc, &(struct look_begun){ .look = LOOK_READ_PERSISTENT }, &read, 0));
+    return observer_opinion(&standby->observer).ready;
+}
+
+TEST_ON(after_a_restore_only_a_write_from_afterwards_makes_it_ready, struct core *k)
+{
+    const struct service *svc = core_app(k);
+    int64_t before_ms = k->now_ms;
+    struct sight_shared shared = { .primary = A, .canary_written_ms = before_ms };
+    struct sight standby;
+
+    sight_init(&standby, &shared, B);
+    assert_true(ready_showing(&standby, svc, before_ms));
+    core_pass(k, 1000);
+    k->holding.lsn = 1;
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    assert_accepted(core_renew_as(k, NODE_A, svc->lease.epoch, INSTANCE + 1, svc->lease.ttl_ms), k);
+    assert_true(no(k));
+    assert_says(gates_say(&k->state, APP, B, no(k), k->now_ms).text, "the primary went back to an older state");
+    assert_false(ready_showing(&standby, svc, before_ms));
+    assert_true(ready_showing(&standby, svc, k->now_ms));
+    pass_lag(k); /* a node whose clock is behind is not shut out for good */
+    assert_accepted(core_renew_as(k, NODE_A, svc->lease.epoch, INSTANCE + 1, svc->lease.ttl_ms), k);
+    assert_true(ready_showing(&standby, svc, before_ms));
+}
