@@ -44,10 +44,8 @@ static void judge_restore(const struct state *s, const struct service *svc, stru
 {
     api_say(out, API_CRITICAL, "primary %s takes no writes: it is being restored to a recovery_target",
             state_site_name(s, svc->primary));
-    api_way_out(out,
-                "%swhen its data are right, SELECT pg_wal_replay_resume() there, wait until its lease is live, then "
-                "coordctl resume %s",
-                service_enforced(svc) ? "first coordctl pause; " : "", svc->config.name);
+    api_way_out(out, "when its data are right, SELECT pg_wal_replay_resume() there; then see docs/runbook.md, "
+                     "\"Restoring the primary\"");
 }
 
 bool api_judge_server(const struct state *s, const struct service *svc, struct api_judgement *out)
@@ -55,15 +53,15 @@ bool api_judge_server(const struct state *s, const struct service *svc, struct a
     const struct opinion *own = service_own_opinion(s, svc, svc->primary);
     enum obstacle obstacle = own->obstacle;
 
+    if (obstacle == OBSTACLE_TARGET && !service_enforced(svc)) {
+        judge_restore(s, svc, out);
+        return true;
+    }
     if ((lease_live(&svc->lease) && !obstacle_is_doubt(obstacle)) || obstacle == OBSTACLE_NONE ||
         obstacle == OBSTACLE_UNKNOWN || own->word == OPINION_FAILED || verdict_is_silence(&svc->views[svc->primary]))
         return false;
     if (obstacle_is_doubt(obstacle)) {
         judge_doubt(s, svc, obstacle, out);
-        return true;
-    }
-    if (obstacle == OBSTACLE_TARGET) {
-        judge_restore(s, svc, out);
         return true;
     }
     api_say(out, API_CRITICAL, "%s: %s", writes_without_lease(svc),

@@ -35,8 +35,13 @@ void mark_follow(struct mark *mark, const struct holding *has, instance_id insta
 {
     bool late = same_life(mark, instance) && has->lsn < mark->lsn;
     uint32_t newest = has->system == mark->system ? greater(mark->newest_timeline, has->timeline) : has->timeline;
+    enum obstacle objection = mark_objection(mark, has, instance);
 
-    if (mark_objection(mark, has, instance) != OBSTACLE_NONE) /* the service is not enforced: accept the loss */
+    if (objection == OBSTACLE_LACKS && has->in_recovery) { /* only the end of recovery tells a crash from a restore */
+        mark->newest_timeline = newest;
+        return;
+    }
+    if (objection != OBSTACLE_NONE) /* the service is not enforced: accept the loss */
         *mark = (struct mark){ .system = has->system, .timeline = has->timeline };
     if (has->in_recovery)
         mark->instance = instance; /* it holds everything, also when it ends recovery on a new timeline */

@@ -192,7 +192,7 @@ def a_login_that_would_fail_after_a_move_is_told_before_it(stage: Stage) -> None
     stage.expect("its server could not follow" in stage.ctl_refused("site-c", "drill", "start", "app", "--mode", "check"), "a check drill finds it")
 
 
-@scenario(suite="on-call", restarts=True, rejoins=True)
+@scenario(suite="on-call", profile="region", restarts=True, rejoins=True)  # its lease outlasts the restore
 def a_restore_to_an_earlier_time_is_not_undone_by_a_failover(stage: Stage) -> None:
     """By the runbook. With so generous a limit, the standby that holds the mistake would count as ready for an hour."""
     lab, node, primary = stage.lab, stage.lab.node("site-c"), stage.lab.server("site-a")
@@ -210,13 +210,12 @@ def a_restore_to_an_earlier_time_is_not_undone_by_a_failover(stage: Stage) -> No
     (primary.data_dir / "standby.signal").rename(primary.data_dir / "recovery.signal")
     with (primary.data_dir / "postgresql.auto.conf").open("a", encoding="utf-8") as settings:
         settings.write(f"restore_command = 'cp {old}/pg_wal/%f %p'\nrecovery_target_name = good\n")
-    lab.until(lambda: node.service()["lease"]["state"] != "live", 30, "the end of the lease, as in a restore that takes its time")
     primary.start()
     stage.await_health("critical", "is being restored")
     stage.expect("pg_wal_replay_resume" in node.service()["way_out"], "status says how the restore ends")
     lab.until(lambda: primary.execute("SELECT pg_get_wal_replay_pause_state()") == [("paused",)], 30, "the target")
     primary.execute("SELECT pg_wal_replay_resume()")
-    lab.until(lambda: node.service()["lease"]["state"] == "live", 30, "a lease")
+    lab.until(lambda: "now lacks writes that were acknowledged" in node.ctl_text("events"), 30, "the alarm")
     node.ctl_text("resume", "app")
     stage.await_health("warning", "the primary went back to an older state")
     lab.a.kill()

@@ -149,6 +149,33 @@ TEST_ON(while_nothing_is_enforced_the_service_is_what_runs_at_its_primary, struc
     assert_refused(ask_as(k, INSTANCE), k);
 }
 
+TEST_ON(a_crash_in_a_pause_is_no_restore, struct core *k)
+{
+    struct holding whole = k->holding;
+
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    k->holding = (struct holding){ whole.system, whole.timeline, .in_recovery = true, .lsn = 0x800 };
+    assert_accepted(renew_as(k, SECOND), k);
+    assert_int_equal(core_app(k)->mark.lsn, whole.lsn);
+    k->holding = whole;
+    assert_accepted(renew_as(k, SECOND), k);
+    assert_int_equal(core_app(k)->restored_ms, 0);
+}
+
+TEST_ON(a_restore_under_a_live_lease_counts_when_its_recovery_ends, struct core *k)
+{
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    k->holding.lsn = 0x800;
+    k->holding.in_recovery = true;
+    assert_accepted(renew_as(k, SECOND), k);
+    core_pass(k, 1000);
+    k->holding.in_recovery = false;
+    k->holding.timeline++;
+    assert_accepted(renew_as(k, SECOND), k);
+    assert_true(core_event_says(k, EVENT_ALARM, "every other site needs a new"));
+    assert_int_equal(core_app(k)->restored_ms, k->state.now_ms);
+}
+
 TEST_ON(an_older_copy_that_is_put_back_in_a_pause_takes_the_mark_back, struct core *k)
 {
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
