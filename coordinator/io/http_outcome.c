@@ -5,11 +5,16 @@
 
 #define YEAR_3000_S INT64_C(32503680000) /* libcurl reads years of any length; a signature has four digits */
 
-/* Only the words tell that from a server that speaks no TLS, or none that fits. */
+/* Only the words tell that from a server that speaks no TLS, or none that fits. They differ between libcurl 7.88 and 8.14. */
 static bool hung_up_in_handshake(const char *said)
 {
-    return strstr(said, "SSL_ERROR_SYSCALL") != NULL || strstr(said, "reset by peer") != NULL ||
-           strstr(said, "unexpected eof") != NULL;
+    static const char *const words[] = { "SSL_ERROR_SYSCALL", "reset by peer", "unexpected eof", "Broken pipe",
+                                         "error:00000000" };
+
+    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
+        if (strstr(said, words[i]) != NULL)
+            return true;
+    return false;
 }
 
 enum status http_outcome_status(CURLcode code, const char *said)
