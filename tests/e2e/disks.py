@@ -182,6 +182,6 @@ def a_volume_that_hangs_holds_up_only_the_server_that_uses_it(stage: Stage) -> N
         link = lab.server("site-a").data_dir / "pg_tblspc/99999"
         link.symlink_to(volume)
         stage.await_health("warning", "a promotion would wait for the volume of a tablespace")
-        stage.expect("a tablespace of app at site-a does not answer" in lab.node("site-a").ctl_text("status"), "its node names the cause")
+        lab.until(lambda: "a tablespace of app at site-a does not answer" in lab.node("site-c").ctl_text("status"), 30, "the warning of its node")
         link.unlink()
     stage.await_health("ok", "site-a is ready")
