@@ -44,6 +44,13 @@ room() { # KILOBYTES [PURPOSE]
 sync_tree() { (cd "$(dirname "$1")" && find "$PWD/${1##*/}" \( -type f -o -type d \) -exec sync {} +); } # find fails in a directory that it may not read
 number() { echo $((16#${1%/*} * 4294967296 + 16#${1#*/})); } # of a WAL position
 
+# After pg_upgrade, bin_dir may still name the old version, whose programs misread the control file.
+check_version() {
+    [[ -s $data/PG_VERSION && $("$bin/pg_controldata" --version) =~ \)\ ([0-9]+) ]] || return 0
+    [ "${BASH_REMATCH[1]}" = "$(<"$data/PG_VERSION")" ] ||
+        fail "bin_dir has PostgreSQL ${BASH_REMATCH[1]}, but data_dir is of version $(<"$data/PG_VERSION"): correct bin_dir in the node's file, and restart coordd"
+}
+
 # --- the new primary ---
 
 # coordd puts the address that works before the primary's name (docs/decisions/0063). In primary_conninfo that would go stale, so it stays only if the name
@@ -707,6 +714,7 @@ start_on_own_timeline() {
 # A primary has a standby.signal too, its seal; the file's modification time tells the two apart.
 is_standby() { [ -e "$data/standby.signal" ] && [ "$(stat -c %Y "$data/standby.signal")" != "$seal_time" ]; }
 
+check_version
 [ ${#start[@]} -gt 0 ] || { try_logins; exit; }
 forget_needless_address
 ask_primary

@@ -21,6 +21,16 @@ class FilesTest(Pair):
                 os.chmod(path, 0o700)
         self.assertEqual(self.trial(), "")
 
+    def test_the_programs_of_another_major_version_are_refused_before_they_touch_anything(self):
+        """After pg_upgrade, bin_dir may still name the old version."""
+        self.part()
+        run_as_account("bash", "-c", 'mv "$0" "$0.true" && echo 14 >"$0"', f"{self.old.data}/PG_VERSION")
+        self.assertRegex(self.trial(), r"bin_dir has PostgreSQL \d+, but data_dir is of version 14")
+        self.assertIn("correct bin_dir", self.rejoin().stdout)
+        run_as_account("mv", f"{self.old.data}/PG_VERSION.true", f"{self.old.data}/PG_VERSION")
+        self.assertIn("rewound", self.rejoin().stdout)
+        self.assert_whole()
+
     def link_certificates(self, *servers):
         for server in servers:
             run_as_account("bash", "-c", 'cd "$0" && echo "$0" >../own.crt && ln -s ../own.crt server.crt', server.data)
