@@ -133,15 +133,18 @@ static void describe_trouble(struct daemon *d, service_id service, char *out, si
                  rejoiner_flaw(guard->rejoiner));
 }
 
-/* What is wrong with the server beside this node, but would not hold a failover up. */
+/* What is wrong with this node or the server beside it, but would not hold a failover up. */
 static void describe_remark(struct daemon *d, service_id service, char *out, size_t capacity_bytes)
 {
     const char *name = d->node.state->services[service].config.name;
     const struct daemon_guard *guard = asked_guard(d, service);
     site_id own = state_site(d->node.state, d->config->site);
+    const char *secret = prober_secret_flaw(d->prober, service);
     char unlike[ERROR_TEXT_MAX];
 
-    if (guard != NULL && guard->remark[0] != '\0')
+    if (secret != NULL)
+        text_set(out, capacity_bytes, "after a restart, %s could not probe %s: %s", daemon_name(d), name, secret);
+    else if (guard != NULL && guard->remark[0] != '\0')
         text_set(out, capacity_bytes, "%s at %s: %s", name, d->config->site, guard->remark);
     else if (prober_unlike_primary(d->prober, service, own, unlike, sizeof unlike))
         text_set(out, capacity_bytes, "after a move to %s, %s %s", d->config->site, name, unlike);

@@ -23,6 +23,7 @@
  * every tenth turn, and by a node with many services about ten times a second in all. */
 #define FRESH_TURNS 10
 #define FRESH_SPACING_US INT64_C(100000)
+#define SECRET_LOGINS 10 /* after so many good logins the password is compared with its secret again */
 /* A request over TLS keeps the loop busy for about 6 ms. A node with many services makes twenty a second in all. */
 #define HTTPS_SPACING_US INT64_C(50000)
 
@@ -46,6 +47,8 @@ struct target {
     struct sight sight;
     struct opinion reported;
     char trouble[ERROR_TEXT_MAX];            /* why there are no probes, as last logged; "": none */
+    char secret_flaw[ERROR_TEXT_MAX];        /* why the next start of coordd could not log in; "": it could */
+    unsigned login_count;                    /* of good fresh reads */
     unsigned open[LOOK_COUNT];               /* looks under way */
     char said[LOOK_COUNT][PROBE_DETAIL_MAX]; /* of the last look that was not OK; "": the last one was */
     int64_t noted_us[LOOK_COUNT]; /* when a look that told nothing was last logged; 0: not since one was OK */
@@ -220,6 +223,25 @@ static void remember_address(const struct target *t)
         resolver_worked(t->owner.config->resolver, t->place.host, t->place.port, &address);
 }
 
+/* The probes keep a password for as long as it works. So a mistake in its file would show only at the next start, or when the server fails. */
+static void compare_secret(struct target *t)
+{
+    char conninfo[PG_CONNINFO_MAX];
+    struct error err = ERROR_NONE;
+
+    if (++t->login_count % SECRET_LOGINS != 0 && t->secret_flaw[0] == '\0')
+        return;
+    t->secret_flaw[0] = '\0';
+    if (place_login(t->owner.config, &t->place, t->address, conninfo, &err) != STATUS_OK)
+        text_set(t->secret_flaw, sizeof t->secret_flaw, "%s", err.text);
+    else if (!text_equal(conninfo, t->conninfo))
+        text_set(t->secret_flaw, sizeof t->secret_flaw,
+                 "secret %s has changed, but the server still takes the old password; change the role's password, or "
+                 "correct the secret",
+                 t->place.password);
+    explicit_bzero(conninfo, sizeof conninfo);
+}
+
 static void look(struct target *t, enum look look, const struct state *s);
 
 /* The service may have been removed or have moved since the look began. */
@@ -257,6 +279,8 @@ static void on_look(void *ctx, const struct probe_result *result)
     if (begun.look == LOOK_READ_FRESH) {
         if (ok && !t->read_well)
             remember_address(t);
+        if (ok)
+            compare_secret(t);
         t->read_well = ok;
         t->read_nothing = result->outcome == PROBE_NEUTRAL;
         t->in_vain = t->read_nothing || (!ok && !result->view.reached);
@@ -515,6 +539,11 @@ const char *target_blind(const struct target *t)
         return "the table coord.canary is missing or closed to its role, so neither commits nor lag are tested: "
                "correct dbname and user in the services file, or repeat the end of setup.sql at the primary";
     return t->wrote_nothing ? t->said[LOOK_CANARY] : NULL;
+}
+
+const char *target_secret_flaw(const struct target *t)
+{
+    return t->read_well && t->secret_flaw[0] != '\0' ? t->secret_flaw : NULL;
 }
 
 const struct postgres_setup *target_setup(const struct target *t)

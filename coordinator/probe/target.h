@@ -32,6 +32,7 @@ void target_primary_changed(struct target *t);
 struct opinion target_opinion(const struct target *t);
 /* Why the probes cannot test the database, and the fix; NULL: they can. */
 const char *target_blind(const struct target *t);
+const char *target_secret_flaw(const struct target *t); /* prober_secret_flaw() */
 /* As it was last read; zeros before that. */
 const struct postgres_setup *target_setup(const struct target *t);
 /* For how long the server has answered but refused every canary; 0: it accepts them, or none was tried. */

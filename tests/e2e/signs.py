@@ -87,6 +87,37 @@ def what_one_host_alone_lacks_is_told_at_the_others(stage: Stage) -> None:
     stage.nothing_moved()
 
 
+@scenario(suite="on-call")
+def a_password_file_that_the_next_start_could_not_use_is_told(stage: Stage) -> None:
+    lab, server, secret = stage.lab, stage.lab.server("site-a"), stage.lab.work / "password"
+    secret.write_text("first\n", encoding="utf-8")
+    secret.chmod(0o600)
+    shutil.chown(secret, USER)
+    lab.node("site-c").ctl_text("pause", "app")
+    for node in lab.nodes:
+        lab.processes.end(node.child, patience_s=60)
+        with node.config_file.open("a", encoding="utf-8") as file:
+            file.write(("" if "secrets:" in node.allowed else "secrets:\n") + f'  - {{ name: probe, from: "file:{secret}", for: [ {lab.a.address} ] }}\n')
+        node.start()
+    witness, hba = lab.node("site-c"), server.data_dir / "pg_hba.conf"
+    lab.until(lambda: witness.ctl("resume", "app"), 60, "the end of the pause")
+    lab.await_ready()
+    lab.services_file.write_text(lab.services_file.read_text(encoding="utf-8").replace(f"port: {POSTGRES_PORT}", f"port: {POSTGRES_PORT}, password: probe", 1), encoding="utf-8")
+    before = server.execute("SELECT now()")[0][0]
+    witness.ctl_text("apply", "-f", str(lab.services_file))
+    server.execute("ALTER ROLE coord PASSWORD 'first'")
+    hba.write_text("host all coord all scram-sha-256\n" + hba.read_text(encoding="utf-8"), encoding="utf-8")
+    server.execute("SELECT pg_reload_conf()")
+    lab.await_ready()
+    lab.until(lambda: server.execute(f"SELECT count(*) >= 6 FROM pg_stat_activity WHERE usename = 'coord' AND backend_start > '{before}'")[0][0], 30,
+              "all probes have read the first password")
+    secret.write_text("second\n", encoding="utf-8")
+    stage.await_health("warning", "secret probe has changed, but the server still takes the old password")
+    server.execute("ALTER ROLE coord PASSWORD 'second'")
+    lab.until(lambda: "probe" not in witness.ctl_text("status"), 60, "the end of the warning")
+    stage.nothing_moved()
+
+
 @scenario()
 def an_address_that_dns_does_not_give_is_told_before_the_disaster(stage: Stage) -> None:
     lab, c = stage.lab, stage.lab.node("site-c")
