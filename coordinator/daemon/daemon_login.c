@@ -13,6 +13,8 @@
 #define LOGIN_TIMEOUT_MS 2000u
 /* Each probe walks through all dead versions of its row. This many take about 20 ms, and pile up in two days at the timing `region`. */
 #define DEAD_CANARIES_MAX "500000"
+/* About here PostgreSQL itself begins to warn. Without multixact ids it refuses shared row locks, and still takes the canary. */
+#define ID_AGE_MAX "2107000000"
 #define LOGIN_HANGS_MS 300000u
 #define LOGIN_PERIOD_US 10000000
 #define LOGIN_FAILURES 2 /* in a row, before status warns: one may be a busy moment */
@@ -25,7 +27,13 @@
 static const char rights_sql[] =
     "SELECT CASE WHEN NOT " PROMOTE_RIGHTS_SQL " THEN 'no_rights'"
     " WHEN current_setting('allow_alter_system', true) = 'off' THEN 'no_alter_system' ELSE 'none' END,"
-    /* The remark. An old primary keeps its last statistics while it is a standby. */
+    /* The remark. */
+    " coalesce((SELECT format('database %s is near a wraparound of its transaction or multixact ids, which stops "
+    "writes at"
+    " any site. End old transactions, and VACUUM it', datname) FROM pg_database"
+    /* -2 marks the remains of a DROP DATABASE, whose age does not count. */
+    "  WHERE datconnlimit <> -2 AND greatest(age(datfrozenxid), mxid_age(datminmxid)) > " ID_AGE_MAX " LIMIT 1),"
+    /* An old primary keeps its last statistics while it is a standby. */
     " CASE WHEN NOT pg_is_in_recovery() AND EXISTS (SELECT FROM pg_class WHERE relname = 'canary'"
     "  AND pg_stat_get_dead_tuples(oid) > " DEAD_CANARIES_MAX ")"
     " THEN 'coord.canary is not vacuumed, so probes get ever slower. Look for an old transaction at any server,"
@@ -37,7 +45,7 @@ static const char rights_sql[] =
     " indexes may give wrong answers here. See \"locales\" in docs/safety.md', datname)"
     "  FROM (SELECT DISTINCT ON (datcollate, datcollversion) oid, datname, datcollversion FROM pg_database"
     "   WHERE datallowconn AND datcollversion IS NOT NULL OFFSET 0) kinds"
-    "  WHERE datcollversion IS DISTINCT FROM pg_database_collation_actual_version(oid) LIMIT 1) END";
+    "  WHERE datcollversion IS DISTINCT FROM pg_database_collation_actual_version(oid) LIMIT 1) END)";
 
 static const char *flaw_in(const struct pg_result *result)
 {

@@ -128,6 +128,16 @@ def a_canary_that_is_not_vacuumed_is_told_before_the_probes_are_slow(stage: Stag
 
 
 @scenario(suite="on-call")
+def multixact_ids_that_run_out_are_told(stage: Stage) -> None:
+    """Foreign keys would fail while the canary is still written. The catalog is changed by hand, since two billion ids take days."""
+    lab, server = stage.lab, stage.lab.server("site-a")
+    server.execute(f"UPDATE pg_database SET datminmxid = '{2**32 - 2_110_000_000}' WHERE datname = 'template0'")
+    lab.until(lambda: "database template0 is near a wraparound" in lab.node("site-c").ctl_text("status"), 60, "a warning")
+    server.execute("UPDATE pg_database SET datminmxid = '1' WHERE datname = 'template0'")
+    lab.until(lambda: "wraparound" not in lab.node("site-c").ctl_text("status"), 60, "the end of the warning")
+
+
+@scenario(suite="on-call")
 def a_scheduler_of_timescaledb_that_would_stay_dead_is_told(stage: Stage) -> None:
     """PostgreSQL keeps the setting of an extension that it has not loaded."""
     lab = stage.lab
