@@ -148,7 +148,9 @@ static void on_login(void *ctx, const char *sqlstate, const struct error *err)
         text_set(guard->flaw, sizeof guard->flaw, "coordd cannot log in by conninfo under local: (%s)", err->text);
     if (err != NULL && !text_equal(guard->no_login, err->text))
         log_event(LOG_LEVEL_WARNING, "login_refused", "service=%s error=%s fix=%s", service, err->text,
-                  "conninfo under local: in this node's file, pg_hba.conf and pg_ident.conf of the server");
+                  err->status == STATUS_FAILED
+                      ? "see the error"
+                      : "conninfo under local: in this node's file, pg_hba.conf and pg_ident.conf of the server");
     else if (err == NULL && guard->no_login[0] != '\0')
         log_event(LOG_LEVEL_INFO, "login_works", "service=%s", service);
     text_set(guard->no_login, sizeof guard->no_login, "%s", err != NULL ? err->text : "");

@@ -51,6 +51,8 @@ void pg_connect_judge(const char *message, char sqlstate[6], struct error *err)
     first_line(line, sizeof line, message);
     if (sqlstate[0] != '\0')
         (void)error_set(err, STATUS_REFUSED, "%s", line);
+    else if (strstr(line, "Too many open files") != NULL) /* the server's own lack comes with an SQLSTATE */
+        (void)error_set(err, STATUS_FAILED, "%s; raise LimitNOFILE= of coordd", line);
     else if (strstr(line, "does not support SSL") != NULL)
         (void)error_set(err, STATUS_INVALID, "its PostgreSQL has no TLS: coordctl pki server, ssl = on");
     else if (strstr(line, "certificate") != NULL)

@@ -138,6 +138,20 @@ def multixact_ids_that_run_out_are_told(stage: Stage) -> None:
 
 
 @scenario(suite="on-call")
+def a_coordinator_without_descriptors_blames_no_server(stage: Stage) -> None:
+    lab, witness = stage.lab, stage.lab.node("site-c")
+    limit = ["prlimit", f"--pid={lab.node('site-b').child.pid}"]
+    lab.processes.run([*limit, "--nofile=16:"], user=USER)
+    lab.until(lambda: "raise LimitNOFILE" in witness.ctl_text("status"), 60, "a warning")
+    lab.node("site-b").await_log("event=login_refused", timeout_s=60)
+    said = witness.ctl_text("status")
+    stage.expect(witness.service()["health"] == "warning" and "does not let coordd in" not in said and "degraded" not in said, said)
+    lab.processes.run([*limit, "--nofile=1024:"], user=USER)
+    lab.await_ready(60)
+    stage.nothing_moved()
+
+
+@scenario(suite="on-call")
 def a_scheduler_of_timescaledb_that_would_stay_dead_is_told(stage: Stage) -> None:
     """PostgreSQL keeps the setting of an extension that it has not loaded."""
     lab = stage.lab
