@@ -660,7 +660,10 @@ start_server() {
     "$bin/pg_ctl" status -D "$data" >/dev/null || "${start[@]}" 8<&- 9>&- >&2 || "$bin/pg_ctl" status -D "$data" >/dev/null || exit 1
 }
 
-# True when the server runs and for 20 s neither streams nor replays. 2 s are enough once it has replayed past the end of its timeline: writes may be waiting for it.
+replay_waits_for() { at_standby "SELECT wait_event FROM pg_stat_activity WHERE backend_type = 'startup'"; }
+
+# True when the server runs and for 20 s neither streams nor replays. 2 s are enough once it has replayed past the end of its timeline and finds no more WAL:
+# writes may be waiting for it. A standby that follows through a slow archive is past that end, too.
 stands_still() {
     local seen query position before='' patience=20 fork
     fork=$(by_replication "TIMELINE_HISTORY $timeline" 2>/dev/null | sed '1s/^[^ ]* //' | awk -v own="$own_timeline" '$1 == own { print $2 }') || true
@@ -670,8 +673,8 @@ stands_still() {
         seen=$(at_standby "SELECT coalesce(($query), 0), pg_last_wal_replay_lsn()") || exit
         read -r seen position <<<"$seen"
         [ "${seen:-0}" != "$timeline" ] || return 1
-        [ "${position:-}" = "$before" ] || SECONDS=0 before=${position:-}
-        [[ -z $fork || -z $before || $(number "$before") -le $(number "$fork") ]] || patience=2
+        [ "${position:-}" = "$before" ] || SECONDS=0 before=${position:-} patience=20
+        [[ -z $fork || -z $before || $(number "$before") -le $(number "$fork") || $(replay_waits_for) != RecoveryRetrieveRetryInterval ]] || patience=2
         sleep 0.5
     done
     [ -n "$before" ]
@@ -679,7 +682,7 @@ stands_still() {
 
 # A person holds the replay up to rescue rows. A restart would end a pause, and a rewind would pass over a delay.
 spare_held_replay() {
-    case $(at_standby "SELECT wait_event FROM pg_stat_activity WHERE backend_type = 'startup'") in
+    case $(replay_waits_for) in
     RecoveryPause) fail "its replay is paused, and a restart would resume it: SELECT pg_wal_replay_resume() there" ;;
     RecoveryApplyDelay) fail "it follows only after its recovery_min_apply_delay: wait for that, or reset it" ;;
     esac
