@@ -92,6 +92,19 @@ try_tablespaces() {
     done <<<"$spaces"
 }
 
+# On an empty mount point the replay makes each table that it touches again, with zeros for the other pages, and nothing fails. A tablespace that
+# holds only temporary files may be empty.
+check_own_volumes() {
+    local link used
+    for link in "$data"/pg_tblspc/[0-9]*; do
+        [[ -L $link && ${link##*/} =~ ^[0-9]+$ && -z $(find "$link/" -maxdepth 1 -name 'PG_*' 2>/dev/null) ]] || continue
+        used=$(at_primary "SELECT EXISTS (SELECT FROM (SELECT format('pg_tblspc/${link##*/}/PG_%s_%s/', current_setting('server_version_num')::int / 10000, catalog_version_no)
+            FROM pg_control_system()) space(path), pg_ls_dir(path, true, false) database, pg_ls_dir(path || database, true, false) file WHERE file ~ '^[0-9]')") ||
+            fail "the tablespaces of the new primary cannot be read"
+        [ "$used" = f ] || fail "the tablespace in $(readlink "$link") has no files here: mount its volume; if that is lost, make a new copy"
+    done
+}
+
 try_logins() {
     local answer refused_tls='certificate|private key|SSL error.*alert|support SSL'
     if ! answer=$(by_replication IDENTIFY_SYSTEM 2>&1); then
@@ -728,6 +741,7 @@ forget_stale_lock
 # The slot keeps the WAL from now on. A slot without a position, or one that was invalidated, keeps none, and may never do so again.
 at_primary "SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = '$slot' AND NOT active AND (restart_lsn IS NULL OR wal_status = 'lost');
     SELECT pg_create_physical_replication_slot('$slot', true) WHERE NOT EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = '$slot')" >/dev/null
+check_own_volumes
 why='an earlier try broke off' how=copied
 if is_standby; then # an earlier run got this far, perhaps following another primary
     how='it is a standby'

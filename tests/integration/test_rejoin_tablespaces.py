@@ -39,6 +39,27 @@ class TablespacesTest(Pair):
         self.assertRegex(self.rejoin().stdout, "rewound; it streams on timeline 2")
         self.assertEqual(self.old.sql("SELECT id FROM cold"), [(7,)])
 
+    def rejoin_without_its_volume(self, lost):
+        """The replay would make the table again, with zeros in place of the pages that it does not touch."""
+        self.old.sql("CREATE TABLE cold TABLESPACE space AS SELECT generate_series(1, 10000) AS id")
+        self.copy_to_the_standby()
+        self.part(lost=lost, also=lambda: self.old.sql("INSERT INTO cold VALUES (-1)"))
+        self.new.sql("INSERT INTO cold VALUES (0)")
+        os.rename(self.here, f"{self.here}.volume")
+        self.assertIn(f"the tablespace in {self.here} has no files here", self.rejoin().stdout)
+        run_as_account("mkdir", self.here)
+        self.assertIn(f"the tablespace in {self.here} has no files here", self.rejoin().stdout)
+        os.rename(f"{self.here}.volume", self.here)
+        self.assertIn("it streams on timeline 2", self.rejoin().stdout)
+        self.assert_whole()
+        self.assertEqual(self.old.sql("SELECT count(*) FROM cold"), [(10001,)])
+
+    def test_a_server_that_crashed_waits_for_its_volume(self):
+        self.rejoin_without_its_volume(lost=True)
+
+    def test_a_server_that_was_stopped_waits_for_its_volume(self):
+        self.rejoin_without_its_volume(lost=False)
+
     def test_a_trial_finds_the_volume_that_a_standby_has_not_mounted(self):
         self.old.sql("CREATE TABLE cold TABLESPACE space AS SELECT 7 AS id")
         self.copy_to_the_standby()
