@@ -14,7 +14,6 @@
 #include <sys/pidfd.h>
 #include <sys/shm.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <sys/sysmacros.h>
 #include <time.h>
 #include <unistd.h>
@@ -373,26 +372,6 @@ static enum status holds(const struct directory *d, pid_t pid, struct error *err
     return status;
 }
 
-/* statvfs, since a network file system answers a stat from its cache. */
-static enum status ask_volumes(const struct directory *d, struct error *err)
-{
-    char path[PATH_MAX];
-    const struct dirent *link;
-    struct statvfs unused;
-    DIR *links;
-
-    (void)snprintf(path, sizeof path, "%s/pg_tblspc", d->path);
-    links = opendir(path);
-    if (links == NULL)
-        return failed(err, "open", path);
-    while ((link = readdir(links)) != NULL) {
-        (void)snprintf(path, sizeof path, "%s/pg_tblspc/%s", d->path, link->d_name);
-        (void)statvfs(path, &unused);
-    }
-    (void)closedir(links);
-    return STATUS_OK;
-}
-
 /* The descriptor pins the process, so it is checked again once its number cannot pass to another one. The descriptor becomes readable when
  * the process ends, also before its parent has waited for it. */
 static enum status process_signal(const struct directory *d, pid_t pid, int signal_number, int wait_ms,
@@ -539,7 +518,7 @@ enum status data_dir_do(const char *path, const struct data_dir_order *order, st
     case DATA_DIR_HOLDS:
         return holds(&d, order->pid, err);
     case DATA_DIR_VOLUMES:
-        return ask_volumes(&d, err);
+        return data_dir_volumes(path, &state->volumes, err);
     case DATA_DIR_STOP:
         return signal_all(&d, order, SIGQUIT, err);
     case DATA_DIR_WAKE:

@@ -15,6 +15,7 @@
 
 #include "base/ids.h"
 #include "base/status.h"
+#include "fencing/data_dir_volumes.h"
 
 enum data_dir_life {
     DATA_DIR_EMPTY,    /* proven: nothing of any server is left */
@@ -48,16 +49,17 @@ struct data_dir_state {
     bool glass_broken; /* lease_guard.break_glass: no lease binds a server that starts here */
     /* PATH.rejoining exists: a rejoin is under way or was interrupted. Also set with an error, since a rejoin moves the directory away. */
     bool rejoining;
-    bool boxed_in;           /* no rejoin could make that directory; after every order */
-    struct data_dir_end end; /* of DATA_DIR_END */
+    bool boxed_in;                   /* no rejoin could make that directory; after every order */
+    struct data_dir_end end;         /* of DATA_DIR_END */
+    struct data_dir_volumes volumes; /* of DATA_DIR_VOLUMES */
 };
 
 enum data_dir_action {
-    /* Fills `state`, except `end`. */
+    /* Fills `state`, except `end` and `volumes`. */
     DATA_DIR_INSPECT,
     /* Is `pid` a PostgreSQL process that stands in the directory? STATUS_NOT_FOUND: it is not. */
     DATA_DIR_HOLDS,
-    /* Returns when the file system of every tablespace has answered, with whatever answer. */
+    /* Returns when the file system of every tablespace has answered. Fills `state->volumes` only. */
     DATA_DIR_VOLUMES,
     /* SIGQUIT to the postmaster: what `pg_ctl stop -m immediate` does, without a race on the process id. */
     DATA_DIR_STOP,

@@ -1,4 +1,4 @@
-/* Happy path: no process of the server is found -> `postgres` says that it would preload lease_guard -> the start program runs.
+/* Happy path: no process of the server is found -> its tablespaces are mounted -> `postgres` says that it would preload lease_guard -> the start program runs.
  * Backends that outlived their postmaster would keep a new one from starting, so they are killed first. */
 #include "action/starter.h"
 
@@ -109,6 +109,24 @@ static void on_preload(void *ctx, bool preloaded, const struct error *err)
     s->program = deploy_command_begin(s->config.loop, &s->config.child, s->config.program, &request, on_started, s);
 }
 
+static void on_volumes(void *ctx, const struct data_dir_state *state, const struct error *err)
+{
+    struct starter *s = ctx;
+    char why[ERROR_TEXT_MAX];
+
+    s->look = NULL;
+    if (err != NULL) {
+        not_started(s, err->text, "correct that; coordd tries again");
+    } else if (state->volumes.empty[0] != '\0') {
+        text_set(why, sizeof why, "the tablespace in %s is empty, so a start could damage its tables",
+                 state->volumes.empty);
+        not_started(s, why, "mount its volume; if it held only temporary files, start PostgreSQL by hand");
+    } else {
+        s->preload = preload_begin(s->config.loop, &s->config.child, s->config.bin_dir, s->config.data_dir, ASK_MS,
+                                   on_preload, s);
+    }
+}
+
 static void look(struct starter *s, enum data_dir_action action);
 
 /* A primary is shutting down but is needed again, and the archive or receiver that it waits for may never answer. After its last checkpoint everything is on
@@ -151,8 +169,7 @@ static void on_looked(void *ctx, const struct data_dir_state *state, const struc
             not_started(s, "a process outside data_dir is still attached to the shared memory of the last server",
                         "end it: line 7 of postmaster.pid and ipcs -mp name the memory; coordd tries again");
     } else {
-        s->preload = preload_begin(s->config.loop, &s->config.child, s->config.bin_dir, s->config.data_dir, ASK_MS,
-                                   on_preload, s);
+        look(s, DATA_DIR_VOLUMES);
     }
 }
 
@@ -171,7 +188,10 @@ static void on_killed(void *ctx, const struct data_dir_state *state, const struc
 static void look(struct starter *s, enum data_dir_action action)
 {
     s->look = data_dir_job_begin(s->config.loop, &(struct data_dir_order){ .action = action }, s->config.data_dir,
-                                 action == DATA_DIR_INSPECT ? on_looked : on_killed, s);
+                                 action == DATA_DIR_INSPECT   ? on_looked
+                                 : action == DATA_DIR_VOLUMES ? on_volumes
+                                                              : on_killed,
+                                 s);
 }
 
 void starter_begin(struct starter *s, bool primary, bool own_shutdown)

@@ -65,7 +65,8 @@ struct daemon_guard { /* one local server's lease_guard, and what was logged abo
     bool boxed_in;                   /* of its data_dir, at the last test of the login */
     struct data_dir_job *volumes;    /* waits for the tablespaces' file systems; NULL: they have answered */
     int64_t volumes_due_us;          /* when they are asked again */
-    unsigned volumes_missed;         /* turns for which that job has been waiting */
+    unsigned volumes_missed;         /* turns in a row without an answer, or with an error */
+    struct data_dir_volumes volumes_found;
     struct standby_names *standby_names;
     struct rejoiner *rejoiner; /* NULL: the node's file does not say how to rejoin */
 };
@@ -143,7 +144,7 @@ void daemon_guard_ports(struct node_ports *ports); /* with the daemon as ctx */
 void daemon_try_login(struct daemon_guard *guard, const char *slot);
 /* A promotion reads every tablespace, also one that the replay never touches. Call it often: it asks their file systems every ten seconds. */
 void daemon_try_volumes(struct daemon_guard *guard);
-bool daemon_volume_hangs(const struct daemon_guard *guard);
+bool daemon_volume_fails(const struct daemon_guard *guard);
 
 /* daemon_describe.c: for the API, with the daemon as ctx. */
 struct api_hooks daemon_describe(struct daemon *d);

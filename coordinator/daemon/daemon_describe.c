@@ -110,9 +110,13 @@ static void describe_trouble(struct daemon *d, service_id service, char *out, si
             return;
         }
     }
-    if (guard != NULL && daemon_volume_hangs(guard))
-        text_set(out, capacity_bytes, "a tablespace of %s at %s does not answer: repair the mount that hangs", name,
+    if (guard != NULL && daemon_volume_fails(guard))
+        text_set(out, capacity_bytes, "a tablespace of %s at %s does not answer: repair its mount", name,
                  d->config->site);
+    else if (guard != NULL && guard->volumes_found.empty[0] != '\0')
+        text_set(out, capacity_bytes,
+                 "for %s at %s, the tablespace in %s is empty: stop PostgreSQL, and mount that volume", name,
+                 d->config->site, guard->volumes_found.empty);
     else if (guard != NULL && guard->flaw[0] != '\0')
         text_set(out, capacity_bytes, "a failover of %s to %s may not work: %s", name, d->config->site, guard->flaw);
     else if (guard != NULL && guard->names_flaw[0] != '\0' && leads_with_partner(d, service))

@@ -18,7 +18,7 @@
 #define LOGIN_HANGS_MS 300000u
 #define LOGIN_PERIOD_US 10000000
 #define LOGIN_FAILURES 2 /* in a row, before status warns: one may be a busy moment */
-#define VOLUME_TURNS 2 /* without an answer, until a volume hangs: one that is only slow must not prevent a failover */
+#define VOLUME_TURNS 2   /* without a good answer: a volume that is only slow must not prevent a failover */
 #define NO_PRIVILEGE "42501"
 #define STARTS_OR_STOPS "57P03"
 
@@ -186,10 +186,10 @@ static void on_volumes(void *ctx, const struct data_dir_state *state, const stru
 {
     struct daemon_guard *guard = ctx;
 
-    (void)state;
     (void)err; /* the test of the login tells of a directory that cannot be looked at */
     guard->volumes = NULL;
-    guard->volumes_missed = 0;
+    guard->volumes_found = state->volumes;
+    guard->volumes_missed = state->volumes.broken ? guard->volumes_missed + 1 : 0;
 }
 
 void daemon_try_volumes(struct daemon_guard *guard)
@@ -207,7 +207,7 @@ void daemon_try_volumes(struct daemon_guard *guard)
                                             d->config->local[guard - d->guards].data_dir, on_volumes, guard);
 }
 
-bool daemon_volume_hangs(const struct daemon_guard *guard)
+bool daemon_volume_fails(const struct daemon_guard *guard)
 {
     return guard->volumes_missed >= VOLUME_TURNS;
 }

@@ -181,7 +181,30 @@ def a_volume_that_hangs_holds_up_only_the_server_that_uses_it(stage: Stage) -> N
         stage.await_health("ok", "site-a is ready")
         link = lab.server("site-a").data_dir / "pg_tblspc/99999"
         link.symlink_to(volume)
-        stage.await_health("warning", "a promotion would wait for the volume of a tablespace")
+        stage.await_health("warning", "the volume of a tablespace hangs or fails")
         lab.until(lambda: "a tablespace of app at site-a does not answer" in lab.node("site-c").ctl_text("status"), 30, "the warning of its node")
         link.unlink()
     stage.await_health("ok", "site-a is ready")
+
+
+@scenario(suite="on-call")
+def a_standby_whose_volume_is_empty_or_broken_is_told(stage: Stage) -> None:
+    """On a broken volume the promotion would end the server, after the point of no return."""
+    lab, volume = stage.lab, stage.lab.work / "volume"
+    link = lab.server("site-b").data_dir / "pg_tblspc/99999"
+    program = disk.mount_faultfs(lab.build / "tests/faultfs", volume)
+    try:
+        link.symlink_to(lab.make_directory("empty"))
+        lab.until(lambda: f"at site-b, the tablespace in {lab.work}/empty is empty" in lab.node("site-c").ctl_text("status"), 60, "a warning")
+        link.unlink()
+        link.symlink_to(volume)
+        program.kill()
+        stage.await_health("warning", "the volume of a tablespace hangs or fails")
+        stage.expect("the volume of a tablespace" in stage.ctl_refused("site-c", "switchover", "site-b"), "the refusal says why")
+        link.unlink()
+    finally:
+        program.kill()
+        program.communicate()
+        subprocess.run(["umount", "--lazy", volume], check=True)
+    stage.await_health("ok", "site-b is ready")
+    stage.nothing_moved()

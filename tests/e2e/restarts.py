@@ -49,6 +49,23 @@ def a_server_outlives_the_coordinator_that_is_still_starting_it(stage: Stage) ->
     stage.expect(server.execute("SELECT pg_postmaster_start_time()") == started, "the server runs on")
 
 
+@scenario(profile="region", restarts=True, timing={"local_grace": "120s"}, suite="on-call")
+def a_server_is_not_started_without_the_volume_of_a_tablespace(stage: Stage) -> None:
+    """Its recovery would write into the empty mount point, and the volume would hide those writes later."""
+    lab, server = stage.lab, stage.lab.server("site-a")
+    lab.server("site-b").execute("SELECT pg_wal_replay_pause()")  # it would use the same directory
+    place = lab.make_directory("space")
+    server.execute(f"CREATE TABLESPACE space LOCATION '{place}'")
+    server.execute("CREATE TABLE cold TABLESPACE space AS SELECT 1 AS id; CHECKPOINT; INSERT INTO cold VALUES (2)")
+    volume = place.rename(lab.work / "volume")
+    lab.make_directory("space")
+    kill_postmaster(server)
+    lab.node("site-a").await_log(f"the tablespace in {place} is empty", timeout_s=30)
+    volume.rename(place)
+    lab.until(lambda: lab.try_write("site-a"), 60, "a write at the server that was started again")
+    stage.expect_writes(server.execute("SELECT count(*) FROM cold") == [(2,)], "the table has both rows")
+
+
 @scenario(profile="region", restarts=True)
 def a_crashed_primary_writes_again_at_its_site(stage: Stage) -> None:
     lab = stage.lab

@@ -1,6 +1,7 @@
 /* fencing: PostgreSQL's postmaster.pid, whatever stands in it. The file itself is included. */
-#include "fencing/data_dir.c"       /* NOLINT: its static functions are what is tested */
-#include "fencing/data_dir_signs.c" /* NOLINT: the library would bring data_dir.c a second time */
+#include "fencing/data_dir.c"         /* NOLINT: its static functions are what is tested */
+#include "fencing/data_dir_signs.c"   /* NOLINT: the library would bring data_dir.c a second time */
+#include "fencing/data_dir_volumes.c" /* NOLINT: likewise */
 
 #include "tests/fuzz/fuzz.h"
 
