@@ -45,10 +45,12 @@ static void follow_server(struct state *s, service_id service, const struct enfo
     if (accepted == OBSTACLE_DATABASE)
         event_add(s, FACT_DATABASE, service, svc->lease.site, 0, "%" PRIu64 "\t%" PRIu64, report->holding.system,
                   svc->mark.system);
-    if (accepted == OBSTACLE_LACKS && !report->holding.in_recovery) {
+    if (accepted == OBSTACLE_LACKS && !report->holding.in_recovery)
         event_add(s, FACT_OLDER_COPY, service, svc->lease.site, 0, "");
+    /* A restore to a target after the last renewal lacks nothing that the log knows of, and shows only by its timeline. */
+    if ((accepted == OBSTACLE_LACKS || mark_branched(&svc->mark, report->holding.timeline)) &&
+        !report->holding.in_recovery)
         standby_primary_restored(s, svc);
-    }
     mark_follow(&svc->mark, &report->holding, report->instance);
     svc->views[svc->lease.site].led_in = report->directory;
 }

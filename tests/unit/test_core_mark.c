@@ -176,6 +176,22 @@ TEST_ON(a_restore_under_a_live_lease_counts_when_its_recovery_ends, struct core 
     assert_int_equal(core_app(k)->restored_ms, k->state.now_ms);
 }
 
+/* The log cannot know what was written after the last renewal. The new timeline is the only sign. */
+TEST_ON(a_restore_to_a_target_after_the_last_renewal_counts_too, struct core *k)
+{
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    k->holding.in_recovery = true;
+    assert_accepted(renew_as(k, SECOND), k);
+    core_pass(k, 1000);
+    k->holding.in_recovery = false;
+    k->holding.timeline++;
+    assert_accepted(renew_as(k, SECOND), k);
+    assert_int_equal(core_app(k)->restored_ms, k->state.now_ms);
+    core_pass(k, 1000);
+    assert_accepted(renew_as(k, SECOND), k);
+    assert_true(core_app(k)->restored_ms < k->state.now_ms);
+}
+
 TEST_ON(an_older_copy_that_is_put_back_in_a_pause_takes_the_mark_back, struct core *k)
 {
     assert_accepted(core_set(k, SERVICE_PAUSE), k);

@@ -112,7 +112,7 @@ TEST_ON(a_position_on_an_older_timeline_proves_nothing, struct core *k)
 {
     const struct partner *partner;
 
-    k->holding.timeline = 2;
+    core_app(k)->mark.timeline = k->holding.timeline = 2;
     partner = in_sync(k, REPLICATION_SYNC);
     fail_over(k);
     assert_accepted(core_severed(k, B, 1, partner->confirmed_lsn + 1), k);
