@@ -9,13 +9,19 @@ bool standby_receives(const struct state *s, const struct service *svc, site_id 
     return service_site_heard(s, svc, site) && service_own_opinion(s, svc, site)->streaming;
 }
 
-/* Some node that is heard sees the primary acknowledge writes. */
+/* A server whose promotion hangs answers reads, and renews its lease. Either sign of its recovery alone may be old. */
+static bool may_write(const struct service *svc, const struct opinion *o)
+{
+    return o->word == OPINION_UP && !(o->role == ROLE_STANDBY && svc->lease.enforcement.holding.in_recovery);
+}
+
+/* Some node that is heard sees a primary that may acknowledge writes. */
 static bool primary_writes(const struct state *s, const struct service *svc)
 {
     if (svc->primary == SITE_NONE)
         return false;
     for (unsigned i = 0; i < NODES_MAX; i++)
-        if (s->members[i].id != 0 && s->members[i].heard && svc->views[svc->primary].opinions[i].word == OPINION_UP)
+        if (s->members[i].id != 0 && s->members[i].heard && may_write(svc, &svc->views[svc->primary].opinions[i]))
             return true;
     return false;
 }

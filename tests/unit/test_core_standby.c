@@ -45,6 +45,20 @@ TEST_ON(what_it_misses_while_the_primary_writes_makes_it_no_target, struct core 
     assert_false(no(k));
 }
 
+TEST_ON(what_it_misses_of_a_primary_that_is_still_in_recovery_is_nothing, struct core *k)
+{
+    for (unsigned i = 0; i < NODES_MAX; i++)
+        k->state.services[APP].views[A].opinions[i].role = ROLE_STANDBY;
+    k->holding.in_recovery = true;
+    assert_accepted(b_says(k, false), k);
+    pass_lag(k);
+    assert_accepted(core_renew(k, true), k);
+    assert_false(no(k));
+    k->holding.in_recovery = false; /* the opinions may be old */
+    assert_accepted(core_renew(k, true), k);
+    assert_true(no(k));
+}
+
 TEST_ON(a_raised_limit_counts_for_what_it_has_missed_already, struct core *k)
 {
     struct service_config config = core_app(k)->config;
