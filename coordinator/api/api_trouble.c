@@ -276,8 +276,16 @@ void api_judge_other_standbys(const struct state *s, const struct service *svc, 
         const struct site_view *view = &svc->views[svc->config.sites[i].site];
         const char *site = state_site_name(s, svc->config.sites[i].site);
 
-        /* While its node is silent, the standby may well stream. */
-        if (!view->behind || !service_site_heard(s, svc, svc->config.sites[i].site))
+        /* While its node is silent, the standby may well stream. But the primary gets no promise from that site. */
+        if (svc->config.sites[i].site != svc->primary && !service_site_heard(s, svc, svc->config.sites[i].site)) {
+            text_add(out->summary, sizeof out->summary,
+                     "; but the coordinator of %s is silent, so writes would stop if the cluster lost its majority",
+                     site);
+            out->health = API_WARNING;
+            api_way_out(out, "start coordd at %s, or take that site out of the service's sites", site);
+            return;
+        }
+        if (!view->behind)
             continue;
         text_add(out->summary, sizeof out->summary, "; but %s has received nothing for %s, and may hold a failover up",
                  site, text_span(span, now_ms - view->unreceived_ms));

@@ -38,7 +38,7 @@ BY_SEEDS = {
         'status says ok although the standby is not ready',
         (
             ('coordinator/api/api_judge.c', '& ~GATES_OF_THE_MOMENT', '& ~GATES_OF_THE_MOMENT & ~(1u << GATE_READY)'),
-            ('coordinator/api/api_trouble.c', '!view->behind ||', 'true ||'),  # this warning covers the target, too
+            ('coordinator/api/api_trouble.c', '(!view->behind)', '(true)'),  # this warning covers the target, too
         )),
     'refused_writes_are_no_outage': Mutant(
         'nobody is told of a primary that answers and refuses writes',

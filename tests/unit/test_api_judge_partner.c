@@ -127,7 +127,9 @@ TEST_ON(a_third_standby_is_blamed_only_while_its_node_is_heard, struct core *k)
     core_app(k)->views[C].behind = true;
     api_judge_other_standbys(&k->state, core_app(k), k->now_ms,
                              &alone); /* with three voters the silence is worse news */
-    assert_int_equal(alone.health, API_OK);
+    assert_int_equal(alone.health, API_WARNING);
+    assert_says(alone.summary, "the coordinator of site-c is silent");
+    assert_null(strstr(alone.summary, "received nothing"));
 }
 
 static void sees_all_well(struct core *k, node_id node)
