@@ -54,7 +54,9 @@ const char *const promote_flaw_sql =
     "  WHERE set_config('lc_time', name, true) IS NULL),"
     " (SELECT 'the old primary could not follow it afterwards; give both servers the same ' || name"
     "  FROM current_setting('lease_guard.higher_limit', true) name, pg_stat_wal_receiver"
-    "  WHERE name <> '' AND status = 'streaming' AND last_msg_send_time <> last_msg_receipt_time),"
+    "  WHERE name <> '' AND status = 'streaming' AND last_msg_send_time <> last_msg_receipt_time"
+    /* The control file has the primary's limits only once the replay has passed the primary's last start. */
+    "  AND pg_last_xact_replay_timestamp() > (SELECT backend_start FROM pg_stat_get_activity(pid))),"
     " (SELECT format('it cannot confirm writes without its slot; set primary_slot_name = %s (docs/replication.md)', "
     "slot)"
     "  FROM CAST($1 AS text) slot WHERE slot NOT IN ('', current_setting('primary_slot_name'))),"
