@@ -320,8 +320,9 @@ static struct json_t *view_site(const struct api *api, service_id service, const
     return o;
 }
 
-static struct json_t *view_lease(const struct state *s, const struct lease *lease)
+static struct json_t *view_lease(const struct state *s, const struct service *svc)
 {
+    const struct lease *lease = &svc->lease;
     struct json_t *o = json_make_object();
 
     json_put_text(o, "state", lease_state_word(lease->state));
@@ -331,6 +332,7 @@ static struct json_t *view_lease(const struct state *s, const struct lease *leas
     json_put_int(o, "ttl_ms", lease->ttl_ms);
     json_put_int(o, "renewed_index", (int64_t)lease->renewed_index);
     json_put_text(o, "enforcement", lease->enforcement.enforcing ? "lease_guard" : "none");
+    json_put_bool(o, "holder_informed", lease->enforcement.known_index >= svc->enforced_index);
     json_put_bool(o, "machine_known", certificate_machine(lease) != 0);
     return o;
 }
@@ -421,7 +423,7 @@ struct json_t *api_view_service(const struct api *api, service_id service, int64
     json_put_int(o, "epoch", (int64_t)svc->lease.epoch);
     put_site(o, "primary", s, svc->primary);
     put_site(o, "home", s, drill_has_moved(&svc->drill) ? svc->drill.home : svc->config.primary);
-    json_put(o, "lease", view_lease(s, &svc->lease));
+    json_put(o, "lease", view_lease(s, svc));
     json_put(o, "replication", view_replication(s, svc));
     json_put(o, "certificate", view_certificate(s, svc));
     for (unsigned i = 0; i < svc->config.site_count; i++)

@@ -207,6 +207,7 @@ void ctl_say_warnings(const struct ctl *ctl, const struct json_t *answer);
 int ctl_dns(const struct ctl *ctl);
 int ctl_service_action(const struct ctl *ctl);   /* the command's name is the action */
 int ctl_operation_action(const struct ctl *ctl); /* likewise */
+int ctl_pause(const struct ctl *ctl);
 int ctl_pki_init(const struct ctl *ctl);
 int ctl_pki_issue(const struct ctl *ctl); /* node, server, client */
 int ctl_pki_show(const struct ctl *ctl);

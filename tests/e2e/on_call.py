@@ -214,3 +214,12 @@ def logins_that_hang_do_not_use_up_the_primarys_connections(stage: Stage) -> Non
     stage.expect("remaining connection slots" not in said and "too many c" not in said, f"{hanging} logins hang after 90 s, and none was turned away")
     stage.await_health("ok", "site-b is ready")
     stage.nothing_moved()
+
+
+@scenario(suite="on-call", profile="region")
+def coordd_may_be_stopped_as_soon_as_pause_has_returned(stage: Stage) -> None:
+    lab, node = stage.lab, stage.lab.node("site-a")
+    node.ctl_text("pause", "--for", "10m", "--reason", "upgrade")
+    lab.processes.end(node.child, patience_s=60)
+    lab.until(lambda: lab.node("site-c").service()["lease"]["state"] != "live", 60, "the end of the lease")
+    stage.expect(lab.try_write("site-a"), "writes go on without the node")

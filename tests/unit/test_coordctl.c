@@ -125,6 +125,14 @@ TEST(a_command_that_can_be_said_twice_outlives_the_loss_of_the_leader)
     assert_int_equal(run("promote", "site-b", "-s", "app"), 4); /* the second time it would be another promotion */
 }
 
+TEST(a_pause_that_the_primary_has_not_confirmed_says_so)
+{
+    api_fixture_begin(FIXTURE_BEHIND);
+    assert_int_equal(run("pause", "app"), 0);
+    assert_says(out, "app is paused");
+    assert_says(err, "the primary's node has not confirmed the pause");
+}
+
 TEST(a_command_whose_node_has_ended_before_it_answered_may_have_been_done)
 {
     api_fixture_begin(FIXTURE_ENDS);
