@@ -68,6 +68,7 @@ class NamespaceNetwork:
         self.sites = sorted({site for site, _ in hosts})
         self.processes, self.relay, self.log = processes, relay, log
         self.holders: dict[str, Child] = {}
+        self.congestion: str | None = None  # TCP's congestion control at the sites, to be set before `start`; None: this machine's
 
     def address(self, site: str, host: int = 1) -> str:
         return f"198.18.{site_number(site)}.{host}"
@@ -92,6 +93,8 @@ class NamespaceNetwork:
             addresses = [f"address add {self.address(site, host)}/16 dev eth0" for at, host in self.hosts if at == site]
             for command in ("link set lo up", *addresses, "link set eth0 up"):
                 self._ip(holder, command)
+            if self.congestion is not None:
+                self._ip(holder, f"route change {self.client_addresses} dev eth0 congctl {self.congestion}")
 
     def shape(self, source: str, target: str, **link: int) -> None:
         """Shapes one direction of a link: cut=1, loss=, duplicate=, reorder= (percent), delay_ms=, jitter_ms=, mtu=, closed_port=. A key that is left out is 0."""
