@@ -14,8 +14,12 @@
 #define KEEPALIVE_IDLE_S 1
 #define KEEPALIVE_INTERVAL_S 1
 #define KEEPALIVE_PROBES 3
-#define SEGMENT_BYTES 1200 /* with its headers below 1280, which every tunnel carries */
+#define SEGMENT_BYTES 1200  /* with its headers below 1280, which every tunnel carries */
+#define RESEND_US_MIN 50000 /* on top of the round trip; Linux's own is 200 ms */
 #define READ_BYTES (32 * 1024)
+#ifndef TCP_RTO_MIN_US
+#define TCP_RTO_MIN_US 45 /* since Linux 6.15 */
+#endif
 
 struct channel {
     union {
@@ -69,6 +73,17 @@ uv_tcp_t *channel_tcp(struct channel *c)
     return &c->socket.tcp;
 }
 
+/* A kernel that refuses one of these only copes worse, which is no reason to give the connection up. Measurements: docs/decisions/0074. */
+static void cope_with_bad_paths(int fd)
+{
+    /* A VPN may drop large packets without a word, and the TLS handshake would never end. The dialer's limit holds for both directions. */
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_MAXSEG, &(int){ SEGMENT_BYTES }, sizeof(int));
+    /* TCP doubles its wait after each lost packet, so four losses in a row would end the connection. With this option the wait stays the same while few
+     * packets are under way. */
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_THIN_LINEAR_TIMEOUTS, &(int){ 1 }, sizeof(int));
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_RTO_MIN_US, &(int){ RESEND_US_MIN }, sizeof(int));
+}
+
 enum status channel_options(struct channel *c, struct error *err)
 {
     int fd = -1;
@@ -81,9 +96,7 @@ enum status channel_options(struct channel *c, struct error *err)
         setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &interval, sizeof interval) != 0 ||
         setsockopt(fd, IPPROTO_TCP, TCP_KEEPCNT, &probes, sizeof probes) != 0)
         return error_set(err, STATUS_FAILED, "socket options: %m");
-    /* A VPN may drop large packets without a word, and the TLS handshake would never end. The dialer's limit holds for both directions. A kernel that
-     * refuses it is no reason to give the connection up. */
-    (void)setsockopt(fd, IPPROTO_TCP, TCP_MAXSEG, &(int){ SEGMENT_BYTES }, sizeof(int));
+    cope_with_bad_paths(fd);
     return STATUS_OK;
 }
 
