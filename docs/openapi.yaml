@@ -687,6 +687,7 @@ components:
       properties:
         cluster: { type: string, description: "16 hexadecimal digits: what `coordd join` and `coordd recover` are told" }
         generation: { type: integer, description: "of the cluster's life: one more with each forced recovery" }
+        counts_old_vote: { type: boolean, description: "Raft still counts the vote of a node that was removed or demoted, so do not stop that node yet" }
         warnings: { type: array, items: { type: string } }
         members:
           type: array

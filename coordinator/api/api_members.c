@@ -73,6 +73,18 @@ static struct json_t *add_leaving(struct json_t *warnings, const struct state *s
     return warnings;
 }
 
+/* Does Raft still count the vote of a node that was removed or demoted? */
+static bool counts_old_vote(const struct state *s, const struct api_seat *seats, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        int slot = state_member_slot(s, seats[i].id);
+
+        if (seats[i].voter && (member_removed(s, seats[i].id) || (slot >= 0 && !s->members[slot].voter)))
+            return true;
+    }
+    return false;
+}
+
 void api_members_get(const struct api_call *c)
 {
     struct api *api = c->api;
@@ -90,6 +102,7 @@ void api_members_get(const struct api_call *c)
         if (s->members[i].id != 0)
             json_append(list, view_member(s, &s->members[i], &node, seat_of(seats, count, s->members[i].id)));
     json_put(body, "members", list);
+    json_put_bool(body, "counts_old_vote", counts_old_vote(s, seats, count));
     json_put(body, "warnings", add_leaving(api_view_warnings(s), s, seats, count));
     api_answer(c->x, 200, body);
 }

@@ -1,9 +1,15 @@
 /* `coordctl members`. Prints the node's answer: the new id, the commands to type at the new host, and warnings about how the voters are spread. */
 #include "ctl/ctl.h"
 
+#include "base/text.h"
+#include "io/clock.h"
 #include "io/http_call.h"
 
 #include <inttypes.h>
+#include <unistd.h>
+
+#define LOOK_MS 100
+#define QUIET_MS 1500 /* a wait is printed only when it has lasted this long */
 
 void ctl_say_warnings(const struct ctl *ctl, const struct json_t *answer)
 {
@@ -68,15 +74,46 @@ int ctl_members_add(const struct ctl *ctl)
     return ctl_show(ctl, "/v1/members", body, print_done);
 }
 
+/* Raft's list follows the log entry, after a handover if the node leads. If the node were stopped before that, the others might be no majority.
+ * No answer ends the wait, too: a node that was removed exits. */
+static int await_raft(const struct ctl *ctl)
+{
+    int64_t t0_us = clock_now_us(), limit_ms = ctl->timeout_ms > 0 ? ctl->timeout_ms : CTL_TIMEOUT_MS_DEFAULT;
+
+    (void)fflush(ctl->out);
+    for (bool told = false;; (void)usleep(LOOK_MS * 1000)) {
+        struct json_t *members = ctl_try_get(ctl, "/v1/members");
+        bool counts = json_look_bool(members, "counts_old_vote");
+        int64_t waited_ms = (clock_now_us() - t0_us) / 1000;
+
+        json_free(members);
+        if (!counts)
+            return CTL_OK;
+        if (waited_ms >= limit_ms)
+            break;
+        if (!told && waited_ms >= QUIET_MS)
+            (void)fprintf(ctl->err, "coordctl: waits up to %s for Raft to drop that vote; Ctrl-C ends only this wait\n",
+                          ctl_span(limit_ms).text);
+        told = waited_ms >= QUIET_MS;
+    }
+    (void)fprintf(
+        ctl->err,
+        "coordctl: Raft may still need the vote of %s: before you stop it, see coordctl members list at the leader\n",
+        ctl->operands[0]);
+    return CTL_TIMED_OUT;
+}
+
 int ctl_members_change(const struct ctl *ctl)
 {
     char encoded[128];
+    int exit_code;
 
     if (!http_encode(ctl->operands[0], encoded, sizeof encoded))
         return ctl_usage(ctl, "members %s: name one member, by its name or its id", ctl->sub);
     if (ctl->force != NULL && ctl->confirm == NULL)
         return ctl_usage(ctl, "members %s: --force needs --reason \"WHY\" --confirm NAME", ctl->sub);
-    return ctl_show(ctl, ctl_format("/v1/members/%s/%s", encoded, ctl->sub).text, ctl_body(ctl), print_done);
+    exit_code = ctl_show(ctl, ctl_format("/v1/members/%s/%s", encoded, ctl->sub).text, ctl_body(ctl), print_done);
+    return exit_code == CTL_OK && !text_equal(ctl->sub, "promote") ? await_raft(ctl) : exit_code;
 }
 
 int ctl_members_transfer(const struct ctl *ctl)

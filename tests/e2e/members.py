@@ -135,3 +135,15 @@ def the_node_beside_the_standby_need_not_be_the_first_of_its_site(stage: Stage) 
     lab.a.kill()
     stage.moved()
     stage.counts(lost=None)
+
+
+@scenario(suite="on-call", profile="region", nodes=("a1", "b1", "c1", "c2"))
+def a_leader_may_be_stopped_as_soon_as_its_removal_has_returned(stage: Stage) -> None:
+    """Until Raft has let it go, the two nodes that are left are no majority of four."""
+    lab = stage.lab
+    leader = lab.node(lab.await_leader())
+    lab.node("b1").kill()
+    leader.ctl_text("members", "remove", leader.name)
+    if leader.alive():
+        leader.kill()
+    lab.until(lambda: lab.node("a1").ctl("pause", "app"), 30, "a decision of the other two")
