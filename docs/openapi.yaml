@@ -736,7 +736,7 @@ components:
             ttl_ms: { type: integer }
             renewed_index: { type: integer }
             enforcement: { type: string, enum: [ none, lease_guard ], description: "as the last renewal reported" }
-            holder_informed: { type: boolean, description: "the holder has renewed since the enforcement was last switched, as by a pause; only then may its coordd be stopped" }
+            holder_informed: { type: boolean, description: "the holder has renewed since the enforcement was last switched, as by a pause, and in a pause its guard waits for no standby" }
             machine_known: { type: boolean, description: "a fence agent that reads the holder's machine as off would prove its end" }
         replication:
           type: object

@@ -332,7 +332,9 @@ static struct json_t *view_lease(const struct state *s, const struct service *sv
     json_put_int(o, "ttl_ms", lease->ttl_ms);
     json_put_int(o, "renewed_index", (int64_t)lease->renewed_index);
     json_put_text(o, "enforcement", lease->enforcement.enforcing ? "lease_guard" : "none");
-    json_put_bool(o, "holder_informed", lease->enforcement.known_index >= svc->enforced_index);
+    json_put_bool(o, "holder_informed",
+                  lease->enforcement.known_index >= svc->enforced_index &&
+                      (service_enforced(svc) || !lease->enforcement.partner.required));
     json_put_bool(o, "machine_known", certificate_machine(lease) != 0);
     return o;
 }

@@ -83,8 +83,8 @@ static int check_utf8(const struct ctl *ctl, const char *name, const char *text)
 int ctl_apply(const struct ctl *ctl)
 {
     const char *command = ctl->command;
-    const char *target =
-        ctl->dry_run || strcmp(command, "diff") == 0 ? "/v1/config/apply?dry_run=1" : "/v1/config/apply";
+    bool dry_run = ctl->dry_run || strcmp(command, "diff") == 0;
+    const char *target = dry_run ? "/v1/config/apply?dry_run=1" : "/v1/config/apply";
     const char *file = ctl->file != NULL ? ctl->file : ctl->operands[0], *name;
     struct ctl patient = *ctl;
     struct json_t *body;
@@ -118,8 +118,12 @@ int ctl_apply(const struct ctl *ctl)
     await_first_entry(ctl);
     patient.timeout_ms = ctl->timeout_ms > 0 ? ctl->timeout_ms : APPLY_MS_DEFAULT;
     if (ctl->base != NULL) /* sent a second time, it would conflict with itself */
-        return ctl_show(&patient, target, body, print_answer);
-    return ctl_show_until_known(&patient, target, body, print_answer);
+        exit_code = ctl_show(&patient, target, body, print_answer);
+    else
+        exit_code = ctl_show_until_known(&patient, target, body, print_answer);
+    if (exit_code == CTL_OK && !dry_run)
+        ctl_await_shadow(ctl);
+    return exit_code;
 }
 
 static void print_file(const struct ctl *ctl, const struct json_t *answer)

@@ -408,43 +408,6 @@ int ctl_service_action(const struct ctl *ctl)
                                 print_message);
 }
 
-/* The primary's node lifts the deadline at its next renewal. False: that has not happened while the lease could last. */
-static bool await_informed_holder(const struct ctl *ctl)
-{
-    int64_t t0_us = clock_now_us();
-
-    for (bool told = false;; (void)usleep(FOLLOW_MS * 1000)) {
-        struct json_t *service = ctl_try_get(ctl, ctl_service_path(ctl, "").text);
-        const struct json_t *lease = json_look(service, "lease");
-        int64_t waited_ms = (clock_now_us() - t0_us) / 1000, ttl_ms = ctl_number(lease, "ttl_ms", 0);
-        bool informed = ctl_is(lease, "state", "none") ||
-                        (json_look_bool(service, "paused") && json_look_bool(lease, "holder_informed"));
-        bool may_come = ctl_is(lease, "state", "live") && waited_ms < ttl_ms;
-
-        json_free(service);
-        if (informed || !may_come)
-            return informed;
-        if (!told && waited_ms >= QUIET_MS)
-            (void)fprintf(
-                ctl->err,
-                "coordctl: waits up to %s for the primary's node to learn of the pause; Ctrl-C ends only this wait\n",
-                ctl_span(ttl_ms).text);
-        told = waited_ms >= QUIET_MS;
-    }
-}
-
-/* The pause holds from its log entry on, so a primary that is lost does not make the command fail. */
-int ctl_pause(const struct ctl *ctl)
-{
-    int exit_code = ctl_service_action(ctl);
-
-    (void)fflush(ctl->out);
-    if (exit_code == CTL_OK && !await_informed_holder(ctl))
-        (void)fprintf(ctl->err, "coordctl: the primary's node has not confirmed the pause, so writes may still stop "
-                                "with the lease: coordctl status\n");
-    return exit_code;
-}
-
 int ctl_operation_action(const struct ctl *ctl)
 {
     const char *action = ctl->command;

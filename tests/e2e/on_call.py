@@ -218,8 +218,32 @@ def logins_that_hang_do_not_use_up_the_primarys_connections(stage: Stage) -> Non
 
 @scenario(suite="on-call", profile="region")
 def coordd_may_be_stopped_as_soon_as_pause_has_returned(stage: Stage) -> None:
-    lab, node = stage.lab, stage.lab.node("site-a")
-    node.ctl_text("pause", "--for", "10m", "--reason", "upgrade")
-    lab.processes.end(node.child, patience_s=60)
+    stage.lab.replicate("sync")
+    stage.lab.node("site-a").ctl_text("pause", "--for", "10m", "--reason", "upgrade")
+    writes_without_coordd(stage)
+    stage.expect(stage.lab.server("site-a").execute("SHOW synchronous_standby_names") == [("",)], "and need no standby")
+
+
+@scenario(suite="on-call", profile="region")
+def coordd_may_be_stopped_as_soon_as_a_second_pause_has_returned(stage: Stage) -> None:
+    """The restart has closed the guard again."""
+    stage.lab.node("site-a").ctl_text("pause")
+    stage.lab.server("site-a").stop()
+    stage.lab.server("site-a").start()
+    stage.lab.node("site-a").ctl_text("pause")
+    writes_without_coordd(stage)
+
+
+@scenario(suite="on-call", profile="region")
+def coordd_may_be_stopped_as_soon_as_shadow_is_applied(stage: Stage) -> None:
+    file = stage.lab.services_file
+    file.write_text(file.read_text(encoding="utf-8").replace("mode: auto", "mode: shadow"), encoding="utf-8")
+    stage.lab.node("site-a").ctl_text("apply", "-f", str(file))
+    writes_without_coordd(stage)
+
+
+def writes_without_coordd(stage: Stage) -> None:
+    lab = stage.lab
+    lab.node("site-a").kill()
     lab.until(lambda: lab.node("site-c").service()["lease"]["state"] != "live", 60, "the end of the lease")
     stage.expect(lab.try_write("site-a"), "writes go on without the node")

@@ -129,9 +129,10 @@ static void opine(node_id node, site_id site, enum opinion_word word)
 
 static struct enforcement enforcing(void)
 {
-    return (struct enforcement){
-        .enforcing = true, .instance = 0xabc, .known_index = child.state->applied_index, .partner.required = true
-    };
+    return (struct enforcement){ .enforcing = true,
+                                 .instance = 0xabc,
+                                 .known_index = child.state->applied_index,
+                                 .partner.required = service_enforced(&child.state->services[0]) };
 }
 
 static void make_service(enum mode mode)

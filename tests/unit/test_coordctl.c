@@ -130,7 +130,7 @@ TEST(a_pause_that_the_primary_has_not_confirmed_says_so)
     api_fixture_begin(FIXTURE_BEHIND);
     assert_int_equal(run("pause", "app"), 0);
     assert_says(out, "app is paused");
-    assert_says(err, "the primary's node has not confirmed the pause");
+    assert_says(err, "the primary's node has not confirmed");
 }
 
 TEST(a_command_whose_node_has_ended_before_it_answered_may_have_been_done)
