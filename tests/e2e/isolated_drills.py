@@ -22,12 +22,19 @@ def change_node_file(stage: Stage, changes: dict[str, str]) -> None:
     for line, more in changes.items():
         text = text.replace(line, line + more)
     node.config_file.write_text(text, encoding="utf-8")
-    since = len(node.log.read_text(encoding="utf-8"))
     node.kill()
+    start_standby_node(stage)
+    stage.lab.await_ready()
+
+
+def start_standby_node(stage: Stage) -> None:
+    """Waits for an opinion of its new life. Until then status may say ok by the old one, which `unknown` is about to replace."""
+    node = stage.lab.node("site-b")
+    since = len(node.log.read_text(encoding="utf-8"))
     node.start()
     node.await_log("event=acting", since, PATIENCE_S)
+    node.await_log("site=site-b opinion=up", since, PATIENCE_S)
     stage.lab.until(lambda: node.service()["sites"][1]["lag_ms"] is not None, PATIENCE_S, "the node sees its standby")
-    stage.lab.await_ready()
 
 
 def prepare_application(stage: Stage) -> None:
@@ -98,10 +105,9 @@ def a_clone_is_removed_after_a_crash_and_delays_no_failover(stage: Stage) -> Non
     copy()
     node.kill()
     await_phase(stage, "failed", site="site-c")
-    node.start()
+    start_standby_node(stage)
     lab.until(lambda: not lab.node("site-c").ctl("drill", "status", "app")["owes_teardown"], PATIENCE_S, "the teardown")
     nothing_is_left(stage)
-    lab.until(lambda: node.service()["sites"][1]["lag_ms"] is not None, PATIENCE_S, "the node sees its standby")
     lab.await_ready()
     copy()
     lab.with_nothing_under_way(lab.a.kill)
