@@ -36,6 +36,7 @@ def restore_without_site_d(stage: Stage, lead_mb: int) -> set[int]:
     lab.await_ready(serving=False)
     copy_anew(stage, "site-b", "site-a")
     node.ctl_text("resume", "app")
+    lab.until(lambda: node.service()["lease"]["enforcement"] == "lease_guard", 60, "an enforced lease, without which a failover needs a person")
     lab.until(lambda: [site["site"] for site in node.service()["sites"] if site.get("ready")] == ["site-b"], 60, "site-b ready, and site-d not")
     writer = lab.sql_writer("site-a")
     writer.await_acks(20)

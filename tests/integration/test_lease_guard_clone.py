@@ -5,7 +5,7 @@ import signal
 import unittest
 
 import psycopg2
-from test_lease_guard_support import CLOSED, PATIENCE_S, Server, execute, fields, kill, run, run_as_account
+from test_lease_guard_support import CLOSED, PATIENCE_S, Server, execute, fields, kill, run, run_as_account, wait_until
 
 MARK = "coord.clone"
 
@@ -86,6 +86,8 @@ class CloneTest(unittest.TestCase):
     def test_a_crash_of_one_process_leaves_a_clone(self):
         clone = self.clone()
         clone.sql("SELECT pg_promote()")
+        # If a backend dies while the startup process ends, PostgreSQL may go on without a crash recovery.
+        wait_until(lambda: "ready to accept connections" in clone.log(), "the postmaster knows of the promotion")
         connection = clone.connect()
         kill(execute(connection, "SELECT pg_backend_pid()")[0][0], signal.SIGKILL)
         clone.wait_out_crash()
