@@ -27,6 +27,7 @@ struct starter {
     struct preload *preload;
     struct child *program;
     int64_t t0_us;
+    int64_t volumes_us;        /* since when `look` has waited for the tablespaces; 0: it does not */
     char said[ERROR_TEXT_MAX]; /* the reason that not_started() logged last; "": none */
     void (*closed)(void *ctx); /* NULL: not closing */
     void *closed_ctx;
@@ -109,12 +110,21 @@ static void on_preload(void *ctx, bool preloaded, const struct error *err)
     s->program = deploy_command_begin(s->config.loop, &s->config.child, s->config.program, &request, on_started, s);
 }
 
+static bool volumes_are_late(const struct starter *s)
+{
+    return s->volumes_us != 0 && clock_left_ms(s->volumes_us, ASK_MS) <= 0;
+}
+
 static void on_volumes(void *ctx, const struct data_dir_state *state, const struct error *err)
 {
     struct starter *s = ctx;
+    bool late = volumes_are_late(s);
     char why[ERROR_TEXT_MAX];
 
     s->look = NULL;
+    s->volumes_us = 0;
+    if (late)
+        return; /* the service may have moved or been paused meanwhile: the next starter_begin() decides anew */
     if (err != NULL) {
         not_started(s, err->text, "correct that; coordd tries again");
     } else if (state->volumes.empty[0] != '\0') {
@@ -169,6 +179,7 @@ static void on_looked(void *ctx, const struct data_dir_state *state, const struc
             not_started(s, "a process outside data_dir is still attached to the shared memory of the last server",
                         "end it: line 7 of postmaster.pid and ipcs -mp name the memory; coordd tries again");
     } else {
+        s->volumes_us = clock_now_us();
         look(s, DATA_DIR_VOLUMES);
     }
 }
@@ -196,6 +207,9 @@ static void look(struct starter *s, enum data_dir_action action)
 
 void starter_begin(struct starter *s, bool primary, bool own_shutdown)
 {
+    if (volumes_are_late(s))
+        not_started(s, "the volume of a tablespace does not answer",
+                    "repair the mount that hangs; coordd then tries again");
     if (s->look != NULL || s->preload != NULL || s->program != NULL)
         return;
     s->primary = primary;

@@ -208,3 +208,19 @@ def a_standby_whose_volume_is_empty_or_broken_is_told(stage: Stage) -> None:
         subprocess.run(["umount", "--lazy", volume], check=True)
     stage.await_health("ok", "site-b is ready")
     stage.nothing_moved()
+
+
+@scenario(suite="on-call", restarts=True, timing={"local_grace": "120s", "hold_down": "120s"})
+def a_start_that_has_waited_for_a_volume_does_not_outlast_a_pause(stage: Stage) -> None:
+    lab, node = stage.lab, stage.lab.node("site-a")
+    link = lab.server("site-a").data_dir / "pg_tblspc/99999"
+    with hanging_volume(stage) as volume:
+        link.symlink_to(volume)
+        lab.a.kill_postgres()
+        node.await_log("the volume of a tablespace does not answer", timeout_s=60)
+        node.ctl_text("pause", "app")
+        link.unlink()
+    time.sleep(3)  # a start would have begun by now
+    stage.expect(not (lab.try_write("site-a") or "event=server_started" in node.log.read_text(encoding="utf-8")), "the server is left alone")
+    node.ctl_text("resume", "app")
+    lab.until(lambda: lab.try_write("site-a"), 60, "a write at the server that was started again")
