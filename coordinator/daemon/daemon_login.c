@@ -186,8 +186,9 @@ static void on_volumes(void *ctx, const struct data_dir_state *state, const stru
 {
     struct daemon_guard *guard = ctx;
 
-    (void)err; /* the test of the login tells of a directory that cannot be looked at */
     guard->volumes = NULL;
+    if (err != NULL)
+        return; /* the last finding stands; the test of the login tells of a directory that cannot be looked at */
     guard->volumes_found = state->volumes;
     guard->volumes_missed = state->volumes.broken ? guard->volumes_missed + 1 : 0;
 }
