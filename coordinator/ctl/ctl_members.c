@@ -86,6 +86,11 @@ static int await_raft(const struct ctl *ctl)
         bool counts = json_look_bool(members, "counts_old_vote");
         int64_t waited_ms = (clock_now_us() - t0_us) / 1000;
 
+        if (members == NULL)
+            (void)fprintf(ctl->err,
+                          "coordctl: %s no longer answers; before you stop or wipe %s, see coordctl members list at "
+                          "another node\n",
+                          ctl_contact(ctl), ctl->operands[0]);
         json_free(members);
         if (!counts)
             return CTL_OK;
