@@ -211,7 +211,7 @@ bool nsupdate(const struct dns_server *s, const char *lines)
     FILE *f = file_create(s, "nsupdate.in");
 
     MUST(fprintf(f, "server 127.0.0.1 %u\nzone example.test\n%s\nsend\n", s->port, lines) > 0 && fclose(f) == 0);
-    (void)snprintf(command, sizeof command, "nsupdate -v -t 20 -k %s/nsupdate.key %s/nsupdate.in", s->directory,
+    (void)snprintf(command, sizeof command, "nsupdate -v -t 5 -k %s/nsupdate.key %s/nsupdate.in", s->directory,
                    s->directory);
     return system(command) == 0;
 }
