@@ -162,16 +162,21 @@ TEST_ON(a_crash_in_a_pause_is_no_restore, struct core *k)
     assert_int_equal(core_app(k)->restored_ms, 0);
 }
 
-TEST_ON(a_restore_under_a_live_lease_counts_when_its_recovery_ends, struct core *k)
+static void recover_to_a_new_timeline(struct core *k)
 {
-    assert_accepted(core_set(k, SERVICE_PAUSE), k);
-    k->holding.lsn = 0x800;
     k->holding.in_recovery = true;
     assert_accepted(renew_as(k, SECOND), k);
     core_pass(k, 1000);
     k->holding.in_recovery = false;
     k->holding.timeline++;
     assert_accepted(renew_as(k, SECOND), k);
+}
+
+TEST_ON(a_restore_under_a_live_lease_counts_when_its_recovery_ends, struct core *k)
+{
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    k->holding.lsn = 0x800;
+    recover_to_a_new_timeline(k);
     assert_true(core_event_says(k, EVENT_ALARM, "every other site needs a new"));
     assert_int_equal(core_app(k)->restored_ms, k->state.now_ms);
 }
@@ -180,12 +185,7 @@ TEST_ON(a_restore_under_a_live_lease_counts_when_its_recovery_ends, struct core 
 TEST_ON(a_restore_to_a_target_after_the_last_renewal_counts_too, struct core *k)
 {
     assert_accepted(core_set(k, SERVICE_PAUSE), k);
-    k->holding.in_recovery = true;
-    assert_accepted(renew_as(k, SECOND), k);
-    core_pass(k, 1000);
-    k->holding.in_recovery = false;
-    k->holding.timeline++;
-    assert_accepted(renew_as(k, SECOND), k);
+    recover_to_a_new_timeline(k);
     assert_int_equal(core_app(k)->restored_ms, k->state.now_ms);
     core_pass(k, 1000);
     assert_accepted(renew_as(k, SECOND), k);
