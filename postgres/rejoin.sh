@@ -93,15 +93,16 @@ try_tablespaces() {
 }
 
 # On an empty mount point the replay makes each table that it touches again, with zeros for the other pages, and nothing fails. A tablespace that
-# holds only temporary files may be empty.
+# holds only temporary files may be empty; it gets its folder back, without which lease_guard refuses a start.
 check_own_volumes() {
-    local link used
+    local link answer
     for link in "$data"/pg_tblspc/[0-9]*; do
         [[ -L $link && ${link##*/} =~ ^[0-9]+$ && -z $(find "$link/" -maxdepth 1 -name 'PG_*' 2>/dev/null) ]] || continue
-        used=$(at_primary "SELECT EXISTS (SELECT FROM (SELECT format('pg_tblspc/${link##*/}/PG_%s_%s/', current_setting('server_version_num')::int / 10000, catalog_version_no)
-            FROM pg_control_system()) space(path), pg_ls_dir(path, true, false) database, pg_ls_dir(path || database, true, false) file WHERE file ~ '^[0-9]')") ||
+        answer=$(at_primary "SELECT path, EXISTS (SELECT FROM pg_ls_dir(path, true, false) database, pg_ls_dir(path || database, true, false) file WHERE file ~ '^[0-9]')
+            FROM pg_control_system(), format('pg_tblspc/${link##*/}/PG_%s_%s/', current_setting('server_version_num')::int / 10000, catalog_version_no) path") ||
             fail "the tablespaces of the new primary cannot be read"
-        [ "$used" = f ] || fail "the tablespace in $(readlink "$link") has no files here: mount its volume; if that is lost, make a new copy"
+        [[ $answer =~ /(PG_[0-9_]+)/\|f$ ]] || fail "the tablespace in $(readlink "$link") has no files here: mount its volume; if that is lost, make a new copy"
+        mkdir -m 700 "$link/${BASH_REMATCH[1]}" || fail "the directory $(readlink "$link") of a tablespace is missing here: mount it, or create it for $(id -un)"
     done
 }
 
@@ -799,6 +800,7 @@ elif [ -d "$data" ]; then
 else
     copy_anew "$written"
 fi
+check_own_volumes # a rewind removes a folder that the new primary lacks
 start_server
 await_streaming
 save=$(readlink "$begun/saved" || true) # an earlier run may have saved it

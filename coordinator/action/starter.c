@@ -130,7 +130,7 @@ static void on_volumes(void *ctx, const struct data_dir_state *state, const stru
     } else if (state->volumes.empty[0] != '\0') {
         text_set(why, sizeof why, "the tablespace in %s is empty, so a start could damage its tables",
                  state->volumes.empty);
-        not_started(s, why, "mount its volume; if it held only temporary files, start PostgreSQL by hand");
+        not_started(s, why, "mount its volume; if it held only temporary files, see \"Tablespaces\" in docs/rejoin.md");
     } else {
         s->preload = preload_begin(s->config.loop, &s->config.child, s->config.bin_dir, s->config.data_dir, ASK_MS,
                                    on_preload, s);

@@ -4,7 +4,8 @@
  * over a local socket; guard_sql.c offers the same to SQL; guard_holding.c says how far the server is; guard_timeline.c cleans up behind a
  * promotion that did not happen; guard_seal.c is for a start without this library; guard_clients.c sends clients to the new primary;
  * clone_mark.c keeps a drill's copy from ever being one of the service's servers; break_glass.c is the operator's way past all of it.
- * guard_partner.c holds an answer back until the standby of a synchronous service has the commit. This file loads them. */
+ * guard_partner.c holds an answer back until the standby of a synchronous service has the commit; guard_volumes.c refuses a start without
+ * the volume of a tablespace. This file loads them. */
 #include "postgres.h"
 
 #include <inttypes.h>
@@ -29,6 +30,7 @@
 #include "guard_seal.h"
 #include "guard_state.h"
 #include "guard_timeline.h"
+#include "guard_volumes.h"
 #include "guard_worker.h"
 
 #if PG_VERSION_NUM < 150000
@@ -60,6 +62,7 @@ static void on_shmem_startup(void)
 
     if (next_shmem_startup)
         next_shmem_startup();
+    guard_volumes_check();
     LWLockAcquire(AddinShmemInitLock, LW_EXCLUSIVE);
     guard = ShmemInitStruct("lease_guard", guard_state_size(), &found);
     if (!found) {

@@ -1,13 +1,14 @@
-"""coord-rejoin with a tablespace whose volume is missing at one of the two hosts."""
+"""coord-rejoin and lease_guard with a tablespace whose volume is missing at one of the two hosts."""
 import glob
 import os
+import re
 import shutil
 import unittest
 
 import psycopg2
 from psycopg2.extras import wait_select
 
-from test_lease_guard_support import run, run_as_account, wait_until
+from test_lease_guard_support import kill, run, run_as_account, wait_until
 from test_rejoin import Pair
 
 
@@ -38,6 +39,27 @@ class TablespacesTest(Pair):
         os.rename(f"{self.there}.volume", self.there)
         self.assertRegex(self.rejoin().stdout, "rewound; it streams on timeline 2")
         self.assertEqual(self.old.sql("SELECT id FROM cold"), [(7,)])
+
+    def test_a_standby_does_not_start_on_an_empty_mount_point(self):
+        self.old.sql("CREATE TABLE cold TABLESPACE space AS SELECT generate_series(1, 10000) AS id")
+        self.copy_to_the_standby()
+        self.new.stop()
+        self.old.sql("INSERT INTO cold VALUES (0)")
+        self.unmount_at_the_new_primary()
+        self.assertRaises(AssertionError, self.new.start)
+        self.assertIn(f'the tablespace in "{self.there}" is empty', self.new.log())
+        os.rename(f"{self.there}.volume", self.there)
+        self.new.start()
+        wait_until(lambda: self.new.sql("SELECT count(*) FROM cold") == [(10001,)], "all rows at the standby")
+
+    def test_a_crash_is_not_recovered_into_an_empty_mount_point(self):
+        shutil.rmtree(*glob.glob(f"{self.here}/PG_*"))
+        kill(self.old.worker_pid())
+        wait_until(lambda: not os.path.exists(f"{self.old.data}/postmaster.pid"), "the end of the server")
+        self.assertTrue(os.path.exists(f"{self.old.data}/standby.signal"), "it is still sealed")
+        run_as_account("mkdir", re.search('create the directory "(.*)"', self.old.log())[1])
+        self.old.start()
+        self.assertEqual(self.old.sql("SELECT pg_is_in_recovery()"), [(False,)])
 
     def rejoin_without_its_volume(self, lost):
         """The replay would make the table again, with zeros in place of the pages that it does not touch."""
