@@ -577,6 +577,7 @@ int daemon_run(const struct node_config *config, const char *supervise_path)
     struct error err = ERROR_NONE;
     int code;
 
+    daemon_find_remote_files(d);
     init_handles(d);
     d->resolver = resolver_create(&d->loop, NULL, &err); /* the nodes look each other up with it, too */
     if (d->resolver == NULL)

@@ -88,6 +88,7 @@ struct daemon {
     struct tls_context *tls;                  /* NULL: plain TCP */
     enum tls_expiry tls_expiry_said;
     char tls_error[ERROR_TEXT_MAX]; /* why the files as they are now cannot be used; "": they are in force */
+    const char *remote_file;        /* a secret or certificate that is not on a local disk; NULL: there is none */
     struct address_book addresses;
     struct resolver *resolver;
     struct http_client *http;
@@ -131,6 +132,9 @@ int daemon_run(const struct node_config *config, const char *supervise_path);
 
 /* The applied state, for the callbacks of other rooms. */
 const struct state *daemon_state(void *daemon);
+
+/* daemon_files.c. Sets `remote_file`. It blocks, so it is called before the loop runs. */
+void daemon_find_remote_files(struct daemon *d);
 
 /* daemon_guards.c */
 void daemon_guards_open(struct daemon *d, const struct child_config *child);

@@ -95,7 +95,7 @@ static bool leads_with_partner(const struct daemon *d, service_id service)
     return partner_wanted(svc) && svc->primary == state_site(d->node.state, d->config->site);
 }
 
-/* The first of: a site that this node cannot probe, and what is wrong with the server beside it. */
+/* The first of: a site that this node cannot probe, what is wrong with the server beside it, and a file that may stop this node. */
 static void describe_trouble(struct daemon *d, service_id service, char *out, size_t capacity_bytes)
 {
     const char *name = d->node.state->services[service].config.name;
@@ -135,6 +135,10 @@ static void describe_trouble(struct daemon *d, service_id service, char *out, si
     else if (guard != NULL && guard->rejoiner != NULL && rejoiner_flaw(guard->rejoiner)[0] != '\0')
         text_set(out, capacity_bytes, "the server of %s at %s could not follow %s", name, d->config->site,
                  rejoiner_flaw(guard->rejoiner));
+    else if (d->remote_file != NULL)
+        text_set(out, capacity_bytes,
+                 "%s would stop if the file server of %s were lost: keep that file on a local disk, and restart coordd",
+                 daemon_name(d), d->remote_file);
 }
 
 /* What is wrong with this node or the server beside it, but would not hold a failover up. */

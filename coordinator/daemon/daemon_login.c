@@ -28,9 +28,8 @@ static const char rights_sql[] =
     "SELECT CASE WHEN NOT " PROMOTE_RIGHTS_SQL " THEN 'no_rights'"
     " WHEN current_setting('allow_alter_system', true) = 'off' THEN 'no_alter_system' ELSE 'none' END,"
     /* The remark. */
-    " coalesce((SELECT format('database %s is near a wraparound of its transaction or multixact ids, which stops "
-    "writes at"
-    " any site. End old transactions, and VACUUM it', datname) FROM pg_database"
+    " coalesce((SELECT format('database %s is near a wraparound of its transaction or multixact ids,"
+    " which stops writes at any site. End old transactions, and VACUUM it', datname) FROM pg_database"
     /* -2 marks the remains of a DROP DATABASE, whose age does not count. */
     "  WHERE datconnlimit <> -2 AND greatest(age(datfrozenxid), mxid_age(datminmxid)) > " ID_AGE_MAX " LIMIT 1),"
     /* An old primary keeps its last statistics while it is a standby. */

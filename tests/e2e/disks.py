@@ -224,3 +224,27 @@ def a_start_that_has_waited_for_a_volume_does_not_outlast_a_pause(stage: Stage) 
     stage.expect(not (lab.try_write("site-a") or "event=server_started" in node.log.read_text(encoding="utf-8")), "the server is left alone")
     node.ctl_text("resume", "app")
     lab.until(lambda: lab.try_write("site-a"), 60, "a write at the server that was started again")
+
+
+@scenario(suite="on-call")
+def a_secret_or_a_certificate_on_a_file_server_is_told_at_every_node(stage: Stage) -> None:
+    lab, node, volume = stage.lab, stage.lab.node("site-b"), stage.lab.work / "volume"
+    sound = node.config_file.read_text(encoding="utf-8")
+
+    def restart_with(config: str) -> None:
+        node.kill()
+        node.config_file.write_text(config, encoding="utf-8")
+        node.start()
+
+    program = disk.mount_faultfs(lab.build / "tests/faultfs", volume)
+    try:
+        for file in (lab.dns.key_file, node.certificates / "authority.crt"):
+            copy = volume / file.name
+            subprocess.run(["cp", file, copy], user=USER, group=USER, check=True)
+            restart_with(sound.replace(str(file), str(copy)))
+            lab.until(lambda: f"b1 would stop if the file server of {copy}" in lab.node("site-c").ctl_text("status"), 30, "a warning")
+            stage.await_health("warning", "a failover may not work")
+        restart_with(sound)
+    finally:
+        program.communicate(timeout=10)
+    stage.await_health("ok", "site-b is ready")
