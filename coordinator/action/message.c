@@ -74,6 +74,8 @@ static void on_answer(void *ctx, const struct http_response *response, const str
         err == NULL && (response->status_code == 429 || response->status_code == 420); /* the second is Statuspage's */
     struct message_result result = { response != NULL ? response->left_out : "", throttled ? THROTTLED_MS : 0 };
 
+    if (throttled && response->retry_after_ms > result.rest_ms)
+        result.rest_ms = response->retry_after_ms;
     if (m->message.receiver.kind == RECEIVER_STATUSPAGE)
         result.rest_ms += m->requests * STATUSPAGE_REQUEST_MS;
     if (err == NULL && is_refusal(&m->message, response->status_code))

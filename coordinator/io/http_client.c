@@ -287,6 +287,7 @@ static void on_transfer_over(struct http *h, CURLcode code)
         (void)curl_easy_getinfo(h->easy, CURLINFO_RESPONSE_CODE, &status_code);
         h->response.status_code = (int)status_code;
         h->response.date_s = http_outcome_date_s(h->easy);
+        h->response.retry_after_ms = http_outcome_retry_after_ms(h->easy);
         h->err = ERROR_NONE;
         conclude(h);
         return;

@@ -52,7 +52,8 @@ struct http_response {
     bool body_cut;
     const char *left_out; /* the recipients that a mail server has refused while it took the mail for others; or "" */
     int64_t date_s;       /* the peer's clock, since 1970; 0: it did not say */
-    int64_t rtt_us;       /* from begin to the last byte */
+    uint32_t retry_after_ms; /* the pause that the peer asks for, cut to a minute; 0: it did not say */
+    int64_t rtt_us;          /* from begin to the last byte */
 };
 
 struct http_client *http_client_create(uv_loop_t *loop, struct resolver *resolver, struct error *err);

@@ -3,6 +3,7 @@
 #include <stdbool.h>
 #include <string.h>
 
+#define RETRY_AFTER_MAX_S 60             /* a proxy that asks for hours must not silence the messages about an outage */
 #define YEAR_3000_S INT64_C(32503680000) /* libcurl reads years of any length; a signature has four digits */
 
 /* Only the words tell that from a server that speaks no TLS, or none that fits. They differ between libcurl 7.88 and 8.14. */
@@ -54,4 +55,12 @@ int64_t http_outcome_date_s(CURL *easy)
     time_t at =
         curl_easy_header(easy, "Date", 0, CURLH_HEADER, -1, &date) == CURLHE_OK ? curl_getdate(date->value, NULL) : -1;
     return at > 0 && at < YEAR_3000_S ? (int64_t)at : 0;
+}
+
+uint32_t http_outcome_retry_after_ms(CURL *easy)
+{
+    curl_off_t asked_s = 0; /* negative for a date in the past */
+
+    (void)curl_easy_getinfo(easy, CURLINFO_RETRY_AFTER, &asked_s);
+    return asked_s > 0 ? (uint32_t)(asked_s < RETRY_AFTER_MAX_S ? asked_s : RETRY_AFTER_MAX_S) * 1000 : 0;
 }

@@ -9,6 +9,7 @@
 
 enum status http_outcome_status(CURLcode code, const char *said); /* of a failure, as http_cb lists them */
 const char *http_outcome_cause(CURL *easy, CURLcode code, const char *said);
-int64_t http_outcome_date_s(CURL *easy); /* the answer's Date, since 1970; 0: it has none */
+int64_t http_outcome_date_s(CURL *easy);          /* the answer's Date, since 1970; 0: it has none */
+uint32_t http_outcome_retry_after_ms(CURL *easy); /* as in struct http_response */
 
 #endif

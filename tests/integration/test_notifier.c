@@ -1,4 +1,5 @@
 /* action/notifier with a receiver that never answers ("chat"), and one whose secret is missing, so that each try fails at once ("pager"). */
+#include "action/message.h"
 #include "action/notifier.h"
 #include "base/text.h"
 #include "core/state.h"
@@ -6,6 +7,7 @@
 
 #include <stdlib.h>
 
+static struct allowed allowed = { .secret_count = 1, .secrets = { { .name = "chat", .from = "env:CHAT" } } };
 static struct state applied;
 static struct script_server chat;
 static struct notifier *notifier;
@@ -58,7 +60,6 @@ static void await_record(uint64_t outage)
 
 static int set_up(void **state)
 {
-    static struct allowed allowed = { .secret_count = 1, .secrets = { { .name = "chat", .from = "env:CHAT" } } };
     const struct notifier_config config = { client, &allowed, NULL, state_now, leads, say_status, submit };
     char url[40];
 
@@ -130,6 +131,36 @@ TEST(a_receiver_that_throttles_one_service_gets_a_rest_from_all)
     for (unsigned asked = asked_count; asked_count == asked;)
         (void)uv_run(&loop, UV_RUN_ONCE);
     assert_int_equal(written_count, 1);
+}
+
+static void keep_rest(void *rest_ms, struct message_result result, const struct error *err)
+{
+    assert_int_equal(err->status, STATUS_FULL);
+    *(uint32_t *)rest_ms = result.rest_ms;
+}
+
+static uint32_t rest_ms_for(const char *retry_after)
+{
+    static char answer[200];
+    const struct message message = { .receiver.to = "chat" };
+    uint32_t rest_ms = UINT32_MAX;
+
+    text_set(answer, sizeof answer, "HTTP/1.1 429 Too Many\r\nRetry-After: %s\r\nContent-Length: 0\r\n\r\n",
+             retry_after);
+    chat.answer = answer;
+    chat.answer_bytes = strlen(answer);
+    assert_non_null(message_begin(client, &allowed, &message, 30000, keep_rest, &rest_ms, NULL));
+    while (rest_ms == UINT32_MAX)
+        (void)uv_run(&loop, UV_RUN_ONCE);
+    return rest_ms;
+}
+
+TEST(a_receiver_gets_the_rest_that_it_asks_for_up_to_a_minute)
+{
+    assert_int_equal(rest_ms_for("30"), 30000);
+    assert_int_equal(rest_ms_for("1"), 5000);
+    assert_int_equal(rest_ms_for("7200"), 60000);
+    assert_int_equal(rest_ms_for("Wed, 21 Oct 2015 07:28:00 GMT"), 5000);
 }
 
 TEST(a_receiver_does_not_inherit_the_failures_of_the_one_that_had_its_place)
