@@ -121,9 +121,7 @@ int ctl_apply(const struct ctl *ctl)
         exit_code = ctl_show(&patient, target, body, print_answer);
     else
         exit_code = ctl_show_until_known(&patient, target, body, print_answer);
-    if (exit_code == CTL_OK && !dry_run)
-        ctl_await_shadow(ctl);
-    return exit_code;
+    return exit_code == CTL_OK && !dry_run ? ctl_await_shadow(ctl) : exit_code;
 }
 
 static void print_file(const struct ctl *ctl, const struct json_t *answer)

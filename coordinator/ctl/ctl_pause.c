@@ -9,6 +9,12 @@
 #define LOOK_MS 100
 #define QUIET_MS 2500 /* the wait is printed only when it has lasted this long */
 
+enum holder_answer {
+    HOLDER_CONFIRMED,
+    HOLDER_LOST,    /* its lease has ended */
+    HOLDER_UNKNOWN, /* it may still write under its deadline */
+};
+
 static bool is_informed(const struct json_t *service)
 {
     return (json_look_bool(service, "paused") || ctl_is(service, "mode", "shadow")) &&
@@ -23,7 +29,7 @@ static bool is_entering_shadow(const struct json_t *service)
 
 /* Waits for one renewal more than the first that is informed. That one may be from before a restart of PostgreSQL, and the node clears
  * synchronous_standby_names only after it. */
-static bool await_renewals(const struct ctl *ctl, const char *path)
+static enum holder_answer await_renewals(const struct ctl *ctl, const char *path)
 {
     int64_t t0_us = clock_now_us(), first_index = 0;
 
@@ -34,10 +40,11 @@ static bool await_renewals(const struct ctl *ctl, const char *path)
         int64_t index = is_informed(service) ? ctl_number(lease, "renewed_index", 0) : 0;
         bool done = ctl_is(lease, "state", "none") || (first_index != 0 && index > first_index);
         bool may_come = ctl_is(lease, "state", "live") && waited_ms < limit_ms;
+        bool lost = lease != NULL && !ctl_is(lease, "state", "live");
 
         json_free(service);
         if (done || !may_come)
-            return done;
+            return done ? HOLDER_CONFIRMED : lost ? HOLDER_LOST : HOLDER_UNKNOWN;
         first_index = index;
         if (!told && waited_ms >= QUIET_MS)
             (void)fprintf(ctl->err,
@@ -47,32 +54,40 @@ static bool await_renewals(const struct ctl *ctl, const char *path)
     }
 }
 
-static void await_holder(const struct ctl *ctl, const char *path, const char *name)
+static int await_holder(const struct ctl *ctl, const char *path, const char *name)
 {
+    enum holder_answer answer;
+
     (void)fflush(ctl->out);
-    if (!await_renewals(ctl, path))
+    answer = await_renewals(ctl, path);
+    if (answer != HOLDER_CONFIRMED)
         (void)fprintf(ctl->err,
                       "coordctl: the primary's node has not confirmed, so writes may still stop with the lease: "
                       "coordctl status %s\n",
                       name);
+    return answer == HOLDER_UNKNOWN ? CTL_TIMED_OUT : CTL_OK;
 }
 
 int ctl_pause(const struct ctl *ctl)
 {
     int exit_code = ctl_service_action(ctl);
 
-    if (exit_code == CTL_OK)
-        await_holder(ctl, ctl_service_path(ctl, "").text, ctl->service);
-    return exit_code;
+    return exit_code == CTL_OK ? await_holder(ctl, ctl_service_path(ctl, "").text, ctl->service) : exit_code;
 }
 
-void ctl_await_shadow(const struct ctl *ctl)
+int ctl_await_shadow(const struct ctl *ctl)
 {
     struct json_t *status = ctl_try_get(ctl, "/v1/status");
     const struct json_t *services = json_look(status, "services");
+    int exit_code = CTL_OK;
     bool waited = false;
 
-    for (size_t i = 0; i < json_item_count(services); i++) {
+    if (services == NULL)
+        (void)fprintf(ctl->err,
+                      "coordctl: %s no longer answers; if a service has entered mode shadow, see coordctl status "
+                      "before you stop its node\n",
+                      ctl_contact(ctl));
+    for (size_t i = 0; exit_code == CTL_OK && i < json_item_count(services); i++) {
         const char *name = ctl_word(json_item(services, i), "name");
         struct ctl_text path = ctl_format("/v1/services/%s", name);
         struct json_t *now;
@@ -81,9 +96,10 @@ void ctl_await_shadow(const struct ctl *ctl)
             continue;
         now = waited ? ctl_try_get(ctl, path.text) : NULL; /* most have confirmed during the first wait */
         if (!is_informed(now))
-            await_holder(ctl, path.text, name);
+            exit_code = await_holder(ctl, path.text, name);
         json_free(now);
         waited = true;
     }
     json_free(status);
+    return exit_code;
 }

@@ -132,7 +132,8 @@ static struct enforcement enforcing(void)
     return (struct enforcement){ .enforcing = true,
                                  .instance = 0xabc,
                                  .known_index = child.state->applied_index,
-                                 .partner.required = service_enforced(&child.state->services[0]) };
+                                 .partner.required =
+                                     child.mode == FIXTURE_UNHEEDING || service_enforced(&child.state->services[0]) };
 }
 
 static void make_service(enum mode mode)
@@ -225,6 +226,15 @@ static void hook_node(void *ctx, struct api_node *out)
         out->leader = 0;
     if (child.mode == FIXTURE_NO_LEADER || child.mode == FIXTURE_LAGGING)
         out->role = "follower";
+}
+
+static size_t hook_seats(void *ctx, struct api_seat *out, size_t capacity)
+{
+    (void)ctx;
+    ASSERT(capacity >= 3);
+    for (unsigned i = 0; i < 3; i++)
+        out[i] = (struct api_seat){ .id = i + 1, .voter = true };
+    return 3;
 }
 
 static void hook_promises(void *ctx, service_id service, struct api_promises *out)
@@ -436,12 +446,6 @@ static void on_term(uv_signal_t *handle, int number)
     child.api = NULL;
 }
 
-static void fail_site_a(void)
-{
-    for (node_id node = 1; node <= 3; node++)
-        opine(node, 0, OPINION_FAILED);
-}
-
 static int child_main(enum fixture_mode mode, const char *certificate)
 {
     struct api_hooks hooks = { .ctx = NULL,
@@ -450,6 +454,7 @@ static int child_main(enum fixture_mode mode, const char *certificate)
                                .promises = hook_promises,
                                .place_known = hook_place_known,
                                .lag = hook_lag,
+                               .seats = mode == FIXTURE_UNHEEDING ? hook_seats : NULL,
                                .submit = hook_submit,
                                .try_place = hook_try_place };
     struct error err = ERROR_NONE;
@@ -467,8 +472,8 @@ static int child_main(enum fixture_mode mode, const char *certificate)
     make_cluster();
     if (mode != FIXTURE_EMPTY)
         make_service(mode == FIXTURE_PROPOSE ? MODE_PROPOSE : MODE_AUTO);
-    if (mode == FIXTURE_PROPOSE)
-        fail_site_a();
+    for (node_id node = 1; mode == FIXTURE_PROPOSE && node <= 3; node++)
+        opine(node, 0, OPINION_FAILED);
     ASSERT(uv_loop_init(&child.loop) == 0);
     ASSERT(uv_timer_init(&child.loop, &child.tick) == 0);
     ASSERT(uv_timer_start(&child.tick, on_tick, TICK_MS, TICK_MS) == 0);
