@@ -164,8 +164,8 @@ static void judge_lost(const struct state *s, service_id service, site_id target
     else if (no_standby)
         api_way_out(out, "%s%s", silence ? repair : "start PostgreSQL and coordd at ", primary);
     else if (resume_is_enough(s, service, now_ms))
-        text_add(out->way_out, sizeof out->way_out, "coordctl resume %s: then the failover may start%s",
-                 svc->config.name, then);
+        text_add(out->way_out, sizeof out->way_out, "%scoordctl resume %s: then the failover may start%s",
+                 svc->paused ? "unless somebody works on that server, " : "", svc->config.name, then);
     else if (may_lose_writes && !silence)
         api_way_out(out, "start PostgreSQL and coordd at %s; or, %s: coordctl promote %s -s %s", primary,
                     svc->partner.in_sync && svc->partner.site == target ? "with no acknowledged write lost"
@@ -475,8 +475,9 @@ static void judge_service(const struct state *s, service_id service, const struc
     }
     if (out->health == API_WARNING && (!svc->armed || svc->paused || resume_is_enough(s, service, now_ms)))
         api_way_out(out, "%scoordctl %s %s",
-                    would_stop_writes(s, svc) ? "first make a standby stream, or sync would stop all writes; then "
-                                              : "",
+                    would_stop_writes(s, svc)   ? "first make a standby stream, or sync would stop all writes; then "
+                    : svc->armed && svc->paused ? "when the work that needed the pause is done, "
+                                                : "",
                     svc->armed ? "resume" : "arm", svc->config.name);
 }
 

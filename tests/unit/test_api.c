@@ -504,7 +504,7 @@ TEST(why_tells_the_gates_and_what_happened)
     assert_int_equal(call("POST", "/v1/services/app/pause", NULL), 200);
     assert_int_equal(call("GET", "/v1/services/app/why", NULL), 200);
     assert_string_equal(answer_text("target"), "site-b");
-    assert_string_equal(answer_text("way_out"), "coordctl resume app");
+    assert_string_equal(answer_text("way_out"), "when the work that needed the pause is done, coordctl resume app");
     assert_says(answer_text("summary"), "it is paused by ");
     assert_true(json_item_count(json_look(answer, "gates")) > 5);
     assert_true(json_item_count(json_look(answer, "lines")) > 5);

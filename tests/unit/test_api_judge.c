@@ -131,7 +131,8 @@ TEST_ON(a_lost_primary_is_told_with_what_happens_next, struct core *k)
     assert_string_equal(judge(k)->summary,
                         "primary site-a is down; unless it recovers, a failover to site-b starts now");
     core_app(k)->paused = true;
-    assert_string_equal(judge(k)->way_out, "coordctl resume app: then the failover may start");
+    assert_string_equal(judge(k)->way_out,
+                        "unless somebody works on that server, coordctl resume app: then the failover may start");
     core_app(k)->paused = false;
     core_app(k)->config.mode = MODE_SHADOW;
     assert_string_equal(judge(k)->summary, "primary site-a is down, and the service is not moved: mode is shadow: "
@@ -167,9 +168,8 @@ TEST_ON(a_coordinator_that_stays_dead_is_named_first, struct core *k)
                         "start coordd, or open its port, at site-a; or wait; to fail over now: coordctl promote site-b "
                         "-s app; to prevent the failover: coordctl pause app");
     core_app(k)->paused = true;
-    assert_string_equal(
-        judge(k)->way_out,
-        "start coordd, or open its port, at site-a; or coordctl resume app: then the failover may start");
+    assert_string_equal(judge(k)->way_out, "start coordd, or open its port, at site-a; or unless somebody works on "
+                                           "that server, coordctl resume app: then the failover may start");
     assert_accepted(core_opinion(k, NODE_B, B, OPINION_FAILED, ROLE_UNKNOWN, 1), k);
     assert_string_equal(judge(k)->way_out, "start coordd, or open its port, at site-a");
 }

@@ -34,7 +34,7 @@ TEST_ON(resume_is_not_advised_plainly_when_it_would_stop_the_writes, struct core
 {
     core_app(k)->config.replication = REPLICATION_SYNC;
     core_app(k)->paused = true;
-    assert_string_equal(judge(k)->way_out, "coordctl resume app");
+    assert_string_equal(judge(k)->way_out, "when the work that needed the pause is done, coordctl resume app");
     assert_accepted(core_opinion(k, NODE_B, B, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
     assert_says(judge(k)->way_out, "first make a standby stream");
 }
