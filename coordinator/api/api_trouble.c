@@ -156,14 +156,14 @@ unsigned api_judge_missing(const struct state *s, const struct api_node *node, s
     return found.count;
 }
 
-/* The first that is not well of: the certificates, the disk, `lack`, the identities for Amazon's services. */
+/* The first that is not well of: the worse of certificates and disk, `lack`, the identities for Amazon's services. */
 static struct api_judgement judge_host(const struct api_node *node, struct api_judgement lack)
 {
-    struct api_judgement out = api_judge_certificates(node);
+    struct api_judgement out = api_judge_certificates(node), disk = api_judge_disk(node);
     struct aws_look look;
 
-    if (out.health == API_OK)
-        out = api_judge_disk(node);
+    if (disk.health > out.health)
+        out = disk;
     if (out.health == API_OK)
         out = lack;
     for (unsigned i = 0; out.health == API_OK && node->aws != NULL && aws_look(node->aws, i, &look); i++)
@@ -199,10 +199,12 @@ void api_own_trouble(const struct api *api, struct api_trouble *out)
 {
     struct lacks found = { .s = api_state(api) };
     struct api_node node = api_self(api);
-    struct api_judgement judgement;
+    struct api_judgement judgement = judge_host(&node, found.first);
     struct api_trouble remark = { .text = "" };
 
     memset(out, 0, sizeof *out);
+    if (judgement.health == API_CRITICAL) /* a warning that has stood for months must not hide it */
+        take(out, judgement.summary);
     find_lacks(&node, &found);
     take(out, found.first.summary);
     for (unsigned i = 0; i < found.s->service_end; i++) {
