@@ -101,7 +101,7 @@
     X(FACT_CHECKED, "checked", EVENT_OPERATION, "{service}: the check for {site} scores {score} of 100[: {finding}]") \
     X(FACT_DISARMED, "disarmed", EVENT_ALARM, "{service}: automatic failover is off: the check scores {score}, and the threshold is {threshold} (coordctl drill check {service})") \
     X(FACT_REARMED, "rearmed", EVENT_SERVICE, "{service}: automatic failover is on again: the check scores {score}, and the threshold is {threshold}") \
-    X(FACT_BEHIND, "behind", EVENT_ALARM, "{service}: {site} has received nothing for {ms} ms while {primary} wrote: no failover to this standby until it streams again") \
+    X(FACT_BEHIND, "behind", EVENT_ALARM, "{service}: {site} was not seen to stream for {ms} ms while {primary} wrote: no failover to this standby until its node sees it stream") \
     X(FACT_MACHINE_OFF, "machine_off", EVENT_ALARM, "{service}: the machine of {site} is off: operation {operation} ordered it off and was then aborted. Make sure that the machine is on") \
     X(FACT_MACHINE_MAYBE_OFF, "machine_off", EVENT_ALARM, "{service}: the machine of {site} may be off: operation {operation} ordered it off and was then aborted. Make sure that the machine is on") \
     X(FACT_OTHER_DIRECTORY, "other_directory", EVENT_ALARM, "{service}: the primary at {site} now runs in another data directory. Make sure that the previous server has stopped: no lease or fence will end its writes") \

@@ -38,7 +38,7 @@ TEST_ON(what_it_misses_while_the_primary_writes_makes_it_no_target, struct core 
     pass_lag(k);
     assert_accepted(core_renew(k, true), k);
     assert_true(no(k));
-    assert_true(core_event_says(k, EVENT_ALARM, "has received nothing for"));
+    assert_true(core_event_says(k, EVENT_ALARM, "was not seen to stream for"));
     core_lose_a(k);
     assert_true(no(k));
     assert_accepted(b_says(k, true), k);
