@@ -27,7 +27,15 @@ struct api_judgement api_judge_certificates(const struct api_node *node)
             "the new certificate cannot be used: the old one is in force, and the next start of coordd would fail: %s",
             node->tls_error);
         api_way_out(&out, "install the files that coordctl pki node makes, owned by coordd's account; coordd reads "
-                          "them within a minute");
+                          "them within a minute. Logins to PostgreSQL use the authority's file as it is now");
+    } else if (node->distrusted != NULL && health != API_CRITICAL) {
+        api_say(&out, API_WARNING,
+                "this node's tls.authority lacks the authority of %s's certificate, so the two cannot connect again",
+                node->distrusted);
+        api_way_out(&out,
+                    "before you restart a node, add that authority to the file, or give %s another certificate "
+                    "(docs/certificates.md)",
+                    node->distrusted);
     }
     return out;
 }
@@ -203,7 +211,7 @@ void api_own_trouble(const struct api *api, struct api_trouble *out)
     struct api_trouble remark = { .text = "" };
 
     memset(out, 0, sizeof *out);
-    if (judgement.health == API_CRITICAL) /* a warning that has stood for months must not hide it */
+    if (judgement.health == API_CRITICAL || node.distrusted != NULL) /* an old warning must not hide these */
         take(out, judgement.summary);
     find_lacks(&node, &found);
     take(out, found.first.summary);
@@ -213,7 +221,7 @@ void api_own_trouble(const struct api *api, struct api_trouble *out)
         if (!found.s->services[i].present)
             continue;
         now = api_promises_of(api, (service_id)i);
-        out->services[i] = found.services[i] || now.trouble[0] != '\0';
+        out->services[i] = found.services[i] || node.distrusted != NULL || now.trouble[0] != '\0';
         take(out, now.trouble);
         take(&remark, now.remark);
         if (api_judge_standby_names(&now, &judgement)) {

@@ -75,6 +75,11 @@ struct daemon_guard { /* one local server's lease_guard, and what was logged abo
 #define DAEMON_EXIT_REMOVED 4   /* this node was removed from the cluster: an operator must act */
 #define DAEMON_EXIT_FATAL 42    /* what was acknowledged could be lost: the supervisor starts the node again */
 
+struct daemon_authority { /* as another node last told it: the connection may have ended for that very reason */
+    node_id node;
+    uint64_t authority; /* tls_context_authority() */
+};
+
 struct daemon {
     const struct node_config *config; /* the caller's: a copy would cost megabytes */
     uv_loop_t loop;
@@ -109,6 +114,8 @@ struct daemon {
     int64_t troubles_us[NODES_MAX];         /* when each was heard */
     int64_t told_us;                        /* when this node last checked itself for warnings */
     bool troubled;                          /* that check found a warning */
+
+    struct daemon_authority authorities[NODES_MAX]; /* by the member's slot */
 
     uv_async_t wake; /* the node's turn has come */
     uv_timer_t tick, beat;

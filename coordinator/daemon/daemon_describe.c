@@ -9,6 +9,19 @@
 /* A node calls itself starting for at most this long: enough to hear a leader. Without one, operators must still learn what the node knows. */
 #define STARTING_US INT64_C(3000000)
 
+/* The name of a node whose certificate this node would refuse at their next connection; NULL: none is known. */
+static const char *distrusted_node(const struct daemon *d)
+{
+    for (unsigned i = 0; d->tls != NULL && i < NODES_MAX; i++) {
+        const struct daemon_authority *told = &d->authorities[i];
+
+        if (told->node != 0 && told->node == d->node.state->members[i].id &&
+            !tls_context_trusts(d->tls, told->authority))
+            return d->node.state->members[i].name;
+    }
+    return NULL;
+}
+
 static void describe_node(void *ctx, struct api_node *out)
 {
     struct daemon *d = ctx;
@@ -29,6 +42,7 @@ static void describe_node(void *ctx, struct api_node *out)
         out->validity = tls_context_validity(d->tls);
     out->signer = d->tls;
     out->tls_error = d->tls_error;
+    out->distrusted = distrusted_node(d);
     out->data_dir = d->config->data_dir;
     out->refused_commands = d->node.refused_commands;
     out->snapshot_bytes = d->node.snapshot_bytes;

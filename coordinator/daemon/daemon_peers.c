@@ -1,5 +1,5 @@
-/* Messages that tell an operator at another node what only this host knows: whether it can log in to the servers of a new services file, and its warnings. They
- * may be lost; no failover depends on them. */
+/* Messages that tell an operator at another node what only this host knows: whether it can log in to the servers of a new services file, its warnings, and which
+ * authority has signed its certificate. They may be lost; no failover depends on them. */
 #include "daemon/daemon.h"
 
 #include <stdlib.h>
@@ -39,6 +39,16 @@ static bool message_send(const struct daemon *d, node_id to, enum node_message t
 
     return link != NULL && codec_written(c, &length) == STATUS_OK &&
            link->send(link->ctx, to, (uint8_t)type, bytes, length) == STATUS_OK;
+}
+
+static void message_send_to_all(const struct daemon *d, enum node_message type, const struct codec *c,
+                                const uint8_t *bytes)
+{
+    const struct member *members = d->node.state->members;
+
+    for (unsigned i = 0; i < NODES_MAX; i++)
+        if (members[i].id != 0 && members[i].id != d->config->id)
+            (void)message_send(d, members[i].id, type, c, bytes);
 }
 
 static bool message_is_whole(const struct codec *c)
@@ -183,7 +193,6 @@ static void on_trouble(struct daemon *d, node_id from, struct codec *c)
 /* A warning is sent only if the previous check found one, too: a node's first probes of a new service tell nothing yet. */
 static void tell_trouble(struct daemon *d)
 {
-    const struct state *s = d->node.state;
     struct api_trouble trouble;
     uint8_t bytes[MESSAGE_BYTES];
     struct codec c;
@@ -196,9 +205,30 @@ static void tell_trouble(struct daemon *d)
     keep_trouble(d, d->config->id, &trouble);
     message_begin(d, &c, bytes);
     codec_trouble(&c, &trouble);
-    for (unsigned i = 0; i < NODES_MAX; i++)
-        if (s->members[i].id != 0 && s->members[i].id != d->config->id)
-            (void)message_send(d, s->members[i].id, MESSAGE_TROUBLE, &c, bytes);
+    message_send_to_all(d, MESSAGE_TROUBLE, &c, bytes);
+}
+
+/* --- authorities. Connections outlive a change of certificates, so a node that lacks the new authority would find out only at the next fault. --- */
+
+static void tell_authority(struct daemon *d)
+{
+    uint64_t authority = tls_context_authority(d->tls);
+    uint8_t bytes[MESSAGE_BYTES];
+    struct codec c;
+
+    message_begin(d, &c, bytes);
+    codec_u64(&c, &authority);
+    message_send_to_all(d, MESSAGE_AUTHORITY, &c, bytes);
+}
+
+static void on_authority(struct daemon *d, node_id from, struct codec *c)
+{
+    int slot = state_member_slot(d->node.state, from);
+    struct daemon_authority told = { .node = from };
+
+    codec_u64(c, &told.authority);
+    if (slot >= 0 && message_is_whole(c))
+        d->authorities[slot] = told;
 }
 
 /* --- the daemon's turns --- */
@@ -222,6 +252,8 @@ void daemon_on_message(void *ctx, node_id from, uint8_t type, const uint8_t *byt
         on_answer(d, from, &c);
     else if (type == MESSAGE_TROUBLE)
         on_trouble(d, from, &c);
+    else if (type == MESSAGE_AUTHORITY)
+        on_authority(d, from, &c);
 }
 
 void daemon_peers_beat(struct daemon *d)
@@ -237,6 +269,8 @@ void daemon_peers_beat(struct daemon *d)
         return;
     d->told_us = now_us;
     tell_trouble(d);
+    if (d->tls != NULL)
+        tell_authority(d);
     for (unsigned i = 0; i < NODES_MAX; i++)
         if (now_us - d->troubles_us[i] > TROUBLE_US)
             memset(&d->troubles[i], 0, sizeof d->troubles[i]);

@@ -43,6 +43,11 @@ const struct tls_identity *tls_context_identity(const struct tls_context *c);
 
 struct tls_validity tls_context_validity(const struct tls_context *c);
 
+/* Names the authority at the top of our own chain: the first bytes of the SHA-256 of its public key. For warnings only; it proves nothing. */
+uint64_t tls_context_authority(const struct tls_context *c);
+/* Is an authority of that name among the trusted ones? */
+bool tls_context_trusts(const struct tls_context *c, uint64_t authority);
+
 /* A seal (HMAC-SHA256) that only the holder of our private key can make or verify, for data that this side gives out and later gets back. Begin the
  * bytes with the seal's purpose. */
 #define TLS_SEAL_BYTES 32

@@ -16,8 +16,7 @@
 #include <string.h>
 
 #define FILE_MAX_BYTES (256 * 1024)
-#define CHAIN_MAX 8        /* intermediate certificates that we send */
-#define AUTHORITIES_MAX 16 /* in one file */
+#define CHAIN_MAX 8 /* intermediate certificates that we send */
 #define VERIFY_DEPTH 5
 
 /* ---- files ---- */
@@ -204,6 +203,17 @@ static enum status load_certificate(struct tls_context *c, struct error *err)
     return err->status;
 }
 
+static uint64_t authority_name(const X509 *authority)
+{
+    uint8_t digest[EVP_MAX_MD_SIZE];
+    uint64_t name = 0;
+
+    ASSERT(X509_pubkey_digest(authority, EVP_sha256(), digest, NULL) == 1);
+    for (size_t i = 0; i < sizeof name; i++)
+        name = name << 8 | digest[i];
+    return name;
+}
+
 static enum status load_authority(struct tls_context *c, struct error *err)
 {
     STACK_OF(X509) *all = certificates_read(c, FILE_AUTHORITY, AUTHORITIES_MAX, err);
@@ -218,12 +228,13 @@ static enum status load_authority(struct tls_context *c, struct error *err)
                       c->paths[FILE_AUTHORITY], i + 1);
         ASSERT(X509_STORE_add_cert(SSL_CTX_get_cert_store(c->ssl), one) == 1);
         ASSERT(SSL_CTX_add_client_CA(c->ssl, one) == 1);
+        c->trusted[c->trusted_count++] = authority_name(one);
     }
     sk_X509_pop_free(all, X509_free);
     return err->status;
 }
 
-int tls_verify_timeless(const struct tls_context *c, X509 *certificate, STACK_OF(X509) * chain, int64_t *end_s)
+int tls_verify_timeless(const struct tls_context *c, X509 *certificate, STACK_OF(X509) * chain, struct tls_way *out)
 {
     X509_STORE_CTX *check = X509_STORE_CTX_new();
     int code = X509_V_OK;
@@ -234,13 +245,13 @@ int tls_verify_timeless(const struct tls_context *c, X509 *certificate, STACK_OF
     if (X509_verify_cert(check) != 1) {
         code = X509_STORE_CTX_get_error(check);
         ASSERT(code != X509_V_OK);
-    } else if (end_s != NULL) {
+    } else if (out != NULL) {
         const STACK_OF(X509) *way = X509_STORE_CTX_get0_chain(check);
-        *end_s = INT64_MAX;
+        *out = (struct tls_way){ .end_s = INT64_MAX, .top = authority_name(sk_X509_value(way, sk_X509_num(way) - 1)) };
         for (int i = sk_X509_num(way) > 1 ? 1 : 0; i < sk_X509_num(way); i++) {
             int64_t one_s = seconds_of(X509_get0_notAfter(sk_X509_value(way, i)));
-            if (one_s < *end_s)
-                *end_s = one_s;
+            if (one_s < out->end_s)
+                out->end_s = one_s;
         }
     }
     X509_STORE_CTX_free(check);
@@ -254,10 +265,13 @@ static enum status check_own(struct tls_context *c, struct error *err)
 {
     X509 *own = SSL_CTX_get0_certificate(c->ssl);
     STACK_OF(X509) *chain = NULL;
+    struct tls_way way = { 0 };
     int code;
 
     ASSERT(SSL_CTX_get0_chain_certs(c->ssl, &chain) == 1);
-    code = tls_verify_timeless(c, own, chain, &c->validity.authority_end_s);
+    code = tls_verify_timeless(c, own, chain, &way);
+    c->validity.authority_end_s = way.end_s;
+    c->authority = way.top;
     if (code != X509_V_OK)
         return error_set(err, STATUS_INVALID, "certificate %s cannot be verified by the authority in %s: %s",
                          c->paths[FILE_CERTIFICATE], c->paths[FILE_AUTHORITY], X509_verify_cert_error_string(code));
@@ -359,6 +373,19 @@ bool tls_context_stale(const struct tls_context *c)
 const struct tls_identity *tls_context_identity(const struct tls_context *c)
 {
     return &c->identity;
+}
+
+uint64_t tls_context_authority(const struct tls_context *c)
+{
+    return c->authority;
+}
+
+bool tls_context_trusts(const struct tls_context *c, uint64_t authority)
+{
+    for (unsigned i = 0; i < c->trusted_count; i++)
+        if (c->trusted[i] == authority)
+            return true;
+    return false;
 }
 
 struct tls_validity tls_context_validity(const struct tls_context *c)

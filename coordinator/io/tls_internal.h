@@ -8,6 +8,8 @@
 #include <sys/types.h>
 #include <time.h>
 
+#define AUTHORITIES_MAX 16 /* in one file */
+
 enum { FILE_CERTIFICATE, FILE_KEY, FILE_AUTHORITY, FILE_COUNT };
 
 struct tls_file_stamp { /* what tells one version of a file from the next */
@@ -23,14 +25,20 @@ struct tls_context {
     SSL_CTX *ssl;
     struct tls_identity identity;
     struct tls_validity validity;
+    uint64_t authority, trusted[AUTHORITIES_MAX]; /* tls_context_authority() */
+    unsigned trusted_count;
 };
 
 /* False: the certificate does not have exactly one coord: URI, or that URI is malformed. */
 bool tls_identity_of(X509 *certificate, struct tls_identity *out);
 
-/* X509_V_OK, or why no authority of `c` vouches for the certificate. Ignores the time. `end_s` may be NULL; it gets the earliest end of an authority
- * on the way. */
-int tls_verify_timeless(const struct tls_context *c, X509 *certificate, STACK_OF(X509) * chain, int64_t *end_s);
+struct tls_way {   /* the authorities above a certificate */
+    int64_t end_s; /* the earliest of their ends */
+    uint64_t top;  /* tls_context_authority() */
+};
+
+/* X509_V_OK, or why no authority of `c` vouches for the certificate. Ignores the time. `out` may be NULL. */
+int tls_verify_timeless(const struct tls_context *c, X509 *certificate, STACK_OF(X509) * chain, struct tls_way *out);
 
 /* OpenSSL's text for the first thing that went wrong; its queue is empty then. */
 const char *tls_openssl_reason(void);

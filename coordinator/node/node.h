@@ -34,7 +34,8 @@ enum node_message {
     MESSAGE_PROMISE_ANSWER,
     MESSAGE_TRIAL_ASK, /* this and what follows is the daemon's own */
     MESSAGE_TRIAL_ANSWER,
-    MESSAGE_TROUBLE
+    MESSAGE_TROUBLE,
+    MESSAGE_AUTHORITY
 };
 
 struct node_look { /* what this node's probes say of one site of a service */

@@ -73,6 +73,29 @@ class Certificates(support.LabTest):
         self.start("site-b")
         self.await_leader(*SITES)
 
+    def test_a_node_that_lacks_the_new_authority_says_so_while_it_is_still_connected(self):
+        self.start(*SITES)
+        self.await_leader(*SITES)
+        forgotten, renewed, witness = (self.lab.node(site) for site in SITES)
+        new, pki = self.lab.make_directory("pki-new") / "authority", [str(renewed.programs / "coordctl"), "pki"]
+        self.lab.processes.run([*pki, "init", str(new), "--name", "new"], user=postgres.USER)
+        self.lab.processes.run([*pki, "node", str(new), renewed.name, "--id", str(renewed.me.id)], user=postgres.USER)
+
+        def trust_both(node):
+            (node.certificates / "authority.crt").write_bytes(b"".join((each / "authority.crt").read_bytes() for each in (new, node.authority)))
+            self.hang_up(node, "event=certificates_read ")
+
+        trust_both(witness)
+        self.issue(renewed, "--days", "5")
+        self.hang_up(renewed, "event=certificates_read ")
+        self.lab.until(lambda: "b1: this node's certificate ends" in forgotten.ctl_text("status"), 30, "a connection from b1 to a1")
+        for name in ("node.crt", "node.key"):
+            shutil.copyfile(new / renewed.name / name, renewed.certificates / name)
+        trust_both(renewed)
+        self.lab.until(lambda: "a1: this node's tls.authority lacks the authority of b1" in witness.ctl_text("status"), 30, "a warning")
+        trust_both(forgotten)
+        self.lab.until(lambda: "lacks the authority" not in witness.ctl_text("status"), 30, "the end of that warning")
+
     def test_who_shows_the_wrong_thing_does_not_start(self):
         node, other = self.lab.node("site-a"), self.lab.node("site-b")
         for name in ("node.crt", "node.key"):

@@ -275,40 +275,61 @@ TEST(another_timing_in_the_nodes_file_is_a_warning_about_every_service)
     assert_says(other.text, "timing is not the cluster's");
 }
 
-static void only_a_trouble(void *ctx, service_id service, struct api_promises *out)
+static struct api_node host;
+static const char *service_trouble;
+
+static void as_the_service_is(void *ctx, service_id service, struct api_promises *out)
 {
     (void)ctx, (void)service;
-    text_set(out->trouble, sizeof out->trouble, "a trouble");
+    text_set(out->trouble, sizeof out->trouble, "%s", service_trouble);
 }
 
-static void a_full_disk_and_a_bad_certificate(void *ctx, struct api_node *out)
+static void as_the_host_is(void *ctx, struct api_node *out)
 {
-    *out = (struct api_node){ .allowed = &((struct daemon *)ctx)->config->allowed,
-                              .tls_error = "bad",
-                              .space.level = SPACE_SHORT,
-                              .data_dir = "/d" };
+    static struct allowed nothing;
+
+    (void)ctx;
+    *out = host;
+    out->allowed = &nothing;
+}
+
+static void tell_others(struct api_trouble *out)
+{
+    static struct state s;
+    static struct daemon d;
+    const struct api_hooks hooks = {
+        .ctx = &d, .state = state_of, .node = as_the_host_is, .promises = as_the_service_is
+    };
+    struct api *api;
+    bool closed = false;
+
+    d.node.state = &s;
+    s.service_end = 1;
+    s.services[0].present = true;
+    assert_int_equal(uv_loop_init(&d.loop), 0);
+    api = api_create(&d.loop, &hooks);
+    api_own_trouble(api, out);
+    api_destroy(api, set_flag, &closed);
+    (void)uv_run(&d.loop, UV_RUN_DEFAULT);
+    assert_true(closed && uv_loop_close(&d.loop) == 0);
 }
 
 TEST(other_nodes_are_told_what_is_critical_before_any_warning)
 {
-    static struct node_config config;
-    static struct state s;
-    static struct daemon d;
-    const struct api_hooks hooks = {
-        .ctx = &d, .state = state_of, .node = a_full_disk_and_a_bad_certificate, .promises = only_a_trouble
-    };
     struct api_trouble told;
-    struct api *api;
-    bool closed = false;
 
-    d.config = &config;
-    d.node.state = &s;
-    s.services[s.service_end++].present = true;
-    assert_int_equal(uv_loop_init(&d.loop), 0);
-    api = api_create(&d.loop, &hooks);
-    api_own_trouble(api, &told);
-    api_destroy(api, set_flag, &closed);
-    (void)uv_run(&d.loop, UV_RUN_DEFAULT);
-    assert_true(closed && uv_loop_close(&d.loop) == 0);
+    host = (struct api_node){ .tls_error = "bad", .space.level = SPACE_SHORT, .data_dir = "/d" };
+    service_trouble = "a trouble";
+    tell_others(&told);
     assert_says(told.text, "would not start again");
+}
+
+TEST(a_missing_authority_is_a_warning_about_every_service)
+{
+    struct api_trouble told;
+
+    host = (struct api_node){ .distrusted = "b1" };
+    service_trouble = "";
+    tell_others(&told);
+    assert_true(told.services[0]);
 }
