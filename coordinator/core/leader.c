@@ -267,6 +267,7 @@ static bool next_give_up(const struct leader *l, const struct state *s, service_
     const struct service *svc = &s->services[service];
     const struct operation *op = &svc->operation;
     const struct opinion *own = service_opinion(s, svc, op->from, svc->lease.holder);
+    bool wrote_on = promotion_lacks_unleased_writes(svc, operation_candidate(op, op->to));
     struct phrase why;
     struct plan_wait wait;
 
@@ -275,7 +276,7 @@ static bool next_give_up(const struct leader *l, const struct state *s, service_
     if (promotion_lacks_too_much(s, op) && promotion_candidate(s, op, &why) == SITE_NONE)
         return undo(op, out, why);
     if (!state_heard(s, svc->lease.holder) ||
-        (!target_lost(s, op) &&
+        (!target_lost(s, op) && !wrote_on &&
          l->counted_us - l->candidate_us[service] < GIVE_UP_US + (int64_t)svc->lease.ttl_ms * 1000))
         return false;
     if (own->role != ROLE_PRIMARY || (own->word != OPINION_UP && own->word != OPINION_GRAY) ||
@@ -285,6 +286,8 @@ static bool next_give_up(const struct leader *l, const struct state *s, service_
         return undo(
             op, out,
             phrase_of(PHRASE_ONLY_OLD_ANSWERS, "%s\t%s", state_site_name(s, op->from), state_site_name(s, op->to)));
+    if (wrote_on)
+        return undo(op, out, why);
     plan_wait(s, op, &wait); /* for a standby, or for the proof before it */
     return undo(op, out,
                 phrase_of(PHRASE_IN_VAIN, "%s\t%d\t%s", state_site_name(s, op->from), (int)(GIVE_UP_US / 1000000),

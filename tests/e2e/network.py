@@ -227,3 +227,22 @@ def inside_writer(stage: Stage) -> Writer:
     inside = stage.lab.sql_writer("site-a", inside=True, threads=1)
     inside.await_acks(20)
     return inside
+
+
+@scenario(isolated=True, suite="on-call")
+def a_primary_that_was_cut_off_in_a_pause_keeps_what_it_wrote_meanwhile(stage: Stage) -> None:
+    lab, witness = stage.lab, stage.lab.node("site-c")
+    lab.sql_writer("site-a", inside=True, threads=1)
+    witness.ctl_text("pause", "app")
+    lab.network.cut("site-a")
+    stage.await_health("critical", "it is paused")
+    witness.ctl_text("resume", "app")
+    stage.await_health("critical", "waiting is not enough")
+    time.sleep(10)  # max_lag_seconds
+    lab.network.heal()
+    lab.until(lambda: "without a lease for longer than" in witness.ctl_text("events"), 60, "the end of the failover")
+    stage.expect("the operation has waited" not in witness.ctl_text("events"), "it is undone without a further wait")
+    lab.until(lambda: lab.try_write("site-a"), 60, "a write at site-a")
+    lab.server("site-a").await_streaming(lab.server("site-b"), 60)
+    counted = lab.count(old="site-b", new="site-a")
+    stage.expect_writes(counted.lost == 0 and counted.at_old == 0, f"{counted.acknowledged} writes acknowledged, {counted.lost} lost")

@@ -258,3 +258,46 @@ TEST_ON(nobody_is_told_to_give_up_on_a_promotion, struct core *k)
     assert_accepted(core_promote(k, B) && core_assign(k, STEP_PROMOTE, B) && core_failed(k, STEP_PROMOTE, B), k);
     assert_true(advises_patience(k));
 }
+
+/* A is lost, and its node fences it `away_ms` after the last renewal. B has all up to 100. */
+static site_id candidate_after(struct core *k, bool enforcing, int64_t away_ms, uint64_t end_lsn)
+{
+    assert_accepted(core_renew(k, enforcing), k);
+    core_begin_failover(k);
+    sever_at(k, B, 1, 100);
+    assert_true(k->now_ms <= core_app(k)->renewed_ms + away_ms);
+    k->now_ms = core_app(k)->renewed_ms + away_ms;
+    assert_accepted(core_assign(k, STEP_FENCE, A) && core_done_at(k, STEP_FENCE, A, end_lsn), k);
+    return candidate(k);
+}
+
+TEST_ON(a_primary_that_wrote_on_without_a_lease_is_not_replaced_when_it_comes_back, struct core *k)
+{
+    struct plan_wait wait;
+
+    core_app(k)->config.max_lag_ms = 100000;
+    assert_int_equal(candidate_after(k, false, 101000, 200), SITE_NONE);
+    assert_refused(core_promote(k, B), k);
+    plan_wait(&k->state, core_operation(k), &wait);
+    assert_says(phrase_say(wait.what).text, "site-a may have taken writes without a lease");
+    core_operation(k)->overrides = 1u << GATE_GAP;
+    assert_int_equal(candidate(k), B);
+}
+
+TEST_ON(writes_without_a_lease_may_be_lost_within_max_lag_seconds, struct core *k)
+{
+    core_app(k)->config.max_lag_ms = 100000;
+    assert_int_equal(candidate_after(k, false, 99000, 200), B);
+}
+
+TEST_ON(a_primary_that_wrote_nothing_without_its_lease_is_replaced_however_late, struct core *k)
+{
+    assert_int_equal(candidate_after(k, false, 900000, 100), B);
+}
+
+TEST_ON(a_primary_that_enforced_its_lease_is_replaced_however_late_unless_it_was_seen_to_write, struct core *k)
+{
+    assert_int_equal(candidate_after(k, true, 900000, 200), B);
+    core_app(k)->proof.veto.epoch = core_app(k)->lease.epoch;
+    assert_int_equal(candidate(k), SITE_NONE);
+}
