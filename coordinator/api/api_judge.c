@@ -356,8 +356,11 @@ static bool judge_refusal(const struct state *s, const struct service *svc, cons
                 "PostgreSQL of %s refuses all writes, for %" PRId64 " s, though its lease is live%s%s", primary,
                 promises->refused_ms / 1000, promises->refused[0] != '\0' ? ": lease_guard says " : "",
                 promises->refused);
-        api_way_out(out, "coordctl status at node %s, or PostgreSQL's log, shows the reason; or restart PostgreSQL",
-                    state_node_name(s, svc->lease.holder));
+        if (state_heard(s, svc->lease.holder))
+            api_way_out(out, "coordctl status at node %s, or PostgreSQL's log, shows the reason; or restart PostgreSQL",
+                        state_node_name(s, svc->lease.holder));
+        else /* the log still counts a ttl that was longer */
+            api_way_to_lease(s, svc->primary, out);
     }
     return true;
 }

@@ -546,3 +546,12 @@ TEST_ON(status_does_not_deny_a_write_that_a_node_has_seen, struct core *k)
     assert_accepted(core_sight(k, NODE_C, k->state.applied_index), k);
     assert_says(judge(k)->summary, "a write without a lease was seen");
 }
+
+TEST_ON(a_closed_guard_beside_a_silent_node_is_not_cured_by_a_restart_of_postgres, struct core *k)
+{
+    const struct api_promises seen = { .serving = SERVING_BY_LOG, .refused_ms = 5000 };
+
+    assert_says(judge_with(k, &seen)->way_out, "restart PostgreSQL");
+    assert_accepted(core_heard(k, NODE_A, false), k);
+    assert_says(judge_with(k, &seen)->way_out, "coordd run at site-a");
+}

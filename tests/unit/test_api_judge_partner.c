@@ -178,3 +178,15 @@ TEST_ON(a_standby_that_cannot_connect_to_the_primary_is_not_told_to_start, struc
     assert_accepted(core_opinion(k, NODE_B, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
     assert_says(judge(k)->way_out, "check the network from b1 to PostgreSQL at site-a");
 }
+
+TEST_ON(the_standby_that_holds_up_the_first_lease_is_named, struct core *k)
+{
+    core_app(k)->primary = SITE_NONE;
+    core_app(k)->lease = (struct lease){ 0 };
+    assert_says(judge(k)->summary, "has loaded lease_guard");
+    core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)].role = ROLE_UNKNOWN;
+    assert_int_equal(judge(k)->health, API_CRITICAL);
+    assert_says(judge(k)->summary, "when site-b is seen to be a standby");
+    core_app(k)->armed = false;
+    assert_int_equal(judge(k)->health, API_WARNING);
+}
