@@ -11,9 +11,10 @@
 #include <string.h>
 
 static const struct field file_fields[] = {
-    FIELD_LIST(services_config, services, count, "services", RECORDS, .required = true, .record = &service_record,
-               .min = -1,
-               .help = "Every service of the cluster. One that is missing is removed, once its lease has ended."),
+    FIELD_LIST(
+        services_config, services, count, "services", RECORDS, .required = true, .record = &service_record, .min = -1,
+        .help =
+            "Every service of the cluster. One that is missing is removed, once it is paused and its lease has ended."),
 };
 const struct record services_record = RECORD("services", file_fields);
 

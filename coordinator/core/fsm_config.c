@@ -52,20 +52,34 @@ static bool misleads_teardown(const struct service *svc, const struct service_co
     return !record_equal(record_field(&service_record, "runbooks")->record, was, is);
 }
 
+static bool drops_a_site(const struct service_config *now, const struct service_config *next)
+{
+    for (unsigned i = 0; i < now->site_count; i++)
+        if (service_config_site(next, now->sites[i].site) == NULL)
+            return true;
+    return false;
+}
+
+/* The end of the lease alone is no sign that a service is given up: it may be waiting for its failover. */
+static const char *removal_refused(const struct service *svc)
+{
+    if (lease_runs(&svc->lease) || (service_enforced(svc) && svc->primary != SITE_NONE))
+        return "it is in use but missing from the file: check its name for a typo. To remove it: pause it, stop coordd "
+               "at its primary, and wait one ttl";
+    if (service_promises_may_run(svc))
+        return "promises may still let its primary write: start coordd at a standby's site, wait one ttl, and apply "
+               "again";
+    return NULL;
+}
+
 /* NULL if the service's configuration may be replaced by `next` now (NULL: removed). Else why not. */
-static const char *change_refused(const struct service *svc, const struct service_config *next)
+static const char *change_refused(const struct state *s, const struct service *svc, const struct service_config *next)
 {
     if (operation_active(&svc->operation) && (next == NULL || !mends_steps(svc, next)))
         return "an operation is active: finish or abort it first (once the database has moved, `takeover` may be "
                "corrected)";
     if (next == NULL)
-        return lease_runs(&svc->lease)
-                   ? "it is in use but missing from the file: check its name for a typo. To remove it: pause it, stop "
-                     "coordd at its primary, and wait one ttl"
-               : service_promises_may_run(svc)
-                   ? "promises may still let its primary write: start coordd at a standby's "
-                     "site, wait one ttl, and apply again"
-                   : NULL;
+        return removal_refused(svc);
     if (misleads_teardown(svc, next))
         return "drill-isolated cannot change before its drill is torn down (coordctl drill status)";
     if (svc->primary != SITE_NONE && service_config_site(next, svc->primary) == NULL)
@@ -77,10 +91,14 @@ static const char *change_refused(const struct service *svc, const struct servic
                "two, or first promote another with --force=gap";
     if (drill_active(&svc->drill) && service_config_site(next, svc->drill.home) == NULL)
         return "its drill must return to a site that is missing under sites: coordctl drill stop ends the drill";
-    for (unsigned i = 0; i < svc->config.site_count && service_promises_may_run(svc); i++)
-        if (service_config_site(next, svc->config.sites[i].site) == NULL)
-            return "a site is missing under sites, and its promises may still let the primary write: start coordd "
-                   "there, wait one ttl, and apply again";
+    if (service_promises_may_run(svc) && drops_a_site(&svc->config, next))
+        return "a site is missing under sites, and its promises may still let the primary write: start coordd "
+               "there, wait one ttl, and apply again";
+    /* Another node may hand the holder's renewals on, but they repeat its last own report (core/admission.c). */
+    if (service_enforced(svc) && lease_live(&svc->lease) && !state_heard(s, svc->lease.holder) &&
+        (next->replication != svc->config.replication || drops_a_site(&svc->config, next)))
+        return "its primary's node would not learn of this change: start that node, or coordctl members transfer to "
+               "one that reaches it";
     return NULL;
 }
 
@@ -148,7 +166,7 @@ bool fsm_config_allowed(const struct state *s, const char *name, const struct se
         fsm_refuse(o, "there is no service %s", name);
     if (service == SERVICE_NONE)
         return next != NULL;
-    why = change_refused(&s->services[service], next);
+    why = change_refused(s, &s->services[service], next);
     if (why != NULL)
         fsm_refuse(o, "service %s: %s", name, why);
     return why == NULL;

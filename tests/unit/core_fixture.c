@@ -131,6 +131,12 @@ bool core_remove(struct core *k)
     return core_apply(k);
 }
 
+bool core_pause_and_remove(struct core *k)
+{
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    return core_remove(k);
+}
+
 static void initialise(struct core *k)
 {
     struct command *c = core_command(k, COMMAND_CLUSTER_INIT);

@@ -76,6 +76,7 @@ void core_config(struct service_config *config); /* of the service "app", as cor
 bool core_configure(struct core *k, const struct service_config *config);
 bool core_remove(struct core *k); /* the service "app" */
 bool core_set(struct core *k, enum service_change change);
+bool core_pause_and_remove(struct core *k); /* two entries */
 bool core_heard(struct core *k, node_id node, bool heard);
 bool core_opinion(struct core *k, node_id node, site_id site, enum opinion_word word, enum role role, uint8_t kinds);
 bool core_canary(struct core *k, node_id node, enum role role, enum canary canary); /* at site A, which is up */

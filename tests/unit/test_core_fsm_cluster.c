@@ -146,13 +146,14 @@ TEST_ON(a_service_has_a_name_of_its_own_and_sites_of_the_cluster, struct core *k
     assert_refused(core_configure(k, &config), k);
 }
 
-TEST_ON(a_service_whose_lease_is_live_is_not_removed, struct core *k)
+TEST_ON(a_service_whose_lease_is_live_or_enforced_is_not_removed, struct core *k)
 {
     core_primary(k);
     assert_refused(core_remove(k), k);
     core_expect_reason(k, "it is in use but missing from the file");
     assert_accepted(core_expire(k), k);
-    assert_accepted(core_remove(k), k);
+    assert_refused(core_remove(k), k); /* it waits for its failover */
+    assert_accepted(core_pause_and_remove(k), k);
     assert_false(core_app(k)->present);
 }
 
@@ -162,9 +163,9 @@ TEST_ON(a_service_whose_revoked_lease_may_still_be_acted_on_is_not_removed, stru
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0), k);
     assert_accepted(core_abort(k), k);
     assert_int_equal(core_app(k)->lease.state, LEASE_REVOKED);
-    assert_refused(core_remove(k), k);
+    assert_refused(core_pause_and_remove(k), k);
     assert_accepted(core_expire(k), k);
-    assert_accepted(core_remove(k), k);
+    assert_accepted(core_pause_and_remove(k), k);
 }
 
 TEST_ON(a_new_service_does_not_inherit_the_incidents_of_a_removed_one, struct core *k)
@@ -172,7 +173,8 @@ TEST_ON(a_new_service_does_not_inherit_the_incidents_of_a_removed_one, struct co
     struct service_config config;
 
     core_primary(k);
-    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0) && core_abort(k) && core_expire(k) && core_remove(k), k);
+    assert_accepted(
+        core_start(k, OPERATION_PROMOTE, B, 0) && core_abort(k) && core_expire(k) && core_pause_and_remove(k), k);
     assert_int_equal(k->state.incident_count, 1);
     core_config(&config);
     strcpy(config.name, "billing");
@@ -184,10 +186,10 @@ TEST_ON(a_service_whose_primary_may_go_on_by_promises_is_not_removed, struct cor
 {
     core_primary(k);
     assert_accepted(core_expire_alone(k), k);
-    assert_refused(core_remove(k), k);
+    assert_refused(core_pause_and_remove(k), k);
     core_expect_reason(k, "promises may still let its primary write");
     assert_accepted(core_promises_ended(k, NODE_B), k);
-    assert_accepted(core_remove(k), k);
+    assert_accepted(core_pause_and_remove(k), k);
 }
 
 TEST_ON(a_service_that_comes_back_remembers_nothing, struct core *k)
@@ -200,7 +202,7 @@ TEST_ON(a_service_that_comes_back_remembers_nothing, struct core *k)
     core_primary(k);
     epoch = core_app(k)->lease.epoch;
     assert_accepted(core_expire(k), k);
-    assert_accepted(core_remove(k), k);
+    assert_accepted(core_pause_and_remove(k), k);
     for (size_t i = 0; i < sizeof late / sizeof late[0]; i++) {
         (void)core_command(k, late[i]);
         assert_refused(core_apply(k), k);

@@ -131,7 +131,7 @@ TEST_AFTER(core_setup_bare, a_command_about_no_service_or_operation_is_refused, 
         COMMAND_STEP_SKIP,       COMMAND_STEP_BEGIN,
     };
 
-    assert_accepted(core_remove(k), k);
+    assert_accepted(core_pause_and_remove(k), k);
     for (unsigned i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
         (void)core_command(k, kinds[i]);
         assert_refused(core_apply(k), k);

@@ -208,6 +208,6 @@ TEST_ON(so_is_the_clone_of_a_service_that_is_removed, struct core *k)
 {
     isolate(k);
     assert_accepted(stop(k), k);
-    assert_accepted(core_expire(k) && core_remove(k), k);
+    assert_accepted(core_expire(k) && core_pause_and_remove(k), k);
     assert_true(core_event_says(k, EVENT_ALARM, "may still run at site-b"));
 }

@@ -122,7 +122,7 @@ TEST_ON(a_service_of_one_site_waits_for_no_promises, struct core *k)
     config.site_count = 1;
     assert_accepted(core_configure(k, &config), k);
     assert_accepted(core_expire_alone(k), k);
-    assert_accepted(core_remove(k), k);
+    assert_accepted(core_pause_and_remove(k), k);
 }
 
 /* A second database host at the primary's site: its grant would make the end of *its* lease the proof, and say nothing about the first host. */
@@ -197,4 +197,19 @@ TEST_ON(a_severed_server_binds_its_node, struct core *k)
     assert_accepted(core_heard(k, NODE_B, true), k);
     assert_accepted(core_promote(k, B), k);
     assert_int_equal(core_app(k)->lease.holder, NODE_B);
+}
+
+TEST_ON(a_change_that_an_unheard_holder_would_have_to_know_is_refused, struct core *k)
+{
+    struct service_config sync = core_app(k)->config, alone = sync, tier = sync;
+
+    sync.replication = REPLICATION_SYNC;
+    alone.site_count = 1;
+    tier.tier++;
+    assert_accepted(core_heard(k, NODE_A, false), k);
+    assert_refused(core_configure(k, &sync), k);
+    core_expect_reason(k, "members transfer to one that reaches it");
+    assert_refused(core_configure(k, &alone), k);
+    assert_accepted(core_configure(k, &tier), k);
+    assert_accepted(core_heard(k, NODE_A, true) && core_configure(k, &sync), k);
 }
