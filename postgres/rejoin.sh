@@ -92,17 +92,25 @@ try_tablespaces() {
     done <<<"$spaces"
 }
 
-# On an empty mount point the replay makes each table that it touches again, with zeros for the other pages, and nothing fails. A tablespace that
-# holds only temporary files may be empty; it gets its folder back, without which lease_guard refuses a start.
+# On an empty mount point the replay makes each table that it touches again, with zeros for the other pages, and nothing fails. Only a person may create
+# the missing folder: one that is left below a mount would let every later start pass the same check of lease_guard.
 check_own_volumes() {
-    local link answer
+    local link folder
+    space_folders=()
     for link in "$data"/pg_tblspc/[0-9]*; do
-        [[ -L $link && ${link##*/} =~ ^[0-9]+$ && -z $(find "$link/" -maxdepth 1 -name 'PG_*' 2>/dev/null) ]] || continue
-        answer=$(at_primary "SELECT path, EXISTS (SELECT FROM pg_ls_dir(path, true, false) database, pg_ls_dir(path || database, true, false) file WHERE file ~ '^[0-9]')
-            FROM pg_control_system(), format('pg_tblspc/${link##*/}/PG_%s_%s/', current_setting('server_version_num')::int / 10000, catalog_version_no) path") ||
-            fail "the tablespaces of the new primary cannot be read"
-        [[ $answer =~ /(PG_[0-9_]+)/\|f$ ]] || fail "the tablespace in $(readlink "$link") has no files here: mount its volume; if that is lost, make a new copy"
-        mkdir -m 700 "$link/${BASH_REMATCH[1]}" || fail "the directory $(readlink "$link") of a tablespace is missing here: mount it, or create it for $(id -un)"
+        [[ -L $link && ${link##*/} =~ ^[0-9]+$ ]] || continue
+        folder=PG_$(<"$data/PG_VERSION")_$(control "$data" 'Catalog version number')
+        [ -d "$link/$folder" ] ||
+            fail "the tablespace in $(readlink "$link") has no files here: mount its volume, or make a new copy; only if it held no tables, create $folder in it"
+        space_folders+=("$link/$folder")
+    done
+}
+
+# A rewind removes a folder that the new primary lacks. It held only temporary files (try_tablespaces).
+restore_space_folders() {
+    local folder
+    for folder in "${space_folders[@]}"; do
+        [[ -d $folder || ! -d ${folder%/*} ]] || mkdir -m 700 "$folder"
     done
 }
 
@@ -800,7 +808,7 @@ elif [ -d "$data" ]; then
 else
     copy_anew "$written"
 fi
-check_own_volumes # a rewind removes a folder that the new primary lacks
+restore_space_folders
 start_server
 await_streaming
 save=$(readlink "$begun/saved" || true) # an earlier run may have saved it

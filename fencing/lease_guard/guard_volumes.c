@@ -22,8 +22,9 @@ static void check_tablespace(const char *oid)
     ereport(FATAL,
             (errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
              errmsg("lease_guard: the tablespace in \"%s\" is empty, so a start could damage its tables", target),
-             errhint("Mount its volume. Only if it held no tables, create the directory \"%s/%s\".", target,
-                     TABLESPACE_VERSION_DIRECTORY)));
+             errhint("Mount its volume. Only if it held no tables, or was created during the base backup that is being "
+                     "restored, create the directory \"%s/%s\".",
+                     target, TABLESPACE_VERSION_DIRECTORY)));
 }
 
 void guard_volumes_check(void)

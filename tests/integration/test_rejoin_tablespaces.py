@@ -112,8 +112,11 @@ class TablespacesTest(Pair):
         self.copy_to_the_standby()
         self.part()
         shutil.rmtree(self.here)
-        self.assertIn(f"the directory {self.here} of a tablespace is missing here", self.rejoin().stdout)
+        self.assertIn(f"the tablespace in {self.here} has no files here", self.rejoin().stdout)
         run_as_account("mkdir", self.here)
+        folder = re.search("create (PG_.*) in it", self.rejoin().stdout)[1]
+        self.assertEqual(os.listdir(self.here), [], "a folder below the mount would hide a missing volume later")
+        run_as_account("mkdir", f"{self.here}/{folder}")
         self.assertRegex(self.rejoin().stdout, "rewound; it streams on timeline 2")
         self.assert_whole()
 
