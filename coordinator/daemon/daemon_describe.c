@@ -109,7 +109,7 @@ static bool leads_with_partner(const struct daemon *d, service_id service)
     return partner_wanted(svc) && svc->primary == state_site(d->node.state, d->config->site);
 }
 
-/* The first of: a site that this node cannot probe, what is wrong with the server beside it, and a file that may stop this node. */
+/* The first of: a site that this node cannot probe, and what is wrong with the server beside it. */
 static void describe_trouble(struct daemon *d, service_id service, char *out, size_t capacity_bytes)
 {
     const char *name = d->node.state->services[service].config.name;
@@ -149,13 +149,9 @@ static void describe_trouble(struct daemon *d, service_id service, char *out, si
     else if (guard != NULL && guard->rejoiner != NULL && rejoiner_flaw(guard->rejoiner)[0] != '\0')
         text_set(out, capacity_bytes, "the server of %s at %s could not follow %s", name, d->config->site,
                  rejoiner_flaw(guard->rejoiner));
-    else if (d->remote_file != NULL)
-        text_set(out, capacity_bytes,
-                 "%s would stop if the file server of %s were lost: keep that file on a local disk, and restart coordd",
-                 daemon_name(d), d->remote_file);
 }
 
-/* What is wrong with this node or the server beside it, but would not hold a failover up. */
+/* What is wrong with this node or the server beside it, but would not hold a failover up by itself. */
 static void describe_remark(struct daemon *d, service_id service, char *out, size_t capacity_bytes)
 {
     const char *name = d->node.state->services[service].config.name;
@@ -170,6 +166,10 @@ static void describe_remark(struct daemon *d, service_id service, char *out, siz
         text_set(out, capacity_bytes, "%s at %s: %s", name, d->config->site, guard->remark);
     else if (prober_unlike_primary(d->prober, service, own, unlike, sizeof unlike))
         text_set(out, capacity_bytes, "after a move to %s, %s %s", d->config->site, name, unlike);
+    else if (d->remote_file != NULL)
+        text_set(out, capacity_bytes,
+                 "%s would stop if the file server of %s were lost: keep that file on a local disk, and restart coordd",
+                 daemon_name(d), d->remote_file);
 }
 
 static void describe_lease(void *ctx, service_id service, struct api_promises *out)

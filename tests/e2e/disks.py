@@ -243,8 +243,7 @@ def a_secret_or_a_certificate_on_a_file_server_is_told_at_every_node(stage: Stag
             subprocess.run(["cp", file, copy], user=USER, group=USER, check=True)
             restart_with(sound.replace(str(file), str(copy)))
             lab.until(lambda: f"b1 would stop if the file server of {copy}" in lab.node("site-c").ctl_text("status"), 30, "a warning")
-            stage.await_health("warning", "a failover may not work")
         restart_with(sound)
     finally:
         program.communicate(timeout=10)
-    stage.await_health("ok", "site-b is ready")
+    lab.until(lambda: "file server" not in lab.node("site-c").ctl_text("status"), 30, "the end of that warning")
