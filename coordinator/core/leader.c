@@ -267,7 +267,9 @@ static bool next_give_up(const struct leader *l, const struct state *s, service_
     const struct service *svc = &s->services[service];
     const struct operation *op = &svc->operation;
     const struct opinion *own = service_opinion(s, svc, op->from, svc->lease.holder);
-    bool wrote_on = promotion_lacks_unleased_writes(svc, operation_candidate(op, op->to));
+    bool wrote_on = promotion_lacks_unleased_writes(s, op, operation_candidate(op, op->to));
+    /* The opinion of a node that has just come back may be old, but a position shows that the server has answered the fence. */
+    bool at_once = target_lost(s, op) || (wrote_on && operation_run(op, STEP_FENCE, op->from)->position.known);
     struct phrase why;
     struct plan_wait wait;
 
@@ -276,8 +278,7 @@ static bool next_give_up(const struct leader *l, const struct state *s, service_
     if (promotion_lacks_too_much(s, op) && promotion_candidate(s, op, &why) == SITE_NONE)
         return undo(op, out, why);
     if (!state_heard(s, svc->lease.holder) ||
-        (!target_lost(s, op) && !wrote_on &&
-         l->counted_us - l->candidate_us[service] < GIVE_UP_US + (int64_t)svc->lease.ttl_ms * 1000))
+        (!at_once && l->counted_us - l->candidate_us[service] < GIVE_UP_US + (int64_t)svc->lease.ttl_ms * 1000))
         return false;
     if (own->role != ROLE_PRIMARY || (own->word != OPINION_UP && own->word != OPINION_GRAY) ||
         promotion_candidate(s, op, &why) != SITE_NONE)
@@ -287,7 +288,7 @@ static bool next_give_up(const struct leader *l, const struct state *s, service_
             op, out,
             phrase_of(PHRASE_ONLY_OLD_ANSWERS, "%s\t%s", state_site_name(s, op->from), state_site_name(s, op->to)));
     if (wrote_on)
-        return undo(op, out, why);
+        return undo(op, out, phrase_of(PHRASE_WROTE_ON, "%s", state_site_name(s, op->from)));
     plan_wait(s, op, &wait); /* for a standby, or for the proof before it */
     return undo(op, out,
                 phrase_of(PHRASE_IN_VAIN, "%s\t%d\t%s", state_site_name(s, op->from), (int)(GIVE_UP_US / 1000000),

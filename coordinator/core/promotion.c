@@ -173,19 +173,30 @@ static bool fence_is_void(const struct service *svc)
     return !certificate_counts(&svc->proof, CERT_AGENT, &svc->lease);
 }
 
+/* Since its last renewal. */
+static bool holder_was_away(const struct state *s, const struct service *svc)
+{
+    int slot = state_member_slot(s, svc->lease.holder);
+
+    return slot < 0 || !s->members[slot].heard || s->members[slot].heard_index > svc->lease.renewed_index;
+}
+
 /* A primary that does not enforce its lease, as after a pause, serves the clients at its own site while it is cut off. Nobody sees that, so the standby stays
  * ready. Only the fence tells of those writes, when the site is back. */
-bool promotion_lacks_unleased_writes(const struct service *svc, const struct step_run *standby)
+bool promotion_lacks_unleased_writes(const struct state *s, const struct operation *op, const struct step_run *standby)
 {
-    const struct operation *op = &svc->operation;
+    const struct service *svc = &s->services[op->service];
     const struct step_run *fence = operation_run(op, STEP_FENCE, op->from);
 
     if ((svc->lease.enforcement.enforcing && !service_vetoed(svc)) || ((op->overrides >> GATE_GAP) & 1u) != 0)
         return false;
     if (fence == NULL || fence->state != RUN_DONE || standby == NULL || standby->state != RUN_DONE)
         return false;
-    return fence->position.known && standby->position.known && ahead(&fence->position, &standby->position) &&
-           fence->ended_ms - op->renewed_ms > (int64_t)svc->config.max_lag_ms;
+    if (fence->ended_ms - op->renewed_ms <= (int64_t)svc->config.max_lag_ms)
+        return false;
+    if (!fence->position.known) /* the server has stopped, and only a node that was in contact has told when */
+        return !operation_by_hand(op) && holder_was_away(s, svc);
+    return standby->position.known && ahead(&fence->position, &standby->position);
 }
 
 static bool lacks_too_much(const struct state *s, const struct operation *op, const struct step_run *standby)
@@ -196,7 +207,7 @@ static bool lacks_too_much(const struct state *s, const struct operation *op, co
         return !holds_all(op, standby) || fence_is_void(&s->services[op->service]);
     if (partner_fences(&s->services[op->service]))
         return false; /* no client got an answer for the WAL that this standby lacks */
-    if (promotion_lacks_unleased_writes(&s->services[op->service], standby))
+    if (promotion_lacks_unleased_writes(s, op, standby))
         return true;
     return promotion_lacks(op, standby, &known) > s->services[op->service].config.max_lag_bytes &&
            ((op->overrides >> GATE_GAP) & 1u) == 0;
@@ -219,7 +230,7 @@ static struct phrase lack_reason(const struct state *s, const struct operation *
         return phrase_of(PHRASE_FENCE_VOID, "%s\t%s", state_site_name(s, op->from), site);
     if (op->kind == OPERATION_SWITCHOVER)
         return phrase_of(PHRASE_NOT_ALL_RECEIVED, "%s\t%s\t%" PRIu64, site, state_site_name(s, op->from), bytes);
-    if (promotion_lacks_unleased_writes(&s->services[op->service], standby))
+    if (promotion_lacks_unleased_writes(s, op, standby))
         return phrase_of(PHRASE_LACKS_UNLEASED, "%s\t%s", state_site_name(s, op->from), site);
     return phrase_of(PHRASE_LACKS, "%s\t%" PRIu64 "\t%" PRIu64, site, bytes,
                      s->services[op->service].config.max_lag_bytes);

@@ -36,7 +36,7 @@ site_id promotion_candidate(const struct state *s, const struct operation *op, s
 uint64_t promotion_lacks(const struct operation *op, const struct step_run *standby, bool *known);
 /* A move by hand must be undone: its target lacks more than the policy's lag and nobody has accepted that loss, or in a switchover lacks anything. */
 bool promotion_lacks_too_much(const struct state *s, const struct operation *op);
-/* The standby (may be NULL) lacks WAL of an old primary that may have written without a lease for longer than max_lag_seconds, and nobody has accepted that loss. */
-bool promotion_lacks_unleased_writes(const struct service *svc, const struct step_run *standby);
+/* The standby (may be NULL) may lack WAL of an old primary that may have written without a lease for longer than max_lag_seconds, and nobody has accepted that loss. */
+bool promotion_lacks_unleased_writes(const struct state *s, const struct operation *op, const struct step_run *standby);
 
 #endif

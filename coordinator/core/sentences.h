@@ -185,7 +185,8 @@
     X(PHRASE_EXECUTOR_REMOVED, "executor_removed", "the node that measured the standby at {site} is no member any more, so this operation cannot promote it") \
     X(PHRASE_FENCE_VOID, "fence_void", "{from} may have acknowledged writes after it was fenced, which {to} would lack: coordctl events says why") \
     X(PHRASE_NOT_ALL_RECEIVED, "not_all_received", "{to} has not received all that {from} wrote: {bytes} bytes are missing") \
-    X(PHRASE_LACKS_UNLEASED, "lacks_unleased", "{old} may have taken writes without a lease for longer than max_lag_seconds, and {site} lacks them; to lose them: coordctl promote with --force=ready,gap") \
+    X(PHRASE_LACKS_UNLEASED, "lacks_unleased", "{old} may have taken writes without a lease for longer than max_lag_seconds, and {site} lacks them; to keep them, start the old primary; to lose them: coordctl promote with --force=ready,gap") \
+    X(PHRASE_WROTE_ON, "wrote_on", "{old} answers again, and stays the primary: it may have taken writes without a lease for longer than max_lag_seconds") \
     X(PHRASE_LACKS, "lacks", "{site} lacks {bytes} bytes of WAL, max_lag is {allowed_bytes}; to lose them: coordctl promote with --force=ready,gap") \
     /* What an operation waits for */ \
     X(PHRASE_WAIT_APPROVAL, "wait_approval", "approval") \

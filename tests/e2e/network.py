@@ -229,8 +229,8 @@ def inside_writer(stage: Stage) -> Writer:
     return inside
 
 
-@scenario(isolated=True, suite="on-call")
-def a_primary_that_was_cut_off_in_a_pause_keeps_what_it_wrote_meanwhile(stage: Stage) -> None:
+def cut_off_in_a_pause(stage: Stage) -> None:
+    """Ends with a failover that waits for a proof, while site-a has served its own client for more than max_lag_seconds."""
     lab, witness = stage.lab, stage.lab.node("site-c")
     lab.sql_writer("site-a", inside=True, threads=1)
     witness.ctl_text("pause", "app")
@@ -238,11 +238,45 @@ def a_primary_that_was_cut_off_in_a_pause_keeps_what_it_wrote_meanwhile(stage: S
     stage.await_health("critical", "it is paused")
     witness.ctl_text("resume", "app")
     stage.await_health("critical", "waiting is not enough")
-    time.sleep(10)  # max_lag_seconds
-    lab.network.heal()
-    lab.until(lambda: "without a lease for longer than" in witness.ctl_text("events"), 60, "the end of the failover")
-    stage.expect("the operation has waited" not in witness.ctl_text("events"), "it is undone without a further wait")
+    time.sleep(10)
+
+
+def expect_that_it_stays(stage: Stage) -> None:
+    lab = stage.lab
+    lab.until(lambda: "site-a answers again, and stays the primary" in lab.node("site-c").ctl_text("events"), 60, "the end of the failover")
     lab.until(lambda: lab.try_write("site-a"), 60, "a write at site-a")
     lab.server("site-a").await_streaming(lab.server("site-b"), 60)
     counted = lab.count(old="site-b", new="site-a")
     stage.expect_writes(counted.lost == 0 and counted.at_old == 0, f"{counted.acknowledged} writes acknowledged, {counted.lost} lost")
+
+
+def come_back_stopped(stage: Stage) -> None:
+    stage.lab.server("site-a").stop()
+    stage.lab.network.heal()
+    stage.await_health("critical", "site-a may have taken writes without a lease")
+
+
+@scenario(isolated=True, suite="on-call")
+def a_primary_that_was_cut_off_in_a_pause_keeps_what_it_wrote_meanwhile(stage: Stage) -> None:
+    cut_off_in_a_pause(stage)
+    stage.lab.network.heal()
+    expect_that_it_stays(stage)
+
+
+@scenario(isolated=True, suite="on-call")
+def a_primary_that_was_cut_off_in_a_pause_and_has_stopped_is_awaited(stage: Stage) -> None:
+    cut_off_in_a_pause(stage)
+    come_back_stopped(stage)
+    stage.lab.server("site-a").start()
+    expect_that_it_stays(stage)
+
+
+@scenario(isolated=True, suite="on-call")
+def a_primary_that_was_cut_off_in_a_pause_and_has_stopped_may_be_given_up(stage: Stage) -> None:
+    witness = stage.lab.node("site-c")
+    cut_off_in_a_pause(stage)
+    come_back_stopped(stage)
+    witness.ctl_text("abort", str(witness.service()["operation"]["id"]))
+    stage.lab.until(lambda: witness.ctl_text("promote", "site-b", "-s", "app", "--force=ready,gap", "--reason", "its disk is lost", "--confirm", "app",
+                                             timeout_s=60), 90, "the promotion")
+    stage.moved()
