@@ -37,6 +37,12 @@ static bool missed_too_much(const struct state *s, const struct service *svc, co
     return written_ms - view->unreceived_ms > (int64_t)svc->config.max_lag_ms;
 }
 
+/* Another node hands the holder's renewals on. Perhaps no node that is heard reaches the primary, and only the renewals show that it writes. */
+static bool renews_unheard(const struct state *s, const struct service *svc)
+{
+    return lease_live(&svc->lease) && svc->renewed_ms == s->now_ms && !state_heard(s, svc->lease.holder);
+}
+
 void standby_lag_raised(const struct state *s, struct service *svc)
 {
     for (unsigned i = 0; i < SITES_MAX; i++)
@@ -59,7 +65,7 @@ bool standby_restore_is_recent(const struct service *svc)
 void standby_follow(struct state *s, service_id service)
 {
     struct service *svc = &s->services[service];
-    bool writes = primary_writes(s, svc);
+    bool writes = primary_writes(s, svc) || renews_unheard(s, svc);
 
     for (unsigned i = 0; i < svc->config.site_count; i++) {
         site_id site = svc->config.sites[i].site;

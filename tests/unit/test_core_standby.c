@@ -290,3 +290,15 @@ TEST_ON(after_a_restore_only_a_write_from_afterwards_makes_it_ready, struct core
     assert_accepted(core_renew_as(k, NODE_A, svc->lease.epoch, INSTANCE + 1, svc->lease.ttl_ms), k);
     assert_true(ready_showing(&standby, svc, before_ms));
 }
+
+TEST_ON(renewals_that_are_handed_on_show_that_the_primary_writes, struct core *k)
+{
+    for (unsigned i = 0; i < NODES_MAX; i++)
+        core_app(k)->views[A].opinions[i].word = OPINION_UNKNOWN;
+    assert_accepted(core_renew(k, false) && core_heard(k, NODE_A, false) && b_says(k, false), k);
+    pass_lag(k);
+    assert_accepted(b_says(k, false), k);
+    assert_false(no(k)); /* the site may be dead */
+    assert_accepted(core_renew(k, false), k);
+    assert_true(no(k));
+}
