@@ -192,6 +192,8 @@ static void on_ask(struct node *n, node_id from, const struct promise_ask *ask)
 
     answer.verdict =
         promises_give(&n->promises, n->state, n->config.self, node_acts(n), node_knows_leader(n), from, ask, now_us);
+    if (answer.verdict == PROMISE_GIVEN && seen->unreceived_us != 0)
+        seen->missed_us = now_us - seen->unreceived_us;
     note_answer(n, from, ask, answer.verdict);
     if (send_answer(n, from, &answer) || is_first)
         seen->answerable_us = now_us;

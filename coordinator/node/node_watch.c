@@ -25,6 +25,19 @@ static void submit_opinion(struct node *n, service_id service, site_id site, con
     node_submit_unheeded(n, &c, REPORT_DEADLINE_MS, &n->services[service].reporting[site]);
 }
 
+/* While the primary writes on promises, the log learns nothing, and core/standby cannot count what this site's standby misses. */
+static void count_missed(struct node *n, service_id service, struct opinion *own)
+{
+    struct node_service *seen = &n->services[service];
+
+    if (own->streaming)
+        seen->unreceived_us = seen->missed_us = 0;
+    else if (seen->unreceived_us == 0)
+        seen->unreceived_us = node_now_us(n);
+    if (seen->missed_us > (int64_t)n->state->services[service].config.max_lag_ms * 1000)
+        own->ready = false;
+}
+
 void node_look_changed(struct node *n, service_id service, site_id site)
 {
     int slot = state_member_slot(n->state, n->config.self);
@@ -50,6 +63,7 @@ void node_look_changed(struct node *n, service_id service, site_id site)
         /* The WAL receiver of a branched standby starts and fails again and again, and may be seen streaming in between. */
         if (mark_branched(&n->state->services[service].mark, n->holder.services[service].timeline))
             now.opinion.ready = now.opinion.streaming = false;
+        count_missed(n, service, &now.opinion);
     }
     /* The last obstacle stands until the guard is asked again. NO_SOCKET does not: it would keep this node from being the executor, and only that one asks. */
     if (now.opinion.obstacle == OBSTACLE_UNKNOWN && view->opinions[slot].obstacle != OBSTACLE_NO_SOCKET)

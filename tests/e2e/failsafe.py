@@ -7,6 +7,7 @@ import time
 from pathlib import Path
 
 from lab import postgres
+from lab.network import POSTGRES_PORT
 from tests.e2e.scenario import Stage, scenario
 
 FIVE = ("a1", "b1", "c1", "c2", "c3")
@@ -141,3 +142,20 @@ def expect_no_gap(stage: Stage, since_us: int) -> None:
     moments = [since_us] + [ack.acknowledged_us for ack in stage.direct["site-a"].acks() if ack.acknowledged_us > since_us] + [now_us()]
     gap_us = max(later - earlier for earlier, later in zip(moments, moments[1:]))
     stage.expect(gap_us < GAP_US, f"the longest pause between two acknowledged writes was {gap_us / 1e3:.0f} ms")
+
+
+@scenario(isolated=True, nodes=FIVE, suite="on-call")
+def a_standby_that_missed_what_was_written_on_promises_is_not_promoted(stage: Stage) -> None:
+    lab = stage.lab
+    witnesses = [lab.node(name) for name in WITNESSES]
+    for witness in witnesses:
+        witness.kill()
+    lab.node("b1").await_log("event=promise_given", timeout_s=30)
+    lab.network.shape("site-b", "site-a", closed_port=POSTGRES_PORT)
+    time.sleep(30)  # 10 s until a silent stream counts as ended, then max_lag_seconds
+    lab.a.kill_postgres()
+    for witness in witnesses:
+        witness.start()
+    lab.until(lambda: witnesses[0].service()["lease"]["state"] == "expired", 60, "the end of the lease")
+    stage.await_health("critical", "the service is not moved")
+    stage.expect(lab.server("site-b").in_recovery() and not stage.operations(), "no failover has started")

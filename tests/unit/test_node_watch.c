@@ -19,6 +19,12 @@ static bool look(void *ctx, service_id service, site_id site, struct node_look *
     return true;
 }
 
+static int64_t zero(void *ctx)
+{
+    (void)ctx;
+    return 0;
+}
+
 static void wake(void *ctx)
 {
     (void)ctx;
@@ -32,7 +38,7 @@ static bool reports(struct core *k, struct opinion seen, uint32_t timeline)
 
     assert_non_null(n);
     n->config = (struct node_setup){ .self = NODE_B, .site = "site-b" };
-    n->ports = (struct node_ports){ .ctx = &seen, .look = look, .wake = wake };
+    n->ports = (struct node_ports){ .ctx = &seen, .look = look, .wake = wake, .now_us = zero };
     n->state = &k->state;
     n->acts_from = catching_up ? 0 : 1;
     n->holder.services[APP] = (struct holder_service){ .local = true, .timeline = timeline };
@@ -102,12 +108,6 @@ TEST_ON(a_standby_is_no_target_while_the_sites_address_leads_to_another, struct 
     match = IDENTITY_OTHER;
     assert_true(reports(k, *logged, 0));
     match = IDENTITY_UNKNOWN;
-}
-
-static int64_t zero(void *ctx)
-{
-    (void)ctx;
-    return 0;
 }
 
 TEST_ON(a_node_that_no_leader_reaches_is_not_heard_though_its_beats_arrive, struct core *k)
