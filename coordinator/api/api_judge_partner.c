@@ -87,12 +87,13 @@ void api_judge_partner(const struct state *s, const struct service *svc, const s
         text_add(out->way_out, sizeof out->way_out,
                  "; to write without a standby, set replication: sync_degradable and coordctl apply");
     } else if (partner_lost_unnoticed(s, svc)) {
-        api_say(
-            out, API_CRITICAL,
-            "primary %s acknowledges nothing: its standby %s has failed, and the leader does not reach its coordinator",
-            primary, state_site_name(s, svc->partner.site));
+        api_say(out, API_CRITICAL,
+                "primary %s acknowledges nothing: its standby %s does not stream, and the leader does not reach its "
+                "coordinator",
+                primary, state_site_name(s, svc->partner.site));
         api_way_out(
-            out, "start PostgreSQL at %s; or give the lead to a node that reaches %s: coordctl members transfer NODE",
+            out,
+            "make PostgreSQL at %s stream; or give the lead to a node that reaches %s: coordctl members transfer NODE",
             state_site_name(s, svc->partner.site), state_node_name(s, svc->lease.holder));
     } else if (!api_judge_standby_names(promises, out) && out->health == API_OK && partner_wanted(svc) &&
                !svc->partner.in_sync) {

@@ -30,9 +30,13 @@ bool partner_ignored(const struct service *svc, const struct enforcement *report
 /* Renewals that another node hands on repeat the holder's last own report (core/admission.c), so the log does not learn that the partner has stopped. */
 bool partner_lost_unnoticed(const struct state *s, const struct service *svc)
 {
-    return svc->partner.in_sync && !state_heard(s, svc->lease.holder) &&
-           service_site_heard(s, svc, svc->partner.site) &&
-           service_own_opinion(s, svc, svc->partner.site)->word == OPINION_FAILED;
+    site_id site = svc->partner.site;
+
+    if (!svc->partner.in_sync || state_heard(s, svc->lease.holder) || !service_site_heard(s, svc, site))
+        return false;
+    /* Without a later renewal, the stream may have ended with the primary. */
+    return service_own_opinion(s, svc, site)->word == OPINION_FAILED ||
+           (svc->views[site].unreceived_ms != 0 && svc->renewed_ms > svc->views[site].unreceived_ms);
 }
 
 void partner_slot(const struct state *s, site_id site, char slot[NAME_MAX_BYTES])

@@ -88,7 +88,7 @@ def people_are_told_of_a_lost_standby_that_the_leader_cannot_give_up(stage: Stag
         lab.network.cut_between("site-a", "site-c")
         lab.until(lambda: any(not member["heard"] for member in lab.node("site-c").ctl("members", "list")["members"]), 30, "the leader missing a1")
         lab.b.kill_postgres()
-        await_message(stage, chat, "its standby site-b has failed, and the leader does not reach its coordinator")
+        await_message(stage, chat, "its standby site-b does not stream, and the leader does not reach its coordinator")
         lab.node("site-c").ctl_text("members", "transfer", "b1")
         await_message(stage, chat, "app is served from site-a")
         stage.expect(not lab.node("site-c").service()["replication"]["in_sync"], "the outage was over only when writes no longer waited")

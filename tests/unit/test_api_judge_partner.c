@@ -72,7 +72,7 @@ TEST_ON(writes_hang_when_the_partner_fails_while_renewals_are_handed_on, struct 
     assert_int_equal(judge(k)->health, API_WARNING); /* the next renewals end the wait */
     assert_accepted(core_heard(k, NODE_A, false), k);
     assert_int_equal(judge(k)->health, API_CRITICAL);
-    assert_says(judge(k)->summary, "acknowledges nothing: its standby site-b has failed");
+    assert_says(judge(k)->summary, "acknowledges nothing: its standby site-b does not stream");
 }
 
 TEST_ON(a_standby_that_is_being_rewound_need_not_be_started, struct core *k)
@@ -189,4 +189,15 @@ TEST_ON(the_standby_that_holds_up_the_first_lease_is_named, struct core *k)
     assert_says(judge(k)->summary, "when site-b is seen to be a standby");
     core_app(k)->armed = false;
     assert_int_equal(judge(k)->health, API_WARNING);
+}
+
+TEST_ON(a_partner_that_stops_streaming_behind_an_unheard_holder_is_critical, struct core *k)
+{
+    assert_accepted(core_heard(k, NODE_A, false), k);
+    core_app(k)->partner = (struct partner){ .site = B, .in_sync = true };
+    core_app(k)->views[B].unreceived_ms = core_app(k)->renewed_ms + 1;
+    assert_int_not_equal(judge(k)->health, API_CRITICAL);
+    core_app(k)->renewed_ms += 2;
+    assert_int_equal(judge(k)->health, API_CRITICAL);
+    assert_says(judge(k)->summary, "its standby site-b does not stream");
 }
