@@ -384,7 +384,7 @@ void fsm_promote(struct state *s, const struct command *c, struct outcome *o)
         fsm_refuse(o, "%s", why);
         return;
     }
-    wrote_on = service_vetoed(svc) && !certificate_counts(&svc->proof, CERT_AGENT, &svc->lease);
+    wrote_on = promotion_misses_the_end(svc);
     refused = lease_grant(&svc->lease, in->site, svc->views[in->site].executor, s->epoch_counter + 1, s->applied_index,
                           svc->config.timing.ttl_ms, enforced_before_renewal(svc));
     if (refused != NULL) {

@@ -22,7 +22,7 @@ struct plan_step {
 /* What an operation waits for, and the exact command that ends the wait; both are empty when it waits for nothing. */
 struct plan_wait {
     struct phrase what;
-    char way_out[2 * DETAIL_MAX_BYTES];
+    char way_out[400];
 };
 
 const struct plan_step *plan_step_of(enum step step);

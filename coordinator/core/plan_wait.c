@@ -155,6 +155,9 @@ void plan_wait(const struct state *s, const struct operation *op, struct plan_wa
 
         out->what = phrase_of(PHRASE_WAIT_PROOF, "%s\t%s\t%s", state_site_name(s, op->from), why.facts,
                               fence != NULL ? fence->detail.facts : "");
+        if (!soon && service_vetoed(svc))
+            text_set(out->way_out, sizeof out->way_out, "coordctl abort %" PRIu64 " keeps its writes; to lose them, ",
+                     op->id);
         if (soon)
             text_set(out->way_out, sizeof out->way_out, "wait, or coordctl abort %" PRIu64, op->id);
         else

@@ -38,5 +38,7 @@ uint64_t promotion_lacks(const struct operation *op, const struct step_run *stan
 bool promotion_lacks_too_much(const struct state *s, const struct operation *op);
 /* The standby (may be NULL) may lack WAL of an old primary that may have written without a lease for longer than max_lag_seconds, and nobody has accepted that loss. */
 bool promotion_lacks_unleased_writes(const struct state *s, const struct operation *op, const struct step_run *standby);
+/* The old primary may have written without a lease, and no fence has read where its WAL ends. Ask before PROMOTE is applied. */
+bool promotion_misses_the_end(const struct service *svc);
 
 #endif

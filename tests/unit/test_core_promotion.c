@@ -313,3 +313,21 @@ TEST_ON(a_stopped_primary_without_a_lease_is_replaced_by_itself_only_if_its_node
     k->state.members[state_member_slot(&k->state, NODE_A)].heard_index = 1;
     assert_int_equal(candidate(k), B);
 }
+
+TEST_ON(what_a_primary_wrote_without_a_lease_is_not_known_after_a_persons_word, struct core *k)
+{
+    assert_accepted(core_renew(k, false), k);
+    core_begin_failover(k);
+    assert_accepted(core_step(k, STEP_SEVER, B) && core_vouch(k) && core_promote(k, B), k);
+    assert_true(core_operation(k)->wrote_on);
+}
+
+TEST_ON(the_way_that_keeps_the_writes_of_a_sighted_primary_is_named_first, struct core *k)
+{
+    struct plan_wait wait;
+
+    core_begin_failover(k);
+    assert_accepted(core_sight(k, NODE_B, k->state.applied_index), k);
+    plan_wait(&k->state, core_operation(k), &wait);
+    assert_says(wait.way_out, "keeps its writes; to lose them, switch");
+}
