@@ -456,6 +456,8 @@ class RejoinTest(Pair):
         self.part()
         run_as_account("ln", "-s", "data", f"{self.old.directory}/link")
         self.assertIn("is a relative link", self.rejoin(data=f"{self.old.directory}/link").stdout)
+        [(folder,)] = self.new.sql("SELECT concat_ws('_', 'PG', current_setting('server_version_num')::int / 10000, catalog_version_no) FROM pg_control_system()")
+        run_as_account("mkdir", "-p", f"{self.old.directory}/space/{folder}", f"{self.old.data}/space/{folder}")
         for target, why in (("../../space", "is a relative link"), (f"{self.old.data}/space", "leads into the data directory")):
             run_as_account("ln", "-sfn", target, f"{self.old.data}/pg_tblspc/16500")
             self.assertIn(why, self.rejoin().stdout)
