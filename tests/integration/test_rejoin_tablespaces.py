@@ -46,7 +46,8 @@ class TablespacesTest(Pair):
         self.new.stop()
         self.old.sql("INSERT INTO cold VALUES (0)")
         self.unmount_at_the_new_primary()
-        self.assertRaises(AssertionError, self.new.start)
+        run("pg_ctl", "-D", self.new.data, "-l", self.new.log_path, "start", check=False)  # version 18 takes a standby's exit for a success
+        self.assertFalse(os.path.exists(f"{self.new.data}/postmaster.pid"))
         self.assertIn(f'the tablespace in "{self.there}" is empty', self.new.log())
         os.rename(f"{self.there}.volume", self.there)
         self.new.start()
