@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "base/text.h"
+#include "core/standby.h"
 #include "core/verdict.h"
 
 /* A removal or a recovery may have left the site without a member, and no coordd there could get the lease. */
@@ -117,24 +118,11 @@ void api_judge_ended_lease(const struct state *s, const struct service *svc, str
     }
 }
 
-/* The first grant needs every other server to be seen in recovery (core/fsm_lease.c). SITE_NONE: each is. */
-static site_id unproven_standby(const struct state *s, const struct service *svc)
-{
-    for (unsigned i = 0; i < svc->config.site_count; i++) {
-        site_id site = svc->config.sites[i].site;
-
-        if (site != svc->config.primary &&
-            (!service_site_heard(s, svc, site) || service_own_opinion(s, svc, site)->role != ROLE_STANDBY))
-            return site;
-    }
-    return SITE_NONE;
-}
-
 void api_judge_unguarded(const struct state *s, const struct service *svc, struct api_judgement *out)
 {
     const char *site = state_site_name(s, svc->config.primary);
     enum obstacle obstacle = service_own_opinion(s, svc, svc->config.primary)->obstacle;
-    site_id standby = unproven_standby(s, svc);
+    site_id standby = standby_unproven(s, svc);
 
     if (obstacle == OBSTACLE_NONE && standby != SITE_NONE) {
         api_say(out, service_enforced(svc) ? API_CRITICAL : API_WARNING,

@@ -56,19 +56,15 @@ static void follow_server(struct state *s, service_id service, const struct enfo
 }
 
 /* The first grant trusts the configuration, so it needs a check: the own node of every other eligible site must see a standby there. */
-static const char *others_are_standbys(const struct state *s, const struct service *svc, site_id primary)
+static const char *others_are_standbys(const struct state *s, const struct service *svc)
 {
-    for (unsigned i = 0; i < svc->config.site_count; i++) {
-        site_id site = svc->config.sites[i].site;
+    site_id site = standby_unproven(s, svc);
 
-        if (site == primary)
-            continue;
-        if (!service_site_heard(s, svc, site))
-            return "another eligible site has no coordinator in contact: the first grant needs all of them";
-        if (service_own_opinion(s, svc, site)->role != ROLE_STANDBY)
-            return "another eligible site's server is not seen in recovery by its own node";
-    }
-    return NULL;
+    if (site == SITE_NONE)
+        return NULL;
+    if (!service_site_heard(s, svc, site))
+        return "another eligible site has no coordinator in contact: the first grant needs all of them";
+    return "another eligible site's server is not seen in recovery by its own node";
 }
 
 /* Another node of the site asks for the lease, perhaps for another server. The end of the new lease would prove nothing about the last holder's server. That
@@ -123,7 +119,7 @@ static const char *grant_refused(const struct state *s, const struct service *sv
         return other != NULL ? other : directory;
     if (svc->primary == SITE_NONE)
         return in->site == svc->config.primary
-                   ? others_are_standbys(s, svc, in->site)
+                   ? others_are_standbys(s, svc)
                    : "the first grant goes to the site that the configuration calls primary";
     if (svc->primary != in->site)
         return "another site is primary: only a promotion moves the right";

@@ -173,16 +173,11 @@ static bool fence_is_void(const struct service *svc)
     return !certificate_counts(&svc->proof, CERT_AGENT, &svc->lease);
 }
 
-static bool may_write_unleased(const struct service *svc)
-{
-    return !svc->lease.enforcement.enforcing || service_vetoed(svc);
-}
-
 bool promotion_misses_the_end(const struct service *svc)
 {
     const struct step_run *fence = operation_run(&svc->operation, STEP_FENCE, svc->operation.from);
 
-    return may_write_unleased(svc) && (fence_is_void(svc) || fence == NULL || !fence->position.known);
+    return service_may_write_unleased(svc) && (fence_is_void(svc) || fence == NULL || !fence->position.known);
 }
 
 /* Since its last renewal. */
@@ -200,7 +195,7 @@ bool promotion_lacks_unleased_writes(const struct state *s, const struct operati
     const struct service *svc = &s->services[op->service];
     const struct step_run *fence = operation_run(op, STEP_FENCE, op->from);
 
-    if (!may_write_unleased(svc) || ((op->overrides >> GATE_GAP) & 1u) != 0)
+    if (!service_may_write_unleased(svc) || ((op->overrides >> GATE_GAP) & 1u) != 0)
         return false;
     if (fence == NULL || fence->state != RUN_DONE || standby == NULL || standby->state != RUN_DONE)
         return false;

@@ -31,8 +31,7 @@ static bool missed_too_much(const struct state *s, const struct service *svc, co
 {
     /* Opinions outlast a primary by `fall` probes, and by a reboot of its node. Behind a guard that enforces, the renewals tell how long it wrote,
      * unless a node has seen it write without them. */
-    bool guarded = svc->lease.enforcement.enforcing && !service_vetoed(svc);
-    int64_t written_ms = guarded ? svc->renewed_ms : s->now_ms;
+    int64_t written_ms = service_may_write_unleased(svc) ? s->now_ms : svc->renewed_ms;
 
     return written_ms - view->unreceived_ms > (int64_t)svc->config.max_lag_ms;
 }
@@ -91,4 +90,16 @@ bool standby_ready(const struct service *svc, site_id site, int slot)
     const struct site_view *view = &svc->views[site];
 
     return slot >= 0 && view->opinions[slot].ready && view->opinions[slot].word != OPINION_FAILED && !view->behind;
+}
+
+site_id standby_unproven(const struct state *s, const struct service *svc)
+{
+    for (unsigned i = 0; i < svc->config.site_count; i++) {
+        site_id site = svc->config.sites[i].site;
+
+        if (site != svc->config.primary &&
+            (!service_site_heard(s, svc, site) || service_own_opinion(s, svc, site)->role != ROLE_STANDBY))
+            return site;
+    }
+    return SITE_NONE;
 }

@@ -22,5 +22,7 @@ bool standby_ready(const struct service *svc, site_id site, int slot);
 
 /* The site's own node is heard, and reports that its server streams. */
 bool standby_receives(const struct state *s, const struct service *svc, site_id site);
+/* A site other than the configured primary whose own node is silent, or sees no standby there. SITE_NONE: there is none. */
+site_id standby_unproven(const struct state *s, const struct service *svc);
 
 #endif

@@ -192,6 +192,12 @@ static inline bool service_vetoed(const struct service *svc)
     return svc->proof.veto.epoch != 0 && svc->proof.veto.epoch == svc->lease.epoch;
 }
 
+/* The end of the lease does not stop this primary. */
+static inline bool service_may_write_unleased(const struct service *svc)
+{
+    return !svc->lease.enforcement.enforcing || service_vetoed(svc);
+}
+
 /* After a move, clients can write only when the old primary has become the new one's standby. No step of the move waits for that. */
 static inline bool service_config_needs_rejoin(const struct service_config *config)
 {
