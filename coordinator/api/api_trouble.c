@@ -207,12 +207,12 @@ void api_own_trouble(const struct api *api, struct api_trouble *out)
 {
     struct lacks found = { .s = api_state(api) };
     struct api_node node = api_self(api);
-    struct api_judgement judgement = judge_host(&node, found.first);
+    struct api_judgement judgement, host = judge_host(&node, (struct api_judgement){ .health = API_OK });
     struct api_trouble remark = { .text = "" };
 
     memset(out, 0, sizeof *out);
-    if (judgement.health == API_CRITICAL || node.distrusted != NULL) /* an old warning must not hide these */
-        take(out, judgement.summary);
+    if (host.health == API_CRITICAL || node.distrusted != NULL) /* an old warning must not hide these */
+        take(out, host.summary);
     find_lacks(&node, &found);
     take(out, found.first.summary);
     for (unsigned i = 0; i < found.s->service_end; i++) {
@@ -229,9 +229,8 @@ void api_own_trouble(const struct api *api, struct api_trouble *out)
             take(out, judgement.summary);
         }
     }
-    judgement = judge_host(&node, found.first);
-    if (judgement.health != API_OK)
-        take(out, judgement.summary);
+    if (host.health != API_OK)
+        take(out, host.summary);
     take(out, remark.text);
 }
 
