@@ -127,7 +127,8 @@ void api_judge_unguarded(const struct state *s, const struct service *svc, struc
     if (obstacle == OBSTACLE_NONE && standby != SITE_NONE) {
         api_say(out, service_enforced(svc) ? API_CRITICAL : API_WARNING,
                 "%s: %s gets its first lease when %s is seen to be a standby",
-                service_enforced(svc) ? "nothing is written" : "not guarded yet", site, state_site_name(s, standby));
+                service_enforced(svc) ? "the configured primary is closed" : "not guarded yet", site,
+                state_site_name(s, standby));
         api_way_out(out,
                     "start coordd and the standby at %s, or, if it has no server, take it out of the service's sites",
                     state_site_name(s, standby));

@@ -186,7 +186,8 @@ TEST_ON(the_standby_that_holds_up_the_first_lease_is_named, struct core *k)
     assert_says(judge(k)->summary, "has loaded lease_guard");
     core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)].role = ROLE_UNKNOWN;
     assert_int_equal(judge(k)->health, API_CRITICAL);
-    assert_says(judge(k)->summary, "when site-b is seen to be a standby");
+    assert_says(judge(k)->summary,
+                "the configured primary is closed: site-a gets its first lease when site-b is seen to be a standby");
     core_app(k)->armed = false;
     assert_int_equal(judge(k)->health, API_WARNING);
 }
