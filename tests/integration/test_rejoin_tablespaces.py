@@ -92,6 +92,11 @@ class TablespacesTest(Pair):
         os.remove(*glob.glob(f"{self.new.data}/pg_tblspc/*"))
         self.assertIn("mount its volume there", self.trial())
 
+    def test_a_trial_finds_a_directory_that_is_missing_here(self):
+        self.copy_to_the_standby()
+        shutil.rmtree(self.here)
+        self.assertIn(f"the directory {self.here} of a tablespace is missing here", self.trial())
+
     def test_a_trial_does_not_look_again_while_an_earlier_look_hangs(self):
         self.copy_to_the_standby()
         earlier = psycopg2.connect(self.new.dsn(), async_=True)

@@ -494,3 +494,19 @@ TEST_ON(a_step_of_a_silent_node_is_not_assigned, struct core *k)
     assert_true(leader_proposes(k, COMMAND_STEP_ASSIGN));
     assert_int_equal(next.step_assign.attempt, 2);
 }
+
+TEST_ON(a_primary_that_wrote_without_a_lease_is_kept_at_once_only_if_it_answered_the_fence, struct core *k)
+{
+    assert_accepted(core_renew(k, false), k);
+    core_begin_failover(k);
+    core_app(k)->mark.lsn = 1;
+    assert_accepted(core_assign(k, STEP_SEVER, B) && core_severed(k, B, 1, 100), k);
+    core_pass(k, core_app(k)->config.max_lag_ms + 1);
+    assert_accepted(core_heard(k, NODE_A, true) && core_opinion(k, NODE_A, A, OPINION_UP, ROLE_PRIMARY, 0), k);
+    assert_accepted(core_assign(k, STEP_FENCE, A) && core_done_at(k, STEP_FENCE, A, 200), k);
+    leader_lead(k, 2);
+    leader_run(k, TICK_US);
+    assert_true(leader_proposes(k, COMMAND_OPERATION_ABORT));
+    core_operation(k)->runs[core_run(k, STEP_FENCE, A)].position.known = false;
+    assert_false(leader_proposes(k, COMMAND_OPERATION_ABORT));
+}
