@@ -39,6 +39,17 @@
 
 struct asked; /* daemon_guards.c */
 
+struct daemon_bin_dir {
+    const char *path;
+    struct child_config config;
+    struct child *child; /* NULL: no question is under way */
+    int server_major;    /* at the last question */
+    int64_t due_us;
+    char flaw[140];            /* "": nothing was found */
+    void (*closed)(void *ctx); /* NULL: not closing */
+    void *closed_ctx;
+};
+
 struct daemon_guard { /* one local server's lease_guard, and what was logged about it */
     struct daemon *daemon;
     struct guard_client *client;     /* NULL: the node's file names no guard socket */
@@ -61,12 +72,12 @@ struct daemon_guard { /* one local server's lease_guard, and what was logged abo
     char no_login[ERROR_TEXT_MAX];   /* why the login is refused; "": it works, as far as is known */
     char flaw[ERROR_TEXT_MAX];       /* why a failover to this server would hang; "": nothing was found */
     char names_flaw[ERROR_TEXT_MAX]; /* why this primary could not leave a failed synchronous standby; the same */
-    bool wrong_bin_dir;              /* it held no `postgres` when this node started */
     bool boxed_in;                   /* of its data_dir, at the last test of the login */
     struct data_dir_job *volumes;    /* waits for the tablespaces' file systems; NULL: they have answered */
     int64_t volumes_due_us;          /* when they are asked again */
     unsigned volumes_missed;         /* turns in a row without an answer, or with an error */
     struct data_dir_volumes volumes_found;
+    struct daemon_bin_dir bin_dir;
     struct standby_names *standby_names;
     struct rejoiner *rejoiner; /* NULL: the node's file does not say how to rejoin */
 };
@@ -156,6 +167,11 @@ void daemon_try_login(struct daemon_guard *guard, const char *slot);
 /* A promotion reads every tablespace, also one that the replay never touches. Call it often: it asks their file systems every ten seconds. */
 void daemon_try_volumes(struct daemon_guard *guard);
 bool daemon_volume_fails(const struct daemon_guard *guard);
+
+/* daemon_bin_dir.c: asks `postgres` for its version if that is due, and sets `flaw`. */
+void daemon_bin_dir_try(struct daemon_bin_dir *b, uv_loop_t *loop, int server_major);
+/* `closed` fires once, perhaps before this returns. */
+void daemon_bin_dir_close(struct daemon_bin_dir *b, void (*closed)(void *ctx), void *ctx);
 
 /* daemon_describe.c: for the API, with the daemon as ctx. */
 struct api_hooks daemon_describe(struct daemon *d);

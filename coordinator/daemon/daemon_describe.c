@@ -136,11 +136,11 @@ static void describe_trouble(struct daemon *d, service_id service, char *out, si
     else if (guard != NULL && guard->names_flaw[0] != '\0' && leads_with_partner(d, service))
         text_set(out, capacity_bytes, "the writes of %s at %s would hang if its synchronous standby failed: %s", name,
                  d->config->site, guard->names_flaw);
-    else if (guard != NULL && guard->wrong_bin_dir)
+    else if (guard != NULL && guard->bin_dir.flaw[0] != '\0')
         text_set(out, capacity_bytes,
-                 "the server of %s at %s cannot be started again, switched over or made a standby: there is no "
-                 "postgres in its bin_dir. Correct that in %s, and restart coordd",
-                 name, d->config->site, d->config->allowed.file);
+                 "the server of %s at %s cannot be started again, switched over or made a standby: %s. Correct "
+                 "that in %s, and restart coordd",
+                 name, d->config->site, guard->bin_dir.flaw, d->config->allowed.file);
     else if (guard != NULL && guard->rejoiner != NULL && guard->boxed_in)
         text_set(out, capacity_bytes,
                  "the server of %s at %s cannot be made a standby after a move: let coordd write in the folder above "

@@ -4,7 +4,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/check.h"
 #include "base/text.h"
@@ -409,14 +408,6 @@ void daemon_guard_ports(struct node_ports *ports)
     ports->guard = (struct guard_ops){ ports->ctx, guard_status, guard_open, guard_bypass, guard_close, guard_partner };
 }
 
-static bool has_postgres(const char *bin_dir)
-{
-    char program[CONFIG_PATH_MAX_BYTES + sizeof "/postgres"];
-
-    text_set(program, sizeof program, "%s/postgres", bin_dir);
-    return access(program, X_OK) == 0;
-}
-
 void daemon_guards_open(struct daemon *d, const struct child_config *child)
 {
     for (unsigned i = 0; i < d->config->local_count; i++) {
@@ -426,7 +417,7 @@ void daemon_guards_open(struct daemon *d, const struct child_config *child)
         ASSERT(d->guards[i].client != NULL); /* config.c bounds the path */
         guard_client_on_hang_up(d->guards[i].client, on_hung_up, &d->guards[i]);
         d->guards[i].daemon = d;
-        d->guards[i].wrong_bin_dir = !has_postgres(d->config->local[i].bin_dir);
+        d->guards[i].bin_dir = (struct daemon_bin_dir){ .path = d->config->local[i].bin_dir, .config = *child };
         d->guards[i].starter = starter_of(d, &d->config->local[i], child);
         d->guards[i].login = pg_create(&d->loop);
         pg_set_patient(d->guards[i].login);
@@ -454,6 +445,8 @@ void daemon_guards_close(struct daemon *d, void (*closed)(void *ctx))
         pg_destroy(d->guards[i].login, closed, d);
         d->handles_open++;
         standby_names_destroy(d->guards[i].standby_names, closed, d);
+        d->handles_open++;
+        daemon_bin_dir_close(&d->guards[i].bin_dir, closed, d);
         if (d->guards[i].starter != NULL) {
             d->handles_open++;
             starter_close(d->guards[i].starter, closed, d);

@@ -104,6 +104,7 @@ static void on_backend(void *ctx, const struct data_dir_state *state, const stru
     if (err == NULL) {
         guard->boxed_in = state->boxed_in;
         guard->login_own = true;
+        daemon_bin_dir_try(&guard->bin_dir, &guard->daemon->loop, pg_major(guard->login));
         pg_query_begin(guard->login, rights_sql, NULL, 0, LOGIN_TIMEOUT_MS, on_rights, guard);
         return;
     }

@@ -477,6 +477,11 @@ int pg_backend(const struct pg *pg)
     return PQbackendPID(pg->conn);
 }
 
+int pg_major(const struct pg *pg)
+{
+    return PQserverVersion(pg->conn) / 10000;
+}
+
 bool pg_is_open(const struct pg *pg)
 {
     return pg->open;

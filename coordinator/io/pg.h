@@ -90,6 +90,8 @@ bool pg_was_reached(const struct pg *pg);
 
 /* The process that serves this open connection, by the number that it has on the server's machine. */
 int pg_backend(const struct pg *pg);
+/* The server's major version, such as 15; 0: the connection is not open. */
+int pg_major(const struct pg *pg);
 /* Connected, as far as is known; the other side may be gone. */
 bool pg_is_open(const struct pg *pg);
 /* An operation is under way. */

@@ -200,11 +200,18 @@ def a_node_that_could_not_signal_its_server_does_not_start(stage: Stage) -> None
 @scenario()
 def a_wrong_bin_dir_is_told_before_it_is_needed(stage: Stage) -> None:
     node = stage.lab.node("site-b")
+    program = stage.lab.make_directory("old") / "postgres"
     node.kill()
-    node.config_file.write_text(node.config_file.read_text(encoding="utf-8").replace("bin_dir: ", "bin_dir: /old"), encoding="utf-8")
+    node.config_file.write_text(node.config_file.read_text(encoding="utf-8").replace(f"bin_dir: {BIN}", f"bin_dir: {program.parent}"), encoding="utf-8")
     node.start()
     stage.await_health("warning", "node b1 has a warning")
     stage.expect("there is no postgres in its bin_dir" in stage.lab.node("site-c").ctl_text("status"), "status names the key")
+    program.write_text("#!/bin/sh\necho 'postgres (PostgreSQL) 14.9 (Debian 14.9-1)'\n", encoding="ascii")
+    program.chmod(0o755)
+    stage.lab.until(lambda: "its bin_dir has 14" in stage.lab.node("site-c").ctl_text("status"), 40, "status names the other version")
+    program.unlink()
+    program.symlink_to(BIN / "postgres")
+    stage.lab.until(lambda: stage.lab.node("site-c").service()["health"] == "ok", 40, "the warning ends")
 
 
 @scenario(timing=QUIET)
@@ -489,20 +496,20 @@ def an_old_primary_on_a_new_disk_rejoins_once_it_is_started_as_status_advises(st
     stage.counts(lost=0)
 
 
-def upgrade(server: PostgresSite) -> None:
-    """Stops the server, and replaces its directory by one that pg_upgrade has made, without the guard."""
+def upgrade(server: PostgresSite) -> Path:
+    """Stops the server, and replaces its directory by one that pg_upgrade has made, without the guard. Returns the old directory."""
     new, work = server.directory / "upgraded", server.run_dir
     segment_mb = server.execute("SELECT setting::int >> 20 FROM pg_settings WHERE name = 'wal_segment_size'")[0][0]
     server.stop()
-    server._write_config()  # pylint: disable=protected-access
     server.processes.run([str(BIN / "initdb"), "-D", str(new), "-A", "trust", "-E", "UTF8", "--locale=C.UTF-8", "-k", "-N",
                           f"--wal-segsize={segment_mb}"], user=USER)
     server.processes.run(["env", "-C", str(work), str(BIN / "pg_upgrade"), "--no-sync", "-b", str(BIN), "-B", str(BIN), "-d", str(server.data_dir), "-D", str(new)],
                          user=USER, timeout_s=120)
-    shutil.rmtree(server.data_dir)
+    old = server.data_dir.rename(server.directory / "before-upgrade")
     new.rename(server.data_dir)
     server._write_config()  # pylint: disable=protected-access
     server._write_access()  # pylint: disable=protected-access
+    return old
 
 
 @scenario(suite="on-call")
@@ -512,7 +519,7 @@ def pg_upgrade_under_a_pause(stage: Stage) -> None:
     primary.execute(f"CREATE FUNCTION of_the_extension() RETURNS void LANGUAGE c AS '{primary.library}', 'lease_guard_status'")
     witness.ctl("pause", "app")
     stage.lab.until(lambda: not (primary.data_dir / "standby.signal").exists(), 10, "the seal is gone")
-    upgrade(primary)
+    old = upgrade(primary)
     primary.start()
     stage.lab.until(lambda: "failed" not in witness.ctl_text("status"), 30, "no node holds the stop against the new server")
     witness.ctl("resume", "app")
@@ -527,6 +534,12 @@ def pg_upgrade_under_a_pause(stage: Stage) -> None:
     stage.expect(standby.rejoin(primary) == "copied", "the standby is copied anew")
     witness.ctl("resume", "app")
     stage.lab.await_ready()
-    witness.ctl_text("switchover", "site-b", "-s", "app", timeout_s=60)
+    primary.stop()
+    primary.start_without_waiting("-D", str(old))  # as a unit does that still names the old cluster
+    primary.await_running()
+    stage.expect(not stage.lab.try_write("site-a"), "the old cluster takes no write")
+    stage.await_health("critical", "site-a")
+    witness.ctl_text("promote", "site-b", "-s", "app", timeout_s=60)
     stage.moved()
+    stage.expect(not stage.lab.try_write("site-a"), "nor does it beside the new primary")
     stage.counts(lost=0)
