@@ -32,7 +32,7 @@ struct tls_context; /* opaque */
 struct tls_context *tls_context_create(const struct tls_files *files, struct error *err);
 
 /* Reads the three files again, for new connections. After a failure the old contents stay in force. INVALID also when the new certificate has
- * another identity. */
+ * another identity, or is out of date while the old one is not. In the last case the context stays stale, since time may mend that. */
 enum status tls_context_reload(struct tls_context *c, struct error *err);
 
 /* True when a file has changed since the last attempt to read it. */

@@ -5,6 +5,7 @@
 #include "io/tls_internal.h"
 
 #include "base/check.h"
+#include "io/clock.h"
 #include "io/disk_file.h"
 
 #include <errno.h>
@@ -337,6 +338,13 @@ struct tls_context *tls_context_create(const struct tls_files *files, struct err
     return NULL;
 }
 
+static bool is_in_date(const struct tls_validity *v)
+{
+    int64_t now_s = clock_wall_ms() / 1000;
+
+    return v->certificate_begin_s <= now_s && now_s < v->certificate_end_s && now_s < v->authority_end_s;
+}
+
 enum status tls_context_reload(struct tls_context *c, struct error *err)
 {
     struct tls_context next;
@@ -347,12 +355,16 @@ enum status tls_context_reload(struct tls_context *c, struct error *err)
         error_set(err, STATUS_INVALID, "certificate %s now names %s, but this process runs as %s",
                   c->paths[FILE_CERTIFICATE], tls_identity_text(&next.identity, is),
                   tls_identity_text(&c->identity, was));
-    if (err->status == STATUS_OK) {
+    if (err->status != STATUS_OK) {
+        memcpy(c->stamps, next.stamps, sizeof c->stamps);
+    } else if (is_in_date(&c->validity) && !is_in_date(&next.validity)) {
+        error_set(err, STATUS_INVALID, "certificate %s has expired or is not valid yet, or its authority has expired",
+                  c->paths[FILE_CERTIFICATE]);
+    } else {
         context_close(c);
         *c = next;
         return STATUS_OK;
     }
-    memcpy(c->stamps, next.stamps, sizeof c->stamps);
     context_close(&next);
     return err->status;
 }

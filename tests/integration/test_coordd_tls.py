@@ -67,7 +67,7 @@ class Certificates(support.LabTest):
         self.hang_up(node, "event=certificates_not_read ")
         certificates = node.ctl("status")["node"]["certificates"]
         self.assertEqual(certificates["certificate_end_s"], int(after))
-        self.assertIn("the next start of coordd would fail: ", certificates["summary"])
+        self.assertIn("coordd would not work after a restart: ", certificates["summary"])
         other = self.lab.node("site-b")  # site-b restarts, and site-a admits it with the certificates that it read earlier
         other.kill()
         self.start("site-b")

@@ -416,6 +416,28 @@ TEST(a_reload_is_complete_or_not_at_all)
     tls_context_destroy(one);
 }
 
+TEST(a_certificate_that_is_out_of_date_replaces_only_another_such)
+{
+    static const int from_to_s[][2] = { { -DAY_S, -60 }, { DAY_S, 2 * DAY_S } };
+    struct error err = ERROR_NONE;
+    tls_fixture_issue("mine", "ca", "coord:node:7", -2 * DAY_S, -DAY_S);
+    struct tls_context *expired = tls_fixture_context("mine", "ca");
+    tls_fixture_issue("mine", "ca", "coord:node:7", -60, 9 * DAY_S);
+    struct tls_context *good = tls_fixture_context("mine", "ca");
+    int64_t end_s = tls_context_validity(good).certificate_end_s;
+
+    for (unsigned i = 0; i < 2; i++) {
+        tls_fixture_issue("mine", "ca", "coord:node:7", from_to_s[i][0], from_to_s[i][1]);
+        assert_int_equal(tls_context_reload(good, &err), STATUS_INVALID);
+        expect_text(&err, STATUS_INVALID, "has expired or is not valid yet");
+        assert_int_equal(tls_context_validity(good).certificate_end_s, end_s);
+        assert_true(tls_context_stale(good));
+        assert_int_equal(tls_context_reload(expired, &err), STATUS_OK);
+    }
+    tls_context_destroy(good);
+    tls_context_destroy(expired);
+}
+
 TEST(identities_have_one_spelling)
 {
     static const char *const bad[] = { "",
