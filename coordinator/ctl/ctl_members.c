@@ -74,25 +74,36 @@ int ctl_members_add(const struct ctl *ctl)
     return ctl_show(ctl, "/v1/members", body, print_done);
 }
 
+static bool is_asked_about_itself(const struct ctl *ctl)
+{
+    struct json_t *status = ctl_try_get(ctl, "/v1/status");
+    const struct json_t *node = json_look(status, "node");
+    bool same = ctl_is(node, "name", ctl->operands[0]) ||
+                text_equal(ctl_format("%" PRId64, ctl_number(node, "id", 0)).text, ctl->operands[0]);
+
+    json_free(status);
+    return same;
+}
+
 /* Raft's list follows the log entry, after a handover if the node leads. If the node were stopped before that, the others might be no majority.
- * No answer ends the wait, too: a node that was removed exits. */
-static int await_raft(const struct ctl *ctl)
+ * `exits`: the node that is asked was removed, and will stop answering. */
+static int await_raft(const struct ctl *ctl, bool exits)
 {
     int64_t t0_us = clock_now_us(), limit_ms = ctl->timeout_ms > 0 ? ctl->timeout_ms : CTL_TIMEOUT_MS_DEFAULT;
 
     (void)fflush(ctl->out);
     for (bool told = false;; (void)usleep(LOOK_MS * 1000)) {
-        struct json_t *members = ctl_try_get(ctl, "/v1/members");
-        bool counts = json_look_bool(members, "counts_old_vote");
+        struct json_t *answer = ctl_try_get(ctl, "/v1/members");
+        bool answered = json_look(answer, "members") != NULL, counts = json_look_bool(answer, "counts_old_vote");
         int64_t waited_ms = (clock_now_us() - t0_us) / 1000;
 
-        if (members == NULL)
+        json_free(answer);
+        if (!answered && exits)
             (void)fprintf(ctl->err,
                           "coordctl: %s no longer answers; before you stop or wipe %s, see coordctl members list at "
                           "another node\n",
                           ctl_contact(ctl), ctl->operands[0]);
-        json_free(members);
-        if (!counts)
+        if (answered ? !counts : exits)
             return CTL_OK;
         if (waited_ms >= limit_ms)
             break;
@@ -111,14 +122,16 @@ static int await_raft(const struct ctl *ctl)
 int ctl_members_change(const struct ctl *ctl)
 {
     char encoded[128];
+    bool exits;
     int exit_code;
 
     if (!http_encode(ctl->operands[0], encoded, sizeof encoded))
         return ctl_usage(ctl, "members %s: name one member, by its name or its id", ctl->sub);
     if (ctl->force != NULL && ctl->confirm == NULL)
         return ctl_usage(ctl, "members %s: --force needs --reason \"WHY\" --confirm NAME", ctl->sub);
+    exits = text_equal(ctl->sub, "remove") && is_asked_about_itself(ctl);
     exit_code = ctl_show(ctl, ctl_format("/v1/members/%s/%s", encoded, ctl->sub).text, ctl_body(ctl), print_done);
-    return exit_code == CTL_OK && !text_equal(ctl->sub, "promote") ? await_raft(ctl) : exit_code;
+    return exit_code == CTL_OK && !text_equal(ctl->sub, "promote") ? await_raft(ctl, exits) : exit_code;
 }
 
 int ctl_members_transfer(const struct ctl *ctl)

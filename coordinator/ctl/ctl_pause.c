@@ -79,7 +79,7 @@ int ctl_await_shadow(const struct ctl *ctl)
 {
     struct json_t *status = ctl_try_get(ctl, "/v1/status");
     const struct json_t *services = json_look(status, "services");
-    int exit_code = CTL_OK;
+    int exit_code = services != NULL ? CTL_OK : CTL_TIMED_OUT;
     bool waited = false;
 
     if (services == NULL)

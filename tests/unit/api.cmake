@@ -4,7 +4,7 @@ if(TARGET coord_api)
   foreach(name test_api test_api_config test_api_members test_api_metrics test_api_tls)
     coord_test(${name} unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/${name}.c LINKS api_fixture)
   endforeach()
-  foreach(name test_coordctl test_coordctl_line test_coordctl_drill test_coordctl_plan test_coordctl_remote test_coordctl_report)
+  foreach(name test_coordctl test_coordctl_line test_coordctl_drill test_coordctl_plan test_coordctl_remote test_coordctl_report test_coordctl_wait)
     coord_test(${name} unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/${name}.c LINKS api_fixture)
     target_compile_definitions(${name} PRIVATE COORDCTL="$<TARGET_FILE:coordctl>"
                                COMPLETION="${CMAKE_SOURCE_DIR}/packaging/coordctl.bash")

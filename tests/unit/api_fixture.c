@@ -299,6 +299,8 @@ static bool serve(struct waiting *w)
 {
     if (child.mode == FIXTURE_ENDS)
         _exit(unlink(fixture.socket_path));
+    if (child.mode == FIXTURE_LEAVES)
+        (void)unlink(fixture.socket_path);
     if (child.mode == FIXTURE_NO_LEADER || child.mode == FIXTURE_UNKNOWN) {
         w->done(w->ctx, child.mode == FIXTURE_UNKNOWN ? STATUS_UNKNOWN : STATUS_NO_LEADER, NULL);
         return true;

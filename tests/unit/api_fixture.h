@@ -19,6 +19,7 @@ enum fixture_mode {
     FIXTURE_STARTING,  /* READY, after a moment in which it does not know it yet */
     FIXTURE_UNKNOWN,   /* READY, but contact to the leader is lost after the command was sent */
     FIXTURE_ENDS,      /* READY, but the node ends when it has got the first command */
+    FIXTURE_LEAVES,    /* READY, but after its answer to the first command nobody reaches the node */
     FIXTURE_REPLACED, /* READY; the leader is lost after the first command was done, and for the second there is none yet */
     FIXTURE_OVERTAKEN, /* READY, but contact to the leader is lost, and the first command enters the log just before the second */
     FIXTURE_HALFWAY,   /* READY, but the second command finds no leader */

@@ -125,32 +125,6 @@ TEST(a_command_that_can_be_said_twice_outlives_the_loss_of_the_leader)
     assert_int_equal(run("promote", "site-b", "-s", "app"), 4); /* the second time it would be another promotion */
 }
 
-TEST(a_pause_that_the_primary_has_not_confirmed_says_so)
-{
-    api_fixture_begin(FIXTURE_BEHIND);
-    assert_int_equal(run("pause", "app"), 4);
-    assert_says(out, "app is paused");
-    assert_says(err, "the primary's node has not confirmed");
-}
-
-TEST(a_pause_is_not_confirmed_while_the_guard_waits_for_a_standby)
-{
-    api_fixture_begin(FIXTURE_UNHEEDING);
-    assert_int_equal(run("pause", "app"), 4);
-    assert_says(err, "the primary's node has not confirmed");
-}
-
-TEST(a_node_that_loses_its_vote_is_awaited_until_raft_has_dropped_it)
-{
-    static const char *const ways[] = { "demote", "remove" };
-
-    api_fixture_begin(FIXTURE_UNHEEDING);
-    for (unsigned i = 0; i < 2; i++) {
-        assert_int_equal(run("members", ways[i], "c1", "--timeout", "3s"), 4);
-        assert_says(err, "Raft may still need the vote of c1");
-    }
-}
-
 TEST(a_command_whose_node_has_ended_before_it_answered_may_have_been_done)
 {
     api_fixture_begin(FIXTURE_ENDS);

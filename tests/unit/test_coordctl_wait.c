@@ -1,0 +1,61 @@
+/* Commands after which a script may stop a node: they succeed only when their entry has taken effect. */
+#include "coordctl_fixture.h"
+
+AROUND_EACH_TEST(NULL, api_fixture_teardown);
+
+TEST(a_pause_that_the_primary_has_not_confirmed_says_so)
+{
+    api_fixture_begin(FIXTURE_BEHIND);
+    assert_int_equal(run("pause", "app"), 4);
+    assert_says(out, "app is paused");
+    assert_says(err, "the primary's node has not confirmed");
+}
+
+TEST(a_pause_is_not_confirmed_while_the_guard_waits_for_a_standby)
+{
+    api_fixture_begin(FIXTURE_UNHEEDING);
+    assert_int_equal(run("pause", "app"), 4);
+    assert_says(err, "the primary's node has not confirmed");
+}
+
+TEST(a_node_that_loses_its_vote_is_awaited_until_raft_has_dropped_it)
+{
+    static const char *const ways[] = { "demote", "remove" };
+
+    api_fixture_begin(FIXTURE_UNHEEDING);
+    for (unsigned i = 0; i < 2; i++) {
+        assert_int_equal(run("members", ways[i], "c1", "--timeout", "3s"), 4);
+        assert_says(err, "Raft may still need the vote of c1");
+    }
+}
+
+TEST(only_a_node_that_was_removed_may_leave_during_that_wait)
+{
+    static const struct {
+        const char *way, *node;
+        int exit_code;
+    } cases[] = { { "remove", "b1", 4 }, { "demote", "c1", 4 }, { "remove", "c1", 0 }, { "remove", "3", 0 } };
+
+    for (unsigned i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        api_fixture_begin(FIXTURE_LEAVES);
+        assert_int_equal(run("members", cases[i].way, cases[i].node, "--timeout", "3s"), cases[i].exit_code);
+        assert_says(err, cases[i].exit_code == 0 ? "no longer answers" : "Raft may still need the vote");
+        api_fixture_end();
+    }
+}
+
+static void expect_shadow_unconfirmed(enum fixture_mode mode, const char *words)
+{
+    api_fixture_begin(mode);
+    assert_int_equal(run("config"), 0);
+    assert_int_equal(run_with(replaced(out, "mode: auto", "mode: shadow"), "apply", "-f", "-"), 4);
+    assert_says(out, "applied as version");
+    assert_says(err, words);
+    api_fixture_end();
+}
+
+TEST(an_apply_does_not_succeed_before_the_primary_has_confirmed_shadow)
+{
+    expect_shadow_unconfirmed(FIXTURE_UNHEEDING, "the primary's node has not confirmed");
+    expect_shadow_unconfirmed(FIXTURE_LEAVES, "no longer answers");
+}
