@@ -295,9 +295,7 @@ void fsm_operation_approve(struct state *s, const struct command *c, struct outc
         fsm_refuse(o, "operation %" PRIu64 " does not wait for approval", svc->operation.id);
         return;
     }
-    /* Things may have changed since the proposal: any gate that would stop a promotion by hand now stops this one. */
-    no = gates_check(s, svc->operation.service, svc->operation.to, OPERATION_PROMOTE, 0, s->now_ms) &
-         ~(1u << GATE_OPERATION);
+    no = gates_check_approval(s, &svc->operation);
     if (no != 0) {
         refuse_gates(s, svc->operation.service, svc->operation.to, no, o);
         return;

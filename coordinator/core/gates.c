@@ -473,6 +473,11 @@ uint32_t gates_check(const struct state *s, service_id service, site_id target, 
     return ask(&q, asked & ~(overrides & GATES_OVERRIDABLE));
 }
 
+uint32_t gates_check_approval(const struct state *s, const struct operation *proposal)
+{
+    return gates_check(s, proposal->service, proposal->to, OPERATION_PROMOTE, 0, s->now_ms) & ~(1u << GATE_OPERATION);
+}
+
 site_id gates_best_target(const struct state *s, service_id service, int64_t now_ms)
 {
     const struct service *svc = &s->services[service];

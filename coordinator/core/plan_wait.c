@@ -127,19 +127,55 @@ static bool is_severing(const struct state *s, const struct operation *op)
     return false;
 }
 
-void plan_wait(const struct state *s, const struct operation *op, struct plan_wait *out)
+/* The target may have been lost since the proposal. A promotion by hand then names the gates that a person can force. */
+static void wait_for_approval(const struct state *s, const struct operation *op, struct plan_wait *out)
+{
+    uint32_t no = gates_check_approval(s, op);
+
+    out->what = phrase_of(PHRASE_WAIT_APPROVAL, "%s", gates_reason(s, op->service, op->to, no, s->now_ms).facts);
+    if (no == 0)
+        text_set(out->way_out, sizeof out->way_out, "coordctl approve %" PRIu64 ", or coordctl abort %" PRIu64, op->id,
+                 op->id);
+    else
+        text_set(out->way_out, sizeof out->way_out,
+                 "mend that, then coordctl approve %" PRIu64 "; or coordctl abort %" PRIu64
+                 ", then coordctl promote %s -s %s",
+                 op->id, op->id, state_site_name(s, gates_best_target(s, op->service, s->now_ms)),
+                 s->services[op->service].config.name);
+}
+
+static void wait_for_proof(const struct state *s, const struct operation *op, struct plan_wait *out)
 {
     const struct service *svc = &s->services[op->service];
     const struct step_run *fence = operation_run(op, STEP_FENCE, SITE_NONE);
+    struct phrase outlook;
+    bool soon = proof_by_itself(s, svc, &outlook);
+
+    out->what = phrase_of(PHRASE_WAIT_PROOF, "%s\t%s\t%s", state_site_name(s, op->from), outlook.facts,
+                          fence != NULL ? fence->detail.facts : "");
+    if (soon) {
+        text_set(out->way_out, sizeof out->way_out, "wait, or coordctl abort %" PRIu64, op->id);
+        return;
+    }
+    if (service_vetoed(svc))
+        text_set(out->way_out, sizeof out->way_out, "coordctl abort %" PRIu64 " keeps its writes; to lose them, ",
+                 op->id);
+    else if (service_may_write_unleased(svc))
+        text_set(out->way_out, sizeof out->way_out,
+                 "if the site is only cut off, reconnect it to keep its writes; else ");
+    way_out(s, op, STEP_FENCE, "", out);
+}
+
+void plan_wait(const struct state *s, const struct operation *op, struct plan_wait *out)
+{
+    const struct service *svc = &s->services[op->service];
     struct phrase why;
 
     *out = (struct plan_wait){ 0 };
     if (!operation_active(op))
         return;
     if (op->state == OPERATION_PROPOSED) {
-        out->what = phrase_of(PHRASE_WAIT_APPROVAL, "");
-        text_set(out->way_out, sizeof out->way_out, "coordctl approve %" PRIu64 ", or coordctl abort %" PRIu64, op->id,
-                 op->id);
+        wait_for_approval(s, op, out);
         return;
     }
     if (op->state == OPERATION_RUNNING && has_lost_its_partner(svc, op)) {
@@ -151,17 +187,7 @@ void plan_wait(const struct state *s, const struct operation *op, struct plan_wa
         return;
     }
     if (op->state == OPERATION_RUNNING && !certificate_any(&svc->proof, &svc->lease, NULL)) {
-        bool soon = proof_by_itself(s, svc, &why);
-
-        out->what = phrase_of(PHRASE_WAIT_PROOF, "%s\t%s\t%s", state_site_name(s, op->from), why.facts,
-                              fence != NULL ? fence->detail.facts : "");
-        if (!soon && service_vetoed(svc))
-            text_set(out->way_out, sizeof out->way_out, "coordctl abort %" PRIu64 " keeps its writes; to lose them, ",
-                     op->id);
-        if (soon)
-            text_set(out->way_out, sizeof out->way_out, "wait, or coordctl abort %" PRIu64, op->id);
-        else
-            way_out(s, op, STEP_FENCE, "", out);
+        wait_for_proof(s, op, out);
         return;
     }
     if (op->state == OPERATION_RUNNING && promotion_candidate(s, op, &why) == SITE_NONE) {

@@ -331,3 +331,34 @@ TEST_ON(the_way_that_keeps_the_writes_of_a_sighted_primary_is_named_first, struc
     plan_wait(&k->state, core_operation(k), &wait);
     assert_says(wait.way_out, "keeps its writes; to lose them, switch");
 }
+
+TEST_ON(whoever_vouches_for_a_primary_without_a_lease_hears_of_its_writes, struct core *k)
+{
+    struct plan_wait wait;
+
+    assert_accepted(core_renew(k, false), k);
+    core_begin_failover(k);
+    memset(core_app(k)->config.name, 'n', NAME_MAX_BYTES - 1);
+    memset(core_app(k)->config.sites[A].switch_off, 's', SWITCH_OFF_MAX_BYTES - 1);
+    core_operation(k)->id = UINT64_C(10000000000);
+    plan_wait(&k->state, core_operation(k), &wait);
+    assert_says(wait.way_out, "reconnect it to keep its writes; else switch");
+    assert_says(wait.way_out, core_app(k)->config.name); /* the command's last word */
+}
+
+TEST_ON(a_proposal_whose_target_is_lost_names_another_site, struct core *k)
+{
+    struct plan_wait wait;
+
+    core_add_c(k);
+    core_app(k)->config.mode = MODE_PROPOSE;
+    core_begin_failover(k);
+    plan_wait(&k->state, core_operation(k), &wait);
+    assert_string_equal(phrase_say(wait.what).text, "approval");
+    assert_accepted(core_ready(k, B, false), k);
+    assert_refused(core_approve(k), k);
+    plan_wait(&k->state, core_operation(k), &wait);
+    assert_says(phrase_say(wait.what).text, "would be refused now: site-b");
+    assert_says(wait.way_out, "then coordctl promote site-c -s app");
+    assert_accepted(core_abort(k) && core_start(k, OPERATION_PROMOTE, C, 0), k);
+}
