@@ -182,7 +182,7 @@ static void judge_primary(const struct state *s, const struct links *links, serv
     const struct service *svc = &s->services[service];
     const char *primary = state_site_name(s, svc->primary);
     site_id target = gates_best_target(s, service, now_ms);
-    char why[GATE_TEXT_MAX_BYTES];
+    char why[GATE_TEXT_MAX_BYTES], span[TEXT_SPAN_MAX_BYTES];
 
     gate_in_words(s, service, target, now_ms, why, sizeof why);
     if (is_a_standby(s, svc)) {
@@ -210,6 +210,10 @@ static void judge_primary(const struct state *s, const struct links *links, serv
         api_say(out, API_OK, "primary %s, epoch %" PRIu64 "; %s is ready%s", primary, svc->lease.epoch,
                 state_site_name(s, target),
                 svc->config.mode == MODE_PROPOSE ? " (mode propose: a failover waits for approval)" : "");
+        if (svc->lease.ttl_ms > svc->config.timing.ttl_ms)
+            text_add(out->summary, sizeof out->summary,
+                     "; until the next move, a failover waits for the earlier ttl of %s",
+                     text_span(span, svc->lease.ttl_ms));
     }
 }
 

@@ -77,7 +77,8 @@ static const struct field timing_fields[] = {
           .help = "The holder stops this long before its lease ends. Set it to at least the longest freeze of a guest "
                   "that must be tolerated."),
     FIELD(timing, ttl_ms, "ttl", DURATION, .min = 500, .max = TTL_MS_MAX,
-          .help = "How long a lease lasts after a renewal; a lost site costs about this long."),
+          .help = "How long a lease lasts after a renewal; a lost site costs about this long. A lower value shortens "
+                  "the failover only after the next move."),
     FIELD(timing, probe_interval_ms, "probe_interval", DURATION, .min = 50, .max = 60000,
           .help = "The time from the start of one probe to the start of the next. While a server is well, only every "
                   "tenth probe opens a new connection."),

@@ -23,6 +23,14 @@ TEST_ON(a_ready_pair_is_ok_and_needs_no_way_out, struct core *k)
     assert_string_equal(judge(k)->way_out, "coordctl failback app");
 }
 
+TEST_ON(a_lower_ttl_that_is_not_in_force_is_told, struct core *k)
+{
+    core_app(k)->lease.ttl_ms = 30000;
+    assert_accepted(core_renew(k, true), k);
+    assert_int_equal(judge(k)->health, API_OK);
+    assert_says(judge(k)->summary, "a failover waits for the earlier ttl of 30 s");
+}
+
 TEST_ON(the_lost_primary_is_named_first_when_the_standby_is_behind, struct core *k)
 {
     core_app(k)->views[B].behind = true;
