@@ -8,7 +8,7 @@ import unittest
 
 import psycopg2
 
-from test_lease_guard_support import CLOSED, Server, execute, fields, kill, wait_until
+from test_lease_guard_support import CLOSED, Server, execute, fields, kill, run, run_as_account, wait_until
 
 
 class ServerTest(unittest.TestCase):
@@ -209,6 +209,25 @@ class AutovacuumTest(ServerTest):
             execute(connection, "ANALYZE t")
         self.assertEqual(caught.exception.pgcode, CLOSED)
         connection.close()
+
+
+class RestoreTest(ServerTest):
+    def test_a_restored_backup_finds_its_tablespace_by_the_map_and_not_by_an_old_link(self):
+        data, old, new, backup = self.server.data, *(f"{self.server.directory}/{name}" for name in ("old", "new", "backup"))
+        run_as_account("mkdir", old)
+        self.server.sql(f"CREATE TABLESPACE space LOCATION '{old}'")
+        self.server.sql("CREATE TABLE cold TABLESPACE space AS SELECT 1")
+        [(oid,)] = self.server.sql("SELECT oid FROM pg_tablespace WHERE spcname = 'space'")
+        run("pg_basebackup", "-D", backup, "-T", f"{old}={new}", "-d", self.server.dsn(), "-c", "fast", "--no-sync")
+        self.server.stop()
+        run_as_account("rm", "-r", data, old)
+        os.rename(backup, data)
+        run_as_account("ln", "-sfn", old, f"{data}/pg_tblspc/{oid}")
+        self.assertNotEqual(run("pg_ctl", "-D", data, "-l", self.server.log_path, "-w", "start", check=False).returncode, 0)
+        self.assertIn("is empty, so a start could damage its tables", self.server.log())
+        run_as_account("tee", f"{data}/tablespace_map", stdin=f"{oid} {new}\n")
+        self.server.start()
+        self.assertEqual(self.server.sql("TABLE cold"), [(1,)])
 
 
 class ExtensionWorkerTest(ServerTest):
