@@ -211,8 +211,19 @@ static void judge_wait_for_partner(const struct state *s, struct service *svc)
                                       closed_ms, svc->config.objective_ms);
 }
 
+/* The way out is judged by its own time. After it the other site must serve. */
+static void judge_stay(const struct state *s, struct service *svc)
+{
+    struct drill *d = &svc->drill;
+
+    if ((d->phase == DRILL_AWAY || d->phase == DRILL_RETURNS) && svc->primary == d->away &&
+        outage_is_of_primary(svc, s->now_ms))
+        d->detail = phrase_of(PHRASE_OUTAGE_AWAY, "%s", state_site_name(s, d->away));
+}
+
 void fsm_drill_follow(struct state *s, struct service *svc)
 {
+    judge_stay(s, svc);
     judge_wait_for_partner(s, svc);
     if (drill_is_late(&svc->drill, s->now_ms))
         wait_for_person(s, svc, FACT_DRILL_LATE);

@@ -33,9 +33,19 @@ static bool primary_unusable(const struct state *s, const struct service *svc)
            partner_lost_unnoticed(s, svc);
 }
 
+static bool is_long_unusable(const struct outage *outage, int64_t now_ms)
+{
+    return outage->unusable_ms != 0 && outage->unusable_ms <= now_ms - UNUSABLE_MS;
+}
+
 bool outage_waits_for_entry(const struct outage *outage, int64_t now_ms)
 {
-    return !outage->lasts && outage->unusable_ms != 0 && outage->unusable_ms <= now_ms - UNUSABLE_MS;
+    return !outage->lasts && is_long_unusable(outage, now_ms);
+}
+
+bool outage_is_of_primary(const struct service *svc, int64_t now_ms)
+{
+    return svc->outage.lasts && (svc->outage.site == svc->primary || is_long_unusable(&svc->outage, now_ms));
 }
 
 /* The primary has moved as planned, but a step that leads the clients there keeps failing. */

@@ -50,6 +50,8 @@ extern const char *const outage_words[WORD_COUNT + 1]; /* NULL at the end */
 void outage_follow(const struct state *s, struct service *svc, uint64_t index);
 /* The primary has been unusable for long enough: the next entry, whatever it says, begins an outage. */
 bool outage_waits_for_entry(const struct outage *outage, int64_t now_ms);
+/* An outage lasts, and the present primary has failed or cannot be used. The outage may have begun with the loss of another site. */
+bool outage_is_of_primary(const struct service *svc, int64_t now_ms);
 /* Before `next` replaces the service's configuration: each receiver keeps what it was told, and a new one hears of no outage that is over. */
 void outage_configure(struct service *svc, const struct service_config *next);
 /* Identifies what the operation needs from a person now: an approval, a fence, or a step. 0: nothing. */

@@ -585,3 +585,15 @@ TEST_ON(the_drill_before_the_last_is_remembered, struct core *k)
     assert_int_equal(core_app(k)->earlier_drill.id, first);
     assert_int_equal(core_app(k)->earlier_drill.phase, DRILL_STOPPED);
 }
+
+TEST_ON(an_outage_at_the_other_site_fails_it, struct core *k)
+{
+    go_away(k);
+    for (unsigned i = 0; i < NODES_MAX; i++)
+        core_app(k)->views[B].opinions[i].canary = CANARY_REFUSED;
+    assert_accepted(core_pass_in_log(k, 1) && core_pass_in_log(k, SOAK_MS + 7000), k);
+    assert_true(leader_does(k, COMMAND_OPERATION_START));
+    move(k, B, A);
+    assert_int_equal(drill(k)->phase, DRILL_FAILED);
+    assert_says(phrase_say(drill(k)->detail).text, "an outage while it ran at site-b");
+}
