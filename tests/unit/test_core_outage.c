@@ -354,3 +354,15 @@ TEST_ON(takeover_steps_that_were_removed_are_not_owed, struct core *k)
     assert_accepted(core_configure(k, &config), k);
     assert_false(core_app(k)->takeover_owed);
 }
+
+TEST_ON(a_failover_counts_the_time_in_which_the_primary_refused_writes_before_it_died, struct core *k)
+{
+    int64_t refused_ms;
+
+    for (node_id n = NODE_A; n <= NODE_C; n++)
+        assert_accepted(core_canary(k, n, ROLE_PRIMARY, CANARY_REFUSED), k);
+    refused_ms = core_app(k)->outage.unusable_ms;
+    assert_accepted(core_pass_in_log(k, 30000) && core_renew(k, true), k);
+    core_begin_failover(k);
+    assert_int_equal(operation_closed_since(core_operation(k)), refused_ms);
+}
