@@ -413,6 +413,17 @@ static bool next_time(const struct service *svc, int64_t now_ms, struct command 
     return true;
 }
 
+/* A proposal stands until the primary is seen to be back. An accusation also lapses when one of its witnesses restarts. */
+static bool next_withdrawal(const struct state *s, const struct service *svc, struct command *out)
+{
+    const struct operation *op = &svc->operation;
+    enum verdict verdict = svc->views[op->from].verdict;
+
+    if (verdict_accuses(verdict) || !verdict_seen_up(s, svc))
+        return false;
+    return undo(op, out, phrase_of(PHRASE_BACK, "%s\t%s", state_site_name(s, op->from), verdict_word(verdict)));
+}
+
 static bool next_for_service(const struct leader *l, const struct state *s, service_id service, int64_t now_ms,
                              struct command *out)
 {
@@ -437,11 +448,7 @@ static bool next_for_service(const struct leader *l, const struct state *s, serv
         return leader_steps_next(l, s, service, now_ms, out) ||
                (operation_only_follows(&svc->operation) && next_decision(l, s, service, now_ms, out));
     case OPERATION_PROPOSED:
-        if (verdict_accuses(svc->views[svc->operation.from].verdict))
-            return false;
-        return undo(&svc->operation, out,
-                    phrase_of(PHRASE_BACK, "%s\t%s", state_site_name(s, svc->operation.from),
-                              verdict_word(svc->views[svc->operation.from].verdict)));
+        return next_withdrawal(s, svc, out);
     case OPERATION_NONE:
     case OPERATION_DONE:
     case OPERATION_ABORTED:

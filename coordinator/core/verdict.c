@@ -126,6 +126,11 @@ bool verdict_writes(const struct state *s, const struct service *svc)
     return count(s, &svc->views[svc->primary], svc->primary).written > 0;
 }
 
+bool verdict_seen_up(const struct state *s, const struct service *svc)
+{
+    return count(s, &svc->views[svc->primary], svc->primary).up > 0;
+}
+
 bool verdict_takes_logins(const struct state *s, const struct service *svc, site_id site)
 {
     return count(s, &svc->views[site], site).logged_in > 0;

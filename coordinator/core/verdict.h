@@ -20,6 +20,8 @@ bool verdict_no_logins(const struct state *s, const struct service *svc);
 bool verdict_no_writes(const struct state *s, const struct service *svc);
 /* The primary acknowledges the writes of some node that is heard. The service must have a primary. */
 bool verdict_writes(const struct state *s, const struct service *svc);
+/* A node that is heard says that the primary is up. */
+bool verdict_seen_up(const struct state *s, const struct service *svc);
 /* Some node that is heard can log in at the site's server. */
 bool verdict_takes_logins(const struct state *s, const struct service *svc, site_id site);
 

@@ -126,3 +126,17 @@ TEST_ON(a_planned_move_that_would_lose_too_much_is_undone, struct core *k)
     assert_accepted(core_apply(k), k);
     assert_true(core_event_says(k, EVENT_OPERATION, "--force=ready,gap")); /* the way out is not cut off */
 }
+
+TEST_ON(a_proposal_outlasts_the_restart_of_a_witness, struct core *k)
+{
+    core_app(k)->config.mode = MODE_PROPOSE;
+    for (node_id n = NODE_A; n <= NODE_C; n++)
+        assert_accepted(core_opinion(k, n, A, OPINION_FAILED, ROLE_PRIMARY, 1), k);
+    leader_carry_on(k);
+    assert_int_equal(core_operation(k)->state, OPERATION_PROPOSED);
+    assert_accepted(core_opinion(k, NODE_C, A, OPINION_UNKNOWN, ROLE_UNKNOWN, 0), k);
+    assert_int_equal(core_app(k)->views[A].verdict, VERDICT_DEGRADED);
+    assert_false(gives_up(k));
+    assert_accepted(core_canary(k, NODE_C, ROLE_PRIMARY, CANARY_WRITTEN), k);
+    assert_true(gives_up(k));
+}
