@@ -141,7 +141,7 @@ static bool clone_refused(const struct state *s, service_id service, site_id to,
     uint32_t asked = 1u << GATE_TARGET | 1u << GATE_STANDBY;
 
     if (!drill_active(&s->services[service].drill))
-        asked |= 1u << GATE_OPERATION;
+        asked |= 1u << GATE_OPERATION | 1u << GATE_READY; /* later the copy itself may make the standby lag */
     if (!primary_fails(&s->services[service]))
         return gate_stands(s, service, to, gates_check(s, service, to, OPERATION_RUNBOOK, 0, now_ms) & asked, now_ms,
                            why);

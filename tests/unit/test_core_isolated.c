@@ -211,3 +211,13 @@ TEST_ON(so_is_the_clone_of_a_service_that_is_removed, struct core *k)
     assert_accepted(core_expire(k) && core_pause_and_remove(k), k);
     assert_true(core_event_says(k, EVENT_ALARM, "may still run at site-b"));
 }
+
+TEST_ON(only_a_standby_that_is_ready_is_cloned_but_it_may_lag_later, struct core *k)
+{
+    assert_accepted(core_ready(k, B, false), k);
+    assert_refused(start_as(k, DRILL_ISOLATED, B, false), k);
+    assert_accepted(core_ready(k, B, true), k);
+    isolate(k);
+    assert_accepted(core_ready(k, B, false), k);
+    assert_false(drill_ends(&k->state, APP, k->now_ms, &next));
+}
