@@ -200,6 +200,11 @@ static void look_at_objective(struct survey *d, const struct json_t *report, int
                        ctl_span(recovery_ms).text, ctl_span(wanted_ms).text)
                 .text,
             ctl_format("coordctl report %" PRId64 " says what would shorten it", id).text);
+    else if (json_look(report, "operation") != NULL && json_look_null(report, "recovery_ms"))
+        add(d, false, NULL, ctl_format("when %s moved last, a step was skipped", d->ctl->service).text,
+            ctl_format("coordctl report %" PRId64 " names it; mend it, then coordctl drill start %s --mode switchover",
+                       id, d->ctl->service)
+                .text);
 }
 
 /* ---- asking ---- */

@@ -28,7 +28,7 @@ TEST(a_missed_objective_is_told)
     api_fixture_begin(FIXTURE_READY);
     assert_int_equal(run("promote", "site-b"), 0);
     (void)run("drill", "check");
-    assert_null(strstr(out, "objective"));
+    assert_null(strstr(out, "moved last"));
     change_services("objective: 1m\n", "objective: 1ms\n");
     assert_int_equal(run("drill", "check"), 1);
     assert_says(out, "  warning  when app moved last, the recovery took ");
@@ -57,6 +57,9 @@ TEST(a_move_that_skipped_a_step_is_judged_by_its_database)
     assert_int_equal(json_look_int(parsed(), "recovery_ms", -1), -1);
     assert_int_equal(run("drill", "check"), 1);
     assert_says(out, "  warning  when app moved last, the recovery took ");
+    change_services("objective: 1ms\n", "objective: 1h\n");
+    assert_int_equal(run("drill", "check"), 1);
+    assert_says(out, "  warning  when app moved last, a step was skipped");
 }
 
 TEST(a_report_does_not_take_what_is_forgotten_for_what_never_happened)
@@ -105,6 +108,18 @@ TEST(the_report_of_a_drill_names_a_move_that_was_undone)
     assert_int_equal(run("drill", "stop"), 0);
     assert_int_equal(run("report", drill), 0);
     assert_says(out, "A move to site-b was undone. It may have stopped writes");
+}
+
+TEST(the_report_of_a_simulated_loss_without_a_move_tells_of_the_lease)
+{
+    char drill[24];
+
+    api_fixture_begin(FIXTURE_STUCK);
+    assert_int_equal(run("drill", "start", "--mode", "simulated-loss", "--confirm", "app", "--no-wait", "--json"), 0);
+    (void)snprintf(drill, sizeof drill, "%d", (int)json_look_int(parsed(), "id", 0));
+    assert_int_equal(run("drill", "stop"), 0);
+    assert_int_equal(run("report", drill), 0);
+    assert_says(out, "It withheld the lease");
 }
 
 TEST(the_report_of_a_stopped_drill_has_the_move_that_goes_on)
