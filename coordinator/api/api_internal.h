@@ -277,6 +277,8 @@ void api_refuse_submission(struct http_exchange *x, enum status status, const ch
 void api_way_to_lease(const struct state *s, site_id site, struct api_judgement *out);
 /* The server at the primary's site is refused the lease: it is another database, an older copy, or runs without its guard. */
 bool api_judge_server(const struct state *s, const struct service *svc, struct api_judgement *out);
+/* False: the service has no rival (core/rival.h). */
+bool api_judge_rival(const struct state *s, const struct service *svc, struct api_judgement *out);
 /* This node's server takes writes under broken glass. */
 void api_judge_glass(const struct state *s, const struct service *svc, const struct api_promises *promises,
                      struct api_judgement *out);

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "base/text.h"
+#include "core/rival.h"
 #include "core/standby.h"
 #include "core/verdict.h"
 
@@ -154,7 +155,7 @@ void api_judge_glass(const struct state *s, const struct service *svc, const str
             "primary");
     if (promises->glass_elsewhere)
         api_way_out(out,
-                    "the cluster's primary is %s, so this server would be closed and rewound. If it has taken writes, "
+                    "the cluster's primary is %s, so this server gets no lease. If it has the writes that you need, "
                     "keep PostgreSQL and coordd at %s off, and read \"Breaking the glass\" in docs/lease_guard.md",
                     primary, primary);
     else
@@ -163,4 +164,25 @@ void api_judge_glass(const struct state *s, const struct service *svc, const str
             "when more than half of the coordinators run: coordctl pause %s, remove lease_guard.break_glass from "
             "PostgreSQL's data directory, restart PostgreSQL, coordctl resume %s",
             name, name);
+}
+
+bool api_judge_rival(const struct state *s, const struct service *svc, struct api_judgement *out)
+{
+    site_id site = rival_besides(svc, SITE_NONE);
+    const char *rival = state_site_name(s, site), *primary = state_site_name(s, svc->primary);
+    bool open = rival_is_open(s, svc, site);
+
+    if (site == SITE_NONE)
+        return false;
+    api_say(out, API_CRITICAL, "%s %s writes without a lease, but the cluster's primary is %s%s", rival,
+            open && service_site_heard(s, svc, site) ? "takes" : "has taken", primary,
+            open && lease_live(&svc->lease) ? ": there may be two primaries" : "");
+    if (open)
+        api_way_out(out, "remove lease_guard.break_glass at %s, and restart PostgreSQL there; ", rival);
+    text_add(
+        out->way_out, sizeof out->way_out,
+        "to keep the writes of %s, keep PostgreSQL and coordd at %s off, and coordctl promote %s -s %s (\"Breaking the "
+        "glass\" in docs/lease_guard.md)",
+        rival, primary, rival, svc->config.name);
+    return true;
 }

@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "core/gates.h"
+#include "core/rival.h"
 #include "core/switchover.h"
 
 #include <inttypes.h>
@@ -23,6 +24,27 @@ static struct json_t *started_body(const struct state *s, const struct command_o
     return body;
 }
 
+/* What must be read before the command that forces the gates `no`, none of which is firm. */
+static struct sentence price_of_force(const struct state *s, const struct command_operation_start *start, uint32_t no)
+{
+    const struct service *svc = &s->services[start->service];
+    site_id rival = rival_besides(svc, start->to);
+    struct sentence out = { "" };
+
+    if (rival != SITE_NONE)
+        text_set(out.text, sizeof out.text,
+                 "only if PostgreSQL at %s is stopped, and its writes may be lost: ", state_site_name(s, rival));
+    else if (svc->views[start->to].rival)
+        text_set(out.text, sizeof out.text, "to lose the writes that only %s has: ", state_site_name(s, svc->primary));
+    else if (((no >> GATE_STANDBY) & 1u) != 0)
+        text_set(out.text, sizeof out.text,
+                 "only if no newer server is left (all that was written since %s was the primary is lost): ",
+                 state_site_name(s, start->to));
+    else if (start->kind == OPERATION_SWITCHOVER || ((no >> GATE_GAP) & 1u) != 0)
+        text_set(out.text, sizeof out.text, "mend that; or, to accept a loss of writes: ");
+    return out;
+}
+
 /* The exact command that would override what says no now, or why no override exists. */
 static void override_command(const struct state *s, const struct command_operation_start *start, uint32_t no, char *out,
                              size_t capacity)
@@ -31,7 +53,6 @@ static void override_command(const struct state *s, const struct command_operati
     site_id site = start->to;
     const char *name = s->services[service].config.name;
     uint32_t firm = no & gates_check(s, service, site, OPERATION_PROMOTE, UINT32_MAX, s->now_ms);
-    bool old_primary = ((no >> GATE_STANDBY) & 1u) != 0; /* else that gate is firm */
     uint32_t first_firm = firm & -firm;
     operation_id operation = s->services[service].operation.id;
 
@@ -50,12 +71,9 @@ static void override_command(const struct state *s, const struct command_operati
     else if (firm != 0)
         text_set(out, capacity, "%s (nobody can override this)", gates_say(s, service, site, firm, s->now_ms).text);
     else
-        text_set(out, capacity, "%s%s%s%scoordctl promote %s -s %s --force=%s --reason \"WHY\" --confirm %s",
-                 start->kind == OPERATION_SWITCHOVER && !old_primary ? "mend that; or, to accept a loss of writes: "
-                                                                     : "",
-                 old_primary ? "only if no newer server is left (all that was written since " : "",
-                 old_primary ? state_site_name(s, site) : "", old_primary ? " was the primary is lost): " : "",
-                 state_site_name(s, site), name, gates_words(no | start->overrides).text, name);
+        text_set(out, capacity, "%scoordctl promote %s -s %s --force=%s --reason \"WHY\" --confirm %s",
+                 price_of_force(s, start, no).text, state_site_name(s, site), name,
+                 gates_words(no | start->overrides).text, name);
 }
 
 static void answer_gates(const struct state *s, struct http_exchange *x, const struct command_operation_start *start,

@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "base/text.h"
 #include "core/fsm_internal.h"
+#include "core/rival.h"
 #include "core/standby.h"
 #include "core/verdict.h"
 #include "core/version.h"
@@ -84,6 +85,7 @@ void fsm_apply(struct state *s, uint64_t index, const struct command *c, struct 
             update_verdicts(s, (service_id)i);
             fsm_proof_follow(&s->services[i]);
             standby_follow(s, (service_id)i);
+            rival_follow(s, (service_id)i);
             fsm_drill_follow(s, &s->services[i]);
             schedule_follow(s, (service_id)i);
             outage_follow(s, &s->services[i], index);

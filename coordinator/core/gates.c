@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "core/membership.h"
 #include "core/partner.h"
+#include "core/rival.h"
 #include "core/stand_down.h"
 #include "core/standby.h"
 #include "core/switchover.h"
@@ -288,7 +289,17 @@ static bool target_is_not_ready(const struct question *q)
 static bool target_may_lack_writes(const struct question *q)
 {
     bool returns = switchover_keeps_writes(q->svc, q->now_ms); /* a failover waits for it at the gate hold_down */
+    site_id rival = rival_besides(q->svc, q->target);
 
+    if (rival != SITE_NONE) {
+        because(q, PHRASE_RIVAL, "%s", state_site_name(q->s, rival));
+        return true;
+    }
+    /* A partner that a person has promoted cannot be severed, so nothing would prove what it holds. */
+    if (q->svc->partner.in_sync && is_old_primary(q->s, q->svc, q->target)) {
+        because(q, PHRASE_OLD_PRIMARY, "%s", target_name(q));
+        return true;
+    }
     if (returns && !partner_forbids(q->svc, q->target))
         because(q, PHRASE_PRIMARY_RETURNS, "");
     else if (q->svc->partner.in_sync)

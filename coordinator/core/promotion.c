@@ -6,6 +6,7 @@
 #include "core/gates.h"
 #include "core/partner.h"
 #include "core/plan.h"
+#include "core/rival.h"
 #include "core/standby.h"
 
 bool promotion_needs_machine_off(const struct service *svc)
@@ -206,10 +207,18 @@ bool promotion_lacks_unleased_writes(const struct state *s, const struct operati
     return standby->position.known && ahead(&fence->position, &standby->position);
 }
 
+/* A rival's node may report it only after the operation has begun. SITE_NONE: none is in the way. */
+static site_id rival_in_the_way(const struct state *s, const struct operation *op, site_id candidate)
+{
+    return ((op->overrides >> GATE_GAP) & 1u) == 0 ? rival_besides(&s->services[op->service], candidate) : SITE_NONE;
+}
+
 static bool lacks_too_much(const struct state *s, const struct operation *op, const struct step_run *standby)
 {
     bool known;
 
+    if (rival_in_the_way(s, op, standby->site) != SITE_NONE)
+        return true;
     if (op->kind == OPERATION_SWITCHOVER)
         return !holds_all(op, standby) || fence_is_void(&s->services[op->service]);
     if (partner_fences(&s->services[op->service]))
@@ -232,7 +241,10 @@ static struct phrase lack_reason(const struct state *s, const struct operation *
     const char *site = state_site_name(s, standby->site);
     bool known;
     uint64_t bytes = promotion_lacks(op, standby, &known);
+    site_id rival = rival_in_the_way(s, op, standby->site);
 
+    if (rival != SITE_NONE)
+        return phrase_of(PHRASE_RIVAL, "%s", state_site_name(s, rival));
     if (op->kind == OPERATION_SWITCHOVER && fence_is_void(&s->services[op->service]))
         return phrase_of(PHRASE_FENCE_VOID, "%s\t%s", state_site_name(s, op->from), site);
     if (op->kind == OPERATION_SWITCHOVER)

@@ -105,7 +105,8 @@
     X(FACT_MACHINE_OFF, "machine_off", EVENT_ALARM, "{service}: the machine of {site} is off: operation {operation} ordered it off and was then aborted. Make sure that the machine is on") \
     X(FACT_MACHINE_MAYBE_OFF, "machine_off", EVENT_ALARM, "{service}: the machine of {site} may be off: operation {operation} ordered it off and was then aborted. Make sure that the machine is on") \
     X(FACT_OTHER_DIRECTORY, "other_directory", EVENT_ALARM, "{service}: the primary at {site} now runs in another data directory. Make sure that the previous server has stopped: no lease or fence will end its writes") \
-    X(FACT_OLDER_COPY, "database", EVENT_ALARM, "{service}: the server at {site} now lacks writes that were acknowledged: every other site needs a new copy")
+    X(FACT_OLDER_COPY, "database", EVENT_ALARM, "{service}: the server at {site} now lacks writes that were acknowledged: every other site needs a new copy") \
+    X(FACT_RIVAL, "rival", EVENT_ALARM, "{service}: {site} is not the primary, but its PostgreSQL takes writes without a lease")
 
 /* Reasons: X(enumerator, word, sentence). */
 #define PHRASE_LIST(X) \
@@ -128,7 +129,8 @@
     X(PHRASE_LAGS, "lags", "{site} streams but lags: wait until it is within {allowed_ms} and {allowed_bytes} bytes of the primary; if it has a recovery_min_apply_delay, reset that") \
     X(PHRASE_LAGGED, "lagged", "make {site} stream from the primary: when last measured it lagged by more than {allowed_ms} or {allowed_bytes} bytes, or it has branched off") \
     X(PHRASE_LAGGED_AT_LOSS, "lagged_at_loss", "{site} lagged by more than {allowed_ms} or {allowed_bytes} bytes, or has branched off; if it only has WAL left to replay, it may get ready by itself") \
-    X(PHRASE_ONLY_PARTNER, "only_partner", "only {site} is known to hold every acknowledged write: promote that site") \
+    X(PHRASE_RIVAL, "rival", "{site} may have taken writes without a lease, which no other site has") \
+    X(PHRASE_ONLY_PARTNER, "only_partner", "only {site} is known to hold every acknowledged write: promote that site, if it can be reached") \
     X(PHRASE_NO_PARTNER, "no_partner", "replication is sync, and no standby is known to hold every acknowledged write") \
     X(PHRASE_JUST_ABORTED, "just_aborted", "a failover was aborted; the next may begin in {left_ms}") \
     X(PHRASE_LOCKOUT, "lockout", "lockout after a failover until {time} UTC ({left_ms} left): coordctl resume {service} ends it") \

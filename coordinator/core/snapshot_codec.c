@@ -77,8 +77,8 @@ static bool view_is_set(const struct site_view *v)
 {
     return v->executor != 0 || v->executor_index != 0 || v->verdict != VERDICT_UNKNOWN || v->evidence != 0 ||
            v->verdict_ms != 0 || v->unreceived_ms != 0 || v->aborted_ms != 0 || v->switched_ms != 0 ||
-           v->rejoin_until_ms != 0 || v->behind || v->left_behind || v->closed_for_good || v->unseen_version != 0 ||
-           v->led_in != 0 || view_opinions(v) != 0;
+           v->rejoin_until_ms != 0 || v->behind || v->left_behind || v->rival || v->closed_for_good ||
+           v->unseen_version != 0 || v->led_in != 0 || view_opinions(v) != 0;
 }
 
 static void visit_view(struct codec *c, struct site_view *v)
@@ -99,6 +99,7 @@ static void visit_view(struct codec *c, struct site_view *v)
     visit_time(c, &v->switched_ms);
     codec_bool(c, &v->behind);
     codec_bool(c, &v->left_behind);
+    codec_bool(c, &v->rival);
     codec_bool(c, &v->closed_for_good);
     codec_i64(c, &v->rejoin_until_ms);
     codec_u64(c, &v->unseen_version);

@@ -9,6 +9,7 @@ from pathlib import Path
 from lab import postgres
 from lab.network import POSTGRES_PORT
 from tests.e2e.scenario import Stage, scenario
+from tests.e2e.three_databases import THREE
 
 FIVE = ("a1", "b1", "c1", "c2", "c3")
 WITNESSES = ("c1", "c2", "c3")
@@ -93,26 +94,41 @@ def a_server_that_is_opened_by_hand_is_called_so(stage: Stage) -> None:
     stage.nothing_moved()
 
 
-@scenario()
-def a_standby_that_was_promoted_under_broken_glass_keeps_its_writes(stage: Stage) -> None:
+def return_from_broken_glass(stage: Stage, witnesses: tuple[str, ...], force: str) -> None:
     """As docs/lease_guard.md says."""
-    lab, b1, server = stage.lab, stage.lab.node("b1"), stage.lab.server("site-b")
-    lab.node("c1").kill()
+    lab, b1, c1, server = stage.lab, stage.lab.node("b1"), stage.lab.node("c1"), stage.lab.server("site-b")
+    lab.c.kill()
     lab.with_nothing_under_way(lab.a.kill)
     glass = break_glass(server)
     server.execute("SELECT pg_promote()")
     server.execute("CREATE TABLE under_glass AS SELECT 7 AS word")
-    lab.node("c1").start()
+    for name in witnesses:
+        lab.node(name).start()
     lab.await_leader()
     lab.until(lambda: "the cluster's primary is site-a" in b1.service()["way_out"], 20, "status says that this server is not the primary")
+    stage.await_health("critical", "site-b takes writes without a lease")
+    stage.expect("keep PostgreSQL and coordd at site-a off" in c1.service()["way_out"], "the witness gives the same advice")
     glass.unlink()
     server.stop()
     server.start()
-    lab.until(lambda: "--force=standby,ready" in stage.ctl_refused("site-b", "promote", "site-b"), 30, "the override named")
-    b1.ctl_text("promote", "site-b", "--force=standby,ready", "--reason", "it wrote under broken glass", "--confirm", "app", timeout_s=60)
+    lab.until(lambda: f"{force} " in stage.ctl_refused("site-b", "promote", "site-b"), 30, "the override named")
+    for third in lab.databases[2:]:
+        stage.expect("only if PostgreSQL at site-b is stopped" in stage.ctl_refused("site-c", "promote", third), f"{third} is no target")
+    b1.ctl_text("promote", "site-b", force, "--reason", "it wrote under broken glass", "--confirm", "app", timeout_s=60)
     stage.moved()
     stage.expect(server.execute("SELECT word FROM under_glass") == [(7,)], "what was written under the glass is there")
     stage.counts(lost=0)
+
+
+@scenario(**THREE)
+def a_standby_that_was_promoted_under_broken_glass_keeps_its_writes(stage: Stage) -> None:
+    return_from_broken_glass(stage, ("c1", "c2"), "--force=standby,ready")
+
+
+@scenario(restarts=True, rejoins=True, suite="on-call")
+def a_partner_that_was_promoted_under_broken_glass_keeps_its_writes(stage: Stage) -> None:
+    stage.lab.replicate("sync_degradable")
+    return_from_broken_glass(stage, ("c1",), "--force=standby,ready,gap")
 
 
 @scenario(mode="propose")

@@ -1,0 +1,71 @@
+/* Site B's standby was promoted under broken glass. Site C has a standby that is ready. */
+#include "core_fixture.h"
+
+#include "core/rival.h"
+
+AROUND_EACH_TEST(core_setup, core_teardown);
+
+static void b_reports(struct core *k, enum role role, enum obstacle obstacle)
+{
+    core_command(k, COMMAND_OPINION)->opinion = (struct command_opinion){
+        NODE_B, k->state.config_version, APP, B, { .word = OPINION_UP, .role = role, .obstacle = obstacle }
+    };
+    assert_accepted(core_apply(k), k);
+}
+
+static bool is_rival(struct core *k)
+{
+    return rival_besides(core_app(k), SITE_NONE) == B;
+}
+
+TEST_ON(no_third_site_is_promoted_while_the_glass_is_broken_or_being_mended, struct core *k)
+{
+    static const enum obstacle mending[] = { OBSTACLE_OPEN, OBSTACLE_SILENT, OBSTACLE_NONE };
+
+    core_add_c(k);
+    core_lose_a(k);
+    for (unsigned i = 0; i < 3; i++) {
+        b_reports(k, ROLE_PRIMARY, mending[i]);
+        assert_refused(core_start(k, OPERATION_FAILOVER, C, 0), k);
+        assert_refused(core_start(k, OPERATION_PROMOTE, C, 0), k);
+        core_expect_reason(k, "site-b may have taken writes without a lease");
+    }
+    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 1u << GATE_STANDBY | 1u << GATE_READY), k);
+    assert_accepted(core_assign(k, STEP_SEVER, B) && core_assign(k, STEP_SEVER, C), k);
+    assert_accepted(core_severed(k, B, 2, 5000) && core_severed(k, C, 1, 1000) && core_promote(k, B), k);
+    assert_false(is_rival(k));
+}
+
+TEST_ON(a_failover_that_has_begun_stops_for_it, struct core *k)
+{
+    core_add_c(k);
+    core_lose_a(k);
+    assert_accepted(core_start(k, OPERATION_FAILOVER, C, 0) && core_step(k, STEP_SEVER, C), k);
+    b_reports(k, ROLE_PRIMARY, OBSTACLE_OPEN);
+    assert_true(core_event_says(k, EVENT_ALARM, "site-b is not the primary"));
+    assert_refused(core_promote(k, C), k);
+    b_reports(k, ROLE_STANDBY, OBSTACLE_OPEN);
+    assert_accepted(core_promote(k, C), k);
+}
+
+TEST_ON(a_person_may_give_its_writes_up, struct core *k)
+{
+    core_add_c(k);
+    core_lose_a(k);
+    b_reports(k, ROLE_PRIMARY, OBSTACLE_OPEN);
+    assert_accepted(core_start(k, OPERATION_PROMOTE, C, 1u << GATE_GAP), k);
+    assert_accepted(core_step(k, STEP_SEVER, C) && core_promote(k, C), k);
+}
+
+TEST_ON(it_is_forgotten_when_it_is_closed_and_the_primary_serves, struct core *k)
+{
+    b_reports(k, ROLE_PRIMARY, OBSTACLE_OPEN);
+    b_reports(k, ROLE_UNKNOWN, OBSTACLE_UNKNOWN); /* its coordd has restarted */
+    assert_accepted(core_renew(k, true), k);
+    b_reports(k, ROLE_UNKNOWN, OBSTACLE_OPEN);
+    assert_accepted(core_renew(k, true), k);
+    b_reports(k, ROLE_PRIMARY, OBSTACLE_NONE);
+    assert_true(is_rival(k));
+    assert_accepted(core_renew(k, true), k);
+    assert_false(is_rival(k));
+}
