@@ -15,8 +15,7 @@ static bool may_write(const struct service *svc, const struct opinion *o)
     return o->word == OPINION_UP && !(o->role == ROLE_STANDBY && svc->lease.enforcement.holding.in_recovery);
 }
 
-/* Some node that is heard sees a primary that may acknowledge writes. */
-static bool primary_writes(const struct state *s, const struct service *svc)
+bool standby_primary_writes(const struct state *s, const struct service *svc)
 {
     if (svc->primary == SITE_NONE)
         return false;
@@ -64,7 +63,7 @@ bool standby_restore_is_recent(const struct service *svc)
 void standby_follow(struct state *s, service_id service)
 {
     struct service *svc = &s->services[service];
-    bool writes = primary_writes(s, svc) || renews_unheard(s, svc);
+    bool writes = standby_primary_writes(s, svc) || renews_unheard(s, svc);
 
     for (unsigned i = 0; i < svc->config.site_count; i++) {
         site_id site = svc->config.sites[i].site;

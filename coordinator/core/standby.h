@@ -20,6 +20,8 @@ bool standby_restore_is_recent(const struct service *svc);
 /* The site's own node last reported a standby within the policy's lag, and the site has not fallen behind since. `slot` is that node's, or -1. */
 bool standby_ready(const struct service *svc, site_id site, int slot);
 
+/* Some node that is heard sees a primary that may acknowledge writes. */
+bool standby_primary_writes(const struct state *s, const struct service *svc);
 /* The site's own node is heard, and reports that its server streams. */
 bool standby_receives(const struct state *s, const struct service *svc, site_id site);
 /* A site other than the configured primary whose own node is silent, or sees no standby there. SITE_NONE: there is none. */

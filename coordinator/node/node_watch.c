@@ -6,6 +6,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "core/standby.h"
 #include "io/log.h"
 
 #define BEAT_VERSION 1
@@ -25,16 +26,23 @@ static void submit_opinion(struct node *n, service_id service, site_id site, con
     node_submit_unheeded(n, &c, REPORT_DEADLINE_MS, &n->services[service].reporting[site]);
 }
 
-/* While the primary writes on promises, the log learns nothing, and core/standby cannot count what this site's standby misses. */
+/* Without a leader the log learns nothing, and core/standby cannot count what this site's standby misses. The primary writes on meanwhile: on promises, which
+ * node_promise.c counts, or without a lease. A count that has begun goes on when a leader is back, since the log's count then starts from zero. */
 static void count_missed(struct node *n, service_id service, struct opinion *own)
 {
     struct node_service *seen = &n->services[service];
+    const struct service *svc = &n->state->services[service];
+    bool writes_unleased = node_acts(n) && service_may_write_unleased(svc) && standby_primary_writes(n->state, svc);
 
     if (own->streaming)
         seen->unreceived_us = seen->missed_us = 0;
     else if (seen->unreceived_us == 0)
         seen->unreceived_us = node_now_us(n);
-    if (seen->missed_us > (int64_t)n->state->services[service].config.max_lag_ms * 1000)
+    else if (writes_unleased && (seen->missed_us > 0 || !node_knows_leader(n)))
+        seen->missed_us = node_now_us(n) - seen->unreceived_us;
+    else if (seen->missed_us > 0 && seen->seen_us - seen->unreceived_us > seen->missed_us)
+        seen->missed_us = seen->seen_us - seen->unreceived_us;
+    if (seen->missed_us > (int64_t)svc->config.max_lag_ms * 1000)
         own->ready = false;
 }
 

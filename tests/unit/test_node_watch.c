@@ -110,6 +110,51 @@ TEST_ON(a_standby_is_no_target_while_the_sites_address_leads_to_another, struct 
     match = IDENTITY_UNKNOWN;
 }
 
+static int64_t one_hour_us(void *ctx)
+{
+    (void)ctx;
+    return INT64_C(3600000000);
+}
+
+/* The server at B has received nothing for an hour, and its node knows no leader. Does the node withdraw its `ready`? */
+static bool withdraws_ready(struct core *k, int64_t missed_us, int64_t renewed_us)
+{
+    static struct node n;
+    struct opinion *logged = &core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)];
+    bool reported;
+
+    logged->streaming = false;
+    n.config = (struct node_setup){ .self = NODE_B, .site = "site-b" };
+    n.ports = (struct node_ports){ .ctx = logged, .look = look, .wake = wake, .now_us = one_hour_us };
+    n.state = &k->state;
+    n.acts_from = 1;
+    n.holder.services[APP] = (struct holder_service){ .local = true, .obstacle = OBSTACLE_UNKNOWN };
+    n.services[APP] = (struct node_service){ .unreceived_us = 1, .missed_us = missed_us, .seen_us = renewed_us };
+    node_look_changed(&n, APP, B);
+    reported = n.services[APP].reporting[B];
+    node_submit_waiting(&n);
+    return reported;
+}
+
+TEST_ON(time_without_a_leader_is_lag_while_the_primary_may_write_without_a_lease, struct core *k)
+{
+    assert_false(withdraws_ready(k, 0, 0));
+    assert_accepted(core_renew(k, false), k);
+    assert_true(withdraws_ready(k, 0, 0));
+    core_lose_a(k);
+    assert_false(withdraws_ready(k, 0, 0));
+}
+
+TEST_ON(a_count_that_began_on_promises_goes_on_until_the_last_renewal, struct core *k)
+{
+    int64_t max_lag_us = (int64_t)core_app(k)->config.max_lag_ms * 1000;
+
+    assert_false(withdraws_ready(k, max_lag_us / 2, max_lag_us));
+    assert_true(withdraws_ready(k, max_lag_us / 2, max_lag_us + 2));
+    assert_true(withdraws_ready(k, 2 * max_lag_us, 0));
+    assert_false(withdraws_ready(k, 0, 2 * max_lag_us)); /* the log counts that */
+}
+
 TEST_ON(a_node_that_no_leader_reaches_is_not_heard_though_its_beats_arrive, struct core *k)
 {
     static struct node n = { .config.self = NODE_A, .ports = { .now_us = zero, .wall_ms = zero } };
