@@ -26,4 +26,7 @@ void faults_end(struct world *w);
 /* What a person does about servers that are of no use as they are: a diverged or stale primary becomes a standby of the primary again. */
 void people_rebuild(struct world_service *ws);
 
+/* After faults_run: the standbys of one service receive nothing for long, and its primary is lost. Nothing is repaired. */
+void faults_starve_and_lose(struct world *w);
+
 #endif

@@ -1,4 +1,4 @@
-/* What faults.c, people.c and status_check.c share; nobody else includes it. */
+/* What faults*.c, people.c and status_check.c share; nobody else includes it. */
 #ifndef COORD_SIM_FAULTS_INTERNAL_H
 #define COORD_SIM_FAULTS_INTERNAL_H
 
@@ -50,6 +50,7 @@ void faults_cut_two_sites(struct world *w);
 
 /* people.c: commands at bad moments */
 void people_act(struct world *w);
+void people_set(struct world_service *ws, enum service_change change);
 void people_abort(struct world *w);
 void people_move_the_service(struct world *w);
 void people_change_ttl(struct world *w);

@@ -212,6 +212,36 @@ BY_SEEDS = {
         (
             ('coordinator/core/mark.c', '.newest_timeline = greater(mark->newest_timeline, timeline) + 1', '.newest_timeline = timeline + 1'),
         )),
+    'unleased_writes_not_checked': Mutant(
+        'a failover drops what a cut-off primary has written without a lease',
+        (
+            ('coordinator/core/promotion.c', 'return standby->position.known && ahead(&fence->position, &standby->position);', 'return false;'),
+        )),
+    'stopped_primary_wrote_nothing': Mutant(
+        'a failover drops the writes without a lease if the cut-off primary has stopped since',
+        (
+            ('coordinator/core/promotion.c', 'return !operation_by_hand(op) && holder_was_away(s, svc);', 'return false;'),
+        )),
+    'handed_on_renewals_not_counted': Mutant(
+        'a standby stays ready while only renewals that are handed on show that the primary writes',
+        (
+            ('coordinator/core/standby.c', '|| renews_unheard(s, svc)', ''),
+        )),
+    'time_on_promises_not_counted': Mutant(
+        'a standby stays ready whatever it misses while the primary serves on promises',
+        (
+            ('coordinator/node/node_promise.c', 'seen->missed_us = now_us - seen->unreceived_us;', ';'),
+        )),
+    'pause_without_a_leader_not_counted': Mutant(
+        'a standby stays ready whatever it misses in a pause while there is no leader',
+        (
+            ('coordinator/node/node_watch.c', 'else if (writes_unleased &&', 'else if (false &&'),
+        )),
+    'new_leader_counts_the_lag_anew': Mutant(
+        'what a standby has missed on promises is not added to what it misses afterwards',
+        (
+            ('coordinator/node/node_watch.c', 'seen->missed_us = seen->seen_us - seen->unreceived_us;', ';'),
+        )),
     'missed_time_not_checked': Mutant(
         'a standby that received nothing while the primary wrote is a target',
         (

@@ -150,7 +150,7 @@ void people_abort(struct world *w)
     operator_id(faults_service(w), COMMAND_OPERATION_ABORT);
 }
 
-static void operator_set(struct world_service *ws, enum service_change change)
+void people_set(struct world_service *ws, enum service_change change)
 {
     struct command *c = ws->world->scratch;
 
@@ -231,7 +231,7 @@ void people_at_the_worst_moment(struct world *w)
         operator_pause(ws);
         return;
     case 3:
-        operator_set(ws, sim_chance(w->sim, 500000) ? SERVICE_ARM : SERVICE_RESUME);
+        people_set(ws, sim_chance(w->sim, 500000) ? SERVICE_ARM : SERVICE_RESUME);
         return;
     case 4:
         operator_id(ws, COMMAND_OPERATION_APPROVE);
@@ -248,8 +248,8 @@ void people_toggle_before_the_site_returns(struct world *w)
 
     operator_pause(ws);
     world_run(w, sim_between(w->sim, 500, 8000) * SIM_US_PER_MS);
-    operator_set(ws, SERVICE_ARM);
-    operator_set(ws, SERVICE_RESUME);
+    people_set(ws, SERVICE_ARM);
+    people_set(ws, SERVICE_RESUME);
     world_run(w, sim_between(w->sim, 500, 3000) * SIM_US_PER_MS);
     faults_primary_site_returns_cut_off(w);
 }
@@ -264,8 +264,8 @@ void people_toggle_and_lose(struct world *w)
     world_run(w, sim_between(w->sim, 1, 1500) * SIM_US_PER_MS);
     if (between)
         faults_lose_primary_site(w);
-    operator_set(ws, SERVICE_ARM);
-    operator_set(ws, SERVICE_RESUME);
+    people_set(ws, SERVICE_ARM);
+    people_set(ws, SERVICE_RESUME);
     world_run(w, sim_between(w->sim, 1, 400) * SIM_US_PER_MS);
     if (!between)
         faults_lose_primary_site(w);
@@ -324,8 +324,8 @@ void people_act(struct world *w)
         operator_vouch(ws);
         return;
     default:
-        operator_set(ws, SERVICE_ARM);
-        operator_set(ws, SERVICE_RESUME);
+        people_set(ws, SERVICE_ARM);
+        people_set(ws, SERVICE_RESUME);
     }
 }
 
@@ -457,17 +457,17 @@ void people_help(struct world_service *ws, bool abort)
     people_rebuild(ws);
     people_promote(ws);
     if ((abort && executor_waits_for_lease(svc) && service_enforced(svc)) || new_directory_needs_a_pause(ws, svc)) {
-        operator_set(ws, SERVICE_PAUSE);
+        people_set(ws, SERVICE_PAUSE);
     } else if ((!svc->armed || svc->paused) && !(abort && executor_waits_for_lease(svc))) {
-        operator_set(ws, SERVICE_ARM);
-        operator_set(ws, SERVICE_RESUME);
+        people_set(ws, SERVICE_ARM);
+        people_set(ws, SERVICE_RESUME);
     }
     if (primary_lacks_writes(world_state(ws->world), svc) && svc->operation.state != OPERATION_RUNNING &&
         svc->operation.state != OPERATION_UNDOING) {
         if (svc->operation.state != OPERATION_ABORTED && sim_chance(ws->world->sim, 500000))
             move_from_a_lost_node(ws); /* whoever has them */
         else
-            operator_set(ws, SERVICE_PAUSE); /* they are given up, at the latest when nobody has them */
+            people_set(ws, SERVICE_PAUSE); /* they are given up, at the latest when nobody has them */
     }
     if (abort && !site_has_node(ws->world, ws->primary))
         help_past_a_lost_node(ws);

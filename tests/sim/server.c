@@ -7,7 +7,6 @@
 
 #define WRITE_EVERY_US (20 * SIM_US_PER_MS) /* at most, of one service; of many the time is shared */
 #define WRITE_EVERY_MAX_US (500 * SIM_US_PER_MS)
-#define HISTORY_EVERY_US (500 * SIM_US_PER_MS)
 #define WAL_EVERY_US (40 * SIM_US_PER_MS)
 #define REPLAY_MAX_US (700 * SIM_US_PER_MS)
 
@@ -139,7 +138,7 @@ static void push(struct server *s)
 {
     struct world *w = s->world;
 
-    for (unsigned i = 0; !s->in_recovery && i < w->server_count; i++) {
+    for (unsigned i = 0; !s->in_recovery && !s->firewalled && i < w->server_count; i++) {
         struct server *to = &s->service->servers[i];
         if (to != s && to->running)
             (void)net_send(&w->net, s->host, to->host, &to->process, on_wal, to, &s->wal, sizeof(s->wal));

@@ -13,6 +13,8 @@
 #include "tests/sim/sim.h"
 
 #define HISTORY_MAX 128
+#define HISTORY_EVERY_US (500 * SIM_US_PER_MS)
+#define STREAMING_US (2 * SIM_US_PER_S) /* a receiver that got nothing for so long is not connected */
 #define SERVER_PORT 5432
 
 struct world;
@@ -53,6 +55,7 @@ struct server {
     bool replaying;         /* a primary that has just started: it is in recovery, too, and ends that by itself */
     struct wal promoted_at; /* where this life has left recovery by a promotion; zeros: it has not */
     bool lagging;           /* hears how far the primary is, and receives nothing of it */
+    bool firewalled;        /* serves its own host only; the node beside it is still reached */
     bool severed;           /* by level: survives a restart */
     /* By a person who vouched for it. It does not start as a primary while a promotion may depend on that. */
     bool switched_off;

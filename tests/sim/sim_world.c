@@ -125,6 +125,8 @@ static bool run_seed(const struct run_options *run, uint64_t seed, struct totals
                                                 .sites = sim_chance(s, 800000) });
     if (!s->failed && seed % run->status_every == 0)
         totals->oks_tried += status_check(w);
+    else if (!s->failed && options.mode == MODE_AUTO && !options.leaders_only)
+        faults_starve_and_lose(w);
     failed = s->failed;
     if (failed)
         sim_print_failure(s, run->status_every == 1 ? "sim_world --status" : "sim_world");

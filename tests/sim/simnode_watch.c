@@ -6,8 +6,6 @@
 
 #include "base/check.h"
 
-#define STREAMING_US (2 * SIM_US_PER_S) /* a receiver that got nothing for so long is not connected */
-
 struct look_request {
     unsigned node;
     uint32_t node_life;
@@ -209,6 +207,8 @@ static void look_begin(struct watch *watch, const struct service *svc)
     *timeout = (struct look_timeout){ .watch = watch, .number = q.number };
     sim_after(w->sim, sim_clock_span_us(&n->clock, (int64_t)svc->config.timing.probe_timeout_ms * SIM_US_PER_MS),
               &n->process, on_look_timeout, NULL, timeout);
+    if (s->firewalled && s->host != n->host)
+        return; /* on_look_timeout continues */
     if (served(s, q.port))
         (void)net_send(&w->net, n->host, s->host, &s->process, on_request, s, &q, sizeof(q));
     else

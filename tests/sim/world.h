@@ -84,6 +84,7 @@ struct world_service {
     unsigned glass_grants; /* since the last time */
     bool in_sync;          /* status has said that a standby holds every acknowledged write */
     bool lossless;         /* it is strictly synchronous, or in_sync */
+    uint32_t ttl_ms;       /* of the lease; a promotion is checked with that of the old one */
     bool enforced;         /* as the last renewal of the lease says */
     bool proven; /* a certificate that is no person's word counts: nobody may acknowledge before the next grant */
     /* Since the last check, a server's ability to acknowledge has changed, or the log's word on which one may. */
@@ -166,6 +167,8 @@ void world_on_restored(struct world *w, const struct simnode *n);
 void world_on_effect(struct world_service *ws, const struct simnode *n, const char *what);
 /* A node opens the guard because the log has accepted a renewal, not on promises. */
 void world_on_opened(const struct server *s, instance_id instance, int64_t t0_us);
+/* For how long the primary may have acknowledged writes that an unforced promotion loses. */
+int64_t world_loss_allowed_us(const struct world_service *ws);
 void world_check_instant(struct world *w);
 
 /* outage_check.c; looks once in a simulated second */

@@ -9,9 +9,7 @@
 #include "tests/sim/world.h"
 
 #define DIGEST_EVERY 64   /* entries between two comparisons of the whole state; a divergence does not heal */
-#define DISPLAY_SLOW 2    /* display time may pass at half the speed, while a wall clock is wrong */
 #define WAIT_LOOK_EVERY 4 /* entries */
-#define LAG_SLACK_US (3 * SIM_US_PER_S) /* until a lag that is too great is an opinion */
 #define ENCODED_MAX (1024 * 1024)
 
 static uint64_t digest_of(const struct state *s, const uint8_t *outcome, size_t outcome_bytes)
@@ -154,6 +152,23 @@ static bool may_lose_nothing(const struct world_service *ws, const struct servic
     return ws->lossless && ((svc->operation.overrides >> GATE_GAP) & 1u) == 0 && !glass_may_explain(ws);
 }
 
+/* The standby's node notices that nothing arrives. The log then counts max_lag_seconds, at 15/16 of real time at the least. The last renewal within that
+ * count lets the primary write for one more ttl. The measurement may be one sample too long. */
+int64_t world_loss_allowed_us(const struct world_service *ws)
+{
+    const struct world_options *o = &ws->world->options;
+    int64_t notice_us = STREAMING_US + (int64_t)o->timing.probe_fall * o->timing.probe_interval_ms * SIM_US_PER_MS;
+    int64_t count_us = (int64_t)o->max_lag_ms * SIM_US_PER_MS * 16 / 15;
+
+    return notice_us + count_us + (int64_t)ws->ttl_ms * SIM_US_PER_MS + HISTORY_EVERY_US;
+}
+
+/* Only a fence tells what a primary has written without a lease: docs/safety.md, Which server may lead. */
+static bool loss_has_no_limit(const struct world_service *ws, const struct operation *op)
+{
+    return !ws->enforced && (op->kind != OPERATION_FAILOVER || op->certificate == CERT_OPERATOR);
+}
+
 /* Whoever becomes primary lacks no more than the policy's lag, in bytes as far as they were known, and in time; or a person has typed it. */
 static void check_loss(struct world_service *ws, const struct service *svc)
 {
@@ -178,15 +193,15 @@ static void check_loss(struct world_service *ws, const struct service *svc)
         sim_fail(ws->world->sim,
                  "site %u is promoted %" PRIu64 " bytes behind, and %" PRIu64 " are allowed (service %u)", to->site,
                  to->primary_lsn - to->wal.lsn, svc->config.max_lag_bytes, ws->number);
-    if (!ws->enforced)
-        return; /* it was paused not long ago: nothing ends its writes in time, and the log knows that */
+    if (loss_has_no_limit(ws, &svc->operation))
+        return;
     lost_us = lacks_us(ws, to, from);
-    if (lost_us > (DISPLAY_SLOW * (int64_t)svc->config.max_lag_ms + svc->lease.ttl_ms) * SIM_US_PER_MS + LAG_SLACK_US)
+    if (lost_us > world_loss_allowed_us(ws))
         sim_fail(ws->world->sim,
                  "site %u is promoted at timeline %u lsn %" PRIu64 " and lacks %" PRId64
-                 " ms of site %u's timeline %u lsn %" PRIu64 " (service %u)",
+                 " ms of site %u's timeline %u lsn %" PRIu64 "; %" PRId64 " ms are allowed (service %u)",
                  to->site, to->wal.timeline, to->wal.lsn, lost_us / SIM_US_PER_MS, from->site, from->wal.timeline,
-                 from->wal.lsn, ws->number);
+                 from->wal.lsn, world_loss_allowed_us(ws) / SIM_US_PER_MS, ws->number);
 }
 
 /* What the log says of the end of an epoch, followed here on its own and not by core/certificate. */
@@ -302,6 +317,7 @@ static void follow_service(struct world_service *ws, const struct state *s, uint
     for (int k = 0; k < CERTIFICATE_KIND_COUNT; k++)
         proven = proven || (certificate_rows[k].giver != GIVER_PERSON &&
                             certificate_counts(&svc->proof, (enum certificate_kind)k, &svc->lease));
+    ws->ttl_ms = svc->lease.ttl_ms;
     ws->enforced = svc->lease.enforcement.enforcing;
     if (svc->partner.in_sync && !ws->in_sync)
         check_in_sync(ws, svc);

@@ -1,0 +1,91 @@
+/* The standbys receive nothing for longer than a failover may lose, and then the primary is lost. The faults of faults.c rarely last that long, and rarely
+ * blind the nodes at the same time. world_check.c judges the promotion, if one follows. */
+#include "tests/sim/faults_internal.h"
+
+#include "tests/sim/simnode.h"
+
+#define READY_US (5 * SIM_US_PER_S)     /* for a rebuilt standby to become ready */
+#define COMMAND_US (2 * SIM_US_PER_S)   /* for a person's command to reach the guard */
+#define FAILOVER_US (10 * SIM_US_PER_S) /* after the lease has run out */
+
+static void stop_the_wal(struct server *primary)
+{
+    struct world *w = primary->world;
+
+    primary->firewalled = sim_chance(w->sim, 700000);
+    sim_note(w->sim, "server %u of service %u %s", primary->site, primary->service->number,
+             primary->firewalled ? "is reached by no other host" : "sends no WAL");
+    for (unsigned i = 0; i < w->server_count; i++)
+        primary->service->servers[i].lagging = !primary->firewalled;
+}
+
+static void cut_nodes(struct world *w, unsigned primary_host)
+{
+    switch (sim_random(w->sim, 4)) {
+    case 0:
+        sim_note(w->sim, "site %u is cut off", primary_host);
+        net_partition(&w->net, 1u << primary_host, true);
+        return;
+    case 1: /* if a witness leads, the renewals are handed on */
+        sim_note(w->sim, "site %u and the witnesses do not see each other", primary_host);
+        for (unsigned i = w->server_count; i < w->options.node_count; i++) {
+            net_cut(&w->net, primary_host, i, true);
+            net_cut(&w->net, i, primary_host, true);
+        }
+        return;
+    case 2: /* if no majority is left, the primary serves on promises */
+        sim_note(w->sim, "each witness is cut off");
+        for (unsigned i = w->server_count; i < w->options.node_count; i++)
+            net_partition(&w->net, 1u << i, true);
+        return;
+    default:
+        return;
+    }
+}
+
+static void lose(struct server *primary)
+{
+    switch (sim_random(primary->world->sim, 3)) {
+    case 0:
+        site_kill(primary->world, primary->site);
+        return;
+    case 1:
+        if (primary->running)
+            server_kill(primary);
+        return;
+    default:
+        return; /* a failover that has begun meets a primary that runs */
+    }
+}
+
+void faults_starve_and_lose(struct world *w)
+{
+    struct world_service *ws = faults_service(w);
+    int64_t allowed_us = world_loss_allowed_us(ws);
+    int64_t starved_us = allowed_us + sim_between(w->sim, 0, allowed_us / 2);
+    int64_t cut_us = sim_chance(w->sim, 600000) ? starved_us : sim_between(w->sim, starved_us / 3, starved_us);
+    bool paused = sim_chance(w->sim, 400000);
+    struct server *primary;
+
+    people_rebuild(ws);
+    world_run(w, READY_US);
+    w->faults_last = true;
+    if (paused) {
+        people_set(ws, SERVICE_PAUSE);
+        world_run(w, COMMAND_US);
+    }
+    primary = &ws->servers[ws->primary];
+    stop_the_wal(primary);
+    cut_nodes(w, primary->host);
+    if (paused && sim_chance(w->sim, 500000))
+        people_set(ws, SERVICE_RESUME);
+    world_run(w, cut_us);
+    net_heal(&w->net);
+    sim_note(w->sim, "network heals");
+    world_run(w, starved_us - cut_us);
+    lose(primary);
+    world_run(w, COMMAND_US);
+    if (paused)
+        people_set(ws, SERVICE_RESUME);
+    world_run(w, ws->ttl_ms * SIM_US_PER_MS + FAILOVER_US);
+}
