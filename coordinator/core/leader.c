@@ -295,7 +295,15 @@ static bool next_give_up(const struct leader *l, const struct state *s, service_
                           wait.what.facts));
 }
 
-static bool next_promote(const struct state *s, service_id service, struct command *out)
+/* After a time without a majority, the log calls a node heard that may have died long ago. */
+static bool heard_in_this_term(const struct leader *l, const struct state *s, node_id node)
+{
+    int slot = state_member_slot(s, node);
+
+    return slot >= 0 && l->heard_us[slot] != LEADER_NOT_YET;
+}
+
+static bool next_promote(const struct leader *l, const struct state *s, service_id service, struct command *out)
 {
     const struct service *svc = &s->services[service];
     const struct operation *op = &svc->operation;
@@ -305,6 +313,8 @@ static bool next_promote(const struct state *s, service_id service, struct comma
     site_id site = promotion_candidate(s, op, &why);
 
     if (site == SITE_NONE || !promotion_allowed(s, op, svc->lease.epoch, site, &kind, refusal, sizeof refusal))
+        return false;
+    if (!heard_in_this_term(l, s, svc->views[site].executor))
         return false;
     command_clear(out, COMMAND_PROMOTE);
     out->promote = (struct command_promote){ svc->operation.id, svc->lease.epoch, site };
@@ -439,7 +449,7 @@ static bool next_for_service(const struct leader *l, const struct state *s, serv
             return undo(&svc->operation, out, phrase_of(PHRASE_HOUR_OVER, ""));
         return next_switchover_undone(l, s, service, out) || leader_steps_next(l, s, service, now_ms, out);
     case OPERATION_RUNNING:
-        return next_promote(s, service, out) || next_give_up(l, s, service, out) ||
+        return next_promote(l, s, service, out) || next_give_up(l, s, service, out) ||
                leader_steps_next(l, s, service, now_ms, out);
     case OPERATION_UNDOING:
         return leader_steps_next(l, s, service, now_ms, out);

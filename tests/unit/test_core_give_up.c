@@ -140,3 +140,13 @@ TEST_ON(a_proposal_outlasts_the_restart_of_a_witness, struct core *k)
     assert_accepted(core_canary(k, NODE_C, ROLE_PRIMARY, CANARY_WRITTEN), k);
     assert_true(gives_up(k));
 }
+
+TEST_ON(a_new_leader_promotes_only_a_site_that_it_has_heard, struct core *k)
+{
+    core_ready_to_promote(k);
+    leader_lead(k, 2);
+    leader_run_deaf(k, TICK_US);
+    assert_false(leader_proposes(k, COMMAND_PROMOTE));
+    leader_heard(&leader, &k->state, NODE_B, true);
+    assert_true(leader_proposes(k, COMMAND_PROMOTE));
+}

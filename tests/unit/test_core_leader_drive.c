@@ -232,6 +232,7 @@ TEST_ON(a_proposal_whose_reason_is_gone_is_withdrawn, struct core *k)
 
 TEST_ON(a_failover_is_carried_to_its_point_of_no_return_and_beyond, struct core *k)
 {
+    leader_heard(&leader, &k->state, NODE_B, false);
     lose_a(k);
     leader_carry_on(k); /* starts, and assigns the sever; the old site's node is silent */
     assert_int_equal(core_operation(k)->runs[core_run(k, STEP_SEVER, B)].state, RUN_ASSIGNED);
@@ -251,6 +252,7 @@ TEST_ON(no_promotion_is_proposed_without_proof, struct core *k)
     assert_accepted(core_done(k, STEP_SEVER, B), k);
     leader_carry_on(k);
     assert_int_equal(core_operation(k)->state, OPERATION_RUNNING);
+    leader_heard(&leader, &k->state, NODE_B, false);
     assert_false(leader_proposes(k, COMMAND_PROMOTE));
 }
 
