@@ -489,6 +489,15 @@ uint32_t gates_check_approval(const struct state *s, const struct operation *pro
     return gates_check(s, proposal->service, proposal->to, OPERATION_PROMOTE, 0, s->now_ms) & ~(1u << GATE_OPERATION);
 }
 
+/* Of two sites that are blocked: the partner, or else the one that has received WAL for longer. */
+static bool likely_holds_more(const struct service *svc, site_id site, site_id other)
+{
+    if (partner_required(svc) && (site == svc->partner.site || other == svc->partner.site))
+        return site == svc->partner.site;
+    return svc->views[site].behind && svc->views[other].behind &&
+           svc->views[site].unreceived_ms > svc->views[other].unreceived_ms;
+}
+
 site_id gates_best_target(const struct state *s, service_id service, int64_t now_ms)
 {
     const struct service *svc = &s->services[service];
@@ -503,8 +512,7 @@ site_id gates_best_target(const struct state *s, service_id service, int64_t now
             continue;
         for (uint32_t no = gates_check(s, service, site, OPERATION_FAILOVER, 0, now_ms); no != 0; no >>= 1)
             count += no & 1u;
-        /* Of two sites that are blocked, the partner is the one that is likely to hold more. */
-        if (count < fewest || (count == fewest && site == svc->partner.site && partner_required(svc))) {
+        if (count < fewest || (count == fewest && likely_holds_more(svc, site, best))) {
             fewest = count;
             best = site;
         }

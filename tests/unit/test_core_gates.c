@@ -569,3 +569,14 @@ TEST_AFTER(core_setup_bare, any_gate_may_be_noted_before_there_is_a_primary, str
     c->gates_noted = (struct command_gates_noted){ APP, SITES_MAX - 1, BIT(GATE_COUNT) - 1 };
     assert_accepted(core_apply(k), k);
 }
+
+TEST_ON(of_two_standbys_that_are_behind_the_fresher_one_is_named, struct core *k)
+{
+    core_add_c(k);
+    core_app(k)->views[B].behind = core_app(k)->views[C].behind = true;
+    core_app(k)->views[B].unreceived_ms = 2000;
+    core_app(k)->views[C].unreceived_ms = 1000;
+    assert_int_equal(gates_best_target(&k->state, APP, k->now_ms), B);
+    core_app(k)->views[C].unreceived_ms = 3000;
+    assert_int_equal(gates_best_target(&k->state, APP, k->now_ms), C);
+}
