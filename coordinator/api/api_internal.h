@@ -141,7 +141,9 @@ bool api_no_majority(const struct state *s, const struct links *links, site_id l
 void api_judge_links(const struct state *s, const struct links *links, site_id primary, struct api_judgement *out);
 void api_warn_of_links(const struct state *s, const struct api_node *node, struct json_t *warnings);
 
-/* api_judge_partner.c: replaces `out` when the news about the synchronous standby is worse. */
+/* api_judge_partner.c: once its lease is enforced again, a sync service acknowledges nothing without a standby. */
+bool api_resume_stops_writes(const struct state *s, const struct service *svc);
+/* Replaces `out` when the news about the synchronous standby is worse. */
 void api_judge_partner(const struct state *s, const struct service *svc, const struct api_promises *promises,
                        struct api_judgement *out);
 

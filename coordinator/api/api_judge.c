@@ -5,7 +5,6 @@
 #include "core/gates.h"
 #include "core/plan.h"
 #include "core/stand_down.h"
-#include "core/standby.h"
 #include "core/verdict.h"
 
 #include <inttypes.h>
@@ -14,6 +13,7 @@
 
 /* Gates that a failover would pass by itself when the time comes: they say nothing about readiness. */
 #define GATES_OF_THE_MOMENT ((1u << GATE_HOLD_DOWN) | (1u << GATE_OPERATION) | (1u << GATE_PARALLEL))
+#define GATES_OF_A_STANDBY ((1u << GATE_TARGET) | (1u << GATE_STANDBY) | (1u << GATE_ABLE))
 #define REFUSED_MS_MIN 3000 /* a lease that was just granted opens its guard a moment later */
 
 void api_say(struct api_judgement *out, enum api_health health, const char *format, ...)
@@ -42,7 +42,7 @@ static uint32_t standing_gates(const struct state *s, service_id service, site_i
 
 bool api_standby_ready(const struct state *s, service_id service, site_id site)
 {
-    const uint32_t asked = (1u << GATE_TARGET) | (1u << GATE_STANDBY) | (1u << GATE_ABLE) | (1u << GATE_READY);
+    const uint32_t asked = GATES_OF_A_STANDBY | (1u << GATE_READY);
 
     return (gates_check(s, service, site, OPERATION_FAILOVER, 0, 0) & asked) == 0;
 }
@@ -123,6 +123,19 @@ static void say_when(const struct state *s, service_id service, site_id target, 
                  queued ? "in its turn: another service is being moved" : "now");
 }
 
+/* The best target may be lost too, as when it is the partner, while a person could force another. */
+static void offer_other_standby(const struct state *s, service_id service, struct api_judgement *out)
+{
+    const struct service_config *config = &s->services[service].config;
+
+    for (unsigned i = 0; i < config->site_count; i++)
+        if ((standing_gates(s, service, config->sites[i].site, s->now_ms) & GATES_OF_A_STANDBY) == 0) {
+            text_add(out->way_out, sizeof out->way_out, "; or, to accept a loss: coordctl promote %s -s %s",
+                     state_site_name(s, config->sites[i].site), config->name);
+            return;
+        }
+}
+
 /* The primary is down, failed, gray or closed for good: when the service moves, or why it does not. */
 static void judge_lost(const struct state *s, service_id service, site_id target, int64_t now_ms, const char *why,
                        struct api_judgement *out)
@@ -133,7 +146,7 @@ static void judge_lost(const struct state *s, service_id service, site_id target
     const char *repair = guard ? "correct guard_socket, or restart PostgreSQL with lease_guard, at "
                                : "start coordd, or open its port, at ";
     uint32_t no = target != SITE_NONE ? standing_gates(s, service, target, now_ms) : 1u << GATE_TARGET;
-    bool no_standby = (no & ((1u << GATE_STANDBY) | (1u << GATE_TARGET) | (1u << GATE_ABLE))) != 0;
+    bool no_standby = (no & GATES_OF_A_STANDBY) != 0;
     bool may_lose_writes = (no & ((1u << GATE_READY) | (1u << GATE_GAP))) != 0;
     /* The lease may be unenforced, for example after a pause: nobody knows whether the lost site has opened its server. */
     const char *then = svc->lease.enforcement.enforcing ? "" : ", and may need your word that the old server is off";
@@ -172,8 +185,14 @@ static void judge_lost(const struct state *s, service_id service, site_id target
                                                                         : "to accept a loss",
                     to, svc->config.name);
     else
-        text_add(out->way_out, sizeof out->way_out, "coordctl promote %s -s %s%s", to, svc->config.name,
-                 svc->paused ? " (during a pause it asks for more options); afterwards coordctl resume" : "");
+        text_add(out->way_out, sizeof out->way_out, "%scoordctl promote %s -s %s%s",
+                 service_switches_off(svc, svc->primary) && !svc->config.accept_vm_pause
+                     ? "see that the old server is off, then "
+                     : "",
+                 to, svc->config.name,
+                 svc->paused ? " (during a pause it asks for more options); then status says when to resume" : "");
+    if (no_standby)
+        offer_other_standby(s, service, out);
 }
 
 static void judge_primary(const struct state *s, const struct links *links, service_id service, int64_t now_ms,
@@ -417,15 +436,6 @@ static void judge_election(const char *primary, const struct api_promises *promi
     }
 }
 
-/* Once its lease is enforced again, a sync service acknowledges nothing without a standby. */
-static bool would_stop_writes(const struct state *s, const struct service *svc)
-{
-    for (unsigned i = 0; i < svc->config.site_count; i++)
-        if (svc->config.sites[i].site != svc->primary && standby_receives(s, svc, svc->config.sites[i].site))
-            return false;
-    return svc->config.replication == REPLICATION_SYNC && svc->config.mode != MODE_SHADOW;
-}
-
 /* Steps of the last move are open, but the new primary has failed too. That is the news, and no step will mend it. */
 static bool lost_after_move(const struct service *svc)
 {
@@ -482,7 +492,8 @@ static void judge_service(const struct state *s, service_id service, const struc
     }
     if (out->health == API_WARNING && (!svc->armed || svc->paused || resume_is_enough(s, service, now_ms)))
         api_way_out(out, "%scoordctl %s %s",
-                    would_stop_writes(s, svc)   ? "first make a standby stream, or sync would stop all writes; then "
+                    api_resume_stops_writes(s, svc)
+                        ? "first make a standby stream, or sync would stop all writes; then "
                     : svc->armed && svc->paused ? "when the work that needed the pause is done, "
                                                 : "",
                     svc->armed ? "resume" : "arm", svc->config.name);

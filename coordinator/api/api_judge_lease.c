@@ -162,8 +162,8 @@ void api_judge_glass(const struct state *s, const struct service *svc, const str
         api_way_out(
             out,
             "when more than half of the coordinators run: coordctl pause %s, remove lease_guard.break_glass from "
-            "PostgreSQL's data directory, restart PostgreSQL, coordctl resume %s",
-            name, name);
+            "PostgreSQL's data directory, restart PostgreSQL; then status says when to resume",
+            name);
 }
 
 bool api_judge_rival(const struct state *s, const struct service *svc, struct api_judgement *out)

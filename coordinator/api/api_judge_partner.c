@@ -101,3 +101,11 @@ void api_judge_partner(const struct state *s, const struct service *svc, const s
         say_what_is_missing(s, svc, out);
     }
 }
+
+bool api_resume_stops_writes(const struct state *s, const struct service *svc)
+{
+    for (unsigned i = 0; i < svc->config.site_count; i++)
+        if (svc->config.sites[i].site != svc->primary && standby_receives(s, svc, svc->config.sites[i].site))
+            return false;
+    return svc->config.replication == REPLICATION_SYNC && svc->config.mode != MODE_SHADOW;
+}

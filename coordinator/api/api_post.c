@@ -223,10 +223,12 @@ void api_rejoin(const struct api_call *c)
 }
 
 /* What protects the service once it is armed or resumed. */
-static const char *what_may_start(const struct service *svc, enum service_change change)
+static const char *what_may_start(const struct state *s, const struct service *svc, enum service_change change)
 {
     if (!svc->armed && change != SERVICE_ARM)
         return "no failover starts before coordctl arm";
+    if (api_resume_stops_writes(s, svc))
+        return "no standby is seen to stream, so replication: sync stops all writes; coordctl pause lets them go on";
     return svc->config.mode == MODE_SHADOW ? "no failover starts while its mode is shadow" : "a failover may start";
 }
 
@@ -257,7 +259,7 @@ void api_service_set(const struct api_call *c)
                  "%s is armed, and paused: no failover starts before coordctl resume %s", name, name);
     else
         text_set(submission.message, sizeof submission.message, "%s is %s: %s", name,
-                 change == SERVICE_ARM ? "armed" : "resumed", what_may_start(svc, change));
+                 change == SERVICE_ARM ? "armed" : "resumed", what_may_start(api_state(c->api), svc, change));
     api_submit(c, &submission);
 }
 

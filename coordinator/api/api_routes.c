@@ -181,7 +181,8 @@ void api_route(void *ctx, struct http_exchange *x, const struct http_request *re
     if (c.part_count >= 3 && (strcmp(c.part[1], "services") == 0 || strcmp(c.part[1], "dns") == 0)) {
         c.service = state_service(api_state(c.api), c.part[2]);
         if (c.service == SERVICE_NONE) {
-            api_refuse(x, STATUS_NOT_FOUND, "coordctl status", "there is no service '%s'", TEXT_SHORT(c.part[2], 40));
+            api_refuse(x, STATUS_NOT_FOUND, "coordctl status", "there is no service '%s'%s", TEXT_SHORT(c.part[2], 40),
+                       api_self(c.api).leader == 0 ? ", as far as this node knows without a leader" : "");
             return;
         }
     }

@@ -68,6 +68,7 @@ def a_strict_pair_writes_only_while_it_is_whole(stage: Stage) -> None:
     stage.await_health("critical", "primary site-b acknowledges nothing")
     lab.until(lambda: not lab.server("site-b").in_recovery(), 20, "site-b promoted")
     stage.expect_writes(not lab.try_write("site-b") and not stage.direct["site-b"].acks(), "site-b takes no write alone")
+    stage.expect("sync stops all writes" in lab.node("site-c").ctl_text("resume", "app"), "and resume says so")
     lab.node("site-a").start()
     stage.moved(90)
     lab.await_in_sync("site-a")

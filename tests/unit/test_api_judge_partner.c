@@ -202,3 +202,23 @@ TEST_ON(a_partner_that_stops_streaming_behind_an_unheard_holder_is_critical, str
     assert_int_equal(judge(k)->health, API_CRITICAL);
     assert_says(judge(k)->summary, "its standby site-b does not stream");
 }
+
+TEST_ON(the_last_standby_is_offered_when_the_partner_is_lost_with_the_primary, struct core *k)
+{
+    core_add_c(k);
+    core_app(k)->config.replication = REPLICATION_SYNC;
+    core_app(k)->partner = (struct partner){ .site = B, .in_sync = true };
+    core_lose_a(k);
+    k->state.members[state_member_slot(&k->state, NODE_B)].heard = false;
+    assert_says(judge(k)->summary, "site-b");
+    assert_says(judge(k)->way_out, "to accept a loss: coordctl promote site-c -s app");
+}
+
+TEST_ON(a_promotion_in_place_of_a_switch_off_is_not_advised_plainly, struct core *k)
+{
+    core_app(k)->config.accept_vm_pause = false;
+    text_set(core_app(k)->config.sites[A].switch_off_program, NAME_MAX_BYTES, "off-a1");
+    core_begin_failover(k);
+    assert_accepted(core_abort(k), k);
+    assert_string_equal(judge(k)->way_out, "see that the old server is off, then coordctl promote site-b -s app");
+}
