@@ -43,8 +43,8 @@ struct daemon_bin_dir {
     const char *path;
     struct child_config config;
     struct child *child; /* NULL: no question is under way */
-    int server_major;    /* at the last question */
-    int64_t due_us;
+    int server_major;    /* 0: the server has not answered yet */
+    int64_t asked_us;
     char flaw[140];            /* "": nothing was found */
     void (*closed)(void *ctx); /* NULL: not closing */
     void *closed_ctx;
@@ -168,7 +168,7 @@ void daemon_try_login(struct daemon_guard *guard, const char *slot);
 void daemon_try_volumes(struct daemon_guard *guard);
 bool daemon_volume_fails(const struct daemon_guard *guard);
 
-/* daemon_bin_dir.c: asks `postgres` for its version if that is due, and sets `flaw`. */
+/* daemon_bin_dir.c: asks `postgres` for its version if that is due, and sets `flaw`. `server_major` 0: the server does not answer. */
 void daemon_bin_dir_try(struct daemon_bin_dir *b, uv_loop_t *loop, int server_major);
 /* `closed` fires once, perhaps before this returns. */
 void daemon_bin_dir_close(struct daemon_bin_dir *b, void (*closed)(void *ctx), void *ctx);

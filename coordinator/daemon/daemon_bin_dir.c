@@ -9,7 +9,8 @@
 #include "io/clock.h"
 
 #define ASK_MS 30000u
-#define PERIOD_US (3600 * INT64_C(1000000)) /* while it is right */
+#define RIGHT_MS 3600000u /* between questions, while bin_dir is right */
+#define WRONG_MS 5000u
 
 /* "postgres (PostgreSQL) 15.8 (Debian 15.8-0+deb12u1)"; 0: the output has another form. */
 static long major_in(const char *output)
@@ -34,7 +35,7 @@ static void on_version(void *ctx, const struct child_result *result, const struc
         child_last_words(result, words, sizeof words);
         text_set(b->flaw, sizeof b->flaw, "postgres in its bin_dir fails (%s)",
                  err != NULL ? TEXT_SHORT(err->text, 100) : words);
-    } else if (major != 0 && major != b->server_major) {
+    } else if (major != 0 && b->server_major != 0 && major != b->server_major) {
         text_set(b->flaw, sizeof b->flaw, "it is PostgreSQL %d, and its bin_dir has %ld", b->server_major, major);
     } else {
         b->flaw[0] = '\0';
@@ -46,13 +47,14 @@ void daemon_bin_dir_try(struct daemon_bin_dir *b, uv_loop_t *loop, int server_ma
     char program[CONFIG_PATH_MAX_BYTES + sizeof "/postgres"];
     const char *argv[] = { program, "--version", NULL };
     struct child_request request = { .argv = argv, .t0_us = clock_now_us(), .deadline_ms = ASK_MS };
+    bool is_new = server_major != 0 && server_major != b->server_major;
+    bool is_due = b->asked_us == 0 || clock_left_ms(b->asked_us, b->flaw[0] == '\0' ? RIGHT_MS : WRONG_MS) <= 0;
 
-    if (b->child != NULL || server_major == 0)
+    if (b->child != NULL || (!is_new && !is_due))
         return;
-    if (b->flaw[0] == '\0' && server_major == b->server_major && request.t0_us < b->due_us)
-        return;
-    b->server_major = server_major;
-    b->due_us = request.t0_us + PERIOD_US;
+    if (is_new)
+        b->server_major = server_major;
+    b->asked_us = request.t0_us;
     text_set(program, sizeof program, "%s/postgres", b->path);
     b->child = child_begin(loop, &b->config, &request, on_version, b);
 }

@@ -66,6 +66,8 @@ static void guard_answered(struct asked *a, const struct holder_guard *guard, co
 
     if (local != NULL) {
         note_answer(d, a->service, err);
+        if (err != NULL)
+            daemon_bin_dir_try(&local->bin_dir, &d->loop, 0);
         local->glass_broken = local->glass_broken && (err != NULL || guard->bypass);
         holder_on_guard(&d->node.holder, d->node.state, a->service, a->token, guard);
     }

@@ -203,9 +203,11 @@ def a_wrong_bin_dir_is_told_before_it_is_needed(stage: Stage) -> None:
     program = stage.lab.make_directory("old") / "postgres"
     node.kill()
     node.config_file.write_text(node.config_file.read_text(encoding="utf-8").replace(f"bin_dir: {BIN}", f"bin_dir: {program.parent}"), encoding="utf-8")
+    stage.lab.server("site-b").stop()
     node.start()
+    stage.lab.until(lambda: "there is no postgres in its bin_dir" in stage.lab.node("site-c").ctl_text("status"), 30, "status names the key")
+    stage.lab.server("site-b").start()
     stage.await_health("warning", "node b1 has a warning")
-    stage.expect("there is no postgres in its bin_dir" in stage.lab.node("site-c").ctl_text("status"), "status names the key")
     program.write_text("#!/bin/sh\necho 'postgres (PostgreSQL) 14.9 (Debian 14.9-1)'\n", encoding="ascii")
     program.chmod(0o755)
     stage.lab.until(lambda: "its bin_dir has 14" in stage.lab.node("site-c").ctl_text("status"), 40, "status names the other version")
