@@ -133,17 +133,16 @@ static void supersede(struct state *s, struct service *svc)
 static int64_t detected_ms(const struct state *s, const struct service *svc, const struct command_operation_start *in)
 {
     bool by_hand = in->kind == OPERATION_PROMOTE || (in->kind == OPERATION_SWITCHOVER && !in->of_drill);
-    const struct outage *outage = &svc->outage;
-    /* The primary went on renewing its lease in the outage, so neither its last renewal nor its verdict tells when the writes stopped. */
-    bool renewed_since = outage->lasts && outage->site == in->from && outage->began_ms < svc->renewed_ms;
+    int64_t unusable_ms = svc->outage.lasts ? svc->outage.unusable_ms : 0;
 
     if (in->kind == OPERATION_FAILOVER ||
         (in->kind == OPERATION_PROMOTE && verdict_counts_down(&svc->views[in->from]))) {
         int64_t verdict_ms = svc->views[in->from].verdict_ms;
 
-        return renewed_since && outage->began_ms < verdict_ms ? outage->began_ms : verdict_ms;
+        /* A primary may refuse all writes and go on renewing its lease, long before it is lost. */
+        return unusable_ms != 0 && unusable_ms < svc->renewed_ms && unusable_ms < verdict_ms ? unusable_ms : verdict_ms;
     }
-    return by_hand && outage->lasts && outage->unusable_ms != 0 ? outage->unusable_ms : s->now_ms;
+    return by_hand && unusable_ms != 0 ? unusable_ms : s->now_ms;
 }
 
 static void begin_operation(struct state *s, struct service *svc, const struct command *c)

@@ -355,6 +355,14 @@ TEST_ON(takeover_steps_that_were_removed_are_not_owed, struct core *k)
     assert_false(core_app(k)->takeover_owed);
 }
 
+/* An observer remembers a refusal until the server answers again. */
+static void lose_a_and_keep_the_canaries(struct core *k)
+{
+    for (unsigned i = 0; i < NODES_MAX; i++)
+        core_app(k)->views[A].opinions[i].word = OPINION_FAILED;
+    assert_accepted(core_pass_in_log(k, 1000) && core_start(k, OPERATION_FAILOVER, B, 0), k);
+}
+
 TEST_ON(a_failover_counts_the_time_in_which_the_primary_refused_writes_before_it_died, struct core *k)
 {
     int64_t refused_ms;
@@ -363,6 +371,19 @@ TEST_ON(a_failover_counts_the_time_in_which_the_primary_refused_writes_before_it
         assert_accepted(core_canary(k, n, ROLE_PRIMARY, CANARY_REFUSED), k);
     refused_ms = core_app(k)->outage.unusable_ms;
     assert_accepted(core_pass_in_log(k, 30000) && core_renew(k, true), k);
-    core_begin_failover(k);
+    lose_a_and_keep_the_canaries(k);
     assert_int_equal(operation_closed_since(core_operation(k)), refused_ms);
+}
+
+TEST_ON(a_failover_does_not_count_an_outage_that_lasts_only_for_want_of_a_canary, struct core *k)
+{
+    for (node_id n = NODE_A; n <= NODE_C; n++)
+        assert_accepted(core_canary(k, n, ROLE_PRIMARY, CANARY_REFUSED), k);
+    assert_accepted(core_pass_in_log(k, 30000), k);
+    for (node_id n = NODE_A; n <= NODE_C; n++)
+        assert_accepted(core_canary(k, n, ROLE_PRIMARY, CANARY_UNKNOWN), k);
+    assert_accepted(core_pass_in_log(k, 30000) && core_renew(k, true), k);
+    assert_true(core_app(k)->outage.lasts);
+    lose_a_and_keep_the_canaries(k);
+    assert_int_equal(operation_closed_since(core_operation(k)), core_app(k)->renewed_ms);
 }
