@@ -170,19 +170,27 @@ bool api_judge_rival(const struct state *s, const struct service *svc, struct ap
 {
     site_id site = rival_besides(svc, SITE_NONE);
     const char *rival = state_site_name(s, site), *primary = state_site_name(s, svc->primary);
-    bool open = rival_is_open(s, svc, site);
+    enum verdict verdict = svc->views[svc->primary].verdict;
+    bool open = rival_is_open(s, svc, site), serves = lease_live(&svc->lease) && verdict == VERDICT_UP;
 
-    if (site == SITE_NONE)
+    if (site == SITE_NONE || (serves && !open))
         return false;
-    api_say(out, API_CRITICAL, "%s %s writes without a lease, but the cluster's primary is %s%s", rival,
-            open && service_site_heard(s, svc, site) ? "takes" : "has taken", primary,
-            open && lease_live(&svc->lease) ? ": there may be two primaries" : "");
-    if (open)
-        api_way_out(out, "remove lease_guard.break_glass at %s, and restart PostgreSQL there; ", rival);
-    text_add(
-        out->way_out, sizeof out->way_out,
-        "to keep the writes of %s, keep PostgreSQL and coordd at %s off, and coordctl promote %s -s %s (\"Breaking the "
-        "glass\" in docs/lease_guard.md)",
-        rival, primary, rival, svc->config.name);
+    api_say(out, API_CRITICAL, "%s %s writes without a lease, but the cluster's primary is %s, which is %s%s", rival,
+            open ? "takes" : "may have taken", primary, verdict_word(verdict),
+            serves ? ": there may be two primaries" : "");
+    if (serves)
+        api_way_out(out,
+                    "stop PostgreSQL at %s, and remove its lease_guard.break_glass if it has one; each server may have "
+                    "writes that the other lacks, so compare them before you make either a standby",
+                    rival);
+    else if (!service_site_heard(s, svc, site))
+        api_way_out(out, "start coordd at %s; if its server is lost for good, start %s, or coordctl promote SITE -s %s",
+                    rival, primary, svc->config.name);
+    else
+        api_way_out(
+            out,
+            "if %s has the writes that you need, keep PostgreSQL and coordd at %s off, and follow \"Breaking the "
+            "glass\" in docs/lease_guard.md; else stop PostgreSQL at %s before you start or promote another",
+            rival, primary, rival);
     return true;
 }

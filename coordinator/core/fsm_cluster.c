@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "core/gates.h"
 #include "core/rejoin.h"
+#include "core/rival.h"
 
 #define REJOIN_ORDER_MS 60000 /* an order to rejoin lapses after this; a node that can act has done so by then */
 /* Who paused and why, together. The gate's event must have room behind them for the command that ends the pause. */
@@ -251,6 +252,8 @@ void fsm_opinion(struct state *s, const struct command *c, struct outcome *o)
     }
     if (known->obstacle != in->opinion.obstacle)
         obstacle_changed(s, in, known->obstacle);
+    if (in->node == svc->views[in->site].executor && known->role == ROLE_STANDBY && in->opinion.role == ROLE_PRIMARY)
+        rival_left_recovery(s, in->service, in->site);
     *known = in->opinion;
     if (view_is_seen(&svc->views[in->site], &in->opinion, in->config_version))
         svc->views[in->site].unseen_version = 0;

@@ -107,7 +107,7 @@ def return_from_broken_glass(stage: Stage, witnesses: tuple[str, ...], force: st
     lab.await_leader()
     lab.until(lambda: "the cluster's primary is site-a" in b1.service()["way_out"], 20, "status says that this server is not the primary")
     stage.await_health("critical", "site-b takes writes without a lease")
-    stage.expect("keep PostgreSQL and coordd at site-a off" in c1.service()["way_out"], "the witness gives the same advice")
+    lab.until(lambda: "keep PostgreSQL and coordd at site-a off" in c1.service()["way_out"], 20, "the witness gives the same advice")
     glass.unlink()
     server.stop()
     server.start()

@@ -222,3 +222,17 @@ TEST_ON(a_promotion_in_place_of_a_switch_off_is_not_advised_plainly, struct core
     assert_accepted(core_abort(k), k);
     assert_string_equal(judge(k)->way_out, "see that the old server is off, then coordctl promote site-b -s app");
 }
+
+TEST_ON(the_advice_about_a_rival_depends_on_who_serves, struct core *k)
+{
+    core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)] =
+        (struct opinion){ .word = OPINION_UP, .role = ROLE_PRIMARY, .obstacle = OBSTACLE_OPEN };
+    assert_accepted(core_renew(k, true), k);
+    assert_says(judge(k)->summary, "there may be two primaries");
+    assert_says(judge(k)->way_out, "stop PostgreSQL at site-b, and");
+    core_lose_a(k);
+    assert_says(judge(k)->summary, "site-a, which is down");
+    assert_says(judge(k)->way_out, "keep PostgreSQL and coordd at site-a off");
+    assert_accepted(core_heard(k, NODE_B, false), k);
+    assert_says(judge(k)->way_out, "if its server is lost for good");
+}

@@ -375,6 +375,7 @@ TEST_ON(an_old_primary_is_no_candidate_of_a_failover, struct core *k)
     begin_three(k);
     sever_at(k, B, 1, 100);
     sever_at(k, C, 2, 200); /* promoted by somebody, on a timeline of its own */
+    assert_accepted(core_opinion(k, NODE_C, C, OPINION_UNKNOWN, ROLE_UNKNOWN, 0), k); /* else it would be a rival */
     assert_accepted(core_opinion(k, NODE_C, C, OPINION_UP, ROLE_PRIMARY, 0), k);
     assert_int_equal(candidate(k), B);
 }

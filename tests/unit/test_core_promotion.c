@@ -119,6 +119,7 @@ TEST_ON(forcing_the_target_does_not_make_another_old_primary_a_candidate, struct
     begin(k, OPERATION_PROMOTE, 1u << GATE_STANDBY, 0);
     sever_at(k, B, 1, 100);
     sever_at(k, C, 1, 200);
+    assert_accepted(core_opinion(k, NODE_C, C, OPINION_UNKNOWN, ROLE_UNKNOWN, 0), k); /* else it would be a rival */
     assert_accepted(core_opinion(k, NODE_C, C, OPINION_UP, ROLE_PRIMARY, 0), k);
     assert_int_equal(candidate(k), B);
 }

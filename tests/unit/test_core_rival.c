@@ -57,15 +57,37 @@ TEST_ON(a_person_may_give_its_writes_up, struct core *k)
     assert_accepted(core_step(k, STEP_SEVER, C) && core_promote(k, C), k);
 }
 
-TEST_ON(it_is_forgotten_when_it_is_closed_and_the_primary_serves, struct core *k)
+TEST_ON(it_is_forgotten_when_the_primary_serves_unless_it_is_seen_open, struct core *k)
 {
     b_reports(k, ROLE_PRIMARY, OBSTACLE_OPEN);
-    b_reports(k, ROLE_UNKNOWN, OBSTACLE_UNKNOWN); /* its coordd has restarted */
     assert_accepted(core_renew(k, true), k);
-    b_reports(k, ROLE_UNKNOWN, OBSTACLE_OPEN);
-    assert_accepted(core_renew(k, true), k);
+    assert_true(is_rival(k));
+    assert_accepted(core_heard(k, NODE_B, false), k);
+    assert_true(is_rival(k));
+    assert_accepted(core_renew(k, true) && core_pass_in_log(k, 1), k);
+    assert_false(is_rival(k));
+    assert_accepted(core_heard(k, NODE_B, true), k);
     b_reports(k, ROLE_PRIMARY, OBSTACLE_NONE);
     assert_true(is_rival(k));
     assert_accepted(core_renew(k, true), k);
     assert_false(is_rival(k));
+}
+
+TEST_ON(it_is_noticed_although_it_has_stopped_before_the_majority_is_back, struct core *k)
+{
+    core_lose_a(k);
+    assert_accepted(core_opinion(k, NODE_C, B, OPINION_UP, ROLE_STANDBY, 0), k);
+    assert_accepted(core_opinion(k, NODE_C, B, OPINION_UP, ROLE_PRIMARY, 0), k);
+    assert_false(core_event_says(k, EVENT_ALARM, "site-b is not the primary")); /* only its own node is believed */
+    b_reports(k, ROLE_PRIMARY, OBSTACLE_SILENT);
+    assert_true(is_rival(k));
+}
+
+TEST_ON(the_renewal_of_a_primary_that_fails_does_not_end_it, struct core *k)
+{
+    for (node_id n = NODE_A; n <= NODE_C; n++)
+        assert_accepted(core_opinion(k, n, A, OPINION_FAILED, ROLE_PRIMARY, 1u << KIND_DATABASE), k);
+    b_reports(k, ROLE_PRIMARY, OBSTACLE_NONE);
+    assert_accepted(core_renew(k, true), k);
+    assert_true(is_rival(k));
 }
