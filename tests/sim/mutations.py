@@ -162,7 +162,7 @@ BY_SEEDS = {
     'wait_without_a_way_out': Mutant(
         'an operation that waits for approval names no command that ends it',
         (
-            ('coordinator/core/plan_wait.c', 'text_set(out->way_out, sizeof out->way_out, "coordctl approve %" PRIu64 ", or coordctl abort %" PRIu64, op->id, op->id);', ''),
+            ('coordinator/core/plan_wait.c', 'text_set(out->way_out, sizeof out->way_out, "coordctl approve %" PRIu64 ", or coordctl abort %" PRIu64, op->id, op->id);', ';'),
         )),
     'interrupted_takeover_forgotten': Mutant(
         'nobody makes up for the DNS of a failover that the next one, aborted, interrupted',
