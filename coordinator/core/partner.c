@@ -102,6 +102,8 @@ static void on_unconfirmed(struct state *s, struct service *svc)
 
     if (verdict_accuses_primary(svc) && !service_misplaced(svc))
         return; /* the primary is what fails, and its failover needs the partner */
+    if (p->in_sync && !state_heard(s, svc->lease.holder))
+        return; /* the report is an old one, and the holder would not learn of a new order */
     if (p->waited_count < PARTNER_PATIENCE)
         p->waited_count++;
     if (p->waited_count < PARTNER_PATIENCE && p->site != SITE_NONE)

@@ -490,3 +490,16 @@ TEST_ON(a_strict_failover_that_cannot_go_on_does_not_ask_for_a_fence_first, stru
     plan_wait(&k->state, core_operation(k), &wait);
     assert_says(wait.way_out, "to accept a loss: coordctl promote site-b -s app --force=gap");
 }
+
+/* The guard would go on waiting for it, and nobody would be told that writes hang. */
+TEST_ON(a_partner_is_not_given_up_while_the_holder_cannot_learn_of_that, struct core *k)
+{
+    const struct partner *p = in_sync(k, REPLICATION_DEGRADABLE);
+
+    assert_accepted(core_heard(k, NODE_A, false), k);
+    renew(k, false, PARTNER_PATIENCE);
+    assert_true(p->in_sync);
+    assert_accepted(core_heard(k, NODE_A, true), k);
+    renew(k, false, PARTNER_PATIENCE);
+    assert_false(p->in_sync);
+}
