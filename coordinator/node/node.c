@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "core/partner.h"
 #include "core/plan.h"
 
 static void runner_submit(void *ctx, const struct command *command, submitted_cb done, void *done_ctx)
@@ -31,6 +32,15 @@ static enum obstacle step_obstacle(const struct node *n, const struct attempt *a
     return OBSTACLE_NONE;
 }
 
+/* A new leader may begin a failover before it has heard that this standby is no longer ready. A standby that is not severed is not promoted. */
+static bool would_lose_too_much(const struct node *n, const struct attempt *a)
+{
+    const struct service *svc = &n->state->services[a->service];
+
+    return a->step == STEP_SEVER && svc->operation.kind == OPERATION_FAILOVER && !partner_fences(svc) &&
+           node_missed_too_much(n, a->service);
+}
+
 static void runner_begin(void *ctx, struct attempt *a)
 {
     struct node *n = ctx;
@@ -39,9 +49,13 @@ static void runner_begin(void *ctx, struct attempt *a)
     if (obstacle != OBSTACLE_NONE) {
         text_set(a->result.detail, sizeof a->result.detail, "%s", obstacle_why(obstacle));
         attempt_end(a);
-        return;
+    } else if (would_lose_too_much(n, a)) {
+        text_set(a->result.detail, sizeof a->result.detail,
+                 "it has missed more than max_lag_seconds of writes; only coordctl promote accepts that loss");
+        attempt_end(a);
+    } else {
+        n->ports.begin(n->ports.ctx, a);
     }
-    n->ports.begin(n->ports.ctx, a);
 }
 
 static void runner_cancel(void *ctx, struct attempt *a)

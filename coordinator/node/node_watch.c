@@ -26,6 +26,11 @@ static void submit_opinion(struct node *n, service_id service, site_id site, con
     node_submit_unheeded(n, &c, REPORT_DEADLINE_MS, &n->services[service].reporting[site]);
 }
 
+bool node_missed_too_much(const struct node *n, service_id service)
+{
+    return n->services[service].missed_us > (int64_t)n->state->services[service].config.max_lag_ms * 1000;
+}
+
 /* Without a leader the log learns nothing, and core/standby cannot count what this site's standby misses. The primary writes on meanwhile: on promises, which
  * node_promise.c counts, or without a lease. A count that has begun goes on when a leader is back, since the log's count then starts from zero. */
 static void count_missed(struct node *n, service_id service, struct opinion *own)
@@ -42,7 +47,7 @@ static void count_missed(struct node *n, service_id service, struct opinion *own
         seen->missed_us = node_now_us(n) - seen->unreceived_us;
     else if (seen->missed_us > 0 && seen->seen_us - seen->unreceived_us > seen->missed_us)
         seen->missed_us = seen->seen_us - seen->unreceived_us;
-    if (seen->missed_us > (int64_t)svc->config.max_lag_ms * 1000)
+    if (node_missed_too_much(n, service))
         own->ready = false;
 }
 

@@ -155,6 +155,40 @@ TEST_ON(a_count_that_began_on_promises_goes_on_until_the_last_renewal, struct co
     assert_false(withdraws_ready(k, 0, 2 * max_lag_us)); /* the log counts that */
 }
 
+static void note_begun(void *ctx, struct attempt *a)
+{
+    (void)a;
+    *(bool *)ctx = true;
+}
+
+static bool severs(struct core *k, int64_t missed_us)
+{
+    static struct node n;
+    static struct attempt a;
+    static bool begun;
+
+    node_init(&n, &(struct node_setup){ .self = NODE_B, .site = "site-b", .beat_ms = 1, .tick_ms = 1 },
+              &(struct node_ports){ .ctx = &begun, .begin = note_begun, .wake = wake, .now_us = one_hour_us });
+    free(n.state);
+    n.state = &k->state;
+    n.services[APP].missed_us = missed_us;
+    a = (struct attempt){ .step = STEP_SEVER, .service = APP, .site = B, .runner = &n.runner };
+    begun = false;
+    n.runner.ops.begin(&n, &a);
+    return begun;
+}
+
+TEST_ON(a_failover_that_began_before_the_count_was_reported_does_not_get_the_standby, struct core *k)
+{
+    int64_t max_lag_us = (int64_t)core_app(k)->config.max_lag_ms * 1000;
+
+    core_begin_failover(k);
+    assert_true(severs(k, max_lag_us));
+    assert_false(severs(k, max_lag_us + 1));
+    core_operation(k)->kind = OPERATION_PROMOTE;
+    assert_true(severs(k, max_lag_us + 1));
+}
+
 TEST_ON(a_node_that_no_leader_reaches_is_not_heard_though_its_beats_arrive, struct core *k)
 {
     static struct node n = { .config.self = NODE_A, .ports = { .now_us = zero, .wall_ms = zero } };
