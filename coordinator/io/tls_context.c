@@ -340,9 +340,9 @@ struct tls_context *tls_context_create(const struct tls_files *files, struct err
 
 static bool is_in_date(const struct tls_validity *v)
 {
-    int64_t now_s = clock_wall_ms() / 1000;
+    char summary[TLS_EXPIRY_TEXT_MAX_BYTES], way_out[TLS_EXPIRY_TEXT_MAX_BYTES];
 
-    return v->certificate_begin_s <= now_s && now_s < v->certificate_end_s && now_s < v->authority_end_s;
+    return tls_expiry_say(v, clock_wall_ms() / 1000, summary, way_out) != TLS_EXPIRY_NOW;
 }
 
 enum status tls_context_reload(struct tls_context *c, struct error *err)
