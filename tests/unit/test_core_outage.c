@@ -387,3 +387,16 @@ TEST_ON(a_failover_does_not_count_an_outage_that_lasts_only_for_want_of_a_canary
     lose_a_and_keep_the_canaries(k);
     assert_int_equal(operation_closed_since(core_operation(k)), core_app(k)->renewed_ms);
 }
+
+TEST_ON(an_outage_is_the_primarys_if_it_began_there_or_the_primary_stays_unusable, struct core *k)
+{
+    struct service *svc = core_app(k);
+
+    svc->outage = (struct outage){ .lasts = true, .site = B, .unusable_ms = k->now_ms };
+    assert_false(outage_is_of_primary(svc, k->now_ms));
+    assert_true(outage_is_of_primary(svc, k->now_ms + MINUTE_MS));
+    svc->outage.site = A;
+    assert_true(outage_is_of_primary(svc, k->now_ms));
+    svc->outage.lasts = false;
+    assert_false(outage_is_of_primary(svc, k->now_ms));
+}

@@ -185,6 +185,9 @@ TEST_ON(a_failover_that_began_before_the_count_was_reported_does_not_get_the_sta
     core_begin_failover(k);
     assert_true(severs(k, max_lag_us));
     assert_false(severs(k, max_lag_us + 1));
+    core_app(k)->partner = (struct partner){ .site = B, .in_sync = true }; /* it has missed no acknowledged write */
+    assert_true(severs(k, max_lag_us + 1));
+    core_app(k)->partner.in_sync = false;
     core_operation(k)->kind = OPERATION_PROMOTE;
     assert_true(severs(k, max_lag_us + 1));
 }
