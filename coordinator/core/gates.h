@@ -59,7 +59,8 @@ uint32_t gates_check(const struct state *s, service_id service, site_id target, 
                      uint32_t overrides, int64_t now_ms);
 /* Things may have changed since the proposal: the gates that would stop a promotion by hand now stop its approval. */
 uint32_t gates_check_approval(const struct state *s, const struct operation *proposal);
-/* Where a failover would go: the other site with the fewest gates in its way; the first configured of equals. SITE_NONE: there is no other site. */
+/* Where a failover would go: the other site with the fewest gates in its way; of equals the one that likely holds more, else the first configured.
+ * SITE_NONE: there is no other site. */
 site_id gates_best_target(const struct state *s, service_id service, int64_t now_ms);
 /* Why the first of `gates` says no: as facts, and as a sentence. Empty if `gates` is. */
 struct phrase gates_reason(const struct state *s, service_id service, site_id target, uint32_t gates, int64_t now_ms);
