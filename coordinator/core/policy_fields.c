@@ -251,8 +251,9 @@ static const struct field service_fields[] = {
                   "that may be lost."),
     FIELD(service_config, max_lag_ms, "max_lag_seconds", INT, .scale = 1000, .unit = "seconds", .min = 1, .max = 86400,
           .fallback = "10",
-          .help = "Like `max_lag`, but in seconds, measured by the canary row. After a silent failure of the link, a "
-                  "failover can lose about 12 s and one `ttl` more."),
+          .help =
+              "Like `max_lag`, but in seconds, measured by the canary row. After a silent failure of the link, a "
+              "failover can lose this time or 10 s, whichever is longer, and about one `ttl` and three probes more."),
     FIELD(service_config, objective_ms, "objective", DURATION, .max = 7 * 86400000, .fallback = "0s",
           .help =
               "The recovery time objective: from the last write to the end of the last step of `takeover`. Reports say "

@@ -41,6 +41,13 @@ uint64_t sight_lacks_bytes(const struct sight *s)
     return s->shared->primary_lsn > s->received_lsn ? s->shared->primary_lsn - s->received_lsn : 0;
 }
 
+int64_t sight_unnoticed_us(const struct sight *s, int64_t now_us)
+{
+    if (s->shared->primary_read || s->received_lsn == 0 || s->received_us == 0)
+        return 0;
+    return now_us - s->received_us < NO_WAL_US ? now_us - s->received_us : NO_WAL_US;
+}
+
 static enum look_outcome outcome_of(const struct probe_result *result)
 {
     if (result->outcome == PROBE_OK)

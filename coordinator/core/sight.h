@@ -94,5 +94,7 @@ bool sight_take(struct sight *s, const struct service *svc, const struct look_be
                 const struct probe_result *result, int64_t wall_ms);
 /* WAL that the standby has not received; 0 also if it was read later than the primary, and has more by now. */
 uint64_t sight_lacks_bytes(const struct sight *s);
+/* For how long a standby has received no WAL while its stream still counted as alive. 0 also if this node reaches the primary: its canaries then measure the lag. */
+int64_t sight_unnoticed_us(const struct sight *s, int64_t now_us);
 
 #endif

@@ -124,6 +124,7 @@ static bool look(void *ctx, service_id service, site_id site, struct node_look *
     struct daemon *d = ctx;
 
     out->config_version = prober_config_version(d->prober);
+    out->unnoticed_us = prober_unnoticed_us(d->prober, service, site);
     return prober_opinion(d->prober, service, site, &out->opinion, &out->measured);
 }
 

@@ -4,6 +4,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
+#include "core/gates.h"
 #include "core/partner.h"
 #include "core/plan.h"
 
@@ -32,13 +33,15 @@ static enum obstacle step_obstacle(const struct node *n, const struct attempt *a
     return OBSTACLE_NONE;
 }
 
-/* A new leader may begin a failover before it has heard that this standby is no longer ready. A standby that is not severed is not promoted. */
+/* A new leader may begin a move before it has heard that this standby is no longer ready. A standby that is not severed is not promoted. */
 static bool would_lose_too_much(const struct node *n, const struct attempt *a)
 {
     const struct service *svc = &n->state->services[a->service];
+    const struct operation *op = &svc->operation;
+    bool must_be_ready = op->kind == OPERATION_FAILOVER || (op->kind == OPERATION_PROMOTE && a->site == op->to &&
+                                                            ((op->overrides >> GATE_READY) & 1u) == 0);
 
-    return a->step == STEP_SEVER && svc->operation.kind == OPERATION_FAILOVER && !partner_fences(svc) &&
-           node_missed_too_much(n, a->service);
+    return a->step == STEP_SEVER && must_be_ready && !partner_fences(svc) && node_missed_too_much(n, a->service);
 }
 
 static void runner_begin(void *ctx, struct attempt *a)
@@ -51,7 +54,7 @@ static void runner_begin(void *ctx, struct attempt *a)
         attempt_end(a);
     } else if (would_lose_too_much(n, a)) {
         text_set(a->result.detail, sizeof a->result.detail,
-                 "it has missed more than max_lag_seconds of writes; only coordctl promote accepts that loss");
+                 "it has missed more than max_lag_seconds of writes; only promote --force=ready accepts that loss");
         attempt_end(a);
     } else {
         n->ports.begin(n->ports.ctx, a);

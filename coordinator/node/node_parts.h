@@ -27,7 +27,7 @@ void node_drive(struct node *n); /* proposes what core/leader wants now */
 void node_lead_tick(struct node *n);
 
 /* node_watch.c */
-/* By this node's own count, which began without a leader, its standby has missed more than max_lag_seconds of writes. */
+/* By this node's own count, which may have begun before the log's, its standby has missed more than max_lag_seconds of writes. */
 bool node_missed_too_much(const struct node *n, service_id service);
 void node_hear_beat(struct node *n, node_id from, const uint8_t *bytes, size_t length);
 

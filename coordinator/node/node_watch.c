@@ -31,24 +31,38 @@ bool node_missed_too_much(const struct node *n, service_id service)
     return n->services[service].missed_us > (int64_t)n->state->services[service].config.max_lag_ms * 1000;
 }
 
-/* Without a leader the log learns nothing, and core/standby cannot count what this site's standby misses. The primary writes on meanwhile: on promises, which
- * node_promise.c counts, or without a lease. A count that has begun goes on when a leader is back, since the log's count then starts from zero. */
-static void count_missed(struct node *n, service_id service, struct opinion *own)
+/* A primary that hangs renews its lease too. But if another node hands the renewals on, nobody may be able to tell. */
+static bool renewals_mean_writes(const struct state *s, const struct service *svc)
+{
+    int slot = state_member_slot(s, svc->lease.holder);
+
+    return standby_primary_writes(s, svc) ||
+           (slot >= 0 && !s->members[slot].heard && s->members[slot].heard_index < svc->lease.renewed_index);
+}
+
+/* core/standby counts what this site's standby misses, but only from this node's report on. That report is late if the stream has ended silently, or if there was
+ * no leader while the primary wrote: on promises, which node_promise.c counts, or without a lease. In those cases this node counts, until the standby streams again. */
+static void count_missed(struct node *n, service_id service, struct node_look *own)
 {
     struct node_service *seen = &n->services[service];
     const struct service *svc = &n->state->services[service];
     bool writes_unleased = node_acts(n) && service_may_write_unleased(svc) && standby_primary_writes(n->state, svc);
 
-    if (own->streaming)
+    if (own->opinion.streaming) {
         seen->unreceived_us = seen->missed_us = 0;
-    else if (seen->unreceived_us == 0)
-        seen->unreceived_us = node_now_us(n);
-    else if (writes_unleased && (seen->missed_us > 0 || !node_knows_leader(n)))
+        return;
+    }
+    if (seen->unreceived_us == 0) {
+        seen->unreceived_us = node_now_us(n) - own->unnoticed_us;
+        seen->missed_us = own->unnoticed_us > 0 ? 1 : 0;
+    }
+    if (writes_unleased && (seen->missed_us > 0 || !node_knows_leader(n)))
         seen->missed_us = node_now_us(n) - seen->unreceived_us;
-    else if (seen->missed_us > 0 && seen->seen_us - seen->unreceived_us > seen->missed_us)
+    else if (seen->missed_us > 0 && seen->seen_us - seen->unreceived_us > seen->missed_us &&
+             renewals_mean_writes(n->state, svc))
         seen->missed_us = seen->seen_us - seen->unreceived_us;
     if (node_missed_too_much(n, service))
-        own->ready = false;
+        own->opinion.ready = false;
 }
 
 void node_look_changed(struct node *n, service_id service, site_id site)
@@ -76,7 +90,7 @@ void node_look_changed(struct node *n, service_id service, site_id site)
         /* The WAL receiver of a branched standby starts and fails again and again, and may be seen streaming in between. */
         if (mark_branched(&n->state->services[service].mark, n->holder.services[service].timeline))
             now.opinion.ready = now.opinion.streaming = false;
-        count_missed(n, service, &now.opinion);
+        count_missed(n, service, &now);
     }
     /* The last obstacle stands until the guard is asked again. NO_SOCKET does not: it would keep this node from being the executor, and only that one asks. */
     if (now.opinion.obstacle == OBSTACLE_UNKNOWN && view->opinions[slot].obstacle != OBSTACLE_NO_SOCKET)

@@ -129,6 +129,11 @@ bool prober_opinion(const struct prober *p, service_id service, site_id site, st
     return true;
 }
 
+int64_t prober_unnoticed_us(const struct prober *p, service_id service, site_id site)
+{
+    return p->targets[service][site] != NULL ? target_unnoticed_us(p->targets[service][site]) : 0;
+}
+
 const char *prober_blind(const struct prober *p, service_id service, site_id site)
 {
     const struct target *t = p->targets[service][site];

@@ -579,3 +579,8 @@ bool target_measured(const struct target *t)
 {
     return observer_measured(&t->sight.observer);
 }
+
+int64_t target_unnoticed_us(const struct target *t)
+{
+    return sight_unnoticed_us(&t->sight, clock_now_us());
+}

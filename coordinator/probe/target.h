@@ -40,5 +40,6 @@ int64_t target_refused_ms(const struct target *t);
 const char *target_refused_why(const struct target *t);          /* prober_refused_why() */
 bool target_lag(const struct target *t, struct prober_lag *out); /* prober_lag() */
 bool target_measured(const struct target *t);                    /* observer_measured() */
+int64_t target_unnoticed_us(const struct target *t);             /* sight_unnoticed_us() */
 
 #endif

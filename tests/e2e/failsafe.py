@@ -175,3 +175,13 @@ def a_standby_that_missed_what_was_written_on_promises_is_not_promoted(stage: St
     lab.until(lambda: witnesses[0].service()["lease"]["state"] == "expired", 60, "the end of the lease")
     stage.await_health("critical", "the service is not moved")
     stage.expect(lab.server("site-b").in_recovery() and not stage.operations(), "no failover has started")
+
+
+@scenario(isolated=True, suite="on-call")
+def the_time_until_a_silent_stream_is_noticed_counts_as_missed(stage: Stage) -> None:
+    lab = stage.lab
+    lab.network.shape("site-b", "site-a", closed_port=POSTGRES_PORT)
+    time.sleep(15)  # more than max_lag_seconds, and less than that and the 10 s of silence together
+    lab.a.kill()
+    lab.until(lambda: stage.operations() or "the service is not moved" in lab.node("c1").service()["summary"], 60, "a decision")
+    stage.expect(lab.server("site-b").in_recovery() and not stage.operations(), "no failover has started")

@@ -235,12 +235,17 @@ BY_SEEDS = {
     'pause_without_a_leader_not_counted': Mutant(
         'a standby stays ready whatever it misses in a pause while there is no leader',
         (
-            ('coordinator/node/node_watch.c', 'else if (writes_unleased &&', 'else if (false &&'),
+            ('coordinator/node/node_watch.c', 'if (writes_unleased &&', 'if (false &&'),
         )),
     'new_leader_counts_the_lag_anew': Mutant(
         'what a standby has missed on promises is not added to what it misses afterwards',
         (
             ('coordinator/node/node_watch.c', 'seen->missed_us = seen->seen_us - seen->unreceived_us;', ';'),
+        )),
+    'silence_not_counted': Mutant(
+        'the time until a silent stream is noticed does not count as missed',
+        (
+            ('coordinator/node/node_watch.c', 'node_now_us(n) - own->unnoticed_us;', 'node_now_us(n);'),
         )),
     'missed_time_not_checked': Mutant(
         'a standby that received nothing while the primary wrote is a target',

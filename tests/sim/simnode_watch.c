@@ -48,6 +48,7 @@ bool simnode_look(void *ctx, service_id service, site_id site, struct node_look 
 
     *out = (struct node_look){ .opinion = observer_opinion(&watch->sight.observer),
                                .measured = observer_measured(&watch->sight.observer),
+                               .unnoticed_us = sight_unnoticed_us(&watch->sight, simnode_now_us(watch->node)),
                                .config_version = watch->config_version };
     return true;
 }
@@ -144,8 +145,9 @@ static void on_request(void *receiver, unsigned from, const void *data, size_t s
         s->wal.canary_ms[reply.request.node] = reply.request.wall_ms;
         reply.canary = PROBE_OK;
     }
-    /* The server tells no WAL position, so every gap in bytes reaches the check before PROMOTE, as a sudden one would. */
+    /* A primary tells no WAL position, so every gap in bytes reaches the check before PROMOTE, as a sudden one would. */
     reply.view = (struct postgres_view){ .in_recovery = s->in_recovery,
+                                         .received_lsn = s->in_recovery ? s->wal.lsn : 0,
                                          .receiver_streaming = s->in_recovery && s->streamed_us != INT64_MIN &&
                                                                server_now_us(s) - s->streamed_us < STREAMING_US,
                                          .canary_own_written_ms = s->wal.canary_ms[reply.request.node],

@@ -157,7 +157,7 @@ static bool may_lose_nothing(const struct world_service *ws, const struct servic
 int64_t world_loss_allowed_us(const struct world_service *ws)
 {
     const struct world_options *o = &ws->world->options;
-    int64_t notice_us = STREAMING_US + (int64_t)o->timing.probe_fall * o->timing.probe_interval_ms * SIM_US_PER_MS;
+    int64_t notice_us = (int64_t)o->timing.probe_fall * o->timing.probe_interval_ms * SIM_US_PER_MS;
     int64_t count_us = (int64_t)o->max_lag_ms * SIM_US_PER_MS * 16 / 15;
 
     return notice_us + count_us + (int64_t)ws->ttl_ms * SIM_US_PER_MS + HISTORY_EVERY_US;

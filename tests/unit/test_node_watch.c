@@ -155,6 +155,19 @@ TEST_ON(a_count_that_began_on_promises_goes_on_until_the_last_renewal, struct co
     assert_false(withdraws_ready(k, 0, 2 * max_lag_us)); /* the log counts that */
 }
 
+TEST_ON(the_renewals_of_a_primary_that_hangs_are_no_writes, struct core *k)
+{
+    int64_t late_us = (int64_t)core_app(k)->config.max_lag_ms * 2000;
+
+    for (node_id n = NODE_A; n <= NODE_C; n++)
+        assert_accepted(core_opinion(k, n, A, OPINION_FAILED, ROLE_PRIMARY, 1u << KIND_DATABASE), k);
+    assert_false(withdraws_ready(k, 1, late_us));
+    assert_accepted(core_heard(k, NODE_A, false), k);
+    assert_false(withdraws_ready(k, 1, late_us));
+    assert_accepted(core_renew(k, true), k); /* handed on: the primary may only be out of reach */
+    assert_true(withdraws_ready(k, 1, late_us));
+}
+
 static void note_begun(void *ctx, struct attempt *a)
 {
     (void)a;
@@ -189,6 +202,8 @@ TEST_ON(a_failover_that_began_before_the_count_was_reported_does_not_get_the_sta
     assert_true(severs(k, max_lag_us + 1));
     core_app(k)->partner.in_sync = false;
     core_operation(k)->kind = OPERATION_PROMOTE;
+    assert_false(severs(k, max_lag_us + 1));
+    core_operation(k)->overrides = 1u << GATE_READY;
     assert_true(severs(k, max_lag_us + 1));
 }
 
