@@ -12,7 +12,7 @@ static uint64_t leading_term(const struct world *w)
     for (unsigned i = 0; i < w->options.node_count; i++) {
         const struct simnode *n = w->nodes[i];
 
-        if (n->up && !n->process.paused && n->node.leader.leading && n->node.leader.term > term)
+        if (n->up && !n->fatal && !n->process.paused && n->node.leader.leading && n->node.leader.term > term)
             term = n->node.leader.term;
     }
     return term;
