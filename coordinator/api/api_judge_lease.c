@@ -166,6 +166,21 @@ void api_judge_glass(const struct state *s, const struct service *svc, const str
             name);
 }
 
+static void judge_stand_in(const struct state *s, const struct service *svc, site_id site, struct api_judgement *out)
+{
+    const char *rival = state_site_name(s, site), *primary = state_site_name(s, svc->primary), *name = svc->config.name;
+
+    api_say(out, API_CRITICAL,
+            "%s %s writes without a lease, but the cluster's primary is %s, which gets no lease until you choose "
+            "between them",
+            rival, rival_is_open(s, svc, site) ? "takes" : "may have taken", primary);
+    api_way_out(out,
+                "to keep %s: %sfollow \"Breaking the glass\" in docs/lease_guard.md; to give its writes up: stop its "
+                "PostgreSQL, "
+                "remove its lease_guard.break_glass, coordctl pause %s, coordctl resume %s",
+                rival, service_site_heard(s, svc, site) ? "" : "start its coordd, and ", name, name);
+}
+
 bool api_judge_rival(const struct state *s, const struct service *svc, struct api_judgement *out)
 {
     site_id site = rival_besides(svc, SITE_NONE);
@@ -173,6 +188,10 @@ bool api_judge_rival(const struct state *s, const struct service *svc, struct ap
     enum verdict verdict = svc->views[svc->primary].verdict;
     bool open = rival_is_open(s, svc, site), serves = lease_live(&svc->lease) && verdict == VERDICT_UP;
 
+    if (rival_stand_in(svc) != SITE_NONE) {
+        judge_stand_in(s, svc, rival_stand_in(svc), out);
+        return true;
+    }
     if (site == SITE_NONE || (serves && !open))
         return false;
     api_say(out, API_CRITICAL, "%s %s writes without a lease, but the cluster's primary is %s, which is %s%s", rival,

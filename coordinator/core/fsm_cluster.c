@@ -91,6 +91,11 @@ void fsm_service_set(struct state *s, const struct command *c, struct outcome *o
         fsm_refuse(o, "operation %" PRIu64 " is being undone: wait, or coordctl skip its reconnect", svc->operation.id);
         return;
     }
+    if (in->change == SERVICE_PAUSE && rival_is_open(s, svc, rival_stand_in(svc))) {
+        fsm_refuse(o, "a pause would open the primary while %s takes writes under broken glass: see coordctl status",
+                   state_site_name(s, rival_stand_in(svc)));
+        return;
+    }
     enforced = service_enforced(svc);
     svc->armed = svc->armed || in->change == SERVICE_ARM;
     svc->paused = in->change == SERVICE_PAUSE || (svc->paused && in->change == SERVICE_ARM);
@@ -176,6 +181,7 @@ static void forget_good_news(struct state *s, unsigned slot)
 
             o->streaming = false;
             o->kinds_up = 0;
+            o->glass_timeline = 0;
             o->canary = CANARY_UNKNOWN;
         }
 }
@@ -252,8 +258,7 @@ void fsm_opinion(struct state *s, const struct command *c, struct outcome *o)
     }
     if (known->obstacle != in->opinion.obstacle)
         obstacle_changed(s, in, known->obstacle);
-    if (in->node == svc->views[in->site].executor && known->role == ROLE_STANDBY && in->opinion.role == ROLE_PRIMARY)
-        rival_left_recovery(s, in->service, in->site);
+    rival_on_opinion(s, in, known);
     *known = in->opinion;
     if (view_is_seen(&svc->views[in->site], &in->opinion, in->config_version))
         svc->views[in->site].unseen_version = 0;

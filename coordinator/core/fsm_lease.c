@@ -8,6 +8,7 @@
 #include "core/partner.h"
 #include "core/plan.h"
 #include "core/promotion.h"
+#include "core/rival.h"
 #include "core/stand_down.h"
 #include "core/standby.h"
 
@@ -24,6 +25,8 @@ static const char *server_refused(const struct service *svc, const struct enforc
 {
     enum obstacle obstacle = mark_objection(&svc->mark, &report->holding, report->instance);
 
+    if (rival_stand_in(svc) != SITE_NONE)
+        return "a standby was promoted under broken glass while this server was away: see coordctl status";
     return service_enforced(svc) && obstacle != OBSTACLE_NONE ? obstacle_why(obstacle) : NULL;
 }
 
@@ -166,6 +169,7 @@ void fsm_grant(struct state *s, const struct command *c, struct outcome *o)
     svc->primary = in->site;
     svc->proof = (struct proof){ 0 };
     o->value = s->epoch_counter;
+    rival_on_lease(s, svc);
     svc->renewed_ms = s->now_ms;
     event_add(s, service_enforced(svc) ? FACT_GRANTED : FACT_GRANTED_UNENFORCED, in->service, in->site, 0,
               "%" PRIu64 "\t%s", svc->lease.epoch, state_node_name(s, in->node));
@@ -214,6 +218,7 @@ void fsm_renew(struct state *s, const struct command *c, struct outcome *o)
         return;
     }
     o->value = in->epoch;
+    rival_on_lease(s, svc);
     svc->renewed_ms = s->now_ms;
     follow_server(s, in->service, &before, &in->enforcement);
     partner_renewed(s, svc);

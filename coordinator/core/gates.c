@@ -289,8 +289,12 @@ static bool target_is_not_ready(const struct question *q)
 static bool target_may_lack_writes(const struct question *q)
 {
     bool returns = switchover_keeps_writes(q->svc, q->now_ms); /* a failover waits for it at the gate hold_down */
-    site_id rival = rival_besides(q->svc, q->target);
+    site_id rival = rival_besides(q->svc, q->target), open = rival_open_besides(q->s, q->svc, q->target);
 
+    if (open != SITE_NONE) {
+        because(q, PHRASE_RIVAL_OPEN, "%s", state_site_name(q->s, open));
+        return true;
+    }
     if (rival != SITE_NONE) {
         because(q, PHRASE_RIVAL, "%s", state_site_name(q->s, rival));
         return true;
@@ -481,6 +485,9 @@ uint32_t gates_check(const struct state *s, service_id service, site_id target, 
     /* An old primary behind a closed guard may be the only one that has every write; a server that does not answer can't be promoted. */
     if (!is_old_primary(s, q.svc, target))
         overrides &= ~(1u << GATE_STANDBY);
+    /* A person may give a rival's writes up, but not make a second primary beside it. */
+    if (rival_open_besides(s, q.svc, target) != SITE_NONE)
+        overrides &= ~(1u << GATE_GAP);
     return ask(&q, asked & ~(overrides & GATES_OVERRIDABLE));
 }
 

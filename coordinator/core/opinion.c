@@ -21,7 +21,7 @@ bool opinion_equal(const struct opinion *a, const struct opinion *b)
 {
     return a->word == b->word && a->role == b->role && a->kinds_failed == b->kinds_failed &&
            a->kinds_up == b->kinds_up && a->ready == b->ready && a->streaming == b->streaming &&
-           a->canary == b->canary && a->obstacle == b->obstacle;
+           a->canary == b->canary && a->obstacle == b->obstacle && a->glass_timeline == b->glass_timeline;
 }
 
 bool opinion_fails(const struct opinion *o)
@@ -106,6 +106,7 @@ struct opinion observer_opinion(const struct observer *o)
     enum look_outcome kept = looks[LOOK_READ_PERSISTENT].is;
     enum look_outcome canary = looks[LOOK_CANARY].is;
     struct opinion opinion = { .role = o->role,
+                               .glass_timeline = o->glass_timeline,
                                .streaming = o->streaming && fresh != LOOK_FAILED,
                                .ready = o->readiness.is == LOOK_OK };
     bool database_failed = fresh == LOOK_FAILED || canary == LOOK_FAILED;

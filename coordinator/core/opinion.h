@@ -60,9 +60,10 @@ struct opinion {
     /* A standby that, by this observer's own canary, lagged no more than the policy allows when it was last measured. This outlasts a failure of the server,
      * since nothing can be measured once the primary is dead. standby_ready() has the whole answer. */
     bool ready;
-    bool streaming;         /* its WAL receiver is connected, and something arrived lately */
-    enum canary canary;     /* a refusal is no evidence of a failure, but people are told of it (core/outage) */
-    enum obstacle obstacle; /* only the node beside the server knows it */
+    bool streaming;          /* its WAL receiver is connected, and something arrived lately */
+    enum canary canary;      /* a refusal is no evidence of a failure, but people are told of it (core/outage) */
+    enum obstacle obstacle;  /* only the node beside the server knows it */
+    uint32_t glass_timeline; /* the last read found it out of recovery under broken glass, on this timeline; else 0 */
 };
 
 bool opinion_equal(const struct opinion *a, const struct opinion *b);
@@ -89,6 +90,7 @@ struct observer {
     bool acknowledged;     /* the last canary that was answered, and not refused */
     enum role role;
     bool streaming;
+    uint32_t glass_timeline;
     /* Canary lag, measured by one node that both writes and reads. The values freeze when the primary dies, on purpose: what counts is whether the standby was
      * ready before. -1: not yet measured. */
     int64_t canary_written_ms; /* display time of our last canary that the primary acknowledged */

@@ -210,7 +210,10 @@ bool promotion_lacks_unleased_writes(const struct state *s, const struct operati
 /* A rival's node may report it only after the operation has begun. SITE_NONE: none is in the way. */
 static site_id rival_in_the_way(const struct state *s, const struct operation *op, site_id candidate)
 {
-    return ((op->overrides >> GATE_GAP) & 1u) == 0 ? rival_besides(&s->services[op->service], candidate) : SITE_NONE;
+    const struct service *svc = &s->services[op->service];
+
+    return ((op->overrides >> GATE_GAP) & 1u) == 0 ? rival_besides(svc, candidate)
+                                                   : rival_open_besides(s, svc, candidate);
 }
 
 static bool lacks_too_much(const struct state *s, const struct operation *op, const struct step_run *standby)

@@ -3,28 +3,81 @@
 #include "core/event.h"
 #include "core/verdict.h"
 
+/* After the ttl. A restart of PostgreSQL or an election is over sooner, and nobody breaks the glass so fast. */
+#define AWAY_MS 10000
+/* When a partition heals, the primary may renew its lease before any probe has reached the rival. */
+#define JUST_BACK_MS 60000
+
+bool rival_primary_is_away(const struct service *svc, int64_t now_ms)
+{
+    return svc->renewed_ms != 0 && svc->renewed_ms < now_ms - AWAY_MS - svc->lease.ttl_ms;
+}
+
+void rival_on_lease(const struct state *s, struct service *svc)
+{
+    if (rival_primary_is_away(svc, s->now_ms))
+        svc->returned_ms = s->now_ms;
+}
+
+/* 0: no node that is heard finds the glass broken there. */
+static uint32_t glass_timeline(const struct state *s, const struct site_view *view)
+{
+    for (unsigned i = 0; i < NODES_MAX; i++)
+        if (s->members[i].heard && view->opinions[i].glass_timeline != 0)
+            return view->opinions[i].glass_timeline;
+    return 0;
+}
+
 bool rival_is_open(const struct state *s, const struct service *svc, site_id site)
 {
     const struct opinion *own = service_own_opinion(s, svc, site);
 
-    return service_site_heard(s, svc, site) && own->role == ROLE_PRIMARY && own->obstacle == OBSTACLE_OPEN;
+    if (site >= SITES_MAX || site == svc->primary || svc->primary == SITE_NONE)
+        return false;
+    return glass_timeline(s, &svc->views[site]) != 0 ||
+           (service_site_heard(s, svc, site) && own->role == ROLE_PRIMARY && own->obstacle == OBSTACLE_OPEN);
 }
 
-static void note(struct state *s, service_id service, site_id site)
+/* A file that was forgotten at an old primary must not stop the service. That server is on an earlier timeline. */
+static bool stands_in(const struct state *s, const struct service *svc, uint32_t timeline)
 {
-    struct site_view *view = &s->services[service].views[site];
+    bool just_back = svc->returned_ms != 0 && svc->returned_ms > s->now_ms - JUST_BACK_MS;
+
+    return service_enforced(svc) && mark_branched(&svc->mark, timeline) &&
+           (rival_primary_is_away(svc, s->now_ms) || just_back);
+}
+
+/* `timeline` is an opinion's glass_timeline. */
+static void note(struct state *s, service_id service, site_id site, uint32_t timeline)
+{
+    struct service *svc = &s->services[service];
+    struct site_view *view = &svc->views[site];
 
     if (!view->rival)
         event_add(s, FACT_RIVAL, service, site, 0, "");
     view->rival = true;
+    if (!view->stands_in && stands_in(s, svc, timeline)) {
+        view->stands_in = true;
+        event_add(s, FACT_STAND_IN, service, site, 0, "%s", state_site_name(s, svc->primary));
+    }
 }
 
-void rival_left_recovery(struct state *s, service_id service, site_id site)
+/* A node that has just started is not heard yet, and its report counts all the same. */
+void rival_on_opinion(struct state *s, const struct command_opinion *in, const struct opinion *last)
 {
-    site_id primary = s->services[service].primary;
+    struct service *svc = &s->services[in->service];
+    struct site_view *view = &svc->views[in->site];
+    const struct opinion *now = &in->opinion;
+    bool own = in->node == view->executor;
+    /* Its guard may have been open while there was no leader to tell. */
+    bool left_recovery = own && last->role == ROLE_STANDBY && now->role == ROLE_PRIMARY;
 
-    if (primary != SITE_NONE && site != primary)
-        note(s, service, site);
+    if (svc->primary == SITE_NONE || in->site == svc->primary)
+        return;
+    if (left_recovery || now->glass_timeline != 0)
+        note(s, in->service, in->site, now->glass_timeline);
+    else if (own && now->role == ROLE_STANDBY && now->word == OPINION_UP)
+        view->rival = view->stands_in = false;
 }
 
 void rival_follow(struct state *s, service_id service)
@@ -33,14 +86,18 @@ void rival_follow(struct state *s, service_id service)
     /* Once the primary serves again, its writes are the newer ones. A rival that is closed or lost must not prevent its failover. */
     bool serves =
         lease_live(&svc->lease) && svc->lease.renewed_index == s->applied_index && !verdict_accuses_primary(svc);
+    bool promoted = svc->mark.lsn == 0;
 
     for (unsigned i = 0; i < svc->config.site_count; i++) {
         site_id site = svc->config.sites[i].site;
+        struct site_view *view = &svc->views[site];
 
-        if (site != svc->primary && rival_is_open(s, svc, site))
-            note(s, service, site);
-        else if (serves || site == svc->primary || service_own_opinion(s, svc, site)->role == ROLE_STANDBY)
-            svc->views[site].rival = false;
+        if (promoted || !service_enforced(svc))
+            view->stands_in = false;
+        if (rival_is_open(s, svc, site))
+            note(s, service, site, glass_timeline(s, view));
+        else if (serves || site == svc->primary)
+            view->rival = false;
     }
 }
 
@@ -48,6 +105,22 @@ site_id rival_besides(const struct service *svc, site_id target)
 {
     for (site_id site = 0; site < SITES_MAX; site++)
         if (svc->views[site].rival && site != target)
+            return site;
+    return SITE_NONE;
+}
+
+site_id rival_open_besides(const struct state *s, const struct service *svc, site_id target)
+{
+    for (site_id site = 0; site < SITES_MAX; site++)
+        if (svc->views[site].rival && site != target && rival_is_open(s, svc, site))
+            return site;
+    return SITE_NONE;
+}
+
+site_id rival_stand_in(const struct service *svc)
+{
+    for (site_id site = 0; site < SITES_MAX; site++)
+        if (svc->views[site].stands_in)
             return site;
     return SITE_NONE;
 }

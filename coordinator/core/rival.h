@@ -1,17 +1,28 @@
 /* A rival is a server at another site than the primary's that may have taken writes without a lease: usually a standby that a person has promoted under broken
- * glass. No certificate covers it. So a move to a third site would make a second primary, or lose the rival's writes. */
+ * glass. No certificate covers it. So a move to a third site would make a second primary, or lose the rival's writes.
+ *
+ * A rival that was promoted under broken glass while the primary was away is a stand-in. The clients use it, so the primary must not open again by itself. */
 #ifndef COORD_CORE_RIVAL_H
 #define COORD_CORE_RIVAL_H
 
+#include "core/command.h"
 #include "core/state.h"
 
-/* Call after each entry. A rival that is no longer open stays one until it is a standby or the primary, or until a primary that is not accused renews its lease. */
+/* Call after each entry. A rival that is no longer open stays one until it is a standby or the primary, or until a primary that is not accused renews its lease.
+ * A stand-in stays one until it is a standby, a site is promoted, or the service is no longer enforced. */
 void rival_follow(struct state *s, service_id service);
-/* Call when a site's executor finds that its standby has become a primary. Its guard may have been open while there was no leader to tell. */
-void rival_left_recovery(struct state *s, service_id service, site_id site);
-/* A rival at another site than `target`, which may be SITE_NONE. SITE_NONE: there is none. */
+/* Call before `in` replaces the node's `last` opinion. */
+void rival_on_opinion(struct state *s, const struct command_opinion *in, const struct opinion *last);
+/* Call when the lease is granted or renewed, before renewed_ms is set. */
+void rival_on_lease(const struct state *s, struct service *svc);
+
+/* The log has had no renewal for so long that a person may have broken the glass. */
+bool rival_primary_is_away(const struct service *svc, int64_t now_ms);
+/* Each gives SITE_NONE if there is none. `target` is left out, and may be SITE_NONE. */
 site_id rival_besides(const struct service *svc, site_id target);
-/* The site's node is heard, and says that its server takes writes without a lease. */
+site_id rival_open_besides(const struct state *s, const struct service *svc, site_id target);
+site_id rival_stand_in(const struct service *svc);
+/* A node that is heard says that the site's server takes writes without a lease. */
 bool rival_is_open(const struct state *s, const struct service *svc, site_id site);
 
 #endif

@@ -106,6 +106,7 @@
     X(FACT_MACHINE_MAYBE_OFF, "machine_off", EVENT_ALARM, "{service}: the machine of {site} may be off: operation {operation} ordered it off and was then aborted. Make sure that the machine is on") \
     X(FACT_OTHER_DIRECTORY, "other_directory", EVENT_ALARM, "{service}: the primary at {site} now runs in another data directory. Make sure that the previous server has stopped: no lease or fence will end its writes") \
     X(FACT_OLDER_COPY, "database", EVENT_ALARM, "{service}: the server at {site} now lacks writes that were acknowledged: every other site needs a new copy") \
+    X(FACT_STAND_IN, "stand_in", EVENT_ALARM, "{service}: {site} was promoted under broken glass, so {primary} gets no lease until a person chooses between them") \
     X(FACT_RIVAL, "rival", EVENT_ALARM, "{service}: {site} is not the primary, but its PostgreSQL is no standby, and may have taken writes without a lease")
 
 /* Reasons: X(enumerator, word, sentence). */
@@ -129,6 +130,7 @@
     X(PHRASE_LAGS, "lags", "{site} streams but lags: wait until it is within {allowed_ms} and {allowed_bytes} bytes of the primary; if it has a recovery_min_apply_delay, reset that") \
     X(PHRASE_LAGGED, "lagged", "make {site} stream from the primary: when last measured it lagged by more than {allowed_ms} or {allowed_bytes} bytes, or it has branched off") \
     X(PHRASE_LAGGED_AT_LOSS, "lagged_at_loss", "{site} lagged by more than {allowed_ms} or {allowed_bytes} bytes, or has branched off; if it only has WAL left to replay, it may get ready by itself") \
+    X(PHRASE_RIVAL_OPEN, "rival_open", "{site} takes writes without a lease: stop its PostgreSQL first") \
     X(PHRASE_RIVAL, "rival", "{site} may have taken writes without a lease, which no other site has") \
     X(PHRASE_ONLY_PARTNER, "only_partner", "only {site} is known to hold every acknowledged write: promote that site, if it can be reached") \
     X(PHRASE_NO_PARTNER, "no_partner", "replication is sync, and no standby is known to hold every acknowledged write") \

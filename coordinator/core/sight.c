@@ -192,6 +192,8 @@ bool sight_take(struct sight *s, const struct service *svc, const struct look_be
         s->another = sight_is_another(svc, result);
     if (look == LOOK_READ_PERSISTENT && s->site == s->shared->primary)
         s->shared->primary_read = ok && !s->another;
+    if (look == LOOK_READ_PERSISTENT)
+        s->observer.glass_timeline = ok && !sight_is_another(svc, result) ? view->glass_timeline : 0;
     if (s->another) {
         meet_another(s, svc);
         return false;

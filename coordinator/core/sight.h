@@ -29,7 +29,8 @@ struct postgres_view {
     bool receiver_streaming;
     int64_t canary_own_written_ms; /* when this node wrote its row, by its own wall clock: gives the lag. 0: no row */
     uint64_t system_identifier;
-    instance_id instance; /* as the server's lease_guard shows it; 0: it has none */
+    instance_id instance;    /* as the server's lease_guard shows it; 0: it has none */
+    uint32_t glass_timeline; /* as in struct opinion */
     struct postgres_setup setup;
 
     /* Of any look: */

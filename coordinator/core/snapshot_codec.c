@@ -61,7 +61,8 @@ static void visit_proof(struct codec *c, struct proof *p)
 static bool opinion_is_set(const struct opinion *o)
 {
     return o->word != OPINION_UNKNOWN || o->role != ROLE_UNKNOWN || o->kinds_failed != 0 || o->kinds_up != 0 ||
-           o->ready || o->streaming || o->canary != CANARY_UNKNOWN || o->obstacle != OBSTACLE_UNKNOWN;
+           o->ready || o->streaming || o->canary != CANARY_UNKNOWN || o->obstacle != OBSTACLE_UNKNOWN ||
+           o->glass_timeline != 0;
 }
 
 static uint64_t view_opinions(const struct site_view *v)
@@ -77,7 +78,7 @@ static bool view_is_set(const struct site_view *v)
 {
     return v->executor != 0 || v->executor_index != 0 || v->verdict != VERDICT_UNKNOWN || v->evidence != 0 ||
            v->verdict_ms != 0 || v->unreceived_ms != 0 || v->aborted_ms != 0 || v->switched_ms != 0 ||
-           v->rejoin_until_ms != 0 || v->behind || v->left_behind || v->rival || v->closed_for_good ||
+           v->rejoin_until_ms != 0 || v->behind || v->left_behind || v->rival || v->stands_in || v->closed_for_good ||
            v->unseen_version != 0 || v->led_in != 0 || view_opinions(v) != 0;
 }
 
@@ -100,6 +101,7 @@ static void visit_view(struct codec *c, struct site_view *v)
     codec_bool(c, &v->behind);
     codec_bool(c, &v->left_behind);
     codec_bool(c, &v->rival);
+    codec_bool(c, &v->stands_in);
     codec_bool(c, &v->closed_for_good);
     codec_i64(c, &v->rejoin_until_ms);
     codec_u64(c, &v->unseen_version);
@@ -240,7 +242,8 @@ static void visit_service(struct codec *c, struct service *svc)
     codec_u64(c, &svc->mark.instance);
     visit_partner(c, &svc->partner);
     visit_lease(c, &svc->lease);
-    codec_i64(c, &svc->renewed_ms);
+    visit_time(c, &svc->renewed_ms);
+    codec_i64(c, &svc->returned_ms);
     visit_proof(c, &svc->proof);
     for (unsigned i = 0; !c->reading && i < SITES_MAX; i++)
         views |= view_is_set(&svc->views[i]) ? UINT64_C(1) << i : 0;

@@ -51,7 +51,7 @@ struct site_view {
     enum verdict verdict;
     uint8_t evidence;        /* the verdict's evidence, a bit per evidence_kind */
     bool behind;             /* the primary was seen to write for longer than the policy's lag since unreceived_ms */
-    bool rival;              /* core/rival.h */
+    bool rival, stands_in;   /* core/rival.h */
     bool left_behind;        /* a third server that has not found the new primary, and will not by itself */
     bool closed_for_good;    /* verdict_closed_for_good, as of the last entry */
     directory_id led_in;     /* where the server ran that last held the lease here; 0: none has */
@@ -95,7 +95,8 @@ struct service {
     struct mark mark;
     struct partner partner;
     struct lease lease;
-    int64_t renewed_ms; /* when the lease was last extended: the primary served until about then */
+    int64_t renewed_ms;  /* when the lease was last extended: the primary served until about then */
+    int64_t returned_ms; /* when it was extended after a long gap; 0: never */
     struct proof proof;
     struct site_view views[SITES_MAX];         /* by site_id */
     struct operation operation;                /* the one that is active, or the last one */

@@ -364,7 +364,7 @@ void holder_on_guard(struct holder *h, const struct state *s, service_id service
     follow_primary(h, svc, service, site, guard);
     if (svc->primary == site)
         follow_partner(h, svc, service, guard);
-    if (drill_simulates_loss(svc)) {
+    if (drill_simulates_loss(svc) || (h->services[service].held_back && report.enforcing)) {
         sample->token = 0;
         return;
     }

@@ -88,6 +88,7 @@ struct holder_service {
     int64_t opened_us;          /* its asked_us: the guard counts from then, however late the answer came */
     uint32_t timeline;          /* of the server, as its guard said last; 0: not known */
     bool local;                 /* this host has a server of the service */
+    bool held_back;             /* set by the node: for now it asks for no lease, unless the guard is open anyway */
     unsigned next_sample;
     unsigned unanswered;  /* renewals since the log has last answered one */
     bool on_promises;     /* the guard was last opened by promises, not by the log */

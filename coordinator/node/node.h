@@ -98,11 +98,12 @@ enum rejoin_phase {
     REJOIN_RUNS
 };
 
-struct node_service {          /* of one service, in this life of the process */
-    char name[NAME_MAX_BYTES]; /* of the service that all this is about; "": the place is free */
-    bool reporting[SITES_MAX]; /* an OPINION is on its way */
-    bool ending_promises;      /* a PROMISES_ENDED is on its way */
-    epoch_t accused_epoch;     /* of the last write after an expiry that was logged */
+struct node_service {                /* of one service, in this life of the process */
+    char name[NAME_MAX_BYTES];       /* of the service that all this is about; "": the place is free */
+    bool reporting[SITES_MAX];       /* an OPINION is on its way */
+    struct opinion found[SITES_MAX]; /* by this node's probes; the log may not have it yet */
+    bool ending_promises;            /* a PROMISES_ENDED is on its way */
+    epoch_t accused_epoch;           /* of the last write after an expiry that was logged */
     /* The lease that this node holds, as it was logged. */
     epoch_t held_epoch; /* 0: none */
     int64_t renewed_us; /* when the guard was opened last */
@@ -164,13 +165,14 @@ struct node {
     int64_t transferred_us;
     node_id superseded_by; /* see node_superseded() */
     uint64_t acts_from;    /* the entry with its NODE_STARTED: nothing is done on an older state; 0: not known yet */
-    bool starting;         /* NODE_STARTED is on its way */
-    bool start_refused;    /* NODE_STARTED was refused, and this node has logged that */
-    bool initialising;     /* CLUSTER_INIT is on its way */
-    bool recovering;       /* RECOVER is on its way */
-    bool changed;          /* something has changed since the last turn */
-    bool nudge;            /* an entry was applied that some follower must act on */
-    bool resigned;         /* leadership was handed over because this process ends */
+    int64_t acts_since_us;
+    bool starting;      /* NODE_STARTED is on its way */
+    bool start_refused; /* NODE_STARTED was refused, and this node has logged that */
+    bool initialising;  /* CLUSTER_INIT is on its way */
+    bool recovering;    /* RECOVER is on its way */
+    bool changed;       /* something has changed since the last turn */
+    bool nudge;         /* an entry was applied that some follower must act on */
+    bool resigned;      /* leadership was handed over because this process ends */
     bool closing;
     struct command scratch;
     uint8_t entry[ENTRY_MAX_BYTES];

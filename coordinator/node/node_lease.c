@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/check.h"
+#include "core/rival.h"
 #include "io/log.h"
 
 /* --- the holder's effects --- */
@@ -60,6 +61,43 @@ void node_lease_init(struct node *n)
 
     holder_init(&n->holder, n->config.self, n->config.first_token, &ops);
     n->holder.machine = n->config.machine;
+}
+
+/* --- a stand-in that the log does not know yet --- */
+
+bool node_finds_stand_in(const struct node *n, service_id service)
+{
+    const struct service *svc = &n->state->services[service];
+
+    for (const struct site_config *at = svc->config.sites; at < svc->config.sites + svc->config.site_count; at++)
+        if (at->site != svc->primary && mark_branched(&svc->mark, n->services[service].found[at->site].glass_timeline))
+            return true;
+    return rival_stand_in(svc) != SITE_NONE;
+}
+
+/* A probe finds its address in one turn, and reads in the next. A site that does not answer is waited for no longer than that. */
+static bool awaits_first_reads(const struct node *n, service_id service, int64_t now_us)
+{
+    const struct service *svc = &n->state->services[service];
+    const struct timing *t = &svc->config.timing;
+
+    for (const struct site_config *at = svc->config.sites; at < svc->config.sites + svc->config.site_count; at++)
+        if (at->site != svc->primary && n->services[service].found[at->site].role == ROLE_UNKNOWN)
+            return now_us - n->acts_since_us < (2 * (int64_t)t->probe_interval_ms + t->probe_timeout_ms) * 1000;
+    return false;
+}
+
+/* A renewal would reach the log before the probes' report does. The log's time stands still while this node is cut off, so its own clock counts too. */
+static bool may_have_stand_in(const struct node *n, service_id service, int64_t now_us)
+{
+    const struct service *svc = &n->state->services[service];
+
+    if (!svc->present || !service_enforced(svc) || svc->mark.lsn == 0)
+        return false;
+    if (!rival_primary_is_away(svc, n->state->now_ms) &&
+        !rival_primary_is_away(svc, svc->renewed_ms + (now_us - n->services[service].seen_us) / 1000))
+        return false;
+    return node_finds_stand_in(n, service) || awaits_first_reads(n, service, now_us);
 }
 
 /* --- logging --- */
@@ -136,7 +174,11 @@ static void note_overdue(struct node *n, service_id service)
 
 void node_lease_tick(struct node *n)
 {
-    holder_tick(&n->holder, n->state, node_now_us(n));
+    int64_t now_us = node_now_us(n);
+
+    for (unsigned i = 0; i < n->state->service_end; i++)
+        n->holder.services[i].held_back = may_have_stand_in(n, (service_id)i, now_us);
+    holder_tick(&n->holder, n->state, now_us);
     node_promise_tick(n);
     for (unsigned i = 0; i < n->state->service_end; i++) {
         if (n->services[i].held_epoch != 0)

@@ -190,8 +190,11 @@ static void on_ask(struct node *n, node_id from, const struct promise_ask *ask)
     int64_t now_us = node_now_us(n), ttl_us = (int64_t)ask->renew.ttl_ms * 1000;
     bool is_first = now_us - seen->promised_us > ttl_us;
 
-    answer.verdict =
-        promises_give(&n->promises, n->state, n->config.self, node_acts(n), node_knows_leader(n), from, ask, now_us);
+    if (!node_knows_leader(n) && node_finds_stand_in(n, ask->renew.service))
+        answer.verdict = PROMISE_GLASS;
+    else
+        answer.verdict = promises_give(&n->promises, n->state, n->config.self, node_acts(n), node_knows_leader(n), from,
+                                       ask, now_us);
     if (answer.verdict == PROMISE_GIVEN && seen->unreceived_us != 0)
         seen->missed_us = now_us - seen->unreceived_us;
     note_answer(n, from, ask, answer.verdict);

@@ -71,8 +71,10 @@ void node_look_changed(struct node *n, service_id service, site_id site)
     const struct site_view *view = &n->state->services[service].views[site];
     struct node_look now;
 
-    if (slot < 0 || n->closing || n->services[service].reporting[site] ||
-        !n->ports.look(n->ports.ctx, service, site, &now))
+    if (slot < 0 || n->closing || !n->ports.look(n->ports.ctx, service, site, &now))
+        return;
+    n->services[service].found[site] = now.opinion;
+    if (n->services[service].reporting[site])
         return;
     if (!now.measured && !node_acts(n))
         return; /* it would repeat what an old snapshot says */
@@ -156,6 +158,7 @@ static void on_started(void *ctx, enum status status, const struct outcome *outc
     if (status != STATUS_OK || outcome->status != STATUS_OK || n->superseded_by != 0)
         return; /* no leader yet, or no member list yet: the next beat tries again */
     n->acts_from = outcome->value;
+    n->acts_since_us = node_now_us(n);
     log_event(LOG_LEVEL_INFO, "acting", "node=%s from_index=%" PRIu64, n->config.name, n->acts_from);
     holder_act_from(&n->holder, n->acts_from);
     node_wake(n);

@@ -27,6 +27,7 @@ struct promise_ask {
     X(PROMISE_NOT_ENFORCED, "not_enforced") /* never armed, paused or in shadow */                                     \
     X(PROMISE_OTHER_CONFIG, "other_config") /* the services files differ */                                            \
     X(PROMISE_NOT_EXECUTOR, "not_executor") /* it is the executor of no other eligible site */                         \
+    X(PROMISE_GLASS, "glass_broken")        /* a standby has taken over already, under broken glass */                 \
     X(PROMISE_LONGER, "longer")             /* the ttl is longer than any that the log has accepted in this epoch */
 enum promise_verdict { PROMISE_VERDICT_LIST(ENUM_NAME) PROMISE_VERDICT_COUNT };
 

@@ -20,7 +20,9 @@
     " (SELECT system_identifier FROM pg_control_system()), current_setting('lease_guard.instance', true),"             \
     " CASE WHEN current_setting('recovery_min_apply_delay') = '0' THEN pg_last_wal_replay_lsn() END - '0/0'::pg_lsn,"  \
     " CASE WHEN pg_has_role('pg_read_all_settings', 'usage') THEN current_setting('shared_preload_libraries') END,"    \
-    " current_setting('archive_mode') <> 'off',"
+    " current_setting('archive_mode') <> 'off',"                                                                       \
+    " CASE WHEN current_setting('lease_guard.glass', true) = 'broken' AND NOT pg_is_in_recovery()"                     \
+    "  THEN left(pg_walfile_name(pg_current_wal_lsn()), 8) END,"
 
 const char *const postgres_read_sql = READ_COLUMNS " (SELECT (extract(epoch FROM max(written_at)) * 1000)::bigint FROM "
                                                    "coord.canary WHERE node = $1::bigint AND isfinite(written_at))";
@@ -41,6 +43,7 @@ enum column {
     REPLAYED,
     LIBRARIES,
     ARCHIVES,
+    GLASS_TIMELINE,
     OWN_CANARY,
     COLUMN_COUNT
 };
@@ -70,6 +73,7 @@ bool postgres_answer_read(const struct pg_result *row, struct postgres_view *vie
     /* Sent as a signed number: its top bit is set from 2038 on. */
     view->system_identifier = (uint64_t)strtoll(cell(row, SYSTEM_IDENTIFIER), NULL, 10);
     view->instance = strtoull(cell(row, INSTANCE), NULL, 16);
+    view->glass_timeline = (uint32_t)strtoul(cell(row, GLASS_TIMELINE), NULL, 16);
     view->canary_own_written_ms = (int64_t)number(row, OWN_CANARY);
     if (!text_copy(view->setup.libraries, sizeof view->setup.libraries, cell(row, LIBRARIES)))
         view->setup.libraries[0] = '\0'; /* a part of the list would seem to lack the rest */

@@ -87,6 +87,11 @@ static const char *show_instance(void)
     return digits;
 }
 
+static const char *show_glass(void)
+{
+    return glass_broken ? "broken" : "whole";
+}
+
 /* A standby's control file has its primary's limits, and SQL cannot read them. A server does not follow one with higher limits than its own. */
 static const char *show_higher_limit(void)
 {
@@ -122,7 +127,7 @@ static const char *show_unloaded_file(void)
 
 static void define_settings(void)
 {
-    static char *unused[3]; /* the show hooks give the values */
+    static char *unused[4]; /* the show hooks give the values */
 
     DefineCustomStringVariable("lease_guard.instance", "Shows the random number of this life of the server.", NULL,
                                &unused[0], "", PGC_INTERNAL, GUC_DISALLOW_IN_FILE, NULL, NULL, show_instance);
@@ -132,6 +137,8 @@ static void define_settings(void)
     DefineCustomStringVariable(
         "lease_guard.unloaded_file", "Names a file about logins that was changed after the last reload.", NULL,
         &unused[2], "", PGC_INTERNAL, GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL, NULL, NULL, show_unloaded_file);
+    DefineCustomStringVariable("lease_guard.glass", "Shows whether the server was started with the break-glass file.",
+                               NULL, &unused[3], "", PGC_INTERNAL, GUC_DISALLOW_IN_FILE, NULL, NULL, show_glass);
     DefineCustomStringVariable("lease_guard.socket", "Local socket on which leases are taken.",
                                "Relative paths start at the data directory.", &guard_socket_path,
                                "pg_stat_tmp/lease_guard.sock", PGC_POSTMASTER, GUC_SUPERUSER_ONLY, NULL, NULL, NULL);

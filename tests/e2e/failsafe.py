@@ -107,7 +107,7 @@ def return_from_broken_glass(stage: Stage, witnesses: tuple[str, ...], force: st
     lab.await_leader()
     lab.until(lambda: "the cluster's primary is site-a" in b1.service()["way_out"], 20, "status says that this server is not the primary")
     stage.await_health("critical", "site-b takes writes without a lease")
-    lab.until(lambda: "keep PostgreSQL and coordd at site-a off" in c1.service()["way_out"], 20, "the witness gives the same advice")
+    lab.until(lambda: "Breaking the glass" in c1.service()["way_out"], 20, "the witness gives the same advice")
     glass.unlink()
     server.stop()
     server.start()
@@ -129,6 +129,54 @@ def a_standby_that_was_promoted_under_broken_glass_keeps_its_writes(stage: Stage
 def a_partner_that_was_promoted_under_broken_glass_keeps_its_writes(stage: Stage) -> None:
     stage.lab.replicate("sync_degradable")
     return_from_broken_glass(stage, ("c1",), "--force=standby,ready,gap")
+
+
+def return_beside_a_stand_in(stage: Stage) -> Path:
+    """The power comes back at site-a, and nobody has kept its server off."""
+    lab, server = stage.lab, stage.lab.server("site-b")
+    lab.c.kill()
+    lab.with_nothing_under_way(lab.a.kill)
+    lab.node("b1").kill()  # so only probes from other sites can tell
+    glass = break_glass(server)
+    server.execute("SELECT pg_promote()")
+    server.execute("CREATE TABLE under_glass AS SELECT 7 AS word")
+    time.sleep(13)  # the primary counts as away after its ttl and 10 s
+    lab.server("site-a").start()
+    client = lab.sql_writer("site-a", threads=1)
+    for name in ("a1", "c1"):
+        lab.node(name).start()
+    lab.await_leader()
+    stage.await_health("critical", "gets no lease until you choose")
+    stage.expect("a pause would open" in stage.ctl_refused("site-c", "pause", "app", "--reason", "habit"), "a pause is refused")
+    server.stop()
+    lab.node("b1").start()
+    stage.await_health("critical", "site-b may have taken writes")
+    time.sleep(TTL_US / 1e6)
+    stage.expect_writes(client.stop() > 0 and not client.acks(), "site-a has acknowledged nothing, also while site-b is stopped")
+    return glass
+
+
+@scenario(restarts=True, rejoins=True)
+def a_primary_that_returns_beside_a_stand_in_stays_closed(stage: Stage) -> None:
+    lab, server = stage.lab, stage.lab.server("site-b")
+    return_beside_a_stand_in(stage).unlink()
+    server.start()
+    lab.until(lambda: "--force=standby,ready " in stage.ctl_refused("site-b", "promote", "site-b"), 30, "the override named")
+    lab.node("b1").ctl_text("promote", "site-b", "--force=standby,ready", "--reason", "it wrote under broken glass", "--confirm", "app", timeout_s=60)
+    stage.moved()
+    lab.until(lambda: lab.node("c1").service()["sites"][0]["ready"], 60, "site-a a standby")
+    stage.expect(lab.server("site-a").execute("SELECT word FROM under_glass") == [(7,)], "site-a has what was written under the glass")
+    stage.counts(lost=0)
+
+
+@scenario(suite="on-call")
+def a_person_may_choose_the_primary_over_its_stand_in(stage: Stage) -> None:
+    node = stage.lab.node("c1")
+    return_beside_a_stand_in(stage).unlink()
+    node.ctl_text("pause", "app", "--reason", "site-b's writes are given up")
+    node.ctl_text("resume", "app")
+    stage.await_health("warning", "primary site-a")
+    stage.lab.until(lambda: stage.lab.try_write("site-a"), 20, "a write at site-a")
 
 
 @scenario(mode="propose")

@@ -28,7 +28,7 @@ TEST_ON(no_third_site_is_promoted_while_the_glass_is_broken_or_being_mended, str
         b_reports(k, ROLE_PRIMARY, mending[i]);
         assert_refused(core_start(k, OPERATION_FAILOVER, C, 0), k);
         assert_refused(core_start(k, OPERATION_PROMOTE, C, 0), k);
-        core_expect_reason(k, "site-b may have taken writes without a lease");
+        core_expect_reason(k, i == 0 ? "site-b takes writes without a lease" : "site-b may have taken writes");
     }
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 1u << GATE_STANDBY | 1u << GATE_READY), k);
     assert_accepted(core_assign(k, STEP_SEVER, B) && core_assign(k, STEP_SEVER, C), k);
@@ -48,13 +48,18 @@ TEST_ON(a_failover_that_has_begun_stops_for_it, struct core *k)
     assert_accepted(core_promote(k, C), k);
 }
 
-TEST_ON(a_person_may_give_its_writes_up, struct core *k)
+TEST_ON(a_person_may_give_its_writes_up_once_it_is_stopped, struct core *k)
 {
     core_add_c(k);
     core_lose_a(k);
     b_reports(k, ROLE_PRIMARY, OBSTACLE_OPEN);
-    assert_accepted(core_start(k, OPERATION_PROMOTE, C, 1u << GATE_GAP), k);
-    assert_accepted(core_step(k, STEP_SEVER, C) && core_promote(k, C), k);
+    assert_refused(core_start(k, OPERATION_PROMOTE, C, 1u << GATE_GAP), k);
+    b_reports(k, ROLE_PRIMARY, OBSTACLE_SILENT);
+    assert_accepted(core_start(k, OPERATION_PROMOTE, C, 1u << GATE_GAP) && core_step(k, STEP_SEVER, C), k);
+    b_reports(k, ROLE_PRIMARY, OBSTACLE_OPEN);
+    assert_refused(core_promote(k, C), k);
+    b_reports(k, ROLE_PRIMARY, OBSTACLE_SILENT);
+    assert_accepted(core_promote(k, C), k);
 }
 
 TEST_ON(it_is_forgotten_when_the_primary_serves_unless_it_is_seen_open, struct core *k)
@@ -90,4 +95,105 @@ TEST_ON(the_renewal_of_a_primary_that_fails_does_not_end_it, struct core *k)
     b_reports(k, ROLE_PRIMARY, OBSTACLE_NONE);
     assert_accepted(core_renew(k, true), k);
     assert_true(is_rival(k));
+}
+
+/* --- a stand-in --- */
+
+#define LONG_MS 61000
+
+/* The witness reports it, so B's own opinion stays "a standby". */
+static void glass_is_seen(struct core *k, uint32_t timeline)
+{
+    core_command(k, COMMAND_OPINION)->opinion =
+        (struct command_opinion){ NODE_C,
+                                  k->state.config_version,
+                                  APP,
+                                  B,
+                                  { .word = OPINION_UP, .role = ROLE_PRIMARY, .glass_timeline = timeline } };
+    assert_accepted(core_apply(k), k);
+}
+
+static void serve_for(struct core *k, int64_t span_ms)
+{
+    k->holding = (struct holding){ .system = 7, .timeline = 1, .lsn = 1000 };
+    for (int64_t ms = 0; ms <= span_ms; ms += 5000) {
+        core_pass(k, 5000);
+        assert_accepted(core_renew(k, true), k);
+    }
+}
+
+static void b_stands_in(struct core *k)
+{
+    serve_for(k, 0);
+    core_pass(k, LONG_MS);
+    glass_is_seen(k, 2);
+}
+
+TEST_ON(the_primary_gets_no_lease_beside_a_stand_in_until_a_person_pauses, struct core *k)
+{
+    b_stands_in(k);
+    assert_true(core_event_says(k, EVENT_ALARM, "site-a gets no lease"));
+    assert_refused(core_renew(k, true), k);
+    assert_refused(core_set(k, SERVICE_PAUSE), k);
+    glass_is_seen(k, 0);
+    assert_accepted(core_expire(k), k);
+    assert_refused(core_grant(k, A, true), k);
+    core_expect_reason(k, "promoted under broken glass");
+    assert_accepted(core_set(k, SERVICE_PAUSE) && core_set(k, SERVICE_RESUME) && core_grant(k, A, true), k);
+}
+
+TEST_ON(a_node_that_has_just_started_is_believed_about_a_stand_in, struct core *k)
+{
+    assert_accepted(core_heard(k, NODE_C, false), k);
+    b_stands_in(k);
+    assert_refused(core_renew(k, true), k);
+    assert_accepted(core_set(k, SERVICE_PAUSE), k); /* but it may never be heard, and take its word back */
+}
+
+TEST_ON(a_stand_in_ends_as_a_standby, struct core *k)
+{
+    b_stands_in(k);
+    assert_accepted(core_heard(k, NODE_C, false), k);
+    b_reports(k, ROLE_STANDBY, OBSTACLE_NONE);
+    assert_accepted(core_heard(k, NODE_C, true) && core_renew(k, true), k);
+}
+
+TEST_ON(a_stand_in_ends_when_a_person_promotes_a_third_site, struct core *k)
+{
+    core_add_c(k);
+    b_stands_in(k);
+    core_lose_a(k);
+    assert_refused(core_start(k, OPERATION_PROMOTE, C, 1u << GATE_GAP), k);
+    glass_is_seen(k, 0);
+    assert_accepted(core_heard(k, NODE_B, false) && core_start(k, OPERATION_PROMOTE, C, 1u << GATE_GAP), k);
+    assert_accepted(core_step(k, STEP_SEVER, C) && core_promote(k, C), k);
+    assert_int_equal(rival_stand_in(core_app(k)), SITE_NONE);
+}
+
+TEST_ON(a_primary_that_was_back_before_the_report_closes_again, struct core *k)
+{
+    core_pass(k, LONG_MS);
+    serve_for(k, 10000);
+    glass_is_seen(k, 2);
+    assert_refused(core_renew(k, true), k);
+}
+
+TEST_ON(a_primary_that_has_long_served_is_not_stopped, struct core *k)
+{
+    core_pass(k, LONG_MS);
+    serve_for(k, LONG_MS);
+    glass_is_seen(k, 2);
+    assert_true(is_rival(k));
+    assert_accepted(core_renew(k, true), k);
+    assert_accepted(core_pass_in_log(k, LONG_MS), k);
+    assert_refused(core_renew(k, true), k);
+}
+
+TEST_ON(a_file_that_was_forgotten_at_an_old_primary_stops_nobody, struct core *k)
+{
+    serve_for(k, 0);
+    core_pass(k, LONG_MS);
+    glass_is_seen(k, 1);
+    assert_true(is_rival(k));
+    assert_accepted(core_renew(k, true), k);
 }
