@@ -13,6 +13,7 @@
 
 #define FILE_MAX_BYTES (16 * 1024 * 1024)
 #define PATH_MAX_BYTES 512
+#define CHAIN_LEAD "previous="
 #define PEM_BEGIN "-----BEGIN CMS-----\n"
 #define PEM_LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/=\n"
 #define PEM_END "-----END CMS-----\n"
@@ -196,24 +197,76 @@ static void add_link(struct links *links, struct link link, const char *previous
     links->all[links->count++] = link;
 }
 
-/* The previous digest is read from the hashed text itself. An operation that has not ended is no link. */
-static void add_links(struct links *links, const char *path, const struct json_t *record, const char *pem,
-                      uint64_t node)
+/* The line of `text` that begins with `name` gives `key` this value. Only the first mention counts, since free text may follow. */
+static bool line_says(const char *text, const char *name, const char *key, const char *value)
 {
-    static const char lead[] = "previous=";
+    char lead[40], line[300], pair[100];
+    const char *at;
+
+    text_set(lead, sizeof lead, "\n%s=", name);
+    at = strstr(text, lead);
+    if (at == NULL)
+        return false;
+    text_set(line, sizeof line, " %.*s ", (int)strcspn(at + 1, "\n"), at + 1);
+    text_set(lead, sizeof lead, " %s=", key);
+    text_set(pair, sizeof pair, "%s%s ", lead, value);
+    at = strstr(line, lead);
+    return at != NULL && strncmp(at, pair, strlen(pair)) == 0;
+}
+
+/* The chain protects only its text (core/chain.c), while a page shows the other fields. NULL, or the first field that differs from that text. */
+static const char *unchained_field(const struct json_t *move, const char *text)
+{
+    static const struct {
+        const char *line, *key, *field;
+    } rows[] = {
+        { "number", "number", "number" },
+        { "number", "operation", "id" },
+        { "number", "drill", "drill" },
+        { "number", "kind", "kind" },
+        { "number", "state", "state" },
+        { "epoch", "epoch", "new_epoch" },
+        { "renewed_ms", "detected_ms", "detected_ms" },
+        { "renewed_ms", "started_ms", "started_ms" },
+        { "renewed_ms", "ended_ms", "ended_ms" },
+    };
+    const struct json_t *op = json_look(move, "operation");
+
+    if (strncmp(text, CHAIN_LEAD, strlen(CHAIN_LEAD)) != 0)
+        return "chain";
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        const char *word = i == 0 ? NULL : json_look_text(op, rows[i].field);
+        char number[24];
+
+        text_set(number, sizeof number, "%" PRId64, ctl_number(i == 0 ? move : op, rows[i].field, 0));
+        if (!line_says(text, rows[i].line, rows[i].key, word != NULL ? word : number))
+            return rows[i].field;
+    }
+    return line_says(text, "epoch", "certificate", ctl_word_or(op, "certificate", "")) ? NULL : "certificate";
+}
+
+/* The previous digest is read from the hashed text itself. An operation that has not ended is no link. Returns as unchained_field() does. */
+static const char *add_links(struct links *links, const char *path, const struct json_t *record, const char *pem,
+                             uint64_t node)
+{
     const struct json_t *moves = json_look(record, "moves");
     struct link file = { .path = path, .node = node, .place = ctl_number(record, "made_ms", 0) };
 
     for (size_t i = 0; i <= json_item_count(moves); i++) {
         const struct json_t *move = i == 0 ? record : json_item(moves, i - 1);
-        const char *text = ctl_word(json_look(move, "chain"), "text");
+        const char *text = ctl_word(json_look(move, "chain"), "text"), *field;
+        int64_t number = ctl_number(move, "number", 0);
 
-        if (strncmp(text, lead, sizeof lead - 1) == 0)
-            add_link(links, (struct link){ .path = path, .place = ctl_number(move, "number", 0) },
-                     text + sizeof lead - 1, text);
+        if (number == 0 && json_look_null(move, "chain"))
+            continue;
+        field = unchained_field(move, text);
+        if (field != NULL)
+            return field;
+        add_link(links, (struct link){ .path = path, .place = number }, text + strlen(CHAIN_LEAD), text);
     }
     if (json_look_text(record, "previous") != NULL)
         add_link(links, file, ctl_word(record, "previous"), pem);
+    return NULL;
 }
 
 /* Checks that the link's predecessor is among `links`. Only the oldest link of a chain needs none. */
@@ -239,7 +292,10 @@ static int check_link(const struct ctl *ctl, const struct links *links, const st
         return ctl_fail(ctl, STATUS_REFUSED, "name the reports between them, too",
                         "the chain has a gap: number %" PRId64 " is missing between %s and %s", before->place + 1,
                         before->path, link->path);
-    return ctl_fail(ctl, STATUS_REFUSED, fix, "the chain is broken: %s does not follow %s%s", link->path, before->path,
+    return ctl_fail(ctl, STATUS_REFUSED,
+                    of_files ? "name all files that this node has kept between the two, or compare with another node's"
+                             : fix,
+                    "the chain is broken: %s does not follow %s%s", link->path, before->path,
                     of_files ? " among the files that its node has kept" : "");
 }
 
@@ -247,6 +303,7 @@ static int verify_file(const struct ctl *ctl, const char *path, const char *auth
 {
     bool anew = ctl->format != NULL;
     char *file, *pem;
+    const char *field;
     struct tls_signed seen = { .text = NULL };
     struct json_t *record = NULL;
     struct error err = ERROR_NONE;
@@ -258,14 +315,15 @@ static int verify_file(const struct ctl *ctl, const char *path, const char *auth
     pem = pem_of(file);
     if (tls_signed_open(pem, authority, &seen, &err) != STATUS_OK || (record = record_of(&seen, &err)) == NULL)
         exit_code = ctl_fail(ctl, err.status, NULL, "%s: %s", path, err.text);
+    else if ((field = add_links(links, path, record, pem, seen.signer.id)) != NULL)
+        exit_code = ctl_fail(ctl, STATUS_REFUSED, "compare with the files in node/reports of the other nodes",
+                             "%s: it is signed, but `%s` does not match its chain.text", path, field);
     else if (anew)
         ctl_report_page(ctl, true, record, pem);
     else
         exit_code = compare(ctl, path, file, record, pem);
     if (exit_code == CTL_OK && !anew)
         exit_code = say_verified(ctl, path, &seen, record);
-    if (exit_code == CTL_OK)
-        add_links(links, path, record, pem, seen.signer.id);
     json_free(record);
     free(seen.text);
     free(pem);

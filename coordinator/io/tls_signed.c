@@ -114,6 +114,22 @@ static enum status verify(CMS_ContentInfo *cms, const char *authority, struct tl
     return err->status;
 }
 
+/* OpenSSL ignores bytes behind the signed structure. In base64 they could spell a sentence in a report. */
+static bool fills_its_block(const CMS_ContentInfo *cms, const char *pem)
+{
+    BIO *out = BIO_new(BIO_s_mem());
+    char *written;
+    bool same;
+
+    ASSERT(out != NULL);
+    same = PEM_write_bio_CMS(out, cms) == 1;
+    written = text_of(out);
+    same = same && strstr(pem, written) != NULL;
+    free(written);
+    BIO_free(out);
+    return same;
+}
+
 enum status tls_signed_open(const char *pem, const char *authority, struct tls_signed *out, struct error *err)
 {
     BIO *in = BIO_new_mem_buf(pem, -1);
@@ -126,7 +142,9 @@ enum status tls_signed_open(const char *pem, const char *authority, struct tls_s
     cms = PEM_read_bio_CMS(in, NULL, NULL, NULL);
     if (cms == NULL)
         error_set(err, STATUS_INVALID, "there is no signed text in it: %s", tls_openssl_reason());
-    if (cms != NULL) {
+    else if (!fills_its_block(cms, pem))
+        error_set(err, STATUS_REFUSED, "the block with its signature was changed");
+    if (err->status == STATUS_OK) {
         out->at_s = signed_at(cms);
         (void)verify(cms, authority, out, err);
     }

@@ -308,3 +308,23 @@ TEST(each_operation_is_chained_to_the_one_before)
         assert_int_equal(sscanf(out, "operation %20[0-9]", id), 1);
     }
 }
+
+TEST(a_record_that_is_signed_anew_must_match_its_link)
+{
+    static const char *const changes[][3] = { { "\"previous=", "\" previous=", "`chain`" },
+                                              { " state=done service", " state=aborted service", "`state`" },
+                                              { " certificate=", " certificate=X", "`certificate`" } };
+    struct error why = ERROR_NONE;
+    struct tls_signed seen;
+
+    promote("node");
+    assert_int_equal(run("report", id, "--format", "signed"), 0);
+    assert_int_equal(tls_signed_open(out, NULL, &seen, &why), STATUS_OK);
+    for (unsigned i = 0; i < 3; i++) {
+        sign("node", replaced(seen.text, changes[i][0], changes[i][1]));
+        write_file("forged", out);
+        assert_int_equal(verify("forged"), 1);
+        assert_says(err, changes[i][2]);
+    }
+    free(seen.text);
+}

@@ -136,3 +136,15 @@ TEST(a_signature_outlives_its_certificate)
     free(seen.text);
     free(pem);
 }
+
+TEST(bytes_behind_the_signature_are_refused)
+{
+    char *pem = signed_by("node", "ca"), *end = strstr(pem, "\n-----END"), longer[8192];
+    struct tls_signed seen;
+
+    for (char *c = end - 1; *c == '='; c--)
+        *c = 'A';
+    (void)snprintf(longer, sizeof longer, "%.*sLIES%s", (int)(end - pem), pem, end);
+    assert_int_equal(open_with(longer, "ca", &seen), STATUS_REFUSED);
+    free(pem);
+}
