@@ -326,7 +326,7 @@ void fsm_service_put(struct state *s, const struct command *c, struct outcome *o
         begin_mended_steps(s, svc, next);
     note_new_places(s, svc, next);
     tell_of_forgotten_clone(s, service, next);
-    outage_configure(svc, next);
+    outage_configure(svc, next, s->now_ms);
     schedule_configure(svc, &next->drills);
     svc->config = *next;
     if (laxer)

@@ -117,6 +117,14 @@ static site_id site_lost(const struct state *s, const struct service *svc)
     return SITE_NONE;
 }
 
+/* A receiver may have taken a message whose answer was lost. Its incident must be closed, even if the next outage is short or `after` is raised. */
+static void keep_incidents_open(struct service *svc, int64_t now_ms)
+{
+    for (unsigned i = 0; i < svc->config.notify_count; i++)
+        if (outage_due(svc, i, now_ms) != NOTICE_NONE)
+            svc->outage.told[i].notice = NOTICE_BEGAN;
+}
+
 void outage_follow(const struct state *s, struct service *svc, uint64_t index)
 {
     struct outage *outage = &svc->outage;
@@ -129,6 +137,7 @@ void outage_follow(const struct state *s, struct service *svc, uint64_t index)
     else if (outage->unusable_ms == 0)
         outage->unusable_ms = s->now_ms;
     if (!outage->lasts && service_enforced(svc) && (lost = site_lost(s, svc)) != SITE_NONE) {
+        keep_incidents_open(svc, s->now_ms);
         outage->id = index;
         outage->site = lost;
         outage->began_lsn = svc->mark.lsn;
@@ -140,10 +149,12 @@ void outage_follow(const struct state *s, struct service *svc, uint64_t index)
     }
 }
 
-void outage_configure(struct service *svc, const struct service_config *next)
+void outage_configure(struct service *svc, const struct service_config *next, int64_t now_ms)
 {
-    const struct outage before = svc->outage;
+    struct outage before;
 
+    keep_incidents_open(svc, now_ms);
+    before = svc->outage;
     for (unsigned i = 0; i < next->notify_count; i++) {
         int was = service_config_receiver(&svc->config, next->notify[i].receiver.to);
 

@@ -53,7 +53,7 @@ bool outage_waits_for_entry(const struct outage *outage, int64_t now_ms);
 /* An outage lasts, and the present primary has failed or cannot be used. The outage may have begun with the loss of another site. */
 bool outage_is_of_primary(const struct service *svc, int64_t now_ms);
 /* Before `next` replaces the service's configuration: each receiver keeps what it was told, and a new one hears of no outage that is over. */
-void outage_configure(struct service *svc, const struct service_config *next);
+void outage_configure(struct service *svc, const struct service_config *next, int64_t now_ms);
 /* Identifies what the operation needs from a person now: an approval, a fence, or a step. 0: nothing. */
 uint64_t outage_question(const struct service *svc);
 enum notice outage_due(const struct service *svc, unsigned receiver, int64_t now_ms);

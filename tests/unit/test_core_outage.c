@@ -400,3 +400,36 @@ TEST_ON(an_outage_is_the_primarys_if_it_began_there_or_the_primary_stays_unusabl
     svc->outage.lasts = false;
     assert_false(outage_is_of_primary(svc, k->now_ms));
 }
+
+static void refuse_writes_for(struct core *k, int64_t span_ms)
+{
+    assert_accepted(core_canary(k, NODE_A, ROLE_PRIMARY, CANARY_REFUSED) && core_pass_in_log(k, span_ms), k);
+    assert_true(core_app(k)->outage.lasts);
+}
+
+TEST_ON(an_incident_that_may_be_open_is_closed_although_a_short_outage_follows, struct core *k)
+{
+    configure(k);
+    refuse_writes_for(k, 6 * MINUTE_MS);
+    tell(k, CUSTOMERS, NOTICE_BEGAN, "status 504");
+    see_writes(k);
+    refuse_writes_for(k, MINUTE_MS);
+    see_writes(k);
+    tell(k, CUSTOMERS, NOTICE_RESOLVED, "");
+    refuse_writes_for(k, MINUTE_MS);
+    see_writes(k);
+    assert_due(k, CUSTOMERS, NOTICE_NONE);
+}
+
+TEST_ON(an_incident_that_may_be_open_is_closed_although_after_is_raised, struct core *k)
+{
+    struct service_config config;
+
+    configure(k);
+    refuse_writes_for(k, 6 * MINUTE_MS);
+    config = core_app(k)->config;
+    config.notify[CUSTOMERS].after_ms = 60 * MINUTE_MS;
+    assert_accepted(core_configure(k, &config), k);
+    see_writes(k);
+    tell(k, CUSTOMERS, NOTICE_RESOLVED, "");
+}
