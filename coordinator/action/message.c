@@ -261,6 +261,8 @@ static enum status read_secret(struct message_sending *m, const struct allowed *
 
     if (step_secret(allowed, r->to, NULL, m->url, sizeof m->url, err) != STATUS_OK)
         return err->status;
+    for (end = m->url + strlen(m->url); end > m->url && (end[-1] == ' ' || end[-1] == '\t'); end--)
+        end[-1] = '\0';
     end = m->url + strcspn(m->url, " ");
     m->key = end + strspn(end, " ");
     *end = '\0';

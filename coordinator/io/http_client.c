@@ -382,6 +382,13 @@ static void on_resolved(void *ctx, const struct resolve_result *result, const st
     try_next(h);
 }
 
+static bool has_at_behind_host(const char *url)
+{
+    const char *rest = strstr(url, "://");
+
+    return rest != NULL && strchr(rest + 3 + strcspn(rest + 3, "/?#"), '@') != NULL;
+}
+
 /* Fills host, port and label. */
 static enum status url_read(struct http *h, const struct http_request *request)
 {
@@ -393,8 +400,12 @@ static enum status url_read(struct http *h, const struct http_request *request)
     h->url = curl_url();
     ASSERT(h->url != NULL);
     failed = curl_url_set(h->url, CURLUPART_URL, request->url, 0);
+    /* A part of such a password would be taken for the host, which is named in messages. */
+    if (failed == CURLUE_OK && request->mail != NULL && has_at_behind_host(request->url))
+        failed = CURLUE_BAD_LOGIN;
     if (failed != CURLUE_OK)
-        return error_set(&h->err, STATUS_INVALID, "the URL is not usable (in a login write @ as %%40, / as %%2F): %s",
+        return error_set(&h->err, STATUS_INVALID,
+                         "the URL is not usable (in a login write @ as %%40, / as %%2F, # as %%23, ? as %%3F): %s",
                          curl_url_strerror(failed));
     if (request->only_greets && request->mail == NULL) {
         ASSERT(curl_url_set(h->url, CURLUPART_PATH, "/", 0) == CURLUE_OK);

@@ -138,6 +138,15 @@ class Notify(unittest.TestCase):
             self.assertEqual(self.do(there.secret(kind) + "x", kind=kind), (False, "there does not take the message: status 401"))
             self.assertIn("a URL, a blank and the key", self.do(there.secret(kind).replace(f" {KEY}", ""), kind=kind)[1])
 
+    def test_a_blank_behind_the_key_is_no_part_of_it(self) -> None:
+        self.assertTrue(self.do(self.receivers().secret("pagerduty") + " ", kind="pagerduty")[0])
+
+    def test_a_password_that_is_not_escaped_is_not_taken_for_the_host(self) -> None:
+        for sign in "#?/":
+            said = self.do(f"smtp://coord:top@hidden{sign}x@127.0.0.1:1", **MAIL)[1]
+            self.assertIn("the URL is not usable", said)
+            self.assertNotIn("hidden", said)
+
     def test_one_incident_is_opened_and_resolved_however_often_it_is_tried(self) -> None:
         there = self.receivers()
         there.incidents += [{"id": str(number), "name": "Somebody else's", "status": "investigating"} for number in range(100)]  # more than one page
