@@ -185,11 +185,7 @@ static void judge_lost(const struct state *s, service_id service, site_id target
                                                                         : "to accept a loss",
                     to, svc->config.name);
     else
-        text_add(out->way_out, sizeof out->way_out, "%scoordctl promote %s -s %s%s",
-                 service_switches_off(svc, svc->primary) && !svc->config.accept_vm_pause
-                     ? "see that the old server is off, then "
-                     : "",
-                 to, svc->config.name,
+        text_add(out->way_out, sizeof out->way_out, "coordctl promote %s -s %s%s", to, svc->config.name,
                  svc->paused ? " (during a pause it asks for more options); then status says when to resume" : "");
     if (no_standby)
         offer_other_standby(s, service, out);
@@ -473,6 +469,9 @@ static void judge_service(const struct state *s, service_id service, const struc
     if (svc->operation.state == OPERATION_PROMOTED && strstr(out->way_out, "coordctl promote") != NULL)
         text_add(out->way_out, sizeof out->way_out,
                  " (operation %" PRIu64 " is open, so promote needs --force=operation)", svc->operation.id);
+    if (service_switches_off(svc, svc->primary) && !svc->config.accept_vm_pause &&
+        strstr(out->way_out, "coordctl promote") != NULL)
+        text_add(out->way_out, sizeof out->way_out, "; before you promote, see that the old server is off");
     if (out->health != API_CRITICAL)
         judge_logins(s, svc, out);
     if (out->health == API_OK)

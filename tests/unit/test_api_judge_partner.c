@@ -218,9 +218,11 @@ TEST_ON(a_promotion_in_place_of_a_switch_off_is_not_advised_plainly, struct core
 {
     core_app(k)->config.accept_vm_pause = false;
     text_set(core_app(k)->config.sites[A].switch_off_program, NAME_MAX_BYTES, "off-a1");
-    core_begin_failover(k);
-    assert_accepted(core_abort(k), k);
-    assert_string_equal(judge(k)->way_out, "see that the old server is off, then coordctl promote site-b -s app");
+    core_lose_a(k);
+    assert_says(judge(k)->way_out, "see that the old server is off");
+    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0) && core_abort(k), k);
+    assert_string_equal(judge(k)->way_out,
+                        "coordctl promote site-b -s app; before you promote, see that the old server is off");
 }
 
 TEST_ON(the_advice_about_a_rival_depends_on_who_serves, struct core *k)
