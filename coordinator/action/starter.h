@@ -18,7 +18,8 @@ struct starter_config { /* all borrowed until closed */
     const char *service, *site, *data_dir, *bin_dir;
     const struct allowed_program *program;
     void *ctx;
-    void (*started)(void *ctx); /* the program ended well */
+    void (*started)(void *ctx);           /* the program ended well */
+    void (*glass)(void *ctx, bool found); /* each look tells whether the break-glass file is there; may be NULL */
 };
 
 struct starter; /* opaque */

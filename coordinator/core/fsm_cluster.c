@@ -128,6 +128,10 @@ void fsm_rejoin(struct state *s, const struct command *c, struct outcome *o)
         why = "its server receives from the primary already";
     if (why == NULL && rejoin_announced(s, in->service, in->site, node))
         why = "it is being made a standby already";
+    if (why == NULL && service_own_opinion(s, svc, in->site)->obstacle == OBSTACLE_GLASS_FILE)
+        why = "remove lease_guard.break_glass from its data directory first";
+    if (why == NULL && rival_is_open(s, svc, in->site))
+        why = "its server takes writes without a lease: coordctl status says what to do";
     if (why == NULL && obstacle_is_doubt(service_own_opinion(s, svc, in->site)->obstacle))
         why = "its server may be another service's: coordctl status says what to check";
     if (why != NULL) {

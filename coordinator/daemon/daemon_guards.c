@@ -284,6 +284,14 @@ static void on_started(void *ctx)
         node_server_started(&guard->daemon->node, service_of(guard));
 }
 
+static void on_glass(void *ctx, bool found)
+{
+    struct daemon_guard *guard = ctx;
+
+    if (service_of(guard) != SERVICE_NONE)
+        node_server_glass(&guard->daemon->node, service_of(guard), found);
+}
+
 static void on_hung_up(void *ctx)
 {
     struct daemon_guard *guard = ctx;
@@ -303,7 +311,8 @@ static struct starter *starter_of(struct daemon *d, const struct local_server *l
                                      .bin_dir = local->bin_dir,
                                      .program = allowed_program(&d->config->allowed, local->start, &lack),
                                      .ctx = &d->guards[local - d->config->local],
-                                     .started = on_started };
+                                     .started = on_started,
+                                     .glass = on_glass };
 
     return config.program != NULL ? starter_create(&config) : NULL;
 }

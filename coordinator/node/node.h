@@ -125,6 +125,7 @@ struct node_service {                /* of one service, in this life of the proc
     unsigned restart_count;
     int64_t restarted_us[RESTARTS_MAX];
     int64_t restart_us;
+    bool glass_file; /* as of the last look, which is made while the guard is silent and the service enforced */
     /* The same server as an old primary. */
     enum rejoin_phase rejoin;
     unsigned rejoins_failed; /* in a row */
@@ -221,6 +222,8 @@ int64_t node_stamp_ms(struct node *n);
 void node_server_hung_up(struct node *n, service_id service);
 /* ports.restart has just started the server. */
 void node_server_started(struct node *n, service_id service);
+/* ports.restart has looked for the break-glass file in the server's directory. */
+void node_server_glass(struct node *n, service_id service, bool found);
 /* The answers to ports.is_old and ports.rejoin. One that the service at this place does not wait for is ignored.
  * `directory` is where an old server lies; 0: an unfinished rejoin has moved it away or has left a standby in it, and goes on. */
 void node_server_is_old(struct node *n, service_id service, bool old, directory_id directory);

@@ -124,8 +124,11 @@ void node_server_rejoined(struct node *n, service_id service, bool done)
 enum obstacle node_rejoin_obstacle(const struct node *n, service_id service, enum obstacle seen)
 {
     const struct node_service *own = &n->services[service];
+    const struct service *svc = &n->state->services[service];
 
     if (own->rejoin >= REJOIN_ANNOUNCED)
         return OBSTACLE_REJOINS;
+    if (seen == OBSTACLE_SILENT && own->glass_file && service_enforced(svc) && svc->primary != own_site(n))
+        return OBSTACLE_GLASS_FILE;
     return seen == OBSTACLE_SILENT && own->rejoins_failed > 0 ? OBSTACLE_STRANDED : seen;
 }

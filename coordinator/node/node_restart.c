@@ -90,3 +90,8 @@ void node_server_started(struct node *n, service_id service)
     holder_ask_now(&n->holder, service);
     node_wake(n);
 }
+
+void node_server_glass(struct node *n, service_id service, bool found)
+{
+    n->services[service].glass_file = found;
+}

@@ -80,10 +80,10 @@ def a_person_has_it_tried_again_when_the_obstacle_is_gone(stage: Stage) -> None:
     logged = lab.node("site-a").log.stat().st_size
     glass = lab.server("site-a").data_dir / "lease_guard.break_glass"
     glass.touch()
-    lab.until(lambda: lab.node("site-b").ctl_text("rejoin", "site-a"), 10, "the order taken")  # the log may still show the last attempt as running
-    lab.node("site-a").await_log("lease_guard.break_glass is in data_dir", logged, 15)
+    stage.await_health("warning", "remove lease_guard.break_glass before you start PostgreSQL at site-a")
+    stage.expect("remove lease_guard.break_glass" in stage.ctl_refused("site-b", "rejoin", "site-a"), "the order is refused, with the reason")
     glass.unlink()
-    lab.node("site-b").ctl_text("rejoin", "site-a")
+    lab.until(lambda: lab.node("site-b").ctl_text("rejoin", "site-a"), 10, "the order taken")
     lab.node("site-a").await_log("event=rejoin_begins", logged, 15)  # without the order it would begin after half a minute
     await_whole(stage)
     stage.expect("receives from the primary already" in stage.ctl_refused("site-b", "rejoin", "site-a"), "and then there is nothing to do")

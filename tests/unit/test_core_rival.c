@@ -197,3 +197,12 @@ TEST_ON(a_file_that_was_forgotten_at_an_old_primary_stops_nobody, struct core *k
     assert_true(is_rival(k));
     assert_accepted(core_renew(k, true), k);
 }
+
+TEST_ON(an_open_rival_takes_no_order_to_rejoin, struct core *k)
+{
+    serve_for(k, 0);
+    b_reports(k, ROLE_PRIMARY, OBSTACLE_OPEN);
+    core_command(k, COMMAND_REJOIN)->rejoin = (struct command_rejoin){ .service = APP, .site = B };
+    assert_refused(core_apply(k), k);
+    core_expect_reason(k, "takes writes without a lease");
+}
