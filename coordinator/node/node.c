@@ -8,6 +8,8 @@
 #include "core/partner.h"
 #include "core/plan.h"
 
+#define CUT_OFF_ELECTIONS 3
+
 static void runner_submit(void *ctx, const struct command *command, submitted_cb done, void *done_ctx)
 {
     node_submit(ctx, command, 5000, done, done_ctx);
@@ -138,6 +140,8 @@ int64_t node_behind_ms(const struct node *n)
 static void follow_steps(struct node *n)
 {
     n->runner.halted = !node_acts(n);
+    n->runner.cut_off = !node_knows_leader(n) &&
+                        node_now_us(n) - n->leader_known_us > CUT_OFF_ELECTIONS * (int64_t)n->state->election_ms * 1000;
     runner_follow(&n->runner, n->state, node_now_us(n));
 }
 

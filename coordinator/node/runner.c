@@ -137,7 +137,7 @@ static bool attempt_over(struct attempt *a, int64_t now_us)
 
     if (!a->ended) {
         a->late = a->late || (!unwanted && now_us - a->t0_us >= a->deadline_ms * INT64_C(1000));
-        if ((unwanted || a->late) && !a->cancelled) {
+        if ((unwanted || a->late || (r->cut_off && a->step == STEP_SWITCH_OFF)) && !a->cancelled) {
             a->cancelled = true;
             r->ops.cancel(r->ops.ctx, a);
         }

@@ -27,6 +27,8 @@ struct runner {
     node_id self;
     /* Set by the owner while the state must not be acted on: all attempts are cancelled, and none begins. */
     bool halted;
+    /* Set by the owner while it knows no leader for longer than an election takes. A fence agent is then stopped: the move may have been aborted. */
+    bool cut_off;
     uint32_t deadline_ms; /* of each attempt; 0: the plan's. For tests */
     struct runner_ops ops;
     struct attempt *attempts;

@@ -523,3 +523,14 @@ TEST(closing_cancels_waits_and_submits_no_more)
     assert_int_equal(w->runner.count, 0);
     assert_int_equal(w->submission_count, 1);
 }
+
+TEST(a_node_that_is_cut_off_stops_its_fence_agent_and_nothing_else)
+{
+    add_run(0, STEP_SWITCH_OFF, 1, SELF, RUN_ASSIGNED);
+    add_run(0, STEP_SEVER, 1, SELF, RUN_ASSIGNED);
+    follow();
+    w->runner.cut_off = true;
+    follow();
+    assert_int_equal(w->cancel_count, 1);
+    assert_false(w->begun[1]->cancelled);
+}
