@@ -199,19 +199,29 @@ static node_id node_beside_server(const struct state *s, const struct service *s
     return state_site_node(s, site);
 }
 
+/* A silent holder learns of no new executor. So no successor could hand its renewals on or end its promises, nor could this executor once it was named again. */
+static bool is_last_promiser(const struct state *s, const struct service *svc, site_id site)
+{
+    return !state_heard(s, svc->lease.holder) && svc->lease.promises_ended_index == 0 &&
+           service_promiser_site(svc, svc->views[site].executor) == site;
+}
+
 /* The node that should be the executor: normally the one beside the server. But the last holder stays while no other node could do its work: pg_promote is still
  * to be run, or no node is heard that can say PROMISES_ENDED, without which nobody else gets the lease. */
 static node_id due_executor(const struct state *s, const struct service *svc, site_id site)
 {
     const struct lease *lease = &svc->lease;
     const struct step_run *promote = operation_run(&svc->operation, STEP_PROMOTE, site);
+    node_id next = node_beside_server(s, svc, site);
     bool promotes = svc->operation.state == OPERATION_PROMOTED && promote != NULL && !run_ended(promote);
     bool only_holder = lease_ended(lease) && lease->promises_ended_index == 0 && svc->config.site_count > 1 &&
                        state_promiser_heard(s, svc) == 0;
 
     if (lease->site == site && (promotes || only_holder) && state_heard(s, lease->holder))
         return lease->holder;
-    return node_beside_server(s, svc, site);
+    if (is_last_promiser(s, svc, site) && service_opinion(s, svc, site, next)->obstacle == OBSTACLE_NO_SOCKET)
+        return svc->views[site].executor;
+    return next;
 }
 
 static bool next_executor(const struct state *s, service_id service, struct command *out)

@@ -313,6 +313,7 @@ TEST(an_executor_that_was_never_asked_ends_no_promise)
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         struct world *w = create(seed, 2, 5);
         w->nodes[4]->site = 1;
+        w->nodes[4]->has_servers = true; /* else the first node would stay the executor */
         (void)boot(w);
         if (world_service(service(w))->views[1].executor != w->nodes[1]->id) { /* the second node was heard first */
             end(w);
