@@ -3,6 +3,7 @@
 
 #include "base/text.h"
 #include "core/gates.h"
+#include "core/partner.h"
 #include "core/plan.h"
 #include "core/stand_down.h"
 #include "core/verdict.h"
@@ -232,21 +233,6 @@ static void judge_primary(const struct state *s, const struct links *links, serv
     }
 }
 
-/* Another node hands the renewals on, so the lease looks healthy. But no step can be assigned to the holder. */
-static void judge_unheard_holder(const struct state *s, const struct service *svc, struct api_judgement *out)
-{
-    const char *holder = state_node_name(s, svc->lease.holder);
-
-    if (state_heard(s, svc->lease.holder) || !plan_failover_needs_holder(s, svc))
-        return;
-    api_say(out, API_WARNING,
-            "primary %s; if its PostgreSQL fails, the failover needs a person: another service needs the machine, and "
-            "the leader does not reach %s, which would have to stop the server",
-            state_site_name(s, svc->primary), holder);
-    api_way_out(out, "mend the network; or give the lead to a node that reaches %s: coordctl members transfer NODE",
-                holder);
-}
-
 /* A server that writes is not replaced: a flood of logins would follow the service to the other site. */
 static void judge_logins(const struct state *s, const struct service *svc, struct api_judgement *out)
 {
@@ -323,6 +309,8 @@ static bool judge_promises(const struct state *s, service_id service, const stru
                 "primary %s still takes writes, because %s promised not to take over; for %" PRId64
                 " s no leader has answered, and no failover is possible",
                 primary, promises->nodes, promises->ms / 1000);
+        if (partner_required(&s->services[service]))
+            text_add(out->summary, sizeof out->summary, "; writes hang unless its standby confirms them");
     } else if (promises->serving == SERVING_CLOSED && promises->nodes[0] == '\0') { /* nobody was asked */
         api_say(out, API_CRITICAL, "primary %s has stopped writing, for %" PRId64 " s: its lease was not renewed",
                 primary, promises->ms / 1000);
@@ -454,6 +442,9 @@ static void judge_service(const struct state *s, service_id service, const struc
     if (operation_active(&svc->operation) && svc->operation.state != OPERATION_WORKING &&
         !operation_only_checkpoints(&svc->operation) && !lost_after_move(svc)) {
         judge_operation(s, &svc->operation, out);
+        if (promises->leaderless)
+            api_way_out(out, "this node knows no leader, so that may be old: run coordctl status at another node, or "
+                             "start coordinators until a majority runs");
         return;
     }
     if (svc->primary == SITE_NONE) {
@@ -476,8 +467,8 @@ static void judge_service(const struct state *s, service_id service, const struc
         judge_logins(s, svc, out);
     if (out->health == API_OK)
         judge_election(state_site_name(s, svc->primary), promises, out);
-    if (out->health == API_OK)
-        judge_unheard_holder(s, svc, out);
+    if (out->health != API_CRITICAL)
+        api_judge_unheard_holder(s, svc, out);
     if (out->health != API_CRITICAL)
         judge_application(s, svc, out);
     if (out->health == API_OK && promises->trouble[0] != '\0') {

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "base/text.h"
+#include "core/plan.h"
 #include "core/rival.h"
 #include "core/standby.h"
 #include "core/verdict.h"
@@ -212,4 +213,31 @@ bool api_judge_rival(const struct state *s, const struct service *svc, struct ap
             "glass\" in docs/lease_guard.md; else stop PostgreSQL at %s before you start or promote another",
             rival, primary, rival);
     return true;
+}
+
+void api_judge_unheard_holder(const struct state *s, const struct service *svc, struct api_judgement *out)
+{
+    const char *holder = state_node_name(s, svc->lease.holder), *primary = state_site_name(s, svc->primary);
+
+    if (verdict_fails_unheard(s, svc))
+        api_say(out, API_CRITICAL,
+                "primary %s fails, say the other sites, and is not replaced: its lease lives, and the leader does not "
+                "reach %s",
+                primary, holder);
+    else if (out->health != API_OK || state_heard(s, svc->lease.holder))
+        return;
+    else if (plan_failover_needs_holder(s, svc))
+        api_say(
+            out, API_WARNING,
+            "primary %s; if its PostgreSQL fails, the failover needs a person: another service needs the machine, and "
+            "the leader does not reach %s, which would have to stop the server",
+            primary, holder);
+    else if (verdict_renews_unheard(s, svc))
+        api_say(out, API_WARNING,
+                "primary %s; if its PostgreSQL hangs, no failover follows: the leader does not reach %s", primary,
+                holder);
+    else
+        return;
+    api_way_out(out, "mend the network; or give the lead to a node that reaches %s: coordctl members transfer NODE",
+                holder);
 }

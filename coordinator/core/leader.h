@@ -30,6 +30,11 @@ struct leader_run { /* times one open attempt */
     int64_t since_us;
 };
 
+struct leader_detour { /* a row of renewals that one member has handed on for a silent holder, in counted time */
+    int64_t first_us, last_us;
+    int64_t until_us; /* a renewal after this begins a new row */
+};
+
 struct leader {
     bool leading;
     /* No node has confirmed an earlier quorum, and QUORUM_BACK is not in the log yet. */
@@ -48,6 +53,9 @@ struct leader {
     uint32_t links_cut;          /* likewise: it does not reach all others (core/links.h) */
     int64_t heard_us[NODES_MAX]; /* counted time, by member slot; LEADER_NOT_YET: not in this term */
     node_id heard_of[NODES_MAX]; /* the member that heard_us refers to: slots are reused */
+    struct leader_detour detours[NODES_MAX];
+    bool
+        hands_on; /* set by the owner: this node has lately handed a renewal on, so another leader may not reach that holder */
     struct leader_count counts[SERVICES_MAX];
     struct leader_run runs[SERVICES_MAX][RUNS_MAX];
     int64_t candidate_us[SERVICES_MAX]; /* counted time, when the running operation last had a candidate, or began */
@@ -67,6 +75,8 @@ void leader_applied(struct leader *l, const struct state *s);
 void leader_heard(struct leader *l, const struct state *s, node_id node, bool warm);
 /* Call before leader_transfer_to(), with the results of clocks_unfit() and links_cut_members(). */
 void leader_unfit(struct leader *l, uint32_t clocks_off, uint32_t links_cut);
+/* A renewal that `from` has sent was admitted. */
+void leader_renewal_came(struct leader *l, const struct state *s, node_id from, const struct command_renew *renew);
 void leader_tick(struct leader *l, const struct state *s, int64_t now_us);
 /* The display time for an entry that this leader admits or proposes now. `wall_ms` is the median of the nodes' wall clocks. The result follows it, but within a
  * term runs at between 15/16 and twice the speed of the caller's clock. So a wall clock that jumps ahead and back neither ends every wait at once nor prolongs it. */
@@ -77,7 +87,7 @@ void leader_proposed_done(struct leader *l, unsigned slot);
 /* The member in this slot has not been heard for too long. For a member not heard in this term yet, the time counts from the term's start. */
 bool leader_silent(const struct leader *l, const struct state *s, unsigned slot);
 /* The node to hand leadership to; 0: keep it. This node hands over when it has lost its vote, an operator asked for another leader, it is at a primary's site, a
- * witness could lead, it stalls, or its wall clock is wrong. A voter keeps the lead until it has seen each lease renewed or ended; for a better site or clock it also waits
+ * witness could lead, only another node reaches a lease's holder, it stalls, or its wall clock is wrong. A voter keeps the lead until it has seen each lease renewed or ended; for a better site or clock it also waits
  * while a lease is overdue or an operation is being timed. */
 node_id leader_transfer_to(const struct leader *l, const struct state *s);
 /* Who should lead when this node ends; 0: nobody is heard. */

@@ -1,6 +1,7 @@
 /* Who should lead instead of this node, and when. */
 #include "core/leader.h"
 
+#include "core/links.h"
 #include "core/membership.h"
 
 #define SETTLED_ELECTIONS 4 /* a new leader leads this many election timeouts before it hands over */
@@ -82,6 +83,33 @@ static bool counts_down(const struct leader *l, const struct state *s)
     return false;
 }
 
+void leader_renewal_came(struct leader *l, const struct state *s, node_id from, const struct command_renew *renew)
+{
+    int slot = state_member_slot(s, from);
+    struct leader_detour *detour;
+
+    if (slot < 0 || from == renew->node || state_heard(s, renew->node))
+        return;
+    detour = &l->detours[slot];
+    if (l->counted_us >= detour->until_us)
+        detour->first_us = l->counted_us;
+    detour->last_us = l->counted_us;
+    detour->until_us = l->counted_us + (int64_t)renew->ttl_ms * 1000;
+}
+
+/* A holder that the leader does not reach keeps its lease, but can report no failure and take no order. Gives a node that reaches it and all others; 0: none. */
+static node_id reaches_the_holder(const struct leader *l, const struct state *s)
+{
+    for (unsigned i = 0; i < NODES_MAX; i++) {
+        const struct leader_detour *d = &l->detours[i];
+
+        if (l->counted_us < d->until_us && d->last_us - d->first_us >= LINK_CUT_BEATS * (int64_t)l->beat_ms * 1000 &&
+            can_lead(l, s, i) && ((l->links_cut >> i) & 1u) == 0)
+            return s->members[i].id;
+    }
+    return 0;
+}
+
 node_id leader_successor(const struct leader *l, const struct state *s)
 {
     node_id linked = best_successor(l, s, l->links_cut, true);
@@ -110,11 +138,13 @@ node_id leader_transfer_to(const struct leader *l, const struct state *s)
         return 0;
     best = best_successor(l, s, l->links_cut, false);
     slot = state_member_slot(s, best);
-    if (slot < 0 || wanted == l->self)
-        return 0;
-    if (best == wanted)
+    if (slot >= 0 && best == wanted)
         return best;
-    if (s->members[self].witness || counts_down(l, s))
+    if (wanted == l->self || l->hands_on || counts_down(l, s))
+        return 0;
+    if (reaches_the_holder(l, s) != 0)
+        return reaches_the_holder(l, s);
+    if (slot < 0 || s->members[self].witness)
         return 0;
     return s->members[slot].witness || state_site_is_primary(s, s->members[self].site) ? best : 0;
 }

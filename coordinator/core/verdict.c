@@ -114,6 +114,23 @@ bool verdict_no_logins(const struct state *s, const struct service *svc)
     return t.shut_out > 0 && t.logged_in == 0;
 }
 
+bool verdict_renews_unheard(const struct state *s, const struct service *svc)
+{
+    int slot = state_member_slot(s, svc->lease.holder);
+
+    return slot >= 0 && !s->members[slot].heard && s->members[slot].heard_index < svc->lease.renewed_index;
+}
+
+bool verdict_fails_unheard(const struct state *s, const struct service *svc)
+{
+    struct tally t;
+
+    if (!lease_live(&svc->lease) || !verdict_renews_unheard(s, svc))
+        return false;
+    t = count(s, &svc->views[svc->primary], svc->primary);
+    return majority_outside(&t) && t.up == 0;
+}
+
 bool verdict_no_writes(const struct state *s, const struct service *svc)
 {
     struct tally t = count(s, &svc->views[svc->primary], svc->primary);

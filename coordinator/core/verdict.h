@@ -16,6 +16,10 @@ bool verdict_accuses_primary(const struct service *svc); /* false without a prim
 bool verdict_undisputed(const struct state *s, const struct service *svc);
 /* Open sessions write at the primary, but no node can log in. The service must have a primary. */
 bool verdict_no_logins(const struct state *s, const struct service *svc);
+/* The lease was renewed after its holder fell silent, so another node hands the renewals on. */
+bool verdict_renews_unheard(const struct state *s, const struct service *svc);
+/* That, while the other sites find the primary failed. No verdict follows, since its lease lives and its own node cannot agree. */
+bool verdict_fails_unheard(const struct state *s, const struct service *svc);
 /* The primary refuses some node's writes, and acknowledges those of none. The service must have a primary. */
 bool verdict_no_writes(const struct state *s, const struct service *svc);
 /* The primary acknowledges the writes of some node that is heard. The service must have a primary. */

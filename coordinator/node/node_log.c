@@ -188,8 +188,11 @@ enum status node_admit(void *node, node_id from, uint8_t *bytes, size_t *length,
     if (comes_too_early(n, bytes, *length))
         return STATUS_NO_LEADER;
     in.at_ms = node_stamp_ms(n);
-    if (admission_judge(n->state, &in, &n->scratch, bytes, length, capacity, &err) == STATUS_OK)
+    if (admission_judge(n->state, &in, &n->scratch, bytes, length, capacity, &err) == STATUS_OK) {
+        if (n->scratch.kind == COMMAND_RENEW)
+            leader_renewal_came(&n->leader, n->state, from, &n->scratch.renew);
         return STATUS_OK;
+    }
     n->refused_commands++;
     text_set(sender, sizeof sender, "node %" PRIu64, from);
     if (refusals_note(&n->refusals, node_now_us(n), sender, err.text, &count))

@@ -7,6 +7,7 @@
 #include "base/bytes.h"
 #include "base/check.h"
 #include "core/standby.h"
+#include "core/verdict.h"
 #include "io/log.h"
 
 #define BEAT_VERSION 1
@@ -34,10 +35,7 @@ bool node_missed_too_much(const struct node *n, service_id service)
 /* A primary that hangs renews its lease too. But if another node hands the renewals on, nobody may be able to tell. */
 static bool renewals_mean_writes(const struct state *s, const struct service *svc)
 {
-    int slot = state_member_slot(s, svc->lease.holder);
-
-    return standby_primary_writes(s, svc) ||
-           (slot >= 0 && !s->members[slot].heard && s->members[slot].heard_index < svc->lease.renewed_index);
+    return standby_primary_writes(s, svc) || verdict_renews_unheard(s, svc);
 }
 
 /* core/standby counts what this site's standby misses, but only from this node's report on. That report is late if the stream has ended silently, or if there was

@@ -5,7 +5,11 @@ A bad network that does not lose a site must move nothing, and the primary must 
 """
 from __future__ import annotations
 
+import contextlib
+import os
+import signal
 import time
+from pathlib import Path
 from typing import Callable
 
 from lab.ledger import Writer
@@ -280,3 +284,33 @@ def a_primary_that_was_cut_off_in_a_pause_and_has_stopped_may_be_given_up(stage:
     stage.lab.until(lambda: witness.ctl_text("promote", "site-b", "-s", "app", "--force=ready,gap", "--reason", "its disk is lost", "--confirm", "app",
                                              timeout_s=60), 90, "the promotion")
     stage.moved()
+
+
+@scenario(isolated=True)
+def a_primary_that_hangs_behind_a_cut_link_to_the_witness_is_replaced(stage: Stage) -> None:
+    """Its guard still answers, so the lease lives on, and only its own node's word can end it."""
+    lab, b1 = stage.lab, stage.lab.node("b1")
+    lab.network.cut_between("site-a", "site-c")
+    lab.until(lambda: b1.leader() == "b1", 30, "the lead at the node that reaches both")
+    logged = b1.log.stat().st_size
+    time.sleep(10)
+    stage.expect(b"event=transfer" not in b1.log.read_bytes()[logged:], "it stays there")
+    for pid in lab.server("site-a").pids():
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # a probe's session may just have ended
+            if b"lease_guard" not in Path(f"/proc/{pid}/cmdline").read_bytes():
+                os.kill(pid, signal.SIGSTOP)
+    stage.moved(60)
+    stage.counts(lost=None)
+
+
+@scenario(isolated=True, nodes=("a1", "b1", "c1", "b2", "c2"), suite="on-call")
+def a_standbys_node_that_is_away_while_the_holder_is_silent_can_still_end_the_promises(stage: Stage) -> None:
+    lab = stage.lab
+    lab.network.cut_between("site-a", "site-c")
+    lab.until(lambda: any(not member["heard"] for member in lab.node("c1").ctl("members", "list")["members"]), 30, "the leader missing a1")
+    lab.node("b1").kill()
+    lab.a.kill()
+    time.sleep(3)
+    lab.node("b1").start()
+    stage.moved(60)
+    stage.counts(lost=None)

@@ -85,6 +85,8 @@ def people_are_told_of_a_lost_standby_that_the_leader_cannot_give_up(stage: Stag
     with chat_of(stage) as chat:
         lab.await_leader_at(lambda leader: leader == "c1")
         lab.await_in_sync("site-b")
+        for name in ("b1", "c1"):  # a leader that a person has chosen keeps the lead
+            lab.node("site-c").ctl_text("members", "transfer", name)
         lab.network.cut_between("site-a", "site-c")
         lab.until(lambda: any(not member["heard"] for member in lab.node("site-c").ctl("members", "list")["members"]), 30, "the leader missing a1")
         lab.b.kill_postgres()

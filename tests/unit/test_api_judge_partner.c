@@ -238,3 +238,15 @@ TEST_ON(the_advice_about_a_rival_depends_on_who_serves, struct core *k)
     assert_accepted(core_heard(k, NODE_B, false), k);
     assert_says(judge(k)->way_out, "if its server is lost for good");
 }
+
+TEST_ON(a_primary_that_fails_while_its_renewals_are_handed_on_is_an_outage, struct core *k)
+{
+    assert_accepted(core_heard(k, NODE_A, false) && core_renew(k, true), k);
+    assert_says(judge(k)->summary, "if its PostgreSQL hangs, no failover follows");
+    for (node_id n = NODE_B; n <= NODE_C; n++)
+        assert_accepted(core_opinion(k, n, A, OPINION_FAILED, ROLE_PRIMARY, 1u << KIND_DATABASE), k);
+    assert_int_equal(judge(k)->health, API_CRITICAL);
+    assert_says(judge(k)->way_out, "members transfer");
+    assert_accepted(core_pass_in_log(k, 7000), k);
+    assert_true(core_app(k)->outage.lasts);
+}

@@ -512,3 +512,30 @@ TEST_ON(a_primary_that_wrote_without_a_lease_is_kept_at_once_only_if_it_answered
     core_operation(k)->runs[core_run(k, STEP_FENCE, A)].position.known = false;
     assert_false(leader_proposes(k, COMMAND_OPERATION_ABORT));
 }
+
+/* Gives the node that should lead afterwards. */
+static node_id hand_on_for(struct core *k, unsigned beats)
+{
+    for (unsigned i = 0; i < beats; i++) {
+        leader_run(k, BEAT_MS * INT64_C(1000));
+        assert_accepted(core_renew(k, true), k);
+        leader_renewal_came(&leader, &k->state, NODE_B, &k->command.renew);
+        leader_applied(&leader, &k->state);
+    }
+    return leader_transfer_to(&leader, &k->state);
+}
+
+TEST_ON(the_lead_goes_to_the_node_that_keeps_handing_on_a_silent_holders_renewals, struct core *k)
+{
+    assert_int_equal(hand_on_for(k, 20), 0);
+    assert_accepted(core_heard(k, NODE_A, false), k);
+    assert_int_equal(hand_on_for(k, 9), 0);
+    leader_run(k, 60 * SECOND_US);
+    assert_int_equal(hand_on_for(k, 9), 0);
+    assert_int_equal(hand_on_for(k, 2), NODE_B);
+    leader.hands_on = true;
+    assert_int_equal(hand_on_for(k, 1), 0);
+    leader.hands_on = false;
+    leader_unfit(&leader, 0, 1u << state_member_slot(&k->state, NODE_B));
+    assert_int_equal(hand_on_for(k, 1), 0);
+}
