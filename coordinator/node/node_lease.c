@@ -94,7 +94,8 @@ static bool may_have_stand_in(const struct node *n, service_id service, int64_t 
 
     if (!svc->present || !service_enforced(svc) || svc->mark.lsn == 0)
         return false;
-    if (!rival_primary_is_away(svc, n->state->now_ms) &&
+    /* A renewal from before the cut may be committed only now, and makes both counts begin anew. */
+    if (!n->holder.services[service].held_back && !rival_primary_is_away(svc, n->state->now_ms) &&
         !rival_primary_is_away(svc, svc->renewed_ms + (now_us - n->services[service].seen_us) / 1000))
         return false;
     return node_finds_stand_in(n, service) || awaits_first_reads(n, service, now_us);
