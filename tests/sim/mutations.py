@@ -367,6 +367,50 @@ BY_OTHER_SERVICE = {
         )),
 }
 
+# Found by test_stand_in: no seed promotes a standby under broken glass.
+BY_STAND_IN = {
+    'lease_beside_a_stand_in': Mutant(
+        'the log extends the lease although it knows a stand-in',
+        (
+            ('coordinator/core/fsm_lease.c', 'if (rival_stand_in(svc) != SITE_NONE)', 'if (0)'),
+        )),
+    'first_reads_not_awaited': Mutant(
+        'a node that has just started renews before it has read the other servers',
+        (
+            ('coordinator/node/node_lease.c', '|| awaits_first_reads(n, service, now_us)', ''),
+        )),
+    'first_reads_awaited_for_ever': Mutant(
+        'a dead standby keeps a returning primary closed',
+        (
+            ('coordinator/node/node_lease.c', 'return now_us - n->acts_since_us <', 'return 0 <'),
+        )),
+    'absence_by_the_log_alone': Mutant(
+        'a node that was cut off does not count that time on its own clock',
+        (
+            ('coordinator/node/node_lease.c', 'svc->renewed_ms + (now_us - n->services[service].seen_us) / 1000', 'svc->renewed_ms'),
+        )),
+    'old_renewal_ends_the_absence': Mutant(
+        'a renewal from before the cut, committed after it, lets the node renew beside a stand-in',
+        (
+            ('coordinator/node/node_lease.c', '!n->holder.services[service].held_back &&', ''),
+        )),
+    'found_stand_in_ignored': Mutant(
+        'a node renews although its own probe finds a stand-in',
+        (
+            ('coordinator/node/node_lease.c', 'return node_finds_stand_in(n, service) ||', 'return'),
+        )),
+    'promise_beside_a_stand_in': Mutant(
+        'a node promises although its probe finds a stand-in',
+        (
+            ('coordinator/node/node_promise.c', 'if (!node_knows_leader(n) && node_finds_stand_in(n, ask->renew.service))', 'if (0)'),
+        )),
+    'late_report_ignored': Mutant(
+        'a primary that renews before the stand-in is reported stays open',
+        (
+            ('coordinator/core/rival.c', '|| just_back', ''),
+        )),
+}
+
 # Not found by design: what the mutant breaks is covered by another check. Only asked for by name.
 COVERED = {
     'snapshot_at_the_wrong_index': Mutant(

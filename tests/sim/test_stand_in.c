@@ -1,0 +1,190 @@
+/* A person promotes the standby of site 1 under broken glass, and the primary of site 0 returns (docs/safety.md, "stand-in").
+ * The world's checks excuse the writes of a server with broken glass, so these tests count the old primary's writes themselves. */
+#include "core/gates.h"
+#include "core/rival.h"
+#include "tests/sim/faults_internal.h"
+#include "tests/sim/scenario.h"
+
+#define CASES 6 /* seeds: three orders of return, each with both ways out */
+#define TTL_US (2 * (int64_t)SIM_US_PER_S)
+#define AWAY_US (15 * (int64_t)SIM_US_PER_S)  /* longer than the ttl and 10 s */
+#define FIRST_READS_US (1500 * SIM_US_PER_MS) /* two probe intervals and one timeout */
+/* Fails as the world's checks do, with the seed and the notes. */
+#define EXPECT(w, holds) ((holds) ? (void)0 : sim_fail((w)->sim, "line %d: expected %s", __LINE__, #holds))
+
+/* The witnesses stand at the last site, which is lost. */
+static struct world *begin(uint64_t seed, unsigned data_sites, unsigned node_count)
+{
+    struct world_options options = world_options_default();
+    struct world *w;
+
+    options.data_sites = data_sites;
+    options.node_count = node_count;
+    options.snapshot_threshold = 20;
+    w = boot(create_with(seed, &options));
+    site_kill(w, (site_id)data_sites);
+    return w;
+}
+
+static void promote_under_glass(struct world *w)
+{
+    world_run(w, AWAY_US);
+    server_kill(&service(w)->servers[1]);
+    server_start_with_broken_glass(&service(w)->servers[1]);
+    server_promote(&service(w)->servers[1], 0);
+    world_run(w, SIM_US_PER_S);
+}
+
+static bool stays_closed(struct world *w, int64_t span_us)
+{
+    uint64_t before = service(w)->servers[0].acknowledged_count;
+
+    world_run(w, span_us);
+    return service(w)->servers[0].acknowledged_count == before && service(w)->primary == 0;
+}
+
+static bool reported(struct world *w)
+{
+    return rival_stand_in(world_service(service(w))) == 1;
+}
+
+/* The two ways out of docs/lease_guard.md. Stopping the stand-in is not yet a choice. */
+static void choose_and_end(struct world *w, site_id kept)
+{
+    EXPECT(w, stays_closed(w, 4 * TTL_US) && reported(w));
+    service(w)->servers[1].firewalled = false;
+    site_start(w, 1);
+    people_set(service(w), SERVICE_PAUSE); /* refused while the stand-in is open */
+    EXPECT(w, stays_closed(w, TTL_US));
+    if (operation_active(&world_service(service(w))->operation)) {
+        command_clear(w->scratch, COMMAND_OPERATION_ABORT);
+        w->scratch->operation_abort.operation = world_service(service(w))->operation.id;
+        (void)world_operator(w);
+    }
+    server_kill(&service(w)->servers[1]);
+    if (kept == 1)
+        server_start(&service(w)->servers[1]);
+    EXPECT(w, stays_closed(w, 2 * TTL_US));
+    if (kept == 1) {
+        command_clear(w->scratch, COMMAND_OPERATION_START);
+        w->scratch->operation_start = (struct command_operation_start){ .kind = OPERATION_PROMOTE, .to = 1 };
+        w->scratch->operation_start.epoch = service(w)->epoch;
+        w->scratch->operation_start.overrides = 1u << GATE_STANDBY | 1u << GATE_READY;
+        (void)world_operator(w);
+    } else {
+        people_set(service(w), SERVICE_PAUSE);
+        world_run(w, TTL_US);
+        people_set(service(w), SERVICE_RESUME);
+    }
+    world_run(w, 2 * TTL_US);
+    EXPECT(w, world_run_until(w, world_settled, AWAY_US) && service(w)->primary == kept && !reported(w));
+    EXPECT(w, service(w)->servers[1].wal.timeline == 2); /* its writes were not rewound */
+    end(w);
+}
+
+/* The witnesses return before the primary, with it, or after it. */
+static void reboot(uint64_t seed, unsigned data_sites, bool coordd_down)
+{
+    struct world *w = begin(seed, data_sites, 2 * data_sites - 1);
+
+    site_kill(w, 0);
+    promote_under_glass(w);
+    if (coordd_down)
+        simnode_crash(w->nodes[1]);
+    site_start(w, seed % 3 == 0 ? (site_id)data_sites : 0);
+    EXPECT(w, stays_closed(w, seed % 3 == 1 ? 0 : 3 * TTL_US));
+    site_start(w, seed % 3 == 0 ? 0 : (site_id)data_sites);
+    choose_and_end(w, seed % 2);
+}
+
+TEST(a_primary_that_reboots_beside_a_stand_in_acknowledges_nothing)
+{
+    for (uint64_t seed = 1; seed <= CASES; seed++) {
+        reboot(seed, 2, false);
+        reboot(seed, 2, true);
+        reboot(seed, 3, seed > 3);
+    }
+}
+
+/* Its node has seen no entry since the cut, so only its own clock tells that the primary was away. */
+TEST(a_primary_that_finds_the_stand_in_before_a_leader_acknowledges_nothing)
+{
+    for (uint64_t seed = 1; seed <= CASES; seed++) {
+        struct world *w = begin(seed, 2, 3);
+        net_partition(&w->net, 1u << 0, true);
+        promote_under_glass(w);
+        simnode_crash(w->nodes[1]);
+        net_heal(&w->net);
+        EXPECT(w, stays_closed(w, 2 * TTL_US));
+        site_start(w, 2);
+        choose_and_end(w, seed % 2);
+    }
+}
+
+TEST(a_primary_that_renews_first_is_closed_within_a_ttl_of_the_report)
+{
+    for (uint64_t seed = 1; seed <= CASES; seed++) {
+        struct world *w = begin(seed, 2, 3);
+        net_partition(&w->net, 1u << 1, true);
+        promote_under_glass(w);
+        site_start(w, 2);
+        if (seed % 3 != 0) /* otherwise the renewal and the report race */
+            EXPECT(w, !stays_closed(w, sim_between(w->sim, 3 * TTL_US, 50 * SIM_US_PER_S)));
+        net_heal(&w->net);
+        EXPECT(w, world_run_until(w, reported, 3 * TTL_US));
+        world_run(w, TTL_US);
+        choose_and_end(w, seed % 2);
+    }
+}
+
+TEST(a_node_that_finds_a_stand_in_gives_no_promise)
+{
+    for (uint64_t seed = 1; seed <= CASES; seed++) {
+        struct world *w = begin(seed, 2, 5);
+        service(w)->servers[1].firewalled = true; /* the primary's node does not find it */
+        promote_under_glass(w);
+        EXPECT(w, server_passes(&service(w)->servers[0]));
+        world_run(w, TTL_US);
+        EXPECT(w, stays_closed(w, 2 * TTL_US));
+        site_start(w, 2);
+        EXPECT(w, world_run_until(w, reported, 3 * TTL_US));
+        world_run(w, TTL_US);
+        choose_and_end(w, seed % 2);
+    }
+}
+
+static bool acts(struct world *w)
+{
+    return node_acts(&w->nodes[0]->node);
+}
+
+TEST(a_dead_standby_delays_a_returning_primary_only_for_the_first_reads)
+{
+    for (uint64_t seed = 1; seed <= CASES; seed++) {
+        struct world *w = begin(seed, 2, 3);
+        site_kill(w, 0);
+        site_kill(w, 1);
+        world_run(w, AWAY_US);
+        site_start(w, 0);
+        site_start(w, 2);
+        EXPECT(w, world_run_until(w, acts, AWAY_US));
+        EXPECT(w, world_run_until(w, world_settled, FIRST_READS_US + TTL_US / 2));
+        end(w);
+    }
+}
+
+TEST(a_primary_that_reboots_waits_for_a_slow_first_read)
+{
+    for (uint64_t seed = 1; seed <= CASES; seed++) {
+        struct world *w = begin(seed, 2, 3);
+        site_kill(w, 0);
+        promote_under_glass(w);
+        simnode_crash(w->nodes[1]);
+        service(w)->servers[1].firewalled = true;
+        site_start(w, 0);
+        site_start(w, 2);
+        EXPECT(w, world_run_until(w, acts, AWAY_US) && stays_closed(w, FIRST_READS_US * 2 / 3));
+        service(w)->servers[1].firewalled = false;
+        choose_and_end(w, seed % 2);
+    }
+}
