@@ -222,36 +222,6 @@ BY_SEEDS = {
         (
             ('coordinator/core/promotion.c', 'return !operation_by_hand(op) && holder_was_away(s, svc);', 'return false;'),
         )),
-    'handed_on_renewals_not_counted': Mutant(
-        'a standby stays ready while only renewals that are handed on show that the primary writes',
-        (
-            ('coordinator/core/standby.c', '|| renews_unheard(s, svc)', ''),
-        )),
-    'time_on_promises_not_counted': Mutant(
-        'a standby stays ready whatever it misses while the primary serves on promises',
-        (
-            ('coordinator/node/node_promise.c', 'seen->missed_us = now_us - seen->unreceived_us;', ';'),
-        )),
-    'pause_without_a_leader_not_counted': Mutant(
-        'a standby stays ready whatever it misses in a pause while there is no leader',
-        (
-            ('coordinator/node/node_watch.c', 'if (writes_unleased &&', 'if (false &&'),
-        )),
-    'new_leader_counts_the_lag_anew': Mutant(
-        'what a standby has missed on promises is not added to what it misses afterwards',
-        (
-            ('coordinator/node/node_watch.c', 'seen->missed_us = seen->seen_us - seen->unreceived_us;', ';'),
-        )),
-    'silence_not_counted': Mutant(
-        'the time until a silent stream is noticed does not count as missed',
-        (
-            ('coordinator/node/node_watch.c', 'node_now_us(n) - own->unnoticed_us;', 'node_now_us(n);'),
-        )),
-    'missed_time_not_checked': Mutant(
-        'a standby that received nothing while the primary wrote is a target',
-        (
-            ('coordinator/core/standby.c', 'view->behind = true;', 'view->behind = false;'),
-        )),
     'sever_not_waited': Mutant(
         'a candidate is taken before it is severed and its position read',
         (
@@ -364,6 +334,40 @@ BY_OTHER_SERVICE = {
         "the end of a lease counts as proof although the server may be another service's",
         (
             ('coordinator/node/holder.c', '&& !guard->bypass && !holder_doubts(h, service)', '&& !guard->bypass'),
+        )),
+}
+
+# Found by test_missed: in most seeds the log's count and the node's make up for each other.
+BY_MISSED = {
+    'silence_not_counted': Mutant(
+        'the time until a silent stream is noticed does not count as missed',
+        (
+            ('coordinator/node/node_watch.c', 'node_now_us(n) - own->unnoticed_us;', 'node_now_us(n);'),
+        )),
+    'new_leader_counts_the_lag_anew': Mutant(
+        'what a standby has missed before the log began to count is not added to what it misses afterwards',
+        (
+            ('coordinator/node/node_watch.c', 'seen->missed_us = seen->seen_us - seen->unreceived_us;', ';'),
+        )),
+    'time_on_promises_not_counted': Mutant(
+        'a standby stays ready whatever it misses while the primary serves on promises',
+        (
+            ('coordinator/node/node_promise.c', 'seen->missed_us = now_us - seen->unreceived_us;', ';'),
+        )),
+    'pause_without_a_leader_not_counted': Mutant(
+        'a standby stays ready whatever it misses in a pause while there is no leader',
+        (
+            ('coordinator/node/node_watch.c', 'if (writes_unleased &&', 'if (false &&'),
+        )),
+    'missed_time_not_checked': Mutant(
+        'a standby that received nothing while the primary wrote is a target',
+        (
+            ('coordinator/core/standby.c', 'view->behind = true;', 'view->behind = false;'),
+        )),
+    'handed_on_renewals_not_counted': Mutant(
+        'a standby stays ready while only renewals that are handed on show that the primary writes',
+        (
+            ('coordinator/core/standby.c', '|| renews_unheard(s, svc)', ''),
         )),
 }
 

@@ -1,0 +1,92 @@
+/* A standby receives nothing for longer than max_lag_seconds, 10 s, and then the primary is lost. The log and the standby's node both count that time, and in
+ * most seeds one makes up for the other. Here only one count can know. Five nodes: site 2 has three witnesses. */
+#include "core/standby.h"
+#include "tests/sim/faults_internal.h"
+#include "tests/sim/scenario.h"
+
+#define CASES 3
+#define TOO_LONG_US (15 * SIM_US_PER_S)
+
+static struct world *begin(uint64_t seed)
+{
+    struct world_options options = world_options_default();
+
+    options.node_count = 5;
+    return boot(create_with(seed, &options));
+}
+
+static void cut_primary_from(struct world *w, unsigned host)
+{
+    net_cut(&w->net, 0, host, true);
+    net_cut(&w->net, host, 0, true);
+}
+
+static void lose_primary_after(struct world *w, int64_t span_us, bool replaced)
+{
+    world_run(w, span_us);
+    site_kill(w, 0);
+    site_start(w, 1);
+    site_start(w, 2);
+    world_run(w, 10 * SIM_US_PER_S);
+    if ((service(w)->primary == 1) != replaced)
+        sim_fail(w->sim, "the primary is site %u", service(w)->primary);
+    if (!replaced && standby_ready(world_service(service(w)), 1, state_member_slot(world_state(w), w->nodes[1]->id)))
+        sim_fail(w->sim, "the standby is still ready");
+    end(w);
+}
+
+TEST(the_silence_before_the_stream_is_given_up_counts)
+{
+    for (uint64_t seed = 1; seed <= 2 * CASES; seed++) {
+        struct world *w = begin(seed);
+        bool within = seed > CASES;
+        cut_primary_from(w, 1);
+        lose_primary_after(w, (within ? 9000 : 11500) * SIM_US_PER_MS, within);
+    }
+}
+
+TEST(the_time_on_promises_counts)
+{
+    for (uint64_t seed = 1; seed <= CASES; seed++) {
+        struct world *w = begin(seed);
+        site_kill(w, 2);
+        service(w)->servers[0].firewalled = true;
+        lose_primary_after(w, TOO_LONG_US, false);
+    }
+}
+
+TEST(a_pause_without_a_leader_counts)
+{
+    for (uint64_t seed = 1; seed <= CASES; seed++) {
+        struct world *w = begin(seed);
+        people_set(service(w), SERVICE_PAUSE);
+        world_run(w, 2 * SIM_US_PER_S);
+        site_kill(w, 2);
+        cut_primary_from(w, 1);
+        lose_primary_after(w, TOO_LONG_US, false);
+    }
+}
+
+TEST(the_log_counts_while_the_standbys_node_is_down)
+{
+    for (uint64_t seed = 1; seed <= CASES; seed++) {
+        struct world *w = begin(seed);
+        site_kill(w, 1);
+        lose_primary_after(w, TOO_LONG_US, false);
+    }
+}
+
+/* A restart makes the standby's node forget its count. */
+TEST(the_log_counts_renewals_that_are_handed_on)
+{
+    for (uint64_t seed = 1; seed <= CASES; seed++) {
+        struct world *w = begin(seed);
+        for (unsigned host = 2; host < 5; host++)
+            cut_primary_from(w, host);
+        service(w)->servers[0].firewalled = true;
+        world_run(w, 5 * SIM_US_PER_S);
+        simnode_crash(w->nodes[1]);
+        simnode_start(w->nodes[1]);
+        lose_primary_after(w, TOO_LONG_US, false);
+    }
+}
