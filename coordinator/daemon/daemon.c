@@ -106,9 +106,7 @@ static int64_t wall_ms(void *ctx)
 
 static void wake_node(void *ctx)
 {
-    struct daemon *d = ctx;
-
-    (void)uv_async_send(&d->wake);
+    (void)uv_async_send(&((struct daemon *)ctx)->wake);
 }
 
 static void end_here(void *ctx, bool defect)
