@@ -91,9 +91,9 @@ void fsm_service_set(struct state *s, const struct command *c, struct outcome *o
         fsm_refuse(o, "operation %" PRIu64 " is being undone: wait, or coordctl skip its reconnect", svc->operation.id);
         return;
     }
-    if (in->change == SERVICE_PAUSE && rival_is_open(s, svc, rival_stand_in(svc))) {
+    if (in->change == SERVICE_PAUSE && rival_open_stand_in(s, svc) != SITE_NONE) {
         fsm_refuse(o, "a pause would open the primary while %s takes writes under broken glass: see coordctl status",
-                   state_site_name(s, rival_stand_in(svc)));
+                   state_site_name(s, rival_open_stand_in(s, svc)));
         return;
     }
     enforced = service_enforced(svc);

@@ -8,6 +8,7 @@
 #include "base/bytes.h"
 #include "base/text.h"
 #include "core/partner.h"
+#include "core/rival.h"
 #include "core/standby.h"
 #include "core/verdict.h"
 
@@ -80,6 +81,8 @@ static const char *change_refused(const struct state *s, const struct service *s
                "corrected)";
     if (next == NULL)
         return removal_refused(svc);
+    if (rival_open_stand_in(s, svc) != SITE_NONE && (next->mode == MODE_SHADOW || drops_a_site(&svc->config, next)))
+        return "that could open the primary while another site takes writes under broken glass: see coordctl status";
     if (misleads_teardown(svc, next))
         return "drill-isolated cannot change before its drill is torn down (coordctl drill status)";
     if (svc->primary != SITE_NONE && service_config_site(next, svc->primary) == NULL)

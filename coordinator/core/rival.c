@@ -15,7 +15,7 @@ bool rival_primary_is_away(const struct service *svc, int64_t now_ms)
 
 void rival_on_lease(const struct state *s, struct service *svc)
 {
-    if (rival_primary_is_away(svc, s->now_ms))
+    if (svc->mark.lsn != 0 && rival_primary_is_away(svc, s->now_ms)) /* a new primary was not away */
         svc->returned_ms = s->now_ms;
 }
 
@@ -121,6 +121,14 @@ site_id rival_stand_in(const struct service *svc)
 {
     for (site_id site = 0; site < SITES_MAX; site++)
         if (svc->views[site].stands_in)
+            return site;
+    return SITE_NONE;
+}
+
+site_id rival_open_stand_in(const struct state *s, const struct service *svc)
+{
+    for (site_id site = 0; site < SITES_MAX; site++)
+        if (svc->views[site].stands_in && rival_is_open(s, svc, site))
             return site;
     return SITE_NONE;
 }

@@ -22,6 +22,7 @@ bool rival_primary_is_away(const struct service *svc, int64_t now_ms);
 site_id rival_besides(const struct service *svc, site_id target);
 site_id rival_open_besides(const struct state *s, const struct service *svc, site_id target);
 site_id rival_stand_in(const struct service *svc);
+site_id rival_open_stand_in(const struct state *s, const struct service *svc);
 /* A node that is heard says that the site's server takes writes without a lease. */
 bool rival_is_open(const struct state *s, const struct service *svc, site_id site);
 

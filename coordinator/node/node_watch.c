@@ -63,6 +63,18 @@ static void count_missed(struct node *n, service_id service, struct node_look *o
         own->opinion.ready = false;
 }
 
+/* A stand-in may stop before there is a leader to tell. What the probes have found of it is kept until the log has it. */
+static void note_finding(struct node *n, service_id service, site_id site, struct opinion *now)
+{
+    const struct service *svc = &n->state->services[service];
+    struct opinion *found = &n->services[service].found[site];
+
+    if (now->glass_timeline == 0 && now->role == ROLE_PRIMARY && mark_branched(&svc->mark, found->glass_timeline) &&
+        !svc->views[site].stands_in && service_opinion(n->state, svc, site, n->config.self)->glass_timeline == 0)
+        now->glass_timeline = found->glass_timeline;
+    *found = *now;
+}
+
 void node_look_changed(struct node *n, service_id service, site_id site)
 {
     int slot = state_member_slot(n->state, n->config.self);
@@ -71,7 +83,7 @@ void node_look_changed(struct node *n, service_id service, site_id site)
 
     if (slot < 0 || n->closing || !n->ports.look(n->ports.ctx, service, site, &now))
         return;
-    n->services[service].found[site] = now.opinion;
+    note_finding(n, service, site, &now.opinion);
     if (n->services[service].reporting[site])
         return;
     if (!now.measured && !node_acts(n))

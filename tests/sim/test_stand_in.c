@@ -106,6 +106,22 @@ TEST(a_primary_that_reboots_beside_a_stand_in_acknowledges_nothing)
     }
 }
 
+TEST(a_stand_in_that_has_stopped_before_the_majority_is_back_is_remembered)
+{
+    for (uint64_t seed = 1; seed <= CASES; seed++) {
+        struct world *w = begin(seed, 2, 3);
+        site_kill(w, 0);
+        promote_under_glass(w);
+        server_kill(&service(w)->servers[1]);
+        world_run(w, TTL_US);
+        site_start(w, 0);
+        EXPECT(w, stays_closed(w, 4 * TTL_US) && reported(w));
+        EXPECT(w, !rival_is_open(w->nodes[0]->node.state, world_service(service(w)), 1));
+        server_start_with_broken_glass(&service(w)->servers[1]);
+        choose_and_end(w, seed % 2);
+    }
+}
+
 /* Its node has seen no entry since the cut, so only its own clock tells that the primary was away. */
 TEST(a_primary_that_finds_the_stand_in_before_a_leader_acknowledges_nothing)
 {

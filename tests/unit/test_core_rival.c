@@ -172,6 +172,7 @@ TEST_ON(a_stand_in_ends_when_a_person_promotes_a_third_site, struct core *k)
 
 TEST_ON(a_primary_that_was_back_before_the_report_closes_again, struct core *k)
 {
+    serve_for(k, 0);
     core_pass(k, LONG_MS);
     serve_for(k, 10000);
     glass_is_seen(k, 2);
@@ -180,6 +181,7 @@ TEST_ON(a_primary_that_was_back_before_the_report_closes_again, struct core *k)
 
 TEST_ON(a_primary_that_has_long_served_is_not_stopped, struct core *k)
 {
+    serve_for(k, 0);
     core_pass(k, LONG_MS);
     serve_for(k, LONG_MS);
     glass_is_seen(k, 2);
@@ -205,4 +207,18 @@ TEST_ON(an_open_rival_takes_no_order_to_rejoin, struct core *k)
     core_command(k, COMMAND_REJOIN)->rejoin = (struct command_rejoin){ .service = APP, .site = B };
     assert_refused(core_apply(k), k);
     core_expect_reason(k, "takes writes without a lease");
+}
+
+TEST_ON(apply_does_not_open_the_primary_beside_an_open_stand_in, struct core *k)
+{
+    struct service_config shadow = core_app(k)->config, alone = shadow;
+
+    shadow.mode = MODE_SHADOW;
+    alone.site_count = 1;
+    b_stands_in(k);
+    assert_refused(core_configure(k, &shadow), k);
+    assert_refused(core_configure(k, &alone), k);
+    core_expect_reason(k, "under broken glass");
+    glass_is_seen(k, 0);
+    assert_accepted(core_configure(k, &shadow), k);
 }
