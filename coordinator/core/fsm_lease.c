@@ -54,6 +54,9 @@ static void follow_server(struct state *s, service_id service, const struct enfo
     if ((accepted == OBSTACLE_LACKS || mark_branched(&svc->mark, report->holding.timeline)) &&
         !report->holding.in_recovery)
         standby_primary_restored(s, svc);
+    /* A primary that hangs still renews. A report that is handed on repeats the last one, and says nothing. */
+    if (report->holding.lsn != last->holding.lsn || report->known_index == last->known_index)
+        svc->written_ms = s->now_ms;
     mark_follow(&svc->mark, &report->holding, report->instance);
     svc->views[svc->lease.site].led_in = report->directory;
 }

@@ -243,7 +243,8 @@ static void visit_service(struct codec *c, struct service *svc)
     visit_partner(c, &svc->partner);
     visit_lease(c, &svc->lease);
     visit_time(c, &svc->renewed_ms);
-    codec_i64(c, &svc->returned_ms);
+    visit_time(c, &svc->written_ms);
+    visit_time(c, &svc->returned_ms);
     visit_proof(c, &svc->proof);
     for (unsigned i = 0; !c->reading && i < SITES_MAX; i++)
         views |= view_is_set(&svc->views[i]) ? UINT64_C(1) << i : 0;

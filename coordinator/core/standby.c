@@ -30,7 +30,7 @@ static bool missed_too_much(const struct state *s, const struct service *svc, co
 {
     /* Opinions outlast a primary by `fall` probes, and by a reboot of its node. Behind a guard that enforces, the renewals tell how long it wrote,
      * unless a node has seen it write without them. */
-    int64_t written_ms = service_may_write_unleased(svc) ? s->now_ms : svc->renewed_ms;
+    int64_t written_ms = service_may_write_unleased(svc) ? s->now_ms : svc->written_ms;
 
     return written_ms - view->unreceived_ms > (int64_t)svc->config.max_lag_ms;
 }

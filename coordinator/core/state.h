@@ -96,7 +96,8 @@ struct service {
     struct partner partner;
     struct lease lease;
     int64_t renewed_ms;  /* when the lease was last extended: the primary served until about then */
-    int64_t returned_ms; /* when it was extended after a long gap; 0: never */
+    int64_t written_ms;  /* likewise, unless that renewal showed that nothing more was written */
+    int64_t returned_ms; /* when the lease was extended after a long gap; 0: never */
     struct proof proof;
     struct site_view views[SITES_MAX];         /* by site_id */
     struct operation operation;                /* the one that is active, or the last one */

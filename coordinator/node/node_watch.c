@@ -44,6 +44,10 @@ static void count_missed(struct node *n, service_id service, struct node_look *o
 {
     struct node_service *seen = &n->services[service];
     const struct service *svc = &n->state->services[service];
+    int64_t written_us = seen->seen_us - (svc->renewed_ms - svc->written_ms) * 1000;
+    /* What a partner has not received was acknowledged to nobody. */
+    bool is_partner = svc->partner.in_sync && svc->partner.site == state_site(n->state, n->config.site);
+    int64_t unnoticed_us = is_partner ? 0 : own->unnoticed_us;
     bool writes_unleased = node_acts(n) && service_may_write_unleased(svc) && standby_primary_writes(n->state, svc);
 
     if (own->opinion.streaming) {
@@ -51,14 +55,14 @@ static void count_missed(struct node *n, service_id service, struct node_look *o
         return;
     }
     if (seen->unreceived_us == 0) {
-        seen->unreceived_us = node_now_us(n) - own->unnoticed_us;
-        seen->missed_us = own->unnoticed_us > 0 ? 1 : 0;
+        seen->unreceived_us = node_now_us(n) - unnoticed_us;
+        seen->missed_us = unnoticed_us > 0 ? 1 : 0;
     }
     if (writes_unleased && (seen->missed_us > 0 || !node_knows_leader(n)))
         seen->missed_us = node_now_us(n) - seen->unreceived_us;
-    else if (seen->missed_us > 0 && seen->seen_us - seen->unreceived_us > seen->missed_us &&
+    else if (seen->missed_us > 0 && written_us - seen->unreceived_us > seen->missed_us &&
              renewals_mean_writes(n->state, svc))
-        seen->missed_us = seen->seen_us - seen->unreceived_us;
+        seen->missed_us = written_us - seen->unreceived_us;
     if (node_missed_too_much(n, service))
         own->opinion.ready = false;
 }

@@ -234,3 +234,12 @@ def the_time_until_a_silent_stream_is_noticed_counts_as_missed(stage: Stage) -> 
     lab.a.kill()
     lab.until(lambda: stage.operations() or "the service is not moved" in lab.node("c1").service()["summary"], 60, "a decision")
     stage.expect(lab.server("site-b").in_recovery() and not stage.operations(), "no failover has started")
+
+
+@scenario(isolated=True, suite="on-call")
+def a_partner_has_missed_nothing_while_its_stream_was_silent(stage: Stage) -> None:
+    stage.lab.replicate("sync")
+    stage.lab.network.shape("site-b", "site-a", closed_port=POSTGRES_PORT)
+    time.sleep(14)
+    stage.lab.a.kill()
+    stage.lab.until(lambda: not stage.lab.server("site-b").in_recovery(), 30, "site-b promoted")

@@ -342,12 +342,12 @@ BY_MISSED = {
     'silence_not_counted': Mutant(
         'the time until a silent stream is noticed does not count as missed',
         (
-            ('coordinator/node/node_watch.c', 'node_now_us(n) - own->unnoticed_us;', 'node_now_us(n);'),
+            ('coordinator/node/node_watch.c', 'node_now_us(n) - unnoticed_us;', 'node_now_us(n);'),
         )),
     'new_leader_counts_the_lag_anew': Mutant(
         'what a standby has missed before the log began to count is not added to what it misses afterwards',
         (
-            ('coordinator/node/node_watch.c', 'seen->missed_us = seen->seen_us - seen->unreceived_us;', ';'),
+            ('coordinator/node/node_watch.c', 'seen->missed_us = written_us - seen->unreceived_us;', ';'),
         )),
     'time_on_promises_not_counted': Mutant(
         'a standby stays ready whatever it misses while the primary serves on promises',

@@ -115,7 +115,6 @@ static void glass_is_seen(struct core *k, uint32_t timeline)
 
 static void serve_for(struct core *k, int64_t span_ms)
 {
-    k->holding = (struct holding){ .system = 7, .timeline = 1, .lsn = 1000 };
     for (int64_t ms = 0; ms <= span_ms; ms += 5000) {
         core_pass(k, 5000);
         assert_accepted(core_renew(k, true), k);
@@ -124,7 +123,6 @@ static void serve_for(struct core *k, int64_t span_ms)
 
 static void b_stands_in(struct core *k)
 {
-    serve_for(k, 0);
     core_pass(k, LONG_MS);
     glass_is_seen(k, 2);
 }
@@ -172,7 +170,6 @@ TEST_ON(a_stand_in_ends_when_a_person_promotes_a_third_site, struct core *k)
 
 TEST_ON(a_primary_that_was_back_before_the_report_closes_again, struct core *k)
 {
-    serve_for(k, 0);
     core_pass(k, LONG_MS);
     serve_for(k, 10000);
     glass_is_seen(k, 2);
@@ -181,7 +178,6 @@ TEST_ON(a_primary_that_was_back_before_the_report_closes_again, struct core *k)
 
 TEST_ON(a_primary_that_has_long_served_is_not_stopped, struct core *k)
 {
-    serve_for(k, 0);
     core_pass(k, LONG_MS);
     serve_for(k, LONG_MS);
     glass_is_seen(k, 2);
@@ -193,7 +189,6 @@ TEST_ON(a_primary_that_has_long_served_is_not_stopped, struct core *k)
 
 TEST_ON(a_file_that_was_forgotten_at_an_old_primary_stops_nobody, struct core *k)
 {
-    serve_for(k, 0);
     core_pass(k, LONG_MS);
     glass_is_seen(k, 1);
     assert_true(is_rival(k));
@@ -202,7 +197,6 @@ TEST_ON(a_file_that_was_forgotten_at_an_old_primary_stops_nobody, struct core *k
 
 TEST_ON(an_open_rival_takes_no_order_to_rejoin, struct core *k)
 {
-    serve_for(k, 0);
     b_reports(k, ROLE_PRIMARY, OBSTACLE_OPEN);
     core_command(k, COMMAND_REJOIN)->rejoin = (struct command_rejoin){ .service = APP, .site = B };
     assert_refused(core_apply(k), k);

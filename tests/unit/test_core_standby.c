@@ -24,8 +24,10 @@ static uint32_t no(const struct core *k)
     return gates_check(&k->state, APP, B, OPERATION_PROMOTE, 0, k->now_ms) & 1u << GATE_READY;
 }
 
+/* The primary writes meanwhile. */
 static void pass_lag(struct core *k)
 {
+    k->holding.lsn++;
     core_pass(k, core_app(k)->config.max_lag_ms + 1);
 }
 
@@ -65,6 +67,7 @@ TEST_ON(a_raised_limit_counts_for_what_it_has_missed_already, struct core *k)
 
     assert_accepted(b_says(k, true), k);
     assert_accepted(b_says(k, false), k);
+    k->holding.lsn++;
     core_pass(k, 3 * config.max_lag_ms);
     assert_accepted(core_renew(k, true), k);
     core_lose_a(k);
@@ -300,5 +303,19 @@ TEST_ON(renewals_that_are_handed_on_show_that_the_primary_writes, struct core *k
     assert_accepted(b_says(k, false), k);
     assert_false(no(k)); /* the site may be dead */
     assert_accepted(core_renew(k, false), k);
+    assert_true(no(k));
+}
+
+TEST_ON(renewals_without_new_wal_are_no_writes_unless_they_are_handed_on, struct core *k)
+{
+    struct command_renew last;
+
+    assert_accepted(b_says(k, true) && core_renew(k, true) && b_says(k, false), k);
+    core_pass(k, core_app(k)->config.max_lag_ms + 1);
+    assert_accepted(core_renew(k, true), k);
+    assert_false(no(k));
+    last = k->command.renew;
+    core_command(k, COMMAND_RENEW)->renew = last;
+    assert_accepted(core_apply(k), k);
     assert_true(no(k));
 }

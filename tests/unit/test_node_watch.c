@@ -159,6 +159,9 @@ TEST_ON(the_renewals_of_a_primary_that_hangs_are_no_writes, struct core *k)
 {
     int64_t late_us = (int64_t)core_app(k)->config.max_lag_ms * 2000;
 
+    core_app(k)->written_ms -= late_us / 1000;
+    assert_false(withdraws_ready(k, 1, late_us));
+    core_app(k)->written_ms = core_app(k)->renewed_ms;
     for (node_id n = NODE_A; n <= NODE_C; n++)
         assert_accepted(core_opinion(k, n, A, OPINION_FAILED, ROLE_PRIMARY, 1u << KIND_DATABASE), k);
     assert_false(withdraws_ready(k, 1, late_us));
