@@ -137,7 +137,8 @@ static bool attempt_over(struct attempt *a, int64_t now_us)
 
     if (!a->ended) {
         a->late = a->late || (!unwanted && now_us - a->t0_us >= a->deadline_ms * INT64_C(1000));
-        if ((unwanted || a->late || (r->cut_off && a->step == STEP_SWITCH_OFF)) && !a->cancelled) {
+        a->cut_off = a->cut_off || (r->cut_off && a->step == STEP_SWITCH_OFF);
+        if ((unwanted || a->late || a->cut_off) && !a->cancelled) {
             a->cancelled = true;
             r->ops.cancel(r->ops.ctx, a);
         }
@@ -147,6 +148,8 @@ static bool attempt_over(struct attempt *a, int64_t now_us)
         a->phase = ATTEMPT_REPORTING;
         if (!unwanted) {
             judge_late(a);
+            if (a->cut_off && !a->result.ok)
+                text_set(a->result.detail, sizeof a->result.detail, "the agent was stopped: this node knew no leader");
             log_end(a, now_us);
         }
     }

@@ -533,4 +533,6 @@ TEST(a_node_that_is_cut_off_stops_its_fence_agent_and_nothing_else)
     follow();
     assert_int_equal(w->cancel_count, 1);
     assert_false(w->begun[1]->cancelled);
+    follow();
+    assert_non_null(strstr(w->submissions[0].result.result.detail, "knew no leader"));
 }
