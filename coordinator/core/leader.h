@@ -54,8 +54,8 @@ struct leader {
     int64_t heard_us[NODES_MAX]; /* counted time, by member slot; LEADER_NOT_YET: not in this term */
     node_id heard_of[NODES_MAX]; /* the member that heard_us refers to: slots are reused */
     struct leader_detour detours[NODES_MAX];
-    bool
-        hands_on; /* set by the owner: this node has lately handed a renewal on, so another leader may not reach that holder */
+    bool hands_on;          /* see leader_hands_on() */
+    int64_t stays_until_us; /* counted time; until then a better site is no reason to hand over */
     struct leader_count counts[SERVICES_MAX];
     struct leader_run runs[SERVICES_MAX][RUNS_MAX];
     int64_t candidate_us[SERVICES_MAX]; /* counted time, when the running operation last had a candidate, or began */
@@ -77,6 +77,8 @@ void leader_heard(struct leader *l, const struct state *s, node_id node, bool wa
 void leader_unfit(struct leader *l, uint32_t clocks_off, uint32_t links_cut);
 /* A renewal that `from` has sent was admitted. */
 void leader_renewal_came(struct leader *l, const struct state *s, node_id from, const struct command_renew *renew);
+/* Call before leader_transfer_to(). `lately`: this node has handed a silent holder's renewal on, so another leader may not reach that holder. */
+void leader_hands_on(struct leader *l, bool lately);
 void leader_tick(struct leader *l, const struct state *s, int64_t now_us);
 /* The display time for an entry that this leader admits or proposes now. `wall_ms` is the median of the nodes' wall clocks. The result follows it, but within a
  * term runs at between 15/16 and twice the speed of the caller's clock. So a wall clock that jumps ahead and back neither ends every wait at once nor prolongs it. */

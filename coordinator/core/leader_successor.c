@@ -4,8 +4,9 @@
 #include "core/links.h"
 #include "core/membership.h"
 
-#define SETTLED_ELECTIONS 4 /* a new leader leads this many election timeouts before it hands over */
-#define LATE_RENEWALS 2     /* a lease that has missed so many is probably running out */
+#define SETTLED_ELECTIONS 4               /* a new leader leads this many election timeouts before it hands over */
+#define LATE_RENEWALS 2                   /* a lease that has missed so many is probably running out */
+#define STAYS_US (600 * INT64_C(1000000)) /* a link that loses most beats never counts as cut */
 
 /* The node that an operator asked to lead, until that request runs out; 0: none. The log's time stands still while no entry is written; the leader's does not. */
 static node_id wanted_leader(const struct leader *l, const struct state *s)
@@ -97,6 +98,13 @@ void leader_renewal_came(struct leader *l, const struct state *s, node_id from, 
     detour->until_us = l->counted_us + (int64_t)renew->ttl_ms * 1000;
 }
 
+void leader_hands_on(struct leader *l, bool lately)
+{
+    l->hands_on = lately;
+    if (lately)
+        l->stays_until_us = l->counted_us + STAYS_US;
+}
+
 /* A holder that the leader does not reach keeps its lease, but can report no failure and take no order. Gives a node that reaches it and all others; 0: none. */
 static node_id reaches_the_holder(const struct leader *l, const struct state *s)
 {
@@ -144,7 +152,7 @@ node_id leader_transfer_to(const struct leader *l, const struct state *s)
         return 0;
     if (reaches_the_holder(l, s) != 0)
         return reaches_the_holder(l, s);
-    if (slot < 0 || s->members[self].witness)
+    if (slot < 0 || s->members[self].witness || l->counted_us < l->stays_until_us)
         return 0;
     return s->members[slot].witness || state_site_is_primary(s, s->members[self].site) ? best : 0;
 }

@@ -118,7 +118,8 @@ bool verdict_renews_unheard(const struct state *s, const struct service *svc)
 {
     int slot = state_member_slot(s, svc->lease.holder);
 
-    return slot >= 0 && !s->members[slot].heard && s->members[slot].heard_index < svc->lease.renewed_index;
+    return slot >= 0 && !s->members[slot].heard && s->members[slot].heard_index < svc->lease.renewed_index &&
+           s->quorum_index < svc->lease.renewed_index;
 }
 
 bool verdict_fails_unheard(const struct state *s, const struct service *svc)

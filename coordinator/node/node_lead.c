@@ -235,6 +235,6 @@ void node_lead_tick(struct node *n)
     node_drive(n);
     follow_members(n);
     leader_unfit(&n->leader, clocks_unfit(&n->clocks, n->state), links_cut_members(&n->links, n->state));
-    n->leader.hands_on = now_us < n->hands_on_until_us;
+    leader_hands_on(&n->leader, now_us < n->hands_on_until_us);
     hand_over(n, now_us);
 }

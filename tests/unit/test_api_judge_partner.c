@@ -249,4 +249,6 @@ TEST_ON(a_primary_that_fails_while_its_renewals_are_handed_on_is_an_outage, stru
     assert_says(judge(k)->way_out, "members transfer");
     assert_accepted(core_pass_in_log(k, 7000), k);
     assert_true(core_app(k)->outage.lasts);
+    k->state.quorum_index = k->state.applied_index; /* after a cold start that renewal is an old one */
+    assert_null(strstr(judge(k)->way_out, "members transfer"));
 }

@@ -533,9 +533,21 @@ TEST_ON(the_lead_goes_to_the_node_that_keeps_handing_on_a_silent_holders_renewal
     leader_run(k, 60 * SECOND_US);
     assert_int_equal(hand_on_for(k, 9), 0);
     assert_int_equal(hand_on_for(k, 2), NODE_B);
-    leader.hands_on = true;
+    leader_hands_on(&leader, true);
     assert_int_equal(hand_on_for(k, 1), 0);
-    leader.hands_on = false;
+    leader_hands_on(&leader, false);
     leader_unfit(&leader, 0, 1u << state_member_slot(&k->state, NODE_B));
     assert_int_equal(hand_on_for(k, 1), 0);
+}
+
+TEST_ON(the_lead_returns_to_the_witness_only_ten_minutes_later, struct core *k)
+{
+    leader_init(&leader, NODE_B, BEAT_MS, TICK_MS);
+    leader_begin(&leader, 2, false, now_us);
+    leader_hands_on(&leader, true);
+    leader_hands_on(&leader, false);
+    leader_run(k, 590 * SECOND_US);
+    assert_int_equal(hand_on_for(k, 1), 0);
+    leader_run(k, 10 * SECOND_US);
+    assert_int_equal(hand_on_for(k, 1), NODE_C);
 }
