@@ -7,6 +7,7 @@
 #include "core/gates.h"
 #include "core/partner.h"
 #include "core/plan.h"
+#include "core/standby.h"
 
 #define CUT_OFF_ELECTIONS 3
 
@@ -40,10 +41,13 @@ static bool would_lose_too_much(const struct node *n, const struct attempt *a)
 {
     const struct service *svc = &n->state->services[a->service];
     const struct operation *op = &svc->operation;
-    bool must_be_ready = op->kind == OPERATION_FAILOVER || (op->kind == OPERATION_PROMOTE && a->site == op->to &&
-                                                            ((op->overrides >> GATE_READY) & 1u) == 0);
 
-    return a->step == STEP_SEVER && must_be_ready && !partner_fences(svc) && node_missed_too_much(n, a->service);
+    if (a->step != STEP_SEVER || partner_fences(svc) || !node_missed_too_much(n, a->service))
+        return false;
+    if (op->kind != OPERATION_FAILOVER)
+        return op->kind == OPERATION_PROMOTE && a->site == op->to && ((op->overrides >> GATE_READY) & 1u) == 0;
+    /* A further standby that the log knows to be unready is passed over anyway, and its position may show that the target lacks writes. */
+    return a->site == op->to || standby_ready(svc, a->site, state_member_slot(n->state, n->config.self));
 }
 
 static void runner_begin(void *ctx, struct attempt *a)

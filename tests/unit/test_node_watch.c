@@ -443,3 +443,13 @@ TEST_ON(a_server_that_the_fence_stops_is_started_again_only_after_an_abort, stru
     node_server_silent(&n, APP);
     assert_int_equal(count, 1);
 }
+
+TEST_ON(a_further_standby_tells_its_position_once_the_log_knows_that_it_is_not_ready, struct core *k)
+{
+    core_add_c(k);
+    core_lose_a(k);
+    assert_accepted(core_start(k, OPERATION_FAILOVER, C, 0), k);
+    assert_false(severs(k, INT64_MAX));
+    assert_accepted(core_ready(k, B, false), k);
+    assert_true(severs(k, INT64_MAX));
+}
