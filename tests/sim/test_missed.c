@@ -81,6 +81,10 @@ TEST(the_log_counts_renewals_that_are_handed_on)
 {
     for (uint64_t seed = 1; seed <= CASES; seed++) {
         struct world *w = begin(seed);
+        command_clear(w->scratch, COMMAND_LEAD); /* else the lead would go to the node that hands them on */
+        w->scratch->lead.node = w->nodes[2]->id;
+        (void)world_operator(w);
+        world_run(w, 5 * SIM_US_PER_S);
         for (unsigned host = 2; host < 5; host++)
             cut_primary_from(w, host);
         service(w)->servers[0].firewalled = true;
