@@ -177,9 +177,8 @@ static void judge_stand_in(const struct state *s, const struct service *svc, sit
             rival, rival_is_open(s, svc, site) ? "takes" : "may have taken", primary);
     api_way_out(out,
                 "to keep %s: %sfollow \"Breaking the glass\" in docs/lease_guard.md; to give its writes up: stop its "
-                "PostgreSQL, "
-                "remove its lease_guard.break_glass, coordctl pause %s, coordctl resume %s",
-                rival, service_site_heard(s, svc, site) ? "" : "start its coordd, and ", name, name);
+                "PostgreSQL, remove its lease_guard.break_glass, coordctl pause %s; then status says when to resume",
+                rival, service_site_heard(s, svc, site) ? "" : "start its coordd, and ", name);
 }
 
 bool api_judge_rival(const struct state *s, const struct service *svc, struct api_judgement *out)

@@ -252,3 +252,18 @@ TEST_ON(a_primary_that_fails_while_its_renewals_are_handed_on_is_an_outage, stru
     k->state.quorum_index = k->state.applied_index; /* after a cold start that renewal is an old one */
     assert_null(strstr(judge(k)->way_out, "members transfer"));
 }
+
+TEST_ON(giving_a_stand_in_up_does_not_advise_a_resume_that_could_stop_writes, struct core *k)
+{
+    core_app(k)->views[B].rival = core_app(k)->views[B].stands_in = true;
+    assert_says(judge(k)->way_out, "coordctl pause app; then status says when to resume");
+}
+
+TEST_ON(a_node_without_a_leader_gives_no_advice_about_a_move_that_may_be_over, struct core *k)
+{
+    struct api_judgement out;
+
+    core_begin_failover(k);
+    api_judge(&k->state, APP, &(struct api_promises){ .leaderless = true }, k->now_ms, &out);
+    assert_says(out.way_out, "coordctl status at another node");
+}
