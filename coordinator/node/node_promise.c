@@ -152,16 +152,16 @@ static void on_handed_on(void *ctx, enum status status, const struct outcome *ou
 /* The holder reaches this node and not the leader. */
 static void hand_on(struct node *n, node_id from, const struct promise_ask *ask)
 {
+    /* Until the next renewal, and until the beats can have shown the link that is cut. */
+    int64_t lasts_ms =
+        n->state->services[ask->renew.service].lease.ttl_ms + 2 * LINK_CUT_BEATS * (int64_t)n->config.beat_ms;
     struct handed_on *r = malloc(sizeof *r);
     struct command c;
 
     ASSERT(r != NULL);
     *r = (struct handed_on){ n, from, { ask->renew.service, ask->token, ask->renew.epoch, PROMISE_RENEWED } };
-    if (!state_heard(n->state,
-                     from)) /* until the next renewal, and until the beats can have shown the link that is cut */
-        n->hands_on_until_us = node_now_us(n) + (n->state->services[ask->renew.service].lease.ttl_ms +
-                                                 2 * LINK_CUT_BEATS * (int64_t)n->config.beat_ms) *
-                                                    1000;
+    if (!state_heard(n->state, from))
+        n->hands_on_until_us = node_now_us(n) + lasts_ms * 1000;
     command_clear(&c, COMMAND_RENEW);
     c.renew = ask->renew;
     node_submit(n, &c, ask->renew.ttl_ms, on_handed_on, r);

@@ -453,3 +453,16 @@ TEST_ON(a_further_standby_tells_its_position_once_the_log_knows_that_it_is_not_r
     assert_accepted(core_ready(k, B, false), k);
     assert_true(severs(k, INT64_MAX));
 }
+
+TEST_ON(the_runner_is_cut_off_after_three_election_timeouts_without_a_leader, struct core *k)
+{
+    static struct node n = { .ports.now_us = one_hour_us };
+
+    n.state = &k->state;
+    n.leader_known_us = one_hour_us(NULL) - 3 * (int64_t)k->state.election_ms * 1000;
+    node_turn(&n);
+    assert_false(n.runner.cut_off);
+    n.leader_known_us--;
+    node_turn(&n);
+    assert_true(n.runner.cut_off);
+}
