@@ -120,10 +120,11 @@ static void end_here(void *ctx, bool defect)
 static bool look(void *ctx, service_id service, site_id site, struct node_look *out)
 {
     struct daemon *d = ctx;
+    const struct sight *sight = prober_sight(d->prober, service, site);
 
-    out->config_version = prober_config_version(d->prober);
-    out->unnoticed_us = prober_unnoticed_us(d->prober, service, site);
-    return prober_opinion(d->prober, service, site, &out->opinion, &out->measured);
+    if (sight != NULL)
+        *out = node_look_of(&d->node, sight, prober_config_version(d->prober));
+    return sight != NULL;
 }
 
 static void begin_step(void *ctx, struct attempt *a)

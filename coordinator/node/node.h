@@ -21,6 +21,7 @@
 #include "core/leader.h"
 #include "core/links.h"
 #include "core/rejoin.h"
+#include "core/sight.h"
 #include "io/refusals.h"
 #include "node/holder.h"
 #include "node/promise.h"
@@ -225,6 +226,8 @@ void node_server_hung_up(struct node *n, service_id service);
 void node_server_started(struct node *n, service_id service);
 /* ports.restart has looked for the break-glass file in the server's directory. */
 void node_server_glass(struct node *n, service_id service, bool found);
+/* The answer of ports.look. */
+struct node_look node_look_of(const struct node *n, const struct sight *sight, uint64_t config_version);
 /* The answers to ports.is_old and ports.rejoin. One that the service at this place does not wait for is ignored.
  * `directory` is where an old server lies; 0: an unfinished rejoin has moved it away or has left a standby in it, and goes on. */
 void node_server_is_old(struct node *n, service_id service, bool old, directory_id directory);

@@ -16,6 +16,14 @@
 
 /* --- opinions --- */
 
+struct node_look node_look_of(const struct node *n, const struct sight *sight, uint64_t config_version)
+{
+    return (struct node_look){ .opinion = observer_opinion(&sight->observer),
+                               .measured = observer_measured(&sight->observer),
+                               .unnoticed_us = sight_unnoticed_us(sight, node_now_us(n)),
+                               .config_version = config_version };
+}
+
 /* A function of its own: a command takes 84 KiB of stack, and a hardened build touches every page of a frame
  * at each call. */
 static void submit_opinion(struct node *n, service_id service, site_id site, const struct node_look *look)

@@ -118,20 +118,9 @@ void prober_on_state(struct prober *p)
     }
 }
 
-bool prober_opinion(const struct prober *p, service_id service, site_id site, struct opinion *out, bool *measured)
+const struct sight *prober_sight(const struct prober *p, service_id service, site_id site)
 {
-    const struct target *t = p->targets[service][site];
-
-    if (t == NULL)
-        return false;
-    *out = target_opinion(t);
-    *measured = target_measured(t);
-    return true;
-}
-
-int64_t prober_unnoticed_us(const struct prober *p, service_id service, site_id site)
-{
-    return p->targets[service][site] != NULL ? target_unnoticed_us(p->targets[service][site]) : 0;
+    return p->targets[service][site] != NULL ? target_sight(p->targets[service][site]) : NULL;
 }
 
 const char *prober_blind(const struct prober *p, service_id service, site_id site)

@@ -39,9 +39,8 @@ struct prober; /* opaque */
 struct prober *prober_create(const struct prober_config *config);
 /* The applied state changed: follows the configuration and the primary. Cheap when neither did. */
 void prober_on_state(struct prober *p);
-/* False: this (service, site) is not looked at. `measured`: observer_measured(). */
-bool prober_opinion(const struct prober *p, service_id service, site_id site, struct opinion *out, bool *measured);
-int64_t prober_unnoticed_us(const struct prober *p, service_id service, site_id site); /* sight_unnoticed_us() */
+/* What the looks at that server have shown. NULL: it is not looked at. Valid until the loop goes on. */
+const struct sight *prober_sight(const struct prober *p, service_id service, site_id site);
 /* Why this node cannot probe the database at that site, and the fix. NULL: it can, or does not look there. Valid until the loop goes on. */
 const char *prober_blind(const struct prober *p, service_id service, site_id site);
 /* Why a login of this service's probes, which works now, would fail after a restart of coordd; and the fix. NULL: none would. Valid until the loop goes on. */

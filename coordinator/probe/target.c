@@ -524,9 +524,9 @@ void target_primary_changed(struct target *t)
     report(t);
 }
 
-struct opinion target_opinion(const struct target *t)
+const struct sight *target_sight(const struct target *t)
 {
-    return t->reported;
+    return &t->sight;
 }
 
 const char *target_blind(const struct target *t)
@@ -573,14 +573,4 @@ bool target_lag(const struct target *t, struct prober_lag *out)
     out->ms = written_ms > seen_ms ? written_ms - seen_ms : 0;
     out->current = t->sight.shared->primary_read && t->sight.observer.looks[LOOK_READ_PERSISTENT].is != LOOK_FAILED;
     return true;
-}
-
-bool target_measured(const struct target *t)
-{
-    return observer_measured(&t->sight.observer);
-}
-
-int64_t target_unnoticed_us(const struct target *t)
-{
-    return sight_unnoticed_us(&t->sight, clock_now_us());
 }

@@ -29,7 +29,7 @@ bool target_follows(struct target *t, const struct service *svc);
 /* The service has another primary: forgets the looks that are made only at a primary. */
 void target_primary_changed(struct target *t);
 
-struct opinion target_opinion(const struct target *t);
+const struct sight *target_sight(const struct target *t);
 /* Why the probes cannot test the database, and the fix; NULL: they can. */
 const char *target_blind(const struct target *t);
 const char *target_secret_flaw(const struct target *t); /* prober_secret_flaw() */
@@ -39,7 +39,5 @@ const struct postgres_setup *target_setup(const struct target *t);
 int64_t target_refused_ms(const struct target *t);
 const char *target_refused_why(const struct target *t);          /* prober_refused_why() */
 bool target_lag(const struct target *t, struct prober_lag *out); /* prober_lag() */
-bool target_measured(const struct target *t);                    /* observer_measured() */
-int64_t target_unnoticed_us(const struct target *t);             /* sight_unnoticed_us() */
 
 #endif

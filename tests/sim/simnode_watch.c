@@ -46,10 +46,7 @@ bool simnode_look(void *ctx, service_id service, site_id site, struct node_look 
 {
     const struct watch *watch = watch_of(ctx, service, site);
 
-    *out = (struct node_look){ .opinion = observer_opinion(&watch->sight.observer),
-                               .measured = observer_measured(&watch->sight.observer),
-                               .unnoticed_us = sight_unnoticed_us(&watch->sight, simnode_now_us(watch->node)),
-                               .config_version = watch->config_version };
+    *out = node_look_of(&watch->node->node, &watch->sight, watch->config_version);
     return true;
 }
 

@@ -74,11 +74,8 @@ static const struct state *applied_state(void *ctx)
 
 static void on_opinion(void *ctx, service_id service, site_id site)
 {
-    struct opinion opinion;
-    bool measured;
-
     (void)ctx;
-    assert_true(prober_opinion(w->prober, service, site, &opinion, &measured)); /* may be asked at once */
+    assert_non_null(prober_sight(w->prober, service, site)); /* may be asked at once */
     w->opinion_count++;
 }
 
@@ -264,11 +261,10 @@ void answer(struct fake *f, enum probe_outcome outcome, const struct postgres_vi
 
 struct opinion opinion_of(unsigned site_number)
 {
-    struct opinion opinion;
-    bool measured;
+    const struct sight *sight = prober_sight(w->prober, 0, (site_id)site_number);
 
-    assert_true(prober_opinion(w->prober, 0, (site_id)site_number, &opinion, &measured));
-    return opinion;
+    assert_non_null(sight);
+    return observer_opinion(&sight->observer);
 }
 
 bool primary_is_up(void)

@@ -85,15 +85,12 @@ TEST(another_place_is_looked_at_anew_while_old_looks_are_under_way)
 
 TEST(a_removed_service_is_not_looked_at_and_its_successor_inherits_nothing)
 {
-    struct opinion opinion;
-    bool measured;
-
     begin();
     run_until(primary_is_up, "an opinion");
     assert_int_equal(prober_primary_lsn(w->prober, 0), 5000);
     w->state.services[0].present = false;
     apply_config();
-    assert_false(prober_opinion(w->prober, 0, 0, &opinion, &measured));
+    assert_null(prober_sight(w->prober, 0, 0));
     assert_int_equal(prober_primary_lsn(w->prober, 0), 0);
     service_add();
     (void)text_copy(w->state.services[0].config.name, NAME_MAX_BYTES, "other");
