@@ -46,7 +46,8 @@ struct data_dir_state {
     bool restores; /* a person is restoring a backup here */
     /* The last server was not shut down in order: it left postmaster.pid, its control file shows no shutdown, or the machine has booted since. */
     bool broke_off;
-    bool glass_broken; /* lease_guard.break_glass: no lease binds a server that starts here */
+    bool glass_broken;       /* lease_guard.break_glass: no lease binds a server that starts here */
+    uint32_t glass_timeline; /* on which that server would take writes; 0: the glass is whole, or it is a standby */
     /* PATH.rejoining exists: a rejoin is under way or was interrupted. Also set with an error, since a rejoin moves the directory away. */
     bool rejoining;
     bool boxed_in;                   /* no rejoin could make that directory; after every order */

@@ -1,8 +1,11 @@
 #include "fencing/data_dir_signs.h"
 
+#include <dirent.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -68,6 +71,27 @@ static bool restores(const char *directory)
              (control.state == CONTROL_IN_ARCHIVE_RECOVERY || control.state == CONTROL_STANDBY_SHUT_DOWN)));
 }
 
+/* The control file names a new timeline only after its first checkpoint, which may take minutes. */
+static uint32_t newest_timeline(const char *directory)
+{
+    char path[PATH_MAX], *rest;
+    uint32_t newest = 1; /* it has no history file */
+    DIR *wal;
+
+    (void)snprintf(path, sizeof path, "%s/pg_wal", directory);
+    wal = opendir(path);
+    if (wal == NULL)
+        return newest; /* no server starts here */
+    for (const struct dirent *file = readdir(wal); file != NULL; file = readdir(wal)) {
+        uint32_t timeline = (uint32_t)strtoul(file->d_name, &rest, 16);
+
+        if (strcmp(rest, ".history") == 0 && timeline > newest)
+            newest = timeline;
+    }
+    (void)closedir(wal);
+    return newest;
+}
+
 /* Each orderly shutdown writes the control file; the wall clock is good enough to tell
  * whether the machine has booted since. */
 void data_dir_signs(const char *directory, bool has_lock, struct data_dir_state *state)
@@ -86,4 +110,5 @@ void data_dir_signs(const char *directory, bool has_lock, struct data_dir_state 
         state->broke_off = false; /* no standby has written that: a primary is being copied here */
     state->restores = !state->standby && restores(directory);
     state->glass_broken = has_file(directory, "lease_guard.break_glass", &file);
+    state->glass_timeline = state->glass_broken && !state->standby ? newest_timeline(directory) : 0;
 }

@@ -158,7 +158,7 @@ static void on_looked(void *ctx, const struct data_dir_state *state, const struc
 
     s->look = NULL;
     if (s->config.glass != NULL)
-        s->config.glass(s->config.ctx, err == NULL && state->glass_broken);
+        s->config.glass(s->config.ctx, err == NULL && state->glass_broken, err == NULL ? state->glass_timeline : 0);
     if (err == NULL && waits_too_long(s, state) && s->kills++ < KILLS_MAX) {
         look(s, DATA_DIR_STOP);
     } else if (err != NULL) {

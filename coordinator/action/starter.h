@@ -18,8 +18,9 @@ struct starter_config { /* all borrowed until closed */
     const char *service, *site, *data_dir, *bin_dir;
     const struct allowed_program *program;
     void *ctx;
-    void (*started)(void *ctx);           /* the program ended well */
-    void (*glass)(void *ctx, bool found); /* each look tells whether the break-glass file is there; may be NULL */
+    void (*started)(void *ctx); /* the program ended well */
+    /* After each look, with glass_broken and glass_timeline of struct data_dir_state; may be NULL. */
+    void (*glass)(void *ctx, bool found, uint32_t timeline);
 };
 
 struct starter; /* opaque */

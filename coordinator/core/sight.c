@@ -183,6 +183,8 @@ bool sight_take(struct sight *s, const struct service *svc, const struct look_be
     enum look look = begun->look;
     bool ok = result->outcome == PROBE_OK;
 
+    if (look == LOOK_READ_PERSISTENT)
+        s->read = ok && !s->another;
     if (result->put_off) {
         end_old_failure(s, look, result, &svc->lease);
         return false;
@@ -191,7 +193,7 @@ bool sight_take(struct sight *s, const struct service *svc, const struct look_be
     if (look == LOOK_READ_FRESH)
         s->another = sight_is_another(svc, result);
     if (look == LOOK_READ_PERSISTENT && s->site == s->shared->primary)
-        s->shared->primary_read = ok && !s->another;
+        s->shared->primary_read = s->read;
     if (look == LOOK_READ_PERSISTENT)
         s->observer.glass_timeline = ok && !sight_is_another(svc, result) ? view->glass_timeline : 0;
     if (s->another) {

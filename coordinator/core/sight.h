@@ -71,6 +71,7 @@ struct sight {
     site_id site;
     struct observer observer;
     bool another;          /* the server holds another database than the service's */
+    bool read;             /* the last read has succeeded; otherwise the role is that of an earlier one */
     uint64_t received_lsn; /* a standby's, as last seen; 0: none */
     uint64_t replayed_lsn; /* likewise */
     bool replay_keeps_up;  /* when the standby last received or replayed something, it replayed nearly all */

@@ -284,12 +284,12 @@ static void on_started(void *ctx)
         node_server_started(&guard->daemon->node, service_of(guard));
 }
 
-static void on_glass(void *ctx, bool found)
+static void on_glass(void *ctx, bool found, uint32_t timeline)
 {
     struct daemon_guard *guard = ctx;
 
     if (service_of(guard) != SERVICE_NONE)
-        node_server_glass(&guard->daemon->node, service_of(guard), found);
+        node_server_glass(&guard->daemon->node, service_of(guard), found, timeline);
 }
 
 static void on_hung_up(void *ctx)

@@ -42,6 +42,7 @@ enum node_message {
 struct node_look { /* what this node's probes say of one site of a service */
     struct opinion opinion;
     bool measured;           /* the lag was measured in this life of the process */
+    bool read;               /* as in struct sight */
     int64_t unnoticed_us;    /* sight_unnoticed_us() */
     uint64_t config_version; /* the configuration that the probes used */
 };
@@ -126,7 +127,9 @@ struct node_service {                /* of one service, in this life of the proc
     unsigned restart_count;
     int64_t restarted_us[RESTARTS_MAX];
     int64_t restart_us;
-    bool glass_file; /* as of the last look, which is made while the guard is silent and the service enforced */
+    bool glass_file;         /* as of the last look, which is made while the guard is silent and the service enforced */
+    uint32_t glass_timeline; /* of the same look */
+    bool glass_told;         /* that timeline is no news to the log */
     /* The same server as an old primary. */
     enum rejoin_phase rejoin;
     unsigned rejoins_failed; /* in a row */
@@ -224,8 +227,9 @@ int64_t node_stamp_ms(struct node *n);
 void node_server_hung_up(struct node *n, service_id service);
 /* ports.restart has just started the server. */
 void node_server_started(struct node *n, service_id service);
-/* ports.restart has looked for the break-glass file in the server's directory. */
-void node_server_glass(struct node *n, service_id service, bool found);
+/* ports.restart has looked for the break-glass file in the server's directory. `timeline`: on which a server would take writes
+ * with that file; 0: there is no file, or it would be a standby. */
+void node_server_glass(struct node *n, service_id service, bool found, uint32_t timeline);
 /* The answer of ports.look. */
 struct node_look node_look_of(const struct node *n, const struct sight *sight, uint64_t config_version);
 /* The answers to ports.is_old and ports.rejoin. One that the service at this place does not wait for is ignored.

@@ -20,6 +20,7 @@ struct node_look node_look_of(const struct node *n, const struct sight *sight, u
 {
     return (struct node_look){ .opinion = observer_opinion(&sight->observer),
                                .measured = observer_measured(&sight->observer),
+                               .read = sight->read,
                                .unnoticed_us = sight_unnoticed_us(sight, node_now_us(n)),
                                .config_version = config_version };
 }
@@ -75,12 +76,33 @@ static void count_missed(struct node *n, service_id service, struct node_look *o
         own->opinion.ready = false;
 }
 
+/* The node beside a stand-in needs no login to find it: the guard tells, or the directory of a stopped server. The directory is reported only once, since the log takes
+ * the report for an open server. 0: this node knows of no broken glass. */
+static uint32_t own_glass_timeline(struct node *n, service_id service, site_id site)
+{
+    const struct service *svc = &n->state->services[service];
+    const struct holder_service *guard = &n->holder.services[service];
+    struct node_service *own = &n->services[service];
+
+    if (!service_enforced(svc) || svc->views[site].stands_in ||
+        service_own_opinion(n->state, svc, site)->obstacle == OBSTACLE_GLASS_FILE)
+        own->glass_told = true;
+    if (svc->views[site].executor != n->config.self || site == svc->primary || holder_doubts(&n->holder, service))
+        return 0;
+    if (guard->silences > 0)
+        return own->glass_told ? 0 : own->glass_timeline;
+    return guard->obstacle == OBSTACLE_OPEN && guard->identity.system == svc->mark.system ? guard->timeline : 0;
+}
+
 /* A stand-in may stop before there is a leader to tell. What the probes have found of it is kept until the log has it. */
 static void note_finding(struct node *n, service_id service, site_id site, struct opinion *now)
 {
     const struct service *svc = &n->state->services[service];
     struct opinion *found = &n->services[service].found[site];
+    uint32_t timeline = site == state_site(n->state, n->config.site) ? own_glass_timeline(n, service, site) : 0;
 
+    if (mark_branched(&svc->mark, timeline))
+        now->glass_timeline = timeline;
     if (now->glass_timeline == 0 && now->role == ROLE_PRIMARY && mark_branched(&svc->mark, found->glass_timeline) &&
         !svc->views[site].stands_in && service_opinion(n->state, svc, site, n->config.self)->glass_timeline == 0)
         now->glass_timeline = found->glass_timeline;
@@ -102,6 +124,9 @@ void node_look_changed(struct node *n, service_id service, site_id site)
         return; /* it would repeat what an old snapshot says */
     if (!now.measured)
         now.opinion.ready = view->opinions[slot].ready; /* the primary may be dead: what was true before stands */
+    /* Probes that cannot log in repeat the role from before the promotion, which would make the log forget the rival. */
+    if (view->rival && !now.read && now.opinion.role == ROLE_STANDBY)
+        now.opinion.role = ROLE_UNKNOWN;
     /* The first WAL after the gap must not revive a measurement from before it. */
     if (view->behind && now.opinion.streaming)
         now.opinion.ready = false;

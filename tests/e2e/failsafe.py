@@ -170,6 +170,28 @@ def a_primary_that_returns_beside_a_stand_in_stays_closed(stage: Stage) -> None:
     stage.counts(lost=0)
 
 
+@scenario(suite="on-call", restarts=True)
+def a_stand_in_that_has_lost_power_is_found_by_its_directory(stage: Stage) -> None:
+    lab, server = stage.lab, stage.lab.server("site-b")
+    lab.replicate("sync_degradable")
+    lab.c.kill()
+    lab.with_nothing_under_way(lab.a.kill)
+    break_glass(server)
+    server.execute("SELECT pg_promote()")
+    lab.b.kill()
+    time.sleep(13)  # the primary counts as away after its ttl and 10 s
+    for name in ("b1", "c1"):
+        lab.node(name).start()
+    lab.await_leader()
+    stage.await_health("critical", "site-b may have taken writes")
+    lab.server("site-a").start()
+    client = lab.sql_writer("site-a", threads=1)
+    lab.node("a1").start()
+    time.sleep(3 * TTL_US / 1e6)
+    stage.await_health("critical", "gets no lease until you choose")
+    stage.expect_writes(client.stop() > 0 and not client.acks(), "site-a has acknowledged nothing")
+
+
 @scenario(suite="on-call")
 def a_person_may_choose_the_primary_over_its_stand_in(stage: Stage) -> None:
     node = stage.lab.node("c1")

@@ -408,6 +408,21 @@ BY_STAND_IN = {
         (
             ('coordinator/node/node_promise.c', 'if (!node_knows_leader(n) && node_finds_stand_in(n, ask->renew.service))', 'if (0)'),
         )),
+    'glass_file_unreported': Mutant(
+        'the directory of a stopped stand-in is not reported',
+        (
+            ('coordinator/node/node_watch.c', 'own->glass_told ? 0 : own->glass_timeline', '0'),
+        )),
+    'open_guard_unreported': Mutant(
+        'a stand-in is found only by a login',
+        (
+            ('coordinator/node/node_watch.c', 'guard->obstacle == OBSTACLE_OPEN &&', 'false &&'),
+        )),
+    'old_role_repeated': Mutant(
+        'probes that cannot log in make the log forget a stand-in',
+        (
+            ('coordinator/node/node_watch.c', 'view->rival && !now.read', 'false'),
+        )),
     'late_report_ignored': Mutant(
         'a primary that renews before the stand-in is reported stays open',
         (

@@ -174,6 +174,7 @@ static void start(struct server *s, bool break_glass)
     if (s->half_written)
         return;
     s->running = true;
+    s->glass_file = false;
     s->ended = false;
     s->connection++;
     if (s->in_recovery || s->acknowledged_lsn > s->wal.lsn) /* an older copy */

@@ -56,6 +56,8 @@ struct server {
     struct wal promoted_at; /* where this life has left recovery by a promotion; zeros: it has not */
     bool lagging;           /* hears how far the primary is, and receives nothing of it */
     bool firewalled;        /* serves its own host only; the node beside it is still reached */
+    bool refuses_probes;    /* their login; the clients get in */
+    bool glass_file;        /* left in the directory of a stopped one */
     bool severed;           /* by level: survives a restart */
     /* By a person who vouched for it. It does not start as a primary while a promotion may depend on that. */
     bool switched_off;

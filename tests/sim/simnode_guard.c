@@ -183,6 +183,7 @@ static void port_restart(void *ctx, service_id service, bool primary)
     struct server *s = simnode_server(n, service);
     struct restart *r;
 
+    node_server_glass(&n->node, service, s->glass_file, s->glass_file ? s->wal.timeline : 0);
     if (s->running || s->host_dead || s->switched_off || !(primary || s->in_recovery) ||
         !sim_chance(n->world->sim, RESTART_PPM))
         return;

@@ -21,7 +21,7 @@ struct look_request {
 struct look_reply {
     struct look_request request;
     struct postgres_view view;
-    enum probe_outcome canary;
+    enum probe_outcome read, canary;
     bool application;
 };
 
@@ -80,7 +80,7 @@ static void look_ended(struct watch *watch, struct look_slot *slot, const struct
     static const struct look_reply failure = { .canary = PROBE_FAILED };
     struct simnode *n = watch->node;
     const struct service *svc = service_of(n, watch->service);
-    enum probe_outcome read = reply != NULL ? PROBE_OK : PROBE_FAILED;
+    enum probe_outcome read = reply != NULL ? reply->read : PROBE_FAILED;
 
     slot->open = false;
     if (svc == NULL || n->fatal)
@@ -138,7 +138,8 @@ static void on_request(void *receiver, unsigned from, const void *data, size_t s
     ASSERT(size_bytes == sizeof(struct look_request));
     reply.application = s->application;
     reply.canary = PROBE_NEUTRAL;
-    if (reply.request.canary && server_write(s)) {
+    reply.read = s->refuses_probes ? PROBE_NEUTRAL : PROBE_OK;
+    if (reply.request.canary && !s->refuses_probes && server_write(s)) {
         s->wal.canary_ms[reply.request.node] = reply.request.wall_ms;
         reply.canary = PROBE_OK;
     }

@@ -122,6 +122,44 @@ TEST(a_stand_in_that_has_stopped_before_the_majority_is_back_is_remembered)
     }
 }
 
+TEST(a_stand_in_whose_node_has_restarted_too_is_found_by_its_directory)
+{
+    for (uint64_t seed = 1; seed <= CASES; seed++) {
+        struct world *w = begin(seed, 2, 3);
+        site_kill(w, 0);
+        promote_under_glass(w);
+        site_kill(w, 1);
+        site_start(w, 1);
+        server_kill(&service(w)->servers[1]);
+        service(w)->servers[1].glass_file = true;
+        site_start(w, 0);
+        EXPECT(w, stays_closed(w, 4 * TTL_US) && reported(w));
+        EXPECT(w, !rival_is_open(w->nodes[0]->node.state, world_service(service(w)), 1));
+        server_start_with_broken_glass(&service(w)->servers[1]);
+        choose_and_end(w, seed % 2);
+    }
+}
+
+TEST(a_stand_in_that_lets_no_probe_in_is_found_by_its_guard_and_not_forgotten)
+{
+    for (uint64_t seed = 1; seed <= CASES; seed++) {
+        struct world *w = begin(seed, 2, 3);
+        struct server *stand_in = &service(w)->servers[1];
+        stand_in->refuses_probes = true;
+        site_kill(w, 0);
+        promote_under_glass(w);
+        site_start(w, 0);
+        EXPECT(w, stays_closed(w, 4 * TTL_US) && reported(w));
+        server_kill(stand_in);
+        server_start(stand_in);
+        EXPECT(w, stays_closed(w, 4 * TTL_US) && reported(w));
+        stand_in->refuses_probes = false;
+        server_kill(stand_in);
+        server_start_with_broken_glass(stand_in);
+        choose_and_end(w, seed % 2);
+    }
+}
+
 /* Its node has seen no entry since the cut, so only its own clock tells that the primary was away. */
 TEST(a_primary_that_finds_the_stand_in_before_a_leader_acknowledges_nothing)
 {

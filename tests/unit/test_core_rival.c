@@ -187,6 +187,15 @@ TEST_ON(a_primary_that_has_long_served_is_not_stopped, struct core *k)
     assert_refused(core_renew(k, true), k);
 }
 
+TEST_ON(a_new_primary_was_not_away_however_long_its_promotion_took, struct core *k)
+{
+    core_ready_to_promote(k);
+    assert_accepted(core_promote(k, B), k);
+    core_pass(k, LONG_MS);
+    assert_accepted(core_renew(k, true), k);
+    assert_int_equal(core_app(k)->returned_ms, 0);
+}
+
 TEST_ON(a_file_that_was_forgotten_at_an_old_primary_stops_nobody, struct core *k)
 {
     core_pass(k, LONG_MS);

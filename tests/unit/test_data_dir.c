@@ -176,6 +176,31 @@ TEST(what_lies_there_tells_how_the_last_server_ended)
     untouch("global");
 }
 
+TEST(the_timeline_under_broken_glass_is_that_of_the_newest_history_file)
+{
+    static const struct {
+        const char *file;
+        uint32_t timeline;
+    } added[] = { { "pg_wal/00000002.history", 0 },
+                  { "lease_guard.break_glass", 2 },
+                  { "pg_wal/0000001A.history", 26 },
+                  { "pg_wal/000000010000000000000099", 26 },
+                  { "standby.signal", 0 } };
+    struct data_dir_state found;
+    char wal[120];
+
+    (void)snprintf(wal, sizeof wal, "%s/pg_wal", folder);
+    assert_int_equal(mkdir(wal, 0700), 0);
+    for (size_t i = 0; i < sizeof added / sizeof added[0]; i++) {
+        touch(added[i].file);
+        data_dir_signs(folder, false, &found);
+        assert_int_equal(found.glass_timeline, added[i].timeline);
+    }
+    for (size_t i = 0; i < sizeof added / sizeof added[0]; i++)
+        untouch(added[i].file);
+    untouch("pg_wal");
+}
+
 /* A limit on the size of files stands in for a full disk: the file is created, and its text is refused. */
 TEST(a_seal_that_finds_no_room_makes_no_standby)
 {
