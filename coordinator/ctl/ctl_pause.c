@@ -1,5 +1,7 @@
 /* A pause, and mode shadow, hold from their log entry on. But the primary's node lifts the deadline only at its next renewal, and a script may stop that
- * node as soon as coordctl has ended. So both wait for the node. A primary that is lost does not make the command fail. */
+ * node as soon as coordctl has ended. So both wait for the node. A primary that is lost does not make the command fail.
+ *
+ * resume waits too: until the node reports that the lease is enforced again, a failover would need a person. */
 #include "ctl/ctl.h"
 
 #include "io/clock.h"
@@ -12,13 +14,22 @@
 enum holder_answer {
     HOLDER_CONFIRMED,
     HOLDER_LOST,    /* its lease has ended */
-    HOLDER_UNKNOWN, /* it may still write under its deadline */
+    HOLDER_UNKNOWN, /* it may not know of the change */
 };
 
 static bool is_informed(const struct json_t *service)
 {
     return (json_look_bool(service, "paused") || ctl_is(service, "mode", "shadow")) &&
            json_look_bool(json_look(service, "lease"), "holder_informed");
+}
+
+static bool is_resumed(const struct json_t *service)
+{
+    const struct json_t *lease = json_look(service, "lease");
+    bool stays_open = !json_look_bool(service, "armed") || ctl_is(service, "mode", "shadow");
+
+    return !json_look_bool(service, "paused") && json_look_bool(lease, "holder_informed") &&
+           (stays_open || ctl_is(lease, "enforcement", "lease_guard"));
 }
 
 static bool is_entering_shadow(const struct json_t *service)
@@ -29,7 +40,7 @@ static bool is_entering_shadow(const struct json_t *service)
 
 /* Waits for one renewal more than the first that is informed. That one may be from before a restart of PostgreSQL, and the node clears
  * synchronous_standby_names only after it. */
-static enum holder_answer await_renewals(const struct ctl *ctl, const char *path)
+static enum holder_answer await_renewals(const struct ctl *ctl, const char *path, bool resumes)
 {
     int64_t t0_us = clock_now_us(), first_index = 0;
 
@@ -37,7 +48,8 @@ static enum holder_answer await_renewals(const struct ctl *ctl, const char *path
         struct json_t *service = ctl_try_get(ctl, path);
         const struct json_t *lease = json_look(service, "lease");
         int64_t waited_ms = (clock_now_us() - t0_us) / 1000, limit_ms = 2 * ctl_number(lease, "ttl_ms", 0);
-        int64_t index = is_informed(service) ? ctl_number(lease, "renewed_index", 0) : 0;
+        bool informed = resumes ? is_resumed(service) : is_informed(service);
+        int64_t index = informed ? ctl_number(lease, "renewed_index", 0) : 0;
         bool done = ctl_is(lease, "state", "none") || (first_index != 0 && index > first_index);
         bool may_come = ctl_is(lease, "state", "live") && waited_ms < limit_ms;
         bool lost = lease != NULL && !ctl_is(lease, "state", "live");
@@ -54,17 +66,15 @@ static enum holder_answer await_renewals(const struct ctl *ctl, const char *path
     }
 }
 
-static int await_holder(const struct ctl *ctl, const char *path, const char *name)
+static int await_holder(const struct ctl *ctl, const char *path, const char *name, bool resumes)
 {
     enum holder_answer answer;
 
     (void)fflush(ctl->out);
-    answer = await_renewals(ctl, path);
+    answer = await_renewals(ctl, path, resumes);
     if (answer != HOLDER_CONFIRMED)
-        (void)fprintf(ctl->err,
-                      "coordctl: the primary's node has not confirmed, so writes may still stop with the lease: "
-                      "coordctl status %s\n",
-                      name);
+        (void)fprintf(ctl->err, "coordctl: the primary's node has not confirmed, so %s: coordctl status %s\n",
+                      resumes ? "a failover may still need a person" : "writes may still stop with the lease", name);
     return answer == HOLDER_UNKNOWN ? CTL_TIMED_OUT : CTL_OK;
 }
 
@@ -72,7 +82,14 @@ int ctl_pause(const struct ctl *ctl)
 {
     int exit_code = ctl_service_action(ctl);
 
-    return exit_code == CTL_OK ? await_holder(ctl, ctl_service_path(ctl, "").text, ctl->service) : exit_code;
+    return exit_code == CTL_OK ? await_holder(ctl, ctl_service_path(ctl, "").text, ctl->service, false) : exit_code;
+}
+
+int ctl_resume(const struct ctl *ctl)
+{
+    int exit_code = ctl_service_action(ctl);
+
+    return exit_code == CTL_OK ? await_holder(ctl, ctl_service_path(ctl, "").text, ctl->service, true) : exit_code;
 }
 
 int ctl_await_shadow(const struct ctl *ctl)
@@ -96,7 +113,7 @@ int ctl_await_shadow(const struct ctl *ctl)
             continue;
         now = waited ? ctl_try_get(ctl, path.text) : NULL; /* most have confirmed during the first wait */
         if (!is_informed(now))
-            exit_code = await_holder(ctl, path.text, name);
+            exit_code = await_holder(ctl, path.text, name, false);
         json_free(now);
         waited = true;
     }

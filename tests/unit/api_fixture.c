@@ -129,11 +129,12 @@ static void opine(node_id node, site_id site, enum opinion_word word)
 
 static struct enforcement enforcing(void)
 {
-    return (struct enforcement){ .enforcing = true,
+    const struct service *app = &child.state->services[0];
+
+    return (struct enforcement){ .enforcing = child.mode != FIXTURE_UNHEEDING || !phrase_given(&app->paused_why),
                                  .instance = 0xabc,
                                  .known_index = child.state->applied_index,
-                                 .partner.required =
-                                     child.mode == FIXTURE_UNHEEDING || service_enforced(&child.state->services[0]) };
+                                 .partner.required = child.mode == FIXTURE_UNHEEDING || service_enforced(app) };
 }
 
 static void make_service(enum mode mode)

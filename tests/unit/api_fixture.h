@@ -26,8 +26,8 @@ enum fixture_mode {
     FIXTURE_CONTENDED, /* READY, but bob adds each new service a moment before whoever wants to */
     FIXTURE_LAGGING,   /* READY, at a follower that applies what was answered 200 ms later */
     FIXTURE_BUSY,      /* READY; after a pause so much happens that all earlier events and incidents are forgotten */
-    FIXTURE_UNHEEDING, /* READY, but Raft keeps every vote, and the guard waits for a standby also in a pause */
-    FIXTURE_BEHIND,    /* READY, at a follower that never applies what was answered */
+    FIXTURE_UNHEEDING, /* READY, but Raft keeps every vote; in a pause the guard waits for a standby, and stays open after it */
+    FIXTURE_BEHIND, /* READY, at a follower that never applies what was answered */
 };
 
 struct api_fixture {

@@ -11,11 +11,13 @@ TEST(a_pause_that_the_primary_has_not_confirmed_says_so)
     assert_says(err, "the primary's node has not confirmed");
 }
 
-TEST(a_pause_is_not_confirmed_while_the_guard_waits_for_a_standby)
+TEST(neither_a_pause_nor_its_end_is_confirmed_before_the_guard_follows)
 {
     api_fixture_begin(FIXTURE_UNHEEDING);
     assert_int_equal(run("pause", "app"), 4);
     assert_says(err, "the primary's node has not confirmed");
+    assert_int_equal(run("resume", "app"), 4);
+    assert_says(err, "a failover may still need a person");
 }
 
 TEST(a_node_that_loses_its_vote_is_awaited_until_raft_has_dropped_it)
