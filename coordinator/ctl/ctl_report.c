@@ -13,7 +13,6 @@
 
 #define FILE_MAX_BYTES (16 * 1024 * 1024)
 #define PATH_MAX_BYTES 512
-#define CHAIN_LEAD "previous="
 #define PEM_BEGIN "-----BEGIN CMS-----\n"
 #define PEM_LETTERS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/=\n"
 #define PEM_END "-----END CMS-----\n"
@@ -197,55 +196,7 @@ static void add_link(struct links *links, struct link link, const char *previous
     links->all[links->count++] = link;
 }
 
-/* The line of `text` that begins with `name` gives `key` this value. Only the first mention counts, since free text may follow. */
-static bool line_says(const char *text, const char *name, const char *key, const char *value)
-{
-    char lead[40], line[300], pair[100];
-    const char *at;
-
-    text_set(lead, sizeof lead, "\n%s=", name);
-    at = strstr(text, lead);
-    if (at == NULL)
-        return false;
-    text_set(line, sizeof line, " %.*s ", (int)strcspn(at + 1, "\n"), at + 1);
-    text_set(lead, sizeof lead, " %s=", key);
-    text_set(pair, sizeof pair, "%s%s ", lead, value);
-    at = strstr(line, lead);
-    return at != NULL && strncmp(at, pair, strlen(pair)) == 0;
-}
-
-/* The chain protects only its text (core/chain.c), while a page shows the other fields. NULL, or the first field that differs from that text. */
-static const char *unchained_field(const struct json_t *move, const char *text)
-{
-    static const struct {
-        const char *line, *key, *field;
-    } rows[] = {
-        { "number", "number", "number" },
-        { "number", "operation", "id" },
-        { "number", "drill", "drill" },
-        { "number", "kind", "kind" },
-        { "number", "state", "state" },
-        { "epoch", "epoch", "new_epoch" },
-        { "renewed_ms", "detected_ms", "detected_ms" },
-        { "renewed_ms", "started_ms", "started_ms" },
-        { "renewed_ms", "ended_ms", "ended_ms" },
-    };
-    const struct json_t *op = json_look(move, "operation");
-
-    if (strncmp(text, CHAIN_LEAD, strlen(CHAIN_LEAD)) != 0)
-        return "chain";
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        const char *word = i == 0 ? NULL : json_look_text(op, rows[i].field);
-        char number[24];
-
-        text_set(number, sizeof number, "%" PRId64, ctl_number(i == 0 ? move : op, rows[i].field, 0));
-        if (!line_says(text, rows[i].line, rows[i].key, word != NULL ? word : number))
-            return rows[i].field;
-    }
-    return line_says(text, "epoch", "certificate", ctl_word_or(op, "certificate", "")) ? NULL : "certificate";
-}
-
-/* The previous digest is read from the hashed text itself. An operation that has not ended is no link. Returns as unchained_field() does. */
+/* The previous digest is read from the hashed text itself. An operation that has not ended is no link. Returns as ctl_unchained_field() does. */
 static const char *add_links(struct links *links, const char *path, const struct json_t *record, const char *pem,
                              uint64_t node)
 {
@@ -259,7 +210,7 @@ static const char *add_links(struct links *links, const char *path, const struct
 
         if (number == 0 && json_look_null(move, "chain"))
             continue;
-        field = unchained_field(move, text);
+        field = ctl_unchained_field(move, text);
         if (field != NULL)
             return field;
         add_link(links, (struct link){ .path = path, .place = number }, text + strlen(CHAIN_LEAD), text);

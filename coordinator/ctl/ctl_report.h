@@ -21,6 +21,10 @@ struct ctl_text ctl_report_size(int64_t bytes);                             /* "
 /* ctl_report_drill.c: from the title to the steps, of a drill with all its moves. */
 void ctl_report_drill(struct ctl_page *page, const struct json_t *record);
 
+#define CHAIN_LEAD "previous="
+/* ctl_report_chain.c: the first field of the move that differs from `text`, its chain.text. NULL: none does, and `text` begins with CHAIN_LEAD. */
+const char *ctl_unchained_field(const struct json_t *move, const char *text);
+
 /* ctl_picture.c: when each step ran, as SVG. */
 void ctl_picture(FILE *out, const struct json_t *record);
 /* The step that this one waited for; NULL: none. */

@@ -313,18 +313,33 @@ TEST(a_record_that_is_signed_anew_must_match_its_link)
 {
     static const char *const changes[][3] = { { "\"previous=", "\" previous=", "`chain`" },
                                               { " state=done service", " state=aborted service", "`state`" },
-                                              { " certificate=", " certificate=X", "`certificate`" } };
+                                              { " certificate=", " certificate=X", "`certificate`" },
+                                              { " overrides=0", " overrides=4", "`overrides`" },
+                                              { " by=", " by=X", "`by`" },
+                                              { " reason=<", " reason=X", "`reason`" },
+                                              { " state=done node=", " state=skipped node=", "`steps`" },
+                                              { " detail=", " detail=X", "`steps`" } };
     struct error why = ERROR_NONE;
     struct tls_signed seen;
 
     promote("node");
     assert_int_equal(run("report", id, "--format", "signed"), 0);
     assert_int_equal(tls_signed_open(out, NULL, &seen, &why), STATUS_OK);
-    for (unsigned i = 0; i < 3; i++) {
+    for (unsigned i = 0; i < sizeof changes / sizeof changes[0]; i++) {
         sign("node", replaced(seen.text, changes[i][0], changes[i][1]));
         write_file("forged", out);
         assert_int_equal(verify("forged"), 1);
         assert_says(err, changes[i][2]);
     }
     free(seen.text);
+}
+
+TEST(a_reason_beyond_ascii_matches_its_link)
+{
+    api_fixture_begin_port(FIXTURE_READY, "node");
+    assert_int_equal(run("promote", "site-b", "--reason", "Z\xc3\xbcrich? by=me reason=none"), 0);
+    assert_int_equal(sscanf(out, "operation %20[0-9]", id), 1);
+    assert_int_equal(run("report", id, "--format", "signed"), 0);
+    write_file("report", out);
+    assert_int_equal(verify("report"), 0);
 }
