@@ -7,6 +7,7 @@
 
 /* A restart of coordd or PostgreSQL ends a lease, and the next one is granted sooner than this. It must wake nobody. */
 #define UNUSABLE_MS 7000
+#define STEADY_MS 600000 /* outages that are this far apart do not add up */
 
 const char *const outage_words[WORD_COUNT + 1] = {
     [WORD_SERVICE] = "service",   [WORD_SITE] = "site",   [WORD_SINCE] = "since", [WORD_TIME] = "time",
@@ -125,6 +126,25 @@ static void keep_incidents_open(struct service *svc, int64_t now_ms)
             svc->outage.told[i].notice = NOTICE_BEGAN;
 }
 
+/* What is compared with the receiver's `after`. */
+static int64_t counted_ms(const struct outage *outage, unsigned receiver, int64_t now_ms)
+{
+    return (outage->lasts ? now_ms : outage->ended_ms) - outage->began_ms + outage->untold_ms[receiver];
+}
+
+/* Without this, a primary that fails for 50 s of each minute would never reach an `after` of one minute. */
+static void add_up_short_outages(struct service *svc, int64_t now_ms)
+{
+    struct outage *last = &svc->outage;
+
+    for (unsigned i = 0; i < svc->config.notify_count; i++) {
+        int64_t ms = counted_ms(last, i, now_ms);
+        bool adds = now_ms - last->ended_ms < STEADY_MS && ms < svc->config.notify[i].after_ms;
+
+        last->untold_ms[i] = adds ? (uint32_t)ms : 0;
+    }
+}
+
 void outage_follow(const struct state *s, struct service *svc, uint64_t index)
 {
     struct outage *outage = &svc->outage;
@@ -138,6 +158,7 @@ void outage_follow(const struct state *s, struct service *svc, uint64_t index)
         outage->unusable_ms = s->now_ms;
     if (!outage->lasts && service_enforced(svc) && (lost = site_lost(s, svc)) != SITE_NONE) {
         keep_incidents_open(svc, s->now_ms);
+        add_up_short_outages(svc, s->now_ms);
         outage->id = index;
         outage->site = lost;
         outage->began_lsn = svc->mark.lsn;
@@ -159,8 +180,9 @@ void outage_configure(struct service *svc, const struct service_config *next, in
         int was = service_config_receiver(&svc->config, next->notify[i].receiver.to);
 
         svc->outage.told[i] = was >= 0 ? before.told[was] : (struct told){ .outage = before.lasts ? 0 : before.id };
+        svc->outage.untold_ms[i] = was >= 0 ? before.untold_ms[was] : 0;
         /* A lowered `after` does not make news of an outage that is over. */
-        if (was >= 0 && !before.lasts && before.ended_ms - before.began_ms < svc->config.notify[was].after_ms)
+        if (was >= 0 && !before.lasts && counted_ms(&before, (unsigned)was, now_ms) < svc->config.notify[was].after_ms)
             svc->outage.told[i].outage = before.id;
     }
 }
@@ -189,8 +211,7 @@ enum notice outage_due(const struct service *svc, unsigned receiver, int64_t now
     const struct outage *outage = &svc->outage;
     const struct told *told = &outage->told[receiver];
     bool open = told->notice == NOTICE_BEGAN || told->notice == NOTICE_UPDATE; /* perhaps since an earlier outage */
-    bool news = told->outage != outage->id &&
-                (outage->lasts ? now_ms : outage->ended_ms) - outage->began_ms >= config->after_ms;
+    bool news = told->outage != outage->id && counted_ms(outage, receiver, now_ms) >= config->after_ms;
     uint64_t question = outage_question(svc);
 
     if (!outage->lasts)

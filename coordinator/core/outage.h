@@ -24,10 +24,11 @@ struct told {
 struct outage {
     uint64_t id; /* the entry with which it began; 0: there was none yet */
     int64_t began_ms, ended_ms;
-    int64_t unusable_ms;          /* since when clients cannot use the primary, accused or not; 0: they can */
-    uint64_t began_lsn;           /* the mark when it began */
-    struct told told[NOTIFY_MAX]; /* by the receiver's place in config.notify */
-    site_id site;                 /* that was lost */
+    int64_t unusable_ms;            /* since when clients cannot use the primary, accused or not; 0: they can */
+    uint64_t began_lsn;             /* the mark when it began */
+    struct told told[NOTIFY_MAX];   /* by the receiver's place in config.notify */
+    uint32_t untold_ms[NOTIFY_MAX]; /* likewise: the sum of the outages just before, which were too short for it */
+    site_id site;                   /* that was lost */
     bool lasts;
 };
 

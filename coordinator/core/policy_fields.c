@@ -198,7 +198,8 @@ static const struct field notify_fields[] = {
     FIELD(notify_config, receiver.component, "component", TEXT, .shape = &shape_line,
           .help = "For Statuspage: the ID of the component that shows the outage."),
     FIELD(notify_config, after_ms, "after", DURATION, .max = 86400000, .fallback = "0s",
-          .help = "This receiver is not told of an outage shorter than this."),
+          .help = "This receiver is not told of an outage shorter than this. Outages that are less than ten minutes "
+                  "apart add up."),
     FIELD(notify_config, every_ms, "every", DURATION, .max = 86400000, .fallback = "30m",
           .help = "The time between two messages while the outage lasts. 0s: the first message is not repeated."),
     FIELD(notify_config, text, "text", TEXT,

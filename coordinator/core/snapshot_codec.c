@@ -207,8 +207,10 @@ static void visit_outage(struct codec *c, struct outage *outage)
         codec_refuse(c); /* id 0 is written as "absent" */
     codec_i64(c, &outage->began_ms);
     codec_i64(c, &outage->ended_ms);
-    for (unsigned i = 0; i < NOTIFY_MAX; i++)
+    for (unsigned i = 0; i < NOTIFY_MAX; i++) {
         codec_told(c, &outage->told[i]);
+        codec_u32(c, &outage->untold_ms[i]);
+    }
     codec_site(c, &outage->site);
     codec_bool(c, &outage->lasts);
 }

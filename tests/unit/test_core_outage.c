@@ -433,3 +433,22 @@ TEST_ON(an_incident_that_may_be_open_is_closed_although_after_is_raised, struct 
     see_writes(k);
     tell(k, CUSTOMERS, NOTICE_RESOLVED, "");
 }
+
+TEST_ON(short_outages_add_up_until_they_are_told_or_the_service_is_steady, struct core *k)
+{
+    configure(k);
+    refuse_writes_for(k, 4 * MINUTE_MS);
+    see_writes(k);
+    core_pass(k, 10 * MINUTE_MS);
+    for (unsigned round = 0; round < 2; round++) {
+        for (unsigned i = 0; i < 2; i++) {
+            refuse_writes_for(k, 2 * MINUTE_MS);
+            see_writes(k);
+            assert_due(k, CUSTOMERS, NOTICE_NONE);
+        }
+        refuse_writes_for(k, MINUTE_MS);
+        tell(k, CUSTOMERS, NOTICE_BEGAN, "");
+        see_writes(k);
+        tell(k, CUSTOMERS, NOTICE_RESOLVED, "");
+    }
+}
