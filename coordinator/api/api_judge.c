@@ -50,6 +50,7 @@ bool api_standby_ready(const struct state *s, service_id service, site_id site)
 
 static void judge_operation(const struct state *s, const struct operation *op, struct api_judgement *out)
 {
+    const struct service *svc = &s->services[op->service];
     struct plan_wait wait;
 
     plan_wait(s, op, &wait);
@@ -57,6 +58,11 @@ static void judge_operation(const struct state *s, const struct operation *op, s
     if (op->state == OPERATION_PREPARING || operation_only_follows(op))
         text_set(out->summary, sizeof out->summary, "%s takes writes; ",
                  state_site_name(s, op->state == OPERATION_PREPARING ? op->from : op->to));
+    if (op->state == OPERATION_UNDOING) /* it may wait for hours, for a standby that is lost */
+        text_set(out->summary, sizeof out->summary,
+                 "primary %s %s, and no failover can start: ", state_site_name(s, svc->primary),
+                 verdict_writes(s, svc) && lease_live(&svc->lease) && !partner_blocks(svc) ? "takes writes"
+                                                                                           : "is not seen to write");
     text_add(out->summary, sizeof out->summary, "%s from %s to %s (operation %" PRIu64 ", %s) waits for %s",
              operation_kind_word(op->kind), state_site_name(s, op->from), state_site_name(s, op->to), op->id,
              operation_state_word(op->state), phrase_given(&wait.what) ? phrase_say(wait.what).text : "its next step");

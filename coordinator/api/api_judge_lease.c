@@ -68,7 +68,7 @@ bool api_judge_server(const struct state *s, const struct service *svc, struct a
         return true;
     }
     api_say(out, API_CRITICAL, "%s: %s", writes_without_lease(svc),
-            phrase_say(phrase_of_obstacle(obstacle, state_site_name(s, svc->primary))).text);
+            phrase_say(service_obstacle_phrase(s, svc, svc->primary, obstacle)).text);
     api_way_out(out, "coordctl promote SITE -s %s", svc->config.name);
     if (obstacle == OBSTACLE_LACKS || obstacle == OBSTACLE_DATABASE)
         text_add(out->way_out, sizeof out->way_out,

@@ -289,6 +289,7 @@ static struct json_t *view_site(const struct api *api, service_id service, const
     bool lag_known = standby && api->hooks.lag(api->hooks.ctx, service, config->site, &lag);
     struct json_t *o = json_make_object();
     char text[400];
+    bool silent = !state_heard(s, view->executor) || service_absent_node(s, svc, config->site) != 0;
 
     put_site(o, "site", s, config->site);
     if (svc->primary == config->site)
@@ -309,11 +310,11 @@ static struct json_t *view_site(const struct api *api, service_id service, const
     json_put_format(o, "postgres", "%s:%u", config->host, (unsigned)config->port);
     json_put_bool(o, "ready", api_standby_ready(s, service, config->site));
     json_put_text(o, "obstacle",
-                  view->executor == 0               ? NULL
-                  : !state_heard(s, view->executor) ? "its coordinator is silent" /* what it said last is old */
-                  : own->obstacle != OBSTACLE_NONE  ? obstacle_why(own->obstacle)
-                  : own->word != OPINION_UP         ? "its server has not answered"
-                                                    : NULL);
+                  view->executor == 0              ? NULL
+                  : silent                         ? "its coordinator is silent" /* what it said last is old */
+                  : own->obstacle != OBSTACLE_NONE ? obstacle_why(own->obstacle)
+                  : own->word != OPINION_UP        ? "its server has not answered"
+                                                   : NULL);
     json_put_bool(o, "streaming", own->streaming);
     api_put_known(o, "lag_ms", lag_known, lag.ms);
     api_put_known(o, "lag_bytes", lag_known, (int64_t)lag.bytes);

@@ -241,18 +241,6 @@ static bool begin_part(const struct state *s, service_id service, enum drill_par
     return true;
 }
 
-/* The site's executor has no server, and another of its nodes has: the clone is on that one's host. */
-static bool executor_stands_in(const struct state *s, const struct service *svc, site_id site)
-{
-    if (service_own_opinion(s, svc, site)->obstacle != OBSTACLE_NO_SOCKET)
-        return false;
-    for (unsigned i = 0; i < NODES_MAX; i++)
-        if (s->members[i].id != 0 && s->members[i].site == site &&
-            svc->views[site].opinions[i].obstacle != OBSTACLE_NO_SOCKET)
-            return true;
-    return false;
-}
-
 static bool next_isolated(const struct state *s, service_id service, int64_t now_ms, struct command *out)
 {
     const struct service *svc = &s->services[service];
@@ -261,7 +249,8 @@ static bool next_isolated(const struct state *s, service_id service, int64_t now
     if (d->phase == DRILL_LEAVES)
         return begin_part(s, service, PART_ISOLATED, out);
     if (!teardown_owed(svc) || (drill_active(d) && now_ms < d->due_ms) || primary_fails(svc) ||
-        !service_site_heard(s, svc, d->away) || executor_stands_in(s, svc, d->away))
+        !service_site_heard(s, svc, d->away) ||
+        service_absent_node(s, svc, d->away) != 0) /* the clone is on that one's host */
         return false;
     if (svc->operation.kind != OPERATION_RUNBOOK && now_ms - svc->operation.ended_ms < SETTLE_MS)
         return false;

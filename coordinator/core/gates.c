@@ -219,7 +219,7 @@ static bool target_has_obstacle(const struct question *q)
     const struct opinion *o = target_opinion(q->s, q->svc, q->target);
 
     if (q->why != NULL)
-        *q->why = phrase_of_obstacle(o->obstacle, target_name(q));
+        *q->why = service_obstacle_phrase(q->s, q->svc, q->target, o->obstacle);
     return o->obstacle != OBSTACLE_NONE && (o->obstacle != OBSTACLE_SILENT || o->word != OPINION_FAILED);
 }
 

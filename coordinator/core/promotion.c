@@ -117,7 +117,7 @@ static enum chance chance_of(const struct state *s, const struct operation *op, 
     if (!heard)
         *why = phrase_of(PHRASE_EXECUTOR_SILENT, "%s", state_site_name(s, run->site));
     else if (own->obstacle != OBSTACLE_NONE)
-        *why = phrase_of_obstacle(own->obstacle, state_site_name(s, run->site));
+        *why = service_obstacle_phrase(s, &s->services[op->service], run->site, own->obstacle);
     else
         *why = phrase_of(PHRASE_STANDBY_WAITS, "%s\t%s\t%s", state_site_name(s, run->site),
                          plan_step_what(run->step).facts, run->detail.facts);

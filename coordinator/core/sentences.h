@@ -180,6 +180,7 @@
     X(PHRASE_LEFT, "left", "the service has left that site") \
     /* Why there is no standby to promote */ \
     X(PHRASE_BRANCHED, "branched", "{site} has branched off: the primary was never on its timeline {timeline}") \
+    X(PHRASE_NODE_ABSENT, "node_absent", "start coordd at {node}, or mend its network: no other node of {site} runs beside the server") \
     X(PHRASE_EXECUTOR_SILENT, "executor_silent", "{site}: its coordinator is not in contact") \
     X(PHRASE_STANDBY_WAITS, "standby_waits", "{site} waits for {what}[; last: {detail}]") \
     X(PHRASE_NO_CANDIDATE, "no_candidate", "the service has no standby") \

@@ -127,6 +127,27 @@ const struct opinion *service_own_opinion(const struct state *s, const struct se
     return service_opinion(s, svc, site, site < SITES_MAX ? svc->views[site].executor : 0);
 }
 
+node_id service_absent_node(const struct state *s, const struct service *svc, site_id site)
+{
+    if (service_own_opinion(s, svc, site)->obstacle != OBSTACLE_NO_SOCKET)
+        return 0;
+    for (unsigned i = 0; i < NODES_MAX; i++)
+        if (s->members[i].id != 0 && s->members[i].site == site &&
+            svc->views[site].opinions[i].obstacle != OBSTACLE_NO_SOCKET)
+            return s->members[i].id;
+    return 0;
+}
+
+struct phrase service_obstacle_phrase(const struct state *s, const struct service *svc, site_id site,
+                                      enum obstacle obstacle)
+{
+    node_id absent = service_absent_node(s, svc, site);
+
+    if (absent != 0)
+        return phrase_of(PHRASE_NODE_ABSENT, "%s\t%s", state_node_name(s, absent), state_site_name(s, site));
+    return phrase_of_obstacle(obstacle, state_site_name(s, site));
+}
+
 bool service_site_lost(const struct state *s, const struct service *svc, site_id site)
 {
     return !service_site_heard(s, svc, site) || service_own_opinion(s, svc, site)->word == OPINION_FAILED;

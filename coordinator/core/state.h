@@ -180,6 +180,11 @@ bool service_site_heard(const struct state *s, const struct service *svc, site_i
 const struct opinion *service_opinion(const struct state *s, const struct service *svc, site_id site, node_id node);
 /* The same, of the site's executor. */
 const struct opinion *service_own_opinion(const struct state *s, const struct service *svc, site_id site);
+/* If the site's executor has no server: another node of the site that may have one, and so is not in contact or just back. Else 0. */
+node_id service_absent_node(const struct state *s, const struct service *svc, site_id site);
+/* The obstacle that a node of the site reports, with its repair. A node without a server needs none: the absent one must be started. */
+struct phrase service_obstacle_phrase(const struct state *s, const struct service *svc, site_id site,
+                                      enum obstacle obstacle);
 /* The executor of the site is silent, or finds its own server failed. */
 bool service_site_lost(const struct state *s, const struct service *svc, site_id site);
 

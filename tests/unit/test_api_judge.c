@@ -39,6 +39,24 @@ TEST_ON(the_lost_primary_is_named_first_when_the_standby_is_behind, struct core 
     assert_says(judge(k)->way_out, "start PostgreSQL and coordd at site-a; or, to accept a loss: coordctl promote");
 }
 
+TEST_ON(the_node_beside_the_standby_is_named_while_another_has_its_work, struct core *k)
+{
+    core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)].obstacle = OBSTACLE_NO_SOCKET;
+    assert_says(judge(k)->summary, "under local:");
+    k->state.members[4] = (struct member){ .id = 15, .site = B, .name = "b2" };
+    assert_says(judge(k)->summary, "start coordd at b2");
+}
+
+TEST_ON(an_undo_that_waits_says_whether_the_primary_writes, struct core *k)
+{
+    core_ready_to_promote(k);
+    assert_accepted(core_abort(k), k);
+    assert_says(judge(k)->summary, "primary site-a is not seen to write, and no failover can start");
+    assert_accepted(core_heard(k, NODE_A, true) && core_grant(k, A, true), k);
+    assert_accepted(core_canary(k, NODE_A, ROLE_PRIMARY, CANARY_WRITTEN), k);
+    assert_says(judge(k)->summary, "primary site-a takes writes, and no failover can start");
+}
+
 /* With it gone the loss of the primary's site would be noticed by one node of three, which decides nothing. */
 TEST_ON(a_witness_that_is_silent_is_told, struct core *k)
 {
