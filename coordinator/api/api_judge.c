@@ -196,6 +196,8 @@ static void judge_lost(const struct state *s, service_id service, site_id target
                  svc->paused ? " (during a pause it asks for more options); then status says when to resume" : "");
     if (no_standby)
         offer_other_standby(s, service, out);
+    if (service_own_opinion(s, svc, svc->primary)->obstacle == OBSTACLE_GLASS_FILE)
+        text_add(out->way_out, sizeof out->way_out, "; but first remove lease_guard.break_glass at %s", primary);
 }
 
 static void judge_primary(const struct state *s, const struct links *links, service_id service, int64_t now_ms,

@@ -226,10 +226,14 @@ void fsm_node_heard(struct state *s, const struct command *c, struct outcome *o)
 
 static void obstacle_changed(struct state *s, const struct command_opinion *in, enum obstacle before)
 {
+    struct service *svc = &s->services[in->service];
     enum obstacle now = in->opinion.obstacle;
     bool alarm =
         now == OBSTACLE_DATABASE || now == OBSTACLE_OTHER_SERVICE || now == OBSTACLE_LACKS || now == OBSTACLE_STRANDED;
 
+    if ((now == OBSTACLE_OPEN || now == OBSTACLE_GLASS_FILE) && in->node == svc->lease.holder &&
+        in->site == svc->lease.site && svc->lease.enforcement.enforcing)
+        fsm_glass_broken(s, svc);
     if (now == OBSTACLE_UNKNOWN || (now == OBSTACLE_NONE && before == OBSTACLE_UNKNOWN))
         return;
     if (now == OBSTACLE_NONE)

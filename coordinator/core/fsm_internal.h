@@ -27,6 +27,8 @@ void fsm_archive(struct state *s, struct service *svc);
 /* The service whose active operation has this id, or NULL with the refusal filled in. */
 struct service *fsm_operation(struct state *s, operation_id id, struct outcome *o);
 
+/* The lease counted as enforced, and its holder says that the guard is open or has been. Whatever rested on the guard falls. */
+void fsm_glass_broken(struct state *s, struct service *svc);
 /* Gives the certificate for the lease's epoch. The caller has checked the conditions of its row. `how` goes into the event. */
 void fsm_certify(struct state *s, struct service *svc, enum certificate_kind kind, const char *how);
 /* Gives EXPIRED when the lease's end is proof and it was not given yet. */

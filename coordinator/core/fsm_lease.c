@@ -141,6 +141,15 @@ static bool admits_open_guard(const struct service *svc, const struct command_gr
            svc->lease.enforcement.enforcing;
 }
 
+void fsm_glass_broken(struct state *s, struct service *svc)
+{
+    svc->lease.enforcement.enforcing = false;
+    certificate_void_guarded(&svc->proof);
+    standby_primary_was_open(s, svc);
+    partner_choose(s, svc, FACT_UNSYNCED_GUARD);
+    event_add(s, FACT_GLASS_BROKEN, (service_id)(svc - s->services), svc->lease.site, 0, "");
+}
+
 void fsm_grant(struct state *s, const struct command *c, struct outcome *o)
 {
     const struct command_grant *in = &c->grant;
@@ -152,11 +161,8 @@ void fsm_grant(struct state *s, const struct command *c, struct outcome *o)
         return;
     before = svc->lease.enforcement;
     if (admits_open_guard(svc, in)) { /* accepted, since it changes something; but nothing is granted */
-        svc->lease.enforcement.enforcing = false;
-        certificate_void_guarded(&svc->proof);
-        partner_choose(s, svc, FACT_UNSYNCED_GUARD);
+        fsm_glass_broken(s, svc);
         o->value = svc->lease.epoch;
-        event_add(s, FACT_GLASS_BROKEN, in->service, in->site, 0, "");
         return;
     }
     why = grant_refused(s, svc, in);
@@ -221,6 +227,8 @@ void fsm_renew(struct state *s, const struct command *c, struct outcome *o)
         return;
     }
     o->value = in->epoch;
+    if (before.enforcing && !svc->lease.enforcement.enforcing)
+        standby_primary_was_open(s, svc);
     rival_on_lease(s, svc);
     svc->renewed_ms = s->now_ms;
     follow_server(s, in->service, &before, &in->enforcement);

@@ -47,6 +47,23 @@ void standby_lag_raised(const struct state *s, struct service *svc)
         svc->views[i].behind = svc->views[i].behind && missed_too_much(s, svc, &svc->views[i]);
 }
 
+void standby_primary_was_open(const struct state *s, struct service *svc)
+{
+    if (s->now_ms - svc->renewed_ms <= (int64_t)svc->config.max_lag_ms)
+        return;
+    svc->written_ms = s->now_ms;
+    for (const struct site_config *at = svc->config.sites; at < svc->config.sites + svc->config.site_count; at++) {
+        struct site_view *view = &svc->views[at->site];
+
+        if (at->site == svc->primary || view->behind)
+            continue;
+        view->behind = true;
+        view->unreceived_ms = svc->renewed_ms;
+        for (unsigned i = 0; i < NODES_MAX; i++)
+            view->opinions[i].streaming = false;
+    }
+}
+
 void standby_primary_restored(const struct state *s, struct service *svc)
 {
     svc->restored_ms = s->now_ms;

@@ -285,6 +285,20 @@ static enum obstacle objection(const struct mark *mark, const struct holder_guar
     return mark_objection(mark, &has, guard->instance);
 }
 
+/* People break the glass when there is no log. The server may crash, or be restarted without the file, before any renewal has told of it. */
+static void remember_open_guard(struct holder *h, const struct state *s, service_id service,
+                                const struct holder_guard *guard)
+{
+    const struct service *svc = &s->services[service];
+    struct holder_service *hs = &h->services[service];
+
+    if (svc->lease.holder != h->self || !svc->lease.enforcement.enforcing ||
+        service_opinion(s, svc, svc->lease.site, h->self)->obstacle == OBSTACLE_OPEN)
+        hs->open_untold = false;
+    else if (guard != NULL && guard->bypass && guard->instance != svc->lease.enforcement.instance)
+        hs->open_untold = true; /* the glass breaks only at a start */
+}
+
 /* Finds the obstacle that this node reports for its server. `guard` is NULL if the guard did not answer. */
 static void look_for_obstacle(struct holder *h, const struct state *s, service_id service, site_id site,
                               const struct holder_guard *guard)
@@ -294,6 +308,7 @@ static void look_for_obstacle(struct holder *h, const struct state *s, service_i
     enum obstacle doubted;
 
     hs->silences = guard == NULL ? hs->silences + 1 : 0;
+    remember_open_guard(h, s, service, guard);
     if (guard == NULL && hs->silences < SILENCES)
         return;
     hs->timeline = guard != NULL ? guard->holding.timeline : 0;
@@ -302,6 +317,8 @@ static void look_for_obstacle(struct holder *h, const struct state *s, service_i
     doubted = doubt(h, s, service, site);
     if (doubted != OBSTACLE_NONE) /* also while the server is stopped */
         hs->obstacle = doubted;
+    else if (hs->open_untold)
+        hs->obstacle = OBSTACLE_OPEN;
     else if (guard == NULL)
         hs->obstacle = OBSTACLE_SILENT;
     else if (guard->obstacle != OBSTACLE_NONE)
@@ -321,6 +338,12 @@ static void look_for_obstacle(struct holder *h, const struct state *s, service_i
 enum obstacle holder_obstacle(const struct holder *h, service_id service)
 {
     return h->services[service].local ? h->services[service].obstacle : OBSTACLE_NO_SOCKET;
+}
+
+/* This node knows something that the log must learn before the next renewal. */
+static bool waits_for_the_log(const struct holder_service *hs)
+{
+    return hs->held_back || hs->open_untold;
 }
 
 void holder_on_guard(struct holder *h, const struct state *s, service_id service, uint64_t token,
@@ -364,7 +387,7 @@ void holder_on_guard(struct holder *h, const struct state *s, service_id service
     follow_primary(h, svc, service, site, guard);
     if (svc->primary == site)
         follow_partner(h, svc, service, guard);
-    if (drill_simulates_loss(svc) || (h->services[service].held_back && report.enforcing)) {
+    if (drill_simulates_loss(svc) || (report.enforcing && waits_for_the_log(&h->services[service]))) {
         sample->token = 0;
         return;
     }

@@ -89,6 +89,7 @@ struct holder_service {
     uint32_t timeline;          /* of the server, as its guard said last; 0: not known */
     bool local;                 /* this host has a server of the service */
     bool held_back;             /* set by the node: for now it asks for no lease, unless the guard is open anyway */
+    bool open_untold;           /* the guard was seen open, and the log still calls the lease enforced */
     unsigned next_sample;
     unsigned unanswered;  /* renewals since the log has last answered one */
     bool on_promises;     /* the guard was last opened by promises, not by the log */

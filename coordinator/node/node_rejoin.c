@@ -57,6 +57,8 @@ void node_rejoin_tick(struct node *n, service_id service)
     const struct service *svc = &n->state->services[service];
     enum rejoin_scope scope;
 
+    if (n->holder.services[service].silences == 0) /* nobody looks for the file any more */
+        own->glass_file = false;
     if (own->rejoin_for != svc->primary)
         follow_move(n, service);
     if (own->rejoins_failed > 0 &&
@@ -128,7 +130,7 @@ enum obstacle node_rejoin_obstacle(const struct node *n, service_id service, enu
 
     if (own->rejoin >= REJOIN_ANNOUNCED)
         return OBSTACLE_REJOINS;
-    if (seen == OBSTACLE_SILENT && own->glass_file && service_enforced(svc) && svc->primary != own_site(n))
+    if (seen == OBSTACLE_SILENT && own->glass_file && service_enforced(svc))
         return OBSTACLE_GLASS_FILE;
     return seen == OBSTACLE_SILENT && own->rejoins_failed > 0 ? OBSTACLE_STRANDED : seen;
 }

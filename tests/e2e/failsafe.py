@@ -94,6 +94,28 @@ def a_server_that_is_opened_by_hand_is_called_so(stage: Stage) -> None:
     stage.nothing_moved()
 
 
+@scenario(restarts=True)
+def a_primary_that_crashes_under_broken_glass_is_not_replaced_by_a_standby_that_lacks_its_writes(stage: Stage) -> None:
+    lab, server = stage.lab, stage.lab.server("site-a")
+    lab.replicate("sync")
+    lab.c.kill()
+    lab.b.kill()
+    glass = break_glass(server)
+    for statement in ("ALTER SYSTEM SET synchronous_standby_names = ''", "SELECT pg_reload_conf()", "CREATE TABLE under_glass ()"):
+        server.execute(statement)
+    lab.a.kill_postgres()
+    lab.server("site-b").start()
+    for name in ("b1", "c1"):
+        lab.node(name).start()
+    lab.await_leader()
+    stage.await_health("critical", "the service is not moved")
+    lab.until(lambda: "first remove lease_guard.break_glass" in lab.node("c1").service()["way_out"], 20, "the file named")
+    time.sleep(2 * TTL_US / 1e6)
+    glass.unlink()
+    lab.await_ready()
+    stage.expect_writes(not stage.operations() and lab.server("site-b").execute("TABLE under_glass") == [], "site-a goes on, and site-b has its writes")
+
+
 def return_from_broken_glass(stage: Stage, witnesses: tuple[str, ...], force: str) -> None:
     """As docs/lease_guard.md says."""
     lab, b1, c1, server = stage.lab, stage.lab.node("b1"), stage.lab.node("c1"), stage.lab.server("site-b")

@@ -362,7 +362,22 @@ BY_MISSED = {
     'missed_time_not_checked': Mutant(
         'a standby that received nothing while the primary wrote is a target',
         (
-            ('coordinator/core/standby.c', 'view->behind = true;', 'view->behind = false;'),
+            ('coordinator/core/standby.c', 'writes && !view->behind &&', 'false &&'),
+        )),
+    'open_guard_forgotten': Mutant(
+        'the holder forgets that the glass was broken',
+        (
+            ('coordinator/node/holder.c', 'hs->open_untold = true;', ';'),
+        )),
+    'renewed_before_the_glass_is_told': Mutant(
+        'a renewal hides for how long the glass was broken',
+        (
+            ('coordinator/node/holder.c', '|| hs->open_untold;', ';'),
+        )),
+    'glass_file_of_the_primary_ignored': Mutant(
+        'the file at a stopped primary changes nothing',
+        (
+            ('coordinator/core/fsm_cluster.c', '|| now == OBSTACLE_GLASS_FILE', ''),
         )),
     'handed_on_renewals_not_counted': Mutant(
         'a standby stays ready while only renewals that are handed on show that the primary writes',

@@ -94,3 +94,37 @@ TEST(the_log_counts_renewals_that_are_handed_on)
         lose_primary_after(w, TOO_LONG_US, false);
     }
 }
+
+enum glass_end { CRASHES, CRASHES_WITH_ITS_NODE, RESTARTS_WHOLE, RENEWS, GLASS_ENDS };
+
+/* The other sites are lost, and a person breaks the glass at the primary. */
+static void write_under_glass(uint64_t seed, enum glass_end then)
+{
+    struct world *w = begin(seed);
+    struct server *primary = &service(w)->servers[0];
+
+    site_kill(w, 1);
+    site_kill(w, 2);
+    server_kill(primary);
+    server_start_with_broken_glass(primary);
+    world_run(w, TOO_LONG_US);
+    if (then != RENEWS)
+        server_kill(primary);
+    primary->switched_off = then <= CRASHES_WITH_ITS_NODE;
+    primary->glass_file = then == CRASHES_WITH_ITS_NODE;
+    if (then == CRASHES_WITH_ITS_NODE) {
+        simnode_crash(w->nodes[0]);
+        simnode_start(w->nodes[0]);
+    }
+    if (then == RESTARTS_WHOLE)
+        server_start(primary);
+    world_run(w, 3 * SIM_US_PER_S);
+    site_start(w, 2);
+    lose_primary_after(w, 6 * SIM_US_PER_S, false);
+}
+
+TEST(the_time_under_broken_glass_counts_however_it_ends)
+{
+    for (uint64_t seed = 1; seed <= CASES * GLASS_ENDS; seed++)
+        write_under_glass(seed, (enum glass_end)(seed % GLASS_ENDS));
+}

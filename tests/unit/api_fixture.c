@@ -211,7 +211,7 @@ static const struct allowed nothing_allowed;
 static void hook_node(void *ctx, struct api_node *out)
 {
     (void)ctx;
-    *out = (struct api_node){ .id = 3, .name = "c1", .site = "site-c", .role = "leader", .term = 7, .leader = 3 };
+    *out = (struct api_node){ .id = 3, .name = "c1", .site = "site-c", .role = "leader", .term = 7 };
     out->tls = true;
     out->signer = child.tls;
     out->validity = (struct tls_validity){ .certificate_end_s = 4102444800, .authority_end_s = 4102444801 };
@@ -223,8 +223,7 @@ static void hook_node(void *ctx, struct api_node *out)
     out->data_dir = "/var/lib/coord";
     out->starting = child.mode == FIXTURE_STARTING && child.served++ < 2;
     out->behind = child.mode == FIXTURE_BEHIND;
-    if (child.mode == FIXTURE_NO_LEADER)
-        out->leader = 0;
+    out->leader = child.mode == FIXTURE_NO_LEADER ? 0 : 3;
     if (child.mode == FIXTURE_NO_LEADER || child.mode == FIXTURE_LAGGING)
         out->role = "follower";
 }

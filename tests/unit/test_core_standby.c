@@ -319,3 +319,16 @@ TEST_ON(renewals_without_new_wal_are_no_writes_unless_they_are_handed_on, struct
     assert_accepted(core_apply(k), k);
     assert_true(no(k));
 }
+
+TEST_ON(the_time_before_a_renewal_tells_of_broken_glass_counts_as_missed, struct core *k)
+{
+    assert_accepted(core_renew(k, true), k);
+    core_pass(k, core_app(k)->config.max_lag_ms / 2);
+    assert_accepted(core_renew(k, false) && core_renew(k, true), k);
+    assert_false(core_app(k)->views[B].behind);
+    core_pass(k, core_app(k)->config.max_lag_ms + 1);
+    assert_accepted(core_renew(k, false), k);
+    assert_true(core_app(k)->views[B].behind);
+    assert_accepted(core_ready(k, B, true), k);
+    assert_false(core_app(k)->views[B].behind);
+}
