@@ -9,7 +9,7 @@
 #include "io/clock.h"
 #include "io/log.h"
 
-#define ASK_MS 20000u  /* the step makes three calls in a minute */
+#define ASK_MS 20000u  /* `off` may take three times as long */
 #define TURN_MS 2000   /* so soon after an apply, a new agent is asked */
 #define AGAIN_MS 30000 /* while an agent fails or none is configured, so that a repair shows soon */
 #define REST_MS 600000

@@ -10,6 +10,7 @@
 #include "action/fence_program.h"
 #include "action/steps.h"
 #include "base/text.h"
+#include "core/plan.h"
 #include "io/clock.h"
 
 #define SAID_MAX_BYTES 100
@@ -107,10 +108,12 @@ static void on_ended(void *ctx, const struct child_result *result, const struct 
 static void ask(struct device *d, enum phase phase)
 {
     struct attempt *a = d->level->a;
+    uint32_t left_ms = step_left_ms(a);
 
     d->phase = phase;
     step_waits(a, "%s %s", d->program->name, orders[phase]);
-    d->child = fence_program_ask(a->env->loop, &a->env->child, d->program, orders[phase], step_left_ms(a), on_ended, d);
+    d->child = fence_program_ask(a->env->loop, &a->env->child, d->program, orders[phase],
+                                 left_ms < PLAN_AGENT_CALL_MS ? left_ms : PLAN_AGENT_CALL_MS, on_ended, d);
 }
 
 static void begin(struct attempt *a)

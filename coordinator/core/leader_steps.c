@@ -29,8 +29,9 @@ static bool has_waited(const struct leader *l, const struct state *s, int64_t si
     return l->counted_us - since_us > lease_count_us(span_ms, s->drift_ppm) + ATTEMPT_SLACK_US;
 }
 
-/* The attempt is past its node's own deadline, by which that node has ended it. A silent node gets less time for two kinds of step. A checkpoint may take
- * minutes and can safely be repeated. A `takeover` step must not wait long for a host that is gone, but a short network break should not restart its program. */
+/* The attempt is past its node's own deadline, by which that node has ended it. A silent node gets less time for three kinds of step. A checkpoint may take
+ * minutes and can safely be repeated. A `takeover` step must not wait long for a host that is gone, but a short network break should not restart its program.
+ * A fence agent ends with its call, and a node that is cut off begins no other. */
 static bool overdue(const struct leader *l, const struct state *s, service_id service, unsigned r)
 {
     const struct step_run *run = &s->services[service].operation.runs[r];
@@ -44,6 +45,8 @@ static bool overdue(const struct leader *l, const struct state *s, service_id se
         return true;
     if (state_heard(s, run->node))
         return false;
+    if (run->step == STEP_SWITCH_OFF)
+        return has_waited(l, s, heard_us, PLAN_AGENT_CALL_MS);
     return run->step == STEP_CHECKPOINT ? has_waited(l, s, seen->since_us, 0)
                                         : run->step == STEP_TAKEOVER && has_waited(l, s, heard_us, SILENT_TAKEOVER_MS);
 }

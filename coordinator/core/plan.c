@@ -29,7 +29,7 @@ static const struct plan_step steps[STEP_COUNT] = {
                      .by_hand = "switch the old primary off" },
     [STEP_WATCHDOG] = { .deadline_ms = 10000, .retry_ms = 1000, .what = PHRASE_WAIT_WATCHDOG, .way = PLAN_WAY_SKIP },
     [STEP_SWITCH_OFF] = { .safety = true,
-                          .deadline_ms = 60000,
+                          .deadline_ms = 3 * PLAN_AGENT_CALL_MS,
                           .retry_ms = 1000,
                           .what = PHRASE_WAIT_SWITCH_OFF,
                           .way = PLAN_WAY_FENCED,

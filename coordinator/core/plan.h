@@ -4,6 +4,8 @@
 
 #include "core/command.h"
 
+#define PLAN_AGENT_CALL_MS 60000u /* for each of the three calls of a fence agent */
+
 enum plan_way { PLAN_WAY_ABORT, PLAN_WAY_FENCED, PLAN_WAY_SKIP, PLAN_WAY_ELSEWHERE };
 
 struct plan_step {
