@@ -15,7 +15,6 @@
 #include "dns/dns_exchange.h"
 #include "io/clock.h"
 
-#define ATTEMPT_MS_DEFAULT 1000
 #define ROUNDS_MAX 8   /* per server: retries after a lost race, or after an update that the server does not show */
 #define SILENCES_MAX 2 /* at a server with one address; each further address adds one */
 #define ROUND_PAUSE_MS 50
@@ -517,7 +516,7 @@ struct rfc2136 *rfc2136_begin(uv_loop_t *loop, struct resolver *resolver, const 
     *r = (struct rfc2136){ .loop = loop,
                            .resolver = resolver,
                            .server_count = request->server_count,
-                           .attempt_ms = request->attempt_ms != 0 ? request->attempt_ms : ATTEMPT_MS_DEFAULT,
+                           .attempt_ms = request->attempt_ms != 0 ? request->attempt_ms : RFC2136_ATTEMPT_MS,
                            .ttl_s = request->ttl_s,
                            .deadline_ms = request->deadline_ms,
                            .t0_us = clock_now_us(),

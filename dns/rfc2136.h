@@ -18,6 +18,7 @@
 #include "dns/tsig_key.h"
 #include "io/resolve.h"
 
+#define RFC2136_ATTEMPT_MS 1000u
 #define RFC2136_SERVERS_MAX 4
 
 struct rfc2136_request {
@@ -34,7 +35,7 @@ struct rfc2136_request {
     epoch_t epoch;
     const char *service;
     const char *site;
-    uint32_t attempt_ms; /* how long one server's answer is waited for; 0 = 1000 */
+    uint32_t attempt_ms; /* how long one server's answer is waited for; 0 = RFC2136_ATTEMPT_MS */
     uint32_t deadline_ms;
 };
 

@@ -29,7 +29,8 @@ struct action {
     const struct record *listed;
     const char *listed_help;
 
-    /* An attempt ends after this time and reports what it was waiting for; then another one begins. Not if its failures are counted. 0: only the step's own deadline applies. */
+    /* An attempt ends after this time and reports what it was waiting for; then another one begins. Not if its failures are counted.
+     * With points_dns it grows by step_growing_ms(). 0: only the step's own deadline applies. */
     uint32_t patience_ms;
     /* No attempt succeeds sooner, so the step's `within` must be longer. NULL: an attempt may succeed at once. */
     uint32_t (*lasts_ms)(const void *with);

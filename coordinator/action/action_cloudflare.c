@@ -258,14 +258,14 @@ static void on_answer(struct attempt *a, const struct http_response *response, c
 static void next(struct cloudflare_step *c, enum phase phase)
 {
     const char *headers[] = { c->authorization, "Content-Type: application/json", NULL };
-    uint32_t left_ms = step_left_ms(c->a);
+    uint32_t left_ms = step_left_ms(c->a), most_ms = step_growing_ms(c->a, REQUEST_MS);
     char url[URL_MAX_BYTES + DNS_NAME_MAX + 100], *body = phase == CHANGE ? write_batch(c) : NULL;
     struct http_request request = { .method = phase == CHANGE ? "POST" : "GET",
                                     .url = url,
                                     .headers = headers,
                                     .body = body,
                                     .body_bytes = body != NULL ? strlen(body) : 0,
-                                    .timeout_ms = left_ms < REQUEST_MS ? left_ms : REQUEST_MS,
+                                    .timeout_ms = left_ms < most_ms ? left_ms : most_ms,
                                     .response_bytes_max = ANSWER_MAX_BYTES,
                                     .fresh_connection = phase == CHANGE }; /* or libcurl might send it twice */
     int length = snprintf(url, sizeof url, "%s/zones/%s/dns_records", c->keys->endpoint, c->keys->zone);

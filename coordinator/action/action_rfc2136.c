@@ -86,6 +86,7 @@ static void publish(struct attempt *a, const char *address, const struct tsig_ke
                                        .sentinel_only = step_sentinel_only(a),
                                        .read_only = a->checks,
                                        .remove = step_removes(a),
+                                       .attempt_ms = step_growing_ms(a, RFC2136_ATTEMPT_MS),
                                        .deadline_ms = step_left_ms(a) };
 
     for (unsigned i = 0; i < keys->server_count; i++)

@@ -37,14 +37,15 @@ static void begin_action(struct attempt *a, bool check)
     const struct takeover_step *step = service_config_step(&a->config, a->takeover);
     const struct action *action = action_named(step->action);
     struct error err = ERROR_NONE;
+    uint32_t patience_ms;
 
     if (action == NULL) {
         step_end_failed(a, "node %s knows no action '%s': install a newer coordd there", a->node_name, step->action);
         return;
     }
-    if (action->patience_ms > 0 && a->deadline_ms > action->patience_ms &&
-        (a->step == STEP_CHECK_STEP || !attempts_count(a, step)))
-        a->deadline_ms = action->patience_ms;
+    patience_ms = action->points_dns ? step_growing_ms(a, action->patience_ms) : action->patience_ms;
+    if (patience_ms > 0 && a->deadline_ms > patience_ms && (a->step == STEP_CHECK_STEP || !attempts_count(a, step)))
+        a->deadline_ms = patience_ms;
     a->checks = check;
     a->with = action_keys(action, step, &err);
     if (a->with == NULL)

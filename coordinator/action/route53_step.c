@@ -402,12 +402,12 @@ static void ask(struct attempt *a)
     const char *headers[] = { "Content-Type: text/xml", NULL };
     const struct sigv4 signature = { r->aws.id,       r->aws.secret, r->aws.token,
                                      r->keys->region, "route53",     aws_now_s(a->env->aws) };
-    uint32_t left_ms = step_left_ms(a);
+    uint32_t left_ms = step_left_ms(a), most_ms = step_growing_ms(a, REQUEST_MS);
     char url[URL_MAX_BYTES + DNS_NAME_MAX + 600], body[ROUTE53_BATCH_MAX_BYTES];
     struct http_request request = { .method = "GET",
                                     .url = url,
                                     .headers = headers,
-                                    .timeout_ms = left_ms < REQUEST_MS ? left_ms : REQUEST_MS,
+                                    .timeout_ms = left_ms < most_ms ? left_ms : most_ms,
                                     .response_bytes_max = ANSWER_MAX_BYTES,
                                     .signature = &signature };
 
@@ -440,7 +440,7 @@ static void ask(struct attempt *a)
 static void begin_turn(struct route53_step *r)
 {
     struct attempt *a = r->a;
-    int64_t until_ms = (clock_now_us() - a->t0_us) / 1000 + TURN_MS;
+    int64_t until_ms = (clock_now_us() - a->t0_us) / 1000 + step_growing_ms(a, TURN_MS);
 
     r->admitted = true;
     a->env->line->steps++;

@@ -87,6 +87,12 @@ void step_end_failed(struct attempt *a, const char *format, ...) __attribute__((
 void step_waits(struct attempt *a, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* The timeout to give an adapter, at least 1. It ends a little before the attempt's deadline, so that the adapter's more exact error is the one reported. */
 uint32_t step_left_ms(const struct attempt *a);
+/* A time limit that is twice as long in the second attempt, and four times from then on. A short limit gets past a lost packet soon, but alone it would never let a slow peer
+ * finish. */
+static inline uint32_t step_growing_ms(const struct attempt *a, uint32_t first_ms)
+{
+    return a->number >= 3 ? 4 * first_ms : a->number == 2 ? 2 * first_ms : first_ms;
+}
 /* Where this node's probes saw the primary's WAL end last; 0: not known. */
 static inline uint64_t step_primary_lsn(const struct attempt *a)
 {

@@ -430,6 +430,13 @@ class Route53(Amazon):
                 self.assertEqual(committed, "it was so already" in second, said)
                 self.assertEqual(self.there(), (["192.0.2.2"], [f'"epoch={epoch} service=app site=site-b"']))
 
+    def test_a_later_attempt_waits_longer_for_each_answer_and_for_all(self) -> None:
+        Between.trouble = [lambda: time.sleep(5.1)] * 3
+        with mock.patch.dict(os.environ, ATTEMPT="3"):
+            done, said = self.point_at("site-b", 2, endpoint=f"http://127.0.0.1:{self.between.server_address[1]}")
+        self.assertTrue(done, said)
+        self.assertEqual((Between.trouble, self.there()[0]), ([], ["192.0.2.2"]))
+
     def test_a_throttled_request_costs_no_attempt(self) -> None:
         Between.trouble = ["throttled", "", "", "busy"]  # the first read, and the change
         done, said = self.point_at("site-b", 2, endpoint=f"http://127.0.0.1:{self.between.server_address[1]}")
