@@ -16,6 +16,7 @@
 #define SENDING_MAX 8 /* for each receiver: a lost site may have hundreds of services */
 #define PAUSE_US INT64_C(1000000)
 #define DOUBLINGS_MAX 6u /* of the pause after a failure */
+#define TRIES_ALONE 4u   /* then another node should try */
 #define STATUS_MAX_BYTES 1000
 
 #define OWN_TEXT "{service} is disrupted since {since}: {status}"
@@ -125,6 +126,9 @@ static void on_sent(void *ctx, struct message_result result, const struct error 
     text_set(line->news.failure, sizeof line->news.failure, "%s", err != NULL ? err->text : result.left_out);
     if ((line->failures & (line->failures - 1)) == 0) /* a success, and failures 1, 2, 4, 8 ... */
         record(line);
+    if (err != NULL && err->status != STATUS_FULL && line->failures >= TRIES_ALONE &&
+        line->news.told.notice != NOTICE_RESOLVED && line->notifier->config.undelivered != NULL)
+        line->notifier->config.undelivered(line->notifier->config.ctx);
 }
 
 /* Statuspage's open incidents are read page by page. If another message resolved one meanwhile, ours could move to a page that was read already. */

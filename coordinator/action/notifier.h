@@ -17,6 +17,7 @@ struct notifier_config { /* all borrowed until closed */
     bool (*leads)(void *ctx, int64_t *now_ms); /* and if so, the time as the log counts it */
     void (*say_status)(void *ctx, service_id service, char *out, size_t capacity_bytes);
     void (*submit)(void *ctx, const struct command *command); /* no answer: the state shows the result */
+    void (*undelivered)(void *ctx); /* a message about a lasting outage keeps failing here; may be NULL */
 };
 
 struct notifier *notifier_create(const struct notifier_config *config);

@@ -49,6 +49,7 @@ struct leader {
     unsigned stall_count;
     int64_t stalls_us[3];        /* caller's time of the last stalls */
     bool wants_transfer;         /* three stalls within a minute */
+    bool mute;                   /* set by the node: a receiver does not take its messages about an outage */
     uint32_t clocks_off;         /* bit per member slot: its wall clock is wrong (core/clocks.h) */
     uint32_t links_cut;          /* likewise: it does not reach all others (core/links.h) */
     int64_t heard_us[NODES_MAX]; /* counted time, by member slot; LEADER_NOT_YET: not in this term */

@@ -70,15 +70,27 @@ static bool is_timed(const struct state *s, const struct operation *op)
     return op->state == OPERATION_PREPARING || op->state == OPERATION_RUNNING;
 }
 
+/* A handover would cancel it. */
+static bool message_is_due(const struct leader *l, const struct state *s)
+{
+    for (const struct service *svc = s->services; svc < s->services + s->service_end; svc++)
+        for (unsigned i = 0; svc->outage.lasts && i < svc->config.notify_count; i++)
+            if (outage_due(svc, i, l->stamp_us / 1000) != NOTICE_NONE)
+                return true;
+    return false;
+}
+
 /* Somebody may be waiting for the end of a count that a successor would begin anew: that of an overdue lease, or of an operation. */
 static bool counts_down(const struct leader *l, const struct state *s)
 {
     for (unsigned i = 0; i < s->service_end; i++) {
         const struct service *svc = &s->services[i];
         int64_t late_us = LATE_RENEWALS * (int64_t)svc->config.timing.renew_ms * 1000;
+        bool needs_message =
+            l->mute && outage_question(svc) != 0; /* the operation waits for a person, who has not been told */
 
         if (counts_since(l, s, (service_id)i, l->counted_us - late_us) ||
-            (svc->present && is_timed(s, &svc->operation)))
+            (svc->present && !needs_message && is_timed(s, &svc->operation)))
             return true;
     }
     return false;
@@ -152,6 +164,8 @@ node_id leader_transfer_to(const struct leader *l, const struct state *s)
         return 0;
     if (reaches_the_holder(l, s) != 0)
         return reaches_the_holder(l, s);
+    if (message_is_due(l, s))
+        return l->mute ? best_successor(l, s, l->links_cut, true) : 0;
     if (slot < 0 || s->members[self].witness || l->counted_us < l->stays_until_us)
         return 0;
     return s->members[slot].witness || state_site_is_primary(s, s->members[self].site) ? best : 0;

@@ -76,6 +76,11 @@ static bool leads(void *ctx, int64_t *now_ms)
     return true;
 }
 
+static void on_undelivered(void *ctx)
+{
+    node_cannot_notify(&((struct daemon *)ctx)->node);
+}
+
 static void say_status(void *ctx, service_id service, char *out, size_t capacity_bytes)
 {
     api_say_status(((struct daemon *)ctx)->api, service, out, capacity_bytes);
@@ -112,7 +117,8 @@ void daemon_watch_open(struct daemon *d, const struct child_config *child)
                                               .state = daemon_state,
                                               .leads = leads,
                                               .say_status = say_status,
-                                              .submit = submit };
+                                              .submit = submit,
+                                              .undelivered = on_undelivered };
 
     d->notifier = notifier_create(&notifier);
     d->checks = checks_create(&checks);

@@ -169,6 +169,7 @@ struct node {
     int64_t current_us;                   /* when the applied state was last known to be the leader's; -1: likewise */
     int64_t transferred_us;
     int64_t hands_on_until_us; /* for leader_hands_on() */
+    int64_t mute_again_us;     /* node_cannot_notify() does nothing before that */
     node_id superseded_by;     /* see node_superseded() */
     uint64_t acts_from; /* the entry with its NODE_STARTED: nothing is done on an older state; 0: not known yet */
     int64_t acts_since_us;
@@ -230,6 +231,8 @@ void node_server_started(struct node *n, service_id service);
 /* ports.restart has looked for the break-glass file in the server's directory. `timeline`: on which a server would take writes
  * with that file; 0: there is no file, or it would be a standby. */
 void node_server_glass(struct node *n, service_id service, bool found, uint32_t timeline);
+/* The route to a receiver may have been lost with a site. Asks for another leader, at most once in ten minutes: the receiver itself may be down. */
+void node_cannot_notify(struct node *n);
 /* The answer of ports.look. */
 struct node_look node_look_of(const struct node *n, const struct sight *sight, uint64_t config_version);
 /* The answers to ports.is_old and ports.rejoin. One that the service at this place does not wait for is ignored.

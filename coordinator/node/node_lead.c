@@ -12,6 +12,7 @@
 
 #define PROPOSAL_DEADLINE_MS 10000u
 #define COLD_US_MIN (10 * INT64_C(1000000))
+#define MUTE_PAUSE_US (600 * INT64_C(1000000))
 #define TRANSFER_PAUSE_US (5 * INT64_C(1000000))
 #define CLOCK_WAIT_BEATS 2 /* every follower that runs has sent a beat by then */
 
@@ -219,6 +220,16 @@ bool node_resign(struct node *n)
 {
     n->resigned = n->leader.leading && transfer(n, leader_successor(&n->leader, n->state));
     return n->resigned;
+}
+
+void node_cannot_notify(struct node *n)
+{
+    if (!n->leader.leading || node_now_us(n) < n->mute_again_us)
+        return;
+    n->mute_again_us = node_now_us(n) + MUTE_PAUSE_US;
+    n->leader.mute = true;
+    log_event(LOG_LEVEL_WARNING, "cannot_notify", "node=%s action=%s", n->config.name,
+              "another node shall lead, and try");
 }
 
 void node_lead_tick(struct node *n)

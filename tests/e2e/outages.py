@@ -97,3 +97,18 @@ def people_are_told_of_a_lost_standby_that_the_leader_cannot_give_up(stage: Stag
         stage.client.await_acks(30, lab.a.address)
     lab.server("site-b").start()
     stage.nothing_moved()
+
+
+@scenario(suite="on-call", mode="propose")
+def people_are_told_by_another_node_when_the_leader_does_not_reach_them(stage: Stage) -> None:
+    lab, node = stage.lab, stage.lab.node("c1")
+    with chat_of(stage) as chat:
+        own = shutil.copy2(lab.work / "chat", lab.work / "closed")
+        shutil.chown(own, USER)
+        own.write_text("http://127.0.0.1:9/chat\n", encoding="utf-8")
+        node.config_file.write_text(node.config_file.read_text(encoding="utf-8").replace(str(lab.work / "chat"), str(own)), encoding="utf-8")
+        node.kill()
+        node.start()
+        lab.await_leader_at(lambda leader: leader == "c1", 60)
+        lab.a.kill()
+        await_message(stage, chat, "coordctl approve")

@@ -60,7 +60,7 @@ static void await_record(uint64_t outage)
 
 static int set_up(void **state)
 {
-    const struct notifier_config config = { client, &allowed, NULL, state_now, leads, say_status, submit };
+    const struct notifier_config config = { client, &allowed, NULL, state_now, leads, say_status, submit, NULL };
     char url[40];
 
     (void)state;

@@ -1,6 +1,8 @@
 /* What the leader decides and drives: when a failover starts, and how it is carried on. */
 #include "core_leader_fixture.h"
 
+#include "core/leader_steps.h"
+
 AROUND_EACH_TEST(leader_setup, core_teardown);
 
 /* --- decisions --- */
@@ -449,6 +451,20 @@ TEST_ON(what_a_silent_node_should_do_is_given_up_after_a_while, struct core *k)
     assert_int_equal(next.step_result.run, core_run(k, STEP_APP, B));
 }
 
+TEST_ON(a_fence_agent_has_three_minutes_but_only_one_after_its_node_falls_silent, struct core *k)
+{
+    core_app(k)->config.accept_vm_pause = false;
+    text_set(core_app(k)->config.sites[A].switch_off_program, NAME_MAX_BYTES, "off-a1");
+    core_begin_failover(k);
+    assert_accepted(core_step(k, STEP_SEVER, B) && core_assign(k, STEP_SWITCH_OFF, A), k);
+    leader_run(k, 90 * SECOND_US);
+    assert_accepted(core_heard(k, NODE_B, false), k);
+    leader_run_deaf(k, 60 * SECOND_US);
+    assert_false(leader_steps_next(&leader, &k->state, APP, k->now_ms, &next));
+    leader_run_deaf(k, 5 * SECOND_US);
+    assert_true(leader_steps_next(&leader, &k->state, APP, k->now_ms, &next) && next.kind == COMMAND_STEP_RESULT);
+}
+
 TEST_ON(a_short_break_does_not_end_a_step_that_has_run_for_long, struct core *k)
 {
     move_to_b(k);
@@ -550,4 +566,28 @@ TEST_ON(the_lead_returns_to_the_witness_only_ten_minutes_later, struct core *k)
     assert_int_equal(hand_on_for(k, 1), 0);
     leader_run(k, 10 * SECOND_US);
     assert_int_equal(hand_on_for(k, 1), NODE_C);
+}
+
+/* Site A is lost, and a receiver has not been told. */
+static node_id successor_in_an_outage(struct core *k, node_id self, bool mute)
+{
+    leader_init(&leader, self, BEAT_MS, TICK_MS);
+    leader_begin(&leader, 2, false, now_us);
+    leader_run(k, 60 * SECOND_US);
+    leader_heard(&leader, &k->state, self == NODE_B ? NODE_C : NODE_B, true);
+    (void)leader_stamp_ms(&leader, &k->state, k->now_ms, now_us);
+    leader.mute = mute;
+    return leader_transfer_to(&leader, &k->state);
+}
+
+TEST_ON(a_leader_that_cannot_tell_of_an_outage_hands_over_unless_a_failover_goes_on_by_itself, struct core *k)
+{
+    core_app(k)->config.notify[core_app(k)->config.notify_count++] = (struct notify_config){ .receiver.to = "pager" };
+    lose_a(k);
+    assert_int_equal(successor_in_an_outage(k, NODE_C, true), NODE_B);
+    assert_int_equal(successor_in_an_outage(k, NODE_B, false), 0);
+    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    assert_int_equal(successor_in_an_outage(k, NODE_C, true), 0);
+    assert_accepted(core_grant(k, A, false), k); /* now a person has to fence */
+    assert_int_equal(successor_in_an_outage(k, NODE_C, true), NODE_B);
 }
