@@ -7,6 +7,7 @@
 
 /* A restart of coordd or PostgreSQL ends a lease, and the next one is granted sooner than this. It must wake nobody. */
 #define UNUSABLE_MS 7000
+#define START_MS 300000  /* for the application, after a switchover; it is the default of a step's `within` */
 #define STEADY_MS 600000 /* outages that are this far apart do not add up */
 
 const char *const outage_words[WORD_COUNT + 1] = {
@@ -49,8 +50,8 @@ bool outage_is_of_primary(const struct service *svc, int64_t now_ms)
     return svc->outage.lasts && (svc->outage.site == svc->primary || is_long_unusable(&svc->outage, now_ms));
 }
 
-/* The primary has moved as planned, but a step that leads the clients there keeps failing. */
-static bool switchover_stuck(const struct service *svc)
+/* The primary has moved as planned, but a step that leads the clients there keeps failing, or hangs. */
+static bool switchover_stuck(const struct state *s, const struct service *svc)
 {
     const struct operation *op = &svc->operation;
 
@@ -60,7 +61,8 @@ static bool switchover_stuck(const struct service *svc)
         if (run->step != STEP_CHECKPOINT && run->state == RUN_PENDING &&
             run_tries(run) >= (run_held(run) ? 1 : TAKEOVER_ATTEMPTS))
             return true;
-    return false;
+    return op->promoted_ms <= s->now_ms - START_MS && !operation_only_checkpoints(op) &&
+           verdict_application_fails(s, svc);
 }
 
 /* With broken glass the server waits for no partner. */
@@ -111,7 +113,7 @@ static site_id site_lost(const struct state *s, const struct service *svc)
         return svc->primary;
     if (outage_waits_for_entry(&svc->outage, s->now_ms))
         return partner_lost_unnoticed(s, svc) ? svc->partner.site : svc->primary;
-    if (switchover_stuck(svc))
+    if (switchover_stuck(s, svc))
         return svc->operation.from;
     if (needs_partner(svc) && partner_is_overdue(svc))
         return missing_standby(svc);

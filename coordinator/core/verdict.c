@@ -149,6 +149,20 @@ bool verdict_seen_up(const struct state *s, const struct service *svc)
     return count(s, &svc->views[svc->primary], svc->primary).up > 0;
 }
 
+bool verdict_application_fails(const struct state *s, const struct service *svc)
+{
+    const struct site_view *view = &svc->views[svc->primary];
+    unsigned asked = 0, failed = 0;
+
+    for (unsigned i = 0; i < NODES_MAX; i++) {
+        if (s->members[i].id == 0 || !s->members[i].heard || view->opinions[i].word == OPINION_UNKNOWN)
+            continue;
+        asked++;
+        failed += evidence_has(view->opinions[i].kinds_failed, KIND_APPLICATION) ? 1 : 0;
+    }
+    return failed > 0 && failed == asked;
+}
+
 bool verdict_takes_logins(const struct state *s, const struct service *svc, site_id site)
 {
     return count(s, &svc->views[site], site).logged_in > 0;

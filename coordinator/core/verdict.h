@@ -41,5 +41,7 @@ bool verdict_waits_for_entry(const struct service *svc, int64_t now_ms);
 
 /* How many voters outside the site are needed to call it failed or down, and how many do. */
 void verdict_votes(const struct state *s, service_id service, site_id site, unsigned *needed, unsigned *failing);
+/* Each node that is heard and has an opinion finds the health check of the primary's application failing. */
+bool verdict_application_fails(const struct state *s, const struct service *svc);
 
 #endif

@@ -144,7 +144,7 @@ TEST_ON(a_switchover_is_no_outage, struct core *k)
     assert_due(k, CHAT, NOTICE_NONE);
 }
 
-TEST_ON(a_switchover_whose_step_keeps_failing_is_an_outage, struct core *k)
+static void switch_the_database_over(struct core *k)
 {
     configure(k);
     assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
@@ -156,6 +156,30 @@ TEST_ON(a_switchover_whose_step_keeps_failing_is_an_outage, struct core *k)
     assert_accepted(core_promote(k, B), k);
     assert_accepted(core_step(k, STEP_PROMOTE, B), k);
     assert_accepted(core_step(k, STEP_CANARY, B), k);
+}
+
+static void see_application(struct core *k, bool fails)
+{
+    for (node_id node = NODE_A; node <= NODE_C; node++)
+        assert_accepted(core_opinion(k, node, B, OPINION_UP, ROLE_PRIMARY, fails ? 1u << KIND_APPLICATION : 0), k);
+}
+
+TEST_ON(a_switchover_whose_step_hangs_is_an_outage_if_the_application_is_down, struct core *k)
+{
+    switch_the_database_over(k);
+    assert_accepted(core_assign(k, STEP_APP, B), k);
+    core_pass(k, 4 * MINUTE_MS);
+    see_application(k, true);
+    see_application(k, false);
+    assert_accepted(core_pass_in_log(k, MINUTE_MS), k);
+    assert_due(k, CHAT, NOTICE_NONE);
+    see_application(k, true);
+    assert_due(k, CHAT, NOTICE_BEGAN);
+}
+
+TEST_ON(a_switchover_whose_step_keeps_failing_is_an_outage, struct core *k)
+{
+    switch_the_database_over(k);
     for (unsigned i = 0; i < TAKEOVER_ATTEMPTS; i++) {
         core_pass(k, MINUTE_MS);
         assert_accepted(core_assign(k, STEP_DNS, B), k);
