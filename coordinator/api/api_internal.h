@@ -283,6 +283,8 @@ bool api_judge_server(const struct state *s, const struct service *svc, struct a
 bool api_judge_rival(const struct state *s, const struct service *svc, struct api_judgement *out);
 /* Another node hands the renewals on, so the lease looks healthy. But the holder can report nothing, and do no step. */
 void api_judge_unheard_holder(const struct state *s, const struct service *svc, struct api_judgement *out);
+/* The primary's server is a standby. */
+void api_judge_in_recovery(const struct state *s, const struct service *svc, struct api_judgement *out);
 /* This node's server takes writes under broken glass. */
 void api_judge_glass(const struct state *s, const struct service *svc, const struct api_promises *promises,
                      struct api_judgement *out);

@@ -210,11 +210,7 @@ static void judge_primary(const struct state *s, const struct links *links, serv
 
     gate_in_words(s, service, target, now_ms, why, sizeof why);
     if (is_a_standby(s, svc)) {
-        api_say(out, API_CRITICAL, "primary %s is still a standby and its lease is %s: nothing is written anywhere",
-                primary, lease_state_word(svc->lease.state));
-        api_way_out(out,
-                    "SELECT pg_promote() at %s (its guard opens only under a lease), or coordctl promote SITE -s %s",
-                    primary, svc->config.name);
+        api_judge_in_recovery(s, svc, out);
     } else if (verdict_counts_down(&svc->views[svc->primary])) {
         judge_lost(s, service, target, now_ms, why, out);
     } else if (!lease_live(&svc->lease)) {
@@ -255,26 +251,17 @@ static void judge_logins(const struct state *s, const struct service *svc, struc
                 "stopped or overloaded; after a kill -9, %s",
                 service_enforced(svc) ? "coord restarts PostgreSQL or fails over"
                                       : "start it yourself: coord does not, while the lease is not enforced");
-}
-
-static bool application_fails_for_all(const struct state *s, const struct service *svc)
-{
-    const struct site_view *view = &svc->views[svc->primary];
-    unsigned asked = 0, failed = 0;
-
-    for (unsigned i = 0; i < NODES_MAX; i++) {
-        if (s->members[i].id == 0 || !s->members[i].heard || view->opinions[i].word == OPINION_UNKNOWN)
-            continue;
-        asked++;
-        failed += evidence_has(view->opinions[i].kinds_failed, KIND_APPLICATION) ? 1 : 0;
-    }
-    return failed > 0 && failed == asked;
+    if (svc->operation.state == OPERATION_PREPARING)
+        api_way_out(out,
+                    "the switchover needs a login there, too; if it hangs: coordctl abort %" PRIu64
+                    ", and then, to accept a loss: coordctl promote %s -s %s --force=gap --reason \"WHY\" --confirm %s",
+                    svc->operation.id, state_site_name(s, svc->operation.to), svc->config.name, svc->config.name);
 }
 
 /* PostgreSQL works but the application does not, for example after a reboot. That starts no failover. */
 static void judge_application(const struct state *s, const struct service *svc, struct api_judgement *out)
 {
-    if (!application_fails_for_all(s, svc))
+    if (!verdict_application_fails(s, svc))
         return;
     if (out->health == API_WARNING) { /* as in the lockout, when an application is most likely to be down */
         text_add(out->summary, sizeof out->summary, "; and its application fails its health check");
@@ -450,6 +437,8 @@ static void judge_service(const struct state *s, service_id service, const struc
     if (operation_active(&svc->operation) && svc->operation.state != OPERATION_WORKING &&
         !operation_only_checkpoints(&svc->operation) && !lost_after_move(svc)) {
         judge_operation(s, &svc->operation, out);
+        if (svc->operation.state == OPERATION_PREPARING)
+            judge_logins(s, svc, out);
         if (promises->leaderless)
             api_way_out(out, "this node knows no leader, so that may be old: run coordctl status at another node, or "
                              "start coordinators until a majority runs");

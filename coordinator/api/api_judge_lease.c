@@ -146,6 +146,21 @@ void api_judge_unguarded(const struct state *s, const struct service *svc, struc
         api_way_out(out, "%s", phrase_say(phrase_of_obstacle(obstacle, site)).text);
 }
 
+void api_judge_in_recovery(const struct state *s, const struct service *svc, struct api_judgement *out)
+{
+    const char *primary = state_site_name(s, svc->primary);
+
+    api_say(out, API_CRITICAL, "primary %s is still a standby and its lease is %s: nothing is written anywhere",
+            primary, lease_state_word(svc->lease.state));
+    api_way_out(out, "SELECT pg_promote() at %s (its guard opens only under a lease), or coordctl promote SITE -s %s",
+                primary, svc->config.name);
+    for (const struct site_config *at = svc->config.sites; at < svc->config.sites + svc->config.site_count; at++)
+        if (rival_may_be_newer(s, svc, at->site))
+            api_way_out(out,
+                        "coordctl promote %s -s %s: that server has been promoted since, and may have newer writes",
+                        state_site_name(s, at->site), svc->config.name);
+}
+
 void api_judge_glass(const struct state *s, const struct service *svc, const struct api_promises *promises,
                      struct api_judgement *out)
 {
@@ -178,7 +193,11 @@ static void judge_stand_in(const struct state *s, const struct service *svc, sit
     api_way_out(out,
                 "to keep %s: %sfollow \"Breaking the glass\" in docs/lease_guard.md; to give its writes up: stop its "
                 "PostgreSQL, remove its lease_guard.break_glass, coordctl pause %s; then status says when to resume",
-                rival, service_site_heard(s, svc, site) ? "" : "start its coordd, and ", name);
+                rival,
+                service_site_heard(s, svc, site) ? ""
+                : state_site_node(s, site) != 0  ? "start its coordd, and "
+                                                 : "coordctl members add a node there, and ",
+                name);
 }
 
 bool api_judge_rival(const struct state *s, const struct service *svc, struct api_judgement *out)
@@ -198,10 +217,11 @@ bool api_judge_rival(const struct state *s, const struct service *svc, struct ap
             open ? "takes" : "may have taken", primary, verdict_word(verdict),
             serves ? ": there may be two primaries" : "");
     if (serves)
-        api_way_out(out,
-                    "stop PostgreSQL at %s, and remove its lease_guard.break_glass if it has one; each server may have "
-                    "writes that the other lacks, so compare them before you make either a standby",
-                    rival);
+        api_way_out(
+            out,
+            "stop PostgreSQL at %s. Each server may have writes that the other lacks: copy its data directory away, "
+            "and only then remove its lease_guard.break_glass, because coord may make it a standby at once",
+            rival);
     else if (!service_site_heard(s, svc, site))
         api_way_out(out, "start coordd at %s; if its server is lost for good, start %s, or coordctl promote SITE -s %s",
                     rival, primary, svc->config.name);

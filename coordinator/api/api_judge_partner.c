@@ -81,7 +81,14 @@ void api_judge_partner(const struct state *s, const struct service *svc, const s
     if (!lease_live(&svc->lease) || verdict_accuses_primary(svc) ||
         (out->health == API_CRITICAL && !operation_only_follows(&svc->operation)))
         return; /* there is worse news */
-    if (partner_blocks(svc)) {
+    if (partner_blocks(svc) && !svc->lease.enforcement.enforcing) {
+        api_say(out, API_CRITICAL,
+                "primary %s does not enforce its lease, and may acknowledge writes without a standby although "
+                "replication is sync",
+                primary);
+        api_way_out(out, "coordctl status at node %s, which knows whether the glass is broken",
+                    state_node_name(s, svc->lease.holder));
+    } else if (partner_blocks(svc)) {
         api_say(out, API_CRITICAL, "primary %s acknowledges nothing: replication is sync, and ", primary);
         say_what_is_missing(s, svc, out);
         text_add(out->way_out, sizeof out->way_out,

@@ -34,7 +34,7 @@ static struct sentence price_of_force(const struct state *s, const struct comman
     if (rival != SITE_NONE)
         text_set(out.text, sizeof out.text,
                  "only if PostgreSQL at %s is stopped, and its writes may be lost: ", state_site_name(s, rival));
-    else if (svc->views[start->to].rival)
+    else if (svc->views[start->to].rival || rival_may_be_newer(s, svc, start->to))
         text_set(out.text, sizeof out.text, "to lose the writes that only %s has: ", state_site_name(s, svc->primary));
     else if (((no >> GATE_STANDBY) & 1u) != 0)
         text_set(out.text, sizeof out.text,

@@ -266,6 +266,7 @@ void codec_opinion(struct codec *c, struct opinion *o)
     CODEC_ENUM(c, &o->canary, CANARY_COUNT);
     CODEC_ENUM(c, &o->obstacle, OBSTACLE_COUNT);
     codec_u32(c, &o->glass_timeline);
+    codec_u32(c, &o->later_timeline);
 }
 
 void codec_enforcement(struct codec *c, struct enforcement *e)

@@ -8,6 +8,7 @@
 #include "core/gates.h"
 #include "core/rejoin.h"
 #include "core/rival.h"
+#include "core/verdict.h"
 
 #define REJOIN_ORDER_MS 60000 /* an order to rejoin lapses after this; a node that can act has done so by then */
 /* Who paused and why, together. The gate's event must have room behind them for the command that ends the pause. */
@@ -94,6 +95,13 @@ void fsm_service_set(struct state *s, const struct command *c, struct outcome *o
     if (in->change == SERVICE_PAUSE && rival_open_stand_in(s, svc) != SITE_NONE) {
         fsm_refuse(o, "a pause would open the primary while %s takes writes under broken glass: see coordctl status",
                    state_site_name(s, rival_open_stand_in(s, svc)));
+        return;
+    }
+    if (in->change == SERVICE_PAUSE && rival_stand_in(svc) != SITE_NONE &&
+        verdict_takes_logins(s, svc, rival_stand_in(svc))) {
+        fsm_refuse(
+            o, "a pause gives up the writes of %s: if you mean that, stop its PostgreSQL, wait ten seconds, and pause",
+            state_site_name(s, rival_stand_in(svc)));
         return;
     }
     enforced = service_enforced(svc);

@@ -209,7 +209,11 @@ static bool target_is_wrong(const struct question *q)
 {
     bool primary = q->target == q->svc->primary, listed = service_config_site(&q->svc->config, q->target) != NULL;
 
-    because(q, primary ? PHRASE_IS_PRIMARY : listed ? PHRASE_NO_CONTACT : PHRASE_NO_SITE, "%s", target_name(q));
+    if (primary || !listed)
+        because(q, primary ? PHRASE_IS_PRIMARY : PHRASE_NO_SITE, "%s", target_name(q));
+    else
+        because(q, state_site_node(q->s, q->target) != 0 ? PHRASE_NO_CONTACT : PHRASE_NO_COORDINATOR, "%s",
+                target_name(q));
     return primary || !listed || !in_contact(q->s, q->target);
 }
 
@@ -227,7 +231,9 @@ static bool target_is_no_standby(const struct question *q)
 {
     const struct opinion *o = target_opinion(q->s, q->svc, q->target);
 
-    if (is_old_primary(q->s, q->svc, q->target))
+    if (rival_may_be_newer(q->s, q->svc, q->target))
+        because(q, PHRASE_LATER_PRIMARY, "%s", target_name(q));
+    else if (is_old_primary(q->s, q->svc, q->target))
         because(q, in_contact(q->s, q->target) ? PHRASE_OLD_PRIMARY : PHRASE_WAS_OLD_PRIMARY, "%s", target_name(q));
     else if (o->word == OPINION_UNKNOWN)
         because(q, PHRASE_NO_OPINION, "%s", target_name(q));
@@ -301,7 +307,8 @@ static bool target_may_lack_writes(const struct question *q)
     }
     /* A partner that a person has promoted cannot be severed, so nothing would prove what it holds. */
     if (q->svc->partner.in_sync && is_old_primary(q->s, q->svc, q->target)) {
-        because(q, PHRASE_OLD_PRIMARY, "%s", target_name(q));
+        because(q, rival_may_be_newer(q->s, q->svc, q->target) ? PHRASE_LATER_PRIMARY : PHRASE_OLD_PRIMARY, "%s",
+                target_name(q));
         return true;
     }
     if (returns && !partner_forbids(q->svc, q->target))

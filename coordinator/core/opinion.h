@@ -64,6 +64,7 @@ struct opinion {
     enum canary canary;      /* a refusal is no evidence of a failure, but people are told of it (core/outage) */
     enum obstacle obstacle;  /* only the node beside the server knows it */
     uint32_t glass_timeline; /* the last read found it out of recovery under broken glass, on this timeline; else 0 */
+    uint32_t later_timeline; /* by the node beside the server: its timeline, if that is later than the mark's; else 0 */
 };
 
 bool opinion_equal(const struct opinion *a, const struct opinion *b);

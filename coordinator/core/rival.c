@@ -132,3 +132,10 @@ site_id rival_open_stand_in(const struct state *s, const struct service *svc)
             return site;
     return SITE_NONE;
 }
+
+bool rival_may_be_newer(const struct state *s, const struct service *svc, site_id site)
+{
+    const struct opinion *own = service_own_opinion(s, svc, site);
+
+    return site != svc->primary && own->role == ROLE_PRIMARY && mark_branched(&svc->mark, own->later_timeline);
+}

@@ -25,5 +25,7 @@ site_id rival_stand_in(const struct service *svc);
 site_id rival_open_stand_in(const struct state *s, const struct service *svc);
 /* A node that is heard says that the site's server takes writes without a lease. */
 bool rival_is_open(const struct state *s, const struct service *svc, site_id site);
+/* The site's server runs as a primary on a later timeline than the mark's: a person has promoted it, or a forced recovery has forgotten a move. */
+bool rival_may_be_newer(const struct state *s, const struct service *svc, site_id site);
 
 #endif

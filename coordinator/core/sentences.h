@@ -117,6 +117,8 @@
     X(PHRASE_IS_PRIMARY, "is_primary", "{site} is the primary already") \
     X(PHRASE_NO_SITE, "no_site", "{site} is no site of the service: add it under `sites` of the services file") \
     X(PHRASE_NO_CONTACT, "no_contact", "{site} is not in contact: start coordd there, or mend its network") \
+    X(PHRASE_NO_COORDINATOR, "no_coordinator", "{site} has no coordinator: coordctl members add one; a removed node needs coordd quarantine first") \
+    X(PHRASE_LATER_PRIMARY, "later_primary", "{site} is on a later timeline than the primary, and may have newer writes: compare the two before you make either a standby") \
     X(PHRASE_OLD_PRIMARY, "old_primary", "{site} still runs as an old primary; to make it a standby again: docs/rejoin.md") \
     X(PHRASE_WAS_OLD_PRIMARY, "was_old_primary", "{site} was last seen as an old primary; to make it a standby again: docs/rejoin.md") \
     X(PHRASE_NO_STANDBY, "no_standby", "no standby answers at {site} ({role}, {opinion}): start PostgreSQL there as a standby") \

@@ -62,7 +62,7 @@ static bool opinion_is_set(const struct opinion *o)
 {
     return o->word != OPINION_UNKNOWN || o->role != ROLE_UNKNOWN || o->kinds_failed != 0 || o->kinds_up != 0 ||
            o->ready || o->streaming || o->canary != CANARY_UNKNOWN || o->obstacle != OBSTACLE_UNKNOWN ||
-           o->glass_timeline != 0;
+           o->glass_timeline != 0 || o->later_timeline != 0;
 }
 
 static uint64_t view_opinions(const struct site_view *v)

@@ -137,8 +137,10 @@ void node_look_changed(struct node *n, service_id service, site_id site)
             n->holder.services[service].identity.match == IDENTITY_OTHER)
             now.opinion.obstacle = OBSTACLE_OTHER_SERVICE;
         /* The WAL receiver of a branched standby starts and fails again and again, and may be seen streaming in between. */
-        if (mark_branched(&n->state->services[service].mark, n->holder.services[service].timeline))
+        if (mark_branched(&n->state->services[service].mark, n->holder.services[service].timeline)) {
             now.opinion.ready = now.opinion.streaming = false;
+            now.opinion.later_timeline = n->holder.services[service].timeline;
+        }
         count_missed(n, service, &now);
     }
     /* The last obstacle stands until the guard is asked again. NO_SOCKET does not: it would keep this node from being the executor, and only that one asks. */

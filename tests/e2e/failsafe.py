@@ -184,6 +184,7 @@ def a_primary_that_returns_beside_a_stand_in_stays_closed(stage: Stage) -> None:
     return_beside_a_stand_in(stage).unlink()
     server.start()
     lab.until(lambda: "--force=standby,ready " in stage.ctl_refused("site-b", "promote", "site-b"), 30, "the override named")
+    stage.expect("gives up the writes of site-b" in stage.ctl_refused("site-b", "pause", "app"), "a pause is still refused")
     stage.expect("to lose the writes that only site-a has" in stage.ctl_refused("site-b", "promote", "site-b"), "and its price")
     lab.node("b1").ctl_text("promote", "site-b", "--force=standby,ready", "--reason", "it wrote under broken glass", "--confirm", "app", timeout_s=60)
     stage.moved()

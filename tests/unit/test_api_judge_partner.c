@@ -28,6 +28,8 @@ TEST_ON(a_synchronous_service_without_its_partner_is_not_ok, struct core *k)
     assert_int_equal(judge(k)->health, API_CRITICAL);
     assert_non_null(strstr(judge(k)->way_out, "replication: sync_degradable"));
     assert_says(judge(k)->way_out, "it streams, but is behind");
+    core_app(k)->lease.enforcement.enforcing = false;
+    assert_says(judge(k)->summary, "may acknowledge writes without a standby");
 }
 
 TEST_ON(resume_is_not_advised_plainly_when_it_would_stop_the_writes, struct core *k)
@@ -231,7 +233,7 @@ TEST_ON(the_advice_about_a_rival_depends_on_who_serves, struct core *k)
         (struct opinion){ .word = OPINION_UP, .role = ROLE_PRIMARY, .obstacle = OBSTACLE_OPEN };
     assert_accepted(core_renew(k, true), k);
     assert_says(judge(k)->summary, "there may be two primaries");
-    assert_says(judge(k)->way_out, "stop PostgreSQL at site-b, and");
+    assert_says(judge(k)->way_out, "copy its data directory away, and only then");
     core_lose_a(k);
     assert_says(judge(k)->summary, "site-a, which is down");
     assert_says(judge(k)->way_out, "keep PostgreSQL and coordd at site-a off");
@@ -266,4 +268,43 @@ TEST_ON(a_node_without_a_leader_gives_no_advice_about_a_move_that_may_be_over, s
     core_begin_failover(k);
     api_judge(&k->state, APP, &(struct api_promises){ .leaderless = true }, k->now_ms, &out);
     assert_says(out.way_out, "coordctl status at another node");
+}
+
+TEST_ON(promises_do_not_replace_the_standby_of_a_synchronous_service, struct core *k)
+{
+    struct api_judgement out;
+
+    core_app(k)->config.replication = REPLICATION_SYNC;
+    core_app(k)->partner = (struct partner){ .site = B, .in_sync = true };
+    api_judge(&k->state, APP, &(struct api_promises){ .serving = SERVING_BY_PROMISES }, k->now_ms, &out);
+    assert_says(out.summary, "writes hang unless its standby confirms them");
+}
+
+TEST_ON(a_server_on_a_later_timeline_is_not_called_old, struct core *k)
+{
+    struct opinion *own = &core_app(k)->views[B].opinions[state_member_slot(&k->state, NODE_B)];
+
+    own->role = ROLE_PRIMARY;
+    assert_says(judge(k)->summary, "as an old primary");
+    own->later_timeline = 2;
+    assert_says(judge(k)->summary, "may have newer writes");
+    assert_accepted(core_expire(k) && core_opinion(k, NODE_A, A, OPINION_UP, ROLE_STANDBY, 0), k);
+    assert_says(judge(k)->way_out, "coordctl promote site-b -s app: that server has been promoted since");
+}
+
+TEST_ON(a_standby_without_a_member_is_not_told_to_start_one, struct core *k)
+{
+    k->state.members[state_member_slot(&k->state, NODE_B)] = (struct member){ 0 };
+    assert_says(judge(k)->summary, "site-b has no coordinator");
+}
+
+TEST_ON(a_switchover_does_not_hide_that_nobody_can_log_in, struct core *k)
+{
+    assert_accepted(core_start(k, OPERATION_SWITCHOVER, B, 0), k);
+    for (unsigned i = 0; i < NODES_MAX; i++) {
+        core_app(k)->views[A].opinions[i].kinds_up = 0;
+        core_app(k)->views[A].opinions[i].kinds_failed = 1u << KIND_DATABASE;
+    }
+    assert_int_equal(judge(k)->health, API_CRITICAL);
+    assert_says(judge(k)->way_out, "--force=gap");
 }

@@ -63,6 +63,7 @@ TEST_ON(a_standby_that_has_branched_off_is_neither_streaming_nor_ready, struct c
     streams.ready = ready.streaming = false;
     assert_true(reports(k, streams, primarys));
     assert_true(reports(k, ready, primarys));
+    logged->later_timeline = primarys + 1;
     assert_false(reports(k, streams, primarys + 1));
     assert_false(reports(k, ready, primarys + 1));
 }
