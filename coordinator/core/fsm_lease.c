@@ -198,6 +198,12 @@ static const char *renewal_refused(const struct service *svc, const struct enfor
     return server_refused(svc, report);
 }
 
+/* A leader would have ended the lease by now, so there was none. A new primary has had no renewal yet. */
+static bool log_was_away(const struct state *s, const struct service *svc)
+{
+    return svc->mark.lsn != 0 && s->now_ms - svc->renewed_ms > 2 * (int64_t)svc->lease.ttl_ms;
+}
+
 void fsm_renew(struct state *s, const struct command *c, struct outcome *o)
 {
     const struct command_renew *in = &c->renew;
@@ -227,7 +233,7 @@ void fsm_renew(struct state *s, const struct command *c, struct outcome *o)
         return;
     }
     o->value = in->epoch;
-    if (before.enforcing && !svc->lease.enforcement.enforcing)
+    if (before.enforcing ? !svc->lease.enforcement.enforcing : log_was_away(s, svc))
         standby_primary_was_open(s, svc);
     rival_on_lease(s, svc);
     svc->renewed_ms = s->now_ms;
@@ -292,6 +298,8 @@ void fsm_lease_expired(struct state *s, const struct command *c, struct outcome 
     }
     event_add(s, FACT_LEASE_ENDED, in->service, svc->lease.site, 0, "%" PRIu64, in->epoch);
     fsm_certify_expiry(s, svc);
+    if (!svc->lease.enforcement.enforcing && log_was_away(s, svc))
+        standby_primary_was_open(s, svc);
     if (!svc->lease.enforcement.enforcing)
         event_add(s, service_enforced(svc) ? FACT_MAY_WRITE : FACT_WRITES_GO_ON, in->service, svc->lease.site, 0, "");
 }

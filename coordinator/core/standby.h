@@ -11,7 +11,7 @@
 void standby_follow(struct state *s, service_id service);
 /* Call when apply has raised max_lag_seconds: a site that has missed less than that is no longer `behind`. */
 void standby_lag_raised(const struct state *s, struct service *svc);
-/* Call when the log learns that the primary's guard is open or has been, before renewed_ms changes. The primary may have written ever since that renewal, perhaps while
+/* Call when the log learns that the primary's guard is open or has been, or is back after a time in which the guard was open; before renewed_ms changes. The primary may have written ever since that renewal, perhaps while
  * there was no leader to count. If that is longer than the policy's lag, each standby is `behind` until its node says anew that it streams. */
 void standby_primary_was_open(const struct state *s, struct service *svc);
 /* Call when the primary has gone back to an older state. A standby with the history from before lacks no bytes, and lags only by the time since then. A

@@ -364,6 +364,16 @@ BY_MISSED = {
         (
             ('coordinator/core/standby.c', 'writes && !view->behind &&', 'false &&'),
         )),
+    'late_renewal_hides_the_pause': Mutant(
+        'the first renewal after a pause without a leader counts nothing as missed',
+        (
+            ('coordinator/core/fsm_lease.c', ': log_was_away(s, svc))', ': false)'),
+        )),
+    'late_expiry_hides_the_pause': Mutant(
+        'the end of the lease after a pause without a leader counts nothing as missed',
+        (
+            ('coordinator/core/fsm_lease.c', '&& log_was_away(s, svc))', '&& false)'),
+        )),
     'open_guard_forgotten': Mutant(
         'the holder forgets that the glass was broken',
         (

@@ -67,6 +67,26 @@ TEST(a_pause_without_a_leader_counts)
     }
 }
 
+/* In half of the seeds the primary crashes before it can renew. */
+TEST(a_pause_without_a_leader_counts_although_the_standbys_node_is_lost)
+{
+    for (uint64_t seed = 1; seed <= 2 * CASES; seed++) {
+        struct world *w = begin(seed);
+        people_set(service(w), SERVICE_PAUSE);
+        world_run(w, 2 * SIM_US_PER_S);
+        site_kill(w, 1);
+        site_kill(w, 2);
+        world_run(w, TOO_LONG_US);
+        if (seed > CASES)
+            server_kill(&service(w)->servers[0]);
+        site_start(w, 2);
+        world_run(w, 4 * SIM_US_PER_S);
+        if (seed <= CASES)
+            people_set(service(w), SERVICE_RESUME);
+        lose_primary_after(w, 2 * SIM_US_PER_S, false);
+    }
+}
+
 TEST(the_log_counts_while_the_standbys_node_is_down)
 {
     for (uint64_t seed = 1; seed <= CASES; seed++) {

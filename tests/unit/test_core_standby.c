@@ -291,6 +291,7 @@ TEST_ON(after_a_restore_only_a_write_from_afterwards_makes_it_ready, struct core
     assert_true(ready_showing(&standby, svc, k->now_ms));
     pass_lag(k); /* a node whose clock is behind is not shut out for good */
     assert_accepted(core_renew_as(k, NODE_A, svc->lease.epoch, INSTANCE + 1, svc->lease.ttl_ms), k);
+    assert_accepted(b_says(k, true), k);
     assert_true(ready_showing(&standby, svc, before_ms));
 }
 
