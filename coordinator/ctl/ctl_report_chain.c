@@ -39,11 +39,11 @@ static bool has_field(const char *line, const char *key, const struct json_t *o,
     return has_word(line, key, ctl_word_or(o, field, ctl_format("%" PRId64, ctl_number(o, field, 0)).text));
 }
 
-/* What follows `text` at the start of `chained`; NULL: it does not stand there. The chain has a `?` for each byte that is not ASCII. */
+/* What follows `text` at the start of `chained`; NULL: it does not stand there. The chain has a `?` for each byte that is not ASCII; the record may have a blank. */
 static const char *skip_text(const char *chained, const char *text)
 {
     for (; *text != '\0'; text++, chained++)
-        if (*chained != *text && *chained != '?')
+        if (*chained != *text && (*chained != '?' || (*text > ' ' && *text <= '~')))
             return NULL;
     return chained;
 }
