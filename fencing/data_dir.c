@@ -515,6 +515,9 @@ enum status data_dir_do(const char *path, const struct data_dir_order *order, st
     switch (order->action) {
     case DATA_DIR_INSPECT:
         return inspect(&d, &found, state, err);
+    case DATA_DIR_GLASS:
+        data_dir_signs(path, false, state);
+        return STATUS_OK;
     case DATA_DIR_HOLDS:
         return holds(&d, order->pid, err);
     case DATA_DIR_VOLUMES:

@@ -47,7 +47,7 @@ struct data_dir_state {
     /* The last server was not shut down in order: it left postmaster.pid, its control file shows no shutdown, or the machine has booted since. */
     bool broke_off;
     bool glass_broken;       /* lease_guard.break_glass: no lease binds a server that starts here */
-    uint32_t glass_timeline; /* on which that server would take writes; 0: the glass is whole, or it is a standby */
+    uint32_t glass_timeline; /* on which it would write; 0: no such file names this server, or it is a standby */
     /* PATH.rejoining exists: a rejoin is under way or was interrupted. Also set with an error, since a rejoin moves the directory away. */
     bool rejoining;
     bool boxed_in;                   /* no rejoin could make that directory; after every order */
@@ -58,6 +58,8 @@ struct data_dir_state {
 enum data_dir_action {
     /* Fills `state`, except `end` and `volumes`. */
     DATA_DIR_INSPECT,
+    /* Fills `glass_broken` and `glass_timeline`, without looking at processes. */
+    DATA_DIR_GLASS,
     /* Is `pid` a PostgreSQL process that stands in the directory? STATUS_NOT_FOUND: it is not. */
     DATA_DIR_HOLDS,
     /* Returns when the file system of every tablespace has answered. Fills `state->volumes` only. */

@@ -198,6 +198,8 @@ static void judge_lost(const struct state *s, service_id service, site_id target
         offer_other_standby(s, service, out);
     if (service_own_opinion(s, svc, svc->primary)->obstacle == OBSTACLE_GLASS_FILE)
         text_add(out->way_out, sizeof out->way_out, "; but first remove lease_guard.break_glass at %s", primary);
+    else if (service_enforced(svc) && !svc->lease.enforcement.enforcing)
+        text_add(out->way_out, sizeof out->way_out, "; if %s has a lease_guard.break_glass, first remove it", primary);
 }
 
 static void judge_primary(const struct state *s, const struct links *links, service_id service, int64_t now_ms,

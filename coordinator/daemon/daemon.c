@@ -10,7 +10,6 @@
 #include <sys/random.h>
 #include <unistd.h>
 
-#include "action/action.h"
 #include "action/fence_program.h"
 #include "base/bytes.h"
 #include "base/check.h"
@@ -84,6 +83,7 @@ static void on_beat(uv_timer_t *beat)
 
     if (!d->closing)
         node_superseded(&d->node, node_uv_recovered_member(d->raft));
+    daemon_glass_search(d);
     node_beat(&d->node);
     daemon_peers_beat(d);
     if (node_acts(&d->node))

@@ -56,6 +56,9 @@ struct daemon_guard { /* one local server's lease_guard, and what was logged abo
     char silent[ERROR_TEXT_MAX];     /* why the guard did not answer; "": it answered */
     char refused[16];                /* why the guard did not open; "": it opened */
     bool glass_broken;               /* the server was started with the break-glass file: no lease closes it */
+    struct data_dir_job *glass_look; /* for that file, before the node acts; NULL: none runs */
+    int64_t glass_us;                /* when the last such look began */
+    bool glass_looked, glass_found;  /* by any of them */
     instance_id own;                 /* the server life that was verified to run in our data_dir */
     directory_id own_directory;      /* where that life was found */
     struct data_dir_job *looking;    /* checks this for the server that answers now; NULL: no check runs */
@@ -203,5 +206,9 @@ static inline const char *daemon_name(const struct daemon *d)
 {
     return d->config->node;
 }
+
+/* daemon_glass.c */
+void daemon_glass_search(struct daemon *d); /* before each beat */
+bool daemon_glass_found(void *daemon, service_id service);
 
 #endif

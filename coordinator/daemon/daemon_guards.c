@@ -416,6 +416,7 @@ void daemon_guard_ports(struct node_ports *ports)
     ports->rejoin_cancel = rejoin_cancel;
     ports->restart = restart;
     ports->guarded = guarded;
+    ports->glass_found = daemon_glass_found;
     ports->guard = (struct guard_ops){ ports->ctx, guard_status, guard_open, guard_bypass, guard_close, guard_partner };
 }
 
@@ -435,6 +436,7 @@ void daemon_guards_open(struct daemon *d, const struct child_config *child)
         d->guards[i].standby_names = standby_names_create(&d->loop, d->config->local[i].conninfo);
         d->guards[i].rejoiner = rejoiner_of(d, &d->config->local[i], child);
     }
+    daemon_glass_search(d);
 }
 
 void daemon_guards_close(struct daemon *d, void (*closed)(void *ctx))
@@ -448,6 +450,8 @@ void daemon_guards_close(struct daemon *d, void (*closed)(void *ctx))
             data_dir_job_abandon(d->guards[i].login_look);
         if (d->guards[i].volumes != NULL)
             data_dir_job_abandon(d->guards[i].volumes);
+        if (d->guards[i].glass_look != NULL)
+            data_dir_job_abandon(d->guards[i].glass_look);
         free(d->guards[i].looks_for);
         d->handles_open++;
         guard_client_destroy(d->guards[i].client, closed, d);

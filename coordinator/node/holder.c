@@ -285,6 +285,20 @@ static enum obstacle objection(const struct mark *mark, const struct holder_guar
     return mark_objection(mark, &has, guard->instance);
 }
 
+static bool open_would_be_news(const struct holder *h, const struct state *s, const struct service *svc)
+{
+    return svc->lease.holder == h->self && svc->lease.enforcement.enforcing &&
+           service_opinion(s, svc, svc->lease.site, h->self)->obstacle != OBSTACLE_OPEN;
+}
+
+void holder_was_open(struct holder *h, const struct state *s, service_id service)
+{
+    if (!open_would_be_news(h, s, &s->services[service]))
+        return;
+    h->services[service].open_untold = true;
+    h->services[service].obstacle = OBSTACLE_OPEN;
+}
+
 /* People break the glass when there is no log. The server may crash, or be restarted without the file, before any renewal has told of it. */
 static void remember_open_guard(struct holder *h, const struct state *s, service_id service,
                                 const struct holder_guard *guard)
@@ -292,8 +306,7 @@ static void remember_open_guard(struct holder *h, const struct state *s, service
     const struct service *svc = &s->services[service];
     struct holder_service *hs = &h->services[service];
 
-    if (svc->lease.holder != h->self || !svc->lease.enforcement.enforcing ||
-        service_opinion(s, svc, svc->lease.site, h->self)->obstacle == OBSTACLE_OPEN)
+    if (!open_would_be_news(h, s, svc))
         hs->open_untold = false;
     else if (guard != NULL && guard->bypass && guard->instance != svc->lease.enforcement.instance)
         hs->open_untold = true; /* the glass breaks only at a start */

@@ -143,5 +143,7 @@ enum obstacle holder_obstacle(const struct holder *h, service_id service);
 void holder_on_outcome(struct holder *h, service_id service, uint64_t token, enum holder_answer answer, uint64_t value);
 /* `from` has promised, in answer to the transmission `token`. */
 void holder_on_promise(struct holder *h, const struct state *s, service_id service, uint64_t token, node_id from);
+/* The glass of this server was broken before the node began to act. */
+void holder_was_open(struct holder *h, const struct state *s, service_id service);
 
 #endif

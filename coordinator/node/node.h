@@ -8,6 +8,7 @@
  *   node_watch.c    what this node sees, and how the others learn of it
  *   node_lease.c    the lease that it holds
  *   node_promise.c  what nodes promise each other when no leader is known
+ *   node_glass.c    what it knows of broken glass, and the log does not
  *   node_restart.c  the server beside it is gone, and starts again
  *   node_rejoin.c   the server beside it was the primary, and follows the new one
  *   runner.c        the steps that are assigned to it
@@ -47,6 +48,9 @@ struct node_look { /* what this node's probes say of one site of a service */
     uint64_t config_version; /* the configuration that the probes used */
 };
 
+/* The search for broken glass at this host's servers, before the node acts. */
+enum glass_search { GLASS_NONE, GLASS_SOUGHT, GLASS_FOUND };
+
 struct node_ports {
     void *ctx;
     int64_t (*now_us)(void *ctx); /* a monotonic clock */
@@ -58,6 +62,7 @@ struct node_ports {
 
     bool (*guarded)(void *ctx, service_id service); /* this host has a server of the service with a guard */
     struct guard_ops guard;
+    bool (*glass_found)(void *ctx, service_id service); /* at that server; asked once, after GLASS_FOUND */
 
     /* The server beside this node may be gone. Starts it if so, unless somebody stopped it on purpose, and then calls node_server_started(). `primary`: the server
      * is the service's primary and must run; otherwise it is started only if it is a standby that crashed. Called repeatedly while the guard is silent. */
@@ -162,11 +167,12 @@ struct node {
     uint64_t snapshot_bytes, snapshot_us; /* of the last snapshot that this node made; 0: none yet */
     uint64_t events_seen;                 /* the last event that this node has logged, or skipped as a follower */
     uint64_t contact_term;                /* of the leader that became known last */
-    bool warm;                            /* the previous leader was known until recently, so there was a quorum */
-    int64_t first_leader_us;              /* when a leader first became known in this life */
-    int64_t leader_since_us;              /* when the current leader became known */
-    int64_t leader_known_us;              /* when a leader was last known; -1: never in this life */
-    int64_t current_us;                   /* when the applied state was last known to be the leader's; -1: likewise */
+    enum glass_search glass_search;
+    bool warm;               /* the previous leader was known until recently, so there was a quorum */
+    int64_t first_leader_us; /* when a leader first became known in this life */
+    int64_t leader_since_us; /* when the current leader became known */
+    int64_t leader_known_us; /* when a leader was last known; -1: never in this life */
+    int64_t current_us;      /* when the applied state was last known to be the leader's; -1: likewise */
     int64_t transferred_us;
     int64_t hands_on_until_us; /* for leader_hands_on() */
     int64_t mute_again_us;     /* node_cannot_notify() does nothing before that */
@@ -228,8 +234,10 @@ int64_t node_stamp_ms(struct node *n);
 void node_server_hung_up(struct node *n, service_id service);
 /* ports.restart has just started the server. */
 void node_server_started(struct node *n, service_id service);
+/* While `result` is GLASS_SOUGHT, the node does not begin to act. */
+void node_glass_searched(struct node *n, enum glass_search result);
 /* ports.restart has looked for the break-glass file in the server's directory. `timeline`: on which a server would take writes
- * with that file; 0: there is no file, or it would be a standby. */
+ * with that file; 0: there is none that names this server, or it would be a standby. */
 void node_server_glass(struct node *n, service_id service, bool found, uint32_t timeline);
 /* The route to a receiver may have been lost with a site. Asks for another leader, at most once in ten minutes: the receiver itself may be down. */
 void node_cannot_notify(struct node *n);

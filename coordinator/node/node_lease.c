@@ -177,6 +177,7 @@ void node_lease_tick(struct node *n)
 {
     int64_t now_us = node_now_us(n);
 
+    node_glass_tell(n);
     for (unsigned i = 0; i < n->state->service_end; i++)
         n->holder.services[i].held_back = may_have_stand_in(n, (service_id)i, now_us);
     holder_tick(&n->holder, n->state, now_us);

@@ -53,4 +53,12 @@ void node_promise_receive(struct node *n, node_id from, uint8_t type, const uint
 void node_promise_tick(struct node *n);                 /* says in the log that promises are over */
 void node_promise_note(void *node, service_id service); /* the guard was opened: by the log, or by promises */
 
+/* node_glass.c */
+/* Once this node acts, hands the holder what was found before. Call before a renewal or an opinion is made. */
+void node_glass_tell(struct node *n);
+/* This node has just started, and must not count as heard yet: a failover may be waiting only for that. */
+bool node_glass_comes_first(const struct node *n);
+/* Adds what this node knows of a stand-in at `site` to its opinion. */
+void node_glass_note(struct node *n, service_id service, site_id site, struct opinion *now);
+
 #endif

@@ -130,7 +130,9 @@ enum obstacle node_rejoin_obstacle(const struct node *n, service_id service, enu
 
     if (own->rejoin >= REJOIN_ANNOUNCED)
         return OBSTACLE_REJOINS;
-    if (seen == OBSTACLE_SILENT && own->glass_file && service_enforced(svc))
+    /* At the primary this obstacle stops a failover, so a file that the guard ignores must not count. */
+    if (seen == OBSTACLE_SILENT && own->glass_file && service_enforced(svc) &&
+        (svc->primary != own_site(n) || own->glass_timeline != 0))
         return OBSTACLE_GLASS_FILE;
     return seen == OBSTACLE_SILENT && own->rejoins_failed > 0 ? OBSTACLE_STRANDED : seen;
 }

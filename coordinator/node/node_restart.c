@@ -90,15 +90,3 @@ void node_server_started(struct node *n, service_id service)
     holder_ask_now(&n->holder, service);
     node_wake(n);
 }
-
-void node_server_glass(struct node *n, service_id service, bool found, uint32_t timeline)
-{
-    struct node_service *own = &n->services[service];
-
-    own->glass_file = found;
-    if (own->glass_timeline == timeline)
-        return;
-    own->glass_timeline = timeline;
-    own->glass_told = false;
-    node_look_changed(n, service, state_site(n->state, n->config.site)); /* the primary waits only briefly for it */
-}

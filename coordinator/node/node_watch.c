@@ -76,39 +76,6 @@ static void count_missed(struct node *n, service_id service, struct node_look *o
         own->opinion.ready = false;
 }
 
-/* The node beside a stand-in needs no login to find it: the guard tells, or the directory of a stopped server. The directory is reported only once, since the log takes
- * the report for an open server. 0: this node knows of no broken glass. */
-static uint32_t own_glass_timeline(struct node *n, service_id service, site_id site)
-{
-    const struct service *svc = &n->state->services[service];
-    const struct holder_service *guard = &n->holder.services[service];
-    struct node_service *own = &n->services[service];
-
-    if (!service_enforced(svc) || svc->views[site].stands_in ||
-        service_own_opinion(n->state, svc, site)->obstacle == OBSTACLE_GLASS_FILE)
-        own->glass_told = true;
-    if (svc->views[site].executor != n->config.self || site == svc->primary || holder_doubts(&n->holder, service))
-        return 0;
-    if (guard->silences > 0)
-        return own->glass_told ? 0 : own->glass_timeline;
-    return guard->obstacle == OBSTACLE_OPEN && guard->identity.system == svc->mark.system ? guard->timeline : 0;
-}
-
-/* A stand-in may stop before there is a leader to tell. What the probes have found of it is kept until the log has it. */
-static void note_finding(struct node *n, service_id service, site_id site, struct opinion *now)
-{
-    const struct service *svc = &n->state->services[service];
-    struct opinion *found = &n->services[service].found[site];
-    uint32_t timeline = site == state_site(n->state, n->config.site) ? own_glass_timeline(n, service, site) : 0;
-
-    if (mark_branched(&svc->mark, timeline))
-        now->glass_timeline = timeline;
-    if (now->glass_timeline == 0 && now->role == ROLE_PRIMARY && mark_branched(&svc->mark, found->glass_timeline) &&
-        !svc->views[site].stands_in && service_opinion(n->state, svc, site, n->config.self)->glass_timeline == 0)
-        now->glass_timeline = found->glass_timeline;
-    *found = *now;
-}
-
 void node_look_changed(struct node *n, service_id service, site_id site)
 {
     int slot = state_member_slot(n->state, n->config.self);
@@ -117,7 +84,8 @@ void node_look_changed(struct node *n, service_id service, site_id site)
 
     if (slot < 0 || n->closing || !n->ports.look(n->ports.ctx, service, site, &now))
         return;
-    note_finding(n, service, site, &now.opinion);
+    node_glass_tell(n);
+    node_glass_note(n, service, site, &now.opinion);
     if (n->services[service].reporting[site])
         return;
     if (!now.measured && !node_acts(n))
@@ -218,7 +186,7 @@ static void announce_start(struct node *n)
 {
     struct command c;
 
-    if (n->starting || n->acts_from != 0 || n->superseded_by != 0)
+    if (n->starting || n->acts_from != 0 || n->superseded_by != 0 || n->glass_search == GLASS_SOUGHT)
         return;
     n->starting = true;
     command_clear(&c, COMMAND_NODE_STARTED);
@@ -279,7 +247,7 @@ static void send_beats(struct node *n)
     writer_u8(&w, BEAT_VERSION);
     writer_bool(&w, n->warm);
     writer_i64(&w, n->ports.wall_ms(n->ports.ctx));
-    writer_bool(&w, leader != 0);
+    writer_bool(&w, leader != 0 && !node_glass_comes_first(n));
     writer_bool(&w, doubts_own_clock(n));
     writer_u16(&w, links_beat(&n->links, n->state, n->config.self, leader != 0));
     ASSERT(writer_ok(&w));

@@ -116,6 +116,26 @@ def a_primary_that_crashes_under_broken_glass_is_not_replaced_by_a_standby_that_
     stage.expect_writes(not stage.operations() and lab.server("site-b").execute("TABLE under_glass") == [], "site-a goes on, and site-b has its writes")
 
 
+@scenario(suite="on-call")
+def a_node_that_has_started_without_a_majority_remembers_broken_glass(stage: Stage) -> None:
+    lab = stage.lab
+    lab.replicate("sync")
+    lab.c.kill()
+    lab.b.kill()
+    lab.node("a1").kill()
+    lab.node("a1").start()
+    glass = break_glass(lab.server("site-a"))
+    time.sleep(4)  # the node looks once a second
+    lab.a.kill_postgres()
+    glass.unlink()
+    lab.server("site-b").start()
+    for name in ("b1", "c1"):
+        lab.node(name).start()
+    lab.await_leader()
+    stage.await_health("critical", "no standby is known to hold every acknowledged write")
+    stage.expect_writes(not stage.operations(), "no failover has begun")
+
+
 def return_from_broken_glass(stage: Stage, witnesses: tuple[str, ...], force: str) -> None:
     """As docs/lease_guard.md says."""
     lab, b1, c1, server = stage.lab, stage.lab.node("b1"), stage.lab.node("c1"), stage.lab.server("site-b")

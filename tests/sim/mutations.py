@@ -374,6 +374,11 @@ BY_MISSED = {
         (
             ('coordinator/core/fsm_lease.c', '&& log_was_away(s, svc))', '&& false)'),
         )),
+    'heard_before_the_glass_is_told': Mutant(
+        'a node that returns lets the failover begin before it tells of broken glass',
+        (
+            ('coordinator/node/node_watch.c', '&& !node_glass_comes_first(n)', ''),
+        )),
     'open_guard_forgotten': Mutant(
         'the holder forgets that the glass was broken',
         (
@@ -436,12 +441,12 @@ BY_STAND_IN = {
     'glass_file_unreported': Mutant(
         'the directory of a stopped stand-in is not reported',
         (
-            ('coordinator/node/node_watch.c', 'own->glass_told ? 0 : own->glass_timeline', '0'),
+            ('coordinator/node/node_glass.c', 'own->glass_told ? 0 : own->glass_timeline', '0'),
         )),
     'open_guard_unreported': Mutant(
         'a stand-in is found only by a login',
         (
-            ('coordinator/node/node_watch.c', 'guard->obstacle == OBSTACLE_OPEN &&', 'false &&'),
+            ('coordinator/node/node_glass.c', 'guard->obstacle == OBSTACLE_OPEN &&', 'false &&'),
         )),
     'old_role_repeated': Mutant(
         'probes that cannot log in make the log forget a stand-in',

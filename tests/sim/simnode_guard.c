@@ -280,9 +280,15 @@ static bool guarded(void *ctx, service_id service)
     return n->has_servers && service < n->world->service_count;
 }
 
+static bool glass_found(void *ctx, service_id service)
+{
+    return simnode_server(ctx, service)->glass_file;
+}
+
 void simnode_guard_ports(struct node_ports *ports)
 {
     ports->guarded = guarded;
+    ports->glass_found = glass_found;
     ports->guard = (struct guard_ops){ ports->ctx, port_status, port_open, port_bypass, port_close, port_partner };
     ports->restart = port_restart;
     ports->is_old = port_is_old;

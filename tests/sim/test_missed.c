@@ -148,3 +148,29 @@ TEST(the_time_under_broken_glass_counts_however_it_ends)
     for (uint64_t seed = 1; seed <= CASES * GLASS_ENDS; seed++)
         write_under_glass(seed, (enum glass_end)(seed % GLASS_ENDS));
 }
+
+/* The others are back first, and their failover waits only until the primary's node is heard. */
+TEST(a_node_that_returns_tells_of_broken_glass_before_it_is_heard)
+{
+    for (uint64_t seed = 1; seed <= CASES; seed++) {
+        struct world *w = begin(seed);
+        struct server *primary = &service(w)->servers[0];
+        site_kill(w, 1);
+        site_kill(w, 2);
+        simnode_crash(w->nodes[0]);
+        server_kill(primary);
+        server_start_with_broken_glass(primary);
+        world_run(w, TOO_LONG_US);
+        server_kill(primary);
+        primary->switched_off = primary->glass_file = true;
+        site_start(w, 1);
+        site_start(w, 2);
+        world_run(w, 8 * SIM_US_PER_S);
+        simnode_start(w->nodes[0]);
+        node_glass_searched(&w->nodes[0]->node, GLASS_FOUND);
+        world_run(w, 6 * SIM_US_PER_S);
+        if (world_service(service(w))->operation.id != 0 || !state_heard(world_state(w), w->nodes[0]->id))
+            sim_fail(w->sim, "a failover has begun, or the node is not heard");
+        lose_primary_after(w, 0, false);
+    }
+}
