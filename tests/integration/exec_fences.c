@@ -54,6 +54,9 @@ void a_machine_is_off_when_its_fence_agent_reads_that_back(void **state)
     leaderless = true;
     must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "no leader is known");
     leaderless = false;
+    stalled_us = 61 * INT64_C(1000000);
+    must_fail(node_b, STEP_SWITCH_OFF, SITE_A, "this node has stalled");
+    stalled_us = 0;
     switches_off("dummy");
     assert_detail(must_succeed(node_b, STEP_SWITCH_OFF, SITE_A), "the machine of site-a is off, says dummy, after ");
     switches_off("stays-on");

@@ -281,8 +281,11 @@ void promote_in_state(void)
     mark_promoted(&svc->mark, 1, 0);
 }
 
+int64_t stalled_us;
+
 static void begin(void *ctx, struct attempt *a)
 {
+    a->t0_us -= stalled_us;
     exec_begin(((struct rig_node *)ctx)->exec, a);
 }
 
