@@ -228,6 +228,13 @@ static void judge_primary(const struct state *s, const struct links *links, serv
                 primary);
     } else if (no_failover(s, links, service, target, now_ms, why, sizeof why)) {
         api_say(out, API_WARNING, "primary %s; no automatic failover is possible: %s", primary, why);
+    } else if (state_promiser_heard(s, svc) == 0) { /* nobody could end the promises (docs/safety.md) */
+        api_say(out, API_WARNING,
+                "primary %s; if it is lost now, the failover may need a person: its node has not yet renewed the lease "
+                "since %s got another executor",
+                primary, state_site_name(s, target));
+        api_way_out(out, "wait a few seconds; if it stays, mend the network between the leader and %s",
+                    state_node_name(s, svc->lease.holder));
     } else {
         api_say(out, API_OK, "primary %s, epoch %" PRIu64 "; %s is ready%s", primary, svc->lease.epoch,
                 state_site_name(s, target),

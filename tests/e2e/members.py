@@ -132,6 +132,7 @@ def the_node_beside_the_standby_need_not_be_the_first_of_its_site(stage: Stage) 
         node.config_file.write_text(dataclasses.replace(node, postgres=server).config_text(), encoding="utf-8")
         node.start()
     lab.until(lambda: any(site["executor"] == "b2" and site["ready"] for site in lab.node("c1").service()["sites"]), 30, "site-b ready, by b2")
+    lab.await_ready()  # a renewal has to know of b2
     lab.a.kill()
     stage.moved()
     stage.counts(lost=None)

@@ -308,3 +308,12 @@ TEST_ON(a_switchover_does_not_hide_that_nobody_can_log_in, struct core *k)
     assert_int_equal(judge(k)->health, API_CRITICAL);
     assert_says(judge(k)->way_out, "--force=gap");
 }
+
+TEST_ON(a_new_executor_at_the_standby_is_not_ok_until_the_holder_knows_of_it, struct core *k)
+{
+    core_app(k)->views[B].executor_index = k->state.applied_index;
+    assert_int_equal(judge(k)->health, API_WARNING);
+    assert_says(judge(k)->summary, "since site-b got another executor");
+    assert_accepted(core_renew(k, true), k);
+    assert_int_equal(judge(k)->health, API_OK);
+}
