@@ -57,10 +57,14 @@ TEST(the_time_on_promises_counts)
 
 TEST(a_pause_without_a_leader_counts)
 {
-    for (uint64_t seed = 1; seed <= CASES; seed++) {
+    for (uint64_t seed = 1; seed <= 2 * CASES; seed++) {
         struct world *w = begin(seed);
         people_set(service(w), SERVICE_PAUSE);
         world_run(w, 2 * SIM_US_PER_S);
+        if (seed > CASES) { /* the lease ends first, so the log cannot tell later that there was no leader */
+            simnode_crash(w->nodes[0]);
+            world_run(w, 5 * SIM_US_PER_S);
+        }
         site_kill(w, 2);
         cut_primary_from(w, 1);
         lose_primary_after(w, TOO_LONG_US, false);
@@ -149,6 +153,11 @@ TEST(the_time_under_broken_glass_counts_however_it_ends)
         write_under_glass(seed, (enum glass_end)(seed % GLASS_ENDS));
 }
 
+static bool holder_is_heard(struct world *w)
+{
+    return state_heard(world_state(w), w->nodes[0]->id);
+}
+
 /* The others are back first, and their failover waits only until the primary's node is heard. */
 TEST(a_node_that_returns_tells_of_broken_glass_before_it_is_heard)
 {
@@ -167,9 +176,14 @@ TEST(a_node_that_returns_tells_of_broken_glass_before_it_is_heard)
         site_start(w, 2);
         world_run(w, 8 * SIM_US_PER_S);
         simnode_start(w->nodes[0]);
+        node_glass_searched(&w->nodes[0]->node, GLASS_SOUGHT);
+        world_run(w, 2 * SIM_US_PER_S); /* a slow disk */
         node_glass_searched(&w->nodes[0]->node, GLASS_FOUND);
+        if (!world_run_until(w, holder_is_heard, 6 * SIM_US_PER_S) ||
+            world_service(service(w))->lease.enforcement.enforcing)
+            sim_fail(w->sim, "the node is not heard, or is heard before it has told");
         world_run(w, 6 * SIM_US_PER_S);
-        if (world_service(service(w))->operation.id != 0 || !state_heard(world_state(w), w->nodes[0]->id))
+        if (world_service(service(w))->operation.id != 0 || !holder_is_heard(w))
             sim_fail(w->sim, "a failover has begun, or the node is not heard");
         lose_primary_after(w, 0, false);
     }
