@@ -47,7 +47,7 @@ struct data_dir_state {
     /* The last server was not shut down in order: it left postmaster.pid, its control file shows no shutdown, or the machine has booted since. */
     bool broke_off;
     bool glass_broken;       /* lease_guard.break_glass: no lease binds a server that starts here */
-    uint32_t glass_timeline; /* on which it would write; 0: no such file names this server, or it is a standby */
+    uint32_t glass_timeline; /* on which it would write; 0: there is no such file, or it is a standby */
     /* PATH.rejoining exists: a rejoin is under way or was interrupted. Also set with an error, since a rejoin moves the directory away. */
     bool rejoining;
     bool boxed_in;                   /* no rejoin could make that directory; after every order */

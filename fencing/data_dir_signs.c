@@ -7,7 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/utsname.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -72,32 +71,6 @@ static bool restores(const char *directory)
              (control.state == CONTROL_IN_ARCHIVE_RECOVERY || control.state == CONTROL_STANDBY_SHUT_DOWN)));
 }
 
-/* lease_guard ignores a file that names another directory or host, such as one that pg_basebackup has copied. What cannot be read or resolved here may still be valid there. */
-static bool glass_is_foreign(const char *directory)
-{
-    char path[PATH_MAX], text[PATH_MAX + 128] = "", *rest = NULL;
-    const char *named, *host;
-    struct stat ours, theirs;
-    struct utsname self;
-    ssize_t got;
-    int fd;
-
-    (void)snprintf(path, sizeof path, "%s/lease_guard.break_glass", directory);
-    fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    if (fd < 0)
-        return false;
-    got = read(fd, text, sizeof text - 1);
-    (void)close(fd);
-    if (got < 0 || uname(&self) != 0)
-        return false;
-    named = strtok_r(text, "\n", &rest);
-    host = strtok_r(NULL, "\n", &rest);
-    if (host == NULL || strcmp(host, self.nodename) != 0)
-        return true;
-    return stat(directory, &ours) == 0 && stat(named, &theirs) == 0 &&
-           (ours.st_dev != theirs.st_dev || ours.st_ino != theirs.st_ino);
-}
-
 /* The control file names a new timeline only after its first checkpoint, which may take minutes. */
 static uint32_t newest_timeline(const char *directory)
 {
@@ -137,6 +110,5 @@ void data_dir_signs(const char *directory, bool has_lock, struct data_dir_state 
         state->broke_off = false; /* no standby has written that: a primary is being copied here */
     state->restores = !state->standby && restores(directory);
     state->glass_broken = has_file(directory, "lease_guard.break_glass", &file);
-    state->glass_timeline =
-        state->glass_broken && !state->standby && !glass_is_foreign(directory) ? newest_timeline(directory) : 0;
+    state->glass_timeline = state->glass_broken && !state->standby ? newest_timeline(directory) : 0;
 }

@@ -130,7 +130,7 @@ enum obstacle node_rejoin_obstacle(const struct node *n, service_id service, enu
 
     if (own->rejoin >= REJOIN_ANNOUNCED)
         return OBSTACLE_REJOINS;
-    /* At the primary this obstacle stops a failover, so a file that the guard ignores must not count. */
+    /* At the primary this obstacle stops a failover, so it counts only if that server could write. */
     if (seen == OBSTACLE_SILENT && own->glass_file && service_enforced(svc) &&
         (svc->primary != own_site(n) || own->glass_timeline != 0))
         return OBSTACLE_GLASS_FILE;

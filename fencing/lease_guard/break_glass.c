@@ -32,6 +32,16 @@ static bool is_safe_file(int fd)
            (st.st_mode & (S_IWGRP | S_IWOTH)) == 0;
 }
 
+/* coordd takes any file of this name for broken glass: it may see other paths and another host name than the server does (record 80). */
+static void set_aside(void)
+{
+    if (rename(BREAK_GLASS_FILE, BREAK_GLASS_FILE ".ignored") != 0)
+        ereport(WARNING,
+                (errcode_for_file_access(), errmsg("lease_guard: could not rename \"%s\": %m", BREAK_GLASS_FILE)));
+    else
+        ereport(WARNING, (errmsg("lease_guard: that file is now \"%s.ignored\"", BREAK_GLASS_FILE)));
+}
+
 bool break_glass_read(void)
 {
     char text[PATH_MAX + 128];
@@ -57,6 +67,7 @@ bool break_glass_read(void)
                                   "-n\" prints it, belong to the "
                                   "server's user or root, and be writable by nobody else.",
                                   DataDir)));
+        set_aside();
         return false;
     }
     ereport(

@@ -89,6 +89,22 @@ def a_person_has_it_tried_again_when_the_obstacle_is_gone(stage: Stage) -> None:
     stage.expect("receives from the primary already" in stage.ctl_refused("site-b", "rejoin", "site-a"), "and then there is nothing to do")
 
 
+@scenario(suite="on-call", restarts=True, rejoins=True)
+def a_copied_break_glass_file_holds_up_no_restart_and_no_rejoin(stage: Stage) -> None:
+    lab, server = stage.lab, stage.lab.server("site-b")
+    server.stop()
+    (server.data_dir / "lease_guard.break_glass").write_text(f"{server.data_dir}\nelsewhere\n", encoding="utf-8")
+    server.start()
+    lab.replicate("sync")
+    logged = lab.node("b1").log.stat().st_size
+    lab.b.kill_postgres()
+    lab.node("b1").await_log("event=server_started", logged, 30)
+    for target, other in (("site-b", "site-a"), ("site-a", "site-b")):
+        lab.until(lambda: lab.node("c1").ctl_text("switchover", target), 60, f"the move to {target}")
+        lab.await_in_sync(other)
+    stage.expect_writes(lab.try_write("site-a"), "site-b confirms the writes of site-a")
+
+
 @scenario(restarts=True, rejoins=True)
 def a_service_that_is_added_again_during_its_rejoin_does_not_move_there(stage: Stage) -> None:
     """The log has forgotten that coord-rejoin runs, and that program may still stop the server and rewind it."""

@@ -184,7 +184,7 @@ class SetupTest(unittest.TestCase):
         self.put_glass(server, f"{server.data}\n{os.uname().nodename}\n")
         server.start()
         standby = self.server(copy_of=server)
-        self.assertTrue(os.path.exists(os.path.join(standby.data, BREAK_GLASS)))
+        self.assertEqual([name for name in os.listdir(standby.data) if BREAK_GLASS in name], [BREAK_GLASS + ".ignored"])
         self.assertEqual(standby.status()["state"], "closed")
 
     def test_glass_by_way_of_a_link_is_ignored(self):

@@ -176,16 +176,12 @@ TEST(what_lies_there_tells_how_the_last_server_ended)
     untouch("global");
 }
 
-static uint32_t timeline_if_the_glass_names(const char *directory, const char *host)
+static uint32_t glass_timeline(void)
 {
     struct data_dir_state found;
-    char glass[120];
 
-    (void)snprintf(glass, sizeof glass, "%s/lease_guard.break_glass", folder);
-    write_text(glass, "%s\n%s\n", directory, host);
     assert_int_equal(data_dir_do(folder, &(struct data_dir_order){ .action = DATA_DIR_GLASS }, &found, &ERROR_NONE),
                      STATUS_OK);
-    untouch("lease_guard.break_glass");
     return found.glass_timeline;
 }
 
@@ -194,20 +190,18 @@ TEST(the_timeline_under_broken_glass_is_that_of_the_newest_history_file)
     static const struct {
         const char *file;
         uint32_t timeline;
-    } added[] = { { "pg_wal/000000010000000000000099", 1 },
+    } added[] = { { "pg_wal/000000010000000000000099", 0 },
+                  { "lease_guard.break_glass", 1 },
                   { "pg_wal/0000001A.history", 26 },
                   { "pg_wal/00000002.history", 26 },
                   { "standby.signal", 0 } };
-    char wal[120], host[100];
+    char wal[120];
 
     (void)snprintf(wal, sizeof wal, "%s/pg_wal", folder);
-    assert_true(mkdir(wal, 0700) == 0 && gethostname(host, sizeof host) == 0);
-    assert_int_equal(timeline_if_the_glass_names(folder, "another host"), 0);
-    assert_int_equal(timeline_if_the_glass_names("/", host), 0);
-    assert_int_equal(timeline_if_the_glass_names("", ""), 0);
+    assert_int_equal(mkdir(wal, 0700), 0);
     for (size_t i = 0; i < sizeof added / sizeof added[0]; i++) {
         touch(added[i].file);
-        assert_int_equal(timeline_if_the_glass_names(folder, host), added[i].timeline);
+        assert_int_equal(glass_timeline(), added[i].timeline);
     }
     for (size_t i = 0; i < sizeof added / sizeof added[0]; i++)
         untouch(added[i].file);
