@@ -65,6 +65,12 @@ class Cloudflare(unittest.TestCase):
     def assert_published(self, site: str, epoch: int, said: object = None) -> None:
         self.assertEqual(self.there(), ([ADDRESSES[site]], [f'"epoch={epoch} service=app site={site}"']), said)
 
+    def test_a_later_attempt_waits_longer_for_an_answer(self) -> None:
+        self.zone.before_batch = lambda: time.sleep(4.5)
+        with mock.patch.dict(os.environ, ATTEMPT="3"):
+            self.assertTrue(*self.point_at("site-b", 2))
+        self.assert_published("site-b", 2)
+
     def test_a_teardown_removes_only_what_a_drill_has_written(self) -> None:
         teardown = mock.patch.dict(os.environ, DRILL_TEARDOWN="1")
         self.make(type="A", content="192.0.2.9")

@@ -76,3 +76,20 @@ TEST(only_a_leader_that_must_go_hands_over_to_a_node_with_a_cut_link)
     assert_int_equal(leader_successor(&witness->leader, witness->state), w->nodes[1]->id);
     end(w);
 }
+
+/* If the receiver itself is down, the lead would go round and round. */
+TEST(a_node_gives_the_lead_up_for_a_message_only_once_in_ten_minutes)
+{
+    struct world_options options = world_options_default();
+    struct world *w = boot(create_with(1, &options));
+    struct node *witness = &w->nodes[2]->node;
+
+    world_run(w, 10 * SIM_US_PER_S);
+    for (unsigned i = 0; i < 3; i++) {
+        witness->leader.mute = false;
+        node_cannot_notify(witness);
+        assert_int_equal(witness->leader.mute, i != 1);
+        world_run(w, (i == 0 ? 590 : 20) * (int64_t)SIM_US_PER_S);
+    }
+    end(w);
+}
