@@ -86,8 +86,8 @@ static void on_beat(uv_timer_t *beat)
     daemon_glass_search(d);
     node_beat(&d->node);
     daemon_peers_beat(d);
-    if (node_acts(&d->node))
-        daemon_keep(d);
+    daemon_watch_beat(d);
+    daemon_keep(d);
 }
 
 /* --- the node's ports --- */

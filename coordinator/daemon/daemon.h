@@ -20,6 +20,7 @@
 #include "action/exec.h"
 #include "action/machines.h"
 #include "action/names.h"
+#include "action/no_leader.h"
 #include "action/notifier.h"
 #include "action/rejoiner.h"
 #include "action/requests.h"
@@ -119,6 +120,7 @@ struct daemon {
     struct machines *machines;
     struct checks *checks;
     struct notifier *notifier;
+    struct no_leader *no_leader;
     struct api *api;
 
     struct daemon_trial *trials; /* logins that other nodes were asked to try */
@@ -182,6 +184,7 @@ struct api_hooks daemon_describe(struct daemon *d);
 /* daemon_watch.c: looks at what DNS answers, where requests arrive, and whether other sites' machines could be switched off. The leader tells the log when clients
  * follow a move, and tells people of outages. */
 void daemon_watch_open(struct daemon *d, const struct child_config *child);
+void daemon_watch_beat(struct daemon *d);
 void daemon_watch_close(struct daemon *d, void (*closed)(void *ctx));
 /* Once for each version of a service's configuration: logs the programs and secrets that it names and this node's file does not list. */
 void daemon_say_missing(struct daemon *d);

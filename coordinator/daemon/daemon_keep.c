@@ -32,6 +32,8 @@ void daemon_keep(struct daemon *d)
 {
     bool current = node_knows_leader(&d->node) && node_behind_ms(&d->node) == 0;
 
+    if (!node_acts(&d->node))
+        return;
     kept_states_follow(&d->kept, d->node.state, clock_now_us());
     if (d->config->tls_given && d->api != NULL) /* without a certificate nobody could check them */
         kept_reports_follow(&d->reports, d->node.state, current, api_now_ms(d->api));

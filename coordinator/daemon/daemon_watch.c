@@ -3,6 +3,7 @@
 #include "daemon/daemon.h"
 
 #include "base/text.h"
+#include "io/clock.h"
 #include "io/log.h"
 
 #define TELL_MS 3000u
@@ -121,10 +122,17 @@ void daemon_watch_open(struct daemon *d, const struct child_config *child)
                                               .undelivered = on_undelivered };
 
     d->notifier = notifier_create(&notifier);
+    d->no_leader = no_leader_create(d->http, &d->config->allowed);
     d->checks = checks_create(&checks);
     d->machines = machines_create(&machines);
     d->names = names_create(&names);
     d->requests = requests_create(&requests);
+}
+
+void daemon_watch_beat(struct daemon *d)
+{
+    if (!d->closing)
+        no_leader_look(d->no_leader, d->node.state, daemon_name(d), node_knows_leader(&d->node), clock_now_us());
 }
 
 void daemon_watch_close(struct daemon *d, void (*closed)(void *ctx))
@@ -132,7 +140,8 @@ void daemon_watch_close(struct daemon *d, void (*closed)(void *ctx))
     struct names *names = d->names;
 
     d->names = NULL;
-    d->handles_open = 4;
+    d->handles_open = 5;
+    no_leader_close(d->no_leader, closed, d);
     machines_close(d->machines, closed, d);
     names_close(names, closed, d);
     requests_close(d->requests, closed, d);

@@ -112,3 +112,14 @@ def people_are_told_by_another_node_when_the_leader_does_not_reach_them(stage: S
         lab.await_leader_at(lambda leader: leader == "c1", 60)
         lab.a.kill()
         await_message(stage, chat, "coordctl approve")
+
+
+@scenario(suite="on-call")
+def people_are_told_by_the_last_node_that_is_left(stage: Stage) -> None:
+    lab = stage.lab
+    with chat_of(stage) as chat:
+        lab.c.kill()
+        lab.a.kill()
+        lab.until(lambda: any("Coordinator b1 has known no leader" in text for text in chat), 120, "a message without a majority")
+        lab.node("c1").start()
+        lab.until(lambda: "Coordinator b1 knows a leader again." in chat, 60, "its end")

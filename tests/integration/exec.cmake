@@ -15,6 +15,8 @@ if(TARGET coord_action)
              LINKS coord_action)
   coord_test(test_notifier integration SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_notifier.c ${CMAKE_CURRENT_LIST_DIR}/script_server.c
              LINKS coord_action)
+  coord_test(test_no_leader integration SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_no_leader.c ${CMAKE_CURRENT_LIST_DIR}/script_server.c
+             LINKS coord_action)
   coord_test(test_checks integration SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_checks.c ${CMAKE_CURRENT_LIST_DIR}/script_server.c
              LINKS coord_action)
   target_link_options(test_checks PRIVATE -Wl,--wrap=exec_change_spreads,--wrap=exec_check)
