@@ -22,10 +22,11 @@ def a_machine_that_stands_still_is_switched_off_before_the_other_site_takes_over
     stage.expect(machine.is_off(), "the machine of site-a is off")
 
 
-@scenario(timing={"ttl": "120s"})
-def a_new_fence_method_is_one_program_and_one_line_of_a_nodes_file(stage: Stage) -> None:
+def freeze_site_a_with_an_agent(stage: Stage, prelude: str = "") -> None:
+    """The agent is fence_pids. It runs `prelude` before it does what it is asked."""
     lab, b1 = stage.lab, stage.lab.node("site-b")
     agent, pids, machine_id = shutil.copy(Path(__file__).with_name("fence_pids"), lab.work), lab.work / "pids", lab.work / "machine-id"
+    Path(agent).write_text(Path(agent).read_text(encoding="utf-8").replace("\nrunning=", f"\n{prelude}\nrunning="), encoding="utf-8")
     machine_id.write_text("the-processes-of-site-a\n", encoding="utf-8")
     pids.write_text(f"{lab.server('site-a').child.pid}\n", encoding="utf-8")
     line = f'  - {{ name: kill-site-a, run: [ "{agent}" ], options: [ "pids={pids}", machine=the-processes-of-site-a ] }}\n'
@@ -39,8 +40,21 @@ def a_new_fence_method_is_one_program_and_one_line_of_a_nodes_file(stage: Stage)
         pids.write_text(" ".join(map(str, lab.a.frozen)), encoding="utf-8")
         return moment
     lab.with_nothing_under_way(freeze)
+
+
+@scenario(timing={"ttl": "120s"})
+def a_new_fence_method_is_one_program_and_one_line_of_a_nodes_file(stage: Stage) -> None:
+    freeze_site_a_with_an_agent(stage)
     moved_by_device(stage)
-    stage.expect(not lab.processes.of_site("site-a"), "no process of site-a is left")
+    stage.expect(not stage.lab.processes.of_site("site-a"), "no process of site-a is left")
+
+
+@scenario(suite="on-call", timing={"ttl": "120s"})
+def a_fence_agent_that_hangs_is_ended_after_a_minute_and_asked_again(stage: Stage) -> None:
+    first = stage.lab.make_directory("calls") / "first"
+    freeze_site_a_with_an_agent(stage, f'if [ "$action" = off ] && mkdir {first}; then sleep 600; fi')
+    stage.lab.until(lambda: "60000 ms" in stage.lab.node("site-c").ctl_text("events"), 120, "the first call given up")
+    moved_by_device(stage)
 
 
 @scenario(restarts=True)

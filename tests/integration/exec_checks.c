@@ -32,10 +32,18 @@ static const struct attempt *run_alone(void (*begin)(struct exec *e, struct atte
     return &a;
 }
 
+static void check_as_second_attempt(struct exec *e, struct attempt *a)
+{
+    a->number = 2;
+    a->deadline_ms = 4000;
+    exec_check(e, a);
+}
+
 void the_check_of_rfc2136_only_reads_and_finds_a_wrong_key(void **state)
 {
     struct allowed_secret *key = &allowed_here.secrets[0], was = *key;
     uint8_t count = allowed_here.secret_count;
+    const struct attempt *unanswered;
     char with[300], found[200];
 
     (void)state;
@@ -49,6 +57,10 @@ void the_check_of_rfc2136_only_reads_and_finds_a_wrong_key(void **state)
     assert_detail(&run_alone(exec_check)->result, "takes the key");
     dig(&knot, "_coord.new.example.test", "TXT", found, sizeof found);
     assert_string_equal(found, "");
+    dns_server_freeze(&knot);
+    unanswered = run_alone(check_as_second_attempt);
+    dns_server_thaw(&knot);
+    assert_detail(&unanswered->result, "no answer within 2000 ms"); /* twice the first attempt's wait */
     assert_int_equal(setenv("COORD_TEST_KEY", "hmac-sha256:other:AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=", 1), 0);
     text(key->from, sizeof key->from, "env:COORD_TEST_KEY");
     assert_detail(&run_alone(exec_check)->result, "new.example.test could not be read: ");
