@@ -73,6 +73,19 @@ static const char *removal_refused(const struct service *svc)
     return NULL;
 }
 
+static bool is_lost(const struct service *svc)
+{
+    return !lease_live(&svc->lease) || verdict_accuses_primary(svc);
+}
+
+/* That depends on the mode in which the last writes were acknowledged. But a `sync` primary without a standby may look failed only because its clients pile up,
+ * and sync_degradable is the way out. */
+static bool changes_who_may_take_over(const struct service *svc, const struct service_config *next)
+{
+    return next->replication != svc->config.replication && svc->armed && svc->primary != SITE_NONE && is_lost(svc) &&
+           !(next->replication == REPLICATION_DEGRADABLE && lease_live(&svc->lease));
+}
+
 /* NULL if the service's configuration may be replaced by `next` now (NULL: removed). Else why not. */
 static const char *change_refused(const struct state *s, const struct service *svc, const struct service_config *next)
 {
@@ -88,10 +101,12 @@ static const char *change_refused(const struct state *s, const struct service *s
     if (svc->primary != SITE_NONE && service_config_site(next, svc->primary) == NULL)
         return "its primary's site is missing under sites";
     /* Without its partner the service is asynchronous, and another standby would be promoted without a question. */
-    if (svc->partner.in_sync && service_config_site(next, svc->partner.site) == NULL &&
-        (!lease_live(&svc->lease) || verdict_accuses_primary(svc)))
+    if (svc->partner.in_sync && service_config_site(next, svc->partner.site) == NULL && is_lost(svc))
         return "its primary is lost, and a site that is missing under sites holds its last writes: start one of the "
                "two, or first promote another with --force=gap";
+    if (changes_who_may_take_over(svc, next))
+        return "`replication` cannot change while its primary is lost: first start that server, or promote another "
+               "(coordctl status)";
     if (drill_active(&svc->drill) && service_config_site(next, svc->drill.home) == NULL)
         return "its drill must return to a site that is missing under sites: coordctl drill stop ends the drill";
     if (service_promises_may_run(svc) && drops_a_site(&svc->config, next))

@@ -3,6 +3,7 @@
 #include "core/plan.h"
 #include "core/promotion.h"
 #include "core/rejoin.h"
+#include "core/verdict.h"
 #include "core_fixture.h"
 
 AROUND_EACH_TEST(core_setup, core_teardown);
@@ -401,6 +402,24 @@ TEST_ON(nor_can_the_partner_of_an_accused_primary_whose_lease_still_runs, struct
     config.sites[1] = config.sites[--config.site_count];
     assert_refused(core_configure(k, &config), k);
     assert_says(k->outcome.reason, "holds its last writes");
+}
+
+TEST_ON(nor_can_the_service_be_made_asynchronous_then, struct core *k)
+{
+    struct service_config config;
+
+    core_add_c(k);
+    assert_int_equal(in_sync(k, REPLICATION_SYNC)->site, B);
+    accuse_a(k);
+    config = core_app(k)->config;
+    config.replication = REPLICATION_ASYNC;
+    assert_refused(core_configure(k, &config), k);
+    core_expect_reason(k, "`replication` cannot change");
+    config.replication = REPLICATION_DEGRADABLE;
+    k->state.members[state_member_slot(&k->state, NODE_A)].heard = true;
+    assert_true(verdict_accuses_primary(core_app(k)));
+    assert_accepted(core_configure(k, &config), k);
+    assert_true(partner_forbids(core_app(k), C));
 }
 
 TEST_ON(a_sync_service_without_a_standby_has_an_outage, struct core *k)
