@@ -96,7 +96,7 @@ void observer_read(struct observer *o, const struct server_read *read, const str
     lag_ms = read->holds_all ? 0 : o->canary_written_ms - o->canary_seen_ms;
     /* A row far in the future is one from before this node's wall clock was set back: it says nothing of the lag. */
     ready = o->role == ROLE_STANDBY && lag_ms <= max_lag_ms && lag_ms >= -max_lag_ms &&
-            read->lacks_bytes <= config->max_lag_bytes;
+            read->lacks_bytes <= config->max_lag_bytes && !read->lacks_old_wal;
     damper_feed(&o->readiness, ready ? LOOK_OK : LOOK_FAILED, &config->timing);
 }
 

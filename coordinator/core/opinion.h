@@ -105,6 +105,7 @@ struct server_read {
     int64_t canary_seen_ms;     /* the stamp of this node's canary there; -1: none */
     int64_t primary_written_ms; /* the stamp of this node's last canary that the primary acknowledged; -1: none */
     uint64_t lacks_bytes;       /* WAL that a promotion of this server would count against max_lag */
+    bool lacks_old_wal;         /* standby_lacks_old_wal() */
     bool holds_all;             /* it has replayed every acknowledged write, or nearly: the canary's age says nothing */
 };
 

@@ -114,10 +114,12 @@ static void take_view(struct sight *s, const struct service *svc, const struct p
     follow_replay(s, view);
     s->received_lsn = standby ? view->received_lsn : 0;
     /* What a partner has not received was acknowledged to nobody. After a large write that may be much, and the canary comes behind it. */
-    if (svc->partner.in_sync && svc->partner.site == s->site)
+    if (svc->partner.in_sync && svc->partner.site == s->site) {
         read.holds_all = s->replay_keeps_up && view->received_lsn >= svc->partner.confirmed_lsn;
-    else
+    } else {
         read.lacks_bytes = sight_lacks_bytes(s);
+        read.lacks_old_wal = standby_lacks_old_wal(svc, s->received_lsn);
+    }
     observer_read(&s->observer, &read, &svc->config);
     /* The lag may have stood still during the gap, and must be earned anew after it. A node that cannot measure could never earn it. */
     if (svc->views[s->site].behind && observer_measured(&s->observer))

@@ -233,6 +233,9 @@ static void visit_service(struct codec *c, struct service *svc)
     visit_time(c, &svc->paused_until_ms);
     visit_time(c, &svc->enforced_ms);
     visit_time(c, &svc->restored_ms);
+    for (unsigned i = 0; i < TRAIL_COUNT; i++)
+        codec_u64(c, &svc->trail.lsns[i]);
+    visit_time(c, &svc->trail.newest_ms);
     codec_text(c, svc->paused_why.facts, PHRASE_MAX_BYTES);
     codec_u64(c, &svc->enforced_index);
     codec_site_or_none(c, &svc->primary);

@@ -75,6 +75,13 @@ struct partner {
     uint64_t confirmed_lsn; /* the newest mark that it has confirmed */
 };
 
+/* Where the primary's WAL ended at earlier renewals, the oldest first; 0: not known (core/standby.h). */
+#define TRAIL_COUNT 5
+struct trail {
+    uint64_t lsns[TRAIL_COUNT];
+    int64_t newest_ms;
+};
+
 struct service {
     bool present;
     struct service_config config;
@@ -93,6 +100,7 @@ struct service {
     int64_t restored_ms;      /* when a primary that lacked acknowledged writes was last accepted; 0: never */
     site_id primary;          /* SITE_NONE before the first grant */
     struct mark mark;
+    struct trail trail;
     struct partner partner;
     struct lease lease;
     int64_t renewed_ms;  /* when the lease was last extended: the primary served until about then */

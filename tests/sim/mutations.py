@@ -349,6 +349,11 @@ BY_MISSED = {
         (
             ('coordinator/node/node_watch.c', 'seen->missed_us = written_us - seen->unreceived_us;', ';'),
         )),
+    'old_wal_ends_the_lag': Mutant(
+        'a standby that has missed too much is ready again as soon as any WAL arrives',
+        (
+            ('coordinator/core/opinion.c', ' && !read->lacks_old_wal', ''),
+        )),
     'time_on_promises_not_counted': Mutant(
         'a standby stays ready whatever it misses while the primary serves on promises',
         (

@@ -45,6 +45,24 @@ TEST(the_silence_before_the_stream_is_given_up_counts)
     }
 }
 
+/* As when the link is back for a moment, or a frozen standby wakes and reads what was left in its socket. */
+TEST(a_little_old_wal_does_not_end_the_count)
+{
+    for (uint64_t seed = 1; seed <= CASES; seed++) {
+        struct world *w = begin(seed);
+        struct server *standby = &service(w)->servers[1];
+        struct wal late;
+
+        cut_primary_from(w, 1);
+        world_run(w, SIM_US_PER_S);
+        late = service(w)->servers[0].wal;
+        world_run(w, TOO_LONG_US);
+        standby->wal = late;
+        standby->streamed_us = server_now_us(standby);
+        lose_primary_after(w, 3 * SIM_US_PER_S, false);
+    }
+}
+
 TEST(the_time_on_promises_counts)
 {
     for (uint64_t seed = 1; seed <= CASES; seed++) {

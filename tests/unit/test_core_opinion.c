@@ -33,7 +33,8 @@ static enum opinion_word word(void)
 static void read_standby(int64_t seen_ms, int64_t written_ms)
 {
     looks(LOOK_READ_FRESH, LOOK_OK, 1);
-    observer_read(&observer, &(struct server_read){ ROLE_STANDBY, true, seen_ms, written_ms, 0, false }, &config);
+    observer_read(&observer, &(struct server_read){ ROLE_STANDBY, true, seen_ms, written_ms, 0, false, false },
+                  &config);
 }
 
 TEST(nothing_is_known_before_the_first_looks)
@@ -165,7 +166,7 @@ TEST(a_primary_is_no_ready_target)
 {
     for (unsigned i = 0; i < 5; i++) {
         looks(LOOK_READ_FRESH, LOOK_OK, 1);
-        observer_read(&observer, &(struct server_read){ ROLE_PRIMARY, false, 5000, 5000, 0, false }, &config);
+        observer_read(&observer, &(struct server_read){ ROLE_PRIMARY, false, 5000, 5000, 0, false, false }, &config);
     }
     assert_false(observer_opinion(&observer).ready);
     assert_int_equal(observer_opinion(&observer).role, ROLE_PRIMARY);
@@ -207,7 +208,7 @@ TEST(readiness_needs_a_measured_lag)
         read_standby(-1, 5000);
     assert_false(observer_measured(&observer));
     for (unsigned i = 0; i < 5; i++)
-        observer_read(&observer, &(struct server_read){ ROLE_PRIMARY, false, -1, -1, 0, false }, &config);
+        observer_read(&observer, &(struct server_read){ ROLE_PRIMARY, false, -1, -1, 0, false, false }, &config);
     assert_true(observer_measured(&observer));
     assert_false(observer_opinion(&observer).streaming);
 }
@@ -218,7 +219,7 @@ TEST(readiness_stands_still_when_the_primary_dies)
         read_standby(5000, 5200);
     for (unsigned i = 0; i < 100; i++) { /* nothing more is written, so nothing more arrives */
         looks(LOOK_READ_FRESH, LOOK_OK, 1);
-        observer_read(&observer, &(struct server_read){ ROLE_STANDBY, false, 5000, -1, 0, false }, &config);
+        observer_read(&observer, &(struct server_read){ ROLE_STANDBY, false, 5000, -1, 0, false, false }, &config);
     }
     assert_true(observer_opinion(&observer).ready);
 }

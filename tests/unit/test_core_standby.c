@@ -204,6 +204,65 @@ TEST_ON(keepalives_alone_are_no_wal_while_the_lag_cannot_be_measured, struct cor
     assert_false(streams_at(&standby, svc, 201, svc->mark.lsn)); /* the old primary, which is closed */
 }
 
+static void write_for(struct core *k, unsigned eighths_of_the_lag)
+{
+    for (unsigned i = 0; i < eighths_of_the_lag; i++) {
+        k->holding.lsn += 10;
+        core_pass(k, core_app(k)->config.max_lag_ms / 8);
+        assert_accepted(core_renew(k, true), k);
+    }
+}
+
+/* Its node has not reached the primary since the last canary that the standby shows. */
+static bool looks_ready_with(struct core *k, uint64_t lsn)
+{
+    struct sight_shared shared = { .primary = A, .canary_written_ms = 1 };
+    struct sight standby;
+
+    sight_init(&standby, &shared, B);
+    standby.observer.canary_seen_ms = 1;
+    for (unsigned i = 0; i < core_app(k)->config.timing.probe_rise; i++)
+        (void)streams_at(&standby, core_app(k), 1, lsn);
+    return observer_opinion(&standby.observer).ready;
+}
+
+TEST_ON(a_little_old_wal_does_not_make_it_ready_again, struct core *k)
+{
+    struct service_config config = core_app(k)->config;
+    uint64_t had = k->holding.lsn;
+
+    write_for(k, 8);
+    assert_true(looks_ready_with(k, had));
+    write_for(k, 2);
+    assert_false(looks_ready_with(k, had));
+    write_for(k, 10);
+    assert_false(looks_ready_with(k, had + 50));
+    assert_true(looks_ready_with(k, had + 120));
+    config.max_lag_ms *= 10;
+    assert_accepted(core_configure(k, &config), k);
+    assert_true(looks_ready_with(k, had));
+}
+
+TEST_ON(nor_does_wal_grow_old_while_nothing_is_written, struct core *k)
+{
+    write_for(k, 10);
+    for (unsigned i = 0; i < 2 * TRAIL_COUNT; i++) {
+        core_pass(k, core_app(k)->config.max_lag_ms);
+        assert_accepted(core_renew(k, true), k);
+    }
+    write_for(k, 1);
+    assert_true(looks_ready_with(k, k->holding.lsn - 20));
+}
+
+TEST_ON(nor_is_wal_missed_that_a_promotion_has_given_up, struct core *k)
+{
+    write_for(k, 10);
+    assert_true(standby_lacks_old_wal(core_app(k), 1));
+    core_ready_to_promote(k);
+    assert_accepted(core_promote(k, B), k);
+    assert_false(standby_lacks_old_wal(core_app(k), 1));
+}
+
 TEST_ON(an_executor_that_returns_does_not_bring_back_its_old_word, struct core *k)
 {
     k->state.members[4] = (struct member){ .id = 15, .site = B, .heard = true };
