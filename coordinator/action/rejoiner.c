@@ -92,7 +92,7 @@ static bool is_meant(const struct data_dir_state *state, enum rejoin_scope scope
 
     if (scope == REJOIN_ORDERED)
         return true;
-    if (state->restores)
+    if (scope == REJOIN_UNFINISHED || state->restores)
         return false;
     return state->standby ? runs && scope == REJOIN_STUCK : runs || state->broke_off || scope == REJOIN_ENDED;
 }

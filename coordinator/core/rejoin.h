@@ -7,7 +7,8 @@
 
 /* Which server is rewritten, when the log allows it. */
 enum rejoin_scope {
-    REJOIN_OLD_PRIMARY, /* or a standby whose rewrite was interrupted */
+    REJOIN_UNFINISHED,  /* a server whose rejoin was interrupted */
+    REJOIN_OLD_PRIMARY, /* also one that is no standby */
     REJOIN_ENDED,       /* also a stopped server, if a switchover stopped it */
     REJOIN_STUCK,       /* also a standby that receives nothing: it may be ahead of the primary for good */
     REJOIN_ORDERED      /* on an operator's order: also a server that was shut down cleanly */

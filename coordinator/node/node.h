@@ -137,6 +137,7 @@ struct node_service {                /* of one service, in this life of the proc
     bool glass_told;         /* that timeline is no news to the log */
     /* The same server as an old primary. */
     enum rejoin_phase rejoin;
+    bool rejoin_ruled_out;   /* the last look found nothing to do, so no rejoin is left from before a restart */
     unsigned rejoins_failed; /* in a row */
     site_id rejoin_for;      /* the primary that the running rejoin, or the wait for the next one, is about */
     int64_t rejoin_us;       /* the earliest time of the next look */

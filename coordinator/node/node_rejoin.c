@@ -65,12 +65,14 @@ void node_rejoin_tick(struct node *n, service_id service)
         svc->primary == own_site(n)) /* a person has repaired it, and moved the service back */
         own->rejoins_failed = 0;
     if (own->rejoin == REJOIN_NONE) {
-        /* A person may have started the server after a failed try. One more try removes what that one has left. */
-        if (objection(n, service) != NULL || (receives(n, service) && own->rejoins_failed == 0) ||
+        /* A server may stream although its rejoin has failed or was cut off by a restart. One more try removes what that one has left. */
+        bool looks_well = receives(n, service) && own->rejoins_failed == 0;
+
+        if (objection(n, service) != NULL || (looks_well && own->rejoin_ruled_out) ||
             rejoin_announced(n->state, service, own_site(n),
                              n->config.self)) /* left from the last try, and too old to count */
             return;
-        scope = rejoin_scope(n->state, service, own_site(n), own->rejoin_order_ms);
+        scope = looks_well ? REJOIN_UNFINISHED : rejoin_scope(n->state, service, own_site(n), own->rejoin_order_ms);
         if (scope != REJOIN_ORDERED && node_now_us(n) < own->rejoin_us)
             return;
         own->rejoin_order_ms = svc->views[own_site(n)].rejoin_until_ms;
@@ -94,6 +96,7 @@ void node_server_is_old(struct node *n, service_id service, bool old, directory_
 
     if (own->rejoin != REJOIN_LOOKS)
         return;
+    own->rejoin_ruled_out = !old;
     if (!old && receives(n, service))
         own->rejoins_failed = 0;
     if (old && directory != 0)

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import re
+import shutil
 import time
 from typing import Callable
 
@@ -87,6 +88,20 @@ def a_person_has_it_tried_again_when_the_obstacle_is_gone(stage: Stage) -> None:
     lab.node("site-a").await_log("event=rejoin_begins", logged, 15)  # without the order it would begin after half a minute
     await_whole(stage)
     stage.expect("receives from the primary already" in stage.ctl_refused("site-b", "rejoin", "site-a"), "and then there is nothing to do")
+
+
+@scenario(suite="on-call", restarts=True, rejoins=True)
+def a_rejoin_that_a_restart_cut_off_after_the_servers_start_is_finished(stage: Stage) -> None:
+    """Its folder may hold the whole old database, and would make coordd start a standby that a person has stopped."""
+    node, server = stage.lab.node("b1"), stage.lab.server("site-b")
+    node.kill()
+    left, logged = server.data_dir.with_suffix(".rejoining"), node.log.stat().st_size
+    left.mkdir()
+    shutil.chown(left, USER)
+    node.start()
+    node.await_log("event=rejoined", logged, 30)
+    stage.expect(not left.exists(), "the folder is gone")
+    stage.lab.await_ready()
 
 
 @scenario(suite="on-call", restarts=True, rejoins=True)

@@ -215,12 +215,12 @@ static void on_is_old(void *ctx)
     const struct server *s = simnode_server(r->node, r->service);
 
     arena_enter(&r->node->arena);
-    node_server_is_old(
-        &r->node->node, r->service,
-        s->half_written ||
-            (s->running && !s->guard.break_glass && (!s->in_recovery || r->scope != REJOIN_OLD_PRIMARY)) ||
-            (!s->running && !s->in_recovery && !s->host_dead && r->scope == REJOIN_ENDED),
-        s->half_written ? 0 : server_directory(s));
+    node_server_is_old(&r->node->node, r->service,
+                       s->half_written ||
+                           (r->scope != REJOIN_UNFINISHED && s->running && !s->guard.break_glass &&
+                            (!s->in_recovery || r->scope != REJOIN_OLD_PRIMARY)) ||
+                           (!s->running && !s->in_recovery && !s->host_dead && r->scope == REJOIN_ENDED),
+                       s->half_written ? 0 : server_directory(s));
     sim_free(ctx);
 }
 
