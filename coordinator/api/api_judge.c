@@ -70,6 +70,12 @@ static void judge_operation(const struct state *s, const struct operation *op, s
         api_way_out(out, "%s", wait.way_out);
     else
         api_way_out(out, "coordctl report %" PRIu64, op->id);
+    if (op->state != OPERATION_PROMOTED || !verdict_counts_down(&svc->views[op->to]))
+        return;
+    text_add(out->summary, sizeof out->summary, "; %s is down too, and no failover starts", state_site_name(s, op->to));
+    if (svc->config.site_count > 2 && strstr(out->way_out, "coordctl promote") == NULL)
+        text_add(out->way_out, sizeof out->way_out, "; or coordctl promote SITE -s %s --force=operation",
+                 svc->config.name);
 }
 
 /* The reason of the first gate that blocks a failover. */

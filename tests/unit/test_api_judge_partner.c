@@ -317,3 +317,14 @@ TEST_ON(a_new_executor_at_the_standby_is_not_ok_until_the_holder_knows_of_it, st
     assert_accepted(core_renew(k, true), k);
     assert_int_equal(judge(k)->health, API_OK);
 }
+
+TEST_ON(a_third_site_is_offered_when_the_new_primary_dies_before_its_first_write, struct core *k)
+{
+    core_add_c(k);
+    core_ready_to_promote(k);
+    assert_accepted(core_step(k, STEP_SEVER, C) && core_promote(k, B) && core_step(k, STEP_PROMOTE, B), k);
+    assert_null(strstr(judge(k)->summary, "down too"));
+    core_app(k)->views[B].verdict = VERDICT_DOWN;
+    assert_says(judge(k)->summary, "site-b is down too");
+    assert_says(judge(k)->way_out, "; or coordctl promote SITE -s app --force=operation");
+}
