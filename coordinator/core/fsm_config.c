@@ -312,6 +312,7 @@ static void begin_mended_steps(struct state *s, struct service *svc, const struc
             !(mended || (run->state == RUN_PENDING && run_tries(run) == 0 && a->approve != b->approve)))
             continue;
         run_begin_anew(run, b);
+        event_add(s, FACT_STEP_MENDED, svc->operation.service, run->site, svc->operation.id, "%s", run->name);
         fsm_ask_for(s, svc, run);
     }
 }

@@ -127,6 +127,14 @@ static void attempt_failed(struct state *s, struct service *svc, struct step_run
               svc->operation.id, "%s\t%" PRIu32 "\t%s", run->name, run->attempt, why.facts);
 }
 
+static void repeat_step(struct state *s, const struct operation *op, struct step_run *run)
+{
+    if (run->step != STEP_TAKEOVER)
+        return;
+    run->assigned_ms = s->now_ms; /* it may take hours, so the leader must time it anew */
+    event_add(s, FACT_STEP_RESTARTED, op->service, run->site, op->id, "%s", run->name);
+}
+
 void fsm_steps_interrupted(struct state *s, node_id node)
 {
     for (struct service *svc = s->services; svc < s->services + s->service_end; svc++)
@@ -136,8 +144,7 @@ void fsm_steps_interrupted(struct state *s, node_id node)
             if (run->state != RUN_ASSIGNED || run->node != node)
                 continue;
             if (!plan_run_once(&svc->config, run) && run->step != STEP_WATCHDOG) { /* its reset may be this restart */
-                if (run->step == STEP_TAKEOVER) /* it begins anew and may take hours, so the leader must time it anew */
-                    run->assigned_ms = s->now_ms;
+                repeat_step(s, &svc->operation, run);
                 continue;
             }
             (void)run_move(run, RUN_EV_FAILED);

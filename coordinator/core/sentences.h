@@ -81,6 +81,8 @@
     X(FACT_STEP_SKIPPED, "step_skipped", EVENT_ALARM, "step {step} at {site} skipped by {who}: {reason}") \
     X(FACT_STEP_GIVEN_UP, "step_skipped", EVENT_ALARM, "step {step} at {site} is skipped: on_failure is `continue`") \
     X(FACT_STEP_HELD, "step_held", EVENT_ALARM, "{service}: operation {operation} waits for a person: coordctl {word} {operation} {step}") \
+    X(FACT_STEP_MENDED, "step_repeated", EVENT_STEP, "step {step} at {site} begins anew: apply has changed it") \
+    X(FACT_STEP_RESTARTED, "step_repeated", EVENT_STEP, "step {step} at {site} begins anew: coordd was restarted, so it may run twice") \
     X(FACT_STEP_BEGUN, "step_begun", EVENT_STEP, "step {step} at {site} begins, by {who}[: {reason}]") \
     X(FACT_TOLD_BEGAN, "notified", EVENT_SERVICE, "{service}: {receiver} was told that the outage has begun") \
     X(FACT_TOLD_UPDATE, "notified", EVENT_SERVICE, "{service}: {receiver} was told that the outage goes on") \

@@ -324,7 +324,7 @@ static bool is_deviation(const struct json_t *event)
 {
     return text_has_word(
         "approved aborted vouched step_failed step_skipped action_failed sighting may_write step_begun "
-        "drill_ended drill_left drill_stays",
+        "step_repeated paused drill_ended drill_left drill_stays",
         ctl_word(event, "fact"));
 }
 

@@ -83,6 +83,7 @@ TEST_ON(a_corrected_page_or_action_repeats_the_step_and_another_correction_does_
     assert_accepted(core_step(k, STEP_DNS, A) && core_step(k, STEP_APP, A), k);
     text_set(config.takeover[1].action, sizeof config.takeover[1].action, "http");
     assert_accepted(core_configure(k, &config) && core_assign(k, STEP_APP, A), k);
+    assert_true(core_event_says(k, EVENT_STEP, "step app at site-a begins anew: apply"));
     assert_refused(core_assign(k, STEP_DNS, A), k);
     text_set(config.sites[A].health_url, URL_MAX_BYTES, "http://127.0.0.1/ready");
     assert_accepted(core_configure(k, &config) && core_assign(k, STEP_DNS, A), k);
@@ -171,6 +172,7 @@ TEST_ON(only_a_person_repeats_a_step_with_once, struct core *k)
     only_a_person_begins_it(k);
     assert_accepted(core_assign(k, STEP_DNS, A), k);
     restart(k, NODE_A);
+    assert_true(core_event_says(k, EVENT_STEP, "step dns at site-a begins anew: coordd was restarted"));
     assert_accepted(core_done(k, STEP_DNS, A), k);
     only_a_person_begins_it(k);
     text_set(config.takeover[1].with, WITH_MAX_BYTES, "{\"program\":\"other\"}");
