@@ -520,6 +520,12 @@ static void judge_left_sites(const struct state *s, service_id service, struct a
         site_id site = svc->config.sites[i].site;
         struct phrase why;
 
+        if ((svc->undo_aborted & (1u << site)) != 0 && svc->config.on_abort[0] != '\0') {
+            api_say(out, API_WARNING, "the early steps at %s are not undone: runbook %s was aborted",
+                    state_site_name(s, site), svc->config.on_abort);
+            api_way_out(out, "coordctl run %s --site %s -s %s", svc->config.on_abort, state_site_name(s, site),
+                        svc->config.name);
+        }
         if ((svc->leave_due & (1u << site)) != 0 || !stand_down_pending(s, service, site, &why))
             continue;
         api_way_out(out, "%s", phrase_say(why).text);

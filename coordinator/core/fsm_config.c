@@ -225,6 +225,7 @@ static void forget_removed_sites(struct service *svc)
 
             svc->views[i] = (struct site_view){ 0 };
             svc->undo_owed &= others;
+            svc->undo_aborted &= others;
             svc->leave_owed &= others;
             svc->leave_due &= others;
         }

@@ -225,6 +225,7 @@ static void visit_service(struct codec *c, struct service *svc)
     codec_u64(c, &svc->config_version);
     codec_bool(c, &svc->takeover_owed);
     codec_mask8(c, &svc->undo_owed, SITES_MAX);
+    codec_mask8(c, &svc->undo_aborted, SITES_MAX);
     codec_mask8(c, &svc->leave_owed, SITES_MAX);
     codec_mask8(c, &svc->leave_due, SITES_MAX);
     codec_text(c, svc->configured_by, sizeof(svc->configured_by));

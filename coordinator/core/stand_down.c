@@ -18,6 +18,7 @@ static uint8_t with_site(uint8_t sites, site_id site, bool is_in)
 void stand_down_owe_undo(struct service *svc, site_id site, bool owed)
 {
     svc->undo_owed = with_site(svc->undo_owed, site, owed && svc->config.on_abort[0] != '\0');
+    svc->undo_aborted = with_site(svc->undo_aborted, site, false);
 }
 
 void stand_down_moved(struct service *svc, site_id from, site_id to)
@@ -33,6 +34,9 @@ void stand_down_operation_ended(struct service *svc)
 
     if (op->new_epoch != 0 && operation_skipped(op) != NULL)
         svc->leave_due = 0; /* clients may still use the old site's application */
+    if (op->kind == OPERATION_RUNBOOK && text_equal(op->runbook, svc->config.on_abort))
+        svc->undo_aborted =
+            with_site(svc->undo_aborted, op->to, op->state != OPERATION_DONE) & (uint8_t)~svc->undo_owed;
     if (op->kind != OPERATION_RUNBOOK || !text_equal(op->runbook, svc->config.on_leave))
         return;
     svc->leave_due = with_site(svc->leave_due, op->to, false);
@@ -74,16 +78,15 @@ static bool start_at_one_of(const struct state *s, service_id service, uint8_t s
 bool stand_down_next(const struct state *s, service_id service, int64_t now_ms, struct command *out)
 {
     const struct service *svc = &s->services[service];
-    bool in_drill = drill_active(&svc->drill);
 
+    if (drill_active(&svc->drill) && (svc->drill.mode == DRILL_ISOLATED || svc->drill.phase != DRILL_AWAY))
+        return false;
     /* While no primary serves, the next failover needs what runs at the other sites. */
     if (!lease_live(&svc->lease) || verdict_accuses_primary(svc) || partner_blocks(svc))
         return false;
-    if (!in_drill &&
-        start_at_one_of(s, service, svc->undo_owed, svc->config.on_abort, phrase_of(PHRASE_NOT_MOVED, ""), out))
+    if (start_at_one_of(s, service, svc->undo_owed, svc->config.on_abort, phrase_of(PHRASE_NOT_MOVED, ""), out))
         return true;
-    if (!service_enforced(svc) || now_ms - svc->operation.ended_ms < SETTLE_MS ||
-        (in_drill && (svc->drill.mode == DRILL_ISOLATED || svc->drill.phase != DRILL_AWAY)))
+    if (!service_enforced(svc) || now_ms - svc->operation.ended_ms < SETTLE_MS)
         return false;
     return start_at_one_of(s, service, svc->leave_due, svc->config.on_leave, phrase_of(PHRASE_LEFT, ""), out);
 }

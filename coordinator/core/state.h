@@ -91,6 +91,7 @@ struct service {
     bool paused;
     bool takeover_owed;       /* a new promotion interrupted the `takeover` steps of the last one */
     uint8_t undo_owed;        /* bit per site where early steps began, until it is promoted or `on_abort` runs */
+    uint8_t undo_aborted;     /* bit per site where `on_abort` was aborted, so that an operator must run it */
     uint8_t leave_owed;       /* bit per site that the service has left, and where `on_leave` has not run to its end */
     uint8_t leave_due;        /* those where the leader starts `on_leave`; at the others an operator must */
     int64_t paused_until_ms;  /* when the pause ends; 0: when an operator resumes */

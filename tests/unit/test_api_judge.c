@@ -449,6 +449,11 @@ TEST_ON(an_old_site_that_only_a_person_can_stand_down_is_told, struct core *k)
     svc->leave_due = 0;
     assert_int_equal(judge(k)->health, API_WARNING);
     assert_non_null(strstr(judge(k)->way_out, "coordctl run leave --site site-b -s app"));
+    svc->leave_owed = 0;
+    svc->undo_aborted = 1u << B;
+    assert_int_equal(judge(k)->health, API_OK); /* the services file no longer has an `on_abort` */
+    strcpy(svc->config.on_abort, "undo");
+    assert_says(judge(k)->way_out, "coordctl run undo --site site-b -s app");
 }
 
 TEST_ON(a_lockout_names_its_end_and_who_ends_it, struct core *k)

@@ -118,6 +118,20 @@ TEST_ON(an_abort_is_followed_once_by_the_runbook_and_never_at_the_primary, struc
     fails_for_good(k, STEP_STOP);
     assert_int_equal(core_operation(k)->state, OPERATION_ABORTED);
     assert_false(leader_proposes(k, COMMAND_OPERATION_START));
+    assert_int_equal(core_app(k)->undo_aborted, 1u << B);
+    abort_and_propose_the_undoing(k);
+    assert_accepted(core_apply(k) && core_step(k, STEP_STOP, B), k);
+    assert_int_equal(core_app(k)->undo_aborted, 0);
+}
+
+TEST_ON(the_undoing_does_not_wait_for_a_drill_that_stays_away, struct core *k)
+{
+    configure(k);
+    abort_and_propose_the_undoing(k);
+    core_app(k)->drill = (struct drill){ .id = 1, .mode = DRILL_SWITCHOVER, .phase = DRILL_LEAVES };
+    assert_false(stand_down_next(&k->state, APP, k->now_ms, &next));
+    core_app(k)->drill.phase = DRILL_AWAY;
+    assert_true(stand_down_next(&k->state, APP, k->now_ms, &next));
 }
 
 TEST_ON(an_undoing_that_a_failover_interrupts_is_still_owed, struct core *k)
