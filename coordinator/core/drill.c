@@ -252,7 +252,9 @@ static bool next_isolated(const struct state *s, service_id service, int64_t now
         !service_site_heard(s, svc, d->away) ||
         service_absent_node(s, svc, d->away) != 0) /* the clone is on that one's host */
         return false;
-    if (svc->operation.kind != OPERATION_RUNBOOK && now_ms - svc->operation.ended_ms < SETTLE_MS)
+    /* After a move the clients come first. Whoever has aborted a teardown needs time to correct it. */
+    if ((svc->operation.kind != OPERATION_RUNBOOK || drill_part_of(svc->operation.runbook) == PART_TEARDOWN) &&
+        now_ms - svc->operation.ended_ms < SETTLE_MS)
         return false;
     return begin_part(s, service, PART_TEARDOWN, out);
 }

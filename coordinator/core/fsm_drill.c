@@ -140,7 +140,7 @@ void fsm_drill_part_began(struct state *s, struct service *svc)
     struct drill *d = &svc->drill;
     enum drill_part part = drill_part_of(op->runbook);
 
-    if (part != PART_ISOLATED && !(part == PART_TEARDOWN && d->owes_teardown && op->to == d->away))
+    if (part != PART_ISOLATED && !(part == PART_TEARDOWN && d->owes_teardown))
         return;
     op->drill = d->id;
     d->operation = drill_active(d) ? op->id : 0;
@@ -170,14 +170,14 @@ static void part_ended(struct state *s, struct service *svc)
     struct drill *d = &svc->drill;
     bool teardown = drill_part_of(op->runbook) == PART_TEARDOWN;
 
+    d->owes_teardown = !teardown || op->state == OPERATION_ABORTED;
     for (const struct step_run *run = op->runs; run < op->runs + op->run_count; run++) {
         if (run->state != RUN_DONE && !phrase_given(&d->detail))
             d->detail = phrase_of(PHRASE_STEP_NOT_DONE, "%s\t%s", run->name, run->detail.facts);
-        if (run->state != RUN_DONE && teardown)
+        if (run->state != RUN_DONE && !d->owes_teardown)
             event_add(s, FACT_DRILL_LEFT, op->service, op->to, d->id, "%s\t%s", run->name, run->detail.facts);
     }
     d->operation = 0;
-    d->owes_teardown = !teardown;
     if (!drill_active(d)) {
         d->ended_ms = s->now_ms; /* its report covers the teardown, too */
     } else if (teardown) {

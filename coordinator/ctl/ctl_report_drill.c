@@ -121,22 +121,22 @@ static void say_objectives(struct ctl_page *page, const struct json_t *record)
     ctl_page_table_end(page);
 }
 
-/* Each step of the teardown that was not done may have left something. */
+/* Each step of the last teardown that was not done may have left something. */
 static void say_left(struct ctl_page *page, const struct json_t *record)
 {
-    const struct json_t *moves = json_look(record, "moves");
+    const struct json_t *moves = json_look(record, "moves"), *steps = NULL;
     char text[SENTENCE_MAX_BYTES] = "";
 
     for (size_t i = 0; i < json_item_count(moves); i++) {
-        const struct json_t *operation = json_look(json_item(moves, i), "operation"),
-                            *steps = json_look(operation, "steps");
+        const struct json_t *operation = json_look(json_item(moves, i), "operation");
 
-        for (size_t k = 0; drill_part_of(ctl_word(operation, "runbook")) == PART_TEARDOWN && k < json_item_count(steps);
-             k++)
-            if (!ctl_is(json_item(steps, k), "state", "done"))
-                text_add(text, sizeof text, "%swhat step %s should have removed (%s)", text[0] != '\0' ? "; " : "",
-                         ctl_word(json_item(steps, k), "step"), ctl_word(json_item(steps, k), "detail"));
+        if (drill_part_of(ctl_word(operation, "runbook")) == PART_TEARDOWN)
+            steps = json_look(operation, "steps");
     }
+    for (size_t k = 0; k < json_item_count(steps); k++)
+        if (!ctl_is(json_item(steps, k), "state", "done"))
+            text_add(text, sizeof text, "%swhat step %s should have removed (%s)", text[0] != '\0' ? "; " : "",
+                     ctl_word(json_item(steps, k), "step"), ctl_word(json_item(steps, k), "detail"));
     if (json_look_bool(drill_of(record), "owes_teardown"))
         text_set(text, sizeof text, "the clone and what uses it: the teardown has not ended yet");
     ctl_page_fact(page, "left behind", "%s",

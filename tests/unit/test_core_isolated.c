@@ -129,6 +129,21 @@ TEST_ON(a_teardown_that_a_move_interrupts_is_done_again, struct core *k)
     teardown_begins(k);
 }
 
+TEST_ON(an_aborted_teardown_begins_anew_after_a_pause, struct core *k)
+{
+    isolate(k);
+    assert_accepted(stop(k), k);
+    teardown_begins(k);
+    assert_accepted(core_abort(k), k);
+    assert_false(leader_does(k, COMMAND_OPERATION_START));
+    assert_refused(run(k, "drill-teardown", A), k);
+    core_expect_reason(k, "--site site-b");
+    core_pass(k, SETTLE_MS);
+    teardown_begins(k);
+    finish(k);
+    assert_false(drill(k)->owes_teardown);
+}
+
 TEST_ON(a_clone_is_given_up_when_the_service_may_need_the_standby, struct core *k)
 {
     isolate(k);
@@ -171,8 +186,7 @@ TEST_ON(only_a_teardown_at_the_site_of_the_clone_counts_and_a_stop_spares_it, st
     assert_refused(run(k, "drill-isolated", A), k);
     assert_accepted(run(k, "drill-isolated", B), k);
     finish(k);
-    assert_accepted(run(k, "drill-teardown", A), k);
-    finish(k);
+    assert_refused(run(k, "drill-teardown", A), k);
     assert_accepted(run(k, "drill-teardown", B), k);
     assert_int_equal(drill(k)->phase, DRILL_RETURNS);
     assert_accepted(stop(k), k);
