@@ -1,6 +1,7 @@
 /* Commands that begin and end a drill, and how a drill follows its operations. */
 #include "core/fsm_internal.h"
 #include "core/partner.h"
+#include "core/verdict.h"
 
 #include <inttypes.h>
 
@@ -56,28 +57,32 @@ void fsm_drill_start(struct state *s, const struct command *c, struct outcome *o
               in->reason);
 }
 
-void fsm_drill_stop(struct state *s, const struct command *c, struct outcome *o)
+static void stop_drill(struct state *s, struct service *svc, const struct command_drill_stop *in, const char *who)
 {
-    const struct command_drill_stop *in = &c->drill_stop;
+    struct operation *op = &svc->operation;
+    bool works = op->drill == in->drill && operation_active(op) && drill_part_of(op->runbook) != PART_TEARDOWN;
 
-    for (unsigned i = 0; i < s->service_end; i++) {
-        struct service *svc = &s->services[i];
-
-        if (!svc->present || svc->drill.id != in->drill || !drill_active(&svc->drill))
-            continue;
-        if (in->failed)
-            end_drill(s, svc, DRILL_FAILED, phrase_quote(in->reason));
-        else
-            end_drill(s, svc, DRILL_STOPPED, phrase_of(PHRASE_BY, "%s\t%s", c->who, in->reason));
-        if (svc->operation.drill != in->drill || !operation_active(&svc->operation) ||
-            drill_part_of(svc->operation.runbook) == PART_TEARDOWN)
-            return;
-        if (in->failed && svc->operation.kind == OPERATION_FAILOVER && svc->operation.state != OPERATION_PROPOSED)
-            svc->operation.drill = 0; /* the service may need the failover, which goes on as a real one */
-        else                          /* past the point of no return the abort is refused, and the move goes on */
-            (void)fsm_abort(s, svc, c->who, phrase_of(PHRASE_DRILL_STOPPED, ""));
+    if (works && in->failed && op->kind == OPERATION_FAILOVER && op->state != OPERATION_PROPOSED) {
+        end_drill(s, svc, DRILL_FAILED,
+                  phrase_of(PHRASE_GOES_ON, "%" PRIu64 "\t%s", op->id, phrase_quote(in->reason).facts));
+        op->drill = 0; /* the service may need the failover */
         return;
     }
+    if (in->failed)
+        end_drill(s, svc, DRILL_FAILED, phrase_quote(in->reason));
+    else
+        end_drill(s, svc, DRILL_STOPPED, phrase_of(PHRASE_BY, "%s\t%s", who, in->reason));
+    if (works) /* past the point of no return the abort is refused, and the move goes on */
+        (void)fsm_abort(s, svc, who, phrase_of(PHRASE_DRILL_STOPPED, ""));
+}
+
+void fsm_drill_stop(struct state *s, const struct command *c, struct outcome *o)
+{
+    for (struct service *svc = s->services; svc < s->services + s->service_end; svc++)
+        if (svc->present && svc->drill.id == c->drill_stop.drill && drill_active(&svc->drill)) {
+            stop_drill(s, svc, &c->drill_stop, c->who);
+            return;
+        }
     fsm_refuse(o, "no drill is under way that could be stopped");
 }
 
@@ -216,9 +221,15 @@ static void judge_stay(const struct state *s, struct service *svc)
 {
     struct drill *d = &svc->drill;
 
-    if ((d->phase == DRILL_AWAY || d->phase == DRILL_RETURNS) && svc->primary == d->away &&
-        outage_is_of_primary(svc, s->now_ms))
+    if ((d->phase != DRILL_AWAY && d->phase != DRILL_RETURNS) || svc->primary != d->away)
+        return;
+    /* No outage begins in a pause. */
+    if (outage_is_of_primary(svc, s->now_ms) ||
+        (d->phase == DRILL_AWAY && !service_enforced(svc) && verdict_accuses_primary(svc)))
         d->detail = phrase_of(PHRASE_OUTAGE_AWAY, "%s", state_site_name(s, d->away));
+    else if (d->phase == DRILL_AWAY && s->now_ms - d->phase_ms >= SETTLE_MS && !phrase_given(&d->detail) &&
+             verdict_application_fails(s, svc))
+        d->detail = phrase_of(PHRASE_UNHEALTHY_AWAY, "%s", state_site_name(s, d->away));
 }
 
 void fsm_drill_follow(struct state *s, struct service *svc)

@@ -263,6 +263,8 @@
     X(PHRASE_OTHER_MOVE, "other_move", "a {kind} from {from} to {to} began outside the drill (operation {operation})") \
     X(PHRASE_NEVER_LEFT, "never_left", "operation {operation} was undone, and the service has not left {site}") \
     X(PHRASE_UNMEASURED, "unmeasured", "the move to {site} does not show that clients are served: a step was skipped") \
+    X(PHRASE_UNHEALTHY_AWAY, "unhealthy_away", "the application failed its health check while it ran at {site}") \
+    X(PHRASE_GOES_ON, "goes_on", "operation {id} went on as a real failover, and has its own report: {why}") \
     X(PHRASE_OUTAGE_AWAY, "outage_away", "the service had an outage while it ran at {site}") \
     X(PHRASE_TOO_SLOW, "too_slow", "the move to {site} missed the objective: it took {took} ms, and {allowed} ms are allowed") \
     X(PHRASE_STEP_FAILED, "step_failed", "step {step} failed: {detail}") \

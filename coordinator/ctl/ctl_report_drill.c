@@ -60,7 +60,7 @@ static void say_result(struct ctl_page *page, const struct json_t *record)
         ctl_page_text(page, "The cluster no longer has all operations of that time, so some of this drill's may be "
                             "missing here. A report that was kept earlier may have them (docs/reports.md).");
     if (count > 0 || !forgotten)
-        ctl_page_text(page, "%s.", count > 0 ? text : "The drill has not moved the service");
+        ctl_page_text(page, "%s.", count > 0 ? text : "No move was completed as part of the drill");
     if (count == 0 && !forgotten && ctl_is(drill, "mode", "simulated-loss"))
         ctl_page_text(page, "It withheld the lease, so clients may have been unable to write for all of its time.");
     for (size_t i = 0; i < json_item_count(moves); i++) {

@@ -452,6 +452,7 @@ TEST_ON(a_simulated_loss_ends_when_the_server_really_fails, struct core *k)
     simulate_loss(k);
     assert_accepted(core_opinion(k, NODE_A, A, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
     assert_true(leader_does(k, COMMAND_DRILL_STOP));
+    assert_says(phrase_say(drill(k)->detail).text, "a real failover, and has its own report: the primary's site has");
 }
 
 TEST_ON(a_machine_that_the_drill_switches_off_has_not_really_failed, struct core *k)
@@ -584,16 +585,4 @@ TEST_ON(the_drill_before_the_last_is_remembered, struct core *k)
     assert_accepted(start(k), k);
     assert_int_equal(core_app(k)->earlier_drill.id, first);
     assert_int_equal(core_app(k)->earlier_drill.phase, DRILL_STOPPED);
-}
-
-TEST_ON(an_outage_at_the_other_site_fails_it, struct core *k)
-{
-    go_away(k);
-    for (unsigned i = 0; i < NODES_MAX; i++)
-        core_app(k)->views[B].opinions[i].canary = CANARY_REFUSED;
-    assert_accepted(core_pass_in_log(k, 1) && core_pass_in_log(k, SOAK_MS + 7000), k);
-    assert_true(leader_does(k, COMMAND_OPERATION_START));
-    move(k, B, A);
-    assert_int_equal(drill(k)->phase, DRILL_FAILED);
-    assert_says(phrase_say(drill(k)->detail).text, "an outage while it ran at site-b");
 }

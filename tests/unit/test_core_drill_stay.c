@@ -1,0 +1,43 @@
+/* A drill passes only if the other site has served. */
+#include "core_drill_fixture.h"
+
+AROUND_EACH_TEST(leader_setup, core_teardown);
+
+TEST_ON(an_outage_at_the_other_site_fails_it, struct core *k)
+{
+    go_away(k);
+    for (unsigned i = 0; i < NODES_MAX; i++)
+        core_app(k)->views[B].opinions[i].canary = CANARY_REFUSED;
+    assert_accepted(core_pass_in_log(k, 1) && core_pass_in_log(k, SOAK_MS + 7000), k);
+    assert_true(leader_does(k, COMMAND_OPERATION_START));
+    move(k, B, A);
+    assert_int_equal(drill(k)->phase, DRILL_FAILED);
+    assert_says(phrase_say(drill(k)->detail).text, "an outage while it ran at site-b");
+}
+
+static void all_say(struct core *k, enum opinion_word word, uint8_t kinds_failed)
+{
+    const node_id nodes[] = { NODE_A, NODE_B, NODE_C };
+
+    for (unsigned i = 0; i < 3; i++)
+        assert_accepted(core_opinion(k, nodes[i], B, word, ROLE_PRIMARY, kinds_failed), k);
+}
+
+TEST_ON(so_does_an_application_that_has_had_time_to_start, struct core *k)
+{
+    go_away(k);
+    all_say(k, OPINION_UP, 1u << KIND_APPLICATION);
+    assert_false(phrase_given(&drill(k)->detail));
+    assert_accepted(core_pass_in_log(k, SETTLE_MS), k);
+    assert_says(phrase_say(drill(k)->detail).text, "failed its health check while it ran at site-b");
+}
+
+TEST_ON(and_a_database_that_is_down_in_a_pause, struct core *k)
+{
+    go_away(k);
+    core_app(k)->paused = true;
+    all_say(k, OPINION_UP, 0);
+    assert_false(phrase_given(&drill(k)->detail));
+    all_say(k, OPINION_FAILED, 1u << KIND_DATABASE | 1u << KIND_PATH);
+    assert_says(phrase_say(drill(k)->detail).text, "an outage while it ran at site-b");
+}
