@@ -150,7 +150,7 @@ static bool clone_refused(const struct state *s, service_id service, site_id to,
 }
 
 /* Nothing can be run at a site that was taken out of the service. */
-static bool teardown_owed(const struct service *svc)
+bool drill_owes_teardown(const struct service *svc)
 {
     return svc->drill.owes_teardown && service_config_site(&svc->config, svc->drill.away) != NULL;
 }
@@ -164,7 +164,7 @@ bool drill_refused(const struct state *s, service_id service, enum drill_mode mo
         *why = phrase_of(PHRASE_DRILL_UNDER_WAY, "%" PRIu64, d->id);
         return true;
     }
-    if (teardown_owed(&s->services[service])) {
+    if (drill_owes_teardown(&s->services[service])) {
         *why = phrase_of(PHRASE_CLONE_LEFT, "%" PRIu64, d->id);
         return true;
     }
@@ -182,7 +182,7 @@ void drill_waits(const struct state *s, service_id service, int64_t now_ms, char
     struct phrase why;
 
     what[0] = '\0';
-    if (!drill_active(d) && teardown_owed(svc))
+    if (!drill_active(d) && drill_owes_teardown(svc))
         text_set(what, capacity_bytes,
                  "the teardown, which runs by itself when the primary serves and coordd runs at %s",
                  state_site_name(s, d->away));
@@ -248,7 +248,7 @@ static bool next_isolated(const struct state *s, service_id service, int64_t now
 
     if (d->phase == DRILL_LEAVES)
         return begin_part(s, service, PART_ISOLATED, out);
-    if (!teardown_owed(svc) || (drill_active(d) && now_ms < d->due_ms) || primary_fails(svc) ||
+    if (!drill_owes_teardown(svc) || (drill_active(d) && now_ms < d->due_ms) || primary_fails(svc) ||
         !service_site_heard(s, svc, d->away) ||
         service_absent_node(s, svc, d->away) != 0) /* the clone is on that one's host */
         return false;

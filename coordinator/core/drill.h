@@ -101,5 +101,7 @@ bool drill_ends(const struct state *s, service_id service, int64_t now_ms, struc
 
 /* For the leader, while no operation is under way. True: `out` is what the drill needs now. */
 bool drill_next(const struct state *s, service_id service, int64_t now_ms, struct command *out);
+/* A clone may exist, at a site that the service still has. */
+bool drill_owes_teardown(const struct service *svc);
 
 #endif

@@ -145,7 +145,7 @@ void fsm_drill_part_began(struct state *s, struct service *svc)
     struct drill *d = &svc->drill;
     enum drill_part part = drill_part_of(op->runbook);
 
-    if (part != PART_ISOLATED && !(part == PART_TEARDOWN && d->owes_teardown))
+    if (part != PART_ISOLATED && !(part == PART_TEARDOWN && drill_owes_teardown(svc)))
         return;
     op->drill = d->id;
     d->operation = drill_active(d) ? op->id : 0;

@@ -208,7 +208,7 @@ static void start_runbook(struct state *s, struct service *svc, const struct com
     else if (stand_down_is(&svc->config, in->runbook) && in->to == svc->primary)
         fsm_refuse(o, "runbook %s would stop the application at the primary: name another site with --site",
                    in->runbook);
-    else if (drill_part_of(in->runbook) == PART_TEARDOWN && svc->drill.owes_teardown && in->to != svc->drill.away)
+    else if (drill_part_of(in->runbook) == PART_TEARDOWN && drill_owes_teardown(svc) && in->to != svc->drill.away)
         fsm_refuse(o, "the clone is at another site: add --site %s", state_site_name(s, svc->drill.away));
     else if (drill_part_of(in->runbook) == PART_CHECK && in->to == svc->primary)
         fsm_refuse(o, "a check tests a site that would take over, and %s is the primary: name another with --site",
