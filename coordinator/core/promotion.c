@@ -216,6 +216,13 @@ static site_id rival_in_the_way(const struct state *s, const struct operation *o
                                                    : rival_open_besides(s, svc, candidate);
 }
 
+/* The gate `ready` has asked the same. But a node that wakes with its standby repeats its old word until its probes have run. */
+static bool lacks_old_wal(const struct state *s, const struct operation *op, const struct step_run *standby)
+{
+    return (op->overrides & (1u << GATE_READY | 1u << GATE_GAP)) == 0 &&
+           standby_lacks_old_wal(&s->services[op->service], standby->position.lsn);
+}
+
 static bool lacks_too_much(const struct state *s, const struct operation *op, const struct step_run *standby)
 {
     bool known;
@@ -226,7 +233,7 @@ static bool lacks_too_much(const struct state *s, const struct operation *op, co
         return !holds_all(op, standby) || fence_is_void(&s->services[op->service]);
     if (partner_fences(&s->services[op->service]))
         return false; /* no client got an answer for the WAL that this standby lacks */
-    if (promotion_lacks_unleased_writes(s, op, standby))
+    if (promotion_lacks_unleased_writes(s, op, standby) || lacks_old_wal(s, op, standby))
         return true;
     return promotion_lacks(op, standby, &known) > s->services[op->service].config.max_lag_bytes &&
            ((op->overrides >> GATE_GAP) & 1u) == 0;
@@ -254,6 +261,8 @@ static struct phrase lack_reason(const struct state *s, const struct operation *
         return phrase_of(PHRASE_NOT_ALL_RECEIVED, "%s\t%s\t%" PRIu64, site, state_site_name(s, op->from), bytes);
     if (promotion_lacks_unleased_writes(s, op, standby))
         return phrase_of(PHRASE_LACKS_UNLEASED, "%s\t%s", state_site_name(s, op->from), site);
+    if (lacks_old_wal(s, op, standby))
+        return phrase_of(PHRASE_LACKS_OLD, "%s", site);
     return phrase_of(PHRASE_LACKS, "%s\t%" PRIu64 "\t%" PRIu64, site, bytes,
                      s->services[op->service].config.max_lag_bytes);
 }

@@ -196,6 +196,7 @@
     X(PHRASE_NOT_ALL_RECEIVED, "not_all_received", "{to} has not received all that {from} wrote: {bytes} bytes are missing") \
     X(PHRASE_LACKS_UNLEASED, "lacks_unleased", "{old} may have taken writes without a lease for longer than max_lag_seconds, and {site} lacks them; to keep them, start the old primary; to lose them: coordctl promote with --force=ready,gap") \
     X(PHRASE_WROTE_ON, "wrote_on", "{old} answers again, and stays the primary: it may have taken writes without a lease for longer than max_lag_seconds") \
+    X(PHRASE_LACKS_OLD, "lacks_old", "{site} lacks the writes of more than max_lag_seconds; to lose them: coordctl promote with --force=ready,gap") \
     X(PHRASE_LACKS, "lacks", "{site} lacks {bytes} bytes of WAL, max_lag is {allowed_bytes}; to lose them: coordctl promote with --force=ready,gap") \
     /* What an operation waits for */ \
     X(PHRASE_WAIT_APPROVAL, "wait_approval", "approval[, which would be refused now: {why}]") \

@@ -43,7 +43,6 @@ static bool renews_unheard(const struct state *s, const struct service *svc)
 
 void standby_lag_raised(const struct state *s, struct service *svc)
 {
-    svc->trail = (struct trail){ 0 }; /* it no longer spans the policy's lag */
     for (unsigned i = 0; i < SITES_MAX; i++)
         svc->views[i].behind = svc->views[i].behind && missed_too_much(s, svc, &svc->views[i]);
 }
@@ -78,15 +77,16 @@ bool standby_restore_is_recent(const struct service *svc)
     return svc->restored_ms != 0 && svc->renewed_ms - svc->restored_ms <= (int64_t)svc->config.max_lag_ms;
 }
 
-/* The trail advances by one position at a time, and only with new WAL. So a time in which the primary was down counts as one step, however long it was. */
-static void extend_trail(struct service *svc, int64_t now_ms)
+/* The trail advances by one position at a time, and only with new WAL. So a time in which the primary was down counts as one step, however long it was.
+ * A server that serves nobody still writes WAL, as for vacuum: `writes` is false then. */
+static void extend_trail(struct service *svc, bool writes, int64_t now_ms)
 {
     struct trail *t = &svc->trail;
     const unsigned newest = TRAIL_COUNT - 1;
 
     if (svc->mark.lsn < t->lsns[newest]) /* a promotion or a restore has given WAL up */
         *t = (struct trail){ 0 };
-    if (svc->mark.lsn == t->lsns[newest] || svc->written_ms != now_ms ||
+    if (!writes || svc->mark.lsn == t->lsns[newest] || svc->written_ms != now_ms ||
         now_ms - t->newest_ms < (int64_t)(svc->config.max_lag_ms / newest))
         return;
     for (unsigned i = 0; i < newest; i++)
@@ -105,7 +105,7 @@ void standby_follow(struct state *s, service_id service)
     struct service *svc = &s->services[service];
     bool writes = standby_primary_writes(s, svc) || renews_unheard(s, svc);
 
-    extend_trail(svc, s->now_ms);
+    extend_trail(svc, writes, s->now_ms);
     for (unsigned i = 0; i < svc->config.site_count; i++) {
         site_id site = svc->config.sites[i].site;
         struct site_view *view = &svc->views[site];

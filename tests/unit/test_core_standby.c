@@ -1,6 +1,7 @@
 /* A standby that receives nothing while the primary writes is no target, however ready it was. */
 #include "core_fixture.h"
 
+#include "core/promotion.h"
 #include "core/sight.h"
 #include "core/standby.h"
 
@@ -238,8 +239,31 @@ TEST_ON(a_little_old_wal_does_not_make_it_ready_again, struct core *k)
     write_for(k, 10);
     assert_false(looks_ready_with(k, had + 50));
     assert_true(looks_ready_with(k, had + 120));
-    config.max_lag_ms *= 10;
+    config.max_lag_ms += 1000;
     assert_accepted(core_configure(k, &config), k);
+    assert_false(looks_ready_with(k, had));
+}
+
+TEST_ON(nor_is_it_promoted_on_the_old_word_of_its_node, struct core *k)
+{
+    struct phrase why;
+
+    core_ready_to_promote(k);
+    core_app(k)->trail.lsns[0] = operation_candidate(core_operation(k), B)->position.lsn + 1;
+    assert_refused(core_promote(k, B), k);
+    assert_int_equal(promotion_candidate(&k->state, core_operation(k), &why), SITE_NONE);
+    assert_says(phrase_say(why).text, "more than max_lag_seconds");
+    core_app(k)->operation.overrides = 1u << GATE_READY;
+    assert_accepted(core_promote(k, B), k);
+}
+
+TEST_ON(the_wal_of_a_primary_that_serves_nobody_is_not_missed, struct core *k)
+{
+    uint64_t had = k->holding.lsn;
+
+    for (unsigned i = 0; i < NODES_MAX; i++)
+        core_app(k)->views[A].opinions[i].word = OPINION_FAILED;
+    write_for(k, 20);
     assert_true(looks_ready_with(k, had));
 }
 
@@ -259,6 +283,7 @@ TEST_ON(nor_is_wal_missed_that_a_promotion_has_given_up, struct core *k)
     write_for(k, 10);
     assert_true(standby_lacks_old_wal(core_app(k), 1));
     core_ready_to_promote(k);
+    core_app(k)->operation.overrides = 1u << GATE_READY;
     assert_accepted(core_promote(k, B), k);
     assert_false(standby_lacks_old_wal(core_app(k), 1));
 }
