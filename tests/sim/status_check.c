@@ -2,6 +2,7 @@
  * nodes. If a node still says ok when it has had time to notice them, the primary is lost for good. */
 #include "tests/sim/status_check.h"
 
+#include "base/text.h"
 #include "tests/sim/faults_internal.h"
 
 #define FLAWS_MAX 3
@@ -74,6 +75,21 @@ static bool some_operation_has_moved(const struct world *w)
     return false;
 }
 
+/* As status says. people_help() aborts each runbook that it finds, so this one is waited for. */
+static void undo_again(struct world_service *ws)
+{
+    struct world *w = ws->world;
+    const struct service *svc = world_service(ws);
+
+    if (svc->undo_aborted == 0 || operation_active(&svc->operation))
+        return;
+    command_start(w->scratch, world_state(w), ws->number, OPERATION_RUNBOOK, (site_id)__builtin_ctz(svc->undo_aborted));
+    text_set(w->scratch->operation_start.runbook, NAME_MAX_BYTES, "%s", svc->config.on_abort);
+    (void)world_operator(w);
+    for (unsigned second = 0; second < 10; second++)
+        run_a_second(w);
+}
+
 static void repair(struct world_service *ws)
 {
     struct world *w = ws->world;
@@ -83,6 +99,7 @@ static void repair(struct world_service *ws)
         if (second == REPAIR_S)
             sim_fail(w->sim, "all is repaired, and status of service %u says: %s", ws->number, best_status(ws).summary);
         people_help(ws, false);
+        undo_again(ws);
         run_a_second(w);
         if (some_operation_has_moved(w)) /* a failover that the last fault began may have fenced a server since */
             start_servers(ws);
