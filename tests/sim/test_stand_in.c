@@ -163,8 +163,17 @@ TEST(a_stand_in_that_lets_no_probe_in_is_found_by_its_guard_and_not_forgotten)
 /* Its node has seen no entry since the cut, so only its own clock tells that the primary was away. */
 TEST(a_primary_that_finds_the_stand_in_before_a_leader_acknowledges_nothing)
 {
-    for (uint64_t seed = 1; seed <= CASES; seed++) {
+    for (uint64_t seed = 1; seed <= 10 * CASES; seed++) { /* in most, another rule holds the renewal back too */
         struct world *w = begin(seed, 2, 3);
+
+        if (seed % 3 != 0) { /* as the leader it appends a renewal that is committed only after the cut */
+            world_run(w, 2 * TTL_US);
+            command_clear(w->scratch, COMMAND_LEAD);
+            w->scratch->lead.node = w->nodes[0]->id;
+            (void)world_operator(w);
+            world_run(w, 4 * TTL_US);
+            EXPECT(w, simnode_leads(w->nodes[0]));
+        }
         net_partition(&w->net, 1u << 0, true);
         promote_under_glass(w);
         simnode_crash(w->nodes[1]);
