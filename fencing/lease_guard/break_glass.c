@@ -67,7 +67,8 @@ bool break_glass_read(void)
                                   "-n\" prints it, belong to the "
                                   "server's user or root, and be writable by nobody else.",
                                   DataDir)));
-        set_aside();
+        if (got >= 0) /* a file that was not read may be the only sign of writes under broken glass */
+            set_aside();
         return false;
     }
     ereport(

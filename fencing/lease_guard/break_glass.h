@@ -8,7 +8,7 @@
 #define BREAK_GLASS_FILE "lease_guard.break_glass"
 
 /* Reads the file in the current directory, which is the data directory. Warns about whatever it finds; false also for a file that is
- * wrong: a mistake leaves the server closed, and the file gets the ending ".ignored". */
+ * wrong: a mistake leaves the server closed. A file that names another server gets the ending ".ignored". */
 extern bool break_glass_read(void);
 
 #endif

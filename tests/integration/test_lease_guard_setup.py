@@ -172,8 +172,9 @@ class SetupTest(unittest.TestCase):
         for text, mode in ((f"{server.data}\n", 0o600), (f"{server.data}\nelsewhere\n", 0o600), (f"/srv\n{host}\n", 0o600), ("", 0o600),
                            (f"data\n{host}\n", 0o600), (f"{server.data}\n{host}\nmore\n", 0o600), (f"{server.data}\n{host}\n", 0o666)):
             with self.subTest(text=text, mode=oct(mode)):
-                self.put_glass(server, text, mode)
+                path = self.put_glass(server, text, mode)
                 server.start()
+                self.assertEqual(os.path.exists(path), mode == 0o666)  # only a file that was read is renamed
                 self.assertEqual(server.status()["state"], "closed")
                 self.assertIn("is ignored: it does not name this server", server.log())
                 server.stop()
