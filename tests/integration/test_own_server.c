@@ -60,6 +60,22 @@ TEST(a_rejoin_that_broke_off_goes_on_unless_the_glass_is_broken)
     shell("rm %s.rejoining %s/lease_guard.break_glass %s/standby.signal", data_dir, data_dir, data_dir);
 }
 
+TEST(the_look_for_an_unfinished_rejoin_leaves_a_crashed_primary_alone)
+{
+    bool old = false;
+    struct rejoiner *r = rejoiner_create(&(struct rejoiner_config){
+        .loop = &loop, .child = { .supervise_path = "" }, .data_dir = data_dir, .ctx = &old, .looked = on_looked });
+
+    shell("cd %s && mkdir global && truncate -s 8192 global/pg_control", data_dir); /* it shows no shutdown */
+    for (enum rejoin_scope scope = REJOIN_UNFINISHED; scope <= REJOIN_OLD_PRIMARY; scope++) {
+        rejoiner_look(r, scope);
+        (void)uv_run(&loop, UV_RUN_DEFAULT);
+        assert_int_equal(old, scope == REJOIN_OLD_PRIMARY);
+    }
+    rejoiner_close(r, on_closed, NULL);
+    shell("rm -r %s/global", data_dir);
+}
+
 static void on_log(void *ctx, enum log_level level, const char *line)
 {
     (void)ctx;
