@@ -356,9 +356,10 @@ void fsm_service_put(struct state *s, const struct command *c, struct outcome *o
     (void)text_copy(svc->configured_by, sizeof svc->configured_by, c->who);
     if (!fresh && enforced != service_enforced(svc))
         fsm_enforcement_switched(s, svc);
-    else if (fresh || synchronous != partner_wanted(svc) ||
-             (svc->partner.site != SITE_NONE && service_config_site(next, svc->partner.site) == NULL))
+    else if (fresh)
         partner_choose(s, svc, FACT_UNSYNCED_CONFIG);
+    else
+        partner_configured(s, svc, synchronous);
     forget_removed_sites(svc);
     for (unsigned i = 0; i < next->site_count; i++)
         if (svc->views[next->sites[i].site].executor == 0)

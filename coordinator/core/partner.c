@@ -79,6 +79,29 @@ void partner_choose(struct state *s, struct service *svc, enum fact why)
     svc->proof.kinds[CERT_ACK_FENCE] = (struct certificate){ 0 };
 }
 
+/* The services file no longer has this partner. */
+static bool is_dismissed(const struct service *svc)
+{
+    return svc->partner.site != SITE_NONE &&
+           (!partner_wanted(svc) || service_config_site(&svc->config, svc->partner.site) == NULL);
+}
+
+/* A partner in sync stays until the next renewal. The primary may have died a moment ago, and then only the partner has its last writes. */
+void partner_configured(struct state *s, struct service *svc, bool was_wanted)
+{
+    if (!svc->partner.in_sync && (was_wanted != partner_wanted(svc) || is_dismissed(svc)))
+        partner_choose(s, svc, FACT_UNSYNCED_CONFIG);
+}
+
+/* Whether this renewal may end the partner's term. */
+static bool may_be_given_up(const struct state *s, const struct service *svc)
+{
+    if (verdict_accuses_primary(svc) && !service_misplaced(svc))
+        return false; /* the primary is what fails, and its failover needs the partner */
+    /* The report of an unheard holder is an old one, and the holder would not learn of a new order. */
+    return !svc->partner.in_sync || state_heard(s, svc->lease.holder);
+}
+
 static void on_confirmed(struct state *s, struct service *svc)
 {
     struct partner *p = &svc->partner;
@@ -100,10 +123,6 @@ static void on_unconfirmed(struct state *s, struct service *svc)
     bool other = next != SITE_NONE && next != p->site;
     bool was_blocked = partner_blocks(svc), starved;
 
-    if (verdict_accuses_primary(svc) && !service_misplaced(svc))
-        return; /* the primary is what fails, and its failover needs the partner */
-    if (p->in_sync && !state_heard(s, svc->lease.holder))
-        return; /* the report is an old one, and the holder would not learn of a new order */
     if (p->waited_count < PARTNER_PATIENCE)
         p->waited_count++;
     if (p->waited_count < PARTNER_PATIENCE && p->site != SITE_NONE)
@@ -125,15 +144,17 @@ void partner_renewed(struct state *s, struct service *svc)
     const struct enforcement *report = &svc->lease.enforcement;
     const struct partner *p = &svc->partner;
 
-    if (!partner_wanted(svc))
+    if (!partner_wanted(svc) && !p->in_sync)
         return;
     if (p->in_sync && !report->enforcing)
         partner_choose(s, svc, FACT_UNSYNCED_GUARD);
     else if (is_rewritten(s, svc, p->site))
         partner_choose(s, svc, FACT_UNSYNCED_REJOINS);
+    else if (is_dismissed(svc) && may_be_given_up(s, svc))
+        partner_choose(s, svc, FACT_UNSYNCED_CONFIG);
     else if (report->enforcing && p->site != SITE_NONE && obeys(svc, report) && report->partner.confirmed_lsn != 0 &&
              report->partner.confirmed_lsn >= p->awaited_lsn)
         on_confirmed(s, svc);
-    else
+    else if (may_be_given_up(s, svc))
         on_unconfirmed(s, svc);
 }

@@ -53,6 +53,8 @@ void partner_slot(const struct state *s, site_id site, char slot[NAME_MAX_BYTES]
 
 /* For core/fsm. Chooses the partner anew under a new order, and forgets what was known of the last one. If that one was in sync, `why` is recorded as an event. */
 void partner_choose(struct state *s, struct service *svc, enum fact why);
+/* Call after the service's configuration has changed. `was_wanted` is what partner_wanted said before. */
+void partner_configured(struct state *s, struct service *svc, bool was_wanted);
 /* Call after a renewal, when the lease holds the new report. */
 void partner_renewed(struct state *s, struct service *svc);
 

@@ -163,7 +163,7 @@ static void follow_partner(struct holder *h, const struct service *svc, service_
     const struct partner_report *is = &guard->partner;
     bool required = partner_required(svc);
     bool tell =
-        (partner_wanted(svc) || is->order != 0) && (is->order < svc->partner.order || (required && !is->required));
+        (required && !is->required) || ((partner_wanted(svc) || is->order != 0) && is->order < svc->partner.order);
 
     if (tell)
         h->ops.guard.partner(h->ops.guard.ctx, service, guard->instance, svc->partner.order, svc->partner.site,

@@ -194,7 +194,20 @@ TEST_ON(a_pause_ends_what_was_known_and_another_key_does_not, struct core *k)
     assert_false(partner->in_sync);
     renew(k, true, 1);
     configure(k, REPLICATION_ASYNC);
+    renew(k, true, 1);
     assert_false(partner->in_sync);
+}
+
+TEST_ON(a_primary_that_died_just_before_it_was_made_asynchronous_keeps_its_partner, struct core *k)
+{
+    core_add_c(k);
+    in_sync(k, REPLICATION_SYNC);
+    configure(k, REPLICATION_ASYNC);
+    accuse_a(k);
+    renew(k, false, 1);
+    assert_refused(core_start(k, OPERATION_FAILOVER, C, 0), k);
+    assert_accepted(core_start(k, OPERATION_FAILOVER, B, 0), k);
+    assert_true(partner_fences(core_app(k)));
 }
 
 TEST_ON(only_a_running_move_to_the_partner_in_sync_is_fenced_by_severing_it, struct core *k)
@@ -361,7 +374,7 @@ TEST_ON(a_slot_has_only_the_characters_that_postgresql_allows, struct core *k)
     assert_string_equal(slot, "az_az_09__");
 }
 
-TEST_ON(a_partner_whose_site_is_removed_is_replaced, struct core *k)
+TEST_ON(a_partner_whose_site_is_removed_is_replaced_at_the_next_renewal, struct core *k)
 {
     struct service_config config;
 
@@ -372,6 +385,8 @@ TEST_ON(a_partner_whose_site_is_removed_is_replaced, struct core *k)
     assert_true(core_app(k)->partner.in_sync);
     config.sites[1] = config.sites[--config.site_count];
     assert_accepted(core_configure(k, &config), k);
+    assert_true(core_app(k)->partner.in_sync);
+    renew(k, true, 1);
     assert_false(core_app(k)->partner.in_sync);
     assert_int_equal(core_app(k)->partner.site, C);
 }

@@ -520,6 +520,9 @@ TEST_ON(the_guard_is_sent_each_order_until_it_obeys, struct core *k)
     assert_ordered(k, B, true);
     replicate(k, REPLICATION_ASYNC);
     assert_ordered(k, SITE_NONE, false);
+    core_app(k)->partner = (struct partner){ .order = 9, .site = B, .in_sync = true }; /* until the next renewal */
+    guard.partner = (struct partner_report){ 0 };
+    assert_ordered(k, B, true);
 }
 
 TEST_ON(a_guard_that_does_not_wait_for_the_partner_gets_no_renewal_or_promise, struct core *k)
