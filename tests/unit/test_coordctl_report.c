@@ -239,21 +239,44 @@ TEST(a_signature_after_the_end_of_its_certificate_does_not_count)
     assert_says(err, "the signature does not hold");
 }
 
-TEST(what_was_seen_lost_need_not_be_all)
+static void make_page(const char *record)
 {
-    sign("node", "{\"lost_bytes\":1024,\"operation\":{\"past_no_return\":true,\"from\":\"a\",\"to\":\"b\"}}");
+    sign("node", record);
     assert_int_equal(run_with(replaced(out, "", ""), "report", "verify", "-", "--authority",
                               tls_fixture_path("ca", "crt"), "--format", "html"),
                      0);
+}
+
+TEST(a_repeated_step_and_a_pause_are_deviations)
+{
+    const char *record = "{\"operation\":{\"state\":\"done\"},\"lines\":[{\"fact\":\"granted\"}]}";
+
+    make_page(record);
+    assert_says(out, "went as planned");
+    make_page(replaced(record, "granted", "step_repeated"));
+    assert_null(strstr(out, "went as planned"));
+    make_page(replaced(record, "granted", "paused"));
+    assert_null(strstr(out, "went as planned"));
+}
+
+#define TEARDOWN(step) "{\"operation\":{\"runbook\":\"drill-teardown\",\"steps\":[{\"step\":\"" step "\"}]}}"
+
+TEST(only_the_last_teardown_says_what_is_left_behind)
+{
+    make_page("{\"drill\":{\"mode\":\"isolated\"},\"moves\":[" TEARDOWN("first") "," TEARDOWN("last") "]}");
+    assert_says(out, "what step last should have removed");
+    assert_null(strstr(out, "what step first"));
+}
+
+TEST(what_was_seen_lost_need_not_be_all)
+{
+    make_page("{\"lost_bytes\":1024,\"operation\":{\"past_no_return\":true,\"from\":\"a\",\"to\":\"b\"}}");
     assert_says(out, "Data lost: 1KiB of WAL that a was seen to have written and b had not received, and anything ");
 }
 
 TEST(a_move_that_was_given_up_is_not_called_done)
 {
-    sign("node", "{\"operation\":{\"kind\":\"failover\",\"state\":\"done\",\"gave_way\":true}}");
-    assert_int_equal(run_with(replaced(out, "", ""), "report", "verify", "-", "--authority",
-                              tls_fixture_path("ca", "crt"), "--format", "html"),
-                     0);
+    make_page("{\"operation\":{\"kind\":\"failover\",\"state\":\"done\",\"gave_way\":true}}");
     assert_says(out, ": given up for another move");
     assert_null(strstr(out, "went as planned"));
 }
@@ -317,6 +340,7 @@ TEST(a_record_that_is_signed_anew_must_match_its_link)
                                               { " overrides=0", " overrides=4", "`overrides`" },
                                               { " by=", " by=X", "`by`" },
                                               { " reason=<", " reason=X", "`reason`" },
+                                              { " reason=<", " reason=?", "`reason`" },
                                               { " state=done node=", " state=skipped node=", "`steps`" },
                                               { " detail=", " detail=X", "`steps`" } };
     struct error why = ERROR_NONE;
