@@ -102,6 +102,14 @@ static int64_t renew_us(const struct holder_service *hs, const struct service *s
     return (int64_t)(hs->renew_ms != 0 && hs->renew_ms < ms ? hs->renew_ms : ms) * 1000;
 }
 
+/* No other server may follow a new primary until a renewal has told its position (core/rejoin.c). */
+static bool promotion_is_untold(const struct service *svc, site_id site)
+{
+    const struct step_run *run = svc->mark.lsn == 0 ? operation_run(&svc->operation, STEP_PROMOTE, site) : NULL;
+
+    return run != NULL && run->state == RUN_DONE;
+}
+
 void holder_tick(struct holder *h, const struct state *s, int64_t now_us)
 {
     for (unsigned i = 0; i < s->service_end; i++) {
@@ -117,6 +125,10 @@ void holder_tick(struct holder *h, const struct state *s, int64_t now_us)
             hs->hold_ms = hs->renew_ms = 0;
             /* The first renewal of an epoch is sent at once: until then the guard is closed. */
             hs->seen_epoch = svc->lease.epoch;
+            hs->due_us = now_us;
+        }
+        if (hs->promoted_epoch != svc->lease.epoch && promotion_is_untold(svc, site)) {
+            hs->promoted_epoch = svc->lease.epoch;
             hs->due_us = now_us;
         }
         if (holds(h, svc, site) && hs->due_us > now_us + renew_us(hs, svc)) /* apply has shortened the interval */

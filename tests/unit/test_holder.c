@@ -194,13 +194,18 @@ TEST_ON(a_longer_interval_counts_once_the_guard_was_opened_for_the_longer_ttl, s
     assert_int_equal(hs->hold_ms, 29800);
 }
 
-TEST_ON(a_new_epoch_is_renewed_at_once, struct core *k)
+TEST_ON(a_new_epoch_is_renewed_at_once_and_again_after_the_promotion, struct core *k)
 {
+    holder_begin(NODE_B);
     holder_tick(&holder, &k->state, now_us);
-    assert_accepted(core_expire(k), k);
-    assert_accepted(core_grant(k, A, true), k);
+    core_ready_to_promote(k);
+    assert_accepted(core_promote(k, B), k);
     holder_tick(&holder, &k->state, now_us);
     assert_int_equal(holder_count(ASKED), 2);
+    assert_accepted(core_step(k, STEP_PROMOTE, B), k);
+    holder_tick(&holder, &k->state, now_us);
+    holder_tick(&holder, &k->state, now_us);
+    assert_int_equal(holder_count(ASKED), 3);
 }
 
 TEST_ON(only_the_executor_with_a_server_here_acts, struct core *k)
