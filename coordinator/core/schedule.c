@@ -77,6 +77,7 @@ struct schedule_row schedule_row(const struct service *svc, unsigned row, int64_
         int64_t from_ms = r.due_ms - early_ms, planned_ms = svc->schedule.planned_ms[row];
 
         r.due_ms = next_hour(&svc->config.drills, from_ms > planned_ms ? from_ms : planned_ms);
+        r.automatic = now_ms < r.due_ms + HOUR_MS || (drill_active(&svc->drill) && svc->drill.scheduled);
     }
     r.overdue = now_ms > r.due_ms + (r.automatic ? SCHEDULE_DAY_MS : 0);
     return r;
@@ -129,8 +130,10 @@ static bool move_is_due(const struct service *svc, enum drill_mode mode, int64_t
 
     if (svc->schedule.failover_ms != 0 && now_ms - svc->schedule.failover_ms < SCHEDULE_DAY_MS)
         return false;
+    if (now_ms - svc->enforced_ms < SCHEDULE_QUIET_MS) /* whoever has just ended a pause is still at work */
+        return false;
     return moves_unattended(svc, mode) && is_due(svc, mode, now_ms) && now_ms < due_ms + HOUR_MS &&
-           svc->schedule.low_since_ms == 0 && (svc->drill.ended_ms < due_ms || svc->drill.phase == DRILL_PASSED);
+           (svc->drill.ended_ms < due_ms || svc->drill.phase == DRILL_PASSED);
 }
 
 /* An isolated drill may take hours, and no move can begin meanwhile. */
@@ -166,9 +169,37 @@ static bool host_has_clone(const struct state *s, node_id node)
     return false;
 }
 
+/* Nobody watches a scheduled move. So it comes only right after the schedule's own check of its target, which found nothing. */
+static bool was_just_cleared(const struct service *svc)
+{
+    const struct operation *op = &svc->operation;
+
+    return op->state == OPERATION_DONE && drill_part_of(op->runbook) == PART_CHECK &&
+           text_equal(op->reason, phrase_of(PHRASE_SCHEDULE, "").facts) && svc->schedule.finding_count == 0;
+}
+
+static bool begin_drill(service_id service, enum drill_mode mode, site_id to, struct command *out)
+{
+    command_clear(out, COMMAND_DRILL_START);
+    out->drill_start = (struct command_drill_start){
+        .service = service, .mode = mode, .to = to, .soak_ms = mode != DRILL_ISOLATED ? SOAK_MS : 0, .scheduled = true
+    };
+    phrase_put(out->drill_start.reason, DETAIL_MAX_BYTES, phrase_of(PHRASE_SCHEDULE, ""));
+    return true;
+}
+
+static bool begin_check(const struct state *s, service_id service, site_id to, struct command *out)
+{
+    command_start(out, s, service, OPERATION_RUNBOOK, to);
+    phrase_put(out->operation_start.reason, DETAIL_MAX_BYTES, phrase_of(PHRASE_SCHEDULE, ""));
+    (void)text_copy(out->operation_start.runbook, NAME_MAX_BYTES, drill_part_word(PART_CHECK));
+    return true;
+}
+
 bool schedule_next(const struct state *s, service_id service, int64_t now_ms, bool time_is_utc, struct command *out)
 {
     const struct service *svc = &s->services[service];
+    const struct operation *last = &svc->operation;
     bool turn = has_turn(s, service, now_ms);
     bool check = turn && (is_due(svc, SCHEDULE_CHECK, now_ms) || svc->schedule.low_since_ms != 0);
     bool isolated = turn && isolated_is_due(svc, now_ms);
@@ -180,27 +211,19 @@ bool schedule_next(const struct state *s, service_id service, int64_t now_ms, bo
     struct phrase why;
 
     if (!(check || isolated || moves) || svc->paused || !service_site_heard(s, svc, svc->primary) ||
-        svc->views[svc->primary].verdict != VERDICT_UP ||
-        (svc->operation.id != 0 && now_ms - svc->operation.ended_ms < SCHEDULE_QUIET_MS))
+        svc->views[svc->primary].verdict != VERDICT_UP)
         return false;
-    for (unsigned i = 0; i < svc->config.site_count; i++) {
+    if (last->id != 0 && now_ms - last->ended_ms < SCHEDULE_QUIET_MS)
+        return moves && was_just_cleared(svc) && !drill_refused(s, service, mode, last->to, &why) &&
+               begin_drill(service, mode, last->to, out);
+    for (unsigned i = 0; turn && i < svc->config.site_count; i++) {
         site_id to = svc->config.sites[i].site;
 
         if ((moves || (isolated && !host_has_clone(s, svc->views[to].executor))) &&
-            !drill_refused(s, service, mode, to, &why)) {
-            command_clear(out, COMMAND_DRILL_START);
-            out->drill_start = (struct command_drill_start){
-                .service = service, .mode = mode, .to = to, .soak_ms = moves ? SOAK_MS : 0, .scheduled = true
-            };
-            phrase_put(out->drill_start.reason, DETAIL_MAX_BYTES, phrase_of(PHRASE_SCHEDULE, ""));
-            return true;
-        }
-        if (check && to != svc->primary && service_site_heard(s, svc, to) && !drill_simulates_loss(svc)) {
-            command_start(out, s, service, OPERATION_RUNBOOK, to);
-            phrase_put(out->operation_start.reason, DETAIL_MAX_BYTES, phrase_of(PHRASE_SCHEDULE, ""));
-            (void)text_copy(out->operation_start.runbook, NAME_MAX_BYTES, drill_part_word(PART_CHECK));
-            return true;
-        }
+            !drill_refused(s, service, mode, to, &why))
+            return moves ? begin_check(s, service, to, out) : begin_drill(service, mode, to, out);
+        if (check && to != svc->primary && service_site_heard(s, svc, to) && !drill_simulates_loss(svc))
+            return begin_check(s, service, to, out);
     }
     return false;
 }

@@ -27,7 +27,7 @@ struct schedule {
 struct schedule_row {
     const char *mode;
     enum period period;
-    bool automatic;
+    bool automatic;          /* the cluster will begin it; false once a move has missed its hour */
     int64_t last_ms, due_ms; /* 0: never */
     bool overdue;            /* an automatic drill gets one more day */
 };

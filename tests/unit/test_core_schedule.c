@@ -98,6 +98,17 @@ TEST_ON(an_isolated_drill_begins_by_itself_and_a_move_only_alarms, struct core *
     assert_int_equal(drill(k)->mode, DRILL_ISOLATED);
 }
 
+/* False: the schedule begins nothing now. */
+static bool checks_and_moves(struct core *k)
+{
+    if (!leader_does(k, COMMAND_OPERATION_START))
+        return false;
+    assert_string_equal(core_operation(k)->runbook, "drill-check");
+    finish(k);
+    assert_true(leader_does(k, COMMAND_DRILL_START));
+    return true;
+}
+
 TEST_ON(a_move_begins_by_itself_in_its_hour_and_once, struct core *k)
 {
     struct service *svc = core_app(k);
@@ -118,11 +129,11 @@ TEST_ON(a_move_begins_by_itself_in_its_hour_and_once, struct core *k)
     svc->config.replication = REPLICATION_SYNC;
     assert_false(schedule_row(svc, DRILL_LOSS, due_ms).automatic);
     svc->config.replication = REPLICATION_ASYNC;
-    assert_true(leader_does(k, COMMAND_DRILL_START));
+    assert_true(checks_and_moves(k));
     assert_int_equal(drill(k)->mode, DRILL_LOSS);
     assert_accepted(stop(k), k);
     serve(k, SCHEDULE_QUIET_MS);
-    assert_false(leader_does(k, COMMAND_DRILL_START));
+    assert_false(checks_and_moves(k));
 }
 
 /* The time at which the first scheduled switchover is due. */
@@ -132,13 +143,48 @@ static int64_t plan_move(struct core *k)
     return schedule_row(core_app(k), DRILL_SWITCHOVER, k->now_ms).due_ms;
 }
 
+TEST_ON(no_move_begins_to_a_site_where_the_check_finds_something, struct core *k)
+{
+    serve(k, plan_move(k) - k->now_ms);
+    assert_true(leader_does(k, COMMAND_OPERATION_START));
+    fail_for_good(k, STEP_CHECK_HOST);
+    finish(k);
+    assert_false(leader_does(k, COMMAND_DRILL_START));
+    assert_accepted(run(k, "drill-check", B), k); /* a person is at work */
+    finish(k);
+    assert_false(leader_does(k, COMMAND_DRILL_START));
+    serve(k, SCHEDULE_QUIET_MS);
+    assert_true(checks_and_moves(k));
+}
+
+TEST_ON(no_move_begins_just_after_a_pause, struct core *k)
+{
+    serve(k, plan_move(k) - k->now_ms);
+    assert_accepted(core_set(k, SERVICE_PAUSE) && core_set(k, SERVICE_RESUME), k);
+    serve(k, 1); /* the lease is enforced again */
+    serve(k, SCHEDULE_QUIET_MS - 60000);
+    assert_false(checks_and_moves(k));
+    serve(k, 60000);
+    assert_true(checks_and_moves(k));
+}
+
+TEST_ON(a_move_that_has_missed_its_hour_is_overdue_at_once, struct core *k)
+{
+    int64_t end_ms = plan_move(k) + 3600000;
+
+    serve(k, end_ms - 1 - k->now_ms);
+    assert_true(schedule_row(core_app(k), DRILL_SWITCHOVER, end_ms).overdue);
+    assert_true(checks_and_moves(k));
+    assert_false(schedule_row(core_app(k), DRILL_SWITCHOVER, end_ms).overdue);
+}
+
 /* A scheduled drill has left, and its way home is due. */
 static void leave_on_schedule(struct core *k)
 {
     int64_t due_ms = plan_move(k);
 
     serve(k, due_ms - k->now_ms);
-    assert_true(leader_does(k, COMMAND_DRILL_START));
+    assert_true(checks_and_moves(k));
     assert_true(leader_does(k, COMMAND_OPERATION_START));
     move(k, A, B);
     follow(k, B, A);
@@ -176,7 +222,7 @@ TEST_ON(a_way_home_that_is_late_waits_for_a_person, struct core *k)
 TEST_ON(a_move_that_still_prepares_after_its_time_is_undone, struct core *k)
 {
     serve(k, plan_move(k) - k->now_ms);
-    assert_true(leader_does(k, COMMAND_DRILL_START) && leader_does(k, COMMAND_OPERATION_START));
+    assert_true(checks_and_moves(k) && leader_does(k, COMMAND_OPERATION_START));
     serve(k, drill(k)->soak_ms + DRILL_LATE_MS - 60000);
     assert_false(leader_does(k, COMMAND_OPERATION_ABORT));
     serve(k, 60001);
@@ -213,9 +259,9 @@ TEST_ON(no_move_begins_while_the_time_of_the_log_is_not_that_of_the_clocks, stru
 {
     serve(k, plan_move(k) - k->now_ms);
     (void)leader_stamp_ms(&leader, &k->state, k->now_ms - SCHEDULE_DAY_MS / 3, now_us);
-    assert_false(leader_does(k, COMMAND_DRILL_START));
+    assert_false(checks_and_moves(k));
     (void)leader_stamp_ms(&leader, &k->state, k->now_ms, now_us);
-    assert_true(leader_does(k, COMMAND_DRILL_START));
+    assert_true(checks_and_moves(k));
 }
 
 TEST_ON(an_isolated_drill_leaves_the_hour_of_a_move_free, struct core *k)
@@ -301,9 +347,9 @@ TEST_ON(no_move_begins_within_a_day_after_a_real_failover, struct core *k)
     assert_accepted(core_set(k, SERVICE_RESUME), k);
     assert_int_equal(core_app(k)->last_failover_ms, 0);
     serve(k, due_ms - k->now_ms);
-    assert_false(leader_does(k, COMMAND_DRILL_START));
+    assert_false(checks_and_moves(k));
     serve(k, 2 * SCHEDULE_QUIET_MS);
-    assert_true(leader_does(k, COMMAND_DRILL_START));
+    assert_true(checks_and_moves(k));
 }
 
 TEST_ON(a_check_that_a_failed_server_has_spoiled_stops_nothing, struct core *k)
@@ -354,7 +400,7 @@ TEST_ON(an_isolated_drill_that_failed_is_tried_again_the_next_day, struct core *
     assert_true(leader_does(k, COMMAND_DRILL_START));
 }
 
-TEST_ON(no_move_begins_that_needs_a_person_or_follows_a_low_score, struct core *k)
+TEST_ON(no_move_begins_that_needs_a_person, struct core *k)
 {
     struct service *svc = core_app(k);
     int64_t due_ms;
@@ -363,10 +409,6 @@ TEST_ON(no_move_begins_that_needs_a_person_or_follows_a_low_score, struct core *
     text_set(svc->config.sites[A].switch_off_program, NAME_MAX_BYTES, "off-a1");
     due_ms = schedule_row(svc, DRILL_LOSS, k->now_ms).due_ms;
     assert_true(schedule_next(&k->state, APP, due_ms, true, &next));
-    svc->schedule.low_since_ms = due_ms;
-    assert_true(schedule_next(&k->state, APP, due_ms, true, &next));
-    assert_string_equal(next.operation_start.runbook, "drill-check");
-    svc->schedule.low_since_ms = 0;
     svc->config.accept_vm_pause = false; /* the machine would be switched off */
     assert_false(schedule_next(&k->state, APP, schedule_row(svc, DRILL_LOSS, k->now_ms).due_ms, true, &next));
 }
