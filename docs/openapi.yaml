@@ -725,7 +725,7 @@ components:
         paused_why: { type: [ string, "null" ], description: "by whom, and the reason that was given" }
         epoch: { type: integer }
         primary: { type: [ string, "null" ], description: "a site" }
-        home: { type: string, description: "where a failback goes: the site that the services file calls `primary`, or the one that a running drill has left" }
+        home: { type: string, description: "where a failback goes: the site that the services file calls `primary`, or the one that a drill has left, until 15 minutes after its return" }
         lease:
           type: object
           properties:

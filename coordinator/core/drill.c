@@ -31,6 +31,15 @@ bool drill_simulates_loss(const struct service *svc)
     return svc->drill.mode == DRILL_LOSS && svc->drill.phase == DRILL_LEAVES && svc->primary == svc->drill.home;
 }
 
+/* A drill may have begun at another site than the services file's `primary`. A failback that is typed twice must not move the service away again. */
+site_id drill_failback_site(const struct service *svc, int64_t now_ms)
+{
+    const struct drill *d = &svc->drill;
+    bool just_returned = d->id != 0 && svc->primary == d->home && now_ms - d->ended_ms < SCHEDULE_QUIET_MS;
+
+    return d->mode != DRILL_ISOLATED && (drill_active(d) || just_returned) ? d->home : svc->config.primary;
+}
+
 /* Counted from the drill's start, since the way out may have hung, too. */
 static bool time_is_up(const struct drill *d, int64_t now_ms)
 {

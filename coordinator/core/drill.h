@@ -73,14 +73,11 @@ static inline bool drill_active(const struct drill *d)
     return d->phase == DRILL_LEAVES || d->phase == DRILL_AWAY || d->phase == DRILL_RETURNS;
 }
 
-/* The service runs at the drill's other site. */
-static inline bool drill_has_moved(const struct drill *d)
-{
-    return d->phase == DRILL_AWAY && d->mode != DRILL_ISOLATED;
-}
-
 /* The primary's site is treated as lost: its node asks for no lease and fences nothing. No proof depends on this: the node only does less. */
 bool drill_simulates_loss(const struct service *svc);
+
+/* Where `coordctl failback` takes the service. */
+site_id drill_failback_site(const struct service *svc, int64_t now_ms);
 
 /* A scheduled drill has missed the time for its way home. */
 bool drill_is_late(const struct drill *d, int64_t now_ms);

@@ -41,3 +41,14 @@ TEST_ON(and_a_database_that_is_down_in_a_pause, struct core *k)
     all_say(k, OPINION_FAILED, 1u << KIND_DATABASE | 1u << KIND_PATH);
     assert_says(phrase_say(drill(k)->detail).text, "an outage while it ran at site-b");
 }
+
+TEST_ON(a_second_failback_stays_where_the_drill_began, struct core *k)
+{
+    core_app(k)->config.primary = B;
+    assert_int_equal(drill_failback_site(core_app(k), k->now_ms), B);
+    go_away(k);
+    assert_int_equal(drill_failback_site(core_app(k), k->now_ms), A);
+    come_home(k);
+    assert_int_equal(drill_failback_site(core_app(k), k->now_ms), A);
+    assert_int_equal(drill_failback_site(core_app(k), k->now_ms + SCHEDULE_QUIET_MS), B);
+}
