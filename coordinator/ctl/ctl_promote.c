@@ -207,6 +207,7 @@ int ctl_follow(const struct ctl *ctl, int64_t id)
     struct ctl quick = *ctl;
     int64_t patience_us = (ctl->timeout_ms > 0 ? ctl->timeout_ms : FOLLOW_TIMEOUT_MS_DEFAULT) * 1000;
     struct ctl_text target = ctl_format("/v1/operations/%" PRId64, id);
+    bool answers = true;
 
     quick.timeout_ms = LOOK_MS;
     while (clock_now_us() - f.started_us < patience_us) {
@@ -229,13 +230,15 @@ int ctl_follow(const struct ctl *ctl, int64_t id)
         json_free(operation);
         if (ended > 0)
             return ended - 1;
+        answers = code == 200 || code == 404;
         if (code == 200)
             check_for_news(&f, &quick);
         (void)usleep(FOLLOW_MS * 1000);
     }
-    if (f.stale)
+    if (f.stale || !answers)
         return ctl_fail(ctl, STATUS_TIMED_OUT, ctl_format("coordctl report %" PRId64 " at another node", id).text,
-                        "this node gets no news from a leader, so it cannot tell how operation %" PRId64 " went", id);
+                        "this node %s, so it cannot tell how operation %" PRId64 " went",
+                        answers ? "gets no news from a leader" : "does not answer", id);
     return ctl_fail(ctl, STATUS_TIMED_OUT,
                     ctl_format("coordctl report %" PRId64 ", or coordctl status --watch", id).text,
                     "operation %" PRId64 " has not ended yet, and continues in the cluster", id);

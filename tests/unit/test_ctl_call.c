@@ -128,6 +128,13 @@ static int follow(const struct ctl *ctl)
     return ctl_follow(ctl, 7);
 }
 
+TEST(a_node_that_is_gone_cannot_say_that_an_operation_continues)
+{
+    operation = NULL;
+    assert_int_equal(run((struct ctl){ .timeout_ms = 10000 }, follow), CTL_TIMED_OUT);
+    assert_says(said, "does not answer, so it cannot tell how operation 7 went");
+}
+
 TEST(a_node_that_is_cut_off_is_not_taken_at_its_word)
 {
     frozen = true;
