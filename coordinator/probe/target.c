@@ -465,13 +465,21 @@ static void on_turn(uv_timer_t *timer)
 
 /* --- life --- */
 
+/* Each node, service and site has a phase of its own, so that looks do not come in step. */
+static void start_turns(struct target *t, uint32_t interval_ms)
+{
+    uint64_t phase_ms = (t->owner.config->self * 37 + t->service * 61u + t->sight.site * 89u) % interval_ms;
+
+    t->interval_ms = interval_ms;
+    ASSERT(uv_timer_start(&t->timer, on_turn, phase_ms, interval_ms) == 0);
+}
+
 struct target *target_open(const struct target_owner *owner, struct sight_shared *shared, service_id service,
                            site_id site)
 {
     struct target *t = calloc(1, sizeof *t);
     const struct service *svc = &owner->config->state(owner->config->ctx)->services[service];
     const struct site_config *place = service_config_site(&svc->config, site);
-    uint64_t interval_ms = svc->config.timing.probe_interval_ms;
 
     ASSERT(t != NULL);
     ASSERT(place != NULL);
@@ -479,15 +487,12 @@ struct target *target_open(const struct target_owner *owner, struct sight_shared
     t->service = service;
     (void)text_copy(t->service_name, sizeof t->service_name, svc->config.name);
     t->place = *place;
-    t->interval_ms = svc->config.timing.probe_interval_ms;
     t->located_us = clock_now_us() - LOCATE_AGAIN_US;
     sight_init(&t->sight, shared, site);
     t->timer.data = t;
     ASSERT(uv_timer_init(owner->config->loop, &t->timer) == 0);
     t->handles_open = 1;
-    /* A phase of its own per node, service and site, so that looks do not come in step. */
-    ASSERT(uv_timer_start(&t->timer, on_turn, (owner->config->self * 37 + service * 61u + site * 89u) % interval_ms,
-                          interval_ms) == 0);
+    start_turns(t, svc->config.timing.probe_interval_ms);
     return t;
 }
 
@@ -508,8 +513,7 @@ bool target_follows(struct target *t, const struct service *svc)
     if (!is_current(t, svc))
         return false;
     if (interval_ms != t->interval_ms)
-        ASSERT(uv_timer_start(&t->timer, on_turn, interval_ms, interval_ms) == 0);
-    t->interval_ms = interval_ms;
+        start_turns(t, interval_ms);
     return true;
 }
 
