@@ -255,6 +255,13 @@ static void check_timing(const struct reading *r, const struct service_config *c
     struct timing usual = timing_of(c->profile);
     struct error err = ERROR_NONE;
 
+    if (c->max_lag_ms / 2 < c->timing.probe_interval_ms)
+        yaml_error(r->y,
+                   c->timing.probe_interval_ms != usual.probe_interval_ms ? &c->timing.probe_interval_ms
+                                                                          : &c->max_lag_ms,
+                   "max_lag_seconds of service '%s' must be at least twice its probe_interval (%u ms): "
+                   "the lag is measured in whole intervals, so a healthy standby would not be ready",
+                   c->name, c->timing.probe_interval_ms);
     if (timing_check(&c->timing, &raft, &err) == STATUS_OK)
         return;
     /* The rule joins several numbers: point at one that is not the profile's, ttl first, since it is the one to raise. */

@@ -253,7 +253,8 @@ static const struct field service_fields[] = {
     FIELD(service_config, max_lag_ms, "max_lag_seconds", INT, .scale = 1000, .unit = "seconds", .min = 1, .max = 86400,
           .fallback = "10",
           .help =
-              "Like `max_lag`, but in seconds, measured by the canary row. After a silent failure of the link, a "
+              "Like `max_lag`, but in seconds, measured by the canary row; at least twice `probe_interval`. After a "
+              "silent failure of the link, a "
               "failover can lose this time or 10 s, whichever is longer, and about one `ttl` and three probes more."),
     FIELD(service_config, objective_ms, "objective", DURATION, .max = 7 * 86400000, .fallback = "0s",
           .help =

@@ -199,6 +199,14 @@ TEST(a_timing_rule_that_does_not_hold_is_named_with_its_numbers)
     assert_non_null(strstr(said, "10:20: timing of service 'app': ttl - margin (2800 ms)"));
 }
 
+TEST(a_lag_that_the_probes_cannot_measure_is_refused)
+{
+    expect_services("services:\n" SERVICE("app", "    timing: { probe_interval: 6s }\n") SITE("site-a", "10.0.0.1", "")
+                        SITE("site-b", "10.0.0.2", ""),
+                    "6:31: max_lag_seconds of service 'app' must be at least twice its probe_interval (6000 ms): the "
+                    "lag is measured in whole intervals, so a healthy standby would not be ready\n");
+}
+
 TEST(sites_must_exist_differ_and_hold_the_primary)
 {
     expect_services("services:\n" SERVICE("app", "") SITE("site-b", "10.0.0.1", "") SITE("site-b", "10.0.0.2", ""),
