@@ -13,6 +13,7 @@
 /* The receiver must be absent in this many looks in a row: the startup process may have asked for a new receiver just before the reload reached it, and
  * then ends that receiver too. */
 #define GONE_LOOKS 3
+#define REPLAY_POLL_MS 50
 
 /* Bounds how long a promotion may sleep after the receiver has ended; the default is 5 s. */
 #define SEVERED_RETRY_INTERVAL "100ms"
@@ -36,6 +37,7 @@ struct sever {
     enum unsever_phase back_phase;
     uint32_t gone_count;
     bool awaits_replay;
+    uint64_t confirmed_lsn;
     char saved_path[PATH_MAX];
     char slot[NAME_MAX_BYTES];
     struct saved_settings saved;
@@ -115,6 +117,22 @@ static enum status look(struct sever *v)
     return STATUS_OK;
 }
 
+/* The answer to POSITION. */
+static void end_when_replayed(struct sever *v)
+{
+    struct session *s = &v->session;
+    const struct position *p = &s->result.position;
+
+    if (position_read(s) == STATUS_OK && s->result.receiver_running)
+        (void)error_set(&s->err, STATUS_FAILED, "the WAL receiver came back: something else sets primary_conninfo");
+    if (s->err.status != STATUS_OK || p->replayed_lsn >= v->confirmed_lsn || p->lsn < v->confirmed_lsn) {
+        session_end(s);
+        return;
+    }
+    v->phase = GONE; /* which reads the backlog, for the message after a timeout */
+    session_wait(s, REPLAY_POLL_MS);
+}
+
 static void sever_step(struct session *s)
 {
     struct sever *v = (struct sever *)s;
@@ -153,9 +171,7 @@ static void sever_step(struct session *s)
         session_query(s, position_sql);
         return;
     case LAST:
-        if (position_read(s) == STATUS_OK && s->result.receiver_running)
-            (void)error_set(&s->err, STATUS_FAILED, "the WAL receiver came back: something else sets primary_conninfo");
-        session_end(s);
+        end_when_replayed(v);
         return;
     }
 }
@@ -200,12 +216,13 @@ static void unsever_step(struct session *s)
 }
 
 struct session *sever_begin(struct session_request request, const char *saved_path, const char *slot,
-                            bool awaits_replay)
+                            uint64_t confirmed_lsn, bool awaits_replay)
 {
     struct sever *v = session_begin(request, sizeof *v, sever_step);
 
     text_set(v->saved_path, sizeof v->saved_path, "%s", saved_path);
     text_set(v->slot, sizeof v->slot, "%s", slot);
+    v->confirmed_lsn = confirmed_lsn;
     v->awaits_replay = awaits_replay;
     return &v->session;
 }

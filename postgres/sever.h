@@ -18,9 +18,9 @@
 
 /* The position is frozen. `slot` "": any standby; else only a standby with that primary_slot_name is severed, and any other server is
  * STATUS_FAILED. After a failure either nothing has changed or the receiver is off; unsever handles both. `awaits_replay` false: the position of a
- * standby that has just started may be too low (postgres/position.h). */
+ * standby that has just started may be too low (postgres/position.h). A standby that has received `confirmed_lsn` is waited for until it has replayed it. */
 struct session *sever_begin(struct session_request request, const char *saved_path, const char *slot,
-                            bool awaits_replay);
+                            uint64_t confirmed_lsn, bool awaits_replay);
 
 /* Puts the saved settings back, also on a server that was promoted meanwhile, and succeeds when nothing is saved. The result is read right
  * after the reload, so the receiver may not run yet. */

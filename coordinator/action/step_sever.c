@@ -75,7 +75,7 @@ static void sever_now(struct attempt *a)
 
     step_waits(a, "the WAL receiver of %s to end and its position to be read", a->site_name);
     /* A position that is too low is better than none: after that many failures another standby would be taken without a comparison. */
-    a->self = sever_begin(step_session(a, on_severed), saved_path(a, path), a->slot,
+    a->self = sever_begin(step_session(a, on_severed), saved_path(a, path), a->slot, a->confirmed_lsn,
                           a->config.site_count == 2 || a->number < SEVER_TRIES);
 }
 

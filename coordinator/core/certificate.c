@@ -36,13 +36,14 @@ static struct judgement machine_is_off(const struct step_success *in)
                                          !state_heard(in->state, lease->holder) };
 }
 
+/* WAL that was only received may be damaged. A promotion would then end before it, without an error. */
 static struct judgement partner_is_severed(const struct step_success *in)
 {
     const struct position *holds = &in->result->position;
 
     if (!partner_is_severed_by(in->svc, in->run))
         return (struct judgement){ .proves = false };
-    if (holds->timeline < in->svc->mark.timeline || holds->lsn < in->svc->partner.confirmed_lsn)
+    if (holds->timeline < in->svc->mark.timeline || holds->replayed_lsn < in->svc->partner.confirmed_lsn)
         return (struct judgement){ .refused = phrase_of(PHRASE_HOLDS_LESS, "") };
     return (struct judgement){ .proves = true };
 }

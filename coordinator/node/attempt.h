@@ -40,6 +40,7 @@ struct attempt {
     bool unattended;           /* the way out of a scheduled drill, which nobody watches */
     bool in_order;             /* fence: a switchover, whose old primary follows without a rewind */
     char slot[NAME_MAX_BYTES]; /* sever: the server must be the partner, which streams from this slot; "": any */
+    uint64_t confirmed_lsn;    /* sever: the partner must have replayed up to here; else 0 */
     uint32_t timeline;         /* promote: the number that the new one gets */
     uint64_t target_lsn;       /* promote: the server must have replayed up to here (core/mark.h) */
     uint64_t fenced_lsn;       /* sever: where the old primary's WAL ended when it was proven closed; 0: not known */

@@ -196,8 +196,10 @@ static void fill(struct attempt *a, const struct state *s, const struct service 
         svc->drill.scheduled && svc->drill.phase == DRILL_LEAVES && svc->drill.operation == svc->operation.id;
     a->timeline = svc->mark.newest_timeline;
     a->target_lsn = svc->mark.target_lsn;
-    if (partner_is_severed_by(svc, run))
+    if (partner_is_severed_by(svc, run)) {
         partner_slot(s, run->site, a->slot);
+        a->confirmed_lsn = svc->partner.confirmed_lsn;
+    }
     a->config = svc->config;
     (void)text_copy(a->primary_name, sizeof a->primary_name, state_site_name(s, svc->primary));
     a->part = drill_part_of(svc->operation.runbook);

@@ -114,3 +114,22 @@ def two_standbys_that_stream_and_confirm_nothing_are_an_outage(stage: Stage) -> 
         stage.client.await_acks(30, lab.a.address)
     os.kill(receivers[0], signal.SIGCONT)
     stage.nothing_moved()
+
+
+@scenario()
+def a_partner_that_cannot_replay_what_it_has_confirmed_is_not_promoted(stage: Stage) -> None:
+    lab, primary, partner = stage.lab, stage.lab.server("site-a"), stage.lab.server("site-b")
+    lab.services_file.write_text(lab.services_file.read_text(encoding="utf-8").replace("max_lag_seconds: 10", "max_lag_seconds: 600"), encoding="utf-8")
+    lab.replicate("sync_degradable")
+    replayer = partner.execute("SELECT pid FROM pg_stat_activity WHERE backend_type = 'startup'")[0][0]
+    os.kill(replayer, signal.SIGSTOP)
+    stage.client.await_acks(10, lab.a.address)
+    segment, offset = primary.execute("SELECT * FROM pg_walfile_name_offset(pg_current_wal_flush_lsn())")[0]
+    stage.client.await_acks(100, lab.a.address)  # several renewals
+    with open(partner.data_dir / "pg_wal" / segment, "r+b") as wal:
+        wal.seek(offset)
+        wal.write(b"\xff" * 8)
+    lab.a.kill()
+    os.kill(replayer, signal.SIGCONT)
+    lab.until(lambda: "kB to replay" in lab.node("site-c").ctl_text("status"), 60, "status naming the WAL that is not replayed")
+    stage.expect(partner.in_recovery(), "site-b is not promoted")

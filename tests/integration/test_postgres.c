@@ -66,7 +66,7 @@ static struct session_result position_of(const struct pg_server *s)
 
 static struct session_result sever(const struct pg_server *s, const char *slot, enum status expected)
 {
-    return ends(sever_begin(at(s), saved_path, slot, true), expected);
+    return ends(sever_begin(at(s), saved_path, slot, 0, true), expected);
 }
 
 static void unsever(const struct pg_server *s)
@@ -103,7 +103,7 @@ TEST(a_server_that_cannot_be_identified_in_time_is_left_alone)
     struct session_request request = at(&standby);
 
     request.check = &check;
-    (void)ends(sever_begin(request, saved_path, "", true), STATUS_TIMED_OUT);
+    (void)ends(sever_begin(request, saved_path, "", 0, true), STATUS_TIMED_OUT);
     assert_says(outcome.err.text, "could not be identified");
     assert_true(check_abandoned);
     assert_true(position_of(&standby).receiver_streaming);
@@ -140,7 +140,7 @@ TEST(a_severed_standby_stays_where_it_is_until_it_is_reversed)
 /* The sever is canceled when it has written the empty primary_conninfo, and has not reloaded yet. */
 TEST(a_sever_that_broke_off_before_its_reload_is_reversed)
 {
-    struct session *s = sever_begin(at(&standby), saved_path, "", true);
+    struct session *s = sever_begin(at(&standby), saved_path, "", 0, true);
     static const char written[] = "SELECT setting = '' FROM pg_file_settings WHERE name = 'primary_conninfo'";
 
     while (strcmp(pg_server_sql(&standby, written), "t") != 0)
@@ -238,7 +238,7 @@ static void a_server_that_hangs_is_not_said_to_replay(struct session_request req
 {
     request.timeout_ms = 6000;
     request.replays = hang_at_replay;
-    (void)ends(sever_begin(request, saved_path, "", true), STATUS_TIMED_OUT);
+    (void)ends(sever_begin(request, saved_path, "", 0, true), STATUS_TIMED_OUT);
     assert_true(hung > 0 && kill(hung, SIGCONT) == 0);
     assert_null(strstr(outcome.err.text, "to replay"));
 }
@@ -263,7 +263,7 @@ TEST(a_sever_and_a_promotion_that_wait_for_the_replay_say_so)
     assert_int_equal(kill(replayer, SIGSTOP), 0);
     (void)pg_server_sql(&primary, "CREATE TABLE unreplayed AS SELECT generate_series(1, 30000)");
     pg_server_await(&slow, "SELECT pg_last_wal_receive_lsn() - pg_last_wal_replay_lsn() > 1024 * 1024", "t");
-    (void)ends(sever_begin(briefly_at(&slow), saved_path, "", true), STATUS_TIMED_OUT);
+    (void)ends(sever_begin(briefly_at(&slow), saved_path, "", 0, true), STATUS_TIMED_OUT);
     assert_says(outcome.err.text, " kB to replay");
     a_server_that_hangs_is_not_said_to_replay(at(&slow));
     told_kb = 0;
@@ -325,7 +325,7 @@ TEST(a_role_that_cannot_see_the_receiver_severs_nothing)
         &primary, "CREATE ROLE blind LOGIN IN ROLE pg_read_all_settings; GRANT CONNECT ON DATABASE coord TO blind");
     pg_server_await(&standby, "SELECT count(*) FROM pg_roles WHERE rolname = 'blind'", "1");
     (void)snprintf(conninfo, sizeof conninfo, "%s user=blind", standby.socket_conninfo);
-    (void)ends(sever_begin(with(conninfo), saved_path, "", true), STATUS_REFUSED);
+    (void)ends(sever_begin(with(conninfo), saved_path, "", 0, true), STATUS_REFUSED);
     assert_non_null(strstr(outcome.err.text, "needs pg_monitor"));
 }
 

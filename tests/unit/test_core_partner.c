@@ -57,9 +57,9 @@ TEST_ON(the_severed_partner_is_proof_while_the_lease_still_runs, struct core *k)
     in_sync(k, REPLICATION_SYNC);
     fail_over(k);
     assert_refused(core_promote(k, B), k);
-    assert_accepted(core_severed(k, B, 1, k->holding.lsn), k);
+    assert_accepted(core_severed(k, B, 1, k->holding.lsn + CORE_TORN_BYTES), k);
     assert_accepted(core_assign(k, STEP_SEVER, C), k);
-    assert_accepted(core_severed(k, C, 1, k->holding.lsn + 1), k);
+    assert_accepted(core_severed(k, C, 1, k->holding.lsn + CORE_TORN_BYTES + 1), k);
     assert_int_equal(core_app(k)->lease.state, LEASE_REVOKED);
     assert_refused(core_promote(k, C), k);
     assert_accepted(core_promote(k, B), k);
@@ -87,7 +87,7 @@ TEST_ON(after_a_write_without_a_lease_a_promotion_does_not_count_as_lossless, st
     in_sync(k, REPLICATION_DEGRADABLE);
     see_a_write_without_a_lease(k);
     assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0) && core_vouch(k) && core_assign(k, STEP_SEVER, B), k);
-    assert_accepted(core_severed(k, B, 1, k->holding.lsn) && core_promote(k, B), k);
+    assert_accepted(core_severed(k, B, 1, k->holding.lsn + CORE_TORN_BYTES) && core_promote(k, B), k);
     assert_false(core_operation(k)->synchronous);
 }
 
@@ -104,7 +104,8 @@ TEST_ON(an_older_copy_in_the_partners_place_proves_nothing, struct core *k)
     const struct partner *partner = in_sync(k, REPLICATION_SYNC);
 
     fail_over(k);
-    assert_accepted(core_severed(k, B, 1, partner->confirmed_lsn - 1), k);
+    assert_accepted(core_severed(k, B, 1, partner->confirmed_lsn + CORE_TORN_BYTES - 1),
+                    k); /* received, not replayed */
     assert_true(core_event_says(k, EVENT_STEP, "holds less than it has confirmed"));
     assert_false(certificate_any(&core_app(k)->proof, &core_app(k)->lease, NULL));
 }
@@ -116,7 +117,7 @@ TEST_ON(a_position_on_an_older_timeline_proves_nothing, struct core *k)
     core_app(k)->mark.timeline = k->holding.timeline = 2;
     partner = in_sync(k, REPLICATION_SYNC);
     fail_over(k);
-    assert_accepted(core_severed(k, B, 1, partner->confirmed_lsn + 1), k);
+    assert_accepted(core_severed(k, B, 1, partner->confirmed_lsn + CORE_TORN_BYTES), k);
     assert_false(certificate_any(&core_app(k)->proof, &core_app(k)->lease, NULL));
 }
 
@@ -252,7 +253,7 @@ TEST_ON(what_the_partner_lacks_was_not_acknowledged_and_holds_nothing_up, struct
 {
     in_sync(k, REPLICATION_SYNC);
     fail_over(k);
-    assert_accepted(core_severed(k, B, 1, k->holding.lsn), k);
+    assert_accepted(core_severed(k, B, 1, k->holding.lsn + CORE_TORN_BYTES), k);
     assert_accepted(core_assign(k, STEP_FENCE, A) && core_done_at(k, STEP_FENCE, A, k->holding.lsn + 0x9000), k);
     assert_accepted(core_promote(k, B), k);
 }
@@ -495,7 +496,7 @@ TEST_ON(a_write_after_the_sever_leaves_the_loss_unmeasured_and_asks_a_person, st
 
     in_sync(k, REPLICATION_DEGRADABLE);
     core_begin_failover(k);
-    assert_accepted(core_assign(k, STEP_SEVER, B) && core_severed(k, B, 1, k->holding.lsn), k);
+    assert_accepted(core_assign(k, STEP_SEVER, B) && core_severed(k, B, 1, k->holding.lsn + CORE_TORN_BYTES), k);
     assert_int_equal(outage_question(core_app(k)), 0);
     assert_accepted(core_sight(k, NODE_C, k->state.applied_index), k);
     assert_int_not_equal(outage_question(core_app(k)), 0);
