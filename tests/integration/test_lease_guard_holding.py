@@ -103,9 +103,10 @@ class HoldingTest(unittest.TestCase):
         end = lsn(primary.sql("SELECT pg_current_wal_lsn()")[0][0])
         wait_until(lambda: self.holds(standby) >= end, "it is replayed")
         self.assertEqual(standby.status()["obstacle"], "none")
-        for mode, obstacle in ((0o400, "read_only"), (0o600, "none")):  # ALTER SYSTEM could not end the receiver
-            os.chmod(os.path.join(standby.data, "postgresql.auto.conf"), mode)
-            wait_until(lambda: standby.status()["obstacle"] == obstacle, f"obstacle {obstacle}")
+        for name in ("postgresql.auto.conf", "pg_wal"):  # to end the receiver, and to begin a timeline
+            for mode, obstacle in ((0o500, "read_only"), (0o700, "none")):
+                os.chmod(os.path.join(standby.data, name), mode)
+                wait_until(lambda: standby.status()["obstacle"] == obstacle, f"obstacle {obstacle}")
         standby.sql("SELECT pg_wal_replay_pause()")
         wait_until(lambda: standby.status()["obstacle"] == "replay_paused", "the pause is told")
         for setting, value, obstacle in (("recovery_target_xid", "'4000000000'", "recovery_target"), ("hot_standby", "off", "hot_standby")):
