@@ -102,8 +102,15 @@ void api_judge_partner(const struct state *s, const struct service *svc, const s
             out,
             "make PostgreSQL at %s stream; or give the lead to a node that reaches %s: coordctl members transfer NODE",
             state_site_name(s, svc->partner.site), state_node_name(s, svc->lease.holder));
-    } else if (!api_judge_standby_names(promises, out) && out->health == API_OK && partner_wanted(svc) &&
-               !svc->partner.in_sync) {
+    } else if (api_judge_standby_names(promises, out)) {
+        return;
+    } else if (partner_other_awaited(s, svc) && (svc->outage.lasts || !partner_wanted(svc))) {
+        api_say(out, API_CRITICAL,
+                "commits hang at primary %s: no standby in its synchronous_standby_names is connected", primary);
+        api_way_out(out,
+                    "start that standby; if coord has made the setting, coordctl status at node %s says why it stays",
+                    state_node_name(s, svc->lease.holder));
+    } else if (out->health == API_OK && partner_wanted(svc) && !svc->partner.in_sync) {
         api_say(out, API_WARNING, "primary %s is asynchronous, so a failover may lose writes: ", primary);
         say_what_is_missing(s, svc, out);
     }

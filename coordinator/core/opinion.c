@@ -115,7 +115,7 @@ struct opinion observer_opinion(const struct observer *o)
     if (o->refusal.is == LOOK_FAILED)
         opinion.canary = CANARY_REFUSED;
     else if (canary == LOOK_OK && o->acknowledged)
-        opinion.canary = CANARY_WRITTEN;
+        opinion.canary = o->misses_standby ? CANARY_ONLY : CANARY_WRITTEN;
     if (database_failed)
         opinion.kinds_failed |= 1u << KIND_DATABASE;
     else if (fresh == LOOK_OK)

@@ -38,7 +38,13 @@ enum opinion_word { OPINION_LIST(ENUM_NAME) OPINION_WORD_COUNT };
 enum look { LOOK_LIST(ENUM_NAME) LOOK_COUNT };
 enum role { ROLE_LIST(ENUM_NAME) ROLE_COUNT };
 /* What becomes of the observer's writes. */
-enum canary { CANARY_UNKNOWN, CANARY_WRITTEN, CANARY_REFUSED, CANARY_COUNT };
+enum canary {
+    CANARY_UNKNOWN,
+    CANARY_WRITTEN,
+    CANARY_REFUSED,
+    CANARY_ONLY, /* they are written, but the clients' commits wait for a standby that is not connected */
+    CANARY_COUNT
+};
 
 static inline bool evidence_has(uint8_t kinds, unsigned kind)
 {
@@ -92,6 +98,7 @@ struct observer {
     enum role role;
     bool streaming;
     uint32_t glass_timeline;
+    bool misses_standby; /* as in struct postgres_view */
     /* Canary lag, measured by one node that both writes and reads. The values freeze when the primary dies, on purpose: what counts is whether the standby was
      * ready before. -1: not yet measured. */
     int64_t canary_written_ms; /* display time of our last canary that the primary acknowledged */

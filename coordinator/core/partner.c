@@ -32,11 +32,20 @@ bool partner_lost_unnoticed(const struct state *s, const struct service *svc)
 {
     site_id site = svc->partner.site;
 
-    if (!svc->partner.in_sync || state_heard(s, svc->lease.holder) || !service_site_heard(s, svc, site))
+    if (!svc->partner.in_sync || state_heard(s, svc->lease.holder))
         return false;
+    if (!service_site_heard(s, svc, site))
+        return lease_live(&svc->lease) && verdict_renews_unheard(s, svc) && !verdict_takes_logins(s, svc, site);
     /* Without a later renewal, the stream may have ended with the primary. */
     return service_own_opinion(s, svc, site)->word == OPINION_FAILED ||
            (svc->views[site].unreceived_ms != 0 && svc->renewed_ms > svc->views[site].unreceived_ms);
+}
+
+bool partner_other_awaited(const struct state *s, const struct service *svc)
+{
+    bool awaited = partner_required(svc) && (!svc->partner.in_sync || svc->partner.waited_count > 0);
+
+    return !awaited && verdict_commits_wait(s, svc);
 }
 
 void partner_slot(const struct state *s, site_id site, char slot[NAME_MAX_BYTES])

@@ -196,8 +196,10 @@ bool sight_take(struct sight *s, const struct service *svc, const struct look_be
         s->another = sight_is_another(svc, result);
     if (look == LOOK_READ_PERSISTENT && s->site == s->shared->primary)
         s->shared->primary_read = s->read;
-    if (look == LOOK_READ_PERSISTENT)
+    if (look == LOOK_READ_PERSISTENT) {
         s->observer.glass_timeline = ok && !sight_is_another(svc, result) ? view->glass_timeline : 0;
+        s->observer.misses_standby = s->read && view->misses_standby;
+    }
     if (s->another) {
         meet_another(s, svc);
         return false;

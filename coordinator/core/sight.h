@@ -27,6 +27,7 @@ struct postgres_view {
     uint64_t received_lsn; /* a standby's; 0: none */
     uint64_t replayed_lsn; /* 0: none, or the replay is delayed on purpose */
     bool receiver_streaming;
+    bool misses_standby;           /* commits wait for synchronous_standby_names, and none of those is connected */
     int64_t canary_own_written_ms; /* when this node wrote its row, by its own wall clock: gives the lag. 0: no row */
     uint64_t system_identifier;
     instance_id instance;    /* as the server's lease_guard shows it; 0: it has none */

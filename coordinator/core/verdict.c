@@ -14,6 +14,7 @@ struct tally {
     unsigned up, failing, gray;   /* of all that are heard */
     unsigned logged_in, shut_out; /* likewise; those shut out still write on an open session */
     unsigned written, refused;    /* likewise: what becomes of their canaries */
+    unsigned canary_only;         /* of those written */
     uint8_t kinds;                /* evidence of those that say failed or gray */
 };
 
@@ -37,7 +38,8 @@ static struct tally count(const struct state *s, const struct site_view *view, s
         t.up += o->word == OPINION_UP;
         t.logged_in += evidence_has(o->kinds_up, KIND_DATABASE);
         t.shut_out += o->word == OPINION_UP && evidence_has(o->kinds_failed, KIND_DATABASE);
-        t.written += o->canary == CANARY_WRITTEN;
+        t.written += o->canary == CANARY_WRITTEN || o->canary == CANARY_ONLY;
+        t.canary_only += o->canary == CANARY_ONLY;
         t.refused += o->canary == CANARY_REFUSED;
         t.gray += o->word == OPINION_GRAY;
         if (!opinion_fails(o))
@@ -137,6 +139,13 @@ bool verdict_no_writes(const struct state *s, const struct service *svc)
     struct tally t = count(s, &svc->views[svc->primary], svc->primary);
 
     return t.refused > 0 && t.written == 0;
+}
+
+bool verdict_commits_wait(const struct state *s, const struct service *svc)
+{
+    struct tally t = count(s, &svc->views[svc->primary], svc->primary);
+
+    return t.written > 0 && t.canary_only == t.written;
 }
 
 bool verdict_writes(const struct state *s, const struct service *svc)

@@ -20,6 +20,8 @@ bool verdict_no_logins(const struct state *s, const struct service *svc);
 bool verdict_renews_unheard(const struct state *s, const struct service *svc);
 /* That, while the other sites find the primary failed. No verdict follows, since its lease lives and its own node cannot agree. */
 bool verdict_fails_unheard(const struct state *s, const struct service *svc);
+/* Each node that writes at the primary finds that the clients' commits wait for an absent standby. The service must have a primary. */
+bool verdict_commits_wait(const struct state *s, const struct service *svc);
 /* The primary refuses some node's writes, and acknowledges those of none. The service must have a primary. */
 bool verdict_no_writes(const struct state *s, const struct service *svc);
 /* The primary acknowledges the writes of some node that is heard. The service must have a primary. */

@@ -10,7 +10,8 @@
 /* All of this is in shared memory or in the page cache: a read must not wait for a disk, which only the canary tests.
  * A standby has replayed more than it has received after a restart, or while it reads an archive.
  * The receiver notices a cut path only after wal_receiver_timeout. Canaries arrive all the time, so 10 s of silence count as not streaming.
- * It is `streaming` from its login on, also while it asks again and again for WAL that is gone; its two times are equal until a message has come. */
+ * It is `streaming` from its login on, also while it asks again and again for WAL that is gone; its two times are equal until a message has come.
+ * A role without pg_monitor sees no sync_priority, and takes every standby for the awaited one. */
 #define READ_COLUMNS                                                                                                   \
     "SELECT pg_is_in_recovery(),"                                                                                      \
     " CASE WHEN pg_is_in_recovery() THEN NULL ELSE pg_current_wal_lsn() END - '0/0'::pg_lsn,"                          \
@@ -22,7 +23,10 @@
     " CASE WHEN pg_has_role('pg_read_all_settings', 'usage') THEN current_setting('shared_preload_libraries') END,"    \
     " current_setting('archive_mode') <> 'off',"                                                                       \
     " CASE WHEN current_setting('lease_guard.glass', true) = 'broken' AND NOT pg_is_in_recovery()"                     \
-    "  THEN left(pg_walfile_name(pg_current_wal_lsn()), 8) END,"
+    "  THEN left(pg_walfile_name(pg_current_wal_lsn()), 8) END,"                                                       \
+    " CASE WHEN current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery()"                        \
+    "  AND current_setting('synchronous_commit') NOT IN ('off', 'local')"                                              \
+    "  THEN NOT EXISTS (SELECT FROM pg_stat_get_wal_senders() WHERE sync_priority IS DISTINCT FROM 0) END,"
 
 const char *const postgres_read_sql = READ_COLUMNS " (SELECT (extract(epoch FROM max(written_at)) * 1000)::bigint FROM "
                                                    "coord.canary WHERE node = $1::bigint AND isfinite(written_at))";
@@ -44,6 +48,7 @@ enum column {
     LIBRARIES,
     ARCHIVES,
     GLASS_TIMELINE,
+    STANDBY_MISSED,
     OWN_CANARY,
     COLUMN_COUNT
 };
@@ -74,6 +79,7 @@ bool postgres_answer_read(const struct pg_result *row, struct postgres_view *vie
     view->system_identifier = (uint64_t)strtoll(cell(row, SYSTEM_IDENTIFIER), NULL, 10);
     view->instance = strtoull(cell(row, INSTANCE), NULL, 16);
     view->glass_timeline = (uint32_t)strtoul(cell(row, GLASS_TIMELINE), NULL, 16);
+    view->misses_standby = strcmp(cell(row, STANDBY_MISSED), "t") == 0;
     view->canary_own_written_ms = (int64_t)number(row, OWN_CANARY);
     if (!text_copy(view->setup.libraries, sizeof view->setup.libraries, cell(row, LIBRARIES)))
         view->setup.libraries[0] = '\0'; /* a part of the list would seem to lack the rest */

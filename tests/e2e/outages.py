@@ -56,6 +56,11 @@ def people_are_told_of_a_primary_that_nobody_can_use(stage: Stage) -> None:
         reader.close()
         await_message(stage, chat, "app is served from site-a")
 
+        for names, words in (("absent", "no standby in its synchronous_standby_names is connected"), ("*", "app is served from site-a")):
+            server.execute(f"ALTER SYSTEM SET synchronous_standby_names = '{names}'")
+            server.execute("SELECT pg_reload_conf()")
+            await_message(stage, chat, words)
+
         right = lab.node("site-a").config_file.read_text(encoding="utf-8")
         restart_with(stage, right.replace(f"data_dir: {server.data_dir}\n", f"data_dir: {copy}\n"))
         await_message(stage, chat, "another server answers at guard_socket")

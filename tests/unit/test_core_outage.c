@@ -164,6 +164,18 @@ static void see_application(struct core *k, bool fails)
         assert_accepted(core_opinion(k, node, B, OPINION_UP, ROLE_PRIMARY, fails ? 1u << KIND_APPLICATION : 0), k);
 }
 
+TEST_ON(a_skipped_step_ends_no_outage_while_the_application_is_down, struct core *k)
+{
+    core_ready_to_follow(k);
+    see_application(k, true);
+    assert_accepted(core_skip(k, "dns") && core_skip(k, "app") && core_skip(k, "verify"), k);
+    core_app(k)->views[B].opinions[0].canary = core_app(k)->views[B].opinions[1].canary = CANARY_WRITTEN;
+    assert_accepted(core_pass_in_log(k, 1), k);
+    assert_true(core_app(k)->outage.lasts);
+    assert_accepted(core_opinion(k, NODE_C, B, OPINION_UP, ROLE_PRIMARY, 0), k);
+    assert_false(core_app(k)->outage.lasts);
+}
+
 TEST_ON(a_switchover_whose_step_hangs_is_an_outage_if_the_application_is_down, struct core *k)
 {
     switch_the_database_over(k);

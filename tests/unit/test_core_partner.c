@@ -538,3 +538,26 @@ TEST_ON(a_partner_is_not_given_up_while_the_holder_cannot_learn_of_that, struct 
     renew(k, false, PARTNER_PATIENCE);
     assert_false(p->in_sync);
 }
+
+TEST_ON(a_partner_whose_whole_site_is_lost_is_missed_while_renewals_are_handed_on, struct core *k)
+{
+    in_sync(k, REPLICATION_SYNC);
+    assert_accepted(core_heard(k, NODE_A, false) && core_heard(k, NODE_B, false), k);
+    assert_accepted(core_opinion(k, NODE_C, B, OPINION_FAILED, ROLE_UNKNOWN, 1u << KIND_DATABASE), k);
+    assert_false(partner_lost_unnoticed(&k->state, core_app(k)));
+    renew(k, true, 1);
+    assert_true(partner_lost_unnoticed(&k->state, core_app(k)));
+}
+
+TEST_ON(commits_that_wait_are_news_only_while_no_partner_is_missed, struct core *k)
+{
+    in_sync(k, REPLICATION_DEGRADABLE);
+    for (node_id node = NODE_A; node <= NODE_C; node++)
+        assert_accepted(core_canary(k, node, ROLE_PRIMARY, CANARY_ONLY), k);
+    renew(k, false, 1);
+    assert_false(partner_other_awaited(&k->state, core_app(k)));
+    renew(k, false, PARTNER_PATIENCE);
+    assert_true(partner_other_awaited(&k->state, core_app(k)));
+    assert_accepted(core_canary(k, NODE_C, ROLE_PRIMARY, CANARY_WRITTEN), k);
+    assert_false(partner_other_awaited(&k->state, core_app(k)));
+}
