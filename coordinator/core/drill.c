@@ -208,7 +208,7 @@ void drill_waits(const struct state *s, service_id service, int64_t now_ms, char
                  text_span(span, d->due_ms - now_ms));
     else if (d->mode != DRILL_ISOLATED &&
              move_refused(s, service, d->phase == DRILL_AWAY ? d->home : d->away, now_ms, &why))
-        text_set(what, capacity_bytes, "%s", phrase_say(why).text);
+        text_set(what, capacity_bytes, "the move to be allowed: %s", phrase_say(why).text);
 }
 
 static bool give_up(const struct drill *d, struct phrase why, struct command *out)
