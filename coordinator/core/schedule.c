@@ -38,9 +38,11 @@ static bool moves_unattended(const struct service *svc, unsigned row)
 {
     const struct service_config *c = &svc->config;
     const struct runbook *on_leave = service_config_runbook(c, c->on_leave); /* the way home waits for it */
+    const struct runbook *check = service_config_runbook(c, drill_part_word(PART_CHECK));
 
     if (c->drills.move_day == DAY_NEVER || c->mode != MODE_AUTO || asks_approval(c->takeover, c->takeover_count) ||
-        (on_leave != NULL && asks_approval(on_leave->steps, on_leave->step_count)))
+        (on_leave != NULL && asks_approval(on_leave->steps, on_leave->step_count)) ||
+        (check != NULL && asks_approval(check->steps, check->step_count)))
         return false;
     return row == DRILL_SWITCHOVER || (row == DRILL_LOSS && !service_config_needs_rejoin(c) &&
                                        (c->accept_vm_pause || !service_switches_off(svc, svc->primary)));

@@ -299,7 +299,7 @@ TEST_ON(services_take_turns_with_their_checks_and_clones, struct core *k)
     other->drill = (struct drill){ 0 };
 }
 
-TEST_ON(no_move_begins_whose_way_home_needs_an_approval, struct core *k)
+TEST_ON(no_move_begins_whose_check_or_way_home_needs_an_approval, struct core *k)
 {
     struct service_config *config = &core_app(k)->config;
 
@@ -308,6 +308,8 @@ TEST_ON(no_move_begins_whose_way_home_needs_an_approval, struct core *k)
     config->runbook_count = 1;
     assert_true(schedule_row(core_app(k), DRILL_SWITCHOVER, k->now_ms).automatic);
     text_set(config->on_leave, sizeof config->on_leave, "leave");
+    assert_false(schedule_row(core_app(k), DRILL_SWITCHOVER, k->now_ms).automatic);
+    text_set(config->runbooks[0].name, NAME_MAX_BYTES, "drill-check");
     assert_false(schedule_row(core_app(k), DRILL_SWITCHOVER, k->now_ms).automatic);
 }
 
