@@ -9,7 +9,7 @@
 #include "core/promotion.h"
 
 /* A sever or a promotion that has failed for a backlog ends by itself, and giving it up only makes the outage longer. */
-#define WAIT_FOR_REPLAY "wait if the standby is replaying; otherwise "
+#define WAIT_FOR_REPLAY "wait if the standby is replaying (reset any recovery_min_apply_delay); otherwise "
 
 struct phrase plan_step_what(enum step step)
 {

@@ -232,7 +232,8 @@ static bool advises_patience(struct core *k)
     struct plan_wait wait;
 
     plan_wait(&k->state, core_operation(k), &wait);
-    return strstr(wait.way_out, "wait if the standby is replaying; otherwise ") == wait.way_out;
+    return strstr(wait.way_out, "wait if the standby is replaying (reset any recovery_min_apply_delay); otherwise ") ==
+           wait.way_out;
 }
 
 TEST_ON(nobody_is_told_to_give_up_on_a_standby_that_may_be_replaying, struct core *k)
