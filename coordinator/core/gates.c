@@ -314,7 +314,10 @@ static bool target_may_lack_writes(const struct question *q)
     if (returns && !partner_forbids(q->svc, q->target))
         because(q, PHRASE_PRIMARY_RETURNS, "");
     else if (q->svc->partner.in_sync)
-        because(q, PHRASE_ONLY_PARTNER, "%s", state_site_name(q->s, q->svc->partner.site));
+        because(q,
+                service_config_site(&q->svc->config, q->svc->partner.site) != NULL ? PHRASE_ONLY_PARTNER
+                                                                                   : PHRASE_PARTNER_DROPPED,
+                "%s", state_site_name(q->s, q->svc->partner.site));
     else
         because(q, PHRASE_NO_PARTNER, "");
     return (q->kind == OPERATION_PROMOTE && returns) ||

@@ -136,6 +136,7 @@
     X(PHRASE_LAGGED_AT_LOSS, "lagged_at_loss", "{site} lagged by more than {allowed_ms} or {allowed_bytes} bytes, or has branched off; if it only has WAL left to replay, it may get ready by itself") \
     X(PHRASE_RIVAL_OPEN, "rival_open", "{site} takes writes without a lease: stop its PostgreSQL first") \
     X(PHRASE_RIVAL, "rival", "{site} may have taken writes without a lease, which no other site has") \
+    X(PHRASE_PARTNER_DROPPED, "partner_dropped", "only {site} is known to hold every acknowledged write: put that site back into the services file") \
     X(PHRASE_ONLY_PARTNER, "only_partner", "only {site} is known to hold every acknowledged write: promote that site, if it can be reached") \
     X(PHRASE_NO_PARTNER, "no_partner", "replication is sync, and no standby is known to hold every acknowledged write") \
     X(PHRASE_JUST_ABORTED, "just_aborted", "a failover was aborted; the next may begin in {left_ms}") \
