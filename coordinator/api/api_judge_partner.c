@@ -104,7 +104,7 @@ void api_judge_partner(const struct state *s, const struct service *svc, const s
             state_site_name(s, svc->partner.site), state_node_name(s, svc->lease.holder));
     } else if (api_judge_standby_names(promises, out)) {
         return;
-    } else if (partner_other_awaited(s, svc) && (svc->outage.lasts || !partner_wanted(svc))) {
+    } else if (verdict_commits_wait(s, svc) && (svc->outage.lasts || !partner_wanted(svc))) {
         api_say(out, API_CRITICAL,
                 "commits hang at primary %s: no standby in its synchronous_standby_names is connected", primary);
         api_way_out(out,

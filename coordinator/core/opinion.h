@@ -42,7 +42,7 @@ enum canary {
     CANARY_UNKNOWN,
     CANARY_WRITTEN,
     CANARY_REFUSED,
-    CANARY_ONLY, /* they are written, but the clients' commits wait for a standby that is not connected */
+    CANARY_ONLY, /* they are written, but the clients' commits wait for an absent standby that the log does not miss */
     CANARY_COUNT
 };
 
@@ -98,7 +98,7 @@ struct observer {
     enum role role;
     bool streaming;
     uint32_t glass_timeline;
-    bool misses_standby; /* as in struct postgres_view */
+    bool misses_standby; /* see CANARY_ONLY */
     /* Canary lag, measured by one node that both writes and reads. The values freeze when the primary dies, on purpose: what counts is whether the standby was
      * ready before. -1: not yet measured. */
     int64_t canary_written_ms; /* display time of our last canary that the primary acknowledged */

@@ -32,7 +32,7 @@ static bool primary_unusable(const struct state *s, const struct service *svc)
     if (svc->operation.state == OPERATION_RUNNING) /* it closes the primary on purpose */
         return false;
     return certificate_expiry_is_proof(&svc->lease) || verdict_no_writes(s, svc) || verdict_no_logins(s, svc) ||
-           partner_lost_unnoticed(s, svc) || partner_other_awaited(s, svc) || verdict_fails_unheard(s, svc);
+           partner_lost_unnoticed(s, svc) || verdict_commits_wait(s, svc) || verdict_fails_unheard(s, svc);
 }
 
 static bool is_long_unusable(const struct outage *outage, int64_t now_ms)

@@ -41,13 +41,6 @@ bool partner_lost_unnoticed(const struct state *s, const struct service *svc)
            (svc->views[site].unreceived_ms != 0 && svc->renewed_ms > svc->views[site].unreceived_ms);
 }
 
-bool partner_other_awaited(const struct state *s, const struct service *svc)
-{
-    bool awaited = partner_required(svc) && (!svc->partner.in_sync || svc->partner.waited_count > 0);
-
-    return !awaited && verdict_commits_wait(s, svc);
-}
-
 void partner_slot(const struct state *s, site_id site, char slot[NAME_MAX_BYTES])
 {
     text_set(slot, NAME_MAX_BYTES, "%s", site == SITE_NONE ? "" : state_site_name(s, site));

@@ -22,6 +22,11 @@ static inline bool partner_required(const struct service *svc)
 {
     return partner_strict(svc) || svc->partner.in_sync;
 }
+/* The log knows that commits may be waiting for a partner. */
+static inline bool partner_is_awaited(const struct service *svc)
+{
+    return partner_required(svc) && (!svc->partner.in_sync || svc->partner.waited_count > 0);
+}
 /* No partner has confirmed a write for six renewals or more. */
 static inline bool partner_is_overdue(const struct service *svc)
 {
@@ -48,9 +53,6 @@ static inline bool partner_is_severed_by(const struct service *svc, const struct
 bool partner_ignored(const struct service *svc, const struct enforcement *report);
 /* The partner has failed and writes wait for it, but no renewal can say so. */
 bool partner_lost_unnoticed(const struct state *s, const struct service *svc);
-/* Commits wait for an absent standby, although the log misses no partner: synchronous_standby_names is the user's own, or coord could not change it.
- * The service must have a primary. */
-bool partner_other_awaited(const struct state *s, const struct service *svc);
 /* The replication slot that a site streams from: site-a has site_a. "" for SITE_NONE. */
 void partner_slot(const struct state *s, site_id site, char slot[NAME_MAX_BYTES]);
 

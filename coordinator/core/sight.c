@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "core/partner.h"
 #include "core/standby.h"
 
 #define READ_ONLY "25006"
@@ -170,6 +171,13 @@ static void meet_another(struct sight *s, const struct service *svc)
             observer_forget(&s->observer, look);
 }
 
+/* A single read may fall between the loss of the partner and the renewal that tells of it. */
+static void note_missed_standby(struct sight *s, bool missed)
+{
+    s->observer.misses_standby = missed && s->missed_standby;
+    s->missed_standby = missed;
+}
+
 bool sight_is_another(const struct service *svc, const struct probe_result *read)
 {
     uint64_t system = read->view.system_identifier;
@@ -198,7 +206,7 @@ bool sight_take(struct sight *s, const struct service *svc, const struct look_be
         s->shared->primary_read = s->read;
     if (look == LOOK_READ_PERSISTENT) {
         s->observer.glass_timeline = ok && !sight_is_another(svc, result) ? view->glass_timeline : 0;
-        s->observer.misses_standby = s->read && view->misses_standby;
+        note_missed_standby(s, s->read && view->misses_standby && !partner_is_awaited(svc));
     }
     if (s->another) {
         meet_another(s, svc);

@@ -75,6 +75,7 @@ struct sight {
     bool read;             /* the last read has succeeded; otherwise the role is that of an earlier one */
     uint64_t received_lsn; /* a standby's, as last seen; 0: none */
     uint64_t replayed_lsn; /* likewise */
+    bool missed_standby;   /* at the last read */
     bool replay_keeps_up;  /* when the standby last received or replayed something, it replayed nearly all */
     int64_t received_us;   /* when the look began that last saw it rise; 0: none has */
     uint64_t failed_index[LOOK_COUNT]; /* the lease's renewed_index when the look last failed */

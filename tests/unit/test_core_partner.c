@@ -3,6 +3,7 @@
 #include "core/plan.h"
 #include "core/promotion.h"
 #include "core/rejoin.h"
+#include "core/sight.h"
 #include "core/verdict.h"
 #include "core_fixture.h"
 
@@ -386,7 +387,8 @@ TEST_ON(a_partner_whose_site_is_removed_is_replaced_at_the_next_renewal, struct 
     assert_true(core_app(k)->partner.in_sync);
     config.sites[1] = config.sites[--config.site_count];
     assert_accepted(core_configure(k, &config), k);
-    assert_true(core_app(k)->partner.in_sync);
+    assert_refused(core_start(k, OPERATION_PROMOTE, C, 0), k);
+    core_expect_reason(k, "put that site back");
     renew(k, true, 1);
     assert_false(core_app(k)->partner.in_sync);
     assert_int_equal(core_app(k)->partner.site, C);
@@ -549,15 +551,25 @@ TEST_ON(a_partner_whose_whole_site_is_lost_is_missed_while_renewals_are_handed_o
     assert_true(partner_lost_unnoticed(&k->state, core_app(k)));
 }
 
-TEST_ON(commits_that_wait_are_news_only_while_no_partner_is_missed, struct core *k)
+static bool finds_commits_waiting(struct core *k, struct sight *sight)
 {
+    assert_true(sight_take(sight, core_app(k), &(struct look_begun){ .look = LOOK_READ_PERSISTENT },
+                           &(struct probe_result){ .outcome = PROBE_OK, .view.misses_standby = true }, k->now_ms));
+    return sight->observer.misses_standby;
+}
+
+TEST_ON(commits_that_wait_are_news_only_after_two_reads_while_no_partner_is_missed, struct core *k)
+{
+    struct sight_shared shared;
+    struct sight sight;
+
+    sight_shared_init(&shared, A);
+    sight_init(&sight, &shared, A);
     in_sync(k, REPLICATION_DEGRADABLE);
-    for (node_id node = NODE_A; node <= NODE_C; node++)
-        assert_accepted(core_canary(k, node, ROLE_PRIMARY, CANARY_ONLY), k);
+    assert_false(finds_commits_waiting(k, &sight));
     renew(k, false, 1);
-    assert_false(partner_other_awaited(&k->state, core_app(k)));
+    assert_false(finds_commits_waiting(k, &sight));
     renew(k, false, PARTNER_PATIENCE);
-    assert_true(partner_other_awaited(&k->state, core_app(k)));
-    assert_accepted(core_canary(k, NODE_C, ROLE_PRIMARY, CANARY_WRITTEN), k);
-    assert_false(partner_other_awaited(&k->state, core_app(k)));
+    assert_false(finds_commits_waiting(k, &sight));
+    assert_true(finds_commits_waiting(k, &sight));
 }
