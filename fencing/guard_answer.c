@@ -138,6 +138,7 @@ static void read_status(struct cursor *c, struct guard_status *s)
     s->lsn = read_u64(after(c, " lsn="));
     s->replayed_timeline = read_u32(after(c, " replayed_timeline="));
     s->replayed_lsn = read_u64(after(c, " replayed_lsn="));
+    s->end_lsn = read_u64(after(c, " end_lsn="));
     read_word(after(c, " obstacle="), s->obstacle, sizeof s->obstacle);
     if (c->bad || *c->at == '\0')
         return; /* this guard was never given a partner */

@@ -34,6 +34,7 @@ struct guard_status {
     uint64_t lsn;
     uint32_t replayed_timeline; /* with `replayed_lsn`: how far its recovery has come, also once that has ended */
     uint64_t replayed_lsn;
+    uint64_t end_lsn;       /* of its last record, also one that no commit has written */
     char obstacle[16];      /* to a promotion; "none" */
     uint64_t order;         /* the order that named the partner; 0: none */
     bool required;          /* commits wait for the partner */

@@ -149,6 +149,7 @@ static void on_status(void *ctx, const struct guard_answer *answer, const struct
                                       .closed_epoch = s->closed_epoch,
                                       .holding = { s->system, s->timeline, s->in_recovery, s->lsn },
                                       .replayed = { s->system, s->replayed_timeline, false, s->replayed_lsn },
+                                      .end_lsn = s->end_lsn,
                                       .partner = { s->order, s->required, s->confirmed_lsn },
                                       .obstacle = err == NULL ? obstacle_from_word(s->obstacle) : OBSTACLE_UNKNOWN };
     if (err != NULL) {

@@ -7,6 +7,7 @@
 
 #define IDLE_US (1000 * INT64_C(1000)) /* how often a service without a lease of ours is looked at */
 #define SILENCES 2                     /* missed answers before the guard counts as silent: one may be a short stall */
+#define UNREAD UINT64_MAX              /* in place of the partner's position: no server has reached it */
 
 void holder_init(struct holder *h, node_id self, uint64_t first_token, const struct holder_ops *ops)
 {
@@ -90,7 +91,10 @@ static void sample_begin(struct holder *h, const struct state *s, service_id ser
 
     if (could_open(hs, sample, now_us) && !could_open(hs, &hs->kept, now_us))
         hs->kept = *sample;
-    *sample = (struct holder_sample){ .token = next_token(h), .asked_us = now_us, .known_index = s->applied_index };
+    *sample = (struct holder_sample){ .token = next_token(h),
+                                      .asked_us = now_us,
+                                      .known_index = s->applied_index,
+                                      .partner_lsn = hs->partner_unread ? UNREAD : hs->partner_lsn };
     h->ops.guard.status(h->ops.guard.ctx, service, sample->token);
 }
 
@@ -290,11 +294,28 @@ static struct holding holding_to_report(const struct mark *mark, const struct ho
     return earlier;
 }
 
-static enum obstacle objection(const struct mark *mark, const struct holder_guard *guard)
+static enum obstacle objection(const struct holder_service *hs, const struct mark *mark,
+                               const struct holder_guard *guard)
 {
     struct holding has = holding_to_report(mark, guard);
+    enum obstacle by_mark = mark_objection(mark, &has, guard->instance);
 
-    return mark_objection(mark, &has, guard->instance);
+    return by_mark == OBSTACLE_NONE && hs->overtaken != 0 && hs->overtaken == guard->instance ? OBSTACLE_LACKS
+                                                                                              : by_mark;
+}
+
+/* The mark is two renewals old, and stands still without a leader. So a server life that the log does not know is also compared with the partner, which would
+ * write that server's WAL over its own. True: it gets no lease for now. A finding is kept, because vacuum writes WAL even while the guard is closed. */
+static bool compare_with_partner(struct holder_service *hs, const struct service *svc,
+                                 const struct holder_sample *sample, const struct holder_guard *guard)
+{
+    if (!svc->partner.in_sync || guard->instance == svc->mark.instance) {
+        hs->overtaken = 0;
+        return false;
+    }
+    if (guard->end_lsn < sample->partner_lsn && sample->partner_lsn != UNREAD && !guard->in_recovery)
+        hs->overtaken = guard->instance;
+    return guard->end_lsn < sample->partner_lsn || hs->overtaken == guard->instance;
 }
 
 static bool open_would_be_news(const struct holder *h, const struct state *s, const struct service *svc)
@@ -351,7 +372,7 @@ static void look_for_obstacle(struct holder *h, const struct state *s, service_i
     else if (guard->bypass && svc->primary != site && svc->primary != SITE_NONE)
         hs->obstacle = OBSTACLE_OPEN;
     else
-        hs->obstacle = objection(&svc->mark, guard);
+        hs->obstacle = objection(hs, &svc->mark, guard);
     /* Lacking writes is no obstacle for an old primary, which an operator may choose anyway, nor for a server that is still replaying after a crash. */
     if (hs->obstacle == OBSTACLE_LACKS && (svc->primary != site || !service_enforced(svc) || guard->in_recovery))
         hs->obstacle = OBSTACLE_NONE;
@@ -371,18 +392,48 @@ static bool waits_for_the_log(const struct holder_service *hs)
     return hs->held_back || hs->open_untold;
 }
 
+/* Submits a renewal or a grant; if neither is due, frees the sample. */
+static void ask_for_lease(struct holder *h, const struct state *s, service_id service, struct holder_sample *sample,
+                          const struct enforcement *report, bool in_recovery)
+{
+    const struct service *svc = &s->services[service];
+    site_id site = executes_at(h, s, svc);
+    struct command *c = &h->command;
+    struct command_renew renew;
+
+    if (holds(h, svc, site) && !partner_ignored(svc, report)) {
+        sample->epoch = svc->lease.epoch;
+        sample->hold_ms = svc->config.timing.ttl_ms - svc->config.timing.margin_ms;
+        sample->renew_ms = svc->config.timing.renew_ms;
+        renew = (struct command_renew){ service, svc->lease.epoch, h->self, svc->config.timing.ttl_ms, *report };
+        command_clear(c, COMMAND_RENEW);
+        c->renew = renew;
+        h->ops.submit(h->ops.ctx, service, sample->token, c);
+        if (h->services[service].unanswered++ > 0)
+            ask_promises(h, s, sample, &renew);
+        return;
+    }
+    if (!may_ask(svc, site) || in_recovery) {
+        sample->token = 0;
+        return;
+    }
+    command_clear(c, COMMAND_GRANT);
+    c->grant = (struct command_grant){ service, site, h->self, svc->lease.epoch, *report };
+    h->ops.submit(h->ops.ctx, service, sample->token, c); /* a grant opens nothing: its first renewal does */
+}
+
 void holder_on_guard(struct holder *h, const struct state *s, service_id service, uint64_t token,
                      const struct holder_guard *guard)
 {
     const struct service *svc = &s->services[service];
     struct holder_sample *sample = sample_by_token(&h->services[service], token);
-    struct command *c = &h->command;
-    struct command_renew renew;
     struct enforcement report;
     site_id site = executes_at(h, s, svc);
+    bool may_lack;
 
     if (sample == NULL || sample->submitted)
         return; /* an answer to nothing that is open */
+    may_lack = guard != NULL && compare_with_partner(&h->services[service], svc, sample, guard);
     if (site != SITE_NONE)
         look_for_obstacle(h, s, service, site, guard);
     if (site != SITE_NONE && guard == NULL)
@@ -412,29 +463,10 @@ void holder_on_guard(struct holder *h, const struct state *s, service_id service
     follow_primary(h, svc, service, site, guard);
     if (svc->primary == site)
         follow_partner(h, svc, service, guard);
-    if (drill_simulates_loss(svc) || (report.enforcing && waits_for_the_log(&h->services[service]))) {
+    if (drill_simulates_loss(svc) || (report.enforcing && (may_lack || waits_for_the_log(&h->services[service]))))
         sample->token = 0;
-        return;
-    }
-    if (holds(h, svc, site) && !partner_ignored(svc, &report)) {
-        sample->epoch = svc->lease.epoch;
-        sample->hold_ms = svc->config.timing.ttl_ms - svc->config.timing.margin_ms;
-        sample->renew_ms = svc->config.timing.renew_ms;
-        renew = (struct command_renew){ service, svc->lease.epoch, h->self, svc->config.timing.ttl_ms, report };
-        command_clear(c, COMMAND_RENEW);
-        c->renew = renew;
-        h->ops.submit(h->ops.ctx, service, token, c);
-        if (h->services[service].unanswered++ > 0)
-            ask_promises(h, s, sample, &renew);
-        return;
-    }
-    if (!may_ask(svc, site) || guard->in_recovery) {
-        sample->token = 0;
-        return;
-    }
-    command_clear(c, COMMAND_GRANT);
-    c->grant = (struct command_grant){ service, site, h->self, svc->lease.epoch, report };
-    h->ops.submit(h->ops.ctx, service, token, c); /* a grant opens nothing: its first renewal does */
+    else
+        ask_for_lease(h, s, service, sample, &report, guard->in_recovery);
 }
 
 static void open_guard(struct holder *h, service_id service, const struct holder_sample *sample, bool on_promises)

@@ -29,6 +29,7 @@ struct holder_guard {
     epoch_t closed_epoch; /* no epoch up to it opens it again */
     struct holding holding;
     struct holding replayed; /* how far the recovery of this life has come; never `in_recovery` */
+    uint64_t end_lsn;        /* of its last record; unlike `holding`, it moves while the guard is closed */
     struct partner_report partner;
     enum obstacle login; /* what a login at the server has found; OBSTACLE_UNKNOWN: none has ended yet */
     /* As the guard reports it. OBSTACLE_ELSEWHERE: another server's guard answered, and the rest is not filled. */
@@ -76,6 +77,7 @@ struct holder_sample { /* one transmission: in memory only */
     epoch_t epoch;
     uint32_t hold_ms, renew_ms; /* as configured when it was sent */
     uint64_t known_index;       /* what was applied here before the guard was asked */
+    uint64_t partner_lsn;       /* what the partner had replayed by then */
     unsigned asked_count;       /* nodes that were asked for a promise */
     node_id asked[SITES_MAX];
     uint32_t missing; /* bit per asked one that has not promised yet */
@@ -91,6 +93,9 @@ struct holder_service {
     bool local;                 /* this host has a server of the service */
     bool held_back;             /* set by the node: for now it asks for no lease, unless the guard is open anyway */
     bool open_untold;           /* the guard was seen open, and the log still calls the lease enforced */
+    bool partner_unread;   /* set by the node: it has just started, and still waits for its first read of the partner */
+    uint64_t partner_lsn;  /* set by the node: what the partner in sync has replayed; 0: not known, or there is none */
+    instance_id overtaken; /* a server life whose WAL was found to end before `partner_lsn` */
     unsigned next_sample;
     unsigned unanswered;  /* renewals since the log has last answered one */
     bool on_promises;     /* the guard was last opened by promises, not by the log */

@@ -76,14 +76,21 @@ bool node_finds_stand_in(const struct node *n, service_id service)
 }
 
 /* A probe finds its address in one turn, and reads in the next. A site that does not answer is waited for no longer than that. */
+static bool awaits_first_read(const struct node *n, service_id service, site_id site, int64_t now_us)
+{
+    const struct timing *t = &n->state->services[service].config.timing;
+
+    return n->services[service].found[site].role == ROLE_UNKNOWN &&
+           now_us - n->acts_since_us < (2 * (int64_t)t->probe_interval_ms + t->probe_timeout_ms) * 1000;
+}
+
 static bool awaits_first_reads(const struct node *n, service_id service, int64_t now_us)
 {
     const struct service *svc = &n->state->services[service];
-    const struct timing *t = &svc->config.timing;
 
     for (const struct site_config *at = svc->config.sites; at < svc->config.sites + svc->config.site_count; at++)
-        if (at->site != svc->primary && n->services[service].found[at->site].role == ROLE_UNKNOWN)
-            return now_us - n->acts_since_us < (2 * (int64_t)t->probe_interval_ms + t->probe_timeout_ms) * 1000;
+        if (at->site != svc->primary && awaits_first_read(n, service, at->site, now_us))
+            return true;
     return false;
 }
 
@@ -99,6 +106,31 @@ static bool may_have_stand_in(const struct node *n, service_id service, int64_t 
         !rival_primary_is_away(svc, svc->renewed_ms + (now_us - n->services[service].seen_us) / 1000))
         return false;
     return node_finds_stand_in(n, service) || awaits_first_reads(n, service, now_us);
+}
+
+/* --- writes that the log does not know --- */
+
+/* The server that answers at the partner's address has the primary's history, as far as the node beside it can tell. */
+static bool partner_is_witness(const struct state *s, const struct service *svc)
+{
+    const struct opinion *own = svc->partner.in_sync ? service_own_opinion(s, svc, svc->partner.site) : NULL;
+
+    return own != NULL && own->later_timeline == 0 && !obstacle_is_doubt(own->obstacle);
+}
+
+static void note_partner(struct node *n, service_id service, int64_t now_us)
+{
+    const struct service *svc = &n->state->services[service];
+    struct holder_service *hs = &n->holder.services[service];
+    bool counts = hs->local && partner_is_witness(n->state, svc);
+    struct node_look look;
+
+    hs->partner_unread = counts && awaits_first_read(n, service, svc->partner.site, now_us);
+    if (!counts)
+        hs->partner_lsn = 0;
+    else if (n->ports.look(n->ports.ctx, service, svc->partner.site, &look) && look.read &&
+             look.opinion.role == ROLE_STANDBY)
+        hs->partner_lsn = look.replayed_lsn;
 }
 
 /* --- logging --- */
@@ -178,8 +210,10 @@ void node_lease_tick(struct node *n)
     int64_t now_us = node_now_us(n);
 
     node_glass_tell(n);
-    for (unsigned i = 0; i < n->state->service_end; i++)
+    for (unsigned i = 0; i < n->state->service_end; i++) {
         n->holder.services[i].held_back = may_have_stand_in(n, (service_id)i, now_us);
+        note_partner(n, (service_id)i, now_us);
+    }
     holder_tick(&n->holder, n->state, now_us);
     node_promise_tick(n);
     for (unsigned i = 0; i < n->state->service_end; i++) {

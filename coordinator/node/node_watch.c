@@ -21,6 +21,7 @@ struct node_look node_look_of(const struct node *n, const struct sight *sight, u
     return (struct node_look){ .opinion = observer_opinion(&sight->observer),
                                .measured = observer_measured(&sight->observer),
                                .read = sight->read,
+                               .replayed_lsn = sight->replayed_lsn,
                                .unnoticed_us = sight_unnoticed_us(sight, node_now_us(n)),
                                .config_version = config_version };
 }

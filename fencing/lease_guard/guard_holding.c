@@ -86,13 +86,14 @@ struct guard_holding guard_holding_read(const struct guard_status *status)
 
     h.replayed_lsn = GetXLogReplayRecPtr(&h.replayed_timeline);
     h.timeline = h.replayed_timeline;
-    h.lsn = h.replayed_lsn;
+    h.lsn = h.end_lsn = h.replayed_lsn;
     if (status->in_recovery) {
         if (!status->clone)
             h.obstacle = obstacle();
         return h;
     }
     h.timeline = GetWALInsertionTimeLine();
+    h.end_lsn = guard_holding_inserted();
     h.lsn = Max(h.lsn, status->found_lsn);
     if (status->opened) {
         XLogRecPtr newest = newest_end();

@@ -19,6 +19,7 @@ struct guard_holding {
     /* The end of what this instance has replayed. It stays when recovery ends; zeros: there was none. */
     TimeLineID replayed_timeline;
     XLogRecPtr replayed_lsn;
+    XLogRecPtr end_lsn;   /* of the last record that it has replayed or written, also while it was closed */
     const char *obstacle; /* what would break a promotion, as the protocol prints it; "none" */
 };
 

@@ -5,7 +5,7 @@
 #include "postgres.h"
 
 #define GUARD_LINE_BYTES_MAX 255 /* of a request, without its newline */
-#define GUARD_ANSWER_BYTES_MAX 480
+#define GUARD_ANSWER_BYTES_MAX 512
 
 /* `line` has `size` bytes and then a zero instead of its newline, and is overwritten; the answer written into `answer` ends with a newline.
  * Never fails: what is not understood is answered as invalid, with the reason. */

@@ -2,10 +2,12 @@
 from __future__ import annotations
 
 import os
+import shutil
 import signal
 
 from tests.e2e.outages import await_message, chat_of
 from tests.e2e.scenario import Stage, scenario
+from tests.e2e.wrong_servers import QUIET, await_obstacle, copy_of, refuses
 
 
 def nothing_is_lost(stage: Stage) -> None:
@@ -133,3 +135,27 @@ def a_partner_that_cannot_replay_what_it_has_confirmed_is_not_promoted(stage: St
     os.kill(replayer, signal.SIGCONT)
     lab.until(lambda: "kB to replay" in lab.node("site-c").ctl_text("status"), 60, "status naming the WAL that is not replayed")
     stage.expect(partner.in_recovery(), "site-b is not promoted")
+
+
+@scenario(nodes=("a1", "b1", "c1", "c2", "d1"), timing=QUIET)
+def a_primary_from_a_snapshot_that_passes_the_mark_does_not_overwrite_its_partner(stage: Stage) -> None:
+    """The snapshot is taken while the primary serves on promises, so the log knows of no write that it lacks."""
+    lab, primary, away = stage.lab, stage.lab.server("site-a"), ("c1", "c2", "d1")
+    lab.replicate("sync_degradable")
+    for name in away:
+        lab.node(name).kill()
+    stage.client.await_acks(20, lab.a.address)
+    snapshot = copy_of(primary, "snapshot")
+    stage.client.await_acks(200, lab.a.address)
+    lab.a.kill()
+    shutil.rmtree(primary.data_dir)
+    snapshot.rename(primary.data_dir)
+    primary.start()
+    for name in ("a1", *away):
+        lab.node(name).start()
+    await_obstacle(stage, "site-a", "it lacks writes that were acknowledged")
+    primary.execute("SELECT pg_switch_wal()")
+    refuses(primary, stage, 2)
+    lab.until(lambda: lab.node("site-c").ctl_text("promote", "site-b", "-s", "app", timeout_s=60), 90, "the promotion")
+    stage.moved()
+    nothing_is_lost(stage)

@@ -137,7 +137,7 @@ static void destroy(struct guard_client *g)
 static const char good_status[] =
     "ok instance=00ff00000000000a state=open epoch=18446744073709551615 deadline_us=9000000000 now_us=8999999999"
     " closed_epoch=3 refused=12 in_recovery=0 enforcing=1 sealed=1 system=7421984512034756098 timeline=2 lsn=4294967400"
-    " replayed_timeline=1 replayed_lsn=4294967300 obstacle=none\n";
+    " replayed_timeline=1 replayed_lsn=4294967300 end_lsn=4294967400 obstacle=none\n";
 
 TEST(every_request_is_written_and_its_answer_read)
 {

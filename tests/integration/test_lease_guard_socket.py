@@ -46,7 +46,7 @@ class LeaseTest(unittest.TestCase):
         status = fields(self.guard.ask("status"))
         self.assertEqual(list(status), ["instance", "state", "epoch", "deadline_us", "now_us", "closed_epoch", "refused",
                                         "in_recovery", "enforcing", "sealed", "system", "timeline", "lsn", "replayed_timeline",
-                                        "replayed_lsn", "obstacle"])
+                                        "replayed_lsn", "end_lsn", "obstacle"])
         self.assertRegex(status["instance"], "^[0-9a-f]{16}$")
         self.assertEqual((status["state"], status["epoch"], status["closed_epoch"], status["in_recovery"], status["enforcing"]),
                          ("open", "7", "0", "0", "1"))

@@ -62,6 +62,7 @@ static void answer_status(struct server *s, struct simnode *n, const struct guar
                                                       .in_recovery = s->in_recovery || s->replaying,
                                                       .lsn = s->replaying ? 1 : s->wal.lsn },
                                          .replayed = { s->system, s->promoted_at.timeline, false, s->promoted_at.lsn },
+                                         .end_lsn = s->replaying ? 1 : s->wal.lsn,
                                          .partner = guard_partner_look(s),
                                          .obstacle = OBSTACLE_NONE,
                                          .closed_epoch = s->guard.closed_epoch };

@@ -11,7 +11,7 @@ if(TARGET coord_node)
              LINKS core_fixture coord_daemon)
   coord_test(test_kept_reports unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_kept_reports.c ${CMAKE_CURRENT_LIST_DIR}/kept_fixture.c
              LINKS core_fixture coord_daemon)
-  foreach(module holder holder_identity holder_promises)
+  foreach(module holder holder_identity holder_partner holder_promises)
     coord_test(test_${module} unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_${module}.c ${CMAKE_CURRENT_LIST_DIR}/holder_fixture.c LINKS core_fixture coord_node)
   endforeach()
   coord_test(test_node_watch unit SOURCES ${CMAKE_CURRENT_LIST_DIR}/test_node_watch.c LINKS core_fixture coord_node)

@@ -1,0 +1,77 @@
+/* A restarted primary may pass the mark and still lack writes that its partner holds. */
+#include "holder_fixture.h"
+
+#define REPLAYED_LSN 0x9000
+
+AROUND_EACH_TEST(holder_setup, core_teardown);
+
+static void restart_with(struct core *k, uint64_t end_lsn)
+{
+    core_app(k)->mark = (struct mark){ .system = 7, .timeline = 1, .lsn = 0x1000, .instance = INSTANCE };
+    core_app(k)->partner = (struct partner){ .order = 1, .site = B, .in_sync = true };
+    holder.services[APP].partner_lsn = REPLAYED_LSN;
+    guard.instance++;
+    guard.partner = (struct partner_report){ .order = 1, .required = true };
+    guard.holding = (struct holding){ .system = 7, .timeline = 1, .lsn = 0x2000 };
+    guard.end_lsn = end_lsn;
+}
+
+static bool renews(struct core *k, enum obstacle expected)
+{
+    effect_count = 0;
+    assert_int_equal(holder_answered(k, &guard), expected);
+    return holder_count(SUBMITTED) == 1;
+}
+
+TEST_ON(a_server_behind_its_partner_stays_closed_whatever_it_writes_later, struct core *k)
+{
+    restart_with(k, REPLAYED_LSN - 8);
+    assert_false(renews(k, OBSTACLE_LACKS));
+    guard.end_lsn = 2 * REPLAYED_LSN;
+    assert_false(renews(k, OBSTACLE_LACKS));
+    restart_with(k, REPLAYED_LSN);
+    assert_true(renews(k, OBSTACLE_NONE));
+}
+
+TEST_ON(a_pause_accepts_the_loss, struct core *k)
+{
+    restart_with(k, REPLAYED_LSN - 8);
+    assert_false(renews(k, OBSTACLE_LACKS));
+    assert_accepted(core_set(k, SERVICE_PAUSE), k);
+    assert_true(renews(k, OBSTACLE_NONE));
+}
+
+TEST_ON(a_server_that_still_replays_is_waited_for_and_not_blamed, struct core *k)
+{
+    restart_with(k, REPLAYED_LSN - 8);
+    guard.in_recovery = guard.holding.in_recovery = true;
+    assert_false(renews(k, OBSTACLE_NONE));
+    guard.end_lsn = REPLAYED_LSN;
+    assert_true(renews(k, OBSTACLE_NONE));
+}
+
+TEST_ON(only_a_new_life_waits_for_the_first_read_of_the_partner, struct core *k)
+{
+    restart_with(k, REPLAYED_LSN);
+    holder.services[APP].partner_unread = true;
+    assert_false(renews(k, OBSTACLE_NONE));
+    guard.instance = INSTANCE;
+    assert_true(renews(k, OBSTACLE_NONE));
+}
+
+TEST_ON(what_the_partner_replays_after_the_guard_was_asked_does_not_count, struct core *k)
+{
+    restart_with(k, REPLAYED_LSN);
+    holder_tick(&holder, &k->state, now_us);
+    holder.services[APP].partner_lsn += 8;
+    holder_on_guard(&holder, &k->state, APP, holder_last(ASKED)->token, &guard);
+    assert_int_equal(holder_count(SUBMITTED), 1);
+}
+
+TEST_ON(the_log_still_learns_of_an_open_guard, struct core *k)
+{
+    restart_with(k, REPLAYED_LSN - 8);
+    guard.enforcing = false;
+    assert_true(renews(k, OBSTACLE_LACKS));
+    assert_false(holder_last(SUBMITTED)->renew.enforcement.enforcing);
+}
