@@ -353,6 +353,7 @@ void fsm_service_put(struct state *s, const struct command *c, struct outcome *o
         standby_lag_raised(s, svc);
     svc->takeover_owed = svc->takeover_owed && next->takeover_count > 0;
     svc->config_version = s->config_version;
+    svc->configured_index = s->applied_index;
     (void)text_copy(svc->configured_by, sizeof svc->configured_by, c->who);
     if (!fresh && enforced != service_enforced(svc))
         fsm_enforcement_switched(s, svc);

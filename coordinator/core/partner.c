@@ -88,7 +88,7 @@ static bool is_dismissed(const struct service *svc)
            (!partner_wanted(svc) || service_config_site(&svc->config, svc->partner.site) == NULL);
 }
 
-/* A partner in sync stays until the next renewal. The primary may have died a moment ago, and then only the partner has its last writes. */
+/* A partner in sync stays until a renewal that was begun after the change. The primary may have died a moment ago, and then only the partner has its last writes. */
 void partner_configured(struct state *s, struct service *svc, bool was_wanted)
 {
     if (!svc->partner.in_sync && (was_wanted != partner_wanted(svc) || is_dismissed(svc)))
@@ -152,7 +152,7 @@ void partner_renewed(struct state *s, struct service *svc)
         partner_choose(s, svc, FACT_UNSYNCED_GUARD);
     else if (is_rewritten(s, svc, p->site))
         partner_choose(s, svc, FACT_UNSYNCED_REJOINS);
-    else if (is_dismissed(svc) && may_be_given_up(s, svc))
+    else if (is_dismissed(svc) && report->known_index >= svc->configured_index && may_be_given_up(s, svc))
         partner_choose(s, svc, FACT_UNSYNCED_CONFIG);
     else if (report->enforcing && p->site != SITE_NONE && obeys(svc, report) && report->partner.confirmed_lsn != 0 &&
              report->partner.confirmed_lsn >= p->awaited_lsn)

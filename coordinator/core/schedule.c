@@ -171,12 +171,12 @@ static bool host_has_clone(const struct state *s, node_id node)
     return false;
 }
 
-/* Nobody watches a scheduled move. So it comes only right after the schedule's own check of its target, which found nothing. */
+/* Nobody watches a scheduled move. So it comes only right after the schedule's own check of its target, which found nothing in the present configuration. */
 static bool was_just_cleared(const struct service *svc)
 {
     const struct operation *op = &svc->operation;
 
-    return op->state == OPERATION_DONE && drill_part_of(op->runbook) == PART_CHECK &&
+    return op->state == OPERATION_DONE && drill_part_of(op->runbook) == PART_CHECK && op->id > svc->configured_index &&
            text_equal(op->reason, phrase_of(PHRASE_SCHEDULE, "").facts) && svc->schedule.finding_count == 0;
 }
 

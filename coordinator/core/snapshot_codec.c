@@ -223,6 +223,7 @@ static void visit_service(struct codec *c, struct service *svc)
         svc->present = true;
     codec_record(c, &service_record, &svc->config);
     codec_u64(c, &svc->config_version);
+    codec_u64(c, &svc->configured_index);
     codec_bool(c, &svc->takeover_owed);
     codec_mask8(c, &svc->undo_owed, SITES_MAX);
     codec_mask8(c, &svc->undo_aborted, SITES_MAX);

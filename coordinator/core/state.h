@@ -85,7 +85,8 @@ struct trail {
 struct service {
     bool present;
     struct service_config config;
-    uint64_t config_version; /* state.config_version when `config` was applied */
+    uint64_t config_version;   /* state.config_version when `config` was applied */
+    uint64_t configured_index; /* the entry that did it */
     char configured_by[WHO_MAX_BYTES];
     bool armed; /* set once by an operator; until then nothing starts and nothing is enforced */
     bool paused;

@@ -202,9 +202,14 @@ TEST_ON(a_pause_ends_what_was_known_and_another_key_does_not, struct core *k)
 
 TEST_ON(a_primary_that_died_just_before_it_was_made_asynchronous_keeps_its_partner, struct core *k)
 {
+    struct command_renew under_way;
+
     core_add_c(k);
     in_sync(k, REPLICATION_SYNC);
+    under_way = k->command.renew;
     configure(k, REPLICATION_ASYNC);
+    core_command(k, COMMAND_RENEW)->renew = under_way;
+    assert_accepted(core_apply(k), k);
     accuse_a(k);
     renew(k, false, 1);
     assert_refused(core_start(k, OPERATION_FAILOVER, C, 0), k);

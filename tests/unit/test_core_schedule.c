@@ -157,6 +157,21 @@ TEST_ON(no_move_begins_to_a_site_where_the_check_finds_something, struct core *k
     assert_true(checks_and_moves(k));
 }
 
+TEST_ON(an_apply_voids_the_check_before_a_move, struct core *k)
+{
+    struct service_config config;
+
+    serve(k, plan_move(k) - k->now_ms);
+    assert_true(leader_does(k, COMMAND_OPERATION_START));
+    finish(k);
+    config = core_app(k)->config;
+    config.max_lag_ms += 1000;
+    assert_accepted(core_configure(k, &config), k);
+    assert_false(leader_does(k, COMMAND_DRILL_START));
+    serve(k, SCHEDULE_QUIET_MS);
+    assert_true(checks_and_moves(k));
+}
+
 TEST_ON(no_move_begins_just_after_a_pause, struct core *k)
 {
     serve(k, plan_move(k) - k->now_ms);
