@@ -96,6 +96,7 @@ static void check_needs(const struct reading *r, const struct service_config *c,
 
     ASSERT(action != NULL); /* yaml_walk refuses any other name */
     step->reads_site = action->reads_site || action->points_dns;
+    step->points_dns = action->points_dns;
     if (action->points_dns && step->early)
         yaml_error(r->y, step->action,
                    "step '%s' points DNS at a site: it cannot be early, since nobody writes there yet", step->name);

@@ -7,8 +7,9 @@
 
 /* A restart of coordd or PostgreSQL ends a lease, and the next one is granted sooner than this. It must wake nobody. */
 #define UNUSABLE_MS 7000
-#define START_MS 300000  /* for the application, after a switchover; it is the default of a step's `within` */
-#define STEADY_MS 600000 /* outages that are this far apart do not add up */
+#define START_MS 300000   /* for the application, after a switchover; it is the default of a step's `within` */
+#define APPROVAL_MS 60000 /* for whoever has asked for a switchover, to let its clients follow */
+#define STEADY_MS 600000  /* outages that are this far apart do not add up */
 
 const char *const outage_words[WORD_COUNT + 1] = {
     [WORD_SERVICE] = "service",   [WORD_SITE] = "site",   [WORD_SINCE] = "since", [WORD_TIME] = "time",
@@ -50,7 +51,17 @@ bool outage_is_of_primary(const struct service *svc, int64_t now_ms)
     return svc->outage.lasts && (svc->outage.site == svc->primary || is_long_unusable(&svc->outage, now_ms));
 }
 
-/* The primary has moved as planned, but a step that leads the clients there keeps failing, or hangs. */
+/* A DNS step has not been approved. The application may pass its health check while no client finds it. */
+static bool is_forgotten(const struct state *s, const struct service *svc, const struct step_run *run)
+{
+    const struct operation *op = &svc->operation;
+
+    return run->step == STEP_TAKEOVER && run_held(run) &&
+           service_config_step(&svc->config, run->takeover)->points_dns && op->promoted_ms <= s->now_ms - APPROVAL_MS &&
+           plan_run_due(svc, op, run, RUN_HELD_MS);
+}
+
+/* The primary has moved as planned, but a step that leads the clients there keeps failing, hangs, or waits for a person. */
 static bool switchover_stuck(const struct state *s, const struct service *svc)
 {
     const struct operation *op = &svc->operation;
@@ -59,7 +70,7 @@ static bool switchover_stuck(const struct state *s, const struct service *svc)
         return false;
     for (const struct step_run *run = op->runs; run < op->runs + op->run_count; run++)
         if (run->step != STEP_CHECKPOINT && run->state == RUN_PENDING &&
-            run_tries(run) >= (run_held(run) ? 1 : TAKEOVER_ATTEMPTS))
+            (run_tries(run) >= (run_held(run) ? 1 : TAKEOVER_ATTEMPTS) || is_forgotten(s, svc, run)))
             return true;
     return op->promoted_ms <= s->now_ms - START_MS && !operation_only_checkpoints(op) &&
            verdict_application_fails(s, svc);

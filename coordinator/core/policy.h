@@ -121,6 +121,7 @@ struct takeover_step {
     bool early;      /* it begins with the move, before the point of no return (core/stand_down.h) */
     bool once;       /* only a person begins it a second time */
     bool reads_site; /* no key: its action uses the site's `address` or `health`; config/services sets it */
+    bool points_dns; /* likewise: its action changes DNS */
 };
 
 /* A named list of such steps, for `coordctl run`. */

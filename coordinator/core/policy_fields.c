@@ -133,11 +133,12 @@ static const struct field takeover_fields[] = {
           .help = "true: the step begins with the move, while the database at the new site is still read-only. A "
                   "switchover waits for the step before writes stop; a failover does not wait."),
     FIELD(takeover_step, reads_site, "reads_site", BOOL, .help = NULL),
+    FIELD(takeover_step, points_dns, "points_dns", BOOL, .help = NULL),
 };
 static const struct record takeover_record = { .name = "takeover",
                                                .fields = takeover_fields,
-                                               .field_count = sizeof takeover_fields / sizeof takeover_fields[0] - 1,
-                                               .derived_count = 1 };
+                                               .field_count = sizeof takeover_fields / sizeof takeover_fields[0] - 2,
+                                               .derived_count = 2 };
 
 static const struct field runbook_fields[] = {
     FIELD(runbook, name, "runbook", TEXT, .required = true, .shape = &shape_name, .example = "restore",
@@ -254,8 +255,8 @@ static const struct field service_fields[] = {
           .fallback = "10",
           .help =
               "Like `max_lag`, but in seconds, measured by the canary row; at least twice `probe_interval`. After a "
-              "silent failure of the link, a "
-              "failover can lose this time or 10 s, whichever is longer, and about one `ttl` and three probes more."),
+              "silent failure of the link, a failover can lose this time or 10 s, whichever is longer, and about one "
+              "`ttl` and three probes more."),
     FIELD(service_config, objective_ms, "objective", DURATION, .max = 7 * 86400000, .fallback = "0s",
           .help =
               "The recovery time objective: from the last write to the end of the last step of `takeover`. Reports say "

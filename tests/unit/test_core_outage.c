@@ -189,6 +189,21 @@ TEST_ON(a_switchover_whose_step_hangs_is_an_outage_if_the_application_is_down, s
     assert_due(k, CHAT, NOTICE_BEGAN);
 }
 
+TEST_ON(a_switchover_whose_dns_nobody_approves_is_an_outage, struct core *k)
+{
+    struct takeover_step *dns = &core_app(k)->config.takeover[0];
+
+    dns->approve = dns->points_dns = true;
+    switch_the_database_over(k);
+    assert_accepted(core_pass_in_log(k, MINUTE_MS / 2), k);
+    dns->points_dns = false; /* such as an announcement */
+    assert_accepted(core_pass_in_log(k, MINUTE_MS), k);
+    assert_due(k, CHAT, NOTICE_NONE);
+    dns->points_dns = true;
+    assert_accepted(core_pass_in_log(k, 1), k);
+    assert_due(k, CHAT, NOTICE_BEGAN);
+}
+
 TEST_ON(a_switchover_whose_step_keeps_failing_is_an_outage, struct core *k)
 {
     switch_the_database_over(k);

@@ -87,6 +87,7 @@ TEST(a_services_file_becomes_the_cores_configuration)
     assert_int_equal(app->takeover[2].after_count, 2);
     assert_string_equal(app->takeover[2].after[1], "app");
     assert_true(app->takeover[0].reads_site && !app->takeover[1].reads_site && app->takeover[2].reads_site);
+    assert_true(app->takeover[0].points_dns && !app->takeover[2].points_dns);
     assert_int_equal(app->runbook_count, 2);
     assert_ptr_equal(service_config_runbook(app, "restore"), &app->runbooks[1]);
     assert_string_equal(service_config_step(app, 2 * TAKEOVER_MAX + 1)->after[0], "beside");
