@@ -183,7 +183,7 @@ void api_member_add(const struct api_call *c)
 
 /* ---- remove, promote, demote ---- */
 
-/* By name, or else by id: a name may be a number too, and then the id of another member. */
+/* By name, or else by id: a founding member's name may be a number too, and then the id of another member. */
 static const struct member *member_named(const struct state *s, const char *text)
 {
     const struct member *by_id = NULL;

@@ -102,11 +102,10 @@ TEST(another_node_is_asked_to_lead)
     assert_int_equal(call("POST", "/v1/members/transfer", "{\"to\":\"nobody\"}"), 404);
 }
 
-TEST(a_name_that_is_the_id_of_another_member_means_the_name)
+TEST(a_new_name_is_no_number_since_that_means_an_id)
 {
     assert_int_equal(call("POST", "/v1/members", "{\"name\":\"2\",\"site\":\"site-d\",\"address\":\"10.0.0.4:7400\"}"),
-                     200);
-    assert_int_equal(call("POST", "/v1/members/2/remove", NULL), 200);
+                     409);
     assert_non_null(member("b1"));
     assert_int_equal(call("POST", "/v1/members/2/remove", NULL), 200);
     assert_null(member("b1"));
