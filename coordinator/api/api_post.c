@@ -132,6 +132,23 @@ static enum operation_kind kind_of_move(const struct state *s, service_id servic
                : OPERATION_PROMOTE;
 }
 
+/* The target is the primary already. After a drill, a failback may have meant another site (core/drill.h). */
+static void answer_unmoved(const struct api_call *c, const struct command_operation_start *start)
+{
+    const struct state *s = api_state(c->api);
+    const struct service *svc = &s->services[c->service];
+    char message[3 * NAME_MAX_BYTES + 100] = "it is the primary already";
+
+    if (start->to != svc->config.primary && start->to == drill_failback_site(svc, api_now_ms(c->api)))
+        text_set(message, sizeof message,
+                 "%s, where the last drill began, is the primary already. To move on: coordctl switchover %s -s %s",
+                 state_site_name(s, start->to), state_site_name(s, svc->config.primary), svc->config.name);
+    if (c->api->hooks.place_known(c->api->hooks.ctx, c->service))
+        api_answer(c->x, 200, started_body(s, start, 0, message, json_make_array()));
+    else /* this node is cut off, and may have missed a failover */
+        api_refuse_submission(c->x, STATUS_NO_LEADER, "nothing was done");
+}
+
 void api_promote(const struct api_call *c)
 {
     const struct state *s = api_state(c->api);
@@ -149,10 +166,7 @@ void api_promote(const struct api_call *c)
         return;
     start->kind = kind_of_move(s, c->service, start->overrides, &why);
     if (svc->primary == start->to && !operation_active(&svc->operation)) {
-        if (c->api->hooks.place_known(c->api->hooks.ctx, c->service))
-            api_answer(c->x, 200, started_body(s, start, 0, "it is the primary already", json_make_array()));
-        else /* this node is cut off, and may have missed a failover */
-            api_refuse_submission(c->x, STATUS_NO_LEADER, "nothing was done");
+        answer_unmoved(c, start);
     } else if (switchover && start->kind != OPERATION_SWITCHOVER) {
         text_set(fix, sizeof fix, "if the primary is lost: coordctl promote %s -s %s", in.site, svc->config.name);
         api_refuse(c->x, STATUS_REFUSED, fix, "a switchover of %s is not possible: %s", svc->config.name,

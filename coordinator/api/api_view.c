@@ -425,7 +425,7 @@ struct json_t *api_view_service(const struct api *api, service_id service, int64
     json_put_text(o, "paused_why", svc->paused ? phrase_say(svc->paused_why).text : NULL);
     json_put_int(o, "epoch", (int64_t)svc->lease.epoch);
     put_site(o, "primary", s, svc->primary);
-    put_site(o, "home", s, drill_failback_site(svc, api_now_ms(api)));
+    put_site(o, "home", s, drill_failback_site(svc, now_ms));
     json_put(o, "lease", view_lease(s, svc));
     json_put(o, "replication", view_replication(s, svc));
     json_put(o, "certificate", view_certificate(s, svc));
