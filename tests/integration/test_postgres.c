@@ -158,6 +158,29 @@ static void pause_replay(const struct pg_server *s)
     pg_server_await(s, "SELECT pg_get_wal_replay_pause_state()", "paused");
 }
 
+TEST(a_sever_waits_until_the_confirmed_position_is_replayed)
+{
+    static const char flushed[] = "SELECT pg_current_wal_flush_lsn() - '0/0'";
+    pid_t receiver = (pid_t)strtol(pg_server_sql(&standby, "SELECT pid FROM pg_stat_wal_receiver"), NULL, 10);
+    char received[100];
+    struct session *s;
+    uint64_t confirmed_lsn;
+
+    pause_replay(&standby);
+    (void)pg_server_sql(&primary, "CREATE TABLE delayed ()");
+    confirmed_lsn = strtoull(pg_server_sql(&primary, flushed), NULL, 10);
+    (void)snprintf(received, sizeof received, "SELECT pg_last_wal_receive_lsn() - '0/0' >= %" PRIu64, confirmed_lsn);
+    pg_server_await(&standby, received, "t");
+    assert_true(receiver > 0 && kill(receiver, SIGTERM) == 0); /* a paused replay would keep it */
+    s = sever_begin(at(&standby), saved_path, "", confirmed_lsn, true);
+    for (int turn = 0; turn < 100 && !outcome.ended; turn++) /* several times what a sever needs that does not wait */
+        (void)uv_run(&loop, UV_RUN_ONCE);
+    (void)pg_server_sql(&standby, "SELECT pg_wal_replay_resume()");
+    assert_true(ends(s, STATUS_OK).position.replayed_lsn >= confirmed_lsn);
+    unsever(&standby);
+    pg_server_await(&standby, "SELECT status FROM pg_stat_wal_receiver", "streaming");
+}
+
 /* A syntax error makes PostgreSQL ignore the reload. That must not stop a failover, and must not lose a write (docs/safety.md, Promotion). */
 TEST(a_standby_that_connects_again_after_its_sever_keeps_what_it_confirmed)
 {
