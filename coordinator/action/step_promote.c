@@ -44,6 +44,8 @@ static void on_promoted(void *ctx, const struct session_result *result, const st
     struct promote_step *p = a->self;
 
     p->promote = NULL;
+    if (err == NULL)
+        a->result.position = result->position; /* the report reads where the replay has ended */
     if (err != NULL)
         step_failed(a, "%s", err->text);
     else if (result->already_primary)

@@ -59,6 +59,7 @@ static int64_t takeover_end(const struct operation *op)
     return ended_ms;
 }
 
+#define WAL_PAGE_BYTES 8192
 #define LINES_BEFORE_MS 5000 /* the verdict, for the opinions that have led to it */
 
 /* Events of the operation, or of its service while it ran. */
@@ -71,14 +72,27 @@ static bool belongs(const struct event *event, const void *of)
             (op->ended_ms == 0 || event->at_ms <= op->ended_ms));
 }
 
+/* A promotion ends before damaged WAL, without an error. A sound stream is cut inside a record only at the end of a page (PostgreSQL's manual, "Streaming
+ * Replication Protocol"), and such a record was acknowledged by no standby. A server that was restarted cleanly since has replayed nothing. */
+static uint64_t unreplayed_bytes(const struct operation *op, uint64_t received_lsn)
+{
+    const struct step_run *promote = operation_run(op, STEP_PROMOTE, op->to);
+    uint64_t replayed_lsn = promote != NULL ? promote->position.replayed_lsn : 0;
+
+    return replayed_lsn != 0 && replayed_lsn < received_lsn && received_lsn % WAL_PAGE_BYTES != 0
+               ? received_lsn - replayed_lsn
+               : 0;
+}
+
 /* -1: how far the old primary had come was never seen, or nothing was promoted. */
 static int64_t lost_bytes(const struct operation *op)
 {
     const struct step_run *sever = operation_candidate(op, op->to);
     bool known = false;
     uint64_t bytes = sever != NULL && op->new_epoch != 0 && !op->synchronous ? promotion_lacks(op, sever, &known) : 0;
+    uint64_t unreplayed = sever != NULL ? unreplayed_bytes(op, sever->position.lsn) : 0;
 
-    return known || op->synchronous ? (int64_t)bytes : -1;
+    return known || op->synchronous ? (int64_t)(bytes + unreplayed) : -1;
 }
 
 static void put_span(struct json_t *o, const char *key, int64_t ms)

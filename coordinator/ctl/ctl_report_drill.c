@@ -33,7 +33,7 @@ static struct ctl_text lost_text(const struct json_t *move)
 
     if (!has_moved(move))
         return ctl_format("-");
-    if (ctl_is(json_look(move, "operation"), "kind", "switchover"))
+    if (bytes <= 0 && ctl_is(json_look(move, "operation"), "kind", "switchover"))
         return ctl_format("none");
     return bytes < 0 ? ctl_format("not known")
                      : ctl_format("%s seen", bytes > 0 ? ctl_report_size(bytes).text : "none");

@@ -116,14 +116,14 @@ static void say_lost(struct ctl_page *page, const struct json_t *record)
                       to);
     else if (bytes < 0)
         ctl_page_text(page, "Data lost: not known, since nobody saw how far %s had come.", from);
-    else if (is_kind(record, "switchover"))
+    else if (bytes == 0 && is_kind(record, "switchover"))
         ctl_page_text(page, "Data lost: none. %s had received all that %s wrote.", to, from);
     else if (bytes == 0)
         ctl_page_text(page, "Data lost: none seen. %s had all that %s was seen to have written.", to, from);
     else
         ctl_page_text(
             page,
-            "Data lost: %s of WAL that %s was seen to have written and %s had not received, and anything that %s "
+            "Data lost: %s of WAL that %s was seen to have written and %s lacks, and anything that %s "
             "wrote after it was last seen. The rows are kept there when it becomes a standby (docs/rejoin.md).",
             ctl_report_size(bytes).text, from, to, from);
 }

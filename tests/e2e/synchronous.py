@@ -135,6 +135,12 @@ def a_partner_that_cannot_replay_what_it_has_confirmed_is_not_promoted(stage: St
     os.kill(replayer, signal.SIGCONT)
     lab.until(lambda: "kB to replay" in lab.node("site-c").ctl_text("status"), 60, "status naming the WAL that is not replayed")
     stage.expect(partner.in_recovery(), "site-b is not promoted")
+    node = lab.node("site-c")
+    received, replayed = partner.execute("SELECT pg_last_wal_receive_lsn() - '0/0', pg_last_wal_replay_lsn() - '0/0'")[0]
+    node.ctl_text("abort", str(node.service()["operation"]["id"]), "--reason", "the WAL is damaged")
+    lab.until(lambda: node.ctl_text("promote", "site-b", "--force=gap,ready,paused", "--reason", "it is all there is", "--confirm", "app", timeout_s=60), 90, "the forced promotion")
+    lost = node.ctl("report", str(max(found["id"] for found in stage.operations())))["lost_bytes"]
+    stage.expect(lost >= received - replayed > 0 or received % 8192 == 0, f"the report counts {lost} bytes as lost")
 
 
 @scenario(nodes=("a1", "b1", "c1", "c2", "d1"), timing=QUIET)

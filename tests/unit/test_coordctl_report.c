@@ -271,7 +271,7 @@ TEST(only_the_last_teardown_says_what_is_left_behind)
 TEST(what_was_seen_lost_need_not_be_all)
 {
     make_page("{\"lost_bytes\":1024,\"operation\":{\"past_no_return\":true,\"from\":\"a\",\"to\":\"b\"}}");
-    assert_says(out, "Data lost: 1KiB of WAL that a was seen to have written and b had not received, and anything ");
+    assert_says(out, "Data lost: 1KiB of WAL that a was seen to have written and b lacks, and anything ");
 }
 
 TEST(a_move_that_was_given_up_is_not_called_done)
