@@ -213,7 +213,7 @@ void fsm_enforcement_switched(struct state *s, struct service *svc)
     svc->enforced_ms = s->now_ms;
     svc->lease.enforcement.enforcing = false;
     certificate_void_all(&svc->proof);
-    partner_choose(s, svc, FACT_UNSYNCED_PAUSED);
+    partner_enforcement_switched(s, svc);
 }
 
 /* Opinions about a removed site, and runbooks that were owed there, must not count if the site is added again. */

@@ -318,6 +318,8 @@ static bool target_may_lack_writes(const struct question *q)
                 service_config_site(&q->svc->config, q->svc->partner.site) != NULL ? PHRASE_ONLY_PARTNER
                                                                                    : PHRASE_PARTNER_DROPPED,
                 "%s", state_site_name(q->s, q->svc->partner.site));
+    else if (q->svc->partner.has_former && q->svc->partner.former != q->target)
+        because(q, PHRASE_ONLY_PARTNER, "%s", state_site_name(q->s, q->svc->partner.former));
     else
         because(q, PHRASE_NO_PARTNER, "");
     return (q->kind == OPERATION_PROMOTE && returns) ||

@@ -77,8 +77,20 @@ void partner_choose(struct state *s, struct service *svc, enum fact why)
     if (svc->partner.in_sync)
         event_add(s, why, (service_id)(svc - s->services), svc->partner.site, 0, "");
     svc->partner = (struct partner){ .order = (s->generation << INDEX_BITS) + s->applied_index,
-                                     .site = next_standby(s, svc, svc->partner.site) };
+                                     .site = next_standby(s, svc, svc->partner.site),
+                                     .has_former = svc->partner.has_former,
+                                     .former = svc->partner.former };
     svc->proof.kinds[CERT_ACK_FENCE] = (struct certificate){ 0 };
+}
+
+/* People pause a service whose primary is lost. That makes later writes asynchronous, but not those that were acknowledged before. */
+void partner_enforcement_switched(struct state *s, struct service *svc)
+{
+    if (svc->partner.in_sync) {
+        svc->partner.has_former = true;
+        svc->partner.former = svc->partner.site;
+    }
+    partner_choose(s, svc, FACT_UNSYNCED_PAUSED);
 }
 
 /* The services file no longer has this partner. */
@@ -146,6 +158,8 @@ void partner_renewed(struct state *s, struct service *svc)
     const struct enforcement *report = &svc->lease.enforcement;
     const struct partner *p = &svc->partner;
 
+    if (report->known_index >= svc->enforced_index)
+        svc->partner.has_former = false;
     if (!partner_wanted(svc) && !p->in_sync)
         return;
     if (p->in_sync && !report->enforcing)

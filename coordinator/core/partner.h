@@ -40,6 +40,8 @@ static inline bool partner_blocks(const struct service *svc)
 /* The service is meant to lose no write, and a promotion of `site` might. */
 static inline bool partner_forbids(const struct service *svc, site_id site)
 {
+    if (svc->partner.has_former && svc->partner.former != site)
+        return true;
     return partner_required(svc) && !(svc->partner.in_sync && svc->partner.site == site);
 }
 /* The service's operation promotes the partner and nobody else, so that severing the partner fences the old primary. */
@@ -60,6 +62,8 @@ void partner_slot(const struct state *s, site_id site, char slot[NAME_MAX_BYTES]
 void partner_choose(struct state *s, struct service *svc, enum fact why);
 /* Call after the service's configuration has changed. `was_wanted` is what partner_wanted said before. */
 void partner_configured(struct state *s, struct service *svc, bool was_wanted);
+/* Call when the lease begins or ceases to be enforced. */
+void partner_enforcement_switched(struct state *s, struct service *svc);
 /* Call after a renewal, when the lease holds the new report. */
 void partner_renewed(struct state *s, struct service *svc);
 

@@ -46,6 +46,8 @@ static void visit_partner(struct codec *c, struct partner *p)
     codec_count(c, &p->waited_count, PARTNER_PATIENCE);
     codec_u64(c, &p->awaited_lsn);
     codec_u64(c, &p->confirmed_lsn);
+    codec_bool(c, &p->has_former);
+    codec_site(c, &p->former);
 }
 
 static void visit_proof(struct codec *c, struct proof *p)
