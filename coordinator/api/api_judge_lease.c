@@ -144,7 +144,7 @@ void api_judge_unguarded(const struct state *s, const struct service *svc, struc
             site);
     api_way_out(out, "add lease_guard to shared_preload_libraries there and restart PostgreSQL; journalctl -u "
                      "coordd says what else is missing");
-    if (obstacle_is_doubt(obstacle))
+    if (obstacle_is_doubt(obstacle) || obstacle == OBSTACLE_NO_SOCKET)
         api_way_out(out, "%s", phrase_say(phrase_of_obstacle(obstacle, site)).text);
 }
 

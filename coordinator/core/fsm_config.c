@@ -64,7 +64,7 @@ static bool drops_a_site(const struct service_config *now, const struct service_
 /* The end of the lease alone is no sign that a service is given up: it may be waiting for its failover. */
 static const char *removal_refused(const struct service *svc)
 {
-    if (lease_runs(&svc->lease) || (service_enforced(svc) && svc->primary != SITE_NONE))
+    if (lease_runs(&svc->lease) || (!svc->paused && svc->primary != SITE_NONE))
         return "it is in use but missing from the file: check its name for a typo. To remove it: pause it, stop coordd "
                "at its primary, and wait one ttl";
     if (service_promises_may_run(svc))
@@ -96,6 +96,9 @@ static const char *change_refused(const struct state *s, const struct service *s
         return removal_refused(svc);
     if (rival_open_stand_in(s, svc) != SITE_NONE && (next->mode == MODE_SHADOW || drops_a_site(&svc->config, next)))
         return "that could open the primary while another site takes writes under broken glass: see coordctl status";
+    if (next->mode == MODE_SHADOW && service_enforced(svc) && rival_stand_in(svc) != SITE_NONE &&
+        verdict_takes_logins(s, svc, rival_stand_in(svc)))
+        return "shadow gives up the writes of a standby that was promoted under broken glass: see coordctl status";
     if (misleads_teardown(svc, next))
         return "drill-isolated cannot change before its drill is torn down (coordctl drill status)";
     if (svc->primary != SITE_NONE && service_config_site(next, svc->primary) == NULL)

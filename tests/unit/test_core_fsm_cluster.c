@@ -146,13 +146,15 @@ TEST_ON(a_service_has_a_name_of_its_own_and_sites_of_the_cluster, struct core *k
     assert_refused(core_configure(k, &config), k);
 }
 
-TEST_ON(a_service_whose_lease_is_live_or_enforced_is_not_removed, struct core *k)
+TEST_ON(a_service_is_removed_only_in_a_pause_and_without_a_lease, struct core *k)
 {
     core_primary(k);
     assert_refused(core_remove(k), k);
     core_expect_reason(k, "it is in use but missing from the file");
     assert_accepted(core_expire(k), k);
     assert_refused(core_remove(k), k); /* it waits for its failover */
+    core_app(k)->config.mode = MODE_SHADOW;
+    assert_refused(core_remove(k), k);
     assert_accepted(core_pause_and_remove(k), k);
     assert_false(core_app(k)->present);
 }
