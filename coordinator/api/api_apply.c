@@ -45,6 +45,7 @@ struct applying {
     char who[WHO_MAX_BYTES];
     struct services_config *config;
     struct json_t *differences;
+    int64_t base_version;
     unsigned count, done;
     struct change changes[2 * SERVICES_MAX];
 };
@@ -231,18 +232,32 @@ static void submit_next(struct applying *a)
     a->api->hooks.submit(a->api->hooks.ctx, &c, API_SUBMIT_DEADLINE_MS, on_submitted, a);
 }
 
+/* True: the configuration is no longer the one that --base names, and the request is answered. */
+static bool refuses_base(const struct applying *a)
+{
+    const struct state *s = api_state(a->api);
+
+    if (a->base_version == NO_BASE || (uint64_t)a->base_version == s->config_version)
+        return false;
+    api_refuse(a->x, STATUS_REFUSED, AGAIN,
+               "the configuration is at version %" PRIu64 " (by %s), yours starts from %" PRId64, s->config_version,
+               event_last_configurer(s, NULL).text, a->base_version);
+    return true;
+}
+
 static void on_places_tried(void *ctx, bool all, const char *why)
 {
     struct applying *a = ctx;
 
-    if (all) {
+    if (all && !refuses_base(a)) { /* the logins may have taken seconds */
         submit_next(a);
         return;
     }
-    api_refuse(a->x, STATUS_REFUSED,
-               "correct the file; or, if the file is right and you will change PostgreSQL to match, apply it with "
-               "--force=address",
-               "nothing was applied: %s", why);
+    if (!all)
+        api_refuse(a->x, STATUS_REFUSED,
+                   "correct the file; or, if the file is right and you will change PostgreSQL to match, apply it with "
+                   "--force=address",
+                   "nothing was applied: %s", why);
     applying_free(a);
 }
 
@@ -307,6 +322,7 @@ static void take_file(const struct api_call *c, const struct apply_request *in, 
     ASSERT(a != NULL);
     a->api = c->api;
     a->x = c->x;
+    a->base_version = in->base_version;
     a->config = calloc(1, sizeof *a->config);
     a->differences = json_make_array();
     ASSERT(a->config != NULL);
@@ -315,10 +331,7 @@ static void take_file(const struct api_call *c, const struct apply_request *in, 
     if (yaml_error_count(y) > 0) {
         answer_mistakes(c->x, y);
         applying_free(a);
-    } else if (in->base_version != NO_BASE && (uint64_t)in->base_version != s->config_version) {
-        api_refuse(c->x, STATUS_REFUSED, AGAIN,
-                   "the configuration is at version %" PRIu64 " (by %s), yours starts from %" PRId64, s->config_version,
-                   event_last_configurer(s, NULL).text, in->base_version);
+    } else if (refuses_base(a)) {
         applying_free(a);
     } else {
         apply(a, &context, dry_run, in->force[0] != '\0');
