@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -266,11 +267,25 @@ static bool still_believed(struct connection *c, bool by_clock)
     return false;
 }
 
+/* A request waits in the socket while this process is frozen, and its client may have given up long ago. On a Unix socket a close shows as POLLHUP, and a
+ * half-close does not. Over TLS a client sends its request only after this process has answered the handshake. */
+static bool client_has_left(const struct connection *c)
+{
+    struct pollfd socket = { .events = 0 };
+
+    return uv_fileno((uv_handle_t *)channel_stream(c->channel), &socket.fd) == 0 && poll(&socket, 1, 0) == 1 &&
+           (socket.revents & POLLHUP) != 0;
+}
+
 /* Hands the complete request to the handler, which may answer at once. */
 static void dispatch(struct connection *c)
 {
     struct http_exchange *x;
 
+    if (client_has_left(c)) {
+        http_connection_close(c);
+        return;
+    }
     if (!still_believed(c, true))
         return;
     c->target.text[c->target_bytes] = '\0';

@@ -42,6 +42,19 @@ TEST(the_loop_gets_a_turn_between_many_connections)
         (void)close(fds[i]);
 }
 
+TEST(a_request_whose_client_has_left_is_not_carried_out)
+{
+    static const char request[] = "POST /late HTTP/1.1\r\nHost: h\r\n\r\n";
+    int fd;
+
+    begin((struct http_server_options){ 0 });
+    fd = dial();
+    assert_int_equal(write(fd, request, sizeof request - 1), sizeof request - 1);
+    (void)close(fd);
+    (void)whole("GET /a HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n");
+    assert_int_equal(handled, 1);
+}
+
 /* A proxy that filters by path sees one part there, and so does the server. */
 TEST(a_slash_that_is_encoded_separates_nothing)
 {
