@@ -212,6 +212,13 @@ static int check(const struct ctl *ctl, const struct ctl_command *command, char 
     return CTL_OK;
 }
 
+/* The node answers these from its copy of the state, and the answer does not say how old that is. */
+static bool reads_own_copy(const struct ctl *ctl, const struct ctl_command *command)
+{
+    return begins(command->options, AT_NODE) &&
+           (ctl->dry_run || text_has_word("config diff events incidents report", command->name));
+}
+
 int ctl_dispatch(struct ctl *ctl, char *options)
 {
     const struct ctl_command *command = find(ctl, ctl->command, ctl->operands[0]);
@@ -229,7 +236,12 @@ int ctl_dispatch(struct ctl *ctl, char *options)
     if (begins(command->usage, "[SERVICE]") && ctl->operand_count > 0)
         ctl->service = take_operand(ctl);
     code = command->service == ONE_SERVICE ? ctl_choose_service(ctl) : CTL_OK;
-    return code == CTL_OK ? command->run(ctl) : code;
+    if (code == CTL_OK)
+        code = command->run(ctl);
+    if ((code == CTL_OK || code == CTL_FAILED) && reads_own_copy(ctl, command) && ctl_node_is_stale(ctl))
+        (void)fprintf(ctl->err,
+                      "coordctl: this answer may be old: the node has no leader, or is behind it. Ask another node\n");
+    return code;
 }
 
 /* ---- help and completion ---- */
@@ -264,7 +276,7 @@ static int run_help(const struct ctl *ctl)
             print_entry(ctl, "  ", &commands[i]);
     ctl_print(ctl,
               "\n-S, --socket PATH  of the node's `socket:`; else $COORD_SOCKET, else " CTL_SOCKET_DEFAULT "\n"
-              "--server HOST:PORT,...  of a node's `api:` instead, under TLS; the first that can be reached; else "
+              "--server HOST:PORT,...  of a node's `api:` instead, under TLS; the first that has a leader; else "
               "$COORD_SERVER\n"
               "--pki DIR          client.crt, client.key and authority.crt for it; else $COORD_PKI; each file also by\n"
               "                   --certificate, --key, --authority FILE\n"

@@ -142,6 +142,36 @@ static enum status call_servers(const struct ctl *ctl, struct http_call_request 
     return status;
 }
 
+/* A node that is cut off still answers, from its old state. So this goes on to the first server that follows a leader; if none does, to the first that answers. */
+static enum status choose_server(const struct ctl *ctl, int64_t timeout_ms, struct error *err)
+{
+    struct http_call_request health = { .method = "GET", .target = "/healthz", .timeout_ms = timeout_ms };
+    struct ctl_remote *r = ctl->remote;
+    size_t first = SIZE_MAX;
+
+    for (size_t next = 0; next < r->server_count; next = r->current + 1) {
+        struct http_call_answer answer = { .code = 0 };
+        enum status status;
+        bool stale;
+
+        r->current = next;
+        status = call_servers(ctl, &health, &answer, err);
+        stale = status == STATUS_OK && answer.code == 503;
+        http_call_answer_free(&answer);
+        if (!stale && (status == STATUS_OK || first == SIZE_MAX))
+            return status;
+        if (!stale || r->current < next)
+            break;
+        if (first == SIZE_MAX)
+            first = r->current;
+        if (!ctl->json)
+            (void)fprintf(ctl->err, "coordctl: %s has no leader, or is behind it\n", ctl_contact(ctl));
+    }
+    r->current = first;
+    *err = ERROR_NONE;
+    return STATUS_OK;
+}
+
 enum status ctl_request(const struct ctl *ctl, struct http_call_request *request, struct http_call_answer *answer,
                         struct error *err)
 {
@@ -156,6 +186,9 @@ enum status ctl_request(const struct ctl *ctl, struct http_call_request *request
         return err->status;
     if (!ctl->remote->asked)
         warn_of_expiry(ctl);
+    if (!ctl->remote->asked && ctl->remote->server_count > 1 &&
+        choose_server(ctl, request->timeout_ms, err) != STATUS_OK)
+        return err->status;
     return call_servers(ctl, request, answer, err);
 }
 

@@ -15,7 +15,7 @@ import yaml
 
 import test_coordd_support as support  # also puts lab on the import path
 from lab import postgres
-from lab.network import SITES
+from lab.network import COORD_PORT, SITES
 
 
 class Api(support.LabTest):
@@ -79,6 +79,23 @@ class Api(support.LabTest):
         self.assertEqual(code, 0, err)
         self.assertIn(f"coordctl: {self.nodes[0].api}: Connection refused; asking {self.nodes[1].api}\n", err)
         self.assertIn(f"node {self.nodes[1].name} at", out)
+
+    def test_a_node_without_a_leader_is_passed_over_or_its_answer_marked(self):
+        alone, *others = self.nodes
+        shutil.rmtree(alone.directory / "coord")
+        text = alone.config_file.read_text(encoding="utf-8")
+        alone.config_file.write_text(text.replace(f":{COORD_PORT}", f":{COORD_PORT + 99}"), encoding="utf-8")  # it never meets the others
+        self.lab.processes.run([str(alone.programs / "coordd"), "bootstrap", "-c", str(alone.config_file)], user=postgres.USER)
+        alone.start()
+        alone.await_log("event=started ")
+        code, _, err = self.ctl("bob", self.nodes, "incidents")
+        self.assertEqual((code, "this answer may be old" in err), (0, True), err)
+        self.start(*others)
+        self.lab.until(lambda: all(node.get("/healthz")[0] == 200 for node in others), 30, "both with a leader")
+        code, out, err = self.ctl("bob", self.nodes, "status", "--json")
+        self.assertEqual(json.loads(out)["node"]["name"], others[0].name)
+        code, _, err = self.ctl("bob", self.nodes, "incidents")
+        self.assertEqual((code, err), (0, f"coordctl: {alone.api} has no leader, or is behind it\n"))
 
     def test_a_name_server_that_is_silent_is_not_waited_for_beyond_the_timeout(self):
         """In a mount namespace of coordctl's own, /etc/resolv.conf names a server that takes questions and answers none."""
