@@ -67,7 +67,7 @@ void codec_u8(struct codec *c, uint8_t *field)
         writer_u8(&c->w, *field);
 }
 
-static void codec_u16(struct codec *c, uint16_t *field)
+void codec_u16(struct codec *c, uint16_t *field)
 {
     if (c->reading)
         *field = reader_u16(&c->r);

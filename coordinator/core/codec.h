@@ -31,6 +31,7 @@ enum status codec_written(const struct codec *c, size_t *length_bytes);
 enum status codec_read_done(const struct codec *c, const char *what, struct error *err);
 
 void codec_u8(struct codec *c, uint8_t *field);
+void codec_u16(struct codec *c, uint16_t *field);
 void codec_u32(struct codec *c, uint32_t *field);
 void codec_u64(struct codec *c, uint64_t *field);
 void codec_i64(struct codec *c, int64_t *field);

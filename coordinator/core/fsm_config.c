@@ -321,6 +321,25 @@ static void begin_mended_steps(struct state *s, struct service *svc, const struc
     }
 }
 
+static bool has_ended(const struct service *svc, const char *step)
+{
+    for (unsigned i = 0; i < svc->config.takeover_count; i++)
+        if (text_equal(svc->config.takeover[i].name, step))
+            return (svc->takeover_owed & (1u << i)) == 0;
+    return false;
+}
+
+/* takeover_owed, by the places of the steps in `next`. A new name may stand for a step that was owed. */
+static uint16_t owed_in(const struct service *svc, const struct service_config *next)
+{
+    uint16_t owed = 0;
+
+    for (unsigned i = 0; svc->takeover_owed != 0 && i < next->takeover_count; i++)
+        if (!has_ended(svc, next->takeover[i].name))
+            owed |= (uint16_t)(1u << i);
+    return owed;
+}
+
 void fsm_service_put(struct state *s, const struct command *c, struct outcome *o)
 {
     const struct service_config *next = &c->service_put.config;
@@ -351,10 +370,10 @@ void fsm_service_put(struct state *s, const struct command *c, struct outcome *o
     tell_of_forgotten_clone(s, service, next);
     outage_configure(svc, next, s->now_ms);
     schedule_configure(svc, &next->drills);
+    svc->takeover_owed = owed_in(svc, next);
     svc->config = *next;
     if (laxer)
         standby_lag_raised(s, svc);
-    svc->takeover_owed = svc->takeover_owed && next->takeover_count > 0;
     svc->config_version = s->config_version;
     svc->configured_index = s->applied_index;
     (void)text_copy(svc->configured_by, sizeof svc->configured_by, c->who);

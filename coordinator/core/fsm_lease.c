@@ -429,7 +429,7 @@ void fsm_promote(struct state *s, const struct command *c, struct outcome *o)
     target = &operation_candidate(op, in->site)->position;
     mark_promoted(&svc->mark, target->timeline, target->replayed_lsn);
     op->promoted_ms = s->now_ms;
-    svc->takeover_owed = false;
+    svc->takeover_owed = 0;
     stand_down_moved(svc, op->from, in->site);
     (void)operation_move(op, OPERATION_EV_PROMOTE); /* RUNNING was checked above */
     plan_promoted(s, op);

@@ -122,7 +122,8 @@ static void supersede(struct state *s, struct service *svc)
     }
     for (unsigned i = 0; i < op->run_count; i++)
         if (!run_ended(&op->runs[i])) {
-            svc->takeover_owed = svc->takeover_owed || op->runs[i].step == STEP_TAKEOVER;
+            if (op->runs[i].step == STEP_TAKEOVER && op->runs[i].takeover < TAKEOVER_MAX)
+                svc->takeover_owed |= (uint16_t)(1u << op->runs[i].takeover);
             (void)run_move(&op->runs[i], RUN_EV_SKIP);
             op->runs[i].detail = phrase_of(PHRASE_FOR_PROMOTION, "");
         }
@@ -164,15 +165,19 @@ static void begin_operation(struct state *s, struct service *svc, const struct c
     fsm_drill_operation_began(s, svc);
 }
 
-/* Runs the `takeover` steps once more. Nothing moves, so no gate is asked. */
+/* Runs the `takeover` steps once more; for the leader only those that are owed, since a flush or a restore would hit a site that serves. Nothing moves, so no gate is asked. */
 static void start_takeover(struct state *s, struct service *svc, const struct command *c, struct outcome *o)
 {
     const struct command_operation_start *in = &c->operation_start;
     const char *why = start_refused(s, in);
+    uint16_t places =
+        text_equal(in->reason, phrase_of(PHRASE_TAKEOVER_OWED, "").facts) ? svc->takeover_owed : UINT16_MAX;
 
     if (operation_active(&svc->operation))
         fsm_refuse(o, "operation %" PRIu64 " is under way (%s)", svc->operation.id,
                    operation_state_word(svc->operation.state));
+    else if (places == 0)
+        fsm_refuse(o, "the log has moved on: no step is owed");
     else if (svc->config.takeover_count == 0)
         fsm_refuse(o, "nothing follows a promotion of %s: its configuration has no `takeover`", svc->config.name);
     else if (why != NULL || in->to != svc->primary)
@@ -182,8 +187,8 @@ static void start_takeover(struct state *s, struct service *svc, const struct co
     begin_operation(s, svc, c);
     (void)operation_move(&svc->operation, OPERATION_EV_START);
     (void)operation_move(&svc->operation, OPERATION_EV_PROMOTE); /* it is promoted, and can only be finished */
-    svc->takeover_owed = false;
-    plan_takeover(s, &svc->operation);
+    plan_takeover(s, &svc->operation, places);
+    svc->takeover_owed = 0;
     o->value = s->applied_index;
     event_add(s, FACT_TAKEOVER, in->service, in->to, o->value, "%s\t%s", c->who, in->reason);
     fsm_ask_people(s, svc);

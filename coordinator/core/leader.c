@@ -403,7 +403,7 @@ static bool next_takeover(const struct state *s, service_id service, struct comm
 {
     const struct service *svc = &s->services[service];
 
-    if (!svc->takeover_owed || svc->config.takeover_count == 0 || !lease_live(&svc->lease) ||
+    if (svc->takeover_owed == 0 || svc->config.takeover_count == 0 || !lease_live(&svc->lease) ||
         verdict_accuses_primary(svc))
         return false;
     command_start(out, s, service, OPERATION_TAKEOVER, svc->primary);

@@ -116,7 +116,7 @@ static bool serves_again(const struct state *s, const struct service *svc)
         return false;
     if (!verdict_writes(s, svc))
         return false; /* an accusation also lapses when its witnesses fall silent or restart */
-    return !primary_lost(s, svc) && !primary_unusable(s, svc) && lease_live(&svc->lease) && !svc->takeover_owed;
+    return !primary_lost(s, svc) && !primary_unusable(s, svc) && lease_live(&svc->lease) && svc->takeover_owed == 0;
 }
 
 /* The site whose loss keeps clients from writing; SITE_NONE: they can write. */

@@ -200,11 +200,15 @@ void plan_early(const struct state *s, struct operation *op)
     add_takeover(&s->services[op->service].config, op, true);
 }
 
-void plan_takeover(const struct state *s, struct operation *op)
+_Static_assert(TAKEOVER_MAX <= 16, "`places` has one bit for each step");
+
+void plan_takeover(const struct state *s, struct operation *op, uint16_t places)
 {
     const struct service_config *config = &s->services[op->service].config;
 
-    add_steps(config, op, 0, config->takeover_count);
+    for (uint8_t place = 0; place < config->takeover_count; place++)
+        if ((places & (1u << place)) != 0)
+            add_step(config, op, place);
 }
 
 static void add_checks(const struct service *svc, struct operation *op)

@@ -58,7 +58,7 @@ bool plan_leaves_to_rejoin(const struct state *s, const struct operation *op, si
 /* Adds what follows the point of no return. */
 void plan_promoted(const struct state *s, struct operation *op);
 /* Adds what the configuration wants to follow the first write. */
-void plan_takeover(const struct state *s, struct operation *op);
+void plan_takeover(const struct state *s, struct operation *op, uint16_t places); /* bit per step of `takeover` */
 /* Adds the steps of the runbook `name`, and records the name. A drill's runbook gets built-in steps, too. */
 void plan_runbook(const struct state *s, struct operation *op, const char *name);
 

@@ -226,7 +226,7 @@ static void visit_service(struct codec *c, struct service *svc)
     codec_record(c, &service_record, &svc->config);
     codec_u64(c, &svc->config_version);
     codec_u64(c, &svc->configured_index);
-    codec_bool(c, &svc->takeover_owed);
+    codec_u16(c, &svc->takeover_owed);
     codec_mask8(c, &svc->undo_owed, SITES_MAX);
     codec_mask8(c, &svc->undo_aborted, SITES_MAX);
     codec_mask8(c, &svc->leave_owed, SITES_MAX);

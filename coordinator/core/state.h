@@ -92,7 +92,7 @@ struct service {
     char configured_by[WHO_MAX_BYTES];
     bool armed; /* set once by an operator; until then nothing starts and nothing is enforced */
     bool paused;
-    bool takeover_owed;       /* a new promotion interrupted the `takeover` steps of the last one */
+    uint16_t takeover_owed;   /* bit per step of `takeover` that had not ended when a new promotion began */
     uint8_t undo_owed;        /* bit per site where early steps began, until it is promoted or `on_abort` runs */
     uint8_t undo_aborted;     /* bit per site where `on_abort` was aborted, so that an operator must run it */
     uint8_t leave_owed;       /* bit per site that the service has left, and where `on_leave` has not run to its end */

@@ -167,7 +167,7 @@ BY_SEEDS = {
     'interrupted_takeover_forgotten': Mutant(
         'nobody makes up for the DNS of a failover that the next one, aborted, interrupted',
         (
-            ('coordinator/core/fsm_operation.c', 'svc->takeover_owed = svc->takeover_owed || op->runs[i].step == STEP_TAKEOVER;', ''),
+            ('coordinator/core/fsm_operation.c', 'svc->takeover_owed |= (uint16_t)(1u << op->runs[i].takeover);', ';'),
         )),
     'epoch_stands_still': Mutant(
         'a grant does not use its epoch up',

@@ -136,7 +136,6 @@ static void full_service(struct service *svc)
     full_config(&svc->config);
     END(svc->configured_by);
     END(svc->paused_why.facts);
-    svc->takeover_owed = true;
     svc->lease.state = LEASE_EXPIRED;
     svc->lease.instance_count = INSTANCES_MAX;
     for (unsigned i = 0; i < SITES_MAX; i++) {

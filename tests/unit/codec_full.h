@@ -25,7 +25,7 @@
      RUNBOOKS_MAX * PADDING_RUNBOOK + SITES_MAX * PADDING_SITE_CONFIG)
 #define PADDING_DRILL (2 * (2 + 4) + 7) /* both, and the schedule */
 #define PADDING_SERVICE                                                                                                \
-    (7 + 1 + 4 + 7 + 2 + 6 * SITES_MAX + PADDING_DRILL + PADDING_OUTAGE + PADDING_CONFIG + PADDING_LEASE +             \
+    (7 + 4 + 7 + 2 + 6 * SITES_MAX + PADDING_DRILL + PADDING_OUTAGE + PADDING_CONFIG + PADDING_LEASE +                 \
      PADDING_OPERATION)
 #define PADDING_EVENT 2
 #define PADDING_STATE                                                                                                  \

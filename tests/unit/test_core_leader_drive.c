@@ -381,6 +381,7 @@ TEST_ON(a_site_that_dies_is_proposed_while_a_step_waits_for_a_person, struct cor
 TEST_ON(what_an_aborted_failover_interrupted_is_done_after_all, struct core *k)
 {
     move_to_b(k);
+    assert_accepted(core_step(k, STEP_DNS, B), k);
     assert_accepted(core_heard(k, NODE_A, true), k);
     assert_accepted(core_ready(k, A, true), k);
     assert_accepted(core_start(k, OPERATION_PROMOTE, A, UINT32_MAX), k);
@@ -402,7 +403,7 @@ TEST_ON(what_an_aborted_failover_interrupted_is_done_after_all, struct core *k)
     assert_int_equal(core_operation(k)->kind, OPERATION_TAKEOVER);
     assert_int_equal(core_operation(k)->state, OPERATION_PROMOTED);
     assert_true(core_event_says(k, EVENT_OPERATION, "run again at site-b"));
-    assert_accepted(core_step(k, STEP_DNS, B), k);
+    assert_int_equal(core_operation(k)->run_count, 2); /* a step that had ended is not repeated */
     assert_accepted(core_skip(k, "app"), k);
     assert_accepted(core_step(k, STEP_VERIFY, B), k);
     assert_int_equal(core_operation(k)->state, OPERATION_DONE);
@@ -412,7 +413,7 @@ TEST_ON(what_an_aborted_failover_interrupted_is_done_after_all, struct core *k)
 
 TEST_ON(a_promotion_owes_nothing_of_the_one_before, struct core *k)
 {
-    core_app(k)->takeover_owed = true;
+    core_app(k)->takeover_owed = 1;
     move_to_b(k);
     assert_false(core_app(k)->takeover_owed);
 }

@@ -398,9 +398,11 @@ TEST_ON(takeover_steps_that_were_removed_are_not_owed, struct core *k)
 {
     struct service_config config = core_app(k)->config;
 
-    core_app(k)->takeover_owed = true;
+    core_app(k)->takeover_owed = 1u << 0;
+    config.takeover[0] = core_app(k)->config.takeover[1];
+    config.takeover[1] = core_app(k)->config.takeover[0];
     assert_accepted(core_configure(k, &config), k);
-    assert_true(core_app(k)->takeover_owed);
+    assert_int_equal(core_app(k)->takeover_owed, 1u << 1);
     config.takeover_count = 0;
     assert_accepted(core_configure(k, &config), k);
     assert_false(core_app(k)->takeover_owed);
