@@ -110,7 +110,7 @@ static bool serves_again(const struct state *s, const struct service *svc)
         return false;
     if (needs_partner(svc) && (partner_blocks(svc) || !svc->partner.in_sync))
         return false;
-    if (operation_skipped(op) != NULL && verdict_application_fails(s, svc))
+    if (svc->outage.step_skipped && verdict_application_unseen(s, svc))
         return false;
     if (partner_is_still_missed(s, svc))
         return false;
@@ -171,6 +171,7 @@ void outage_follow(const struct state *s, struct service *svc, uint64_t index)
         outage->unusable_ms = 0;
     else if (outage->unusable_ms == 0)
         outage->unusable_ms = s->now_ms;
+    outage->step_skipped = outage->lasts && (outage->step_skipped || operation_skipped(&svc->operation) != NULL);
     if (!outage->lasts && service_enforced(svc) && (lost = site_lost(s, svc)) != SITE_NONE) {
         keep_incidents_open(svc, s->now_ms);
         add_up_short_outages(svc, s->now_ms);

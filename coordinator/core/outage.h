@@ -30,6 +30,7 @@ struct outage {
     uint32_t untold_ms[NOTIFY_MAX]; /* likewise: the sum of the outages just before, which were too short for it */
     site_id site;                   /* that was lost */
     bool lasts;
+    bool step_skipped; /* since it began: then only the probes can tell whether the application runs */
 };
 
 /* What may stand in braces in a receiver's texts. */

@@ -215,6 +215,7 @@ static void visit_outage(struct codec *c, struct outage *outage)
     }
     codec_site(c, &outage->site);
     codec_bool(c, &outage->lasts);
+    codec_bool(c, &outage->step_skipped);
 }
 
 static void visit_service(struct codec *c, struct service *svc)

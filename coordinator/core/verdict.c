@@ -172,6 +172,18 @@ bool verdict_application_fails(const struct state *s, const struct service *svc)
     return failed > 0 && failed == asked;
 }
 
+bool verdict_application_unseen(const struct state *s, const struct service *svc)
+{
+    uint8_t failed = 0, up = 0;
+
+    for (unsigned i = 0; i < NODES_MAX; i++)
+        if (s->members[i].id != 0 && s->members[i].heard) {
+            failed |= svc->views[svc->primary].opinions[i].kinds_failed;
+            up |= svc->views[svc->primary].opinions[i].kinds_up;
+        }
+    return evidence_has(failed, KIND_APPLICATION) && !evidence_has(up, KIND_APPLICATION);
+}
+
 bool verdict_takes_logins(const struct state *s, const struct service *svc, site_id site)
 {
     return count(s, &svc->views[site], site).logged_in > 0;

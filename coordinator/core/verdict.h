@@ -45,5 +45,7 @@ bool verdict_waits_for_entry(const struct service *svc, int64_t now_ms);
 void verdict_votes(const struct state *s, service_id service, site_id site, unsigned *needed, unsigned *failing);
 /* Each node that is heard and has an opinion finds the health check of the primary's application failing. */
 bool verdict_application_fails(const struct state *s, const struct service *svc);
+/* A node that is heard finds the primary's application failing, and none finds it up. A node that has just returned says neither. */
+bool verdict_application_unseen(const struct state *s, const struct service *svc);
 
 #endif

@@ -19,7 +19,7 @@
 #define PADDING_TAKEOVER (3 + 3)
 #define PADDING_RUNBOOK 3
 #define PADDING_NOTIFY 3
-#define PADDING_OUTAGE 6
+#define PADDING_OUTAGE 5
 #define PADDING_CONFIG                                                                                                 \
     (6 + 3 + 3 + 3 + 3 + NOTIFY_MAX * PADDING_NOTIFY + (TAKEOVER_MAX + RUNBOOK_STEPS_MAX) * PADDING_TAKEOVER +         \
      RUNBOOKS_MAX * PADDING_RUNBOOK + SITES_MAX * PADDING_SITE_CONFIG)

@@ -172,7 +172,11 @@ TEST_ON(a_skipped_step_ends_no_outage_while_the_application_is_down, struct core
     core_app(k)->views[B].opinions[0].canary = core_app(k)->views[B].opinions[1].canary = CANARY_WRITTEN;
     assert_accepted(core_pass_in_log(k, 1), k);
     assert_true(core_app(k)->outage.lasts);
-    assert_accepted(core_opinion(k, NODE_C, B, OPINION_UP, ROLE_PRIMARY, 0), k);
+    core_app(k)->operation = (struct operation){ 0 };                            /* as the next runbook replaces it */
+    assert_accepted(core_opinion(k, NODE_C, B, OPINION_UP, ROLE_PRIMARY, 0), k); /* it has not looked yet */
+    assert_true(core_app(k)->outage.lasts);
+    core_app(k)->views[B].opinions[2].kinds_up = 1u << KIND_APPLICATION;
+    assert_accepted(core_pass_in_log(k, 1), k);
     assert_false(core_app(k)->outage.lasts);
 }
 
