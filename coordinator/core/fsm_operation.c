@@ -165,6 +165,15 @@ static void begin_operation(struct state *s, struct service *svc, const struct c
     fsm_drill_operation_began(s, svc);
 }
 
+static void refuse_busy(const struct service *svc, struct outcome *o)
+{
+    const struct operation *op = &svc->operation;
+
+    fsm_refuse(o, "operation %" PRIu64 " is under way (%s)%s", op->id, operation_state_word(op->state),
+               drill_part_of(op->runbook) == PART_ISOLATED ? ": an isolated drill, which coordctl drill stop ends"
+                                                           : "");
+}
+
 /* Runs the `takeover` steps once more; for the leader only those that are owed, since a flush or a restore would hit a site that serves. Nothing moves, so no gate is asked. */
 static void start_takeover(struct state *s, struct service *svc, const struct command *c, struct outcome *o)
 {
@@ -174,8 +183,7 @@ static void start_takeover(struct state *s, struct service *svc, const struct co
         text_equal(in->reason, phrase_of(PHRASE_TAKEOVER_OWED, "").facts) ? svc->takeover_owed : UINT16_MAX;
 
     if (operation_active(&svc->operation))
-        fsm_refuse(o, "operation %" PRIu64 " is under way (%s)", svc->operation.id,
-                   operation_state_word(svc->operation.state));
+        refuse_busy(svc, o);
     else if (places == 0)
         fsm_refuse(o, "the log has moved on: no step is owed");
     else if (svc->config.takeover_count == 0)
@@ -201,8 +209,7 @@ static void start_runbook(struct state *s, struct service *svc, const struct com
     const struct runbook *runbook = service_config_runbook(&svc->config, in->runbook);
 
     if (operation_active(&svc->operation))
-        fsm_refuse(o, "operation %" PRIu64 " is under way (%s)", svc->operation.id,
-                   operation_state_word(svc->operation.state));
+        refuse_busy(svc, o);
     else if (fsm_drill_part_refused(svc, in))
         fsm_refuse(o, "%s is part of a drill: coordctl drill start %s --mode isolated", in->runbook, svc->config.name);
     else if (runbook == NULL && drill_part_of(in->runbook) == PART_NONE)

@@ -32,17 +32,28 @@ static bool asks_approval(const struct takeover_step *steps, unsigned count)
     return false;
 }
 
+static bool runbook_asks_approval(const struct service_config *config, const char *name)
+{
+    const struct runbook *runbook = service_config_runbook(config, name);
+
+    return runbook != NULL && asks_approval(runbook->steps, runbook->step_count);
+}
+
+/* Otherwise the clone would stay until a person comes, and hold up the drills of the other services. */
+static bool clones_unattended(const struct service_config *config)
+{
+    return !runbook_asks_approval(config, drill_part_word(PART_ISOLATED)) &&
+           !runbook_asks_approval(config, drill_part_word(PART_TEARDOWN));
+}
+
 /* The cluster can start this drill by itself: it has a fixed hour, and nobody needs to approve a step, to switch a machine on again, or perhaps to bring back
  * the only standby of a `sync` service. */
 static bool moves_unattended(const struct service *svc, unsigned row)
 {
     const struct service_config *c = &svc->config;
-    const struct runbook *on_leave = service_config_runbook(c, c->on_leave); /* the way home waits for it */
-    const struct runbook *check = service_config_runbook(c, drill_part_word(PART_CHECK));
 
     if (c->drills.move_day == DAY_NEVER || c->mode != MODE_AUTO || asks_approval(c->takeover, c->takeover_count) ||
-        (on_leave != NULL && asks_approval(on_leave->steps, on_leave->step_count)) ||
-        (check != NULL && asks_approval(check->steps, check->step_count)))
+        runbook_asks_approval(c, c->on_leave) || runbook_asks_approval(c, drill_part_word(PART_CHECK)))
         return false;
     return row == DRILL_SWITCHOVER || (row == DRILL_LOSS && !service_config_needs_rejoin(c) &&
                                        (c->accept_vm_pause || !service_switches_off(svc, svc->primary)));
@@ -64,7 +75,8 @@ struct schedule_row schedule_row(const struct service *svc, unsigned row, int64_
     bool check = row == SCHEDULE_CHECK;
     struct schedule_row r = { .mode = check ? "check" : drill_mode_word((enum drill_mode)row),
                               .period = period_of(&svc->config.drills, row),
-                              .automatic = check || row == DRILL_ISOLATED || moves_unattended(svc, row),
+                              .automatic = check || (row == DRILL_ISOLATED && clones_unattended(&svc->config)) ||
+                                           moves_unattended(svc, row),
                               .last_ms = check ? svc->schedule.checked_ms : svc->drill_passed_ms[row] };
 
     if (r.period == PERIOD_NEVER)
@@ -151,8 +163,10 @@ static bool isolated_is_due(const struct service *svc, int64_t now_ms)
 {
     bool rests = svc->drill.phase != DRILL_PASSED && now_ms - svc->drill.ended_ms < SCHEDULE_DAY_MS;
 
-    return is_due(svc, DRILL_ISOLATED, now_ms) && !rests && !move_is_near(svc, DRILL_SWITCHOVER, now_ms) &&
-           !move_is_near(svc, DRILL_LOSS, now_ms);
+    if (svc->schedule.low_since_ms != 0) /* it would put off the check that switches the failover on again */
+        return false;
+    return is_due(svc, DRILL_ISOLATED, now_ms) && clones_unattended(&svc->config) && !rests &&
+           !move_is_near(svc, DRILL_SWITCHOVER, now_ms) && !move_is_near(svc, DRILL_LOSS, now_ms);
 }
 
 /* One `apply` makes the checks of all services due at once. Begun together they would fail at the rate limit of the DNS provider, and switch failovers off. */
@@ -165,8 +179,8 @@ static bool has_turn(const struct state *s, service_id service, int64_t now_ms)
 static bool host_has_clone(const struct state *s, node_id node)
 {
     for (const struct service *svc = s->services; svc < s->services + s->service_end; svc++)
-        if (svc->present && drill_active(&svc->drill) && svc->drill.mode == DRILL_ISOLATED &&
-            svc->views[svc->drill.away].executor == node)
+        if (svc->present && (drill_active(&svc->drill) || drill_owes_teardown(svc)) &&
+            svc->drill.mode == DRILL_ISOLATED && svc->views[svc->drill.away].executor == node)
             return true;
     return false;
 }

@@ -292,6 +292,30 @@ TEST_ON(an_isolated_drill_leaves_the_hour_of_a_move_free, struct core *k)
     assert_int_equal(next.drill_start.mode, DRILL_ISOLATED);
 }
 
+TEST_ON(a_low_score_is_checked_again_before_any_isolated_drill, struct core *k)
+{
+    score_low(k);
+    plan_drills(k, (struct drills_config){ .check = PERIOD_DAILY, .threshold = 100, .isolated = PERIOD_DAILY });
+    serve(k, SCHEDULE_DAY_MS);
+    assert_true(leader_does(k, COMMAND_OPERATION_START));
+    finish(k);
+    serve(k, SCHEDULE_QUIET_MS);
+    assert_true(leader_does(k, COMMAND_DRILL_START));
+}
+
+TEST_ON(an_isolated_drill_that_needs_an_approval_is_left_to_a_person, struct core *k)
+{
+    struct service_config *config = &core_app(k)->config;
+
+    plan_drills(k, (struct drills_config){ .isolated = PERIOD_DAILY });
+    serve(k, SCHEDULE_DAY_MS);
+    assert_true(schedule_next(&k->state, APP, k->now_ms, true, &next));
+    config->runbook_count = 1;
+    config->runbooks[0] = (struct runbook){ "drill-teardown", 1, { { .approve = true } } };
+    assert_false(schedule_next(&k->state, APP, k->now_ms, true, &next));
+    assert_true(schedule_row(core_app(k), DRILL_ISOLATED, k->now_ms + 1).overdue);
+}
+
 TEST_ON(services_take_turns_with_their_checks_and_clones, struct core *k)
 {
     static struct service_config config;
@@ -307,8 +331,12 @@ TEST_ON(services_take_turns_with_their_checks_and_clones, struct core *k)
     assert_false(schedule_next(&k->state, APP, turn_ms - 1, true, &next));
     assert_true(schedule_next(&k->state, APP, turn_ms, true, &next));
     assert_int_equal(next.kind, COMMAND_DRILL_START);
-    other->drill = (struct drill){ .id = 1, .mode = DRILL_ISOLATED, .phase = DRILL_AWAY, .away = B };
+    other->drill =
+        (struct drill){ .id = 1, .mode = DRILL_ISOLATED, .phase = DRILL_FAILED, .away = B, .owes_teardown = true };
     other->views[B].executor = NODE_B;
+    assert_true(schedule_next(&k->state, APP, turn_ms, true, &next));
+    assert_int_equal(next.kind, COMMAND_OPERATION_START);
+    other->drill = (struct drill){ .id = 1, .mode = DRILL_ISOLATED, .phase = DRILL_AWAY, .away = B };
     assert_true(schedule_next(&k->state, APP, turn_ms, true, &next));
     assert_int_equal(next.kind, COMMAND_OPERATION_START); /* the check */
     other->drill = (struct drill){ 0 };
