@@ -179,6 +179,15 @@ static struct api_judgement judge_host(const struct api_node *node, struct api_j
     return out;
 }
 
+/* A check tests the steps only at its target. But a scheduled move runs them at the primary's site too, on its way home. */
+static bool is_way_home(const struct state *s, const char *service, node_id self)
+{
+    for (const struct service *svc = s->services; svc < s->services + s->service_end; svc++)
+        if (svc->present && text_equal(svc->config.name, service))
+            return svc->lease.holder == self && schedule_move_is_due(svc, svc->operation.started_ms);
+    return false;
+}
+
 void api_host_finding(const struct api *api, const char *service, char *out, size_t capacity_bytes)
 {
     struct lacks found = { .s = api_state(api), .only = service };
@@ -187,7 +196,7 @@ void api_host_finding(const struct api *api, const char *service, char *out, siz
 
     /* The drill checks each step anew, so an older result must not count a second time. But some checks find more than the drill. */
     if (node.checks != NULL)
-        checks_lack(node.checks, true, on_lack, &found);
+        checks_lack(node.checks, !is_way_home(found.s, service, node.id), on_lack, &found);
     node.checks = NULL;
     find_lacks(&node, &found);
     host = judge_host(&node, found.first);

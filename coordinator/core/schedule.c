@@ -150,6 +150,11 @@ static bool move_is_due(const struct service *svc, enum drill_mode mode, int64_t
            (svc->drill.ended_ms < due_ms || svc->drill.phase == DRILL_PASSED);
 }
 
+bool schedule_move_is_due(const struct service *svc, int64_t now_ms)
+{
+    return move_is_due(svc, DRILL_SWITCHOVER, now_ms) || move_is_due(svc, DRILL_LOSS, now_ms);
+}
+
 /* An isolated drill may take hours, and no move can begin meanwhile. */
 static bool move_is_near(const struct service *svc, enum drill_mode mode, int64_t now_ms)
 {
@@ -191,7 +196,8 @@ static bool was_just_cleared(const struct service *svc)
     const struct operation *op = &svc->operation;
 
     return op->state == OPERATION_DONE && drill_part_of(op->runbook) == PART_CHECK && op->id > svc->configured_index &&
-           text_equal(op->reason, phrase_of(PHRASE_SCHEDULE, "").facts) && svc->schedule.finding_count == 0;
+           text_equal(op->reason, phrase_of(PHRASE_SCHEDULE, "").facts) && schedule_move_is_due(svc, op->started_ms) &&
+           svc->schedule.finding_count == 0;
 }
 
 static bool begin_drill(service_id service, enum drill_mode mode, site_id to, struct command *out)
