@@ -319,7 +319,7 @@ static bool target_may_lack_writes(const struct question *q)
                                                                                    : PHRASE_PARTNER_DROPPED,
                 "%s", state_site_name(q->s, q->svc->partner.site));
     else if (q->svc->partner.has_former && q->svc->partner.former != q->target)
-        because(q, PHRASE_ONLY_PARTNER, "%s", state_site_name(q->s, q->svc->partner.former));
+        because(q, PHRASE_FORMER_PARTNER, "%s", state_site_name(q->s, q->svc->partner.former));
     else
         because(q, PHRASE_NO_PARTNER, "");
     return (q->kind == OPERATION_PROMOTE && returns) ||

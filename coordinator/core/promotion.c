@@ -267,13 +267,23 @@ static struct phrase lack_reason(const struct state *s, const struct operation *
                      s->services[op->service].config.max_lag_bytes);
 }
 
+/* The primary may have written on in its pause. So the other standbys are compared with the last partner, once its position is known. */
+static bool former_is_severed(const struct service *svc)
+{
+    const struct step_run *run =
+        svc->partner.has_former ? operation_run(&svc->operation, STEP_SEVER, svc->partner.former) : NULL;
+
+    return run != NULL && run->state == RUN_DONE && !partner_required(svc);
+}
+
 /* Whether this run's standby can be the candidate. In a synchronous service only the partner can: while the partner still replays, another standby may look
  * further ahead and yet hold less. */
 static bool competes(const struct service *svc, const struct step_run *run)
 {
     bool may_lose = ((svc->operation.overrides >> GATE_GAP) & 1u) != 0;
 
-    return run->step == STEP_RECEIVE || (run->step == STEP_SEVER && (may_lose || !partner_forbids(svc, run->site)));
+    return run->step == STEP_RECEIVE ||
+           (run->step == STEP_SEVER && (may_lose || !partner_forbids(svc, run->site) || former_is_severed(svc)));
 }
 
 static const struct step_run *better(const struct operation *op, const struct step_run *best,

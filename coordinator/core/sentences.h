@@ -138,6 +138,7 @@
     X(PHRASE_RIVAL, "rival", "{site} may have taken writes without a lease, which no other site has") \
     X(PHRASE_PARTNER_DROPPED, "partner_dropped", "only {site} is known to hold every acknowledged write: put that site back into the services file") \
     X(PHRASE_ONLY_PARTNER, "only_partner", "only {site} is known to hold every acknowledged write: promote that site, if it can be reached") \
+    X(PHRASE_FORMER_PARTNER, "former_partner", "only {site} is known to hold the writes from before the pause or shadow: promote that site, which must be in the services file") \
     X(PHRASE_NO_PARTNER, "no_partner", "replication is sync, and no standby is known to hold every acknowledged write") \
     X(PHRASE_JUST_ABORTED, "just_aborted", "a failover was aborted; the next may begin in {left_ms}") \
     X(PHRASE_LOCKOUT, "lockout", "lockout after a failover until {time} UTC ({left_ms} left): coordctl resume {service} ends it") \

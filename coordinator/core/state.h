@@ -71,7 +71,7 @@ struct partner {
     bool in_sync;           /* it holds every acknowledged write, and will until the next order */
     bool starved;           /* the partner before it confirmed nothing either, so writes have long been waiting */
     bool has_former;        /* a pause or shadow has ended "in sync", and the primary has not renewed since */
-    site_id former;         /* then: the partner of that time, which alone is known to hold the last writes */
+    site_id former;         /* then: the partner of that time, which alone is known to hold the earlier writes */
     uint8_t waited_count;   /* renewals since awaited_lsn was set */
     uint64_t awaited_lsn;   /* the mark that the partner must confirm next */
     uint64_t confirmed_lsn; /* the newest mark that it has confirmed */

@@ -217,18 +217,6 @@ TEST_ON(a_primary_that_died_just_before_it_was_made_asynchronous_keeps_its_partn
     assert_true(partner_fences(core_app(k)));
 }
 
-TEST_ON(a_pause_frees_the_other_standbys_only_when_the_primary_renews, struct core *k)
-{
-    core_add_c(k);
-    in_sync(k, REPLICATION_DEGRADABLE);
-    assert_accepted(core_set(k, SERVICE_PAUSE) && core_set(k, SERVICE_RESUME), k);
-    assert_refused(core_start(k, OPERATION_PROMOTE, C, 0), k);
-    core_expect_reason(k, "only site-b is known to hold");
-    assert_false(partner_forbids(core_app(k), B));
-    renew(k, false, 1);
-    assert_false(partner_forbids(core_app(k), C));
-}
-
 TEST_ON(only_a_running_move_to_the_partner_in_sync_is_fenced_by_severing_it, struct core *k)
 {
     static const struct {

@@ -1,0 +1,36 @@
+/* A pause ends "in sync", but only the last partner is known to hold what was acknowledged before. */
+#include "core/partner.h"
+#include "core/promotion.h"
+#include "core_fixture.h"
+
+AROUND_EACH_TEST(core_setup, core_teardown);
+
+static void pause_and_resume(struct core *k)
+{
+    core_add_c(k);
+    core_app(k)->config.replication = REPLICATION_DEGRADABLE;
+    core_app(k)->partner = (struct partner){ .order = 1, .site = B, .in_sync = true };
+    assert_accepted(core_set(k, SERVICE_PAUSE) && core_set(k, SERVICE_RESUME), k);
+}
+
+TEST_ON(the_other_standbys_are_free_only_when_the_primary_renews, struct core *k)
+{
+    pause_and_resume(k);
+    assert_refused(core_start(k, OPERATION_PROMOTE, C, 0), k);
+    core_expect_reason(k, "only site-b is known to hold");
+    assert_false(partner_forbids(core_app(k), B));
+    assert_accepted(core_renew(k, true), k);
+    assert_false(partner_forbids(core_app(k), C));
+}
+
+TEST_ON(a_standby_that_is_ahead_of_the_last_partner_is_not_passed_over, struct core *k)
+{
+    struct phrase why;
+
+    pause_and_resume(k);
+    assert_accepted(core_start(k, OPERATION_PROMOTE, B, 0) && core_step(k, STEP_FENCE, A), k);
+    assert_accepted(core_assign(k, STEP_SEVER, B) && core_severed(k, B, 1, 0x9000), k);
+    assert_accepted(core_assign(k, STEP_SEVER, C) && core_severed(k, C, 1, 0x9100), k);
+    assert_int_equal(promotion_candidate(&k->state, core_operation(k), &why), SITE_NONE);
+    assert_says(phrase_say(why).text, "site-c");
+}
