@@ -200,15 +200,31 @@ void plan_early(const struct state *s, struct operation *op)
     add_takeover(&s->services[op->service].config, op, true);
 }
 
+static bool follows_a_run(const struct service_config *config, const struct operation *op, uint8_t place)
+{
+    const struct step_run run = { .step = STEP_TAKEOVER, .takeover = place };
+
+    for (unsigned i = 0; i < op->run_count; i++)
+        if (plan_run_follows(config, &run, &op->runs[i]))
+            return true;
+    return false;
+}
+
 _Static_assert(TAKEOVER_MAX <= 16, "`places` has one bit for each step");
 
 void plan_takeover(const struct state *s, struct operation *op, uint16_t places)
 {
     const struct service_config *config = &s->services[op->service].config;
 
-    for (uint8_t place = 0; place < config->takeover_count; place++)
-        if ((places & (1u << place)) != 0)
-            add_step(config, op, place);
+    for (uint8_t place = 0; place < config->takeover_count; place++) {
+        bool wanted = (places & (1u << place)) != 0;
+
+        if (!wanted && !follows_a_run(config, op, place))
+            continue;
+        add_step(config, op, place);
+        if (!wanted) /* it was skipped before its turn, and still orders the steps around it */
+            (void)run_move(&op->runs[op->run_count - 1], RUN_EV_SKIP);
+    }
 }
 
 static void add_checks(const struct service *svc, struct operation *op)

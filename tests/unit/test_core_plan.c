@@ -84,6 +84,22 @@ TEST_ON(what_safety_rests_on_can_not_be_skipped, struct core *k)
                                                            s == STEP_PROMOTE));
 }
 
+TEST_ON(owed_steps_keep_their_order_across_one_that_was_skipped, struct core *k)
+{
+    struct takeover_step *steps = core_app(k)->config.takeover;
+    struct operation *op = core_operation(k);
+
+    for (unsigned i = 1; i < 3; i++) {
+        steps[i].after_count = 1;
+        memcpy(steps[i].after[0], steps[i - 1].name, NAME_MAX_BYTES);
+    }
+    *op = (struct operation){ .kind = OPERATION_TAKEOVER, .state = OPERATION_PROMOTED, .to = A };
+    plan_takeover(&k->state, op, 1u << 0 | 1u << 2);
+    assert_true(plan_run_due(core_app(k), op, &op->runs[0], k->now_ms));
+    assert_int_equal(op->runs[1].state, RUN_SKIPPED);
+    assert_false(plan_run_due(core_app(k), op, &op->runs[2], k->now_ms));
+}
+
 TEST_ON(an_operation_severs_all_others_and_fences_the_old_site, struct core *k)
 {
     begin_three(k);
