@@ -113,6 +113,7 @@ static void take_view(struct sight *s, const struct service *svc, const struct p
     if (!standby && s->site == svc->primary)
         s->shared->primary_lsn = view->current_lsn;
     follow_replay(s, view);
+    s->streamed_lsn = view->streamed_lsn;
     s->received_lsn = standby ? view->received_lsn : 0;
     /* What a partner has not received was acknowledged to nobody. After a large write that may be much, and the canary comes behind it. */
     if (svc->partner.in_sync && svc->partner.site == s->site) {

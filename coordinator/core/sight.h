@@ -26,6 +26,7 @@ struct postgres_view {
     uint64_t current_lsn;  /* a primary's; else 0 */
     uint64_t received_lsn; /* a standby's; 0: none */
     uint64_t replayed_lsn; /* 0: none, or the replay is delayed on purpose */
+    uint64_t streamed_lsn; /* the end of a record that came by the stream, not from an archive; 0: not known */
     bool receiver_streaming;
     bool misses_standby;           /* commits wait for synchronous_standby_names, and none of those is connected */
     int64_t canary_own_written_ms; /* when this node wrote its row, by its own wall clock: gives the lag. 0: no row */
@@ -75,6 +76,7 @@ struct sight {
     bool read;             /* the last read has succeeded; otherwise the role is that of an earlier one */
     uint64_t received_lsn; /* a standby's, as last seen; 0: none */
     uint64_t replayed_lsn; /* likewise */
+    uint64_t streamed_lsn; /* likewise */
     bool missed_standby;   /* at the last read */
     bool replay_keeps_up;  /* when the standby last received or replayed something, it replayed nearly all */
     int64_t received_us;   /* when the look began that last saw it rise; 0: none has */

@@ -7,7 +7,7 @@
 
 #define IDLE_US (1000 * INT64_C(1000)) /* how often a service without a lease of ours is looked at */
 #define SILENCES 2                     /* missed answers before the guard counts as silent: one may be a short stall */
-#define UNREAD UINT64_MAX              /* in place of the partner's position: no server has reached it */
+#define CHECKPOINT_BYTES 256           /* after a clean shutdown a guard tells where the last record begins */
 
 void holder_init(struct holder *h, node_id self, uint64_t first_token, const struct holder_ops *ops)
 {
@@ -91,10 +91,9 @@ static void sample_begin(struct holder *h, const struct state *s, service_id ser
 
     if (could_open(hs, sample, now_us) && !could_open(hs, &hs->kept, now_us))
         hs->kept = *sample;
-    *sample = (struct holder_sample){ .token = next_token(h),
-                                      .asked_us = now_us,
-                                      .known_index = s->applied_index,
-                                      .partner_lsn = hs->partner_unread ? UNREAD : hs->partner_lsn };
+    *sample = (struct holder_sample){
+        .token = next_token(h), .asked_us = now_us, .known_index = s->applied_index, .partner = hs->partner
+    };
     h->ops.guard.status(h->ops.guard.ctx, service, sample->token);
 }
 
@@ -304,18 +303,26 @@ static enum obstacle objection(const struct holder_service *hs, const struct mar
                                                                                               : by_mark;
 }
 
+/* A closed server streams nothing, so what was streamed is compared with what the server held at its start. But it does write WAL, and archives it: what was
+ * replayed is compared with the end of that. */
+static bool is_behind(const struct holder_guard *guard, const struct partner_seen *partner)
+{
+    return (guard->enforcing && guard->holding.lsn + CHECKPOINT_BYTES < partner->streamed_lsn) ||
+           guard->end_lsn < partner->replayed_lsn;
+}
+
 /* The mark is two renewals old, and stands still without a leader. So a server life that the log does not know is also compared with the partner, which would
- * write that server's WAL over its own. True: it gets no lease for now. A finding is kept, because vacuum writes WAL even while the guard is closed. */
+ * write that server's WAL over its own. True: it gets no lease for now. A finding holds for that whole life. */
 static bool compare_with_partner(struct holder_service *hs, const struct service *svc,
                                  const struct holder_sample *sample, const struct holder_guard *guard)
 {
-    if (!svc->partner.in_sync || guard->instance == svc->mark.instance) {
+    if (!svc->partner.in_sync || guard->instance == svc->mark.instance || guard->instance == hs->opened) {
         hs->overtaken = 0;
         return false;
     }
-    if (guard->end_lsn < sample->partner_lsn && sample->partner_lsn != UNREAD && !guard->in_recovery)
+    if (is_behind(guard, &sample->partner) && !guard->in_recovery)
         hs->overtaken = guard->instance;
-    return guard->end_lsn < sample->partner_lsn || hs->overtaken == guard->instance;
+    return sample->partner.unread || is_behind(guard, &sample->partner) || hs->overtaken == guard->instance;
 }
 
 static bool open_would_be_news(const struct holder *h, const struct state *s, const struct service *svc)
@@ -474,6 +481,7 @@ static void open_guard(struct holder *h, service_id service, const struct holder
     struct holder_service *hs = &h->services[service];
 
     hs->on_promises = on_promises;
+    hs->opened = sample->instance;
     if (sample->asked_us >= hs->opened_us) { /* the guard, too, goes by the newest */
         hs->opened_us = sample->asked_us;
         hs->hold_ms = sample->hold_ms;

@@ -67,6 +67,12 @@ enum holder_answer {
     HOLDER_UNREACHED /* it may or may not be in the log */
 };
 
+/* What this node's probe has read at the partner in sync; zeros if there is none. */
+struct partner_seen {
+    bool unread;                         /* the node has just started, and still waits for its first read */
+    uint64_t streamed_lsn, replayed_lsn; /* as in struct postgres_view */
+};
+
 struct holder_sample { /* one transmission: in memory only */
     uint64_t token;    /* 0: free */
     bool submitted;
@@ -75,27 +81,27 @@ struct holder_sample { /* one transmission: in memory only */
     int64_t asked_us; /* this node's clock, before the guard was asked */
     int64_t t0_us;    /* server's clock, before anything was sent */
     epoch_t epoch;
-    uint32_t hold_ms, renew_ms; /* as configured when it was sent */
-    uint64_t known_index;       /* what was applied here before the guard was asked */
-    uint64_t partner_lsn;       /* what the partner had replayed by then */
-    unsigned asked_count;       /* nodes that were asked for a promise */
+    uint32_t hold_ms, renew_ms;  /* as configured when it was sent */
+    uint64_t known_index;        /* what was applied here before the guard was asked */
+    struct partner_seen partner; /* likewise */
+    unsigned asked_count;        /* nodes that were asked for a promise */
     node_id asked[SITES_MAX];
     uint32_t missing; /* bit per asked one that has not promised yet */
 };
 
 struct holder_service {
-    int64_t due_us;             /* the next sample */
-    epoch_t seen_epoch;         /* a new one is renewed at once */
-    epoch_t promoted_epoch;     /* and once more when its server has been promoted */
-    uint32_t hold_ms, renew_ms; /* of the newest sample that opened the guard in this epoch; 0: none did */
-    int64_t opened_us;          /* its asked_us: the guard counts from then, however late the answer came */
-    uint32_t timeline;          /* of the server, as its guard said last; 0: not known */
-    bool local;                 /* this host has a server of the service */
-    bool held_back;             /* set by the node: for now it asks for no lease, unless the guard is open anyway */
-    bool open_untold;           /* the guard was seen open, and the log still calls the lease enforced */
-    bool partner_unread;   /* set by the node: it has just started, and still waits for its first read of the partner */
-    uint64_t partner_lsn;  /* set by the node: what the partner in sync has replayed; 0: not known, or there is none */
-    instance_id overtaken; /* a server life whose WAL was found to end before `partner_lsn` */
+    int64_t due_us;              /* the next sample */
+    epoch_t seen_epoch;          /* a new one is renewed at once */
+    epoch_t promoted_epoch;      /* and once more when its server has been promoted */
+    uint32_t hold_ms, renew_ms;  /* of the newest sample that opened the guard in this epoch; 0: none did */
+    int64_t opened_us;           /* its asked_us: the guard counts from then, however late the answer came */
+    uint32_t timeline;           /* of the server, as its guard said last; 0: not known */
+    bool local;                  /* this host has a server of the service */
+    bool held_back;              /* set by the node: for now it asks for no lease, unless the guard is open anyway */
+    bool open_untold;            /* the guard was seen open, and the log still calls the lease enforced */
+    struct partner_seen partner; /* set by the node */
+    instance_id overtaken;       /* a server life that was found to hold less than the partner */
+    instance_id opened;          /* the one that this process has opened last */
     unsigned next_sample;
     unsigned unanswered;  /* renewals since the log has last answered one */
     bool on_promises;     /* the guard was last opened by promises, not by the log */

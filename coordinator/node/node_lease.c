@@ -125,12 +125,13 @@ static void note_partner(struct node *n, service_id service, int64_t now_us)
     bool counts = hs->local && partner_is_witness(n->state, svc);
     struct node_look look;
 
-    hs->partner_unread = counts && awaits_first_read(n, service, svc->partner.site, now_us);
     if (!counts)
-        hs->partner_lsn = 0;
+        hs->partner = (struct partner_seen){ 0 };
     else if (n->ports.look(n->ports.ctx, service, svc->partner.site, &look) && look.read &&
              look.opinion.role == ROLE_STANDBY)
-        hs->partner_lsn = look.replayed_lsn;
+        hs->partner = (struct partner_seen){ .streamed_lsn = look.streamed_lsn, .replayed_lsn = look.replayed_lsn };
+    else
+        hs->partner.unread = awaits_first_read(n, service, svc->partner.site, now_us);
 }
 
 /* --- logging --- */

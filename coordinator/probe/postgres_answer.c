@@ -11,6 +11,7 @@
  * A standby has replayed more than it has received after a restart, or while it reads an archive.
  * The receiver notices a cut path only after wal_receiver_timeout. Canaries arrive all the time, so 10 s of silence count as not streaming.
  * It is `streaming` from its login on, also while it asks again and again for WAL that is gone; its two times are equal until a message has come.
+ * The stream is cut inside a record only at the end of a page; and a receiver that has got nothing yet stands at the start of a segment.
  * A role without pg_monitor sees no sync_priority, and takes every standby for the awaited one. */
 #define READ_COLUMNS                                                                                                   \
     "SELECT pg_is_in_recovery(),"                                                                                      \
@@ -26,7 +27,9 @@
     "  THEN left(pg_walfile_name(pg_current_wal_lsn()), 8) END,"                                                       \
     " CASE WHEN current_setting('synchronous_standby_names') <> '' AND NOT pg_is_in_recovery()"                        \
     "  AND current_setting('synchronous_commit') NOT IN ('off', 'local')"                                              \
-    "  THEN NOT EXISTS (SELECT FROM pg_stat_get_wal_senders() WHERE sync_priority IS DISTINCT FROM 0) END,"
+    "  THEN NOT EXISTS (SELECT FROM pg_stat_get_wal_senders() WHERE sync_priority IS DISTINCT FROM 0) END,"            \
+    " (SELECT n FROM pg_wal_lsn_diff(pg_last_wal_receive_lsn(), '0/0') n"                                              \
+    "  WHERE mod(n, current_setting('wal_block_size')::int) <> 0),"
 
 const char *const postgres_read_sql = READ_COLUMNS " (SELECT (extract(epoch FROM max(written_at)) * 1000)::bigint FROM "
                                                    "coord.canary WHERE node = $1::bigint AND isfinite(written_at))";
@@ -49,6 +52,7 @@ enum column {
     ARCHIVES,
     GLASS_TIMELINE,
     STANDBY_MISSED,
+    STREAMED,
     OWN_CANARY,
     COLUMN_COUNT
 };
@@ -75,6 +79,7 @@ bool postgres_answer_read(const struct pg_result *row, struct postgres_view *vie
     view->received_lsn = number(row, RECEIVED);
     view->receiver_streaming = strcmp(cell(row, STATUS), "streaming") == 0;
     view->replayed_lsn = number(row, REPLAYED);
+    view->streamed_lsn = number(row, STREAMED);
     /* Sent as a signed number: its top bit is set from 2038 on. */
     view->system_identifier = (uint64_t)strtoll(cell(row, SYSTEM_IDENTIFIER), NULL, 10);
     view->instance = strtoull(cell(row, INSTANCE), NULL, 16);

@@ -6,7 +6,7 @@ import shutil
 import signal
 
 from tests.e2e.outages import await_message, chat_of
-from tests.e2e.scenario import Stage, scenario
+from tests.e2e.scenario import Skipped, Stage, scenario
 from tests.e2e.wrong_servers import QUIET, await_obstacle, copy_of, refuses
 
 
@@ -148,19 +148,25 @@ def a_primary_from_a_snapshot_that_passes_the_mark_does_not_overwrite_its_partne
     """The snapshot is taken while the primary serves on promises, so the log knows of no write that it lacks."""
     lab, primary, away = stage.lab, stage.lab.server("site-a"), ("c1", "c2", "d1")
     lab.replicate("sync_degradable")
+    primary.stop()
+    primary.start()
+    stage.client.await_acks(20, lab.a.address, 60)  # a sound restart passes the comparison
+    lab.await_in_sync("site-b")
     for name in away:
         lab.node(name).kill()
     stage.client.await_acks(20, lab.a.address)
     snapshot = copy_of(primary, "snapshot")
     stage.client.await_acks(200, lab.a.address)
     lab.a.kill()
+    if lab.server("site-b").execute("SELECT mod(pg_last_wal_receive_lsn() - '0/0', 8192)") == [(0,)]:
+        raise Skipped("the stream has ended exactly with a page")
     shutil.rmtree(primary.data_dir)
     snapshot.rename(primary.data_dir)
     primary.start()
+    primary.execute("SELECT pg_switch_wal()")  # its WAL now ends after the partner's
     for name in ("a1", *away):
         lab.node(name).start()
     await_obstacle(stage, "site-a", "it lacks writes that were acknowledged")
-    primary.execute("SELECT pg_switch_wal()")
     refuses(primary, stage, 2)
     lab.until(lambda: lab.node("site-c").ctl_text("promote", "site-b", "-s", "app", timeout_s=60), 90, "the promotion")
     stage.moved()

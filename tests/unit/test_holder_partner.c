@@ -9,7 +9,7 @@ static void restart_with(struct core *k, uint64_t end_lsn)
 {
     core_app(k)->mark = (struct mark){ .system = 7, .timeline = 1, .lsn = 0x1000, .instance = INSTANCE };
     core_app(k)->partner = (struct partner){ .order = 1, .site = B, .in_sync = true };
-    holder.services[APP].partner_lsn = REPLAYED_LSN;
+    holder.services[APP].partner.replayed_lsn = REPLAYED_LSN;
     guard.instance++;
     guard.partner = (struct partner_report){ .order = 1, .required = true };
     guard.holding = (struct holding){ .system = 7, .timeline = 1, .lsn = 0x2000 };
@@ -33,6 +33,23 @@ TEST_ON(a_server_behind_its_partner_stays_closed_whatever_it_writes_later, struc
     assert_true(renews(k, OBSTACLE_NONE));
 }
 
+TEST_ON(wal_of_refused_clients_does_not_hide_what_was_streamed, struct core *k)
+{
+    restart_with(k, 2 * REPLAYED_LSN);
+    holder.services[APP].partner.streamed_lsn = guard.holding.lsn + 160; /* a shutdown checkpoint, and a page header */
+    assert_true(renews(k, OBSTACLE_NONE));
+    holder.services[APP].partner.streamed_lsn = REPLAYED_LSN;
+    assert_false(renews(k, OBSTACLE_LACKS));
+}
+
+TEST_ON(a_server_that_was_opened_may_stream_before_this_node_applies_the_renewal, struct core *k)
+{
+    restart_with(k, REPLAYED_LSN);
+    holder_on_outcome(&holder, APP, holder_transmit(k), HOLDER_ACCEPTED, holder_epoch(k));
+    holder.services[APP].partner.streamed_lsn = REPLAYED_LSN;
+    assert_true(renews(k, OBSTACLE_NONE));
+}
+
 TEST_ON(a_pause_accepts_the_loss, struct core *k)
 {
     restart_with(k, REPLAYED_LSN - 8);
@@ -53,7 +70,7 @@ TEST_ON(a_server_that_still_replays_is_waited_for_and_not_blamed, struct core *k
 TEST_ON(only_a_new_life_waits_for_the_first_read_of_the_partner, struct core *k)
 {
     restart_with(k, REPLAYED_LSN);
-    holder.services[APP].partner_unread = true;
+    holder.services[APP].partner.unread = true;
     assert_false(renews(k, OBSTACLE_NONE));
     guard.instance = INSTANCE;
     assert_true(renews(k, OBSTACLE_NONE));
@@ -63,7 +80,7 @@ TEST_ON(what_the_partner_replays_after_the_guard_was_asked_does_not_count, struc
 {
     restart_with(k, REPLAYED_LSN);
     holder_tick(&holder, &k->state, now_us);
-    holder.services[APP].partner_lsn += 8;
+    holder.services[APP].partner.replayed_lsn += 8;
     holder_on_guard(&holder, &k->state, APP, holder_last(ASKED)->token, &guard);
     assert_int_equal(holder_count(SUBMITTED), 1);
 }
