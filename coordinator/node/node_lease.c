@@ -111,7 +111,7 @@ static bool may_have_stand_in(const struct node *n, service_id service, int64_t 
 /* --- writes that the log does not know --- */
 
 /* The server that answers at the partner's address has the primary's history, as far as the node beside it can tell. */
-static bool partner_is_witness(const struct state *s, const struct service *svc)
+static bool partner_is_comparable(const struct state *s, const struct service *svc)
 {
     const struct opinion *own = svc->partner.in_sync ? service_own_opinion(s, svc, svc->partner.site) : NULL;
 
@@ -122,7 +122,7 @@ static void note_partner(struct node *n, service_id service, int64_t now_us)
 {
     const struct service *svc = &n->state->services[service];
     struct holder_service *hs = &n->holder.services[service];
-    bool counts = hs->local && partner_is_witness(n->state, svc);
+    bool counts = hs->local && partner_is_comparable(n->state, svc);
     struct node_look look;
 
     if (!counts)
