@@ -1,4 +1,5 @@
 """What a server reports about the WAL that it holds. The coordinators let no server lead that lacks acknowledged writes."""
+import contextlib
 import os
 import shutil
 import subprocess
@@ -139,7 +140,8 @@ class HoldingTest(unittest.TestCase):
         with open(os.path.join(wal, "ballast"), "wb") as ballast:
             os.posix_fallocate(ballast.fileno(), 0, shutil.disk_usage(wal).free - SEGMENT_BYTES * 15 // 16)
         self.assertEqual(standby.status()["obstacle"], "disk_full")
-        standby.sql("SELECT pg_promote(false)")
+        with contextlib.suppress(psycopg2.OperationalError):  # the server may end before it answers
+            standby.sql("SELECT pg_promote(false)")
         wait_until(lambda: "No space left on device" in standby.log() and "database system is shut down" in standby.log(), "the promotion fails")
         standby.running = False
 
